@@ -72,8 +72,7 @@ static struct write *find_write(struct client *client)
 				item,
 				text_of("%s's %s(%d)", client->name, route->name, item).at,
 				client->account,
-				.began = now(),
-				.arrivals = STR("")};
+				.began = now()};
 	return write;
 }
 

@@ -48,6 +48,7 @@ static void crash_gateway(void *unused)
 	note_lost_receipts(store_unsaved_receipts_since());
 	gateway_crash();
 	note_for_all_writes(GATEWAY_FAILED);
+	unnamed_note_crash();
 	world.is_gateway_down = true;
 	world.crashed = now();
 	world.pending++;
@@ -149,6 +150,7 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 	else
 		start_clients();
 	run_events();
+	unnamed_check_end();
 	if (world.is_job)
 		job_end();
 	for (struct client *client = world.clients; client < world.clients + world.client_count;

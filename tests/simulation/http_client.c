@@ -98,7 +98,8 @@ static void send_head(struct client *client, const char *method, const char *pat
 		client->connection = http_connect(client, on_response);
 	client->connection->ack_delay = client->attempt->option[SLOW_ACK] * MS;
 	client->connection->down_until = now() + client->attempt->option[LINK_DOWN] * MS;
-	socket_write(client->connection, http_head(client, method, path, headers));
+	client->head = http_head(client, method, path, headers);
+	socket_write(client->connection, client->head);
 }
 
 static void finish_upload(void *argument)
@@ -117,6 +118,7 @@ void http_send_body(struct client *client, struct str body)
 {
 	struct upload *upload = scratch(sizeof(*upload));
 
+	unnamed_note_request(client, body);
 	if (!client->attempt->option[SLOW_UPLOAD]) {
 		socket_write(client->connection, body);
 		return;

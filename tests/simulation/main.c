@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -34,6 +35,9 @@ static const char usage[] =
 	"  --declared      generate clients of business keys, budgets, locks and approvals\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
+	"  --exceptions    list the exceptions to the properties, with their caps\n"
+	"  --forbid NAME   treat this exception as a violation\n"
+	"  --capped        apply the caps to --script too\n"
 	"  --keep-going    list every failing seed, without its history\n"
 	"  --bytes         also print every message and the gateway's log";
 
@@ -42,7 +46,7 @@ static struct {
 	const char *script, *postgres;
 	const struct client_kind *clients;
 	void (*generate)(uint64_t seed, struct script *out);
-	bool keeps_going, prints_bytes, is_single;
+	bool lists_exceptions, is_capped, keeps_going, prints_bytes, is_single;
 } options = {.seed = 1, .jobs = 1, .generate = script_generate};
 
 static struct {
@@ -116,6 +120,12 @@ static void read_options(char **argument)
 			choose_generator(named_generate);
 		else if (strcmp(*argument, "--declared") == 0)
 			choose_generator(declared_generate);
+		else if (strcmp(*argument, "--exceptions") == 0)
+			options.lists_exceptions = true;
+		else if (strcmp(*argument, "--forbid") == 0)
+			exceptions_forbid(value_of(argument++));
+		else if (strcmp(*argument, "--capped") == 0)
+			options.is_capped = true;
 		else if (strcmp(*argument, "--keep-going") == 0)
 			options.keeps_going = true;
 		else if (strcmp(*argument, "--bytes") == 0)
@@ -225,7 +235,8 @@ static int compare_names(const void *a, const void *b)
 	return strcmp(((const struct counter *)a)->name, ((const struct counter *)b)->name);
 }
 
-static void print_counters(void)
+/* A seed that --clients skips counts too, so the rates can only be lower. */
+static void summarize(void)
 {
 	static struct counters total;
 
@@ -233,6 +244,9 @@ static void print_counters(void)
 		for (const struct counter *own = shared->jobs[i].counters.list; own->value; own++)
 			counters_add(&total, own->name, own->value);
 	}
+	if (!options.script || options.is_capped)
+		shared->failed +=
+			!exceptions_keep_caps(&total, MIN(shared->started, options.count));
 	qsort(total.list, COUNTERS_MAX, sizeof(*total.list), compare_names);
 	for (int i = 0; i < COUNTERS_MAX; i++) {
 		if (total.list[i].value)
@@ -258,6 +272,10 @@ int main(int argc, char **argv)
 
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	read_options(argv + 1);
+	if (options.lists_exceptions) {
+		exceptions_print();
+		return 0;
+	}
 	if (options.script)
 		script_read(options.script, &script);
 	/* A crash of the gateway must not unmap it. */
@@ -276,7 +294,7 @@ int main(int argc, char **argv)
 	run_jobs();
 	nftw(directory, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
 	if (!options.is_single && (options.keeps_going || !shared->failed))
-		print_counters();
+		summarize();
 	printf("histories: %" PRIu64 " from seed %" PRIu64 ", failed: %" PRIu64
 	       ", digest: %016" PRIx64 "\n",
 	       shared->finished, options.seed, shared->failed, shared->digest);

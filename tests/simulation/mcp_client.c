@@ -38,6 +38,8 @@ static void wrap_server(struct client *client)
 	for (int i = 0; i < ATTACH_PIPES; i++)
 		pipes[i] = socket_give_to_gateway(i < MCP_FROM_SERVER ? host : server);
 	tools_serve_pipe(server->peer, client);
+	if (client->has_task)
+		run_attach(client->process); /* for its report */
 	run_describe_task(client, &hello);
 	if (client->account)
 		gateway_create_key(client->name, hello.key);

@@ -11,6 +11,7 @@ simulated_symbols = [
 
 simulate = executable('simulate',
   files(
+    'exceptions.c', 'report.c', 'unnamed.c',
     'client.c', 'history.c', 'http_client.c', 'main.c', 'mcp_client.c', 'messages.c', 'named.c',
     'operator.c', 'properties.c', 'remote_client.c', 'routes.c', 'run.c', 'script.c',
     'tool_calls.c', 'tool_server.c', 'upstream.c',
@@ -22,7 +23,7 @@ simulate = executable('simulate',
     'machine/resources.c', 'machine/settings.c', 'machine/sockets.c', 'machine/store.c',
     'machine/syscalls.c', 'machine/trace.c', 'machine/traps.c'),
   link_args: '-Wl,--wrap=' + ',--wrap='.join(simulated_symbols),
-  dependencies: counterfoil_dep)
+  dependencies: [counterfoil_dep, cc.find_library('m')])
 
 test('simulation', python, args: [files('test_simulation.py'), simulate, '10'], timeout: 60)
 test('simulation cases', python,

@@ -14,13 +14,6 @@ enum { TRIES = 16, RETRY_MS = 400 }; /* together longer than any fault, and a pr
 static const char key_twice[] = "9. A business key has at most one effect";
 static const char wrong_result[] = "9. A named write gets only its own result";
 static const char withheld[] = "10. A business key is withheld only for its own outcome";
-static const char replayed[] = "11. An unnamed write is never replayed";
-static const char held[] = "11. An unnamed write is never held";
-static const char resent[] = "11. An unnamed write is never resent";
-
-static const char unknown[] = "limit: a business key with an unknown outcome (named-writes.md)";
-static const char other_caller[] =
-	"limit: a business key of another run's credential (named-writes.md)";
 
 /* Actions without a business key are left out, because they behave as without --only. */
 static const struct endpoint *draw_route(uint64_t *state, bool is_tool, bool is_named)
@@ -93,21 +86,6 @@ static bool has_rival(const struct write *write)
 	return false;
 }
 
-static bool has_arrived(const struct write *write, int64_t sent)
-{
-	return str_contains(write->arrivals, text_of("<%d>", (int)sent));
-}
-
-void named_check_arrival(const struct work *work)
-{
-	struct write *write = work->write;
-	int sent = number_after(work->request, "sent-at-");
-
-	if (!write->route->is_named && has_arrived(write, sent))
-		violate(resent, text_of("one request for %s arrives twice", write->name));
-	write->arrivals = text_of("%.*s<%d>", STR_ARG(write->arrivals), sent);
-}
-
 void named_check_effect(const struct effect *effect)
 {
 	const struct write *write = effect->write;
@@ -121,15 +99,6 @@ void named_check_effect(const struct effect *effect)
 		if (has_same_key(old->write, write))
 			violate(key_twice, text_of("effect %d had the same business key", old->id));
 	}
-}
-
-static void check_unnamed_reply(const struct client *client, const struct reply *reply)
-{
-	if (reply->effect && reply->effect->requested != client->sent)
-		violate(replayed, STR("that is the result of an earlier request"));
-	else if (!has_arrived(client->write, client->sent) && !is_in_handshake(client) &&
-		 world.refused < client->sent)
-		violate(held, text_of("%s did not reach the upstream", client->write->name));
 }
 
 static void check_named_reply(const struct client *client, const struct reply *reply)
@@ -155,11 +124,11 @@ static void give_up(struct client *client)
 	const struct endpoint *route = write->route;
 
 	if (!route->is_named)
-		violate(held, text_of("%s never succeeds", write->name));
+		report_stuck(client);
 	else if (has_rival(write))
-		allow(other_caller);
+		allow(LIMIT_KEY_OF_OTHER_RUN);
 	else if (may_be_unknown(write) && !route->has_probe && !route->deduplicates)
-		allow(unknown);
+		allow(LIMIT_KEY_UNKNOWN);
 	else
 		violate(withheld, text_of("%s never succeeds", write->name));
 	client_skip_step(client);
@@ -170,7 +139,7 @@ void named_receive(struct client *client, const struct reply *reply)
 	if (client->write->route->is_named)
 		check_named_reply(client, reply);
 	else
-		check_unnamed_reply(client, reply);
+		unnamed_check_reply(client, reply);
 	check_reply(client, reply);
 	if (reply->is_success && !(reply->effect && reply->effect->write == client->write))
 		violate(wrong_result, text_of("that is no result of %s", client->write->name));

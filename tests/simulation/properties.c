@@ -1,7 +1,7 @@
 /*
  * The four properties, judged from what clients and the upstream saw.
  *
- * Each exception is a limit that the manual documents, and is named after the page and passage.
+ * Most of this file decides whether one of the exceptions applies (see exceptions.h).
  */
 #include "world.h"
 
@@ -20,40 +20,11 @@ static const char refused[] = "3. A read or idempotent write is never refused as
 static const char stuck[] = "4. A client that follows the advice finishes";
 static const char duplicate[] = "4. A client that follows the advice causes no duplicate";
 
-static const char late_retry[] = "limit: a late retry (concepts.md)";
-static const char overtaken[] = "limit: a repeat after a delivered response (concepts.md)";
-static const char new_account[] = "limit: a retry from another account (without-keys.md)";
-static const char discarded[] = "limit: the client fails just after receiving (without-keys.md)";
-static const char undelivered[] =
-	"limit: a result that no client got is replayed (without-keys.md)";
-static const char lost_receipt[] = "limit: a crash just after a response (concepts.md)";
-static const char no_wait[] = "limit: a client closes at once, then changes its token (run.md)";
-static const char shared_permit[] = "limit: a permit names no credential (run.md)";
-static const char both_lost[] = "limit: two clients lose equal writes (run.md)";
-static const char two_steps[] = "limit: the clock is set both ways (request-matching.md)";
-static const char confirmed[] = "limit: a cancelled confirmation runs (without-keys.md)";
-static const char tool_error[] = "limit: a task does not remember a tool's error (tasks.md)";
-static const char resolved[] = "limit: a task cannot replay a resolved creation (tasks.md)";
-static const char two_tokens[] = "limit: a task matches by credential once it has two (tasks.md)";
-static const char lost_cancel[] = "limit: a restart forgets a late cancellation (without-keys.md)";
-static const char lost_reset[] = "limit: unread result, restart, new token (remote-mcp.md)";
-static const char rerun_unknown[] = "limit: idempotent, unknown outcome (without-keys.md)";
-static const char rerun_unclear[] = "limit: idempotent, unclear delivery (without-keys.md)";
-static const char joined[] = "limit: idempotent, a restart joins its write (repeat-rule.md)";
-static const char rerun_clock[] = "limit: idempotent, the clock is set back (repeat-rule.md)";
-static const char rerun_followed[] = "limit: idempotent, another write followed (without-keys.md)";
-
 void violate(const char *property, struct str detail)
 {
 	trace("VIOLATION", "%s", detail.at);
 	if (!world.violation)
 		world.violation = property;
-}
-
-void allow(const char *limit)
-{
-	trace("allowed", "%s", limit);
-	count(limit);
 }
 
 /* The gateway counts from when it reads the request, which a stalled thread does late. */
@@ -65,37 +36,40 @@ static bool leaves_at_once(const struct client *client)
 	return now() - MAX(client->sent, stalled) < AT_ONCE_MS * MS;
 }
 
-/* The limit under which the write may execute once more; or NULL. */
-static const char *limit_of(const struct write *write, enum incident incident)
+/* The limit under which the write may execute once more. */
+static enum limit limit_of(const struct write *write, enum incident incident)
 {
 	const struct client *client = write->client;
 	bool is_idempotent = write->route->kind == IDEMPOTENT;
 
 	switch (incident) {
 	case WINDOW_PASSED:
-		return late_retry;
+		return LIMIT_LATE_RETRY;
 	case ERROR_AFTER_EFFECT:
 	case RESOLVED:
 	case PERMIT_SHARED:
-		return NULL;
+		return LIMIT_NONE;
 	case TOKEN_CHANGED:
-		return client->kind == &http_client || is_idempotent ? new_account : NULL;
+		return client->kind == &http_client || is_idempotent ? LIMIT_NEW_ACCOUNT
+								     : LIMIT_NONE;
 	case RESULT_DISCARDED:
-		return write->route->kind != GUARDED || client->run ? discarded : NULL;
+		return write->route->kind != GUARDED || client->run ? LIMIT_DISCARDED : LIMIT_NONE;
 	case REQUEST_UNREAD:
-		return write->route->kind != GUARDED && client->kind != &mcp_client ? overtaken
-										    : NULL;
+		return write->route->kind != GUARDED && client->kind != &mcp_client
+			       ? LIMIT_OVERTAKEN
+			       : LIMIT_NONE;
 	case CLIENT_LEFT:
-		return is_idempotent && (leaves_at_once(client) || write->uploads) ? rerun_unclear
-										   : NULL;
+		return is_idempotent && (leaves_at_once(client) || write->uploads)
+			       ? LIMIT_IDEMPOTENT_UNCLEAR
+			       : LIMIT_NONE;
 	default:
-		return is_idempotent ? rerun_unknown : NULL;
+		return is_idempotent ? LIMIT_IDEMPOTENT_UNKNOWN : LIMIT_NONE;
 	}
 }
 
 void note_incident(struct write *write, enum incident incident)
 {
-	const char *limit = limit_of(write, incident);
+	enum limit limit = limit_of(write, incident);
 
 	write->has_lost_outcome |= incident == OUTCOME_LOST;
 	if (incident == TOKEN_CHANGED)
@@ -107,14 +81,14 @@ void note_incident(struct write *write, enum incident incident)
 	    (incident == CLIENT_LEFT && write->route->method && leaves_at_once(write->client)))
 		write->closed_at_once[write->closed_count++ % EXCUSES_MAX] = write->client->sent;
 	if (incident == RESULT_DISCARDED && write->client->run && !write->task_gap)
-		write->task_gap = discarded;
+		write->task_gap = LIMIT_DISCARDED;
 	if (incident == RESULT_DISCARDED && write->client->kind == &remote_client &&
 	    write->last_effect)
 		write->last_effect->cancelled = now();
 	if (incident == RESOLVED)
-		write->task_gap = resolved;
+		write->task_gap = LIMIT_RESOLVED;
 	if (incident == ERROR_AFTER_EFFECT && !write->route->method)
-		write->task_gap = tool_error;
+		write->task_gap = LIMIT_TOOL_ERROR;
 	if (limit && write->excuse_count < COUNT_OF(write->excuses))
 		write->excuses[write->excuse_count++] = limit;
 }
@@ -137,14 +111,14 @@ static bool has_other_write_since(const struct write *write, int64_t since)
 }
 
 /* Equal creations are replayed in order, so one that is not received shifts the others. */
-static const char *excuse_by_task(const struct write *write)
+static enum limit excuse_by_task(const struct write *write)
 {
 	if (write->client->run && write->had_two_tokens)
-		return two_tokens;
-	return write->client->run && (write->intended > 1 || write->task_gap == tool_error) &&
+		return LIMIT_TWO_TOKENS;
+	return write->client->run && (write->intended > 1 || write->task_gap == LIMIT_TOOL_ERROR) &&
 			       route_is_creation(write->route)
 		       ? write->task_gap
-		       : NULL;
+		       : LIMIT_NONE;
 }
 
 static bool has_equal_lost_write(const struct write *write, int64_t since)
@@ -160,7 +134,7 @@ static bool has_equal_lost_write(const struct write *write, int64_t since)
 }
 
 /* In a run, a token does not show which client a request comes from. */
-static const char *excuse_by_token(const struct effect *effect)
+static enum limit excuse_by_token(const struct effect *effect)
 {
 	const struct write *write = effect->write;
 	const struct effect *last = write->last_effect;
@@ -169,46 +143,47 @@ static const char *excuse_by_token(const struct effect *effect)
 
 	if (write->permit_shared > earlier && (write->permit_for->arrived < write->permit_shared ||
 					       write->permit_for->arrived > effect->arrived))
-		return shared_permit; /* it was still unused */
+		return LIMIT_SHARED_PERMIT; /* it was still unused */
 	if (write->client->kind == &remote_client && write->token_changed > earlier &&
 	    last->cancelled && last->cancelled <= world.crashed)
-		return lost_reset;
+		return LIMIT_LOST_RESET;
 	if (write->client->kind == &mcp_client ||
 	    write->token_changed <= MIN(earlier, effect->requested))
-		return NULL;
+		return LIMIT_NONE;
 	for (int i = 0; i < EXCUSES_MAX && !write->client->has_task; i++) {
 		if (write->closed_at_once[i] == late->requested &&
 		    late->requested < MAX(earlier, effect->requested))
-			return no_wait;
+			return LIMIT_CLOSED_AT_ONCE;
 	}
 	if (write->client->kind == &remote_client)
-		return NULL;
+		return LIMIT_NONE;
 	if (has_equal_lost_write(write, earlier))
-		return both_lost;
-	return write->permit_shared > earlier ? shared_permit : NULL;
+		return LIMIT_BOTH_LOST;
+	return write->permit_shared > earlier ? LIMIT_SHARED_PERMIT : LIMIT_NONE;
 }
 
-static const char *excuse_idempotent(const struct effect *effect)
+static enum limit excuse_idempotent(const struct effect *effect)
 {
 	const struct write *write = effect->write;
 	const struct client *client = write->client;
 
 	if (client->connection && str_contains(client->connection->input, STR("effect-")))
-		return discarded; /* that result has crossed its cancellation */
+		return LIMIT_DISCARDED; /* that result has crossed its cancellation */
 	/* An earlier duplicate, or an equal step that was given up, is another write too. */
 	if (has_other_write_since(write, MIN(effect->requested, write->last_effect->requested)) ||
 	    write->overlapped >= client->step_began)
-		return rerun_followed;
+		return LIMIT_IDEMPOTENT_FOLLOWED;
 	if (traps_active_until() >= MIN(write->left - AT_ONCE_MS * MS, effect->requested) ||
 	    trap_active_until(TRAP_FAILED_COMMIT) > client->step_began)
-		return rerun_unclear;
+		return LIMIT_IDEMPOTENT_UNCLEAR;
 	if (effect->requested < write->left && write->answered > write->left &&
 	    client->sent > effect->requested)
-		return overtaken;
-	return world.clock_set_back > world.effects[0].requested ? rerun_clock : NULL;
+		return LIMIT_OVERTAKEN;
+	return world.clock_set_back > world.effects[0].requested ? LIMIT_IDEMPOTENT_CLOCK
+								 : LIMIT_NONE;
 }
 
-static const char *excuse_duplicate(const struct effect *effect)
+static enum limit excuse_duplicate(const struct effect *effect)
 {
 	struct write *write = effect->write;
 
@@ -216,13 +191,13 @@ static const char *excuse_duplicate(const struct effect *effect)
 		return excuse_idempotent(effect);
 	if (write->route->kind == REPEATABLE && effect->requested == write->confirmed &&
 	    write->last_effect->requested > write->confirmed)
-		return confirmed;
+		return LIMIT_CANCELLED_CONFIRMATION;
 	if (write->route->kind == REPEATABLE && write->last_effect->cancelled &&
 	    write->last_effect->cancelled <= world.crashed)
-		return lost_cancel;
+		return LIMIT_LOST_CANCELLATION;
 	if (effect->requested < write->last_effect->requested &&
 	    effect->requested < MIN(world.clock_set_back, world.clock_advanced))
-		return two_steps;
+		return LIMIT_CLOCK_BOTH_WAYS;
 	if (!write->excuse_count)
 		return excuse_by_token(effect) ? excuse_by_token(effect) : excuse_by_task(write);
 	if (write->route->kind == IDEMPOTENT) /* every retry that was waiting runs */
@@ -245,7 +220,7 @@ static void note_tokens(const struct effect *effect)
 void check_effect(const struct effect *effect)
 {
 	struct write *write = effect->write;
-	const char *limit;
+	enum limit limit;
 
 	if (!world.has_gateway || write->route->kind == READ)
 		return;
@@ -267,7 +242,8 @@ void check_effect(const struct effect *effect)
 	write->excused++;
 	write->overlapped = now();
 	/* The gateway may have resent the first request by itself, which no client would. */
-	write->resent += limit == new_account || limit == late_retry || limit == shared_permit;
+	write->resent += limit == LIMIT_NEW_ACCOUNT || limit == LIMIT_LATE_RETRY ||
+			 limit == LIMIT_SHARED_PERMIT;
 }
 
 /* A request that the gateway delays can miss the fault that stops it without the gateway. */
@@ -292,6 +268,16 @@ void note_lost_receipts(int64_t since)
 		world.effects[i].has_lost_receipt |= world.effects[i].delivered >= since;
 }
 
+void excuse_second_delivery(const struct client *client, const struct effect *effect,
+			    enum limit limit)
+{
+	if (client->has_task && route_is_creation(effect->write->route) &&
+	    effect->arrived < client->run_began)
+		report_expect(client, LIMIT_REPORTED_REPLAY);
+	else
+		allow(limit);
+}
+
 bool check_success(const struct client *client, struct effect *effect)
 {
 	bool had_lost_receipt;
@@ -309,7 +295,7 @@ bool check_success(const struct client *client, struct effect *effect)
 		if (!effect->overwritten || effect->overwritten >= client->step_began)
 			return true;
 		if (client->found_write_running && !delivered && effect->overwritten_by != client)
-			allow(joined);
+			allow(LIMIT_IDEMPOTENT_JOINED);
 		else
 			violate(false_success,
 				STR("that value was overwritten before the step began"));
@@ -318,11 +304,11 @@ bool check_success(const struct client *client, struct effect *effect)
 	if (client_lacks(client, effect) || !world.has_gateway)
 		return true;
 	if (delivered <= (route_is_creation(client->write->route) ? client->run_began : 0))
-		allow(undelivered);
+		excuse_second_delivery(client, effect, LIMIT_UNDELIVERED);
 	else if (had_lost_receipt && (client->kind->calls_tools || client->has_task))
-		allow(lost_receipt);
+		excuse_second_delivery(client, effect, LIMIT_LOST_RECEIPT);
 	else if (excuse_by_task(client->write))
-		allow(excuse_by_task(client->write));
+		excuse_second_delivery(client, effect, excuse_by_task(client->write));
 	else
 		violate(false_success, STR("that is the result of an earlier step"));
 	return false;

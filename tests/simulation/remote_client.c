@@ -69,7 +69,8 @@ static void post_next(struct client *client)
 
 	if (!client->connection)
 		client->connection = http_connect(client, on_response);
-	socket_write(client->connection, head_of(client, message));
+	client->head = head_of(client, message);
+	socket_write(client->connection, client->head);
 	if (client->handshake_step == STEP_CALL)
 		http_send_body(client, message);
 	else

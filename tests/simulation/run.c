@@ -59,11 +59,13 @@ static int create_shared_file(const struct client *client)
 	return fd;
 }
 
-static void attach(struct client *client)
+void run_attach(struct client *client)
 {
 	struct attach_hello hello = {.purpose = ATTACH_RUN};
 	int files[2];
 
+	if (client->control && !client->control->has_eof)
+		return;
 	if (!client->run_file)
 		client->run_file = create_shared_file(client);
 	files[RUN_FD_SHARED] = dup(client->run_file);
@@ -79,8 +81,7 @@ void run_hand_over(struct client *client, struct socket *socket)
 	const struct run_handover handover = {.target = target, .is_tunnel = true};
 	int fd = socket_give_to_gateway(socket);
 
-	if (!client->control || client->control->has_eof)
-		attach(client);
+	run_attach(client);
 	socket_take(client->control, SIZE_MAX); /* the replies to earlier handovers */
 	require(attach_message_send(client->control->fd, &handover, sizeof(handover), &fd, 1));
 }
@@ -89,6 +90,7 @@ void run_end(struct client *client)
 {
 	if (!client->run_file)
 		return;
+	report_check(client);
 	socket_close(client->control);
 	close(client->run_file);
 	client->control = NULL;

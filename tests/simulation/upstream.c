@@ -190,8 +190,7 @@ struct work *upstream_begin(struct socket *socket, int account, struct str route
 	if (work->fault[LOSE_REQUEST] || work->fault[LOSE_RESPONSE] || work->fault[FAIL_BEFORE] ||
 	    work->fault[FAIL_AFTER] || work->fault[LATENCY] > UPSTREAM_TIMEOUT_MS * 9 / 10)
 		note_incident(write, OUTCOME_LOST);
-	if (world.names_writes)
-		named_check_arrival(work);
+	unnamed_check_arrival(work);
 	write->faults = NULL;
 	write->arrived = now();
 	write->at_upstream++;
@@ -260,7 +259,7 @@ bool upstream_accept(struct socket *socket)
 	socket->on_ready = on_request;
 	if (refused) {
 		refused->rejected++;
-		world.refused = now();
+		unnamed_note_refusal();
 		trace("upstream", "refuses a connection");
 		socket_close(socket);
 	}

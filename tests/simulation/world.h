@@ -6,6 +6,7 @@
 #ifndef SIMULATION_WORLD_H
 #define SIMULATION_WORLD_H
 
+#include "exceptions.h"
 #include "script.h"
 
 #include "mcp/protocol/span.h"
@@ -52,9 +53,9 @@ struct write {
 	struct effect *last_effect;
 
 	/* properties.c */
-	int excused, resent;  /* duplicates that a limit allows */
-	const char *task_gap; /* the limit that keeps its task from replaying an effect; or NULL */
-	const char *excuses[EXCUSES_MAX]; /* each allows one duplicate */
+	int excused, resent;		 /* duplicates that a limit allows */
+	enum limit task_gap;		 /* that keeps its task from replaying an effect */
+	enum limit excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
 	bool has_lost_outcome;
 	bool had_two_tokens; /* in a run that had its result, it ran again with a new token */
@@ -66,7 +67,6 @@ struct write {
 
 	/* named.c */
 	int64_t began;
-	struct str arrivals; /* when each request that reached the upstream was sent */
 };
 
 /* One execution at the upstream. */
@@ -131,12 +131,14 @@ struct client {
 	int tries;		  /* of this step, in this run */
 	const struct line *attempt;
 	bool is_waiting, is_querying;
+	struct str head;      /* of the latest HTTP request */
 	struct reply reply;   /* the latest */
 	struct str permitted; /* the operations that the operator let this step repeat */
 
-	struct socket *connection, *control; /* or NULL */
-	int run_file;			     /* see run.c; or 0 */
-	int call_id;			     /* of the latest JSON-RPC request */
+	struct socket *connection, *control;   /* or NULL */
+	int run_file;			       /* see run.c; or 0 */
+	struct false_success *false_successes; /* see report.c */
+	int call_id;			       /* of the latest JSON-RPC request */
 
 	/* remote_client.c */
 	struct str call, session; /* the call waits for the handshake */
@@ -155,7 +157,7 @@ struct step_state {
 
 struct counters {
 	struct counter {
-		char name[96];
+		char name[128];
 		uint64_t value;
 	} list[COUNTERS_MAX];
 };
@@ -171,11 +173,13 @@ extern struct world {
 	struct str deletions; /* the labels of the executed DELETE requests, each in quotes */
 	int client_count, write_count, effect_count;
 	struct write *unreachable_for; /* the upstream refuses the next connection; or NULL */
-	int64_t refused;	       /* when it last did */
-	bool fails_handshake;	       /* the remote server, once */
+
+	bool fails_handshake; /* the remote server, once */
 	int64_t clock_offset_ms, clock_advanced, clock_set_back, crashed;
 	int pending;	       /* clients, restarts and messages that the history waits for */
 	const char *violation; /* the first; or NULL */
+	bool has_met[LIMIT_COUNT];
+	struct sent_request *unnamed; /* see unnamed.c */
 	struct counters *counters;
 } world;
 
@@ -302,7 +306,16 @@ void remote_introduce(struct client *client, int account);
 void remote_end(struct client *client);
 void run_hand_over(struct client *client, struct socket *socket);
 void run_describe_task(const struct client *client, struct attach_hello *hello);
+/* Unless it is attached. */
+void run_attach(struct client *client);
 void run_end(struct client *client);
+
+/* report.c */
+
+/* The current step got a success without its effect, so its run's report must name the write. */
+void report_expect(const struct client *client, enum limit cause);
+/* When the run ends. */
+void report_check(struct client *process);
 
 /* named.c */
 
@@ -311,9 +324,18 @@ void named_generate(uint64_t seed, struct script *out);
 void named_describe(struct attach_hello *hello);
 /* The members of the current attempt's body or arguments. */
 struct str named_fields(const struct client *client);
-void named_check_arrival(const struct work *work);
+
 void named_check_effect(const struct effect *effect);
 void named_receive(struct client *client, const struct reply *reply);
+
+/* unnamed.c. The first three ignore all but the unnamed writes under --only. */
+
+void unnamed_note_request(const struct client *client, struct str body);
+void unnamed_check_arrival(const struct work *work);
+void unnamed_check_end(void);
+void unnamed_check_reply(const struct client *client, const struct reply *reply);
+void unnamed_note_crash(void);
+void unnamed_note_refusal(void);
 
 /* operator.c */
 
@@ -329,7 +351,6 @@ void operator_dismiss(struct client *client);
 /* properties.c */
 
 void violate(const char *property, struct str detail);
-void allow(const char *limit);
 
 /* What happened to a write, as far as a documented limit depends on it. */
 enum incident {
@@ -352,6 +373,9 @@ void check_effect(const struct effect *effect);
 void check_session(const struct work *work);
 bool is_refused_as_repeat(const struct client *client, const struct reply *reply);
 void check_reply(const struct client *client, const struct reply *reply);
+/* The client takes one effect for two. If an earlier run made it, the report must say so. */
+void excuse_second_delivery(const struct client *client, const struct effect *effect,
+			    enum limit limit);
 /* False: the effect does not finish the step. */
 bool check_success(const struct client *client, struct effect *effect);
 void check_against_direct(const struct write *write, const struct write *direct);

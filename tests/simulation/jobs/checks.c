@@ -2,7 +2,8 @@
  * The properties of a job, judged from what it and the upstream saw.
  *
  * Each exception is a limit that the manual documents. It ends the history, because a job that has
- * taken a wrong result cannot correct it.
+ * taken a wrong result cannot correct it. A run whose report must name that result goes on to its
+ * end.
  */
 #include "job.h"
 
@@ -12,11 +13,6 @@ static const char exactly_once[] = "5. A restarted job has each effect exactly o
 static const char right_result[] = "6. Each step of a job gets a result of its own";
 static const char finishes[] = "7. A job finishes once its faults are resolved";
 static const char window[] = "8. Retries prolong the hold of a guarded write, and of no other";
-
-static const char lost_receipt[] = "limit: a crash just after a response (concepts.md)";
-static const char one_user[] = "limit: a second credential looks like a new token (tasks.md)";
-static const char after_delete[] = "limit: a killed run's write arrives after a DELETE (tasks.md)";
-static const char late_retry[] = "limit: a late retry (concepts.md)";
 
 static struct job_checks {
 	int64_t disturbed, recovered; /* the latest fault, and the latest recovery */
@@ -41,7 +37,7 @@ static int64_t wall_ms(void)
 	return world.clock_offset_ms + now() / MS;
 }
 
-static void stop_at(const char *limit)
+static void stop_at(enum limit limit)
 {
 	allow(limit);
 	checks.has_met_limit = true;
@@ -132,12 +128,12 @@ void job_check_effect(const struct effect *effect)
 	if (write->effects == 1)
 		checks_of(write)->held_ms = wall_ms();
 	else if (write->last_effect->deleted && effect->requested < write->last_effect->requested)
-		stop_at(after_delete);
+		stop_at(LIMIT_JOB_AFTER_DELETE);
 	if (checks.has_met_limit || kind <= IDEMPOTENT || (has_window && kind == REPEATABLE) ||
 	    is_ever_deleted(write) || write->effects <= write->intended)
 		return;
 	if (has_window && wall_ms() - checks_of(write)->held_ms >= REPEAT_WINDOW_MS)
-		stop_at(late_retry);
+		stop_at(LIMIT_JOB_LATE_RETRY);
 	else
 		violate(has_window ? window : exactly_once,
 			text_of("%s has %d effects, but the job wants %d", write->name,
@@ -204,9 +200,10 @@ static void check_result(const struct job_run *run, const struct client *thread,
 		violate(right_result, STR("the operator asked for a new result"));
 	} else if (write->route->kind != ONCE && has_result(run, effect)) {
 		if (effect->has_lost_receipt)
-			stop_at(lost_receipt);
+			excuse_second_delivery(thread, effect, LIMIT_LOST_RECEIPT);
 		else
 			violate(right_result, STR("that is the result of an earlier step"));
+		checks.has_met_limit = true;
 	}
 	effect->delivered = now();
 	effect->has_lost_receipt |= world.is_gateway_down && world.has_lost_receipts;
@@ -229,13 +226,32 @@ static void check_redelivery(const struct client *thread, const struct reply *re
 		violate(right_result, text_of("%s is refused, and not replayed", write->name));
 }
 
-bool job_check_reply(const struct job_run *run, const struct client *thread,
+/* Until a run has used both, a second user's opaque token looks like the first user's new one. */
+static void check_other_user(const struct client *thread, const struct reply *reply)
+{
+	const struct write_checks *own = checks_of(thread->write);
+	bool is_known = (own->second_user && own->second_user <= thread->sent) ||
+			(own->known_user && own->known_user <= thread->sent);
+
+	if (!job_option(TASK) || job_option(NAMED_USERS) || (is_known && !checks.has_met_limit) ||
+	    !have_same_content(reply->effect->write, thread->write))
+		violate(right_result,
+			text_of("that is the result of %s", reply->effect->write->name));
+	else if (reply->is_success)
+		report_expect(thread, LIMIT_REPORTED_OTHER_USER);
+	checks.has_met_limit = true;
+}
+
+bool job_has_met_limit(void)
+{
+	return checks.has_met_limit;
+}
+
+void job_check_reply(const struct job_run *run, const struct client *thread,
 		     const struct reply *reply)
 {
 	const struct write *write = thread->write;
 	struct effect *effect = reply->effect;
-	int64_t second_user = checks_of(write)->second_user;
-	int64_t known_user = checks_of(write)->known_user;
 
 	if (thread->deleting || write->route->kind <= IDEMPOTENT) {
 		if (is_refused_as_repeat(thread, reply))
@@ -247,25 +263,17 @@ bool job_check_reply(const struct job_run *run, const struct client *thread,
 	if (strcmp(reply->status, "429") == 0)
 		note_refused_user(run, write);
 	if (effect && effect->write->account != write->account) {
-		if (job_option(TASK) && !job_option(NAMED_USERS) &&
-		    have_same_content(effect->write, write) &&
-		    (!second_user || second_user > thread->sent) &&
-		    (!known_user || known_user > thread->sent))
-			stop_at(one_user);
-		else
-			violate(right_result,
-				text_of("that is the result of %s", effect->write->name));
+		check_other_user(thread, reply);
 	} else if (reply->is_success && (!effect || effect->write != write)) {
 		violate(right_result, text_of("that is no result of %s", write->name));
-	} else if (reply->is_success && !thread->deleting) {
+	} else if (reply->is_success && !thread->deleting && !checks.has_met_limit) {
 		check_result(run, thread, effect);
 	}
-	return !checks.has_met_limit;
 }
 
 void job_check_failure(const struct client *thread)
 {
-	if (!job_option(QUEUE) &&
+	if (!job_option(QUEUE) && !checks.has_met_limit &&
 	    checks.recovered > MAX(checks.disturbed, MAX(world.crashed, traps_active_until())))
 		violate(finishes, text_of("%s fails without a fault", thread->write->name));
 }

@@ -139,7 +139,7 @@ static void end_run(struct job_run *run)
 	run->busy_threads = 0;
 	if (job.copies[0].busy_threads || job.copies[1].busy_threads)
 		return;
-	if (job_option(QUEUE) && job.runs >= DELIVERIES)
+	if (job_has_met_limit() || (job_option(QUEUE) && job.runs >= DELIVERIES))
 		job_stop();
 	else if (job_option(QUEUE) || job.copies[0].has_failed || job.copies[1].has_failed)
 		recovery_resolve();
@@ -156,7 +156,10 @@ static void kill_run(void *argument)
 	count("job: is killed");
 	job_note_kill(run);
 	close_run(run);
-	schedule_run(run);
+	if (job_has_met_limit())
+		job_stop();
+	else
+		schedule_run(run);
 }
 
 static struct effect *previous_result(const struct job_run *run, const struct line *step)
@@ -217,6 +220,7 @@ static void start_run(void *argument)
 			.name = text_of("run %d.%d", job.runs, i).at,
 			.token = job_option(SAME_TOKEN) ? 0 : job.runs,
 			.run = job.runs,
+			.run_began = now(),
 			.process = run->threads,
 			.has_task = job_option(TASK),
 		};
@@ -274,8 +278,7 @@ void job_receive(struct client *thread, const struct reply *reply)
 {
 	struct job_run *run = run_of(thread);
 
-	if (!job_check_reply(run, thread, reply))
-		return;
+	job_check_reply(run, thread, reply);
 	if (job_option(STOPS_IF_HELD) && str_equal(reply->problem, STR("possible-repeat"))) {
 		job_check_finished();
 		job_stop();

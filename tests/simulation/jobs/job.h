@@ -55,8 +55,8 @@ void job_note_recovery(void);
 void job_note_kill(const struct job_run *run);
 void job_note_permit(struct write *write);
 void job_check_effect(const struct effect *effect);
-/* False: the job has stopped. */
-bool job_check_reply(const struct job_run *run, const struct client *thread,
+bool job_has_met_limit(void);
+void job_check_reply(const struct job_run *run, const struct client *thread,
 		     const struct reply *reply);
 void job_check_failure(const struct client *thread);
 void job_check_finished(void);
