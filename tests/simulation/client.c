@@ -205,7 +205,8 @@ static void begin_step(void *argument)
 static void begin_attempt(struct client *client)
 {
 	static const struct line no_faults;
-	int number = client->is_querying ? 0 : ++state_of(client)->attempts;
+	int number =
+		client->is_querying || world.is_in_earlier_task ? 0 : ++state_of(client)->attempts;
 
 	client->attempt = number && number < line_skip(client->step) - client->step
 				  ? client->step + number

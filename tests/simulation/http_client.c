@@ -57,6 +57,11 @@ static void on_response(void *argument)
 	}
 }
 
+static const char *host_of(const struct client *client)
+{
+	return client->write ? route_host(client->write->route) : UPSTREAM_HOST;
+}
+
 struct socket *http_connect(struct client *client, event_fn *on_ready)
 {
 	struct socket *socket = socket_pair(on_ready, client);
@@ -66,7 +71,7 @@ struct socket *http_connect(struct client *client, event_fn *on_ready)
 	else if (world.is_gateway_down)
 		socket_close(socket->peer);
 	else if (client->kind->is_intercepted)
-		run_hand_over(client->process, socket->peer);
+		run_hand_over(client->process, host_of(client), socket->peer);
 	else
 		gateway_accept(socket->peer);
 	return socket;
@@ -85,9 +90,9 @@ struct str http_head(const struct client *client, const char *method, const char
 			       "20260101/r/ecs/aws4_request, Signature=%d\r\n%s\r\n",
 			       method, path, client->account, client->token,
 			       client->write->attempts, headers);
-	return text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
+	return text_of("%s /%s HTTP/1.1\r\nHost: %s\r\n"
 		       "Authorization: Bearer account-%d-token-%d%s\r\n%s\r\n",
-		       method, path, client->account, client->token,
+		       method, path, host_of(client), client->account, client->token,
 		       client->line->option[NAMED_USERS] ? claims[client->account] : "", headers);
 }
 
@@ -132,7 +137,7 @@ void http_send_body(struct client *client, struct str body)
 
 static struct str body_of(const struct write *write, struct str key)
 {
-	if (world.names_writes)
+	if (world.names_writes || write->client->line->option[REWORDS])
 		return text_of("{%s}", named_fields(write->client).at);
 	if (world.script->lines->option[CLIENT_TOKENS])
 		return text_of("{\"item\":%d,\"ClientToken\":\"%s\"}", write->item, key.at);
@@ -159,6 +164,8 @@ static void send_request(struct client *client)
 					     ? text_of("%s%s\r\n", before_key, key.at).at
 					     : "");
 
+	if (write->route->header)
+		headers = text_of("%s%s", headers.at, write->route->header);
 	if (client->deleting && client->step->option[IN_VAIN]) {
 		send_head(client, "DELETE", write->route->name,
 			  text_of("X-Keeps: effect-%d %s\r\n", client->deleting->id, body.at).at);
@@ -169,7 +176,7 @@ static void send_request(struct client *client)
 			  text_of("%s/effect-%d", write->route->name, client->deleting->id).at,
 			  headers.at);
 	else
-		send_head(client, write->route->method, write->route->name, headers.at);
+		send_head(client, write->route->method, route_target(write->route), headers.at);
 	http_send_body(client, body);
 }
 

@@ -69,7 +69,7 @@ struct str named_fields(const struct client *client)
 	int step = step_number(client->step);
 
 	return text_of("\"item\":%d,\"memo\":\"wording %d\"", client->write->item,
-		       world.steps[step].key_version);
+		       world.is_job ? client->run : world.steps[step].key_version);
 }
 
 static bool has_same_key(const struct write *a, const struct write *b)

@@ -37,7 +37,7 @@ static bool names(const struct report_item *line, const struct false_success *su
 	return (success->cause == LIMIT_REPORTED_REPLAY ? line->kind == REPORT_TASK_REPLAYED
 							: warns) &&
 	       strcmp(line->place.method, route->method ? route->method : TOOL_CALL_METHOD) == 0 &&
-	       strcmp(line->place.path + (route->method != NULL), route->name) == 0;
+	       strcmp(line->place.path + (route->method != NULL), route_target(route)) == 0;
 }
 
 /* A line stands for as many writes as it counts. */

@@ -1,6 +1,8 @@
 /* The upstream's API and tools, and what the gateway is told about them. */
 #include "world.h"
 
+#define REFUNDS "sales/7/refunds"
+
 const struct endpoint routes[] = {
 	{"search", READ, "POST"},
 	{"title", IDEMPOTENT, "PUT"},
@@ -21,6 +23,14 @@ const struct endpoint routes[] = {
 	{"notes", REPEATABLE, "POST", .has_probe = true, .has_marker = true},
 	{"state", IDEMPOTENT, "POST", .has_pattern = true},
 	{"transfers", GUARDED, "POST", .is_named = true}, /* --only overrides its action */
+	{"create_page", GUARDED},
+	{"refunds", REPEATABLE, "POST", .target = REFUNDS},
+	{"other_path", REPEATABLE, "POST", .target = "sales/8/refunds"},
+	{"other_query", REPEATABLE, "POST", .target = REFUNDS "?reason=late"},
+	{"other_method", REPEATABLE, "PATCH", .target = REFUNDS},
+	{"other_host", REPEATABLE, "POST", .target = REFUNDS, .host = SECOND_HOST},
+	{"other_tenant", REPEATABLE, "POST", .target = REFUNDS, .header = "Stripe-Account: b\r\n"},
+	{"other_currency", REPEATABLE, "POST", .target = REFUNDS, .header = "X-Currency: EUR\r\n"},
 };
 const int route_count = COUNT_OF(routes);
 
@@ -35,6 +45,7 @@ const char gateway_configuration[] =
 	"outbox: {first_pause: 100ms}\n"
 	"upstreams:\n"
 	"  default: {url: 'http://" UPSTREAM_HOST "', timeout: 1s}\n"
+	"  second: {url: 'http://" SECOND_HOST "', timeout: 1s}\n"
 	"actions:\n"
 	"  issues.create: {route: POST /issues}\n"
 	"  transfers.create: {route: POST /transfers, natural: true}\n"
@@ -76,6 +87,32 @@ int route_status(const struct endpoint *route)
 	if (route->status)
 		return route->status;
 	return route->kind >= REPEATABLE ? 201 : 200;
+}
+
+const char *route_target(const struct endpoint *route)
+{
+	return route->target ? route->target : route->name;
+}
+
+const char *route_host(const struct endpoint *route)
+{
+	return route->host ? route->host : UPSTREAM_HOST;
+}
+
+/* The later rows are the more specific ones. */
+const struct endpoint *route_of_request(struct str request)
+{
+	struct str target = str_after(request, STR(" /"));
+
+	target.len = str_find(target, ' ');
+	for (const struct endpoint *route = routes + route_count - 1; route > routes; route--) {
+		if (route->target && str_equal(target, str_from(route->target)) &&
+		    str_starts_with(request, str_from(route->method)) &&
+		    str_contains(request, str_from(route_host(route))) &&
+		    (!route->header || str_contains(request, str_from(route->header))))
+			return route;
+	}
+	return route_named(str_cut(target, str_find(target, '/')));
 }
 
 const struct endpoint *route_named(struct str name)

@@ -8,8 +8,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-static const struct run_target target = {.host = {.name = UPSTREAM_HOST, .port = 80}};
-
 static struct str run_id(const struct client *client)
 {
 	return text_of("run_%013d%013d", client->index, client->run);
@@ -19,7 +17,11 @@ void run_describe_task(const struct client *client, struct attach_hello *hello)
 {
 	if (!client->has_task)
 		return;
-	snprintf(hello->task.id, sizeof(hello->task.id), "task %d", client->index);
+	snprintf(hello->task.id, sizeof(hello->task.id), "acme/billing/monthly-invoices/task-%d",
+		 client->index +
+			 (world.is_in_earlier_task && client->line->option[AFTER_OTHER_TASK]));
+	if (client->line->option[AFTER_OTHER_ACCOUNT])
+		gateway_create_key(world.is_in_earlier_task ? "sales" : "support", hello->key);
 	snprintf(hello->task.run, sizeof(hello->task.run), "%s", run_id(client).at);
 	hello->task.is_exact = client->line->option[EXACT];
 	hello->task.key.bytes[0] = client->line->option[FRESH_RUNNERS] != 0;
@@ -76,11 +78,12 @@ void run_attach(struct client *client)
 	client->control = gateway_attach(&hello, files, COUNT_OF(files));
 }
 
-void run_hand_over(struct client *client, struct socket *socket)
+void run_hand_over(struct client *client, const char *host, struct socket *socket)
 {
-	const struct run_handover handover = {.target = target, .is_tunnel = true};
+	struct run_handover handover = {.target.host.port = 80, .is_tunnel = true};
 	int fd = socket_give_to_gateway(socket);
 
+	snprintf(handover.target.host.name, sizeof(handover.target.host.name), "%s", host);
 	run_attach(client);
 	socket_take(client->control, SIZE_MAX); /* the replies to earlier handovers */
 	require(attach_message_send(client->control->fd, &handover, sizeof(handover), &fd, 1));

@@ -37,20 +37,26 @@ enum option {
 	QUEUE, /* it has no task, and a queue delivers it again and again */
 	THREADS,
 	TWO_COPIES,
-	SKIPS_EXISTING,	 /* it first lists what the upstream has */
-	CARRIES_ON,	 /* after a failed step */
-	RETRIES,	 /* each failed request once, as an SDK does */
-	RANDOM_KEYS,	 /* each run draws new idempotency keys */
-	SAME_TOKEN,	 /* in every run */
-	FRESH_RUNNERS,	 /* its task has a secret, and some runs start with an empty store */
-	LATE_RESTARTS,	 /* after the repeat window */
-	SDK_KEYS,	 /* its keys have an SDK's prefix */
-	OTHER_HEADER,	 /* they have its own prefix, and go in X-Idempotency-Key */
-	ADDS_IDEMPOTENT, /* its first run lacks --idempotent */
-	CLIENT_TOKENS,	 /* it signs for AWS, and its keys are client tokens */
-	DECLINED,	 /* RATE_LIMIT gives 402, which is final */
-	NAMED_USERS,	 /* its tokens are JWTs with a subject */
-	STOPS_IF_HELD,	 /* which is then its right end */
+	SKIPS_EXISTING,	     /* it first lists what the upstream has */
+	CARRIES_ON,	     /* after a failed step */
+	RETRIES,	     /* each failed request once, as an SDK does */
+	RANDOM_KEYS,	     /* each run draws new idempotency keys */
+	SAME_TOKEN,	     /* in every run */
+	FRESH_RUNNERS,	     /* its task has a secret, and some runs start with an empty store */
+	LATE_RESTARTS,	     /* after the repeat window */
+	SDK_KEYS,	     /* its keys have an SDK's prefix */
+	OTHER_HEADER,	     /* they have its own prefix, and go in X-Idempotency-Key */
+	ADDS_IDEMPOTENT,     /* its first run lacks --idempotent */
+	CLIENT_TOKENS,	     /* it signs for AWS, and its keys are client tokens */
+	DECLINED,	     /* RATE_LIMIT gives 402, which is final */
+	NAMED_USERS,	     /* its tokens are JWTs with a subject */
+	STOPS_IF_HELD,	     /* which is then its right end */
+	UNATTENDED,	     /* it has no operator and need not finish, but must repeat nothing */
+	REWORDS,	     /* each write in each run */
+	DAYS_LATER,	     /* its last run, or each restart if it is unattended */
+	AFTER_OTHER_TASK,    /* which has made the same writes */
+	AFTER_OTHER_ACCOUNT, /* likewise, under the same task ID */
+	AFTER_EXPIRY,	     /* of its own task, likewise */
 
 	/* of a client with declared rules (see declared/declared.h) */
 	API_KEYS, /* of the first client: accounts come from the gateway's API keys */
@@ -98,6 +104,7 @@ enum option {
 	DELETE,	 /* the item that the step before it created */
 	IN_VAIN, /* with DELETE: of the whole route, but the upstream keeps the item */
 	REDO,	 /* when the job has finished, the operator asks for this write once more */
+	ADDED,	 /* to the job when it has finished */
 
 	/* of an attempt: the client */
 	TIMEOUT,

@@ -53,7 +53,7 @@ void tool_call(struct client *client)
 	struct str arguments = text_of("\"item\":%d", client->write->item);
 	struct str key = client_key(client);
 
-	if (world.names_writes)
+	if (world.names_writes || client->line->option[REWORDS])
 		arguments = named_fields(client);
 	if (client->line->option[NEW_KEYS])
 		arguments = text_of("%s,\"idempotency_key\":\"try-%d\"", arguments.at,

@@ -236,7 +236,7 @@ static void on_request(void *socket)
 		tools_serve_post(socket, request);
 	else if (request.len)
 		upstream_begin(socket, number_after(request, "account-"),
-			       str_cut(target, str_find(target, '/')), request)
+			       str_from(route_of_request(request)->name), request)
 			->key = world.script->lines->option[CLIENT_TOKENS]
 					? unquoted(SPAN_AT(http_body(request), "ClientToken"))
 					: http_header(request, "Idempotency-Key");

@@ -12,6 +12,7 @@
 #include "mcp/protocol/span.h"
 
 #define UPSTREAM_HOST "upstream.invalid"
+#define SECOND_HOST   "second.invalid"
 #define REMOTE_PATH   "agents"
 
 enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, COUNTERS_MAX = 128, SIDE_SOCKETS_MAX = 8 };
@@ -31,6 +32,8 @@ struct endpoint {
 	bool has_pattern; /* an option of `run` gives it its kind */
 	bool is_named;	  /* under --only, by its item */
 	int status;	  /* of a success; 0: the usual one */
+	/* Of routes that differ in only one of these or the method; or NULL. */
+	const char *target, *header, *host;
 };
 
 /* The equal steps of one client, and all that was seen of them. Times are 0 until then. */
@@ -88,6 +91,7 @@ struct effect {
 	const char *fields;    /* that a scan needs, each after a comma */
 	int label;	       /* of its request */
 	int64_t deleted;       /* or 0 */
+	bool is_of_earlier_task;
 };
 
 /* A response, in terms that HTTP and MCP share. */
@@ -165,7 +169,8 @@ struct counters {
 extern struct world {
 	const struct script *script;
 	bool is_job, names_writes, has_gateway, is_gateway_down;
-	bool has_lost_receipts; /* in the last crash */
+	bool is_in_earlier_task; /* see AFTER_OTHER_TASK; it meets no faults */
+	bool has_lost_receipts;	 /* in the last crash */
 	struct client clients[CLIENTS_MAX];
 	struct step_state steps[LINES_MAX];
 	struct write writes[LINES_MAX];
@@ -209,6 +214,9 @@ extern const struct endpoint routes[];
 extern const int route_count;
 extern const char gateway_configuration[];
 const struct endpoint *route_named(struct str name);
+const struct endpoint *route_of_request(struct str request);
+const char *route_target(const struct endpoint *route);
+const char *route_host(const struct endpoint *route);
 int route_status(const struct endpoint *route);
 /* docs/guide/tasks.md, "What a task remembers". A restarted task asks for the others anew. */
 bool route_is_creation(const struct endpoint *route);
@@ -304,7 +312,7 @@ bool is_in_handshake(const struct client *client);
 /* Connects with a credential, which shows the gateway that it is not a renewed token. */
 void remote_introduce(struct client *client, int account);
 void remote_end(struct client *client);
-void run_hand_over(struct client *client, struct socket *socket);
+void run_hand_over(struct client *client, const char *host, struct socket *socket);
 void run_describe_task(const struct client *client, struct attach_hello *hello);
 /* Unless it is attached. */
 void run_attach(struct client *client);

@@ -105,14 +105,16 @@ static int live_effects(const struct write *write)
 	int live = 0;
 
 	for (int i = 0; i < world.effect_count; i++)
-		live += world.effects[i].write == write && !world.effects[i].deleted;
+		live += world.effects[i].write == write && !world.effects[i].deleted &&
+			!world.effects[i].is_of_earlier_task;
 	return live;
 }
 
 static bool is_ever_deleted(const struct write *write)
 {
 	for (const struct line *line = world.script->lines; line->level; line++) {
-		if (line->option[DELETE] && world.steps[step_number(line)].write == write)
+		if (line->option[DELETE] && !line->option[IN_VAIN] &&
+		    world.steps[step_number(line)].write == write)
 			return true;
 	}
 	return false;
@@ -196,6 +198,9 @@ static void check_result(const struct job_run *run, const struct client *thread,
 				STR("that value was overwritten before the step began"));
 	} else if (effect->deleted && effect->deleted < thread->step_began) {
 		violate(right_result, STR("that item was deleted before the step began"));
+	} else if (job_option(OTHER_HEADER) &&
+		   effect->key_number % LINES_MAX != step_number(thread->step)) {
+		violate(right_result, STR("that is the result of another idempotency key"));
 	} else if (effect == checks_of(write)->replaced) {
 		violate(right_result, STR("the operator asked for a new result"));
 	} else if (write->route->kind != ONCE && has_result(run, effect)) {
@@ -262,7 +267,9 @@ void job_check_reply(const struct job_run *run, const struct client *thread,
 	}
 	if (strcmp(reply->status, "429") == 0)
 		note_refused_user(run, write);
-	if (effect && effect->write->account != write->account) {
+	if (effect && effect->is_of_earlier_task) {
+		violate(right_result, STR("that is the result of another task"));
+	} else if (effect && effect->write->account != write->account) {
 		check_other_user(thread, reply);
 	} else if (reply->is_success && (!effect || effect->write != write)) {
 		violate(right_result, text_of("that is no result of %s", write->name));
@@ -273,7 +280,7 @@ void job_check_reply(const struct job_run *run, const struct client *thread,
 
 void job_check_failure(const struct client *thread)
 {
-	if (!job_option(QUEUE) && !checks.has_met_limit &&
+	if (!job_option(QUEUE) && !job_option(UNATTENDED) && !checks.has_met_limit &&
 	    checks.recovered > MAX(checks.disturbed, MAX(world.crashed, traps_active_until())))
 		violate(finishes, text_of("%s fails without a fault", thread->write->name));
 }

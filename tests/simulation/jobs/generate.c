@@ -5,6 +5,10 @@ enum { ROWS_MAX = 6, FAULTS_USED = 3 };
 
 static const char *const api_routes[] = {"comments", "charges", "charges", "messages", "issues",
 					 "payments", "orders",	"payouts", "invoices", "state"};
+/* Each differs from "refunds" in one part. The first does so by its idempotency key. */
+static const char *const similar_routes[] = {"refunds",	      "other_path", "other_query",
+					     "other_method",  "other_host", "other_tenant",
+					     "other_currency"};
 static const enum option habits[] = {KEEP_ALIVE, LATE_RECEIPTS, MODERN,		SESSIONS,
 				     STREAMS,	 TWO_COPIES,	SKIPS_EXISTING, CARRIES_ON,
 				     RETRIES,	 RANDOM_KEYS,	SAME_TOKEN,	LATE_RESTARTS};
@@ -26,11 +30,22 @@ static const enum option faults[] = {RATE_LIMIT,
 				     FIRST_TRAP + TRAP_STALL_AFTER_WRITE};
 
 /* What a job has besides rows that all differ. */
-enum theme { PLAIN, IDENTICAL_ROWS, SEVERAL_USERS, RECREATION, PERMIT, REDELIVERY, THEME_COUNT };
+enum theme {
+	PLAIN,
+	IDENTICAL_ROWS,
+	SEVERAL_USERS,
+	RECREATION,
+	PERMIT,
+	REDELIVERY,
+	SIMILAR_ROW,
+	NO_OPERATOR,
+	THEME_COUNT
+};
 
 struct job_generator {
 	uint64_t state;
 	enum theme theme;
+	const char *similar; /* a route */
 	enum option faults[FAULTS_USED];
 	struct line *next;
 };
@@ -60,8 +75,23 @@ static struct line *add_step(struct job_generator *generator, const struct line 
 		draw(generator, attempt, LATENCY, 2);
 		draw(generator, attempt,
 		     generator->faults[random_below(&generator->state, FAULTS_USED)], 2);
+		if (generator->theme == NO_OPERATOR && row->route->method &&
+		    row->route->kind >= GUARDED && one_in(generator, 6))
+			attempt->option[FAIL_AFTER] = attempt->option[RPC_ERROR] = 1;
 	}
 	return step;
+}
+
+/* The added row comes first, where it would get the other's result if the two were confused. */
+static void add_similar_rows(struct job_generator *generator, struct line *job, struct line row)
+{
+	row.route =
+		route_named(str_from(job->kind->calls_tools ? "create_page" : generator->similar));
+	add_step(generator, &row)->option[ADDED] = 1;
+	job->option[OTHER_HEADER] = row.route == route_named(STR("refunds"));
+	job->option[UNATTENDED] = row.route == route_named(STR("other_currency"));
+	row.route = route_named(job->kind->calls_tools ? STR("create_issue") : STR("refunds"));
+	add_step(generator, &row);
 }
 
 static void add_special_row(struct job_generator *generator, const struct line *row)
@@ -69,10 +99,11 @@ static void add_special_row(struct job_generator *generator, const struct line *
 	enum theme theme = generator->theme;
 
 	add_step(generator, row)->option[REDO] = theme == PERMIT;
-	if (theme == RECREATION) {
+	if (theme == RECREATION || (theme == NO_OPERATOR && one_in(generator, 3))) {
 		struct line *step = add_step(generator, row);
 
 		step->option[DELETE] = 1;
+		step->option[IN_VAIN] = theme == NO_OPERATOR;
 		step->option[KEY] = 0;
 	}
 	if (theme == IDENTICAL_ROWS)
@@ -101,6 +132,13 @@ static void add_job(struct job_generator *generator)
 	for (int i = 0; i < FAULTS_USED; i++)
 		generator->faults[i] = faults[random_below(state, COUNT_OF(faults))];
 	draw(generator, job, FRESH_RUNNERS, 6);
+	draw(generator, job, DAYS_LATER, 4);
+	draw(generator, job, AFTER_OTHER_TASK + (unsigned)random_below(state, 3), 6);
+	if (generator->theme == NO_OPERATOR) {
+		job->option[UNATTENDED] = 1;
+		draw(generator, job, REWORDS, 2);
+		job->option[EXACT] &= !job->option[REWORDS];
+	}
 	row.option[KEY] = job->option[RANDOM_KEYS] || one_in(generator, 8);
 	for (; row.option[ITEM] < rows; row.option[ITEM]++) {
 		if (job->kind->calls_tools)
@@ -110,7 +148,9 @@ static void add_job(struct job_generator *generator)
 		else if (!row.route || one_in(generator, 4))
 			row.route = route_named(
 				str_from(api_routes[random_below(state, COUNT_OF(api_routes))]));
-		if (row.option[ITEM] == special)
+		if (row.option[ITEM] == special && generator->theme == SIMILAR_ROW)
+			add_similar_rows(generator, job, row);
+		else if (row.option[ITEM] == special)
 			add_special_row(generator, &row);
 		else
 			add_step(generator, &row);
@@ -121,6 +161,7 @@ void job_generate(uint64_t seed, struct script *out)
 {
 	struct job_generator generator = {.state = seed, .theme = (enum theme)(seed % THEME_COUNT)};
 
+	generator.similar = similar_routes[seed / THEME_COUNT % COUNT_OF(similar_routes)];
 	do {
 		memset(out, 0, sizeof(*out));
 		generator.next = out->lines;
@@ -167,12 +208,33 @@ static bool is_supported_step(const struct line *job, const struct line *previou
 		return false;
 	if (step->option[REDO] && (kind == IDEMPOTENT || has[SKIPS_EXISTING] || has[QUEUE]))
 		return false;
+	if (step->option[IN_VAIN])
+		return are_identical(previous, step) && has[UNATTENDED] && step->route->method &&
+		       kind >= GUARDED;
 	if (step->option[DELETE])
 		return are_identical(previous, step) && has[EXACT] && step->route->method &&
 		       (kind == REPEATABLE || kind == GUARDED) && !has[TWO_COPIES] &&
 		       !has[SKIPS_EXISTING] && (!previous->option[KEY] || has[RANDOM_KEYS]);
 	/* A guarded repeat is held, and a list does not show which identical row is missing. */
 	return !repeats || (kind != GUARDED && !has[SKIPS_EXISTING] && (has[TASK] || kind == ONCE));
+}
+
+static bool is_supported_route(const int *has, const struct line *step)
+{
+	const struct endpoint *route = step->route;
+
+	/* Only a creation holds other wordings. */
+	if (has[REWORDS] && route->kind == REPEATABLE && route->status)
+		return false;
+	/* --once holds across tasks. */
+	if (route->kind == ONCE && has[AFTER_OTHER_TASK] && has[SAME_TOKEN])
+		return false;
+	if (has[OTHER_HEADER] && (!step->option[KEY] || has[RANDOM_KEYS]))
+		return false;
+	/* A write with an unrecognised header is held while it may be a changed retry. */
+	if (route == route_named(STR("other_currency")) && !has[UNATTENDED])
+		return false;
+	return (has[EXACT] || !step->option[ADDED]) && !(route->host && has[KEEP_ALIVE]);
 }
 
 static bool is_supported_attempt(const struct line *job, const struct line *attempt)
@@ -204,12 +266,23 @@ bool job_is_supported(const struct script *script)
 
 	if (!has[JOB] || (has[QUEUE] ? !has[SAME_TOKEN] : !has[TASK]))
 		return false;
+	if ((has[QUEUE] || has[FRESH_RUNNERS]) &&
+	    (has[UNATTENDED] || has[DAYS_LATER] || has[AFTER_OTHER_TASK] ||
+	     has[AFTER_OTHER_ACCOUNT] || has[AFTER_EXPIRY]))
+		return false;
+	/* The earlier task must finish. */
+	if (has[UNATTENDED] &&
+	    (has[AFTER_OTHER_TASK] || has[AFTER_OTHER_ACCOUNT] || has[AFTER_EXPIRY]))
+		return false;
+	if (has[REWORDS] && (has[EXACT] || !has[UNATTENDED]))
+		return false;
 	/* Without --exact, every run must send the same writes in the same order. */
-	if (!has[EXACT] &&
+	if (!has[EXACT] && !has[UNATTENDED] &&
 	    (has[THREADS] || has[TWO_COPIES] || has[SKIPS_EXISTING] || has[RANDOM_KEYS]))
 		return false;
 	for (const struct line *line = job + 1; line->level; line++) {
-		if (line->level == LEVEL_STEP ? !is_supported_step(job, previous, line)
+		if (line->level == LEVEL_STEP ? !is_supported_step(job, previous, line) ||
+							!is_supported_route(has, line)
 					      : !is_supported_attempt(job, line))
 			return false;
 		if (line->level == LEVEL_STEP)

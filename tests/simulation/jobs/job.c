@@ -6,9 +6,12 @@
 enum { RUNS_MAX = 120, STARTUP_MS = 5, CONNECT_MS = 10, RETRY_MS = 50 };
 enum { DELIVERIES = 6, REDELIVERY_MS = REPEAT_WINDOW_MS * 2 / 5 };
 
+/* A task is kept for 31 days. */
+enum { KEPT_DAYS = 29, EXPIRED_DAYS = 32, UNATTENDED_RESTARTS = 3 };
+
 static struct job_state {
 	struct job_run copies[2];
-	int runs, requests, successes;
+	int runs, requests, successes, failures;
 	bool has_users, has_stopped;
 	bool has_begun[LINES_MAX]; /* in any run */
 	struct write *redo;	   /* the write to ask for once more; or NULL */
@@ -57,12 +60,14 @@ void job_start(void)
 		world.steps[step_number(step)].write = write;
 		if (step->route->kind == ONCE)
 			write->intended = 1;
-		else if (!step->option[IN_VAIN])
+		else if (!step->option[IN_VAIN] && !step->option[ADDED])
 			write->intended += step->option[DELETE] ? -1 : 1;
 		job.has_users |= write->account != 0;
 		if (step->option[REDO])
 			job.redo = write;
 	}
+	world.is_in_earlier_task = job_option(AFTER_OTHER_TASK) ||
+				   job_option(AFTER_OTHER_ACCOUNT) || job_option(AFTER_EXPIRY);
 	world.pending++;
 	job_restart();
 }
@@ -116,16 +121,66 @@ void job_end(void)
 	job_stop();
 }
 
-/* A job that has finished runs once more, which must change nothing. */
+/* The job wants every effect again, under idempotency keys of its own. */
+static void leave_earlier_task(void)
+{
+	count("job: follows another task");
+	world.is_in_earlier_task = false;
+	for (int i = 0; i < world.effect_count; i++) {
+		world.effects[i].is_of_earlier_task = true;
+		world.effects[i].write->effects = 0;
+		world.effects[i].write->last_effect = NULL;
+	}
+	for (int i = 0; i < LINES_MAX; i++) {
+		world.steps[i].key_version++;
+		job.has_begun[i] = false;
+	}
+	job.redo_operation = STR("");
+	job_checks_reset();
+	recovery_wait(job_option(AFTER_EXPIRY) ? EXPIRED_DAYS : 1);
+}
+
+static int days_between_runs(void)
+{
+	return job_option(UNATTENDED) ? KEPT_DAYS / (UNATTENDED_RESTARTS + 1) : KEPT_DAYS;
+}
+
+/* A job that has finished runs once more, which must make only the writes that were added. */
+static void run_once_more(void)
+{
+	for (const struct line *line = world.script->lines; line->level; line++) {
+		if (line->option[ADDED])
+			write_of(line)->intended++;
+	}
+	if (job_option(DAYS_LATER))
+		recovery_wait(days_between_runs());
+	else
+		job_restart();
+}
+
+static void recover(void)
+{
+	if (job_option(UNATTENDED) && job.failures++ == UNATTENDED_RESTARTS) {
+		count("job: stays held without an operator");
+		job_stop();
+	} else if (job_option(UNATTENDED) && job_option(DAYS_LATER)) {
+		recovery_wait(days_between_runs());
+	} else {
+		recovery_resolve();
+	}
+}
+
 static void finish(void)
 {
 	job_check_finished();
-	if (job.redo && job.redo_operation.len) {
+	if (world.is_in_earlier_task) {
+		leave_earlier_task();
+	} else if (job.redo && job.redo_operation.len) {
 		job_note_permit(job.redo);
 		job.redo = NULL;
 		recovery_allow_repeat(job.redo_operation);
 	} else if (!job.successes++) {
-		job_restart();
+		run_once_more();
 	} else {
 		count("job: finishes");
 		job_stop();
@@ -142,7 +197,7 @@ static void end_run(struct job_run *run)
 	if (job_has_met_limit() || (job_option(QUEUE) && job.runs >= DELIVERIES))
 		job_stop();
 	else if (job_option(QUEUE) || job.copies[0].has_failed || job.copies[1].has_failed)
-		recovery_resolve();
+		recover();
 	else
 		finish();
 }
@@ -212,7 +267,8 @@ static void start_run(void *argument)
 	*run = (struct job_run){.busy_threads = thread_count()};
 	for (const struct line *step = line + 1; step->level; step = line_skip(step))
 		run->skips[step_number(step)] =
-			job_option(SKIPS_EXISTING) && write_of(step)->effects;
+			(job_option(SKIPS_EXISTING) && write_of(step)->effects) ||
+			(step->option[ADDED] && !job.successes);
 	for (int i = 0; i < thread_count(); i++) {
 		run->threads[i] = (struct client){
 			.kind = line->kind,
@@ -251,7 +307,7 @@ static void begin_step(void *argument)
 	thread->deleting = step->option[DELETE] ? previous_result(run, step) : NULL;
 	thread->step_began = now();
 	thread->tries = 0;
-	if (step->option[RESTART] && !job.has_begun[step_number(step)])
+	if (step->option[RESTART] && !world.is_in_earlier_task && !job.has_begun[step_number(step)])
 		event_after(step->option[RESTART] * MS, kill_run, run);
 	job.has_begun[step_number(step)] = true;
 	trace(thread->name, "%s %s", thread->deleting ? "deletes" : "wants", thread->write->name);

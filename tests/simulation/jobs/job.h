@@ -40,10 +40,12 @@ void job_fail_attempt(struct client *thread);
 void job_stop(void);
 void job_end(void);
 
-/* recovery.c. Both end with job_restart(). */
+/* recovery.c. The first three end with job_restart(). */
 
 void recovery_resolve(void);
 void recovery_allow_repeat(struct str operation);
+/* Lets days pass with the gateway stopped, and resolves nothing. */
+void recovery_wait(int days);
 void recovery_cancel(void);
 
 /* checks.c */

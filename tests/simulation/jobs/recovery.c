@@ -2,11 +2,11 @@
  * The operator of a job, who acts between two runs. They wait until nothing is in flight, look up
  * each unknown write in the upstream's log, and resolve it with the response that it had.
  *
- * They leave a write to the gateway if its action can reconcile it. Nobody attends to a queue.
+ * They leave a write to the gateway if its action can reconcile it. Some jobs have no operator.
  */
 #include "job.h"
 
-enum { QUIET_MS = 300, FAILURES_MAX = 10 };
+enum { QUIET_MS = 300, FAILURES_MAX = 10, DAY_MS = 24 * 3600 * 1000 };
 
 static struct recovery {
 	struct socket *connection;
@@ -14,7 +14,7 @@ static struct recovery {
 	struct span_cursor list;
 	struct str to_repeat; /* an operation; or empty */
 	bool leaves_open;     /* some operation */
-	int failures;
+	int failures, days;
 } recovery;
 
 static void begin(void *unused);
@@ -125,12 +125,25 @@ static void read_list(struct str body)
 	examine_next(body);
 }
 
+/* A running gateway would distrust such a step of its clock. */
+static void restart_days_later(void)
+{
+	trace("gateway", "is stopped for %d days", recovery.days);
+	count("job: restarts days later");
+	gateway_crash();
+	clock_step_wall((int64_t)recovery.days * DAY_MS);
+	gateway_start();
+	job_restart();
+}
+
 static void begin(void *unused)
 {
 	if (!upstream_is_idle() || !gateway_is_ready() ||
 	    traps_active_until() >= now() - QUIET_MS * MS)
 		event_after(QUIET_MS * MS, begin, NULL);
-	else if (job_option(QUEUE))
+	else if (recovery.days)
+		restart_days_later();
+	else if (job_option(QUEUE) || job_option(UNATTENDED))
 		job_restart();
 	else if (recovery.to_repeat.len)
 		ask(text_of("/%.*s/repeat", STR_ARG(recovery.to_repeat)),
@@ -141,7 +154,12 @@ static void begin(void *unused)
 
 void recovery_resolve(void)
 {
-	recovery = (struct recovery){0};
+	recovery_wait(0);
+}
+
+void recovery_wait(int days)
+{
+	recovery = (struct recovery){.days = days};
 	event_after(QUIET_MS * MS, begin, NULL);
 }
 
