@@ -164,6 +164,7 @@ static void restart_task(void *argument)
 		note_incident(client->write, TOKEN_CHANGED);
 	event_cancel(begin_step, client);
 	operator_dismiss(client);
+	unnamed_note_kill(client);
 	client_kill(client);
 	client->run++;
 	client->run_began = now();
@@ -219,6 +220,7 @@ static void begin_attempt(struct client *client)
 	client->sent = client->write->last_active = now();
 	client->write->attempts++;
 	history_inject(client);
+	note_attempt(client);
 }
 
 void client_send(void *argument)
@@ -296,7 +298,7 @@ void client_finish_step(struct client *client, struct effect *effect)
 {
 	effect->result_of = client->step;
 	effect->run = client->run;
-	effect->token = client->token;
+	effect->result_token = client->token;
 	effect->ordinal = state_of(client)->ordinal;
 	go_to(client, line_skip(client->step));
 }

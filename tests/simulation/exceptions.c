@@ -57,6 +57,8 @@ static const struct {
 	[LIMIT_JOB_AFTER_DELETE] = {"job-after-delete", 50000,
 				    "a killed run's write arrives after a DELETE (tasks.md)"},
 	[LIMIT_JOB_LATE_RETRY] = {"job-late-retry", 50000, "a late retry (concepts.md)"},
+	[LIMIT_JOB_USER_WAITS] = {"job-user-waits", 50000,
+				  "two users wait for one running write (tasks.md)"},
 	[LIMIT_KEY_UNKNOWN] = {"key-unknown", 50000,
 			       "a business key with an unknown outcome (named-writes.md)"},
 	[LIMIT_KEY_OF_OTHER_RUN] = {"key-of-other-run", 50000,

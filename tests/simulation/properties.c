@@ -205,15 +205,16 @@ static enum limit excuse_duplicate(const struct effect *effect)
 	return write->excuses[--write->excuse_count];
 }
 
-static void note_tokens(const struct effect *effect)
+void note_attempt(const struct client *client)
 {
-	const struct client *client = effect->write->client;
-
-	for (const struct effect *old = world.effects; old < effect; old++) {
-		if (old->write == effect->write && old->result_of && client->kind->is_intercepted &&
-		    old->run == client->run - (effect->requested < client->run_began) &&
-		    old->token != effect->token)
-			effect->write->had_two_tokens = true;
+	for (const struct effect *old = world.effects; old < world.effects + world.effect_count;
+	     old++) {
+		if (old->write != client->write || !client->kind->is_intercepted ||
+		    !old->result_of || old->run != client->run)
+			continue;
+		if (old->result_token != client->token ||
+		    (old->requested >= client->run_began && old->token != client->token))
+			client->write->had_two_tokens = true;
 	}
 }
 
@@ -228,10 +229,8 @@ void check_effect(const struct effect *effect)
 		if (old->key_number == effect->key_number)
 			violate(keyed_twice, text_of("effect %d had the same key", old->id));
 	}
-	if (write->effects <= write->intended + write->excused) {
-		note_tokens(effect);
+	if (write->effects <= write->intended + write->excused)
 		return;
-	}
 	limit = excuse_duplicate(effect);
 	if (!limit) {
 		violate(duplicate, text_of("%s has %d effects, but its client wanted %d",
@@ -246,11 +245,15 @@ void check_effect(const struct effect *effect)
 			 limit == LIMIT_SHARED_PERMIT;
 }
 
-/* A request that the gateway delays can miss the fault that stops it without the gateway. */
+/*
+ * A request that the gateway delays can miss the fault that stops it without the gateway. A restart
+ * can come at another step, so that other attempts meet the faults.
+ */
 void check_against_direct(const struct write *write, const struct write *direct)
 {
 	int further_attempts = MAX(write->attempts - direct->attempts, 0) + write->resent +
-			       MAX(direct->rejected - write->rejected, 0);
+			       MAX(direct->rejected - write->rejected, 0) +
+			       MAX(direct->intended - write->intended, 0);
 	int surplus = write->effects - write->intended - MIN(write->excused, further_attempts);
 
 	if (write->route->kind >= REPEATABLE &&
@@ -307,6 +310,8 @@ bool check_success(const struct client *client, struct effect *effect)
 		excuse_second_delivery(client, effect, LIMIT_UNDELIVERED);
 	else if (had_lost_receipt && (client->kind->calls_tools || client->has_task))
 		excuse_second_delivery(client, effect, LIMIT_LOST_RECEIPT);
+	else if (client->run && client->write->permit_shared)
+		excuse_second_delivery(client, effect, LIMIT_SHARED_PERMIT);
 	else if (excuse_by_task(client->write))
 		excuse_second_delivery(client, effect, excuse_by_task(client->write));
 	else

@@ -2,7 +2,7 @@
  * Under `run --only`, every unnamed write arrives as it does directly: once, and with its bytes.
  *
  * Only a broken connection loses a request, as it would directly. Either the upstream has refused
- * it, or the gateway was killed before it had responded.
+ * it, the gateway was killed before it had responded, or the run before the gateway had read it.
  */
 #include "world.h"
 
@@ -16,8 +16,9 @@ struct sent_request {
 	const struct write *write;
 	int64_t sent;
 	struct str head, body;
+	const struct socket *connection;
 	bool has_arrived;
-	bool is_cut;  /* by a crash */
+	bool is_cut;  /* by a crash or a kill */
 	int refusals; /* of connections, between this request and the next */
 };
 
@@ -33,9 +34,13 @@ void unnamed_note_request(const struct client *client, struct str body)
 	if (!is_unnamed(client->write))
 		return;
 	request = scratch(sizeof(*request));
-	*request = (struct sent_request){world.unnamed, client->write,
-					 client->sent,	client->head,
-					 body,		.is_cut = world.is_gateway_down};
+	*request = (struct sent_request){world.unnamed,
+					 client->write,
+					 client->sent,
+					 client->head,
+					 body,
+					 client->connection,
+					 .is_cut = world.is_gateway_down};
 	world.unnamed = request;
 }
 
@@ -43,6 +48,15 @@ void unnamed_note_crash(void)
 {
 	for (struct sent_request *request = world.unnamed; request; request = request->older)
 		request->is_cut = true;
+}
+
+void unnamed_note_kill(const struct client *client)
+{
+	for (struct sent_request *request = world.unnamed; request; request = request->older) {
+		if (request->write->client == client &&
+		    str_contains(request->connection->peer->input, request->head))
+			request->is_cut = true;
+	}
 }
 
 void unnamed_note_refusal(void)
@@ -106,8 +120,7 @@ void unnamed_check_reply(const struct client *client, const struct reply *reply)
 		violate(held, text_of("%s did not reach the upstream", client->write->name));
 }
 
-/* This includes the requests whose clients did not wait. Each refusal explains one older request.
- */
+/* Includes the requests whose clients did not wait. Each refusal explains one older request. */
 void unnamed_check_end(void)
 {
 	int refusals = 0;

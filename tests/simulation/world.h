@@ -61,7 +61,7 @@ struct write {
 	enum limit excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
 	bool has_lost_outcome;
-	bool had_two_tokens; /* in a run that had its result, it ran again with a new token */
+	bool had_two_tokens; /* a run that had its result sent it again with another token */
 	int64_t overlapped;  /* when it last ran beside an equal write; or 0 */
 	int64_t token_changed, permit_shared; /* the latest such incident; or 0 */
 	int64_t closed_at_once[EXCUSES_MAX];  /* when each such request was sent */
@@ -83,14 +83,14 @@ struct effect {
 	int64_t overwritten; /* an idempotent write's, by another value */
 	const struct client *overwritten_by;
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
-	int token;	       /* of its request, and then of the client that finished with it */
-	int run, ordinal;      /* of the client and the step, at that time */
-	int64_t delivered;     /* as a success, and not only quoted or looked up; or 0 */
-	int64_t cancelled;     /* or reset, after its result was sent; or 0 */
-	bool has_lost_receipt; /* a crash came before its last delivery was recorded */
-	const char *fields;    /* that a scan needs, each after a comma */
-	int label;	       /* of its request */
-	int64_t deleted;       /* or 0 */
+	int token, result_token;      /* of its request, and of the client that finished with it */
+	int run, ordinal;	      /* of the client and the step, at that time */
+	int64_t delivered;	      /* as a success, and not only quoted or looked up; or 0 */
+	int64_t cancelled;	      /* or reset, after its result was sent; or 0 */
+	bool has_lost_receipt;	      /* a crash came before its last delivery was recorded */
+	const char *fields;	      /* that a scan needs, each after a comma */
+	int label;		      /* of its request */
+	int64_t deleted;	      /* or 0 */
 	bool is_of_earlier_task;
 };
 
@@ -343,6 +343,7 @@ void unnamed_check_arrival(const struct work *work);
 void unnamed_check_end(void);
 void unnamed_check_reply(const struct client *client, const struct reply *reply);
 void unnamed_note_crash(void);
+void unnamed_note_kill(const struct client *client);
 void unnamed_note_refusal(void);
 
 /* operator.c */
@@ -377,6 +378,7 @@ enum incident {
 };
 void note_incident(struct write *write, enum incident incident);
 void note_lost_receipts(int64_t since);
+void note_attempt(const struct client *client);
 void check_effect(const struct effect *effect);
 void check_session(const struct work *work);
 bool is_refused_as_repeat(const struct client *client, const struct reply *reply);

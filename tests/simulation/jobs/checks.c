@@ -247,6 +247,14 @@ static void check_other_user(const struct client *thread, const struct reply *re
 	checks.has_met_limit = true;
 }
 
+/* For the same reason, two users can wait for one write of a parallel run. One is then refused. */
+static bool waits_for_other_user(const struct write *write, const struct reply *reply)
+{
+	return str_equal(reply->problem, STR("operation-running")) && job_option(TASK) &&
+	       job_option(TWO_COPIES) && job_option(THREADS) && !job_option(NAMED_USERS) &&
+	       may_hold_other_user(write) && !checks_of(write)->second_user;
+}
+
 bool job_has_met_limit(void)
 {
 	return checks.has_met_limit;
@@ -264,6 +272,10 @@ void job_check_reply(const struct job_run *run, const struct client *thread,
 				text_of("%s is idempotent, but was refused", write->name));
 	} else if (job_option(QUEUE)) {
 		check_redelivery(thread, reply);
+	}
+	if (waits_for_other_user(write, reply)) {
+		allow(LIMIT_JOB_USER_WAITS);
+		checks.disturbed = now();
 	}
 	if (strcmp(reply->status, "429") == 0)
 		note_refused_user(run, write);

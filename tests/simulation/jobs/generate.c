@@ -226,8 +226,9 @@ static bool is_supported_route(const int *has, const struct line *step)
 	/* Only a creation holds other wordings. */
 	if (has[REWORDS] && route->kind == REPEATABLE && route->status)
 		return false;
-	/* --once holds across tasks. */
-	if (route->kind == ONCE && has[AFTER_OTHER_TASK] && has[SAME_TOKEN])
+	/* --once holds for an upstream credential, across tasks. */
+	if (route->kind == ONCE && (has[AFTER_OTHER_TASK] || has[AFTER_OTHER_ACCOUNT]) &&
+	    has[SAME_TOKEN])
 		return false;
 	if (has[OTHER_HEADER] && (!step->option[KEY] || has[RANDOM_KEYS]))
 		return false;
