@@ -73,6 +73,7 @@ enum option {
 	NEW_KEY,
 	RETRY_OF, /* with a new key, it names the previous operation */
 	NEW_RUN,
+	REVISIT,    /* it sends its first request again instead */
 	WAIT,	    /* with `Prefer: wait` */
 	FORBIDDEN,  /* the upstream returns 403; 2: it returns 200 with an error */
 	FAIL_EARLY, /* it returns an error at once, and executes the write later */
@@ -89,8 +90,9 @@ enum option {
 	RELEASE,
 	FREE_KEY,
 	UNDO,
-	PEEK,	  /* the next client asks for the response */
-	HESITATE, /* between reading the operation and the command */
+	PEEK,	       /* the next client asks for the response */
+	COMMAND_AGAIN, /* the same command arrives once more, this much later */
+	HESITATE,      /* between reading the operation and the command */
 	WRONG_FINGERPRINT,
 
 	/* of a step */

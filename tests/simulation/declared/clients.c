@@ -10,6 +10,7 @@ struct declared_world declared;
 static struct sender {
 	struct client *client;
 	struct sent next; /* what it sends if its attempt changes nothing */
+	struct sent first;
 	struct sent *latest;
 	const char *api_keys[TOKEN_COUNT];
 } senders[CLIENTS_MAX];
@@ -176,7 +177,6 @@ static void change_course(struct sender *sender, const int *option)
 		trace(client->name, "has a new token");
 		count("client: changes its token");
 		client->token++;
-		next->owner = owner_of(client);
 	}
 	if (option[NEW_RUN] && declared.is_project) {
 		trace(client->name, "starts a new run");
@@ -265,7 +265,10 @@ static void send_attempt(void *argument)
 		return;
 	}
 	change_course(sender, attempt->option);
-	*request = sender->next;
+	if (!sender->first.client)
+		sender->first = sender->next;
+	*request = attempt->option[REVISIT] ? sender->first : sender->next;
+	request->owner = owner_of(client);
 	request->number = ++declared.request_count;
 	request->attempt = attempt;
 	request->run = client->run;

@@ -183,6 +183,7 @@ void check_failures(void);
 
 bool has_same_business_key(const struct sent *a, const struct sent *b);
 bool has_same_lock(const struct sent *a, const struct sent *b);
+bool may_have_freed_key(const struct sent *effect);
 void check_lock(const struct sent *request, int fence);
 void check_rule_effect(const struct sent *request);
 void check_rule_refusal(const struct sent *request);

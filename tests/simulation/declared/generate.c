@@ -1,25 +1,55 @@
 /* Generates scripts with declared rules. Each has one theme, so that its writes meet each other. */
 #include "declared.h"
 
+#include <sys/param.h>
+
 enum { THEME_ROUTES = 4, STEPS_MAX = 4, ATTEMPTS_MAX = 3, PAYMENT_MS = 10 };
 
+enum { FOCUS_MAX = 6, FOCUS_PERCENT = 55, CALM_DIVISOR = 4 };
+
+/* A script in focus makes much use of its theme's options, and little of other faults. */
 static const struct theme {
 	const char *routes[THEME_ROUTES];
-	bool starts_with_payment, suits_run;
+	enum option focus[FOCUS_MAX];
+	bool starts_with_payment, suits_run, is_slow, has_strangers;
 } themes[] = {
-	{{"post", "send", "mail", "book"}},
-	{{"send", "send", "send", "post"}, .suits_run = true},
-	{{"post", "send", "charge", "charge"}},
-	{{"pay", "order", "bill", "ship"}, .suits_run = true},
-	{{"pay", "pay", "wire", "post"}, .suits_run = true},
-	{{"refund", "refund", "rebate", "credit"}, .starts_with_payment = true},
-	{{"refund", "refund", "refund", "rebate"}, .starts_with_payment = true},
-	{{"deploy", "revert", "scale", "promote"}},
-	{{"roll", "roll", "clear", "deploy"}},
-	{{"configure", "migrate", "configure", "revert"}},
-	{{"wire", "withdraw", "promote", "promote"}},
-	{{"grant", "invite", "invite", "withdraw"}},
-	{{"export", "export", "publish", "wire"}},
+	/* claims and recovery */
+	{{"post", "send", "mail", "book"}, {CHANGE, SHARED_KEY, TIMEOUT}},
+	{{"post", "send", "mail", "book"}, {LOSE_REQUEST, LOSE_RESPONSE, RESOLVE, COMMAND_AGAIN}},
+	{{"send", "mail", "book", "charge"}, {FIRST_TRAP + TRAP_FAILED_COMMIT, CRASH, WAIT}},
+	{{"send", "mail", "book", "pay"}, {RATE_LIMIT, CANCEL, NEW_KEY, RETRY_OF, CHANGE}},
+	/* expiry */
+	{{"charge", "charge", "bill", "book"},
+	 {LOSE_RESPONSE, FAIL_AFTER, OUTAGE},
+	 .is_slow = true},
+	{{"send", "send", "send", "post"},
+	 {KEYLESS, NEW_RUN, TASK},
+	 .suits_run = true,
+	 .is_slow = true},
+	{{"pay", "send", "book", "ship"}, {REVISIT, NEW_KEY}, .is_slow = true},
+	{{"send", "mail", "post", "ship"}, {LOSE_RESPONSE, KEYLESS, RESOLVE}, .is_slow = true},
+	/* business keys */
+	{{"pay", "order", "bill", "ship"}, {REWORD, SHOP, LOSE_RESPONSE}, .suits_run = true},
+	{{"pay", "pay", "wire", "post"}, {REWORD, NEW_TOKEN, RATE_LIMIT, UNDO}, .suits_run = true},
+	{{"ship", "ship", "pay", "send"}, {SHARED_KEY, PEEK, TOOLS}, .has_strangers = true},
+	/* budgets */
+	{{"refund", "refund", "rebate", "credit"},
+	 {NEW_KEY, CANCEL, RATE_LIMIT},
+	 .starts_with_payment = true},
+	{{"refund", "refund", "refund", "rebate"},
+	 {FORBIDDEN, LOSE_RESPONSE, RESOLVE},
+	 .starts_with_payment = true},
+	/* locks */
+	{{"deploy", "revert", "scale", "promote"}, {NEW_KEY, RATE_LIMIT, CANCEL, TIMEOUT}},
+	{{"revert", "revert", "revert", "deploy"},
+	 {NEW_KEY, LOSE_RESPONSE, RELEASE, RESOLVE, HESITATE}},
+	{{"roll", "roll", "clear", "deploy"}, {NEW_KEY, FAIL_BEFORE, BAD_SEARCH}},
+	{{"configure", "migrate", "migrate", "migrate"}, {ITEM, FAIL_BEFORE, RESOLVE, TIMEOUT}},
+	/* approvals */
+	{{"wire", "withdraw", "promote", "promote"}, {CHANGE, WRONG_FINGERPRINT, DENY, HESITATE}},
+	{{"promote", "promote", "promote", "withdraw"}, {NEW_POLICY, REVOKE, RATE_LIMIT}},
+	{{"grant", "invite", "invite", "withdraw"}, {NEW_KEY, DENY, REWORD}},
+	{{"export", "export", "publish", "wire"}, {NEW_POLICY, RATE_LIMIT}},
 };
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
@@ -46,6 +76,7 @@ static const struct frequency {
 	{RETRY_OF, LEVEL_ATTEMPT, 20, 70},
 	{NEW_TOKEN, LEVEL_ATTEMPT, 30, 25},
 	{NEW_RUN, LEVEL_ATTEMPT, 70, 30},
+	{REVISIT, LEVEL_ATTEMPT, 20, 25},
 	{WAIT, LEVEL_ATTEMPT, 40, 50},
 	{TIMEOUT, LEVEL_ATTEMPT, 50, 50},
 	{BACKOFF, LEVEL_ATTEMPT, 80, 50},
@@ -66,7 +97,7 @@ static const struct frequency {
 	{CLOCK_BACK, LEVEL_ATTEMPT, 8, 15},
 	{SKIP, LEVEL_ATTEMPT, 80, 60},
 	{FIRST_TRAP + TRAP_SLOW_COMMIT, LEVEL_ATTEMPT, 20, 20},
-	{FIRST_TRAP + TRAP_FAILED_COMMIT, LEVEL_ATTEMPT, 15, 20},
+	{FIRST_TRAP + TRAP_FAILED_COMMIT, LEVEL_ATTEMPT, 15, 20, 2},
 	{FIRST_TRAP + TRAP_UNCERTAIN_COMMIT, LEVEL_ATTEMPT, 15, 20},
 	{FIRST_TRAP + TRAP_LOCKED_COMMAND, LEVEL_ATTEMPT, 20, 40},
 	{FIRST_TRAP + TRAP_STALL_BEFORE_READ, LEVEL_ATTEMPT, 15, 20},
@@ -85,13 +116,14 @@ static const struct frequency {
 	{FREE_KEY, LEVEL_ATTEMPT, 15, 30},
 	{UNDO, LEVEL_ATTEMPT, 25, 40},
 	{PEEK, LEVEL_ATTEMPT, 10, 40},
+	{COMMAND_AGAIN, LEVEL_ATTEMPT, 15, 40, 800},
 	{HESITATE, LEVEL_ATTEMPT, 50, 40, 400},
 	{HESITATE, LEVEL_ATTEMPT, 25, 30, 2600},
 };
 
 struct generator {
 	uint64_t state;
-	bool uses[COUNT_OF(frequencies)];
+	int percent[COUNT_OF(frequencies)]; /* of the lines */
 	struct line *next;
 };
 
@@ -104,8 +136,7 @@ static struct line *add_line(struct generator *generator, enum level level)
 	for (int i = 0; i < COUNT_OF(frequencies); i++) {
 		const struct frequency *row = &frequencies[i];
 
-		if (row->level == level && generator->uses[i] &&
-		    random_below(state, 100) < row->lines)
+		if (row->level == level && random_below(state, 100) < generator->percent[i])
 			line->option[row->option] = row->max ? 1 + random_below(state, row->max)
 							     : option_draw(row->option, state);
 	}
@@ -137,19 +168,37 @@ static void add_payment(struct generator *generator)
 	}
 }
 
+static int draw_percent(const struct frequency *row, const struct theme *focus, uint64_t *state)
+{
+	bool is_common = row->scripts >= 60 || row->level == LEVEL_CLIENT;
+
+	for (int i = 0; focus && i < FOCUS_MAX && focus->focus[i]; i++) {
+		if (focus->focus[i] == row->option)
+			return MAX(row->lines, FOCUS_PERCENT);
+	}
+	if (focus && focus->is_slow && row->option == BACKOFF)
+		return 2 * row->lines;
+	if (focus && focus->has_strangers && row->option == SAME_ACCOUNT)
+		return 0;
+	return random_below(state, focus && !is_common ? 100 * CALM_DIVISOR : 100) < row->scripts
+		       ? row->lines
+		       : 0;
+}
+
 void declared_generate(uint64_t seed, struct script *out)
 {
 	struct generator generator = {.state = seed, .next = out->lines};
 	uint64_t *state = &generator.state;
 	const struct theme *theme = &themes[random_below(state, COUNT_OF(themes))];
-	bool is_run = theme->suits_run && !random_below(state, 3);
+	const struct theme *focus = random_below(state, 2) ? theme : NULL;
+	bool is_run = theme->suits_run && random_below(state, 2);
 	int clients = 1 + random_below(state, CLIENTS_MAX);
 	int usual = random_below(state, THEME_ROUTES);
 	int other = random_below(state, THEME_ROUTES);
 
 	memset(out, 0, sizeof(*out));
 	for (int i = 0; i < COUNT_OF(frequencies); i++)
-		generator.uses[i] = random_below(state, 100) < frequencies[i].scripts;
+		generator.percent[i] = draw_percent(&frequencies[i], focus, state);
 	for (int client = 0; client < clients; client++) {
 		struct line *first;
 

@@ -93,6 +93,10 @@ static void command(struct intervention *intervention, const char *collection, c
 		    struct str members)
 {
 	int delay_ms = intervention->cause->attempt->option[HESITATE];
+	/* A release names no attempt, so a second one might no longer be truthful. */
+	int again_ms = intervention->kind == RELEASE
+			       ? 0
+			       : intervention->cause->attempt->option[COMMAND_AGAIN];
 
 	intervention->path =
 		text_of("/%s/%.*s/%s", collection, STR_ARG(intervention->operation), verb);
@@ -100,6 +104,12 @@ static void command(struct intervention *intervention, const char *collection, c
 	later(intervention,
 	      intervention->kind == APPROVE_TOO || intervention->kind == RELEASE ? 0 : delay_ms,
 	      send_command);
+	if (again_ms) {
+		struct intervention *copy = scratch(sizeof(*copy));
+
+		*copy = *intervention;
+		later(copy, delay_ms + again_ms, send_command);
+	}
 }
 
 static void decide(struct intervention *intervention, int status, struct str approval)

@@ -238,13 +238,19 @@ static void check_result(const struct sent *request, const struct sent *effect)
 	}
 }
 
+/* A business key keeps its result for as long as it lasts. */
+static bool is_retained(const struct sent *effect)
+{
+	return !may_have_passed(effect->revealed, retention_ms(effect)) ||
+	       (effect->action->unique_ms && !may_have_freed_key(effect));
+}
+
 static void check_retained(const struct sent *request, int status)
 {
 	for_each_sent (each) {
 		if (each->acknowledged && each->acknowledged < request->at && status != 503 &&
 		    has_same_key(each, request) && has_same_content(each, request) &&
-		    key_taken(each) && !may_have_passed(each->revealed, retention_ms(each)) &&
-		    request->result != each)
+		    key_taken(each) && is_retained(each) && request->result != each)
 			violate(lost, text_of("the result of #%d is due", each->number));
 	}
 }

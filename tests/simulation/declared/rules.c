@@ -29,9 +29,8 @@ bool has_same_lock(const struct sent *a, const struct sent *b)
 	       (a->owner == b->owner || a->action->is_global);
 }
 
-/* `unique.for` counts from an operation's first request, which an identical one may have resumed.
- */
-static bool may_have_freed_key(const struct sent *effect)
+/* `unique.for` counts from an operation's first request, which another may have resumed. */
+bool may_have_freed_key(const struct sent *effect)
 {
 	for_each_sent (each) {
 		bool is_other = each != effect && (each->executed || each->result);

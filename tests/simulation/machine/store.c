@@ -90,6 +90,7 @@ static int apply(struct engine *engine, struct store_command *command)
 
 static int commit(struct engine *engine)
 {
+	int64_t failure;
 	int r;
 
 	thread.busy_until = MAX(thread.busy_until, now()) + jitter();
@@ -97,9 +98,13 @@ static int commit(struct engine *engine)
 		return thread.real->commit(engine);
 	thread.is_for_request = false;
 	thread.busy_until += trap_spring(TRAP_SLOW_COMMIT);
-	if (trap_spring(TRAP_FAILED_COMMIT)) {
+	failure = trap_spring(TRAP_FAILED_COMMIT);
+	if (failure) {
+		bool is_unconfirmed = failure > MS; /* failed_commit=2 */
+
 		thread.real->rollback(engine);
-		return FAIL_STORE;
+		engine->doubts += is_unconfirmed;
+		return is_unconfirmed ? FAIL_UNCERTAIN : FAIL_STORE;
 	}
 	r = thread.real->commit(engine);
 	if (!trap_spring(TRAP_UNCERTAIN_COMMIT))
