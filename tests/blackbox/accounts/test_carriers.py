@@ -37,16 +37,9 @@ def carrying(carrier, secret, target):
     return {'target': target, 'headers': {carrier: f'sid={secret}' if carrier == 'Cookie' else secret}}
 
 
-@pytest.mark.parametrize('carrier', [
-    'X-Api-Key', 'api-key', 'apikey', 'X-Redmine-API-Key', 'PRIVATE-TOKEN', 'X-Auth-Token', 'X-Goog-Api-Key',
-    'X-Shopify-Access-Token', 'Ocp-Apim-Subscription-Key', 'X-Vault-Token', 'Cookie',
-    'X-TrackerToken', 'X-ClientSecret', 'X-LicenseKey', 'JSESSIONID', 'X-Proxy-Api-Key', 'X-Tenant-ApiKey',
-    'X-User-Session', 'X-Account-Token', '?wstoken', '?oauthToken', '?page_access_token',
-    'X-Cachet-Token', 'X-PagerDuty-Token', 'X-Nextcloud-Token', 'X-Issuer-Token', 'X-Routing-Key', 'X-Proxy-Token',
-    'X-Statuspage-Token', 'X-Order-Desk-Key', 'X-Spree-Order-Token', 'X-WSSE', 'X-PAT', 'X-Bearer', 'X-Passphrase',
-    'X-Api-Pwd', 'X-User-Pwd', 'X-Account-PAT', '?pageAccessToken', '?pass',
-    '?token', '?access_token', '?api_key', '?apiKey', '?key', '?private_token'])
+@pytest.mark.parametrize('carrier', ['X-Api-Key', 'Cookie', '?token'])
 def test_a_carrier_separates_callers(gate, upstream, path, token, carrier):
+    # tests/vectors/word-lists.json has more cases.
     first = gate.post(token=token, **carrying(carrier, 'alice', path))
     assert gate.post(token=token, **carrying(carrier, 'alice', path)).outcome == 'replayed'
     assert_blocked(gate.post(token=token, **carrying(carrier, 'bob', path)))
@@ -60,9 +53,9 @@ def test_a_carrier_separates_callers(gate, upstream, path, token, carrier):
     assert gate.post(token=token, json={'n': 2}, **carrying(carrier, 'bob', path)).outcome == 'created'
 
 
-@pytest.mark.parametrize('header', [
-    'X-Cache-Key', 'x-ms-documentdb-partitionkey', 'X-Continuation-Token', 'Proxy-Authorization', 'X-Pass-Through'])
+@pytest.mark.parametrize('header', ['X-Cache-Key', 'Proxy-Authorization'])
 def test_a_data_header_does_not_change_the_account(gate, upstream, path, header):
+    # tests/vectors/word-lists.json has more cases.
     token = str(uuid.uuid4())   # under another key, the header itself would be compared
     outcomes = [gate.post(path, token, headers={'X-Api-Key': 'alice', header: n}).outcome for n in '12']
     assert outcomes == ['created', 'replayed']
@@ -75,10 +68,9 @@ def test_order_and_tracking_cookies_do_not_change_the_account(gate, upstream, pa
     assert upstream.effects(path) == 1
 
 
-@pytest.mark.parametrize('name', [
-    'issue_key', 'sortKey', 'pageToken', 'nextPageToken', 'next_page_token', 'IdempotencyKey', 'pat_id', 'bypass'])
-def test_a_data_parameter_does_not_change_the_account(gate, path, token, name):
-    first = gate.post(f'{path}?{name}=1', token, headers={'X-Api-Key': 'alice', 'X-CSRFToken': '1'})
+def test_a_data_parameter_does_not_change_the_account(gate, path, token):
+    # tests/vectors/word-lists.json has more cases.
+    first = gate.post(f'{path}?pageToken=1', token, headers={'X-Api-Key': 'alice', 'X-CSRFToken': '1'})
     assert gate.get(f'{LIST}/{first.operation}', headers={'X-Api-Key': 'alice'}).status == 200
 
 

@@ -122,11 +122,9 @@ def test_a_random_key_survives_invented_headers_and_credential_formats(gate, ups
 
 
 @pytest.mark.parametrize('name, first, second', [
-    ('X-Api-Key', 'a', 'b'), ('X-Killbill-ApiSecret', 'a', 'b'), ('X-FTL-SID', 'a', 'b'), ('wix-site-id', 'a', 'b'),
-    ('Cookie', 'session=a', 'session=b'), ('Cookie', 'PHPSESSID=a', 'PHPSESSID=b'), ('Upload-Offset', '0', '4'),
-    ('Content-Range', 'bytes 0-3/8', 'bytes 4-7/8'), ('Prefer', 'wait=1, tx=rollback', 'wait=1'),
-    ('X-Amz-Invocation-Type', 'DryRun', 'Event'), ('X-Dry-Run', '', 'false')])
+    ('X-Api-Key', 'a', 'b'), ('Cookie', 'session=a', 'session=b'), ('Prefer', 'wait=1, tx=rollback', 'wait=1')])
 def test_known_headers_are_compared_under_a_random_key(gate, upstream, path, name, first, second):
+    # tests/vectors/word-lists.json has more cases.
     key = str(uuid.uuid4())
     assert gate.post(path, key, headers={**SHARED, name: first}).outcome == 'created'
     assert_refused(gate.post(path, key, headers={**SHARED, name: second}), name)
@@ -159,26 +157,18 @@ def test_a_random_key_may_be_in_the_body(gate, upstream, path):
     assert upstream.effects(path) == 1
 
 
-@pytest.mark.parametrize('name', [
-    'X-Correlation-ID',
-    'X-Auth-Nonce',
-    'DPoP',
-    'X-CSRF-Token',
-    'Counterfoil-Step',
-    'Postman-Token',
-    'X-Captcha-Token',
-    'X-Authenticity-Token'])
-def test_a_header_of_the_attempt_may_change(gate, upstream, path, token, name):
-    # tests/unit/gate/caller/test_attempt_headers.c has more names.
+def test_a_header_of_the_attempt_may_change(gate, upstream, path, token):
+    # tests/vectors/word-lists.json has more cases.
+    name = 'X-Correlation-ID'
     retries = [{name: '1', 'Cookie': 'AWSALB=1; session=a'}, {name: '2', 'Cookie': 'session=a; _ga=2'},
                {'Prefer': 'wait=5', 'Cookie': 'session=a'}]
     outcomes = [gate.post(path, token, headers={**SHARED, **each}).outcome for each in retries]
     assert (outcomes, upstream.effects(path)) == (['created', 'replayed', 'replayed'], 1)
 
 
-@pytest.mark.parametrize('name', ['X-Forwarded-Client-Cert', 'Cf-Access-Client-Id', 'X-Datadog-Api-Key', 'X-Update',
-                                  'X-Effective-Date', 'X-Request-Token', 'If-Match', 'Stripe-Version'])
+@pytest.mark.parametrize('name', ['X-Forwarded-Client-Cert', 'X-Request-Token'])
 def test_a_name_that_resembles_one_of_the_attempt_is_compared(gate, upstream, path, token, name):
+    # tests/vectors/word-lists.json has more cases.
     gate.post(path, token, headers=SHARED)
     assert_refused(gate.post(path, token, headers={**SHARED, name: '1'}), name)
     assert upstream.effects(path) == 1

@@ -33,7 +33,8 @@ def query(names, value):
 
 
 def test_gateway_derives_the_account_from_these_names(gate, path, token):
-    for name in SECRETS + OTHERS:
+    # tests/unit/gate/words checks every name.
+    for name in [NAMES[kind][0] for kind in ('secret', 'other_secret', 'credential_like', 'ordinary')]:
         operation = gate.post(f'{path}?{name}=alice', f'{token}-{name}').operation
         statuses = [gate.get(f'/.counterfoil/operations/{operation}?{name}={who}').status for who in ('alice', 'bob')]
         assert statuses == [200, 200 if name in NAMES['ordinary'] + NAMES['other_secret'] else 404], name

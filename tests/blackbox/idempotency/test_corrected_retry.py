@@ -380,15 +380,12 @@ def test_a_status_listed_as_failed_is_final(start_gate, upstream, path, token):
 
 @pytest.mark.parametrize('body, headers, is_throttled', [
     ('{"__type": "com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException"}', [], True),
-    ('<?xml version="1.0"?><ErrorResponse><Error><Code>Throttling</Code></Error></ErrorResponse>', [], True),
-    ('<Response><Errors><Error><Code>RequestLimitExceeded</Code></Error></Errors></Response>', [], True),
     ('{}', [('x-amzn-ErrorType', 'ThrottlingException:http://internal.amazon.test/')], True),
     ('{"__type": "Other"}', [('x-amzn-query-error', 'RequestThrottled;Sender')], True),
-    ('{"__type": "ValidationException", "message": "ThrottlingException"}', [], False),
-    ('<Error><Code>Invalid</Code><Message><Code>Throttling</Code></Message></Error>', [], False),
-    ('{"__type": "TransactionInProgressException"}', [], False)])
+    ('{"__type": "ValidationException", "message": "ThrottlingException"}', [], False)])
 def test_aws_throttling_keeps_the_key_usable(gate, upstream, path, token, body, headers, is_throttled):
     # Shows that the caller receives the 400, and that only a throttled request is sent again.
+    # tests/vectors/word-lists.json has more cases.
     upstream.plan(path, refuse(400, body, headers))
     first = gate.post(path, token)
     assert (first.status, first.body, first.state) == (400, body.encode(), 'queued' if is_throttled else 'failed')

@@ -1,6 +1,4 @@
 """What vendor SDKs see: client_mode, problem formats and relayed upstream errors."""
-import random
-import string
 from xml.etree import ElementTree
 
 import pytest
@@ -31,56 +29,17 @@ def config_of_file(upstream):
 
 @pytest.mark.parametrize('action, headers, status', [
     ('approved', SDK, 409),
-    ('approved', STRIPE, 409),
-    ('approved', {'User-Agent': 'Stripe/v1 PythonBindings/12.0.0'}, 409),
-    ('approved', {'User-Agent': 'my-app octokit-rest.js/22.0.1 octokit-core.js/7.0.6 Node.js/20'}, 409),
-    ('approved', {'User-Agent': '@slack:web-api/7.7.0 node/18.15.0 darwin/23.6.0'}, 409),
-    ('approved', {'User-Agent': 'PayPal REST API TypeScript SDK, Version: 2.5.0, on OS linux'}, 409),
-    ('approved', {'User-Agent': 'my-app', 'X-Stainless-Lang': 'python'}, 409),
-    ('approved', {'amz-sdk-request': 'attempt=1; max=3'}, 409),
-    ('approved', {'adyen-library-name': 'adyen-php-api-library'}, 409),
     ('approved', {'User-Agent': 'curl/7.88.1', 'Stripe-Version': '2024-06-20'}, 202),
-    ('approved', {'User-Agent': 'pinstripe/v1'}, 202),
     ('native', SDK, 202),
     ('transparent', {}, 409),
 ])
 def test_pending_approval_is_an_error_in_transparent_mode(gate, upstream, number, token, action, headers, status):
+    # tests/vectors/word-lists.json has more cases.
     path = f'/{action}/{number}'
     response = gate.post(path, token, headers=headers)
     assert (response.status, response.outcome, upstream.effects(path)) == (status, 'awaiting_approval', 0)
     if status == 409:
         assert (response.json()['error']['code'], response.json()['status']) == ('approval-pending', 409)
-
-
-SDK_AGENTS = [
-    'resend-node:6.45.0', 'notionhq-client/5.26.0', 'Plaid Node v47.0.0', 'Postmark.JS - 5.1.0',
-    'OpenAPI-Generator/1.0.0/python', 'Swagger-Codegen/1.0.0/java', 'speakeasy-sdk/go 0.3.1 2.1.0',
-    '{v}-sdk/1.2', '{V}SDK/3 (Linux)', '{v}-sdk-go/v1.2', '@{v}/client/2.0.1', '{V}Client/4', '{V} API Client 2.0',
-    '{v}-python/1.0 python-requests/2.31', 'python-{v}/0.3', 'go-{v}', '{V}/JS 1.0', '{V}/v1 RubyBindings/5',
-    '{V} PHP Library 7.1', '{V}.net/4.0', 'my-app/1.0 {v}_java/2.2', '{v}.js/3', '{V}/1.0 (Kotlin SDK)',
-    '{V}/1.0 (Python client)', '{v}/1.0 (client library)']
-OTHER_AGENTS = [
-    'curl/8.5.0', 'Wget/1.21', 'HTTPie/3.2', 'python-requests/2.31.0', 'python-httpx/0.27', 'Python-urllib/3.11',
-    'python-urllib3/2.2', 'Python/3.11 aiohttp/3.9', 'Go-http-client/1.1', 'Java-http-client/17', 'Java/17.0.2',
-    'Apache-HttpClient/4.5.14 (Java/17)', 'okhttp/4.12', 'axios/1.7', 'node', 'undici', 'Node.js/20', 'Deno/1.4',
-    'node-fetch/1.0 (+https://github.com/bitinn/node-fetch)', 'got (https://github.com/sindresorhus/got)', 'Ruby',
-    'rest-client/2.1.0 (linux x86_64) ruby/3.1.2p20', 'Faraday v2.9', 'GuzzleHttp/7', 'Symfony HttpClient/Curl',
-    'Dart/3.3 (dart:io)', 'libwww-perl/6.6', 'PostmanRuntime/7.39', 'RestSharp/110', 'ktor-client', 'http.rb/5.1',
-    'Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/126.0 Safari/537.36',
-    'counterfoil/0.3.0', '{v}/1.0', '{v}-agent/2 python/3.11', '{V}/1.0 (python 3.11; Linux)', '{v}-python-worker',
-    'AsyncHttpClient/2.12', 'go-retryablehttp/0.7', 'acme/1.0 (Java-http-client/17)']
-
-
-@pytest.mark.parametrize('agents, status', [(SDK_AGENTS, 409), (OTHER_AGENTS, 202)], ids=['sdk', 'other'])
-def test_user_agents_with_invented_vendors(gate, upstream, number, token, agents, status):
-    # Shows that no SDK takes a pending approval for a success, and that other programs still get 202.
-    rng, path = random.Random(202), f'/approved/{number}'
-    for shape in agents * 3:
-        vendor = ''.join(rng.choices(string.ascii_lowercase, k=rng.randint(5, 9)))
-        agent = shape.format(v=vendor, V=vendor.title())
-        response = gate.post(path, token, headers={'User-Agent': agent})
-        assert (response.status, response.outcome) == (status, 'awaiting_approval'), agent
-    assert upstream.effects(path) == 0
 
 
 def test_retry_after_approval_returns_the_result(gate, upstream, number, token):

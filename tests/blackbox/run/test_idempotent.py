@@ -187,21 +187,13 @@ def test_oversized_write_runs_again(open_run, plain, tmp_path):
 
 def test_only_blob_and_content_addressed_uploads_need_no_option(open_run, plain):
     """Requests that merely resemble them stay blocked, and --guard still applies."""
+    # tests/vectors/request-kinds.json has more cases.
     run = open_run('--guard', 'POST /v2/guarded/*')
     for method, target, body, retry in (
             ('POST', '/v2/team/app/blobs/uploads/', '', 201),
-            ('POST', f'/v2/app/blobs/uploads/?mount=sha256:{DIGEST}&from=base', '', 201),
-            ('POST', f'/v2/app/blobs/uploads/?digest=sha256:{DIGEST}', 'pack', 201),
-            ('POST', f'/data/{DIGEST}', 'pack', 201),
-            ('POST', f'/api/blobs/sha256:{DIGEST.upper()}', 'pack', 201),
-            ('POST', '/v2/app/blobs/uploads/', 'name=a', 409),
-            ('POST', '/v1/app/blobs/uploads/', '', 409),
-            ('POST', '/v2/blobs/uploads/', '', 409),
             ('POST', '/v2/guarded/blobs/uploads/', '', 409),
-            ('PATCH', '/v2/app/blobs/uploads/1', 'pack', 409),
-            ('PATCH', f'/data/{DIGEST}', 'pack', 409),
-            ('POST', f'/data/{DIGEST}', 'other', 409),
-            ('POST', f'/data/{DIGEST}/copies', 'pack', 409)):
+            ('POST', f'/data/{DIGEST}', 'pack', 201),
+            ('POST', f'/data/{DIGEST}', 'other', 409)):
         mark = plain.mark()
         plain.plan(target.partition('?')[0], answer(503))
         statuses = [run.curl('-X', method, '-d', body, plain.url + target)[0] for _ in range(2)]

@@ -164,9 +164,8 @@ def test_other_writes_run_again_and_hold_nothing(start, plain, method, response)
     assert plain.effects() == 3
 
 
-@pytest.mark.parametrize('path', [
-    '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews', '/apis/authentication.k8s.io/v1/selfsubjectreviews'])
-def test_kubernetes_review_is_a_read(start, plain, path):
+def test_kubernetes_review_is_a_read(start, plain):
+    path = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews'
     assert start().send(path) != start().send(path) and plain.effects() == 2
 
 

@@ -176,6 +176,7 @@ def test_repeatable_makes_a_task_replay_other_edits(start, plain):
 
 def test_upload_sessions_and_aws_reads_run_again_unless_guarded(start, plain):
     """Those that would create a second file or message are replayed."""
+    # tests/vectors/request-kinds.json has more cases.
     def aws(service, *arguments):
         return '--aws-sigv4', f'aws:amz:us-east-1:{service}', '--user', 'id:secret', *arguments
 
@@ -183,16 +184,7 @@ def test_upload_sessions_and_aws_reads_run_again_unless_guarded(start, plain):
     runs = [start('--exact', '--guard', 'POST /guarded') for _ in range(2)]
     for target, arguments, times in [
             ('/bucket/key?uploads', empty, 2), ('/guarded?uploads', empty, 1), ('/posts?uploads=2', empty, 1),
-            ('/bucket?delete', aws('s3', '-d', '<Delete/>'), 2), ('/oldest?delete', data, 1),
-            ('/upload/storage/v1/b/b/o?uploadType=resumable', data, 2),
-            ('/upload/drive/v3/files?uploadType=resumable', data, 1),
-            ('/upload/drive/v3/files/7?uploadType=resumable', ('-X', 'PATCH', *data), 2),
-            ('/drive/root:/a.zip:/createUploadSession', data, 2),
-            ('/drive/items/7/createUploadSession', data, 2), ('/messages/7/attachments/createUploadSession', data, 1),
-            ('/auth/v1/logout', empty, 2), ('/api/auth/sign-out', empty, 2), ('/tools/7/signout', empty, 1),
-            ('/1', aws('sqs', '-H', 'X-Amz-Target: AmazonSQS.ReceiveMessage', *data), 2),
-            ('/2', aws('sqs', '-H', 'X-Amz-Target: AmazonSQS.SendMessage', *data), 1),
-            ('/3', aws('sqs', '-d', 'Action=ReceiveMessage'), 2), ('/4', ('-d', 'Action=ReceivePayment'), 1)]:
+            ('/1', aws('sqs', '-H', 'X-Amz-Target: AmazonSQS.ReceiveMessage', *data), 2)]:
         path = target.partition('?')[0]
         plain.always(path, answer(200))
         assert [each.run.curl(plain.url + target, *arguments)[0] for each in runs] == [200, 200], target

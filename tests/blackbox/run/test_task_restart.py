@@ -49,8 +49,7 @@ def test_every_success_is_replayed_and_holds_no_other_write(start, plain):
         '/cookie': json_answer(201, {'id': 1}, ('Set-Cookie', 'locale=en')),
         '/nested': json_answer(200, {'result': {'ok': False}}),
         '/checkout/sessions': json_answer(200, {'id': 1}),
-        **dict.fromkeys(('/token-transfers', '/authors', '/authorizations', '/pre-auth'),
-                        json_answer(200, {'token': 's3cret'}))}
+        '/token-transfers': json_answer(200, {'token': 's3cret'})}
     first, second = start(), start()
     for path, response in cases.items():
         plain.always(path, response)
@@ -61,12 +60,11 @@ def test_every_success_is_replayed_and_holds_no_other_write(start, plain):
 
 
 def test_sign_ins_run_again_and_are_reported(start, plain):
+    # tests/vectors/request-kinds.json has more cases.
     first, second = start(), start()
-    cases = [(path, {}, {}) for path in (
-        '/sessions', '/access_tokens', '/token.json', '/users/sign_in', '/auth', '/authenticate', '/auth/refresh',
-        '/accounts:signInWithPassword', '/server.createSession', '/oauth.v2.access')]
-    cases += [('/graphql', {'query': 'mutation { customerAccessTokenCreate(a: 1) { token } }'}, {}),
-              ('/aws', {}, {'X_Amz_Target': 'IdentityProvider.InitiateAuth'})]
+    cases = [('/sessions', {}, {}),
+             ('/graphql', {'query': 'mutation { customerAccessTokenCreate(a: 1) { token } }'}, {}),
+             ('/aws', {}, {'X_Amz_Target': 'IdentityProvider.InitiateAuth'})]
     for path, body, headers in cases:
         plain.always(path, json_answer(200, {'data': {'token': 's3cret'}}))
         assert [each.send(path, body, **headers)[0] for each in (first, second)] == [200, 200], path

@@ -3,7 +3,6 @@ foreach file : [
     'background/test_plan.c',
     'background/test_steps.c',
     'caller/test_account.c',
-    'caller/test_attempt_headers.c',
     'caller/test_body_fields.c',
     'caller/test_name_cache.c',
     'flow/test_face.c',
@@ -33,3 +32,9 @@ foreach subject : ['probe_properties', 'probe_vectors']
     env: {'PROBE_VECTORS': meson.project_source_root() / 'tests/vectors/probes.json'},
     suite: 'unit')
 endforeach
+
+test('gate words',
+  executable('test_gate_words', 'words/test_words.c', 'words/headers.c', 'words/names.c',
+    'words/requests.c', dependencies: unit_dep),
+  workdir: meson.project_source_root() / 'tests/vectors',
+  suite: 'unit')

@@ -53,11 +53,11 @@ def test_a_lost_correction_is_replayed_to_another_form(on, kind, media, refusal,
 
 @pytest.mark.parametrize('kind, form', [
     ('declared', '_csrf={0}&at={0}'), ('kept', 'order[_token]={0}&at={0}'), ('kept', 'order%5B_token%5D={0}'),
-    *(('undeclared', name + '={0}') for name in ('_token', '_wpnonce', 'Jenkins-Crumb', 'antiforgery',
-                                                 '__RequestVerificationToken', 'authenticity_token'))])
+    ('undeclared', 'authenticity_token={0}')])
 @pytest.mark.parametrize('coding', ['identity', 'gzip'])
 def test_every_kind_of_csrf_field_is_left_out(on, kind, form, coding):
     # Shows it beside a server_assigned field and in a compressed body, and that the other fields still count.
+    # tests/vectors/word-lists.json has more cases.
     def request(n, csrf):
         body = f'n={n}&{form.format(csrf)}'.encode()
         if coding == 'gzip':

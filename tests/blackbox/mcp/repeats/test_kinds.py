@@ -9,31 +9,6 @@ from harness.mcp import SERVER, outcome
 from .steps import HELD, lose, offer, runs
 
 AFTER_WRITE = 'repeatable after a write'
-REPEATABLE_NAMES = """
-    browser_click browser_navigate browser_run_code browser_file_chooser puppeteer_fill click fill_form navigate_page
-    take_snapshot take_screenshot evaluate_script new_page handle_dialog performance_start_trace git_add git_commit
-    git_checkout git_set_working_dir execute_sql execute_sql_prod query run_query run_command run_tests bash exec
-    start_process interact_with_process kill_process force_terminate set_config_value update_issue delete_entities
-    API-retrieve-a-page SQLQuery update_release update_order update_email_template delete_email delete_post
-    update_reminder disable_workflow acme_update_schedule
-    press_key type_text wait_for resize_page mobile_tap docker_exec shell_run db_execute update_record""".split()
-READ_NAMES = 'jira_search getOrder list_payments list_posts job_status ticket_get'.split()
-GUARDED_NAMES = """
-    process_refund process_claim process execute_trade execute_plan run_payroll run_pipeline run_campaign
-    start_instance create_issue createIssue send_email push_files post_update broadcast_update share_list
-    API-post-page API-patch-block-children get_or_create_user search_and_book update_balance delete_last_message
-    browser_submit_order git_create_issue git_open_pr add_comment take_payment new_customer go_live close_account
-    open_ticket list_add_item view_create status_post get_next_job set_reminder new_script frobnicate поиск
-    swipe_card fill_prescription reload_gift_card type_message wait_list_signup docker_run kubectl_run api_execute
-    notion_new_page set_up_account remove_funds browser_checkout list_item_for_sale status_notify
-    update_invoice update_subscription set_payment_method patch_balance move_funds create_or_update_payment set_add
-    deploy_contract move_and_notify move_last_item edit_file patch change_set_execute update_send move_tokens
-    move_usdc move_usdc_to_card move_to_card modify_margin change_euros move""".split()
-REPLACING_NAMES = """
-    git_push API-patch-page API-move-page create_or_update_file deploy_edge_function editJiraIssue upsert_row
-    modify_email move_card_to_list change_issue_status""".split()
-EDITING_NAMES = 'edit_file move_file apply_patch str_replace write_file notebook_edit acme_edit_row'.split()
-NOT_EDITING_NAMES = 'save_note record_change log_expense enqueue_build grant_access move_money frobnicate'.split()
 
 
 def kinds(host, *options):
@@ -44,12 +19,12 @@ def kinds(host, *options):
 
 
 def test_names(host):
-    offer(host, *({'name': name} for name in READ_NAMES + REPEATABLE_NAMES + GUARDED_NAMES + REPLACING_NAMES))
-    found = {name: kind for name, (kind, _) in kinds(host).items()}
-    assert [name for name in READ_NAMES if found[name] != 'read'] == []
-    assert [name for name in REPEATABLE_NAMES if found[name] != 'repeatable'] == []
-    assert [name for name in GUARDED_NAMES if found[name] != 'guarded'] == []
-    assert [name for name in REPLACING_NAMES if found[name] != AFTER_WRITE] == [] and host.effects() == 0
+    # tests/vectors/word-lists.json has more cases.
+    expected = {'jira_search': 'read', 'browser_click': 'repeatable', 'update_issue': 'repeatable',
+                'process_refund': 'guarded', 'поиск': 'guarded', 'git_push': AFTER_WRITE}
+    offer(host, *({'name': name} for name in expected))
+    found = kinds(host)
+    assert {name: found[name][0] for name in expected} == expected and host.effects() == 0
 
 
 def test_value_can_be_set_back_but_a_lost_call_is_not_repeated(host, client):
@@ -61,10 +36,10 @@ def test_value_can_be_set_back_but_a_lost_call_is_not_repeated(host, client):
 
 
 @pytest.mark.parametrize('hint, kind, names, guarded', [
-    ({'openWorldHint': False}, AFTER_WRITE, EDITING_NAMES, NOT_EDITING_NAMES),
-    ({'idempotentHint': True}, 'repeatable', ['frobnicate', 'create_label', 'set_payment_method'],
-     ['process_refund', 'charge_card', 'transferFunds'])])
+    ({'openWorldHint': False}, AFTER_WRITE, ['edit_file'], ['save_note']),
+    ({'idempotentHint': True}, 'repeatable', ['create_label'], ['process_refund'])])
 def test_names_limit_what_a_hint_allows(host, hint, kind, names, guarded):
+    # tests/vectors/word-lists.json has more cases.
     offer(host, *({'name': name, 'annotations': hint} for name in names + guarded))
     found = kinds(host)
     assert [name for name in names if found[name][0] != kind] == []
