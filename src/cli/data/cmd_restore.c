@@ -113,9 +113,19 @@ static int unpack(struct archive *archive, const char *data, int directory)
 	return r;
 }
 
+static bool has_gitignore(const char *data)
+{
+	char path[PATH_MAX];
+	struct stat facts;
+
+	snprintf(path, sizeof(path), "%s/.gitignore", data);
+	return lstat(path, &facts) == 0;
+}
+
 static int restore_file(struct archive *archive, const char *data)
 {
 	const struct reason *why = &archive->why;
+	bool had_gitignore = has_gitignore(data); /* locking an empty directory adds one */
 	int lock = -1, directory, r = check_target(data, why);
 
 	if (r == 0)
@@ -127,6 +137,8 @@ static int restore_file(struct archive *archive, const char *data)
 	if (r == 0) {
 		directory = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		r = unpack(archive, data, directory);
+		if (r != 0 && !had_gitignore)
+			unlinkat(directory, ".gitignore", 0);
 		if (directory >= 0)
 			close(directory);
 	}

@@ -304,6 +304,9 @@ def test_bad_contents_leave_nothing_behind(sample, tmp_path, change, message):
     file.write_bytes(file.read_bytes() + hashlib.sha256(file.read_bytes()).digest())
     assert message in fail('restore', file, '--data', tmp_path / 'data')
     assert [name for name, _ in files_of(tmp_path)] == [file]
+    (tmp_path / 'data').mkdir(mode=0o700, exist_ok=True)
+    (own := tmp_path / 'data' / '.gitignore').touch(mode=0o600)
+    assert message in fail('restore', file, '--data', tmp_path / 'data') and own.exists()
     succeed('restore', sample, '--data', tmp_path / 'data')
 
 
