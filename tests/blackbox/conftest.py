@@ -32,6 +32,7 @@ A test waits with `eventually` (harness/waiting.py), and reaches a deadline with
 """
 import itertools
 import os
+import re
 import shutil
 import sqlite3
 
@@ -54,6 +55,7 @@ numbers = itertools.count(1)
 START_FIRST = ('drill/', 'run/', 'upgrade/', 'upstreams/')
 # Here a test's cases are sandboxes, pages or releases, and none stands for another.
 EVERY_CASE = ('containers/', 'docs/', 'upgrade/')
+CA_VARIABLE = re.compile(r'(SSL_CERT_(FILE|DIR)|_CA_(BUNDLE|CERTS|FILE)|_CAINFO|_CAFILE|_CERT)$', re.IGNORECASE)
 
 
 def pytest_addoption(parser):
@@ -107,6 +109,13 @@ def temporary_files(request, tmp_path_factory):
 
     # A parallel worker can tear its fixtures down and then receive more tests.
     request.config.add_cleanup(remove)
+
+
+@pytest.fixture(scope='session', autouse=True)
+def without_the_machines_ca_variables():
+    """No test needs these roots, and every wrapper and run would read each of their files."""
+    for name in list(filter(CA_VARIABLE.search, os.environ)):
+        del os.environ[name]
 
 
 @pytest.fixture(scope='module', autouse=True)

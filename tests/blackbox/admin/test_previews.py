@@ -24,7 +24,8 @@ ACTIONS = {'declared': {'route': 'POST /declared', 'fields': FIELDS},
 
 @pytest.fixture
 def start(start_gate, upstream):
-    return lambda **sections: start_gate(config=ruled(upstream, ACTIONS, **sections))
+    audit = {'checkpoint_interval': '200ms'}
+    return lambda **sections: start_gate(config=ruled(upstream, ACTIONS, audit=audit, **sections))
 
 
 def preview_of(gate, id):

@@ -14,11 +14,12 @@ def eventually(condition, seconds=None, what='the condition'):
     Use it for state that trails a response, such as a log line, a metric or an audit entry. `what` names that
     state in the failure. It may be a function, to describe the state at that time.
     """
-    deadline, pause = time.monotonic() + (WAIT_SECONDS if seconds is None else seconds), 0.005
+    began = time.monotonic()
+    deadline, pause = began + (WAIT_SECONDS if seconds is None else seconds), 0.005
     while not (value := condition()):
         assert time.monotonic() < deadline, f'timed out waiting for {what() if callable(what) else what}'
         time.sleep(pause)
-        pause = min(2 * pause, 0.02)
+        pause = min(2 * pause, 0.02 if time.monotonic() - began < 1 else 0.2)  # a condition may start a process
     return value
 
 

@@ -221,8 +221,8 @@ def test_budget_opens_when_the_job_completes(endpoint):
     assert (refund.post('-r').status, refund.effects) == (201, 1)
 
 
-def test_job_survives_a_kill(endpoint, start_gate, config_of_file):
-    gate = start_gate(config=config_of_file)
+def test_job_survives_a_kill(endpoint, start_gate, upstream):
+    gate = start_gate(config=ruled(upstream, ACTIONS, audit={'checkpoint_interval': '200ms'}))
     api = endpoint('keyed', gate)
     first = start(api)
     wait_deploying(api, first)

@@ -467,11 +467,12 @@ def test_its_timeout(start_gate, clock, upstream, token):
     holds = {'/brief': Hold(), '/patient': Hold()}
     for path, hold in holds.items():
         upstream.plan(path, held(hold))
-    with clock.paused(), concurrent.futures.ThreadPoolExecutor(2) as pool:
-        brief, patient = (pool.submit(gate.post, path, token + path) for path in holds)
-        for hold in holds.values():
-            hold.wait_entered()
-        clock.advance(2.2)
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        with clock.paused():
+            brief, patient = (pool.submit(gate.post, path, token + path) for path in holds)
+            for hold in holds.values():
+                hold.wait_entered()
+            clock.advance(2.2)
         assert_problem(brief.result(), 504, 'outcome-unknown')
         for hold in holds.values():
             hold.release()

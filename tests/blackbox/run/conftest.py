@@ -1,8 +1,18 @@
 import pytest
 
+from harness.fault import find_library
 from harness.remote_mcp import RemoteClient, RemoteServer
 from harness.run import Run, Shell, UserProxy
 from harness.upstream import Upstream
+
+
+@pytest.fixture(scope='module', autouse=True)
+def one_system_root(request):
+    """See tests/fault/one_root.c. Files marked system_roots keep the real bundle."""
+    with pytest.MonkeyPatch.context() as patch:
+        if (library := find_library('one_root')) and not request.node.get_closest_marker('system_roots'):
+            patch.setenv('LD_PRELOAD', str(library), prepend=' ')
+        yield
 
 
 @pytest.fixture(autouse=True)

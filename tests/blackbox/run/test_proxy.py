@@ -10,7 +10,6 @@ import threading
 
 import pytest
 
-from harness.certs import Certificates
 from harness.run import read_all, read_head
 from harness.upstream import Hold, answer, behaviour, echo, held
 
@@ -203,21 +202,6 @@ def test_ca_is_new_and_constrained(shell, api, hosts, permitted):
         assert tls.selected_alpn_protocol() == 'http/1.1'
     with pytest.raises(ssl.SSLCertVerificationError):
         other.context().wrap_socket(run.tunnel(f'{hosts[0]}:{api.port}'), server_hostname=hosts[0])
-
-
-def test_ca_files_keep_the_existing_roots(shell, certs):
-    """Each variable keeps its own roots, the others get the system's, and no private key is copied."""
-    second = Certificates(shell.home / 'second')
-    combined = shell.home / 'combined.pem'
-    combined.write_text(second.key.read_text() + second.ca.read_text())
-    run = shell.open('--host', 'localhost', env={'NODE_EXTRA_CA_CERTS': combined, 'GIT_SSL_CAINFO': second.directory})
-    files = {name: pathlib.Path(run.env[name]).read_text() for name in (
-        'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS', 'GIT_SSL_CAINFO', 'REQUESTS_CA_BUNDLE', 'CURL_CA_BUNDLE')}
-    assert certs.ca.read_text() in files['SSL_CERT_FILE'] and second.ca.read_text() not in files['SSL_CERT_FILE']
-    assert second.ca.read_text() in files['NODE_EXTRA_CA_CERTS'] and second.ca.read_text() in files['GIT_SSL_CAINFO']
-    system = pathlib.Path('/etc/ssl/certs/ca-certificates.crt').read_text()
-    assert system[:system.index('-----END')] in files['REQUESTS_CA_BUNDLE']
-    assert not any('PRIVATE KEY' in content for content in files.values())
 
 
 def test_upstreams_are_verified_with_the_roots_of_each_run(shell, api, certs):

@@ -1,9 +1,13 @@
-"""The system's CA certificates are found at run time. Each test hides the real ones in a mount namespace."""
+"""The system's CA certificates are found at run time. `hidden` hides the real ones in a mount namespace."""
+import pathlib
 import subprocess
 
 import pytest
 
+from harness.certs import Certificates
 from harness.gate import BINARY
+
+pytestmark = pytest.mark.system_roots
 
 HIDE = 'mount -t tmpfs tmpfs /etc/ssl && mkdir /etc/ssl/certs'
 
@@ -38,3 +42,18 @@ def test_missing_roots_are_reported(shell, hidden, api):
     ran = hidden('true', post(shell, api))
     assert 'no system CA certificates' in ran.stderr and '/x: was never sent' in ran.stderr, ran
     assert not api.seen()
+
+
+def test_ca_files_keep_the_existing_roots(shell, certs):
+    """Each variable keeps its own roots, the others get the system's, and no private key is copied."""
+    second = Certificates(shell.home / 'second')
+    combined = shell.home / 'combined.pem'
+    combined.write_text(second.key.read_text() + second.ca.read_text())
+    run = shell.open('--host', 'localhost', env={'NODE_EXTRA_CA_CERTS': combined, 'GIT_SSL_CAINFO': second.directory})
+    files = {name: pathlib.Path(run.env[name]).read_text() for name in (
+        'SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS', 'GIT_SSL_CAINFO', 'REQUESTS_CA_BUNDLE', 'CURL_CA_BUNDLE')}
+    assert certs.ca.read_text() in files['SSL_CERT_FILE'] and second.ca.read_text() not in files['SSL_CERT_FILE']
+    assert second.ca.read_text() in files['NODE_EXTRA_CA_CERTS'] and second.ca.read_text() in files['GIT_SSL_CAINFO']
+    system = pathlib.Path('/etc/ssl/certs/ca-certificates.crt').read_text()
+    assert system[:system.index('-----END')] in files['REQUESTS_CA_BUNDLE']
+    assert not any('PRIVATE KEY' in content for content in files.values())

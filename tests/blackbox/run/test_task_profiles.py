@@ -132,7 +132,8 @@ def test_large_assets_are_replayed_and_never_refused_for_memory(start, plain, tm
     first, second = (start('--exact', *profile('github', plain)) for _ in range(2))
     assert upload(first, 'a') == upload(second, 'a') and plain.effects() == 1
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
-        assert {status for status, _ in pool.map(upload, [second] * 12, range(12))} == {201}
+        statuses = {status for status, _ in pool.map(upload, [second] * 12, range(12))}
+    assert statuses == {201}, (second.run.end(), second.run.report)
 
 
 MERGE = mutation('mergePullRequest', 'pullRequestId')('A', 'Fix')

@@ -31,7 +31,7 @@ def mode():
 @pytest.fixture(scope='module')
 def config_of_file(upstream, mode):
     return ruled(upstream, ACTIONS, without_token=mode, client_mode='auto', threads=2,
-                 limits={'max_body': '64KiB'}, reads=['POST /search'])
+                 limits={'max_body': '64KiB'}, reads=['POST /search'], audit={'checkpoint_interval': '200ms'})
 
 
 @pytest.fixture

@@ -120,7 +120,7 @@ def test_only_a_write_that_blocks_is_notified(start):
 
 
 def test_retention_applies_and_the_audit_log_keeps_the_write(start):
-    gate, on = start(tokens={'retention': '200ms'})
+    gate, on = start(tokens={'retention': '200ms'}, audit={'checkpoint_interval': '200ms'})
     guarded, purged = unknown(on('guarded')), unknown(on('delete'), method='DELETE')
     eventually(lambda: gate.operator(f'/api/operations/{purged}').status == 404)
     assert_to_resolve(gate, [guarded], unblocked=0)
