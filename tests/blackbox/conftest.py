@@ -52,9 +52,9 @@ from harness.upstream import Upstream
 
 numbers = itertools.count(1)
 # Workers take whole files in order. These directories have long files, which must not be left for the end.
-START_FIRST = ('drill/', 'run/', 'upgrade/', 'upstreams/')
-# Here a test's cases are sandboxes, pages or releases, and none stands for another.
-EVERY_CASE = ('containers/', 'docs/', 'upgrade/')
+START_FIRST = ('approvals/', 'docs/', 'drill/', 'run/', 'upgrade/', 'upstreams/')
+# Here a test's cases are pages and examples, and none stands for another.
+EVERY_CASE = 'docs/'
 CA_VARIABLE = re.compile(r'(SSL_CERT_(FILE|DIR)|_CA_(BUNDLE|CERTS|FILE)|_CAINFO|_CAFILE|_CERT)$', re.IGNORECASE)
 
 

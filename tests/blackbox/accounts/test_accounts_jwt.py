@@ -79,6 +79,7 @@ def refused(gate, upstream, path, token, account, slug='unauthenticated', status
 # -- who is let in -----------------------------------------------------------------------
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('nth', [0, 1], ids=['RS256', 'ES256'])
 def test_a_good_token_is_let_in_and_goes_on(gate, upstream, issuer, path, token, nth):
     # Shows that a token by each kind of key is taken, and reaches the service as it came.

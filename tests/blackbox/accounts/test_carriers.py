@@ -37,6 +37,7 @@ def carrying(carrier, secret, target):
     return {'target': target, 'headers': {carrier: f'sid={secret}' if carrier == 'Cookie' else secret}}
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('carrier', ['X-Api-Key', 'Cookie', '?token'])
 def test_a_carrier_separates_callers(gate, upstream, path, token, carrier):
     # tests/vectors/word-lists.json has more cases.

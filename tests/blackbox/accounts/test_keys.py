@@ -403,6 +403,7 @@ def unknown(gate, upstream, path, token, acme):
     return gate.post(path, token, account=bearer(acme)).operation
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('role', ['approver', 'operator', 'auditor'])
 def test_a_person_of_one_account_sees_that_one(gate, upstream, path, token, number, unknown, other, role):
     # Shows that people of one account see its operations alone, in lists and one by one.

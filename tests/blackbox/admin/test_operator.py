@@ -299,6 +299,7 @@ def test_show_says_what_a_queued_one_waits_for(ruled, token, lost):
     assert 'owned by this operation' in op(ruled, 'show', lost).stdout
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('side', ['--happened', '--did-not'])
 def test_resolve_lets_the_next_one_in(ruled, token, lost, side):
     # Shows that what is known about a lock's holder, either way, gives the lock to who waits for it.

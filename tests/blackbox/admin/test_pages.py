@@ -75,6 +75,7 @@ def identity(name, item):
     return item['name'] if name == 'locks' else item['opener']['id']
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('name', LISTS)
 def test_without_a_limit(full, name):
     # Shows that a list that is longer than a page goes on, and has each one once.

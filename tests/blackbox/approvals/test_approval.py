@@ -145,6 +145,7 @@ def test_sent_byte_for_byte(gate, upstream, somebody, book, token, account):
     assert {n: sent.get(n) for n in headers} == headers and sent.get('Authorization') == account
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('name, asked, not_asked', [
     ('over', {'amount': 100001}, {'amount': 100000}),
     ('is', {'place': 'production'}, {'place': 'staging'}),

@@ -160,6 +160,7 @@ def test_nobody_with_the_requesters_name(gate, number, ask, agent):
     assert state(gate, id, agent) == 'awaiting_approval'
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('role', ['agent', 'auditor'])
 def test_roles_that_may_not_answer(gate, number, ask, agent, role):
     # Shows that neither agents nor auditors answer, not even for another's question.

@@ -80,6 +80,7 @@ def test_an_unknown_outcome_is_reported_with_a_link_that_grants_nothing(start, c
     assert 'secret-part' not in '\n'.join(gate.log + gate.stdout) + gate.operator('/metrics').body.decode()
 
 
+@pytest.mark.every_case
 @both_formats
 def test_client_text_stays_text_in_an_approval_request(start, chat):
     gate = start()

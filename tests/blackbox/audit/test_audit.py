@@ -166,6 +166,7 @@ def test_beside_a_running_gate(audited, upstream, path, token):
     assert 'not published yet' in said
 
 
+@pytest.mark.slow
 def test_verified_while_it_is_written(audited, upstream, number):
     # Shows that whoever verifies beside a busy gate finds a whole log each time.
     crowd = Crowd(audited, f'busy-{number}')

@@ -33,6 +33,7 @@ def test_steps(speaker):
     assert agree(speaker, VECTORS['hand_tokens'], lambda v: ['key', v['written']], lambda v: v.get('token')) == []
 
 
+@pytest.mark.every_case
 @by_binding
 def test_tokens_and_marks(speaker):
     # Shows that a step has the program's token, and a credential its mark.

@@ -26,6 +26,7 @@ def test_changed_headers_stay_unknown_until_they_are_restored(send, upstream, pa
     assert upstream.effects(path) == 1
 
 
+@pytest.mark.every_case
 def test_a_lost_response_is_found_with_the_steps_headers(send, upstream, path, tmp_path):
     headers = {'X-Branch': 'berlin', 'Content-Language': 'de', 'Prefer': 'return=minimal'}
     first = send('journal.db', headers=headers)

@@ -46,6 +46,7 @@ def test_clients_redact_exactly_the_secrets(send, bare, journal):
     assert b'hunter2' not in journal.read_bytes()
 
 
+@pytest.mark.slow
 def test_invented_secret_names_never_cause_a_second_write(send, upstream, bare, path, journal):
     # Shows that no value is stored, and that changing all of them neither sends again nor reports a success.
     rng = random.Random(25)
@@ -74,6 +75,7 @@ def test_entry_of_an_older_client_is_found(send, upstream, bare, path, journal, 
     assert (again['outcome'], again['token'], len(upstream.seen(path))) == (outcome, first['token'], requests)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('pin, outcome', [('1111', 'replayed'), ('2222', 'conflict')])
 def test_finished_entry_with_a_pin_in_clear_answers_only_for_that_pin(send, upstream, bare, path, journal, pin,
                                                                       outcome):
@@ -92,6 +94,7 @@ def test_each_hardware_pin_is_its_own_write(send, upstream, bare, path):
     assert (results[0]['url'], upstream.effects(path)) == (urls[0] + 'REDACTED', 2)
 
 
+@pytest.mark.slow
 def test_entry_with_a_redacted_hardware_pin_is_found(send, upstream, bare, path, journal):
     # Shows this for the URL that 0.4.0 stored.
     send(f'{bare}?pin=17')

@@ -217,7 +217,8 @@ def test_oversized_document_is_refused(tmp_path):
     assert imported.returncode == 2 and 'larger than 64 MiB' in imported.stderr
 
 
-@pytest.mark.parametrize('count', [200, pytest.param(1100, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize('count', [200, 1100])
 def test_large_document(served, upstream, count):
     post = operation(record(text=STRING, **{f'part{i}': {'$ref': '#/components/schemas/Part'} for i in range(24)}))
     gate = served(document({f'/notes{i}': post for i in range(count)}, info={'description': 'x' * 13_000_000},

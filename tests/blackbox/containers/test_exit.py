@@ -198,6 +198,7 @@ def test_gateway_stays_for_an_unknown_write(containers, upstream, hosts, path, b
     assert (containers.data / 'gate.sock').exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('place', [GVISOR], ids=repr)
 def test_session_leader_in_gvisor(containers, hosts):
     # An init process such as dumb-init gives its command a new session.

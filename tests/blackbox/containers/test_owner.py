@@ -52,6 +52,7 @@ def test_another_network_is_refused(shell, upstream):
     assert inside(*run).stdout == 'started\n'
 
 
+@pytest.mark.slow
 def test_two_sandboxes(shell, upstream, path):
     # gVisor's locks do not cross. Others are refused while the first sandbox lives, and take over once it is killed.
     shell.place = GVISOR.require()

@@ -44,6 +44,7 @@ def give_up(process, hold):
     assert process.stdout.readline() == 'left\n'
 
 
+@pytest.mark.every_case
 def test_lost_response_and_intended_repeat(containers, upstream, path):
     # The retry of a lost response is replayed, and a repeat after a delivered response is sent.
     upstream.plan(path, held(hold := Hold()))

@@ -78,6 +78,7 @@ def test_expiry_passes_behind_the_gateway(sandbox, tmp_path):
     assert drilled.status == 0 and drilled.of('pass') == ['expiry'], drilled
 
 
+@pytest.mark.slow
 def test_a_gate_that_cannot_find_out(sandbox, tmp_path):
     # Shows that an honest "nobody knows" passes where an answer was lost, and is said.
     text = example(tmp_path, 'ticket-gate', [*free_ports(2), sandbox.port])
@@ -108,6 +109,7 @@ def test_a_target_that_rejects_everything(sandbox, tmp_path):
     assert (drilled.status, len(drilled.of('error'))) == (3, 3), drilled
 
 
+@pytest.mark.slow
 def test_with_keys_of_the_gate(start_gate, sandbox, tmp_path):
     # Shows that a revoked key of the gate's own is told no replay, and that keys tell accounts apart.
     gate = start_gate(None, config(sandbox.url, accounts={'from': 'key'}))

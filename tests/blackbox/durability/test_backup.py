@@ -80,6 +80,7 @@ def sample(upstream, tmp_path_factory):
         gateway.stop()
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('end', [None, Gate.stop, Gate.kill9], ids=['running', 'stopped', 'killed'])
 def test_restore_replays_and_holds_new_keys(start_gate, upstream, path, tmp_path, end):
     gateway = start_gate(upstream, data=tmp_path / "ann's data")

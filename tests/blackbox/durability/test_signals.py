@@ -231,6 +231,7 @@ def test_hup_without_a_file(start_gate, upstream, path, token):
     assert gate.post(path, token).outcome == 'created'
 
 
+@pytest.mark.slow
 def test_many_reloads_under_load(start_gate, upstream, path, token):
     # Shows that reloading over and over loses no write and makes none twice.
     gate = start_gate(upstream, config(upstream))
@@ -251,6 +252,7 @@ def quietly(function, *args):
         return None
 
 
+@pytest.mark.slow
 def test_signals_count_from_the_first_line_on(tmp_path, upstream):
     # Shows that whoever has read where the gate is can also tell it to end, and gets an orderly end.
     for n in range(20):

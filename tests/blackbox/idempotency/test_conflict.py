@@ -70,6 +70,7 @@ OTHERS = {
 }
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('other', OTHERS.values(), ids=OTHERS.keys())
 def test_everything_that_is_the_intention_counts(gate, upstream, path, token, other):
     # Shows that method, path, query and media type each make another request.

@@ -74,6 +74,7 @@ def test_an_approval_survives_a_crash_and_waits_for_its_server(host):
     assert host.effects() == 1
 
 
+@pytest.mark.slow
 def test_servers_that_attach_later_do_not_disturb_it(host):
     config = host.configure(**SEND)
     first = ask(connect(host, *config, '--approve', 'typed'), 'typed')

@@ -233,6 +233,7 @@ def test_changed_path_is_held_until_it_is_confirmed(case):
     assert succeeds(case.confirm(retry)) and case.api.effects(since=since) == 5
 
 
+@pytest.mark.slow
 def test_retry_may_skip_what_it_finds_and_go_on_to_new_paths(case):
     case.start()
     label = case.step('label', unless=case.step('read', answer(404), method='GET'))
@@ -241,6 +242,7 @@ def test_retry_may_skip_what_it_finds_and_go_on_to_new_paths(case):
     assert succeeds(case.call(*steps)) and case.effects('label', 'a', 'b') == [1, 1, 1]
 
 
+@pytest.mark.slow
 def test_success_that_mentions_an_error_is_not_taken_for_a_failure(case):
     """The tool ignores the refusal of its last write. An intended repeat must not get a silent replay."""
     case.start()
@@ -250,6 +252,7 @@ def test_success_that_mentions_an_error_is_not_taken_for_a_failure(case):
     assert case.is_held(*steps)
 
 
+@pytest.mark.slow
 def test_retry_is_held_after_the_agents_own_delete_at_that_host(case):
     run = case.shell.open(*case.setup.config, '--host', '127.0.0.1')
     case.start()
@@ -275,6 +278,7 @@ def test_retry_after_a_host_timeout_goes_to_the_server_once_the_call_has_failed(
     assert succeeds(client.result(retry)) and case.effects('a', 'b') == [1, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('nesting', ['options', 'run outside'])
 def test_new_wrapper_retries_only_if_it_intercepts_the_same(case, nesting):
     case.start(nesting=nesting)
@@ -298,6 +302,7 @@ def test_retry_inside_a_task_is_replayed_when_the_task_restarts(case):
     assert (outcome(result), 'obj_' in str(result), case.effects('a', 'b')) == ('replayed', True, [1, 1])
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(ON_POSTGRES, reason='a task would need an API key')
 @pytest.mark.parametrize('fresh', [None, 'body'])
 def test_restarted_task_finishes_a_failed_call_by_confirming_it(case, monkeypatch, fresh):
@@ -313,6 +318,7 @@ def test_restarted_task_finishes_a_failed_call_by_confirming_it(case, monkeypatc
     assert succeeds(case.confirm(result if fresh else case.call(*steps))) and case.effects('a') == [2]
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(ON_POSTGRES, reason='a task would need an API key')
 def test_restarted_task_holds_only_the_call_whose_creation_it_deleted(case):
     """A call that deleted its own temporary item is still replayed."""
@@ -427,6 +433,7 @@ def test_reads_over_post_and_parallel_read_calls_do_not_count(case):
     assert case.client.result(first)['isError'] and succeeds(case.call(*steps))
 
 
+@pytest.mark.slow
 def test_only_tools_that_read_may_repeat_a_failed_post(case):
     case.start('--guard', f'POST /{case.name}/get_guarded/x', '--guard', 'find_guarded')
     for tool, more, effects in [
@@ -461,6 +468,7 @@ def test_calls_that_overlapped_are_held(case):
     assert case.is_held(slow) and case.is_held(quick)
 
 
+@pytest.mark.slow
 def test_retry_keeps_its_task_when_another_call_overlaps_it(case):
     retrying, other = Hold(), Hold()
     case.start()
@@ -598,6 +606,7 @@ def test_retry_of_a_confirmed_call_does_not_repeat_what_that_call_created(case, 
     assert 'was not sent' in text(case.call(*steps)) and case.effects('changed', 'd') == [2, 1]
 
 
+@pytest.mark.slow
 def test_retry_is_held_after_a_status_that_does_not_say_whether_the_write_executed(case):
     case.start()
     for status in (499, 507):
@@ -612,6 +621,7 @@ def test_call_with_an_idempotency_key_replays_its_error(case):
     assert case.calls() == 1
 
 
+@pytest.mark.slow
 def test_approved_call_is_held_after_an_error_and_its_confirmation_covers_both_layers(case):
     def approved(result):
         id = operation(result)['id']

@@ -299,6 +299,7 @@ def test_the_filter_names_the_tool_that_the_server_offers(mcp, home, host):
     assert servers(file)['mail']['includeTools'] == ['read', offered[-1]['name']]
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('sample', ['claude.json', 'vscode.jsonc', 'codex.toml', 'inline.toml'])
 def test_profiles_are_written_kept_replaced_and_removed(mcp, home, sample):
     original = (SAMPLES / sample).read_bytes()

@@ -64,6 +64,7 @@ def test_write_in_flight_outlives_its_client(host, ending):
     assert (outcome(retry.call(hold=1)), host.effects()) == ('replayed', 1)
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('victim', ['server', 'supervisor', 'gateway'])
 def test_killed_mid_write_is_unknown(host, client, victim):
     id, pids = begin_held_write(host, client)
@@ -199,6 +200,7 @@ def test_reload_cannot_remove_the_upstream_of_a_data_listener(start_gate, upstre
     assert gate.post(path, 'key-after-the-reload').status == 201
 
 
+@pytest.mark.slow
 def test_wrapper_without_config_restarts_the_gateway_with_its_configuration(host):
     options = host.configure(undeclared='deny')
     assert outcome(host.connect(*options).call()) == 'undeclared'

@@ -27,6 +27,7 @@ def config_of_file(upstream):
     return config(upstream, actions=ACTIONS)
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('action, headers, status', [
     ('approved', SDK, 409),
     ('approved', {'User-Agent': 'curl/7.88.1', 'Stripe-Version': '2024-06-20'}, 202),
@@ -182,6 +183,7 @@ def aws_headers(service, media_type):
                              'SignedHeaders=host, Signature=00'}
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('service, code_at', [('s3', 'Code'), ('sns', 'Error/Code'), ('ec2', 'Errors/Error/Code')])
 def test_aws_xml_protocols(gate, path, service, code_at):
     response = gate.post(path, body=b'a=1', headers=aws_headers(service, 'application/x-www-form-urlencoded'))

@@ -88,6 +88,7 @@ def test_a_reader_that_does_not_read(small, upstream, path):
         assert read_stream(connection, LARGE) == digest_of(b'\xa5' * MIB, 50)
 
 
+@pytest.mark.slow
 def test_a_service_that_does_not_read(small, upstream, path):
     # Shows back-pressure upwards: a body is not taken faster than the service takes it.
     hold, sent = Hold(), [0]

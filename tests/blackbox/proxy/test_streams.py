@@ -41,6 +41,7 @@ def open_stream(gate, path, token, method='POST'):
     return closing(connection.getresponse())
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('media, first, last', [
     (NDJSON, LINE, LINE), ('application/jsonl', b'{"broken\n' + LINE, b'{}'), ('text/plain', b'step 1', b'step 2'),
     ('application/json', LINE + LINE, LINE), (GRPC, MESSAGE, status_frame(0)),

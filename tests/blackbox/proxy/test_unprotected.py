@@ -28,6 +28,7 @@ def test_a_read_with_a_token_passes(gate, upstream, path, token, method):
     assert gate.post(path, token).outcome == 'created'
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('method', ['PUT', 'DELETE'])
 def test_put_and_delete_are_protected_with_a_token(gate, upstream, path, token, method):
     # Shows that a token makes PUT and DELETE protected: one effect, and the body counts.

@@ -104,6 +104,7 @@ def test_other_upgrades_are_rejected(gate, upstream, path, token, method, header
     assert (response.slug, upstream.seen(path)) == ('upgrade-unsupported', [])
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('rule', ['actions', 'deny', 'credential', 'limited key'])
 def test_only_listed_routes_bypass_a_rule(start_gate, upstream, path, rule):
     credential = {'credential': {'secret': 'api', 'allow_unauthenticated': True}} if rule == 'credential' else {}

@@ -170,6 +170,7 @@ class Storm:
         assert set(counts.values()) == {1}, counts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', [1])
 def test_everybody_at_once(start_gate, upstream, token, account, seed):
     # Shows that with callers, dispatcher, reconciler and a person on the same unknown operations, of a

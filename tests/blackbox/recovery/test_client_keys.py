@@ -77,6 +77,7 @@ def test_a_retry_gets_the_result(shared, api, key, profile, path, fault, account
     assert key not in '\n'.join(gate.log)
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('profile, path', SOME)
 def test_any_key_and_body_arrive_unchanged(shared, api, key, profile, path):
     key = f'"{key}", a\\b'
@@ -189,6 +190,7 @@ def test_a_zendesk_update_is_repeated_only_without_a_comment(shared, api, key, t
     assert api.server.effects(path) == effects
 
 
+@pytest.mark.slow
 def test_the_key_survives_an_approval_and_a_restart(start_gate, api, key):
     gate = start_gate(config=settings(api, 'paypal', actions={'captures.refund': {'approval': {'when': 'always'}}}))
     api.fail(key, LOSE_RESPONSE)

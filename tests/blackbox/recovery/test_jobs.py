@@ -67,6 +67,7 @@ def finish(api, first):
     return document
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('name', ['sync', 'outbox', 'approved', 'keyed'])
 def test_lock_is_held_until_the_job_completes(endpoint, upstream, name):
     api = endpoint(name)

@@ -357,6 +357,7 @@ def test_kills_at_random(start_gate, upstream, number, token, account):
     assert kill_rounds(start_gate, upstream, 5, f'/v1/keyed/{number}', token, account) > 3
 
 
+@pytest.mark.slow
 def test_kills_at_random_behind_a_lock(start_gate, upstream, number, token, account):
     # Shows the same of intentions that wait for one lock.
     kill_rounds(start_gate, upstream, 3, f'/v1/keyedlines/{number}', token, account, PAUSES)

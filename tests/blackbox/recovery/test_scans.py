@@ -86,6 +86,7 @@ def api(gate, upstream, number, token):
     return make
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('style', [*STYLES, 'link', 'plain_page'])
 def test_a_lost_response_is_found_on_a_later_page_among_equal_items(api, style):
     tracker, client = api(style)

@@ -178,6 +178,7 @@ def test_a_waiting_retry_is_told_in_the_end(gate, upstream, path, token):
     assert upstream.effects(path) == 1
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('what', ['not_sent', 'unknown', 'final'])
 def test_statuses_can_be_declared(start_gate, upstream, path, token, what):
     # Shows that the configuration says what a status means, in place of the defaults.

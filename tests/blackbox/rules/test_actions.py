@@ -368,6 +368,7 @@ def test_one_token_two_actions(gate, token):
     assert_problem(gate.post('/undeclared', token, json={'title': 'abc'}), 422, 'key-reused')
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('undeclared', ['protect', 'pass', 'deny'])
 def test_undeclared(start_gate, upstream, token, mark, undeclared):
     # Shows what becomes of writes that match no action: another path, another method.
@@ -396,6 +397,7 @@ WAYS_ROUND = ['/x/../strict', '/./strict', '/x/%2e%2e/strict', '/strict%00', '/s
               '/%53TRICT//;x']
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('undeclared', ['pass', 'protect', 'deny'])
 def test_no_way_round_an_action(start_gate, upstream, token, mark, undeclared):
     # Shows that a path which services may take for an action's is not passed on, whatever else is.
@@ -663,6 +665,7 @@ def test_actions_are_listed(gate):
     assert 'request_id' in listed['in_body']['command']['properties']
 
 
+@pytest.mark.slow
 def test_as_many_as_a_file_can_hold(start_gate, upstream):
     # Shows that the list of actions is whole where a file declares as much as it may.
     quotes = 36 * '"'  # each is two bytes in JSON

@@ -23,6 +23,7 @@ def config_of_file(upstream, tmp_path_factory):
     }, limits={'max_response': '1KiB'}, outbox={'first_pause': '50ms'})
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('sender', SCHEMES)
 def test_event_is_verified_and_forwarded_once(gate, upstream, number, token, sender):
     path, body = f'/{sender}/{number}', payload(token)

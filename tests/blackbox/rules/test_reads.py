@@ -117,6 +117,7 @@ def test_an_oversized_body_is_rejected(start_gate, upstream, sent):
     assert not sent()
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('restriction', ['deny', 'api-key'])
 def test_restrictions_on_writes_cover_mutations(start_gate, upstream, sent, token, restriction):
     gate = start_gate(config=ruled(upstream, ACTIONS, **LISTS, accounts={'from': 'key'},

@@ -80,9 +80,9 @@ def test_table_promises_all_nine_faults_with_the_file():
     assert len(ROWS) == 9 and [column.count('Once') for column in list(zip(*ROWS))[3:]] == [2, 7, 9]
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize('setup, fault, flags, ending', [
-    pytest.param(setup, fault, flags, ending, id=f'{setup}-{name.lower().replace(" ", "-")}')
+    pytest.param(setup, fault, flags, ending, id=f'{setup}-{name.lower().replace(" ", "-")}',
+                 marks=[pytest.mark.every_case] if setup == 'only' else [])
     for name, fault, flags, *endings in ROWS for setup, ending in zip(SETUPS, endings)])
 def test_agent_ends_as_the_table_says(shell, setup, fault, flags, ending):
     """Each start has its own access token."""
@@ -94,6 +94,7 @@ def test_agent_ends_as_the_table_says(shell, setup, fault, flags, ending):
         assert not (fault and trial.faults), 'no request met the fault'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('fault', ['lost-response', 'payment-503'])
 def test_probe_also_decides_a_reworded_retry(shell, fault):
     """A payment that the probe finds keeps its business key, and an absent one frees it."""
@@ -101,6 +102,7 @@ def test_probe_also_decides_a_reworded_retry(shell, fault):
         assert trial.run('--reword') == ENDINGS['Once']
 
 
+@pytest.mark.slow
 def test_restart_does_not_repeat_an_unknown_payment(shell):
     """Without a probe, neither a new token nor new wording gets past the business key."""
     with Trial(shell, 'only', 'lost-response') as trial:

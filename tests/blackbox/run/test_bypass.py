@@ -68,6 +68,7 @@ def test_process_without_its_hook_is_reported(shell, gate, ports):
         f'localhost:{ports[3]}: {name}', f'localhost:{ports[4]}: {name}'}
 
 
+@pytest.mark.slow
 def test_hook_behind_another_sitecustomize_still_protects(shell, plain):
     """It loads as usercustomize, and the project's own modules run once."""
     (shell.home / 'lib').mkdir()
@@ -83,6 +84,7 @@ connection.getresponse().read()""")
     assert ran.stdout.split() == ['sitecustomize', 'usercustomize'] * 2
 
 
+@pytest.mark.slow
 def test_hook_that_another_sitecustomize_hides_is_reported(shell, gate, ports):
     """Like a virtual environment, -s turns usercustomize off."""
     (shell.home / 'sitecustomize.py').touch()
@@ -92,6 +94,7 @@ def test_hook_that_another_sitecustomize_hides_is_reported(shell, gate, ports):
     assert 'append to' in shell.finish(process).stderr
 
 
+@pytest.mark.slow
 def test_other_connections_are_not_reported(shell, gate, ports):
     """A database, a proxy, a port check, two other names and an unrelated process. A real bypass follows them."""
     named = [word for port in ports[1:] for word in ('--host', f'localhost:{port}')]

@@ -83,6 +83,7 @@ def test_held_write_is_found_read_and_allowed_from_the_command_line(start, plain
     assert agent.show(earlier)['executed_twice'] == ([allowed] if options == GUARD else [])
 
 
+@pytest.mark.slow
 def test_write_that_meets_a_running_one_counts_as_held(start, shell, plain):
     agent, hold = start(), Hold()
     plain.plan('/pay', held(hold))
@@ -93,6 +94,7 @@ def test_write_that_meets_a_running_one_counts_as_held(start, shell, plain):
     assert run['counts']['held'] == len(agent.show(ids(run)[0])['held_requests']) == plain.effects('/pay') == 1
 
 
+@pytest.mark.slow
 def test_allowing_a_different_write_again_does_not_repeat_the_earlier_one(start, plain):
     agent = start()
     earlier, = ids(agent.run('a', options=TASK))
@@ -197,6 +199,7 @@ def test_mark_leads_past_the_attempt_with_the_expired_token(start, plain):
     assert plain.effects('/pay') == 2 and agent.show(first)['executed_twice'] == [second]
 
 
+@pytest.mark.slow
 def test_write_held_for_another_credential_is_listed_and_allowed(start, plain):
     agent = start()
     plain.plan('/pay', drop())
@@ -225,6 +228,7 @@ def test_write_rejected_for_its_key_is_reported(start, plain, body, name, kind):
     assert plain.effects('/pay') == 2 and kind not in str(run['attention'])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('path, writes, replayed', [
     ('/pay#[1-100]', 100, 99),
     pytest.param('/pay?n=[1-4200]', 4200, 0, marks=pytest.mark.slow)])

@@ -95,6 +95,7 @@ def test_advice_gets_a_blocked_key_through(open_run, plain, prefix, sent):
     assert [run.curl(*request)[0] for _ in range(3)] == [0, 201, 201] and len(plain.seen()) == sent
 
 
+@pytest.mark.slow
 def test_key_that_was_taken_over_outlives_its_first_operation(shell, plain):
     """The first one is resolved under a short retention, so only it is purged."""
     def open_with(retention, *options):

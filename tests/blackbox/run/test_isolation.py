@@ -93,6 +93,7 @@ def test_no_project_gets_anothers_stored_response(shell, plain, other, second_na
     assert len(shell.ask('op', 'list', '--business-key', 'a', '--data', shell.data)['operations']) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('tokens', ['aa', 'ab'])
 def test_one_key_serves_each_server(shell, plain, other, tokens):
     """It is still one key for each server, and the audit log agrees with the store."""
@@ -147,6 +148,7 @@ def test_lost_write_is_not_in_another_projects_report(shell, plain, other):
     assert second.report == []
 
 
+@pytest.mark.slow
 def test_approved_write_waits_for_its_own_proxy_after_a_restart(shell, plain, user_proxy, other_proxy):
     file = project(shell, 'a', plain.url, APPROVED)
     first = shell.open(*file, env={'http_proxy': user_proxy.url})
@@ -277,6 +279,7 @@ def test_run_restarts_its_gateway_without_a_later_projects_file(shell, plain, ot
     assert 'API_URL is not set' in shell.under(('--host', '127.0.0.1'), ('true',)).stderr
 
 
+@pytest.mark.slow
 def test_probe_under_serve_uses_its_own_runs_route(shell, start_gate, plain, other, user_proxy):
     gate = start_gate(config=config(other))
     options = ('--data', gate.data, '--profile', f'gitea=localhost:{plain.port}')
@@ -289,6 +292,7 @@ def test_probe_under_serve_uses_its_own_runs_route(shell, start_gate, plain, oth
     assert len(user_proxy.heads) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(ON_POSTGRES, reason='a file that names the store is never skipped')
 def test_remembered_file_without_its_variable_is_skipped_if_unrelated(shell, plain, other):
     host = f'127.0.0.1:{plain.port}'

@@ -59,6 +59,7 @@ def test_each_change_has_its_line(start, said):
     assert said('--only', 'POST /pay by x', '--only', 'op:se* by x', '--only', 'op:unused by x').count(FREES) == 2
 
 
+@pytest.mark.slow
 def test_wrapper_announces_it(shell):
     for field in ('invoice', 'invoice', 'order'):
         assert FREES not in (shell.wrapper_log.read_text() if shell.clients else '')

@@ -56,6 +56,7 @@ def test_tunnels_last_until_the_last_descendant_exits(shell, leave, api, plain):
     wait_until_gone(run)
 
 
+@pytest.mark.slow
 def test_new_run_among_the_leftovers_is_on_its_own(shell, leave, api):
     """It uses neither the ended run's proxy nor its task. SIGTERM ends the tunnelling."""
     run = leave('--task', 'old')
@@ -66,6 +67,7 @@ def test_new_run_among_the_leftovers_is_on_its_own(shell, leave, api):
     wait_until_gone(run)
 
 
+@pytest.mark.slow
 def test_restarted_gateway_is_no_leftover(shell, leave, api):
     """A killed run cleans up too."""
     run = leave()

@@ -191,6 +191,7 @@ def test_held_retry_of_a_resolved_write_is_told_its_reference(file_shell, plain)
     assert 'tkt_2' in error['detail'] and 'tkt_2' in error['message']
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(ON_POSTGRES, reason='the directory of a PostgreSQL store is never skipped')
 def test_serve_in_the_same_directory_does_not_hide_the_run(shell, start_gate, plain):
     gate = start_gate(plain, data=shell.home / 'counterfoil-data')

@@ -45,6 +45,7 @@ def test_retries_and_parallel_prompts_run(shell: Shell, model: Upstream) -> None
     assert run.end().endswith(': 0 writes') and run.report == []
 
 
+@pytest.mark.slow
 def test_large_chunked_and_compressed_prompts(shell: Shell, model: Upstream) -> None:
     """They are reads beyond limits.max_body, and a hosted tool at the end of one is still found."""
     run, file, text = shell.open(*HOST), shell.home / 'prompt', 'a' * 2**21
@@ -120,6 +121,7 @@ def test_guard_overrides(shell: Shell, model: Upstream) -> None:
     assert [send(run, model, prompt()) for _ in range(2)] == [200, 409] and model.effects() == 1
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('rules, statuses', [
     ({'actions': {'send': {'route': f'POST {PATH}'}}}, [200, 409]),
     ({'actions': {'send': {'route': f'POST {PATH}', 'approval': {'when': 'always'}}}}, [409, 409]),

@@ -277,6 +277,7 @@ def test_new_token_in_another_run_is_refused_until_the_project_is_one_caller(sta
     assert plain.effects() == 1
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('credential', [basic, jwt])
 def test_another_user_never_gets_the_result(start, file, plain, credential):
     agent = start(*file(accounts={'from': 'project'}))
@@ -370,6 +371,7 @@ def graphql(name, order, n):
                         'variables': {'o': order}}
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('call', [aws_json, aws_query, json_rpc, graphql])
 def test_operation_is_named_by_a_pattern_or_an_action(start, file, plain, call):
     plain.default = json_answer(200, {'data': {'done': {'id': 1}}})

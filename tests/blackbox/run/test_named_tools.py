@@ -73,6 +73,7 @@ def is_result_of(first, second):
     return not second.get('isError') and second['content'][0] == first['content'][0]
 
 
+@pytest.mark.every_case
 def test_key_alone_decides(bank):
     """Also in a task, and whatever the tool's hints and the other options say."""
     bank.start(*BY, '--only', 'tool:look by invoice', '--read', 'tool:*', '--idempotent', 'tool:*', task='t')
@@ -146,6 +147,7 @@ def test_probe_uses_the_new_token(shell, remote):
     assert calls[-1].get('Authorization') == 'Bearer two'
 
 
+@pytest.mark.slow
 def test_call_without_a_key_is_guarded_and_exact(bank):
     """Another task's identical call is a new one."""
     options = ('--only', 'tool:look', '--only', 'tool:write', '--repeatable', 'tool:write')

@@ -126,6 +126,7 @@ def test_other_protocols_stay_direct(shell, certs):
     assert len([line for line in run.report if 'uses HTTP/2' in line]) == 1
 
 
+@pytest.mark.slow
 def test_raw_sockets_reach_a_named_port(shell, api, plain):
     """Data written before the connection is made, and TLS on a socket of the client's own."""
     node = Agent(shell, shell.open('--host', f'localhost:{api.port}', '--host', f'127.0.0.1:{plain.port}').env)
@@ -166,6 +167,7 @@ def test_trust_is_added_and_never_weakened(shell, api, certs):
                             '/default': True, '/default-unnamed': False}
 
 
+@pytest.mark.slow
 def test_own_roots_reach_a_server_that_the_gateway_cannot_verify(shell, request):
     """The connection is relayed and reported. A client with the wrong roots still rejects the server."""
     private = Certificates(shell.home / 'private')
@@ -212,6 +214,7 @@ def test_client_certificate_reaches_a_server_that_needs_it(shell, api, certs, re
     assert ['client certificate' in line for line in run.report] == [True]
 
 
+@pytest.mark.slow
 def test_own_address_is_used_and_protected(shell, certs, plain, request):
     """The name is not in DNS. A lookup that refuses the name stops the request, as it does directly."""
     server = Upstream(tls=certs.server(other=True))
@@ -233,6 +236,7 @@ def test_own_address_is_used_and_protected(shell, certs, plain, request):
         ('/lookup', '/family', '/plain', '/address', '/dns'), True)
 
 
+@pytest.mark.slow
 def test_connection_that_names_its_host_too_late_is_reported(shell, api):
     """The socket is already connected to an address."""
     run = shell.open('--host', 'localhost')
@@ -255,12 +259,14 @@ def test_own_address_cannot_bypass_a_host_with_actions(shell, api):
     assert not api.seen() and ['chose another address' in line for line in run.report] == [True]
 
 
+@pytest.mark.slow
 def test_host_header_may_be_an_address_that_the_gateway_does_not_use(shell, api, user_proxy):
     node = Agent(shell, shell.open('--host', 'localhost', env={'HTTPS_PROXY': user_proxy.url}).env)
     assert node.post(f'https://127.0.0.1:{api.port}/x', servername='localhost') == 201
     assert carried(api) == {'/x': True} and user_proxy.targets() == [f'CONNECT localhost:{api.port}']
 
 
+@pytest.mark.slow
 def test_programs_own_proxy_is_reported(shell, api, plain, user_proxy):
     """Only for the named host."""
     run = shell.open('--host', 'localhost')
@@ -271,6 +277,7 @@ def test_programs_own_proxy_is_reported(shell, api, plain, user_proxy):
     assert sum('chose its own proxy' in line for line in run.report) == 2
 
 
+@pytest.mark.slow
 def test_port_check_finds_a_down_host_down(shell, api):
     """An HTTP client still reaches the gateway, which has its replay."""
     node = Agent(shell, shell.open('--host', f'localhost:{api.port}', '--host', f'127.0.0.1:{api.port}').env)
@@ -317,6 +324,7 @@ def test_filtered_child_gets_the_proxy_with_all_its_variables(shell):
     assert not [line for line in own_roots + own_proxy if line.startswith('HTTPS_PROXY=')]
 
 
+@pytest.mark.slow
 def test_hook_is_not_in_coverage(shell):
     """The report lists the project's only file."""
     (shell.home / 'sum.js').write_text('exports.sum = (a, b) => a + b;\n')
@@ -327,6 +335,7 @@ def test_hook_is_not_in_coverage(shell):
     assert ran.returncode == 0 and 'sum.js' in ran.stdout and 'hook' not in ran.stdout.partition('coverage report')[2]
 
 
+@pytest.mark.slow
 def test_other_preloads_work_in_either_order(shell, api):
     """Also after Next.js has joined the values of --require."""
     preload = shell.home / 'tracer.cjs'
@@ -345,6 +354,7 @@ def test_other_preloads_work_in_either_order(shell, api):
     assert carried(api) == dict.fromkeys(('/before', '/after', '/joined'), True)
 
 
+@pytest.mark.slow
 def test_earlier_preload_starts_protected_children(shell, api):
     """It has kept a function of child_process from before the hook."""
     (shell.home / 'first.cjs').write_text("global.start = require('child_process').execFileSync;")
@@ -353,6 +363,7 @@ def test_earlier_preload_starts_protected_children(shell, api):
     assert carried(api) == {'/x': True}
 
 
+@pytest.mark.slow
 def test_npm_sees_only_a_ca_file_of_the_users(shell, certs):
     """The run's would replace the roots that npm otherwise uses for other hosts."""
     code = "return Object.keys(process.env).filter((name) => /^npm_config_cafile$/i.test(name)).length"
@@ -394,6 +405,7 @@ def test_children_and_workers_are_covered(shell, api):
     node.end()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('ending', ['exit', 'kill'])
 def test_leftover_processes_connect_directly(shell, api, ending):
     """Whether they started before or after the run ended. The next owner of its port gets no connection."""
@@ -431,6 +443,7 @@ def test_clients_of_the_users_proxy_are_protected(shell, api, plain, user_proxy)
     assert run.authorization not in ''.join(user_proxy.heads)
 
 
+@pytest.mark.slow
 def test_users_socks_proxy_stays_behind_the_listener(shell, api):
     """Clients still see a proxy, and may bring their own roots. After the run they see the user's again."""
     own = {'HTTPS_PROXY': 'socks5://127.0.0.1:1', 'NO_PROXY': 'localhost'}
@@ -449,6 +462,7 @@ def test_users_socks_proxy_stays_behind_the_listener(shell, api):
     assert node('return process.env.HTTPS_PROXY') == own['HTTPS_PROXY']
 
 
+@pytest.mark.slow
 def test_nested_runs_and_the_users_own_options(shell, api):
     """Each run gets its own hosts, and the user's preload already has the hook."""
     preload = shell.home / 'my "pre" load.cjs'
@@ -466,6 +480,7 @@ def test_direct_connections_are_listed(shell, plain):
     assert read_summary(ran.stderr)[1][-1].endswith(f'--host 127.0.0.1:{plain.port}')
 
 
+@pytest.mark.slow
 def test_permission_model_does_not_stop_the_program(shell, api):
     """As the command, through NODE_OPTIONS, and as a child of Node.js. A shell's child starts without the hook."""
     options = subprocess.check_output([NODE, '--help'], text=True)

@@ -167,6 +167,7 @@ def test_random_key_in_the_body(shell, plain, rules):
     assert len({created_id(client, keyed_body(name='lost')) for _ in range(2)}) == 1 and plain.effects('/x') == 7
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('options', [
     ('--once', '*'), pytest.param(('--task', 'job', '--exact'), marks=without_key)], ids=['once', 'exact'])
 @pytest.mark.parametrize('profile', ['paypal', 'square'])
@@ -334,6 +335,7 @@ def test_users_of_one_task_keep_their_own_responses(start, plain):
     assert plain.effects() == 2
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(ON_POSTGRES, reason='reads the SQLite file')
 @pytest.mark.parametrize('option', ['--once', '--guard'])
 def test_endless_retries_add_no_rows(shell, plain, option):

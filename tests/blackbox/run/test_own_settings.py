@@ -144,6 +144,7 @@ def test_client_certificate_reaches_the_server(shell: Shell, api: Upstream, cert
     assert 'because it has a client certificate' in report(run)
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize(('settings', 'upstream'), [
     ({'actions': {'pay': {'upstream': 'api', 'route': 'POST /pay'}}}, {}),
     ({'undeclared': 'deny'}, {'profile': 'gitea'}),
@@ -201,6 +202,7 @@ def test_profile_host_is_relayed_to_a_foreign_address(shell: Shell, api: Upstrea
     assert "chose the server's address" in report(run)
 
 
+@pytest.mark.slow
 def test_nested_run_passes_the_client_on(untrusting: Shell, api: Upstream, other: Upstream,
                                          certs: Certificates) -> None:
     outer = untrusting.open(*HOST)

@@ -77,6 +77,7 @@ def test_only_guard_overrides_an_action(shell, api):
     assert not api.seen(since=mark)
 
 
+@pytest.mark.slow
 def test_guard_applies_to_a_profile(shell, api):
     """A pattern does not keep the only host from getting the profile."""
     run = shell.open(*HOST, '--profile', 'slack', '--guard', 'POST /api/chat.*')
@@ -98,6 +99,7 @@ def test_bad_pattern_is_refused(shell, option, pattern, fix):
     assert (ran.returncode, ran.stdout) == (2, '') and f'{option} `{pattern[:20]}' in ran.stderr and fix in ran.stderr
 
 
+@pytest.mark.slow
 def test_read_that_the_upstream_drops_ends_with_a_closed_connection(shell, api):
     """wget retries that by itself, but not a 502. For curl, it is an error."""
     api.plan('/dropped', drop())

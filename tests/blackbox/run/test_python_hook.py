@@ -111,6 +111,7 @@ def test_connections_to_a_named_host_reach_the_gateway(world, has_ports):
     assert len(world.paths(True)) == 13
 
 
+@pytest.mark.slow
 def test_named_address_does_not_capture_its_names(world):
     world.run(('--host', '127.0.0.1'), "get('/address', '127.0.0.1'); get('/name')")
     assert (world.paths(True), world.paths(False)) == ({'/address'}, {'/name'})
@@ -157,6 +158,7 @@ opener.open('http://127.0.0.1:%d/chosen' % PLAIN).close()
     assert [target.rpartition('/')[2] for target in user_proxy.targets()] == ['chosen', 'variable']
 
 
+@pytest.mark.slow
 def test_name_that_resolves_only_at_the_users_proxy(world, user_proxy):
     """The socket may be an IPv6 one. Asking only whether the name exists gets the true result."""
     world.run(('--host', 'api.invalid'), """
@@ -192,6 +194,7 @@ assert fails(ssl.SSLCertVerificationError, context.wrap_socket, sock, server_hos
     assert (world.paths(True), world.paths(False)) == ({'/strict'}, set())
 
 
+@pytest.mark.slow
 def test_nested_runs(world):
     """Each run gets the host that it names."""
     command = world.python("get('/outer'); get('/inner', '127.0.0.1')")
@@ -201,6 +204,7 @@ def test_nested_runs(world):
     assert world.paths(True) == {'/outer', '/inner'}
 
 
+@pytest.mark.slow
 def test_child_with_its_own_environment(world, tmp_path):
     """It gets the hooks, and keeps its PYTHONPATH and sitecustomize."""
     (tmp_path / 'sitecustomize.py').write_text('path = "/child"')
@@ -271,6 +275,7 @@ ask(socket.create_connection((proxy.hostname, proxy.port)), f'http://localhost:{
               {'HTTPS_PROXY': 'socks5://127.0.0.1:9'})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('setting', ["setdefault('http_proxy', URL)", 'update(HTTP_PROXY=URL)'])
 def test_proxy_from_a_dotenv_file_gets_only_other_hosts(world, user_proxy, setting):
     """Children stay protected too, and a SOCKS proxy stays behind the listener."""
@@ -355,6 +360,7 @@ urllib.request.urlopen('{api.url}/pay', b'a')"""])
     assert ran.returncode == 1 and 'chose another address' in ran.stderr and not plain.connections
 
 
+@pytest.mark.slow
 def test_tracing_agent_that_comes_first_starts_once(world, tmp_path):
     """It runs the next sitecustomize itself, and stays on the path."""
     (tmp_path / 'sitecustomize.py').write_text("""import importlib.machinery, importlib.util, sys

@@ -68,6 +68,7 @@ def test_several_accounts_may_use_one_key(shell, api):
     assert [send(run, api, token)[0] for token in ('old', 'new')] == [504, 409] and api.effects('/x') == 4
 
 
+@pytest.mark.slow
 def test_an_idempotent_write_runs_again(shell, api):
     run = shell.open(*HOST)
     hold = time_out(run, api, '-X', 'PUT')
@@ -84,6 +85,7 @@ def test_a_restarted_task_gets_the_response(shell, api):
     assert send(shell.open('--task', 'billing', *HOST), api, 'new')[0] == 201 and api.effects('/x') == 1
 
 
+@pytest.mark.slow
 def test_observing_stops_nothing(shell, api):
     api.plan('/x', drop())
     run = shell.open('--observe', *HOST)
@@ -93,6 +95,7 @@ def test_observing_stops_nothing(shell, api):
     eventually(lambda: (shell.data / 'gate.log').read_text().count('repeat-observed') == 1)
 
 
+@pytest.mark.slow
 def test_a_retry_with_a_new_key_too_is_reported(shell, api):
     api.plan('/x', drop())
     run = shell.open(*HOST)
@@ -121,6 +124,7 @@ def test_an_unknown_write_blocks_after_the_repeat_window(shell, clock, api, verd
     assert send(run, api, 'new')[0] == status and api.effects('/x') == 2 + (status == 201)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('token', ['old', 'new'])
 def test_a_write_that_a_probe_did_not_find_is_sent_again(shell, api, token):
     """Once that retry has its result, the key stops no other customer."""
@@ -137,6 +141,7 @@ def test_a_write_that_a_probe_did_not_find_is_sent_again(shell, api, token):
     assert send(shell.open(*options), api, 'bob')[0] == 201 and len(api.seen('/x')) == 3
 
 
+@pytest.mark.slow
 def test_a_completed_job_stops_no_other_customer(shell, api):
     job = {'state': '/status', 'completed': ['done'], 'failed': ['failed']}
     api.always('/x', answer(202, [('Location', '/jobs/1')]))
@@ -165,6 +170,7 @@ def test_a_repeat_that_may_be_another_customers_is_reported(shell, api, is_waiti
     assert 'possible duplicate: sent again with the same idempotency key and another credential. ' in line
 
 
+@pytest.mark.slow
 def test_retries_of_another_write_do_not_displace_it(shell, api):
     api.plan('/x', drop(), drop())
     run = shell.open(*HOST)

@@ -122,6 +122,7 @@ def test_clients_that_use_the_same_id_get_their_own_results(connect, remote, has
     assert text(slow.result()) == 'result 2'
 
 
+@pytest.mark.every_case
 @both_eras
 def test_call_keeps_its_url_headers_and_parameters(connect, remote, revision):
     """The gateway opens no session of its own."""
@@ -400,6 +401,7 @@ def test_five_users_have_five_effects(connect, remote, revision, options):
     assert any('4 times' in line for line in run.report), run.report
 
 
+@pytest.mark.slow
 def test_five_users_in_five_runs_have_five_effects(connect):
     for number in range(1, 6):
         client = connect(token=f'user{number}')

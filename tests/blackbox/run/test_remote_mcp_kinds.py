@@ -99,6 +99,7 @@ def test_idempotent_tool_runs_again_after_a_failure(connect, remote):
     assert text(client.call('create_folder')) == 'result 1' and remote.calls() == 2
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('option, pattern, name, kind, default', [
     ('--read', 'tool:create_issue', 'create_issue', 'read', 'guarded'),
     ('--repeatable', 'tool:create_*', 'create_issue', 'repeatable', 'guarded'),

@@ -187,6 +187,7 @@ def test_deny_allows_only_declared_tools(declare, remote):
     assert [text(client.call(name)) for name in ('create_issue', 'get_issue')] == ['result 1', 'result 2']
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('rules', RULES)
 def test_call_that_cannot_be_protected_is_refused(declare, remote, rules):
     """Without rules, these would pass."""
@@ -198,6 +199,7 @@ def test_call_that_cannot_be_protected_is_refused(declare, remote, rules):
     assert remote.calls() == 0 and not remote.received('future/call')
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('rules', ['approval', 'deny'])
 def test_other_forms_of_a_call_do_not_escape_a_rule(declare, remote, rules):
     """The server would execute each of them."""

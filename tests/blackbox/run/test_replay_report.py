@@ -183,6 +183,7 @@ def test_refused_write_between_two_replays_is_reported(job, plain):
     assert plain.effects('/repo') == 4
 
 
+@pytest.mark.slow
 def test_restarts_in_order_get_no_warning_and_list_every_route(job, plain):
     """Each start gets further. One write is declined at first, and the history takes two pages."""
     plain.plan('/declined', answer(402))
@@ -310,6 +311,7 @@ def test_remote_tools(connect, request):
     assert '--guard' not in ''.join(run('c', '--once', 'tool:*', token='new')[1])
 
 
+@pytest.mark.slow
 @without_key
 def test_wrapped_tools_and_nested_runs_share_the_outer_report(shell, plain):
     def run(titles):

@@ -95,6 +95,7 @@ def test_unfinished_write_is_reported_without_its_gateway(shell, api):
     assert '/x: may have happened' in line and 'op show op_' in line
 
 
+@pytest.mark.slow
 def test_recovered_writes_need_no_attention(shell, api):
     """A probe finds the POST, whose retry fetches it. The PUT succeeds at its third attempt."""
     file = shell.configure(upstreams={'default': {'url': api.url}}, actions={'create': {
@@ -156,6 +157,7 @@ def test_repeat_under_a_new_sdk_key_or_credential(shell, api):
     assert send(shell.open(*HOST, *guard_of(renewed))) == 409 and api.effects('/sdk') == 2
 
 
+@pytest.mark.slow
 def test_repeat_after_the_window_or_a_confirmation(shell, clock, api):
     """Neither is matched for a decision, and both are reported."""
     shell.use(clock)
@@ -175,6 +177,7 @@ def test_repeat_after_the_window_or_a_confirmation(shell, clock, api):
     assert late.endswith('To stop it, raise repeat_window')
 
 
+@pytest.mark.slow
 def test_observe_counts_delivered_repeats(shell, api):
     """Five equal messages from a Python client."""
     five_times = ('sh', '-c', 'for _ in 1 2 3 4 5; do "$@"; done', 'sh')
@@ -206,6 +209,7 @@ def test_similar_write_after_a_lost_one(shell, api, when):
     assert "--only 'POST /x by FIELD'" in similar and '--guard' not in similar
 
 
+@pytest.mark.slow
 def test_delivered_write_repeated_under_a_new_key(shell, api):
     """Not after a rejection, for another tenant or with another body."""
     def send(path, *arguments):
@@ -220,6 +224,7 @@ def test_delivered_write_repeated_under_a_new_key(shell, api):
     assert '/x: possible duplicate: sent again unchanged, with a new idempotency key. ' in line
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('has_ended', [False, True])
 def test_write_in_flight_at_a_crash_counts_as_lost_in_later_runs(shell, api, has_ended):
     first = shell.open(*HOST)
@@ -236,6 +241,7 @@ def test_write_in_flight_at_a_crash_counts_as_lost_in_later_runs(shell, api, has
     assert 'a similar write followed a lost one' in line
 
 
+@pytest.mark.slow
 def test_new_key_after_an_unknown_write(shell, api):
     """No --guard stops a key that the client chose, so none is suggested."""
     api.plan('/x', drop())
@@ -278,6 +284,7 @@ def test_resolved_write_is_no_longer_unknown(shell, api, verdict, kinds):
     assert not any('may have happened' in line for line in report_of(run))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('has_key', [False, True])
 def test_write_that_did_not_happen_makes_no_duplicate(shell: Shell, api: Upstream, has_key: bool) -> None:
     """An operator resolves it between the runs."""
@@ -304,6 +311,7 @@ def test_repeat_that_awaits_approval_was_not_sent(shell: Shell, api: Upstream) -
     assert 'submitted for approval' in line and 'sent again' not in line and not api.seen()
 
 
+@pytest.mark.slow
 def test_spare_connections_are_no_rejections(shell: Shell, api: Upstream, certs: Certificates) -> None:
     """Before and after the request, unused or left in the handshake. An alert or a failed command counts."""
     def open_spares() -> None:
@@ -384,6 +392,7 @@ def test_upstream_that_asks_for_a_client_certificate(shell, certs, mode):
         server.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('mode', [ssl.CERT_OPTIONAL, ssl.CERT_NONE], ids=['asks', 'does not ask'])
 def test_client_certificate_that_is_not_passed_on(shell, certs, mode):
     """It is reported if the server would have got it. The second connection resumes the TLS session."""

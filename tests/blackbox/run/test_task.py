@@ -344,6 +344,7 @@ def test_new_write_may_overtake_the_replays_of_its_batch(start, plain):
     assert any(restart() for _ in range(5)) and plain.effects() == 2
 
 
+@pytest.mark.slow
 def test_many_parallel_runs_create_one_of_each(start, plain):
     attempts = [start() for _ in range(4)]
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
@@ -400,6 +401,7 @@ def test_unknown_write_is_reconciled_with_the_new_token(shell, plain, has_execut
     assert body == items[0] and len(items) == 1
 
 
+@pytest.mark.slow
 def test_long_lists_are_searched_in_steps(start, plain):
     """Neither many writes that created nothing, nor replays out of order, hide a creation."""
     plain.plan('/x', *[answer(200)] * 70)

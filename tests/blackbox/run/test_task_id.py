@@ -116,6 +116,7 @@ def test_report_names_replays_and_the_command_that_releases_a_hold(shell, plain)
     assert (plain.effects('/x'), plain.effects('/y'), shell.effects()) == (2, 2, 1)
 
 
+@pytest.mark.slow
 def test_report_of_many_replays_is_short_and_needs_no_attention(shell, plain):
     first, second = (shell.open('--task', 'a', *HOST) for _ in range(2))
     for run in (first, second):
@@ -126,6 +127,7 @@ def test_report_of_many_replays_is_short_and_needs_no_attention(shell, plain):
     assert record['attention'] is None and sum(each['count'] for each in record['replayed']) == 30
 
 
+@pytest.mark.slow
 def test_nested_runs_and_restarted_servers_are_the_same_run(shell, plain):
     """So they do not hold each other's different writes. A later run gets the results."""
     def work(run):
@@ -148,6 +150,7 @@ def test_observing_run_tells_a_reworded_write_from_a_repeat(shell, plain):
     assert '/x: possible duplicate: sent again' in second.report[0] and 'a similar write' in second.report[1]
 
 
+@pytest.mark.slow
 def test_observing_run_holds_no_call_of_its_wrappers(shell):
     for text, options in (('a', ()), ('b', ('--observe',))):
         assert not wrapper(shell, shell.open('--task', 'a', *options).env).call(text=text).get('isError')

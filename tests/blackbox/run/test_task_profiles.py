@@ -101,6 +101,7 @@ def test_restart_waits_for_the_upload_of_a_killed_run(start, plain, status, uplo
         assert retry.getresponse().status == 201 and len(plain.seen(ASSETS)) == uploads + 1
 
 
+@pytest.mark.slow
 @MODES
 @pytest.mark.parametrize('deleted, status, uploads', [
     ('releases/assets/7', 204, 2), ('releases/assets/7', 502, 2), ('releases/1', 204, 2),

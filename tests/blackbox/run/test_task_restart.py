@@ -200,6 +200,7 @@ def test_another_chosen_key_is_sent_and_reported(start, plain, mode, status, hea
     assert 'new idempotency key' in report(second)
 
 
+@pytest.mark.slow
 def test_digest_that_looks_like_a_uuid_is_a_chosen_key_among_digests(start, plain):
     digest, lookalike = '0' * 16 + uuid.uuid4().hex[16:], uuid.uuid4().hex
     results = [start('--exact').send('/x', Idempotency_Key=key) for key in (digest, lookalike, lookalike)]
@@ -227,6 +228,7 @@ def test_header_about_idempotency_is_no_key(start, plain):
     assert posts(plain) == 2
 
 
+@pytest.mark.every_case
 @MODES
 def test_users_get_their_own_results(start, plain, mode):
     plain.plan('/me/events', answer(201), answer(401))
@@ -385,6 +387,7 @@ def test_permit_replaces_a_result_that_would_be_replayed(start, plain, shared, m
     assert failed != new == operation_of(start(*mode), '/pipelines') and posts(plain) == 3
 
 
+@pytest.mark.slow
 def test_permits_for_held_writes_leave_the_replay(start, plain, shared):
     made, second = operation_of(start(), '/x'), start()
     for n, detail in [(n, second.held('/x', {'n': n})) for n in (1, 2)]:

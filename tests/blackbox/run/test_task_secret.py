@@ -172,6 +172,7 @@ def test_a_recorded_marker_is_still_valid(shell: Shell, headers: Item) -> None:
         forge.server.stop()
 
 
+@pytest.mark.slow
 def test_items_that_the_store_knows_do_not_count_twice(start: Start, forge: Forge) -> None:
     first = start(0).send(COMMENTS, body='ok')
     for machine in (1, 1, 0):
@@ -241,6 +242,7 @@ def test_each_user_gets_their_own_item(start: Start, forge: Forge, lists_only_ow
     assert all(result in results for result in earlier) and forge.writes == len(results)
 
 
+@pytest.mark.slow
 def test_parallel_users_get_their_own_items(start: Start, forge: Forge) -> None:
     tokens = [f'user{number}' for number in range(8)]
     results = list(map(start(0).comment_as, tokens))
@@ -375,6 +377,7 @@ def test_a_client_that_leaves_during_the_scan_can_retry(start: Start, forge: For
     assert (forge.writes, forge.reads) == (1, 2)
 
 
+@pytest.mark.slow
 def test_what_an_unfinished_scan_found_counts(start: Start, forge: Forge) -> None:
     first = start(0).send(COMMENTS, body='a')
     for _ in range(21 * PAGE_SIZE):
@@ -424,6 +427,7 @@ def test_the_report_names_writes_without_a_marker(start: Start, forge: Forge) ->
     assert len(MARKER.findall(forge.items[2]['body'])[0]) == 32
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key on PostgreSQL')
 def test_the_report_names_tool_calls_or_their_http_writes(start: Start, forge: Forge, remote: RemoteServer) -> None:
     runner = start(0, '--host', remote.host)

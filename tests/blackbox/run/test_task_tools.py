@@ -79,6 +79,7 @@ def test_without_exact_only_the_same_key_is_replayed(start):
     assert [outcome(run.confirm(held)) for _ in range(2)] == ['created', 'possible-repeat'] and run.effects() == 2
 
 
+@pytest.mark.slow
 def test_parallel_calls_with_new_keys_get_one_result_each(shell):
     results = []
     for _ in range(2):
@@ -88,6 +89,7 @@ def test_parallel_calls_with_new_keys_get_one_result_each(shell):
     assert results[0] == results[1] and shell.effects() == 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('has_key', [False, True])
 def test_report_lists_a_call_that_was_sent_again(shell, start, has_key):
     def call(run):

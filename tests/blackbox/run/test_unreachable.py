@@ -50,6 +50,7 @@ def test_every_request_fails_and_a_retry_sends_it_once(shell: Shell, closed: Ups
     assert '/large: passed unprotected, because its body is too large. ' in line
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('closed', ['http'], indirect=True)
 def test_only_the_retried_write_leaves_the_report(shell: Shell, closed: Upstream) -> None:
     """Another body or another key is another write. A retry with a key that was not tried yet counts for all."""

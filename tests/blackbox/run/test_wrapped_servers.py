@@ -64,6 +64,7 @@ def test_both_layers_use_one_gateway_and_the_runs_options(shell, api, way):
     eventually(lambda: not files.exists())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('way', WAYS)
 def test_retry_after_429_is_sent_again(shell, api, way):
     shell.data = shell.home / 'elsewhere'
@@ -89,6 +90,7 @@ def test_agents_own_write_is_not_taken_for_the_servers(shell, api):
     assert api.effects('/server') == 1
 
 
+@pytest.mark.slow
 def test_data_directory_of_the_wrapper_reaches_a_nested_run(shell, api):
     default, shell.data = shell.data, shell.home / 'elsewhere'
     client = launch(shell, BINARY, 'mcp', '--data', shell.data, '--wrap', '--', BINARY, 'run', *HOST, '--', *POSTING)
@@ -123,6 +125,7 @@ def test_server_still_starts_if_the_host_drops_the_api_key(shell, start_gate, pl
     assert 'the host did not pass on COUNTERFOIL_KEY' in shell.wrapper_log.read_text()
 
 
+@pytest.mark.slow
 def test_server_still_starts_if_the_host_drops_a_variable_of_the_configuration(shell, plain):
     default, shell.data = shell.data, shell.home / 'elsewhere'
     options = shell.configure(upstreams={'api': {'url': '${API_URL}'}})
@@ -133,6 +136,7 @@ def test_server_still_starts_if_the_host_drops_a_variable_of_the_configuration(s
     shell.data = default
 
 
+@pytest.mark.slow
 def test_filtered_entry_keeps_its_own_roots(shell, api, certs):
     """curl would reject the run's certificate, so it stays direct. The hook needs no variable."""
     wrapper = (*FILTER, 'env', f'SSL_CERT_FILE={certs.ca}', *WRAP)
@@ -141,6 +145,7 @@ def test_filtered_entry_keeps_its_own_roots(shell, api, certs):
     assert len(operations(shell)) == 3
 
 
+@pytest.mark.slow
 def test_each_missing_variable_is_restored(shell, api):
     """The host drops names that contain CERT and values with a password, but keeps COUNTERFOIL_RUN."""
     dropped = ('SSL_CERT_FILE', 'HTTPS_PROXY', 'https_proxy', 'COUNTERFOIL_HOOK')
@@ -168,6 +173,7 @@ def lose(shell, client, api, path):
     eventually(lambda: shell.ask('op', 'show', id)['state'] == 'completed')
 
 
+@pytest.mark.slow
 def test_lost_call_is_replayed_after_the_options_or_the_nesting_change(shell, api):
     """The user has variables that a run replaces or extends."""
     own = {'NO_PROXY': 'localhost,other.test', 'NODE_OPTIONS': '--no-warnings', 'PYTHONPATH': '/own'}
@@ -193,6 +199,7 @@ def test_observe_lets_no_failed_call_run_again(shell, api):
     assert outcome(client.call('create_issue', url=api.url + '/x')) == 'possible-repeat' and api.effects('/x') == 1
 
 
+@pytest.mark.slow
 def test_write_in_flight_outlives_the_wrapper(shell, api):
     hold = Hold()
     api.plan('/x', held(hold))

@@ -122,6 +122,7 @@ def test_nested_runs_protect_each_write_once(shell, api, plain):
     assert states(shell) == ['completed', 'completed']
 
 
+@pytest.mark.slow
 def test_nested_run_resumes_before_the_outer_one(shell, api):
     """The new gateway does not send the inner run's writes back through the outer run."""
     outer = shell.open(*HOST)
@@ -130,6 +131,7 @@ def test_nested_run_resumes_before_the_outer_one(shell, api):
     assert inner.curl(*WRITE, api.url + '/x')[0] == 201 and states(shell) == ['completed']
 
 
+@pytest.mark.slow
 def test_many_runs_start_at_once(shell, api):
     """Each needs a reload for its port, and each write runs once."""
     runs = [shell.start(HOST, ('curl', '-sSf', *WRITE, f'{api.url}/{number}')) for number in range(8)]
@@ -137,6 +139,7 @@ def test_many_runs_start_at_once(shell, api):
     assert [api.effects(f'/{number}') for number in range(8)] == [1] * 8
 
 
+@pytest.mark.slow
 def test_long_run_is_unaffected_by_many_short_ones(shell, api):
     """The gateway forgets the oldest ended runs and their files, but never a live one."""
     run = shell.open(*HOST)

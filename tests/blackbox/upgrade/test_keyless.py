@@ -60,6 +60,7 @@ def expected(mode, write):
     return {{'overtaken': 'possible-repeat', 'unknown': 'outcome-unknown', 'awaiting': 'approval-pending'}[write.fate]}
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('mode', ROUTES)
 def test_http_retries_match(mode, upstream, tmp_path):
     # Only a delivered write that may be repeated runs again. An action's retry has another server-assigned value.

@@ -79,6 +79,7 @@ def test_released_operations_are_explained(gateway, recording):
             assert found[stored['/payments']['id']]['forwarded'] == 1
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('path', ['/plain', '/forms', '/payments', '/rejected'])
 def test_a_finished_key_replays(gateway, upstream, recording, path):
     for who, stored in recording['responses'].items():
@@ -102,6 +103,7 @@ def test_a_key_stored_without_its_tenant_header_is_not_sent_again(gateway, upstr
     assert upstream.effects('/tenants') == 0
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('path', ['/running', '/deployments'])
 def test_an_unknown_outcome_is_not_sent_again(gateway, upstream, path):
     for who in CALLERS:

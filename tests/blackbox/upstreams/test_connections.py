@@ -237,6 +237,7 @@ def test_a_mismatched_client_key_stops_start_up(start_gate, certs):
     eventually(lambda: str(certs.other_key) in ''.join(gate.log))
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('scheme', ['http', 'https'])
 def test_requests_go_through_the_proxy(start_upstream, gateway_to, proxy, certs, path, token, scheme):
     server = start_upstream(certs.server() if scheme == 'https' else None)

@@ -77,6 +77,7 @@ def write(gate, kind, number, token, account=None, **options):
 # -- what is sent ----------------------------------------------------------------------
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('kind, name, line', [
     ('bearer', 'bearer_key', lambda value: ('Authorization', f'Bearer {value}')),
     ('basic', 'basic_login', lambda value: (

@@ -91,6 +91,7 @@ def graphql(document):
     return {'headers': MEDIA, 'body': json.dumps({'query': document}).encode()}
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('path, read', [
     ('/api/graphql', graphql('query { viewer { id } }')),
     ('/a.git/git-upload-pack', {'headers': {'Content-Type': 'application/x-git-upload-pack-request'}, 'body': b'0000'}),

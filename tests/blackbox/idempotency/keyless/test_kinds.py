@@ -49,6 +49,7 @@ def retry_after_lost_response(client, method, suffix, headers, body):
     return client.write(target, method, headers, body), len(client.upstream.seen(path))
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('name', ['segment', 'webdav', *IDEMPOTENT])
 def test_retry_runs_after_an_unknown_outcome(on, name):
     # tests/vectors/request-kinds.json has more cases.

@@ -56,6 +56,7 @@ def test_denial_is_reported_before_asking_again(on, gate):
     assert again.slug == 'approval-pending' and again.operation != first.operation and client.effects == 0
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('stop', ['stop', 'kill9'])
 def test_restart_keeps_who_got_the_response(start_gate, upstream, account, number, stop):
     gate = start_gate(upstream, ruled(upstream, {}, without_token='generate'))

@@ -31,6 +31,7 @@ def test_write_that_did_not_execute_runs(client, status, has_left):
     assert client.effects == 1
 
 
+@pytest.mark.every_case
 def test_unknown_outcome_blocks_until_resolved(client):
     # Another write does not lift the block, and a different request is not affected.
     client.upstream.plan(client.path, drop())
@@ -63,6 +64,7 @@ def test_only_a_guarded_block_outlasts_the_window(start_gate, clock, upstream, a
     assert [client.effects for client in (guarded, *others)] == [1, 2, 2]
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('has_executed', [True, False])
 def test_unknown_outcome_is_reconciled(on, upstream, number, has_executed):
     # The probe searches for the generated key, so the upstream gets the same one with each attempt.
@@ -94,6 +96,7 @@ def test_every_success_of_a_burst_is_an_effect(on, kind):
     assert kind == 'undeclared' or client.effects == 1
 
 
+@pytest.mark.every_case
 def test_lost_response_is_replayed(client):
     # Reads and other accounts' writes are not "another write".
     lost = client.lose()

@@ -84,6 +84,7 @@ def test_terminal_and_session_variables_do_not_count(host, client):
     assert outcome(host.connect(parent=('env', *variables)).call(GUARDED, hold=1)) == 'replayed'
 
 
+@pytest.mark.slow
 def test_variables_of_counterfoil_run_do_not_count(host):
     def in_new_run(*variables):
         return host.connect(parent=(BINARY, 'run', '--data', host.data, '--host', 'localhost', '--', 'env', *variables))
@@ -118,6 +119,7 @@ def test_approved_write_runs_where_it_was_asked(host, order):
     assert [outcome(clients[name].call(ref='r', touch='x')) for name in 'ba'] == [HELD, 'replayed']
 
 
+@pytest.mark.slow
 def test_approved_write_waits_for_its_directory_across_a_restart(host):
     id = operation(project(host, 'a', approval={'when': 'always'}).call(ref='r', touch='x'))['id']
     host.stop_gateway()
@@ -130,6 +132,7 @@ def test_approved_write_waits_for_its_directory_across_a_restart(host):
     assert touched(host) == ['a/x.touched']
 
 
+@pytest.mark.slow
 def test_queued_write_and_lookup_run_where_they_were_asked(host):
     lookup = {'call': 'look', 'with': {'find': '{ref}-', 'touch': 'look{n}'},
               'found': {'at': '/structuredContent/items/0'}, 'absent': {'empty': '/structuredContent/items'}}

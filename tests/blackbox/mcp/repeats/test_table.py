@@ -101,6 +101,7 @@ def test_call_that_awaits_approval_is_joined_under_other_settings(host, client, 
     assert host.effects() == 0
 
 
+@pytest.mark.every_case
 @pytest.mark.parametrize('tool, third', [(REPEATABLE, 'created'), (GUARDED, HELD)])
 def test_lost_result_is_replayed_once_with_the_notice_first(host, client, tool, third):
     id = lose(host, client, tool)

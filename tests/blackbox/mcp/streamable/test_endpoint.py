@@ -12,6 +12,7 @@ from harness.waiting import eventually
 PROGRESS = {'progressToken': 7}
 
 
+@pytest.mark.every_case
 def test_a_write_runs_once_across_sessions_and_revisions(site, server):
     site.start()
     clients = [site.client(server, version) for version in reversed(VERSIONS)]

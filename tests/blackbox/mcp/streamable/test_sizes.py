@@ -27,6 +27,7 @@ def test_a_large_write_runs_once(site, transport, size):
     site.gate.wait_gauge('memory_used_bytes', 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('size', SIZES)
 def test_the_retry_of_a_running_large_write_is_recognised(site, size):
     client = connect(site, 'stdio')
@@ -49,6 +50,7 @@ def test_large_writes_stay_within_the_budget(site):
     assert outcome(client.call(hold=1, content='f' * 2 * MIB)) == 'created'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('size', SIZES)
 def test_a_large_write_can_be_approved(site, size):
     actions = {'files.write': {'tool': 'child/write', 'approval': {'when': 'always'}}}
