@@ -298,7 +298,6 @@ void client_finish_step(struct client *client, struct effect *effect)
 {
 	effect->result_of = client->step;
 	effect->run = client->run;
-	effect->result_token = client->token;
 	effect->ordinal = state_of(client)->ordinal;
 	go_to(client, line_skip(client->step));
 }

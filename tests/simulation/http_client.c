@@ -135,10 +135,12 @@ void http_send_body(struct client *client, struct str body)
 	event_after(client->attempt->option[SLOW_UPLOAD] * MS, finish_upload, upload);
 }
 
-static struct str body_of(const struct write *write, struct str key)
+static struct str body_of(const struct client *client, struct str key)
 {
-	if (world.names_writes || write->client->line->option[REWORDS])
-		return text_of("{%s}", named_fields(write->client).at);
+	const struct write *write = client->write;
+
+	if (world.names_writes || client->line->option[REWORDS])
+		return text_of("{%s}", named_fields(client).at);
 	if (world.script->lines->option[CLIENT_TOKENS])
 		return text_of("{\"item\":%d,\"ClientToken\":\"%s\"}", write->item, key.at);
 	if (write->route->has_timestamp)
@@ -154,7 +156,7 @@ static void send_request(struct client *client)
 {
 	const struct write *write = client->write;
 	struct str key = client_key(client);
-	struct str body = body_of(write, key);
+	struct str body = body_of(client, key);
 	const char *before_key = client->line->option[OTHER_HEADER] ? "X-Idempotency-Key: job-"
 								    : "Idempotency-Key: ";
 	struct str headers = text_of("Content-Type: application/json\r\nContent-Length: %zu\r\n"

@@ -207,15 +207,16 @@ static enum limit excuse_duplicate(const struct effect *effect)
 
 void note_attempt(const struct client *client)
 {
-	for (const struct effect *old = world.effects; old < world.effects + world.effect_count;
-	     old++) {
-		if (old->write != client->write || !client->kind->is_intercepted ||
-		    !old->result_of || old->run != client->run)
-			continue;
-		if (old->result_token != client->token ||
-		    (old->requested >= client->run_began && old->token != client->token))
-			client->write->had_two_tokens = true;
+	struct write *write = client->write;
+
+	if (!write->first_step || write->first_sent < client->run_began) {
+		write->first_step = client->step;
+		write->first_sent = now();
+		write->first_token = client->token;
 	}
+	if (client->kind->is_intercepted && client->token != write->first_token &&
+	    client->step != write->first_step)
+		write->had_two_tokens = true;
 }
 
 void check_effect(const struct effect *effect)
@@ -239,6 +240,9 @@ void check_effect(const struct effect *effect)
 	}
 	allow(limit);
 	write->excused++;
+	if (effect->token != write->first_token && write->client->kind->is_intercepted &&
+	    effect->requested >= write->first_sent)
+		write->had_two_tokens = true;
 	write->overlapped = now();
 	/* The gateway may have resent the first request by itself, which no client would. */
 	write->resent += limit == LIMIT_NEW_ACCOUNT || limit == LIMIT_LATE_RETRY ||

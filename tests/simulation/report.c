@@ -31,8 +31,8 @@ void report_expect(const struct client *client, enum limit cause)
 static bool names(const struct report_item *line, const struct false_success *success)
 {
 	const struct endpoint *route = success->write->route;
-	bool warns =
-		line->kind == REPORT_TASK_OTHER_CREDENTIAL || line->kind == REPORT_TASK_MISDIRECTED;
+	bool warns = line->kind == REPORT_TASK_OTHER_CREDENTIAL ||
+		     line->kind == REPORT_TASK_MISDIRECTED || line->kind == REPORT_WITHHELD;
 
 	return (success->cause == LIMIT_REPORTED_REPLAY ? line->kind == REPORT_TASK_REPLAYED
 							: warns) &&

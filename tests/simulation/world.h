@@ -61,7 +61,10 @@ struct write {
 	enum limit excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
 	bool has_lost_outcome;
-	bool had_two_tokens; /* a run that had its result sent it again with another token */
+	const struct line *first_step; /* these three: of its first attempt in the latest run */
+	int64_t first_sent;
+	int first_token;
+	bool had_two_tokens; /* that run, or an earlier one, made it again with another token */
 	int64_t overlapped;  /* when it last ran beside an equal write; or 0 */
 	int64_t token_changed, permit_shared; /* the latest such incident; or 0 */
 	int64_t closed_at_once[EXCUSES_MAX];  /* when each such request was sent */
@@ -83,7 +86,7 @@ struct effect {
 	int64_t overwritten; /* an idempotent write's, by another value */
 	const struct client *overwritten_by;
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
-	int token, result_token;      /* of its request, and of the client that finished with it */
+	int token;		      /* of its request */
 	int run, ordinal;	      /* of the client and the step, at that time */
 	int64_t delivered;	      /* as a success, and not only quoted or looked up; or 0 */
 	int64_t cancelled;	      /* or reset, after its result was sent; or 0 */

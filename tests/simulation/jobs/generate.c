@@ -89,7 +89,8 @@ static void add_similar_rows(struct job_generator *generator, struct line *job, 
 		route_named(str_from(job->kind->calls_tools ? "create_page" : generator->similar));
 	add_step(generator, &row)->option[ADDED] = 1;
 	job->option[OTHER_HEADER] = row.route == route_named(STR("refunds"));
-	job->option[UNATTENDED] = row.route == route_named(STR("other_currency"));
+	job->option[UNATTENDED] =
+		job->option[OTHER_HEADER] || row.route == route_named(STR("other_currency"));
 	row.route = route_named(job->kind->calls_tools ? STR("create_issue") : STR("refunds"));
 	add_step(generator, &row);
 }
@@ -233,7 +234,7 @@ static bool is_supported_route(const int *has, const struct line *step)
 	if (has[OTHER_HEADER] && (!step->option[KEY] || has[RANDOM_KEYS]))
 		return false;
 	/* A write with an unrecognised header is held while it may be a changed retry. */
-	if (route == route_named(STR("other_currency")) && !has[UNATTENDED])
+	if ((route == route_named(STR("other_currency")) || has[OTHER_HEADER]) && !has[UNATTENDED])
 		return false;
 	return (has[EXACT] || !step->option[ADDED]) && !(route->host && has[KEEP_ALIVE]);
 }
