@@ -1,13 +1,33 @@
 /* What a task knows about an operation that a claim has matched. */
 #include "store/logic/repeat/task_list.h"
 
+/* Names the marks of the running writes that a run has met with another credential than theirs. */
+static int64_t waiter_of(const struct store_task *task)
+{
+	return task->runs[TASK_OF_RUN].run ^ task->credential;
+}
+
+/* Such a write is advised to wait. Its retry must not run merely because the other has ended. */
+static int note_wait(struct ledger *ledger, const struct store_command *command)
+{
+	const struct store_task *task = command->claim.repeat.task;
+	const struct store_operation *record = command->record;
+
+	if (command->claim.earlier.found_by != FOUND_ANYWHERE ||
+	    !operation_is_open(record->state) || record->state == STATE_UNKNOWN ||
+	    !task_is_listed(task, TASK_OF_RUN) || task->credential <= TASK_NO_CREDENTIAL)
+		return 0;
+	return task_mark(ledger, waiter_of(task),
+			 (struct task_mark){id_op(&record->id), .at_ms = ledger->now_ms});
+}
+
 /* Is the write matched by credential, and was the recent `op` made with another one? */
 static int is_of_other_user(struct ledger *ledger, const struct store_command *command, int64_t op)
 {
 	struct task_walk content;
 	int r = task_walk_begin(&content, ledger, command, TASK_OF_RUN, LIST_CONTENT);
 	int64_t count = task_walk_recent(&content), credential;
-	int is_other;
+	int has_waited, is_other;
 
 	for (int64_t i = 0; r == 0 && content.entry.op != op && i < count; i++)
 		r = task_walk_read_last(&content, i, &content.entry);
@@ -17,6 +37,11 @@ static int is_of_other_user(struct ledger *ledger, const struct store_command *c
 	is_other = task_is_for_other_user(&content);
 	if (is_other)
 		return is_other;
+	has_waited = content.task->credential > TASK_NO_CREDENTIAL
+			     ? task_is_marked(ledger, waiter_of(content.task), op)
+			     : false;
+	if (has_waited)
+		return failure_of(has_waited);
 	r = task_walk_narrow(&content);
 	return r < 0 ? r : content.credential && content.credential != credential;
 }
@@ -115,5 +140,6 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		else if (r == 0)
 			earlier->replayed_ms = earlier->delivered_ms;
 	}
+	r = r < 0 ? r : note_wait(ledger, command);
 	return r < 0 ? r : count_hold(ledger, command);
 }
