@@ -20,6 +20,25 @@ static int read_newest(struct ledger *ledger, const struct store_digests *digest
 	return r;
 }
 
+/* A new key that was taken for a retry of `op` but got no response is free again after a permit. */
+static int match_bound(struct ledger *ledger, struct store_command *command, int64_t op,
+		       struct store_operation **out_record)
+{
+	struct store_operation *record;
+	int r = ledger_read(ledger, op, command->mem, out_record);
+
+	if (r != 0 || !command->claim.repeat.matches_new_key)
+		return r;
+	record = *out_record;
+	r = receipts_find_permit(ledger, command, &record->id);
+	if (r != 0)
+		return failure_of(r);
+	r = ledger_read_answer(ledger, command->mem, record);
+	if (r >= 0 && !record->answer.is_kept)
+		*out_record = NULL;
+	return failure_of(r);
+}
+
 static int match_content(struct ledger *ledger, struct store_command *command,
 			 struct store_operation **out_record)
 {
@@ -27,9 +46,10 @@ static int match_content(struct ledger *ledger, struct store_command *command,
 	struct request_alias call, exact = {0}, variant;
 	int r = match_read(ledger, command, ALIAS_CALL, &call);
 
-	if (r != 0 || call.op)
-		return r == 0 ? ledger_read(ledger, call.op, command->mem, out_record) : r;
-	r = match_once(ledger, command, out_record);
+	if (r == 0 && call.op)
+		r = match_bound(ledger, command, call.op, out_record);
+	if (r == 0 && !*out_record)
+		r = match_once(ledger, command, out_record);
 	if (r != 0 || *out_record)
 		return r;
 	r = read_newest(ledger, digests, false, &exact);
