@@ -33,6 +33,11 @@ class Simulation(unittest.TestCase):
             with self.subTest(case.name):
                 self.assert_passes('--script', case, '--count', SCHEDULES_PER_CASE)
 
+    def test_cases_that_resemble_an_exception_do_not_need_it(self):
+        for case, exception in [('task-new-token-told-to-wait', 'two-tokens'),
+                                ('job-once-user-passes-receipt', 'reported-other-user')]:
+            self.assert_passes('--script', CASES / f'{case}.txt', '--count', SCHEDULES_PER_CASE, '--forbid', exception)
+
     def test_seeds_keep_the_properties_and_reach_every_part(self):
         summary = self.assert_passes('--count', 300)
         for part in ('replayed', 'possible-repeat', 'fault: crash', 'probe: found', 'resolves',

@@ -194,9 +194,10 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 {
 	bool is_once = command->claim.rules.has_once;
 	struct task_replay replay;
+	struct store_operation record = {0};
 	int r = alias_read(content->ledger,
 			   alias_task_replay(&content->list, content->run, &replay));
-	int counts;
+	int is_others, counts;
 
 	if (r < 0 || !replay.at_ms || replay.credential != content->task->credential)
 		return r;
@@ -204,7 +205,12 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	if (r < 0 ||
 	    (!is_once && now_of(content) - replay.at_ms >= command->claim.repeat.window_ms))
 		return r;
-	counts = task_walk_counts(content, replay.op);
+	r = content->ledger->rows->operation_get(content->ledger, replay.op, NULL, &record);
+	if (r < 0 || (r == 0 && !is_once && record_awaits_retry(&record)))
+		return r; /* the run waited for it, but it did not execute */
+			  /* The claim may only have waited while another user got the result. */
+	is_others = is_once ? task_went_to_other_credential(content, replay.op) : false;
+	counts = is_others ? failure_of(is_others) : task_walk_counts(content, replay.op);
 	if (counts <= 0)
 		return failure_of(counts);
 	r = try_to_pass(route, command, replay.op);

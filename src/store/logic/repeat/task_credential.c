@@ -65,8 +65,7 @@ int task_walk_narrow(struct task_walk *content)
 	return r;
 }
 
-/* Does `op` count, and did this run get its result under another credential than the claim's? */
-static int went_to_other_credential(const struct task_walk *content, int64_t op)
+int task_went_to_other_credential(const struct task_walk *content, int64_t op)
 {
 	struct task_mark mark;
 	int r = alias_read(content->ledger, alias_task_mark(content->run, op, &mark));
@@ -79,7 +78,7 @@ static int went_to_other_credential(const struct task_walk *content, int64_t op)
 /* Has the write succeeded, or may it still, for a credential that was used beside the claim's? */
 static int has_used_other_credential(struct task_walk content, int64_t op)
 {
-	int has_used = went_to_other_credential(&content, content.head.op), r;
+	int has_used = task_went_to_other_credential(&content, content.head.op), r;
 
 	if (has_used)
 		return has_used;
@@ -158,7 +157,7 @@ int task_reclaim(struct task_walk *content)
 		if (r < 0)
 			return r;
 		if (entry.credential == content->task->credential && entry.run != content->run)
-			is_misdirected = went_to_other_credential(content, entry.op);
+			is_misdirected = task_went_to_other_credential(content, entry.op);
 	}
 	if (is_misdirected <= 0)
 		return is_misdirected < 0 ? is_misdirected : STORE_ABSENT;

@@ -106,6 +106,9 @@ int task_walk_narrow(struct task_walk *content);
 /* Has the walk's entry another credential, and has a run used the claim's as one of several? */
 int task_is_for_other_user(const struct task_walk *content);
 
+/* Does `op` count, and did this run get its result under another credential than the claim's? */
+int task_went_to_other_credential(const struct task_walk *content, int64_t op);
+
 /* Takes back the claim's own result, which its run gave to another credential; or STORE_ABSENT. */
 int task_reclaim(struct task_walk *content);
 
