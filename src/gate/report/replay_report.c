@@ -241,8 +241,6 @@ static bool is_from_earlier_run(const struct request *request, bool is_in_histor
 static void report_task_replay(const struct request *request, struct report_item item,
 			       struct task_history *history, size_t position)
 {
-	if (request->repeat.task.has_other_credential && !request->repeat.task.was_misdirected)
-		warn(history->report, REPORT_TASK_OTHER_CREDENTIAL, item);
 	if (has_other_key(request))
 		warn(history->report, REPORT_TASK_OTHER_KEY, item);
 	/* Recorded writes do not come here, so they would all seem to be missing. */
@@ -295,6 +293,11 @@ void replay_report(const struct request *request, const struct report_place *pla
 			item.detail = DETAIL_NO_REMEDY;
 		else if (!item.detail)
 			item.detail = may_exempt ? DETAIL_NEEDS_PATTERN : DETAIL_NEEDS_PERMIT;
+		/* Even if the run has had this result: two users may have waited for it. */
+		if (request->repeat.task.kind == TASK_OF_RUN &&
+		    request->repeat.task.has_other_credential &&
+		    !request->repeat.task.was_misdirected)
+			warn(history->report, REPORT_TASK_OTHER_CREDENTIAL, item);
 		if (!was_replayed &&
 		    (request->repeat.task.kind == TASK_OF_RUN || is_replayed_by_key(request)))
 			report_task_replay(request, item, history, position);
