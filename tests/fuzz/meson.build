@@ -65,11 +65,13 @@ fuzz_targets = [
   'store/index_run',
 ]
 
+replay_main = static_library('replay-main', 'replay_main.c',
+  dependencies: [counterfoil_dep, quick_build])
 foreach path : fuzz_targets
   target = fs.name(path)
   test('fuzz ' + target,
     executable('replay_' + target, fs.parent(path) / ('fuzz_' + target + '.c'),
-      'replay_main.c', dependencies: [counterfoil_dep, quick_build]),
+      link_whole: replay_main, dependencies: [counterfoil_dep, quick_build]),
     args: [meson.current_source_dir() / 'corpus' / target],
     suite: 'fuzz')
 endforeach
