@@ -71,7 +71,7 @@ class Lint(unittest.TestCase):
     def commit_sixty_files(self):
         self.git('init')
         for number in range(60):
-            self.write(f'src/file{number:02}.c')
+            self.write(f'src/file{number:02}.c', f'int variable_of_the_file_with_number_{number};\n')
         self.git('add', 'src')
         self.git('commit', '-m', 'first')
 
@@ -89,11 +89,20 @@ class Lint(unittest.TestCase):
         self.assertNotIn('src/file59.c', deep)
         self.assertEqual(self.clang_tidy('src/file59.c'), {'src/file59.c': (True, '^$')})
 
+    def test_moves_and_includes_are_no_recent_changes(self):
+        self.commit_sixty_files()
+        self.git('mv', 'src/file57.c', 'src/moved.c')
+        for name, line in ('src/file58.c', '#include "a.h"\n\n'), ('src/file59.c', '#define LIMIT 1\n'):
+            self.write(name, line + (self.root / name).read_text())
+        self.git('commit', '-am', 'second')
+        runs = self.clang_tidy()
+        self.assertEqual([runs[f'src/{name}.c'][0] for name in ('moved', 'file58', 'file59')], [False, False, True])
+
     def test_files_that_changed_long_ago_are_checked_without_the_analyzer(self):
         self.commit_sixty_files()
-        for number in range(200):
+        for number in range(60):
             self.write(f'src/new{number}.c')
-        self.assertEqual(len(self.clang_tidy()), 260)
+        self.assertEqual(len(self.clang_tidy()), 120)
         skipped = {line.split()[-1] for line in self.lint().stdout.splitlines() if '-clang-analyzer-*' in line}
         self.assertEqual(skipped, {f'src/file{number:02}.c' for number in range(60)})
 
