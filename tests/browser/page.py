@@ -18,7 +18,10 @@ EXPECTED = re.compile(r'the server responded with a status of (401|403|409|410)|
 
 def start_browser(folder):
     options = Options()
-    for argument in ('--headless=new', '--disable-gpu', '--disable-dev-shm-usage', '--disable-quic', '--no-first-run',
+    # The whole browser spends most of its time on its own user interface, even when it is headless.
+    options.binary_location = '/usr/lib/chromium/chromium-headless-shell'
+    options.set_capability('browserName', 'chrome-headless-shell')
+    for argument in ('--disable-gpu', '--disable-dev-shm-usage', '--disable-quic', '--no-first-run',
                      '--disable-background-networking', '--disable-component-update', '--disable-sync',
                      '--window-size=1280,900', '--hide-scrollbars', f'--user-data-dir={folder}'):
         options.add_argument(argument)
