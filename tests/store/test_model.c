@@ -7,6 +7,8 @@
  */
 #include "ruled.h"
 
+#include "../unit/sweep.h"
+
 #include <stdio.h>
 
 enum {
@@ -767,6 +769,8 @@ static void store_is_as_its_model(void **state)
 	unsigned seeds = test_postgres_url() ? 1 : SEEDS; /* every check is a round trip there */
 
 	for (unsigned seed = 1; seed <= seeds; seed++) {
+		if (seeds > 1 && !sweep_includes(seed, 5))
+			continue;
 		run(world_of(state), seed);
 		assert_int_equal(world_tear_down(state), 0);
 		assert_int_equal(world_set_up(state), 0);

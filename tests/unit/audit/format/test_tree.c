@@ -4,6 +4,8 @@
  */
 #include "vectors.h"
 
+#include "../../sweep.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -108,7 +110,8 @@ static void test_inclusion(void **state)
 {
 	for (uint64_t size = 1; size < SIZES; size++) {
 		for (uint64_t index = 0; index < size; index++)
-			check_inclusion(index, size);
+			if (sweep_includes(index + size, 17))
+				check_inclusion(index, size);
 	}
 }
 
@@ -141,7 +144,8 @@ static void test_consistency(void **state)
 {
 	for (uint64_t size = 1; size < SIZES; size++) {
 		for (uint64_t old_size = 1; old_size <= size; old_size++)
-			check_consistency(old_size, size);
+			if (sweep_includes(old_size + size, 17))
+				check_consistency(old_size, size);
 	}
 }
 

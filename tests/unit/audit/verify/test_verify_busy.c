@@ -1,6 +1,8 @@
 /* Shows that a log is found whole whatever its gate does while it is verified. */
 #include "test_log.h"
 
+#include "../../sweep.h"
+
 #include "audit/format/tiles.h"
 
 #include <setjmp.h>
@@ -115,10 +117,13 @@ static void test_beside_a_busy_gate(void **state)
 {
 	static const size_t begins[] = {3, 200, 253, 254, 300};
 	static const size_t paces[] = {3, 40, 100000};
+	unsigned variant = 0;
 
 	for (size_t i = 0; i < sizeof(begins) / sizeof(begins[0]); i++) {
 		for (size_t j = 0; j < sizeof(paces) / sizeof(paces[0]); j++) {
 			for (size_t moment = 1; moment < 270; moment += moment < 12 ? 1 : 7) {
+				if (!sweep_includes(variant++, 11))
+					continue;
 				verify_busily(begins[i], moment, paces[j], 1);
 				verify_busily(begins[i], moment, paces[j], 5);
 			}

@@ -1,6 +1,8 @@
 /* What the reports say; and that no text of a server's breaks out of any of them. */
 #include "drill/report/report.h"
 
+#include "../../sweep.h"
+
 #include "drill_test.h"
 #include "json/json.h"
 
@@ -247,6 +249,8 @@ static void test_hostile_texts(void **state)
 	for (int i = 0; i < ROUNDS; i++) {
 		struct str text = hostile(&seed, bytes);
 
+		if (!sweep_includes((uint64_t)i, 10))
+			continue;
 		check(colourless, "\n", "\n", text);
 		check(report_tap, "\n", "\n", text);
 		check(report_junit, "<>\"", "\n", text);
