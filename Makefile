@@ -26,7 +26,8 @@ BLACKBOX = env -u NODE_EXTRA_CA_CERTS COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(
 QUICK    = -n $(JOBS) --dist loadfile -m 'not slow and not long'
 CHROMIUM = COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/browser
 # Timeouts only catch hangs: multiply them for busy machines and sanitizers.
-MESON_TEST = meson test --no-rebuild --print-errorlogs -t 20
+MESON_RUN  = env $(call sampled,COUNTERFOIL_ROTATION=$(ROTATION)) meson test --print-errorlogs -t 20
+MESON_TEST = $(MESON_RUN) --no-rebuild
 
 # The program and what is installed with it; everything else is for tests.
 PRODUCT = counterfoil library docs/man/counterfoil.yaml.5
@@ -45,6 +46,11 @@ $(if $(filter-out 0 1,$(SAMPLE)),$(error SAMPLE must be 0 or 1))
 test test-unit test-blackbox test-browser: SAMPLE ?= 1
 # The source tree's hash selects every sample. ROTATION=HASH repeats those of another run.
 override ROTATION := $(or $(shell tools/rotation '$(ROTATION)'),$(error ROTATION is not valid))
+# Every Nth word in a sample, and otherwise all of them.
+#   $(call one_in,N,WORDS)
+one_in = $(call sampled,$(shell printf '%s\n' $(2) | tools/rotation $(ROTATION) $(1)),$(2))
+# Each worker collects every file that it is given, so small samples first select files.
+BLACKBOX_FILES = $(sort $(shell find tests/blackbox -name 'test_*.py'))
 
 comma := ,
 # A finding ends the program; the first leak too.
@@ -52,7 +58,7 @@ SANITIZER_OPTIONS = ASAN_OPTIONS=detect_stack_use_after_return=1 \
 	UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=halt_on_error=1
 # Line tables are all that a sanitizer's report needs.
 QUICK_CLANG = CC=clang CC_LD=mold CFLAGS=-gline-tables-only
-SANITIZED = -Dbuildtype=plain -Doptimization=1 -Db_lundef=false -Dwerror=true
+SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
@@ -62,7 +68,7 @@ SANITIZED = -Dbuildtype=plain -Doptimization=1 -Db_lundef=false -Dwerror=true
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind check-bindings \
 	check-debian check-fuzz check-all lint-quick lint-c build-headers \
-	simulate check-simulation check-simulator
+	simulate check-simulation check-new-seeds check-simulator
 
 build: ## build the program (build/counterfoil) and the C library
 	@tools/setup build
@@ -77,8 +83,9 @@ run-cluster: build ## start PostgreSQL and three gateways behind HAProxy
 	@tools/run-cluster $(BUILD)/counterfoil
 
 # The black-box tests run alongside the others. Each part prints its output when it ends.
-test: build-tests ## test-unit, test-blackbox and test-browser; a few minutes
+test: build-tests ## test-unit, test-blackbox and test-browser; takes SAMPLE and ROTATION
 	@echo "Running the unit, black-box and browser tests. This takes a few minutes."
+	@$(call sampled,echo "Sweeps are sampled with ROTATION=$(ROTATION). SAMPLE=0 runs every case.")
 	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync --old-file=build-tests \
 		test-blackbox test-unit test-browser; \
 		status=$$?; tools/skipped $(BUILD); exit $$status
@@ -98,38 +105,42 @@ test-blackbox: build-tests ## tests of the built program; takes SAMPLE and ROTAT
 test-browser: build-tests ## the console and HTML reports in Chromium
 	$(CHROMIUM) -m 'not slow'
 
-# The sample omits the upgrade tests that compile release 0.3.0, and the store's volume tests.
+# A sample has one of the most expensive parts: a store test with a large volume, or the upgrade
+# tests that compile release 0.3.0.
+EXPENSIVE = $(call one_in,4,index many_rules tokens upgrade)
+VOLUME = $(subst _, ,$(patsubst %,'store_%',$(filter-out upgrade,$(EXPENSIVE))))
+UPGRADE = $(filter upgrade,$(EXPENSIVE))
+SLOW = -n $(JOBS) -m 'slow and not long'
 test-slow: build-tests ## the fault, crash and status sweeps that make test leaves out; takes SAMPLE
-	@$(call sampled,,tools/setup upgrade)
-	$(MESON_TEST) -C $(BUILD) --suite slow --logbase testlog-slow \
-		$(call sampled,--no-suite volume)
-	$(BLACKBOX) tests/blackbox -n $(JOBS) -m 'slow and not long' \
-		$(call sampled,--one-in=20 --ignore tests/blackbox/upgrade)
+	@tools/setup test $(UPGRADE)
+	$(MESON_TEST) -C $(BUILD) --suite slow --logbase testlog-slow --no-suite volume
+	$(if $(VOLUME),$(MESON_TEST) -C $(BUILD) --suite volume --logbase testlog-volume \
+		$(call sampled,$(VOLUME)))
+	$(if $(UPGRADE),$(BLACKBOX) tests/blackbox/upgrade $(SLOW) $(call sampled,--one-in=4))
+	$(BLACKBOX) tests/blackbox --ignore tests/blackbox/upgrade $(SLOW) $(call sampled,--one-in=16)
 	$(CHROMIUM) -m slow $(call sampled,--one-in=10)
 	tools/drill $(BUILD)/counterfoil $(BUILD)/drill
 
-INTEROP  = $(BLACKBOX) $(call sampled,-m 'not slow')
-ISOLATED = tests/interop/conversations/isolate $(INTEROP)
+ISOLATED = tests/interop/conversations/isolate $(BLACKBOX)
 test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
 	@tests/interop/setup
-	$(INTEROP) -n 2 --dist loadfile tests/interop $(call sampled,--one-in=4)
-	$(ISOLATED) tests/interop/conversations
-	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles
-	$(ISOLATED) -n 4 --dist loadfile tests/interop/comparison
+	$(BLACKBOX) -n 2 --dist loadfile tests/interop $(call sampled,--cases=16 --one-in=10)
+	$(ISOLATED) tests/interop/conversations $(call sampled,--one-in=5)
+	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=10)
+	$(ISOLATED) -n 4 --dist loadfile $(call sampled,--one-in=7) \
+		$(call one_in,4,$(sort $(wildcard tests/interop/comparison/test_*.py)))
 
-# POSTGRES_TESTS=. runs every black-box test that does not depend on SQLite's files.
-POSTGRES_TESTS ?= $(call sampled,$(file <tests/blackbox/store-dependent.txt),accounts admin \
-	approvals audit idempotency mcp recovery rules \
-	$(patsubst %,run/test_%.py,history messages refreshed_token task))
+# Every file has its turn, and those that depend most on the store have it more often.
+POSTGRES_TESTS ?= $(sort $(call one_in,4,$(strip $(file <tests/blackbox/store-dependent.txt))) \
+	$(call one_in,32,$(BLACKBOX_FILES:tests/blackbox/%=%)))
 test-postgres: build-tests ## store, multi-gateway and black-box tests on PostgreSQL; takes SAMPLE
 	@tools/setup test postgres
-	tests/store/on-postgres $(BUILD)
-	tests/simulation/on-postgres $(BUILD) --count $(call sampled,30,300)
-	tests/simulation/on-postgres $(BUILD) --named --count $(call sampled,10,100)
+	tests/store/on-postgres $(BUILD) $(call one_in,3,$(shell tests/store/on-postgres --list))
+	$(call each_kind,tests/simulation/on-postgres $(BUILD) --count $(call sampled,10,300))
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster \
-		$(call sampled,--one-in=2)
-	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--one-in=5) \
+		$(call sampled,--one-in=5)
+	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--cases=2 --one-in=4) \
 		$(POSTGRES_TESTS:%=tests/blackbox/%)
 
 test-failover: build ## short fault test on Patroni and etcd; takes SEED, KEYS and FAILOVERS
@@ -193,29 +204,36 @@ check-clang: ## clang, warnings are errors
 check-clang-tidy: build-headers ## the analyzer at full depth on src/ and all non-exempt C files
 	tools/lint --only c --deep --build $(BUILD)
 
-# One build serves the sanitized tests and the fuzzers.
+# One build serves the sanitized tests and the fuzzers. Optimizing it takes longer than a sample
+# runs, and so does linking the programs that are not in the sample.
+ASAN_LEVEL = -Doptimization=$(call sampled,0,1)
+FUZZERS = $(or $(TARGETS),$(call one_in,5,$(patsubst fuzz_%.c,%,$(sort $(notdir \
+	$(wildcard tests/fuzz/fuzz_*.c tests/fuzz/*/fuzz_*.c))))))
+ASAN_SAMPLE = $(PRODUCT) $(SIMULATOR) tests/fault/clock.so $(FUZZERS:%=tests/fuzz/fuzz_%)
 build-sanitized:
 	@tools/setup build test check
-	$(call build,build-asan,$(QUICK_CLANG),-Db_sanitize=address$(comma)undefined \
-		-Darena_malloc=true -Dfuzz=true -Db_pie=false $(SANITIZED))
+	@test ! -f build-asan/build.ninja || meson configure build-asan $(ASAN_LEVEL)
+	$(call build,build-asan,$(QUICK_CLANG),-Db_sanitize=address$(comma)undefined $(ASAN_LEVEL) \
+		-Darena_malloc=true -Dfuzz=true -Db_pie=false $(SANITIZED),$(call sampled,$(ASAN_SAMPLE)))
 
 # The sample leaves the fuzz corpora to check-fuzz, and the simulator to check-simulation.
+SOME_UNIT_TESTS = meson test -C build-asan --no-rebuild --list --suite unit --suite store | \
+	sed 's|.* / ||' | LC_ALL=C sort | tools/rotation $(ROTATION) 4 | xargs -d '\n'
 check-asan: build-sanitized ## unit and store tests under ASan and UBSan; takes SAMPLE
-	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-asan --num-processes 4 \
-		$(call sampled,--suite unit --suite store,--no-suite tools)
+	$(call sampled,$(SOME_UNIT_TESTS)) env $(SANITIZER_OPTIONS) $(MESON_RUN) -C build-asan \
+		--num-processes 4 --no-suite tools
 
 # Sanitized programs keep the cores busy, so more workers only bring each test nearer its timeout.
 check-asan-blackbox: JOBS = 3
 check-asan-blackbox: override BUILD = build-asan
 check-asan-blackbox: build-sanitized ## black-box tests under ASan and UBSan; takes SAMPLE
 	@$(call sampled,,tools/setup upgrade)
-	$(SANITIZER_OPTIONS) $(BLACKBOX) \
-		$(call sampled,$(QUICK) --one-in=16,-n $(JOBS) --dist loadfile) \
-		$(addprefix tests/blackbox/,$(call sampled,run mcp idempotency/keyless,.))
+	$(SANITIZER_OPTIONS) $(BLACKBOX) $(call one_in,8,$(BLACKBOX_FILES)) \
+		$(call sampled,$(QUICK) --cases=1 --one-in=4,-n $(JOBS) --dist loadfile)
 
 check-tsan: ## unit and store tests under ThreadSanitizer
 	@tools/setup build test check
-	$(call build,build-tsan,$(QUICK_CLANG),-Db_sanitize=thread $(SANITIZED))
+	$(call build,build-tsan,$(QUICK_CLANG),-Db_sanitize=thread -Doptimization=1 $(SANITIZED))
 	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-tsan --no-suite tools
 
 VALGRIND = valgrind -q --error-exitcode=99 --leak-check=full --trace-children=no \
@@ -275,8 +293,8 @@ bench-static: build static ## measure the static program beside the Debian build
 	PATH="$$PATH:/usr/sbin" $(PYTHON) bench/static.py --debian $(BUILD)/counterfoil \
 		--static build-release/$$(uname -m)/counterfoil
 
-check-fuzz: build-sanitized ## each parser under libFuzzer for a few seconds, with a fixed seed
-	tools/fuzz build-asan quick $(TARGETS)
+check-fuzz: build-sanitized ## each parser under libFuzzer briefly, with a fixed seed; takes SAMPLE
+	tools/fuzz build-asan quick $(FUZZERS)
 
 fuzz: build-sanitized ## each parser under libFuzzer for SECONDS=60
 	tools/fuzz build-asan $(SECONDS) $(TARGETS)
@@ -286,25 +304,34 @@ SIMULATOR = tests/simulation/simulate
 given = $(filter-out file,$(origin $(1)))
 FIRST_SEED = $(or $(SEED),$(if $(SEEDS),1,$(shell date +%s)000))
 IS_TIMED = $(if $(SEED)$(SEEDS),$(call given,SECONDS),yes)
-simulate: ## simulate one SEED, many SEEDS, or for SECONDS=60; takes JOBS, SCRIPT, RESTARTS, NAMED
+simulate: ## run a SEED, many SEEDS, or SECONDS=60; takes JOBS, SCRIPT, RESTARTS, NAMED, DECLARED
 	@tools/setup build test
 	$(call build,$(BUILD),,,$(SIMULATOR))
 	$(BUILD)/$(SIMULATOR) $(strip --seed '$(FIRST_SEED)' $(SEEDS:%=--count '%') \
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
 		$(if $(call given,JOBS),--jobs '$(JOBS)') $(if $(RESTARTS),--restarts) \
-		$(if $(NAMED),--named))
+		$(if $(NAMED),--named) $(if $(DECLARED),--declared))
+
+# Run a simulator command for each kind of history, also after one kind has failed.
+each_kind = status=0; for kind in '' --restarts --named --declared; do \
+	echo "simulate $$kind"; $(1) $$kind || status=1; done; exit $$status
 
 FIXED_SEEDS = 8000
-# The sample leaves most of its seeds to the optimized build, which is three times as fast.
-check-simulation: build-sanitized $(call sampled,build-tests)
-check-simulation: ## the simulator's fixed seeds under ASan and UBSan; takes SAMPLE
-	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
-		--count $(call sampled,600,$(FIXED_SEEDS))
-	$(call sampled,$(BUILD)/$(SIMULATOR) --jobs 2 --seed 601 --count 2400)
-	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 --restarts \
-		--count $(call sampled,400,3000)
-	$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 --named \
-		--count $(call sampled,400,3000)
+# The seeds do not depend on ROTATION, so an old and rare fault cannot fail an unrelated change.
+check-simulation: build-sanitized build-tests ## the simulator's fixed seeds; takes SAMPLE
+	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,3000,$(FIXED_SEEDS))
+	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,1000,3000) --restarts
+	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,1000,3000) --named
+	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,3000,$(FIXED_SEEDS)) --declared
+	$(call each_kind,$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
+		--count $(call sampled,100,3000))
+
+NEW_SEED := $(or $(SEED),$(shell date +%s)000)
+check-new-seeds: build-tests ## SEEDS=50000 new seeds of each kind, and 100 on PostgreSQL; takes SEED
+	@tools/setup postgres
+	$(call each_kind,$(BUILD)/$(SIMULATOR) --jobs 2 --seed '$(NEW_SEED)' \
+		--count '$(or $(SEEDS),50000)')
+	$(call each_kind,tests/simulation/on-postgres $(BUILD) --seed '$(NEW_SEED)' --count 100)
 
 check-simulator: ## check that the fixed seeds find earlier races when their fixes are undone
 	@tools/setup build test

@@ -129,7 +129,6 @@ def servers():
         upstream.stop()
 
 
-@pytest.mark.slow
 def test_200_writes_are_recovered_without_an_operator(start_gateway, servers):
     upstream, gitea = servers
     gitea.api('POST', '/user/repos', {'name': 'pumps'})

@@ -9,7 +9,6 @@ import tempfile
 
 import pytest
 
-from harness.sweep import sweep
 from servers import installed, stop_process
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -51,8 +50,7 @@ def direct():
             stop_process(server)
 
 
-@pytest.mark.parametrize('suite, server', sweep(list(itertools.product(SUITES, ['remote', 'child'])),
-                                                quick=[('legacy', 'child'), ('modern', 'remote')]))
+@pytest.mark.parametrize('suite, server', list(itertools.product(SUITES, ['remote', 'child'])))
 def test_conformance(start_gateway, direct, suite, server):
     gateway = start_gateway(json.dumps({
         'upstreams': {'fixture': {'url': direct}},

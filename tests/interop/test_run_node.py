@@ -10,7 +10,6 @@ import pytest
 from harness.certs import Certificates
 from harness.ports import reserve
 from harness.run import Shell, UserProxy
-from harness.sweep import sweep
 from harness.upstream import Hold, Upstream, answer, behaviour, held
 from servers import installed
 
@@ -87,8 +86,7 @@ def node(version):
     return program
 
 
-@pytest.mark.parametrize('version, loader', sweep([(version, loader) for version in (20, 22) for loader in LOADERS],
-                                                  quick=[(20, 'commonjs'), (22, 'module')]))
+@pytest.mark.parametrize('version, loader', [(version, loader) for version in (20, 22) for loader in LOADERS])
 def test_retry_makes_one_effect_and_other_hosts_are_untouched(shell, authorities, version, loader):
     command = [node(version), *LOADERS[loader]]
     with contextlib.ExitStack() as stack:

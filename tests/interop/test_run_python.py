@@ -132,10 +132,6 @@ def test_boto3_retries_client_tokens_and_reads(tmp_path):
         assert len(api.seen()) == 12
 
 
-def slow(*values):
-    return pytest.param(*values, marks=pytest.mark.slow)
-
-
 @pytest.fixture
 def keep():
     """Stops its argument after the test."""
@@ -149,9 +145,9 @@ def second_address(api):
     api.listener = socket.create_server(('127.0.0.2', api.port))
 
 
-@pytest.mark.parametrize('has_proxy', [False, slow(True)])
-@pytest.mark.parametrize('group, clients', [('gevent', 3), ('pycurl', 1), ('loops', 7), slow('eventlet', 3),
-                                            slow('twisted', 1), slow('workers', 3)])
+@pytest.mark.parametrize('has_proxy', [False, True])
+@pytest.mark.parametrize('group, clients', [('gevent', 3), ('pycurl', 1), ('loops', 7), ('eventlet', 3),
+                                            ('twisted', 1), ('workers', 3)])
 def test_protected_without_seeing_the_proxy_variables(tmp_path, keep, group, clients, has_proxy):
     """On unusual ports of a host that is named without one."""
     certs, shell = Certificates(tmp_path / 'certs'), keep(Shell(tmp_path))
@@ -167,8 +163,8 @@ def test_protected_without_seeing_the_proxy_variables(tmp_path, keep, group, cli
 
 
 @pytest.mark.parametrize('setting, reason', [
-    ('roots', 'cannot verify'), ('address', None), slow('unverified', 'cannot verify'), slow('proxy', 'cannot verify'),
-    slow('certificate', 'has a client certificate')])
+    ('roots', 'cannot verify'), ('address', None), ('unverified', 'cannot verify'), ('proxy', 'cannot verify'),
+    ('certificate', 'has a client certificate')])
 def test_client_with_its_own_settings_reaches_its_server(tmp_path, keep, setting, reason):
     """It is either protected, or reported with the reason."""
     certs, shell = Certificates(tmp_path / 'certs'), keep(Shell(tmp_path))
@@ -191,7 +187,6 @@ def test_client_with_its_own_settings_reaches_its_server(tmp_path, keep, setting
     assert [bool(seen.get('Via')) for seen in api.seen()] == [not reason] * 8, ran.stderr
 
 
-@pytest.mark.slow
 def test_run_without_hosts_lists_an_address_that_needs_no_resolver(tmp_path, keep):
     api = keep(Upstream())
     script = f"import asyncio, loops; asyncio.run(loops.post_httpx('http://127.0.0.1:{api.port}', False))"
@@ -212,8 +207,8 @@ def compare(shell, host, script, **env):
 
 @pytest.mark.parametrize('script', [
     'coverage run test_job.py; coverage report',
-    slow('COVERAGE_PROCESS_START=.coveragerc python test_job.py; coverage report'),
-    slow('pytest -qq -p pytest_cov --cov')])
+    'COVERAGE_PROCESS_START=.coveragerc python test_job.py; coverage report',
+    'pytest -qq -p pytest_cov --cov'])
 def test_hook_does_not_appear_in_coverage(tmp_path, keep, script):
     """Even if the measurement starts before the hook."""
     (tmp_path / '.coveragerc').write_text('[run]\nbranch = true\n')
@@ -221,7 +216,7 @@ def test_hook_does_not_appear_in_coverage(tmp_path, keep, script):
     assert '100%' in compare(keep(Shell(tmp_path)), 'localhost', script).partition('TOTAL')[2]
 
 
-@pytest.mark.parametrize('option', ['--allow-hosts=127.0.0.1', slow('--disable-socket')])
+@pytest.mark.parametrize('option', ['--allow-hosts=127.0.0.1', '--disable-socket'])
 def test_pytest_socket_blocks_a_write_to_a_named_host(tmp_path, keep, option):
     api = keep(Upstream(listening=False))
     second_address(api)
@@ -234,7 +229,7 @@ def test_urllib(): urllib.request.urlopen('http://127.0.0.2:{api.port}/', b'')""
 
 
 @pytest.mark.parametrize('launcher, module', [('opentelemetry-instrument', 'opentelemetry'),
-                                              slow('ddtrace-run', 'ddtrace')])
+                                              ('ddtrace-run', 'ddtrace')])
 def test_tracing_agent_works_beside_the_hook(tmp_path, keep, launcher, module):
     api = keep(Upstream())
     (tmp_path / 'job.py').write_text(f"""import http.client, os, sys

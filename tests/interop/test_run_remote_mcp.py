@@ -23,7 +23,7 @@ SDKS, AGENTS = ('sdk-v1', 'sdk-v2'), ('ai-sdk', 'openai-agents')
 CREATED = 'Created issue 1'
 
 Stack = collections.namedtuple('Stack', 'client server revision sessions format auth')
-QUICK = [Stack(*line.split()) for line in (
+TYPICAL = [Stack(*line.split()) for line in (
     'sdk-v1 v1 2025-03-26 stateless json token',
     'sdk-v1 v1 2025-11-25 sessions sse oauth',
     'sdk-v2 v2 2026-07-28 stateless sse oauth',
@@ -39,8 +39,8 @@ STACKS = [Stack(client, *server, format, auth) for client, server, format, auth
 def stacks(condition=lambda each: True, exhaustive=False):
     """Runs a test for each stack that meets the condition. Unless it is exhaustive, OAuth goes only with JSON."""
     return pytest.mark.parametrize('stack', [
-        pytest.param(each, id='-'.join(each), marks=[] if each in QUICK else pytest.mark.slow) for each in STACKS
-        if condition(each) and (exhaustive or each in QUICK or (each.auth == 'oauth') == (each.format == 'json'))])
+        pytest.param(each, id='-'.join(each)) for each in STACKS
+        if condition(each) and (exhaustive or each in TYPICAL or (each.auth == 'oauth') == (each.format == 'json'))])
 
 
 def is_interactive(stack):
@@ -275,7 +275,7 @@ def test_retry_with_a_refreshed_token(scene, is_protected):
     assert len(scene.state('issues')) == (1 if is_protected else 2)
 
 
-@stacks(lambda each: each.auth == 'oauth' and each in QUICK)
+@stacks(lambda each: each.auth == 'oauth' and each in TYPICAL)
 @pytest.mark.parametrize('step', ['register', 'token'])
 def test_signing_in_after_a_failure(scene, step):
     """The second attempt registers the same client again."""
@@ -285,7 +285,6 @@ def test_signing_in_after_a_failure(scene, step):
     assert scene.call('create_issue') == CREATED and scene.state('grants') == ['code']
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize('sessions', ['sessions', 'stateless'])
 @pytest.mark.parametrize('format', ['json', 'sse'])
 def test_python_sdk(shell, tmp_path, is_protected, sessions, format):

@@ -18,7 +18,6 @@ from comparison.test_kubectl import Etcd
 from comparison.test_vault import TOKEN, Vault
 from comparison.trial import PATH
 from harness.run import Shell
-from harness.sweep import sweep
 from harness.upstream import Upstream, behaviour
 from harness.waiting import eventually
 from servers import START_SECONDS
@@ -136,7 +135,7 @@ def observer(shell):
         yield process
 
 
-@pytest.mark.parametrize('job', sweep(ENDINGS, quick=['VaultRollback', 'EtcdLease', 'RpcError']))
+@pytest.mark.parametrize('job', ENDINGS)
 def test_restart_ends_as_directly_but_charges_once(shell, observer, shop, job):
     """The restart has a new token and another memo. A job that finds its lock taken never reaches its charge."""
     direct, named = Trial(shell, observer, job), Trial(shell, observer, job, CHARGES)
@@ -146,7 +145,7 @@ def test_restart_ends_as_directly_but_charges_once(shell, observer, shop, job):
     assert shop.charges.count(named.name) == 1
 
 
-@pytest.mark.parametrize('job', sweep(WITHHELD, quick=['VaultRollback']))
+@pytest.mark.parametrize('job', WITHHELD)
 def test_report_of_an_unnamed_restart_has_a_remedy(shell, observer, shop, job, monkeypatch):
     """The charge is identical here. A job that fails before its charge gets that pattern from its user."""
     monkeypatch.setitem(shell.variables, 'SEED', uuid.uuid4().hex)
@@ -158,8 +157,7 @@ def test_report_of_an_unnamed_restart_has_a_remedy(shell, observer, shop, job, m
     assert shop.charges.count(trial.name) == 1
 
 
-@pytest.mark.parametrize('pattern', ['op:SendMessage by QueueUrl,MessageBody',
-                                     pytest.param('op:SendMessage', marks=pytest.mark.slow)])
+@pytest.mark.parametrize('pattern', ['op:SendMessage by QueueUrl,MessageBody', 'op:SendMessage'])
 def test_one_operation_of_an_endpoint_is_named(shell, observer, pattern):
     """The lock and the messages are all `POST /`."""
     direct, named = Trial(shell, observer, 'SqsCharges'), Trial(shell, observer, 'SqsCharges', [pattern])

@@ -21,9 +21,8 @@ SKOPEO = Scenario('retry skopeo --insecure-policy copy tarball:app.tgz docker://
 RESTIC = Scenario('once restic backup file', {'snapshots': 1}, r'POST /\w+/data/')
 
 pytestmark = pytest.mark.parametrize('fault', [
-    pytest.param(None, id='no-fault', marks=pytest.mark.slow),
-    *(pytest.param(fault, id=fault.name, marks=pytest.mark.slow if fault.executes else [])
-      for fault in FAULTS if fault.status == 503)])
+    pytest.param(None, id='no-fault'),
+    *(pytest.param(fault, id=fault.name) for fault in FAULTS if fault.status == 503)])
 
 
 class Registry(Backend):

@@ -83,15 +83,8 @@ class Backend(Server):
 
 
 def cases(scenarios):
-    """CI runs a tool's intended repeats, and one script with a timeout: if possible, one that must not run twice."""
-    sampled = min((each for each in scenarios.values() if each.target), key=lambda each: each.is_idempotent)
-
-    def marks(scenario, fault):
-        is_sampled = scenario is sampled and fault.name == 'timeout' if fault else scenario is scenarios['repeats']
-        return [] if is_sampled else pytest.mark.slow
-
     return pytest.mark.parametrize('scenario, fault', [
-        pytest.param(scenario, fault, id=f'{name}-{fault.name if fault else "no-fault"}', marks=marks(scenario, fault))
+        pytest.param(scenario, fault, id=f'{name}-{fault.name if fault else "no-fault"}')
         for name, scenario in scenarios.items() for fault in (None, *(FAULTS if scenario.target else ()))])
 
 

@@ -8,9 +8,7 @@ import traceback
 import pytest
 
 from .cases import CASES
-from .relay import LOST_RESPONSE
 from .runner import run_cases
-from .scripts import intended_repeat
 from .verdict import ACCEPTED, judge
 
 
@@ -28,13 +26,8 @@ def trials_of(request, driver, tmp_path_factory):
     return trials_of
 
 
-def marks(write, script):
-    """CI runs each write once with a lost response, and once more as an intended repeat."""
-    is_sampled = script.name in (LOST_RESPONSE, intended_repeat.name)
-    return [pytest.mark.xdist_group(write.profile), *([] if is_sampled else [pytest.mark.slow])]
-
-
-@pytest.mark.parametrize('name', [pytest.param(name, marks=marks(*case)) for name, case in CASES.items()])
+@pytest.mark.parametrize('name', [pytest.param(name, marks=pytest.mark.xdist_group(write.profile))
+                                  for name, (write, _) in CASES.items()])
 def test_never_worse(name, trials_of, record_property):
     write, script = CASES[name]
     trials = trials_of(write.profile)
