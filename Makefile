@@ -85,7 +85,7 @@ run-cluster: build ## start PostgreSQL and three gateways behind HAProxy
 # The black-box tests run alongside the others. Each part prints its output when it ends.
 test: build-tests ## test-unit, test-blackbox and test-browser; takes SAMPLE and ROTATION
 	@echo "Running the unit, black-box and browser tests. This takes a few minutes."
-	@$(call sampled,echo "Sweeps are sampled with ROTATION=$(ROTATION). SAMPLE=0 runs every case.")
+	@$(call sampled,echo "Sweeps are sampled with ROTATION=$(ROTATION). SAMPLE=0 runs all.")
 	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync --old-file=build-tests \
 		test-blackbox test-unit test-browser; \
 		status=$$?; tools/skipped $(BUILD); exit $$status
@@ -117,7 +117,8 @@ test-slow: build-tests ## the fault, crash and status sweeps that make test leav
 	$(if $(VOLUME),$(MESON_TEST) -C $(BUILD) --suite volume --logbase testlog-volume \
 		$(call sampled,$(VOLUME)))
 	$(if $(UPGRADE),$(BLACKBOX) tests/blackbox/upgrade $(SLOW) $(call sampled,--one-in=4))
-	$(BLACKBOX) tests/blackbox --ignore tests/blackbox/upgrade $(SLOW) $(call sampled,--one-in=16)
+	$(BLACKBOX) tests/blackbox --ignore tests/blackbox/upgrade $(SLOW) \
+		$(call sampled,--one-in=16)
 	$(CHROMIUM) -m slow $(call sampled,--one-in=10)
 	tools/drill $(BUILD)/counterfoil $(BUILD)/drill
 
@@ -214,7 +215,8 @@ build-sanitized:
 	@tools/setup build test check
 	@test ! -f build-asan/build.ninja || meson configure build-asan $(ASAN_LEVEL)
 	$(call build,build-asan,$(QUICK_CLANG),-Db_sanitize=address$(comma)undefined $(ASAN_LEVEL) \
-		-Darena_malloc=true -Dfuzz=true -Db_pie=false $(SANITIZED),$(call sampled,$(ASAN_SAMPLE)))
+		-Darena_malloc=true -Dfuzz=true -Db_pie=false $(SANITIZED), \
+		$(call sampled,$(ASAN_SAMPLE)))
 
 # The sample leaves the fuzz corpora to check-fuzz, and the simulator to check-simulation.
 SOME_UNIT_TESTS = meson test -C build-asan --no-rebuild --list --suite unit --suite store | \
@@ -327,7 +329,7 @@ check-simulation: build-sanitized build-tests ## the simulator's fixed seeds; ta
 		--count $(call sampled,100,3000))
 
 NEW_SEED := $(or $(SEED),$(shell date +%s)000)
-check-new-seeds: build-tests ## SEEDS=50000 new seeds of each kind, and 100 on PostgreSQL; takes SEED
+check-new-seeds: build-tests ## SEEDS=50000 new seeds of each kind, 100 on PostgreSQL; takes SEED
 	@tools/setup postgres
 	$(call each_kind,$(BUILD)/$(SIMULATOR) --jobs 2 --seed '$(NEW_SEED)' \
 		--count '$(or $(SEEDS),50000)')
