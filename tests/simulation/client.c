@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 enum { QUICK_TRIES = 5, SLOWDOWN_MS = 20, TRIES_MAX = 40 };
+enum { POLLING_MAX_S = 30 }; /* after a clock step, a probe may wait as long as that step */
 enum { RECONNECT_MS = 10, ITEMS_PER_CLIENT = 10 };
 
 static void begin_step(void *argument);
@@ -215,7 +216,7 @@ static void begin_attempt(struct client *client)
 	client->is_waiting = true;
 	if (client->is_querying)
 		return;
-	if (++client->tries > TRIES_MAX)
+	if (++client->tries > TRIES_MAX + client->step->option[REFUSALS])
 		report_stuck(client);
 	client->sent = client->write->last_active = now();
 	client->write->attempts++;
@@ -346,6 +347,8 @@ static void follow_advice(struct client *client, const struct reply *reply)
 	int64_t wait = (int64_t)reply->after_s * SECOND / (client->line->option[PATIENT] ? 1 : 4);
 	bool has_key = client->step->option[KEY];
 	bool is_final_error = !reply->advice.len && str_equal(reply->state, STR("failed"));
+	bool has_polled_enough =
+		world.clock_advanced && now() - client->sent > POLLING_MAX_S * SECOND;
 	bool is_harmless = client->step->route->kind <= IDEMPOTENT;
 
 	if (advises(reply, "new_key") || (is_final_error && is_harmless)) {
@@ -356,7 +359,8 @@ static void follow_advice(struct client *client, const struct reply *reply)
 		client_retry(client, wait);
 	} else if ((is_harmless && !has_key) || (client->is_querying && advises(reply, "stop"))) {
 		client_retry(client, 0);
-	} else if (advises(reply, "query") && client->kind->query && reply->operation.len) {
+	} else if (advises(reply, "query") && client->kind->query && reply->operation.len &&
+		   !has_polled_enough) {
 		event_after(client->is_querying ? wait : 0, client_send, client);
 		client->is_querying = true;
 	} else {

@@ -71,11 +71,14 @@ void history_step_clock(int step_ms)
 
 void history_inject(struct client *client)
 {
+	static const struct line refusal = {.option[RATE_LIMIT] = 1};
 	const int *option = client->attempt->option;
 
 	if (world.is_job)
 		job_note_attempt(client);
-	client->write->faults = client->attempt;
+	client->write->faults = client->write->attempts <= client->step->option[REFUSALS]
+					? &refusal
+					: client->attempt;
 	world.unreachable_for = option[UNREACHABLE] ? client->write : NULL;
 	world.fails_handshake = option[FAIL_HANDSHAKE];
 	if (option[TIMEOUT])

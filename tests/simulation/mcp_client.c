@@ -34,6 +34,8 @@ static void wrap_server(struct client *client)
 	struct socket *host = client->connection->peer, *server = socket_pair(NULL, NULL);
 	int pipes[ATTACH_PIPES];
 
+	if (world.is_in_earlier_task && client->line->option[AFTER_OTHER_SERVER])
+		hello.scope = hello.directory = hello.server = 2;
 	host->is_pipe = server->is_pipe = true;
 	for (int i = 0; i < ATTACH_PIPES; i++)
 		pipes[i] = socket_give_to_gateway(i < MCP_FROM_SERVER ? host : server);

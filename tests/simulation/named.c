@@ -4,7 +4,7 @@
  *
  * These clients read no errors and call no operator. They retry for a while, and then go on.
  */
-#include "world.h"
+#include "jobs/job.h"
 
 #include "attach/control.h"
 #include "config/named.h"
@@ -69,7 +69,7 @@ struct str named_fields(const struct client *client)
 	int step = step_number(client->step);
 
 	return text_of("\"item\":%d,\"memo\":\"wording %d\"", client->write->item,
-		       world.is_job ? client->run : world.steps[step].key_version);
+		       world.is_job ? job_wording(client) : world.steps[step].key_version);
 }
 
 static bool has_same_key(const struct write *a, const struct write *b)
@@ -122,12 +122,14 @@ static void give_up(struct client *client)
 {
 	const struct write *write = client->write;
 	const struct endpoint *route = write->route;
+	bool can_reconcile = route->has_probe || route->deduplicates;
+	bool is_clock_doubted = route->has_probe && world.clock_advanced && world.clock_set_back;
 
 	if (!route->is_named)
 		report_stuck(client);
 	else if (has_rival(write))
 		allow(LIMIT_KEY_OF_OTHER_RUN);
-	else if (may_be_unknown(write) && !route->has_probe && !route->deduplicates)
+	else if (may_be_unknown(write) && (!can_reconcile || is_clock_doubted))
 		allow(LIMIT_KEY_UNKNOWN);
 	else
 		violate(withheld, text_of("%s never succeeds", write->name));

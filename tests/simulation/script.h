@@ -57,6 +57,8 @@ enum option {
 	AFTER_OTHER_TASK,    /* which has made the same writes */
 	AFTER_OTHER_ACCOUNT, /* likewise, under the same task ID */
 	AFTER_EXPIRY,	     /* of its own task, likewise */
+	AFTER_OTHER_SERVER,  /* of the same name, in the same task, likewise */
+	ONE_PERMIT, /* for a held rewording; 2: the job then returns to its first wording */
 
 	/* of a client with declared rules (see declared/declared.h) */
 	API_KEYS, /* of the first client: accounts come from the gateway's API keys */
@@ -102,11 +104,12 @@ enum option {
 	GIVE_UP, /* after one attempt; only for an idempotent write */
 	RESTART, /* the task is killed this long after the step began, and starts again */
 	/* of a job's step */
-	USER,	 /* whose credential it has */
-	DELETE,	 /* the item that the step before it created */
-	IN_VAIN, /* with DELETE: of the whole route, but the upstream keeps the item */
-	REDO,	 /* when the job has finished, the operator asks for this write once more */
-	ADDED,	 /* to the job when it has finished */
+	USER,	  /* whose credential it has */
+	DELETE,	  /* the item that the step before it created */
+	IN_VAIN,  /* with DELETE: of the whole route, but the upstream keeps the item */
+	REDO,	  /* when the job has finished, the operator asks for this write once more */
+	ADDED,	  /* to the job when it has finished */
+	REFUSALS, /* the upstream first refuses it so often, and the job keeps trying */
 
 	/* of an attempt: the client */
 	TIMEOUT,

@@ -10,6 +10,7 @@ import unittest
 
 SIMULATOR = sys.argv.pop(1)
 CASES = pathlib.Path(__file__).parent / 'cases'
+EXCEPTIONS = CASES.with_name('exceptions')
 SCHEDULES_PER_CASE = int(sys.argv.pop(1))
 
 
@@ -37,6 +38,21 @@ class Simulation(unittest.TestCase):
         for case, exception in [('task-new-token-told-to-wait', 'two-tokens'),
                                 ('job-once-user-passes-receipt', 'reported-other-user')]:
             self.assert_passes('--script', CASES / f'{case}.txt', '--count', SCHEDULES_PER_CASE, '--forbid', exception)
+
+    def test_each_exception_has_a_script_that_needs_it(self):
+        names = [line.split()[0] for line in self.assert_passes('--exceptions').splitlines()]
+        self.assertCountEqual(names, [script.stem for script in EXCEPTIONS.iterdir()])
+        for name in names:
+            summaries = (self.assert_passes('--script', EXCEPTIONS / f'{name}.txt', '--seed', seed) for seed in range(1, 60))
+            self.assertTrue(any(f'limit {name}:' in summary for summary in summaries), name)
+
+    def test_exception_fails_a_search_above_its_cap_or_if_forbidden(self):
+        script = ('--script', EXCEPTIONS / 'new-account.txt')
+        self.assert_passes(*script, '--capped', '--count', 1)
+        for options, message in [(['--capped'], 'exceed the cap'), (['--forbid', 'new-account'], 'forbidden exception')]:
+            result = simulate(*script, '--count', 10, *options)
+            self.assertEqual(result.returncode, 1)
+            self.assertIn(message, result.stdout)
 
     def test_seeds_keep_the_properties_and_reach_every_part(self):
         summary = self.assert_passes('--count', 300)
@@ -83,6 +99,7 @@ class Simulation(unittest.TestCase):
                                    (['--seconds', '0'], 'needs a number'),
                                    (['--count'], 'needs a value'),
                                    (['--clients', 'ftp'], 'no kind of client'),
+                                   (['--forbid', 'x'], 'is no exception'),
                                    (['--fast'], 'unknown option'),
                                    (['--script', __file__], 'is not valid here')]:
             result = simulate(*arguments)

@@ -2,6 +2,7 @@
 #include "job.h"
 
 enum { ROWS_MAX = 6, FAULTS_USED = 3 };
+enum { MANY_REFUSALS = 36 }; /* more entries than one claim reads of a task's list */
 
 static const char *const api_routes[] = {"comments", "charges", "charges", "messages", "issues",
 					 "payments", "orders",	"payouts", "invoices", "state"};
@@ -39,6 +40,7 @@ enum theme {
 	REDELIVERY,
 	SIMILAR_ROW,
 	NO_OPERATOR,
+	SINGLE_ROW,
 	THEME_COUNT
 };
 
@@ -134,7 +136,7 @@ static void add_job(struct job_generator *generator)
 		generator->faults[i] = faults[random_below(state, COUNT_OF(faults))];
 	draw(generator, job, FRESH_RUNNERS, 6);
 	draw(generator, job, DAYS_LATER, 4);
-	draw(generator, job, AFTER_OTHER_TASK + (unsigned)random_below(state, 3), 6);
+	draw(generator, job, AFTER_OTHER_TASK + (unsigned)random_below(state, 4), 5);
 	if (generator->theme == NO_OPERATOR) {
 		job->option[UNATTENDED] = 1;
 		draw(generator, job, REWORDS, 2);
@@ -158,6 +160,40 @@ static void add_job(struct job_generator *generator)
 	}
 }
 
+/* One write with a past that random faults would rarely give it. */
+static void add_single_row(struct job_generator *generator)
+{
+	static const enum option doubts[] = {LOSE_REQUEST, LOSE_RESPONSE, FAIL_BEFORE,
+					     FAIL_AFTER,   UNREACHABLE,	  RATE_LIMIT};
+	uint64_t *state = &generator->state;
+	struct line *job = generator->next, *step = job + 1;
+	struct line attempt = {LEVEL_ATTEMPT};
+
+	*job = (struct line){LEVEL_CLIENT, &run_client,
+			     .option = {[JOB] = 1, [TASK] = 1, [UNATTENDED] = 1}};
+	*step = (struct line){LEVEL_STEP,
+			      .route = route_named(str_from(
+				      api_routes[random_below(state, COUNT_OF(api_routes))]))};
+	draw(generator, job, SAME_TOKEN, 2);
+	draw(generator, job, LATE_RESTARTS, 2);
+	attempt.option[doubts[random_below(state, COUNT_OF(doubts))]] = 1;
+	if (one_in(generator, 10)) {
+		step->option[REFUSALS] = MANY_REFUSALS;
+		draw(generator, job, DECLINED, 2);
+	} else if (one_in(generator, 3)) {
+		job->option[REWORDS] = 1;
+		job->option[ONE_PERMIT] = 1 + random_below(state, 2);
+	} else if (one_in(generator, 2)) {
+		job->option[REWORDS] = 1;
+		step[1] = attempt;
+	} else {
+		job->option[EXACT] = 1;
+		step[1] = *step;
+		step[1].option[DELETE] = 1;
+		step[2] = attempt;
+	}
+}
+
 void job_generate(uint64_t seed, struct script *out)
 {
 	struct job_generator generator = {.state = seed, .theme = (enum theme)(seed % THEME_COUNT)};
@@ -166,7 +202,10 @@ void job_generate(uint64_t seed, struct script *out)
 	do {
 		memset(out, 0, sizeof(*out));
 		generator.next = out->lines;
-		add_job(&generator);
+		if (generator.theme == SINGLE_ROW)
+			add_single_row(&generator);
+		else
+			add_job(&generator);
 	} while (!job_is_supported(out));
 	if (generator.theme == SEVERAL_USERS && out->lines->option[TASK] && one_in(&generator, 2)) {
 		out->lines->option[NAMED_USERS] = 1;
@@ -269,12 +308,12 @@ bool job_is_supported(const struct script *script)
 	if (!has[JOB] || (has[QUEUE] ? !has[SAME_TOKEN] : !has[TASK]))
 		return false;
 	if ((has[QUEUE] || has[FRESH_RUNNERS]) &&
-	    (has[UNATTENDED] || has[DAYS_LATER] || has[AFTER_OTHER_TASK] ||
-	     has[AFTER_OTHER_ACCOUNT] || has[AFTER_EXPIRY]))
+	    (has[UNATTENDED] || has[DAYS_LATER] || job_follows_other(has)))
 		return false;
 	/* The earlier task must finish. */
-	if (has[UNATTENDED] &&
-	    (has[AFTER_OTHER_TASK] || has[AFTER_OTHER_ACCOUNT] || has[AFTER_EXPIRY]))
+	if (has[UNATTENDED] && job_follows_other(has))
+		return false;
+	if (has[AFTER_OTHER_SERVER] && job->kind != &mcp_client)
 		return false;
 	if (has[REWORDS] && (has[EXACT] || !has[UNATTENDED]))
 		return false;

@@ -12,10 +12,11 @@ enum { KEPT_DAYS = 29, EXPIRED_DAYS = 32, UNATTENDED_RESTARTS = 3 };
 static struct job_state {
 	struct job_run copies[2];
 	int runs, requests, successes, failures;
-	bool has_users, has_stopped;
+	bool has_users, has_stopped, has_permit;
 	bool has_begun[LINES_MAX]; /* in any run */
 	struct write *redo;	   /* the write to ask for once more; or NULL */
 	struct str redo_operation;
+	struct str holder; /* the operation that the latest hold named; or empty */
 } job;
 
 static void begin_step(void *argument);
@@ -66,8 +67,7 @@ void job_start(void)
 		if (step->option[REDO])
 			job.redo = write;
 	}
-	world.is_in_earlier_task = job_option(AFTER_OTHER_TASK) ||
-				   job_option(AFTER_OTHER_ACCOUNT) || job_option(AFTER_EXPIRY);
+	world.is_in_earlier_task = job_follows_other(world.script->lines->option);
 	world.pending++;
 	job_restart();
 }
@@ -158,9 +158,26 @@ static void run_once_more(void)
 		job_restart();
 }
 
+int job_wording(const struct client *thread)
+{
+	return job.has_permit && job_option(ONE_PERMIT) == 2 ? 1 : thread->run;
+}
+
+/* The permit is for one other wording. It must repeat neither the first nor any later one. */
+static void permit_rewording(void)
+{
+	job.has_permit = true;
+	job.successes = 0;
+	if (job_option(ONE_PERMIT) == 1)
+		job_note_permit(world.writes);
+	recovery_allow_repeat(job.holder);
+}
+
 static void recover(void)
 {
-	if (job_option(UNATTENDED) && job.failures++ == UNATTENDED_RESTARTS) {
+	if (job_option(ONE_PERMIT) && job.holder.len && !job.has_permit) {
+		permit_rewording();
+	} else if (job_option(UNATTENDED) && job.failures++ == UNATTENDED_RESTARTS) {
 		count("job: stays held without an operator");
 		job_stop();
 	} else if (job_option(UNATTENDED) && job_option(DAYS_LATER)) {
@@ -318,6 +335,10 @@ void job_fail_attempt(struct client *thread)
 {
 	struct job_run *run = run_of(thread);
 
+	if (thread->write->attempts <= thread->step->option[REFUSALS]) {
+		send_after(thread, 0);
+		return;
+	}
 	job_check_failure(thread);
 	if (job_option(RETRIES) && thread->tries == 1) {
 		send_after(thread, RETRY_MS * MS);
@@ -343,6 +364,8 @@ void job_receive(struct client *thread, const struct reply *reply)
 	/* The next permit would be for the write that was held, and not for a replay. */
 	if (!job_option(EXACT) && str_equal(reply->problem, STR("possible-repeat")))
 		job.redo = NULL;
+	if (str_equal(reply->problem, STR("possible-repeat")))
+		job.holder = reply->operation;
 	if (!reply->is_success) {
 		job_fail_attempt(thread);
 		return;

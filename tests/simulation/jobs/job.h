@@ -24,6 +24,12 @@ static inline int job_option(enum option option)
 	return world.script->lines->option[option];
 }
 
+static inline bool job_follows_other(const int *has)
+{
+	return has[AFTER_OTHER_TASK] || has[AFTER_OTHER_ACCOUNT] || has[AFTER_EXPIRY] ||
+	       has[AFTER_OTHER_SERVER];
+}
+
 /* generate.c */
 
 void job_generate(uint64_t seed, struct script *out);
@@ -34,6 +40,8 @@ bool job_is_supported(const struct script *script);
 
 void job_start(void);
 void job_restart(void);
+/* Numbers the wordings of a job that REWORDS. */
+int job_wording(const struct client *thread);
 void job_receive(struct client *thread, const struct reply *reply);
 void job_fail_attempt(struct client *thread);
 /* Also ends a job early, when a documented limit has made its result unpredictable. */

@@ -143,11 +143,11 @@ static void begin(void *unused)
 		event_after(QUIET_MS * MS, begin, NULL);
 	else if (recovery.days)
 		restart_days_later();
-	else if (job_option(QUEUE) || job_option(UNATTENDED))
-		job_restart();
 	else if (recovery.to_repeat.len)
 		ask(text_of("/%.*s/repeat", STR_ARG(recovery.to_repeat)),
 		    STR("{\"why\":\"intended\"}"), restart);
+	else if (job_option(QUEUE) || job_option(UNATTENDED))
+		job_restart();
 	else
 		ask(STR("?limit=200"), STR(""), read_list);
 }
