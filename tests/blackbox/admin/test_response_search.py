@@ -74,7 +74,7 @@ def test_an_operator_may_give_two_edits_the_same_reference(gate, upstream, token
 
 
 def test_only_whole_visible_values_match(gate, upstream, token):
-    body = {'invoice': 'INV-70', 'total': 1249.5, 'name': 'Jörg "J" Öz', 'note': 'Paid\nORD/9.', 'plain': SECRET,
+    body = {'voucher': 'INV-70', 'total': 1249.5, 'name': 'Jörg "J" Öz', 'note': 'Paid\nORD/9.', 'plain': SECRET,
             'password': 'hunter2', 'diagnosis': 'measles', 'env': [{'name': 'API_TOKEN', 'value': 'opensesame'}]}
     headers = [*GZIP, ('Location', '/beds/bed_4?token=letmein')]
     made = write(gate, upstream, token, answer(201, headers, gzip.compress(json.dumps(body).encode())), '/admit')
@@ -82,7 +82,7 @@ def test_only_whole_visible_values_match(gate, upstream, token):
         assert search(gate, value)['matches'] == [made['id']], value
     absent = search(gate, 'nothing')
     assert absent['matches'] == []
-    for value in ('INV-7', '70', '1249', 'invoice', SECRET, 'hunter2', 'measles', 'opensesame', 'letmein', '••••'):
+    for value in ('INV-7', '70', '1249', 'voucher', SECRET, 'hunter2', 'measles', 'opensesame', 'letmein', '••••'):
         assert search(gate, value) == absent, value
     assert not any(SECRET.encode() in content for _, content in files_of(gate.data))
     assert gate.operator('/api/responses?search=').status == 400

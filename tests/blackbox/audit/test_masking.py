@@ -24,6 +24,7 @@ BODY = {'body': f'use {TOKEN} here', 'commit': COMMIT, 'password': 'hunter-two'}
 
 @pytest.fixture
 def gateway(start_gate, upstream):
+    upstream.forget()
     action = {'summary': 'Post {body} at {commit} to {hook}', 'fields': FIELDS}
     return start_gate(config=config(upstream, audit={'checkpoint_interval': '100ms'}, actions={
         'post': {'route': 'POST /services/{team}/{bot}/{hook}', **action},

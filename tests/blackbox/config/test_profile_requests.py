@@ -177,6 +177,7 @@ def test_a_rule_on_the_graphql_endpoint_covers_the_mutations_of_a_profile(start_
 
 @pytest.mark.parametrize('mutation, is_marked', [('issueDelete', True), ('issueCreate', False)])
 def test_an_action_replaces_only_the_same_mutation_of_a_profile(start_gate, upstream, token, mutation, is_marked):
+    upstream.forget()
     gate = start_gate(config=json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': 'linear'}},
                                          'actions': {'own': {'route': 'POST /graphql', 'mutation': mutation}}}))
     gate.post('/graphql', token, json={**DOCUMENTS[3], 'variables': {'input': {}}})
