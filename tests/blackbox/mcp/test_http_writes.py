@@ -119,6 +119,7 @@ def test_retry_replays_what_was_created_and_sends_what_was_refused(case, nesting
     assert case.is_held(*steps)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('report', ['isError', 'plain'])
 def test_retry_sends_the_write_whose_host_was_down(case: Case, report: str) -> None:
     """The server sees a failed connection."""
@@ -133,6 +134,7 @@ def test_retry_sends_the_write_whose_host_was_down(case: Case, report: str) -> N
         down.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('report, fault', [('isError', answer(504)), ('plain', drop()), ('rpc', answer(504))])
 def test_retry_gets_the_write_that_a_profile_has_recovered(case, report, fault):
     path, issues = f'/api/v1/repos/o/{case.name}/issues', []
@@ -208,6 +210,7 @@ def test_unknown_call_cannot_be_confirmed(case):
     assert (outcome(case.call(step, report='exit')), case.effects('a')) == ('unknown', [1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('retries, reconnects', [(0, False), (1, False), (2, True)])
 def test_confirming_an_http_write_names_its_newest_call(case, retries, reconnects):
     case.start()
@@ -334,6 +337,7 @@ def test_restarted_task_holds_only_the_call_whose_creation_it_deleted(case):
     assert succeeds(case.confirm(results[2])) and case.effects('a', 'b', 'c') == [1, 1, 2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('status, tool', [(418, 'create_issue'), (429, 'create_issue'), (429, 'run_command')])
 def test_retry_that_fails_before_its_first_write_keeps_the_task(case, status, tool):
     """After a 418, the server rejects the call as invalid."""
@@ -343,12 +347,14 @@ def test_retry_that_fails_before_its_first_write_keeps_the_task(case, status, to
     assert succeeds(case.call(*steps, tool=tool)) and case.effects('a', 'b') == [1, 1]
 
 
+@pytest.mark.slow
 def test_retry_is_held_if_the_run_only_observes(case):
     case.start('--observe', nesting='run outside')
     steps = case.step('a'), case.step('b', LIMITED)
     assert case.call(*steps)['isError'] and case.is_held(*steps)
 
 
+@pytest.mark.slow
 def test_retry_is_held_after_a_gateway_restart(case):
     case.start()
     steps = case.step('a'), case.step('b', LIMITED)
@@ -379,6 +385,7 @@ def test_retry_is_held_after_anything_that_it_would_repeat(case, first):
     assert case.is_held(*steps)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('nesting, client', [('options', 'kept'), ('run outside', 'tunnel'),
                                              pytest.param('run outside', 'node', marks=NEEDS_NODE)])
 def test_open_connection_to_another_host_counts_only_when_it_is_used(case, nesting, client):
@@ -484,6 +491,7 @@ def test_retry_keeps_its_task_when_another_call_overlaps_it(case):
     assert succeeds(case.client.result(parallel)) and case.effects('a', 'b', 'c') == [1, 1, 1]
 
 
+@pytest.mark.slow
 def test_new_call_beside_a_retry_is_not_taken_for_a_changed_request(case):
     hold = Hold()
     client = case.start()
@@ -498,6 +506,7 @@ def test_new_call_beside_a_retry_is_not_taken_for_a_changed_request(case):
     assert case.effects('a', 'b') == [2, 1]
 
 
+@pytest.mark.slow
 def test_retry_is_held_while_the_server_works_on_another_write(case):
     hold = Hold()
     case.start()
@@ -510,6 +519,7 @@ def test_retry_is_held_while_the_server_works_on_another_write(case):
     assert succeeds(case.client.result(other)) and succeeds(case.call(step))
 
 
+@pytest.mark.slow
 def test_retry_is_held_while_the_server_waits_for_a_write_of_the_failed_call(case):
     writing, reading = Hold(), Hold()
     case.start()
@@ -586,6 +596,7 @@ def test_confirmation_covers_the_http_write_but_not_the_servers_own_retries(case
     assert case.confirm(case.call(step))['isError'] and case.effects('a') == [3]
 
 
+@pytest.mark.slow
 def test_retry_of_a_confirmed_call_is_still_confirmed(case):
     case.start('--guard', 'POST /*/a')
     step = case.step('a', answer(), LIMITED)

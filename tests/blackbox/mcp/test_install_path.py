@@ -116,6 +116,7 @@ def test_no_file_changes_if_the_copy_fails(user):
     assert user.file.read_text() == user.original
 
 
+@pytest.mark.slow
 def test_a_gateway_outlives_the_cache_that_it_was_started_from(host):
     """It starts each further server through its own program, which no longer has a path."""
     host.binary = place(host.home / 'cache' / 'counterfoil')

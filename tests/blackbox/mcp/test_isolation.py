@@ -70,6 +70,7 @@ def in_project(host, file, *variables, server=()):
                         parent=('env', *variables))
 
 
+@pytest.mark.slow
 def test_guarded_tool_of_another_projects_server_runs_as_it_does_alone(host):
     clients = [in_project(host, name, f'DSN={name}') for name in ('live', 'staging')]
     first = [client.call(GUARDED) for client in clients]

@@ -215,6 +215,7 @@ def test_a_call_runs_after_the_sign_in_error(host, settings, meta):
     assert (host.home / 'finished').read_text() == '.'
 
 
+@pytest.mark.slow
 def test_an_approved_write_passes_on_the_sign_in_error(host):
     actions = {'steps.write': {'tool': 'steps/write', 'approval': {'when': 'always'}}}
     client = connect(host, mcp_servers={'steps': {}}, actions=actions)

@@ -11,7 +11,6 @@ import pytest
 from harness.client import build
 from harness.rules import ruled
 from harness.run import read_all, read_head
-from harness.sweep import sweep
 from harness.upstream import behaviour
 from harness.waiting import WAIT_SECONDS, eventually
 
@@ -100,7 +99,8 @@ def test_client_that_shuts_tls_down_gets_the_closure_alert(site):
     assert site.upstream.effects('/x') == 5
 
 
-@pytest.mark.parametrize('repeats', sweep([3, 50], quick=[3]))
+@pytest.mark.slow
+@pytest.mark.parametrize('repeats', [3, 50])
 def test_process_that_reads_and_exits_may_repeat_its_write(site, repeats):
     for name, argv in CLIENTS.items():
         for _ in range(repeats):

@@ -176,6 +176,7 @@ def token(name):
     return '-H', f'Authorization: Bearer {name}'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('options, key, window', [
     ((), (), '1m'), (GUARD, (), '1m'), ((), (), '1ms'), ((), ('-HIdempotency-Key: order-7',), '1m')])
 def test_repeat_with_a_refreshed_token_is_marked(start, plain, options, key, window):
@@ -192,6 +193,7 @@ def test_repeat_with_a_refreshed_token_is_marked(start, plain, options, key, win
         assert first in seen and second not in seen and 'credential_differs' not in seen
 
 
+@pytest.mark.slow
 def test_mark_leads_past_the_attempt_with_the_expired_token(start, plain):
     agent = start()
     plain.plan('/pay', answer(201), answer(401, works=False))
@@ -231,13 +233,14 @@ def test_write_rejected_for_its_key_is_reported(start, plain, body, name, kind):
 @pytest.mark.slow
 @pytest.mark.parametrize('path, writes, replayed', [
     ('/pay#[1-100]', 100, 99),
-    pytest.param('/pay?n=[1-4200]', 4200, 0, marks=pytest.mark.slow)])
+    ('/pay?n=[1-4200]', 4200, 0)])
 def test_long_run_is_counted_in_full(start, plain, path, writes, replayed):
     run = start().run('a', path=path, options=('--once', 'POST /pay'), seconds=200)
     assert run['counts'] == {'writes': writes, 'replayed': replayed, 'held': 0, 'unknown': 0, 'truncated': False}
     assert plain.effects() == writes - replayed
 
 
+@pytest.mark.slow
 def test_late_repeat_is_marked_once_the_first_is_known_to_have_executed(start, plain):
     agent = start(repeat_window='1ms')
     plain.plan('/pay', drop())
@@ -247,6 +250,7 @@ def test_late_repeat_is_marked_once_the_first_is_known_to_have_executed(start, p
     assert agent.show(third)['executed_twice'] == [second, lost]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('key', ['chosen-', '8e03978e-40d5-43e8-bc93-6894a57f932'])
 def test_writes_under_new_keys_are_marked(start, key):
     agent = start()
@@ -264,6 +268,7 @@ def test_run_needs_attention_until_its_last_unknown_write_is_resolved(start, pla
         assert run['counts']['unknown'] == kinds.count('unknown') == left
 
 
+@pytest.mark.slow
 def test_retry_behind_a_later_write_is_told_how_to_get_its_result(start, plain, tmp_path):
     agent = start()
     plain.plan('/pay', drop())

@@ -140,6 +140,7 @@ def test_parallel_write_is_blocked_with_the_advice(open_run, plain):
     assert (status, len(plain.seen())) == (409, 1) and ADVICE in problem and run.report[-1].endswith(ADVICE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('status', [201, 503])
 def test_option_applies_to_a_write_that_a_task_remembers(start, plain, status):
     """Without it, the restart gets the first response or is blocked."""
@@ -176,6 +177,7 @@ def test_pattern_matches_no_other_spelling_and_makes_no_read_a_write(open_run, p
     assert ': 2 writes' in run.end()
 
 
+@pytest.mark.slow
 def test_oversized_write_runs_again(open_run, plain, tmp_path):
     """It is not buffered, and arrives whole each time."""
     run, content = open_run(*PAUSE), b'x' * (2 << 20)

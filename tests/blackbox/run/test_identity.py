@@ -101,6 +101,7 @@ def test_sdk_key_after_a_rate_limit_gets_its_own_operation(client):
     assert [client.write(*key)[0] for _ in range(2)] == [201] * 2 and client.effects == 1
 
 
+@pytest.mark.slow
 def test_bare_uuid_of_a_stripe_sdk_is_held_after_a_lost_or_unknown_write(client):
     """Its caller may have chosen it, so it gets no replay. Newer SDKs draw UUIDs without a version."""
     def call(key=None):
@@ -153,6 +154,7 @@ def test_other_credential_is_not_told_to_stop_while_the_write_runs(client):
     hold.release()
 
 
+@pytest.mark.slow
 def test_surrounding_white_space_is_held_but_other_content_runs(client):
     for first, padded, other in [(('--json', '{"a": ["b c"]}'), ('--json', '{"a": [" b c\\n"]}'), '{"a": ["b  c"]}'),
                                  (('-d', 'a=b&c=d'), ('-d', 'a=b%0A&c=+d'), 'a=b&c=d%2B')]:

@@ -130,6 +130,7 @@ def test_files_have_their_own_rules_paths_and_receivers(shell, api, plain, other
     assert (api.effects('/x'), plain.effects('/x'), other.seen('/lax')) == (1, 1, [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('order', [1, -1])
 def test_profile_uses_each_runs_proxy(shell, plain, user_proxy, order):
     options = ('--profile', f'gitea=localhost:{plain.port}')
@@ -270,6 +271,7 @@ def test_each_project_sends_its_own_credential(shell, plain, other):
     assert [server.last('/x').get('Authorization') for server in (plain, other)] == ['Bearer token-a', 'Bearer token-b']
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(ON_POSTGRES, reason='a run without a file uses SQLite')
 def test_run_restarts_its_gateway_without_a_later_projects_file(shell, plain, other):
     run = shell.open('--host', '127.0.0.1')

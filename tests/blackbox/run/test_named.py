@@ -254,6 +254,7 @@ def test_resolved_write_without_a_response_is_reported(start, shell, plain):
     assert agent.pay() == 'paid' and agent.run.end() and '--response FILE' in str(agent.run.report)
 
 
+@pytest.mark.slow
 def test_key_survives_switching_record_on_and_off(start, file, plain):
     for n, mode in enumerate(('protect', 'record', 'protect'), 1):
         agent = start(*file({**PAY, **INVOICE}, undeclared=mode), token='Bearer ann')

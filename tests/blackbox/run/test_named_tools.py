@@ -113,6 +113,7 @@ def test_new_token_gets_the_result_only_in_the_task_or_project(bank, meta):
     assert is_result_of(first, bank.call(meta=meta, invoice='a')) and bank.effects() == 1
 
 
+@pytest.mark.slow
 def test_key_survives_a_move_to_a_file(bank):
     """A wrapped server gets its name only then."""
     first = bank.start(*BY).call(invoice='a')

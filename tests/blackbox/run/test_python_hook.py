@@ -302,6 +302,7 @@ for url in ('http://localhost:%d/' % PLAIN, 'https://localhost:%d/' % TLS, 'http
     assert (len(user_proxy.targets()), ran.stderr.count('chose its own proxy')) == (3, 2)
 
 
+@pytest.mark.slow
 def test_port_check_finds_a_named_host_down(world):
     """An HTTP client still reaches the gateway, which may have a response to replay."""
     port = reserve()
@@ -395,6 +396,7 @@ print(type(ssl.__loader__), type(ssl.__spec__.loader))"""]
     assert ('sitecustomize\n' in ran.stdout) == has_own
 
 
+@pytest.mark.slow
 def test_malformed_description_is_ignored(world):
     ran = world.shell.under(('--host', 'localhost'), ('env', 'COUNTERFOIL_HOOK=x y', *world.python("get('/direct')")))
     assert ran.returncode == 0 and ran.stderr.startswith('counterfoil: run_') and world.paths(False) == {'/direct'}

@@ -46,6 +46,7 @@ def test_retry_after_a_timeout(shell, api):
     assert run.end().endswith(': 4 writes, 1 replayed, 2 held')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('token', ['old', 'new'])
 def test_retry_of_an_unknown_write_in_a_later_run(shell, api, token):
     """It is stopped and counted as that, also after the gateway has restarted."""

@@ -508,6 +508,7 @@ def test_calls_of_another_client_do_not_hide_a_lost_one(connect, remote, file_sh
         assert [outcome(client.call(name)) for client in (bob, ann)] == ['created', 'created']
 
 
+@pytest.mark.slow
 def test_lost_call_outlasts_the_calls_of_many_clients(connect, remote):
     """It holds each new credential until its own client has fetched the result."""
     ann = connect()

@@ -294,6 +294,7 @@ def test_advice_on_duplicates(job, start, plain):
     assert 'by FIELD' in job([SET, SET], '--repeatable', 'POST /value', task=False)[0]
 
 
+@pytest.mark.slow
 @without_key
 def test_remote_tools(connect, request):
     def run(titles, *options, **credential):

@@ -144,6 +144,7 @@ def test_suggested_guard_stops_the_repeat_of_a_later_run(shell, api, path, shown
     assert '1 held' in shell.under((*HOST, *guard_of(line)), command).stderr and api.effects() == 2
 
 
+@pytest.mark.slow
 def test_repeat_under_a_new_sdk_key_or_credential(shell, api):
     """The suggested guard stops the first kind."""
     def send(run):

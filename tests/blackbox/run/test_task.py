@@ -131,6 +131,7 @@ def test_reworded_write_is_held_and_one_permit_clears_the_route_for_one_run(star
     assert start().held('/pulls', {'title': 'E'}) and plain.effects('/pulls') == 5
 
 
+@pytest.mark.slow
 def test_permit_given_after_a_run_has_ended_is_for_the_next_run(start, plain, shared):
     start().send('/pulls', {'title': 'a'})
     permit(shared, start().held('/pulls', {'title': 'b'}))
@@ -259,6 +260,7 @@ def test_delete_in_its_collection_holds_a_creation_without_a_readable_id(start, 
     assert 'DELETE' in start().held('/things') and plain.effects('/things') == 1
 
 
+@pytest.mark.slow
 def test_creations_below_a_deleted_parent_are_held_and_one_permit_replaces_them(start, plain, shared):
     def fill(attempt):
         return [attempt.send('/index/a/documents', {'n': n}) for n in range(3)]
@@ -461,6 +463,7 @@ def test_guarded_tools_are_creations_whatever_the_servers_token(shell, plain):
     assert [outcome(second.call(title='c')), outcome(second.call('typed'))] == ['created', 'created']
 
 
+@pytest.mark.slow
 @without_key
 def test_replayed_call_guards_its_run(shell, plain):
     for token in 'ab':

@@ -91,6 +91,7 @@ def test_tokens_and_ci_jobs_name_no_user(start, plain):
         assert plain.effects(f'/{number}') == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('meta, bob', [({}, ['result 2']), ({'io.counterfoil/token': 'order-1'}, [])])
 def test_remote_tool_serves_each_named_user(shared, remote, meta, bob):
     """A second user of one idempotency key is refused."""

@@ -78,6 +78,7 @@ def test_wrappers_and_nested_runs_inherit_from_a_live_run(shell, plain):
     assert [each.get('task') for each in listed(shell)] == ['outer'] * 3 + ['inner'] * 2 + [None]
 
 
+@pytest.mark.slow
 def test_proxy_of_a_wrapped_server_is_in_the_task(shell):
     wrapper(shell, shell.open('--task', 'a').env, *HOST).call()
     eventually(lambda: [each['task'] for each in shell.ask('op', 'runs')['runs']] == ['a'] * 3)
@@ -142,6 +143,7 @@ def test_nested_runs_and_restarted_servers_are_the_same_run(shell, plain):
         assert plain.effects('/x') == shell.effects() == 2
 
 
+@pytest.mark.slow
 def test_observing_run_tells_a_reworded_write_from_a_repeat(shell, plain):
     first, second = shell.open('--task', 'a', *HOST), shell.open('--task', 'a', '--observe', *HOST)
     for run, words in ((first, 'a'), (second, 'b')):

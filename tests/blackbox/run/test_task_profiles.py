@@ -76,6 +76,7 @@ def test_asset_is_replayed_and_holds_no_other(start, plain, mode):
     assert len(plain.seen(ASSETS)) == 3
 
 
+@pytest.mark.slow
 @MODES
 def test_asset_is_uploaded_again_after_a_fault(start, plain, mode):
     """Both in the same run and in the next. The upload that succeeds is replayed."""

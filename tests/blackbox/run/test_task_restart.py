@@ -263,6 +263,7 @@ def test_user_whose_write_was_refused_does_not_get_the_only_result(start, plain,
     assert [send_as(last, user) for user in ('refused', 'served')] == [own, served] and posts(plain) == 4
 
 
+@pytest.mark.slow
 def test_job_that_starts_with_an_expired_token_gets_its_result_after_the_refresh(start, plain):
     plain.plan('/me/events', answer(401), answer(201), answer(401), answer(401))
     runs = [[send_as(each, token) for token in ('expired', each.token)] for each in (start(), start(), start())]
@@ -340,6 +341,7 @@ def test_deleting_a_cart_removes_its_items_but_not_its_order(start, plain):
     assert (plain.effects('/cart/items'), plain.effects('/cart/checkout')) == (2, 1)
 
 
+@pytest.mark.slow
 def test_batch_runs_again_once_all_of_its_items_are_deleted(start, plain):
     plain.always('/rows', json_answer(201, [{'id': 5}, {'id': 6}]))
     first = start('--exact')
@@ -363,6 +365,7 @@ def test_job_that_deletes_before_it_writes(start, plain, deletes, path, status, 
     assert (result[0], posts(plain)) == (status, effects)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('mode, status', [((), 200), (('--exact', *GUARD), 201)])
 def test_job_that_creates_deletes_and_creates_ends_with_one_item(start, plain, mode, status):
     plain.always('/x', answer(status))
@@ -417,6 +420,7 @@ def test_permit_for_a_held_user_does_not_repeat_the_lost_one(start, plain, share
     assert [send_as(second, user)[0] for user in 'abc'] == [201, 409, 201] and posts(plain) == 3
 
 
+@pytest.mark.slow
 def test_permit_replaces_a_write_that_has_no_response(start, plain, shared):
     plain.plan('/x', drop())
     lost, second = operation_of(start(), '/x'), start()
@@ -433,6 +437,7 @@ def test_permit_says_that_a_fixed_key_keeps_its_response(start, plain, shared):
     assert start().send('/x', Idempotency_Key=f'new-{plain.port}')[0] == 201 and posts(plain) == 2
 
 
+@pytest.mark.slow
 def test_permit_for_a_second_guarded_write_lets_the_restart_finish(start, plain, shared):
     first = start(*GUARD)
     made = operation_of(first, '/x')

@@ -224,6 +224,7 @@ def test_a_store_remembers_its_task_when_the_secret_changes(start: Start, forge:
     assert len(ids) == forge.writes == 1
 
 
+@pytest.mark.slow
 def test_other_routes_in_the_list_hold_nothing(start: Start, forge: Forge) -> None:
     first = start(0)
     first.send(PULLS, title='a', body='b')
@@ -271,6 +272,7 @@ def test_a_random_key_may_change(start: Start, forge: Forge, options: tuple[str,
     assert first == second and forge.writes == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('path', [ISSUES, COMMENTS])
 def test_of_copies_the_oldest_counts_unless_it_predates_the_marker(start: Start, forge: Forge, path: str) -> None:
     first = start(0).send(path, body='Pump leaks')
@@ -320,6 +322,7 @@ def test_a_marker_with_any_digit_changed_is_ignored(start: Start, forge: Forge) 
     assert start(1).send(COMMENTS, body='ok') and forge.writes == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('shown, writes', [({'text': 'Q&amp;A: <https://ci.test/1>'}, 1), ({'text': 'Done'}, 2),
                                            ({'text': 'Done', 'edited': {'user': 'B1'}}, 1)])
 def test_a_message_may_come_back_with_markup_or_edited(start: Start, plain: Upstream, shown: Item, writes: int) -> None:
@@ -337,6 +340,7 @@ def test_a_message_may_come_back_with_markup_or_edited(start: Start, plain: Upst
     assert len(plain.seen(path)) == writes + 1
 
 
+@pytest.mark.slow
 def test_an_item_that_the_run_deletes_after_the_scan_is_not_replayed(start: Start, forge: Forge) -> None:
     first, second = start(0), start(1)
     kept, deleted = first.send(COMMENTS, body='a'), first.send(COMMENTS, body='b')
@@ -351,6 +355,7 @@ def test_a_lost_response_is_recovered_on_both_machines(start: Start, forge: Forg
     assert first.send(ISSUES, title='a') == start(1).send(ISSUES, title='a') and forge.writes == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('writes', [1, 50])
 def test_extra_requests_on_a_thread_of_100_comments(start: Start, forge: Forge, writes: int) -> None:
     def send_all(runner: Runner) -> list[Item]:
@@ -364,6 +369,7 @@ def test_extra_requests_on_a_thread_of_100_comments(start: Start, forge: Forge, 
     assert send_all(start(1)) == results and (forge.reads, forge.writes) == (1 + 2, writes)
 
 
+@pytest.mark.slow
 def test_a_client_that_leaves_during_the_scan_can_retry(start: Start, forge: Forge) -> None:
     for machine in range(2):
         hold, runner = Hold(), start(machine)
@@ -408,6 +414,7 @@ def test_a_scan_goes_back_only_as_far_as_a_task_is_remembered(start: Start, forg
     assert (time.time() - since.timestamp()) // 86400 == 31 and scan.get('Authorization') == runner.token
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('status', [401, 429])
 def test_the_retry_of_a_refused_write_repeats_a_refused_scan(start: Start, forge: Forge, status: int) -> None:
     first, second = start(0).send(ISSUES, title='a'), start(1)
@@ -451,12 +458,14 @@ def test_a_short_field_keeps_its_ordinary_marker(shell: Shell, forge: Forge) -> 
     assert 'carries no marker' in runner.report()
 
 
+@pytest.mark.slow
 def test_observe_sends_the_write_and_reports_it(start: Start, forge: Forge) -> None:
     start(0, '--observe').send(ISSUES, title='a')
     second = start(1, '--observe')
     assert second.send(ISSUES, title='a') and forge.writes == 2 and 'without --observe' in second.report()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('task', [(), ('--task', 'inner')])
 def test_a_nested_run_needs_no_secret(machines: list[Shell], forge: Forge, task: tuple[str, ...]) -> None:
     for shell in machines[:2]:

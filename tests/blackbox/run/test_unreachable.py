@@ -79,6 +79,7 @@ def test_queued_write_keeps_its_response(shell: Shell, closed: Upstream) -> None
     assert '/y: was never sent, because the host refused' in line
 
 
+@pytest.mark.slow
 def test_urllib_raises_its_usual_error(shell: Shell, closed: Upstream) -> None:
     """A loop that waits for a server catches only URLError."""
     ran = shell.under((*HOST, '--host', '127.0.0.1'), (sys.executable, '-c', PYTHON_POST, closed.url + '/x'))
@@ -132,6 +133,7 @@ def test_credential_check_cannot_connect(shell: Shell, closed: Upstream) -> None
     assert run.curl(*request) == NO_RESPONSE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('closed', ['http'], indirect=True)
 def test_token_endpoint_is_down(shell: Shell, closed: Upstream) -> None:
     """If it responds without a token, the client gets the gateway's explanation."""

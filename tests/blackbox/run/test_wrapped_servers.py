@@ -98,6 +98,7 @@ def test_data_directory_of_the_wrapper_reaches_a_nested_run(shell, api):
     assert (len(operations(shell)), default.exists()) == (2, False)
 
 
+@pytest.mark.slow
 def test_profile_and_the_users_proxy_apply(shell, plain, user_proxy):
     client = start(shell, 'options', '--profile', 'github', http_proxy=user_proxy.url)
     assert text(client.call(url=f'http://api.github.com:{plain.port}/repos/o/r/issues')) == '201'
@@ -115,6 +116,7 @@ def test_api_key_reaches_both_layers_and_not_the_server(shell, start_gate, plain
     assert key not in str(client.request('ping'))
 
 
+@pytest.mark.slow
 def test_server_still_starts_if_the_host_drops_the_api_key(shell, start_gate, plain):
     """Its requests keep the run's key, and the wrapper uses the default gateway."""
     gate = start_gate(config=config(plain, accounts={'from': 'key'}))
@@ -191,6 +193,7 @@ def test_lost_call_is_replayed_after_a_restart(shell, api, way):
     assert outcome(start(shell, way, *HOST).call('create_issue', url=api.url + '/x')) == 'replayed'
 
 
+@pytest.mark.slow
 def test_observe_lets_no_failed_call_run_again(shell, api):
     """The requests of a second call would not be replayed."""
     api.plan('/x', answer(504))

@@ -24,6 +24,7 @@ def test_tool_that_sets_state_is_held_once_after_each_error(host, client, error)
         assert 'may have taken effect' in hold and 'again also runs it' in hold and '504' in hold
 
 
+@pytest.mark.slow
 def test_one_hold_counts_for_every_connection_and_after_another_write(host, client):
     attempt(client, reply=ERRORS['tool'])
     client.call('write')

@@ -85,6 +85,7 @@ def test_used_confirmation_is_no_success_after_another_write(host, client):
     assert (outcome(client.call(GUARDED, **again(stale))), runs(host, GUARDED)) == ('created', 3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('body, restarts', [('short', True), ('x' * 100000, False)], ids=['restart', 'large'])
 def test_confirmation_of_a_forgotten_call_applies_to_its_next_sending(host, client, body, restarts):
     held = hold(client, body=body)

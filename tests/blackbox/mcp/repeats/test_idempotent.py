@@ -18,6 +18,7 @@ def client(host):
     return host.connect()
 
 
+@pytest.mark.slow
 def test_call_that_awaits_approval_is_joined_under_other_settings(host, client):
     asked = host.connect('--approve', TOOL).call(TOOL)
     retry = client.call(TOOL)

@@ -66,6 +66,7 @@ def test_running_call_is_not_awaited_from_elsewhere(host, client, tool, expected
     assert operation(result)['id'] != id and eventually(lambda: host.effects() == 2)
 
 
+@pytest.mark.slow
 @elsewhere
 def test_repeatable_tool_is_held_if_the_connection_that_lost_it_is_gone(host, client, parent):
     id = start(host, client, REPEATABLE)
@@ -95,6 +96,7 @@ def test_variables_of_counterfoil_run_do_not_count(host):
     assert outcome(in_new_run().call(GUARDED, hold=1)) == 'replayed' and host.effects() == 1
 
 
+@pytest.mark.slow
 def test_other_command_line_under_the_same_name_is_another_scope(host):
     lose(host, host.connect('--name', 's', server=['first.db']), GUARDED)
     assert outcome(host.connect('--name', 's', server=['second.db']).call(GUARDED, hold=1)) == HELD
