@@ -29,6 +29,16 @@ static void digest_content(const struct request *request, const struct hash *fin
 	hasher_end(&hasher, out);
 }
 
+/* The stored name of a wrapper's task lacks its API key's account, so that counts as its user. */
+static int64_t user_of(const struct mcp_call *call)
+{
+	struct str account = call->session->caller.account;
+
+	if (call->envelope)
+		return call->envelope->named.user;
+	return str_equal(account, STR("local")) ? 0 : hash_to_int(account);
+}
+
 int mcp_task_before_claim(struct request *request)
 {
 	struct mcp_call *call = request->owner;
@@ -58,7 +68,7 @@ int mcp_task_before_claim(struct request *request)
 	if (task->is_key_random)
 		task->key_place = str_equal(key, request->token) ? KEY_IN_HEADER : KEY_IN_FIELD;
 	task->is_named = request->policy.is_named || mcp_has_guard(call);
-	task->user = call->envelope ? call->envelope->named.user : 0;
+	task->user = user_of(call);
 	task->credential = mcp_call_scope(call) & INT64_MAX;
 	return 0;
 }
