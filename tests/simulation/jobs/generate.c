@@ -2,7 +2,7 @@
 #include "job.h"
 
 enum { ROWS_MAX = 6, FAULTS_USED = 3 };
-enum { MANY_REFUSALS = 36 }; /* more entries than one claim reads of a task's list */
+enum { MANY_REFUSALS = 70 }; /* more entries than two claims read of a task's list */
 
 static const char *const api_routes[] = {"comments", "charges", "charges", "messages", "issues",
 					 "payments", "orders",	"payouts", "invoices", "state"};
@@ -177,9 +177,15 @@ static void add_single_row(struct job_generator *generator)
 	draw(generator, job, SAME_TOKEN, 2);
 	draw(generator, job, LATE_RESTARTS, 2);
 	attempt.option[doubts[random_below(state, COUNT_OF(doubts))]] = 1;
-	if (one_in(generator, 10)) {
+	if (one_in(generator, 30)) {
 		step->option[REFUSALS] = MANY_REFUSALS;
-		draw(generator, job, DECLINED, 2);
+		job->option[DECLINED] = job->option[EXACT] = 1;
+	} else if (one_in(generator, 4)) {
+		job->kind = one_in(generator, 3) ? &remote_client : &mcp_client;
+		job->option[UNATTENDED] = 0;
+		job->option[AFTER_OTHER_TASK + random_below(state, 4)] = 1;
+		draw(generator, job, EXACT, 2);
+		step->route = route_named(STR("create_issue"));
 	} else if (one_in(generator, 3)) {
 		job->option[REWORDS] = 1;
 		job->option[ONE_PERMIT] = 1 + random_below(state, 2);
@@ -264,7 +270,7 @@ static bool is_supported_route(const int *has, const struct line *step)
 	const struct endpoint *route = step->route;
 
 	/* Only a creation holds other wordings. */
-	if (has[REWORDS] && route->kind == REPEATABLE && route->status)
+	if (has[REWORDS] && ((route->kind == REPEATABLE && route->status) || route->kind == ONCE))
 		return false;
 	/* --once holds for an upstream credential, across tasks. */
 	if (route->kind == ONCE && (has[AFTER_OTHER_TASK] || has[AFTER_OTHER_ACCOUNT]) &&
@@ -313,9 +319,10 @@ bool job_is_supported(const struct script *script)
 	/* The earlier task must finish. */
 	if (has[UNATTENDED] && job_follows_other(has))
 		return false;
-	if (has[AFTER_OTHER_SERVER] && job->kind != &mcp_client)
+	if (has[AFTER_OTHER_SERVER] && (job->kind != &mcp_client || !has[EXACT]))
 		return false;
-	if (has[REWORDS] && (has[EXACT] || !has[UNATTENDED]))
+	/* No route holds the retry of a failed write, even after a parallel run has reworded it. */
+	if (has[REWORDS] && (has[EXACT] || has[TWO_COPIES] || !has[UNATTENDED]))
 		return false;
 	/* Without --exact, every run must send the same writes in the same order. */
 	if (!has[EXACT] && !has[UNATTENDED] &&
