@@ -49,8 +49,11 @@ static const struct {
 	[API_KEYS] = {"api_keys", LEVEL_CLIENT},
 	[RECORD] = {"record", LEVEL_CLIENT},
 	[TOOLS] = {"tools", LEVEL_CLIENT},
+	[FORMAT] = {"format", LEVEL_CLIENT},
 	[SDK] = {"sdk", LEVEL_CLIENT},
 	[AMOUNT] = {"amount", LEVEL_STEP},
+	[NEGATIVE] = {"negative", LEVEL_STEP},
+	[QUERY] = {"query", LEVEL_STEP},
 	[SHOP] = {"shop", LEVEL_STEP},
 	[SHARED_KEY] = {"shared_key", LEVEL_STEP},
 	[KEYLESS] = {"keyless", LEVEL_STEP},
@@ -279,9 +282,8 @@ static void check_structure(const char *path, const struct script *script)
 		die("%s: a script needs 1 to %d clients", path, CLIENTS_MAX);
 }
 
-void script_read(const char *path, struct script *out)
+static void read_file(FILE *file, const char *path, struct script *out)
 {
-	FILE *file = fopen(path, "r");
 	struct line *line = out->lines;
 	char text[1024];
 
@@ -300,6 +302,16 @@ void script_read(const char *path, struct script *out)
 	}
 	fclose(file);
 	check_structure(path, out);
+}
+
+void script_read(const char *path, struct script *out)
+{
+	read_file(fopen(path, "r"), path, out);
+}
+
+void script_read_text(struct str text, struct script *out)
+{
+	read_file(fmemopen((void *)(uintptr_t)text.at, text.len, "r"), text.at, out);
 }
 
 void script_print(const struct script *script)

@@ -64,10 +64,13 @@ enum option {
 	API_KEYS, /* of the first client: accounts come from the gateway's API keys */
 	RECORD,	  /* likewise: `undeclared: record` */
 	TOOLS,	  /* likewise, with API keys: an action is an MCP tool if it can be */
+	FORMAT,	  /* likewise: of request bodies (see declared/requests.c) */
 	SDK,	  /* it takes any 2xx for a success */
 	/* of its step */
 	AMOUNT,
+	NEGATIVE,
 	SHOP,
+	QUERY,
 	SHARED_KEY, /* with every other such step */
 	KEYLESS,
 	/* of its attempt */
@@ -75,7 +78,7 @@ enum option {
 	NEW_KEY,
 	RETRY_OF, /* with a new key, it names the previous operation */
 	NEW_RUN,
-	REVISIT,    /* it sends its first request again instead */
+	REVISIT,    /* it sends the first request of this earlier step instead */
 	WAIT,	    /* with `Prefer: wait` */
 	FORBIDDEN,  /* the upstream returns 403; 2: it returns 200 with an error */
 	FAIL_EARLY, /* it returns an error at once, and executes the write later */
@@ -85,8 +88,8 @@ enum option {
 	APPROVE, /* by this person */
 	APPROVE_TOO,
 	DENY,
-	REVOKE, /* this person's API key */
-	NEW_POLICY,
+	REVOKE,	    /* this person's API key */
+	NEW_POLICY, /* 1: stricter approvals; 2: another upstream URL */
 	CANCEL,
 	RESOLVE, /* 1: a write that did not happen may be retried */
 	RELEASE,
@@ -162,6 +165,7 @@ int option_draw(enum option option, uint64_t *state);
 const char *option_name(enum option option);
 /* Exits if the file is invalid. */
 void script_read(const char *path, struct script *out);
+void script_read_text(struct str text, struct script *out);
 void script_print(const struct script *script);
 const struct client_kind *client_kind_named(struct str name); /* or NULL */
 /* The line after this one and those that belong to it. */

@@ -11,8 +11,11 @@ static const struct declared_action actions[] = {
 	{{"order", GUARDED, "POST", .has_probe = true}, .unique_ms = 6000},
 	{{"bill", GUARDED, "POST", .deduplicates = true}, .unique_ms = 6000},
 	{{"ship", GUARDED, "POST"}, .unique_ms = 2000, .is_global = true},
+	{{"enrol", GUARDED, "POST"}, .unique_ms = 9000, .new_unique_ms = 1000},
+	{{"admit", GUARDED, "POST"}, .unique_ms = 9000, .new_unique_ms = 1000, .has_outbox = true},
 	{{"clear", GUARDED, "POST"}, .unique_ms = 6000, .opens_budget = true, .is_job = true},
 	{{"refund", GUARDED, "POST"}, .spends_budget = true},
+	{{"repay", GUARDED, "POST"}, .spends_budget = true, .allows_unknown_budget = true},
 	{{"rebate", GUARDED, "POST", .has_probe = true}, .spends_budget = true, .has_outbox = true},
 	{{"credit", GUARDED, "POST"}, .spends_budget = true, .approval = OVER_THRESHOLD},
 	{{"deploy", GUARDED, "POST", .has_probe = true},
@@ -31,6 +34,7 @@ static const struct declared_action actions[] = {
 	{{"migrate", GUARDED, "POST"}, .lock = "schema", .has_version = true, .queues = true},
 	{{"wire", GUARDED, "POST"}, .unique_ms = 6000, .approval = OVER_THRESHOLD},
 	{{"withdraw", GUARDED, "POST", .has_probe = true}, .approval = OVER_THRESHOLD},
+	{{"sign", GUARDED, "POST"}, .approval = ALWAYS_BY_ACCOUNT},
 	{{"grant", GUARDED, "POST"}, .approval = ON_FIRST_USE},
 	{{"invite", GUARDED, "POST"}, .approval = ON_FIRST_USE_OR_OVER},
 	{{"export", GUARDED, "POST"}, .approval = AFTER_NEW_POLICY},
@@ -71,9 +75,12 @@ static const char *approval_condition(enum approval_condition approval)
 		return "always";
 	if (approval == ON_FIRST_USE)
 		return "[{first_use: agent}]";
-	return text_of("[{field: amount, over: %d, currency: EUR}, {field: shop, is: south}%s]",
-		       declared.policy_changed ? NEW_THRESHOLD : THRESHOLD,
-		       approval == ON_FIRST_USE_OR_OVER ? ", {first_use: agent}" : "")
+	if (approval == ALWAYS_BY_ACCOUNT)
+		return "always, by: {accounts: [account, account-1, account-00]}";
+	return text_of("[{field: shop, is: south}, %s{field: amount, over: %d, currency: EUR}, "
+		       "{field: shop, in: [east, west, yard]}, {field: shop, matches: '^vault'}]",
+		       approval == ON_FIRST_USE_OR_OVER ? "{first_use: agent}, " : "",
+		       declared.is_stricter ? NEW_THRESHOLD : THRESHOLD)
 		.at;
 }
 
@@ -118,20 +125,25 @@ static const char *declaration_of(const struct declared_action *action)
 
 	if (action->has_outbox)
 		ADD(text, "dispatch: outbox");
-	if (action->unique_ms)
+	if (action->new_unique_ms)
+		ADD(text, "unique: {by: [shop, item], for: %dms, scope: %s}",
+		    declared.policy_changed ? action->new_unique_ms : action->unique_ms,
+		    declared.policy_changed ? "global" : scope);
+	else if (action->unique_ms)
 		ADD(text, "unique: {by: [shop, item], ignore_case: [shop], for: %dms, scope: %s}",
 		    action->unique_ms, scope);
 	if (action->spends_budget)
-		ADD(text, "budget: {of: payment, amount: amount}");
+		ADD(text, "budget: {of: payment, amount: amount%s}",
+		    action->allows_unknown_budget ? ", if_unknown: allow" : "");
 	if (action->lock)
 		ADD(text, "lock: {on: [shop], resource: %s, scope: %s, held: %s%s%s}", action->lock,
 		    scope, action->queues ? "queue" : "refuse",
 		    is_tool(action) ? "" : ", fencing: X-Fence",
 		    action->has_version ? ", version: version" : "");
-	if (action->approval && (action->approval != AFTER_NEW_POLICY || declared.policy_changed))
+	if (action->approval && (action->approval != AFTER_NEW_POLICY || declared.is_stricter))
 		ADD(text, "approval: {when: %s, expires: %dms, reversible: %s}",
 		    approval_condition(action->approval), APPROVAL_MS,
-		    declared.policy_changed ? "false" : "true");
+		    declared.is_stricter ? "false" : "true");
 	if (action->route.deduplicates)
 		ADD(text, "downstream_key: {header: Upstream-Key, for: %dms}", UPSTREAM_KEY_MS);
 	if (action->route.has_probe) {
@@ -154,11 +166,12 @@ const char *declared_configuration(void)
 			"audit: {checkpoint_interval: 1h}\n"
 			"outbox: {first_pause: 100ms, attempts: 4}\n"
 			"tokens: {max_wait: 1s, retention: %dms, tombstones: %dms}\n"
-			"upstreams: {default: {url: 'http://" UPSTREAM_HOST "', timeout: %dms}}\n"
+			"upstreams: {default: {url: 'http://" UPSTREAM_HOST "%s', timeout: %dms}}\n"
 			"accounts: {from: %s}\n%s%s"
 			"actions:\n",
-			RETENTION_MS, TOMBSTONE_MS, ACTION_TIMEOUT_MS,
-			declared.has_api_keys ? "key" : accounts,
+			RETENTION_MS, TOMBSTONE_MS,
+			declared.policy_changed && !declared.is_stricter ? ":81" : "",
+			ACTION_TIMEOUT_MS, declared.has_api_keys ? "key" : accounts,
 			declared.records ? "undeclared: record\n" : "",
 			declared.has_tools ? "mcp_servers: {bank: {upstream: default}}\n"
 					     "mcp: {wait: 400ms, timeout: 300ms}\n"

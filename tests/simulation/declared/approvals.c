@@ -17,7 +17,8 @@ static const struct person {
 	{"olga", NULL, ROLE_OPERATOR},	       {"omar", NULL, ROLE_OPERATOR},
 	{"olga", NULL, ROLE_OPERATOR},	       {"abel", NULL, ROLE_APPROVER},
 	{"alice", "account-0", ROLE_OPERATOR}, {"audrey", NULL, ROLE_AUDITOR},
-	{"oscar", "account-1", ROLE_OPERATOR},
+	{"oscar", "account-1", ROLE_OPERATOR}, {"anna", "account-0", ROLE_APPROVER},
+	{"adam", "account-0", ROLE_AGENT},
 };
 
 static struct approvers {
@@ -63,6 +64,9 @@ static bool may_approve(const struct person *person, const struct sent *request)
 	if (person->account &&
 	    (!declared.has_api_keys || strcmp(person->name, request->client->name) == 0 ||
 	     number_after(str_from(person->account), "-") != request->client->account))
+		return false;
+	if (request->action->approval == ALWAYS_BY_ACCOUNT &&
+	    !(person->account && request->client->account == 1))
 		return false;
 	return person->role == ROLE_OPERATOR ||
 	       (person->role == ROLE_APPROVER &&
@@ -115,8 +119,10 @@ static bool is_known_agent(const struct sent *request)
 
 static bool needs_approval(const struct sent *request)
 {
-	int threshold =
-		is_in_force(declared.policy_changed, request->at) ? NEW_THRESHOLD : THRESHOLD;
+	bool is_stricter =
+		declared.is_stricter && is_in_force(declared.policy_changed, request->at);
+	int amount = request->part[PART_AMOUNT],
+	    threshold = is_stricter ? NEW_THRESHOLD : THRESHOLD;
 
 	if (str_equal(request->state, STR("awaiting_approval")))
 		return true;
@@ -125,12 +131,12 @@ static bool needs_approval(const struct sent *request)
 	if (request->action->approval == ON_FIRST_USE_OR_OVER && !is_known_agent(request))
 		return true;
 	if (request->action->approval == AFTER_NEW_POLICY)
-		return is_in_force(declared.policy_changed, request->at);
+		return is_stricter;
 	if (request->action->approval == OVER_THRESHOLD ||
 	    request->action->approval == ON_FIRST_USE_OR_OVER)
-		return request->part[PART_AMOUNT] > threshold || request->part[PART_CURRENCY] ||
-		       request->part[PART_SHOP] == SHOP_COUNT - 1;
-	return request->action->approval == ALWAYS_BY_TWO_OPERATORS;
+		return amount < 0 || amount > threshold || request->part[PART_CURRENCY] ||
+		       shops[request->part[PART_SHOP]].needs_approval;
+	return request->action->approval != NO_APPROVAL;
 }
 
 void check_approved(const struct sent *request)
@@ -155,9 +161,8 @@ void check_review(const struct sent *request, struct str shown)
 {
 	const int *part = request->part;
 	const struct str expected[] = {
-		text_of("wording %d", part[PART_MEMO]),
-		text_of("%d.%02d %s", part[PART_AMOUNT] / 100, part[PART_AMOUNT] % 100,
-			part[PART_CURRENCY] ? "USD" : "EUR"),
+		text_of("wording-%d", part[PART_MEMO]),
+		text_of("%.2f %s", part[PART_AMOUNT] / 100.0, part[PART_CURRENCY] ? "USD" : "EUR"),
 		/* A tool call has none of these. */
 		text_of("\"%s\"", request->target.at),
 		text_of("\"r%d\"", part[PART_REGION]),

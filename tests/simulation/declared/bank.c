@@ -34,7 +34,7 @@ int bank_version(const struct sent *request)
 static const char *json_of(const struct sent *effect)
 {
 	return text_of("{\"id\":\"effect-%d\",\"ref\":\"%.*s\",%s", effect->number,
-		       STR_ARG(effect->upstream_key), effect->body.at + 1)
+		       STR_ARG(effect->upstream_key), sent_json(effect).at + 1)
 		.at;
 }
 

@@ -9,8 +9,9 @@ struct declared_world declared;
 
 static struct sender {
 	struct client *client;
-	struct sent next; /* what it sends if its attempt changes nothing */
-	struct sent first;
+	struct sent next;	      /* what it sends if its attempt changes nothing */
+	struct sent steps[LINES_MAX]; /* as each began */
+	int step_count;
 	struct sent *latest;
 	const char *api_keys[TOKEN_COUNT];
 } senders[CLIENTS_MAX];
@@ -75,15 +76,19 @@ static void begin_step(void *argument)
 		.action = (const struct declared_action *)client->step->route,
 		.part = {[PART_AMOUNT] = option[AMOUNT],
 			 [PART_ITEM] = option[ITEM],
+			 [PART_QUERY] = declared.has_tools ? 0 : option[QUERY],
 			 [PART_SHOP] = option[SHOP] % SHOP_COUNT},
 		.owner = owner_of(client),
 		.key = option[KEYLESS]
 			       ? STR("")
 			       : key_numbered(option[SHARED_KEY] ? 0 : step_number(client->step))};
+	if (option[NEGATIVE] && !next->action->opens_budget)
+		next->part[PART_AMOUNT] *= -1;
 	if (next->action->has_version)
 		next->part[PART_VERSION] = bank_version(next) + (option[ITEM] == 1);
 	if (next->action->spends_budget)
 		next->part[PART_PAYMENT] = newest_payment();
+	sender->steps[sender->step_count++] = *next;
 	client->attempt = client->step + 1;
 	sender->latest = NULL;
 	send_attempt(sender);
@@ -185,56 +190,6 @@ static void change_course(struct sender *sender, const int *option)
 	}
 }
 
-static void change_part(struct sent *request, enum part part)
-{
-	const struct declared_action *action = request->action;
-
-	if ((part == PART_TENANT && (action->lock || action->spends_budget)) ||
-	    (part == PART_REGION && action->is_undeclared) ||
-	    (part >= PART_QUERY && is_tool(action)))
-		part = PART_MEMO;
-	request->part[part]++;
-	request->part[PART_SHOP] %= SHOP_COUNT;
-}
-
-static struct str optional_header(const char *name, struct str value)
-{
-	return value.len ? text_of("%s: %.*s\r\n", name, STR_ARG(value)) : STR("");
-}
-
-/* The trace ID, which a retry may change, tells the upstream and the operator its number. */
-static struct str compose(struct sent *request)
-{
-	static const char *const shops[SHOP_COUNT] = {"north", "North", "south"};
-	const int *part = request->part;
-	struct str content;
-
-	request->target = text_of("/%s/%s%s", request->action->route.name, shops[part[PART_SHOP]],
-				  part[PART_QUERY] ? "?express=1" : "");
-	request->body =
-		text_of("{\"amount\":%d,\"currency\":\"%s\",\"item\":%d,"
-			"\"memo\":\"wording %d\",\"version\":%d,\"payment\":\"effect-%d\"}",
-			part[PART_AMOUNT], part[PART_CURRENCY] ? "USD" : "EUR", part[PART_ITEM],
-			part[PART_MEMO], part[PART_VERSION], part[PART_PAYMENT]);
-	if (is_tool(request->action)) {
-		request->body = text_of("{\"shop\":\"%s\",\"sent\":%d,%s", shops[part[PART_SHOP]],
-					request->action->is_undeclared ? 0 : request->number,
-					request->body.at + 1);
-		content = tools_request(request);
-	} else {
-		content = text_of("Content-Length: %zu\r\n\r\n%s", request->body.len,
-				  request->body.at);
-	}
-	return text_of("traceparent: 00-%032d-0000000000000001-01\r\nCounterfoil-Step: %d\r\n"
-		       "X-Region: r%d\r\n%s%s%s%s"
-		       "Content-Type: application/json\r\n%s",
-		       request->number, request->number, part[PART_REGION],
-		       part[PART_TENANT] ? "Stripe-Account: acct_1\r\n" : "",
-		       request->attempt->option[WAIT] ? "Prefer: wait=1\r\n" : "",
-		       optional_header("Idempotency-Key", request->key).at,
-		       optional_header("Counterfoil-Retry-Of", request->retry_of).at, content.at);
-}
-
 static void inject_faults(struct sender *sender, const int *option)
 {
 	int step_ms = option[CLOCK_FORWARD] - option[CLOCK_BACK];
@@ -265,25 +220,26 @@ static void send_attempt(void *argument)
 		return;
 	}
 	change_course(sender, attempt->option);
-	if (!sender->first.client)
-		sender->first = sender->next;
-	*request = attempt->option[REVISIT] ? sender->first : sender->next;
+	*request = attempt->option[REVISIT]
+			   ? sender->steps[(attempt->option[REVISIT] - 1) % sender->step_count]
+			   : sender->next;
 	request->owner = owner_of(client);
 	request->number = ++declared.request_count;
 	request->attempt = attempt;
 	request->run = client->run;
 	request->at = now();
 	if (attempt->option[CHANGE])
-		change_part(request, (enum part)((attempt->option[CHANGE] - 1) % PART_VERSION));
-	rest = compose(request);
+		sent_change(request, (enum part)((attempt->option[CHANGE] - 1) % PART_VERSION));
+	rest = sent_compose(request);
 	sender->latest = request;
 	inject_faults(sender, attempt->option);
 	trace(client->name, "sends #%d with key '%.4s': %s %s", request->number, request->key.at,
-	      request->target.at, request->body.at);
-	client->connection = send_message(
-		client,
-		text_of("POST %s", is_tool(request->action) ? TOOLS_PATH : request->target.at),
-		rest, on_response, sender);
+	      request->target.at, sent_json(request).at);
+	client->connection =
+		send_message(client,
+			     text_of("%s %s", request->method,
+				     is_tool(request->action) ? TOOLS_PATH : request->target.at),
+			     rest, on_response, sender);
 }
 
 static void start_sender(const struct line *line)

@@ -21,12 +21,13 @@ enum {
 	BUDGET_MS = 10000,
 };
 enum { THRESHOLD = 50, NEW_THRESHOLD = 10 }; /* of an approval, before and after NEW_POLICY */
-enum { SHOP_COUNT = 3, TOKEN_COUNT = 3, PERSON_COUNT = 7 };
+enum { SHOP_COUNT = 10, TOKEN_COUNT = 3, PERSON_COUNT = 9 };
 
 enum approval_condition {
 	NO_APPROVAL,
 	OVER_THRESHOLD,
 	ALWAYS_BY_TWO_OPERATORS,
+	ALWAYS_BY_ACCOUNT,
 	ON_FIRST_USE,
 	ON_FIRST_USE_OR_OVER,
 	AFTER_NEW_POLICY,
@@ -35,10 +36,11 @@ enum approval_condition {
 struct declared_action {
 	struct endpoint route;
 	bool is_undeclared, has_outbox;
-	bool is_job;	/* the upstream returns 202, and the gateway polls */
-	int unique_ms;	/* of the business key, which is the shop and the item; 0: it has none */
-	bool is_global; /* its business key or lock */
-	bool opens_budget, spends_budget;
+	bool is_job;	   /* the upstream returns 202, and the gateway polls */
+	int unique_ms;	   /* of the business key, which is the shop and the item; 0: it has none */
+	bool is_global;	   /* its business key or lock */
+	int new_unique_ms; /* after NEW_POLICY, which also makes it global; or 0 */
+	bool opens_budget, spends_budget, allows_unknown_budget;
 	const char *lock; /* a resource type, of which each shop has one; or NULL */
 	bool queues, has_version;
 	enum approval_condition approval;
@@ -50,10 +52,12 @@ enum part {
 	PART_ITEM,
 	PART_MEMO,
 	PART_CURRENCY,
-	PART_SHOP, /* in the path; 0 and 1 differ only in case */
+	PART_SKU,  /* in an array of objects */
+	PART_SHOP, /* in the path */
 	PART_QUERY,
 	PART_TENANT,
 	PART_REGION, /* a declared header */
+	PART_METHOD,
 	PART_VERSION,
 	PART_PAYMENT, /* the number of the request that made it */
 	PART_COUNT
@@ -68,6 +72,7 @@ struct sent {
 	int part[PART_COUNT];
 	int run;   /* of its client */
 	int owner; /* the gateway's account for it */
+	const char *method;
 	struct str key, target, body;
 	struct str retry_of; /* an operation; or empty */
 	int64_t at;
@@ -86,7 +91,7 @@ struct sent {
 	int64_t acknowledged;	   /* when a client first got its effect */
 	int64_t seen_wall;	   /* on the wall clock, when its operation was first seen */
 	int64_t cancelled;	   /* or denied */
-	bool has_freed_key;
+	bool has_freed_key, has_freed_lock; /* by an operator */
 };
 
 extern struct declared_world {
@@ -94,6 +99,7 @@ extern struct declared_world {
 	int request_count;
 	bool has_api_keys, has_tools, is_project, records;
 	int64_t policy_changed, outage_until;
+	bool is_stricter;     /* since then; otherwise the upstream has moved */
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
 	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
 } declared;
@@ -112,6 +118,25 @@ bool is_tool(const struct declared_action *action);
 /* generate.c */
 
 void declared_generate(uint64_t seed, struct script *out);
+
+/* outlines.c */
+
+void outline_draw(uint64_t *state, struct script *out);
+
+/* requests.c */
+
+enum format { FORMAT_JSON, FORMAT_FORM, FORMAT_TEXT, FORMAT_MULTIPART };
+
+extern const struct shop {
+	const char *in_path, *in_json;
+	int identity; /* equal if they differ only in case */
+	bool needs_approval;
+} shops[SHOP_COUNT];
+
+void sent_change(struct sent *request, enum part part);
+struct str sent_json(const struct sent *request);
+/* Sets the method, target and body, and returns the last headers and the body. */
+struct str sent_compose(struct sent *request);
 
 /* clients.c */
 

@@ -1,4 +1,7 @@
-/* Generates scripts with declared rules. Each has one theme, so that its writes meet each other. */
+/*
+ * Generates scripts with declared rules. An odd seed draws its steps from one theme, so that its
+ * writes meet each other. An even seed adds random options to an outline (see outlines.c).
+ */
 #include "declared.h"
 
 #include <sys/param.h>
@@ -36,7 +39,7 @@ static const struct theme {
 	{{"refund", "refund", "rebate", "credit"},
 	 {NEW_KEY, CANCEL, RATE_LIMIT},
 	 .starts_with_payment = true},
-	{{"refund", "refund", "refund", "rebate"},
+	{{"refund", "refund", "repay", "rebate"},
 	 {FORBIDDEN, LOSE_RESPONSE, RESOLVE},
 	 .starts_with_payment = true},
 	/* locks */
@@ -46,7 +49,7 @@ static const struct theme {
 	{{"roll", "roll", "clear", "deploy"}, {NEW_KEY, FAIL_BEFORE, BAD_SEARCH}},
 	{{"configure", "migrate", "migrate", "migrate"}, {ITEM, FAIL_BEFORE, RESOLVE, TIMEOUT}},
 	/* approvals */
-	{{"wire", "withdraw", "promote", "promote"}, {CHANGE, WRONG_FINGERPRINT, DENY, HESITATE}},
+	{{"wire", "withdraw", "promote", "sign"}, {CHANGE, WRONG_FINGERPRINT, DENY, HESITATE}},
 	{{"promote", "promote", "promote", "withdraw"}, {NEW_POLICY, REVOKE, RATE_LIMIT}},
 	{{"grant", "invite", "invite", "withdraw"}, {NEW_KEY, DENY, REWORD}},
 	{{"export", "export", "publish", "wire"}, {NEW_POLICY, RATE_LIMIT}},
@@ -63,20 +66,24 @@ static const struct frequency {
 	{API_KEYS, LEVEL_CLIENT, 60, 100},
 	{RECORD, LEVEL_CLIENT, 30, 100},
 	{TOOLS, LEVEL_CLIENT, 30, 100},
+	{FORMAT, LEVEL_CLIENT, 35, 100, FORMAT_MULTIPART},
 	{SDK, LEVEL_CLIENT, 25, 70},
 	{TASK, LEVEL_CLIENT, 50, 100},
 	{ITEM, LEVEL_STEP, 50, 40, 2},
-	{SHOP, LEVEL_STEP, 40, 50, SHOP_COUNT - 1},
+	{SHOP, LEVEL_STEP, 30, 50, 1},
+	{SHOP, LEVEL_STEP, 15, 50, SHOP_COUNT - 1},
+	{NEGATIVE, LEVEL_STEP, 10, 30},
+	{QUERY, LEVEL_STEP, 20, 100},
 	{SHARED_KEY, LEVEL_STEP, 35, 70},
 	{KEYLESS, LEVEL_STEP, 20, 60},
 	{PAUSE, LEVEL_STEP, 50, 40},
-	{CHANGE, LEVEL_ATTEMPT, 50, 40, PART_REGION + 1},
+	{CHANGE, LEVEL_ATTEMPT, 50, 40, PART_METHOD + 1},
 	{REWORD, LEVEL_ATTEMPT, 40, 35},
 	{NEW_KEY, LEVEL_ATTEMPT, 40, 35},
 	{RETRY_OF, LEVEL_ATTEMPT, 20, 70},
 	{NEW_TOKEN, LEVEL_ATTEMPT, 30, 25},
 	{NEW_RUN, LEVEL_ATTEMPT, 70, 30},
-	{REVISIT, LEVEL_ATTEMPT, 20, 25},
+	{REVISIT, LEVEL_ATTEMPT, 20, 25, 2},
 	{WAIT, LEVEL_ATTEMPT, 40, 50},
 	{TIMEOUT, LEVEL_ATTEMPT, 50, 50},
 	{BACKOFF, LEVEL_ATTEMPT, 80, 50},
@@ -109,7 +116,7 @@ static const struct frequency {
 	{WRONG_FINGERPRINT, LEVEL_ATTEMPT, 20, 40},
 	{DENY, LEVEL_ATTEMPT, 30, 25},
 	{REVOKE, LEVEL_ATTEMPT, 25, 25, 2},
-	{NEW_POLICY, LEVEL_ATTEMPT, 25, 25},
+	{NEW_POLICY, LEVEL_ATTEMPT, 25, 25, 2},
 	{CANCEL, LEVEL_ATTEMPT, 25, 35},
 	{RESOLVE, LEVEL_ATTEMPT, 50, 50, 2},
 	{RELEASE, LEVEL_ATTEMPT, 30, 40},
@@ -127,20 +134,27 @@ struct generator {
 	struct line *next;
 };
 
-static struct line *add_line(struct generator *generator, enum level level)
+/* Keeps the options that the line already has. */
+static void add_options(struct generator *generator, struct line *line)
 {
-	struct line *line = generator->next++;
+	const struct line given = *line;
 	uint64_t *state = &generator->state;
 
-	line->level = level;
 	for (int i = 0; i < COUNT_OF(frequencies); i++) {
 		const struct frequency *row = &frequencies[i];
 
-		if (row->level == level && random_below(state, 100) < generator->percent[i])
+		if (row->level == line->level && !given.option[row->option] &&
+		    random_below(state, 100) < generator->percent[i])
 			line->option[row->option] = row->max ? 1 + random_below(state, row->max)
 							     : option_draw(row->option, state);
 	}
-	return line;
+}
+
+static struct line *add_line(struct generator *generator, enum level level)
+{
+	generator->next->level = level;
+	add_options(generator, generator->next);
+	return generator->next++;
 }
 
 /* The amounts lie on both sides of the thresholds, and add up to a payment or to one more. */
@@ -185,7 +199,7 @@ static int draw_percent(const struct frequency *row, const struct theme *focus, 
 		       : 0;
 }
 
-void declared_generate(uint64_t seed, struct script *out)
+static void follow_theme(uint64_t seed, struct script *out)
 {
 	struct generator generator = {.state = seed, .next = out->lines};
 	uint64_t *state = &generator.state;
@@ -211,4 +225,26 @@ void declared_generate(uint64_t seed, struct script *out)
 			add_step(&generator, theme->routes[random_below(state, 3) ? usual : other]);
 		first->option[PAUSE] += theme->starts_with_payment ? PAYMENT_MS : 0;
 	}
+}
+
+static void follow_outline(uint64_t seed, struct script *out)
+{
+	struct generator generator = {.state = seed};
+	int calm = 100 << (1 + random_below(&generator.state, 4));
+
+	outline_draw(&generator.state, out);
+	for (int i = 0; i < COUNT_OF(frequencies); i++) {
+		const struct frequency *row = &frequencies[i];
+		bool is_habit = row->level == LEVEL_CLIENT && row->option != SAME_ACCOUNT;
+
+		if (random_below(&generator.state, is_habit ? 100 : calm) < row->scripts)
+			generator.percent[i] = row->lines;
+	}
+	for (struct line *line = out->lines; line->level; line++)
+		add_options(&generator, line);
+}
+
+void declared_generate(uint64_t seed, struct script *out)
+{
+	(seed % 2 ? follow_theme : follow_outline)(seed, out);
 }

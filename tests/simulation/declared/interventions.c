@@ -84,6 +84,10 @@ static void send_command(void *argument)
 		bank_reveal(intervention->effect);
 	if (kind == FREE_KEY && intervention->effect)
 		intervention->effect->has_freed_key = true;
+	for_each_sent (each)
+		each->has_freed_lock |= kind == RELEASE &&
+					str_equal(each->key, intervention->first->key) &&
+					each->action->route.deduplicates;
 	intervention->then = finish;
 	admin_request(intervention->api_key ? intervention->api_key : gateway_admin_token(),
 		      intervention->path, intervention->body, on_response, intervention);
@@ -169,11 +173,10 @@ static bool inspect_upstream(struct intervention *intervention, struct str opera
 	return is_idle;
 }
 
-/* A forced release would let a resend overlap the next write, and hide a write from a version. */
+/* A forced release would reorder a queue, and hide a write from a version. */
 static bool may_release(const struct declared_action *action)
 {
-	return action->lock && !action->route.deduplicates && !action->queues &&
-	       !action->has_version;
+	return action->lock && !action->queues && !action->has_version;
 }
 
 static void examine(struct intervention *intervention, int status, struct str operation)
@@ -231,11 +234,12 @@ static void ask_as_client(struct intervention *intervention, struct client *clie
 	declared_ask(client, method_and_path, on_response, intervention);
 }
 
-static void change_policy(void)
+static void change_policy(bool is_stricter)
 {
 	if (declared.policy_changed)
 		return;
-	trace("operator", "changes the approval policy");
+	trace("operator", "changes the %s", is_stricter ? "rules" : "upstream's URL");
+	declared.is_stricter = is_stricter;
 	declared.policy_changed = now();
 	gateway_reload(declared_configuration());
 }
@@ -252,7 +256,7 @@ static void begin(void *argument)
 	else if (intervention->kind == REVOKE)
 		approver_revoke((cause->attempt->option[REVOKE] - 1) % PERSON_COUNT);
 	else if (intervention->kind == NEW_POLICY)
-		change_policy();
+		change_policy(cause->attempt->option[NEW_POLICY] == 1 || !cause->action->approval);
 	else if (intervention->kind == UNDO)
 		ask_as_client(intervention, cause->client,
 			      text_of("DELETE %.*s/effect-%d", (int)str_find(cause->target, '?'),
@@ -280,9 +284,11 @@ static bool applies(enum option kind, const struct sent *cause)
 	case UNDO:
 	case PEEK:
 		return cause->result;
+	case NEW_POLICY: /* a run keeps its settings */
+		return !declared.is_project &&
+		       (cause->action->approval || cause->action->new_unique_ms);
 	default:
-		return cause->action->approval && !cause->result &&
-		       !(kind == NEW_POLICY && declared.is_project); /* a run keeps its settings */
+		return cause->action->approval && !cause->result;
 	}
 }
 

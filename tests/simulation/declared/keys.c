@@ -109,7 +109,7 @@ static bool is_intact(const struct sent *request, struct str message)
 	if (is_tool(request->action))
 		return span_is(SPAN_AT(body, "params", "name"), request->action->route.name) &&
 		       str_equal(SPAN_AT(body, "params", "arguments"), request->body);
-	return str_starts_with(message, text_of("POST %s ", request->target.at)) &&
+	return str_starts_with(message, text_of("%s %s ", request->method, request->target.at)) &&
 	       str_equal(body, request->body) &&
 	       number_after(message, "X-Region: r") == request->part[PART_REGION] &&
 	       number_after(message, "acct_") == request->part[PART_TENANT] &&

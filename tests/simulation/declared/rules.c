@@ -11,7 +11,9 @@ static const char needless[] = "13. A rule refuses only a write that could break
 
 static bool has_same_shop(const struct sent *a, const struct sent *b)
 {
-	return a->part[PART_SHOP] / 2 == b->part[PART_SHOP] / 2;
+	if (a->action->new_unique_ms)
+		return a->part[PART_SHOP] == b->part[PART_SHOP];
+	return shops[a->part[PART_SHOP]].identity == shops[b->part[PART_SHOP]].identity;
 }
 
 bool has_same_business_key(const struct sent *a, const struct sent *b)
@@ -32,11 +34,16 @@ bool has_same_lock(const struct sent *a, const struct sent *b)
 /* `unique.for` counts from an operation's first request, which another may have resumed. */
 bool may_have_freed_key(const struct sent *effect)
 {
+	const struct declared_action *action = effect->action;
+	bool is_shortened = action->new_unique_ms && declared.policy_changed &&
+			    !(effect->answered && effect->answered < declared.policy_changed);
+
 	for_each_sent (each) {
 		bool is_other = each != effect && (each->executed || each->result);
 
 		if (!is_other && has_same_content(each, effect) && each->at <= effect->arrived &&
-		    may_have_passed(each->at, effect->action->unique_ms))
+		    may_have_passed(each->at,
+				    is_shortened ? action->new_unique_ms : action->unique_ms))
 			return true;
 	}
 	return effect->has_freed_key;
@@ -61,14 +68,32 @@ static const struct sent *payment_of(const struct sent *refund)
 	return number ? &declared.requests[number - 1] : NULL;
 }
 
+/* With `if_unknown: allow`, a refund counts only while the gateway knows its payment. */
+static bool must_count(const struct sent *refund)
+{
+	const struct sent *payment = payment_of(refund), *first = declared.requests;
+
+	while (!has_same_content(first, refund))
+		first++;
+	return !refund->action->allows_unknown_budget ||
+	       (payment && payment->owner == refund->owner && !payment->part[PART_TENANT] &&
+		payment->acknowledged && payment->acknowledged < first->at &&
+		!may_have_passed(payment->at, BUDGET_MS));
+}
+
+static int amount_of(const struct sent *refund)
+{
+	return MAX(refund->part[PART_AMOUNT], 0);
+}
+
 static void check_budget(const struct sent *refund)
 {
 	const struct sent *payment = payment_of(refund);
-	int refunded = refund->part[PART_AMOUNT];
+	int refunded = amount_of(refund);
 
 	for_each_sent (each) {
-		if (each->executed && payment_of(each) == payment)
-			refunded += each->part[PART_AMOUNT];
+		if (each->executed && payment_of(each) == payment && must_count(each))
+			refunded += amount_of(each);
 	}
 	if (!payment || !payment->executed || payment->owner != refund->owner ||
 	    payment->part[PART_CURRENCY] != refund->part[PART_CURRENCY])
@@ -94,7 +119,7 @@ void check_rule_effect(const struct sent *request)
 {
 	check_business_key(request);
 	check_queue_order(request);
-	if (request->action->spends_budget)
+	if (request->action->spends_budget && must_count(request))
 		check_budget(request);
 	if (request->action->has_version && request->part[PART_VERSION] != bank_version(request))
 		violate(disorder, text_of("the version is %d", bank_version(request)));
@@ -110,7 +135,8 @@ void check_lock(const struct sent *request, int fence)
 
 		if (!has_same_lock(each, request) || is_resend)
 			continue;
-		if (each->in_progress)
+		/* A resend can already be on its way when an operator releases its lock. */
+		if (each->in_progress && !each->has_freed_lock)
 			violate(overlap, text_of("#%d is in progress", each->number));
 		else if (fence && each != request && each->fence >= fence)
 			violate(disorder, text_of("its fencing token is %d, but #%d had %d", fence,
@@ -131,7 +157,7 @@ static bool had_ended(const struct sent *request, const char *state, int64_t unt
 
 void check_rule_refusal(const struct sent *request)
 {
-	int reserved = request->part[PART_AMOUNT];
+	int reserved = amount_of(request);
 	bool may_be_locked = false;
 
 	for_each_sent (each) {
@@ -139,7 +165,7 @@ void check_rule_refusal(const struct sent *request)
 		    had_ended(each, "cancelled", request->at))
 			continue;
 		if (payment_of(each) == payment_of(request) && (!each->result || each->executed))
-			reserved += each->part[PART_AMOUNT];
+			reserved += amount_of(each);
 		may_be_locked |=
 			has_same_lock(each, request) && !had_ended(each, "completed", request->at);
 	}

@@ -13,7 +13,7 @@ struct str tools_request(const struct sent *request)
 
 	return text_of("MCP-Protocol-Version: 2026-07-28\r\nMcp-Method: tools/call\r\n"
 		       "Mcp-Name: %s\r\nAccept: application/json, text/event-stream\r\n"
-		       "Content-Length: %zu\r\n\r\n%s",
+		       "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
 		       name, call.len, call.at);
 }
 
