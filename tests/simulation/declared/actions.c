@@ -170,7 +170,9 @@ const char *declared_configuration(void)
 			"accounts: {from: %s}\n%s%s"
 			"actions:\n",
 			RETENTION_MS, TOMBSTONE_MS,
-			declared.policy_changed && !declared.is_stricter ? ":81" : "",
+			declared.policy_changed && !declared.is_stricter
+				? ":81', moved_from: 'http://" UPSTREAM_HOST
+				: "",
 			ACTION_TIMEOUT_MS, declared.has_api_keys ? "key" : accounts,
 			declared.records ? "undeclared: record\n" : "",
 			declared.has_tools ? "mcp_servers: {bank: {upstream: default}}\n"

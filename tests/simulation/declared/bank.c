@@ -52,8 +52,9 @@ static void send_error(const struct call *call, int choice)
 	static const int statuses[] = {408, 500, 502, 503, 504, 422};
 	int status = statuses[choice % COUNT_OF(statuses)];
 
-	if (status == 422 && call->request->action->is_undeclared)
-		status = 500;
+	/* Only a declaration makes the others inconclusive. */
+	if (call->request->action->is_undeclared && (status == 422 || declared.has_tools))
+		status = 502;
 
 	trace("upstream", "returns %d for #%d", status, call->request->number);
 	send_status(call, status, "", status == 422 ? "{\"error\":\"internal\"}" : "{}");

@@ -212,6 +212,16 @@ void check_reader(const struct client *client, const struct sent *effect)
 		violate(leaked, text_of("%s gets the result of #%d", client->name, effect->number));
 }
 
+/* By its task, or for a tool call without a key that was held as its repeat. */
+static bool is_kept_longer(const struct sent *effect)
+{
+	for_each_sent (each) {
+		if (is_tool(each->action) && !each->key.len && has_same_content(each, effect))
+			return true;
+	}
+	return effect->client->has_task;
+}
+
 static void check_result(const struct sent *request, const struct sent *effect)
 {
 	int unique_ms = request->action->unique_ms;
@@ -228,10 +238,11 @@ static void check_result(const struct sent *request, const struct sent *effect)
 		violate(false_success, STR("an undone write is passed off as a new one"));
 	if (effect->undone)
 		count("client: is told that an undone write is replayed");
-	check_unchanged(request, request->at);
+	/* A task knows the write of an earlier run by its content, and not by a random key. */
+	if (!(is_retry && request->client->has_task && effect->run < request->run))
+		check_unchanged(request, request->at);
 	for_each_sent (each) {
-		/* A task keeps its writes for longer. */
-		if (has_same_key(each, request) && each->acknowledged && !each->client->has_task &&
+		if (has_same_key(each, request) && each->acknowledged && !is_kept_longer(each) &&
 		    (each == effect || key_taken(each)) &&
 		    has_passed(each->acknowledged, request->at, retained_ms))
 			violate(expired, text_of("the key expired with #%d", each->number));
@@ -250,7 +261,8 @@ static void check_retained(const struct sent *request, int status)
 	for_each_sent (each) {
 		if (each->acknowledged && each->acknowledged < request->at && status != 503 &&
 		    has_same_key(each, request) && has_same_content(each, request) &&
-		    key_taken(each) && is_retained(each) && request->result != each)
+		    key_taken(each) && is_retained(each) && !each->has_freed_key &&
+		    request->result != each)
 			violate(lost, text_of("the result of #%d is due", each->number));
 	}
 }

@@ -23,6 +23,8 @@ static const struct {
 	 "crash=0|0|40; attempt backoff=0|2000 new_key=0|1"},
 	{"client http; step send|mail|pay|deploy|roll|book|bill; "
 	 "attempt latency=100 crash=300 backoff=200; attempt backoff=0|2000 new_key=0|1"},
+	{"client http; step send|pay|post; attempt skip=1 failed_commit|failed_commit=2 "
+	 "backoff=50"},
 	/* A resolution arrives late or twice. */
 	{"client http; step send|mail|pay|revert; "
 	 "attempt lose_request resolve command_again=300 backoff=100 wait; "
@@ -57,9 +59,11 @@ static const struct {
 	 "attempt lose_response backoff=4500|8000; attempt resolve=0|1 backoff=2500; "
 	 "attempt new_key=0|1"},
 	/* A purge passes operations that it must keep. */
-	{"client http; step send; step pay|book|revert|order; attempt lose_response=0|0|1; "
+	{"client http; step send; step pay|book|book|order; attempt lose_response=0|0|1; "
 	 "step send item; step send item=2; attempt backoff=5500|8500 crash=0|50000; "
 	 "attempt revisit=2; attempt revisit=1; attempt revisit=3"},
+	{"client http; step send; step book|pay; step send item; attempt backoff=5500|8000; "
+	 "attempt revisit=2"},
 	/* A task is restarted late. */
 	{"client run task; step send|book|charge keyless; "
 	 "attempt backoff=2000|5000|6500 lose_response=0|0|1; attempt new_run"},
@@ -70,8 +74,8 @@ static const struct {
 	 "attempt reword|new_key new_run new_token=0|1 backoff=0|4000; attempt"},
 	{"client http; step pay|ship|revert shop=0|2|4; attempt lose_response=0|1; "
 	 "attempt new_key change=6; attempt new_key change=2"},
-	{"client http; step enrol|admit; attempt new_policy rate_limit=0|1 backoff=200; "
-	 "attempt backoff=0|6000; attempt reword"},
+	{"client http; step enrol|admit; attempt new_policy rate_limit|latency=90 backoff=200; "
+	 "attempt backoff=6000; attempt reword"},
 	{"client http; step pay|bill; attempt rate_limit|forbidden|free_key backoff=20; "
 	 "attempt reword lose_response=0|1 backoff=0|6000; attempt revisit; attempt reword"},
 	/* A refund ends in each way, and others ask for the rest. */

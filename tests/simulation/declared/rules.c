@@ -76,7 +76,8 @@ static bool must_count(const struct sent *refund)
 	while (!has_same_content(first, refund))
 		first++;
 	return !refund->action->allows_unknown_budget ||
-	       (payment && payment->owner == refund->owner && !payment->part[PART_TENANT] &&
+	       (payment && is_tool(payment->action) == is_tool(refund->action) &&
+		payment->owner == refund->owner && !payment->part[PART_TENANT] &&
 		payment->acknowledged && payment->acknowledged < first->at &&
 		!may_have_passed(payment->at, BUDGET_MS));
 }
