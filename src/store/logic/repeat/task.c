@@ -264,6 +264,14 @@ static int try_to_pass_identical(const struct task_walk *content, struct task_wa
 	return r < 0 ? r : EARLIER_PASSED;
 }
 
+/* The key's first request may have failed, and so released the result that its retry now gets. */
+static int reserve_again(const struct task_walk *content)
+{
+	int has_result = task_is_marked(content->ledger, content->run, content->entry.op);
+
+	return failure_of(has_result ? has_result : task_walk_reserve(content));
+}
+
 /*
  * Parallel identical writes of one run must not share a result, unless they share a key. A new
  * random key names the result from now on, so that its retry gets the same one.
@@ -287,6 +295,8 @@ static int reserve(struct task_walk *content, struct store_command *command,
 	/* Its own key will find it again, so no other key may have it. */
 	if (content->is_exact && key && str_equal(record->token, command->operation.token))
 		return task_mark(content->ledger, content->run, mark);
+	if (key && key == content->entry.key && repeat->matches_new_key && !content->keeps_keys)
+		return reserve_again(content);
 	/* A client that has left reserves nothing, so the result may be another write's. */
 	if ((key && key == content->entry.key) || (tracks_client && !repeat->waiter))
 		return 0;
