@@ -73,6 +73,14 @@ class Simulation(unittest.TestCase):
                      'probe: absent', 'unnamed: executes again', 'fault: crash', 'restarts its task', 'kind remote'):
             self.assertIn(part, summary)
 
+    def test_declared_rules_hold_without_exceptions(self):
+        summary = self.assert_passes('--declared', '--count', 300)
+        self.assertNotIn('limit ', summary)
+        for part in ('response: reused', 'budget-exceeded', 'lock-held', 'version-mismatch', 'with two approvals',
+                     'approval-expired', 'key-reused', 'key-expired', 'after the gateway has left', 'undoes a write',
+                     'its token', 'a job is done', 'used again after its end'):
+            self.assertIn(part, summary)
+
     def test_job_needs_its_task_and_exact(self):
         for options, violated in [('', 5), ('task skips_existing', 7)]:
             with tempfile.NamedTemporaryFile('w') as script:
@@ -88,6 +96,9 @@ class Simulation(unittest.TestCase):
         self.assertEqual(len(set(alone)), len(alone))
         self.assertEqual(digest('--count', len(alone)), sum(alone) % 2**64)
         self.assertEqual(digest('--count', 60), digest('--count', 60, '--jobs', 3))
+
+    def test_declared_history_does_not_depend_on_its_batch(self):
+        self.assertEqual(digest('--declared', '--count', 40), digest('--declared', '--count', 40, '--jobs', 3))
 
     def test_printed_script_gives_the_same_history(self):
         with tempfile.NamedTemporaryFile('w') as script:
