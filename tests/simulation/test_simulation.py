@@ -43,13 +43,15 @@ class Simulation(unittest.TestCase):
         names = [line.split()[0] for line in self.assert_passes('--exceptions').splitlines()]
         self.assertCountEqual(names, [script.stem for script in EXCEPTIONS.iterdir()])
         for name in names:
-            summaries = (self.assert_passes('--script', EXCEPTIONS / f'{name}.txt', '--seed', seed) for seed in range(1, 60))
+            summaries = (self.assert_passes('--script', EXCEPTIONS / f'{name}.txt', '--seed', seed)
+                         for seed in range(1, 60))
             self.assertTrue(any(f'limit {name}:' in summary for summary in summaries), name)
 
     def test_exception_fails_a_search_above_its_cap_or_if_forbidden(self):
         script = ('--script', EXCEPTIONS / 'new-account.txt')
         self.assert_passes(*script, '--capped', '--count', 1)
-        for options, message in [(['--capped'], 'exceed the cap'), (['--forbid', 'new-account'], 'forbidden exception')]:
+        for options, message in [(['--capped'], 'exceed the cap'),
+                                 (['--forbid', 'new-account'], 'forbidden exception')]:
             result = simulate(*script, '--count', 10, *options)
             self.assertEqual(result.returncode, 1)
             self.assertIn(message, result.stdout)
