@@ -38,6 +38,9 @@ PATTERNS = {
     "reads unsigned entries from a killed gateway's SQLite file": [
         'audit/test_audit_proofs.py::test_state_after_a_crash',
     ],
+    "runs an example's task without the API key that PostgreSQL needs": [
+        'run/test_billing_agent.py::*',
+    ],
 }
 
 
