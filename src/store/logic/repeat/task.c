@@ -208,7 +208,8 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	r = content->ledger->rows->operation_get(content->ledger, replay.op, NULL, &record);
 	if (r < 0 || (r == 0 && !is_once && record_awaits_retry(&record)))
 		return r; /* the run waited for it, but it did not execute */
-			  /* The claim may only have waited while another user got the result. */
+
+	/* The claim may only have waited while another user got the result. */
 	is_others = is_once ? task_went_to_other_credential(content, replay.op) : false;
 	counts = is_others ? failure_of(is_others) : task_walk_counts(content, replay.op);
 	if (counts <= 0)

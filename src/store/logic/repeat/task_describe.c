@@ -110,6 +110,20 @@ static int count_hold(struct ledger *ledger, const struct store_command *command
 	return r;
 }
 
+/* A tool call with a key takes the result that it waited for, before its receipt can be passed. */
+static int reserve_joined(struct ledger *ledger, const struct store_command *command)
+{
+	const struct store_task *task = command->claim.repeat.task;
+	const struct task_run *run = &task->runs[TASK_OF_RUN];
+
+	if (command->claim.repeat.digests || !task->key || !run->is_exact ||
+	    command->claim.earlier.task.obstacle || command->record->state != STATE_COMPLETED)
+		return 0;
+	return task_mark(
+		ledger, run->run,
+		(struct task_mark){id_op(&command->record->id), ledger->now_ms, task->credential});
+}
+
 int task_describe(struct ledger *ledger, struct store_command *command)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
@@ -131,6 +145,7 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		earlier->task.obstacle =
 			deletion >= DELETION_POSSIBLE ? TASK_DELETED : TASK_REPLAYABLE;
 		r = deletion < 0 ? deletion : task_find_error(ledger, op, &earlier->task.obstacle);
+		r = r < 0 ? r : reserve_joined(ledger, command);
 	} else {
 		/* A replay to another run leaves the operation's own receipts as they were. */
 		r = task_read_delivery(ledger, repeat->task, op, &earlier->delivered_ms);
