@@ -389,7 +389,9 @@ void problem_budget_detail(enum problem problem, const struct store_rule_view *v
 	money_format(asked->minor_units, money_digits(asked->digits, str_from(asked->currency)),
 		     wanted);
 	if (problem == PROBLEM_BUDGET_UNKNOWN)
-		snprintf(out, size, "The request needs %s %s from a budget that was never opened.",
+		snprintf(out, size,
+			 "The request needs %s %s from a budget that was never opened in this "
+			 "account. Use the credential that opened it, or set accounts.from: key.",
 			 wanted, asked->currency);
 	else
 		snprintf(out, size, "%s %s of %s %s remains, and the request needs %s %s.", left,
