@@ -169,7 +169,10 @@ static void send_request(struct client *client)
 	if (write->route->header)
 		headers = text_of("%s%s", headers.at, write->route->header);
 	if (client->deleting && client->step->option[IN_VAIN]) {
-		send_head(client, "DELETE", write->route->name,
+		send_head(client, "DELETE",
+			  client->step->option[IN_VAIN] == 1
+				  ? write->route->name
+				  : text_of("labels/effect-%d", client->deleting->id).at,
 			  text_of("X-Keeps: effect-%d %s\r\n", client->deleting->id, body.at).at);
 		return;
 	}

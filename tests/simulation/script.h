@@ -61,11 +61,12 @@ enum option {
 	ONE_PERMIT, /* for a held rewording; 2: the job then returns to its first wording */
 
 	/* of a client with declared rules (see declared/declared.h) */
-	API_KEYS, /* of the first client: accounts come from the gateway's API keys */
-	RECORD,	  /* likewise: `undeclared: record` */
-	TOOLS,	  /* likewise, with API keys: an action is an MCP tool if it can be */
-	FORMAT,	  /* likewise: of request bodies (see declared/requests.c) */
-	SDK,	  /* it takes any 2xx for a success */
+	API_KEYS,  /* of the first client: accounts come from the gateway's API keys */
+	RECORD,	   /* likewise: `undeclared: record` */
+	TOOLS,	   /* likewise, with API keys: an action is an MCP tool if it can be */
+	FORMAT,	   /* likewise: of request bodies (see declared/requests.c) */
+	LONG_KEYS, /* likewise: keys differ only in their last letter, or its case */
+	SDK,	   /* it takes any 2xx for a success */
 	/* of its step */
 	AMOUNT,
 	NEGATIVE,
@@ -78,18 +79,19 @@ enum option {
 	NEW_KEY,
 	RETRY_OF, /* with a new key, it names the previous operation */
 	NEW_RUN,
-	REVISIT,    /* it sends the first request of this earlier step instead */
-	WAIT,	    /* with `Prefer: wait` */
-	FORBIDDEN,  /* the upstream returns 403; 2: it returns 200 with an error */
-	FAIL_EARLY, /* it returns an error at once, and executes the write later */
-	OUTAGE,	    /* it then refuses connections for this long */
+	REVISIT,	/* it sends the first request of this earlier step instead */
+	WAIT,		/* with `Prefer: wait` */
+	FORBIDDEN,	/* the upstream refuses it for good; the value selects the status */
+	LARGE_RESPONSE, /* too large to be stored */
+	FAIL_EARLY,	/* it returns an error at once, and executes the write later */
+	OUTAGE,		/* it then refuses connections for this long */
 	BAD_SEARCH,
 	/* after its attempt, from APPROVE to PEEK (see declared/interventions.c) */
 	APPROVE, /* by this person */
 	APPROVE_TOO,
 	DENY,
 	REVOKE,	    /* this person's API key */
-	NEW_POLICY, /* 1: stricter approvals; 2: another upstream URL */
+	NEW_POLICY, /* see enum reload */
 	CANCEL,
 	RESOLVE, /* 1: a write that did not happen may be retried */
 	RELEASE,
@@ -107,11 +109,11 @@ enum option {
 	GIVE_UP, /* after one attempt; only for an idempotent write */
 	RESTART, /* the task is killed this long after the step began, and starts again */
 	/* of a job's step */
-	USER,	  /* whose credential it has */
-	DELETE,	  /* the item that the step before it created */
-	IN_VAIN,  /* with DELETE: of the whole route, but the upstream keeps the item */
-	REDO,	  /* when the job has finished, the operator asks for this write once more */
-	ADDED,	  /* to the job when it has finished */
+	USER,	 /* whose credential it has */
+	DELETE,	 /* the item that the step before it created */
+	IN_VAIN, /* with DELETE: of the whole route, or 2: of a label with its ID; the item stays */
+	REDO,	 /* when the job has finished, the operator asks for this write once more */
+	ADDED,	 /* to the job when it has finished */
 	REFUSALS, /* the upstream first refuses it so often, and the job keeps trying */
 
 	/* of an attempt: the client */

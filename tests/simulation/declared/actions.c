@@ -14,6 +14,7 @@ static const struct declared_action actions[] = {
 	{{"enrol", GUARDED, "POST"}, .unique_ms = 9000, .new_unique_ms = 1000},
 	{{"admit", GUARDED, "POST"}, .unique_ms = 9000, .new_unique_ms = 1000, .has_outbox = true},
 	{{"clear", GUARDED, "POST"}, .unique_ms = 6000, .opens_budget = true, .is_job = true},
+	{{"capture", GUARDED, "POST"}, .reopens_budget = true},
 	{{"refund", GUARDED, "POST"}, .spends_budget = true},
 	{{"repay", GUARDED, "POST"}, .spends_budget = true, .allows_unknown_budget = true},
 	{{"rebate", GUARDED, "POST", .has_probe = true}, .spends_budget = true, .has_outbox = true},
@@ -80,8 +81,21 @@ static const char *approval_condition(enum approval_condition approval)
 	return text_of("[{field: shop, is: south}, %s{field: amount, over: %d, currency: EUR}, "
 		       "{field: shop, in: [east, west, yard]}, {field: shop, matches: '^vault'}]",
 		       approval == ON_FIRST_USE_OR_OVER ? "{first_use: agent}, " : "",
-		       declared.is_stricter ? NEW_THRESHOLD : THRESHOLD)
+		       declared.reload == MORE_APPROVALS ? NEW_THRESHOLD : THRESHOLD)
 		.at;
+}
+
+/* A reload changes one thing about each approval, so that no other change can hide it. */
+static const char *approval_change(enum approval_condition approval)
+{
+	bool has_threshold = approval == OVER_THRESHOLD || approval == ON_FIRST_USE_OR_OVER;
+
+	if (!declared.reload || declared.reload == OTHER_URL ||
+	    (declared.reload == MORE_APPROVALS && has_threshold))
+		return "";
+	if (!has_threshold)
+		return ", reversible: false";
+	return declared.reload == TWO_APPROVERS ? ", approvers: 2" : ", by: {roles: [operator]}";
 }
 
 /* A queued call loses its trace ID, so an argument outside the fingerprint numbers it. */
@@ -108,9 +122,11 @@ static const char *interface_of(const struct declared_action *action)
 		ADD(text, "unknown_when: [{at: /error, is: internal}]");
 	else if (!action->unique_ms && !action->lock && !action->spends_budget)
 		ADD(text, "errors: unknown");
-	if (action->opens_budget)
-		ADD(text, "opens_budget: {id: response%s/id, amount: amount, for: %dms}", result,
-		    BUDGET_MS);
+	if (!is_tool(action))
+		ADD(text, "max_response: %d", RESPONSE_MAX);
+	if (action->opens_budget || action->reopens_budget)
+		ADD(text, "opens_budget: {id: response%s/%s, amount: amount, for: %dms}", result,
+		    action->opens_budget ? "id" : "payment", BUDGET_MS);
 	if (action->is_job) {
 		ADD(text, "job: {state: /status, completed: [done], failed: [broken],");
 		ADD(text, "  every: 100ms, give_up: 1s}");
@@ -140,10 +156,11 @@ static const char *declaration_of(const struct declared_action *action)
 		    scope, action->queues ? "queue" : "refuse",
 		    is_tool(action) ? "" : ", fencing: X-Fence",
 		    action->has_version ? ", version: version" : "");
-	if (action->approval && (action->approval != AFTER_NEW_POLICY || declared.is_stricter))
-		ADD(text, "approval: {when: %s, expires: %dms, reversible: %s}",
+	if (action->approval &&
+	    (action->approval != AFTER_NEW_POLICY || declared.reload == MORE_APPROVALS))
+		ADD(text, "approval: {when: %s, expires: %dms%s}",
 		    approval_condition(action->approval), APPROVAL_MS,
-		    declared.is_stricter ? "false" : "true");
+		    approval_change(action->approval));
 	if (action->route.deduplicates)
 		ADD(text, "downstream_key: {header: Upstream-Key, for: %dms}", UPSTREAM_KEY_MS);
 	if (action->route.has_probe) {
@@ -159,25 +176,23 @@ static const char *declaration_of(const struct declared_action *action)
 const char *declared_configuration(void)
 {
 	const char *accounts = declared.is_project ? "project" : "credential";
-	struct str text =
-		text_of("threads: 2\n"
-			"without_token: generate\n"
-			"log: {level: warning}\n"
-			"audit: {checkpoint_interval: 1h}\n"
-			"outbox: {first_pause: 100ms, attempts: 4}\n"
-			"tokens: {max_wait: 1s, retention: %dms, tombstones: %dms}\n"
-			"upstreams: {default: {url: 'http://" UPSTREAM_HOST "%s', timeout: %dms}}\n"
-			"accounts: {from: %s}\n%s%s"
-			"actions:\n",
-			RETENTION_MS, TOMBSTONE_MS,
-			declared.policy_changed && !declared.is_stricter
-				? ":81', moved_from: 'http://" UPSTREAM_HOST
-				: "",
-			ACTION_TIMEOUT_MS, declared.has_api_keys ? "key" : accounts,
-			declared.records ? "undeclared: record\n" : "",
-			declared.has_tools ? "mcp_servers: {bank: {upstream: default}}\n"
-					     "mcp: {wait: 400ms, timeout: 300ms}\n"
-					   : "");
+	struct str text = text_of(
+		"threads: 2\n"
+		"without_token: generate\n"
+		"log: {level: warning}\n"
+		"audit: {checkpoint_interval: 1h}\n"
+		"outbox: {first_pause: 100ms, attempts: 4}\n"
+		"tokens: {max_wait: 1s, retention: %dms, tombstones: %dms}\n"
+		"upstreams: {default: {url: 'http://" UPSTREAM_HOST "%s', timeout: %dms}}\n"
+		"accounts: {from: %s}\n%s%s"
+		"actions:\n",
+		RETENTION_MS, TOMBSTONE_MS,
+		declared.reload == OTHER_URL ? ":81', moved_from: 'http://" UPSTREAM_HOST : "",
+		ACTION_TIMEOUT_MS, declared.has_api_keys ? "key" : accounts,
+		declared.records ? "undeclared: record\n" : "",
+		declared.has_tools ? "mcp_servers: {bank: {upstream: default}}\n"
+				     "mcp: {wait: 400ms, timeout: 300ms}\n"
+				   : "");
 
 	for (int i = 0; i < COUNT_OF(actions); i++) {
 		if (!actions[i].is_undeclared)

@@ -18,7 +18,8 @@ static const struct person {
 	{"olga", NULL, ROLE_OPERATOR},	       {"abel", NULL, ROLE_APPROVER},
 	{"alice", "account-0", ROLE_OPERATOR}, {"audrey", NULL, ROLE_AUDITOR},
 	{"oscar", "account-1", ROLE_OPERATOR}, {"anna", "account-0", ROLE_APPROVER},
-	{"adam", "account-0", ROLE_AGENT},
+	{"adam", "account-0", ROLE_AGENT},     {"alice", NULL, ROLE_OPERATOR},
+	{"olga", "account-0", ROLE_OPERATOR},
 };
 
 static struct approvers {
@@ -61,8 +62,10 @@ void approver_revoke(int person)
 
 static bool may_approve(const struct person *person, const struct sent *request)
 {
+	if (declared.has_api_keys && strcmp(person->name, request->client->name) == 0)
+		return false;
 	if (person->account &&
-	    (!declared.has_api_keys || strcmp(person->name, request->client->name) == 0 ||
+	    (!declared.has_api_keys ||
 	     number_after(str_from(person->account), "-") != request->client->account))
 		return false;
 	if (request->action->approval == ALWAYS_BY_ACCOUNT &&
@@ -97,8 +100,17 @@ static bool is_in_force(int64_t since, int64_t at)
 	return since && MAX(since, traps_active_until()) + IN_TRANSIT_MS * MS < at;
 }
 
+static bool must_follow(const struct sent *request, enum reload reload)
+{
+	return request->action->approval == OVER_THRESHOLD && declared.reload == reload &&
+	       is_in_force(declared.policy_changed, now());
+}
+
 static bool still_counts(const struct vote *vote)
 {
+	if (must_follow(vote->request, ONLY_OPERATORS) &&
+	    people[vote->person].role != ROLE_OPERATOR)
+		return false;
 	return is_valid(vote) && !is_in_force(approvers.revoked[vote->person], now()) &&
 	       !(vote->reviewed < declared.policy_changed &&
 		 is_in_force(declared.policy_changed, now()));
@@ -119,8 +131,8 @@ static bool is_known_agent(const struct sent *request)
 
 static bool needs_approval(const struct sent *request)
 {
-	bool is_stricter =
-		declared.is_stricter && is_in_force(declared.policy_changed, request->at);
+	bool is_stricter = declared.reload == MORE_APPROVALS &&
+			   is_in_force(declared.policy_changed, request->at);
 	int amount = request->part[PART_AMOUNT],
 	    threshold = is_stricter ? NEW_THRESHOLD : THRESHOLD;
 
@@ -142,6 +154,8 @@ static bool needs_approval(const struct sent *request)
 void check_approved(const struct sent *request)
 {
 	const char *first = NULL;
+	bool needs_two = request->action->approval == ALWAYS_BY_TWO_OPERATORS ||
+			 must_follow(request, TWO_APPROVERS);
 	bool has_second = false;
 
 	if (!needs_approval(request))
@@ -152,7 +166,7 @@ void check_approved(const struct sent *request)
 		first = first ? first : people[vote->person].name;
 		has_second |= strcmp(first, people[vote->person].name) != 0;
 	}
-	if (!first || (request->action->approval == ALWAYS_BY_TWO_OPERATORS && !has_second))
+	if (!first || (needs_two && !has_second))
 		violate(unapproved, text_of("#%d lacks an approval", request->number));
 	count(has_second ? "rule: sent with two approvals" : "rule: sent with one approval");
 }
@@ -162,7 +176,7 @@ void check_review(const struct sent *request, struct str shown)
 	const int *part = request->part;
 	const struct str expected[] = {
 		text_of("wording-%d", part[PART_MEMO]),
-		text_of("%.2f %s", part[PART_AMOUNT] / 100.0, part[PART_CURRENCY] ? "USD" : "EUR"),
+		text_of("%.2f %s", part[PART_AMOUNT] / 100.0, part[PART_CURRENCY] ? "EGP" : "EUR"),
 		/* A tool call has none of these. */
 		text_of("\"%s\"", request->target.at),
 		text_of("\"r%d\"", part[PART_REGION]),

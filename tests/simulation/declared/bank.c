@@ -46,16 +46,23 @@ static void send_status(const struct call *call, int status, const char *headers
 		upstream_send(call->socket, status, headers, body);
 }
 
-/* `choice` selects a status that leaves the outcome open. */
+static bool has_rules(const struct declared_action *action)
+{
+	return action->unique_ms || action->lock || action->spends_budget || action->has_outbox;
+}
+
+/* `choice` selects a status that leaves the outcome open. Some do so only with a declaration. */
 static void send_error(const struct call *call, int choice)
 {
-	static const int statuses[] = {408, 500, 502, 503, 504, 422};
-	int status = statuses[choice % COUNT_OF(statuses)];
+	enum { WITH_ACTION = 5, WITH_RULES = 10 };
+	static const int statuses[ERROR_CHOICES] = {408, 500, 502, 503, 504, 422, 509,
+						    512, 524, 599, 302, 499, 507, 508};
+	const struct declared_action *action = call->request->action;
+	int index = choice % ERROR_CHOICES, status = statuses[index];
 
-	/* Only a declaration makes the others inconclusive. */
-	if (call->request->action->is_undeclared && (status == 422 || declared.has_tools))
+	if ((action->is_undeclared && (index == WITH_ACTION || declared.has_tools)) ||
+	    (index >= WITH_RULES && !has_rules(action)))
 		status = 502;
-
 	trace("upstream", "returns %d for #%d", status, call->request->number);
 	send_status(call, status, "", status == 422 ? "{\"error\":\"internal\"}" : "{}");
 }
@@ -66,6 +73,8 @@ static void respond(const struct call *call, struct sent *effect, const char *he
 
 	if (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE]) {
 		trace("upstream", "drops the connection of #%d", call->request->number);
+		if (fault[LOSE_REQUEST] + fault[LOSE_RESPONSE] > 1)
+			socket_write(call->socket, STR("HTTP/1.1 20"));
 		socket_close(call->socket);
 	} else if (fault[FAIL_BEFORE] || fault[FAIL_AFTER]) {
 		send_error(call, fault[FAIL_BEFORE] + fault[FAIL_AFTER]);
@@ -73,7 +82,13 @@ static void respond(const struct call *call, struct sent *effect, const char *he
 		count("upstream: executes after the gateway has left");
 	} else {
 		bank_reveal(effect);
-		send_status(call, 201, headers, json_of(effect));
+		effect->has_large_response |= fault[LARGE_RESPONSE];
+		send_status(call, 201, headers,
+			    text_of("%s%*s", json_of(effect),
+				    fault[LARGE_RESPONSE] && !is_tool(effect->action) ? RESPONSE_MAX
+										      : 0,
+				    "")
+				    .at);
 	}
 }
 
@@ -147,17 +162,29 @@ static const int *faults_of(const struct sent *request)
 	return (line->level == LEVEL_ATTEMPT ? line : &no_faults)->option;
 }
 
+/* An upstream that has a write under the key does not declare that write failed. */
+static void refuse(const struct call *call, bool knows_key)
+{
+	static const int for_now[REFUSAL_CHOICES] = {429, 429, 429, 429, 401, 421, 425};
+	static const int for_good[REFUSAL_CHOICES] = {403, 200, 400, 404, 410, 307, 501};
+	const struct declared_action *action = call->request->action;
+	bool is_final = !call->fault[RATE_LIMIT];
+	int choice = (call->fault[is_final ? FORBIDDEN : RATE_LIMIT] - 1) % REFUSAL_CHOICES;
+	int status = (is_final ? for_good : for_now)[choice];
+
+	if (knows_key || action->is_undeclared || (is_tool(action) && status != 200))
+		status = is_final ? 403 : 429;
+	trace("upstream", "refuses #%d with %d", call->request->number, status);
+	send_status(call, status, "", status == 200 ? "{\"error\":\"declined\"}" : "{}");
+}
+
 static void begin_write(struct call *call)
 {
 	struct sent *request = call->request, *holder = holder_of_key(request);
 	const int *fault = call->fault;
 
 	if (fault[RATE_LIMIT] || fault[FORBIDDEN]) {
-		trace("upstream", "refuses #%d", request->number);
-		if (fault[FORBIDDEN] == 2 && !request->action->is_undeclared && !holder)
-			send_status(call, 200, "", "{\"error\":\"declined\"}");
-		else
-			send_status(call, fault[RATE_LIMIT] ? 429 : 403, "", "{}");
+		refuse(call, holder);
 	} else if (holder && holder->in_progress) {
 		upstream_send(call->socket, 409, "", "{}");
 	} else if (holder) {

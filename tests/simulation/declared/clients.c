@@ -64,6 +64,14 @@ static int owner_of(const struct client *client)
 	return client->account * TOKEN_COUNT + (declared.has_api_keys ? 0 : client->token);
 }
 
+/* Where each credential is an account, only a random key is recognised after a renewal. */
+static struct str key_of(int number)
+{
+	if (!declared.has_api_keys || !world.script->lines->option[LONG_KEYS])
+		return key_numbered(number);
+	return text_of("order-%0200d%c", number / 52, (number % 2 ? 'A' : 'a') + number % 52 / 2);
+}
+
 static void begin_step(void *argument)
 {
 	struct sender *sender = argument;
@@ -81,12 +89,12 @@ static void begin_step(void *argument)
 		.owner = owner_of(client),
 		.key = option[KEYLESS]
 			       ? STR("")
-			       : key_numbered(option[SHARED_KEY] ? 0 : step_number(client->step))};
-	if (option[NEGATIVE] && !next->action->opens_budget)
+			       : key_of(option[SHARED_KEY] ? 0 : step_number(client->step))};
+	if (option[NEGATIVE] && !next->action->opens_budget && !next->action->reopens_budget)
 		next->part[PART_AMOUNT] *= -1;
 	if (next->action->has_version)
 		next->part[PART_VERSION] = bank_version(next) + (option[ITEM] == 1);
-	if (next->action->spends_budget)
+	if (next->action->spends_budget || next->action->reopens_budget)
 		next->part[PART_PAYMENT] = newest_payment();
 	sender->steps[sender->step_count++] = *next;
 	client->attempt = client->step + 1;
@@ -173,7 +181,7 @@ static void change_course(struct sender *sender, const int *option)
 
 	next->part[PART_MEMO] += option[REWORD] ? 2 : 0;
 	if ((option[REWORD] || option[NEW_KEY]) && next->key.len) {
-		next->key = key_numbered(step_number(client->attempt));
+		next->key = key_of(step_number(client->attempt));
 		next->retry_of = option[RETRY_OF] && sender->latest && !is_tool(next->action)
 					 ? sender->latest->operation
 					 : STR("");
@@ -233,8 +241,9 @@ static void send_attempt(void *argument)
 	rest = sent_compose(request);
 	sender->latest = request;
 	inject_faults(sender, attempt->option);
-	trace(client->name, "sends #%d with key '%.4s': %s %s", request->number, request->key.at,
-	      request->target.at, sent_json(request).at);
+	trace(client->name, "sends #%d with key '%.4s': %s %s", request->number,
+	      request->key.at + (request->key.len ? request->key.len - 4 : 0), request->target.at,
+	      sent_json(request).at);
 	client->connection =
 		send_message(client,
 			     text_of("%s %s", request->method,

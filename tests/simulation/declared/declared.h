@@ -21,7 +21,7 @@ enum {
 	BUDGET_MS = 10000,
 };
 enum { THRESHOLD = 50, NEW_THRESHOLD = 10 }; /* of an approval, before and after NEW_POLICY */
-enum { SHOP_COUNT = 10, TOKEN_COUNT = 3, PERSON_COUNT = 9 };
+enum { SHOP_COUNT = 10, TOKEN_COUNT = 3, PERSON_COUNT = 11, RESPONSE_MAX = 1024 };
 
 enum approval_condition {
 	NO_APPROVAL,
@@ -33,6 +33,9 @@ enum approval_condition {
 	AFTER_NEW_POLICY,
 };
 
+/* What NEW_POLICY changes, besides `new_unique_ms`. */
+enum reload { NO_RELOAD, MORE_APPROVALS, OTHER_URL, TWO_APPROVERS, ONLY_OPERATORS };
+
 struct declared_action {
 	struct endpoint route;
 	bool is_undeclared, has_outbox;
@@ -41,7 +44,8 @@ struct declared_action {
 	bool is_global;	   /* its business key or lock */
 	int new_unique_ms; /* after NEW_POLICY, which also makes it global; or 0 */
 	bool opens_budget, spends_budget, allows_unknown_budget;
-	const char *lock; /* a resource type, of which each shop has one; or NULL */
+	bool reopens_budget; /* its response has the ID of an earlier payment */
+	const char *lock;    /* a resource type, of which each shop has one; or NULL */
 	bool queues, has_version;
 	enum approval_condition approval;
 };
@@ -80,6 +84,7 @@ struct sent {
 	/* at the upstream */
 	int arrivals, in_progress, fence;
 	struct str upstream_key;
+	bool has_large_response;
 	int64_t arrived; /* first */
 	int64_t executed, searchable, undone;
 	int64_t revealed; /* when the gateway could first know that it has executed */
@@ -99,7 +104,7 @@ extern struct declared_world {
 	int request_count;
 	bool has_api_keys, has_tools, is_project, records;
 	int64_t policy_changed, outage_until;
-	bool is_stricter;     /* since then; otherwise the upstream has moved */
+	enum reload reload;
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
 	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
 } declared;
@@ -161,6 +166,8 @@ bool tools_answer_handshake(struct socket *socket, struct str body);
 void tools_respond(struct socket *socket, struct str call, int status, const char *body);
 
 /* bank.c, the upstream */
+
+enum { ERROR_CHOICES = 14, REFUSAL_CHOICES = 7 }; /* of the status */
 
 bool bank_accept(struct socket *socket);
 void bank_reveal(struct sent *effect);

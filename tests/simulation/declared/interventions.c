@@ -234,12 +234,12 @@ static void ask_as_client(struct intervention *intervention, struct client *clie
 	declared_ask(client, method_and_path, on_response, intervention);
 }
 
-static void change_policy(bool is_stricter)
+static void change_policy(enum reload reload)
 {
 	if (declared.policy_changed)
 		return;
-	trace("operator", "changes the %s", is_stricter ? "rules" : "upstream's URL");
-	declared.is_stricter = is_stricter;
+	trace("operator", "changes the %s", reload == OTHER_URL ? "upstream's URL" : "rules");
+	declared.reload = reload;
 	declared.policy_changed = now();
 	gateway_reload(declared_configuration());
 }
@@ -256,7 +256,7 @@ static void begin(void *argument)
 	else if (intervention->kind == REVOKE)
 		approver_revoke((cause->attempt->option[REVOKE] - 1) % PERSON_COUNT);
 	else if (intervention->kind == NEW_POLICY)
-		change_policy(cause->attempt->option[NEW_POLICY] == 1 || !cause->action->approval);
+		change_policy((enum reload)cause->attempt->option[NEW_POLICY]);
 	else if (intervention->kind == UNDO)
 		ask_as_client(intervention, cause->client,
 			      text_of("DELETE %.*s/effect-%d", (int)str_find(cause->target, '?'),

@@ -262,7 +262,7 @@ static void check_retained(const struct sent *request, int status)
 		if (each->acknowledged && each->acknowledged < request->at && status != 503 &&
 		    has_same_key(each, request) && has_same_content(each, request) &&
 		    key_taken(each) && is_retained(each) && !each->has_freed_key &&
-		    request->result != each)
+		    !each->has_large_response && request->result != each)
 			violate(lost, text_of("the result of #%d is due", each->number));
 	}
 }

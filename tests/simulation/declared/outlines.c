@@ -25,6 +25,9 @@ static const struct {
 	 "attempt latency=100 crash=300 backoff=200; attempt backoff=0|2000 new_key=0|1"},
 	{"client http; step send|pay|post; attempt skip=1 failed_commit|failed_commit=2 "
 	 "backoff=50"},
+	/* Each status that leaves the outcome open. */
+	{"client http; step pay; attempt fail_after=1|2|3|4|5; step pay item; "
+	 "attempt fail_after=6|7|8|9; step pay item=2; attempt fail_after=10|11|12|13|14"},
 	/* A resolution arrives late or twice. */
 	{"client http; step send|mail|pay|revert; "
 	 "attempt lose_request resolve command_again=300 backoff=100 wait; "
@@ -78,6 +81,8 @@ static const struct {
 	 "attempt backoff=6000; attempt reword"},
 	{"client http; step pay|bill; attempt rate_limit|forbidden|free_key backoff=20; "
 	 "attempt reword lose_response=0|1 backoff=0|6000; attempt revisit; attempt reword"},
+	{"client http; step pay|order|ship; attempt forbidden|latency backoff=1000|2100; "
+	 "attempt new_key backoff=1500|3500|5000; attempt reword"},
 	/* A refund ends in each way, and others ask for the rest. */
 	{"client http; step pay|charge|clear amount=100; "
 	 "step refund|rebate|repay amount=60 pause=400; "
@@ -91,6 +96,8 @@ static const struct {
 	 "attempt lose_response|forbidden|latency resolve backoff=50; "
 	 "step refund|repay amount=60; attempt; attempt revisit backoff=0|5000|11000; "
 	 "step refund|repay amount=60 item"},
+	{"client http; step pay amount=100; step refund amount=60; step capture amount=100; "
+	 "attempt backoff=0|5000; step refund amount=60 item"},
 	/* A lock is released by force, and its former holder ends or is resent. */
 	{"client http; step revert|scale; "
 	 "attempt lose_response|lose_request release resolve=0|1|2 hesitate=100 backoff=200|1500; "
@@ -122,14 +129,17 @@ static const struct {
 	 "attempt approve approve_too=0|2 "
 	 "wrong_fingerprint|deny|cancel|clock_forward=1500|latency hesitate=30|2010|2400; "
 	 "attempt change=1|3|7 new_key=0|1 backoff=100"},
+	{"client http api_keys; step grant|promote; attempt approve=1|10|11 approve_too=3|10|11"},
 	/* The policy changes or an approver is revoked: during a review, after a vote, in the
-	   queue. */
+		   queue. */
 	{"client http; step promote|wire amount=60; "
 	 "attempt approve hesitate=0|0|90 new_policy|new_policy=2|revoke backoff=100; "
 	 "attempt approve=2 backoff=100; attempt approve=2 backoff=100"},
 	{"client http; step revert; attempt latency=250; client http; step promote pause=10; "
 	 "attempt approve approve_too=2 hesitate=0|5 new_policy|new_policy=2|revoke|revoke=2 "
 	 "backoff=600"},
+	{"client http; step wire amount=60; attempt new_policy=1|3|4 approve=0|4 hesitate=90 "
+	 "backoff=150; attempt approve=4 backoff=100"},
 	/* An approved or unchecked write is not sent, and is then retried. */
 	{"client http; step wire|withdraw|export amount=25|60; "
 	 "attempt approve rate_limit|lose_request|forbidden new_policy=0|1 backoff=150; "

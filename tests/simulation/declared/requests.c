@@ -27,7 +27,7 @@ void sent_change(struct sent *request, enum part part)
 }
 
 #define FIELDS(part)                                                                               \
-	(part)[PART_AMOUNT], (part)[PART_CURRENCY] ? "USD" : "EUR", (part)[PART_ITEM],             \
+	(part)[PART_AMOUNT], (part)[PART_CURRENCY] ? "EGP" : "EUR", (part)[PART_ITEM],             \
 		(part)[PART_VERSION], (part)[PART_PAYMENT], (part)[PART_SKU], (part)[PART_MEMO]
 
 struct str sent_json(const struct sent *request)

@@ -68,18 +68,29 @@ static const struct sent *payment_of(const struct sent *refund)
 	return number ? &declared.requests[number - 1] : NULL;
 }
 
-/* With `if_unknown: allow`, a refund counts only while the gateway knows its payment. */
+/* Has the gateway known the payment's budget ever since the first such request? */
+static bool has_known_budget(const struct sent *request)
+{
+	const struct sent *payment = payment_of(request), *first = declared.requests;
+
+	while (!has_same_content(first, request))
+		first++;
+	return payment && is_tool(payment->action) == is_tool(request->action) &&
+	       payment->owner == request->owner && !payment->part[PART_TENANT] &&
+	       !payment->has_large_response && payment->acknowledged &&
+	       payment->acknowledged < first->at && !may_have_passed(payment->at, BUDGET_MS);
+}
+
+/* Without a budget, `if_unknown: allow` sends a refund, and a capture opens a new one. */
 static bool must_count(const struct sent *refund)
 {
-	const struct sent *payment = payment_of(refund), *first = declared.requests;
-
-	while (!has_same_content(first, refund))
-		first++;
-	return !refund->action->allows_unknown_budget ||
-	       (payment && is_tool(payment->action) == is_tool(refund->action) &&
-		payment->owner == refund->owner && !payment->part[PART_TENANT] &&
-		payment->acknowledged && payment->acknowledged < first->at &&
-		!may_have_passed(payment->at, BUDGET_MS));
+	for_each_sent (each) {
+		if (each->action->reopens_budget && each->executed &&
+		    payment_of(each) == payment_of(refund) && !has_known_budget(each))
+			return false;
+	}
+	return refund->action->spends_budget &&
+	       (!refund->action->allows_unknown_budget || has_known_budget(refund));
 }
 
 static int amount_of(const struct sent *refund)
@@ -120,7 +131,7 @@ void check_rule_effect(const struct sent *request)
 {
 	check_business_key(request);
 	check_queue_order(request);
-	if (request->action->spends_budget && must_count(request))
+	if (must_count(request))
 		check_budget(request);
 	if (request->action->has_version && request->part[PART_VERSION] != bank_version(request))
 		violate(disorder, text_of("the version is %d", bank_version(request)));
@@ -172,7 +183,7 @@ void check_rule_refusal(const struct sent *request)
 	}
 	if (str_equal(request->problem, STR("lock-held")) && !may_be_locked)
 		violate(needless, STR("the lock is free"));
-	if (str_equal(request->problem, STR("budget-exceeded")) && payment_of(request) &&
-	    reserved <= payment_of(request)->part[PART_AMOUNT])
+	if (str_equal(request->problem, STR("budget-exceeded")) && must_count(request) &&
+	    payment_of(request) && reserved <= payment_of(request)->part[PART_AMOUNT])
 		violate(needless, STR("the budget has enough left"));
 }

@@ -106,7 +106,7 @@ static void add_special_row(struct job_generator *generator, const struct line *
 		struct line *step = add_step(generator, row);
 
 		step->option[DELETE] = 1;
-		step->option[IN_VAIN] = theme == NO_OPERATOR;
+		step->option[IN_VAIN] = theme == NO_OPERATOR ? 1 + one_in(generator, 2) : 0;
 		step->option[KEY] = 0;
 	}
 	if (theme == IDENTICAL_ROWS)

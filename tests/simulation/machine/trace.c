@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { SCRATCH_SIZE = 32 * 1024 * 1024, ALIGNMENT = 16, TEXT_MAX = 16 * 1024 };
+enum { SCRATCH_SIZE = 32 * 1024 * 1024, ALIGNMENT = 16, TEXT_MAX = 32 * 1024 };
 
 static _Alignas(ALIGNMENT) char memory[SCRATCH_SIZE];
 static size_t used;
