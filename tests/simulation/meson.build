@@ -6,7 +6,7 @@ simulated_symbols = [
   'fcntl64', 'server_listen', 'connect_start', 'janitor_start',
   'committer_start', 'store_submit', 'gate_ask_now', 'store_open_sqlite', 'store_owner_confirm',
   'sqlite3_open_v2', 'sqlite3_exec', 'sqlite3_prepare_v2', 'sqlite3_prepare_v3',
-  'sqlite3_finalize', 'settings_load', 'settings_free',
+  'sqlite3_finalize', 'settings_load', 'settings_free', 'index_write',
 ]
 
 simulate = executable('simulate',

@@ -51,6 +51,7 @@ static const struct {
 	[TOOLS] = {"tools", LEVEL_CLIENT},
 	[FORMAT] = {"format", LEVEL_CLIENT},
 	[LONG_KEYS] = {"long_keys", LEVEL_CLIENT},
+	[INDEX_RUN] = {"index_run", LEVEL_CLIENT},
 	[SDK] = {"sdk", LEVEL_CLIENT},
 	[AMOUNT] = {"amount", LEVEL_STEP},
 	[NEGATIVE] = {"negative", LEVEL_STEP},

@@ -66,6 +66,7 @@ enum option {
 	TOOLS,	   /* likewise, with API keys: an action is an MCP tool if it can be */
 	FORMAT,	   /* likewise: of request bodies (see declared/requests.c) */
 	LONG_KEYS, /* likewise: keys differ only in their last letter, or its case */
+	INDEX_RUN, /* likewise: SQLite's index leaves memory after so many entries */
 	SDK,	   /* it takes any 2xx for a success */
 	/* of its step */
 	AMOUNT,

@@ -228,6 +228,9 @@ static void on_request(void *socket)
 	struct str request = http_take(socket), target = str_after(request, STR(" /"));
 
 	target.len = str_find(target, ' ');
+	if (str_starts_with(request, STR("DELETE /labels/"))) /* served like its item's route */
+		request = text_of("DELETE /%s%.*s", effect_next_in(&target)->write->route->name,
+				  STR_ARG(str_after(request, STR("/labels"))));
 	if (str_starts_with(request, STR("GET /notes")))
 		answer_scan(socket, number_after(request, "Bearer account-"));
 	else if (str_starts_with(request, STR("GET ")))

@@ -37,6 +37,7 @@ static const struct declared_action actions[] = {
 	{{"withdraw", GUARDED, "POST", .has_probe = true}, .approval = OVER_THRESHOLD},
 	{{"sign", GUARDED, "POST"}, .approval = ALWAYS_BY_ACCOUNT},
 	{{"grant", GUARDED, "POST"}, .approval = ON_FIRST_USE},
+	{{"enlist", GUARDED, "POST"}, .approval = ON_FIRST_USE_BY_TWO},
 	{{"invite", GUARDED, "POST"}, .approval = ON_FIRST_USE_OR_OVER},
 	{{"export", GUARDED, "POST"}, .approval = AFTER_NEW_POLICY},
 	{{"publish", GUARDED, "POST"}, .approval = AFTER_NEW_POLICY, .has_outbox = true},
@@ -76,6 +77,8 @@ static const char *approval_condition(enum approval_condition approval)
 		return "always";
 	if (approval == ON_FIRST_USE)
 		return "[{first_use: agent}]";
+	if (approval == ON_FIRST_USE_BY_TWO)
+		return "[{first_use: agent}], approvers: 2";
 	if (approval == ALWAYS_BY_ACCOUNT)
 		return "always, by: {accounts: [account, account-1, account-00]}";
 	return text_of("[{field: shop, is: south}, %s{field: amount, over: %d, currency: EUR}, "

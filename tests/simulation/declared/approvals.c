@@ -116,14 +116,35 @@ static bool still_counts(const struct vote *vote)
 		 is_in_force(declared.policy_changed, now()));
 }
 
+static int approvers_needed(const struct sent *request)
+{
+	enum approval_condition approval = request->action->approval;
+
+	return 1 + (approval == ALWAYS_BY_TWO_OPERATORS || approval == ON_FIRST_USE_BY_TWO ||
+		    must_follow(request, TWO_APPROVERS));
+}
+
+/* Counts different people, up to two. */
+static int count_approvers(const struct sent *request, bool (*counts)(const struct vote *))
+{
+	const char *first = NULL;
+
+	for (const struct vote *vote = approvers.votes; vote; vote = vote->next) {
+		if (vote->request != request || !counts(vote))
+			continue;
+		if (first && strcmp(first, people[vote->person].name) != 0)
+			return 2;
+		first = people[vote->person].name;
+	}
+	return first != NULL;
+}
+
 static bool is_known_agent(const struct sent *request)
 {
-	for (const struct vote *vote = approvers.votes; vote; vote = vote->next) {
-		const struct sent *approved = vote->request;
-
-		if (is_valid(vote) && approved->action == request->action &&
-		    approved->owner == request->owner &&
-		    (approved->client == request->client || !declared.has_api_keys))
+	for_each_sent (each) {
+		if (each->action == request->action && each->owner == request->owner &&
+		    (each->client == request->client || !declared.has_api_keys) &&
+		    count_approvers(each, is_valid) >= approvers_needed(each))
 			return true;
 	}
 	return false;
@@ -138,7 +159,8 @@ static bool needs_approval(const struct sent *request)
 
 	if (str_equal(request->state, STR("awaiting_approval")))
 		return true;
-	if (request->action->approval == ON_FIRST_USE)
+	if (request->action->approval == ON_FIRST_USE ||
+	    request->action->approval == ON_FIRST_USE_BY_TWO)
 		return !is_known_agent(request);
 	if (request->action->approval == ON_FIRST_USE_OR_OVER && !is_known_agent(request))
 		return true;
@@ -153,22 +175,13 @@ static bool needs_approval(const struct sent *request)
 
 void check_approved(const struct sent *request)
 {
-	const char *first = NULL;
-	bool needs_two = request->action->approval == ALWAYS_BY_TWO_OPERATORS ||
-			 must_follow(request, TWO_APPROVERS);
-	bool has_second = false;
+	int given = count_approvers(request, still_counts);
 
 	if (!needs_approval(request))
 		return;
-	for (const struct vote *vote = approvers.votes; vote; vote = vote->next) {
-		if (vote->request != request || !still_counts(vote))
-			continue;
-		first = first ? first : people[vote->person].name;
-		has_second |= strcmp(first, people[vote->person].name) != 0;
-	}
-	if (!first || (needs_two && !has_second))
+	if (given < approvers_needed(request))
 		violate(unapproved, text_of("#%d lacks an approval", request->number));
-	count(has_second ? "rule: sent with two approvals" : "rule: sent with one approval");
+	count(given > 1 ? "rule: sent with two approvals" : "rule: sent with one approval");
 }
 
 void check_review(const struct sent *request, struct str shown)

@@ -51,7 +51,7 @@ static const struct theme {
 	/* approvals */
 	{{"wire", "withdraw", "promote", "sign"}, {CHANGE, WRONG_FINGERPRINT, DENY, HESITATE}},
 	{{"promote", "promote", "promote", "withdraw"}, {NEW_POLICY, REVOKE, RATE_LIMIT}},
-	{{"grant", "invite", "invite", "withdraw"}, {NEW_KEY, DENY, REWORD}},
+	{{"grant", "invite", "enlist", "withdraw"}, {NEW_KEY, DENY, REWORD}},
 	{{"export", "export", "publish", "wire"}, {NEW_POLICY, RATE_LIMIT}},
 };
 
@@ -68,6 +68,7 @@ static const struct frequency {
 	{TOOLS, LEVEL_CLIENT, 30, 100},
 	{FORMAT, LEVEL_CLIENT, 35, 100, FORMAT_MULTIPART},
 	{LONG_KEYS, LEVEL_CLIENT, 25, 100},
+	{INDEX_RUN, LEVEL_CLIENT, 4, 100, 6},
 	{SDK, LEVEL_CLIENT, 25, 70},
 	{TASK, LEVEL_CLIENT, 50, 100},
 	{ITEM, LEVEL_STEP, 50, 40, 2},

@@ -152,6 +152,8 @@ static void resolve(struct intervention *intervention, struct str operation)
 					  ? "{\\\"content\\\":[],\\\"structuredContent\\\":"
 					  : "",
 				  effect->number, is_tool(effect->action) ? "}" : "");
+	if (effect && is_tool(effect->action)) /* its budget's ID is not read from the response */
+		verdict = text_of("%s,\"reference\":\"effect-%d\"", verdict.at, effect->number);
 	command(intervention, "operations", "resolve",
 		text_of(",\"epoch\":%d,\"happened\":%s", number_after(operation, "\"epoch\":"),
 			verdict.at));

@@ -103,6 +103,8 @@ static const struct {
 	 "attempt lose_response|lose_request release resolve=0|1|2 hesitate=100 backoff=200|1500; "
 	 "client http same_account; step revert item pause=50; attempt latency=10|250|900; "
 	 "client http; step revert|deploy item=2 pause=150"},
+	{"client http; step scale; attempt lose_request|fail_before release backoff=3000; "
+	 "client http; step revert item pause=20|50"},
 	/* Writes wait for a lock, or come back to one that another has taken. */
 	{"client http; step deploy|revert|roll|promote; "
 	 "attempt rate_limit|latency=900|lose_request approve approve_too=2 hesitate=100 "
@@ -113,6 +115,8 @@ static const struct {
 	 "backoff=0|150; step migrate item=0|1; step configure|migrate pause=700|5000|9000"},
 	{"client http; step configure|revert; attempt backoff=0|5000|8000 crash=0|45000; "
 	 "attempt new_key; step * item=2"},
+	{"client http; step migrate; attempt latency=100 timeout=20 fail_before resolve=2; "
+	 "step migrate item; attempt backoff=800"},
 	/* Each condition of an approval, also for an agent that is known. */
 	{"client http; step invite amount=5; attempt approve backoff=50; "
 	 "step invite|wire amount=5 shop=2|3|6|7|8|9; step invite|wire amount=5 negative item; "

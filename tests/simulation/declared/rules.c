@@ -150,7 +150,12 @@ void check_lock(const struct sent *request, int fence)
 		/* A resend can already be on its way when an operator releases its lock. */
 		if (each->in_progress && !each->has_freed_lock)
 			violate(overlap, text_of("#%d is in progress", each->number));
-		else if (fence && each != request && each->fence >= fence)
+		else if (request->arrivals && request->has_freed_lock &&
+			 each->fence > request->fence && fence > each->fence)
+			violate(disorder,
+				text_of("it is resent after #%d took its lock", each->number));
+		else if (fence && !request->has_freed_lock && each != request &&
+			 each->fence >= fence)
 			violate(disorder, text_of("its fencing token is %d, but #%d had %d", fence,
 						  each->number, each->fence));
 	}

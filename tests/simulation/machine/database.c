@@ -9,6 +9,7 @@
 
 #include "store/owner.h"
 #include "store/postgres/postgres.h"
+#include "store/sqlite/ledger.h"
 
 #include <libpq-fe.h>
 #include <sqlite3.h>
@@ -92,6 +93,19 @@ int __wrap_store_open_sqlite(const char *path, const struct store_options *optio
 WRAPPED(store_owner_confirm);
 void __wrap_store_owner_confirm(const struct store_owner *owner)
 {
+}
+
+static size_t index_entries;
+
+void database_limit_index(size_t entries)
+{
+	index_entries = entries;
+}
+
+WRAPPED(index_write);
+int __wrap_index_write(struct sqlite_ledger *ledger, size_t run_size)
+{
+	return __real_index_write(ledger, index_entries ? index_entries : run_size);
 }
 
 void database_use_postgres(const char *url)

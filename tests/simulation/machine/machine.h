@@ -118,6 +118,8 @@ void settings_crash(void);
 void database_use_postgres(const char *url);
 void database_save(void);
 void database_restore(void);
+/* Makes a few rows pass through every level of the index. 0: the usual size. */
+void database_limit_index(size_t entries);
 
 /* store.c */
 
