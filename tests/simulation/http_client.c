@@ -152,6 +152,24 @@ static struct str body_of(const struct client *client, struct str key)
 	return text_of("{\"item\":%d}", write->item);
 }
 
+static const char *similar_target(const struct client *client)
+{
+	const char *own = route_target(client->write->route);
+	int id = client->deleting->id;
+	const struct str targets[] = {
+		str_from(own),
+		text_of("labels/effect-%d", id),
+		text_of("sales/8/refunds/effect-%d", id),
+		text_of("%s/effect-%d0", own, id),
+		text_of("%s?id=effect-%d0", own, id),
+		text_of("%s/effect-%d/flags", own, id),
+		text_of("%.*s", (int)strlen(own) - 1, own),
+		text_of("sales/70"),
+	};
+
+	return targets[(client->step->option[IN_VAIN] - 1) % COUNT_OF(targets)].at;
+}
+
 static void send_request(struct client *client)
 {
 	const struct write *write = client->write;
@@ -169,10 +187,7 @@ static void send_request(struct client *client)
 	if (write->route->header)
 		headers = text_of("%s%s", headers.at, write->route->header);
 	if (client->deleting && client->step->option[IN_VAIN]) {
-		send_head(client, "DELETE",
-			  client->step->option[IN_VAIN] == 1
-				  ? write->route->name
-				  : text_of("labels/effect-%d", client->deleting->id).at,
+		send_head(client, "DELETE", similar_target(client),
 			  text_of("X-Keeps: effect-%d %s\r\n", client->deleting->id, body.at).at);
 		return;
 	}

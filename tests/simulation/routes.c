@@ -24,6 +24,8 @@ const struct endpoint routes[] = {
 	{"state", IDEMPOTENT, "POST", .has_pattern = true},
 	{"transfers", GUARDED, "POST", .is_named = true}, /* --only overrides its action */
 	{"create_page", GUARDED},
+	{"tokens", GUARDED, "POST", .status = 200, .has_pattern = true},
+	{"sessions", REPEATABLE, "POST"},
 	{"refunds", REPEATABLE, "POST", .target = REFUNDS},
 	{"other_path", REPEATABLE, "POST", .target = "sales/8/refunds"},
 	{"other_query", REPEATABLE, "POST", .target = REFUNDS "?reason=late"},

@@ -52,6 +52,7 @@ static const struct {
 	[FORMAT] = {"format", LEVEL_CLIENT},
 	[LONG_KEYS] = {"long_keys", LEVEL_CLIENT},
 	[INDEX_RUN] = {"index_run", LEVEL_CLIENT},
+	[EXTRAS] = {"extras", LEVEL_CLIENT},
 	[SDK] = {"sdk", LEVEL_CLIENT},
 	[AMOUNT] = {"amount", LEVEL_STEP},
 	[NEGATIVE] = {"negative", LEVEL_STEP},
@@ -312,9 +313,32 @@ void script_read(const char *path, struct script *out)
 	read_file(fopen(path, "r"), path, out);
 }
 
-void script_read_text(struct str text, struct script *out)
+static struct str choose(struct str word, uint64_t *state)
 {
-	read_file(fmemopen((void *)(uintptr_t)text.at, text.len, "r"), text.at, out);
+	struct str rest = word, choice, chosen = word;
+
+	for (int seen = 1; str_split(&rest, '|', &choice); seen++)
+		chosen = random_below(state, seen) ? chosen : choice;
+	if (str_span(chosen, "0123456789"))
+		return text_of("%.*s=%.*s", (int)str_find(word, '='), word.at, STR_ARG(chosen));
+	return chosen;
+}
+
+void script_from_outline(const char *outline, uint64_t *state, struct script *out)
+{
+	struct str lines = str_from(outline);
+	struct str text = STR(""), route = STR(""), line, word;
+
+	while (str_split(&lines, ';', &line)) {
+		for (bool is_route = false; str_split(&line, ' ', &word);
+		     is_route = str_equal(word, STR("step"))) {
+			word = str_equal(word, STR("*")) ? route : choose(word, state);
+			route = is_route ? word : route;
+			text = text_of("%s %.*s", text.at, STR_ARG(word));
+		}
+		text = text_of("%s\n", text.at);
+	}
+	read_file(fmemopen((void *)(uintptr_t)text.at, text.len, "r"), outline, out);
 }
 
 void script_print(const struct script *script)

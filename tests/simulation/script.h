@@ -58,6 +58,7 @@ enum option {
 	AFTER_OTHER_ACCOUNT, /* likewise, under the same task ID */
 	AFTER_EXPIRY,	     /* of its own task, likewise */
 	AFTER_OTHER_SERVER,  /* of the same name, in the same task, likewise */
+	EXTRAS,		     /* the value selects what a success has besides its item */
 	ONE_PERMIT, /* for a held rewording; 2: the job then returns to its first wording */
 
 	/* of a client with declared rules (see declared/declared.h) */
@@ -110,11 +111,11 @@ enum option {
 	GIVE_UP, /* after one attempt; only for an idempotent write */
 	RESTART, /* the task is killed this long after the step began, and starts again */
 	/* of a job's step */
-	USER,	 /* whose credential it has */
-	DELETE,	 /* the item that the step before it created */
-	IN_VAIN, /* with DELETE: of the whole route, or 2: of a label with its ID; the item stays */
-	REDO,	 /* when the job has finished, the operator asks for this write once more */
-	ADDED,	 /* to the job when it has finished */
+	USER,	  /* whose credential it has */
+	DELETE,	  /* the item that the step before it created */
+	IN_VAIN,  /* with DELETE: the item stays; the value selects a URL that resembles its own */
+	REDO,	  /* when the job has finished, the operator asks for this write once more */
+	ADDED,	  /* to the job when it has finished */
 	REFUSALS, /* the upstream first refuses it so often, and the job keeps trying */
 
 	/* of an attempt: the client */
@@ -168,7 +169,11 @@ int option_draw(enum option option, uint64_t *state);
 const char *option_name(enum option option);
 /* Exits if the file is invalid. */
 void script_read(const char *path, struct script *out);
-void script_read_text(struct str text, struct script *out);
+/*
+ * An outline is a script with `;` between its lines. `state` chooses among `a|b`, and among the
+ * values in `a=1|2`. `*` is the route of the previous step.
+ */
+void script_from_outline(const char *outline, uint64_t *state, struct script *out);
 void script_print(const struct script *script);
 const struct client_kind *client_kind_named(struct str name); /* or NULL */
 /* The line after this one and those that belong to it. */

@@ -55,6 +55,26 @@ static bool is_delete(const struct work *work)
 	return str_starts_with(work->request, STR("DELETE "));
 }
 
+/* None of these extras makes a write a sign-in or a failure. */
+static void send_success(const struct work *work)
+{
+	static const struct {
+		const char *headers, *members;
+	} extras[] = {
+		{"", ""},
+		{"Set-Cookie: session=8f3a1c92d7e4b605\r\n", ""},
+		{"", "\"client_secret\":\"8f3a1c92d7e4b605\","},
+		{"", "\"token\":\"8f3a1c92d7e4b605\","},
+		{"", "\"ok\":true,\"success\":true,"},
+		{"", "\"error\":null,\"check\":{\"ok\":false},"},
+	};
+	int choice = world.script->lines->option[EXTRAS] % COUNT_OF(extras);
+
+	upstream_send(work->socket, is_delete(work) ? 200 : route_status(work->write->route),
+		      extras[choice].headers,
+		      text_of("{%s%s", extras[choice].members, effect_json(work->effect) + 1).at);
+}
+
 static void respond_as_api(const struct work *work, bool is_error)
 {
 	if (is_error && work->fault[RPC_ERROR])
@@ -64,9 +84,7 @@ static void respond_as_api(const struct work *work, bool is_error)
 		upstream_send(work->socket, work->fault[RATE_LIMIT] ? upstream_refusal(work) : 500,
 			      "", "{}");
 	else
-		upstream_send(work->socket,
-			      is_delete(work) ? 200 : route_status(work->write->route), "",
-			      effect_json(work->effect));
+		send_success(work);
 }
 
 static void respond(void *argument)
@@ -226,11 +244,13 @@ static void answer_scan(struct socket *socket, int account)
 static void on_request(void *socket)
 {
 	struct str request = http_take(socket), target = str_after(request, STR(" /"));
+	struct str kept = http_header(request, "X-Keeps");
 
 	target.len = str_find(target, ' ');
-	if (str_starts_with(request, STR("DELETE /labels/"))) /* served like its item's route */
-		request = text_of("DELETE /%s%.*s", effect_next_in(&target)->write->route->name,
-				  STR_ARG(str_after(request, STR("/labels"))));
+	if (kept.len) /* whatever its URL, it is served like its item's route */
+		request = text_of(
+			"DELETE /%s%.*s", effect_next_in(&kept)->write->route->name,
+			STR_ARG(str_from_index(request, str_index(request, STR(" HTTP/")))));
 	if (str_starts_with(request, STR("GET /notes")))
 		answer_scan(socket, number_after(request, "Bearer account-"));
 	else if (str_starts_with(request, STR("GET ")))

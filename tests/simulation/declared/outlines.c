@@ -1,9 +1,7 @@
 /*
  * Outlines lead to states that need several particular events, which random steps rarely have.
  * They say nothing about the result: the same properties judge every history.
- *
- * An outline is a script with `;` between its lines. The seed chooses among `a|b`, and among the
- * values in `a=1|2`. `*` is the route of the previous step.
+ * script_from_outline() explains their syntax.
  */
 #include "declared.h"
 
@@ -150,30 +148,7 @@ static const struct {
 	 "attempt resolve=0|1 reword=0|1 retry_of backoff=0|2500"},
 };
 
-static struct str choose(struct str word, uint64_t *state)
-{
-	struct str rest = word, choice, chosen = word;
-
-	for (int seen = 1; str_split(&rest, '|', &choice); seen++)
-		chosen = random_below(state, seen) ? chosen : choice;
-	if (str_span(chosen, "0123456789"))
-		return text_of("%.*s=%.*s", (int)str_find(word, '='), word.at, STR_ARG(chosen));
-	return chosen;
-}
-
 void outline_draw(uint64_t *state, struct script *out)
 {
-	struct str lines = str_from(outlines[random_below(state, COUNT_OF(outlines))].text);
-	struct str text = STR(""), route = STR(""), line, word;
-
-	while (str_split(&lines, ';', &line)) {
-		for (bool is_route = false; str_split(&line, ' ', &word);
-		     is_route = str_equal(word, STR("step"))) {
-			word = str_equal(word, STR("*")) ? route : choose(word, state);
-			route = is_route ? word : route;
-			text = text_of("%s %.*s", text.at, STR_ARG(word));
-		}
-		text = text_of("%s\n", text.at);
-	}
-	script_read_text(text, out);
+	script_from_outline(outlines[random_below(state, COUNT_OF(outlines))].text, state, out);
 }

@@ -41,7 +41,19 @@ enum theme {
 	SIMILAR_ROW,
 	NO_OPERATOR,
 	SINGLE_ROW,
+	MISLEADING_RESPONSE,
+	MISLEADING_DELETE,
 	THEME_COUNT
+};
+
+#define SMALL_JOB "client run job task exact same_token=0|1 late_restarts=0|1 "
+
+static const char *const outlines[THEME_COUNT] = {
+	[MISLEADING_RESPONSE] =
+		SMALL_JOB "extras=0|1|2|3|4|5; "
+			  "step comments|charges|messages|issues|tokens|sessions|other_method",
+	[MISLEADING_DELETE] = SMALL_JOB "unattended; step refunds|refunds|comments|payouts; "
+					"step * delete in_vain=2|3|4|5|6|7|8",
 };
 
 struct job_generator {
@@ -106,7 +118,7 @@ static void add_special_row(struct job_generator *generator, const struct line *
 		struct line *step = add_step(generator, row);
 
 		step->option[DELETE] = 1;
-		step->option[IN_VAIN] = theme == NO_OPERATOR ? 1 + one_in(generator, 2) : 0;
+		step->option[IN_VAIN] = theme == NO_OPERATOR;
 		step->option[KEY] = 0;
 	}
 	if (theme == IDENTICAL_ROWS)
@@ -208,7 +220,9 @@ void job_generate(uint64_t seed, struct script *out)
 	do {
 		memset(out, 0, sizeof(*out));
 		generator.next = out->lines;
-		if (generator.theme == SINGLE_ROW)
+		if (outlines[generator.theme])
+			script_from_outline(outlines[generator.theme], &generator.state, out);
+		else if (generator.theme == SINGLE_ROW)
 			add_single_row(&generator);
 		else
 			add_job(&generator);
@@ -256,7 +270,7 @@ static bool is_supported_step(const struct line *job, const struct line *previou
 		return false;
 	if (step->option[IN_VAIN])
 		return are_identical(previous, step) && has[UNATTENDED] && step->route->method &&
-		       kind >= GUARDED;
+		       (kind >= GUARDED || step->option[IN_VAIN] > 1);
 	if (step->option[DELETE])
 		return are_identical(previous, step) && has[EXACT] && step->route->method &&
 		       (kind == REPEATABLE || kind == GUARDED) && !has[TWO_COPIES] &&
@@ -269,6 +283,9 @@ static bool is_supported_route(const int *has, const struct line *step)
 {
 	const struct endpoint *route = step->route;
 
+	/* With a credential in its response, this one is a sign-in. */
+	if (has[EXTRAS] && route == route_named(STR("sessions")))
+		return false;
 	/* Only a creation holds other wordings. */
 	if (has[REWORDS] && ((route->kind == REPEATABLE && route->status) || route->kind == ONCE))
 		return false;
