@@ -72,6 +72,7 @@ void note_incident(struct write *write, enum incident incident)
 	enum limit limit = limit_of(write, incident);
 
 	write->has_lost_outcome |= incident == OUTCOME_LOST;
+	write->has_discarded |= incident == RESULT_DISCARDED;
 	if (incident == TOKEN_CHANGED)
 		write->token_changed =
 			now() + (write->confirmed == now()); /* that had the old one */
@@ -121,13 +122,15 @@ static enum limit excuse_by_task(const struct write *write)
 		       : LIMIT_NONE;
 }
 
+/* A discarded result looks delivered at first, so then any equal write can take its place. */
 static bool has_equal_lost_write(const struct write *write, int64_t since)
 {
 	for (const struct write *other = world.writes; other < world.writes + world.write_count;
 	     other++) {
 		if (other != write && other->route == write->route && other->item == write->item &&
 		    other->client->kind->is_intercepted &&
-		    (other->left || other->has_lost_outcome) && other->answered > since)
+		    (other->left || other->has_lost_outcome || write->has_discarded) &&
+		    other->answered > since)
 			return true;
 	}
 	return false;

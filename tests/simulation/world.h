@@ -60,7 +60,7 @@ struct write {
 	enum limit task_gap;		 /* that keeps its task from replaying an effect */
 	enum limit excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
-	bool has_lost_outcome;
+	bool has_lost_outcome, has_discarded;
 	const struct line *first_step; /* these three: of its first attempt in the latest run */
 	int64_t first_sent;
 	int first_token;
