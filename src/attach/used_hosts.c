@@ -4,7 +4,6 @@
  */
 #include "attach/used_hosts.h"
 
-
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -11,7 +11,6 @@
  */
 #include "store/sqlite/ledger.h"
 
-
 enum {
 	ENTRIES_PER_KEY = 4,		 /* idempotency key, business key, lock and origin */
 	SPARSE_ENTRIES = TOKENS_RUN / 8, /* a run with no more than this left is merged */

@@ -50,10 +50,10 @@ enum theme {
 
 static const char *const outlines[THEME_COUNT] = {
 	[MISLEADING_RESPONSE] =
-		SMALL_JOB "extras=0|1|2|3|4|5; "
-			  "step comments|charges|messages|issues|tokens|sessions|other_method",
-	[MISLEADING_DELETE] = SMALL_JOB "unattended; step refunds|refunds|comments|payouts; "
-					"step * delete in_vain=2|3|4|5|6|7|8",
+		(SMALL_JOB "extras=0|1|2|3|4|5; "
+			   "step comments|charges|messages|issues|tokens|sessions|other_method"),
+	[MISLEADING_DELETE] = (SMALL_JOB "unattended; step refunds|refunds|comments|payouts; "
+					 "step * delete in_vain=2|3|4|5|6|7|8"),
 };
 
 struct job_generator {
