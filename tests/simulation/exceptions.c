@@ -47,6 +47,8 @@ static const struct {
 				      "idempotent, unclear delivery (without-keys.md)"},
 	[LIMIT_IDEMPOTENT_JOINED] = {"idempotent-joined", 10,
 				     "idempotent, a restart joins its write (repeat-rule.md)"},
+	[LIMIT_IDEMPOTENT_PASSED] = {"idempotent-passed", 5,
+				     "idempotent, a restart passes a claim (repeat-rule.md)"},
 	[LIMIT_IDEMPOTENT_CLOCK] = {"idempotent-clock", 40,
 				    "idempotent, the clock is set back (repeat-rule.md)"},
 	[LIMIT_IDEMPOTENT_FOLLOWED] = {"idempotent-followed", 4000,

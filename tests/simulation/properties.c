@@ -177,7 +177,8 @@ static enum limit excuse_idempotent(const struct effect *effect)
 	    write->overlapped >= client->step_began)
 		return LIMIT_IDEMPOTENT_FOLLOWED;
 	if (traps_active_until() >= MIN(write->left - AT_ONCE_MS * MS, effect->requested) ||
-	    trap_active_until(TRAP_FAILED_COMMIT) > client->step_began)
+	    MAX(trap_active_until(TRAP_FAILED_COMMIT), trap_active_until(TRAP_LOCKED_COMMAND)) >
+		    client->step_began)
 		return LIMIT_IDEMPOTENT_UNCLEAR;
 	if (effect->requested < write->left && write->answered > write->left &&
 	    client->sent > effect->requested)
@@ -306,6 +307,10 @@ bool check_success(const struct client *client, struct effect *effect)
 			return true;
 		if (client->found_write_running && !delivered && effect->overwritten_by != client)
 			allow(LIMIT_IDEMPOTENT_JOINED);
+		else if (client->kind->calls_tools && !delivered &&
+			 effect->requested < client->run_began &&
+			 trap_active_until(TRAP_LOCKED_COMMAND) > client->run_began)
+			allow(LIMIT_IDEMPOTENT_PASSED);
 		else
 			violate(false_success,
 				STR("that value was overwritten before the step began"));
