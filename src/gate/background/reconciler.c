@@ -149,6 +149,14 @@ static struct plan_facts facts_of(const struct trial *trial)
 	};
 }
 
+bool trial_may_still_resend(const struct trial *trial)
+{
+	const struct plan_facts facts = facts_of(trial);
+
+	return plan_first(&facts) == PLAN_RESEND || plan_may_resend(&facts) ||
+	       plan_may_resend_after_probe(&facts);
+}
+
 static void begin(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;

@@ -51,6 +51,8 @@ void trial_postpone_in_vain(struct trial *trial, const char *why);
 
 /* Send it again, if the store says that it may be: the trial ends with that sending. */
 void trial_resend(struct trial *trial);
+/* The upstream can forget its key while the store records the resend. */
+bool trial_may_still_resend(const struct trial *trial);
 
 /* Each of these ends the trial once its result is recorded. */
 void trial_probe(struct trial *trial);

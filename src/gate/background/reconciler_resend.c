@@ -113,9 +113,15 @@ static void may_resend(struct store_command *command)
 	arena_fini(&trial->move_mem);
 	switch (command->result) {
 	case 0:
-		metrics_add(&trial->background->metrics.resent, 1);
 		trial->found.operation.permit = command->operation.permit;
 		prepare_errand(trial, epoch, trial->move.fence);
+		if (!trial_may_still_resend(trial)) {
+			errand_lose(&trial->errand,
+				    background_wall_ms(trial->background) + PLAN_RESEND_MS,
+				    "the upstream may have forgotten the key, so it was not sent");
+			return;
+		}
+		metrics_add(&trial->background->metrics.resent, 1);
 		errand_start(&trial->errand);
 		return;
 	case FAIL_UNCERTAIN:
