@@ -70,6 +70,8 @@ static void ask(struct inquiry *inquiry, struct str path, struct str body,
 /* The effect of a step that its client has not got, or has finished that step with; or NULL. */
 static const struct effect *effect_of(int step)
 {
+	const struct effect *found = NULL;
+
 	for (int i = world.effect_count - 1; i >= 0; i--) {
 		const struct effect *effect = &world.effects[i];
 		const struct client *client = effect->write->client;
@@ -77,12 +79,14 @@ static const struct effect *effect_of(int step)
 		if (effect->write->route->kind == IDEMPOTENT && effect->overwritten &&
 		    effect->overwritten < client->step_began)
 			continue;
+		if (found && found->key_number >= effect->key_number)
+			continue; /* a killed run's older key can execute last */
 		if (effect->write == world.steps[step].write &&
 		    (!effect->result_of || (step_number(effect->result_of) == step &&
 					    effect->ordinal == world.steps[step].ordinal)))
-			return effect;
+			found = effect;
 	}
-	return NULL;
+	return found;
 }
 
 static void resolve(struct inquiry *inquiry, struct str operation, int step)
@@ -108,11 +112,12 @@ static void note_permit(const struct write *allowed, struct write *named)
 		named->permit_for = allowed;
 		note_incident(named, PERMIT_SHARED);
 	}
-	for (struct client *other = world.clients; other < world.clients + world.client_count;
-	     other++) {
-		struct write *write = other->write;
-
-		if (write && write != allowed && write->route == allowed->route &&
+	named->has_permit = true;
+	/* A restarted task returns to the writes that it has finished. */
+	for (struct write *write = world.writes; write < world.writes + world.write_count;
+	     write++) {
+		if ((write->client->write == write || write->client->has_task) &&
+		    write != allowed && write->route == allowed->route &&
 		    write->item == allowed->item) {
 			write->permit_for = allowed;
 			note_incident(write, PERMIT_SHARED);

@@ -231,7 +231,11 @@ void check_effect(const struct effect *effect)
 	if (!world.has_gateway || write->route->kind == READ)
 		return;
 	for (const struct effect *old = world.effects; effect->key_number && old < effect; old++) {
-		if (old->key_number == effect->key_number)
+		/* With a new token it is another account's key, which only the task had matched. */
+		if (old->key_number == effect->key_number && write->has_permit &&
+		    old->requested < write->client->run_began)
+			allow(LIMIT_SHARED_PERMIT);
+		else if (old->key_number == effect->key_number)
 			violate(keyed_twice, text_of("effect %d had the same key", old->id));
 	}
 	if (write->effects <= write->intended + write->excused)

@@ -97,6 +97,7 @@ struct sent {
 	int64_t acknowledged;	   /* when a client first got its effect */
 	int64_t seen_wall;	   /* on the wall clock, when its operation was first seen */
 	int64_t cancelled;	   /* or denied */
+	bool is_to_be_undone;
 	bool has_freed_key, has_freed_lock; /* by an operator */
 };
 

@@ -155,7 +155,7 @@ static void check_keyless(const struct sent *request)
 	for_each_sent (each) {
 		int guarded_ms = RETENTION_MS + (is_restarted(each, request) ? TOMBSTONE_MS : 0);
 
-		if (each->executed && !each->key.len && !each->undone &&
+		if (each->executed && !each->key.len && !each->is_to_be_undone &&
 		    each->owner == request->owner && has_same_content(each, request) &&
 		    (each->client == request->client || !declared.is_project) &&
 		    !(each->revealed && may_have_passed(each->revealed, guarded_ms)))
@@ -228,7 +228,7 @@ static void check_result(const struct sent *request, const struct sent *effect)
 	int retained_ms = MAX(retention_ms(request), unique_ms);
 	bool is_retry = has_same_content(effect, request) &&
 			(str_equal(effect->key, request->key) || may_have_resumed(effect) ||
-			 declared.is_project);
+			 declared.is_project || (is_tool(request->action) && !request->key.len));
 	bool is_reuse = has_same_business_key(effect, request) &&
 			!has_passed(effect->arrived, request->at, unique_ms);
 
@@ -262,6 +262,7 @@ static void check_retained(const struct sent *request, int status)
 		if (each->acknowledged && each->acknowledged < request->at && status != 503 &&
 		    has_same_key(each, request) && has_same_content(each, request) &&
 		    key_taken(each) && is_retained(each) && !each->has_freed_key &&
+		    !(each->is_to_be_undone && request->client->has_task) &&
 		    !each->has_large_response && request->result != each)
 			violate(lost, text_of("the result of #%d is due", each->number));
 	}
