@@ -234,8 +234,11 @@ static bool is_from_earlier_run(const struct request *request, bool is_in_histor
 {
 	if (!request_is_decided_by_task(request))
 		return is_in_history && is_replayed_by_key(request);
+	/* A parallel run may have sent a write that this run claimed first. */
 	return request->input.tasks[TASK_OF_RUN].run &&
-	       !str_equal(request->repeat.task.run, request->input.run);
+	       (!str_equal(request->repeat.task.run, request->input.run) ||
+		(request->repeat.task.kind == TASK_OF_RUN &&
+		 request->repeat.task.has_other_credential));
 }
 
 static void report_task_replay(const struct request *request, struct report_item item,
