@@ -193,7 +193,8 @@ static enum limit excuse_duplicate(const struct effect *effect)
 
 	if (write->route->kind == IDEMPOTENT && excuse_idempotent(effect))
 		return excuse_idempotent(effect);
-	if (write->route->kind == REPEATABLE && effect->requested == write->confirmed &&
+	if ((write->route->kind == REPEATABLE || effect->token != write->last_effect->token) &&
+	    effect->requested == write->confirmed &&
 	    write->last_effect->requested > write->confirmed)
 		return LIMIT_CANCELLED_CONFIRMATION;
 	if (write->route->kind == REPEATABLE && write->last_effect->cancelled &&
