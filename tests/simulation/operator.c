@@ -79,6 +79,8 @@ static const struct effect *effect_of(int step)
 		if (effect->write->route->kind == IDEMPOTENT && effect->overwritten &&
 		    effect->overwritten < client->step_began)
 			continue;
+		if (effect->key_number && !world.script->lines[step].option[KEY])
+			continue;
 		if (found && found->key_number >= effect->key_number)
 			continue; /* a killed run's older key can execute last */
 		if (effect->write == world.steps[step].write &&

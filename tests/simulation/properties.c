@@ -150,6 +150,9 @@ static enum limit excuse_by_token(const struct effect *effect)
 	if (write->client->kind == &remote_client && write->token_changed > earlier &&
 	    last->cancelled && last->cancelled <= world.crashed)
 		return LIMIT_LOST_RESET;
+	if (write->has_discarded && write->token_changed > earlier && world.crashed > earlier &&
+	    trap_active_until(TRAP_LOCKED_COMMAND) > earlier)
+		return LIMIT_LOST_RESET; /* its receipt was still waiting in the store */
 	if (write->client->kind == &mcp_client ||
 	    write->token_changed <= MIN(earlier, effect->requested))
 		return LIMIT_NONE;
@@ -194,8 +197,8 @@ static enum limit excuse_duplicate(const struct effect *effect)
 	if (write->route->kind == IDEMPOTENT && excuse_idempotent(effect))
 		return excuse_idempotent(effect);
 	if ((write->route->kind == REPEATABLE || effect->token != write->last_effect->token) &&
-	    effect->requested == write->confirmed &&
-	    write->last_effect->requested > write->confirmed)
+	    MIN(effect->requested, write->last_effect->requested) == write->confirmed &&
+	    (effect->requested == write->confirmed || write->left > write->confirmed))
 		return LIMIT_CANCELLED_CONFIRMATION;
 	if (write->route->kind == REPEATABLE && write->last_effect->cancelled &&
 	    write->last_effect->cancelled <= world.crashed)

@@ -148,9 +148,21 @@ static bool is_restarted(const struct sent *first, const struct sent *request)
 	       first->run < request->run;
 }
 
+/* A tool call without a key is compared with the newest identical one, even if that has a key. */
+static bool is_sent_both_ways(const struct sent *call)
+{
+	for_each_sent (each) {
+		if (is_tool(call->action) && !each->key.len != !call->key.len &&
+		    has_same_content(each, call))
+			return true;
+	}
+	return false;
+}
+
 static void check_keyless(const struct sent *request)
 {
-	if (request->key.len || request->action->is_undeclared || request->action->unique_ms)
+	if (request->key.len || request->action->is_undeclared || request->action->unique_ms ||
+	    is_sent_both_ways(request))
 		return;
 	for_each_sent (each) {
 		int guarded_ms = RETENTION_MS + (is_restarted(each, request) ? TOMBSTONE_MS : 0);
@@ -212,16 +224,6 @@ void check_reader(const struct client *client, const struct sent *effect)
 		violate(leaked, text_of("%s gets the result of #%d", client->name, effect->number));
 }
 
-/* By its task, or for a tool call without a key that was held as its repeat. */
-static bool is_kept_longer(const struct sent *effect)
-{
-	for_each_sent (each) {
-		if (is_tool(each->action) && !each->key.len && has_same_content(each, effect))
-			return true;
-	}
-	return effect->client->has_task;
-}
-
 static void check_result(const struct sent *request, const struct sent *effect)
 {
 	int unique_ms = request->action->unique_ms;
@@ -242,8 +244,9 @@ static void check_result(const struct sent *request, const struct sent *effect)
 	if (!(is_retry && request->client->has_task && effect->run < request->run))
 		check_unchanged(request, request->at);
 	for_each_sent (each) {
-		if (has_same_key(each, request) && each->acknowledged && !is_kept_longer(each) &&
-		    (each == effect || key_taken(each)) &&
+		/* A task keeps its writes for longer, and so does a hold. */
+		if (has_same_key(each, request) && each->acknowledged && !each->client->has_task &&
+		    !is_sent_both_ways(each) && (each == effect || key_taken(each)) &&
 		    has_passed(each->acknowledged, request->at, retained_ms))
 			violate(expired, text_of("the key expired with #%d", each->number));
 	}
