@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "core/rules/downstream_key.h"
+#include "core/rules/template.h"
 #include "gate/caller/header_check.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/claim_server.h"
@@ -198,6 +199,13 @@ static enum step unknown(struct request *request)
 				    : PROBLEM_OUTCOME_UNKNOWN);
 }
 
+/* The upstream would get this request's key, while the probe would search for the operation's. */
+static bool is_probed_by_key(const struct policy *policy)
+{
+	return policy->action && !policy_has_downstream_key(policy) &&
+	       template_has(policy->action->probe.get, STR(TEMPLATE_TOKEN));
+}
+
 /*
  * It was not sent yet. Where its own caller has to send it and we met it by its identity, nobody
  * might ever come to: with the same command we are as good as its caller, and send it under its
@@ -214,7 +222,7 @@ static enum step queued(struct request *request)
 	if (!request->is_reuse && !request->command.claim.may_pick_up)
 		return STEP_CLAIM;
 	if (!request->is_reuse || !hash_equal(&operation->fingerprint, &request->fingerprint) ||
-	    headers_differ(request, HEADERS_FOR_REPEAT, NULL))
+	    headers_differ(request, HEADERS_FOR_REPEAT, NULL) || is_probed_by_key(&request->policy))
 		return named_may_replace(request)
 			       ? STEP_REPLACE
 			       : open_problem(request, OUTCOME_UNKNOWN, PROBLEM_OUTCOME_UNKNOWN);
