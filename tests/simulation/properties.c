@@ -76,6 +76,9 @@ void note_incident(struct write *write, enum incident incident)
 	if (incident == TOKEN_CHANGED)
 		write->token_changed =
 			now() + (write->confirmed == now()); /* that had the old one */
+	if ((incident == CLIENT_LEFT || incident == REQUEST_UNREAD) &&
+	    write->client->sent == write->confirmed)
+		write->left_confirmation = write->confirmed;
 	if (incident == PERMIT_SHARED)
 		write->permit_shared = now();
 	if (incident == REQUEST_UNREAD ||
@@ -193,12 +196,13 @@ static enum limit excuse_idempotent(const struct effect *effect)
 static enum limit excuse_duplicate(const struct effect *effect)
 {
 	struct write *write = effect->write;
+	int64_t first = MIN(effect->requested, write->last_effect->requested);
 
 	if (write->route->kind == IDEMPOTENT && excuse_idempotent(effect))
 		return excuse_idempotent(effect);
 	if ((write->route->kind == REPEATABLE || effect->token != write->last_effect->token) &&
-	    MIN(effect->requested, write->last_effect->requested) == write->confirmed &&
-	    (effect->requested == write->confirmed || write->left > write->confirmed))
+	    (first == write->left_confirmation ||
+	     (first == write->confirmed && first == effect->requested)))
 		return LIMIT_CANCELLED_CONFIRMATION;
 	if (write->route->kind == REPEATABLE && write->last_effect->cancelled &&
 	    write->last_effect->cancelled <= world.crashed)

@@ -61,6 +61,7 @@ struct write {
 	enum limit excuses[EXCUSES_MAX]; /* each allows one duplicate */
 	int excuse_count;
 	bool has_lost_outcome, has_discarded;
+	int64_t left_confirmation;     /* when the latest abandoned one was sent */
 	bool has_permit;	       /* `op repeat` has named one of its operations */
 	const struct line *first_step; /* these three: of its first attempt in the latest run */
 	int64_t first_sent;
