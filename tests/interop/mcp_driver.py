@@ -4,6 +4,7 @@ import contextlib
 import json
 import sys
 
+import anyio
 from mcp import ClientSession, StdioServerParameters, stdio_client
 from mcp.client.streamable_http import streamable_http_client
 
@@ -45,6 +46,9 @@ async def main():
             else:
                 await stack.aclose()
             respond(request)
+        # The SDK raises if the response to an aborted call arrives while its session closes.
+        with contextlib.suppress(anyio.ClosedResourceError, anyio.BrokenResourceError):
+            await stack.aclose()
 
 
 asyncio.run(main())
