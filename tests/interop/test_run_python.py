@@ -37,7 +37,7 @@ class Setup:
         option, self.named, self.other, clients = SETUPS[name]
         self.api, self.closed_port, shell = Upstream(tls=certs.server()), reserve(), Shell(home)
         worker = concurrent.futures.ThreadPoolExecutor(1)
-        for stop in (self.api.stop, shell.stop, lambda: worker.shutdown(wait=False, cancel_futures=True)):
+        for stop in (self.api.stop, shell.stop, lambda: worker.shutdown(cancel_futures=True)):
             cleanup.callback(stop)
         shell.variables.update(SSL_CERT_FILE=str(certs.ca), AWS_EC2_METADATA_DISABLED='true')
         python = NEWEST if name == 'newest' else OLDEST
