@@ -83,6 +83,12 @@ class Simulation(unittest.TestCase):
                      'its token', 'a job is done', 'used again after its end'):
             self.assertIn(part, summary)
 
+    def test_retry_with_a_new_key_finishes_a_probed_write(self):
+        for case in 'new-key-resumes-probed-write', 'new-key-after-absent-probe':
+            history = self.assert_passes('--script', CASES / f'{case}.txt')
+            self.assertEqual(history.count('EXECUTES'), 1, history)
+            self.assertIn('gets 201 replayed for #3, the effect of #2', history)
+
     def test_job_needs_its_task_and_exact(self):
         for options, violated in [('', 5), ('task skips_existing', 7)]:
             with tempfile.NamedTemporaryFile('w') as script:

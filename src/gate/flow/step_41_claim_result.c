@@ -222,10 +222,12 @@ static enum step queued(struct request *request)
 	if (!request->is_reuse && !request->command.claim.may_pick_up)
 		return STEP_CLAIM;
 	if (!request->is_reuse || !hash_equal(&operation->fingerprint, &request->fingerprint) ||
-	    headers_differ(request, HEADERS_FOR_REPEAT, NULL) || is_probed_by_key(&request->policy))
+	    headers_differ(request, HEADERS_FOR_REPEAT, NULL))
 		return named_may_replace(request)
 			       ? STEP_REPLACE
 			       : open_problem(request, OUTCOME_UNKNOWN, PROBLEM_OUTCOME_UNKNOWN);
+	if (is_probed_by_key(&request->policy))
+		return STEP_REPLACE;
 	request->token = operation->token;
 	return STEP_CLAIM;
 }
