@@ -32,10 +32,10 @@ struct settings_mcp_server {
 	struct str target;	  /* after its base path: "/" or "", as its URL was written */
 	struct text_list command; /* empty: the gateway does not start it */
 	struct settings_environment env;
-	struct text_list read, repeatable, guard; /* globs */
-	int annotations;			  /* enum settings_annotations */
-	int64_t timeout_ms, repeat_window_ms;	  /* its own, or those of `mcp` */
-	bool has_repeat_window;			  /* of its own */
+	struct text_list read, repeatable, guard, idempotent; /* globs */
+	int annotations;				      /* enum settings_annotations */
+	int64_t timeout_ms, repeat_window_ms;		      /* its own, or those of `mcp` */
+	bool has_repeat_window;				      /* of its own */
 };
 
 bool settings_is_server_name(struct str name);

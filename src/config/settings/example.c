@@ -429,6 +429,7 @@ static const struct example_line server_lines[] = {
 	{2, "read: [\"search_*\"]", "read"},
 	{2, "repeatable: [\"mark_*\"]", "repeatable"},
 	{2, "guard: [\"delete_*\"]", "guard"},
+	{2, "idempotent: [\"set_*\"]", "idempotent"},
 	{2, "annotations: trust", "annotations"},
 	{2, "timeout: 10m", "timeout"},
 	{2, "repeat_window: 10m", "repeat_window"},

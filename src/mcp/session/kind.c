@@ -150,7 +150,7 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 					 .is_by_name = true,
 					 .repeat = has_window ? REPEAT_GUARDED : REPEAT_FREE,
 					 .reason = "its name says that it reads"};
-	if (matches(name, hello->idempotent_patterns, (struct text_list){0}))
+	if (mcp_idempotent_matches(settings, hello, name))
 		return write_kind(REPEAT_IDEMPOTENT, "it matches an idempotent pattern");
 	if (has_window)
 		return write_kind(REPEAT_GUARDED, "a repeat window is set");
@@ -236,6 +236,16 @@ void mcp_write_unmatched(const struct settings *settings, const char *server, ui
 				   "so it protects nothing\n",
 				   action->name.at);
 	}
+}
+
+bool mcp_idempotent_matches(const struct settings *settings, const struct attach_hello *hello,
+			    struct str tool)
+{
+	const struct settings_mcp_server *server =
+		settings_mcp_server(settings, str_from(hello->name));
+
+	return matches(tool, hello->idempotent_patterns,
+		       server ? server->idempotent : (struct text_list){0});
 }
 
 bool mcp_guard_matches(const struct attach_hello *hello, struct str tool)

@@ -50,6 +50,10 @@ uint64_t mcp_tool_matches(const struct settings *settings, const char *server, s
 void mcp_write_unmatched(const struct settings *settings, const char *server, uint64_t matched,
 			 struct buf *out);
 
+/* Whether the user has declared it idempotent. `tool` ends in a NUL. */
+bool mcp_idempotent_matches(const struct settings *settings, const struct attach_hello *hello,
+			    struct str tool);
+
 /* Whether a --guard pattern matches it. `tool` ends in a NUL. */
 bool mcp_guard_matches(const struct attach_hello *hello, struct str tool);
 
