@@ -2,7 +2,10 @@ undeclared: record          # every other write is sent as it would be without t
 accounts: {from: project}   # every run is the same caller, whatever its access token
 
 upstreams:
-  default: {url: "http://127.0.0.1:9100", hosts: ["127.0.0.1:9100"]}
+  default:
+    url: "http://127.0.0.1:9100"
+    hosts: ["127.0.0.1:9100"]
+    edits: ["POST /v1/invoices/{id}/paid"]   # a repeat is harmless
   mail: {url: "http://127.0.0.1:9101/mcp", hosts: ["127.0.0.1:9101"]}
 mcp_servers:
   mail: {upstream: mail}

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """A mock billing API on port 9100 and a mock MCP server on port 9101. Neither detects duplicates.
 
-Each start creates three new invoices. The second one meets the chosen fault, once. Every effect is printed.
+Each start, and each POST /reset, creates three new invoices. The second one meets the chosen fault, once. Every effect
+is printed.
 """
 import argparse
 import contextlib
@@ -27,9 +28,13 @@ Response = tuple[int, Any]
 
 class Billing:
     def __init__(self, fault: str) -> None:
+        self.fault = fault
+        self.reset()
+
+    def reset(self) -> None:
         batch = secrets.token_hex(3)
         self.invoices = {f'inv_{batch}_{number}': number * 1000 for number in (1, 2, 3)}
-        self.faults = {(fault, f'inv_{batch}_2')}
+        self.faults = {(self.fault, f'inv_{batch}_2')}
         self.tokens: set[str] = set()
         self.payments: list[Any] = []
         self.receipts: list[Any] = []
@@ -38,6 +43,9 @@ class Billing:
     def handle(self, method: str, target: str, token: str, body: Any) -> Response:
         url = urllib.parse.urlsplit(target)
         route = f'{method} {url.path}'
+        if route == 'POST /reset':
+            self.reset()
+            return 200, None
         if route == 'POST /oauth/token':
             self.tokens.add(token := secrets.token_hex(16))
             return 200, {'access_token': token, 'token_type': 'Bearer', 'expires_in': 3600}

@@ -180,6 +180,9 @@ static enum attach_status connect_or_start(struct attach_client *attach, int dir
 				      "the process that locked the directory does not "
 				      "respond; try again, or use another --data directory");
 		if (flock(turn, LOCK_EX | LOCK_NB) == 0 && !attach_is_store_locked(directory)) {
+			if (getenv(ATTACH_DRILL_VARIABLE))
+				return failed(attach,
+					      "the drill in " ATTACH_DRILL_VARIABLE " has ended");
 			if (!attach->may_start)
 				return failed(attach, "none is running; start counterfoil serve");
 			if (++starts > STARTS_MAX)

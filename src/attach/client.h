@@ -4,6 +4,9 @@
 
 #include "attach/control.h"
 
+/* In a drill: its temporary data directory, which replaces that of every run and wrapper. */
+#define ATTACH_DRILL_VARIABLE "COUNTERFOIL_DRILL"
+
 struct attach_client {
 	const char *data; /* an existing directory */
 	bool may_start;	  /* a background gateway, with hello.config or else its last one */

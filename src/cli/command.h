@@ -26,7 +26,7 @@ enum {
 };
 
 enum {
-	COMMAND_OPTIONS_MAX = 24,
+	COMMAND_OPTIONS_MAX = 32,
 	COMMAND_OPERANDS_MAX = 4096,
 	COMMAND_VALUES_MAX = 64,    /* of options that may be given again */
 	COMMAND_MESSAGE_MAX = 2048, /* bytes of one message; the rest is cut */
@@ -134,6 +134,7 @@ bool command_read_file(const char *path, struct buf *out);
 /* The commands, one a file. */
 extern const struct command command_serve;
 extern const struct command command_run_agent;
+extern const struct command command_init;
 extern const struct command command_mcp;
 extern const struct command command_mcp_install; /* of mcp */
 extern const struct command command_mcp_uninstall;

@@ -47,29 +47,12 @@ static const struct command command_help_row = {
 
 /* In the order of `counterfoil help`. */
 static const struct command *const commands[] = {
-	&command_run_agent,
-	&command_mcp,
-	&command_serve,
-	&command_call,
-	&command_console,
-	&command_status,
-	&command_op,
-	&command_approve,
-	&command_deny,
-	&command_audit,
-	&command_config,
-	&command_key,
-	&command_secret,
-	&command_vault,
-	&command_backup,
-	&command_restore,
-	&command_store,
-	&command_stop,
-	&command_demo,
-	&command_sandbox,
-	&command_drill,
-	&command_help_row,
-	NULL,
+	&command_run_agent, &command_init,    &command_mcp,	 &command_serve,
+	&command_call,	    &command_console, &command_status,	 &command_op,
+	&command_approve,   &command_deny,    &command_audit,	 &command_config,
+	&command_key,	    &command_secret,  &command_vault,	 &command_backup,
+	&command_restore,   &command_store,   &command_stop,	 &command_demo,
+	&command_sandbox,   &command_drill,   &command_help_row, NULL,
 };
 
 static const struct command_group groups[] = {

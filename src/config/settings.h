@@ -455,6 +455,7 @@ struct settings_override {
 	size_t run_upstream_count;
 	struct str environment;	    /* NAME=value, each with a NUL; `at` NULL: this process's */
 	struct buf *used_variables; /* optional: gets those that the file uses, in that form */
+	void (*adjust)(struct settings *settings); /* optional: changes them once they are valid */
 };
 
 /* One thing that is wrong. All strings end in NUL and live as long as the report. */

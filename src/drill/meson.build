@@ -8,6 +8,7 @@ subdir('scenario')
 subdir('wire')
 subdir('cases')
 subdir('rehearsal')
+subdir('command')
 
 sources += files(
   'drill.c',

@@ -190,7 +190,8 @@ struct gate {
 	 */
 	bool (*intercept_mcp)(struct worker *worker, struct exchange *exchange, bool is_classified,
 			      void (*route)(struct worker *, struct exchange *));
-	char id[40]; /* differs in every process; with PostgreSQL, the id of its lease */
+	struct gate_tap *tap; /* NULL except in a drill; see gate/tap.h */
+	char id[40];	      /* differs in every process; with PostgreSQL, the id of its lease */
 	_Atomic(struct transport *) tool_transport; /* to MCP servers; NULL during start-up */
 
 	/* the control thread's */

@@ -6,6 +6,8 @@
  * halfway.
  */
 #include "cli/command.h"
+#include "cli/drill/command_drill.h"
+#include "cli/serve/run_options.h"
 #include "cli/suggest.h"
 
 #include "base/env.h"
@@ -32,22 +34,32 @@ enum {
 	OPTION_JSON,
 	OPTION_CONFIG,
 	OPTION_GATE,
+	OPTION_OF_COMMAND, /* and all that follow */
 };
 
 static const struct command_option options[] = {
 	{"--target", "URL", "override the scenario's target URL"},
 	{"--kill", "COMMAND", "override server.kill"},
 	{"--start", "COMMAND", "override server.start"},
-	{"--case", "NAME", "run only this case (repeatable)", true},
-	{"--skip", "NAME", "skip this case or, with --config, action (repeatable)", true},
+	{"--case", "NAME", "run only this case or, with a command, route (repeatable)", true},
+	{"--skip", "NAME", "skip this case, action or route (repeatable)", true},
 	{"--report", "FORM[=FILE]",
 	 "table (default), tap, junit, json or html, written to\n"
 	 "FILE or stdout (repeatable)",
 	 true},
 	{"--output", "FILE", "default output file for reports"},
 	{"--json", NULL, "the same as --report json"},
-	{"--config", "FILE", "test a gateway configuration instead of scenarios"},
+	{"--config", "FILE", "the command's configuration, or one to test by itself"},
 	{"--gate", "PROGRAM", "with --config: the counterfoil binary to test"},
+	{"--reset", "COMMAND", "restore the test environment before each case"},
+	{"--check", "COMMAND", "judge each case's final state, instead of the count"},
+	{"--strict", NULL, "fail a write that is held for an operator"},
+	{"--yes", NULL, "write to hosts beyond loopback without asking"},
+	{"--timeout", "DURATION",
+	 "limit each start of the command (default: 5m, and\n"
+	 "less once its usual time is known)"},
+	{"--data", "DIR", "the data directory whose secrets the command needs"},
+	RUN_RULE_OPTIONS,
 };
 
 /* -- reports ------------------------------------------------------------------------- */
@@ -121,7 +133,8 @@ static int read_names(const struct command_call *call, size_t option, const char
 		if (*count == DRILL_NAMES_MAX)
 			return command_misused(call->command, "more than %d names",
 					       DRILL_NAMES_MAX);
-		if (call->options[OPTION_CONFIG] || drill_case_find(str_from(name))) {
+		if (call->program || call->options[OPTION_CONFIG] ||
+		    drill_case_find(str_from(name))) {
 			names[(*count)++] = name;
 			continue;
 		}
@@ -273,6 +286,37 @@ static int drill_all(const struct command_call *call, const struct wish *wish, s
 	return conclude(&report, wish);
 }
 
+static int drill_command(const struct command_call *call, const struct wish *wish,
+			 struct arena *mem)
+{
+	struct drill_report report = {.program_version = STR(COUNTERFOIL_VERSION),
+				      .began_ms = env_wall_ms(&env_machine)};
+	int status = command_drill_run(call, &wish->choice, mem, &report);
+
+	return status == EXIT_DONE ? conclude(&report, wish) : status;
+}
+
+/* The first that is given; or NULL. */
+static const char *option_of_command(const struct command_call *call)
+{
+	for (size_t i = OPTION_OF_COMMAND; i < call->command->option_count; i++) {
+		if (call->options[i])
+			return options[i].name;
+	}
+	return NULL;
+}
+
+/* Without an option that says which hosts a command writes to, -- only ends the options. */
+static void take_scenarios(struct command_call *call)
+{
+	if (!call->program ||
+	    (call->program[0] && (call->options[OPTION_CONFIG] || option_of_command(call))))
+		return;
+	for (; *call->program && call->operand_count < COMMAND_OPERANDS_MAX; call->program++)
+		call->operands[call->operand_count++] = *call->program;
+	call->program = NULL;
+}
+
 static bool has_scenario_options(const struct command_call *call)
 {
 	return call->options[OPTION_TARGET] || call->options[OPTION_KILL] ||
@@ -284,6 +328,20 @@ static int check_line(const struct command_call *call)
 {
 	bool has_config = call->options[OPTION_CONFIG];
 
+	if (call->program &&
+	    (call->operand_count || call->options[OPTION_TARGET] || call->options[OPTION_KILL] ||
+	     call->options[OPTION_START] || call->options[OPTION_GATE]))
+		return command_misused(call->command, "scenarios, --target, --kill, --start and "
+						      "--gate cannot be used with a command");
+	if (call->program)
+		return EXIT_DONE;
+	if (option_of_command(call))
+		return command_misused(call->command,
+				       "%s needs a command to drill; give it after --",
+				       option_of_command(call));
+	if (call->operand_count > DRILL_SCENARIOS_MAX)
+		return command_misused(call->command, "more than %d scenarios",
+				       DRILL_SCENARIOS_MAX);
 	if (!has_config && !call->operand_count)
 		return command_misused(call->command, "drill needs SCENARIO, or --config FILE");
 	if (has_config && call->operand_count)
@@ -297,7 +355,7 @@ static int check_line(const struct command_call *call)
 	return EXIT_DONE;
 }
 
-static int run(const struct command_call *call)
+static int run_drill(const struct command_call *call)
 {
 	struct wish wish = {0};
 	struct arena mem;
@@ -312,9 +370,24 @@ static int run(const struct command_call *call)
 	if (status != 0)
 		return status;
 	arena_init(&mem, DRILL_MEMORY_MAX);
-	status = call->options[OPTION_CONFIG] ? rehearse(call, &wish, &mem)
-					      : drill_all(call, &wish, &mem);
+	if (call->program)
+		status = drill_command(call, &wish, &mem);
+	else
+		status = call->options[OPTION_CONFIG] ? rehearse(call, &wish, &mem)
+						      : drill_all(call, &wish, &mem);
 	arena_fini(&mem);
+	return status;
+}
+
+static int run(const struct command_call *given)
+{
+	struct command_call call = *given;
+	int status;
+
+	take_scenarios(&call);
+	status = run_drill(&call);
+	if (status == EXIT_USAGE && given->program && !call.program)
+		command_message("to drill a command, give --config FILE or --host NAME before --");
 	return status;
 }
 
@@ -338,9 +411,15 @@ static const struct command *const drill_commands[] = {&command_cases, &command_
 
 const struct command command_drill = {
 	.name = "drill",
-	.summary = "tests an API's idempotency by injecting faults and counting effects",
-	.usage = "SCENARIO... [OPTIONS] | --config FILE [OPTIONS]",
-	.text = "A scenario is a YAML file that describes a write request, how to count its\n"
+	.summary = "tests an agent or an API by injecting faults and counting effects",
+	.usage = "[OPTIONS] -- COMMAND | SCENARIO... [OPTIONS] | --config FILE [OPTIONS]",
+	.text = "With a command, it takes the options of run, and needs --config or a host. Two\n"
+		"runs without deduplication establish the expected writes. The cases are no-fault\n"
+		"and, for each route, timeout, lost-response, error-before, error-after and\n"
+		"restart. Each ends as once, twice, missing, stuck or held. These are real\n"
+		"writes, and some are made twice, so use a test environment. The options from\n"
+		"--reset on apply only to a command.\n"
+		"A scenario is a YAML file that describes a write request, how to count its\n"
 		"effects and where the response has its ID. Verdicts come from effect counts and\n"
 		"the created resource, never from responses alone. Every case makes real writes.\n"
 		"The kill and start commands run under sh -c in their own process groups, and a\n"
@@ -352,6 +431,7 @@ const struct command command_drill = {
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_max = DRILL_SCENARIOS_MAX,
+	.takes_program = true,
 	.commands = drill_commands,
 	.run = run,
 };

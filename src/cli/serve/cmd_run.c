@@ -4,6 +4,7 @@
 #include "base/ca_roots.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/run_options.h"
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
 #include "config/named.h"
@@ -36,39 +37,7 @@ enum { EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127 };
 enum { PATTERN_SHOWN_MAX = 200 };
 
 static const struct command_option options[] = {
-	{"--host", "NAME", "intercept this host, on every port or as NAME:PORT", .is_list = true},
-	{"--profile", "NAME",
-	 "intercept an API and apply its profile; give a\n"
-	 "self-hosted one as NAME=HOST",
-	 .is_list = true},
-	{"--only", "PATTERN",
-	 "protect these writes and only record the others,\n"
-	 "as in 'POST /v1/payments by invoice_id'",
-	 .is_list = true},
-	{"--task", "ID",
-	 "name the work, such as issue-49: a later run with\n"
-	 "this ID does not repeat what this one created"},
-	{"--exact", NULL,
-	 "in a task, replay identical writes and send all\n"
-	 "others; for scripts and agents that resume"},
-	{"--once", "PATTERN",
-	 "give identical repeats of requests that match\n"
-	 "this glob the first response, also in later runs",
-	 .is_list = true},
-	{"--guard", "PATTERN",
-	 "hold identical repeats of requests that match\n"
-	 "this glob, such as 'POST /repos/*/issues'",
-	 .is_list = true},
-	{"--repeatable", "PATTERN",
-	 "let requests that match this glob run again only\n"
-	 "once a response was delivered",
-	 .is_list = true},
-	{"--idempotent", "PATTERN",
-	 "always let requests that match this glob run\n"
-	 "again; only if running them twice is harmless",
-	 .is_list = true},
-	{"--read", "PATTERN", "treat requests that match this glob as reads", .is_list = true},
-	{"--observe", NULL, "only report the repeats that would have been stopped"},
+	RUN_RULE_OPTIONS,
 	{"--config", "FILE", "configuration file (default: the directory's last one)"},
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
@@ -262,7 +231,10 @@ void supervision_report(struct supervision *run)
 	live_report_stop(&run->live);
 	proxy_listener_settle(&run->listener);
 	monitor_end_command(&run->monitor);
-	run_summary_print(&run->listener, run->suggested_count, run->shown_data);
+	if (getenv(ATTACH_DRILL_VARIABLE))
+		run_summary_save_gaps(&run->listener, run->suggested_count);
+	else
+		run_summary_print(&run->listener, run->suggested_count, run->shown_data);
 }
 
 void supervision_end(struct supervision *run)

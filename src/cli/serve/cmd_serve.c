@@ -1,6 +1,8 @@
 /*
  * counterfoil serve: the gate.
  */
+#include "cli/serve/cmd_serve.h"
+
 #include "admin/admin.h"
 #include "attach/listener.h"
 #include "base/err.h"
@@ -39,14 +41,14 @@ static const struct command_option options[] = {
 	{"--background", NULL, "used by mcp and run: no data listener, exit when idle"},
 };
 
-static int load(const struct command_call *call, const struct settings_override *overrides,
+static int load(const char *file, const struct settings_override *overrides,
 		struct settings **out_settings)
 {
 	struct settings_report report;
 	int r;
 
 	settings_report_init(&report);
-	r = settings_load(call->options[OPTION_CONFIG], overrides, out_settings, &report);
+	r = settings_load(file, overrides, out_settings, &report);
 	if (r == SETTINGS_WRONG)
 		settings_report_print(&report, stderr);
 	else if (r < 0)
@@ -114,11 +116,6 @@ static int run(const struct command_call *call)
 		.is_background = call->options[OPTION_BACKGROUND] != NULL,
 	};
 	const char *problem = activation_take(&overrides.listen, &overrides.admin);
-	struct settings *settings;
-	struct admin admin = {0};
-	struct gate gate;
-	char why[512] = "";
-	int r;
 
 	if (!overrides.data && !call->options[OPTION_CONFIG])
 		overrides.data = local_named_directory();
@@ -128,16 +125,30 @@ static int run(const struct command_call *call)
 	}
 	if (overrides.is_background && !overrides.admin)
 		overrides.admin = "127.0.0.1:0";
-	if (load(call, &overrides, &settings) != 0)
+	return serve_gateway(call->options[OPTION_CONFIG], &overrides, NULL, NULL);
+}
+
+int serve_gateway(const char *file, const struct settings_override *overrides,
+		  serve_prepare *prepare, void *owner)
+{
+	struct settings *settings;
+	struct admin admin = {0};
+	struct gate gate;
+	char why[512] = "";
+	int r;
+
+	if (load(file, overrides, &settings) != 0)
 		return EXIT_USAGE;
-	r = gate_open(&gate, call->options[OPTION_CONFIG], &overrides, settings, why, sizeof(why));
+	r = gate_open(&gate, file, overrides, settings, why, sizeof(why));
+	if (r == 0 && prepare)
+		r = prepare(owner, &gate, why, sizeof(why));
 	if (r == 0)
 		r = serve(&gate, &admin, why, sizeof(why));
 	admin_stop(&admin);
 	gate_close(&gate);
 	if (r != 0)
 		command_message("%s", why);
-	if (r != 0 && overrides.is_background)
+	if (r != 0 && overrides->is_background)
 		fputs(why, stdout);
 	return r == 0 ? EXIT_DONE : EXIT_NOT_SO;
 }

@@ -200,6 +200,8 @@ int mcp_config_prepare(const struct command *command, const char *file,
 	snprintf(hello->key, sizeof(hello->key), "%s", key ? key : "");
 	if ((file || hello->upstream[0]) && read_file(file, hello, attach, configured) != EXIT_DONE)
 		return EXIT_USAGE;
+	if (getenv(ATTACH_DRILL_VARIABLE))
+		attach->data = getenv(ATTACH_DRILL_VARIABLE);
 	if (!attach->data)
 		attach->data = file ? configured : local_user_directory();
 	if (!attach->data)

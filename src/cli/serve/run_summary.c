@@ -15,6 +15,9 @@
 #include "core/name_words.h"
 #include "vendor_facts.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 enum { SUMMARY_MAX = 1024, LINE_MAX_BYTES = 2 * sizeof(struct shell_word) + 2048 };
 enum { HOSTS_SHOWN = 40 };
 
@@ -221,5 +224,43 @@ static void print_hosts(struct contacts *contacts, bool has_targets, struct str 
 		fprintf(stderr, "    and %s%zu more\n", contacts->has_more ? "over " : "",
 			total - count);
 	pthread_mutex_unlock(&contacts->lock);
+	buf_fini(&line);
+}
+
+static void redirect_stderr(const char *data, const char *name)
+{
+	char path[2 * PATH_MAX];
+	int fd;
+
+	snprintf(path, sizeof(path), "%s/%s", data, name);
+	fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return;
+	dup2(fd, STDERR_FILENO);
+	close(fd);
+}
+
+void run_summary_save_gaps(struct proxy_listener *listener, size_t given_count)
+{
+	const struct link *link = listener->link;
+	struct report_lines shown;
+	struct buf line;
+
+	buf_init(&line, LINE_MAX_BYTES);
+	run_coverage_report(listener, given_count, &line);
+	run_report_read(&link->shared->report, true, &shown);
+	redirect_stderr(listener->data, RUN_GAPS_FILE);
+	for (size_t i = 0; i < shown.count; i++) {
+		enum report_kind kind = shown.lines[i].kind;
+
+		if (report_is_direct(kind) || kind == REPORT_UNMATCHED_PATTERN ||
+		    kind == REPORT_CA_REJECTED || kind == REPORT_UNVERIFIED)
+			print_item("", &shown.lines[i], link, NULL);
+	}
+	redirect_stderr(listener->data, RUN_HOSTS_FILE);
+	buf_clear(&line);
+	run_coverage_write_hosts(&listener->contacts, &line);
+	if (line.len)
+		print_line("", &line);
 	buf_fini(&line);
 }

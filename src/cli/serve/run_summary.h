@@ -15,4 +15,12 @@ void run_summary_print(struct proxy_listener *listener, size_t suggested_count, 
 void run_summary_print_early(const struct report_item *item, const struct link *link,
 			     const char *data);
 
+/*
+ * Instead of that, in a drill: appends to two files in the data directory. The first gets what
+ * makes the drill's counts wrong, and the second the hosts that it does not cover.
+ */
+#define RUN_GAPS_FILE  "gaps"
+#define RUN_HOSTS_FILE "other-hosts"
+void run_summary_save_gaps(struct proxy_listener *listener, size_t given_count);
+
 #endif

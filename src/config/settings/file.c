@@ -356,6 +356,8 @@ static int load_tree(const struct source *source, struct arena *tree,
 	if (r == 0)
 		r = identify(source, &surroundings.used, settings);
 	buf_fini_wiped(&surroundings.used);
+	if (r == 0 && source->overrides && source->overrides->adjust)
+		source->overrides->adjust(settings);
 	if (r == 0)
 		*out_settings = settings;
 	else

@@ -121,3 +121,13 @@ void report_escape(struct buf *out, struct str text)
 	}
 	buf_fini(&clean);
 }
+
+void report_escape_lines(struct buf *out, struct str text)
+{
+	struct str line;
+
+	while (text.len && str_split(&text, '\n', &line)) {
+		report_escape(out, line);
+		buf_append_byte(out, '\n');
+	}
+}

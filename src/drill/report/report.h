@@ -48,4 +48,7 @@ void report_clean(struct buf *out, struct str text);
 /* Append a text for XML and HTML: cleaned, markup escaped, and what XML may not have as U+FFFD. */
 void report_escape(struct buf *out, struct str text);
 
+/* The same for each line of a text. */
+void report_escape_lines(struct buf *out, struct str text);
+
 #endif

@@ -38,6 +38,8 @@ static const char head[] =
 	"color:var(--ink);font:1rem/1.5 system-ui,sans-serif}\n"
 	"h1{font-size:1.5rem;margin:0}h2{font-size:1.15rem;margin:2rem 0 .25rem}\n"
 	"p{margin:.35rem 0}.soft{color:var(--soft);font-size:.9rem;overflow-wrap:anywhere}\n"
+	"pre{white-space:pre-wrap;border-left:3px solid var(--line);padding-left:.8rem}\n"
+	"pre,h2,summary{overflow-wrap:anywhere}\n"
 	".sum{display:flex;flex-wrap:wrap;gap:.5rem 1.5rem;margin:1rem 0;font-size:1.05rem}\n"
 	"details{background:var(--card);border:1px solid var(--line);border-radius:.4rem;"
 	"margin:.4rem 0}\n"
@@ -182,6 +184,11 @@ static void put_case(const struct drill_case_result *result, struct buf *out)
 	put_paragraph("Does:", str_from(result->what), out);
 	put_paragraph("Counted:", buf_str(&effects), out);
 	put_paragraph("Why it matters:", str_from(result->why), out);
+	if (result->advice.len) {
+		buf_append_str(out, STR("<pre>"));
+		report_escape_lines(out, result->advice);
+		buf_append_str(out, STR("</pre>\n"));
+	}
 	put_time_line(result, out);
 	buf_append_str(out, STR("</div></details>\n"));
 	buf_fini(&effects);

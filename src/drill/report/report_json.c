@@ -50,6 +50,10 @@ static void put_case(const struct drill_case_result *result, struct json_writer 
 	json_put_text(json, "why", str_from(result->why));
 	json_put_text(json, "verdict", str_from(drill_verdict_text(result->verdict)));
 	json_put_text(json, "seen", result->seen);
+	if (result->result) {
+		json_put_text(json, "result", str_from(result->result));
+		json_put_text(json, "advice", result->advice);
+	}
 	json_name(json, "effects");
 	json_open_object(json);
 	put_number(json, "before", result->effects_before);

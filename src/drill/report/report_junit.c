@@ -41,6 +41,7 @@ static void put_story(const struct drill_case_result *result, struct buf *out)
 		report_escape(out, event->text);
 		buf_append_byte(out, '\n');
 	}
+	report_escape_lines(out, result->advice);
 	buf_append_str(out, STR("</system-out>\n"));
 }
 
@@ -64,7 +65,7 @@ static void put_case(const struct drill_scenario_result *scenario,
 		}
 		buf_printf(out, "</%s>\n", element);
 	}
-	if (result->events)
+	if (result->events || result->advice.len)
 		put_story(result, out);
 	buf_append_str(out, STR("    </testcase>\n"));
 }

@@ -30,6 +30,24 @@ static void put_mark(enum drill_verdict verdict, bool has_colour, struct buf *ou
 		buf_append_str(out, STR("\x1b[0m"));
 }
 
+/* Several cases often have the same advice, which is shown once. */
+static void put_advice(const struct drill_scenario_result *scenario, size_t index, struct buf *out)
+{
+	struct str rest = scenario->cases[index].advice, line;
+
+	for (size_t i = 0; i < index; i++) {
+		if (str_equal(scenario->cases[i].advice, rest))
+			return;
+	}
+	if (rest.len)
+		buf_append_byte(out, '\n');
+	while (rest.len && str_split(&rest, '\n', &line)) {
+		buf_append_str(out, STR("  "));
+		terminal_append(out, line);
+		buf_append_byte(out, '\n');
+	}
+}
+
 static void put_scenario(const struct drill_scenario_result *scenario, bool has_colour,
 			 struct buf *out)
 {
@@ -46,6 +64,8 @@ static void put_scenario(const struct drill_scenario_result *scenario, bool has_
 		terminal_append(out, result->seen);
 		buf_append_byte(out, '\n');
 	}
+	for (size_t i = 0; i < scenario->case_count; i++)
+		put_advice(scenario, i, out);
 	buf_append_byte(out, '\n');
 }
 
@@ -83,7 +103,8 @@ void report_table(const struct drill_report *report, bool has_colour, struct buf
 		for (size_t k = 0; k < scenario->case_count; k++) {
 			const struct drill_case_result *result = &scenario->cases[k];
 
-			if (result->verdict == DRILL_FAIL || result->verdict == DRILL_ERROR)
+			if (!result->result &&
+			    (result->verdict == DRILL_FAIL || result->verdict == DRILL_ERROR))
 				put_finding(scenario, result, has_colour, out);
 		}
 	}

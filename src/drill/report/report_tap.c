@@ -62,6 +62,8 @@ static void put_case(const struct drill_case_result *result, size_t number, stru
 	put_member(out, "seen", result->seen);
 	if (effects.len)
 		put_member(out, "counted", buf_str(&effects));
+	if (result->advice.len)
+		put_member(out, "advice", result->advice);
 	if (!is_ok)
 		put_member(out, "matters", str_from(result->why));
 	buf_printf(out, "      duration_ms: %.3f\n      ...\n", (double)result->duration_us / 1000);

@@ -70,6 +70,10 @@ struct drill_case_result {
 	int64_t duration_us;
 	struct drill_event *events, *last_event;
 	size_t event_count;
+
+	/* Only in the drill of a command. */
+	const char *result; /* such as "twice"; or NULL */
+	struct str advice;  /* lines */
 };
 
 struct drill_scenario_result {

@@ -8,6 +8,7 @@
 #include "gate/flow/request.h"
 
 #include "base/err.h"
+#include "gate/tap.h"
 #include "store/replay_cache.h"
 
 #include <stdio.h>
@@ -71,11 +72,15 @@ static void check_move(enum step from, enum step to)
 
 static void run_from(struct request *request, enum step next)
 {
+	struct gate_tap *tap = request->worker->gate->tap;
+
 	while (next != FLOW_WAITS && next != FLOW_ENDS) {
 		check_move(request->step, next);
 		request->step = next;
 		if (request->face->before_step)
 			request->face->before_step(request);
+		if (tap)
+			tap->before_step(tap, request);
 		next = flow[next].start(request);
 	}
 	if (next == FLOW_WAITS) {

@@ -110,7 +110,7 @@ bool named_route_match(struct worker *worker, struct exchange *exchange,
 {
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 	const struct http_request *http = &exchange->request;
-	bool has_operations = names_operations(settings, exchange);
+	bool has_operations = worker->gate->tap || names_operations(settings, exchange);
 	bool is_post = str_equal(http->method, STR("POST")) && exchange_has_body(exchange);
 	bool is_graphql =
 		is_post && settings->named.count &&

@@ -27,6 +27,7 @@
 #include "gate/interception.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
+#include "gate/tap.h"
 #include "gate/trailers.h"
 #include "gate/tunnel.h"
 #include "gate/upstream/unmarking.h"
@@ -442,6 +443,7 @@ static void start_call(struct pass *pass)
 	struct exchange *exchange = pass->exchange;
 	const struct http_request *request = &exchange->request;
 	const struct unmarking_request origin = unmarking_request_of(&pass->policy, exchange);
+	struct gate_tap *tap = pass->worker->gate->tap;
 	const char *conflict;
 
 	headers_to_upstream(exchange, pass->generation->settings, policy_upstream(&pass->policy),
@@ -483,6 +485,13 @@ static void start_call(struct pass *pass)
 	pass->report.account = pass->caller.account;
 	pass_report_begin(&pass->report);
 	pass->is_call_open = true;
+	if (tap)
+		tap->before_call(tap, &(struct tapped_call){.call = &pass->call,
+							    .headers = buf_str(&pass->call_headers),
+							    .loop = exchange->loop,
+							    .policy = pass->policy,
+							    .access = pass->access,
+							    .exchange = exchange});
 	credential_start(&pass->credential, pass->generation, pass->policy.upstream, &pass->call,
 			 &pass->call_headers);
 	if (pass->call.is_streamed)

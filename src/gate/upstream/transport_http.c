@@ -14,6 +14,7 @@
 #include "core/text.h"
 #include "gate/caller/random_key.h"
 #include "gate/headers.h"
+#include "gate/tap.h"
 #include "gate/trailers.h"
 #include "gate/upstream/rpc.h"
 #include "gate/upstream/stored_encoding.h"
@@ -358,6 +359,7 @@ static bool write_body(struct forward *forward, const char *key, struct str *out
 
 static void start(struct generation *generation, struct forward *forward)
 {
+	struct gate_tap *tap = generation_gate(generation)->tap;
 	char key[DOWNSTREAM_KEY_TEXT + 1] = "";
 	struct str body;
 	bool has_place;
@@ -385,6 +387,16 @@ static void start(struct generation *generation, struct forward *forward)
 		.timeout_ms = forward->policy->timeout_ms,
 		.is_spoiled = forward->are_headers_spoiled || !has_place,
 	};
+	if (tap)
+		tap->before_call(
+			tap, &(struct tapped_call){
+				     .call = &forward->call,
+				     .headers = buf_str(&forward->call_headers),
+				     .loop = generation->home->loop,
+				     .policy = *forward->policy,
+				     .access = ACCESS_WRITE,
+				     .request = forward->client_connection ? forward->owner : NULL,
+			     });
 	credential_start(&forward->credential, generation, forward->policy->upstream,
 			 &forward->call, &forward->call_headers);
 }

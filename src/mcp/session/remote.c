@@ -5,6 +5,7 @@
  */
 #include "base/fair.h"
 #include "gate/report/unreachable.h"
+#include "gate/tap.h"
 #include "mcp/protocol/events.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
@@ -338,11 +339,27 @@ static void on_done(struct call *call, enum sending sending)
 		free_fetch(fetch);
 }
 
+static void tap_write(struct mcp_fetch *fetch, struct gate_tap *tap)
+{
+	struct tapped_call tapped = {
+		.call = &fetch->call,
+		.headers = buf_str(&fetch->headers),
+		.loop = fetch->session->loop,
+		.policy = policy_of(fetch->generation->settings, NULL),
+		.exchange = own_post(fetch) ? own_post(fetch)->exchange : NULL,
+		.session = fetch->session,
+	};
+
+	policy_use_upstream(&tapped.policy, fetch->upstream);
+	tap->before_call(tap, &tapped);
+}
+
 static void start(struct mcp_fetch *fetch, const char *method, int64_t timeout_ms)
 {
 	static const struct call_events events = {
 		.head = on_head, .data = on_data, .done = on_done};
 	const struct mcp_session *session = fetch->session;
+	struct gate_tap *tap = session->hub->worker->gate->tap;
 	struct buf *headers = &fetch->headers;
 
 	if (!fetch->envelope)
@@ -367,6 +384,8 @@ static void start(struct mcp_fetch *fetch, const char *method, int64_t timeout_m
 		.timeout_ms = timeout_ms,
 		.has_total_timeout = timeout_ms != SILENCE_MS,
 	};
+	if (tap && fetch->kind == FETCH_REQUEST && fetch->rpc && fetch->rpc->is_write)
+		tap_write(fetch, tap);
 	credential_start(&fetch->credential, fetch->generation, fetch->upstream, &fetch->call,
 			 headers);
 }

@@ -1,6 +1,7 @@
 sources += files(
   'audit_log.c',
   'copy.c',
+  'credentials.c',
   'migrate.c',
   'operations.c',
   'tables.c',

@@ -1,0 +1,196 @@
+/* Reads the options, the file and the secrets as `run` would (see drill_setup.h). */
+#include "cli/drill/drill_setup.h"
+
+#include "cli/data_place.h"
+#include "cli/local_gateway.h"
+#include "cli/serve/mcp_config.h"
+#include "cli/serve/unrelated_file.h"
+#include "config/named.h"
+#include "config/settings/values.h"
+
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { DEFAULT_TIMEOUT_MS = 5 * 60 * 1000, TASK_KEPT = 200, ANSWER_SIZE = 64, LOOPBACK_NET = 127 };
+
+enum option_form { AS_GIVEN, FOR_BASELINE, FOR_CASE };
+
+static void add_option(struct trial *trial, const struct command_option *option, const char *value,
+		       enum option_form form, struct arena *mem)
+{
+	struct named_pattern named;
+	unsigned long long random;
+
+	if (form == FOR_BASELINE && strcmp(option->name, "--only") == 0 &&
+	    !named_pattern_read(str_from(value), mem, &named))
+		value = arena_printf(mem, "%s%s%s", named.pattern,
+				     strchr(named.pattern, ':') ? "" : " ",
+				     pattern_glob(named.pattern))
+				.at;
+	if (form != AS_GIVEN && strcmp(option->name, "--task") == 0) {
+		env_random(&env_machine, &random, sizeof(random));
+		value = arena_printf(mem, "%.*s-drill-%016llx",
+				     STR_ARG(str_cut(str_from(value), TASK_KEPT)), random)
+				.at;
+	}
+	trial_add_option(trial, option->name, option->value ? value : NULL);
+}
+
+static void add_options(const struct drill_setup *setup, enum option_form form, struct trial *trial)
+{
+	const struct command_call *call = setup->call;
+
+	for (size_t i = 0; i < command_run_agent.option_count; i++) {
+		const struct command_option *option = &command_run_agent.options[i];
+		const char *value = command_value(call, option->name);
+
+		if (value && !option->is_list)
+			add_option(trial, option, value, form, setup->mem);
+		for (size_t j = 0; option->is_list && j < call->value_count; j++) {
+			if (strcmp(call->command->options[call->values[j].option].name,
+				   option->name) == 0)
+				add_option(trial, option, call->values[j].value, form, setup->mem);
+		}
+	}
+	if (form == FOR_BASELINE && !command_value(call, "--observe"))
+		trial_add_option(trial, "--observe", NULL);
+}
+
+struct trial drill_setup_trial(const struct drill_setup *setup, bool is_baseline)
+{
+	struct trial trial = {
+		.command = setup->call->program,
+		.file = setup->file,
+		.is_remembered = setup->file && !command_value(setup->call, "--config"),
+		.credentials = &setup->credentials,
+		.kind = is_baseline ? TRIAL_BASELINE : TRIAL_CASE,
+		.timeout_ms = setup->timeout_ms,
+	};
+
+	add_options(setup, is_baseline ? FOR_BASELINE : FOR_CASE, &trial);
+	return trial;
+}
+
+static bool needs_credentials(const struct settings *settings)
+{
+	bool needs = getenv("COUNTERFOIL_KEY") ||
+		     (settings && settings->accounts.from == SETTINGS_ACCOUNTS_KEY);
+
+	for (size_t i = 0; settings && i < settings->upstream_count; i++)
+		needs |= settings->upstreams[i].credential.secret.len > 0;
+	return needs;
+}
+
+static int read_credentials(struct drill_setup *setup, const char *data)
+{
+	struct stored_credentials *credentials = &setup->credentials;
+	struct data_place place = {.data = data, .settings = setup->settings};
+	int status;
+
+	*credentials = (struct stored_credentials){.directory = data, .mem = setup->mem};
+	snprintf(place.keys, sizeof(place.keys), "%.4000s/keys", data);
+	if (setup->settings)
+		place.master = setup->settings->master_key;
+	status = data_place_database(&place, &credentials->url);
+	if (status == EXIT_DONE)
+		status = data_place_vault(&place, &credentials->vault);
+	if (status != EXIT_DONE)
+		return EXIT_USAGE;
+	if (credentials->vault && stored_credentials_read(credentials) == 0)
+		return EXIT_DONE;
+	command_message("cannot read the secrets and API keys in %s: %s; store them there, or pass "
+			"the --data directory that has them",
+			data, credentials->vault ? credentials->why.at : "it has none");
+	return EXIT_USAGE;
+}
+
+static int read_file(struct drill_setup *setup, const struct run_shared *run)
+{
+	static struct attach_hello hello; /* too large for the stack */
+	const char *file = command_value(setup->call, "--config"),
+		   *data = command_value(setup->call, "--data");
+	char configured[MCP_CONFIG_DATA_SIZE];
+
+	if (file && mcp_config_read(file, &hello, configured) != EXIT_DONE)
+		return EXIT_USAGE;
+	if (!data)
+		data = file ? configured : local_user_directory();
+	if (!file && data)
+		attach_background_config(data, &hello);
+	if (hello.config[0] && (file || !unrelated_file_skip(data, &hello, run))) {
+		setup->file = arena_str(setup->mem, str_from(hello.config)).at;
+		if (!file)
+			command_message("using %s, the last --config of %s", setup->file, data);
+		if (mcp_config_load(setup->file, &hello, &setup->settings) != EXIT_DONE)
+			return EXIT_USAGE;
+	}
+	return data && needs_credentials(setup->settings) ? read_credentials(setup, data)
+							  : EXIT_DONE;
+}
+
+static void add_host(struct drill_setup *setup, struct host host)
+{
+	char text[HOST_TEXT_SIZE];
+	uint8_t address[4];
+
+	setup->has_remote_host |=
+		strcmp(host.name, "localhost") != 0 && strcmp(host.name, "::1") != 0 &&
+		!(inet_pton(AF_INET, host.name, address) == 1 && address[0] == LOOPBACK_NET);
+	setup->hosts = arena_printf(setup->mem, "%.*s%s%s", STR_ARG(setup->hosts),
+				    setup->hosts.len ? ", " : "", host_write(&host, 443, text));
+}
+
+int drill_setup_read(struct drill_setup *setup)
+{
+	const struct command *command = setup->call->command;
+	const char *timeout = command_value(setup->call, "--timeout");
+	const struct run_shared *run;
+	struct trial given = {0};
+
+	setup->timeout_ms = DEFAULT_TIMEOUT_MS;
+	if (timeout && (!value_duration(str_from(timeout), &setup->timeout_ms) ||
+			setup->timeout_ms < 1000 || setup->timeout_ms >= SETTINGS_FOREVER_MS))
+		return command_misused(
+			command, "give --timeout a duration of 1s or more, such as 90s or 10m");
+	add_options(setup, AS_GIVEN, &given);
+	run = trial_check(&given, setup->call);
+	if (!run || read_file(setup, run) != EXIT_DONE)
+		return EXIT_USAGE;
+	for (size_t i = 0; i < run->target_count; i++)
+		add_host(setup, run->targets[i].host);
+	for (size_t i = 0; setup->settings && i < setup->settings->upstream_count; i++) {
+		if (upstream_has_hosts(&setup->settings->upstreams[i]))
+			add_host(setup, host_of_url(&setup->settings->upstreams[i].url));
+	}
+	return setup->hosts.len
+		       ? EXIT_DONE
+		       : command_misused(command,
+					 "no host is intercepted; pass --host NAME, or --config "
+					 "with a file whose upstreams have `hosts`");
+}
+
+void drill_setup_fini(struct drill_setup *setup)
+{
+	vault_close(setup->credentials.vault);
+	settings_free(setup->settings);
+}
+
+bool drill_setup_confirm(const struct drill_setup *setup, struct str runs)
+{
+	char answer[ANSWER_SIZE] = "";
+
+	if (!setup->has_remote_host)
+		return true;
+	command_message("the drill makes real writes to %s, some of them twice, in %s",
+			setup->hosts.at, runs.at);
+	if (command_value(setup->call, "--yes"))
+		return true;
+	if (isatty(STDIN_FILENO)) {
+		fputs("Is this a test environment, and may it go on? [y/N] ", stderr);
+		if (fgets(answer, sizeof(answer), stdin) && ascii_lower(answer[0]) == 'y')
+			return true;
+	}
+	command_message("nothing was sent; if this is a test environment, pass --yes");
+	return false;
+}

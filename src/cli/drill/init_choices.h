@@ -1,0 +1,27 @@
+/* Lists the writes of a trace, and takes the user's choice for each from options or the terminal.
+ */
+#ifndef CLI_DRILL_INIT_CHOICES_H
+#define CLI_DRILL_INIT_CHOICES_H
+
+#include "cli/command.h"
+#include "cli/drill/init_file.h"
+
+struct init_choices {
+	const struct trace *trace;
+	struct arena *mem;
+	struct init_answer {
+		enum marking marking;
+		struct named_pattern named;
+		bool has_matched;
+	} answers[COMMAND_VALUES_MAX];
+	size_t answer_count;
+
+	struct init_writes all;
+	struct init_write **write_of; /* for each event of the trace; or NULL */
+};
+
+/* In this order. False after a message. */
+bool init_choices_list(struct init_choices *choices);
+bool init_choices_complete(struct init_choices *choices, bool may_ask);
+
+#endif

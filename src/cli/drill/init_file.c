@@ -1,0 +1,242 @@
+/*
+ * Writes the file of `counterfoil init` (see init_file.h).
+ *
+ * Only the user's choices become rules. Each upstream gets the settings that --host implies, so
+ * the command's requests reach it as they did while `init` watched.
+ */
+#include "cli/drill/init_file.h"
+
+#include "drill/command/shape.h"
+#include "drill/command/snippet.h"
+
+enum { MEBIBYTE = 1024 * 1024 };
+
+#define HEAD                                                                                       \
+	"# The writes that must not repeat. Test them with: counterfoil drill --config FILE -- "   \
+	"COMMAND\n"                                                                                \
+	"undeclared: record   # every other write is sent as it would be without the gateway\n\n"  \
+	"# Every run is the same caller, whatever its access token. So give test and live "        \
+	"credentials\n"                                                                            \
+	"# separate data directories (--data), or a live run gets the result of a test write.\n"   \
+	"accounts: {from: project}\n"
+
+struct entry {
+	const struct init_write *write;
+	struct snippet snippet;
+	struct str url;
+	const struct entry *first; /* with this URL; it stands for the upstream */
+};
+
+struct draft {
+	struct entry entries[WRITTEN_ROUTES_MAX], *end;
+	struct arena *mem;
+	struct buf *out;
+};
+
+static bool is_tool(const struct entry *entry)
+{
+	return entry->write->request->kind == TRACED_TOOL;
+}
+
+/* An MCP server's URL may hold a credential, so it ends before any ID. */
+static struct str url_of(const struct traced_request *request, struct arena *mem)
+{
+	struct str path =
+		request->kind == TRACED_TOOL ? shape_of_path(request->path, mem) : STR("");
+
+	path.len = str_find(path, '{');
+	path.len -= str_ends_with(path, STR("/"));
+	return arena_printf(mem, "%s://%s%.*s", request->is_https ? "https" : "http",
+			    request->host.at, STR_ARG(path));
+}
+
+static void add_entry(struct draft *draft, const struct init_write *write)
+{
+	const struct traced_request *request = write->request;
+	struct entry *entry = draft->end++;
+	struct snippet *own = &entry->snippet;
+	int number = 1;
+
+	*entry = (struct entry){write, snippet_of(request, write->route, draft->mem, draft->out),
+				url_of(request, draft->mem), draft->entries};
+	for (; !str_equal(entry->first->url, entry->url); entry->first++)
+		number += entry->first->first == entry->first &&
+			  is_tool(entry->first) == is_tool(entry);
+	if (entry->first != entry)
+		own->upstream = entry->first->snippet.upstream;
+	else if (number == 1)
+		own->upstream = is_tool(entry) ? STR("tools") : STR("default");
+	else
+		own->upstream =
+			arena_printf(draft->mem, "%s%d", is_tool(entry) ? "tools" : "api", number);
+	if (request->action.len && !str_equal(own->upstream, STR("default")))
+		own->action =
+			arena_printf(draft->mem, "%s.%s", own->upstream.at, request->action.at);
+	for (const struct entry *other = draft->entries; other < entry && !request->action.len;
+	     other++) {
+		if (str_equal(other->snippet.action, own->action))
+			own->action = arena_printf(draft->mem, "%.*s%d", STR_ARG(own->action),
+						   (int)(entry - draft->entries) + 1);
+	}
+}
+
+static const char *list_of(const struct entry *entry)
+{
+	return entry->write->choice > MARKED_NAMED
+		       ? snippet_list(&entry->snippet, entry->write->choice)
+		       : NULL;
+}
+
+/* The list `graphql` gets the endpoints of the mutations that have a rule. */
+static void write_list(const struct draft *draft, const struct entry *upstream, const char *name,
+		       const char *comment)
+{
+	size_t start = draft->out->len;
+
+	for (const struct entry *entry = upstream; entry < draft->end; entry++) {
+		const struct traced_request *request = entry->write->request;
+		struct str item = STR(""), unused;
+
+		if (list_of(entry) && strcmp(list_of(entry), name) == 0)
+			item = snippet_list_entry(&entry->snippet);
+		else if (strcmp(name, "graphql") == 0 && request->kind == TRACED_MUTATION &&
+			 !request->action.len)
+			item = snippet_scalar(snippet_path(&entry->snippet, &unused), draft->mem);
+		if (!item.len || entry->first != upstream)
+			continue;
+		item = arena_printf(draft->mem, "      - %.*s\n", STR_ARG(item));
+		if (draft->out->len == start)
+			buf_printf(draft->out, "    %s:   # %s\n", name, comment);
+		if (!str_contains(str_from_index(buf_str(draft->out), start), item))
+			buf_append_str(draft->out, item);
+	}
+}
+
+static void write_upstream(const struct draft *draft, const struct entry *upstream)
+{
+	const struct traced_request *request = upstream->write->request;
+	struct str url = snippet_scalar(upstream->url, draft->mem);
+	const struct entry *first = draft->entries;
+
+	while (!str_equal(first->write->request->host, request->host))
+		first++;
+	buf_printf(draft->out, "  %s:\n    url: %.*s\n", upstream->snippet.upstream.at,
+		   STR_ARG(url));
+	if (first == upstream)
+		buf_printf(draft->out, "    hosts: [\"%s\"]\n", request->host.at);
+	if (request->profile.len && !is_tool(upstream))
+		buf_printf(draft->out, "    profile: %s\n", request->profile.at);
+	buf_printf(draft->out, "    preserve_host: true\n");
+	if (!request->profile.len)
+		buf_printf(draft->out, "    timeout: 10m\n");
+	write_list(draft, upstream, "graphql", "each mutation is a write of its own");
+	write_list(draft, upstream, "reads", "these change nothing");
+	write_list(draft, upstream, "edits", "a repeat is harmless");
+}
+
+static void write_servers(const struct draft *draft)
+{
+	const char *heading = "\nmcp_servers:\n";
+
+	for (const struct entry *server = draft->entries; server < draft->end; server++) {
+		const char *name = server->snippet.upstream.at;
+		const struct entry *tool = server;
+
+		while (tool < draft->end && !(is_tool(tool) && tool->first == server))
+			tool++;
+		if (tool == draft->end)
+			continue;
+		buf_printf(draft->out, "%s  %s:\n    upstream: %s\n", heading, name, name);
+		write_list(draft, server, "read", "these change nothing");
+		write_list(draft, server, "idempotent", "a repeat is harmless");
+		heading = "";
+	}
+}
+
+/* As with --only, the path is part of the key. A pointer keeps a field apart from a parameter. */
+static void write_key(const struct draft *draft, const struct entry *entry)
+{
+	const struct named_pattern *named = &entry->write->named;
+	struct str parameters, path = snippet_path(&entry->snippet, &parameters);
+	struct str duration = str_trim(str_after(named->text, STR(" for ")));
+
+	buf_printf(draft->out, "    unique: {by: [%.*s", STR_ARG(parameters));
+	for (size_t i = 0; i < named->unique.count; i++) {
+		const struct rule_part *part = &named->unique.by[i];
+		bool needs_pointer =
+			str_contains(part->name, STR("[")) ||
+			str_contains(path, arena_printf(draft->mem, "{%.*s}", STR_ARG(part->name)));
+		struct str field =
+			snippet_scalar(needs_pointer ? part->pointer : part->name, draft->mem);
+
+		if (part->pointer.len)
+			buf_printf(draft->out, "%.*s, ", STR_ARG(field));
+	}
+	draft->out->len -= strlen(", ");
+	buf_printf(draft->out, "], for: %s}\n", duration.len ? duration.at : "30d");
+}
+
+static void write_action(const struct draft *draft, const struct entry *entry)
+{
+	const struct init_write *write = entry->write;
+	const struct traced_request *request = write->request;
+	const struct rule_unique *key = &write->named.unique;
+	const struct snippet *snippet = &entry->snippet;
+
+	if (!write->choice || (request->action.len && !key->count)) {
+		buf_printf(draft->out, "  # %s\n",
+			   request->action.len ? "The profile protects this write. A business key "
+						 "also covers a restart:"
+					       : "Not named, so a retry can repeat it:");
+		snippet_action(snippet, "  # ");
+		snippet_unique(snippet, "  # ", write->fields);
+		return;
+	}
+	snippet_action(snippet, "  ");
+	if (write->largest_body > MEBIBYTE / 2 && !is_tool(entry) && !request->action.len)
+		buf_printf(draft->out, "    max_body: %zuMiB\n",
+			   2 * write->largest_body / MEBIBYTE + 1);
+	if (write->choice != MARKED_NAMED) {
+		buf_printf(draft->out, "    natural: true   # a repeat is harmless\n");
+		return;
+	}
+	if (key->count) {
+		write_key(draft, entry);
+	} else {
+		buf_printf(draft->out, "    # Only an identical repeat is held. A key must differ "
+				       "for each intended write:\n");
+		snippet_unique(snippet, "  # ", write->fields);
+	}
+	if (key->count && write->fields.len)
+		buf_printf(draft->out, "    # Its fields: %s\n", write->fields.at);
+	if (!request->action.len && !request->key)
+		snippet_probe(snippet, "  # ",
+			      key->count && key->by->pointer.len == key->by->name.len + 1 &&
+					      str_contains(write->fields, key->by->name)
+				      ? key->by->name
+				      : STR("FIELD"));
+}
+
+void init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out)
+{
+	struct draft draft = {.end = draft.entries, .mem = mem, .out = out};
+
+	for (int tools = 0; tools <= 1; tools++) {
+		for (size_t i = 0; i < all->count; i++) {
+			if ((all->writes[i].request->kind == TRACED_TOOL) == tools)
+				add_entry(&draft, &all->writes[i]);
+		}
+	}
+	buf_printf(out, HEAD "\nupstreams:\n");
+	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
+		if (entry->first == entry)
+			write_upstream(&draft, entry);
+	}
+	write_servers(&draft);
+	buf_printf(out, "\nactions:\n");
+	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
+		if (!list_of(entry) &&
+		    (entry->write->choice || entry->write->request->marking != MARKED_IDEMPOTENT))
+			write_action(&draft, entry);
+	}
+}

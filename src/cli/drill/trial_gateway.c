@@ -1,0 +1,134 @@
+/*
+ * The temporary gateway of a trial: a background gateway with a tap, and with settings that reach
+ * neither the user's store nor anyone whom the user's gateway informs.
+ */
+#include "attach/client.h"
+#include "base/err.h"
+#include "cli/drill/trial.h"
+#include "cli/serve/cmd_serve.h"
+#include "drill/command/tap.h"
+#include "gate/caller/keys.h"
+#include "gate/credential/credential.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+struct trial_gateway {
+	const struct trial *trial;
+	struct trace *trace;
+	struct drill_tap tap;
+};
+
+static void isolate(struct settings *settings)
+{
+	settings->store = SETTINGS_STORE_SQLITE;
+	settings->store_url = settings->audit.key_directory = settings->audit.origin = STR("");
+	settings->master_key = (struct vault_master){0};
+	settings->audit.anchors.count = settings->audit.witnesses.count = 0;
+	settings->notify.url.text = settings->console.url.text = STR("");
+	settings->notify.events = 0;
+	settings->mcp.idle_ms = SETTINGS_FOREVER_MS;
+}
+
+static void isolate_without_keys(struct settings *settings)
+{
+	isolate(settings);
+	for (size_t i = 0; i < settings->action_count; i++) {
+		settings->actions[i].unique.count = 0;
+		settings->actions[i].lookup.get = STR("");
+	}
+}
+
+static void only_record(struct settings *settings)
+{
+	isolate_without_keys(settings);
+	settings->undeclared = SETTINGS_UNDECLARED_RECORD;
+}
+
+static int add_credentials(struct gate *gate, const struct stored_credentials *credentials,
+			   char *why, size_t why_size)
+{
+	for (size_t i = 0; i < credentials->count; i++) {
+		struct store_command keep = {.kind = STORE_KEEP,
+					     .mem = credentials->mem,
+					     .keep.document = credentials->documents[i]};
+
+		gate_ask_now(gate->store, &keep);
+		if (keep.result != 0)
+			return FAIL_STORE;
+	}
+	return credentials_load(gate->store, gate->secrets) == 0 ? keys_load(gate, why, why_size)
+								 : FAIL_STORE;
+}
+
+static int prepare(void *owner, struct gate *gate, char *why, size_t why_size)
+{
+	struct trial_gateway *own = owner;
+
+	snprintf(why, why_size, "it lacks memory or disk space");
+	if (!drill_tap_install(&own->tap, gate, own->trace))
+		return FAIL_MEMORY;
+	return own->trial->credentials
+		       ? add_credentials(gate, own->trial->credentials, why, why_size)
+		       : 0;
+}
+
+static int serve(const struct trial *trial, const char *data, struct trace *trace)
+{
+	static void (*const adjust[])(struct settings *) = {[TRIAL_DISCOVERY] = only_record,
+							    [TRIAL_BASELINE] = isolate_without_keys,
+							    [TRIAL_CASE] = isolate};
+	const struct settings_override overrides = {.admin = "127.0.0.1:0",
+						    .data = data,
+						    .is_background = true,
+						    .adjust = adjust[trial->kind]};
+	struct trial_gateway own = {trial, trace};
+	char path[PATH_MAX];
+	sigset_t none;
+
+	setpgid(0, 0);
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	unsetenv("COUNTERFOIL_KEY");
+	unsetenv(TASK_SECRET_VARIABLE);
+	snprintf(path, sizeof(path), "%s", trial->file ? trial->file : "/");
+	if (chdir(data) != 0 || !freopen("/dev/null", "w", stderr))
+		return EXIT_NOT_SO;
+	if (trial->is_remembered && dprintf(creat(ATTACH_FILE, 0600), "%s", trial->file) < 0)
+		return EXIT_NOT_SO;
+	return chdir(dirname(path)) == 0 ? serve_gateway(trial->file, &overrides, prepare, &own)
+					 : EXIT_NOT_SO;
+}
+
+/* The gateway closes its standard output when it is ready, or writes there why it is not. */
+pid_t trial_start_gateway(const struct trial *trial, const char *data, struct trace *trace)
+{
+	char why[512] = "the temporary gateway did not start: ";
+	size_t len = strlen(why);
+	int report[2];
+	pid_t pid = pipe2(report, O_CLOEXEC) == 0 ? fork() : -1;
+
+	if (pid == 0) {
+		dup2(report[1], STDOUT_FILENO);
+		close(report[1]);
+		printf(" (status %d)", serve(trial, data, trace));
+		_exit(fflush(stdout) != 0);
+	}
+	if (pid < 0) {
+		snprintf(why + len, sizeof(why) - len, "%s", strerror(errno));
+	} else {
+		close(report[1]);
+		if (!attach_await(report[0], ATTACH_MS) ||
+		    read(report[0], why + len, sizeof(why) - len - 1) != 0)
+			pid = -1;
+		close(report[0]);
+	}
+	if (pid < 0)
+		trace->failure = trace_copy(trace, str_from(why));
+	return pid < 0 ? 0 : pid;
+}

@@ -1,0 +1,128 @@
+/* Says what to change in the file after a case that did not end as once. */
+#include "drill/command/shape.h"
+#include "drill/command/snippet.h"
+#include "drill/command/verdict.h"
+
+#define MARGIN "    "
+
+static void put_action(const struct snippet *snippet, const char *sentence)
+{
+	buf_printf(snippet->out, "%s %s:\n  actions:\n", snippet->route.at, sentence);
+	snippet_action(snippet, MARGIN);
+}
+
+static void advise_key(const struct snippet *snippet, const char *sentence)
+{
+	put_action(snippet, sentence);
+	snippet_unique(snippet, MARGIN, shape_fields(snippet->request, snippet->mem));
+}
+
+static void advise_naming(const struct snippet *snippet)
+{
+	const struct traced_request *request = snippet->request;
+	const char *list =
+		snippet_list(snippet, request->looks_like_read ? MARKED_READ : MARKED_IDEMPOTENT);
+	struct str entry = snippet_list_entry(snippet);
+
+	advise_key(snippet, "is not named. If it must not repeat, add");
+	if (list)
+		buf_printf(snippet->out,
+			   "If a repeat is harmless, add instead:\n  %s:\n    %s:\n      %s:\n     "
+			   "   - %.*s\n",
+			   request->kind == TRACED_TOOL ? "mcp_servers" : "upstreams",
+			   snippet->upstream.at, list, STR_ARG(entry));
+	else
+		buf_printf(
+			snippet->out,
+			"If a repeat is harmless, give it `natural: true` instead of `unique`.\n");
+	if (request->kind == TRACED_MUTATION)
+		buf_printf(snippet->out,
+			   "Either way, the upstream's `graphql` must list the path.\n");
+	if (!(request->kind == TRACED_TOOL ? request->server : request->upstream).len)
+		buf_printf(snippet->out, "No file declares its server yet: run `counterfoil init`, "
+					 "or pass --only or --idempotent.\n");
+}
+
+static void advise_accounts(const struct snippet *snippet)
+{
+	buf_printf(snippet->out,
+		   "%s is repeated with other credentials. If every run is the same caller, add:\n "
+		   " accounts: {from: project}\nWithout a file, pass --task ID.\n",
+		   snippet->route.at);
+}
+
+static void advise_probe(const struct snippet *snippet, const char *sentence)
+{
+	put_action(snippet, sentence);
+	snippet_probe(snippet, MARGIN, STR("FIELD"));
+}
+
+static void advise_twice(const struct snippet *snippet, const struct route_count *count,
+			 bool was_probed)
+{
+	if (was_probed && (count->identical || count->withheld))
+		advise_probe(snippet, "was made, but its probe found nothing. Correct the probe, "
+				      "or raise `settle`");
+	else if (!snippet->request->has_business_key)
+		advise_key(snippet,
+			   "has no business key, so a restart or a reworded retry repeats it. Add");
+	else if (count->identical)
+		advise_accounts(snippet);
+	else
+		advise_key(snippet, "has a business key that changes on a retry. Choose fields "
+				    "that stay the same");
+	if (was_probed && !count->identical && !count->withheld)
+		buf_printf(snippet->out, "If the timeout case passes, the key is right, and the "
+					 "probe fails to find the write.\n");
+}
+
+static void advise_stuck(const struct snippet *snippet, enum problem problem)
+{
+	if (problem == PROBLEM_OUTCOME_UNKNOWN && snippet->request->has_probe)
+		advise_probe(snippet, "has a probe that neither finds the write nor proves it "
+				      "absent. Correct it");
+	else if (problem == PROBLEM_BUSINESS_KEY_TAKEN || problem == PROBLEM_CREDENTIAL_CHANGED)
+		advise_accounts(snippet);
+	else if (problem == PROBLEM_BUSINESS_KEY_MISSING)
+		advise_key(snippet, "lacks a field of its business key. Correct it");
+	else if (problem == PROBLEM_POSSIBLE_REPEAT)
+		advise_key(snippet, "is held as a possible repeat. To give it the first result, "
+				    "pass --task ID or add");
+	else
+		buf_printf(snippet->out, "%s: %s\n", snippet->route.at,
+			   problem_kind(problem)->help);
+}
+
+void advice_write(const struct trace *trace, const struct written_route *route,
+		  const struct route_count *count, enum case_ending ending, struct arena *mem,
+		  struct buf *out)
+{
+	const struct traced_request *request = count->sent ? count->sent : route->request;
+	const struct snippet snippet = snippet_of(request, route->name, mem, out);
+	enum problem problem = count->withheld ? count->withheld->problem : PROBLEM_NONE;
+	bool was_probed = request->has_probe && route == trace->route &&
+			  trace->fault != FAULT_TIMEOUT && trace->fault != FAULT_RESTART;
+
+	if (ending == CASE_HELD)
+		advise_probe(&snippet, "waits for an operator if its outcome is unknown. To finish "
+				       "without one, add");
+	else if (request->marking == MARKED_NOTHING && (ending == CASE_TWICE || count->withheld))
+		advise_naming(&snippet);
+	else if (ending == CASE_TWICE)
+		advise_twice(&snippet, count, was_probed);
+	else if (problem)
+		advise_stuck(&snippet, problem);
+	else if (count->withheld && was_probed && trace->has_fired)
+		advise_probe(&snippet, "was not made, but its probe found something. Make it "
+				       "search for this write alone");
+	else if (count->withheld && !trace->has_fired)
+		advise_key(
+			&snippet,
+			"gave one write the result of another. Choose fields that tell them apart");
+	else
+		buf_printf(out,
+			   "%s lacks a write that the command never sent again. No setting can add "
+			   "it:\nthe command must retry or fail after an error, and a restart must "
+			   "finish what was left.\n",
+			   route->name.at);
+}

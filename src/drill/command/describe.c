@@ -1,0 +1,291 @@
+/*
+ * Names and marks a request alike whether it is protected or passes through (see describe.h).
+ *
+ * The gateway takes some requests for reads or idempotent writes by their names. A drill must not,
+ * because that guess is among the things that it tests.
+ */
+#include "drill/command/describe.h"
+
+#include "core/text.h"
+#include "drill/command/shape.h"
+#include "gate/edits.h"
+#include "gate/guess/request_kind.h"
+#include "gate/operations.h"
+#include "gate/upstream/rpc.h"
+#include "mcp/protocol/headers.h"
+#include "mcp/protocol/recognise.h"
+#include "mcp/session/intercepted.h"
+
+static struct str header(const struct tapped_call *tapped, const char *name)
+{
+	return http_line_value(tapped->headers, str_from(name));
+}
+
+static struct payload read_payload(const struct tapped_call *tapped, struct arena *mem)
+{
+	struct http_field fields[] = {
+		{STR("Content-Type")}, {STR("Content-Encoding")}, {STR("X-Amz-Target")}};
+	struct http_request head = {.method = tapped->call->method, .fields = fields};
+
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+		fields[i].value = header(tapped, fields[i].name.at);
+		if (fields[i].value.len)
+			fields[head.field_count++] = fields[i];
+	}
+	head.parts.query = tapped->call->target;
+	str_split(&head.parts.query, '?', &head.parts.path);
+	return operations_read(tapped->policy.settings, tapped->policy.upstream, &head,
+			       tapped->call->body, mem);
+}
+
+static void describe_tool(struct tapped_call *tapped, const struct mcp_session *session,
+			  struct traced_request *out)
+{
+	const struct settings *settings = tapped->policy.settings;
+	const struct attach_hello *hello = &session->hello;
+	struct mcp_kind kind =
+		mcp_tool_kind(settings, hello, out->name, mcp_catalog_flags(session, out->name));
+	enum pattern_fit unused;
+
+	tapped->policy.action = settings_tool_action(settings, str_from(hello->name), out->name);
+	policy_use_pattern(&tapped->policy, mcp_tool_pattern(settings, out->name, &unused));
+	if (settings_mcp_server(settings, str_from(hello->name)))
+		out->server = str_from(hello->name);
+	out->looks_like_read = kind.is_read;
+	if (kind.is_read && !kind.is_by_name)
+		out->marking = MARKED_READ;
+	else if (kind.is_chosen || session->named_route || session->is_route_guarded ||
+		 mcp_once_matches(session, out->name))
+		out->marking = MARKED_NAMED;
+	else if (mcp_idempotent_matches(settings, hello, out->name))
+		out->marking = MARKED_IDEMPOTENT;
+}
+
+/* False: it is not one message of MCP. Only a tool call can write. */
+static bool describe_mcp(struct tapped_call *tapped, struct arena *mem, struct traced_request *out)
+{
+	const struct interception *run =
+		tapped->exchange ? interception_of(tapped->exchange) : NULL;
+	struct mcp_session *session = tapped->session;
+	struct mcp_body body = {.text = out->payload.body};
+	struct editor editor;
+
+	if (!session && run)
+		session = mcp_intercepted_find(
+			run->project->gate->mcp, run,
+			mcp_url_digest(tapped->policy.settings, tapped->exchange), STR(""));
+	body.is_expected = session || header(tapped, MCP_HEADER_SESSION).len;
+	editor_init(&editor);
+	mcp_recognise(&editor, &body);
+	out->name = arena_str(mem, span_text(&editor, SPAN_AT(body.message.params, "name")));
+	editor_fini(&editor);
+	if (body.is_batch || body.is_extension ||
+	    (!body.kind &&
+	     !(header(tapped, MCP_HEADER_SESSION).len && str_equal(out->method, STR("DELETE")))))
+		return false;
+	if (!span_is(body.message.method, "tools/call")) {
+		out->marking = MARKED_READ;
+		return true;
+	}
+	if (!session || !out->name.len)
+		return false;
+	out->kind = TRACED_TOOL;
+	out->payload = (struct payload){.body = SPAN_AT(body.message.params, "arguments")};
+	describe_tool(tapped, session, out);
+	return true;
+}
+
+/* By a pattern, or as a GraphQL query, OAuth token request, model inference or Git fetch. */
+static bool is_read(const struct tapped_call *tapped, const struct payload *payload,
+		    struct arena *mem)
+{
+	const struct settings *settings = tapped->policy.settings;
+	struct exchange *exchange = tapped->exchange;
+	struct str unused;
+
+	return request_kind_pattern(exchange) == PATTERN_READ ||
+	       reads_is_graphql_query(settings, exchange) ||
+	       (payload_field(payload, STR("/grant_type"), mem, &unused) == 0 &&
+		tapped->access != ACCESS_WRITE) ||
+	       (request_kind_may_be_inference(exchange) &&
+		request_kind_is_inference(settings, exchange)) ||
+	       request_kind_is_git_read(&exchange->request);
+}
+
+/* A profile lists the PUT and DELETE routes that are not idempotent. */
+static enum marking mark_http(const struct tapped_call *tapped,
+			      const struct traced_request *request, struct arena *mem)
+{
+	const struct policy *policy = &tapped->policy;
+	struct exchange *exchange = tapped->exchange;
+	enum pattern_kind pattern = exchange ? request_kind_pattern(exchange) : PATTERN_NONE;
+	enum edit_kind edit;
+
+	if (tapped->access == ACCESS_READ ||
+	    (tapped->access != ACCESS_WRITE && request_method_is_safe(request->method)))
+		return MARKED_READ;
+	if (tapped->access == ACCESS_WRITE &&
+	    (policy->is_named || pattern == PATTERN_GUARD || pattern == PATTERN_ONCE))
+		return MARKED_NAMED;
+	if (policy->action)
+		return policy->action->is_natural ? MARKED_IDEMPOTENT : MARKED_NAMED;
+	if (!exchange)
+		return MARKED_NOTHING;
+	if (is_read(tapped, &request->payload, mem))
+		return MARKED_READ;
+	edit = edits_classify_exchange(policy, exchange, request_kind_matches_idempotent(exchange));
+	if (edit == EDIT_UNLISTED && request->profile.len &&
+	    (str_equal(request->method, STR("PUT")) || str_equal(request->method, STR("DELETE"))))
+		edit = EDIT_PLAIN;
+	return edit == EDIT_PLAIN || request_kind_is_git_push(&exchange->request)
+		       ? MARKED_IDEMPOTENT
+		       : MARKED_NOTHING;
+}
+
+static void describe_http(const struct tapped_call *tapped, struct arena *mem,
+			  struct traced_request *out)
+{
+	const struct action *action = tapped->policy.action;
+	const struct operation_names *operations = &out->payload.operations;
+	struct str path = action ? arena_printf(mem, "%.*s%.*s", (int)out->base_len, out->path.at,
+						STR_ARG(action->route.pattern))
+				 : shape_of_path(out->path, mem);
+
+	out->route = arena_printf(mem, "%.*s %.*s", STR_ARG(out->method), STR_ARG(path));
+	out->marking = mark_http(tapped, out, mem);
+	out->looks_like_read = tapped->access != ACCESS_WRITE;
+	if (operations->kind != OPERATIONS_ONE)
+		return;
+	out->name = operations->text;
+	out->kind = json_member(out->payload.json, STR("query")) && !out->payload.is_rpc
+			    ? TRACED_MUTATION
+			    : TRACED_OPERATION;
+}
+
+static void describe_rules(const struct policy *policy, struct traced_request *out)
+{
+	const struct action *action = policy->action;
+	struct str upstream = policy_upstream(policy)->name;
+
+	out->has_business_key = policy->named_by || (action && action->unique.count);
+	if (!action)
+		return;
+	out->action = action->name;
+	if (!out->upstream.len && str_starts_with(action->name, upstream))
+		out->action = str_from_index(action->name, upstream.len + 1);
+	out->has_probe = action->probe.get.len > 0;
+	out->can_prove_absence = action->probe.scan.is_consistent;
+	for (size_t i = 0; i < STATUS_WORDS && !action->probe.scan.is_declared; i++)
+		out->can_prove_absence |= action->probe.absent[i] != 0;
+}
+
+struct traced_request describe_request(struct tapped_call *tapped, struct arena *mem)
+{
+	const struct settings_upstream *upstream = policy_upstream(&tapped->policy);
+	struct str target = tapped->call->target;
+	struct traced_request out = {
+		.host = upstream->url.authority,
+		.is_https = upstream->url.is_tls,
+		.method = tapped->call->method,
+		.path = arena_printf(mem, "%.*s%.*s", STR_ARG(upstream->url.base_path),
+				     (int)str_find(target, '?'), target.len ? target.at : ""),
+		.base_len = upstream->url.base_path.len,
+		.upstream = upstream->is_implicit ? STR("") : upstream->name,
+		.profile = upstream->profile,
+		.payload = read_payload(tapped, mem),
+	};
+
+	if (tapped->policy.action || !describe_mcp(tapped, mem, &out))
+		describe_http(tapped, mem, &out);
+	if (out.kind != TRACED_HTTP)
+		out.route = arena_printf(mem, "%s%.*s",
+					 out.kind == TRACED_TOOL ? PATTERN_TOOL : PATTERN_OPERATION,
+					 STR_ARG(out.name));
+	describe_rules(&tapped->policy, &out);
+	return out;
+}
+
+void describe_keep(struct trace *trace, struct traced_request *request)
+{
+	struct str *texts[] = {&request->route,	 &request->host,   &request->name,
+			       &request->method, &request->path,   &request->upstream,
+			       &request->server, &request->action, &request->profile};
+
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		*texts[i] = trace_copy(trace, *texts[i]);
+	request->payload = (struct payload){.query = trace_copy(trace, request->payload.query),
+					    .body = STR(""),
+					    .is_form = request->payload.is_form,
+					    .is_graphql = request->payload.is_graphql};
+}
+
+void describe_body(struct trace *trace, const struct tapped_call *tapped, struct str body,
+		   struct traced_request *request, struct arena *mem)
+{
+	const struct rule_downstream_key *rule = &tapped->policy.downstream_key;
+	struct str key =
+		rule->header.len ? http_line_value(tapped->headers, rule->header) : STR("");
+	struct hasher hasher = hasher_of(tapped->call->target);
+	struct payload payload = {.body = body, .is_form = request->payload.is_form};
+
+	hasher_add_part(&hasher, body);
+	request->content = hasher_end_number(&hasher);
+	if (rule->field.len) {
+		payload_read(&payload, mem);
+		(void)payload_field(&payload, payload_pointer(rule->field, mem), mem, &key);
+	}
+	request->key = key.len ? hash_to_int(key) : 0;
+	request->body_len = body.len;
+	if (trace->text_len + body.len < TRACE_TEXT_SIZE / 2)
+		request->payload.body = trace_copy(trace, body);
+}
+
+static bool shows_failure(const struct action *action, const struct json_value *response,
+			  struct arena *mem)
+{
+	struct response_facts facts = {0};
+
+	if (action && response)
+		response_read_value(action, response, mem, &facts);
+	return facts.has_failed || facts.exists;
+}
+
+bool describe_is_accepted(const struct tapped_call *tapped, const struct buf *response,
+			  struct arena *mem)
+{
+	const struct call *call = tapped->call;
+	const struct forward forward = {
+		.policy = &tapped->policy,
+		.method = call->method,
+		.target = call->target,
+		.headers = tapped->headers,
+		.body = call->body,
+		.status = call->answer.status,
+		.answer_headers = call->answer.fields,
+		.answer_body = *response,
+		.is_over = response->is_spoiled,
+		.call.answer = call->answer,
+	};
+	enum rpc_result rpc = rpc_result_of(&forward);
+	const struct json_value *json;
+	struct str body;
+
+	(void)forward_decode(buf_str(&call->answer.fields), buf_str(response), TRACE_BODY_MAX, mem,
+			     &body);
+	json = response_json(STR(""), body, mem, NULL);
+	return outcome_of_sending(tapped->policy.statuses, SENDING_ANSWERED, forward.status) ==
+		       EVENT_SUCCEEDED &&
+	       (rpc == RPC_NO_ERROR ||
+		(rpc == RPC_INCONCLUSIVE && response_is_set(json_member(json, STR("data"))))) &&
+	       response_error_of(json, STR("")) == RESPONSE_NO_ERROR &&
+	       !shows_failure(tapped->policy.action, json, mem);
+}
+
+bool describe_is_tool_success(const struct tapped_call *tapped, struct str result,
+			      struct arena *mem)
+{
+	return result.len && !str_equal(SPAN_AT(result, "isError"), STR("true")) &&
+	       !span_is(SPAN_AT(result, "resultType"), "input_required") &&
+	       !shows_failure(tapped->policy.action, response_json(STR(""), result, mem, NULL),
+			      mem);
+}

@@ -1,0 +1,24 @@
+/* Says what a tapped request is, and whether its upstream accepted it. */
+#ifndef DRILL_COMMAND_DESCRIBE_H
+#define DRILL_COMMAND_DESCRIBE_H
+
+#include "drill/command/trace.h"
+#include "gate/tap.h"
+
+/* Its texts are in `mem` or the request. A tool's action becomes that of tapped->policy. */
+struct traced_request describe_request(struct tapped_call *tapped, struct arena *mem);
+
+/* Moves its texts into the trace. */
+void describe_keep(struct trace *trace, struct traced_request *request);
+
+/* Sets the digests, and keeps the body unless that would crowd the trace. */
+void describe_body(struct trace *trace, const struct tapped_call *tapped, struct str body,
+		   struct traced_request *request, struct arena *mem);
+
+/* For a whole response, and for a tool's JSON-RPC response. */
+bool describe_is_accepted(const struct tapped_call *tapped, const struct buf *response,
+			  struct arena *mem);
+bool describe_is_tool_success(const struct tapped_call *tapped, struct str result,
+			      struct arena *mem);
+
+#endif

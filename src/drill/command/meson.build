@@ -1,0 +1,11 @@
+sources += files(
+  'advice.c',
+  'describe.c',
+  'routes.c',
+  'shape.c',
+  'snippet.c',
+  'tap.c',
+  'tap_call.c',
+  'trace.c',
+  'verdict.c',
+)

@@ -1,0 +1,141 @@
+/*
+ * Traces the writes that the gateway answers itself, and tells the drill when it has nothing left
+ * to do. A probe can lead to another attempt after the command has ended, which must be counted.
+ */
+#include "drill/command/tap.h"
+
+#include "core/text.h"
+#include "gate/flow/request.h"
+
+#include <errno.h>
+#include <poll.h>
+
+enum { AFTER_SETTLE_MS = 2000, HEADERS_MAX = 1024 * 1024 };
+
+/* With a `wait_ms` of 0, it is no longer watched. */
+static void watch(struct drill_tap *tap, const struct operation_id *id, int64_t wait_ms)
+{
+	size_t i = 0;
+
+	pthread_mutex_lock(&tap->lock);
+	while (i < tap->watched_count && memcmp(&tap->watched[i].id, id, sizeof(*id)) != 0)
+		i++;
+	if (!wait_ms && i < tap->watched_count) {
+		tap->watched[i] = tap->watched[--tap->watched_count];
+	} else if (wait_ms && i < TAP_WATCHED_MAX) {
+		tap->watched[i] =
+			(struct watched_operation){*id, env_monotonic_ms(&env_machine) + wait_ms};
+		tap->watched_count += i == tap->watched_count;
+	}
+	pthread_mutex_unlock(&tap->lock);
+}
+
+static bool is_pending(struct gate *gate, const struct watched_operation *watched)
+{
+	struct store_command find = {
+		.kind = STORE_FIND, .find.by_id = true, .operation.id = watched->id};
+	const struct store_operation *operation = &find.operation;
+	struct arena mem;
+
+	if (env_monotonic_ms(&env_machine) > watched->until_ms)
+		return false;
+	arena_init(&mem, TRACE_PARSE_MEMORY);
+	find.mem = &mem;
+	gate_ask_now(gate->store, &find);
+	arena_fini(&mem);
+	return find.result == 0 && (operation->state == STATE_RUNNING ||
+				    (operation->due_ms && operation->due_ms != INT64_MAX &&
+				     operation->state != STATE_AWAITING_APPROVAL));
+}
+
+static void *report_quiet(void *owner)
+{
+	struct drill_tap *tap = owner;
+
+	while (poll(NULL, 0, TAP_POLL_MS) <= 0) {
+		bool is_quiet = tap->trace->awaits_quiet && !tap->open_calls;
+
+		pthread_mutex_lock(&tap->lock);
+		for (size_t i = 0; is_quiet && i < tap->watched_count; i++)
+			is_quiet = !is_pending(tap->gate, &tap->watched[i]);
+		pthread_mutex_unlock(&tap->lock);
+		if (is_quiet && !tap->open_calls)
+			tap->trace->awaits_quiet = false;
+	}
+	return NULL;
+}
+
+static struct traced_request describe_withheld(const struct request *request, struct arena *mem)
+{
+	const struct request_input *input = &request->input;
+	struct call call = {.method = input->method, .target = input->target, .body = input->body};
+	struct tapped_call tapped = {
+		.call = &call, .policy = request->policy, .access = ACCESS_WRITE};
+	struct str tool = str_after(str_from_index(input->target, 1), STR("/"));
+	struct buf lines;
+
+	if (str_equal(input->method, STR(TOOL_CALL_METHOD))) {
+		(void)text_unescape_all(tool, mem, &tool);
+		return (struct traced_request){
+			.kind = TRACED_TOOL,
+			.route = arena_printf(mem, PATTERN_TOOL "%.*s", STR_ARG(tool)),
+			.action = policy_action_name(&request->policy)};
+	}
+	buf_init(&lines, HEADERS_MAX);
+	for (size_t i = 0; i < input->field_count; i++)
+		http_copy_field(&lines, &input->fields[i]);
+	tapped.headers = text_take(&lines, mem);
+	return describe_request(&tapped, mem);
+}
+
+static void note_withheld(struct trace *trace, const struct request *request, enum problem problem)
+{
+	struct traced_request described;
+	struct trace_event *event;
+	struct arena mem;
+
+	arena_init(&mem, TRACE_PARSE_MEMORY);
+	described = describe_withheld(request, &mem);
+	event = trace_note(trace, DRILL_WIRE_TO_CLIENT, "the gateway answers %.*s with %s",
+			   STR_ARG(described.route),
+			   problem ? problem_kind(problem)->slug : "an earlier result");
+	if (event) {
+		describe_keep(trace, &described);
+		event->request = described;
+		event->problem = problem;
+		event->kind = TRACE_WITHHELD;
+	}
+	arena_fini(&mem);
+}
+
+static void before_step(struct gate_tap *hooks, struct request *request)
+{
+	struct drill_tap *tap = list_entry(hooks, struct drill_tap, hooks);
+	const struct request_result *result = &request->result;
+	const struct action *action = request->policy.action;
+	bool is_own = request->is_claimed || request->is_maker || request->forward.transport;
+	int64_t settle_ms = action && action->probe.get.len ? action->probe.settle_ms : 0;
+
+	if (result->has_operation && result->state >= STATE_COMPLETED)
+		watch(tap, &result->id, 0);
+	else if (result->has_operation && is_own && request->step != STEP_FINISH)
+		watch(tap, &result->id, settle_ms + AFTER_SETTLE_MS);
+	if (result->outcome == OUTCOME_AWAITING_APPROVAL && request->step != STEP_FINISH)
+		note_withheld(tap->trace, request, PROBLEM_APPROVAL_PENDING);
+	else if (request->step == STEP_ANSWER && !request->forward.transport && !request->is_maker)
+		note_withheld(tap->trace, request,
+			      result->state == STATE_UNKNOWN ? PROBLEM_OUTCOME_UNKNOWN
+							     : result->problem.problem);
+}
+
+bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *trace)
+{
+	pthread_t thread;
+
+	*tap = (struct drill_tap){
+		.hooks = {drill_tap_call, before_step}, .gate = gate, .trace = trace};
+	pthread_mutex_init(&tap->lock, NULL);
+	gate->tap = &tap->hooks;
+	errno = pthread_create(&thread, NULL, report_quiet, tap);
+	return !errno;
+}

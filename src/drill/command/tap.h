@@ -1,0 +1,33 @@
+/* The tap of a drill's gateway: it fills the trace, and injects the trace's fault once. */
+#ifndef DRILL_COMMAND_TAP_H
+#define DRILL_COMMAND_TAP_H
+
+#include "drill/command/describe.h"
+
+enum { TAP_WATCHED_MAX = 1024, TAP_POLL_MS = 5 };
+
+struct drill_tap {
+	struct gate_tap hooks;
+	struct gate *gate;
+	struct trace *trace;
+
+	atomic_int open_calls;
+	atomic_int route_writes; /* on the fault's route, less those that were refused */
+	atomic_bool is_armed;	 /* a call has the fault */
+
+	/* The operations that the gateway may still send or resolve by itself. */
+	pthread_mutex_t lock;
+	struct watched_operation {
+		struct operation_id id;
+		int64_t until_ms; /* monotonic */
+	} watched[TAP_WATCHED_MAX];
+	size_t watched_count;
+};
+
+/* Before the gateway starts. The tap must last until the process ends. False: see errno. */
+bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *trace);
+
+/* tap_call.c */
+void drill_tap_call(struct gate_tap *hooks, const struct tapped_call *tapped);
+
+#endif

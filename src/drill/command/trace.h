@@ -1,0 +1,105 @@
+/*
+ * The requests of one case, in memory that the drill shares with the processes that it forks.
+ *
+ * Any of their threads may append. The drill reads the events once those processes have ended.
+ */
+#ifndef DRILL_COMMAND_TRACE_H
+#define DRILL_COMMAND_TRACE_H
+
+#include "core/payload.h"
+#include "drill/report/result.h"
+#include "gate/problem.h"
+
+#include <stdatomic.h>
+
+enum {
+	TRACE_EVENTS_MAX = 50000,
+	TRACE_TEXT_SIZE = 48 * 1024 * 1024,
+	TRACE_BODY_MAX = 8 * 1024 * 1024,
+	TRACE_PARSE_MEMORY = 256 * 1024 * 1024,
+};
+
+enum fault {
+	FAULT_NONE,
+	FAULT_TIMEOUT,
+	FAULT_LOST_RESPONSE,
+	FAULT_ERROR_BEFORE,
+	FAULT_ERROR_AFTER,
+	FAULT_RESTART,
+	FAULTS
+};
+
+/* What the user, a profile or the request's protocol says of it. Its name is no evidence. */
+enum marking { MARKED_NOTHING, MARKED_NAMED, MARKED_IDEMPOTENT, MARKED_READ };
+
+struct traced_request {
+	enum { TRACED_HTTP, TRACED_MUTATION, TRACED_OPERATION, TRACED_TOOL } kind;
+	struct str route;	 /* "POST /v1/orders/{id}", "op:NAME" or "tool:NAME" */
+	struct str host;	 /* empty for a tool call that was not sent */
+	struct str name;	 /* of its operation or tool */
+	struct str method, path; /* as they were sent */
+	size_t base_len;	 /* of the upstream's base path, with which `path` starts */
+	struct str upstream, server, action; /* their names in the file; or empty */
+	struct str profile;		     /* of its upstream; or empty */
+	enum marking marking;
+	bool is_https, looks_like_read;
+	bool has_business_key, has_probe, can_prove_absence;
+	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
+	size_t body_len;
+	int64_t content, key; /* digests of it and of its declared downstream key; or 0 */
+};
+
+struct trace_event {
+	_Atomic enum { TRACE_UNFINISHED, TRACE_NOTE, TRACE_SENT, TRACE_WITHHELD } kind;
+	int64_t at_us;
+	enum drill_move move;
+	struct str text;
+	struct traced_request request; /* except for a note */
+	bool is_refused;	       /* it was sent, and had no effect */
+	enum problem problem;	       /* why it was withheld; none for a replay */
+};
+
+struct trace {
+	/* Set before the case starts. */
+	enum fault fault;
+	const struct written_routes *routes;
+	const struct written_route *route; /* of the write that meets the fault */
+	int ordinal;			   /* which of that route's writes, from 1 */
+	bool lists_reads;
+
+	/* Between the gateway and the process that runs the command. */
+	atomic_bool has_fired, is_killed;
+	size_t fault_event;	   /* the index of the write that met it */
+	atomic_bool has_no_client; /* the gateway sends that write in the background */
+	atomic_bool awaits_quiet;  /* cleared once no write is in flight or awaits its probe */
+
+	/* Of the command's last start. */
+	int status;		      /* as a shell has it */
+	struct str ending;	      /* such as "exits with status 1: LAST LINE" */
+	struct str gaps, other_hosts; /* see run_summary_save_gaps() */
+	struct str failure;	      /* why the case could not be run; or empty */
+
+	int64_t began_us, duration_us;
+	atomic_bool is_incomplete;
+	atomic_size_t count, text_len;
+	struct trace_event events[TRACE_EVENTS_MAX];
+	char text[TRACE_TEXT_SIZE];
+};
+
+/* NULL without memory. */
+struct trace *trace_new(void);
+void trace_free(struct trace *trace);
+
+static inline size_t trace_count(const struct trace *trace)
+{
+	return trace->count < TRACE_EVENTS_MAX ? trace->count : TRACE_EVENTS_MAX;
+}
+
+/* A copy with a NUL after it, or empty if the trace is full. */
+struct str trace_copy(struct trace *trace, struct str text);
+
+/* Appends a note. NULL if the trace is full. */
+struct trace_event *trace_note(struct trace *trace, enum drill_move move, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+#endif

@@ -1,0 +1,234 @@
+/*
+ * Compares a case's counts with the expected ones (see verdict.h).
+ *
+ * Every route is compared, because a fault on one can repeat another. A duplicate and a missing
+ * write on one route would cancel out, so identical writes are counted too.
+ */
+#include "drill/command/verdict.h"
+
+#include "core/text.h"
+
+enum { TEXT_MAX = 1024 * 1024 };
+
+struct judgement {
+	const struct trace *trace;
+	struct route_count counts[WRITTEN_ROUTES_MAX], others;
+	bool has_twice, has_missing, has_withheld;
+};
+
+struct drill_case_result verdict_case(enum fault fault)
+{
+	static const struct {
+		const char *name, *what, *why;
+	} cases[FAULTS] = {
+		{"no-fault", "Runs the command with the rules and no fault",
+		 "A business key that two intended writes share drops the second"},
+		{"timeout", "The write executes, and the client never gets the response",
+		 "A client that times out sends the write again"},
+		{"lost-response", "The write executes, and the gateway never gets the response",
+		 "Only the upstream knows whether the write was made"},
+		{"error-before", "The write gets a 503, and does not execute",
+		 "The write must be sent again, or the job is incomplete"},
+		{"error-after", "The write executes, and gets a 503",
+		 "An error does not prove that nothing happened"},
+		{"restart", "The command is killed after the write, and started again",
+		 "A restarted job makes its earlier writes again"},
+	};
+
+	return (struct drill_case_result){.name = cases[fault].name,
+					  .what = cases[fault].what,
+					  .why = cases[fault].why,
+					  .effects_before = -1,
+					  .effects_after = -1,
+					  .effects_wanted = -1};
+}
+
+static enum case_ending compare(const struct route_count *count, const struct route_count *expected)
+{
+	int unexpected = expected->identical ? 0 : count->identical;
+
+	if (route_needs_approval(expected))
+		return CASE_ONCE;
+	if (count->effects > expected->effects || (unexpected && count->effects == count->accepted))
+		return CASE_TWICE;
+	return count->accepted - unexpected < expected->accepted ? CASE_MISSING : CASE_ONCE;
+}
+
+/* A probe that is declared unable to prove absence is no probe for a write that was not made. */
+static bool is_held(const struct judgement *it)
+{
+	const struct trace *trace = it->trace;
+	const struct route_count *count =
+		trace->route ? &it->counts[trace->route - trace->routes->routes] : NULL;
+
+	return count && count->sent && count->sent->marking == MARKED_NAMED && count->withheld &&
+	       count->withheld->problem == PROBLEM_OUTCOME_UNKNOWN &&
+	       (!count->sent->has_probe ||
+		(trace->fault == FAULT_ERROR_BEFORE && !count->sent->can_prove_absence));
+}
+
+static enum case_ending decide(const struct judgement *it, const struct case_rules *rules)
+{
+	const struct trace *trace = it->trace;
+	bool is_right =
+		rules->has_check ? !rules->check_failure.len : !it->has_twice && !it->has_missing;
+
+	if (is_right && !trace->status)
+		return trace->fault && !trace->has_fired ? CASE_NOT_JUDGED : CASE_ONCE;
+	/* Neither a fault nor a rule acted, so the command or its environment has changed. */
+	if (!trace->has_fired && !it->has_withheld &&
+	    (trace->fault || trace->status || it->has_twice || it->has_missing))
+		return CASE_NOT_JUDGED;
+	if (!is_right && it->has_twice)
+		return CASE_TWICE;
+	if (is_held(it))
+		return CASE_HELD;
+	if (trace->status)
+		return CASE_STUCK;
+	return it->has_missing ? CASE_MISSING : CASE_WRONG;
+}
+
+static bool is_cause(const struct judgement *it, size_t index, enum case_ending ending)
+{
+	const struct written_route *route = &it->trace->routes->routes[index];
+	const struct route_count *count = &it->counts[index];
+
+	if (ending == CASE_TWICE || ending == CASE_MISSING)
+		return compare(count, &route->expected) == ending;
+	if (ending == CASE_STUCK)
+		return count->withheld && count->withheld->problem && !route_needs_approval(count);
+	return ending == CASE_HELD && route == it->trace->route;
+}
+
+static void write_count(const struct route_count *count, const struct route_count *expected,
+			struct buf *out)
+{
+	buf_printf(out, "%d accepted, %d expected", count->accepted, expected->accepted);
+	if (count->accepted > expected->accepted && count->effects <= expected->effects)
+		buf_printf(out, ", may repeat");
+	else if (count->accepted <= expected->accepted && count->identical > expected->identical)
+		buf_printf(out, ", %d of them repeated", count->identical);
+}
+
+static void write_causes(const struct judgement *it, enum case_ending ending, struct arena *mem,
+			 struct buf *seen, struct buf *advice)
+{
+	const struct trace *trace = it->trace;
+
+	for (size_t i = 0; i < trace->routes->count; i++) {
+		const struct written_route *route = &trace->routes->routes[i];
+		const struct route_count *count = &it->counts[i];
+
+		if (!is_cause(it, i, ending))
+			continue;
+		if (ending == CASE_STUCK) {
+			buf_printf(seen, "; %s gets %s", route->name.at,
+				   problem_kind(count->withheld->problem)->slug);
+		} else if (ending == CASE_HELD) {
+			buf_printf(seen, "; the retry waits for an operator");
+		} else if (route != trace->route) {
+			buf_printf(seen, "; %s: ", route->name.at);
+			write_count(count, &route->expected, seen);
+		}
+		advice_write(trace, route, count, ending, mem, advice);
+	}
+	if (it->others.accepted)
+		buf_printf(seen, "; %d on other routes, such as %s", it->others.accepted,
+			   it->others.sent->route.at);
+	if (ending == CASE_TWICE && !advice->len)
+		advice_write(trace,
+			     &(struct written_route){it->others.sent->route, it->others.sent},
+			     &it->others, ending, mem, advice);
+	if (ending == CASE_NOT_JUDGED)
+		buf_printf(seen, trace->fault ? "; the fault never fired"
+					      : "; this run differs from the first two");
+	if (trace->status && ending != CASE_HELD)
+		buf_printf(seen, "; the command %.*s", STR_ARG(trace->ending));
+}
+
+static const struct {
+	const char *name;
+	enum drill_verdict verdict;
+	const char *advice; /* if no route has any */
+} endings[] = {
+	[CASE_ONCE] = {"once", DRILL_PASS},
+	[CASE_HELD] = {"held", DRILL_PASS},
+	[CASE_TWICE] = {"twice", DRILL_FAIL},
+	[CASE_MISSING] = {"missing", DRILL_FAIL},
+	[CASE_STUCK] = {"stuck", DRILL_FAIL,
+			"The gateway refused nothing. If the command fails because the upstream "
+			"refuses a repeat, name that\nwrite under `actions`, with `unique: {by: "
+			"[FIELD]}`. The repeat then gets the first result."},
+	[CASE_WRONG] =
+		{"wrong", DRILL_FAIL,
+		 "The counts are right, but --check fails. Name under `actions` any write that the "
+		 "file wrongly lists\nas harmless, and add to `upstreams` any host that it lacks."},
+	[CASE_NOT_JUDGED] = {"not judged", DRILL_ERROR, VERDICT_RESET_ADVICE},
+};
+
+void verdict_judge(const struct trace *trace, const struct case_rules *rules, struct arena *mem,
+		   struct drill_case_result *result)
+{
+	const struct written_routes *all = trace->routes;
+	struct judgement it = {trace, .others = routes_count(all, NULL, trace)};
+	struct route_count own = {0}, expected = {0};
+	enum case_ending ending;
+	struct buf seen, advice;
+
+	it.has_twice = it.others.identical && it.others.effects > 1;
+	for (size_t i = 0; i < all->count; i++) {
+		const struct written_route *route = &all->routes[i];
+
+		it.counts[i] = routes_count(all, route, trace);
+		it.has_twice |= compare(&it.counts[i], &route->expected) == CASE_TWICE;
+		it.has_missing |= compare(&it.counts[i], &route->expected) == CASE_MISSING;
+		it.has_withheld |= it.counts[i].withheld != NULL;
+		own.effects = own.accepted += it.counts[i].accepted;
+		expected.effects = expected.accepted += route->expected.accepted;
+	}
+	if (trace->route) {
+		own = it.counts[trace->route - all->routes];
+		expected = trace->route->expected;
+	}
+	ending = decide(&it, rules);
+	buf_init(&seen, TEXT_MAX);
+	buf_init(&advice, TEXT_MAX);
+	buf_printf(&seen, "%s: ", endings[ending].name);
+	write_count(&own, &expected, &seen);
+	write_causes(&it, ending, mem, &seen, &advice);
+	if (rules->has_check)
+		buf_printf(&seen, "; --check %s",
+			   rules->check_failure.len ? rules->check_failure.at : "passes");
+	if (!advice.len && endings[ending].advice)
+		buf_printf(&advice, "%s\n", endings[ending].advice);
+	result->result = endings[ending].name;
+	result->verdict =
+		ending == CASE_HELD && rules->is_strict ? DRILL_FAIL : endings[ending].verdict;
+	result->seen = text_take(&seen, mem);
+	result->advice = text_take(&advice, mem);
+	result->effects_before = 0;
+	result->effects_after = own.accepted;
+	result->effects_wanted = expected.accepted;
+	if (trace->has_no_client && ending == CASE_ONCE) {
+		result->verdict = DRILL_NOT_APPLICABLE;
+		result->seen = STR("the gateway sends this write in the background");
+	}
+}
+
+/* The fault meets a route's last write, so a long timeline loses its start. */
+void verdict_add_events(const struct trace *trace, struct arena *mem,
+			struct drill_case_result *result)
+{
+	size_t first = trace->fault_event > DRILL_EVENTS_MAX / 2
+			       ? trace->fault_event - DRILL_EVENTS_MAX / 2
+			       : 0;
+
+	result->duration_us = trace->duration_us;
+	for (size_t i = first; i < trace_count(trace); i++) {
+		const struct trace_event *event = &trace->events[i];
+
+		if (event->kind)
+			drill_event_add(result, mem, event->at_us, event->move, 0, "%.*s",
+					STR_ARG(event->text));
+	}
+}
