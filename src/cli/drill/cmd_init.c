@@ -138,7 +138,7 @@ static int discover(const struct command_call *call, const char *file, struct tr
 	trial_run(&trial, trace);
 	print_lines(trace->failure);
 	print_lines(trace->gaps);
-	print_lines(trace->other_hosts);
+	print_lines(trace->uncovered);
 	if (trace->status)
 		command_message("the command %s, so it may have other writes too",
 				trace->ending.at);

@@ -242,9 +242,11 @@ static bool run_baselines(struct plan *plan)
 			add_row(plan, "expected-writes", flaw,
 				arena_printf(plan->mem, "%.*s%s" VERDICT_RESET_ADVICE "\n",
 					     STR_ARG(trace->gaps), trace->gaps.len ? "\n" : "")));
-	if (trace->other_hosts.len)
-		add_row(plan, "other-hosts", trace->other_hosts, STR(""))->verdict =
-			DRILL_NOT_APPLICABLE;
+	if (trace->uncovered.len)
+		add_row(plan, "not-covered",
+			STR("some requests were rejected, or went to other hosts"),
+			trace->uncovered)
+			->verdict = DRILL_NOT_APPLICABLE;
 	return !flaw.len;
 }
 

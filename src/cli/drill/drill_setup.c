@@ -137,8 +137,11 @@ static void add_host(struct drill_setup *setup, struct host host)
 	setup->has_remote_host |=
 		strcmp(host.name, "localhost") != 0 && strcmp(host.name, "::1") != 0 &&
 		!(inet_pton(AF_INET, host.name, address) == 1 && address[0] == LOOPBACK_NET);
+	if (str_contains(arena_printf(setup->mem, " %.*s,", STR_ARG(setup->hosts)),
+			 arena_printf(setup->mem, " %s,", host_write(&host, 443, text))))
+		return;
 	setup->hosts = arena_printf(setup->mem, "%.*s%s%s", STR_ARG(setup->hosts),
-				    setup->hosts.len ? ", " : "", host_write(&host, 443, text));
+				    setup->hosts.len ? ", " : "", text);
 }
 
 int drill_setup_read(struct drill_setup *setup)

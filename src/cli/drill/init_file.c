@@ -211,10 +211,7 @@ static void write_action(const struct draft *draft, const struct entry *entry)
 		buf_printf(draft->out, "    # Its fields: %s\n", write->fields.at);
 	if (!request->action.len && !request->key)
 		snippet_probe(snippet, "  # ",
-			      key->count && key->by->pointer.len == key->by->name.len + 1 &&
-					      str_contains(write->fields, key->by->name)
-				      ? key->by->name
-				      : STR("FIELD"));
+			      key->count ? key->by[key->count - 1].pointer : STR(""));
 }
 
 void init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out)

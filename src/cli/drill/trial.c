@@ -256,7 +256,7 @@ static void supervise(const struct trial *trial, struct trace *trace)
 	if (!poll_children(&it) && !trace->failure.len)
 		trace->failure = STR("the temporary gateway was stopped");
 	trace->gaps = read_tail(&it, RUN_GAPS_FILE);
-	trace->other_hosts = read_tail(&it, RUN_HOSTS_FILE);
+	trace->uncovered = read_tail(&it, RUN_UNCOVERED_FILE);
 	if (it.gateway && kill(it.gateway, SIGKILL) == 0)
 		waitpid(it.gateway, NULL, 0);
 	it.gateway = 0;

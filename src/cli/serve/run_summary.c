@@ -257,7 +257,11 @@ void run_summary_save_gaps(struct proxy_listener *listener, size_t given_count)
 		    kind == REPORT_CA_REJECTED || kind == REPORT_UNVERIFIED)
 			print_item("", &shown.lines[i], link, NULL);
 	}
-	redirect_stderr(listener->data, RUN_HOSTS_FILE);
+	redirect_stderr(listener->data, RUN_UNCOVERED_FILE);
+	for (size_t i = 0; i < shown.count; i++) {
+		if (shown.lines[i].kind == REPORT_REJECTED)
+			print_item("", &shown.lines[i], link, NULL);
+	}
 	buf_clear(&line);
 	run_coverage_write_hosts(&listener->contacts, &line);
 	if (line.len)

@@ -17,10 +17,10 @@ void run_summary_print_early(const struct report_item *item, const struct link *
 
 /*
  * Instead of that, in a drill: appends to two files in the data directory. The first gets what
- * makes the drill's counts wrong, and the second the hosts that it does not cover.
+ * makes the drill's counts wrong, and the second the rejected writes and the other hosts.
  */
-#define RUN_GAPS_FILE  "gaps"
-#define RUN_HOSTS_FILE "other-hosts"
+#define RUN_GAPS_FILE	   "gaps"
+#define RUN_UNCOVERED_FILE "uncovered"
 void run_summary_save_gaps(struct proxy_listener *listener, size_t given_count);
 
 #endif

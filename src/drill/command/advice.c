@@ -54,7 +54,7 @@ static void advise_accounts(const struct snippet *snippet)
 static void advise_probe(const struct snippet *snippet, const char *sentence)
 {
 	put_action(snippet, sentence);
-	snippet_probe(snippet, MARGIN, STR("FIELD"));
+	snippet_probe(snippet, MARGIN, snippet->request->key_field);
 }
 
 static void advise_twice(const struct snippet *snippet, const struct route_count *count,

@@ -165,9 +165,13 @@ static void describe_http(const struct tapped_call *tapped, struct arena *mem,
 static void describe_rules(const struct policy *policy, struct traced_request *out)
 {
 	const struct action *action = policy->action;
+	const struct rule_unique *key =
+		action && action->unique.count ? &action->unique : policy->named_by;
 	struct str upstream = policy_upstream(policy)->name;
 
-	out->has_business_key = policy->named_by || (action && action->unique.count);
+	out->has_business_key = key != NULL;
+	if (key)
+		out->key_field = key->by[key->count - 1].pointer;
 	if (!action)
 		return;
 	out->action = action->name;
@@ -207,9 +211,10 @@ struct traced_request describe_request(struct tapped_call *tapped, struct arena 
 
 void describe_keep(struct trace *trace, struct traced_request *request)
 {
-	struct str *texts[] = {&request->route,	 &request->host,   &request->name,
-			       &request->method, &request->path,   &request->upstream,
-			       &request->server, &request->action, &request->profile};
+	struct str *texts[] = {&request->route,	   &request->host,   &request->name,
+			       &request->method,   &request->path,   &request->upstream,
+			       &request->server,   &request->action, &request->profile,
+			       &request->key_field};
 
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		*texts[i] = trace_copy(trace, *texts[i]);

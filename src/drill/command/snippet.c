@@ -145,8 +145,22 @@ void snippet_unique(const struct snippet *snippet, const char *margin, struct st
 		   STR_ARG(fields));
 }
 
-void snippet_probe(const struct snippet *snippet, const char *margin, struct str field)
+/* A declared type that the requests do not have would reject them. */
+static const char *type_of(const struct snippet *snippet, struct str field)
 {
+	struct payload payload = snippet->request->payload;
+	const struct json_value *value;
+
+	payload_read(&payload, snippet->mem);
+	value = json_member(payload.arguments ? payload.arguments : payload.json, field);
+	return value && value->type == JSON_NUMBER ? "integer" : "string";
+}
+
+void snippet_probe(const struct snippet *snippet, const char *margin, struct str pointer)
+{
+	struct str name = str_from_index(pointer, 1);
+	struct str field =
+		name.len && route_leading_name(name).len == name.len ? name : STR("FIELD");
 	bool is_tool = snippet->request->kind == TRACED_TOOL;
 	struct str unused, path = snippet->request->kind == TRACED_HTTP
 					  ? snippet_path(snippet, &unused)
@@ -155,7 +169,8 @@ void snippet_probe(const struct snippet *snippet, const char *margin, struct str
 
 	put_setting(snippet, margin, "unknown_fields", STR("keep"));
 	put_setting(snippet, margin, "fields",
-		    arena_printf(mem, "{%.*s: {type: string, required: true}}", STR_ARG(field)));
+		    arena_printf(mem, "{%.*s: {type: %s, required: true}}", STR_ARG(field),
+				 type_of(snippet, field)));
 	put_setting(snippet, margin, "probe",
 		    STR("  # asks whether a doubtful write was made; adapt it to the server"));
 	if (is_tool) {

@@ -30,6 +30,6 @@ struct str snippet_path(const struct snippet *snippet, struct str *out_parameter
  */
 void snippet_action(const struct snippet *snippet, const char *margin);
 void snippet_unique(const struct snippet *snippet, const char *margin, struct str fields);
-void snippet_probe(const struct snippet *snippet, const char *margin, struct str field);
+void snippet_probe(const struct snippet *snippet, const char *margin, struct str pointer);
 
 #endif

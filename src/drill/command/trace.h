@@ -41,6 +41,7 @@ struct traced_request {
 	size_t base_len;	 /* of the upstream's base path, with which `path` starts */
 	struct str upstream, server, action; /* their names in the file; or empty */
 	struct str profile;		     /* of its upstream; or empty */
+	struct str key_field; /* a pointer to the last field of its business key; or empty */
 	enum marking marking;
 	bool is_https, looks_like_read;
 	bool has_business_key, has_probe, can_prove_absence;
@@ -74,10 +75,10 @@ struct trace {
 	atomic_bool awaits_quiet;  /* cleared once no write is in flight or awaits its probe */
 
 	/* Of the command's last start. */
-	int status;		      /* as a shell has it */
-	struct str ending;	      /* such as "exits with status 1: LAST LINE" */
-	struct str gaps, other_hosts; /* see run_summary_save_gaps() */
-	struct str failure;	      /* why the case could not be run; or empty */
+	int status;		    /* as a shell has it */
+	struct str ending;	    /* such as "exits with status 1: LAST LINE" */
+	struct str gaps, uncovered; /* see run_summary_save_gaps() */
+	struct str failure;	    /* why the case could not be run; or empty */
 
 	int64_t began_us, duration_us;
 	atomic_bool is_incomplete;

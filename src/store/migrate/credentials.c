@@ -10,7 +10,7 @@
 #include <sqlite3.h>
 #include <unistd.h>
 
-enum { CREDENTIALS_MAX = 2 * STORE_DOCUMENTS_MAX, BUSY_MS = 5000 };
+enum { CREDENTIALS_MAX = 2 * STORE_DOCUMENTS_MAX };
 
 #define OF_CREDENTIALS " WHERE kind IN (1, 2)"
 _Static_assert(DOCUMENT_KEY == 1 && DOCUMENT_SECRET == 2, "the queries have these numbers");
@@ -38,7 +38,11 @@ static struct str text_at(sqlite3_stmt *row, int column)
 	return str_of(bytes ? bytes : "", (size_t)sqlite3_column_bytes(row, column));
 }
 
-/* Unless it is opened as immutable, even reading a database at rest creates two files. */
+/*
+ * A gateway holds an exclusive lock, so this takes none, indexes the write-ahead log in its own
+ * memory and never checkpoints it. A concurrent checkpoint can fail the read, but cannot alter a
+ * sealed value. Without a log, `immutable` keeps SQLite from creating one.
+ */
 static int open_database(const char *directory, sqlite3 **out)
 {
 	char log[PATH_MAX];
@@ -50,11 +54,15 @@ static int open_database(const char *directory, sqlite3 **out)
 	buf_printf(&uri, "file:");
 	tool_call_encode(&uri, str_from(directory));
 	buf_printf(&uri, "/counterfoil.db?immutable=%d%c", access(log, F_OK) != 0, 0);
-	rc = uri.is_spoiled
-		     ? SQLITE_NOMEM
-		     : sqlite3_open_v2(uri.at, out, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI, NULL);
+	rc = uri.is_spoiled ? SQLITE_NOMEM
+			    : sqlite3_open_v2(uri.at, out, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI,
+					      "unix-none");
 	buf_fini(&uri);
-	return rc == SQLITE_OK ? sqlite3_busy_timeout(*out, BUSY_MS) : rc;
+	if (rc == SQLITE_OK)
+		rc = sqlite3_db_config(*out, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
+	return rc == SQLITE_OK
+		       ? sqlite3_exec(*out, "PRAGMA locking_mode = EXCLUSIVE", NULL, NULL, NULL)
+		       : rc;
 }
 
 static int read_sqlite(struct stored_credentials *credentials)
