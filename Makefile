@@ -61,7 +61,7 @@ QUICK_CLANG = CC=clang CC_LD=mold CFLAGS=-gline-tables-only
 SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
-	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
+	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task bench-drill \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \
@@ -285,6 +285,10 @@ bench-run: build ## measure the intercepting proxy of counterfoil run; takes BAS
 bench-task: build ## measure the restart of a task of 1,000 and of 10,000 writes
 	@tools/setup test
 	$(PYTHON) bench/restart.py --binary $(BUILD)/counterfoil --directory $(BUILD)
+
+bench-drill: build ## measure what a case of drill -- COMMAND adds to the command's own time
+	@tools/setup test
+	$(PYTHON) bench/drill.py --binary $(BUILD)/counterfoil
 
 bench-postgres: build ## measure the PostgreSQL store beside SQLite
 	@tools/setup bench postgres

@@ -1190,6 +1190,8 @@ mcp:
     # Globs for write tools whose identical calls need a confirmation. It overrides
     # `repeatable`.
     # guard: ["delete_*"]
+    # Globs for write tools that are harmless to run twice, as with --idempotent.
+    # idempotent: ["set_*"]
     # With `trust`, a tool with readOnlyHint or a name that reads is a read. With `ignore`,
     # only `read` decides, and idempotentHint and openWorldHint are ignored too. One of:
     # trust | ignore. Default: trust.

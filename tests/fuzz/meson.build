@@ -45,6 +45,7 @@ fuzz_targets = [
   'core/rpc',
   'core/scan',
   'core/task_marker',
+  'drill/shape',
   'gate/carriers',
   'gate/client_headers',
   'gate/header_digests',

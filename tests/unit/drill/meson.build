@@ -3,6 +3,7 @@ foreach file : [
     'cases/test_case.c',
     'cases/test_count.c',
     'cases/test_judge.c',
+    'command/test_shape.c',
     'rehearsal/test_derived.c',
     'rehearsal/test_protection.c',
     'rehearsal/test_sample.c',

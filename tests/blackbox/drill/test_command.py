@@ -1,0 +1,160 @@
+"""`drill -- COMMAND`: the results of right and wrong files, and counts that agree with the API's own."""
+import re
+import textwrap
+import xml.etree.ElementTree
+
+import pytest
+import yaml
+
+from harness.drilled import PAY, PAYS_TWO
+
+KEYED = {'unique': {'by': ['invoice']}}
+
+
+def probed(**changes):
+    probe = {'get': '/v1/payments?invoice={invoice}', 'found': {'status': 200, 'at': '/data/0'},
+             'absent': {'status': 200, 'empty': '/data'}, 'settle': '300ms', **changes}
+    return {**KEYED, 'unknown_fields': 'keep', 'fields': {'invoice': {'type': 'string', 'required': True}},
+            'probe': {name: value for name, value in probe.items() if value}}
+
+
+def test_business_key_and_probe_pass_every_case(user):
+    """The two runs that establish the expected writes come first."""
+    user.configure(probed())
+    ran = user.drill('', '--strict')
+    assert (ran.returncode, ran.results) == (0, ['once'] * 6)
+    assert user.api.counts() == [2, 2, *ran.counts] == [2] * 8
+    assert f'case 6 of 6: restart on {PAY}' in ran.stderr
+
+
+def test_omitted_payment_fails_until_the_advice_is_followed(user):
+    """Each fault really repeats the write."""
+    user.configure()
+    ran = user.drill()
+    assert (ran.returncode, ran.results) == (1, ['once', 'twice', 'twice', 'once', 'twice', 'twice'])
+    assert user.api.counts()[2:] == ran.counts == [2, 3, 3, 2, 3, 4]
+    snippet = re.search(f'{PAY} is not named.*\n((?: .*\n)+)', ran.cases[1]['advice'])[1]
+    user.configure(**yaml.safe_load(textwrap.dedent(snippet).replace('FIELD', 'invoice')))
+    assert user.drill('restart').results == ['once']
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('pay, case, result, count, advice', [
+    ({'unique': {'by': ['nonce']}}, 'restart', 'twice', 4, 'changes on a retry'),
+    ({'unique': {'by': ['customer']}}, '', 'missing', 1, 'tell them apart'),
+    (probed(get='/v1/other?invoice={invoice}'), 'lost-response', 'twice', 3, 'its probe found nothing'),
+    (probed(get='/v1/other?invoice={invoice}', absent=None), 'error-after', 'stuck', 2, 'neither finds'),
+], ids=['changing-key', 'merging-key', 'blind-probe', 'inconclusive-probe'])
+def test_wrong_file_fails_and_names_the_route(user, pay, case, result, count, advice):
+    """After a failure without any fault, no other case is run."""
+    user.configure(pay)
+    ran = user.drill(case, script=PAYS_TWO.replace('"acme"', '''"acme", "nonce": "'$$-$n'"'''))
+    assert (ran.returncode, ran.results, ran.counts, user.api.counts()) == (1, [result], [count], [2, 2, count])
+    assert re.search(f'{PAY} .*{advice}', ran.stdout)
+
+
+def test_write_without_a_probe_is_held(user):
+    """That passes unless --strict is given. The rules can be options."""
+    only = ('--only', f'{PAY} by invoice')
+    ran = user.drill('lost-response error-before', *only)
+    assert (ran.returncode, ran.results, user.api.counts()[2:]) == (0, ['held', 'held'], [2, 1])
+    assert 'probe:' in ran.stdout
+    assert user.drill('error-after', '--strict', *only).returncode == 1
+
+
+def test_writes_with_one_declared_downstream_key_count_once(user):
+    """The API deduplicates them. A write that it declines under status 200 is not counted either."""
+    user.configure(upstream={'downstream_key': 'Dedup-Key'})
+    ran = user.drill('error-after', script=PAYS_TWO.replace('; done', ' -H "Dedup-Key: $n"; done')
+                     + '''post /v1/payments '"declined"' ''')
+    assert (ran.results, ran.counts, user.api.counts()) == (['once'], [2], [2, 2, 2])
+
+
+@pytest.mark.parametrize('route, option', [('PUT /v1/status', '--idempotent'), ('POST /v1/search', '--read')])
+def test_only_a_marked_route_may_repeat(user, route, option):
+    """Neither its method nor its name is enough, and the fault may be on another route."""
+    user.configure(KEYED)
+    script = 'post {1} {{}} -X {0}\n'.format(*route.split()) + PAYS_TWO
+    ran = user.drill('restart pay', script=script)
+    assert ran.results == ['twice'] and f'{route}: 2 accepted, 1 expected' in ran.stdout
+    assert user.drill('restart pay', option, route, script=script).returncode == 0
+
+
+@pytest.mark.slow
+def test_ignored_error_is_a_missing_write(user):
+    """The command exits 0 without its second payment."""
+    user.configure(KEYED)
+    ran = user.drill('error-before', script=PAYS_TWO.replace('post', '! send') + 'true')
+    assert (ran.returncode, ran.results, user.api.counts()[2:]) == (1, ['missing'], [1])
+
+
+@pytest.mark.slow
+def test_duplicate_does_not_hide_behind_a_missing_write(user):
+    """The total is right, but the first payment is made again instead of the second."""
+    user.configure()
+    ran = user.drill('error-before', script='send /v1/payments 1; send /v1/payments 2 || send /v1/payments 1')
+    assert (ran.results, ran.counts) == (['twice'], [2])
+
+
+def test_check_overrides_the_count(user):
+    """In both directions."""
+    user.configure()
+    assert user.drill('error-after', '--check', 'true').results == ['once'] and user.api.counts()[-1] == 3
+    ran = user.drill('no-fault', '--check', 'echo the total is off; false')
+    assert (ran.returncode, ran.results) == (1, ['wrong']) and 'the total is off' in ran.stdout
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('script, cause', [
+    ('test -e ran || post /v1/other {}; touch ran\n' + PAYS_TWO, '1 accepted in the first run, and 0 in the second'),
+    (PAYS_TWO + 'echo; echo broken; exit 4', 'exits with status 4: broken'),
+    ('post /v1/other {}', f'{PAY} is named, but was not written'),
+    ('echo >>runs; test $(wc -l <runs) -le 2 || exit 0\n' + PAYS_TWO, 'the fault never fired'),
+], ids=['counts-differ', 'run-fails', 'not-written', 'never-fires'])
+def test_unstable_command_is_not_judged(user, script, cause):
+    """The remedy is --reset."""
+    user.configure(KEYED)
+    ran = user.drill('restart', script=script)
+    assert ran.returncode == 3 and cause in ran.stdout and '--reset' in ran.stdout
+
+
+@pytest.mark.slow
+def test_pattern_that_matches_nothing_is_not_judged(user):
+    """Like an action."""
+    ran = user.drill('', '--only', 'POST /payments by invoice')
+    assert ran.returncode == 3 and 'POST /payments' in ran.stdout
+
+
+@pytest.mark.slow
+def test_random_names_in_a_path_are_one_route(user):
+    """They have no digit, so only the second run shows that they vary."""
+    ran = user.drill('error-after', '--idempotent', 'POST /v1/rooms/*/join',
+                     script='post /v1/rooms/$(echo $$ | tr 0-9 a-j)/join {}')
+    assert ran.results == ['once'] and 'POST /v1/rooms/{name}/join' in ran.stdout
+
+
+@pytest.mark.slow
+def test_reports_have_the_advice_and_keep_markup_as_text(user):
+    """A path and the command's output come from outside."""
+    user.configure()
+    user.drill('restart', '--report', 'html=r.html', '--report', 'junit=r.xml', '--report', 'tap=r.tap',
+               '--check', 'echo "<script>"; false')
+    html, tap = [(user.home / name).read_text() for name in ('r.html', 'r.tap')]
+    junit = xml.etree.ElementTree.parse(user.home / 'r.xml')
+    assert '<script>' not in html and '<script>' in junit.find('.//failure').get('message')
+    assert all('unique: {by:' in text for text in (html, tap, junit.find('.//system-out').text))
+
+
+@pytest.mark.parametrize('arguments, message', [
+    ('--host 127.0.0.1 --case timeuot -- true', 'unknown case "timeuot"'),
+    ('--host 127.0.0.1 --timeout soon -- true', 'a duration'),
+    ('--host 127.0.0.1 --only payments -- true', '--only `payments`'),
+    ('--host 127.0.0.1 --target x -- true', 'cannot be used with a command'),
+    ('--strict -- true', 'no host is intercepted'),
+    ('--host 127.0.0.1', '--host needs a command'),
+    ('-- scenario.yaml', 'scenario.yaml: cannot be read'),
+])
+def test_invalid_options(user, arguments, message):
+    """Without a host or file, -- still ends the options of a scenario's drill."""
+    ran = user.run('drill', *arguments.split())
+    assert ran.returncode == 2 and message in ran.stderr

@@ -1,0 +1,114 @@
+"""`counterfoil init` writes a file that has the user's choices, and nothing from the requests but their shape."""
+import os
+import pty
+import subprocess
+
+import pytest
+import yaml
+
+from harness.drilled import PAY, PAYS_TWO, command_of
+
+TOOL = '''tool() { post $1 '{"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "'$2'",
+    "arguments": {"to": "canary"}}}' -H 'MCP-Protocol-Version: 2025-06-18'; }\n'''
+WRITES = {
+    'route': ('''post /v1/orders/ord_1/lines/2 '{"id": "canary"}' ''', 'POST /v1/orders/*/lines/* by id'),
+    'glob': ('''post /shops/canary/orders '{"order": {"ref": "canary"}}' ''', 'POST /shops/*/orders by /order/ref'),
+    'form': ('curl -fs "$API/v1/charges/?api_key=canary" -d "meta[ref]=canary"', 'POST /v1/charges by meta[ref]'),
+    'mutation': ('''post /graphql '{"query": "mutation { pay(ref: \\"canary\\") { id } }"}' ''', 'op:pay by ref'),
+    'rpc': ('''post /rpc '{"jsonrpc": "2.0", "id": 1, "method": "pay", "params": ["canary"]}' ''', 'op:pay by /0'),
+    'aws': ('''post / '{"Body": "canary"}' -H 'X-Amz-Target: AmazonSQS.SendMessage' ''', 'op:SendMessage by Body'),
+    'tool': (TOOL + 'tool /mcp send', 'tool:send by to'),
+    'secret-url': (TOOL + 'tool /mcp/canary0123456789abcdef/sse send', 'tool:send by to'),
+}
+
+
+def written(user):
+    checked = user.run('config', 'check', user.file)
+    assert checked.returncode == 0 and 'warning' not in checked.stderr
+    assert 'canary' not in user.file.read_text()
+    return yaml.safe_load(user.file.read_text())
+
+
+@pytest.mark.parametrize('script, pattern', WRITES.values(), ids=WRITES)
+def test_named_write_survives_a_restart(user, script, pattern):
+    """The file passes its check, and has no value."""
+    assert user.init('--only', pattern, script=script).returncode == 0
+    assert written(user)['accounts'] == {'from': 'project'} and 'test and live' in user.file.read_text()
+    assert user.drill('restart', script=script).results == ['once']
+    assert [len(run) for run in user.api.runs] == [1] * 4
+
+
+@pytest.mark.parametrize('option', ['--idempotent', '--read'])
+@pytest.mark.parametrize('script, pattern', WRITES.values(), ids=WRITES)
+def test_harmless_write_may_repeat(user, script, pattern, option):
+    """Each kind of write has its own setting for that."""
+    script += '\n' + PAYS_TWO
+    assert user.init(option, pattern.split(' by ')[0], '--only', f'{PAY} by invoice', script=script).returncode == 0
+    assert written(user)['undeclared'] == 'record'
+    assert user.drill('restart payments', script=script).results == ['once'] and len(user.api.runs[-1]) == 4
+
+
+def test_nothing_is_withheld_or_chosen(user):
+    """Without answers, every action is a comment, which becomes valid once it is completed."""
+    script = '''for shop in north north south; do post /shops/$shop/orders '{"ref": 1}' -H 'Idempotency-Key: k'; done'''
+    ran = user.init(script=script)
+    assert ['POST', '/shops/{name}/orders', user.api.host, '3', 'ref'] in map(str.split, ran.stdout.splitlines())
+    assert len(user.api.runs[0]) == 3 and not written(user)['actions']
+    user.file.write_text(user.file.read_text().replace('\n  # Not', '\n#').replace('\n  # ', '\n  ')
+                         .replace('FIELD', 'ref'))
+    assert written(user)['actions']['shops.orders']['unique'] == {'by': ['name', 'ref']}
+
+
+def test_terminal_asks_again_after_a_wrong_answer(user):
+    """The answers are typed ahead."""
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b'?\no\ninvioce\ninvoice\nh\nr\n\n')
+    ran = user.init(script=PAYS_TWO + 'for path in mark search other; do post /v1/$path {}; done', stdin=terminal)
+    os.close(keyboard)
+    os.close(terminal)
+    assert 'no field `invioce`' in ran.stderr
+    file = written(user)
+    assert file['actions'] == {'payments': {'route': PAY, 'unique': {'by': ['invoice'], 'for': '30d'}}}
+    assert [file['upstreams']['default'][name] for name in ('edits', 'reads')] == [
+        ['POST /v1/mark'], ['POST /v1/search']]
+
+
+def test_signed_request_arrives_as_it_does_directly(user):
+    """Every header keeps its value."""
+    script = '''post /v1/payments '{"invoice": 1}' -H 'X-Amz-Date: 20260101T000000Z' -H "Authorization: \\
+AWS4-HMAC-SHA256 Credential=canary/20260101/r/s/aws4_request, SignedHeaders=host;x-amz-date, Signature=00"'''
+    subprocess.run(command_of(script), env=user.variables, check=True)
+    user.init('--only', f'{PAY} by invoice', script=script)
+    assert written(user) and user.run('run', '--config', user.file, '--', *command_of(script)).returncode == 0
+    direct, _, protected = user.api.runs[0]
+    assert direct.headers.items() <= protected.headers.items() and direct.body == protected.body
+
+
+def test_profile_supplies_the_route(user):
+    """The key is added to its action, and its edits need no answer."""
+    script = '''post /api/v1/repos/canary/canary/issues '{"title": "canary"}'
+                post /api/v1/repos/canary/canary/issues/1/labels {}'''
+    user.init('--profile', 'gitea', '--only', 'POST /api/v1/repos/*/*/issues by title for 1d', script=script)
+    assert written(user)['actions'] == {'issues.create': {'unique': {'by': ['owner', 'repo', 'title'], 'for': '1d'}}}
+    assert user.drill('restart', script=script).results == ['once', 'once']
+
+
+def test_existing_file_stays_and_earlier_records_are_named(user):
+    """A key that merges two of the run's writes gets a warning."""
+    user.run('run', '--host', user.api.host, '--', 'true')
+    ran = user.init('--only', f'{PAY} by customer')
+    assert f'--data {user.home}/.local/state/counterfoil/gate' in ran.stdout and 'the same key' in ran.stderr
+    before = user.file.read_text()
+    assert user.init().returncode == 2 and user.file.read_text() == before and len(user.api.runs[0]) == 2
+
+
+@pytest.mark.parametrize('pattern, script, message', [
+    (f'{PAY} by invioce', PAYS_TWO, 'choose from: invoice, customer'),
+    ('POST /payments', PAYS_TWO, 'matches none of these writes'),
+    (PAY, PAYS_TWO + 'exit 5', 'exits with status 5'),
+    (PAY, 'true', 'made no write'),
+], ids=['field', 'pattern', 'failure', 'idle'])
+def test_no_file_without_a_run_that_fits(user, pattern, script, message):
+    """It would look like protection."""
+    ran = user.init('--only', pattern, script=script)
+    assert ran.returncode == 1 and message in ran.stderr and not user.file.exists()
