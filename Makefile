@@ -61,7 +61,8 @@ QUICK_CLANG = CC=clang CC_LD=mold CFLAGS=-gline-tables-only
 SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
-	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task bench-drill \
+	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
+	bench-drill \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser \

@@ -30,14 +30,16 @@ def test_script_on_gitea(user):
         assert len(gitea.api('GET', '/repos/alice/pumps/issues')) == 3 + sum(ran.counts) == 8
 
 
-@pytest.mark.parametrize('library, sessions, format', [('aiSdk', 'sessions', 'sse'), ('openaiAgents', 'stateless', 'json')])
+@pytest.mark.parametrize('library, sessions, format',
+                         [('aiSdk', 'sessions', 'sse'), ('openaiAgents', 'stateless', 'json')])
 def test_agent_library(user, tmp_path_factory, library, sessions, format):
     """The server has HTTPS, and an ID in its URL."""
     certs, node = Certificates(tmp_path_factory.mktemp('certs')), installed('node')
     user.variables.update(NODE_EXTRA_CA_CERTS=str(certs.ca), OPENAI_AGENTS_DISABLE_TRACING='1')
     server = Client([node, REMOTE / 'servers.mjs', certs.certificate, certs.key], env=user.variables, cwd=user.home)
     try:
-        url = server.request('start', server='v1', revision='2025-06-18', sessions=sessions, format=format, auth='token')
+        url = server.request('start', server='v1', revision='2025-06-18', sessions=sessions, format=format,
+                             auth='token')
         command = [node, REMOTE / 'filer.mjs', library, url]
         user.run('init', '--host', 'localhost', '--only', 'tool:create_issue by title', '--', *command)
         ran = user.drill('timeout error-before restart', script=command)

@@ -213,7 +213,7 @@ static struct str compare_baselines(struct plan *plan)
 				plan->mem,
 				"%s: %d accepted in the first run, and %d in the second%s",
 				route->name.at, route->expected.accepted, second.accepted,
-				route->request->looks_like_read
+				route->request->marking != MARKED_NAMED
 					? "; if it only reads, mark it with --read"
 					: "");
 	}
@@ -270,7 +270,8 @@ static bool run_case(struct plan *plan, const struct written_route *route, enum 
 	trace->fault = fault;
 	trace->routes = &plan->all;
 	trace->route = route;
-	trace->ordinal = route ? route->last_write : 0;
+	/* Earlier writes can mislead a probe, and later ones can be forgotten by a restart. */
+	trace->ordinal = route && fault != FAULT_RESTART ? route->last_write : 1;
 	if (!command_value(call, "--timeout"))
 		trial.timeout_ms = SPARE_MS + SLOWDOWN * plan->baselines[0]->duration_us / 1000;
 	reset_and_run(plan, &trial, trace);

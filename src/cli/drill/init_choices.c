@@ -54,29 +54,15 @@ static struct str apply_glob(struct str route, struct str glob, struct arena *me
 	return rest.at || glob.at ? route : wider;
 }
 
-/* Paths such as /shops/north/orders and /shops/south/orders, with the same fields, are one route.
- */
-static bool joins(struct init_write *known, const struct init_write *write, struct arena *mem)
+static bool covers(const struct init_write *known, const struct init_write *write,
+		   struct arena *mem)
 {
-	struct str wider;
+	const struct traced_request *one = known->request, *two = write->request;
 
-	if (!str_equal(known->request->host, write->request->host) ||
-	    known->request->is_https != write->request->is_https ||
-	    (known->request->kind != TRACED_HTTP &&
-	     !str_equal(shape_of_path(known->request->path, mem),
-			shape_of_path(write->request->path, mem))))
-		return false;
-	if (str_equal(known->route, write->route))
-		return true;
-	if (known->named.pattern != write->named.pattern || known->request->action.len ||
-	    write->request->action.len || !str_equal(known->fields, write->fields))
-		return false;
-	wider = shape_widen(known->route, write->route, mem);
-	if (!wider.len || (str_ends_with(wider, STR(SHAPE_ANY)) && !known->choice) ||
-	    str_ends_with(wider, STR(SHAPE_ANY "/")))
-		return false;
-	known->route = wider;
-	return true;
+	return str_equal(one->host, two->host) && one->is_https == two->is_https &&
+	       str_equal(known->route, write->route) &&
+	       (one->kind == TRACED_HTTP ||
+		str_equal(shape_of_path(one->path, mem), shape_of_path(two->path, mem)));
 }
 
 /* NULL if there are too many. */
@@ -95,7 +81,7 @@ static struct init_write *add_write(struct init_choices *choices,
 	if (answer && request->kind == TRACED_HTTP && !request->action.len)
 		write.route = apply_glob(write.route, str_from(pattern_glob(write.named.pattern)),
 					 choices->mem);
-	while (i < all->count && !joins(&all->writes[i], &write, choices->mem))
+	while (i < all->count && !covers(&all->writes[i], &write, choices->mem))
 		i++;
 	if (i == WRITTEN_ROUTES_MAX)
 		return NULL;
@@ -237,6 +223,10 @@ static bool ask_key(const struct init_choices *choices, struct init_write *write
 {
 	char line[LINE_SIZE];
 
+	if (str_contains(write->route, STR("{")))
+		fputs("  Its path is part of the key. If that is enough, give the name in its "
+		      "braces.\n",
+		      stderr);
 	while (ask("Which fields identify it, and stay the same on a retry? (with commas; Enter "
 		   "for none)",
 		   line)) {
@@ -252,7 +242,29 @@ static bool ask_key(const struct init_choices *choices, struct init_write *write
 	return false;
 }
 
-static bool ask_choice(const struct init_choices *choices, struct init_write *write)
+/* Only the user knows that "north" in /shops/north/orders is a value. */
+static bool ask_names(struct init_choices *choices, struct init_write *write)
+{
+	char line[LINE_SIZE];
+
+	if (write->request->action.len || !shape_may_have_name(write->route))
+		return true;
+	if (!ask("If its path has a name that varies, type the path with * there. (Enter for none)",
+		 line))
+		return false;
+	write->route = apply_glob(write->route, str_trim(str_from(line)), choices->mem);
+	for (struct init_write *other = write + 1; other < choices->all.writes + choices->all.count;
+	     other++) {
+		struct init_write widened = *other;
+
+		widened.route = apply_glob(other->route, str_trim(str_from(line)), choices->mem);
+		if (!other->choice && covers(write, &widened, choices->mem))
+			other->count = 0;
+	}
+	return true;
+}
+
+static bool ask_choice(struct init_choices *choices, struct init_write *write)
 {
 	static const char letters[] = {[MARKED_NOTHING] = 's',
 				       [MARKED_NAMED] = 'o',
@@ -273,7 +285,8 @@ static bool ask_choice(const struct init_choices *choices, struct init_write *wr
 		letter = line[0] ? strchr(letters, ascii_lower(line[0])) : letters;
 	}
 	write->choice = (enum marking)(letter - letters);
-	return write->choice != MARKED_NAMED || ask_key(choices, write);
+	return !write->choice || (ask_names(choices, write) &&
+				  (write->choice != MARKED_NAMED || ask_key(choices, write)));
 }
 
 bool init_choices_complete(struct init_choices *choices, bool may_ask)
@@ -292,6 +305,8 @@ bool init_choices_complete(struct init_choices *choices, bool may_ask)
 		struct init_write *write = &choices->all.writes[i];
 		bool is_open = !write->choice && write->request->marking != MARKED_IDEMPOTENT;
 
+		if (!write->count)
+			continue;
 		if (!check_key(choices, write) && !(may_ask && ask_key(choices, write)))
 			return false;
 		if (is_open && may_ask && !ask_choice(choices, write))

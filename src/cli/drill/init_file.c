@@ -122,6 +122,8 @@ static void write_upstream(const struct draft *draft, const struct entry *upstre
 		first++;
 	buf_printf(draft->out, "  %s:\n    url: %.*s\n", upstream->snippet.upstream.at,
 		   STR_ARG(url));
+	if (is_tool(upstream) && str_contains(shape_of_path(request->path, draft->mem), STR("{")))
+		buf_printf(draft->out, "    # " SNIPPET_WHOLE_URL "\n");
 	if (first == upstream)
 		buf_printf(draft->out, "    hosts: [\"%s\"]\n", request->host.at);
 	if (request->profile.len && !is_tool(upstream))
@@ -200,6 +202,14 @@ static void write_action(const struct draft *draft, const struct entry *entry)
 		buf_printf(draft->out, "    natural: true   # a repeat is harmless\n");
 		return;
 	}
+	if (!request->action.len && shape_may_have_name(write->route))
+		buf_printf(draft->out, "    # If a name in this path varies, write {name} for it, "
+				       "and add name to `by`.\n");
+	if (request->status == 302 || request->status == 303)
+		buf_printf(draft->out,
+			   "    statuses: {completed: [%d]}   # remove it if a failure redirects "
+			   "too\n",
+			   request->status);
 	if (key->count) {
 		write_key(draft, entry);
 	} else {
@@ -209,6 +219,8 @@ static void write_action(const struct draft *draft, const struct entry *entry)
 	}
 	if (key->count && write->fields.len)
 		buf_printf(draft->out, "    # Its fields: %s\n", write->fields.at);
+	if (request->has_client_key && !request->key)
+		buf_printf(draft->out, "  #   " SNIPPET_DOWNSTREAM_KEY "\n");
 	if (!request->action.len && !request->key)
 		snippet_probe(snippet, "  # ",
 			      key->count ? key->by[key->count - 1].pointer : STR(""));
@@ -220,7 +232,8 @@ void init_file_write(const struct init_writes *all, struct arena *mem, struct bu
 
 	for (int tools = 0; tools <= 1; tools++) {
 		for (size_t i = 0; i < all->count; i++) {
-			if ((all->writes[i].request->kind == TRACED_TOOL) == tools)
+			if (all->writes[i].count &&
+			    (all->writes[i].request->kind == TRACED_TOOL) == tools)
 				add_entry(&draft, &all->writes[i]);
 		}
 	}

@@ -8,7 +8,7 @@
 struct init_write {
 	const struct traced_request *request; /* the first */
 	struct str route, fields;
-	int count;
+	int count; /* 0: another route now covers it */
 	size_t largest_body;
 	enum marking choice;
 	struct named_pattern named; /* with MARKED_NAMED */

@@ -13,8 +13,15 @@ static void put_action(const struct snippet *snippet, const char *sentence)
 
 static void advise_key(const struct snippet *snippet, const char *sentence)
 {
+	struct str fields = shape_fields(snippet->request, snippet->mem);
+
 	put_action(snippet, sentence);
-	snippet_unique(snippet, MARGIN, shape_fields(snippet->request, snippet->mem));
+	snippet_unique(snippet, MARGIN, fields);
+	if (str_contains(snippet->route, STR("{")))
+		buf_printf(snippet->out, "Leave out of `by` a parameter that the agent invents.\n");
+	else if (!fields.len)
+		buf_printf(snippet->out,
+			   "If no field identifies it, leave out `unique` and pass --task ID.\n");
 }
 
 static void advise_naming(const struct snippet *snippet)
@@ -55,6 +62,9 @@ static void advise_probe(const struct snippet *snippet, const char *sentence)
 {
 	put_action(snippet, sentence);
 	snippet_probe(snippet, MARGIN, snippet->request->key_field);
+	if (snippet->request->kind == TRACED_TOOL &&
+	    snippet->request->path.len > snippet->request->base_len + 1)
+		buf_printf(snippet->out, SNIPPET_WHOLE_URL "\n");
 }
 
 static void advise_twice(const struct snippet *snippet, const struct route_count *count,
@@ -115,14 +125,18 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 	else if (count->withheld && was_probed && trace->has_fired)
 		advise_probe(&snippet, "was not made, but its probe found something. Make it "
 				       "search for this write alone");
-	else if (count->withheld && !trace->has_fired)
-		advise_key(
-			&snippet,
-			"gave one write the result of another. Choose fields that tell them apart");
+	else if (count->withheld && (!trace->has_fired ||
+				     count->accepted + count->replayed >= route->expected.accepted))
+		advise_key(&snippet, "may have given one write the result of another. Choose "
+				     "fields that tell them apart");
 	else
 		buf_printf(out,
 			   "%s lacks a write that the command never sent again. No setting can add "
 			   "it:\nthe command must retry or fail after an error, and a restart must "
 			   "finish what was left.\n",
 			   route->name.at);
+	if (request->has_client_key && !request->key &&
+	    (ending == CASE_HELD || ending == CASE_TWICE))
+		buf_printf(out, "Its client sends an idempotency key. Use the API's profile, or "
+				"add to the action:\n" MARGIN "  " SNIPPET_DOWNSTREAM_KEY "\n");
 }

@@ -127,7 +127,7 @@ static enum marking mark_http(const struct tapped_call *tapped,
 	if (tapped->access == ACCESS_WRITE &&
 	    (policy->is_named || pattern == PATTERN_GUARD || pattern == PATTERN_ONCE))
 		return MARKED_NAMED;
-	if (policy->action)
+	if (policy->action && !(policy->action->is_natural && pattern == PATTERN_READ))
 		return policy->action->is_natural ? MARKED_IDEMPOTENT : MARKED_NAMED;
 	if (!exchange)
 		return MARKED_NOTHING;
@@ -154,6 +154,7 @@ static void describe_http(const struct tapped_call *tapped, struct arena *mem,
 	out->route = arena_printf(mem, "%.*s %.*s", STR_ARG(out->method), STR_ARG(path));
 	out->marking = mark_http(tapped, out, mem);
 	out->looks_like_read = tapped->access != ACCESS_WRITE;
+	out->has_client_key = header(tapped, "Idempotency-Key").len > 0;
 	if (operations->kind != OPERATIONS_ONE)
 		return;
 	out->name = operations->text;

@@ -123,6 +123,7 @@ struct route_count routes_count(const struct written_routes *all, const struct w
 
 		if (event->kind < TRACE_SENT || routes_find(all, &event->request) != route)
 			continue;
+		count.replayed += event->kind == TRACE_WITHHELD && !event->problem;
 		if (event->kind == TRACE_SENT)
 			count.sent = &event->request;
 		else if (!count.withheld || (event->problem && !route_needs_approval(&count)))

@@ -10,6 +10,7 @@ struct route_count {
 	int accepted;  /* those with one downstream key are one write */
 	int effects;   /* of those, the ones that are not marked as idempotent */
 	int identical; /* of those accepted, the ones that repeat another byte for byte */
+	int replayed;
 	const struct traced_request *sent; /* the last; or NULL */
 	const struct trace_event
 		*withheld; /* the last that was refused, or else replayed; or NULL */
@@ -19,7 +20,7 @@ struct written_route {
 	struct str name;
 	const struct traced_request *request; /* the first, in a trace that is still there */
 	struct route_count expected;
-	int last_write; /* the number of the write that meets a fault */
+	int last_write; /* its number, with the rules */
 };
 
 struct written_routes {

@@ -32,7 +32,8 @@ static bool is_id(struct str segment, bool follows_name)
 {
 	size_t digits = count_of(segment, DIGITS);
 
-	if (count_of(segment, "@%*{}") || digits >= LONG_NUMBER)
+	if (count_of(segment, "@%*{}") || digits >= LONG_NUMBER ||
+	    (digits && count_of(segment, UPPER) >= LONG_NUMBER))
 		return true;
 	if (!follows_name || is_version(segment) ||
 	    is_version(str_from_index(segment, str_index(segment, STR("_v")) + 1)))
@@ -68,6 +69,18 @@ struct str shape_of_path(struct str path, struct arena *mem)
 		follows_name = count_of(segment, LOWER UPPER) ? !is_version(segment) : follows_name;
 	}
 	return text_take(&out, mem);
+}
+
+bool shape_may_have_name(struct str route)
+{
+	struct str segment;
+	size_t words = 0;
+
+	str_split(&route, '/', &segment);
+	while (words < 2 && str_split(&route, '/', &segment))
+		words = segment.len && !is_version(segment) && !count_of(segment, "{") ? words + 1
+										       : 0;
+	return words == 2;
 }
 
 bool shape_matches(struct str route, struct str other, bool is_loose)
@@ -127,8 +140,10 @@ static void add_field(struct str pointer, struct buf *out)
 	struct str name = count_of(pointer, "/") == 1 ? str_from_index(pointer, 1) : pointer;
 
 	if (name.len && name.len <= FIELD_NAME_MAX &&
-	    count_of(name, LOWER UPPER "/_-") == name.len && !name_is_secret(name) &&
-	    count_of(buf_str(out), ",") + 1 < SHAPE_FIELDS_MAX)
+	    count_of(name, LOWER UPPER DIGITS "/_-") == name.len &&
+	    count_of(name, DIGITS) <
+		    (name.len < pointer.len && !count_of(name, "_-") ? LONG_NUMBER : 1) &&
+	    !name_is_secret(name) && count_of(buf_str(out), ",") + 1 < SHAPE_FIELDS_MAX)
 		buf_printf(out, "%s%.*s", out->len ? ", " : "", STR_ARG(name));
 }
 

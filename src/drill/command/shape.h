@@ -17,6 +17,9 @@ enum { SHAPE_FIELDS_MAX = 24 };
 
 struct str shape_of_path(struct str path, struct arena *mem);
 
+/* Does one word follow another, as a name follows its collection? */
+bool shape_may_have_name(struct str route);
+
 /* With `is_loose`, {id} matches any segment too, since a random ID can look like a word. */
 bool shape_matches(struct str route, struct str other, bool is_loose);
 

@@ -140,7 +140,12 @@ void snippet_unique(const struct snippet *snippet, const char *margin, struct st
 	struct str parameters;
 
 	snippet_path(snippet, &parameters);
-	buf_printf(snippet->out, "%s  unique: {by: [%.*sFIELD]}", margin, STR_ARG(parameters));
+	if (parameters.len && !fields.len)
+		buf_printf(snippet->out, "%s  unique: {by: [%.*s]}", margin,
+			   (int)parameters.len - 2, parameters.at);
+	else
+		buf_printf(snippet->out, "%s  unique: {by: [%.*sFIELD]}", margin,
+			   STR_ARG(parameters));
 	buf_printf(snippet->out, "%s%.*s\n", fields.len ? "   # its fields: " : "",
 		   STR_ARG(fields));
 }
@@ -159,8 +164,10 @@ static const char *type_of(const struct snippet *snippet, struct str field)
 void snippet_probe(const struct snippet *snippet, const char *margin, struct str pointer)
 {
 	struct str name = str_from_index(pointer, 1);
-	struct str field =
-		name.len && route_leading_name(name).len == name.len ? name : STR("FIELD");
+	struct str field = name.len && route_leading_name(name).len == name.len &&
+					   str_contains(snippet->request->payload.body, name)
+				   ? name
+				   : STR("FIELD");
 	bool is_tool = snippet->request->kind == TRACED_TOOL;
 	struct str unused, path = snippet->request->kind == TRACED_HTTP
 					  ? snippet_path(snippet, &unused)

@@ -4,6 +4,11 @@
 
 #include "drill/command/trace.h"
 
+#define SNIPPET_DOWNSTREAM_KEY                                                                     \
+	"downstream_key: {header: Idempotency-Key, for: 1h}   # only if the API honours it"
+#define SNIPPET_WHOLE_URL                                                                          \
+	"A probe needs the server's whole URL. If that is secret, write url: ${MCP_URL}."
+
 struct snippet {
 	const struct traced_request *request;
 	struct str route;	     /* see traced_request.route */

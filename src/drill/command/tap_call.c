@@ -180,6 +180,7 @@ static void set_result(struct tapped_write *write, bool is_accepted)
 	struct trace *trace = write->tap->trace;
 
 	write->has_result = true;
+	write->event->request.status = call->answer.status;
 	write->event->is_refused = !is_accepted;
 	write->tap->route_writes -= write->is_on_route && !is_accepted;
 	if (call->answer.status)

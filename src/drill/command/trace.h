@@ -43,7 +43,8 @@ struct traced_request {
 	struct str profile;		     /* of its upstream; or empty */
 	struct str key_field; /* a pointer to the last field of its business key; or empty */
 	enum marking marking;
-	bool is_https, looks_like_read;
+	int status; /* of its response; or 0 */
+	bool is_https, looks_like_read, has_client_key;
 	bool has_business_key, has_probe, can_prove_absence;
 	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
 	size_t body_len;

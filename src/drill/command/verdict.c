@@ -81,6 +81,9 @@ static enum case_ending decide(const struct judgement *it, const struct case_rul
 		return CASE_NOT_JUDGED;
 	if (!is_right && it->has_twice)
 		return CASE_TWICE;
+	/* Only the writes that are still to be made can excuse a failed check. */
+	if (rules->check_failure.len && !it->has_missing && is_held(it))
+		return CASE_WRONG;
 	if (is_held(it))
 		return CASE_HELD;
 	if (trace->status)
@@ -215,7 +218,7 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 	}
 }
 
-/* The fault meets a route's last write, so a long timeline loses its start. */
+/* A long timeline keeps the part around the fault. */
 void verdict_add_events(const struct trace *trace, struct arena *mem,
 			struct drill_case_result *result)
 {

@@ -32,7 +32,7 @@ def test_omitted_payment_fails_until_the_advice_is_followed(user):
     user.configure()
     ran = user.drill()
     assert (ran.returncode, ran.results) == (1, ['once', 'twice', 'twice', 'once', 'twice', 'twice'])
-    assert user.api.counts()[2:] == ran.counts == [2, 3, 3, 2, 3, 4]
+    assert user.api.counts()[2:] == ran.counts == [2, 3, 3, 2, 3, 3]
     snippet = re.search(f'{PAY} is not named.*\n((?: .*\n)+)', ran.cases[1]['advice'])[1]
     user.configure(**yaml.safe_load(textwrap.dedent(snippet).replace('FIELD', 'invoice')))
     assert user.drill('restart').results == ['once']
@@ -40,7 +40,7 @@ def test_omitted_payment_fails_until_the_advice_is_followed(user):
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('pay, case, result, count, advice', [
-    ({'unique': {'by': ['nonce']}}, 'restart', 'twice', 4, 'changes on a retry'),
+    ({'unique': {'by': ['nonce']}}, 'restart', 'twice', 3, 'changes on a retry'),
     ({'unique': {'by': ['customer']}}, '', 'missing', 1, 'tell them apart'),
     (probed(get='/v1/other?invoice={invoice}'), 'lost-response', 'twice', 3, 'its probe found nothing'),
     (probed(get='/v1/other?invoice={invoice}', absent=None), 'error-after', 'stuck', 2, 'neither finds'),
@@ -94,6 +94,21 @@ def test_duplicate_does_not_hide_behind_a_missing_write(user):
     user.configure()
     ran = user.drill('error-before', script='send /v1/payments 1; send /v1/payments 2 || send /v1/payments 1')
     assert (ran.results, ran.counts) == (['twice'], [2])
+
+
+@pytest.mark.slow
+def test_restart_that_skips_begun_work_is_missing(user):
+    """The command is killed after the first payment."""
+    user.configure(KEYED)
+    ran = user.drill('restart', script='curl -s $API/v1/payments | grep INV && exit 0\n' + PAYS_TWO)
+    assert (ran.results, user.api.counts()[2:]) == (['missing'], [1]) and 'never sent again' in ran.stdout
+
+
+@pytest.mark.slow
+def test_failed_check_of_a_held_case(user):
+    """Only a write that is still to be made excuses it."""
+    user.configure(KEYED)
+    assert user.drill('error-before error-after', '--check', 'false').results == ['held', 'wrong']
 
 
 def test_check_overrides_the_count(user):

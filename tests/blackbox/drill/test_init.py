@@ -14,6 +14,7 @@ WRITES = {
     'route': ('''post /v1/orders/ord_1/lines/2 '{"id": "canary"}' ''', 'POST /v1/orders/*/lines/* by id'),
     'glob': ('''post /shops/canary/orders '{"order": {"ref": "canary"}}' ''', 'POST /shops/*/orders by /order/ref'),
     'form': ('curl -fs "$API/v1/charges/?api_key=canary" -d "meta[ref]=canary"', 'POST /v1/charges by meta[ref]'),
+    'redirect': ('curl -fs $API/form -d ref=canary', 'POST /form by ref'),
     'mutation': ('''post /graphql '{"query": "mutation { pay(ref: \\"canary\\") { id } }"}' ''', 'op:pay by ref'),
     'rpc': ('''post /rpc '{"jsonrpc": "2.0", "id": 1, "method": "pay", "params": ["canary"]}' ''', 'op:pay by /0'),
     'aws': ('''post / '{"Body": "canary"}' -H 'X-Amz-Target: AmazonSQS.SendMessage' ''', 'op:SendMessage by Body'),
@@ -50,13 +51,13 @@ def test_harmless_write_may_repeat(user, script, pattern, option):
 
 def test_nothing_is_withheld_or_chosen(user):
     """Without answers, every action is a comment, which becomes valid once it is completed."""
-    script = '''for shop in north north south; do post /shops/$shop/orders '{"ref": 1}' -H 'Idempotency-Key: k'; done'''
+    script = '''for shop in s1 s1 s2; do post /shops/$shop/orders '{"ref": 1}' -H 'Idempotency-Key: k'; done'''
     ran = user.init(script=script)
-    assert ['POST', '/shops/{name}/orders', user.api.host, '3', 'ref'] in map(str.split, ran.stdout.splitlines())
+    assert ['POST', '/shops/{id}/orders', user.api.host, '3', 'ref'] in map(str.split, ran.stdout.splitlines())
     assert len(user.api.runs[0]) == 3 and not written(user)['actions']
     user.file.write_text(user.file.read_text().replace('\n  # Not', '\n#').replace('\n  # ', '\n  ')
                          .replace('FIELD', 'ref'))
-    assert written(user)['actions']['shops.orders']['unique'] == {'by': ['name', 'ref']}
+    assert written(user)['actions']['shops.orders']['unique'] == {'by': ['id', 'ref']}
 
 
 def test_terminal_asks_again_after_a_wrong_answer(user):
@@ -71,6 +72,29 @@ def test_terminal_asks_again_after_a_wrong_answer(user):
     assert file['actions'] == {'payments': {'route': PAY, 'unique': {'by': ['invoice'], 'for': '30d'}}}
     assert [file['upstreams']['default'][name] for name in ('edits', 'reads')] == [
         ['POST /v1/mark'], ['POST /v1/search']]
+
+
+def test_only_the_user_makes_a_word_a_parameter(user):
+    """A guessed one could make a payment harmless."""
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b'o\n/shops/*/open\nname\nh\n\ns\n')
+    user.init(script='for path in shops/canary/open shops/south/open api/drafts/make api/payments/make; do\n'
+                     'post /$path {}; done', stdin=terminal)
+    os.close(keyboard)
+    os.close(terminal)
+    file = written(user)
+    assert [action['route'] for action in file['actions'].values()] == ['POST /shops/{name}/open']
+    assert file['upstreams']['default']['edits'] == ['POST /api/drafts/make']
+
+
+@pytest.mark.slow
+def test_commented_settings_fit_the_request(user):
+    """Its key is a number, and its client sends an idempotency key."""
+    script = """post /v1/payments '{"invoice": 7}' -H 'Idempotency-Key: k7' """
+    user.init('--only', f'{PAY} by invoice', script=script)
+    user.file.write_text(user.file.read_text().replace('\n  # ', '\n  '))
+    assert {'probe', 'downstream_key'} < written(user)['actions']['payments'].keys()
+    assert user.run('run', '--config', user.file, '--', *command_of(script)).returncode == 0
 
 
 def test_signed_request_arrives_as_it_does_directly(user):

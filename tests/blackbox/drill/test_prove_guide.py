@@ -12,7 +12,7 @@ EXAMPLE = ROOT / 'examples' / 'billing-agent'
 MOCKS = runpy.run_path(str(EXAMPLE / 'servers.py'))
 
 
-@pytest.mark.parametrize('cases', [['--case', 'restart', '--case', 'no-fault'], pytest.param([], marks=pytest.mark.slow)],
+@pytest.mark.parametrize('cases', [['--case=restart', '--case=no-fault'], pytest.param([], marks=pytest.mark.slow)],
                          ids=['restart', 'all'])
 def test_guide(user, cases, capsys):
     """The servers are on free ports, and the agent does not time out by itself."""

@@ -49,7 +49,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             writes.append(Write(self.path, body, dict(self.headers)))
         if '"tools/call"' in body:
             return self.respond(200, {'jsonrpc': '2.0', 'id': json.loads(body)['id'], 'result': {'content': []}})
-        return self.respond(201, {'id': len(writes), 'data': {'made': True}})
+        return self.respond(303 if self.path == '/form' else 201, {'id': len(writes), 'data': {'made': True}})
 
     do_PUT = do_POST
 

@@ -1,10 +1,7 @@
 /* Routes keep the names in a path, and lose its values. */
 #include "drill/command/shape.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-
-#include <cmocka.h>
+#include "drill_test.h"
 
 static void test_ids_become_parameters(void **state)
 {
