@@ -56,9 +56,11 @@ static bool is_chosen(const struct plan *plan, struct str name, struct str actio
 	return is_named || !is_restricted;
 }
 
-static bool has_fault(const struct plan *plan, enum fault fault)
+/* `route` may be NULL. With one write, its two restarts would be the same. */
+static bool has_fault(const struct plan *plan, const struct written_route *route, enum fault fault)
 {
-	return is_chosen(plan, str_from(verdict_case(fault).name), STR(""));
+	return (fault != FAULT_EARLY_RESTART || !route || route->expected.accepted > 1) &&
+	       is_chosen(plan, str_from(verdict_case(fault).name), STR(""));
 }
 
 static int check_names(const struct plan *plan, const char *const *names, size_t count)
@@ -270,8 +272,7 @@ static bool run_case(struct plan *plan, const struct written_route *route, enum 
 	trace->fault = fault;
 	trace->routes = &plan->all;
 	trace->route = route;
-	/* Earlier writes can mislead a probe, and later ones can be forgotten by a restart. */
-	trace->ordinal = route && fault != FAULT_RESTART ? route->last_write : 1;
+	trace->ordinal = route && fault != FAULT_EARLY_RESTART ? route->last_write : 1;
 	if (!command_value(call, "--timeout"))
 		trial.timeout_ms = SPARE_MS + SLOWDOWN * plan->baselines[0]->duration_us / 1000;
 	reset_and_run(plan, &trial, trace);
@@ -289,12 +290,12 @@ static bool run_case(struct plan *plan, const struct written_route *route, enum 
 	return fault ? result->verdict != DRILL_ERROR : result->verdict == DRILL_PASS;
 }
 
-static int faults_per_route(const struct plan *plan)
+static int count_faults(const struct plan *plan, const struct written_route *route)
 {
 	int count = 0;
 
 	for (enum fault fault = FAULT_TIMEOUT; fault < FAULTS; fault++)
-		count += has_fault(plan, fault);
+		count += has_fault(plan, route, fault);
 	return count;
 }
 
@@ -303,20 +304,21 @@ static void run_cases(struct plan *plan)
 	const struct written_route *routes = plan->all.routes, *end = routes + plan->all.count;
 	bool goes_on;
 
-	plan->total = has_fault(plan, FAULT_NONE);
+	plan->total = has_fault(plan, NULL, FAULT_NONE);
 	for (const struct written_route *route = routes; route < end; route++) {
 		if (is_chosen(plan, route->name, route->request->action) &&
 		    !route_needs_approval(&route->expected))
-			plan->total += faults_per_route(plan);
+			plan->total += count_faults(plan, route);
 	}
 	if (!plan->total)
-		add_row(plan, "expected-writes", STR("--case and --skip leave no case to run"),
+		add_row(plan, "expected-writes",
+			STR("no case is left: each is skipped, or its route needs approval"),
 			STR(""));
-	goes_on = !has_fault(plan, FAULT_NONE) || run_case(plan, NULL, FAULT_NONE);
+	goes_on = !has_fault(plan, NULL, FAULT_NONE) || run_case(plan, NULL, FAULT_NONE);
 	plan->report->scenario_count = plan->report->scenarios->case_count > 0;
-	for (const struct written_route *route = routes;
-	     route < end && goes_on && faults_per_route(plan); route++) {
-		if (!is_chosen(plan, route->name, route->request->action))
+	for (const struct written_route *route = routes; route < end && goes_on; route++) {
+		if (!is_chosen(plan, route->name, route->request->action) ||
+		    !count_faults(plan, route))
 			continue;
 		add_scenario(plan, route->name, route->request->host);
 		if (route_needs_approval(&route->expected)) {
@@ -328,7 +330,7 @@ static void run_cases(struct plan *plan)
 			continue;
 		}
 		for (enum fault fault = FAULT_TIMEOUT; fault < FAULTS && goes_on; fault++)
-			goes_on = !has_fault(plan, fault) || run_case(plan, route, fault);
+			goes_on = !has_fault(plan, route, fault) || run_case(plan, route, fault);
 	}
 	if (plan->done < plan->total)
 		command_message("the other %d cases were not run, because they depend on this one",
@@ -357,11 +359,11 @@ int command_drill_run(const struct command_call *call, const struct drill_choice
 		      struct arena *mem, struct drill_report *report)
 {
 	struct plan plan = {.setup = {call, mem}, .choice = choice, .report = report, .mem = mem};
-	struct str runs =
-		arena_printf(mem,
-			     "%d runs and %d more for each route that is written; a run that fails "
-			     "is started once more",
-			     BASELINES + has_fault(&plan, FAULT_NONE), faults_per_route(&plan));
+	struct str runs = arena_printf(
+		mem,
+		"%d runs and up to %d more for each route that is written; a run that fails "
+		"is started once more",
+		BASELINES + has_fault(&plan, NULL, FAULT_NONE), count_faults(&plan, NULL));
 	bool is_ready = drill_setup_read(&plan.setup) == EXIT_DONE &&
 			check_names(&plan, choice->only, choice->only_count) == EXIT_DONE &&
 			check_names(&plan, choice->skip, choice->skip_count) == EXIT_DONE &&

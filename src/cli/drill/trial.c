@@ -182,7 +182,7 @@ static void note_ending(const struct supervisor *it, bool is_late)
 
 static bool is_kill_due(const struct trace *trace)
 {
-	return trace->fault == FAULT_RESTART && trace->has_fired && !trace->is_killed;
+	return trace->fault >= FAULT_RESTART && trace->has_fired && !trace->is_killed;
 }
 
 /* The gateway's timeouts and `settle` bound this wait. */

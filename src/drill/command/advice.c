@@ -111,7 +111,7 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 	const struct snippet snippet = snippet_of(request, route->name, mem, out);
 	enum problem problem = count->withheld ? count->withheld->problem : PROBLEM_NONE;
 	bool was_probed = request->has_probe && route == trace->route &&
-			  trace->fault != FAULT_TIMEOUT && trace->fault != FAULT_RESTART;
+			  trace->fault != FAULT_TIMEOUT && trace->fault < FAULT_RESTART;
 
 	if (ending == CASE_HELD)
 		advise_probe(&snippet, "waits for an operator if its outcome is unknown. To finish "

@@ -154,6 +154,7 @@ static void describe_http(const struct tapped_call *tapped, struct arena *mem,
 	out->route = arena_printf(mem, "%.*s %.*s", STR_ARG(out->method), STR_ARG(path));
 	out->marking = mark_http(tapped, out, mem);
 	out->looks_like_read = tapped->access != ACCESS_WRITE;
+	out->is_resend = !tapped->exchange && !action;
 	out->has_client_key = header(tapped, "Idempotency-Key").len > 0;
 	if (operations->kind != OPERATIONS_ONE)
 		return;

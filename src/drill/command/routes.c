@@ -124,14 +124,15 @@ struct route_count routes_count(const struct written_routes *all, const struct w
 		if (event->kind < TRACE_SENT || routes_find(all, &event->request) != route)
 			continue;
 		count.replayed += event->kind == TRACE_WITHHELD && !event->problem;
-		if (event->kind == TRACE_SENT)
+		if (event->kind == TRACE_SENT && !(count.sent && event->request.is_resend))
 			count.sent = &event->request;
-		else if (!count.withheld || (event->problem && !route_needs_approval(&count)))
+		if (event->kind == TRACE_WITHHELD &&
+		    (!count.withheld || (event->problem && !route_needs_approval(&count))))
 			count.withheld = event;
 		if (!is_accepted(event) || was_seen(digests, size, event->request.key))
 			continue;
 		count.accepted++;
-		count.effects += event->request.marking != MARKED_IDEMPOTENT;
+		count.effects += count.sent->marking != MARKED_IDEMPOTENT;
 		count.identical += was_seen(digests, size, event->request.content);
 	}
 	return count;

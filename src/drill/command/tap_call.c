@@ -163,7 +163,7 @@ static void inject(struct tapped_write *write)
 	}
 	trace->fault_event = (size_t)(write->event - trace->events);
 	trace->has_fired = true;
-	if (write->fault == FAULT_RESTART) {
+	if (write->fault >= FAULT_RESTART) {
 		continue_with(write, await_kill);
 	} else if (write->fault == FAULT_TIMEOUT) {
 		trace->has_no_client = write->client_fd < 0;

@@ -26,6 +26,7 @@ enum fault {
 	FAULT_ERROR_BEFORE,
 	FAULT_ERROR_AFTER,
 	FAULT_RESTART,
+	FAULT_EARLY_RESTART, /* at a route's first write; the others meet its last */
 	FAULTS
 };
 
@@ -45,6 +46,7 @@ struct traced_request {
 	enum marking marking;
 	int status; /* of its response; or 0 */
 	bool is_https, looks_like_read, has_client_key;
+	bool is_resend; /* by the gateway, so no pattern has marked it */
 	bool has_business_key, has_probe, can_prove_absence;
 	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
 	size_t body_len;

@@ -33,6 +33,8 @@ struct drill_case_result verdict_case(enum fault fault)
 		 "An error does not prove that nothing happened"},
 		{"restart", "The command is killed after the write, and started again",
 		 "A restarted job makes its earlier writes again"},
+		{"early-restart", "The command is killed after the first write, and started again",
+		 "A restarted job may skip work that it had begun"},
 	};
 
 	return (struct drill_case_result){.name = cases[fault].name,

@@ -22,17 +22,17 @@ def test_business_key_and_probe_pass_every_case(user):
     """The two runs that establish the expected writes come first."""
     user.configure(probed())
     ran = user.drill('', '--strict')
-    assert (ran.returncode, ran.results) == (0, ['once'] * 6)
-    assert user.api.counts() == [2, 2, *ran.counts] == [2] * 8
-    assert f'case 6 of 6: restart on {PAY}' in ran.stderr
+    assert (ran.returncode, ran.results) == (0, ['once'] * 7)
+    assert user.api.counts() == [2, 2, *ran.counts] == [2] * 9
+    assert f'case 6 of 7: restart on {PAY}' in ran.stderr
 
 
 def test_omitted_payment_fails_until_the_advice_is_followed(user):
     """Each fault really repeats the write."""
     user.configure()
     ran = user.drill()
-    assert (ran.returncode, ran.results) == (1, ['once', 'twice', 'twice', 'once', 'twice', 'twice'])
-    assert user.api.counts()[2:] == ran.counts == [2, 3, 3, 2, 3, 3]
+    assert (ran.returncode, ran.results) == (1, ['once', 'twice', 'twice', 'once', 'twice', 'twice', 'twice'])
+    assert user.api.counts()[2:] == ran.counts == [2, 3, 3, 2, 3, 4, 3]
     snippet = re.search(f'{PAY} is not named.*\n((?: .*\n)+)', ran.cases[1]['advice'])[1]
     user.configure(**yaml.safe_load(textwrap.dedent(snippet).replace('FIELD', 'invoice')))
     assert user.drill('restart').results == ['once']
@@ -40,7 +40,7 @@ def test_omitted_payment_fails_until_the_advice_is_followed(user):
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('pay, case, result, count, advice', [
-    ({'unique': {'by': ['nonce']}}, 'restart', 'twice', 3, 'changes on a retry'),
+    ({'unique': {'by': ['nonce']}}, 'restart', 'twice', 4, 'changes on a retry'),
     ({'unique': {'by': ['customer']}}, '', 'missing', 1, 'tell them apart'),
     (probed(get='/v1/other?invoice={invoice}'), 'lost-response', 'twice', 3, 'its probe found nothing'),
     (probed(get='/v1/other?invoice={invoice}', absent=None), 'error-after', 'stuck', 2, 'neither finds'),
@@ -100,7 +100,7 @@ def test_duplicate_does_not_hide_behind_a_missing_write(user):
 def test_restart_that_skips_begun_work_is_missing(user):
     """The command is killed after the first payment."""
     user.configure(KEYED)
-    ran = user.drill('restart', script='curl -s $API/v1/payments | grep INV && exit 0\n' + PAYS_TWO)
+    ran = user.drill('early-restart', script='curl -s $API/v1/payments | grep INV && exit 0\n' + PAYS_TWO)
     assert (ran.results, user.api.counts()[2:]) == (['missing'], [1]) and 'never sent again' in ran.stdout
 
 
@@ -109,6 +109,13 @@ def test_failed_check_of_a_held_case(user):
     """Only a write that is still to be made excuses it."""
     user.configure(KEYED)
     assert user.drill('error-before error-after', '--check', 'false').results == ['held', 'wrong']
+
+
+@pytest.mark.slow
+def test_write_that_the_gateway_resends_stays_marked(user):
+    """The profile has a downstream key."""
+    ran = user.drill('error-before', '--profile', f'stripe={user.api.host}', '--idempotent', PAY)
+    assert (ran.results, user.api.counts()) == (['once'], [2, 2, 2])
 
 
 def test_check_overrides_the_count(user):

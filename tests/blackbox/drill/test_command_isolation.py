@@ -74,8 +74,9 @@ def test_budget_applies_to_the_first_run(user):
 
 
 def test_each_case_has_its_own_task(user):
-    """Its restart has the same one. A run inside the command uses the temporary store too."""
-    script = '"$COUNTERFOIL" run --data mine -- true\n' + PAYS_TWO + '"$COUNTERFOIL" op list --json >>listed'
+    """Its restart has the same one. A run and a wrapper inside the command use the temporary store too."""
+    script = '"$COUNTERFOIL" run --data mine -- "$COUNTERFOIL" mcp --data mine --wrap -- cat\n'
+    script += PAYS_TWO + '"$COUNTERFOIL" op list --json >>listed'
     ran = user.drill('no-fault restart', '--only', PAY, '--task', 'billing', script=script)
     assert ran.results == ['once', 'once'] and user.api.counts() == [2] * 4
     assert len(set(re.findall(r'billing-drill-\w+', (user.home / 'listed').read_text()))) == 4
@@ -87,7 +88,7 @@ def test_host_beyond_loopback_needs_consent(user):
     hosts = ('--host', 'api.example.test')
     ran = user.run('drill', *hosts, '--reset', 'touch ran', '--', 'touch', 'ran')
     assert ran.returncode == 2 and not (user.home / 'ran').exists()
-    assert all(text in ran.stderr for text in ('api.example.test', '3 runs and 5 more for each route', '--yes'))
+    assert all(text in ran.stderr for text in ('api.example.test', '3 runs and up to 6 more', '--yes'))
     assert user.drill('no-fault', *hosts, '--yes').returncode == 0
 
 

@@ -27,7 +27,7 @@ def test_guide(user, cases, capsys):
     try:
         assert ' '.join(listed.split()) in ' '.join(user.run(*init).stdout.split())
         ran = user.run('drill', *cases, *drill[1:])
-        assert ran.returncode == 0 and (table.splitlines()[-1] if cases else table) in ran.stdout
+        assert ran.returncode == 0 and (table.splitlines()[-2] if cases else table) in ran.stdout
         user.file.write_text(user.file.read_text().replace('\n  # ', '\n  ', 7).replace('settle: 2m', 'settle: 1s'))
         assert user.run(*(['config', 'check', user.file] if cases else strict)).returncode == 0
         assert 'DUPLICATE' not in capsys.readouterr().out and len(billing.paid_by) == 3
