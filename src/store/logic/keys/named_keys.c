@@ -103,6 +103,24 @@ int named_keys_decide(struct ledger *ledger, const struct store_command *command
 	return rule.flags & RULE_NAMED || former_keys_include(&command->claim, &rule.identity);
 }
 
+/* Tool calls of all credentials share an account, and so their idempotency keys. */
+static int is_of_other_caller(struct ledger *ledger, struct store_command *command,
+			      const struct store_operation *record)
+{
+	struct store_operation *owner;
+	int r = command->claim.repeat.server ? named_find_owner(ledger, command, &owner)
+					     : STORE_ABSENT;
+
+	if (r != 0)
+		return r < 0 ? r : 0;
+	/* The business key has passed to a later write, which says nothing about this one. */
+	if (record->state == STATE_COMPLETED && !operation_id_equal(&owner->id, &record->id)) {
+		command->claim.has_named_owner = false;
+		command->claim.relation = NAMED_UNRELATED;
+	}
+	return command->claim.relation > NAMED_SAME_CALLER;
+}
+
 int named_is_same_write(struct ledger *ledger, struct store_command *command,
 			const struct store_operation *record)
 {
@@ -112,11 +130,8 @@ int named_is_same_write(struct ledger *ledger, struct store_command *command,
 
 	if (!command->claim.named || command->claim.earlier.found_by || record_awaits_retry(record))
 		return 0;
-	if (claim_repeats(command, record)) { /* tool calls of all credentials share an account */
-		r = command->claim.repeat.server ? named_find_owner(ledger, command, &owner)
-						 : STORE_ABSENT;
-		return r < 0 ? r : r == 0 && command->claim.relation > NAMED_SAME_CALLER;
-	}
+	if (claim_repeats(command, record))
+		return is_of_other_caller(ledger, command, record);
 	if (!hash_equal(&claimed->fingerprint, &record->fingerprint) &&
 	    str_equal(claimed->action, record->action) &&
 	    str_equal(upstream_plain_name(claimed->upstream),
