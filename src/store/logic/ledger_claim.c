@@ -151,6 +151,9 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 		*out_way = CLAIM_IS_TAKEN;
 		return 0;
 	}
+	/* The claim came to send another operation, and this one may be another credential's. */
+	if (*out_record && command->claim.repeat.resumes)
+		command->claim.may_pick_up = false;
 	if (*out_record) {
 		*out_way = claim_way(command, *out_record, now_ms);
 		return *out_way == CLAIM_IS_NEW ? STORE_EXPIRED : 0;
