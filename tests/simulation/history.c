@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-enum { DOWNTIME_MS = 30, AFTERMATH_MS = 300, HISTORY_MAX_S = 600, SHRINK_SCHEDULES = 12 };
+enum { AFTERMATH_MS = 300, HISTORY_MAX_S = 600, SHRINK_SCHEDULES = 12 };
 
 struct world world;
 

@@ -108,6 +108,18 @@ static void resolve(struct inquiry *inquiry, struct str operation, int step)
 	    NULL);
 }
 
+/* A newer equal write may have taken the place of `named`, or an earlier permit may be enough. */
+static bool may_pass_anyway(const struct write *allowed, const struct write *named)
+{
+	for (const struct write *each = world.writes; each < world.writes + world.write_count;
+	     each++) {
+		if (each->route == named->route && each->item == named->item &&
+		    each->arrived > (each == named ? allowed->client->sent : named->arrived))
+			return true;
+	}
+	return allowed->client->permitted.len > 0;
+}
+
 static void note_permit(const struct write *allowed, struct write *named)
 {
 	if (named != allowed && named->client == allowed->client) {
@@ -115,6 +127,7 @@ static void note_permit(const struct write *allowed, struct write *named)
 		note_incident(named, PERMIT_SHARED);
 	}
 	named->has_permit = true;
+	named->has_spare_permit |= named != allowed && may_pass_anyway(allowed, named);
 	/* A restarted task returns to the writes that it has finished. */
 	for (struct write *write = world.writes; write < world.writes + world.write_count;
 	     write++) {

@@ -139,6 +139,13 @@ static bool has_equal_lost_write(const struct write *write, int64_t since)
 	return false;
 }
 
+/* A result can still be on its way when the gateway is killed. */
+static bool has_lost_cancellation(const struct effect *effect)
+{
+	return effect->cancelled && world.crashed &&
+	       effect->cancelled < world.crashed + DOWNTIME_MS * MS;
+}
+
 /* In a run, a token does not show which client a request comes from. */
 static enum limit excuse_by_token(const struct effect *effect)
 {
@@ -150,8 +157,10 @@ static enum limit excuse_by_token(const struct effect *effect)
 	if (write->permit_shared > earlier && (write->permit_for->arrived < write->permit_shared ||
 					       write->permit_for->arrived > effect->arrived))
 		return LIMIT_SHARED_PERMIT; /* it was still unused */
+	if (write->has_spare_permit)
+		return LIMIT_SHARED_PERMIT;
 	if (write->client->kind == &remote_client && write->token_changed > earlier &&
-	    last->cancelled && last->cancelled <= world.crashed)
+	    has_lost_cancellation(last))
 		return LIMIT_LOST_RESET;
 	if (write->has_discarded && write->token_changed > earlier && world.crashed > earlier &&
 	    trap_active_until(TRAP_LOCKED_COMMAND) > earlier)
@@ -204,8 +213,7 @@ static enum limit excuse_duplicate(const struct effect *effect)
 	    (first == write->left_confirmation ||
 	     (first == write->confirmed && first == effect->requested)))
 		return LIMIT_CANCELLED_CONFIRMATION;
-	if (write->route->kind == REPEATABLE && write->last_effect->cancelled &&
-	    write->last_effect->cancelled <= world.crashed)
+	if (write->route->kind == REPEATABLE && has_lost_cancellation(write->last_effect))
 		return LIMIT_LOST_CANCELLATION;
 	if (effect->requested < write->last_effect->requested &&
 	    effect->requested < MIN(world.clock_set_back, world.clock_advanced))
@@ -229,6 +237,13 @@ void note_attempt(const struct client *client)
 	if (client->kind->is_intercepted && client->token != write->first_token &&
 	    client->step != write->first_step)
 		write->had_two_tokens = true;
+}
+
+/* A request that takes an unused permit can be refused, and leave it to its retry. */
+void note_arrival(struct write *write)
+{
+	write->has_spare_permit |= write->has_permit && write->permit_for &&
+				   write->permit_for->arrived < write->permit_shared;
 }
 
 void check_effect(const struct effect *effect)
@@ -256,6 +271,7 @@ void check_effect(const struct effect *effect)
 	}
 	allow(limit);
 	write->excused++;
+	write->has_spare_permit &= limit != LIMIT_SHARED_PERMIT;
 	if (effect->token != write->first_token && write->client->kind->is_intercepted &&
 	    effect->requested >= write->first_sent)
 		write->had_two_tokens = true;
@@ -301,6 +317,20 @@ void excuse_second_delivery(const struct client *client, const struct effect *ef
 		allow(limit);
 }
 
+/* Only a run's HTTP writes are followed by those of other credentials. */
+static bool is_overwritten_unseen(const struct effect *effect)
+{
+	const struct write *write = effect->write;
+
+	for (const struct effect *later = effect; later < world.effects + world.effect_count;
+	     later++) {
+		if (later->write != write && later->write->route == write->route &&
+		    later->write->account == write->account && later->token == effect->token)
+			return false;
+	}
+	return write->client->kind == &http_client || write->client->kind == &remote_client;
+}
+
 bool check_success(const struct client *client, struct effect *effect)
 {
 	bool had_lost_receipt;
@@ -320,9 +350,12 @@ bool check_success(const struct client *client, struct effect *effect)
 		if (client->found_write_running && !delivered && effect->overwritten_by != client)
 			allow(LIMIT_IDEMPOTENT_JOINED);
 		else if (client->kind->calls_tools && !delivered &&
-			 effect->requested < client->run_began &&
-			 trap_active_until(TRAP_LOCKED_COMMAND) > client->run_began)
+			 trap_active_until(TRAP_LOCKED_COMMAND) > effect->requested)
 			allow(LIMIT_IDEMPOTENT_PASSED);
+		else if (!delivered && is_overwritten_unseen(effect))
+			allow(LIMIT_IDEMPOTENT_UNSEEN);
+		else if (!delivered && world.clock_set_back && effect->was_overlapped)
+			allow(LIMIT_IDEMPOTENT_CLOCK);
 		else
 			violate(false_success,
 				STR("that value was overwritten before the step began"));

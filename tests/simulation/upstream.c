@@ -142,6 +142,7 @@ static struct effect *add_effect(const struct work *work)
 		    old->write->account == write->account && !old->overwritten) {
 			old->overwritten = now();
 			old->overwritten_by = write->client;
+			old->was_overlapped = effect->requested < old->arrived;
 		}
 	}
 	trace("upstream", "EXECUTES %s: effect %d", write->name, effect->id);
@@ -209,6 +210,7 @@ struct work *upstream_begin(struct socket *socket, int account, struct str route
 	    work->fault[FAIL_AFTER] || work->fault[LATENCY] > UPSTREAM_TIMEOUT_MS * 9 / 10)
 		note_incident(write, OUTCOME_LOST);
 	unnamed_check_arrival(work);
+	note_arrival(write);
 	write->faults = NULL;
 	write->arrived = now();
 	write->at_upstream++;
@@ -281,7 +283,8 @@ bool upstream_accept(struct socket *socket)
 	world.unreachable_for = NULL;
 	socket->on_ready = on_request;
 	if (refused) {
-		refused->rejected++;
+		/* The gateway's next connection can be for another client. */
+		refused->rejected += !world.has_gateway || world.client_count == 1;
 		unnamed_note_refusal();
 		trace("upstream", "refuses a connection");
 		socket_close(socket);

@@ -17,6 +17,7 @@
 
 enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, COUNTERS_MAX = 128, SIDE_SOCKETS_MAX = 8 };
 enum { REPEAT_WINDOW_MS = 600000, UPSTREAM_TIMEOUT_MS = 1000 }; /* as configured in routes.c */
+enum { DOWNTIME_MS = 30 };					/* after a crash */
 
 struct client;
 
@@ -72,6 +73,7 @@ struct write {
 	int64_t closed_at_once[EXCUSES_MAX];  /* when each such request was sent */
 	int closed_count;
 	const struct write *permit_for; /* what that permit was meant for */
+	bool has_spare_permit;		/* which that write may not have needed */
 
 	/* named.c */
 	int64_t began;
@@ -87,6 +89,7 @@ struct effect {
 	int64_t arrived;     /* at the upstream */
 	int64_t overwritten; /* an idempotent write's, by another value */
 	const struct client *overwritten_by;
+	bool was_overlapped;	      /* that value was requested before this one arrived */
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
 	int token;		      /* of its request */
 	int run, ordinal;	      /* of the client and the step, at that time */
@@ -383,6 +386,7 @@ enum incident {
 };
 void note_incident(struct write *write, enum incident incident);
 void note_lost_receipts(int64_t since);
+void note_arrival(struct write *write);
 void note_attempt(const struct client *client);
 void check_effect(const struct effect *effect);
 void check_session(const struct work *work);

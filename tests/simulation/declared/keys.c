@@ -224,13 +224,25 @@ void check_reader(const struct client *client, const struct sent *effect)
 		violate(leaked, text_of("%s gets the result of #%d", client->name, effect->number));
 }
 
+/* A tool call without a key can resume an unsent one with a key, which then has its result. */
+static bool may_have_sent_for(const struct sent *effect, const struct sent *request)
+{
+	for_each_sent (each) {
+		if (is_tool(effect->action) && !effect->key.len && has_same_key(each, request) &&
+		    has_same_content(each, effect) && each->at < effect->arrived && !each->executed)
+			return true;
+	}
+	return false;
+}
+
 static void check_result(const struct sent *request, const struct sent *effect)
 {
 	int unique_ms = request->action->unique_ms;
 	int retained_ms = MAX(retention_ms(request), unique_ms);
 	bool is_retry = has_same_content(effect, request) &&
 			(str_equal(effect->key, request->key) || may_have_resumed(effect) ||
-			 declared.is_project || (is_tool(request->action) && !request->key.len));
+			 may_have_sent_for(effect, request) || declared.is_project ||
+			 (is_tool(request->action) && !request->key.len));
 	bool is_reuse = has_same_business_key(effect, request) &&
 			!has_passed(effect->arrived, request->at, unique_ms);
 
