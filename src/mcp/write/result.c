@@ -165,6 +165,16 @@ static void describe_replay(struct buf *out, struct mcp_call *call,
 	mcp_repeat_write_doubt(out, call, result);
 }
 
+/* A confirmation that names this operation would run that call. */
+static bool holds_other_call(const struct mcp_call *call, const struct operation_id *id)
+{
+	const struct mcp_held *held = mcp_confirm_find(call, id);
+
+	return held && held->params.len && !held->params.is_spoiled &&
+	       mcp_confirm_is_by_tool(call) &&
+	       !str_equal(SPAN_AT(buf_str(&held->params), "arguments"), call->request->input.body);
+}
+
 static void describe_end(struct buf *out, struct mcp_call *call,
 			 const struct request_result *result, const char *id)
 {
@@ -176,7 +186,8 @@ static void describe_end(struct buf *out, struct mcp_call *call,
 	if (operation_is_open(result->state))
 		buf_printf(out,
 			   "\nThe upstream is still working. Follow it with " MCP_TOOL_STATUS ".");
-	else if (result->is_replay && result->outcome != OUTCOME_REUSED)
+	else if (result->is_replay && result->outcome != OUTCOME_REUSED &&
+		 !holds_other_call(call, &result->id))
 		mcp_repeat_write_advice(out, call, id);
 }
 
