@@ -236,6 +236,7 @@ static void send_attempt(void *argument)
 	request->attempt = attempt;
 	request->run = client->run;
 	request->at = now();
+	request->at_wall = wall_now();
 	if (attempt->option[CHANGE])
 		sent_change(request, (enum part)((attempt->option[CHANGE] - 1) % PART_VERSION));
 	rest = sent_compose(request);

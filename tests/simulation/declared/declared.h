@@ -80,7 +80,7 @@ struct sent {
 	const char *method;
 	struct str key, target, body;
 	struct str retry_of; /* an operation; or empty */
-	int64_t at;
+	int64_t at, at_wall;
 
 	/* at the upstream */
 	int arrivals, in_progress, fence;

@@ -159,6 +159,13 @@ static bool is_sent_both_ways(const struct sent *call)
 	return false;
 }
 
+/* The repeat window of a result that no client got follows the wall clock, even if that jumps. */
+static bool is_late_retry(const struct sent *first, const struct sent *request)
+{
+	return !first->acknowledged && first->revealed && !is_restarted(first, request) &&
+	       wall_now() + declared.lost - first->at_wall >= (int64_t)REPEAT_WINDOW_MS * MS;
+}
+
 static void check_keyless(const struct sent *request)
 {
 	if (request->key.len || request->action->is_undeclared || request->action->unique_ms ||
@@ -168,7 +175,8 @@ static void check_keyless(const struct sent *request)
 		int guarded_ms = RETENTION_MS + (is_restarted(each, request) ? TOMBSTONE_MS : 0);
 
 		if (each->executed && !each->key.len && !each->is_to_be_undone &&
-		    each->owner == request->owner && has_same_content(each, request) &&
+		    !is_late_retry(each, request) && each->owner == request->owner &&
+		    has_same_content(each, request) &&
 		    (each->client == request->client || !declared.is_project) &&
 		    !(each->revealed && may_have_passed(each->revealed, guarded_ms)))
 			violate(unguarded, text_of("it repeats #%d", each->number));
@@ -196,6 +204,14 @@ void check_key_effect(const struct sent *request)
 	}
 }
 
+/* A request can wait beyond its own result's retention. That error leaves the outcome open. */
+static bool has_outwaited_key(const struct sent *effect)
+{
+	return str_equal(effect->problem, STR("key-expired")) &&
+	       effect->executed < effect->answered &&
+	       may_have_passed(effect->executed, retention_ms(effect));
+}
+
 void check_failures(void)
 {
 	static const char *const refusals[] = {"refused", "locked",  "conflict",
@@ -206,7 +222,7 @@ void check_failures(void)
 
 		if (!effect->executed)
 			continue;
-		for (int i = 0; i < COUNT_OF(refusals); i++)
+		for (int i = 0; i < COUNT_OF(refusals) && !has_outwaited_key(effect); i++)
 			is_denied |= str_equal(effect->outcome, str_from(refusals[i]));
 		for_each_sent (each)
 			is_denied |=
