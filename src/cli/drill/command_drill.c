@@ -70,11 +70,12 @@ static int check_names(const struct plan *plan, const char *const *names, size_t
 	for (size_t i = 0; i < count; i++) {
 		if (!is_case(names[i]) && !strpbrk(names[i], " :") &&
 		    !(settings && settings_action(settings, str_from(names[i]))))
-			return command_misused(plan->setup.call->command,
-					       "unknown case \"%s\": give no-fault, timeout, "
-					       "lost-response, error-before, error-after, restart, "
-					       "an action, or a route such as 'POST /v1/payments'",
-					       names[i]);
+			return command_misused(
+				plan->setup.call->command,
+				"unknown case \"%s\": give no-fault, timeout, "
+				"lost-response, error-before, error-after, restart, "
+				"early-restart, an action, or a route such as 'POST /v1/payments'",
+				names[i]);
 	}
 	return EXIT_DONE;
 }

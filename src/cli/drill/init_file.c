@@ -100,7 +100,7 @@ static void write_list(const struct draft *draft, const struct entry *upstream, 
 		if (list_of(entry) && strcmp(list_of(entry), name) == 0)
 			item = snippet_list_entry(&entry->snippet);
 		else if (strcmp(name, "graphql") == 0 && request->kind == TRACED_MUTATION &&
-			 !request->action.len)
+			 !request->profile.len)
 			item = snippet_scalar(snippet_path(&entry->snippet, &unused), draft->mem);
 		if (!item.len || entry->first != upstream)
 			continue;
@@ -245,8 +245,8 @@ void init_file_write(const struct init_writes *all, struct arena *mem, struct bu
 	write_servers(&draft);
 	buf_printf(out, "\nactions:\n");
 	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
-		if (!list_of(entry) &&
-		    (entry->write->choice || entry->write->request->marking != MARKED_IDEMPOTENT))
+		if (!list_of(entry) && (entry->write->choice == MARKED_NAMED ||
+					entry->write->request->marking != MARKED_IDEMPOTENT))
 			write_action(&draft, entry);
 	}
 }

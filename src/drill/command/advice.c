@@ -42,7 +42,7 @@ static void advise_naming(const struct snippet *snippet)
 		buf_printf(
 			snippet->out,
 			"If a repeat is harmless, give it `natural: true` instead of `unique`.\n");
-	if (request->kind == TRACED_MUTATION)
+	if (request->kind == TRACED_MUTATION && !request->profile.len)
 		buf_printf(snippet->out,
 			   "Either way, the upstream's `graphql` must list the path.\n");
 	if (!(request->kind == TRACED_TOOL ? request->server : request->upstream).len)

@@ -90,7 +90,8 @@ const char *snippet_list(const struct snippet *snippet, enum marking marking)
 {
 	if (snippet->request->kind == TRACED_TOOL)
 		return marking == MARKED_READ ? "read" : "idempotent";
-	if (snippet->request->kind == TRACED_OPERATION)
+	/* A list in the file would replace the profile's. */
+	if (snippet->request->kind == TRACED_OPERATION || snippet->request->profile.len)
 		return NULL;
 	return marking == MARKED_READ && snippet->request->kind == TRACED_HTTP ? "reads" : "edits";
 }

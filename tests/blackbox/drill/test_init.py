@@ -117,6 +117,17 @@ def test_profile_supplies_the_route(user):
     assert user.drill('restart', script=script).results == ['once', 'once']
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize('kind', ['route', 'mutation'])
+def test_harmless_write_keeps_the_lists_of_a_profile(user, kind):
+    """The profile marks the labels as an edit."""
+    script, pattern = WRITES[kind]
+    script = 'post /repos/o/r/issues/1/labels {}\n' + script
+    user.init('--profile', f'github={user.api.host}', '--idempotent', pattern.split(' by ')[0], script=script)
+    assert not {'edits', 'graphql'} & written(user)['upstreams']['default'].keys()
+    assert user.drill('error-after', script=script).results == ['once', 'once']
+
+
 def test_existing_file_stays_and_earlier_records_are_named(user):
     """A key that merges two of the run's writes gets a warning."""
     user.run('run', '--host', user.api.host, '--', 'true')
