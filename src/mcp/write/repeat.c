@@ -391,6 +391,8 @@ void mcp_repeat_facts(const struct request *request, struct repeat_facts *it)
 	read_server(request, it);
 	it->is_delivered &= !may_be_renewed_retry(call, it);
 	it->is_separate = is_separate(call, it);
+	/* That client may be this call's own, whose retry has overtaken it. */
+	it->is_awaited |= it->request.is_abandoned && it->is_separate && !it->is_delivered;
 	it->is_resumable = is_resumable(call, it);
 	it->has_new_error = has_unseen_error(call);
 }
