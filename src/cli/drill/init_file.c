@@ -194,6 +194,10 @@ static void write_action(const struct draft *draft, const struct entry *entry)
 		snippet_unique(snippet, "  # ", write->fields);
 		return;
 	}
+	if (write->choice != MARKED_NAMED && request->kind == TRACED_MUTATION) {
+		buf_printf(draft->out, "  # " SNIPPET_IDEMPOTENT_OPTION, write->route.at);
+		return;
+	}
 	snippet_action(snippet, "  ");
 	if (write->largest_body > MEBIBYTE / 2 && !is_tool(entry) && !request->action.len)
 		buf_printf(draft->out, "    max_body: %zuMiB\n",

@@ -38,6 +38,8 @@ static void advise_naming(const struct snippet *snippet)
 			   "   - %.*s\n",
 			   request->kind == TRACED_TOOL ? "mcp_servers" : "upstreams",
 			   snippet->upstream.at, list, STR_ARG(entry));
+	else if (request->kind == TRACED_MUTATION)
+		buf_printf(snippet->out, SNIPPET_IDEMPOTENT_OPTION, snippet->route.at);
 	else
 		buf_printf(
 			snippet->out,

@@ -6,6 +6,9 @@
 
 #define SNIPPET_DOWNSTREAM_KEY                                                                     \
 	"downstream_key: {header: Idempotency-Key, for: 1h}   # only if the API honours it"
+/* For a mutation under a profile, which can be neither listed nor `natural`. */
+#define SNIPPET_IDEMPOTENT_OPTION                                                                  \
+	"If a repeat is harmless, pass --idempotent '%s' to run and drill.\n"
 #define SNIPPET_WHOLE_URL                                                                          \
 	"A probe needs the server's whole URL. If that is secret, write url: ${MCP_URL}."
 

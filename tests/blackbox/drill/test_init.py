@@ -1,6 +1,7 @@
 """`counterfoil init` writes a file that has the user's choices, and nothing from the requests but their shape."""
 import os
 import pty
+import re
 import subprocess
 
 import pytest
@@ -125,7 +126,9 @@ def test_harmless_write_keeps_the_lists_of_a_profile(user, kind):
     script = 'post /repos/o/r/issues/1/labels {}\n' + script
     user.init('--profile', f'github={user.api.host}', '--idempotent', pattern.split(' by ')[0], script=script)
     assert not {'edits', 'graphql'} & written(user)['upstreams']['default'].keys()
-    assert user.drill('error-after', script=script).results == ['once', 'once']
+    options = re.findall(r"pass (--idempotent) '(.*)'", user.file.read_text())
+    assert len(options) == (kind == 'mutation')
+    assert user.drill('error-after', *map('='.join, options), script=script).results == ['once', 'once']
 
 
 def test_existing_file_stays_and_earlier_records_are_named(user):
