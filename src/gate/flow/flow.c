@@ -72,9 +72,9 @@ static void check_move(enum step from, enum step to)
 
 static void run_from(struct request *request, enum step next)
 {
-	struct gate_tap *tap = request->worker->gate->tap;
-
 	while (next != FLOW_WAITS && next != FLOW_ENDS) {
+		struct gate_tap *tap = request->worker->gate->tap;
+
 		check_move(request->step, next);
 		request->step = next;
 		if (request->face->before_step)
