@@ -97,7 +97,7 @@ def test_a_payment_without_an_action_is_found_by_its_invoice_and_its_id(page, ga
     find(page, 'pay_1', first, second)
     assert 'The same request was executed twice' in page.text and 'Searched' not in page.text
     page.shot('search-identical')
-    page.wait_for('.hint a').click()
+    page.click(lambda: page.wait_for('.hint a'), 'the link in the hint')
     page.wait_text('Searched 3 stored responses')
 
 

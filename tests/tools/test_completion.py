@@ -13,8 +13,8 @@ COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
 _counterfoil
 printf '%s\n' "${COMPREPLY[@]}"
 '''
-COMMANDS = ['run', 'mcp', 'serve', 'call', 'console', 'status', 'op', 'approve', 'deny', 'audit', 'config', 'key',
-            'secret', 'vault', 'backup', 'restore', 'store', 'stop', 'demo', 'sandbox', 'drill']
+COMMANDS = ['run', 'init', 'mcp', 'serve', 'call', 'console', 'status', 'op', 'approve', 'deny', 'audit', 'config',
+            'key', 'secret', 'vault', 'backup', 'restore', 'store', 'stop', 'demo', 'sandbox', 'drill']
 
 
 def complete(*words, cwd=None):
@@ -51,7 +51,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('secret', ''), ['set', 'list', 'rm'])
         self.assertEqual(complete('help', 'drill', ''), ['cases', 'init'])
         self.assertEqual(complete('drill', 'init', '--o'), ['--openapi', '--output'])
-        self.assertEqual(complete('drill', '--c'), ['--case', '--config'])
+        self.assertEqual(complete('drill', '--c'), ['--case', '--config', '--check'])
         self.assertEqual(complete('secret', 'set', 'a', '--d'), ['--data'])
         self.assertEqual(complete('audit', 'verify', '--vkey', 'k', '--s'), ['--since', '--state'])
         self.assertEqual(complete('config', 'schema', ''), ['--help'])
