@@ -168,9 +168,19 @@ static int update(struct ledger *ledger, const struct store_command *command,
 {
 	struct request_alias alias = {0};
 	int r = alias_read(ledger, alias_digest(digest, &alias));
+	struct store_operation record = {0};
+	int64_t sent = id_op(&command->receipt.sent);
 	bool reclaims = digest->is_stored && ledger->now_ms - command->receipt.at_ms < RECLAIM_MS;
 
-	if (!alias.op || !((reclaims && reclaim(command, &alias)) || apply(command, &alias)))
+	/* A late receipt of a write without effect must not hide the retry that has run since. */
+	if (r == 0 && reclaims && command->receipt.kind == STORE_RECEIPT_MISSED && sent &&
+	    alias.op > sent) {
+		r = ledger->rows->operation_get(ledger, sent, NULL, &record);
+		reclaims = r != 0 || !claim_may_retry(&record);
+		r = failure_of(r);
+	}
+	if (r < 0 || !alias.op ||
+	    !((reclaims && reclaim(command, &alias)) || apply(command, &alias)))
 		return r;
 	return alias_write(ledger, alias_digest(digest, &alias));
 }
