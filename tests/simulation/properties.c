@@ -310,7 +310,10 @@ void note_lost_receipts(int64_t since)
 void excuse_second_delivery(const struct client *client, const struct effect *effect,
 			    enum limit limit)
 {
-	if (client->has_task && route_is_creation(effect->write->route) &&
+	bool is_own_result = effect->key_number && effect->label == client->label &&
+			     str_equal(client->reply.problem, STR("response-not-retained"));
+
+	if (client->has_task && route_is_creation(effect->write->route) && !is_own_result &&
 	    effect->arrived < client->run_began)
 		report_expect(client, LIMIT_REPORTED_REPLAY);
 	else

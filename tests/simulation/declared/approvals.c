@@ -5,8 +5,6 @@
 
 #include <sys/param.h>
 
-enum { IN_TRANSIT_MS = 50 }; /* from the gateway's last check to the upstream, without a fault */
-
 static const char unapproved[] = "14. Only the exact request that was approved is sent";
 static const char misleading[] = "14. An approver sees the request that is sent";
 

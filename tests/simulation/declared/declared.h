@@ -21,6 +21,7 @@ enum {
 	BUDGET_MS = 10000,
 };
 enum { THRESHOLD = 50, NEW_THRESHOLD = 10 }; /* of an approval, before and after NEW_POLICY */
+enum { IN_TRANSIT_MS = 50 }; /* from the gateway's last check to the upstream, without a fault */
 enum { SHOP_COUNT = 10, TOKEN_COUNT = 3, PERSON_COUNT = 11, RESPONSE_MAX = 1024 };
 
 enum approval_condition {

@@ -137,6 +137,13 @@ void check_rule_effect(const struct sent *request)
 		violate(disorder, text_of("the version is %d", bank_version(request)));
 }
 
+/* A resend can already be on its way when an operator releases its lock, and arrive second. */
+static bool was_passed_in_transit(const struct sent *resend, const struct sent *next)
+{
+	return resend->arrivals && resend->has_freed_lock &&
+	       now() <= MAX(next->arrived, traps_active_until()) + IN_TRANSIT_MS * MS;
+}
+
 void check_lock(const struct sent *request, int fence)
 {
 	if (request->action->lock && !fence && !is_tool(request->action))
@@ -147,8 +154,8 @@ void check_lock(const struct sent *request, int fence)
 
 		if (!has_same_lock(each, request) || is_resend)
 			continue;
-		/* A resend can already be on its way when an operator releases its lock. */
-		if (each->in_progress && !each->has_freed_lock)
+		if (each->in_progress && !each->has_freed_lock &&
+		    !was_passed_in_transit(request, each))
 			violate(overlap, text_of("#%d is in progress", each->number));
 		else if (request->arrivals && request->has_freed_lock &&
 			 each->fence > request->fence && fence > each->fence)
