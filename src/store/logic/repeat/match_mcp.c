@@ -118,7 +118,7 @@ static int match_displaced(struct ledger *ledger, struct store_command *command,
 			   struct store_operation **out_record)
 {
 	const struct store_claim *claim = &command->claim;
-	struct request_alias kept[STORE_DISPLACED_MAX];
+	struct request_alias kept[STORE_DISPLACED_MAX] = {0};
 	int r = read_displaced(ledger, command, kept);
 
 	while (r == 0 && claim->earlier.found_by != FOUND_ANYWHERE) {
