@@ -334,9 +334,26 @@ static bool is_overwritten_unseen(const struct effect *effect)
 	return write->client->kind == &http_client || write->client->kind == &remote_client;
 }
 
+/* A restarted gateway cannot tell when the upstream executes what the last one sent. */
+static bool is_overwritten_after_crash(const struct effect *effect)
+{
+	bool is_overwritten = false;
+
+	for (const struct effect *later = effect; later < world.effects + world.effect_count;
+	     later++) {
+		if (later->write == effect->write || later->write->route != effect->write->route ||
+		    later->write->account != effect->write->account)
+			continue;
+		if (later->requested > MIN(world.crashed, effect->requested))
+			return false;
+		is_overwritten = true;
+	}
+	return is_overwritten;
+}
+
 bool check_success(const struct client *client, struct effect *effect)
 {
-	bool had_lost_receipt;
+	bool had_lost_receipt, was_misattributed;
 	int64_t delivered;
 
 	if (!effect || effect->write != client->write) {
@@ -345,6 +362,10 @@ bool check_success(const struct client *client, struct effect *effect)
 	}
 	delivered = effect->delivered;
 	effect->delivered = now();
+	was_misattributed = effect->was_misattributed;
+	effect->was_misattributed = !delivered && effect->key_number &&
+				    effect->requested < client->run_began &&
+				    str_equal(client->reply.problem, STR("response-not-retained"));
 	had_lost_receipt = effect->has_lost_receipt;
 	effect->has_lost_receipt = world.is_gateway_down && world.has_lost_receipts;
 	if (client->write->route->kind == IDEMPOTENT) {
@@ -355,7 +376,8 @@ bool check_success(const struct client *client, struct effect *effect)
 		else if (client->kind->calls_tools && !delivered &&
 			 trap_active_until(TRAP_LOCKED_COMMAND) > effect->requested)
 			allow(LIMIT_IDEMPOTENT_PASSED);
-		else if (!delivered && is_overwritten_unseen(effect))
+		else if ((!delivered && is_overwritten_unseen(effect)) ||
+			 ((!delivered || had_lost_receipt) && is_overwritten_after_crash(effect)))
 			allow(LIMIT_IDEMPOTENT_UNSEEN);
 		else if (!delivered && world.clock_set_back && effect->was_overlapped)
 			allow(LIMIT_IDEMPOTENT_CLOCK);
@@ -374,6 +396,8 @@ bool check_success(const struct client *client, struct effect *effect)
 		excuse_second_delivery(client, effect, LIMIT_SHARED_PERMIT);
 	else if (excuse_by_task(client->write))
 		excuse_second_delivery(client, effect, excuse_by_task(client->write));
+	else if (was_misattributed)
+		excuse_second_delivery(client, effect, LIMIT_UNDELIVERED);
 	else
 		violate(false_success, STR("that is the result of an earlier step"));
 	return false;

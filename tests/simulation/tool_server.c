@@ -135,6 +135,11 @@ static void serve_handshake(struct socket *socket, int account, struct str messa
 			text_of("Mcp-Session-Id: session-of-%d-at-%d\r\n", account, (int)now()).at;
 	if (response.len && world.fails_handshake) {
 		world.fails_handshake = false;
+		/* With the gateway, this fault can meet another client. */
+		for (int i = 0; i < world.client_count && !world.has_gateway; i++) {
+			if (world.clients[i].write && world.clients[i].write->account == account)
+				world.clients[i].write->rejected++;
+		}
 		upstream_send(socket, 503, "", "{}");
 	} else if (response.len && option[STREAMS]) {
 		open_stream(socket, headers);

@@ -89,6 +89,7 @@ struct effect {
 	int64_t arrived;     /* at the upstream */
 	int64_t overwritten; /* an idempotent write's, by another value */
 	const struct client *overwritten_by;
+	bool was_misattributed;	      /* an operator gave it to an operation with a later key */
 	bool was_overlapped;	      /* that value was requested before this one arrived */
 	const struct line *result_of; /* the step that the client finished with it; or NULL */
 	int token;		      /* of its request */

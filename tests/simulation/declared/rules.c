@@ -11,6 +11,12 @@ static const char needless[] = "13. A rule refuses only a write that could break
 
 static bool has_same_shop(const struct sent *a, const struct sent *b)
 {
+	/* A tool's argument has a vault where a path has a variant of south. */
+	if (is_tool(a->action) != is_tool(b->action) &&
+
+	    strstr(shops[a->part[PART_SHOP]].in_json, "vault") &&
+	    strstr(shops[a->part[PART_SHOP]].in_path, "south"))
+		return false;
 	if (a->action->new_unique_ms)
 		return a->part[PART_SHOP] == b->part[PART_SHOP];
 	return shops[a->part[PART_SHOP]].identity == shops[b->part[PART_SHOP]].identity;

@@ -120,6 +120,14 @@ static bool is_ever_deleted(const struct write *write)
 	return false;
 }
 
+/* After a crash, a retry waits a second for the lost receipt. Did the clock pass the window then?
+ */
+static bool became_late(const struct effect *effect)
+{
+	return effect->write->last_effect->requested < world.crashed &&
+	       world.crashed < effect->requested && effect->requested < world.clock_advanced;
+}
+
 /* A queue's unguarded write runs on each delivery. Deleted items are counted at the end. */
 void job_check_effect(const struct effect *effect)
 {
@@ -134,7 +142,8 @@ void job_check_effect(const struct effect *effect)
 	if (checks.has_met_limit || kind <= IDEMPOTENT || (has_window && kind == REPEATABLE) ||
 	    is_ever_deleted(write) || write->effects <= write->intended)
 		return;
-	if (has_window && wall_ms() - checks_of(write)->held_ms >= REPEAT_WINDOW_MS)
+	if (has_window ? wall_ms() - checks_of(write)->held_ms >= REPEAT_WINDOW_MS
+		       : became_late(effect))
 		stop_at(LIMIT_JOB_LATE_RETRY);
 	else
 		violate(has_window ? window : exactly_once,
