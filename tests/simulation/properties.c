@@ -394,10 +394,10 @@ bool check_success(const struct client *client, struct effect *effect)
 		excuse_second_delivery(client, effect, LIMIT_LOST_RECEIPT);
 	else if (client->run && client->write->permit_shared)
 		excuse_second_delivery(client, effect, LIMIT_SHARED_PERMIT);
-	else if (excuse_by_task(client->write))
-		excuse_second_delivery(client, effect, excuse_by_task(client->write));
-	else if (was_misattributed)
-		excuse_second_delivery(client, effect, LIMIT_UNDELIVERED);
+	else if (excuse_by_task(client->write) || was_misattributed)
+		excuse_second_delivery(client, effect,
+				       excuse_by_task(client->write) ? excuse_by_task(client->write)
+								     : LIMIT_UNDELIVERED);
 	else
 		violate(false_success, STR("that is the result of an earlier step"));
 	return false;
