@@ -192,7 +192,7 @@ static void await_quiet(struct supervisor *it)
 
 	it->trace->awaits_quiet = true;
 	while (it->trace->awaits_quiet && poll_children(it)) {
-		if (is_kill_due(it->trace)) { /* the command did not wait for its write */
+		if (is_kill_due(it->trace)) { /* it has ended, so the response may go on */
 			it->trace->status = EXIT_SIGNALLED + SIGKILL;
 			it->trace->is_killed = true;
 		}

@@ -18,7 +18,7 @@ static void watch(struct drill_tap *tap, const struct operation_id *id, int64_t 
 	size_t i = 0;
 
 	pthread_mutex_lock(&tap->lock);
-	while (i < tap->watched_count && memcmp(&tap->watched[i].id, id, sizeof(*id)) != 0)
+	while (i < tap->watched_count && !operation_id_equal(&tap->watched[i].id, id))
 		i++;
 	if (!wait_ms && i < tap->watched_count) {
 		tap->watched[i] = tap->watched[--tap->watched_count];

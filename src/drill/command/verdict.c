@@ -84,10 +84,8 @@ static enum case_ending decide(const struct judgement *it, const struct case_rul
 	if (!is_right && it->has_twice)
 		return CASE_TWICE;
 	/* Only the writes that are still to be made can excuse a failed check. */
-	if (rules->check_failure.len && !it->has_missing && is_held(it))
-		return CASE_WRONG;
 	if (is_held(it))
-		return CASE_HELD;
+		return rules->check_failure.len && !it->has_missing ? CASE_WRONG : CASE_HELD;
 	if (trace->status)
 		return CASE_STUCK;
 	return it->has_missing ? CASE_MISSING : CASE_WRONG;
@@ -185,8 +183,9 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 		const struct written_route *route = &all->routes[i];
 
 		it.counts[i] = routes_count(all, route, trace);
-		it.has_twice |= compare(&it.counts[i], &route->expected) == CASE_TWICE;
-		it.has_missing |= compare(&it.counts[i], &route->expected) == CASE_MISSING;
+		ending = compare(&it.counts[i], &route->expected);
+		it.has_twice |= ending == CASE_TWICE;
+		it.has_missing |= ending == CASE_MISSING;
 		it.has_withheld |= it.counts[i].withheld != NULL;
 		own.effects = own.accepted += it.counts[i].accepted;
 		expected.effects = expected.accepted += route->expected.accepted;
