@@ -16,7 +16,7 @@ export interface Result {
 	status: number | null;
 	headers: {[name: string]: string};
 	/** A JSON value where the answer is JSON, else its text; null where it is neither, or in `file`. */
-	body: Json;
+	body: any;
 	body_base64?: string;
 	/** Where the body is, when it is in a file. */
 	file: string | null;
@@ -96,5 +96,15 @@ export class Journal {
 export function token(task: string, step: string, method: string, url: string, isNew?: boolean): string;
 export function send(method: string, url: string, options: SendOptions): Promise<Result>;
 export function resolve(method: string, url: string, options: Options): Promise<Result>;
+
+/** Run `work` as a new attempt of a task. A nested call with the same ID keeps the attempt. */
+export function task<T>(id: string, work: () => T | PromiseLike<T>): Promise<T>;
+
+/** The current task's headers, or none outside a task. */
+export function headers(): {[name: string]: string};
+
+/** A `fetch` that sends the current task's headers to these hosts: "name:port", or "name" for any port. */
+export function connect<Fetch extends (input: any, init?: any) => Promise<{status: number}>>(
+	fetch: Fetch, host: string, ...moreHosts: string[]): Fetch;
 
 export const version: string;

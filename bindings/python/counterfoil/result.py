@@ -3,7 +3,7 @@ from __future__ import annotations
 
 import base64
 from pathlib import Path
-from typing import Any, Dict, Optional
+from typing import TYPE_CHECKING, Any, Dict, Literal, Optional, TypedDict, overload
 
 from . import exact
 from .answers import Finding
@@ -14,10 +14,50 @@ from .wire import Reply
 NOT_KEPT = {'connection', 'keep-alive', 'transfer-encoding', 'trailer', 'upgrade', 'content-length', 'te',
             'proxy-connection'}
 
+Outcome = Literal['created', 'replayed', 'reused', 'running', 'queued', 'awaiting_approval', 'conflict', 'locked',
+                  'refused', 'denied', 'unknown', 'not_sent', 'expired', 'failed']
+State = Literal['new', 'sending', 'open', 'unknown', 'done', 'failed']
+TextField = Literal['token', 'method', 'url', 'body_base64', 'difference']
+OptionalTextField = Literal['operation', 'task', 'step', 'file', 'reason']
+Field = Literal['outcome', 'state', 'source', 'retry', 'headers', 'status', 'attempts', 'gate', 'local', 'body',
+                TextField, OptionalTextField]
 
-class Result(dict):
+
+class Retry(TypedDict):
+    advice: Literal['wait', 'query', 'same_key', 'new_key', 'fix', 'human', 'stop']
+    after: float
+
+
+class Result(Dict[str, Any]):
     """What is known of an action. `content`: the answer's body as bytes, None where there is none."""
     content: Optional[bytes] = None
+
+    if TYPE_CHECKING:  # a TypedDict could have neither `content` nor isinstance()
+        @overload  # type: ignore[override]
+        def __getitem__(self, key: Literal['outcome']) -> Outcome: ...
+        @overload
+        def __getitem__(self, key: Literal['state']) -> State: ...
+        @overload
+        def __getitem__(self, key: Literal['source']) -> Literal['answer', 'journal', 'status']: ...
+        @overload
+        def __getitem__(self, key: Literal['retry']) -> Retry: ...
+        @overload
+        def __getitem__(self, key: Literal['headers']) -> Dict[str, str]: ...
+        @overload
+        def __getitem__(self, key: Literal['status']) -> Optional[int]: ...
+        @overload
+        def __getitem__(self, key: Literal['attempts']) -> int: ...
+        @overload
+        def __getitem__(self, key: Literal['gate', 'local']) -> bool: ...
+        @overload
+        def __getitem__(self, key: TextField) -> str: ...
+        @overload
+        def __getitem__(self, key: OptionalTextField) -> Optional[str]: ...
+        @overload
+        def __getitem__(self, key: Literal['body']) -> Any: ...
+        def __getitem__(self, key: Field) -> Any: ...
+
+        def get(self, key: Field, default: Any = None) -> Any: ...  # type: ignore[override]
 
 
 def told(entry: Entry, known: Finding, differs: Optional[str] = None) -> Result:
@@ -29,8 +69,9 @@ def told(entry: Entry, known: Finding, differs: Optional[str] = None) -> Result:
     result = Result(
         outcome=known.outcome, operation=entry.operation, token=entry.token, task=entry.task, step=entry.step,
         method=entry.method, url=entry.url, state=entry.state, status=status, headers=headers,
-        **_body(None if entry.body_file else content), file=entry.body_file, gate=bool(entry.is_gate), attempts=entry.attempts,
-        source=known.source, retry={'advice': known.advice, 'after': known.after}, reason=known.reason)
+        **_body(None if entry.body_file else content), file=entry.body_file, gate=bool(entry.is_gate),
+        attempts=entry.attempts, source=known.source,
+        retry={'advice': known.advice, 'after': known.after}, reason=known.reason)
     is_elsewhere = content is None and entry.body_file and Path(entry.body_file).is_file()
     result.content = Path(entry.body_file).read_bytes() if entry.body_file and is_elsewhere else content
     if differs is not None:
