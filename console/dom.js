@@ -250,7 +250,10 @@ export function operationLink(id, className = 'id') {
 	return h('a', {class: className, href: '#/operations/' + encodeURIComponent(id), title: id}, id);
 }
 
+/* A job's attempt has no page of its own. */
 export function runLink(id) {
+	if (id && !id.startsWith('run_'))
+		return h('a', {class: 'id', href: '#/operations?run=' + encodeURIComponent(id)}, said(id));
 	return id ? h('a', {class: 'id', href: '#/runs/' + encodeURIComponent(id)}, said(id)) : null;
 }
 

@@ -96,6 +96,20 @@ export function operationTable(list, label) {
 	return table(label, ['Request', 'State', 'Forwarded', 'Retries', 'Idempotency key', 'Updated'], operationRows(list));
 }
 
+/* The attempts of the task that `list` was filtered by, oldest first, with what each write got. */
+export function attemptTable(list) {
+	const requests = list.flatMap((operation) => (operation.task_requests ?? []).map((request) => ({...request, operation})))
+		.reverse().sort((one, other) => one.at.localeCompare(other.at));
+	const rows = [...new Set(requests.map(({run}) => run))].map((run) => {
+		const own = requests.filter((request) => request.run === run);
+
+		return h('tr', null, h('td', null, runLink(run)), h('td', {class: 'updated'}, when(own[0].at)),
+			h('td', null, own.map(({operation, outcome}) => h('div', null, title(operation), ': ', outcomeName({outcome})))));
+	});
+
+	return rows.length ? [h('h2', null, 'Attempts'), table('Attempts', ['Attempt', 'First write', 'Writes on this page'], rows)] : null;
+}
+
 /* -- one ----------------------------------------------------------------------------- */
 
 function whoAsked(attempt) {

@@ -70,7 +70,9 @@ function writeList(run, skip, operations) {
 	const rows = run.writes.slice(skip, skip + PAGE).map((write) => writeRow({...write, run: run.id}, operations[write.operation]));
 
 	return [h('h2', null, 'Writes'),
-		rows.length ? table('Writes', ['Time', 'Request', 'Result', 'State now'], rows) : emptyPlace('No stored writes', 'This run made none, or they have been purged.'),
+		run.has_jobs ? h('p', {class: 'notice'}, 'This run’s jobs named their own tasks. To see their writes, filter Operations by task.') : null,
+		rows.length ? table('Writes', ['Time', 'Request', 'Result', 'State now'], rows) :
+			run.has_jobs ? null : emptyPlace('No stored writes', 'This run made none, or they have been purged.'),
 		h('div', {class: 'buttons pager'}, skip ? link('Earlier', skip - PAGE) : null, skip + PAGE < run.writes.length ? link('Later', skip + PAGE) : null),
 		h('p', {class: 'hint'}, run.counts.truncated ? 'Older writes or retries may be missing from the counts. ' : null,
 			run.counts.writes > run.writes.length ? `Only ${formatted(run.writes.length)} of the writes are listed. ` : null,

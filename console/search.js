@@ -8,7 +8,7 @@
 import {h, replace, stateName, emptyPlace, field} from './dom.js';
 import {get, query} from './api.js';
 import {fetchPage, filterForm, foldedFilter, formatted, pager, refresher} from './list.js';
-import {operationTable} from './operations.js';
+import {attemptTable, operationTable} from './operations.js';
 import {otherKeys, proofButton} from './proof.js';
 
 const ROUTE = '#/operations', PATH = '/api/operations';
@@ -179,6 +179,7 @@ export const operations = {
 			replace(list, repeatNotice(page), isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
 				items.length ? operationTable(items, 'Operations') :
 					emptyPlace('No results', next ? 'No matches on this page. Older operations may match.' : 'No operations match.'),
+				attemptTable(items),
 				identical?.items.length ? [h('h2', null, 'Other operations with this request'), operationTable(identical.items, 'Identical requests')] : null,
 				values.search ? searchLimit(values, page, context) : null);
 			proof.hidden = !(context.may('audit') && values.search && items.length && !isPartial && !next && !page.responses?.next && !values.cursor);

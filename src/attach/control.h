@@ -62,7 +62,7 @@ enum { MCP_NOTICE_SIZE = 2 * MCP_PATTERNS_SIZE };
 enum { MCP_FROM_CLIENT, MCP_TO_CLIENT, MCP_FROM_SERVER, MCP_TO_SERVER, ATTACH_PIPES };
 
 #define TASK_SECRET_VARIABLE "COUNTERFOIL_TASK_SECRET"
-enum { RUN_ID_SIZE = 32, TASK_ID_MAX = 255 };
+enum { RUN_ID_SIZE = 32 };
 
 struct attach_task {
 	char id[TASK_ID_MAX + 1]; /* or empty */

@@ -136,6 +136,10 @@ static void save_document(const struct run_record *run, const struct store_admin
 		json_name(&json, "replay_count");
 		json_integer(&json, run->replay_count);
 	}
+	if (run->has_jobs) {
+		json_name(&json, "has_jobs");
+		json_boolean(&json, true);
+	}
 	if (run->report.len) {
 		json_name(&json, "attention");
 		json_raw(&json, buf_str(&run->report));

@@ -36,6 +36,12 @@ const struct named_pattern *settings_named_pattern(const struct settings *settin
 						   struct pattern_subject *subject,
 						   enum pattern_fit *out_fit);
 
+/* In a task that a request's headers name, every such action is a named write. It may be NULL. */
+static inline bool action_may_be_named(const struct action *action)
+{
+	return action && !action->is_natural && !action->inbox.is_declared;
+}
+
 /* Does this action follow the rules for named writes? It may be NULL. */
 bool settings_names_action(const struct settings *settings, const struct action *action);
 

@@ -9,10 +9,15 @@
 
 #include <string.h>
 
+enum { TASK_ID_MAX = 255 };
+
+/* NULL if the ID is valid, or else a phrase such as "is not valid UTF-8". */
+const char *task_id_fault(struct str id);
+
 /* A write can belong to one task of each kind. The first that knows the write decides. */
 enum task_kind {
 	TASK_OF_CALL, /* the HTTP writes of an MCP tool call and of its retries */
-	TASK_OF_RUN,  /* counterfoil run --task */
+	TASK_OF_RUN,  /* counterfoil run --task, or the request's headers */
 	TASK_KINDS,
 };
 
@@ -42,6 +47,21 @@ static inline struct task_run task_run_of(enum task_kind kind, struct str accoun
 	hasher_end(&hasher, &digest);
 	memcpy(&result.run, digest.bytes, sizeof(result.run));
 	result.run |= 1;
+	return result;
+}
+
+/* The task and run that a request's headers name. Both are set, or neither. */
+struct task_attempt {
+	struct str task, attempt;
+};
+
+/* Many tasks may call an attempt "1", so the task is a part of the run's number. */
+static inline struct task_run task_run_of_attempt(struct str account, struct task_attempt named)
+{
+	struct task_run result = task_run_of(TASK_OF_RUN, account, named.task, named.attempt);
+
+	result.run = (result.run ^ hash_to_int(named.task)) | 1;
+	result.is_exact = true;
 	return result;
 }
 

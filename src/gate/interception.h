@@ -22,6 +22,7 @@ struct run_counters {
 	atomic_ullong unapproved;	/* of the answered ones: they await approval */
 	atomic_ullong stopped;		/* of the failed ones: held or blocked retries */
 	atomic_ullong observed;		/* ran, but would have been replayed or stopped */
+	atomic_bool has_jobs; /* whose writes are stored under their attempts, not the run */
 };
 
 /* Where a client asked to go. */
@@ -96,6 +97,13 @@ static inline void interception_write_host(const struct interception *intercepti
 	host_write(&destination->host, destination->is_https ? 443 : 80, out->host);
 }
 
+/* The task is the one that --task would name. */
+static inline struct task_run interception_job(const struct interception *run,
+					       struct task_attempt job)
+{
+	return task_run_of_attempt(run->key.len ? run->account : STR(""), job);
+}
+
 /* What the run's patterns are compared with. */
 static inline struct pattern_subject interception_subject(struct exchange *exchange)
 {
@@ -146,7 +154,9 @@ const char *interception_addresses(const struct exchange *exchange,
 static inline enum client_mode interception_client_mode(const struct exchange *exchange,
 							enum client_mode mode)
 {
-	return exchange->adoption && mode == CLIENT_MODE_AUTO ? CLIENT_MODE_TRANSPARENT : mode;
+	return (exchange->adoption || exchange->job.task.len) && mode == CLIENT_MODE_AUTO
+		       ? CLIENT_MODE_TRANSPARENT
+		       : mode;
 }
 
 #endif

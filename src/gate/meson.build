@@ -16,6 +16,7 @@ sources += files(
   'resource_limits.c',
   'restore_hold.c',
   'station.c',
+  'task_headers.c',
   'trailers.c',
   'tunnel.c',
   'waiting.c')

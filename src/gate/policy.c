@@ -360,7 +360,9 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 	if (!action && exchange->upstream)
 		policy_use_upstream(&policy, exchange->upstream);
 	policy_use_pattern(&policy, exchange->named);
-	policy.is_guarded = exchange->pattern == PATTERN_GUARD || exchange->pattern == PATTERN_ONCE;
+	policy.is_named |= exchange->job.task.len && action_may_be_named(action);
+	policy.is_guarded = exchange->has_pattern && (exchange->pattern == PATTERN_GUARD ||
+						      exchange->pattern == PATTERN_ONCE);
 	if (exchange->is_large_asset) {
 		policy.max_body = exchange->request.length;
 		policy.timeout_ms = settings->limits.stream_timeout_ms;

@@ -25,6 +25,7 @@
 #include "base/buf.h"
 #include "base/hash.h"
 #include "core/request_pattern.h"
+#include "core/task.h"
 #include "http/http.h"
 #include "net/loop.h"
 
@@ -132,8 +133,10 @@ struct exchange {
 	const struct keyless_options *keyless; /* see gate/guess/keyless.h; or NULL */
 	struct unmarking *unmarking;	       /* see gate/upstream/unmarking.h; or NULL */
 	size_t upstream; /* that its host leads to; 0, the default, unless it was intercepted */
-	struct str full_target; /* if it was intercepted: the target as it was sent */
+	struct str full_target; /* the target as it was sent */
 	bool has_base_path;	/* which began with that upstream's base path */
+
+	struct task_attempt job; /* see gate/task_headers.h */
 
 	/* Set by named_route_match(). */
 	struct operation_names operations;

@@ -38,6 +38,14 @@ struct store_repeats {
 	size_t duplicate_count;
 	bool spans_accounts; /* one of those had another credential */
 	bool is_idempotent;  /* it was sent as a write that is harmless to repeat */
+
+	/* In a list by task: what that task's requests got, oldest first. */
+	struct store_task_request {
+		struct str run;
+		int64_t at_ms;
+		enum outcome outcome;
+	} * requests;
+	size_t request_count;
 };
 
 /* One attempt of a client, with the present state of its operation. */

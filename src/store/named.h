@@ -42,6 +42,7 @@ struct store_named {
 	struct named_caller caller;
 	bool is_attached;   /* from a run or wrapper, so the keys hold across credentials */
 	bool is_one_caller; /* accounts.from: project */
+	bool only_adds;	    /* only its task makes it named, so its action's key keeps its scope */
 };
 
 /* How a claim's caller relates to that of the write that has its business key. */

@@ -91,6 +91,7 @@ struct store_repeat {
 	int64_t scope;	     /* where the write runs, such as a directory and an environment */
 	int64_t group;	     /* writes to other upstreams with this group count as following it */
 	int64_t connection;  /* of the client */
+	int64_t job;	     /* that its headers name; the calls of other jobs do not follow it */
 	struct hash similar; /* of the request without what a retry may adjust; zero: as it is */
 	struct hash also_similar; /* another claim's `similar`, which is only looked up; or zero */
 	struct hash unkeyed;	  /* `similar` without the arguments' idempotency keys; or zero */

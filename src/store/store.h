@@ -113,6 +113,8 @@ enum {
 	STORE_MORE = 24, /* claim in a task: there is more to search, so submit it again */
 
 	STORE_SERVER_UNCLEAR = 25, /* claim: its business key or budget may be another server's */
+
+	STORE_TASK_TAKEN = 26, /* claim: see store_task.exclusive; `operation` must not be shown */
 };
 
 /*

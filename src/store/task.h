@@ -29,6 +29,14 @@ struct store_task {
 	int64_t credential; /* the only digest that covers it; TASK_NO_CREDENTIAL or less: unknown
 			     */
 
+	bool is_only_exact; /* in every run, so it needs no list for its route */
+
+	/* Only one credential may make this write, although each has a task of its own. */
+	struct {
+		struct hash write;  /* of the task's ID and the request or its business key */
+		int64_t credential; /* 0: there is no such limit */
+	} exclusive;
+
 	/* HTTP only, and only for a claim. */
 	bool is_delete;
 	bool is_key_in_other_header;
@@ -39,6 +47,17 @@ struct store_task {
 	struct str path, query, body;
 	struct hash keyed_content; /* with a random key in the body: as release 0.4.0 stored it */
 };
+
+/*
+ * Aliases are stored in the order of their names. A name in a group starts with the group's number
+ * and a run of zeros, so the aliases of a job share a page of the index. 160 bits of it remain.
+ */
+enum { ALIAS_GROUP_BYTES = 4, ALIAS_GROUP_PREFIX = 12 };
+static inline void alias_join_group(struct hash *name, const struct hash *group)
+{
+	memset(name->bytes, 0, ALIAS_GROUP_PREFIX);
+	memcpy(name->bytes, group->bytes, ALIAS_GROUP_BYTES);
+}
 
 /* What `op repeat` allows. The numbers are stored. */
 enum permit_use {

@@ -77,7 +77,7 @@ static void write_totals(struct json_writer *json, const struct run_totals *tota
 	json_name(json, "unknown");
 	json_integer(json, totals->unknown);
 	json_name(json, "truncated");
-	json_boolean(json, totals->has_more || totals->is_trimmed);
+	json_boolean(json, totals->has_more || totals->is_trimmed || totals->has_jobs);
 	json_close_object(json);
 }
 
@@ -96,6 +96,8 @@ static void write_run(struct json_writer *json, struct api_call *call,
 		json_put_text(json, names[i], json_member_str(run, names[i]));
 	copy_member(json, run, "attention", call->command.mem);
 	copy_member(json, run, "replayed", call->command.mem);
+	if (listed->totals.has_jobs)
+		copy_member(json, run, "has_jobs", call->command.mem);
 	write_totals(json, &listed->totals);
 	if (listing->id.len) {
 		json_name(json, "writes");
@@ -191,6 +193,7 @@ static void counted(struct store_command *command)
 		return;
 	}
 	listing->counted++;
+	run->totals.has_jobs = json_member(run->document, STR("has_jobs")) != NULL;
 	run_writes_add_trimmed(run->document, &run->totals);
 	run_writes_update_report(&listing->listed, &run->totals, is_open, attention);
 	complete_commands(call, json_member(attention, STR("items")));

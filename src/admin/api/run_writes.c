@@ -85,7 +85,7 @@ static bool is_settled(const struct store_requests *writes, const struct run_tot
 		return false;
 	if (row && (row->state == STATE_UNKNOWN || row->state == STATE_RUNNING))
 		return false;
-	return (row && is_one) || (!totals->has_more && !totals->unknown);
+	return (row && is_one) || (!totals->has_more && !totals->has_jobs && !totals->unknown);
 }
 
 void run_writes_update_report(const struct store_requests *writes, const struct run_totals *totals,

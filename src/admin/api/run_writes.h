@@ -10,6 +10,7 @@ struct run_totals {
 	int64_t unknown; /* operations that are still unknown */
 	bool has_more;	 /* pages */
 	bool is_trimmed; /* one of its operations has dropped old attempts */
+	bool has_jobs;	 /* whose writes are not in its pages */
 };
 
 void run_writes_count(const struct store_requests *page, struct run_totals *totals);

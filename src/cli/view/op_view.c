@@ -17,7 +17,8 @@ enum {
 	UP_TO_HOST = 8,
 	UP_TO_TASK = 10,
 	UP_TO_REFERENCE = 11,
-	COLUMNS = 12,	 /* of the table */
+	UP_TO_REPEATS = 12,
+	COLUMNS = 13,	 /* of the table */
 	FACT_WIDTH = 13, /* of the names on a page */
 };
 
@@ -26,9 +27,9 @@ enum {
 
 /* Scripts read columns by position, so new ones go last. */
 static const struct table_column columns[COLUMNS] = {
-	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24},   {"FORWARDED", 9},
-	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24},   {"HOST", 48},
-	{"RUN", 24},	   {"TASK", 64},  {"REFERENCE", 48}, {"REPEATS", 80},
+	{"OPERATION", 29}, {"STATE", 17},   {"CREATED", 24},   {"FORWARDED", 9}, {"REQUEST", 44},
+	{"KEY", 36},	   {"ACCOUNT", 24}, {"HOST", 48},      {"RUN", 24},	 {"TASK", 64},
+	{"REFERENCE", 48}, {"REPEATS", 80}, {"ATTEMPTS", 400},
 };
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
@@ -167,6 +168,24 @@ static struct str repeats_text(const struct json_value *operation, struct arena 
 	return held ? arena_printf(mem, "%.*s%lld held", STR_ARG(text), held) : text;
 }
 
+/* Of a job. `op runs` lists the runs that the gateway has named. */
+static struct str attempts_text(const struct json_value *operation, struct arena *mem)
+{
+	const struct json_value *requests = op_member(operation, "task_requests");
+	struct str text = STR("");
+
+	for (size_t i = 0; i < op_count(requests); i++) {
+		struct str run = json_member_str(requests->array.items[i], "run");
+
+		if (!str_starts_with(run, STR("run_")))
+			text = arena_printf(
+				mem, "%.*s%s%.*s %.*s", STR_ARG(text), text.len ? ", " : "",
+				STR_ARG(run),
+				STR_ARG(json_member_str(requests->array.items[i], "outcome")));
+	}
+	return text;
+}
+
 static void add_row(const struct json_value *operation, struct arena *mem, struct table *table)
 {
 	const struct str texts[COLUMNS] = {
@@ -183,6 +202,7 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 		op_member_text(operation, "task", mem),
 		op_member_text(operation, "reference", mem),
 		repeats_text(operation, mem),
+		attempts_text(operation, mem),
 	};
 
 	table_add(table, texts);
@@ -209,8 +229,10 @@ size_t op_view_list(const struct json_value *operations, struct arena *mem, stru
 
 	if (op_any_has(operations, "reference"))
 		count = UP_TO_REFERENCE;
-	for (size_t i = 0; i < op_count(operations); i++) {
+	for (size_t i = 0; i < op_count(operations) && count < COLUMNS; i++) {
 		if (repeats_text(operations->array.items[i], mem).len)
+			count = UP_TO_REPEATS;
+		if (attempts_text(operations->array.items[i], mem).len)
 			count = COLUMNS;
 	}
 	return op_list_table(operations, columns, count, add_row, mem, out);

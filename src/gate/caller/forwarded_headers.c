@@ -5,6 +5,7 @@
 #include "gate/caller/caller_jwt.h"
 #include "gate/caller/signed_headers.h"
 #include "gate/credential/credential.h"
+#include "gate/task_headers.h"
 
 /* Said anew here, or meant for this gate's connection only. */
 static bool is_rewritten(struct str name, bool asks_identity)
@@ -40,6 +41,15 @@ static bool is_kept_as_signed(const struct http_request *request,
 
 	return is_harmless && !upstream->credential.secret.len &&
 	       signed_headers_cover(request, field->name);
+}
+
+static bool is_unsigned_task_header(const struct exchange *exchange,
+				    const struct settings_upstream *upstream, struct str name)
+{
+	return exchange->job.task.len &&
+	       (str_equal_nocase(name, STR(TASK_HEADER)) ||
+		str_equal_nocase(name, STR(ATTEMPT_HEADER))) &&
+	       (upstream->credential.secret.len || !signed_headers_cover(&exchange->request, name));
 }
 
 static void write_list(const struct http_request *request, struct str name, struct buf *out)
@@ -111,6 +121,7 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 		is_changed &= request_id.len || !name_is_among(field->name, "Via X-Request-Id");
 		if ((is_changed && !is_kept_as_signed(request, upstream, field)) ||
 		    (!exchange->adoption && is_forwarding(field->name)) ||
+		    is_unsigned_task_header(exchange, upstream, field->name) ||
 		    caller_is_own_credential(settings, field) ||
 		    caller_is_false_header(settings, exchange, field->name) ||
 		    credential_replaces(upstream, field->name))

@@ -54,6 +54,7 @@ struct request_input {
 	struct operation_id missed_refusal; /* of this request, which no client of its run got */
 	bool has_client_token;		    /* see sigv4_has_client_token() */
 	struct task_run tasks[TASK_KINDS];  /* set before the first claim */
+	struct task_run job;  /* that its headers name; also in `tasks` if that may remember it */
 	int64_t confirmed_ms; /* Unix time: it is confirmed as a repeat of older writes; or 0 */
 
 	/* With policy_has_named_key(); see gate/flow/keys/named.h. */
@@ -63,6 +64,7 @@ struct request_input {
 		int64_t credential,
 			user;	  /* see named_caller; a credential of 0 means the account */
 		bool is_attached; /* otherwise target.account is ignored */
+		struct hash unscoped_key; /* the flow's, in a job: its key without the account */
 	} named;
 
 	/* the write, as it is fingerprinted and sent upstream */

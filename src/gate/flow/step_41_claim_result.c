@@ -22,6 +22,7 @@
 #include "gate/flow/keys/named.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
+#include "gate/flow/repeat/task.h"
 #include "gate/profile_key.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
@@ -540,6 +541,10 @@ static enum step not_claimed(struct request *request)
 		return blocked(request, OUTCOME_CONFLICT, PROBLEM_CREDENTIAL_CHANGED);
 	case STORE_CREDENTIAL_CHANGED:
 		return blocked(request, OUTCOME_CONFLICT, PROBLEM_CREDENTIAL_CHANGED);
+	case STORE_TASK_TAKEN:
+		blocked(request, OUTCOME_CONFLICT, PROBLEM_CREDENTIAL_CHANGED);
+		request->result.problem.detail = TASK_TAKEN_DETAIL;
+		return STEP_ANSWER;
 	case STORE_FOREIGN:
 		return business_key_taken(request);
 	case STORE_SERVER_UNCLEAR:

@@ -11,6 +11,8 @@
  */
 #include "gate/flow/request.h"
 
+#include "gate/task_headers.h"
+
 enum { HELD_MAX = 4 * 1024 * 1024 }; /* of a larger record, only the end is held back */
 enum { ABANDONED_TIMEOUTS = 10 };    /* how long a stream may go on without its client */
 enum { BUFFERED_MS = 250 };
@@ -25,8 +27,8 @@ bool step_stream_has_own_client(const struct request *request)
 
 	if (agent.len)
 		return str_starts_with(agent, STR("counterfoil/"));
-	if (request->input.tasks[TASK_OF_RUN].run) /* then the label is the run's */
-		return request_header(request, STR("Counterfoil-Task")).len > 0;
+	if (request->input.tasks[TASK_OF_RUN].run || request->input.job.run) /* it sets the label */
+		return task_headers_are_label(request->input.fields, request->input.field_count);
 	return request->input.task.len > 0;
 }
 

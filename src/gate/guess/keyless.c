@@ -191,9 +191,12 @@ static struct str generate_key(struct request *request)
 	return arena_printf(request->mem, KEYLESS_KEY_PREFIX "%s", text);
 }
 
+/* A job's named write counts as a run's, also on a listener. */
 static bool has_key_in_run(const struct request *request)
 {
-	return interception_of(request->owner) && !policy_token_in_body(&request->policy) &&
+	const struct exchange *exchange = request->owner;
+
+	return exchange->keyless && !policy_token_in_body(&request->policy) &&
 	       !request->input.token_problem;
 }
 
@@ -512,6 +515,6 @@ enum without_token keyless_mode_of(const struct settings *settings, const struct
 bool keyless_counts_writes(const struct policy *policy, const struct exchange *exchange)
 {
 	return !policy_is_inbox(policy) &&
-	       (policy->settings->has_keyless_actions ||
+	       (policy->settings->has_keyless_actions || exchange->job.task.len ||
 		keyless_generates(keyless_upstream_mode(policy, exchange->keyless)));
 }

@@ -41,6 +41,21 @@ static struct hash digest_of(const struct request *request, const struct hash *c
 			     const struct form *form, int strictness);
 static struct hash context_of(const struct request *request, int strictness, bool is_former);
 
+/* Another job's identical write is a new one, unless --guard or --once says otherwise. */
+static bool is_private_to_job(const struct request *request)
+{
+	return request->input.job.run && !request->policy.is_guarded &&
+	       !policy_has_named_key(&request->policy);
+}
+
+void request_digests_group(const struct exchange *exchange, struct hash *digest)
+{
+	struct hash group;
+
+	hash_bytes(exchange->job.task.at, exchange->job.task.len, &group);
+	alias_join_group(digest, &group);
+}
+
 /* Exact digests must come first. */
 static void add(struct store_digests *digests, struct hash hash, int strictness, bool is_stored)
 {
@@ -61,13 +76,14 @@ int request_digests_add(const struct request *request, struct str field_key,
 			       {.omitted = field_key, .is_declared = true, .is_stored = true}};
 	size_t form_count =
 		is_selective || field_key.len || action_intent_uses_fields(request) ? 2 : 1;
+	bool is_private = is_private_to_job(request); /* so no earlier release has stored it */
 	struct former_digests former;
 
 	for (size_t i = 0; i < form_count; i++) {
 		if (read_form(request, &forms[i]) != 0)
 			return FAIL_MEMORY;
 	}
-	if (former_digests_of(request, &forms[0].intents[EXACT], &former) != 0)
+	if (!is_private && former_digests_of(request, &forms[0].intents[EXACT], &former) != 0)
 		return FAIL_MEMORY;
 	for (int strictness = EXACT; strictness <= VARIANT; strictness++) {
 		struct hash context = context_of(request, strictness, false);
@@ -77,6 +93,8 @@ int request_digests_add(const struct request *request, struct str field_key,
 		for (size_t i = 0; i < form_count; i++)
 			add(digests, digest_of(request, &context, &forms[i], strictness),
 			    strictness, forms[i].is_stored && is_needed);
+		if (is_private)
+			continue;
 		if (request->headers.former.len) { /* a gateway of 0.5.0 may get the retry */
 			context = context_of(request, strictness, true);
 			add(digests,
@@ -87,6 +105,8 @@ int request_digests_add(const struct request *request, struct str field_key,
 		    false);
 		add(digests, former.undeclared, EXACT, false);
 	}
+	for (size_t i = 0; is_private && i < digests->count; i++)
+		request_digests_group(request->owner, &digests->of_request[i].hash);
 	return 0;
 }
 
@@ -111,7 +131,11 @@ void request_digests_of_upstream(const struct policy *policy, const struct excha
 	hasher_add_part(&hasher, str_from(host.name));
 	hasher_add_part(&hasher, digests->is_one_user ? STR("") : upstream->url.base_path);
 	hasher_add_number(&hasher, upstream->url.port);
+	if (exchange->job.task.len) /* other jobs do not come between a write and its retry */
+		hasher_add_part(&hasher, exchange->job.task);
 	hasher_end(&hasher, &digests->upstream);
+	if (exchange->job.task.len)
+		request_digests_group(exchange, &digests->upstream);
 	digests->former_upstream = former_upstream_digest(upstream->name, exchange, account);
 }
 
@@ -202,6 +226,15 @@ static int read_form(const struct request *request, struct form *form)
 	return differs ? read_intent(request, &sent, form, EXACT) : 0;
 }
 
+/* It tells two intended writes apart, but its header is not compared. */
+static void add_chosen_key(const struct request *request, struct hasher *hasher)
+{
+	struct str key = request_key_in_other_header(request);
+
+	if (key.len && !key_is_uuid(key))
+		hasher_add_part(hasher, key);
+}
+
 /* Anonymous clients share an account, and anyone can guess a request. Their addresses differ. */
 static void add_serve_context(const struct request *request, int strictness, bool is_former,
 			      struct hasher *hasher)
@@ -211,7 +244,10 @@ static void add_serve_context(const struct request *request, int strictness, boo
 	check.digests = is_former ? check.former : check.digests;
 	hasher_add_number(hasher, (uint64_t)request->input.caller.tenant);
 	hasher_add_part(hasher, request->account);
-	if (strictness == EXACT && request->input.caller.evidence.is_anonymous)
+	if (strictness == EXACT && request->input.job.run)
+		add_chosen_key(request, hasher);
+	if (strictness == EXACT && request->input.caller.evidence.is_anonymous &&
+	    !is_private_to_job(request))
 		hasher_add_part(hasher,
 				headers_client_address(request->owner, request->policy.settings));
 	header_digests_hash(&check, strictness == EXACT ? 0 : 1u << HEADER_UNKNOWN, hasher);
@@ -223,16 +259,24 @@ void request_digests_add_tenant(const struct request *request, struct hasher *ha
 	const struct exchange *exchange = request->owner;
 	struct caller caller = {0};
 
-	tenant_identify(request->policy.settings, &plain, &exchange->request, &caller);
+	if (exchange->adoption)
+		tenant_identify(request->policy.settings, &plain, &exchange->request, &caller);
+	else /* nothing else covers the Host header */
+		caller.tenant = request->input.caller.tenant;
 	hasher_add_number(hasher, (uint64_t)caller.tenant);
 }
 
 /* A host that the settings send to another server is another origin with each such server. */
 void request_digests_add_host(const struct request *request, struct hasher *hasher)
 {
-	const struct destination *destination = &interception_of(request->owner)->destination;
+	const struct interception *run = interception_of(request->owner);
+	const struct destination *destination = run ? &run->destination : NULL;
 	const struct settings_upstream *upstream = policy_upstream(&request->policy);
 
+	if (!run) {
+		hasher_add_part(hasher, upstream_first_url(upstream)->text);
+		return;
+	}
 	hasher_add_number(hasher, destination->host.port);
 	hasher_add_part(hasher, str_from(destination->host.name));
 	hasher_add_part(hasher,
@@ -244,7 +288,6 @@ static void add_run_context(const struct request *request, int strictness, struc
 	uint64_t signer = request->input.caller.evidence.signer;
 	bool is_remembered =
 		request->input.tasks[TASK_OF_RUN].run || request_kind_matches_once(request);
-	struct str key;
 
 	request_digests_add_tenant(request, hasher);
 	request_digests_add_host(request, hasher);
@@ -255,10 +298,8 @@ static void add_run_context(const struct request *request, int strictness, struc
 				    1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL, hasher);
 		return;
 	}
-	key = is_remembered ? request_key_in_other_header(request) : STR("");
-	/* It tells two intended writes apart, but its header is not compared. */
-	if (key.len && !key_is_uuid(key))
-		hasher_add_part(hasher, key);
+	if (is_remembered)
+		add_chosen_key(request, hasher);
 	hasher_add_number(hasher, signer);
 	hasher_add_part(hasher, signer ? STR("") : request->account);
 	header_digests_hash(&request->headers, 0, hasher);
@@ -276,8 +317,10 @@ static struct hash context_of(const struct request *request, int strictness, boo
 	else
 		add_serve_context(request, strictness, is_former, &hasher);
 	/* Another task's identical write is a new one. */
-	if (request->input.tasks[TASK_OF_RUN].run && !policy_has_named_key(&request->policy) &&
-	    request_kind_is_exact(request))
+	if (is_private_to_job(request))
+		hasher_add(&hasher, &request->input.job.task, HASH_SIZE);
+	else if (request->input.tasks[TASK_OF_RUN].run && !policy_has_named_key(&request->policy) &&
+		 request_kind_is_exact(request))
 		hasher_add(&hasher, &request->input.tasks[TASK_OF_RUN].task, HASH_SIZE);
 	return hasher_result(&hasher);
 }

@@ -25,4 +25,7 @@ void request_digests_add_host(const struct request *request, struct hasher *hash
 /* The rest of its exact digest, without the account and any credential. 0, FAIL_MEMORY. */
 int request_digests_of_task(const struct request *request, struct str field_key, struct hash *out);
 
+/* Makes an alias of that name lie beside the others of the request's job. */
+void request_digests_group(const struct exchange *exchange, struct hash *digest);
+
 #endif

@@ -50,12 +50,9 @@ bool request_kind_matches_once(const struct request *request)
 
 bool request_kind_is_exact(const struct request *request)
 {
-	const struct exchange *exchange = request->owner;
-
 	if (!request->policy.is_named || policy_has_named_key(&request->policy))
 		return request->policy.is_named;
-	return request_kind_pattern(request->owner) != PATTERN_ONCE &&
-	       exchange->pattern != PATTERN_GUARD;
+	return !request->policy.is_guarded;
 }
 
 /* With the upstream's base path. */

@@ -11,6 +11,7 @@
 #include "core/text.h"
 #include "gate/caller/names.h"
 #include "gate/headers.h"
+#include "gate/task_headers.h"
 #include "vendor_facts.h"
 
 #include <ctype.h>
@@ -200,7 +201,7 @@ static enum sdk detect_soap(const struct http_request *request, struct str agent
 		 http_field_find(request->fields, request->field_count, STR("SOAPAction")))
 		sdk = SDK_SOAP_11;
 	if (sdk == SDK_NONE || str_starts_with(agent, STR("counterfoil/")) ||
-	    headers_value(request, STR("Counterfoil-Task")).len)
+	    task_headers_are_label(request->fields, request->field_count))
 		return SDK_NONE;
 	return sdk;
 }

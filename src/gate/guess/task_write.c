@@ -112,7 +112,7 @@ static bool may_be_profile_edit(const struct policy *policy, struct exchange *ex
 {
 	const struct interception *run = interception_of(exchange);
 
-	return run && run->task_run.run && !policy->action &&
+	return run && run->task_run.run && !exchange->job.task.len && !policy->action &&
 	       name_is_among(exchange->request.method, "POST PATCH") &&
 	       policy_upstream(policy)->profile.len && !request_kind_matches_idempotent(exchange);
 }
@@ -290,6 +290,39 @@ static int prepare_scan(struct request *request, struct store_task task)
 	return r == 0 ? task_scan_prepare(request, scans, &task) : r;
 }
 
+/* A new token is a new account with an empty task, which must not send the write again. */
+static void make_exclusive(const struct request *request, struct store_task *task)
+{
+	struct hasher hasher = hasher_of(request->input.task);
+
+	if (request->named) {
+		hasher_add(&hasher, &request->input.named.unscoped_key, HASH_SIZE);
+	} else {
+		hasher_add(&hasher, &task->route, HASH_SIZE);
+		hasher_add(&hasher, &task->content, HASH_SIZE);
+	}
+	task->exclusive.write = hasher_result(&hasher);
+	task->exclusive.credential = task->credential | 1;
+	request_digests_group(request->owner, &task->exclusive.write);
+
+	/* The account does not cover a second credential, such as a cookie. */
+	hasher_init(&hasher);
+	hasher_add(&hasher, &task->content, HASH_SIZE);
+	hasher_add_number(&hasher, (uint64_t)task->credential);
+	task->content = hasher_result(&hasher);
+}
+
+/* A listener has many users, so the account alone says who gets a result. Nothing is guessed. */
+static void describe_on_listener(const struct request *request, struct store_task *task)
+{
+	if (request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+		make_exclusive(request, task);
+	task->credential = 0;
+	task->keyed_content = (struct hash){0};
+	task->is_only_exact = true;
+	request_digests_group(request->owner, &task->content);
+}
+
 int task_write_before_claim(struct request *request)
 {
 	struct exchange *exchange = request->owner;
@@ -314,8 +347,12 @@ int task_write_before_claim(struct request *request)
 	task->is_delete = is_delete;
 	task->query = exchange->request.parts.query;
 	task->body = request->input.body;
-	request->input.observes_repeats |= interception_of(exchange)->keyless->observes;
-	return describe(request, task) == 0 ? prepare_scan(request, *task) : FAIL_MEMORY;
+	request->input.observes_repeats |= exchange->keyless && exchange->keyless->observes;
+	if (describe(request, task) != 0)
+		return FAIL_MEMORY;
+	if (!exchange->adoption && task->may_create)
+		describe_on_listener(request, task);
+	return request->input.job.run ? 0 : prepare_scan(request, *task);
 }
 
 const struct store_task *task_write_of_recorded(struct request *request)

@@ -9,6 +9,7 @@
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/keys/named.h"
+#include "gate/flow/repeat/task.h"
 #include "gate/flow/request.h"
 #include "gate/flow/secret_path.h"
 #include "gate/guess/keyless.h"
@@ -138,6 +139,9 @@ static void identify(struct request *request, struct exchange *exchange)
 		return;
 	tenant_identify(settings, upstream, &exchange->request, caller);
 	intercepted_identify(request);
+	request_task_enter(request, exchange->job, interception_of(exchange),
+			   request->policy.is_named ||
+				   str_equal(request->input.method, STR("DELETE")));
 	if (policy_has_named_key(&request->policy))
 		named_write_identify(request);
 	if (policy_keeps_request(&request->policy) || request->policy.action)
@@ -262,13 +266,14 @@ void http_face_begin(struct worker *worker, struct exchange *exchange, const str
 {
 	struct request *request = flow_new(worker, exchange_generation(worker, exchange), action,
 					   &http_face, exchange, &exchange->mem);
+	bool is_listed = request_kind_matches_idempotent(exchange); /* sets exchange->pattern */
 
 	if (!request) {
 		exchange_abort(exchange);
 		return;
 	}
 	request->policy = policy_of_exchange(request->generation->settings, exchange, action);
-	policy_detect_edit(&request->policy, exchange, request_kind_matches_idempotent(exchange));
+	policy_detect_edit(&request->policy, exchange, is_listed);
 	profile_key_limit(&request->policy, exchange->request.method);
 	exchange->owner = request;
 	exchange->events = &exchange_events;

@@ -2,26 +2,12 @@
 #include "gate/http/intercepted_claim.h"
 
 #include "base/err.h"
-#include "gate/flow/request.h"
+#include "gate/flow/repeat/task.h"
 #include "gate/guess/keyless.h"
 #include "gate/guess/recent_writes.h"
 #include "gate/guess/request_kind.h"
 
 enum { LOST_MAX = 2 * RECENT_WRITES_MAX }; /* the ring's, and as many that are still in flight */
-
-/* A request can name an account that is not its run's, and accounts never share a task. */
-void intercepted_scope_task(struct request *request, const struct interception *interception)
-{
-	struct hash *task = &request->input.tasks[TASK_OF_RUN].task;
-	struct str name = interception->task;
-
-	if (!interception->task_run.run ||
-	    request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
-		return;
-	if (request->policy.settings->accounts.from != SETTINGS_ACCOUNTS_KEY)
-		name = str_of((const char *)interception->task_run.task.bytes, HASH_SIZE);
-	*task = task_run_of(TASK_OF_RUN, request->input.caller.account, name, STR("")).task;
-}
 
 /* The upstream or the action already stands for the host of its URL, but not for an alias. */
 void intercepted_identify(struct request *request)
@@ -32,7 +18,7 @@ void intercepted_identify(struct request *request)
 
 	if (!interception)
 		return;
-	intercepted_scope_task(request, interception);
+	request_task_scope(request, interception->task, &request->input.tasks[TASK_OF_RUN]);
 	if (destination_is_url(&interception->destination, policy_upstream(&request->policy)))
 		return;
 	digest = (uint64_t)hash_to_int(str_from(interception->destination.host.name));
@@ -49,6 +35,7 @@ static int64_t route_digest(const struct request *request, struct str server)
 
 	hasher_add_part(&hasher, interception_of(exchange)->keyless->host);
 	hasher_add_part(&hasher, server);
+	hasher_add_part(&hasher, exchange->job.task);
 	hasher_add_part(&hasher, exchange->request.method);
 	hasher_add_part(&hasher, str_of(target.at, str_find(target, '?')));
 	return hasher_end_number(&hasher);
@@ -59,7 +46,7 @@ static int add_lost(struct request *request, struct str server, bool has_key)
 {
 	const struct interception *interception = interception_of(request->owner);
 	struct store_one_user *user = &request->command.claim.one_user;
-	struct recent_write like = {.run = hash_to_int(request->input.run)};
+	struct recent_write like = {.run = hash_to_int(interception->run)};
 	struct operation_id lost[LOST_MAX], *copy;
 	bool is_first_claim = !request->input.route;
 	size_t count;

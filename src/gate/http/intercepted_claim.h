@@ -15,7 +15,4 @@ void intercepted_identify(struct request *request);
  */
 int intercepted_before_claim(struct request *request);
 
-/* Once its caller is known: limits its run's task to that account. */
-void intercepted_scope_task(struct request *request, const struct interception *interception);
-
 #endif

@@ -86,7 +86,7 @@ static bool is_delete_of_task(const struct exchange *exchange)
 {
 	const struct interception *interception = interception_of(exchange);
 
-	return interception && interception->task.len &&
+	return (exchange->job.task.len || (interception && interception->task.len)) &&
 	       str_equal(exchange->request.method, STR("DELETE"));
 }
 
@@ -307,8 +307,10 @@ static enum handling handle_recorded(const struct policy *policy, struct exchang
 	const struct http_request *http = &exchange->request;
 	enum handling handling;
 
-	if (access == ACCESS_NEEDS_BODY && (policy->action || may_hide_action(policy, exchange) ||
-					    reads_is_safe_method(http->method)))
+	if (access == ACCESS_NEEDS_BODY &&
+	    (policy->action || may_hide_action(policy, exchange) ||
+	     policy->settings->undeclared == SETTINGS_UNDECLARED_DENY ||
+	     reads_is_safe_method(http->method)))
 		return HANDLE_COLLECT;
 	if (access == ACCESS_NEEDS_BODY)
 		return handle_by_size(policy, exchange, HANDLE_PEEK) == HANDLE_PEEK ? HANDLE_PEEK
@@ -331,6 +333,21 @@ static enum handling handle_recorded(const struct policy *policy, struct exchang
 		       : handling;
 }
 
+/* A job's request needs no key. If no setting handles it without one, it is left as under --only.
+ */
+static bool is_unnamed_in_job(const struct settings *settings, const struct exchange *exchange,
+			      const struct action *action)
+{
+	const struct http_request *http = &exchange->request;
+	struct policy policy;
+
+	if (!exchange->job.task.len ||
+	    http_field_find(http->fields, http->field_count, settings->tokens.header))
+		return false;
+	policy = policy_of_exchange(settings, exchange, action);
+	return keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_AUTO;
+}
+
 /* Without a key, the write of a natural action passes in any case, so it is recorded too. */
 bool keyless_route_recorded(struct worker *worker, struct exchange *exchange,
 			    const struct action *action, enum access access,
@@ -338,11 +355,12 @@ bool keyless_route_recorded(struct worker *worker, struct exchange *exchange,
 {
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 	const struct http_request *http = &exchange->request;
+	const struct settings_upstream *upstream =
+		reads_upstream(settings, action ? action->upstream : exchange->upstream);
 	struct policy policy;
 
-	if (!settings_only_records(
-		    settings,
-		    reads_upstream(settings, action ? action->upstream : exchange->upstream)) ||
+	if (!(settings_only_records(settings, upstream) ||
+	      is_unnamed_in_job(settings, exchange, action)) ||
 	    access == ACCESS_READ || tunnel_is_requested(http) || is_guarded(exchange) ||
 	    (action && (!action->is_natural ||
 			http_field_find(http->fields, http->field_count, settings->tokens.header))))

@@ -9,6 +9,7 @@
 #include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/repeat/action_intent.h"
+#include "gate/flow/repeat/task.h"
 #include "gate/flow/request.h"
 #include "gate/guess/keyless.h"
 #include "gate/guess/request_digests.h"
@@ -225,6 +226,7 @@ static int identify(struct request *request, const struct exchange *exchange)
 	tenant_identify(settings, policy_upstream(&request->policy), &exchange->request,
 			&input->caller);
 	intercepted_identify(request);
+	request_task_enter(request, exchange->job, interception_of(exchange), true);
 	return header_check_make(&subject, request->mem, &request->headers);
 }
 
@@ -234,8 +236,6 @@ static void add_run(struct request *request, struct recorded_write *write)
 	write->attempt.client = write->run->client;
 	if (write->run->task.len)
 		write->attempt.task = write->run->task;
-	write->task = request->input.tasks[TASK_OF_RUN];
-	write->repeat.task = task_write_of_recorded(request);
 	intercepted_describe_place(request->owner, request->policy.action, &write->place);
 	if (!exchange_is_collected(request->owner))
 		intercepted_name_operation(request->owner, request->input.body, &write->place);
@@ -277,6 +277,8 @@ void pass_record_begin(struct pass_record *record)
 				 request_kind_matches_idempotent(exchange) ||
 				 is_token_request(request),
 		.run = interception_of(exchange),
+		.task = request->input.tasks[TASK_OF_RUN],
+		.repeat.task = task_write_of_recorded(request),
 	};
 	if (keyless_counts_writes(&request->policy, exchange)) {
 		request_digests_of_upstream(&request->policy, exchange, write.caller->account,
@@ -285,6 +287,10 @@ void pass_record_begin(struct pass_record *record)
 	}
 	if (write.run)
 		add_run(request, &write);
+	if (exchange->job.task.len) {
+		write.attempt.task = exchange->job.task;
+		write.attempt.run = exchange->job.attempt;
+	}
 	add_digests(record, &write);
 	record->recording = recording_begin(request->worker, &write);
 }

@@ -164,7 +164,6 @@ void interception_begin(struct exchange *exchange)
 	interception->has_request = true;
 	exchange->keyless = interception->keyless;
 	exchange->request.is_persistent &= interception->is_tunnel;
-	exchange->full_target = exchange->request.target;
 	if (!interception->is_tunnel)
 		exchange->request.method =
 			http_proxied_method(exchange->request.method,

@@ -2,6 +2,7 @@
 #include "gate/server/routing.h"
 
 #include "config/mcp.h"
+#include "config/named.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller_jwt.h"
 #include "gate/guess/call_trace.h"
@@ -14,6 +15,7 @@
 #include "gate/interception.h"
 #include "gate/policy.h"
 #include "gate/report/coverage.h"
+#include "gate/task_headers.h"
 #include "gate/tunnel.h"
 
 static bool has_token(const struct settings *settings, const struct http_request *request)
@@ -86,6 +88,24 @@ static bool route_unnamed(struct worker *worker, struct exchange *exchange,
 	       keyless_route_oversized(worker, exchange, access, route);
 }
 
+/* On the listener, a task's named writes get the defaults of a run. False: it is rejected. */
+static bool enter_task(const struct settings *settings, struct exchange *exchange,
+		       const struct action *action, enum access access,
+		       struct problem_facts *out_refusal)
+{
+	static const struct keyless_options as_in_run;
+
+	if (!exchange->job.task.len)
+		return true;
+	if (exchange->adoption)
+		interception_of(exchange)->counters->has_jobs = true;
+	else
+		exchange->keyless = action_may_be_named(action) ? &as_in_run : NULL;
+	return action_may_be_named(action) || access == ACCESS_READ ||
+	       access == ACCESS_NEEDS_BODY || reads_is_safe_method(exchange->request.method) ||
+	       task_headers_admit(settings, exchange, out_refusal);
+}
+
 static void serve(struct worker *worker, struct exchange *exchange)
 {
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
@@ -95,7 +115,8 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	enum problem problem;
 	enum access access;
 
-	if (exchange->adoption && !interception_route(settings, exchange, &refusal)) {
+	if ((exchange->adoption && !interception_route(settings, exchange, &refusal)) ||
+	    !task_headers_read(exchange, &refusal)) {
 		status_refuse_with(worker, exchange, &refusal);
 		return;
 	}
@@ -112,6 +133,11 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	problem = policy_find(settings, exchange, &action, &access);
 	if (serve_redirected(worker, exchange, problem))
 		return;
+	if (!problem && (action || has_upstream(settings, exchange)) &&
+	    !enter_task(settings, exchange, action, access, &refusal)) {
+		status_refuse_with(worker, exchange, &refusal);
+		return;
+	}
 	if (exchange->adoption && !action && (!problem || problem == PROBLEM_UNDECLARED) &&
 	    worker->gate->intercept_mcp(worker, exchange, access != ACCESS_BY_METHOD, serve))
 		return;
@@ -157,6 +183,7 @@ void routing_begin(struct service *service, struct exchange *exchange)
 {
 	struct worker *worker = list_entry(service, struct worker, service);
 
+	exchange->full_target = exchange->request.target;
 	if (exchange->adoption)
 		interception_begin(exchange);
 	else if (!atomic_load(&worker->gate->is_behind_proxy))

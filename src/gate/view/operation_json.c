@@ -443,6 +443,20 @@ static void write_task(struct json_writer *json, const struct telling *telling)
 		json_pair(json, "run", run);
 }
 
+static void write_task_requests(struct json_writer *json, const struct store_repeats *repeats)
+{
+	json_name(json, "task_requests");
+	json_open_array(json);
+	for (size_t i = 0; i < repeats->request_count; i++) {
+		json_open_object(json);
+		json_pair(json, "run", repeats->requests[i].run);
+		json_put_time(json, "at", repeats->requests[i].at_ms);
+		json_pair(json, "outcome", str_from(outcome_name(repeats->requests[i].outcome)));
+		json_close_object(json);
+	}
+	json_close_array(json);
+}
+
 static void write_repeats(struct json_writer *json, const struct store_repeats *repeats)
 {
 	char id[OPERATION_ID_TEXT + 1];
@@ -466,6 +480,8 @@ static void write_repeats(struct json_writer *json, const struct store_repeats *
 		json_name(json, "idempotent");
 		json_boolean(json, true);
 	}
+	if (repeats->request_count)
+		write_task_requests(json, repeats);
 	if (!repeats->allowed_ms)
 		return;
 	json_name(json, "repeat_allowed");

@@ -109,9 +109,9 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
 	header_digests_hash(&headers, 0, &hasher);
 	envelope->scope = hasher_end_number(&hasher) & INT64_MAX;
-	if (settings->named.has_keys || session->run->task_run.run)
+	if (settings->named.has_keys || session->run->task_run.run || exchange->job.task.len)
 		envelope->named.user = principal_request_user(settings, &exchange->request);
-	if (settings->named.has_keys)
+	if (settings->named.has_keys || exchange->job.task.len)
 		read_named(envelope, &subject, &exchange->request, &headers);
 	return true;
 }
@@ -135,9 +135,12 @@ static bool copy_request(struct mcp_envelope *envelope, const struct settings *s
 					STR(MCP_MODERN));
 	envelope->upstream = arena_str(mem, upstream->name);
 	envelope->target = arena_str(mem, interception_exact_target(exchange, upstream));
+	envelope->job.task = arena_str(mem, exchange->job.task);
+	envelope->job.attempt = arena_str(mem, exchange->job.attempt);
 	if (addresses)
 		envelope->addresses = arena_str(mem, str_from(addresses)).at;
 	return envelope->headers.at && envelope->upstream.at && envelope->target.at &&
+	       envelope->job.task.at && envelope->job.attempt.at &&
 	       (!addresses || envelope->addresses);
 }
 

@@ -19,11 +19,12 @@ struct mcp_envelope {
 	struct str target, headers;
 	const char *addresses; /* see call.addresses */
 	struct str session_id; /* the client's; or empty */
-	int64_t scope;	       /* digest of its credential and other compared headers */
-	int64_t tenant;	       /* digest of its URL and tenant headers */
-	int64_t arrived_ms;    /* Unix time */
-	bool is_guarded;       /* its route matches a --guard pattern */
-	bool is_once;	       /* or a --once pattern */
+	struct task_attempt job;
+	int64_t scope;	    /* digest of its credential and other compared headers */
+	int64_t tenant;	    /* digest of its URL and tenant headers */
+	int64_t arrived_ms; /* Unix time */
+	bool is_guarded;    /* its route matches a --guard pattern */
+	bool is_once;	    /* or a --once pattern */
 	bool is_observed, is_modern;
 	bool is_signed;	  /* so it is valid for no other body */
 	struct list link; /* in session->deletes */

@@ -85,6 +85,12 @@ struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write 
 	write->repeat = (struct store_repeat){.match = MATCH_KEY,
 					      .scope = mcp_call_scope(call),
 					      .group = session->hello.directory};
+	if (run && call->envelope && call->envelope->job.task.len) {
+		write->task = interception_job(run, call->envelope->job);
+		write->attempt.task = call->envelope->job.task;
+		write->attempt.run = call->envelope->job.attempt;
+		write->repeat.job = hash_to_int(call->envelope->job.task);
+	}
 	add_digests(call, write);
 	return recording_begin(session->hub->worker, write);
 }

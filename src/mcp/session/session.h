@@ -183,6 +183,7 @@ struct mcp_call {
 	bool has_header_key;
 	struct str header_key; /* empty: malformed */
 	struct str header_task, header_step;
+	bool has_header_attempt;
 	struct str credential_lines;   /* own tools: the caller's credential for the upstream */
 	struct str param_headers;      /* Mcp-Param-* lines */
 	struct mcp_envelope *envelope; /* NULL unless it was intercepted */

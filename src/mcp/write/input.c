@@ -4,7 +4,7 @@
 #include "config/mcp.h"
 #include "core/rules/tool_call.h"
 #include "gate/caller/tenant.h"
-#include "gate/http/intercepted_claim.h"
+#include "gate/flow/repeat/task.h"
 #include "gate/http/trace.h"
 #include "gate/report/coverage.h"
 #include "mcp/session/intercepted.h"
@@ -231,6 +231,8 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 
 	request->policy = policy_of_tool(settings, action, &mcp_transport, upstream);
 	request->policy.is_named &= declared != NULL;
+	if (call->envelope && call->envelope->job.task.len)
+		request->policy.is_named = action_may_be_named(declared);
 	policy_use_pattern(&request->policy, mcp_named_pattern(call->session, call->tool, &fit));
 	request->policy.account = call->caller.account;
 	call->outgoing =
@@ -270,7 +272,8 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 	input->tasks[TASK_OF_RUN] = run->task_run;
 	if (run->task.len)
 		input->task = run->task;
-	intercepted_scope_task(call->request, run);
+	request_task_scope(call->request, run->task, &input->tasks[TASK_OF_RUN]);
+	request_task_enter(call->request, call->envelope->job, run, call->request->policy.is_named);
 	coverage_use_action(run->coverage, call->request->policy.action);
 	input->caller.tenant = call->envelope->tenant;
 	input->observes_repeats = call->envelope->is_observed;
@@ -294,6 +297,11 @@ static void check_limits(struct mcp_call *call)
 				 "The gateway is stopping or out of memory.");
 	else if (why)
 		mcp_write_refuse(request, PROBLEM_UNAUTHENTICATED, why);
+	else if (call->has_header_attempt && !call->envelope)
+		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
+				 "The gateway's own MCP endpoint has no tasks. Send an idempotency "
+				 "key instead of Counterfoil-Attempt, or reach the server through "
+				 "counterfoil run.");
 	else if (request->input.body.len > request->policy.max_body)
 		mcp_write_refuse(
 			request, PROBLEM_BODY_TOO_LARGE,

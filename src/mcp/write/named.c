@@ -75,6 +75,9 @@ void mcp_named_read(struct mcp_call *call)
 		task->is_exact = true;
 		input->repeat.within =
 			hash_to_int(str_of((const char *)task->task.bytes, HASH_SIZE));
+	} else if (input->job.run && !mcp_has_guard(call)) {
+		input->repeat.within =
+			hash_to_int(str_of((const char *)input->job.task.bytes, HASH_SIZE));
 	}
 }
 

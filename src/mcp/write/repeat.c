@@ -180,7 +180,8 @@ void mcp_repeat_read(struct mcp_call *call)
 	repeat->window_ms = window_ms(call);
 	repeat->scope = mcp_call_scope(call);
 	repeat->group = session->hello.directory;
-	repeat->connection = session->repeats.connection;
+	repeat->connection = session->repeats.connection ^ request->input.job.run;
+	repeat->job = request->input.job.run ? hash_to_int(request->input.task) : 0;
 	if (call->own)
 		return;
 	repeat->server = call->envelope ? call->envelope->tenant : session->hello.server;

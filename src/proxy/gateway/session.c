@@ -70,6 +70,8 @@ static void save_report(struct run_session *session)
 	buf_init(&replays, STORE_DOCUMENT_VALUE_MAX);
 	run_report_json(&session->shared->report, session->facts.id, session->has_ended, &json,
 			&replays);
+	if (session->record)
+		session->record->has_jobs = session->shared->counters.has_jobs;
 	if (session->record && !json.is_spoiled && !replays.is_spoiled)
 		run_record_report(session->record, buf_str(&json), buf_str(&replays));
 	buf_fini(&replays);

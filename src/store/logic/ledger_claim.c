@@ -49,6 +49,9 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	}
 	if (only_look && *out_changes)
 		return way == CLAIM_IS_NEW ? look_for_twin(ledger, command, out_changes) : 0;
+	r = *out_changes ? task_check_exclusive(ledger, command) : 0;
+	if (r != 0)
+		return r;
 	switch (way) {
 	case CLAIM_IS_NEW:
 		return claim_new(ledger, command, now_ms);

@@ -86,8 +86,35 @@ static int add_duplicates(struct ledger *ledger, const struct store_command *com
 	return r < 0 ? r : 0;
 }
 
-static int count_retries(struct ledger *ledger, const struct store_operation *record,
-			 struct store_repeats *repeats)
+static bool lists_task(const struct store_command *command)
+{
+	return command->kind == STORE_LIST && command->list.filter_task.len;
+}
+
+static int copy_task_requests(const struct store_command *command, const struct store_find *find,
+			      struct store_repeats *repeats)
+{
+	repeats->requests =
+		arena_alloc(command->mem, (find->attempt_count + 1) * sizeof(*repeats->requests));
+	for (size_t i = 0; repeats->requests && i < find->attempt_count; i++) {
+		const struct store_attempt *attempt = &find->attempts[i];
+		struct store_task_request *request = &repeats->requests[repeats->request_count];
+
+		if (attempt->by != ACTOR_CALLER || !attempt->run.len ||
+		    !str_equal(attempt->task, command->list.filter_task))
+			continue;
+		*request = (struct store_task_request){
+			arena_str(command->mem, attempt->run), attempt->at_ms,
+			attempt->outcome ? attempt->outcome : OUTCOME_RUNNING};
+		if (!request->run.at)
+			return FAIL_MEMORY;
+		repeats->request_count++;
+	}
+	return repeats->requests ? 0 : FAIL_MEMORY;
+}
+
+static int count_retries(struct ledger *ledger, const struct store_command *command,
+			 const struct store_operation *record, struct store_repeats *repeats)
 {
 	struct arena mem;
 	struct store_command find = {.mem = &mem};
@@ -102,6 +129,8 @@ static int count_retries(struct ledger *ledger, const struct store_operation *re
 		repeats->replayed +=
 			attempt->by == ACTOR_CALLER && outcome_is_replay(attempt->outcome);
 	}
+	if (r == 0 && lists_task(command))
+		r = copy_task_requests(command, &find.find, repeats);
 	arena_fini(&mem);
 	return r;
 }
@@ -116,7 +145,8 @@ int ledger_read_repeats(struct ledger *ledger, const struct store_command *comma
 	if (!repeats)
 		return FAIL_MEMORY;
 	record->repeats = repeats;
-	r = record->stopped ? count_retries(ledger, record, repeats) : 0;
+	r = record->stopped || lists_task(command) ? count_retries(ledger, command, record, repeats)
+						   : 0;
 	if (r == 0 && repeats->held)
 		r = alias_read(ledger, alias_permit(&record->id, &permit));
 	repeats->allowed_ms = permit.at_ms;

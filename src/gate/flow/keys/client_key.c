@@ -71,13 +71,20 @@ static bool is_refused(const struct request *request, bool is_altered)
 	       (is_altered || !operation->is_dispatched);
 }
 
+/* A job's named write counts as a run's, also on a listener. */
+static bool is_http_in_run(const struct request *request)
+{
+	return request->input.intercepted ||
+	       (request->input.job.run && request->policy.is_named && !request->input.is_tool_call);
+}
+
 /* After a definite failure or a replacement, the unchanged retry of a named write is a new claim.
  */
 static bool retries_named_failure(const struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
 
-	if (!request->policy.is_named || !request->input.intercepted || operation->is_dispatched ||
+	if (!request->policy.is_named || !is_http_in_run(request) || operation->is_dispatched ||
 	    !hash_equal(&operation->fingerprint, &request->fingerprint))
 		return false;
 	if (operation->state == STATE_CANCELLED)
@@ -96,7 +103,7 @@ static bool may_take_key(const struct request *request)
 
 bool client_key_is_reusable(const struct request *request)
 {
-	return request->input.intercepted && !request->input.repeat.match &&
+	return is_http_in_run(request) && !request->input.repeat.match &&
 	       (!request->policy.action || request->policy.is_named);
 }
 

@@ -79,7 +79,8 @@ int key_history_add(struct request *request, struct store_claim *claim)
 	const struct store_named *named = request->named;
 	int r;
 
-	if (!request->rules.has_unique || !request->input.run.len)
+	if (!request->rules.has_unique || !request->input.run.len ||
+	    (request->input.job.run && !request->input.named.is_attached))
 		return 0;
 	r = add_terms(request, claim);
 	if (r != 0 || !named || !named->is_attached || named->former || !policy->action ||

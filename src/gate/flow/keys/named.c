@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "config/hosts.h"
+#include "config/named.h"
 #include "gate/flow/recognise.h"
 #include "gate/operations.h"
 #include "store/logic/rules.h"
@@ -115,6 +116,13 @@ static int add_keys(struct request *request, struct named_request *subject, stru
 	subject->command = request->reading->command;
 	r = add_key(named, &action->unique, subject, mem, out_missing);
 	named->stored_count = named->count;
+	if (r == 0 && request->input.job.run && !request->input.named.is_attached) {
+		struct named_request anyone = *subject;
+
+		anyone.target.account = STR("");
+		r = named_key_of(&action->unique, &anyone, mem, &request->input.named.unscoped_key,
+				 out_missing);
+	}
 	if (r != 0)
 		return r;
 
@@ -157,6 +165,8 @@ static void add_rule(struct request *request)
 	};
 	named->is_attached = input->named.is_attached;
 	named->is_one_caller = policy->settings->accounts.is_project;
+	named->only_adds =
+		!policy->named_by && !settings_names_action(policy->settings, policy->action);
 	if (!rules->has_unique)
 		rules->unique = named->keys[0];
 	rules->has_unique = true;

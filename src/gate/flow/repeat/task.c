@@ -3,6 +3,33 @@
 
 enum { QUOTE_SHOWN = 200 }; /* the store returns more, so that a marker can be removed whole */
 
+void request_task_scope(const struct request *request, struct str id, struct task_run *task)
+{
+	int from = request->policy.settings->accounts.from;
+
+	if (!task->run || from == SETTINGS_ACCOUNTS_CREDENTIAL)
+		return;
+	if (from != SETTINGS_ACCOUNTS_KEY)
+		id = str_of((const char *)task->task.bytes, HASH_SIZE);
+	task->task = task_run_of(TASK_OF_RUN, request->input.caller.account, id, STR("")).task;
+}
+
+void request_task_enter(struct request *request, struct task_attempt job,
+			const struct interception *run, bool is_noted)
+{
+	struct request_input *input = &request->input;
+
+	if (!job.task.len)
+		return;
+	input->task = job.task;
+	input->run = job.attempt;
+	input->job =
+		run ? interception_job(run, job) : task_run_of_attempt(input->caller.account, job);
+	if (run)
+		request_task_scope(request, job.task, &input->job);
+	input->tasks[TASK_OF_RUN] = is_noted ? input->job : (struct task_run){0};
+}
+
 struct store_task *request_task_new(struct request *request)
 {
 	struct store_task *task = arena_zalloc(request->mem, sizeof(*task));

@@ -3,7 +3,14 @@
 #define GATE_FLOW_REPEAT_TASK_H
 
 #include "gate/flow/request.h"
+#include "gate/interception.h"
 #include "gate/run_report.h"
+
+#define TASK_TAKEN_DETAIL                                                                          \
+	"This write was not sent, because its task has made it with another credential, and each " \
+	"credential is an account. Retry with the first one, or ask an operator for the result. "  \
+	"To let future jobs use a new token, set accounts.from to key, jwt or header. "            \
+	"Different callers need different task IDs."
 
 /* In a parallel batch, a new write can overtake the replays. */
 enum { TASK_PAUSE_DIFFERS_MS = 250 };
@@ -24,6 +31,16 @@ static inline bool request_has_other_runs_result(const struct request *request)
 {
 	return request_is_decided_by_task(request) && !request->is_claimed;
 }
+
+/* Limits the task `id` of a run to the caller's account, which need not be the run's. */
+void request_task_scope(const struct request *request, struct str id, struct task_run *task);
+
+/*
+ * Once its caller and policy are known: moves the request into the task that its headers name, if
+ * any. `run` is NULL on a listener. Unless `is_noted`, the task only separates it from other jobs.
+ */
+void request_task_enter(struct request *request, struct task_attempt job,
+			const struct interception *run, bool is_noted);
 
 /* For a face, before the first claim: a description to complete, or NULL without memory. */
 struct store_task *request_task_new(struct request *request);

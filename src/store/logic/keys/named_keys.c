@@ -58,7 +58,7 @@ int named_check_declared_owner(struct ledger *ledger, struct store_command *comm
 			return r;
 		command->claim.relation = (enum named_relation)r;
 	}
-	if (!named || !str_equal(record->account, command->operation.account))
+	if (!named || named->only_adds || !str_equal(record->account, command->operation.account))
 		return 0;
 	r = ledger_read_rule(ledger, id_op(&record->id), &rule);
 	if (r == 0 && rule.flags & RULE_NAMED &&

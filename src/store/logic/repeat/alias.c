@@ -100,6 +100,8 @@ static struct hash name_in_scope(const struct store_command *claim, enum alias_k
 	if (is_similar) {
 		hasher_add(&hasher, is_set(similar) ? similar : &operation->fingerprint, HASH_SIZE);
 		hasher_add_number(&hasher, (uint64_t)(operation->tenant ^ repeat->within));
+	} else if (repeat->job) {
+		hasher_add_number(&hasher, (uint64_t)repeat->job);
 	}
 	return hasher_result(&hasher);
 }
@@ -217,6 +219,17 @@ struct alias alias_place(int64_t op, struct store_place *record)
 
 /* Tasks */
 
+static struct hash in_group_of(const struct hash *parent, struct hash name)
+{
+	static const uint8_t zeros[ALIAS_GROUP_PREFIX - ALIAS_GROUP_BYTES];
+
+	/* A parent that is not a digest ends in zeros too. */
+	if (memcmp(parent->bytes + ALIAS_GROUP_BYTES, zeros, sizeof(zeros)) == 0 &&
+	    memcmp(parent->bytes + ALIAS_GROUP_PREFIX, zeros, sizeof(zeros)) != 0)
+		alias_join_group(&name, parent);
+	return name;
+}
+
 static struct hash task_name(const char *kind, const struct hash *of, int64_t number)
 {
 	struct hasher hasher = hasher_of(STR("task"));
@@ -224,7 +237,7 @@ static struct hash task_name(const char *kind, const struct hash *of, int64_t nu
 	hasher_add_part(&hasher, str_from(kind));
 	hasher_add(&hasher, of, HASH_SIZE);
 	hasher_add_number(&hasher, (uint64_t)number);
-	return hasher_result(&hasher);
+	return in_group_of(of, hasher_result(&hasher));
 }
 
 struct alias alias_task_marked(struct str marker, struct task_marked *record)
@@ -247,7 +260,7 @@ struct hash alias_list_name(const struct store_task *task, enum task_kind of, en
 		hasher_add(&hasher, &task->content, HASH_SIZE);
 	else if (task->target)
 		hasher_add_number(&hasher, (uint64_t)task->target);
-	return hasher_result(&hasher);
+	return in_group_of(&task->content, hasher_result(&hasher));
 }
 
 struct alias alias_proof(enum proof_kind kind, const struct hash *of, int64_t by,

@@ -161,6 +161,7 @@ enum proof_kind {
 	PROOF_KEPT_KEYS,   /* by route and enum key_place, or by host and once_route */
 	PROOF_DIGEST_KEYS, /* likewise */
 	PROOF_FREE_KEY,	   /* by operation: a run may use its idempotency key again */
+	PROOF_EXCLUSIVE,   /* by store_task.exclusive; `value` is the credential of `op` */
 };
 struct proof {
 	int64_t op, value, key;

@@ -43,6 +43,9 @@ int task_passes_key(struct ledger *ledger, struct store_command *command,
 /* The enum permit_use of a new permit for `record`, or a failure. */
 int task_choose_permit(struct ledger *ledger, const struct store_operation *record);
 
+/* Before a claim makes or picks up an operation. STORE_TASK_TAKEN: see store_task.exclusive. */
+int task_check_exclusive(struct ledger *ledger, struct store_command *command);
+
 /* After a claim that made or picked up command->record. */
 int task_add(struct ledger *ledger, const struct store_command *command);
 
@@ -57,7 +60,7 @@ int task_read_delivery(struct ledger *ledger, const struct store_task *task, int
 int task_receipt(struct ledger *ledger, const struct store_command *command);
 
 /* The aliases that a write of `task` always reads. Returns their number. */
-enum { TASK_ALIASES_MAX = 4 * TASK_KINDS };
+enum { TASK_ALIASES_MAX = 4 * TASK_KINDS + 1 };
 size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX]);
 
 /* task_import.c */

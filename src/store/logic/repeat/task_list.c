@@ -42,12 +42,20 @@ bool task_is_listed(const struct store_task *task, enum task_kind of)
 	return task->may_create && task->runs[of].run;
 }
 
+static struct alias alias_exclusive(const struct store_task *task, struct proof *record)
+{
+	return alias_proof(PROOF_EXCLUSIVE, &task->exclusive.write, 0, record);
+}
+
 size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX])
 {
 	size_t count = 0;
 
+	if (task->exclusive.credential)
+		out[count++] = alias_exclusive(task, &(struct proof){0}).name;
 	for (enum task_kind of = 0; of < TASK_KINDS; of++) {
-		for (enum task_list kind = 0; task_is_listed(task, of) && kind <= LIST_ROUTE;
+		for (enum task_list kind = 0;
+		     task_is_listed(task, of) && kind <= LIST_ROUTE && task_has_list(task, kind);
 		     kind++) {
 			const struct hash list = alias_list_name(task, of, kind);
 
@@ -96,6 +104,8 @@ int task_walk_open(struct task_walk *walk, struct ledger *ledger, const struct s
 				   .user = task->user,
 				   .is_exact = task->runs[of].is_exact,
 				   .steps = RECEIPT_STEPS_MAX};
+	if (!task_has_list(task, kind))
+		return 0;
 	r = alias_read(ledger, alias_task_head(&walk->list, &walk->head));
 	if (r == 0 && !walk->head.op && kind != LIST_CREDENTIAL)
 		r = find_former_list(walk, *task);
@@ -290,7 +300,8 @@ static int append_to_lists(struct ledger *ledger, const struct store_command *cl
 	struct task_walk walks[LIST_KINDS];
 	int r = 0;
 
-	for (enum task_list kind = 0; r == 0 && kind < LIST_KINDS; kind++) {
+	for (enum task_list kind = 0; r == 0 && task_has_list(claim->claim.repeat.task, kind);
+	     kind++) {
 		if (kind == LIST_CREDENTIAL && !task_has_own_list(&walks[LIST_CONTENT]))
 			break;
 		r = task_walk_begin(&walks[kind], ledger, claim, of, kind);
@@ -298,6 +309,50 @@ static int append_to_lists(struct ledger *ledger, const struct store_command *cl
 			r = append(&walks[kind], claim);
 	}
 	return r;
+}
+
+/* *out_record stays NULL unless the write has taken effect, or still may. */
+static int read_exclusive(struct ledger *ledger, const struct store_command *command,
+			  struct proof *out_holder, struct store_operation **out_record)
+{
+	struct store_operation *record = NULL;
+	int r = alias_read(ledger, alias_exclusive(command->claim.repeat.task, out_holder));
+
+	if (out_holder->op)
+		r = match_read_kept(ledger, out_holder->op, command->mem, &record);
+	if (record && task_remembers(TASK_OF_RUN, record) && !record_awaits_retry(record))
+		*out_record = record;
+	return r;
+}
+
+int task_check_exclusive(struct ledger *ledger, struct store_command *command)
+{
+	const struct store_task *task = command->claim.repeat.task;
+	struct store_operation *record = NULL;
+	struct proof holder;
+	int r = task && task->exclusive.credential
+			? read_exclusive(ledger, command, &holder, &record)
+			: 0;
+
+	if (!record || holder.value == task->exclusive.credential)
+		return r;
+	command->record = record; /* a queued one that got 401 may be replaced */
+	r = ledger_read_status(ledger, record);
+	return r < 0 ? r : STORE_TASK_TAKEN;
+}
+
+/* A second write of the same credential may fail, so a completed one keeps the place. */
+static int take_exclusive(struct ledger *ledger, const struct store_command *command)
+{
+	const struct store_task *task = command->claim.repeat.task;
+	struct store_operation *record = NULL;
+	struct proof holder;
+	int r = read_exclusive(ledger, command, &holder, &record);
+
+	if (r != 0 || (record && record->state == STATE_COMPLETED))
+		return r;
+	holder = (struct proof){id_op(&command->record->id), .value = task->exclusive.credential};
+	return alias_write(ledger, alias_exclusive(task, &holder));
 }
 
 int task_add(struct ledger *ledger, const struct store_command *command)
@@ -313,6 +368,8 @@ int task_add(struct ledger *ledger, const struct store_command *command)
 		r = ledger->rows->origin_flags_put(ledger, id_op(&record->id),
 						   record->origin.flags);
 	}
+	if (r == 0 && task->exclusive.credential)
+		r = take_exclusive(ledger, command);
 	if (r == 0 && task->user)
 		r = alias_write(ledger, alias_proof(PROOF_USER, NULL, made.op, &made));
 	if (r == 0 && command->claim.marker.len)

@@ -44,6 +44,11 @@ struct task_walk {
 	int steps;
 };
 
+static inline bool task_has_list(const struct store_task *task, enum task_list kind)
+{
+	return task->is_only_exact ? kind == LIST_CONTENT : kind < LIST_KINDS;
+}
+
 /* Does the write go into the lists of that task? */
 bool task_is_listed(const struct store_task *task, enum task_kind of);
 

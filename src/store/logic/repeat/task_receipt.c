@@ -68,7 +68,7 @@ static int store_receipt(struct ledger *ledger, const struct store_receipt *rece
 	is_read |= was_read && !receipt->is_correction; /* another request of the run got it */
 	mark.at_ms = is_read ? receipt->at_ms : 0;
 	r = was_read != is_read ? task_mark(ledger, run, mark) : 0;
-	for (enum task_list kind = 0; r == 0 && kind < LIST_KINDS; kind++) {
+	for (enum task_list kind = 0; r == 0 && task_has_list(receipt->task, kind); kind++) {
 		if (kind == LIST_CREDENTIAL && !walks[LIST_CONTENT].head.second)
 			break;
 		r = task_walk_open(&walks[kind], ledger, receipt->task, of, kind);

@@ -1,0 +1,84 @@
+/* Reads and checks the headers that put a request into a task (see task_headers.h). */
+#include "gate/task_headers.h"
+
+#include "config/mcp.h"
+#include "config/named.h"
+#include "gate/headers.h"
+#include "gate/reads.h"
+
+static bool refuse(struct problem_facts *out, const char *detail)
+{
+	*out = (struct problem_facts){
+		.problem = PROBLEM_REQUEST_MALFORMED, .after_s = -1, .detail = detail};
+	return false;
+}
+
+static bool read_id(struct exchange *exchange, struct str name, struct str *out_id,
+		    struct problem_facts *out_refusal)
+{
+	const struct http_request *http = &exchange->request;
+	size_t count = http_field_count(http->fields, http->field_count, name);
+	const char *fault = count ? "appears more than once" : "is missing";
+
+	*out_id = headers_value(http, name);
+	if (count == 1)
+		fault = task_id_fault(*out_id);
+	return !fault ||
+	       refuse(out_refusal,
+		      arena_printf(&exchange->mem,
+				   "The header %s %s. A task needs the job's ID, such as issue-49, "
+				   "and a new ID for each attempt. Nothing was sent.",
+				   name.at, fault)
+			      .at);
+}
+
+bool task_headers_read(struct exchange *exchange, struct problem_facts *out_refusal)
+{
+	const struct http_request *http = &exchange->request;
+	struct task_attempt job;
+
+	if (!http_field_find(http->fields, http->field_count, STR(ATTEMPT_HEADER)))
+		return true;
+	if (!read_id(exchange, STR(TASK_HEADER), &job.task, out_refusal) ||
+	    !read_id(exchange, STR(ATTEMPT_HEADER), &job.attempt, out_refusal))
+		return false;
+	exchange->job = job;
+	return true;
+}
+
+/* A pattern applies to every host. */
+static bool has_named_writes(const struct settings *settings, const struct exchange *exchange)
+{
+	const struct routed_request routed = {.upstream = exchange->upstream, .is_by_host = true};
+	const struct settings_mcp_server *server =
+		settings_remote_server(settings, exchange->upstream);
+
+	if (settings->named.count || (server && server->has_actions))
+		return true;
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct action *action = &settings->actions[i];
+
+		if (action_may_be_named(action) && !action->tool.len &&
+		    reads_action_applies(settings, &routed, action))
+			return true;
+	}
+	return false;
+}
+
+bool task_headers_admit(const struct settings *settings, const struct exchange *exchange,
+			struct problem_facts *out_refusal)
+{
+	return has_named_writes(settings, exchange) ||
+	       refuse(out_refusal,
+		      "This request's task remembers only named writes, and its upstream has "
+		      "none. Declare an action for each write that matters, or name it with "
+		      "`counterfoil run --only`. If none does, send no " ATTEMPT_HEADER
+		      " header to this host. Nothing was sent.");
+}
+
+bool task_headers_are_label(const struct http_field *fields, size_t count)
+{
+	const struct http_field *task = http_field_find(fields, count, STR(TASK_HEADER));
+
+	return task && task->value.len && !http_field_find(fields, count, STR(ATTEMPT_HEADER));
+}

@@ -1,0 +1,23 @@
+/*
+ * A request with both of these headers belongs to the task that they name, and the attempt is its
+ * run. So one worker can serve many jobs. Such a task remembers only named writes.
+ */
+#ifndef GATE_TASK_HEADERS_H
+#define GATE_TASK_HEADERS_H
+
+#include "gate/interception.h"
+
+#define TASK_HEADER    "Counterfoil-Task"
+#define ATTEMPT_HEADER "Counterfoil-Attempt"
+
+/* Sets exchange->job, if there is an attempt header. False: reject it with `out_refusal`. */
+bool task_headers_read(struct exchange *exchange, struct problem_facts *out_refusal);
+
+/* For a write that is not named. False: its task could protect nothing there, so reject it. */
+bool task_headers_admit(const struct settings *settings, const struct exchange *exchange,
+			struct problem_facts *out_refusal);
+
+/* Does it have only the label, as the requests of the gateway's own clients do? */
+bool task_headers_are_label(const struct http_field *fields, size_t count);
+
+#endif
