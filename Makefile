@@ -65,7 +65,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	bench-drill \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-postgres build-tests build-sanitized \
-	test-unit test-blackbox test-browser \
+	test-unit test-blackbox test-browser test-workers \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind check-bindings \
 	check-debian check-fuzz check-all lint-quick lint-c build-headers \
@@ -124,14 +124,23 @@ test-slow: build-tests ## the fault, crash and status sweeps that make test leav
 	tools/drill $(BUILD)/counterfoil $(BUILD)/drill
 
 ISOLATED = tests/interop/conversations/isolate $(BLACKBOX)
+# A sample has every test, with fewer jobs.
+WORKER_TESTS = COUNTERFOIL_WORKER_JOBS=$(call sampled,30,200) \
+	$(ISOLATED) -n 2 tests/interop/workers
 test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
 	@tests/interop/setup
 	$(BLACKBOX) -n 2 --dist loadfile tests/interop $(call sampled,--cases=16 --one-in=10)
+	$(WORKER_TESTS)
 	$(ISOLATED) tests/interop/conversations $(call sampled,--one-in=5)
 	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=10)
 	$(ISOLATED) -n 4 --dist loadfile $(call sampled,--one-in=7) \
 		$(call one_in,4,$(sort $(wildcard tests/interop/comparison/test_*.py)))
+
+test-workers: build ## the part of test-interop for Temporal, BullMQ, LangGraph and task()
+	@tools/setup interop
+	@tests/interop/setup
+	$(WORKER_TESTS)
 
 # Every file has its turn, and those that depend most on the store have it more often.
 POSTGRES_TESTS ?= $(sort $(call one_in,4,$(strip $(file <tests/blackbox/store-dependent.txt))) \
