@@ -26,7 +26,6 @@ sources += files(
   'request_pattern.c',
   'secret.c',
   'text.c',
-  'task.c',
   'token.c',
   'token_shape.c')
 

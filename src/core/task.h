@@ -11,9 +11,6 @@
 
 enum { TASK_ID_MAX = 255 };
 
-/* NULL if the ID is valid, or else a phrase such as "is not valid UTF-8". */
-const char *task_id_fault(struct str id);
-
 /* A write can belong to one task of each kind. The first that knows the write decides. */
 enum task_kind {
 	TASK_OF_CALL, /* the HTTP writes of an MCP tool call and of its retries */
@@ -55,12 +52,17 @@ struct task_attempt {
 	struct str task, attempt;
 };
 
+/* The top bits of an attempt's number, by which alias_task_mark() knows it. */
+enum { ATTEMPT_TAG = 0x6a0b, ATTEMPT_TAG_SHIFT = 48 };
+
 /* Many tasks may call an attempt "1", so the task is a part of the run's number. */
 static inline struct task_run task_run_of_attempt(struct str account, struct task_attempt named)
 {
 	struct task_run result = task_run_of(TASK_OF_RUN, account, named.task, named.attempt);
+	uint64_t digest = (uint64_t)(result.run ^ hash_to_int(named.task));
 
-	result.run = (result.run ^ hash_to_int(named.task)) | 1;
+	result.run = (int64_t)((uint64_t)ATTEMPT_TAG << ATTEMPT_TAG_SHIFT |
+			       digest >> (64 - ATTEMPT_TAG_SHIFT) | 1);
 	result.is_exact = true;
 	return result;
 }

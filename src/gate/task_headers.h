@@ -10,6 +10,9 @@
 #define TASK_HEADER    "Counterfoil-Task"
 #define ATTEMPT_HEADER "Counterfoil-Attempt"
 
+/* Also for --task. NULL if it is valid, or else a phrase such as "is not valid UTF-8". */
+const char *task_id_fault(struct str id);
+
 /* Sets exchange->job, if there is an attempt header. False: reject it with `out_refusal`. */
 bool task_headers_read(struct exchange *exchange, struct problem_facts *out_refusal);
 

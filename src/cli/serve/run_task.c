@@ -7,8 +7,8 @@
  */
 #include "cli/serve/run_task.h"
 
-#include "base/terminal.h"
 #include "core/rules/task_marker.h"
+#include "gate/task_headers.h"
 #include "json/json.h"
 
 #include <errno.h>

@@ -4,6 +4,8 @@
  */
 #include "store/logic/ledger.h"
 
+#include <endian.h>
+
 int alias_read(struct ledger *ledger, struct alias alias)
 {
 	struct ledger_alias row = {0};
@@ -312,10 +314,14 @@ struct alias alias_task_reader(const struct hash *list, int64_t run, struct task
 struct alias alias_task_mark(int64_t run, int64_t op, struct task_mark *record)
 {
 	const struct hash of_run = task_name("run", &(struct hash){0}, run);
+	struct hash name = task_name("mark", &of_run, op);
+	const uint64_t order = htobe64((uint64_t)op);
 
+	/* Each write of a job gets a mark. In the order of operations, they share a page. */
+	if ((uint64_t)run >> ATTEMPT_TAG_SHIFT == ATTEMPT_TAG)
+		memcpy(name.bytes, &order, sizeof(order));
 	return (struct alias){
-		task_name("mark", &of_run, op),
-		{&record->op, .scope = &record->at_ms, .connection = &record->credential}};
+		name, {&record->op, .scope = &record->at_ms, .connection = &record->credential}};
 }
 
 struct alias alias_task_user(const struct hash *list, int64_t credential, struct task_user *record)
