@@ -84,6 +84,7 @@ struct str http_head(const struct client *client, const char *method, const char
 	static const char *const claims[] = {".eyJzdWIiOjB9.x", ".eyJzdWIiOjF9.x",
 					     ".eyJzdWIiOjJ9.x"};
 
+	headers = text_of("%s%s", run_task_headers(client), headers).at;
 	if (client->line->option[CLIENT_TOKENS])
 		return text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
 			       "Authorization: AWS4-HMAC-SHA256 Credential=account-%d-token-%d/"

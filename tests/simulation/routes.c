@@ -26,6 +26,7 @@ const struct endpoint routes[] = {
 	{"create_page", GUARDED},
 	{"tokens", GUARDED, "POST", .status = 200, .has_pattern = true},
 	{"sessions", REPEATABLE, "POST"},
+	{"entries", REPEATABLE, "POST"},
 	{"refunds", REPEATABLE, "POST", .target = REFUNDS},
 	{"other_path", REPEATABLE, "POST", .target = "sales/8/refunds"},
 	{"other_query", REPEATABLE, "POST", .target = REFUNDS "?reason=late"},
@@ -50,6 +51,7 @@ const char gateway_configuration[] =
 	"  second: {url: 'http://" SECOND_HOST "', timeout: 1s}\n"
 	"actions:\n"
 	"  issues.create: {route: POST /issues}\n"
+	"  entries.create: {route: POST /entries, repeatable: true}\n"
 	"  transfers.create: {route: POST /transfers, natural: true}\n"
 	"  silences.create:\n"
 	"    route: POST /silences\n"

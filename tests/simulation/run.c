@@ -1,6 +1,7 @@
 /* The process of `counterfoil run`: it attaches, and hands over its command's connections. */
 #include "world.h"
 
+#include "config/named.h"
 #include "proxy/protocol.h"
 
 #include <fcntl.h>
@@ -13,15 +14,34 @@ static struct str run_id(const struct client *client)
 	return text_of("run_%013d%013d", client->index, client->run);
 }
 
+static struct str task_id(const struct client *client)
+{
+	return text_of("acme/billing/monthly-invoices/task-%d",
+		       client->index + (world.is_in_earlier_task &&
+					client->line->option[AFTER_OTHER_TASK]));
+}
+
+const char *run_task_headers(const struct client *client)
+{
+	if (!client->line->option[WORKER])
+		return "";
+	return text_of("Counterfoil-Task: %s\r\nCounterfoil-Attempt: %d\r\n", task_id(client).at,
+		       client->run)
+		.at;
+}
+
 void run_describe_task(const struct client *client, struct attach_hello *hello)
 {
 	if (!client->has_task)
 		return;
-	snprintf(hello->task.id, sizeof(hello->task.id), "acme/billing/monthly-invoices/task-%d",
-		 client->index +
-			 (world.is_in_earlier_task && client->line->option[AFTER_OTHER_TASK]));
 	if (client->line->option[AFTER_OTHER_ACCOUNT])
 		gateway_create_key(world.is_in_earlier_task ? "sales" : "support", hello->key);
+	if (client->line->option[WORKER]) {
+		if (client->kind->calls_tools)
+			require(!named_list_add(hello->only_patterns, STR("tool:create_*")));
+		return;
+	}
+	snprintf(hello->task.id, sizeof(hello->task.id), "%s", task_id(client).at);
 	snprintf(hello->task.run, sizeof(hello->task.run), "%s", run_id(client).at);
 	hello->task.is_exact = client->line->option[EXACT];
 	hello->task.key.bytes[0] = client->line->option[FRESH_RUNNERS] != 0;

@@ -29,6 +29,7 @@ static const struct {
 	[NEW_KEYS] = {"new_keys", LEVEL_CLIENT},
 	[ONLY] = {"only", LEVEL_CLIENT},
 	[JOB] = {"job", LEVEL_CLIENT},
+	[WORKER] = {"worker", LEVEL_CLIENT},
 	[QUEUE] = {"queue", LEVEL_CLIENT},
 	[THREADS] = {"threads", LEVEL_CLIENT},
 	[TWO_COPIES] = {"two_copies", LEVEL_CLIENT},

@@ -34,7 +34,8 @@ enum option {
 
 	/* of a job, which is the only client of its script (see jobs/job.h) */
 	JOB,
-	QUEUE, /* it has no task, and a queue delivers it again and again */
+	WORKER, /* its requests name its task and attempt, instead of --task */
+	QUEUE,	/* it has no task, and a queue delivers it again and again */
 	THREADS,
 	TWO_COPIES,
 	SKIPS_EXISTING,	     /* it first lists what the upstream has */

@@ -69,6 +69,12 @@ class Simulation(unittest.TestCase):
                      'allows a repeat', 'several users', 'redelivery is refused', 'response: reused', 'empty store'):
             self.assertIn(part, summary)
 
+    def test_jobs_that_name_their_task_keep_the_properties(self):
+        summary = self.assert_passes('--workers', '--count', 150)
+        for part in ('job: finishes', 'is killed', 'fault: crash', 'follows another task', 'credential-changed',
+                     'response: replayed', 'supplies a response'):
+            self.assertIn(part, summary)
+
     def test_named_and_unnamed_writes_keep_the_properties(self):
         summary = self.assert_passes('--named', '--count', 200)
         for part in ('response: reused', 'a new token gets the first result', 'business-key-taken', 'outcome-unknown',

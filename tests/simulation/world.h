@@ -324,6 +324,7 @@ void remote_end(struct client *client);
 void run_hand_over(struct client *client, const char *host, struct socket *socket);
 void run_describe_task(const struct client *client, struct attach_hello *hello);
 /* Unless it is attached. */
+const char *run_task_headers(const struct client *client); /* empty, except for a WORKER */
 void run_attach(struct client *client);
 void run_end(struct client *client);
 

@@ -290,6 +290,9 @@ void job_check_reply(const struct job_run *run, const struct client *thread,
 		note_refused_user(run, write);
 	if (effect && effect->is_of_earlier_task) {
 		violate(right_result, STR("that is the result of another task"));
+	} else if (effect && thread->kind == &http_client && !thread->deleting &&
+		   (effect->write->account != write->account || effect->token != thread->token)) {
+		violate(right_result, STR("that is the result of another account"));
 	} else if (effect && effect->write->account != write->account) {
 		check_other_user(thread, reply);
 	} else if (reply->is_success && (!effect || effect->write != write)) {

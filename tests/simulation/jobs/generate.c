@@ -233,6 +233,53 @@ void job_generate(uint64_t seed, struct script *out)
 	}
 }
 
+static bool is_named_in_worker(const struct endpoint *route)
+{
+	return !route->method || (route->kind == GUARDED && route->is_named) ||
+	       route == route_named(STR("entries"));
+}
+
+/* The same jobs, with named writes only. Half of those that use HTTP go to the listener. */
+void job_generate_worker(uint64_t seed, struct script *out)
+{
+	struct line *job = out->lines;
+
+	do {
+		job_generate((uint64_t)random_below(&seed, INT32_MAX), out);
+		job->option[WORKER] = 1;
+		if (job->kind == &run_client && random_below(&seed, 2)) {
+			job->kind = &http_client;
+			job->option[SAME_TOKEN] |= random_below(&seed, 3) > 0;
+			job->option[UNATTENDED] |= !job->option[SAME_TOKEN];
+		}
+		for (struct line *line = job; line->level; line++) {
+			job->option[UNATTENDED] |= job->kind == &http_client && line->option[USER];
+			if (line->route && !is_named_in_worker(line->route))
+				line->route =
+					route_named(line->route->kind >= GUARDED ? STR("issues")
+										 : STR("entries"));
+		}
+	} while (!job_is_supported(out));
+}
+
+/* On the listener each token is an account, and only the first can finish the job. */
+static bool is_supported_worker(const struct line *job)
+{
+	const int *has = job->option;
+	bool needs_one_token = job->kind == &http_client && !has[UNATTENDED];
+
+	for (const struct line *line = job; line->level; line++) {
+		if (line->route && (!is_named_in_worker(line->route) || line->option[IN_VAIN] ||
+				    (line->option[ADDED] && line->route->method) ||
+				    (line->option[USER] && needs_one_token)))
+			return false;
+	}
+	if (job->kind == &http_client && has[AFTER_OTHER_ACCOUNT])
+		return false;
+	return has[TASK] && has[EXACT] && !has[FRESH_RUNNERS] && job->kind != &mcp_client &&
+	       (has[SAME_TOKEN] || !needs_one_token);
+}
+
 static bool are_identical(const struct line *a, const struct line *b)
 {
 	return a->route == b->route && a->option[ITEM] == b->option[ITEM] &&
@@ -329,6 +376,8 @@ bool job_is_supported(const struct script *script)
 	const int *has = job->option;
 
 	if (!has[JOB] || (has[QUEUE] ? !has[SAME_TOKEN] : !has[TASK]))
+		return false;
+	if (has[WORKER] ? !is_supported_worker(job) : job->kind == &http_client)
 		return false;
 	if ((has[QUEUE] || has[FRESH_RUNNERS]) &&
 	    (has[UNATTENDED] || has[DAYS_LATER] || job_follows_other(has)))

@@ -33,6 +33,7 @@ static inline bool job_follows_other(const int *has)
 /* generate.c */
 
 void job_generate(uint64_t seed, struct script *out);
+void job_generate_worker(uint64_t seed, struct script *out);
 /* Whether the manual promises that such a job finishes with each effect exactly once. */
 bool job_is_supported(const struct script *script);
 
