@@ -62,7 +62,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
-	bench-drill \
+	bench-drill bench-workers \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser test-workers \
@@ -296,6 +296,10 @@ bench-task: build ## measure the restart of a task of 1,000 and of 10,000 writes
 	@tools/setup test
 	$(PYTHON) bench/restart.py --binary $(BUILD)/counterfoil --directory $(BUILD)
 
+bench-workers: build ## measure 100,000 tasks of three writes beside keyed writes
+	@tools/setup bench
+	$(PYTHON) bench/request_tasks.py --binary $(BUILD)/counterfoil --directory $(BUILD)
+
 bench-drill: build ## measure what a case of drill -- COMMAND adds to the command's own time
 	@tools/setup test
 	$(PYTHON) bench/drill.py --binary $(BUILD)/counterfoil
@@ -320,16 +324,16 @@ SIMULATOR = tests/simulation/simulate
 given = $(filter-out file,$(origin $(1)))
 FIRST_SEED = $(or $(SEED),$(if $(SEEDS),1,$(shell date +%s)000))
 IS_TIMED = $(if $(SEED)$(SEEDS),$(call given,SECONDS),yes)
-simulate: ## run a SEED, many SEEDS, or SECONDS=60; takes JOBS, SCRIPT, RESTARTS, NAMED, DECLARED
+simulate: ## a SEED, SEEDS or SECONDS=60; takes JOBS, SCRIPT, RESTARTS, WORKERS, NAMED, DECLARED
 	@tools/setup build test
 	$(call build,$(BUILD),,,$(SIMULATOR))
 	$(BUILD)/$(SIMULATOR) $(strip --seed '$(FIRST_SEED)' $(SEEDS:%=--count '%') \
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
 		$(if $(call given,JOBS),--jobs '$(JOBS)') $(if $(RESTARTS),--restarts) \
-		$(if $(NAMED),--named) $(if $(DECLARED),--declared))
+		$(if $(WORKERS),--workers) $(if $(NAMED),--named) $(if $(DECLARED),--declared))
 
 # Run a simulator command for each kind of history, also after one kind has failed.
-each_kind = status=0; for kind in '' --restarts --named --declared; do \
+each_kind = status=0; for kind in '' --restarts --workers --named --declared; do \
 	echo "simulate $$kind"; $(1) $$kind || status=1; done; exit $$status
 
 FIXED_SEEDS = 8000
@@ -337,6 +341,7 @@ FIXED_SEEDS = 8000
 check-simulation: build-sanitized build-tests ## the simulator's fixed seeds; takes SAMPLE
 	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,3000,$(FIXED_SEEDS))
 	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,1000,3000) --restarts
+	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,600,3000) --workers
 	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,1000,3000) --named
 	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,3000,$(FIXED_SEEDS)) --declared
 	$(call each_kind,$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \

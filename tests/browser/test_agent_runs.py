@@ -167,6 +167,21 @@ def test_task_leads_to_its_operations_and_replays(page, gate, upstream, tmp_path
     page.wait_text('/notes')
 
 
+def test_jobs_task_lists_its_attempts(page, gate, upstream, tmp_path):
+    shell = Shell(tmp_path)
+    for attempt, paths in (('<i>first', ['/pay']), ('second', ['/pay', '/mail'])):
+        shell.under(('--data', gate.data, '--host', '127.0.0.1', '--only', 'POST /*'),
+                    ('curl', '-sSfd', 'a', '-HCounterfoil-Task: job-7', '-HCounterfoil-Attempt: ' + attempt,
+                     *(upstream.url + path for path in paths)))
+    page.use_link()
+    page.open('operations?task=job-7')
+    page.wait_text('POST /pay: replayed\nPOST /mail: created')
+    assert page.text_of('td[data-label=Attempt]') == '<i>first'
+    page.shot('job-attempts')
+    page.driver.execute_script("document.querySelector('td[data-label=Attempt] a').click()")
+    eventually(lambda: '/pay' in page.text and '/mail' not in page.text)
+
+
 @pytest.mark.slow
 def test_tool_call_is_shown_with_its_http_writes(page, gate, upstream, tmp_path):
     upstream.plan('/labels', answer(422, works=False))
