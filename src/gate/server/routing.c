@@ -89,11 +89,12 @@ static bool route_unnamed(struct worker *worker, struct exchange *exchange,
 }
 
 /* On the listener, a task's named writes get the defaults of a run. False: it is rejected. */
-static bool enter_task(const struct settings *settings, struct exchange *exchange,
+static bool enter_task(const struct worker *worker, struct exchange *exchange,
 		       const struct action *action, enum access access,
 		       struct problem_facts *out_refusal)
 {
 	static const struct keyless_options as_in_run;
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 
 	if (!exchange->job.task.len)
 		return true;
@@ -101,6 +102,8 @@ static bool enter_task(const struct settings *settings, struct exchange *exchang
 		interception_of(exchange)->counters->has_jobs = true;
 	else
 		exchange->keyless = action_may_be_named(action) ? &as_in_run : NULL;
+	if (worker->gate->tap && !settings->action_count) /* `init` is finding the writes to name */
+		return true;
 	return action_may_be_named(action) || access == ACCESS_READ ||
 	       access == ACCESS_NEEDS_BODY || reads_is_safe_method(exchange->request.method) ||
 	       task_headers_admit(settings, exchange, out_refusal);
@@ -134,7 +137,7 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	if (serve_redirected(worker, exchange, problem))
 		return;
 	if (!problem && (action || has_upstream(settings, exchange)) &&
-	    !enter_task(settings, exchange, action, access, &refusal)) {
+	    !enter_task(worker, exchange, action, access, &refusal)) {
 		status_refuse_with(worker, exchange, &refusal);
 		return;
 	}

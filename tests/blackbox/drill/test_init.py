@@ -16,6 +16,7 @@ WRITES = {
     'glob': ('''post /shops/canary/orders '{"order": {"ref": "canary"}}' ''', 'POST /shops/*/orders by /order/ref'),
     'form': ('curl -fs "$API/v1/charges/?api_key=canary" -d "meta[ref]=canary"', 'POST /v1/charges by meta[ref]'),
     'redirect': ('curl -fs $API/form -d ref=canary', 'POST /form by ref'),
+    'job': ('curl -fs $API/v1/charges -d ref=canary -HCounterfoil-Task:t -HCounterfoil-Attempt:$$', 'POST /v1/charges'),
     'mutation': ('''post /graphql '{"query": "mutation { pay(ref: \\"canary\\") { id } }"}' ''', 'op:pay by ref'),
     'rpc': ('''post /rpc '{"jsonrpc": "2.0", "id": 1, "method": "pay", "params": ["canary"]}' ''', 'op:pay by /0'),
     'aws': ('''post / '{"Body": "canary"}' -H 'X-Amz-Target: AmazonSQS.SendMessage' ''', 'op:SendMessage by Body'),

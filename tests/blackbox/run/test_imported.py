@@ -3,8 +3,10 @@ import json
 
 import pytest
 
+from harness.gate import config
 from harness.postgres import with_store
 from harness.upstream import drop
+from harness.waiting import eventually
 
 from . import test_named as named
 
@@ -75,3 +77,12 @@ def test_only_an_assumed_action_has_the_imports_exceptions(start, shell, plain, 
         name: {'route': route, 'lenient': True, setting: True} for name, route in routes.items()}))
     assert [agent.result('/search', {'n': n}) for n in (1, 2)] + [agent.result('/users/Me', {}, 'PUT')] == results
     assert summary in agent.run.end()
+
+
+def test_serve_resends_an_assumed_natural_write_after_a_lost_response(start_gate, plain):
+    """Only a run's --guard or --once overrides the assumption."""
+    gate = start_gate(config=config(plain, actions={'set': {'route': 'PUT /state', 'assume_natural': True}}))
+    plain.plan('/state', drop())
+    gate.request('PUT', '/state', token='k', json={})
+    eventually(lambda: gate.request('PUT', '/state', token='k', json={}).status == 201)
+    assert len(plain.seen()) == 2

@@ -24,7 +24,8 @@ def test_a_write_runs_once_across_sessions_and_revisions(site, server):
     for header in ('other', 'a b', ''):
         result = clients[0].call(meta={'io.counterfoil/token': 'k'}, headers={'Idempotency-Key': header})
         assert outcome(result) == 'key-malformed'
-    assert site.effects() == 2
+    in_task = clients[0].call(headers={'Counterfoil-Task': 't', 'Counterfoil-Attempt': '1'}, n=3)
+    assert outcome(in_task) == 'request-malformed' and site.effects() == 2
 
 
 @pytest.mark.parametrize('version', [MODERN, LEGACY])
