@@ -185,6 +185,8 @@ struct store_claim {
 	 * operation.token is not stored, and never stored itself. */
 	struct str former_token;
 	struct store_origin former_origin; /* likewise for operation.origin; or zero */
+	/* A digest of the request, if its probe searches by the client's key; otherwise 0. */
+	int64_t probed_request;
 	struct store_one_user one_user;
 	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
@@ -240,6 +242,7 @@ struct store_move {
 	 * operation.reference, or failed indistinguishably. Unless the move is a failure, only the
 	 * same path counts. */
 	bool checks_reference;
+	bool checks_search; /* move: STORE_REUSED as in logic/keys/probed_keys.h */
 	struct str preview; /* settle: of the request, stored if it ends unknown and has none */
 	/* move: only give `answer` or operation.reference to a completed operation that lacks it,
 	 * and open its budget. STORE_LOST if it is not such an operation. */

@@ -314,6 +314,7 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 			.retention_ms = trial->policy.retention_ms,
 			.plain_retention_ms = trial->policy.plain_retention_ms,
 			.checks_reference = trial->is_hit_ambiguous,
+			.checks_search = trial->is_hit_new,
 		};
 	trial->move.operation.job = operation->job;
 	if (trial->ask.facts.job_state.len)
@@ -365,7 +366,7 @@ static void doubt(struct trial *trial)
 {
 	const struct plan_facts facts = facts_of(trial);
 
-	trial->is_hit_ambiguous = false;
+	trial->is_hit_ambiguous = trial->is_hit_new = false;
 	if (!facts.operation->job.accepted_ms &&
 	    (plan_may_resend(&facts) || plan_may_resend_after_probe(&facts)) &&
 	    !trial->background->is_draining)
@@ -401,8 +402,8 @@ static void judge_hit(struct trial *trial)
 	const struct store_operation *operation = &trial->found.operation;
 	const struct action *action = trial->policy.action;
 	const struct response_facts *hit = &trial->ask.facts;
-	bool is_own = trial->ask.is_own ||
-		      (hit->reference.len && str_equal(hit->reference, operation->reference));
+	bool is_known = hit->reference.len && str_equal(hit->reference, operation->reference);
+	bool is_own = trial->ask.is_own || is_known;
 	bool has_failed = response_shows_failure(hit);
 
 	if (!is_own && has_failed && !operation->job.accepted_ms &&
@@ -414,8 +415,9 @@ static void judge_hit(struct trial *trial)
 		trial_postpone_in_vain(trial, "the probe found a different job");
 		return;
 	}
-	trial->is_hit_ambiguous = !is_own && (has_failed || !action->is_natural) &&
-				  !(operation->job.accepted_ms && hit->job == JOB_PENDING);
+	trial->is_hit_new = !is_known && !(operation->job.accepted_ms && hit->job == JOB_PENDING);
+	trial->is_hit_ambiguous =
+		trial->is_hit_new && !is_own && (has_failed || !action->is_natural);
 	if (action->job.is_declared)
 		trial_found_job(trial);
 	else

@@ -24,7 +24,8 @@ struct trial {
 	struct arena mem;	    /* of the find */
 	struct policy policy;
 	struct rule_inquiry poll; /* how a job poll is read */
-	bool is_hit_ambiguous;	  /* what the probe found may belong to another operation */
+	bool is_hit_new;       /* the operation is to take a result that only the probe has named */
+	bool is_hit_ambiguous; /* what the probe found may belong to another operation */
 	struct ask ask;
 	struct arena ask_mem;
 	int64_t asked_ms;	   /* Unix time: when the question began */

@@ -78,6 +78,26 @@ static int plan_marker(struct request *request, struct recovery_record *pinned)
 				      request->command.claim.marker, request->mem, pinned);
 }
 
+/* Where the credential is the account, a retry with a new one is still the same request. */
+static int64_t request_digest(const struct request *request)
+{
+	bool is_unscoped =
+		request->generation->settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL;
+	struct hasher hasher;
+
+	hasher_init(&hasher);
+	hasher_add(&hasher, is_unscoped ? &request->unscoped_fingerprint : &request->fingerprint,
+		   HASH_SIZE);
+	return hasher_end_number(&hasher);
+}
+
+/* A filled question keeps the placeholders of the values that the gateway generates. */
+static bool searches_by_client_key(const struct action *action, struct str question)
+{
+	return question.len && template_names_operation(action->probe.get) &&
+	       !template_names_operation(question);
+}
+
 static int pin_probe(struct request *request, struct recovery_record *pinned)
 {
 	const struct action *action = request->policy.action;
@@ -93,6 +113,8 @@ static int pin_probe(struct request *request, struct recovery_record *pinned)
 	if (r == 0)
 		r = inquiry_mark(&action->probe, policy_service(&request->policy), probe,
 				 request->mem, &pinned->question);
+	if (!pinned->marker.len && searches_by_client_key(action, probe))
+		request->command.claim.probed_request = request_digest(request);
 	if (policy_keeps_request(&request->policy))
 		pinned->profile = action->profile_digest;
 	if (action->probe.scan.is_declared)

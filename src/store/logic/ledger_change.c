@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "store/logic/hold.h"
+#include "store/logic/keys/probed_keys.h"
 #include "store/logic/repeat/task.h"
 #include "store/logic/rules.h"
 
@@ -182,6 +183,8 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 		return STORE_LOST; /* by a claim or a take alone: nothing is sent past its lock */
 	if (is_sent && record->state == STATE_UNKNOWN && rule->flags & RULE_LOCK)
 		r = judge_resending(ledger, command, record, rule, out_lock);
+	if (r == 0 && command->move.checks_search)
+		r = probed_keys_check(ledger, command, record);
 	if (r == 0 && command->move.checks_reference)
 		r = check_reference(ledger, command, record);
 	if (r == 0)

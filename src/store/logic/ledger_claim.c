@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "core/rules/recovery_record.h"
 #include "store/logic/keys/named_keys.h"
+#include "store/logic/keys/probed_keys.h"
 #include "store/logic/repeat/task_list.h"
 #include "store/logic/rules.h"
 
@@ -270,6 +271,8 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 		r = ledger->rows->term_insert(ledger, id_op(&record->id), command->claim.terms[i]);
 	if (r == 0 && claim_has_rule(command))
 		r = ledger_begin_rules(ledger, command, &plan);
+	if (r == 0)
+		r = probed_keys_add(ledger, command);
 	if (r == 0)
 		r = begin_attempt(ledger, command, record);
 	if (r == 0)

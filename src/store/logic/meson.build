@@ -5,6 +5,7 @@ sources += files(
   'keys/freed_keys.c',
   'keys/named_keys.c',
   'keys/old_keys.c',
+  'keys/probed_keys.c',
   'ledger.c',
   'ledger_approval.c',
   'ledger_attempt.c',

@@ -97,6 +97,8 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 		want_alias(pg, command->claim.repeat.digests->upstream);
 	want_digests(pg, command->claim.repeat.digests);
 	want_task(pg, command->claim.repeat.task);
+	if (command->claim.probed_request)
+		want_alias(pg, alias_search(operation, &(struct search_link){0}).name);
 	for (size_t i = 0; command->claim.named && i < command->claim.named->count; i++)
 		want_alias(pg, command->claim.named->keys[i]);
 	if (command->claim.named)

@@ -243,26 +243,13 @@ static bool is_searched_for(const struct sent *request, struct str message)
 						STR_ARG(request->upstream_key)));
 }
 
-/* A search is declared to identify one write, but the gateway keeps keys apart by credential. */
-static bool is_ambiguous(const struct sent *found)
-{
-	for_each_sent (each) {
-		if (declared.is_project && each->owner != found->owner &&
-		    each->action == found->action && each->key.len &&
-		    str_equal(each->key, found->key) && !has_same_content(each, found))
-			return true;
-	}
-	return false;
-}
-
 /* A bad search lags as far as it may, and then fails for a while. */
 static void search(struct socket *socket, struct str message)
 {
 	for_each_sent (each) {
 		if (!each->executed || now() < each->searchable || !is_searched_for(each, message))
 			continue;
-		if (is_ambiguous(each) ||
-		    (each->searchable && now() < each->arrived + BROKEN_SEARCH_MS * MS)) {
+		if (each->searchable && now() < each->arrived + BROKEN_SEARCH_MS * MS) {
 			upstream_send(socket, 503, "", "{\"data\":[]}");
 			return;
 		}

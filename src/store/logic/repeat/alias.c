@@ -4,6 +4,8 @@
  */
 #include "store/logic/ledger.h"
 
+#include "core/rules/recovery_record.h"
+
 int alias_read(struct ledger *ledger, struct alias alias)
 {
 	struct ledger_alias row = {0};
@@ -213,6 +215,24 @@ struct alias alias_place(int64_t op, struct store_place *record)
 	return (struct alias){operation_name(STR("server"), op),
 			      {&record->op, .delivered_ms = &record->run, .scope = &record->scope,
 			       .connection = &record->server}};
+}
+
+struct alias alias_search(const struct store_operation *operation, struct search_link *record)
+{
+	struct hasher hasher = hasher_of(STR("search"));
+
+	hasher_add_part(&hasher, recovery_record_read(operation->probe).question);
+	hasher_add_number(&hasher, (uint64_t)operation->tenant);
+	return (struct alias){
+		hasher_result(&hasher),
+		{&record->op, .scope = &record->request, .connection = &record->previous}};
+}
+
+struct alias alias_earlier_search(int64_t op, struct search_link *record)
+{
+	return (struct alias){
+		operation_name(STR("earlier search"), op),
+		{&record->op, .scope = &record->request, .connection = &record->previous}};
 }
 
 /* Tasks */

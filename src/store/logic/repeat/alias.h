@@ -112,6 +112,15 @@ struct freed_key {
 };
 struct alias alias_freed_key(int64_t op, struct freed_key *record);
 
+/* The newest operation whose probe searches for the same client's key as that of `operation`. */
+struct search_link {
+	int64_t op, request; /* its store_claim.probed_request */
+	int64_t previous;    /* the operation before it; or 0 */
+};
+struct alias alias_search(const struct store_operation *operation, struct search_link *record);
+/* The same by its operation, once there is a newer one. */
+struct alias alias_earlier_search(int64_t op, struct search_link *record);
+
 /* The lists of a task (task_list.h). The `op` of a head or cursor outlives the other entries. */
 struct task_head {
 	int64_t op, length;
