@@ -184,12 +184,14 @@ static enum limit excuse_idempotent(const struct effect *effect)
 {
 	const struct write *write = effect->write;
 	const struct client *client = write->client;
+	int64_t began = MIN(effect->requested, write->last_effect->requested);
 
+	if (write->rejected) /* a retry resumes the operation of the refused request */
+		began = MIN(began, client->step_began);
 	if (client->connection && str_contains(client->connection->input, STR("effect-")))
 		return LIMIT_DISCARDED; /* that result has crossed its cancellation */
 	/* An earlier duplicate, or an equal step that was given up, is another write too. */
-	if (has_other_write_since(write, MIN(effect->requested, write->last_effect->requested)) ||
-	    write->overlapped >= client->step_began)
+	if (has_other_write_since(write, began) || write->overlapped >= client->step_began)
 		return LIMIT_IDEMPOTENT_FOLLOWED;
 	if (traps_active_until() >= MIN(write->left - AT_ONCE_MS * MS, effect->requested) ||
 	    MAX(trap_active_until(TRAP_FAILED_COMMIT), trap_active_until(TRAP_LOCKED_COMMAND)) >
