@@ -108,7 +108,8 @@ void mcp_confirm_remember(struct mcp_call *call)
 	if (call->own || arguments.len > HELD_BYTES_MAX ||
 	    (call->envelope && call->envelope->is_signed))
 		return;
-	if (!call->is_keyless && task && task->key &&
+	/* A key that has got a result names it for good, so its confirmation needs another. */
+	if (result->outcome != OUTCOME_REPLAYED && !call->is_keyless && task && task->key &&
 	    task->key != hash_to_int(call->request->token))
 		key = span_quote(&call->editor, call->request->input.token);
 	buf_printf(&held->params, "{\"name\":%.*s,\"arguments\":%.*s,\"key\":%.*s}",
