@@ -210,6 +210,12 @@ static void inject_faults(struct sender *sender, const int *option)
 		declared.gained += (int64_t)step_ms * MS;
 	else
 		declared.lost -= (int64_t)step_ms * MS;
+	if (step_ms > JUMP_MS || declared.doubted_ms)
+		declared.doubted_ms += step_ms;
+	if (declared.doubted_ms <= JUMP_MS) { /* what remains of a jump is a small step */
+		declared.gained += declared.doubted_ms > 0 ? (int64_t)declared.doubted_ms * MS : 0;
+		declared.doubted_ms = 0;
+	}
 	history_inject_at_gateway(option);
 }
 
