@@ -60,6 +60,14 @@ def test_new_random_key_is_identical_under_exact_and_the_notice_is_last(start):
     assert 'was not run' in second[0]['content'][-1]['text'] and runs[0].effects() == 2
 
 
+def test_replay_to_a_new_key_can_be_confirmed(shell, remote):
+    for _ in range(2):
+        run = ToolRun(shell, remote, '--exact')
+        meta = {'io.counterfoil/token': new_key()}
+        result = run.client.ask('tools/call', name='create_issue', arguments={}, _meta=meta).result()
+    assert (outcome(result), outcome(run.confirm(result)), run.effects()) == ('replayed', 'created', 2)
+
+
 def test_other_uuids_make_a_different_call(start):
     for run in start('--exact'), start('--exact'):
         key = new_key()
