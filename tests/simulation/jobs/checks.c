@@ -68,6 +68,15 @@ void job_note_recovery(void)
 		world.writes[i].faults = NULL;
 }
 
+/* Markers show only the users whose writes have executed. */
+void job_note_lost_store(void)
+{
+	for (int i = 0; i < world.write_count; i++) {
+		if (!world.writes[i].effects)
+			checks.writes[i].second_user = checks.writes[i].known_user = 0;
+	}
+}
+
 static bool have_same_content(const struct write *a, const struct write *b)
 {
 	return a->route == b->route && a->item == b->item;

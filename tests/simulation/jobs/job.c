@@ -80,6 +80,7 @@ static void schedule_run(struct job_run *run)
 		count("job: starts with an empty store");
 		gateway_crash();
 		database_restore();
+		job_note_lost_store();
 		gateway_start();
 	}
 	run->busy_threads = thread_count();

@@ -62,6 +62,7 @@ void job_checks_reset(void);
 void job_note_attempt(const struct client *thread);
 /* Nothing is in flight, and no outcome is unknown. */
 void job_note_recovery(void);
+void job_note_lost_store(void);
 void job_note_kill(const struct job_run *run);
 void job_note_permit(struct write *write);
 void job_check_effect(const struct effect *effect);
