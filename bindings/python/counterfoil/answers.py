@@ -255,9 +255,8 @@ def advice_of(found: Dict[str, Any], otherwise: int = 0) -> Tuple[Optional[str],
     if not isinstance(retry, dict):
         return None, otherwise
     advice, after = retry.get('advice'), retry.get('after')
-    is_number = isinstance(after, int) and not isinstance(after, bool)
     return advice if isinstance(advice, str) else None, \
-        min(max(after, 0), AFTER_MAX_S) if is_number else otherwise
+        min(max(after, 0), AFTER_MAX_S) if isinstance(after, int) and not isinstance(after, bool) else otherwise
 
 
 def reason_of(problem: Dict[str, Any]) -> Optional[str]:

@@ -65,7 +65,7 @@ def read(data: bytes) -> Any:
 def canonical(value: Any) -> str:
     """The one text of a tree."""
     if isinstance(value, dict):
-        members = sorted(value.items(), key=lambda member: member[0].encode('utf-16-be'))
+        members = sorted(value.items(), key=lambda member: bytes(member[0].encode('utf-16-be')))
         return '{' + ','.join(f'{_quoted(name)}:{canonical(item)}' for name, item in members) + '}'
     if isinstance(value, list):
         return '[' + ','.join(map(canonical, value)) + ']'
@@ -100,7 +100,7 @@ def plain(value: Any) -> Any:
 
 
 def _quoted(text: str) -> str:
-    return '"' + re.sub(r'["\\\x00-\x1f]', lambda found: _WRITTEN.get(found[0])
+    return '"' + re.sub(r'["\\\x00-\x1f]', lambda found: _WRITTEN.get(str(found[0]))
                         or f'\\u{ord(found[0]):04x}', text) + '"'
 
 
@@ -151,8 +151,8 @@ class _Reader:
             items.append(self.value(depth + 1))
         return items
 
-    def object(self, depth: int) -> dict:
-        members: dict = {}
+    def object(self, depth: int) -> dict[str, Any]:
+        members: dict[str, Any] = {}
         while not self.closes('}', not members):
             if not self.text.startswith('"', self.skip()):
                 raise NotJson(f'no name at {self.at}')

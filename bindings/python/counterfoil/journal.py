@@ -269,7 +269,7 @@ class Store:
             raise Refused(f'the journal {self.path} was written by a newer version: upgrade this package')
 
     def _pragma(self, name: str) -> int:
-        return self._db.execute(f'PRAGMA {name}').fetchone()[0]
+        return int(self._db.execute(f'PRAGMA {name}').fetchone()[0])
 
     def _current(self, step: Step) -> Optional[Entry]:
         """That of the step; or one whose token was given by hand, and is the very token of the step."""

@@ -99,7 +99,7 @@ def _talk(connection: http.client.HTTPConnection, method: str, target: str, head
     names = {name.lower() for name, _ in headers}
     connection.putrequest(method, target, skip_host='host' in names, skip_accept_encoding=True)
     for name, value in headers:
-        connection.putheader(name, value.encode('latin-1'))
+        connection.putheader(name, value)
     if body is not None or method != 'GET':
         connection.putheader('Content-Length', str(len(body or b'')))
     connection.putheader('Connection', 'close')
@@ -223,7 +223,7 @@ class _Line:
             raise OSError('the DNS lookup timed out')
         if isinstance(found[0], Exception):
             raise OSError(str(found[0])) from found[0]
-        return found[0]
+        return list(found[0])
 
     @contextlib.contextmanager
     def deadline(self, seconds: float) -> Iterator[threading.Event]:
