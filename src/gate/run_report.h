@@ -158,6 +158,9 @@ struct report_place {
 	char method[REPORT_METHOD_SIZE], host[HOST_TEXT_SIZE], path[REPORT_PATH_SIZE];
 };
 
+/* As report_item.run: the writes are those of jobs, so no one run lists them. */
+#define REPORT_OF_JOBS "jobs"
+
 struct report_item {
 	enum report_kind kind;
 	uint64_t count;

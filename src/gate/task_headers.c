@@ -79,6 +79,13 @@ bool task_headers_read(struct exchange *exchange, struct problem_facts *out_refu
 	return true;
 }
 
+bool task_headers_remember(const struct settings *settings, const struct exchange *exchange,
+			   const struct action *action)
+{
+	return exchange->named || action_may_be_named(action) ||
+	       (!action && reads_upstream(settings, exchange->upstream)->profile.len);
+}
+
 /* A pattern applies to every host. */
 static bool has_named_writes(const struct settings *settings, const struct exchange *exchange)
 {

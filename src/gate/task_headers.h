@@ -16,7 +16,11 @@ const char *task_id_fault(struct str id);
 /* Sets exchange->job, if there is an attempt header. False: reject it with `out_refusal`. */
 bool task_headers_read(struct exchange *exchange, struct problem_facts *out_refusal);
 
-/* For a write that is not named. False: its task could protect nothing there, so reject it. */
+/* Would a job's task remember this HTTP write? A profile keeps its protection, as under --only. */
+bool task_headers_remember(const struct settings *settings, const struct exchange *exchange,
+			   const struct action *action);
+
+/* For any other write. False: its task could protect nothing there, so reject it. */
 bool task_headers_admit(const struct settings *settings, const struct exchange *exchange,
 			struct problem_facts *out_refusal);
 

@@ -29,6 +29,7 @@ struct store_task {
 	int64_t credential; /* the only digest that covers it; TASK_NO_CREDENTIAL or less: unknown
 			     */
 
+	bool is_job; /* its request names its task, whose every attempt starts from the beginning */
 	bool is_only_exact; /* in every run, so it needs no list for its route */
 
 	/* Only one credential may make this write, although each has a task of its own. */

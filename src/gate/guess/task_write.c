@@ -112,7 +112,7 @@ static bool may_be_profile_edit(const struct policy *policy, struct exchange *ex
 {
 	const struct interception *run = interception_of(exchange);
 
-	return run && run->task_run.run && !exchange->job.task.len && !policy->action &&
+	return (exchange->job.task.len || (run && run->task_run.run)) && !policy->action &&
 	       name_is_among(exchange->request.method, "POST PATCH") &&
 	       policy_upstream(policy)->profile.len && !request_kind_matches_idempotent(exchange);
 }

@@ -25,6 +25,7 @@
 #include "gate/profile_key.h"
 #include "gate/report/intercepted.h"
 #include "gate/report/keyless_report.h"
+#include "gate/task_headers.h"
 
 #include <stdio.h>
 
@@ -140,7 +141,7 @@ static void identify(struct request *request, struct exchange *exchange)
 	tenant_identify(settings, upstream, &exchange->request, caller);
 	intercepted_identify(request);
 	request_task_enter(request, exchange->job, interception_of(exchange),
-			   request->policy.is_named ||
+			   task_headers_remember(settings, exchange, request->policy.action) ||
 				   str_equal(request->input.method, STR("DELETE")));
 	if (policy_has_named_key(&request->policy))
 		named_write_identify(request);

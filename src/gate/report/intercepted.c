@@ -165,6 +165,7 @@ static void describe(struct request *request)
 		return;
 	intercepted_describe_place(request->owner, action, &own->item.place);
 	own->item.content = content_digest(request);
+	task_report_name_run(request, STR(""), &own->item);
 	own->write.run = hash_to_int(own->interception->run);
 	own->write.digest = request->input.route;
 	own->is_idempotent = request_kind_of(request) == REPEAT_IDEMPOTENT;

@@ -73,7 +73,8 @@ static void advise_key(const struct request *request, struct buf *out)
 	else
 		buf_printf(out, "a new, unique %.*s header",
 			   STR_ARG(policy->settings->tokens.header));
-	if (keyless_has_doubtful_key(request) || request->rules.has_once)
+	if (keyless_has_doubtful_key(request) || request->rules.has_once ||
+	    (request->input.job.run && request->input.repeat.task))
 		buf_printf(out, " that is not a bare UUID");
 }
 
@@ -222,6 +223,10 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 	char when[25];
 
 	buf_printf(out, "This request was not sent. It is held as a possible repeat. ");
+	if (request->input.job.run && request->policy.is_named &&
+	    (request->repeat.decision.reason == REASON_DELIVERED ||
+	     request->repeat.facts.task.obstacle == TASK_REPLAYED))
+		buf_printf(out, "If jobs repeat it on purpose, declare it repeatable. ");
 	if (request_is_decided_by_task(request)) {
 		request_task_explain(request, "write", exchange_shown_data(request->owner), out);
 		advise_task(request, id, out);

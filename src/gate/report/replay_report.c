@@ -305,7 +305,7 @@ void replay_report(const struct request *request, const struct report_place *pla
 		    (request->repeat.task.kind == TASK_OF_RUN || is_replayed_by_key(request)))
 			report_task_replay(request, item, history, position);
 		item.kind = REPORT_TASK_REPLAYED;
-		snprintf(item.run, sizeof(item.run), "%.*s", STR_ARG(request->repeat.task.run));
+		task_report_name_run(request, request->repeat.task.run, &item);
 		report->replays[REPORT_REPLAYS_MAX - 1].count += !run_report_add(report, &item);
 	}
 	if (position < history->count)

@@ -261,6 +261,20 @@ static const struct cause {
 	[DETAIL_NO_SECRET] = {"no_secret", "the secret for its upstream is not set"},
 };
 
+static bool is_of_jobs(const struct report_item *line)
+{
+	return !report_is_direct(line->kind) && strcmp(line->run, REPORT_OF_JOBS) == 0;
+}
+
+static void advise_list(const struct report_item *line, struct str run, struct buf *out)
+{
+	buf_printf(out, " `counterfoil op list");
+	if (!is_of_jobs(line))
+		buf_printf(out, " --run %.*s", STR_ARG(line->run[0] ? str_from(line->run) : run));
+	else if (line->kind == REPORT_UNKNOWN)
+		buf_printf(out, " --state unknown");
+}
+
 static const struct cause *cause_of(const struct report_item *line)
 {
 	bool is_known = line->detail > DETAIL_NOT_STARTED && line->detail < DETAILS;
@@ -294,6 +308,9 @@ void report_write_event(const struct report_item *line, struct buf *out)
 	else if (line->kind == REPORT_CONFIRMED &&
 		 strcmp(line->place.method, TOOL_CALL_METHOD) == 0)
 		buf_printf(out, " or its client confirmed");
+	else if (is_of_jobs(line))
+		buf_printf(out, "%s",
+			   line->kind == REPORT_TASK_REPLAYED ? " from other attempts" : "");
 	else if (line->run[0])
 		buf_printf(out, " from %s", line->run);
 	else if (line->kind == REPORT_TASK_REPLAYED)
@@ -523,8 +540,7 @@ static void advise(const struct report_item *line, struct str run, const char *d
 	else if (step == NEXT_REPEAT)
 		advise_permit(line, id, data, out);
 	else if ((step == NEXT_SHOW || step == NEXT_RESPONSE) && line->count > 1)
-		buf_printf(out, " `counterfoil op list --run %.*s",
-			   STR_ARG(line->run[0] ? str_from(line->run) : run));
+		advise_list(line, run, out);
 	else if (step == NEXT_SHOW || step == NEXT_RESPONSE)
 		buf_printf(out, " `counterfoil op show %s%s", id,
 			   step == NEXT_RESPONSE ? " --response" : "");
@@ -572,7 +588,7 @@ static void write_line(struct json_writer *json, const struct report_item *line,
 	json_put_text(json, "operation", str_from(id));
 	if (line->kind == REPORT_REJECTED)
 		json_pair(json, "reason", str_from(line->problem));
-	else if (line->run[0])
+	else if (line->run[0] && !is_of_jobs(line))
 		json_pair(json, report_is_direct(line->kind) ? "program" : "run",
 			  str_from(line->run));
 	if (line->kind == REPORT_NOT_SENT)

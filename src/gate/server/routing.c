@@ -2,7 +2,6 @@
 #include "gate/server/routing.h"
 
 #include "config/mcp.h"
-#include "config/named.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller_jwt.h"
 #include "gate/guess/call_trace.h"
@@ -95,17 +94,19 @@ static bool enter_task(const struct worker *worker, struct exchange *exchange,
 {
 	static const struct keyless_options as_in_run;
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
+	bool is_remembered;
 
 	if (!exchange->job.task.len)
 		return true;
+	is_remembered = task_headers_remember(settings, exchange, action);
 	if (exchange->adoption)
 		interception_of(exchange)->counters->has_jobs = true;
 	else
-		exchange->keyless = action_may_be_named(action) ? &as_in_run : NULL;
+		exchange->keyless = is_remembered ? &as_in_run : NULL;
 	if (worker->gate->tap && !settings->action_count) /* `init` is finding the writes to name */
 		return true;
-	return action_may_be_named(action) || access == ACCESS_READ ||
-	       access == ACCESS_NEEDS_BODY || reads_is_safe_method(exchange->request.method) ||
+	return is_remembered || access == ACCESS_READ || access == ACCESS_NEEDS_BODY ||
+	       reads_is_safe_method(exchange->request.method) ||
 	       task_headers_admit(settings, exchange, out_refusal);
 }
 

@@ -32,6 +32,7 @@ static struct report_item call_item(const struct mcp_call *call, enum report_kin
 {
 	struct report_item item = item_of(call->session, call->tool);
 
+	task_report_name_run(call->request, STR(""), &item);
 	item.kind = kind;
 	item.id = call->request->result.id;
 	memcpy(&item.content, call->request->fingerprint.bytes, sizeof(item.content));

@@ -1,6 +1,7 @@
 """Tasks that a request names with Counterfoil-Task and Counterfoil-Attempt, under `serve` and `run`."""
 import concurrent.futures
 import json
+import time
 import uuid
 
 import pytest
@@ -176,6 +177,43 @@ def test_task_belongs_to_the_api_keys_account_and_survives_a_crash(serve, plain)
     assert attempt('acme') + attempt('globex') == ['obj_1', 'obj_2', 'obj_3', 'obj_4'] and plain.effects() == 4
 
 
+def allow_repeat(gate, operation):
+    assert gate.operator(f'/api/operations/{operation}/repeat', 'POST', {'why': 'intended'}).status == 200
+
+
+def test_permit_is_used_by_the_write_that_was_held(serve, plain):
+    worker = serve()
+
+    def attempt(headers):
+        return [worker.send(headers), worker.send(headers)]
+
+    assert attempt(job()) == ['obj_1', 'possible-repeat'] and b'repeatable' in worker.last.body
+    allow_repeat(worker.gate, worker.last.operation)
+    assert attempt(job()) == attempt(job()) == ['obj_1', 'obj_2'] and plain.effects() == 2
+
+
+def test_permit_lets_one_other_credential_write(serve, plain):
+    worker = serve()
+    worker.send(job())
+    allow_repeat(worker.gate, worker.last.operation)
+    assert [worker.send({**job(), **token(name)}) for name in ('two', 'two', 'three', 'one')] == [
+        'obj_2', 'obj_2', 'credential-changed', 'obj_1'] and plain.effects() == 2
+
+
+def test_job_remembers_its_write_after_the_business_key_has_ended(start, plain):
+    worker = start(actions={'bill': {**ACTIONS['bill'], 'unique': {'by': ['invoice'], 'for': '1s'}}})
+    assert worker.send(job(), '/bill') == 'obj_1'
+    time.sleep(1.1)
+    assert [worker.send(job(task), '/bill') for task in 'tut'] == ['obj_1', 'obj_2', 'obj_1'] and plain.effects() == 2
+
+
+def test_profile_covers_writes_that_have_no_action(serve, plain):
+    worker = serve(None, upstreams={'default': {'url': plain.url, 'profile': 'stripe'}})
+    for key in (lambda: {}, lambda: {'Idempotency-Key': str(uuid.uuid4())}):
+        assert [worker.send({**job(task), **key()}, '/v1/charges') for task in 'aab'] == ['obj_1', 'obj_1', 'obj_2']
+    assert plain.effects() == 2
+
+
 def test_headers_weaken_no_rule(serve, plain):
     worker = serve({**ACTIONS, 'strict': {'route': 'POST /strict', 'without_token': 'refuse'}}, undeclared='deny')
     assert [worker.send(job(), '/strict'), worker.send(job(), '/other')] == ['key-missing', 'undeclared']
@@ -240,9 +278,11 @@ def test_runs_share_a_task_with_the_option_and_across_tokens(run, plain):
 @pytest.mark.skipif(ON_POSTGRES, reason='the commands use the default data directory')
 def test_run_keeps_a_jobs_unknown_write_in_its_stored_report(run, shell, plain):
     worker = run('--only', 'POST /pay', actions=None)
-    plain.plan('/pay', drop())
+    plain.plan('/pay', drop(), drop())
     worker.send(job())
+    worker.send(job('u'))
     worker.run.end()
+    assert 'op list --state unknown' in worker.run.report[0]
     ended = eventually(lambda: (each := shell.ask('op', 'runs')['runs'][0])['ended'] and each)
     assert ended['has_jobs'] and [item['kind'] for item in ended['attention']['items']] == ['unknown']
 

@@ -75,7 +75,7 @@ static bool is_refused(const struct request *request, bool is_altered)
 static bool is_http_in_run(const struct request *request)
 {
 	return request->input.intercepted ||
-	       (request->input.job.run && request->policy.is_named && !request->input.is_tool_call);
+	       (request->input.tasks[TASK_OF_RUN].run && !request->input.is_tool_call);
 }
 
 /* After a definite failure or a replacement, the unchanged retry of a named write is a new claim.

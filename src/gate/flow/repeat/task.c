@@ -34,8 +34,10 @@ struct store_task *request_task_new(struct request *request)
 {
 	struct store_task *task = arena_zalloc(request->mem, sizeof(*task));
 
-	if (task)
+	if (task) {
 		memcpy(task->runs, request->input.tasks, sizeof(task->runs));
+		task->is_job = request->input.job.run != 0;
+	}
 	request->input.repeat.task = task;
 	return task;
 }
@@ -158,6 +160,13 @@ static int64_t detail_of_hold(const struct request *request)
 	return needs_exact(request) ? DETAIL_NEEDS_EXACT : 0;
 }
 
+void task_report_name_run(const struct request *request, struct str run, struct report_item *item)
+{
+	if (request->input.job.run)
+		run = STR(REPORT_OF_JOBS);
+	snprintf(item->run, sizeof(item->run), "%.*s", STR_ARG(run));
+}
+
 void task_report(const struct request *request, const struct report_place *place,
 		 struct run_report *report)
 {
@@ -170,8 +179,7 @@ void task_report(const struct request *request, const struct report_place *place
 	if (!request->input.tasks[TASK_OF_RUN].run ||
 	    operation_id_equal(&item.id, &(struct operation_id){0}))
 		return;
-	if (is_from_other_run)
-		snprintf(item.run, sizeof(item.run), "%.*s", STR_ARG(run));
+	task_report_name_run(request, is_from_other_run ? run : STR(""), &item);
 	if (request->repeat.decision.verdict == REPEAT_HOLD) {
 		item.kind = REPORT_TASK_HELD;
 		item.detail = detail_of_hold(request);

@@ -7,8 +7,9 @@
 #include "gate/run_report.h"
 
 #define TASK_TAKEN_DETAIL                                                                          \
-	"This write was not sent, because its task has made it with another credential, and each " \
-	"credential is an account. Retry with the first one, or ask an operator for the result. "  \
+	"This write was not sent. Its task has requested it with another credential or "           \
+	"signature, which is another account, and it may or may not have executed. Retry with "    \
+	"that credential, or ask an operator: `counterfoil op list --task` shows its outcome. "    \
 	"To let future jobs use a new token, set accounts.from to key, jwt or header. "            \
 	"Different callers need different task IDs."
 
@@ -66,6 +67,9 @@ bool request_task_hold_path(struct request *request, const struct repeat_facts *
 
 /* The further creations that hold it, if any. */
 void request_task_quote(const struct request *request, struct buf *out);
+
+/* `run` made the item's operation, unless it is empty. */
+void task_report_name_run(const struct request *request, struct str run, struct report_item *item);
 
 /* Once its result is final, on the report's worker. Adds nothing unless it was held. */
 void task_report(const struct request *request, const struct report_place *place,

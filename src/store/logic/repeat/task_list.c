@@ -161,12 +161,24 @@ static int holds_route(struct ledger *ledger, struct store_operation *record, st
 	return r < 0 ? r : record->answer.is_kept;
 }
 
+/* A job's retry is no new write, even if it comes after its business key has ended. */
+static int is_left_to_key(const struct task_walk *walk, int64_t op)
+{
+	struct store_operation *unused;
+	int has_key = named_keys_decide(walk->ledger, walk->claim, op), r;
+
+	if (has_key <= 0 || !walk->task->is_job)
+		return has_key;
+	r = ledger_read_owner(walk->ledger, walk->claim, op, NULL, &unused);
+	return r < 0 ? r : r == 0;
+}
+
 /* An unsent write is listed again when it is sent. Without a key, a later entry replaces it. */
 int task_walk_counts(const struct task_walk *walk, int64_t op)
 {
 	struct store_operation *record = NULL;
 	struct arena mem;
-	int is_excluded = named_keys_decide(walk->ledger, walk->claim, op), counts = false, r;
+	int is_excluded = is_left_to_key(walk, op), counts = false, r;
 
 	if (!is_excluded && walk->claim && walk->claim->claim.rules.has_unique)
 		is_excluded = freed_keys_find(walk->ledger, op, NULL);
@@ -336,6 +348,11 @@ int task_check_exclusive(struct ledger *ledger, struct store_command *command)
 
 	if (!record || holder.value == task->exclusive.credential)
 		return r;
+	r = receipts_find_permit(ledger, command, &record->id);
+	if (r == 0)
+		command->claim.permitted = holder.op;
+	if (r <= 0)
+		return r;
 	command->record = record; /* a queued one that got 401 may be replaced */
 	r = ledger_read_status(ledger, record);
 	return r < 0 ? r : STORE_TASK_TAKEN;
@@ -349,7 +366,8 @@ static int take_exclusive(struct ledger *ledger, const struct store_command *com
 	struct proof holder;
 	int r = read_exclusive(ledger, command, &holder, &record);
 
-	if (r != 0 || (record && record->state == STATE_COMPLETED))
+	if (r != 0 || (record && record->state == STATE_COMPLETED &&
+		       holder.value == task->exclusive.credential))
 		return r;
 	holder = (struct proof){id_op(&command->record->id), .value = task->exclusive.credential};
 	return alias_write(ledger, alias_exclusive(task, &holder));

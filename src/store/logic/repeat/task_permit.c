@@ -79,6 +79,8 @@ int task_take_replay_permit(const struct task_walk *content, struct store_comman
 
 	if (command->claim.rules.has_unique && record->action.len)
 		return 0;
+	if (content->task->is_job && permit->use == PERMIT_SECOND)
+		return 0; /* the write that was held is still to come */
 	if (!is_free || permit->use < PERMIT_SECOND)
 		return permit->op || content->is_exact ? forget_holds(ledger, &record->id, permit)
 						       : 0;
