@@ -27,6 +27,7 @@ const struct endpoint routes[] = {
 	{"tokens", GUARDED, "POST", .status = 200, .has_pattern = true},
 	{"sessions", REPEATABLE, "POST"},
 	{"entries", REPEATABLE, "POST"},
+	{"bills", GUARDED, "POST"}, /* its business key ends between a job's attempts */
 	{"refunds", REPEATABLE, "POST", .target = REFUNDS},
 	{"other_path", REPEATABLE, "POST", .target = "sales/8/refunds"},
 	{"other_query", REPEATABLE, "POST", .target = REFUNDS "?reason=late"},
@@ -52,6 +53,10 @@ const char gateway_configuration[] =
 	"actions:\n"
 	"  issues.create: {route: POST /issues}\n"
 	"  entries.create: {route: POST /entries, repeatable: true}\n"
+	"  bills.create:\n"
+	"    route: POST /bills\n"
+	"    fields: {item: {type: integer, required: true}}\n"
+	"    unique: {by: [item], for: 2s}\n"
 	"  transfers.create: {route: POST /transfers, natural: true}\n"
 	"  silences.create:\n"
 	"    route: POST /silences\n"

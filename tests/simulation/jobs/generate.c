@@ -236,7 +236,7 @@ void job_generate(uint64_t seed, struct script *out)
 static bool is_named_in_worker(const struct endpoint *route)
 {
 	return !route->method || (route->kind == GUARDED && route->is_named) ||
-	       route == route_named(STR("entries"));
+	       route == route_named(STR("entries")) || route == route_named(STR("bills"));
 }
 
 /* The same jobs, with named writes only. Half of those that use HTTP go to the listener. */
@@ -256,7 +256,7 @@ void job_generate_worker(uint64_t seed, struct script *out)
 			job->option[UNATTENDED] |= job->kind == &http_client && line->option[USER];
 			if (line->route && !is_named_in_worker(line->route))
 				line->route =
-					route_named(line->route->kind >= GUARDED ? STR("issues")
+					route_named(line->route->kind >= GUARDED ? STR("bills")
 										 : STR("entries"));
 		}
 	} while (!job_is_supported(out));
@@ -269,6 +269,9 @@ static bool is_supported_worker(const struct line *job)
 	bool needs_one_token = job->kind == &http_client && !has[UNATTENDED];
 
 	for (const struct line *line = job; line->level; line++) {
+		if (line->route == route_named(STR("bills")) &&
+		    (line->option[REDO] || line->option[DELETE] || line->option[USER]))
+			return false;
 		if (line->route && (!is_named_in_worker(line->route) || line->option[IN_VAIN] ||
 				    (line->option[ADDED] && line->route->method) ||
 				    (line->option[USER] && needs_one_token)))
