@@ -146,7 +146,7 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 	claim->earlier.has_new_kept_key = content->keeps_keys && !entry->op;
 	if (r < 0)
 		return r;
-	if (entry->op && content->is_exact && task->is_key_random && !content->keeps_keys)
+	if (entry->op && task->is_key_random && !content->keeps_keys)
 		is_unused = is_key_unused(content);
 	if (is_unused) {
 		content->skipped = entry->op;
