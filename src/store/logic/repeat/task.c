@@ -188,6 +188,21 @@ static int note_replay(const struct task_walk *content, int64_t op, int64_t at_m
 			   alias_task_replay(&content->list, content->run, &replay));
 }
 
+int task_guard_recovered(struct ledger *ledger, struct store_command *command, enum task_kind of)
+{
+	const struct store_operation *record = command->record;
+	struct task_walk content;
+	int r;
+
+	if (!command->claim.repeat.task->is_guarded || command->claim.earlier.task.obstacle ||
+	    record->state != STATE_COMPLETED || !(record->was_uncertain || record->decided_by.len))
+		return 0;
+	r = task_walk_begin(&content, ledger, command, of, LIST_CONTENT);
+	if (r == 0)
+		r = task_walk_narrow(&content);
+	return r < 0 ? r : note_replay(&content, id_op(&record->id), now_of(&content));
+}
+
 /* A replay guards its run as the write itself would have. The ordinary rule does not see it. */
 static int match_replayed(struct task_walk *content, struct task_walk *route,
 			  struct store_command *command, struct store_operation **out_record)

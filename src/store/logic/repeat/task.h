@@ -26,6 +26,9 @@ int task_end(struct ledger *ledger, const struct store_command *command,
 int task_match(struct ledger *ledger, struct store_command *command,
 	       struct store_operation **out_record);
 
+/* After a claim that joined an unknown write. Its result guards the run like any other replay. */
+int task_guard_recovered(struct ledger *ledger, struct store_command *command, enum task_kind of);
+
 /* Adds what the claim's task knows of `record`, which was matched by its content or key. */
 int task_read_history(struct ledger *ledger, const struct store_command *command,
 		      struct store_operation *record, struct repeat_facts *it);

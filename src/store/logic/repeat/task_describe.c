@@ -146,6 +146,7 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 			deletion >= DELETION_POSSIBLE ? TASK_DELETED : TASK_REPLAYABLE;
 		r = deletion < 0 ? deletion : task_find_error(ledger, op, &earlier->task.obstacle);
 		r = r < 0 ? r : reserve_joined(ledger, command);
+		r = r < 0 ? r : task_guard_recovered(ledger, command, of);
 	} else {
 		/* A replay to another run leaves the operation's own receipts as they were. */
 		r = task_read_delivery(ledger, repeat->task, op, &earlier->delivered_ms);
