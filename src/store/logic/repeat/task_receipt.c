@@ -75,6 +75,9 @@ static int store_receipt(struct ledger *ledger, const struct store_receipt *rece
 		if (r == 0)
 			r = follow_receipt(&walks[kind], record, is_read || !was_read);
 	}
+	/* Before the list was split, the request may have reserved another user's result. */
+	if (r == 0 && is_read && walks[LIST_CONTENT].head.second)
+		r = release(ledger, receipt, of, LIST_CONTENT);
 	return r;
 }
 
