@@ -85,6 +85,8 @@ enum step step_repeat_start(struct request *request)
 	}
 	if (found_by)
 		repeat->task = request->command.claim.earlier.task;
+	repeat->task.has_other_credential |=
+		request->command.claim.earlier.task.has_other_credential;
 	/* The claim that resumes this credential's unsent write will not search the task again. */
 	if (request->command.claim.earlier.again == AGAIN_OTHER_CREDENTIAL)
 		repeat->again = AGAIN_OTHER_CREDENTIAL;

@@ -14,9 +14,12 @@ static const char right_result[] = "6. Each step of a job gets a result of its o
 static const char finishes[] = "7. A job finishes once its faults are resolved";
 static const char window[] = "8. Retries prolong the hold of a guarded write, and of no other";
 
+enum { LABELS_MAX = 1024 };
+
 static struct job_checks {
 	int64_t disturbed, recovered; /* the latest fault, and the latest recovery */
 	bool has_met_limit;
+	const struct write *labelled[LABELS_MAX]; /* the write of each request */
 	struct write_checks {
 		const struct effect *replaced; /* after `op repeat`; or NULL */
 		int64_t second_user;	       /* when it succeeded for two in one run; or 0 */
@@ -53,6 +56,7 @@ void job_note_attempt(const struct client *thread)
 {
 	struct write_checks *own = checks_of(thread->write);
 
+	checks.labelled[thread->label % LABELS_MAX] = thread->write;
 	own->blocked_ms = own->tried_ms;
 	own->tried_ms = wall_ms();
 	for (int i = 0; i < OPTION_COUNT; i++) {
@@ -256,6 +260,12 @@ static void check_other_user(const struct client *thread, const struct reply *re
 	bool is_known = (own->second_user && own->second_user <= thread->sent) ||
 			(own->known_user && own->known_user <= thread->sent);
 
+	/* The gateway has resent this user's request with the other's token, before it knew both.
+	 */
+	if (thread->write->route->deduplicates &&
+	    checks.labelled[reply->effect->label % LABELS_MAX] == thread->write &&
+	    (!own->second_user || reply->effect->arrived < own->second_user))
+		is_known = false;
 	if (!job_option(TASK) || job_option(NAMED_USERS) || (is_known && !checks.has_met_limit) ||
 	    !have_same_content(reply->effect->write, thread->write))
 		violate(right_result,

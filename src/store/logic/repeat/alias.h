@@ -171,6 +171,7 @@ enum proof_kind {
 	PROOF_DIGEST_KEYS, /* likewise */
 	PROOF_FREE_KEY,	   /* by operation: a run may use its idempotency key again */
 	PROOF_EXCLUSIVE,   /* by store_task.exclusive; `value` is the credential of `op` */
+	PROOF_RENEWED,	   /* by operation: its stored request was given another credential */
 };
 struct proof {
 	int64_t op, value, key;

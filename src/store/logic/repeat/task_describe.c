@@ -124,6 +124,17 @@ static int reserve_joined(struct ledger *ledger, const struct store_command *com
 		(struct task_mark){id_op(&command->record->id), ledger->now_ms, task->credential});
 }
 
+/* The gateway may have resent the write with a credential that was in fact another user's. */
+static int read_renewal(struct ledger *ledger, int64_t op, struct store_task_match *match)
+{
+	struct proof renewed = {0};
+	int r = op_has_rule(op) ? alias_read(ledger, alias_proof(PROOF_RENEWED, NULL, op, &renewed))
+				: 0;
+
+	match->has_other_credential |= renewed.op != 0;
+	return r;
+}
+
 int task_describe(struct ledger *ledger, struct store_command *command)
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
@@ -156,6 +167,8 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		else if (r == 0)
 			earlier->replayed_ms = earlier->delivered_ms;
 	}
+	if (r >= 0 && (earlier->found_by == FOUND_IN_TASK || repeat->task_use == TASK_JOINS))
+		r = read_renewal(ledger, op, &earlier->task);
 	r = r < 0 ? r : note_wait(ledger, command);
 	return r < 0 ? r : count_hold(ledger, command);
 }
