@@ -146,7 +146,7 @@ static int find_identical(struct task_walk *content, struct store_claim *claim)
 	claim->earlier.has_new_kept_key = content->keeps_keys && !entry->op;
 	if (r < 0)
 		return r;
-	if (entry->op && content->is_exact && task->is_key_random && !content->keeps_keys)
+	if (entry->op && task->is_key_random && !content->keeps_keys)
 		is_unused = is_key_unused(content);
 	if (is_unused) {
 		content->skipped = entry->op;
@@ -186,6 +186,21 @@ static int note_replay(const struct task_walk *content, int64_t op, int64_t at_m
 
 	return alias_write(content->ledger,
 			   alias_task_replay(&content->list, content->run, &replay));
+}
+
+int task_guard_recovered(struct ledger *ledger, struct store_command *command, enum task_kind of)
+{
+	const struct store_operation *record = command->record;
+	struct task_walk content;
+	int r;
+
+	if (!command->claim.repeat.task->is_guarded || command->claim.earlier.task.obstacle ||
+	    record->state != STATE_COMPLETED || !(record->was_uncertain || record->decided_by.len))
+		return 0;
+	r = task_walk_begin(&content, ledger, command, of, LIST_CONTENT);
+	if (r == 0)
+		r = task_walk_narrow(&content);
+	return r < 0 ? r : note_replay(&content, id_op(&record->id), now_of(&content));
 }
 
 /* A replay guards its run as the write itself would have. The ordinary rule does not see it. */
