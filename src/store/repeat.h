@@ -177,6 +177,7 @@ struct store_earlier {
 	int64_t age_ms;		   /* since its last change, or the restart of its window */
 	int64_t delivered_ms;	   /* Unix time of the first delivery; or 0 */
 	int64_t replayed_ms;	   /* when a task last replayed this write to its run; or 0 */
+	int64_t unread_in_job;	   /* its attempt's identical write, whose result it lacks; or 0 */
 	bool is_delivered;	   /* or a newer identical operation exists */
 	bool is_followed;	   /* by another write; not set with FOUND_BY_KEY */
 	bool is_overlapped;	   /* a write that was claimed before it ended after that claim */

@@ -40,8 +40,9 @@ static void take_operation(struct request *request)
 	request->epoch = operation->epoch;
 	request->result.expires_ms = operation->expires_ms;
 	request->result.has_operation = true;
-	/* Claims after a wait stay with this operation. */
-	if (request->input.repeat.task_use == TASK_MATCHES)
+	/* Claims after a wait stay with this operation. Its business key may end before its job. */
+	if (request->input.repeat.task_use == TASK_MATCHES &&
+	    !(request->is_reuse && request->input.job.run))
 		request->input.repeat.task_use = TASK_ONLY_ADDS;
 	if (request->input.repeat.match && !request->is_reuse) {
 		request->input.repeat.match = MATCH_KEY;

@@ -324,14 +324,20 @@ void step_repeat_guard_resume(struct request *request)
 {
 	struct store_repeat *repeat = &request->command.claim.repeat;
 	const struct store_task *task = request->input.repeat.task;
+	bool has_random_key = request->input.tasks[TASK_OF_RUN].is_exact &&
+			      !request->input.observes_repeats && task && task->is_key_random;
+	bool waits_by_key = has_random_key && !request->repeat.own.token.len &&
+			    !request->is_reuse && !request->is_maker;
 
 	repeat->resumes = repeat->match == MATCH_KEY && request->result.state == STATE_QUEUED &&
 			  request->repeat.decision.reason == REASON_NO_EFFECT;
 	/* Only the task knows whether a parallel run has made the write under its own key since. */
-	if (repeat->resumes && request->input.tasks[TASK_OF_RUN].is_exact &&
-	    !request->input.observes_repeats && task && task->is_key_random)
+	if ((repeat->resumes && has_random_key) ||
+	    (waits_by_key && request->result.state == STATE_QUEUED))
 		repeat->task_use = TASK_MATCHES;
-	if (request->repeat.own.token.len && request->result.state == STATE_RUNNING)
+	if ((request->repeat.own.token.len && request->result.state == STATE_RUNNING) ||
+	    (waits_by_key &&
+	     (request->result.state == STATE_RUNNING || request->result.state == STATE_UNKNOWN)))
 		request->command.claim.may_pick_up = false; /* the rule must first see it unsent */
 }
 

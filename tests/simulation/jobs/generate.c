@@ -333,6 +333,8 @@ static bool is_supported_route(const int *has, const struct line *step)
 {
 	const struct endpoint *route = step->route;
 
+	if (!has[WORKER] && route == route_named(STR("bills")))
+		return false;
 	/* With a credential in its response, this one is a sign-in. */
 	if (has[EXTRAS] && route == route_named(STR("sessions")))
 		return false;

@@ -79,7 +79,9 @@ static int read_facts(struct ledger *ledger, const struct store_command *command
 	it->is_past_window = is_past > 0;
 	if (is_past)
 		return failure_of(is_past);
-	if (!claim_may_retry(record) && !record_is_dormant(record))
+	/* A job finds a write with a business key only when that key has ended. */
+	if (!claim_may_retry(record) && !record_is_dormant(record) &&
+	    command->claim.earlier.unread_in_job != id_op(&record->id))
 		has_key = ledger_has_business_key(ledger, command, id_op(&record->id));
 	r = has_key < 0 ? has_key : receipts_find_permit(ledger, command, &record->id);
 	it->has_business_key = has_key > 0;

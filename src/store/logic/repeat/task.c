@@ -379,8 +379,10 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 		return r;
 	if (!entry->op)
 		return may_follow_replay ? match_replayed(content, route, command, out_record) : 0;
-	if (entry->run == content->run)
+	if (entry->run == content->run) {
+		command->claim.earlier.unread_in_job = task->is_job ? entry->op : 0;
 		return SEARCH_DECIDED; /* a repeat within one run is for the ordinary rule */
+	}
 	is_other_user = is_retry ? false : task_is_for_other_user(content);
 	if (!is_other_user)
 		return match_entry(content, route, command, out_record);
