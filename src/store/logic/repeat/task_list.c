@@ -226,6 +226,13 @@ int task_walk_on(struct task_walk *walk)
 		counts = has_result ? failure_of(has_result) : task_walk_entry_counts(walk);
 		if (counts)
 			return failure_of(counts);
+		/* The cursor must not pass a write that will count once its business key ends. */
+		if (!has_result && walk->task->is_job && walk->kind != LIST_ROUTE)
+			r = is_left_to_key(walk, walk->entry.op);
+		if (r < 0)
+			return r;
+		if (r)
+			break;
 	}
 	walk->entry.op = 0;
 	return 0;
