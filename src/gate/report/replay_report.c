@@ -241,6 +241,13 @@ static bool is_from_earlier_run(const struct request *request, bool is_in_histor
 		 request->repeat.task.has_other_credential));
 }
 
+/* A parallel run's token can replace the stored one of this run's own write. */
+static bool was_resent_with_other_credential(const struct request *request)
+{
+	return request->input.tasks[TASK_OF_RUN].run && request->command.kind == STORE_CLAIM &&
+	       request->command.claim.earlier.task.has_other_credential;
+}
+
 static void report_task_replay(const struct request *request, struct report_item item,
 			       struct task_history *history, size_t position)
 {
@@ -307,6 +314,8 @@ void replay_report(const struct request *request, const struct report_place *pla
 		item.kind = REPORT_TASK_REPLAYED;
 		task_report_name_run(request, request->repeat.task.run, &item);
 		report->replays[REPORT_REPLAYS_MAX - 1].count += !run_report_add(report, &item);
+	} else if (is_replay && was_resent_with_other_credential(request)) {
+		warn(history->report, REPORT_TASK_OTHER_CREDENTIAL, item);
 	}
 	if (position < history->count)
 		note_met(history, position);

@@ -167,7 +167,8 @@ int task_describe(struct ledger *ledger, struct store_command *command)
 		else if (r == 0)
 			earlier->replayed_ms = earlier->delivered_ms;
 	}
-	if (r >= 0 && (earlier->found_by == FOUND_IN_TASK || repeat->task_use == TASK_JOINS))
+	if (r >= 0 && (earlier->found_by == FOUND_IN_TASK || repeat->task_use == TASK_JOINS ||
+		       command->record->was_uncertain))
 		r = read_renewal(ledger, op, &earlier->task);
 	r = r < 0 ? r : note_wait(ledger, command);
 	return r < 0 ? r : count_hold(ledger, command);

@@ -252,10 +252,7 @@ int task_walk_read_last(const struct task_walk *walk, int64_t skipped, struct ta
 
 int task_walk_to_first(struct task_walk *walk)
 {
-	/* An entry that is left to its business key counts again when that ends. */
-	bool may_return = walk->task->is_job && walk->claim && walk->claim->claim.named;
-	int result = task_walk_on(walk);
-	int r = result < 0 || (may_return && result != STORE_MORE) ? result : task_walk_save(walk);
+	int result = task_walk_on(walk), r = result < 0 ? result : task_walk_save(walk);
 
 	return r < 0 ? r : result;
 }
