@@ -154,9 +154,7 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		status_refuse(worker, exchange, problem);
 	else if (exchange->named && access != ACCESS_NEEDS_BODY)
 		named_route_begin(worker, exchange, action);
-	else if (exchange->named)
-		pass_collect(worker, exchange, action, serve);
-	else if (route_unnamed(worker, exchange, action, access, serve))
+	else if (!exchange->named && route_unnamed(worker, exchange, action, access, serve))
 		return;
 	else if (access == ACCESS_NEEDS_BODY)
 		pass_collect(worker, exchange, action, serve);

@@ -214,6 +214,15 @@ def test_profile_covers_writes_that_have_no_action(serve, plain):
     assert plain.effects() == 2
 
 
+def test_write_that_follows_a_redirect_is_replayed(start, plain):
+    worker = start()
+    plain.always('/pay', answer(308, [('Location', '/pay/')], b'', works=False))
+    for _ in range(2):
+        headers = {**job(), 'Idempotency-Key': str(uuid.uuid4())}
+        assert [worker.send(headers), worker.send(headers, '/pay/')] == [308, 'obj_1']
+    assert plain.effects() == 1
+
+
 def test_headers_weaken_no_rule(serve, plain):
     worker = serve({**ACTIONS, 'strict': {'route': 'POST /strict', 'without_token': 'refuse'}}, undeclared='deny')
     assert [worker.send(job(), '/strict'), worker.send(job(), '/other')] == ['key-missing', 'undeclared']
