@@ -91,11 +91,13 @@ static int count_hold(struct ledger *ledger, const struct store_command *command
 	const struct store_earlier *earlier = &command->claim.earlier;
 	enum task_obstacle obstacle = earlier->task.obstacle;
 	int64_t op = id_op(&command->record->id);
+	bool is_doubtful = command->record->state == STATE_COMPLETED &&
+			   (earlier->is_followed || earlier->is_unsure);
+	bool holds_repeat = earlier->is_delivered ? repeat->task->is_guarded : is_doubtful;
 	int r;
 
 	if (obstacle == TASK_REPLAYED ||
-	    (earlier->found_by == FOUND_IN_SCOPE && repeat->task->is_guarded &&
-	     !command->claim.rules.has_once && earlier->is_delivered))
+	    (earlier->found_by == FOUND_IN_SCOPE && !command->claim.rules.has_once && holds_repeat))
 		return task_count_hold(ledger, repeat->task, op, PERMIT_SECOND);
 	if (earlier->found_by && !obstacle && command->record->state == STATE_UNKNOWN)
 		return task_count_hold(ledger, repeat->task, op,
