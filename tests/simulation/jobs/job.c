@@ -363,7 +363,9 @@ void job_receive(struct client *thread, const struct reply *reply)
 		return;
 	}
 	/* The next permit would be for the write that was held, and not for a replay. */
-	if (!job_option(EXACT) && str_equal(reply->problem, STR("possible-repeat")))
+	if ((!job_option(EXACT) ||
+	     (thread->write == job.redo && thread->write->route->kind == REPEATABLE)) &&
+	    str_equal(reply->problem, STR("possible-repeat")))
 		job.redo = NULL;
 	if (str_equal(reply->problem, STR("possible-repeat")))
 		job.holder = reply->operation;

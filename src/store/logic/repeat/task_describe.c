@@ -93,7 +93,8 @@ static int count_hold(struct ledger *ledger, const struct store_command *command
 	int64_t op = id_op(&command->record->id);
 	bool is_doubtful = command->record->state == STATE_COMPLETED &&
 			   (earlier->is_followed || earlier->is_unsure);
-	bool holds_repeat = earlier->is_delivered ? repeat->task->is_guarded : is_doubtful;
+	bool holds_repeat = repeat->task->is_guarded ? earlier->is_delivered
+						     : !earlier->is_delivered && is_doubtful;
 	int r;
 
 	if (obstacle == TASK_REPLAYED ||
