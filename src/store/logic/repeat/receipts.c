@@ -163,6 +163,12 @@ static bool reclaim(const struct store_command *command, struct request_alias *a
 	return true;
 }
 
+static bool may_hold_retry(const struct store_operation *record, int64_t now_ms)
+{
+	return !claim_may_retry(record) &&
+	       (operation_is_open(record->state) || now_ms - record->updated_ms < RECLAIM_MS);
+}
+
 static int update(struct ledger *ledger, const struct store_command *command,
 		  const struct store_digest *digest)
 {
@@ -172,11 +178,11 @@ static int update(struct ledger *ledger, const struct store_command *command,
 	int64_t sent = id_op(&command->receipt.sent);
 	bool reclaims = digest->is_stored && ledger->now_ms - command->receipt.at_ms < RECLAIM_MS;
 
-	/* A late receipt of a write without effect must not hide the retry that has run since. */
+	/* A late receipt must not hide the retry that has run since. */
 	if (r == 0 && reclaims && command->receipt.kind == STORE_RECEIPT_MISSED && sent &&
 	    alias.op > sent) {
 		r = ledger->rows->operation_get(ledger, sent, NULL, &record);
-		reclaims = r != 0 || !claim_may_retry(&record);
+		reclaims = r != 0 || may_hold_retry(&record, ledger->now_ms);
 		r = failure_of(r);
 	}
 	if (r < 0 || !alias.op ||
