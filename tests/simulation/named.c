@@ -147,7 +147,8 @@ void named_receive(struct client *client, const struct reply *reply)
 		violate(wrong_result, text_of("that is no result of %s", client->write->name));
 	else if (reply->is_success)
 		client_finish_step(client, reply->effect);
-	else if (client->tries < TRIES)
+	else if (client->tries <
+		 (world.clock_set_back ? TRIES * 3 / 2 : TRIES)) /* settle is late */
 		client_retry(client, client->tries > 1 ? RETRY_MS * MS : 0);
 	else
 		give_up(client);
