@@ -94,11 +94,27 @@ static bool retries_named_failure(const struct request *request)
 }
 
 /* A request that has waited for this operation gets its result. */
-static bool may_take_key(const struct request *request)
+static bool is_first_look(const struct request *request)
 {
 	return !request->is_reuse && !request->result.has_operation &&
 	       operation_id_equal(&request->replaces, &(struct operation_id){0}) &&
-	       !request->input.repeat.match && !request->command.claim.earlier.found_by;
+	       !request->command.claim.earlier.found_by;
+}
+
+static bool may_take_key(const struct request *request)
+{
+	return is_first_look(request) && !request->input.repeat.match;
+}
+
+/* Another wording has replaced the unsent call, so their business key decides its retry. */
+static bool retries_replaced_call(const struct request *request)
+{
+	const struct store_operation *operation = &request->command.operation;
+
+	return request->input.is_tool_call && request->input.repeat.match == MATCH_KEY &&
+	       request->named && request->named->is_attached && is_first_look(request) &&
+	       operation->state == STATE_CANCELLED && !operation->is_dispatched &&
+	       str_equal(operation->decided_by, STR("gate"));
 }
 
 bool client_key_is_reusable(const struct request *request)
@@ -121,7 +137,7 @@ bool client_key_starts_anew(const struct request *request)
 	bool is_altered = !hash_equal(&operation->fingerprint, &request->fingerprint);
 
 	if (!may_take_key(request))
-		return false;
+		return !is_altered && retries_replaced_call(request);
 	if (recovery.key_source != RECOVERY_KEY_CLIENTS)
 		return retries_named_failure(request);
 	if (!str_equal(recovery.key, client_key_of(request)) ||
