@@ -342,6 +342,10 @@ void job_fail_attempt(struct client *thread)
 	}
 	job_check_failure(thread);
 	if (job_option(RETRIES) && thread->tries == 1) {
+		/* The store may hold this retry even if a crash keeps that from its client. */
+		if (thread->write == job.redo && job.redo->route->kind == REPEATABLE &&
+		    job.redo->effects && world.crashed)
+			job.redo = NULL;
 		send_after(thread, RETRY_MS * MS);
 		return;
 	}
