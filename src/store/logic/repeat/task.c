@@ -334,7 +334,7 @@ static int reserve(struct task_walk *content, struct store_command *command,
 	return alias_write(content->ledger, alias_task_key(&content->list, key, &content->entry));
 }
 
-/* The walk's entry is another run's identical write. SEARCH_DECIDED or STORE_MORE. */
+/* The walk's entry is an identical write to replay. SEARCH_DECIDED or STORE_MORE. */
 static int match_entry(struct task_walk *content, struct task_walk *route,
 		       struct store_command *command, struct store_operation **out_record)
 {
@@ -347,7 +347,6 @@ static int match_entry(struct task_walk *content, struct task_walk *route,
 	int r = set_match(content, command, entry->op, is_held ? TASK_OTHER_KEY : TASK_REPLAYABLE,
 			  out_record);
 
-	require(entry->run != content->run);
 	if (r == EARLIER_DELETED) { /* a later entry may have created the item again */
 		r = task_replace(content->ledger, entry->op, false);
 		return r < 0 ? r : STORE_MORE;
@@ -365,6 +364,41 @@ static int match_entry(struct task_walk *content, struct task_walk *route,
 	return r < 0 ? r : SEARCH_DECIDED;
 }
 
+/* Has the entry's write completed, and a parallel run made the next identical one since? */
+static int is_displaced(const struct task_walk *content)
+{
+	const struct store_repeat *repeat = &content->claim->claim.repeat;
+	struct store_operation record = {0};
+	struct task_entry last;
+	int r;
+
+	if (!content->is_exact || content->task->key || content->entry.key || !repeat->digests)
+		return false;
+	r = task_walk_read_last(content, 0, &last);
+	if (r < 0 || last.op <= content->entry.op || last.run == content->run ||
+	    task_is_other_credential(content, content->entry.credential) ||
+	    task_is_other_credential(content, last.credential))
+		return r;
+	r = content->ledger->rows->operation_get(content->ledger, content->entry.op, NULL, &record);
+	return r < 0 ? r : record.state == STATE_COMPLETED;
+}
+
+/* A repeat within one run is for the ordinary rule, but that sees only the newest write. */
+static int match_own_entry(struct task_walk *content, struct task_walk *route,
+			   struct store_command *command, struct store_operation **out_record)
+{
+	struct store_earlier *earlier = &command->claim.earlier;
+	int r = is_displaced(content);
+
+	earlier->unread_in_job = content->task->is_job ? content->entry.op : 0;
+	if (r <= 0)
+		return r < 0 ? r : SEARCH_DECIDED;
+	r = match_entry(content, route, command, out_record);
+	if (*out_record && !command->claim.repeat.has_paused)
+		earlier->is_awaited = true; /* its receipt may be on the way */
+	return r;
+}
+
 /* SEARCH_DECIDED; STORE_MORE; or 0 if the task has no identical write for the claim. */
 static int match_identical(struct task_walk *content, struct task_walk *route,
 			   struct store_command *command, struct store_operation **out_record)
@@ -379,10 +413,8 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 		return r;
 	if (!entry->op)
 		return may_follow_replay ? match_replayed(content, route, command, out_record) : 0;
-	if (entry->run == content->run) {
-		command->claim.earlier.unread_in_job = task->is_job ? entry->op : 0;
-		return SEARCH_DECIDED; /* a repeat within one run is for the ordinary rule */
-	}
+	if (entry->run == content->run)
+		return match_own_entry(content, route, command, out_record);
 	is_other_user = is_retry ? false : task_is_for_other_user(content);
 	if (!is_other_user)
 		return match_entry(content, route, command, out_record);
