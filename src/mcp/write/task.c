@@ -46,6 +46,12 @@ int mcp_task_before_claim(struct request *request)
 	struct store_task *task;
 	struct hash unkeyed;
 
+	/* It resumes an unsent call, but a parallel run may have sent its own meanwhile. */
+	if (request->input.repeat.task && request->input.tasks[TASK_OF_RUN].is_exact &&
+	    request->result.state == STATE_QUEUED && !request->input.observes_repeats &&
+	    request->repeat.decision.verdict == REPEAT_JOIN &&
+	    request->repeat.decision.reason == REASON_NO_EFFECT)
+		request->command.claim.repeat.task_use = TASK_MATCHES;
 	if (!request->input.tasks[TASK_OF_RUN].run || request->input.repeat.task ||
 	    (call->own && !request->policy.is_named) ||
 	    (request->input.repeat_kind != REPEAT_GUARDED && !call->kind.may_create) ||
