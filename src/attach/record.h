@@ -29,7 +29,7 @@ struct run_record {
 	struct buf report, replays; /* JSON; or empty */
 	int64_t started_ms, ended_ms;
 	int64_t write_count, replay_count; /* its owner may set them before the end */
-	bool has_jobs;			   /* likewise; see run_counters */
+	bool has_jobs;			   /* likewise; see struct interception */
 	bool has_document;
 };
 

@@ -22,8 +22,8 @@ struct run_counters {
 	atomic_ullong unapproved;	/* of the answered ones: they await approval */
 	atomic_ullong stopped;		/* of the failed ones: held or blocked retries */
 	atomic_ullong observed;		/* ran, but would have been replayed or stopped */
-	atomic_bool has_jobs; /* whose writes are stored under their attempts, not the run */
 };
+_Static_assert(sizeof(struct run_counters) == 64, "other releases share it in struct run_shared");
 
 /* Where a client asked to go. */
 struct destination {
@@ -51,6 +51,7 @@ struct interception {
 	const struct keyless_options *keyless;
 	const struct request_patterns *patterns;
 	struct run_counters *counters;
+	bool *has_jobs; /* whose writes are stored under their attempts, not the run */
 	struct run_report *report;
 	struct task_history *history;
 	struct run_coverage *coverage;

@@ -72,6 +72,7 @@ struct run_shared {
 
 	struct run_coverage coverage; /* protocol 4; the gateway writes it */
 	atomic_bool is_reading_task;  /* likewise; a write that came now could not be compared */
+	bool has_jobs;		      /* likewise; see struct interception */
 };
 
 #define RUN_SHARED_SIZE_1 (offsetof(struct run_shared, counters.observed) + sizeof(atomic_ullong))

@@ -35,7 +35,8 @@ static int64_t route_digest(const struct request *request, struct str server)
 
 	hasher_add_part(&hasher, interception_of(exchange)->keyless->host);
 	hasher_add_part(&hasher, server);
-	hasher_add_part(&hasher, exchange->job.task);
+	if (exchange->job.task.len) /* earlier releases have stored this digest without it */
+		hasher_add_part(&hasher, exchange->job.task);
 	hasher_add_part(&hasher, exchange->request.method);
 	hasher_add_part(&hasher, str_of(target.at, str_find(target, '?')));
 	return hasher_end_number(&hasher);

@@ -100,7 +100,7 @@ static bool enter_task(const struct worker *worker, struct exchange *exchange,
 		return true;
 	is_remembered = task_headers_remember(settings, exchange, action);
 	if (exchange->adoption)
-		interception_of(exchange)->counters->has_jobs = true;
+		*interception_of(exchange)->has_jobs = true;
 	else
 		exchange->keyless = is_remembered ? &as_in_run : NULL;
 	if (worker->gate->tap && !settings->action_count) /* `init` is finding the writes to name */

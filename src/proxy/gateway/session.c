@@ -71,7 +71,7 @@ static void save_report(struct run_session *session)
 	run_report_json(&session->shared->report, session->facts.id, session->has_ended, &json,
 			&replays);
 	if (session->record)
-		session->record->has_jobs = session->shared->counters.has_jobs;
+		session->record->has_jobs = session->shared->has_jobs;
 	if (session->record && !json.is_spoiled && !replays.is_spoiled)
 		run_record_report(session->record, buf_str(&json), buf_str(&replays));
 	buf_fini(&replays);
@@ -444,6 +444,7 @@ struct run_connection *run_connection_new(struct run_session *session,
 		.keyless = &connection->keyless,
 		.patterns = &session->patterns,
 		.counters = &session->shared->counters,
+		.has_jobs = &session->shared->has_jobs,
 		.report = &session->shared->report,
 		.history = &session->history,
 		.coverage = &session->shared->coverage,
