@@ -48,6 +48,15 @@ static inline bool upstream_has_hosts(const struct settings_upstream *upstream)
 /* Whether its `hosts` include this name and port. */
 bool upstream_lists_host(const struct settings_upstream *upstream, const struct host *host);
 
+/* Whether the proxy listener intercepts this name and port, and whether it tunnels them. */
+bool settings_intercepts(const struct settings *settings, const struct host *host);
+bool settings_tunnels(const struct settings *settings, const struct host *host);
+bool tunnel_entry_covers(const struct host *entry, const struct host *host);
+
+#define HOST_ADVICE                                                                                \
+	"write a name or an IP address with an optional port, such as api.example.com or "         \
+	"10.0.0.7:8443, without a scheme or wildcard"
+
 struct reading;
 
 /* While loading: reports invalid entries, and hosts that lead to two upstreams. */

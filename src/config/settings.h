@@ -274,6 +274,11 @@ struct settings {
 	struct settings_tls admin_tls; /* of the admin listener */
 	bool insecure;		       /* the admin listener may leave this machine without TLS */
 
+	struct {
+		struct settings_address listen; /* empty text: there is no proxy listener */
+		struct text_list tunnel;	/* hosts that it relays without decrypting */
+	} proxy;
+
 	struct settings_upstream *upstreams; /* [0] is "default" */
 	size_t upstream_count;	   /* HTTP ones; an entry for each of mcp.servers follows them */
 	bool has_default_upstream; /* false only in a gateway for MCP alone */
@@ -436,6 +441,11 @@ struct settings {
 
 	struct arena mem; /* every string and array above */
 };
+
+static inline bool settings_has_proxy(const struct settings *settings)
+{
+	return settings->proxy.listen.text.len > 0;
+}
 
 /* An upstream that `counterfoil run --profile` adds. */
 struct settings_run_upstream {

@@ -55,6 +55,7 @@ struct caller {
 	struct str agent;      /* who, inside the account; or empty */
 	struct str credential; /* id of what was shown: two requests with one id are one caller's;
 				  never the secret itself. Empty: none has an id */
+	struct str task;       /* the only one that its API key may name or read; or empty */
 	enum caller_role role;
 	bool has_all_accounts; /* it may look at, and decide about, every account */
 	struct str *actions;   /* patterns of the actions it may call: "tickets.*"; */

@@ -69,7 +69,7 @@ static bool is_any(const struct settings_address *address)
 }
 
 /* Would binding both fail? [::] takes IPv4 along. */
-static bool addresses_collide(const struct settings_address *a, const struct settings_address *b)
+bool addresses_collide(const struct settings_address *a, const struct settings_address *b)
 {
 	if (a->port != b->port || a->port == 0)
 		return false;
@@ -231,13 +231,13 @@ static void check_default_upstream(struct reading *reading)
 			   "no action, including reads with undeclared: deny)");
 }
 
-static bool is_this_gate(const struct settings *settings, const struct settings_url *url)
+bool url_is_listener(const struct settings_url *url, const struct settings_address *listener)
 {
-	bool is_local = str_equal(url->host, STR("localhost")) && settings->listen.is_loopback;
+	bool is_local = str_equal(url->host, STR("localhost")) && listener->is_loopback;
 
-	if (url->port == 0 || settings->listen.port != url->port)
+	if (url->port == 0 || listener->port != url->port)
 		return false;
-	return is_local || str_equal(url->host, settings->listen.host);
+	return is_local || str_equal(url->host, listener->host);
 }
 
 static void check_loops(struct reading *reading)
@@ -250,7 +250,7 @@ static void check_loops(struct reading *reading)
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
 
-		if (!is_this_gate(settings, &upstream->url))
+		if (!url_is_listener(&upstream->url, &settings->listen))
 			continue;
 		snprintf(path, sizeof(path), "upstreams.%s.url", upstream->name.at);
 		report_add(reading->report, find_place(reading, path),
@@ -327,6 +327,7 @@ int check_settings(struct reading *reading)
 	check_default_upstream(reading);
 	check_loops(reading);
 	check_hosts(reading);
+	check_proxy(reading);
 	check_statuses(reading, node_at(reading->root, "statuses"), &reading->settings->statuses);
 	check_outbox(reading);
 	check_master_key(reading);

@@ -6,9 +6,9 @@
 
 bool section_is_local(struct str name)
 {
-	static const char *const names[] = {"listen",	   "admin",	 "data", "store",
-					    "store_lease", "threads",	 "tls",	 "admin_tls",
-					    "insecure",	   "master_key", "log",	 "limits"};
+	static const char *const names[] = {
+		"listen",    "admin",	 "data",       "store", "store_lease", "threads", "tls",
+		"admin_tls", "insecure", "master_key", "log",	"limits",      "proxy"};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (str_equal(name, str_from(names[i])))
@@ -52,5 +52,7 @@ void check_store(struct reading *reading)
 			   "a PostgreSQL store needs a master_key that all gateways share");
 	hasher_init(&hasher);
 	hash_shared(&hasher, reading->root, true);
+	if (settings_has_proxy(settings)) /* it changes rules, unlike its address */
+		hasher_add_part(&hasher, STR("proxy"));
 	hasher_end(&hasher, &settings->shared_digest);
 }

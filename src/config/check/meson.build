@@ -13,6 +13,7 @@ sources += files(
   'check_marker.c',
   'check_notify.c',
   'check_part.c',
+  'check_proxy.c',
   'check_result.c',
   'check_rule.c',
   'check_store.c',

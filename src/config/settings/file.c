@@ -266,7 +266,7 @@ static int fill(struct reading *reading)
 	settings->accounts.is_project = settings->accounts.from == SETTINGS_ACCOUNTS_PROJECT;
 	if (settings->accounts.is_project)
 		settings->accounts.from = SETTINGS_ACCOUNTS_CREDENTIAL;
-	settings->named.has_keys |= settings->accounts.is_project;
+	settings->named.has_keys |= settings->accounts.is_project || settings_has_proxy(settings);
 	if (r == 0)
 		r = upstreams_inherit(reading);
 	if (r == 0)

@@ -95,6 +95,37 @@ bool upstream_lists_host(const struct settings_upstream *upstream, const struct 
 	return false;
 }
 
+bool settings_intercepts(const struct settings *settings, const struct host *host)
+{
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *upstream = &settings->upstreams[i];
+		const struct host own = host_of_url(&upstream->url);
+
+		if (upstream->hosts.count ? upstream_lists_host(upstream, host)
+					  : upstream_has_hosts(upstream) && host_equal(&own, host))
+			return true;
+	}
+	return false;
+}
+
+bool tunnel_entry_covers(const struct host *entry, const struct host *host)
+{
+	return strcmp(entry->name, host->name) == 0 &&
+	       (entry->port ? entry->port == host->port : host->port == 443 || host->port == 80);
+}
+
+bool settings_tunnels(const struct settings *settings, const struct host *host)
+{
+	struct host entry;
+
+	for (size_t i = 0; i < settings->proxy.tunnel.count; i++) {
+		if (host_read(settings->proxy.tunnel.texts[i], &entry) &&
+		    tunnel_entry_covers(&entry, host))
+			return true;
+	}
+	return false;
+}
+
 /* An upstream before `index` that lists one of these hosts; NULL if there is none. */
 static const char *listed_earlier(const struct settings *settings, size_t index,
 				  const struct host *hosts, size_t count)
@@ -118,9 +149,7 @@ static void check_entry(struct reading *reading, size_t index, size_t entry, str
 
 	quote(shown, upstream->hosts.texts[entry]);
 	if (!count)
-		report_add(reading->report, place,
-			   "write a name or an IP address with an optional port, such as "
-			   "api.example.com or 10.0.0.7:8443, without a scheme or wildcard",
+		report_add(reading->report, place, HOST_ADVICE,
 			   "hosts lists `%s`, which is not a host", shown);
 	else if (other)
 		report_add(reading->report, place, "list it once, or give each entry its own port",

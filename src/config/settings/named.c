@@ -164,5 +164,6 @@ bool settings_names_action(const struct settings *settings, const struct action 
 	if (!action_may_be_named(action) || action->is_inherited)
 		return false;
 	return action->unique.count ? settings->named.has_keys
-				    : settings->undeclared == SETTINGS_UNDECLARED_RECORD;
+				    : settings->undeclared == SETTINGS_UNDECLARED_RECORD ||
+					      settings_has_proxy(settings);
 }

@@ -105,6 +105,20 @@ static const struct setting listener_rows[] = {
 	 .example = "[127.0.0.1, 10.0.0.0/8, \"fd00::/8\"]",
 	 .help = "IP addresses and CIDR ranges whose X-Forwarded-* headers are forwarded. For "
 		 "other clients the gateway replaces these headers."},
+	{.name = "proxy.listen",
+	 .kind = KIND_ADDRESS,
+	 .at = IN(proxy.listen),
+	 .example = "127.0.0.1:8082",
+	 .needs_restart = true,
+	 .help = "Address of the proxy listener, which intercepts the upstreams' hosts for agents "
+		 "on other machines. It is plain HTTP, and needs accounts.from: key. Setting it "
+		 "makes every action a named write."},
+	{.name = "proxy.tunnel",
+	 .kind = KIND_STRINGS,
+	 .at = IN(proxy.tunnel),
+	 .example = "[models.example.com]",
+	 .help = "Other hosts that agents may reach through the proxy listener, which neither "
+		 "decrypts nor protects them. A name without a port covers 443 and 80."},
 };
 
 static const struct setting general_rows[] = {

@@ -441,6 +441,10 @@ int check_audit(struct reading *reading);
 /* `notify`; also selects its events. The second reads its secret file: 0 or FAIL_MEMORY. */
 void check_notify(struct reading *reading);
 int check_notify_secrets(struct reading *reading);
+/* `proxy`. */
+void check_proxy(struct reading *reading);
+bool addresses_collide(const struct settings_address *a, const struct settings_address *b);
+bool url_is_listener(const struct settings_url *url, const struct settings_address *listener);
 /* `store`; also selects the engine and computes shared_digest. */
 void check_store(struct reading *reading);
 /* Local sections may differ between the gateways of one store. The hash leaves them out. */

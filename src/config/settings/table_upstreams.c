@@ -30,10 +30,9 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_STRINGS,
 	 .at = IN_UPSTREAM(hosts),
 	 .example = "[api.example.com]",
-	 .help = "Hosts that `counterfoil run` intercepts and sends to this upstream's url. A name "
-		 "without a port covers 443, 80 and the port of url. With a profile, the default "
-		 "is "
-		 "the host of url."},
+	 .help = "Hosts that `counterfoil run` and the proxy listener intercept and send to this "
+		 "upstream's url. A name without a port covers 443, 80 and the port of url. With a "
+		 "profile, the default is the host of url."},
 	{.name = UPSTREAM_PREFIX "timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(timeout_ms),

@@ -1,0 +1,100 @@
+/* The `proxy` section: agents must not get around the rules, or to the gateway's other listeners.
+ */
+#include "config/hosts.h"
+#include "config/settings/table.h"
+#include "config/settings/values.h"
+
+static void check_listener(struct reading *reading)
+{
+	const struct settings *settings = reading->settings;
+	const struct settings_address *own = &settings->proxy.listen;
+	struct place place = check_place(reading, "proxy.listen");
+	bool has_hosts = false;
+
+	for (size_t i = 0; i < settings->upstream_count; i++)
+		has_hosts |= upstream_has_hosts(&settings->upstreams[i]);
+	if (!has_hosts)
+		report_add(reading->report, place,
+			   "list the names that agents use, such as `hosts: [api.example.com]`",
+			   "proxy.listen is set, but no upstream has hosts");
+	if (settings->accounts.from != SETTINGS_ACCOUNTS_KEY)
+		report_add(
+			reading->report, place, "set `accounts: {from: key}`",
+			"the proxy's password is an API key, but accounts do not come from keys");
+	if (addresses_collide(own, &settings->listen) || addresses_collide(own, &settings->admin))
+		report_add(reading->report, place,
+			   "use a different address or port for each listener",
+			   "proxy.listen %s collides with another listener", own->text.at);
+}
+
+static void check_upstream_use(struct reading *reading, const struct settings_upstream *upstream)
+{
+	const struct settings *settings = reading->settings;
+	struct place place = check_place(reading, "proxy.listen");
+
+	if (url_is_listener(&upstream->url, &settings->admin) ||
+	    url_is_listener(&upstream->url, &settings->proxy.listen))
+		report_add(reading->report, place, "use the address of the API behind the gateway",
+			   "the upstream %s points to one of the gateway's own listeners",
+			   upstream->name.at);
+	if (upstream_has_hosts(upstream) && upstream->credential.secret.len &&
+	    settings->undeclared != SETTINGS_UNDECLARED_DENY)
+		reading_warn(reading, place, "set `undeclared: deny`",
+			     "agents can send any write with the stored credential of the upstream "
+			     "%s, such as one that creates another token",
+			     upstream->name.at);
+}
+
+/* NULL if a tunnel to this host would bypass no upstream's rules. */
+static const char *bypassed_upstream(const struct settings *settings, const struct host *entry)
+{
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *upstream = &settings->upstreams[i];
+		struct host hosts[UPSTREAM_HOSTS_PER_ENTRY] = {host_of_url(&upstream->url)};
+
+		for (size_t at = 0, count = 1; count;
+		     count = upstream_hosts_at(upstream, at++, hosts)) {
+			while (count--) {
+				if (tunnel_entry_covers(entry, &hosts[count]))
+					return upstream->name.at;
+			}
+		}
+	}
+	return NULL;
+}
+
+static void check_tunnel(struct reading *reading, struct str text)
+{
+	const struct settings *settings = reading->settings;
+	struct place place = check_place(reading, "proxy.tunnel");
+	char shown[QUOTE_SIZE];
+	struct host host;
+
+	quote(shown, text);
+	if (!host_read(text, &host))
+		report_add(reading->report, place, HOST_ADVICE,
+			   "proxy.tunnel lists `%s`, which is not a host", shown);
+	else if (bypassed_upstream(settings, &host))
+		report_add(
+			reading->report, place, "remove it, or list it in that upstream's hosts",
+			"proxy.tunnel lists `%s`, which would bypass the rules of the upstream %s",
+			shown, bypassed_upstream(settings, &host));
+}
+
+void check_proxy(struct reading *reading)
+{
+	const struct settings *settings = reading->settings;
+
+	if (!settings_has_proxy(settings)) {
+		if (settings->proxy.tunnel.count && !check_gives(reading, "proxy.listen"))
+			report_add(reading->report, check_place(reading, "proxy.tunnel"),
+				   "set proxy.listen, such as 127.0.0.1:8082",
+				   "proxy.tunnel has no effect without a proxy listener");
+		return;
+	}
+	check_listener(reading);
+	for (size_t i = 0; i < settings->upstream_count; i++)
+		check_upstream_use(reading, &settings->upstreams[i]);
+	for (size_t i = 0; i < settings->proxy.tunnel.count; i++)
+		check_tunnel(reading, settings->proxy.tunnel.texts[i]);
+}
