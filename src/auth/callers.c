@@ -141,7 +141,7 @@ static bool copy_record(struct arena *mem, const struct key_record *record, stru
 	return copy_text(mem, &out->id) && copy_text(mem, &out->account) &&
 	       copy_text(mem, &out->agent) && copy_text(mem, &out->label) &&
 	       copy_text(mem, &out->created_by) && copy_text(mem, &out->revoked_by) &&
-	       copy_text(mem, &out->revoked_why) &&
+	       copy_text(mem, &out->revoked_why) && copy_text(mem, &out->task) &&
 	       copy_actions(mem, &out->actions, out->action_count);
 }
 
@@ -151,13 +151,14 @@ static bool copy_caller(struct arena *mem, const struct key_record *record, stru
 		.account = record->account,
 		.agent = record->agent,
 		.credential = record->id,
+		.task = record->task,
 		.role = record->role,
 		.has_all_accounts = record->has_all_accounts,
 		.actions = record->actions,
 		.action_count = record->action_count,
 	};
 	return copy_text(mem, &out->account) && copy_text(mem, &out->agent) &&
-	       copy_text(mem, &out->credential) &&
+	       copy_text(mem, &out->credential) && copy_text(mem, &out->task) &&
 	       copy_actions(mem, &out->actions, out->action_count);
 }
 

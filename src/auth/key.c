@@ -83,18 +83,34 @@ static void write_number(struct json_writer *json, const char *name, int64_t num
 	json_integer(json, number);
 }
 
+/*
+ * Release 0.5.0 ignores `task`, and drops it when it rewrites a record. So the digest of a task's
+ * key is stored inverted, and matches no key there. This converts in both directions.
+ */
+static struct hash converted_digest(const struct key_record *record)
+{
+	struct hash digest = record->digest;
+
+	for (size_t i = 0; record->task.len && i < HASH_SIZE; i++)
+		digest.bytes[i] ^= 0xff;
+	return digest;
+}
+
 void key_record_write(const struct key_record *record, struct buf *out)
 {
+	const struct hash stored = converted_digest(record);
 	char digest[2 * HASH_SIZE];
 	struct json_writer json;
 
-	hex_write(record->digest.bytes, HASH_SIZE, digest);
+	hex_write(stored.bytes, HASH_SIZE, digest);
 	json_writer_init(&json, out);
 	json_open_object(&json);
 	json_pair(&json, "digest", str_of(digest, sizeof(digest)));
 	json_pair(&json, "account", record->account);
 	json_pair(&json, "agent", record->agent);
 	json_pair(&json, "label", record->label);
+	if (record->task.len)
+		json_pair(&json, "task", record->task);
 	json_pair(&json, "role", str_from(role_name(record->role)));
 	json_name(&json, "all_accounts");
 	json_boolean(&json, record->has_all_accounts);
@@ -175,6 +191,7 @@ static bool read_members(const struct json_value *object, struct key_record *rec
 	       read_text(object, "agent", &record->agent) &&
 	       read_text(object, "label", &record->label) && read_text(object, "role", &role) &&
 	       role_from(role, &record->role) &&
+	       (!json_member(object, STR("task")) || read_text(object, "task", &record->task)) &&
 	       read_flag(object, "all_accounts", &record->has_all_accounts) &&
 	       (record->account.len || record->has_all_accounts) &&
 	       read_number(object, "created_ms", &record->created_ms) &&
@@ -188,7 +205,7 @@ static bool read_members(const struct json_value *object, struct key_record *rec
 int key_record_read(struct str id, struct str text, struct arena *mem,
 		    struct key_record *out_record)
 {
-	struct key_record record = {.id = id};
+	struct key_record record = {.id = id, .task = STR("")};
 	struct json_value *object;
 	struct json_error error;
 	int r = json_read(text, &json_limits_default, mem, &object, &error);
@@ -199,6 +216,7 @@ int key_record_read(struct str id, struct str text, struct arena *mem,
 		r = read_actions(object, mem, &record);
 	if (r != 0)
 		return r;
+	record.digest = converted_digest(&record);
 	*out_record = record;
 	return 0;
 }

@@ -31,6 +31,7 @@ struct key_record {
 	struct str account; /* never empty, but for one of all accounts */
 	struct str agent;
 	struct str label; /* what its maker calls it; or empty */
+	struct str task;  /* the only one that an agent may name or read; or empty */
 	enum caller_role role;
 	bool has_all_accounts;
 	struct str *actions; /* patterns; none: all */

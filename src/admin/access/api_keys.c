@@ -63,6 +63,7 @@ static void tell_key(struct json_writer *json, const struct key_record *record, 
 	json_put_text(json, "account", record->account);
 	json_put_text(json, "agent", record->agent);
 	json_put_text(json, "role", str_from(role_name(record->role)));
+	json_put_text(json, "task", record->task);
 	json_put_text(json, "label", record->label);
 	json_name(json, "all_accounts");
 	json_boolean(json, record->has_all_accounts);

@@ -4,6 +4,7 @@
 #include "config/settings/values.h"
 #include "core/command/timestamp.h"
 #include "gate/caller/account.h"
+#include "gate/task_headers.h"
 
 #include <stdio.h>
 #include <time.h>
@@ -87,6 +88,24 @@ static const char *read_actions(const struct json_value *body, struct arena *mem
 	return NULL;
 }
 
+static const char *read_task(const struct json_value *body, struct arena *mem,
+			     struct key_record *record)
+{
+	const char *fault;
+
+	if (!read_text(body, "task", &record->task))
+		return "\"task\" must be a string.";
+	if (!json_member(body, STR("task")))
+		return NULL;
+	if (record->role != ROLE_AGENT)
+		return "\"task\" is allowed only for the agent role.";
+	fault = task_id_fault(record->task);
+	if (!fault)
+		return NULL;
+	fault = arena_printf(mem, "\"task\" %s. Give the job's ID, such as issue-49.", fault).at;
+	return fault ? fault : no_memory;
+}
+
 /* "2027-01-31T00:00:00Z" as Unix time. False: it is no instant. */
 static bool read_instant(struct str text, struct arena *mem, int64_t *out_ms)
 {
@@ -157,6 +176,8 @@ const char *key_wish_read(const struct json_value *body, const struct caller *ma
 		wrong = read_role(body, &record);
 	if (!wrong)
 		wrong = read_actions(body, mem, &record);
+	if (!wrong)
+		wrong = read_task(body, mem, &record);
 	if (!wrong)
 		wrong = read_expiry(body, now_ms, mem, &record);
 	if (!wrong) {

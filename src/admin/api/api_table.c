@@ -28,10 +28,11 @@ static const struct api_member answer[] = {
 	{"fingerprint", true}, {"question", true}, {"why", true}, {0}};
 static const struct api_member erase[] = {{"epoch", false}, {"prune", false}, {"why", true}, {0}};
 static const struct api_member secret[] = {{"value", true}, {0}};
-static const struct api_member key[] = {
-	{"account", true},  {"agent", true},	     {"role", true},
-	{"label", true},    {"expires_in", true},    {"expires_at", true},
-	{"actions", false}, {"all_accounts", false}, {0}};
+static const struct api_member key[] = {{"account", true},    {"agent", true},
+					{"role", true},	      {"label", true},
+					{"expires_in", true}, {"expires_at", true},
+					{"actions", false},   {"all_accounts", false},
+					{"task", true},	      {0}};
 
 static const struct api_endpoint endpoints[] = {
 	{

@@ -14,7 +14,7 @@
 enum {
 	TARGET_MAX = 256,
 	BODY_MAX = 64 * 1024,
-	COLUMNS = 8,
+	COLUMNS = 9,
 };
 
 /* -- create ------------------------------------------------------------------------ */
@@ -24,6 +24,7 @@ enum {
 	CREATE_AGENT,
 	CREATE_ROLE,
 	CREATE_ACTIONS,
+	CREATE_TASK,
 	CREATE_EXPIRES,
 	CREATE_ALL_ACCOUNTS,
 	CREATE_LABEL,
@@ -36,6 +37,9 @@ static const struct command_option create_options[] = {
 	{"--actions", "NAMES",
 	 "comma-separated actions that an agent may call;\n"
 	 "tickets.* matches by prefix"},
+	{"--task", "ID",
+	 "the only task that an agent may name or read;\n"
+	 "the key is deleted after it expires or is revoked"},
 	{"--expires", "DURATION", "lifetime, such as 12h or 30d (default: no expiry)"},
 	{"--all-accounts", NULL, "grant access to every account (not for agents)"},
 	{"--label", "TEXT", "free-text description"},
@@ -72,6 +76,7 @@ static void write_wish(const struct command_call *call, struct buf *body)
 	write_text(&json, "account", call->options[CREATE_ACCOUNT]);
 	write_text(&json, "agent", call->options[CREATE_AGENT]);
 	write_text(&json, "role", call->options[CREATE_ROLE]);
+	write_text(&json, "task", call->options[CREATE_TASK]);
 	write_text(&json, "label", call->options[CREATE_LABEL]);
 	write_text(&json, "expires_in", call->options[CREATE_EXPIRES]);
 	write_actions(&json, call->options[CREATE_ACTIONS]);
@@ -112,7 +117,7 @@ static const struct command command_create = {
 	.usage = "[--account ACCOUNT] [--agent NAME] [--role ROLE]\n"
 		 "           [--actions NAMES] [--expires DURATION] [--all-accounts] [--label "
 		 "TEXT]\n"
-		 "           [--json]",
+		 "           [--task ID] [--json]",
 	.text = "Agent keys authenticate on the data listener (accounts.from: key). Keys of the "
 		"same\n"
 		"account share idempotency keys and operations; accounts are isolated. Other "
@@ -148,6 +153,7 @@ static void add_row(const struct json_value *key, struct arena *mem, struct tabl
 		op_member_text(key, "role", mem),
 		or_dash(op_member_text(key, "expires_at", mem)),
 		or_dash(op_member_text(key, "last_used_at", mem)),
+		or_dash(op_member_text(key, "task", mem)),
 		or_dash(op_member_text(key, "label", mem)),
 	};
 
@@ -157,8 +163,8 @@ static void add_row(const struct json_value *key, struct arena *mem, struct tabl
 static void print_list(const struct command_call *call, struct admin_client *client)
 {
 	static const struct table_column columns[COLUMNS] = {
-		{"KEY", 20},  {"STATE", 8},    {"ACCOUNT", 24},	  {"AGENT", 24},
-		{"ROLE", 10}, {"EXPIRES", 24}, {"LAST USED", 24}, {"LABEL", 40}};
+		{"KEY", 20},	 {"STATE", 8},	    {"ACCOUNT", 24}, {"AGENT", 24}, {"ROLE", 10},
+		{"EXPIRES", 24}, {"LAST USED", 24}, {"TASK", 40},    {"LABEL", 40}};
 
 	admin_print_table(client, "keys", columns, COLUMNS, add_row,
 			  "no API keys; create one with counterfoil key create");

@@ -34,7 +34,7 @@ bool mcp_caller_copy(const struct caller *caller, struct arena *mem, struct call
 			return false;
 	}
 	return copy_text(&out->account, mem) && copy_text(&out->agent, mem) &&
-	       copy_text(&out->credential, mem);
+	       copy_text(&out->credential, mem) && copy_text(&out->task, mem);
 }
 
 static struct hash digest_of(const struct worker *worker, const struct settings_mcp_server *server)
