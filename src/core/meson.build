@@ -29,6 +29,7 @@ sources += files(
   'token.c',
   'token_shape.c')
 
+subdir('redact')
 subdir('command')
 subdir('fingerprint')
 subdir('rules')
