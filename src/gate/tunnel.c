@@ -49,6 +49,10 @@ const char *tunnel_refusal(const struct settings *settings,
 			   const struct settings_upstream *upstream, const struct caller *caller,
 			   struct str path)
 {
+	if (upstream->credential.secret.len && settings_has_proxy(settings))
+		return "With proxy.listen, the stored credential is masked in responses, which the "
+		       "gateway cannot do in a WebSocket. Use an upstream without a stored "
+		       "credential.";
 	for (size_t i = 0; i < upstream->websockets.count; i++) {
 		if (route_matches(&upstream->websockets.routes[i].route, path, NULL))
 			return NULL;

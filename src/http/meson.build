@@ -11,6 +11,7 @@ sources += files(
   'head_rules.c',
   'head_write.c',
   'inflater.c',
+  'range.c',
   'response_reader.c',
   'sse.c',
   'stream.c',

@@ -57,6 +57,8 @@ static void end_call(struct call *call, enum sending sending, const char *reason
 	loop_task_cancel(&call->resume);
 	call_drop_transfer(call);
 	fair_leave(&client->slots, &call->slot);
+	if (call->filter)
+		call->filter->end(call);
 	call->events->done(call, sending);
 	launch_waiting(client);
 	if (client->is_released)
@@ -116,6 +118,8 @@ static const char *why_ended(const struct call *call, enum call_result result)
 		return "the gateway's database lease expired before the request was sent";
 	case CALL_NO_MEMORY:
 		return "out of memory";
+	case CALL_FILTER_FAILED:
+		return call->filter->failure;
 	}
 	unreachable("every result has a text");
 }

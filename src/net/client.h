@@ -100,6 +100,7 @@ struct call {
 	 * direction. The events may change `timeout_ms` for that.
 	 */
 	struct str upgrade;
+	struct call_filter *filter; /* see net/call_filter.h; borrowed until done; or NULL */
 
 	/* for the caller to read */
 	struct http_answer answer; /* its head; once it is over, also its trailers */

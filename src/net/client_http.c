@@ -201,7 +201,8 @@ static enum call_result send_some(struct call *call)
 
 /* Receiving. */
 
-static void begin_response(struct call *call)
+/* False: the filter rejected it. */
+static bool begin_response(struct call *call)
 {
 	struct call_transfer *transfer = &call->transfer;
 
@@ -209,7 +210,38 @@ static void begin_response(struct call *call)
 		transfer->to_stream = -1;
 	else if (call->is_stored && transfer->reader.stage == RESPONSE_UNTIL_CLOSE)
 		cut_check_start(&transfer->cut_check, buf_str(&call->answer.fields));
+	if (call->filter) {
+		call->filter->head(call);
+		if (call->filter->failure)
+			return false;
+	}
 	call->events->head(call);
+	return true;
+}
+
+/* Pass on all that the filter can produce, unless the call is paused first. */
+static enum call_result deliver_filtered(struct call *call)
+{
+	struct call_filter *filter = call->filter;
+
+	while (call->connection && !call->is_paused_in) {
+		size_t len;
+
+		if (!filter->ready)
+			filter->body(call, call->transfer.reader.stage == RESPONSE_COMPLETE);
+		if (filter->failure)
+			return CALL_FILTER_FAILED;
+		len = filter->ready < CALL_PIECE_MAX ? filter->ready : CALL_PIECE_MAX;
+		if (!len)
+			break;
+		if (call->events->data(call, str_of(filter->out.at, len))) {
+			buf_consume(&filter->out, len);
+			filter->ready -= len;
+		} else {
+			call->is_paused_in = true;
+		}
+	}
+	return CALL_OK;
 }
 
 /* Pass on what `input` holds, and leave the rest in it. */
@@ -230,11 +262,13 @@ static enum call_result deliver(struct call *call, struct str *input)
 			return response_head_is_too_large(reader, &call->answer)
 				       ? CALL_HEAD_TOO_LARGE
 				       : CALL_INVALID;
-		if (step == RESPONSE_STEP_HEAD)
-			begin_response(call);
+		if (step == RESPONSE_STEP_HEAD && !begin_response(call))
+			return CALL_FILTER_FAILED;
 		if (step != RESPONSE_STEP_DATA)
 			continue;
-		if (call->events->data(call, data)) {
+		if (call->filter && buf_append_str(&call->filter->in, data) != 0)
+			return CALL_NO_MEMORY;
+		if (call->filter || call->events->data(call, data)) {
 			cut_check_add(&call->transfer.cut_check, data);
 		} else {
 			call->is_paused_in = true;
@@ -328,16 +362,19 @@ static bool is_over(const struct call *call)
 
 	if (is_tunnel(call))
 		return is_received;
-	return is_received && (is_sent(&call->transfer) || is_rejected(call));
+	return is_received && !call->is_paused_in &&
+	       (is_sent(&call->transfer) || is_rejected(call));
 }
 
 static void advance(struct call *call, bool is_readable)
 {
 	struct call_transfer *transfer = &call->transfer;
-	enum call_result result = deliver_buffered(call);
+	enum call_result result = call->filter ? deliver_filtered(call) : deliver_buffered(call);
 
 	if (result == CALL_OK && is_readable && can_receive(call))
 		result = receive(call);
+	if (result == CALL_OK && call->filter)
+		result = deliver_filtered(call);
 	if (result == CALL_OK && call->connection)
 		result = send_some(call);
 	if (!call->connection) /* an event cancelled the call */

@@ -10,6 +10,7 @@
 
 #include "net/client.h"
 
+#include "net/call_filter.h"
 #include "net/client_channel.h"
 
 enum {
@@ -65,6 +66,7 @@ enum call_result {
 	CALL_BODY_FAILED, /* the streamed request body broke off */
 	CALL_NOT_PERMITTED,
 	CALL_NO_MEMORY,
+	CALL_FILTER_FAILED,
 };
 
 void pool_init(struct client *client);

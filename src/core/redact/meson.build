@@ -1,2 +1,3 @@
 sources += files(
+  'redactor.c',
   'secret_match.c')

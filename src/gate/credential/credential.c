@@ -10,6 +10,8 @@
 #include "base/err.h"
 #include "core/secret.h"
 #include "core/text.h"
+#include "gate/credential/confinement.h"
+#include "gate/credential/echo.h"
 #include "http/http.h"
 
 #include <stdio.h>
@@ -34,6 +36,7 @@ int credentials_init(struct credential *credentials, const struct settings *sett
 
 		credential->upstream = upstream;
 		credential->secrets = secrets;
+		credential->is_guarded = has_credential(upstream) && settings_has_proxy(settings);
 		snprintf(credential->unset, sizeof(credential->unset),
 			 "the gateway has no credential for this upstream; set it with: "
 			 "counterfoil secret set %.*s",
@@ -130,6 +133,8 @@ static void write_line(const struct settings_credential *credential, struct str 
 /* All of it at once, so that no copy stays behind where the buffer grew out of its room. */
 static void add_line(struct credential_use *use, struct str value)
 {
+	if (use->credential->is_guarded && !echo_start(use, value))
+		use->call->is_spoiled = true;
 	(void)buf_reserve(use->headers, 2 * value.len + 256);
 	write_line(&use->credential->upstream->credential, value, use->headers);
 	use->call->headers = buf_str(use->headers);
@@ -214,6 +219,8 @@ static void add_token(struct credential_use *use, struct generation *generation,
 void credential_start(struct credential_use *use, struct generation *generation, size_t index,
 		      struct call *call, struct buf *headers)
 {
+	const char *refusal = NULL;
+
 	*use = (struct credential_use){
 		.credential = &generation->hold->credentials[index],
 		.log = generation->home->loop->log,
@@ -222,7 +229,11 @@ void credential_start(struct credential_use *use, struct generation *generation,
 	};
 	call->headers = buf_str(headers);
 	call->is_spoiled |= headers->is_spoiled;
-	if (use->credential->grant)
+	if (use->credential->is_guarded)
+		refusal = confinement_refusal(use->credential->upstream, call);
+	if (refusal)
+		spoil(use, refusal);
+	else if (use->credential->grant)
 		add_token(use, generation, index);
 	else if (has_credential(use->credential->upstream))
 		add_secret(use);
@@ -251,6 +262,8 @@ bool credential_end(struct credential_use *use)
 
 	if (!use->credential)
 		return false;
+	if (use->call->filter)
+		echo_end(use->call);
 	if (use->wait)
 		grant_leave(use->wait);
 	use->wait = NULL;

@@ -21,7 +21,8 @@ enum { CREDENTIAL_WHY_MAX = 256 };
 struct credential {
 	const struct settings_upstream *upstream;
 	struct secrets *secrets;
-	struct grant *grant;		/* NULL: the secret itself is sent, or there is none */
+	bool is_guarded;     /* agents must not obtain it: see echo.h and confinement.h */
+	struct grant *grant; /* NULL: the secret itself is sent, or there is none */
 	char unset[CREDENTIAL_WHY_MAX]; /* what is said while the secret is not set */
 };
 

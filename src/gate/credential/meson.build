@@ -1,4 +1,6 @@
 sources += files(
+  'confinement.c',
   'credential.c',
+  'echo.c',
   'grant.c',
   'secrets.c')

@@ -1,7 +1,6 @@
 /* Hides the gateway's secrets in what an upstream or a child sends back. */
 #include "core/redact/secret_match.h"
-#include "core/secret.h"
-#include "core/text.h"
+#include "gate/credential/echo.h"
 #include "mcp/session/session.h"
 #include "json/scan.h"
 
@@ -53,35 +52,13 @@ static void mask(struct masking *masking, struct str secret)
 
 static void mask_credential(struct masking *masking, const struct credential *credential)
 {
-	const struct settings_credential *settings = &credential->upstream->credential;
-	struct buf secret, encoded;
-	uint64_t version;
+	struct redactor known = {0};
 
-	buf_init(&secret, SECRET_VALUE_MAX);
-	buf_init(&encoded, (size_t)2 * SECRET_VALUE_MAX);
-	secrets_read(credential->secrets, settings->secret, &secret, &version);
-	mask(masking, buf_str(&secret));
-	if (settings->as == SETTINGS_AS_BASIC && secret.len) {
-		size_t colon = str_find(buf_str(&secret), ':');
-		struct str password = str_from_index(buf_str(&secret), colon + 1);
-
-		text_append_base64(&encoded, buf_str(&secret));
-		mask(masking, buf_str(&encoded));
-		mask(masking, password.len < SECRET_MIN ? str_of(secret.at, colon) : password);
-	}
-	if (credential->grant) {
-		struct token *tokens[GRANT_RECENT];
-
-		grant_recent(credential->grant, tokens);
-		for (size_t i = 0; i < GRANT_RECENT; i++) {
-			if (tokens[i])
-				mask(masking, str_of(tokens[i]->text, tokens[i]->len));
-			token_drop(tokens[i]);
-		}
-	}
-	masking->editor->has_failed |= secret.is_spoiled || encoded.is_spoiled;
-	buf_fini_wiped(&secret);
-	buf_fini_wiped(&encoded);
+	echo_add_secrets(&known, credential);
+	for (size_t i = 0; i < known.count; i++)
+		mask(masking, buf_str(&known.secrets[i]));
+	masking->editor->has_failed |= known.has_failed;
+	redactor_fini(&known);
 }
 
 struct str mcp_mask_child(struct editor *editor, const struct mcp_session *session, struct str text,
