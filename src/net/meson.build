@@ -17,4 +17,5 @@ sources += files(
   'listener.c',
   'loop.c',
   'receipt.c',
-  'tls.c')
+  'tls.c',
+  'x509.c')
