@@ -16,6 +16,8 @@ enum {
 	SECRET_VALUE_MAX = 16 * 1024, /* bytes */
 };
 
+#define SECRET_PROXY_CA "proxy-ca" /* holds the CA of the proxy listener */
+
 /* 1 to 64 letters, digits, '.', '-' or '_', the first a letter or a digit. */
 bool secret_name_is_fine(struct str name);
 

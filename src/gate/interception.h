@@ -1,4 +1,7 @@
-/* Requests that `counterfoil run` intercepted: whose they are, and where their host leads. */
+/*
+ * Requests that `counterfoil run` or the proxy listener intercepted: whose they are, and where
+ * their host leads.
+ */
 #ifndef GATE_INTERCEPTION_H
 #define GATE_INTERCEPTION_H
 
@@ -10,6 +13,10 @@
 #include "gate/run_report.h"
 
 #include <stdatomic.h>
+
+/* `counterfoil run --gateway` sends these beside Proxy-Authorization. */
+#define RUN_TASK_HEADER	  "Counterfoil-Run-Task"
+#define RUN_CLIENT_HEADER "Counterfoil-Run-Client"
 
 struct call_traces;
 struct recent_writes;
@@ -36,14 +43,17 @@ struct destination {
 struct interception {
 	struct adoption adoption;
 	struct destination destination;
-	const char *addresses; /* that the client resolved the host to; or empty */
-	bool uses_name;	       /* the gateway does not connect to them */
-	struct project *project;
+	const char *addresses;	 /* that the client resolved the host to; or empty */
+	bool uses_name;		 /* the gateway does not connect to them */
+	struct project *project; /* NULL: the settings are the worker's */
+	struct worker *worker;
+	bool skips_mcp; /* its worker may not be the one that has the MCP sessions */
 	bool is_tunnel; /* otherwise the connection may name another host next, and so must close */
 	const char *data; /* the canonical data directory */
 	struct str run, client;
 	struct str task; /* the ID from --task; or empty */
 	struct task_run task_run;
+	struct task_attempt job;  /* of a remote client's requests without task headers */
 	struct task_scans *scans; /* NULL unless its task has a secret */
 	struct str key;		  /* the run's API key; or empty */
 	struct str account;	  /* of that key, or of the local user */
@@ -60,7 +70,7 @@ struct interception {
 	struct call_traces *traces;
 	bool has_request; /* until then it counts in report->connecting */
 	void (*on_first_request)(const struct interception *interception);
-	/* Asks the store, in the background, whether a lost write has been resolved. */
+	/* Asks the store, in the background, whether a lost write has been resolved; or NULL. */
 	void (*check_lost)(const struct interception *interception, const struct operation_id *id);
 };
 
@@ -88,6 +98,11 @@ static inline struct generation *exchange_generation(const struct worker *worker
 {
 	return project_generation(worker,
 				  exchange->adoption ? interception_of(exchange)->project : NULL);
+}
+
+static inline struct generation *interception_generation(const struct interception *interception)
+{
+	return project_generation(interception->worker, interception->project);
 }
 
 static inline void interception_write_host(const struct interception *interception,
@@ -133,6 +148,9 @@ const struct settings_upstream *destination_upstream(const struct settings *sett
 /* Whether the client asked for the host in the upstream's URL. Otherwise it used an alias. */
 bool destination_is_url(const struct destination *destination,
 			const struct settings_upstream *upstream);
+
+/* Whether a declared MCP server is there. */
+bool destination_has_mcp(const struct settings *settings, const struct destination *destination);
 
 static inline bool upstream_lends_credential(const struct settings_upstream *upstream)
 {

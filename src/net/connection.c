@@ -104,8 +104,9 @@ static void begin(struct connection *connection, bool has_socket, struct tls_con
 		return;
 	}
 	enter_idle(connection);
-	connection_set_deadline(connection, connection->server->limits.head_timeout_ms);
-	if (connection->adoption) /* a run's own client may be slow to start */
+	if (!connection->adoption)
+		connection_set_deadline(connection, connection->server->limits.head_timeout_ms);
+	if (adoption_is_local(connection->adoption)) /* a run's own client may be slow to start */
 		connection->deadline_ms = 0;
 	connection_start_reading(connection);
 }
@@ -136,6 +137,8 @@ void server_adopt(struct server *server, int fd, struct tls_context *tls, struct
 		return;
 	}
 	connection->adoption = adoption_hold(adoption);
+	if (adoption)
+		adoption->connection = connection;
 	begin(connection, has_socket, tls);
 }
 
@@ -152,6 +155,8 @@ static void end_connection(struct connection *connection, bool with_reset)
 		connection->adoption->tls_ending =
 			tls_ending_of(connection->tls,
 				      connection->was_reset || connection_left_to_take(connection));
+	if (connection->adoption)
+		connection->adoption->connection = NULL;
 	connection->phase = PHASE_CLOSED;
 	connection->exchange = NULL;
 	connection->server->counters.open--;

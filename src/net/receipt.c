@@ -95,7 +95,8 @@ void receipt_note_sent(struct exchange *exchange)
 		return;
 	exchange->watch = NULL;
 	receipt = assess_sent(exchange);
-	watch->is_pending = receipt == RECEIPT_READ && connection && !connection->adoption &&
+	watch->is_pending = receipt == RECEIPT_READ && connection &&
+			    !adoption_is_local(connection->adoption) &&
 			    !is_acknowledged(connection);
 	watch->on_sent(watch, watch->is_pending ? RECEIPT_PENDING : receipt);
 	if (receipt != RECEIPT_READ || !connection) {

@@ -19,7 +19,7 @@ enum receipt {
 	RECEIPT_RESET,	/* it arrived, then came a reset: some peers always close that way */
 	RECEIPT_CLOSED, /* the client closed its side first, but may still be reading */
 	RECEIPT_MISSED,
-	RECEIPT_PENDING, /* only for on_sent, and never in a run, whose clients are local */
+	RECEIPT_PENDING, /* only for on_sent, and never for the local clients of a run */
 };
 
 /* Set exchange->watch before answering. The callbacks must not use the exchange. */

@@ -36,6 +36,7 @@ struct receipt_watch;
 struct server;
 struct tls_context;
 struct unmarking;
+struct x509_pair;
 
 /* How a client ended a TLS connection. */
 enum tls_ending {
@@ -49,8 +50,20 @@ enum tls_ending {
 struct adoption {
 	unsigned holders; /* the connection and each of its exchanges count */
 	void (*release)(struct adoption *adoption);
-	enum tls_ending tls_ending; /* once the connection is closed */
+	enum tls_ending tls_ending;    /* once the connection is closed */
+	struct connection *connection; /* NULL unless it is open */
+	bool is_remote; /* from the proxy listener: its client is neither local nor trusted */
 };
+
+static inline bool adoption_is_local(const struct adoption *adoption)
+{
+	return adoption && !adoption->is_remote;
+}
+
+static inline bool adoption_is_remote(const struct adoption *adoption)
+{
+	return adoption && adoption->is_remote;
+}
 
 static inline struct adoption *adoption_hold(struct adoption *adoption)
 {
@@ -313,6 +326,9 @@ int tls_context_new(const char *certificate_file, const char *key_file, struct t
 		    char *why, size_t why_size);
 /* The same from a certificate and an EC private key in DER. 0, FAIL_CONFIG, FAIL_MEMORY. */
 int tls_context_from_der(struct str certificate, struct str key, struct tls_context **out);
+/* These return NULL on failure. A shared one is freed on its own, by any thread. */
+struct tls_context *tls_context_of(const struct x509_pair *pair);
+struct tls_context *tls_context_share(const struct tls_context *context);
 void tls_context_free(struct tls_context *context);
 
 #endif

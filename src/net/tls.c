@@ -7,6 +7,7 @@
 #include "net/tls.h"
 
 #include "base/err.h"
+#include "net/x509.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -120,6 +121,28 @@ int tls_context_from_der(struct str certificate, struct str key, struct tls_cont
 	SSL_CTX_set_session_id_context(context->openssl, (const unsigned char *)"run", 3);
 	*out = context;
 	return 0;
+}
+
+struct tls_context *tls_context_of(const struct x509_pair *pair)
+{
+	struct tls_context *context = context_new();
+
+	if (context &&
+	    SSL_CTX_use_cert_and_key(context->openssl, pair->certificate, pair->key, NULL, 1) == 1)
+		return context;
+	tls_context_free(context);
+	return NULL;
+}
+
+struct tls_context *tls_context_share(const struct tls_context *context)
+{
+	struct tls_context *shared = context ? malloc(sizeof(*shared)) : NULL;
+
+	if (shared) {
+		*shared = *context;
+		SSL_CTX_up_ref(shared->openssl);
+	}
+	return shared;
 }
 
 void tls_context_free(struct tls_context *context)

@@ -2,3 +2,4 @@ sources += files('egress.c', 'server_link.c')
 
 subdir('process')
 subdir('gateway')
+subdir('central')

@@ -14,6 +14,7 @@
 #include "core/secret.h"
 #include "gate/credential/credential.h"
 #include "gate/project.h"
+#include "net/x509.h"
 
 struct secret_change {
 	struct str name, value; /* an empty value: it goes */
@@ -300,6 +301,13 @@ void api_set_secret(struct api_call *call)
 	}
 	change->value = value->string;
 	fault = secret_value_fault(change->value);
+	if (!fault && str_equal(change->name, STR(SECRET_PROXY_CA)) &&
+	    settings_has_proxy(gate_settings(call->admin->gate))) {
+		struct x509_pair ca;
+
+		fault = x509_read_ca(change->value, &ca);
+		x509_pair_fini(&ca);
+	}
 	if (fault) {
 		wipe_request(call);
 		api_problem(call, PROBLEM_BODY_MALFORMED, fault);

@@ -11,6 +11,7 @@
 #include "gate/gate.h"
 #include "mcp/service.h"
 #include "net/activation.h"
+#include "proxy/central/central.h"
 #include "proxy/gateway/runs.h"
 
 #include <unistd.h>
@@ -64,7 +65,7 @@ static int load(const char *file, const struct settings_override *overrides,
 	return r;
 }
 
-static void announce(const struct gate *gate, struct admin *admin)
+static void announce(const struct gate *gate, struct admin *admin, const struct central *proxy)
 {
 	const char *scheme = gate->hold->tls ? "https" : "http";
 	char link[ADMIN_LINK_SIZE];
@@ -72,10 +73,13 @@ static void announce(const struct gate *gate, struct admin *admin)
 	admin_console_link(admin, link);
 	printf("counterfoil: gate on %s://%s, admin on %s, console (once) %s\n", scheme,
 	       gate->listen_text, admin->url, link);
+	if (proxy->gate)
+		printf("counterfoil: proxy on http://%s\n", proxy->address);
 	fflush(stdout);
 }
 
-static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_size)
+static int serve(struct gate *gate, struct admin *admin, struct central *proxy, char *why,
+		 size_t why_size)
 {
 	static struct attach_listener listener;
 	static struct mcp_service mcp;
@@ -88,6 +92,8 @@ static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_s
 	if (r == 0)
 		r = admin_start(admin, gate, why, why_size);
 	if (r == 0)
+		r = central_start(proxy, gate, admin->address_text, why, why_size);
+	if (r == 0)
 		r = attach_listener_start(&listener, admin, command_version, why, why_size);
 	if (r != 0)
 		return r;
@@ -96,7 +102,7 @@ static int serve(struct gate *gate, struct admin *admin, char *why, size_t why_s
 	if (gate->overrides.is_background) {
 		dup2(STDERR_FILENO, STDOUT_FILENO); /* signals readiness */
 	} else {
-		announce(gate, admin);
+		announce(gate, admin, proxy);
 		activation_notify_ready();
 	}
 	gate_run(gate);
@@ -131,6 +137,7 @@ static int run(const struct command_call *call)
 int serve_gateway(const char *file, const struct settings_override *overrides,
 		  serve_prepare *prepare, void *owner)
 {
+	static struct central proxy;
 	struct settings *settings;
 	struct admin admin = {0};
 	struct gate gate;
@@ -143,7 +150,8 @@ int serve_gateway(const char *file, const struct settings_override *overrides,
 	if (r == 0 && prepare)
 		r = prepare(owner, &gate, why, sizeof(why));
 	if (r == 0)
-		r = serve(&gate, &admin, why, sizeof(why));
+		r = serve(&gate, &admin, &proxy, why, sizeof(why));
+	central_stop(&proxy);
 	admin_stop(&admin);
 	gate_close(&gate);
 	if (r != 0)

@@ -3,6 +3,8 @@
 #include "config/hosts.h"
 #include "config/settings/table.h"
 #include "config/settings/values.h"
+#include "core/name_words.h"
+#include "core/secret.h"
 
 static void check_listener(struct reading *reading)
 {
@@ -27,15 +29,26 @@ static void check_listener(struct reading *reading)
 			   "proxy.listen %s collides with another listener", own->text.at);
 }
 
+static bool points_to(const struct settings_url *url, const struct settings_address *listener)
+{
+	return url_is_listener(url, listener) ||
+	       (url->port == listener->port && name_is_among(listener->host, "0.0.0.0 ::") &&
+		name_is_among(url->host, "localhost 127.0.0.1 ::1"));
+}
+
 static void check_upstream_use(struct reading *reading, const struct settings_upstream *upstream)
 {
 	const struct settings *settings = reading->settings;
 	struct place place = check_place(reading, "proxy.listen");
 
-	if (url_is_listener(&upstream->url, &settings->admin) ||
-	    url_is_listener(&upstream->url, &settings->proxy.listen))
+	if (points_to(&upstream->url, &settings->admin) ||
+	    points_to(&upstream->url, &settings->proxy.listen))
 		report_add(reading->report, place, "use the address of the API behind the gateway",
 			   "the upstream %s points to one of the gateway's own listeners",
+			   upstream->name.at);
+	if (str_equal(upstream->credential.secret, STR(SECRET_PROXY_CA)))
+		report_add(reading->report, place, "give its secret another name",
+			   "the upstream %s would be sent the secret that holds the proxy's CA",
 			   upstream->name.at);
 	if (upstream_has_hosts(upstream) && upstream->credential.secret.len &&
 	    settings->undeclared != SETTINGS_UNDECLARED_DENY)

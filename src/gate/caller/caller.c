@@ -122,7 +122,8 @@ static enum problem by_key(struct worker *worker, struct exchange *exchange,
 	struct str text = caller_key_shown(&exchange->request);
 	int r;
 
-	if (interception && interception->key.len && !key_is_meant(text))
+	if (interception && interception->key.len &&
+	    (interception->adoption.is_remote || !key_is_meant(text)))
 		text = interception->key;
 	if (!text.len)
 		return refuse(out_refusal, PROBLEM_UNAUTHENTICATED,

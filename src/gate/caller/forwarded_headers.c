@@ -15,7 +15,7 @@ static bool is_rewritten(struct str name, bool asks_identity)
 	       (asks_identity && str_equal_nocase(name, STR("Accept-Encoding")));
 }
 
-/* A reverse proxy writes these. An intercepted request keeps whatever its client sent. */
+/* A reverse proxy writes these. A local run's request keeps whatever its client sent. */
 static bool is_forwarding(struct str name)
 {
 	return str_equal_nocase(name, STR("X-Forwarded-For")) ||
@@ -120,7 +120,7 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 
 		is_changed &= request_id.len || !name_is_among(field->name, "Via X-Request-Id");
 		if ((is_changed && !is_kept_as_signed(request, upstream, field)) ||
-		    (!exchange->adoption && is_forwarding(field->name)) ||
+		    (!adoption_is_local(exchange->adoption) && is_forwarding(field->name)) ||
 		    is_unsigned_task_header(exchange, upstream, field->name) ||
 		    caller_is_own_credential(settings, field) ||
 		    caller_is_false_header(settings, exchange, field->name) ||

@@ -9,6 +9,7 @@
  *              exact                                  variant
  *   serve      account                                account, no unknown headers or address
  *   run        account, or the key that signed it     no credential, unknown headers or white space
+ *   proxy      like a run's, within the account
  */
 #include "gate/guess/request_digests.h"
 
@@ -125,7 +126,7 @@ void request_digests_of_upstream(const struct policy *policy, const struct excha
 	const struct host host = host_of_url(&upstream->url);
 	struct hasher hasher;
 
-	digests->is_one_user = interception_of(exchange) != NULL;
+	digests->is_one_user = adoption_is_local(exchange->adoption);
 	hasher = hasher_of(STR("http host"));
 	hasher_add_part(&hasher, digests->is_one_user ? STR("") : account);
 	hasher_add_part(&hasher, str_from(host.name));
@@ -285,10 +286,13 @@ void request_digests_add_host(const struct request *request, struct hasher *hash
 
 static void add_run_context(const struct request *request, int strictness, struct hasher *hasher)
 {
+	const struct exchange *exchange = request->owner;
 	uint64_t signer = request->input.caller.evidence.signer;
 	bool is_remembered =
 		request->input.tasks[TASK_OF_RUN].run || request_kind_matches_once(request);
 
+	if (adoption_is_remote(exchange->adoption))
+		hasher_add_part(hasher, request->account);
 	request_digests_add_tenant(request, hasher);
 	request_digests_add_host(request, hasher);
 	if (task_exception_runs_again(request)) /* also if an earlier run was killed during it */

@@ -58,10 +58,11 @@ static int add_lost(struct request *request, struct str server, bool has_key)
 	count = recent_find_lost(interception->recent, &like, env_wall_ms(request->loop->env),
 				 LOST_MAX, lost);
 	/* An operator may have found that one did not happen. Then this write is no duplicate. */
-	for (size_t i = count; is_first_claim && i > 0; i--)
+	for (size_t i = count; is_first_claim && interception->check_lost && i > 0; i--)
 		interception->check_lost(interception, &lost[i - 1]);
 	request->repeat.of_key = (struct repeat_decision){0};
-	if (!has_key || request_kind_of(request) == REPEAT_IDEMPOTENT)
+	if (!has_key || interception->adoption.is_remote ||
+	    request_kind_of(request) == REPEAT_IDEMPOTENT)
 		return 0;
 	user->decision = &request->repeat.of_key;
 	user->observes = interception->keyless->observes;

@@ -103,7 +103,7 @@ void intercepted_describe_place(struct exchange *exchange, const struct action *
 void intercepted_name_operation(const struct exchange *exchange, struct str body,
 				struct report_place *place)
 {
-	const struct generation *generation = interception_of(exchange)->project->generation;
+	const struct generation *generation = interception_generation(interception_of(exchange));
 	struct operation_names names = exchange->operations;
 	struct arena mem;
 
@@ -132,13 +132,14 @@ void intercepted_reject(struct exchange *exchange, const struct problem_facts *p
 	const struct http_request *http = &exchange->request;
 	struct report_place place = {0};
 
-	if (!interception || !interception->project->generation ||
+	if (!interception || !interception_generation(interception) ||
 	    (request_method_is_safe(http->method) && !exchange->named &&
 	     problem->problem != PROBLEM_UNDECLARED && !reads_has_override(http, &exchange->mem)))
 		return;
 	intercepted_describe_place(
 		exchange,
-		secret_path_action(interception->project->generation->settings, http->parts.path),
+		secret_path_action(interception_generation(interception)->settings,
+				   http->parts.path),
 		&place);
 	rejection_report(problem, &place, interception->report);
 }

@@ -5,6 +5,7 @@
  */
 #include "gate/interception.h"
 
+#include "config/mcp.h"
 #include "core/path.h"
 #include "core/query.h"
 #include "gate/headers.h"
@@ -68,6 +69,19 @@ const struct settings_upstream *destination_upstream(const struct settings *sett
 						     const struct destination *destination)
 {
 	return find(settings, destination, STR("/"));
+}
+
+bool destination_has_mcp(const struct settings *settings, const struct destination *destination)
+{
+	for (size_t i = 0; i < settings->mcp.server_count; i++) {
+		const struct settings_mcp_server *server = &settings->mcp.servers[i];
+		const struct settings_upstream *upstream = &settings->upstreams[server->upstream];
+
+		if (server->is_remote && (destination_is_url(destination, upstream) ||
+					  upstream_lists_host(upstream, &destination->host)))
+			return true;
+	}
+	return false;
 }
 
 const char *interception_addresses(const struct exchange *exchange,
@@ -153,6 +167,27 @@ static bool refuse(struct problem_facts *out, enum problem problem, int status, 
 	return false;
 }
 
+static void remove_run_headers(struct http_request *request)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < request->field_count; i++) {
+		if (!str_equal_nocase(request->fields[i].name, STR(RUN_TASK_HEADER)) &&
+		    !str_equal_nocase(request->fields[i].name, STR(RUN_CLIENT_HEADER)))
+			request->fields[count++] = request->fields[i];
+	}
+	request->field_count = count;
+}
+
+/* A reload may have removed the host since the proxy listener admitted the connection. */
+static bool is_outdated(const struct settings *settings, const struct interception *interception)
+{
+	return interception->adoption.is_remote &&
+	       (!settings_intercepts(settings, &interception->destination.host) ||
+		(interception->skips_mcp &&
+		 destination_has_mcp(settings, &interception->destination)));
+}
+
 void interception_begin(struct exchange *exchange)
 {
 	struct interception *interception =
@@ -163,6 +198,9 @@ void interception_begin(struct exchange *exchange)
 		interception->on_first_request(interception);
 	interception->has_request = true;
 	exchange->keyless = interception->keyless;
+	exchange->job = interception->job;
+	if (interception->adoption.is_remote)
+		remove_run_headers(&exchange->request);
 	exchange->request.is_persistent &= interception->is_tunnel;
 	if (!interception->is_tunnel)
 		exchange->request.method =
@@ -186,12 +224,18 @@ bool interception_route(const struct settings *settings, struct exchange *exchan
 			"The Host header differs from the host that the tunnel was opened to. "
 			"Nothing was sent.");
 	upstream = find(settings, destination, request->parts.path);
-	if (!upstream) {
+	if (is_outdated(settings, interception_of(exchange)) ||
+	    (!upstream && adoption_is_local(exchange->adoption))) {
 		request->is_persistent = false;
 		return refuse(out_refusal, PROBLEM_UPSTREAM_UNREACHABLE, 0,
 			      "The gateway no longer has an upstream for this connection. Nothing "
 			      "was sent; retry on a new connection.");
 	}
+	if (!upstream)
+		return refuse(
+			out_refusal, PROBLEM_FORBIDDEN, 0,
+			"The gateway has no upstream for this URL. An operator can shorten the "
+			"path in the upstream's url, or add an upstream. Nothing was sent.");
 	if (destination_is_url(destination, upstream) &&
 	    evades_base_path(settings, exchange, upstream) && may_write(exchange))
 		return refuse(out_refusal, PROBLEM_REQUEST_MALFORMED, 0,

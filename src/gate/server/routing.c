@@ -98,6 +98,9 @@ static bool enter_task(const struct worker *worker, struct exchange *exchange,
 
 	if (!exchange->job.task.len)
 		return true;
+	if (adoption_is_remote(exchange->adoption) &&
+	    !headers_value(&exchange->request, STR(ATTEMPT_HEADER)).len)
+		return true; /* a connection's task covers every host, like --task */
 	is_remembered = task_headers_remember(settings, exchange, action);
 	if (exchange->adoption)
 		*interception_of(exchange)->has_jobs = true;
@@ -143,6 +146,7 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		return;
 	}
 	if (exchange->adoption && !action && (!problem || problem == PROBLEM_UNDECLARED) &&
+	    !interception_of(exchange)->skips_mcp &&
 	    worker->gate->intercept_mcp(worker, exchange, access != ACCESS_BY_METHOD, serve))
 		return;
 	if (!action && !has_upstream(settings, exchange))

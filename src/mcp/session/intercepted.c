@@ -11,7 +11,7 @@ struct mcp_session *mcp_intercepted_find(struct mcp_hub *hub, const struct inter
 					 int64_t url, struct str account)
 {
 	list_for_each_entry (struct mcp_session, session, &hub->sessions, link) {
-		if (session->run && session->run->project == run->project && !session->is_ended &&
+		if (session->run && session->run->report == run->report && !session->is_ended &&
 		    (!url || session->url == url) &&
 		    (!account.len || str_equal(session->caller.account, account)))
 			return session;

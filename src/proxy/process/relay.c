@@ -202,10 +202,12 @@ static void await(struct relay *relay)
 {
 	struct pollfd watched[] = {watch(relay->client, &relay->up, &relay->down),
 				   watch(relay->socket, &relay->down, &relay->up)};
+	int limit_ms = relay->notice.idle_ms ? relay->notice.idle_ms : -1;
 
-	relay->is_broken |=
-		poll(watched, 2, relay->up.is_over || relay->down.is_over ? HALF_CLOSED_MS : -1) ==
-		0;
+	if ((relay->up.is_over || relay->down.is_over) &&
+	    (limit_ms < 0 || limit_ms > HALF_CLOSED_MS))
+		limit_ms = HALF_CLOSED_MS;
+	relay->is_broken |= poll(watched, 2, limit_ms) == 0;
 }
 
 static void begin_request(struct relay *relay, const struct proxy_request *request,

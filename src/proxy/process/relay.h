@@ -12,6 +12,7 @@ struct relay_notice {
 	int flags_fd; /* the file of the wrapped server that the client belongs to; or -1 */
 	struct run_report *report;
 	enum report_kind direct; /* why a named host is relayed; or REPORT_NONE */
+	int idle_ms;		 /* without traffic, until it gives up; 0: no limit */
 };
 
 /*

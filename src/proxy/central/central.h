@@ -1,0 +1,44 @@
+/*
+ * The proxy listener of `serve`, for agents on other machines.
+ *
+ *   listener.c ─► admission.c ─┬─► sessions.c   an upstream's host, on a worker
+ *        │                     └─► tunnels.c    a host in proxy.tunnel, on its own thread
+ *        └────────────────────────► endpoint.c   /.counterfoil/…
+ *
+ * A client chooses only its key, attempt, task, name and host. All else comes from the gateway's
+ * settings. Unless its header says otherwise, each part runs on the control thread.
+ */
+#ifndef PROXY_CENTRAL_CENTRAL_H
+#define PROXY_CENTRAL_CENTRAL_H
+
+#include "proxy/central/authority.h"
+#include "proxy/central/listener.h"
+#include "proxy/central/tunnels.h"
+
+struct central {
+	struct gate *gate; /* NULL: there is no listener */
+	char address[64];  /* as it is bound */
+	uint16_t admin_port;
+	struct central_listener listener;
+	struct authority authority;
+	struct central_tunnels tunnels;
+	struct central_worker *workers; /* one for each of the gateway's */
+	struct service service;		/* of the endpoint */
+	struct server server;
+	struct loop_sweeper sweeper;
+};
+
+/*
+ * Does nothing without proxy.listen. `central` starts zeroed, and is in use until the process
+ * exits. 0, or a failure with `why`.
+ */
+int central_start(struct central *central, struct gate *gate, const char *admin_address, char *why,
+		  size_t why_size);
+
+/* Before gate_close(), also after a failure. */
+void central_stop(struct central *central);
+
+/* Opens central->server, which takes the requests for the listener's own resources. */
+void central_endpoint_open(struct central *central);
+
+#endif

@@ -1,0 +1,21 @@
+/* What a client of the proxy listener says about itself. No I/O. */
+#ifndef PROXY_CENTRAL_CREDENTIALS_H
+#define PROXY_CENTRAL_CREDENTIALS_H
+
+#include "attach/record.h"
+#include "auth/key.h"
+#include "core/task.h"
+#include "http/http.h"
+
+struct proxy_credentials {
+	char key[KEY_TEXT + 1]; /* empty if the password has another form */
+	char attempt[TASK_ID_MAX + 1];
+	char task[TASK_ID_MAX + 1];	 /* or empty */
+	char client[RUN_CLIENT_MAX + 1]; /* or empty */
+};
+
+/* Reads the header lines of a request. False: see `out_refusal`. */
+bool proxy_credentials_read(struct str lines, struct proxy_credentials *out,
+			    struct http_refusal *out_refusal);
+
+#endif

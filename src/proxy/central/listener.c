@@ -1,0 +1,303 @@
+/*
+ * Reads the first request of each connection, and passes its socket on (see listener.h).
+ *
+ * A head is only peeked at. So a stranger's bytes take none of the gateway's memory, and whoever
+ * gets the socket reads the whole request. An incomplete head is looked at again after a backoff.
+ */
+#include "proxy/central/central.h"
+
+#include "proxy/central/sessions.h"
+#include "proxy/process/tls_records.h"
+
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+enum {
+	STRANGERS_MAX = 1024,
+	ADMITTED_MAX = 4096,
+	ACCEPTS_PER_TURN = 64, /* so each is read before a burst of others displaces it */
+	BACKOFF_MAX_MS = 128,
+	LINGER_MS = 2000,
+};
+_Static_assert((size_t)PROXY_HEAD_MAX <= LOOP_READ_BUFFER, "a head fits the loop's buffer");
+
+struct arrival {
+	struct list link;
+	struct arrival_queue *queue;
+	struct central *central;
+	struct loop *loop;
+	int fd;
+	uv_poll_t poll;
+	struct loop_timer backoff;
+	int64_t backoff_ms, deadline_ms;
+	char peer[INET6_ADDRSTRLEN];
+	struct central_handover handover;
+};
+
+static void on_closed(uv_handle_t *poll)
+{
+	struct arrival *it = list_entry(poll, struct arrival, poll);
+
+	sodium_memzero(&it->handover, sizeof(it->handover));
+	free(it);
+}
+
+/* Returns its socket. The rest stays valid until the loop's next turn. */
+static int release(struct arrival *it)
+{
+	list_remove(&it->link);
+	it->queue->count--;
+	loop_timer_cancel(&it->backoff);
+	uv_close((uv_handle_t *)&it->poll, on_closed);
+	return it->fd;
+}
+
+static void end(struct arrival *it)
+{
+	close(release(it));
+}
+
+static void enqueue(struct arrival *it, struct arrival_queue *queue, size_t max)
+{
+	if (it->queue) {
+		list_remove(&it->link);
+		it->queue->count--;
+	}
+	if (queue->count == max)
+		end(list_entry(queue->list.next, struct arrival, link));
+	it->queue = queue;
+	list_append(&queue->list, &it->link);
+	queue->count++;
+}
+
+static void await(struct arrival *it, uv_poll_cb then, int64_t limit_ms)
+{
+	it->deadline_ms = it->loop->now_ms + limit_ms;
+	uv_poll_start(&it->poll, UV_READABLE | UV_DISCONNECT, then);
+}
+
+/* Empty if there is nothing yet, or the connection has ended. */
+static struct str receive(struct arrival *it, size_t max, int flags)
+{
+	ssize_t len = recv(it->fd, it->loop->read_buffer, max, flags);
+
+	if (len == 0 || (len < 0 && errno != EAGAIN && errno != EINTR))
+		end(it);
+	return str_of(it->loop->read_buffer, len > 0 ? (size_t)len : 0);
+}
+
+/* Closing with unread input would reset the connection and could discard the response. */
+static void discard(uv_poll_t *poll, int status, int events)
+{
+	receive(list_entry(poll, struct arrival, poll), LOOP_READ_BUFFER, 0);
+}
+
+/* Few clients show the body of a refused CONNECT, so the log has it too. */
+static void refuse(struct arrival *it, const struct central_refusal *refusal)
+{
+	const char *key_id = it->handover.agent.key_id;
+	struct log_line line;
+
+	log_begin(&line, it->loop->log, LOG_INFO, "proxy-refused");
+	log_text(&line, "client", it->peer);
+	if (key_id[0])
+		log_text(&line, "credential", key_id);
+	log_int(&line, "status", refusal->status);
+	log_text(&line, "detail", refusal->body);
+	log_end(&line);
+	central_send_refusal(it->fd, refusal);
+	await(it, discard, LINGER_MS);
+}
+
+/* Some clients also send plain HTTP through a tunnel. */
+static void on_first_byte(uv_poll_t *poll, int status, int events)
+{
+	struct arrival *it = list_entry(poll, struct arrival, poll);
+	struct str first = receive(it, 1, MSG_PEEK);
+
+	if (!first.len)
+		return;
+	it->handover.destination.is_https = first.at[0] == TLS_HANDSHAKE;
+	central_sessions_serve(it->central, &it->handover, release(it));
+}
+
+static bool intercept(struct arrival *it, const struct proxy_request *request,
+		      struct central_refusal *refusal)
+{
+	struct central *central = it->central;
+
+	it->handover.destination = (struct destination){request->host, request->is_https, STR("")};
+	it->handover.is_tunnel = request->is_connect;
+	if (!request->is_connect) {
+		central_sessions_serve(central, &it->handover, release(it));
+	} else if (!authority_refresh(&central->authority)) {
+		return central_refuse(refusal, 503, AUTHORITY_MISSING);
+	} else if (recv(it->fd, it->loop->read_buffer, request->head_len, 0) ==
+			   (ssize_t)request->head_len &&
+		   central_send_established(it->fd)) {
+		enqueue(it, &central->listener.admitted, ADMITTED_MAX);
+		await(it, on_first_byte, gate_settings(central->gate)->limits.idle_timeout_ms);
+	} else {
+		end(it);
+	}
+	return true;
+}
+
+static bool dispatch(struct arrival *it, const struct proxy_request *request,
+		     struct central_refusal *refusal)
+{
+	struct central *central = it->central;
+
+	if (!central_authenticate(central, request->fields, it->peer, &it->handover.agent, refusal))
+		return false;
+	if (settings_intercepts(gate_settings(central->gate), &request->host))
+		return intercept(it, request, refusal);
+	if (!central_may_tunnel(central, &request->host, refusal))
+		return false;
+	if (central->tunnels.count == CENTRAL_TUNNELS_MAX)
+		return central_refuse(refusal, 503,
+				      "The gateway has too many tunnels. Retry later.");
+	central_tunnels_serve(&central->tunnels, it->handover.agent.key_id, request->head_len,
+			      release(it));
+	return true;
+}
+
+static void on_head(uv_poll_t *poll, int status, int events)
+{
+	struct arrival *it = list_entry(poll, struct arrival, poll);
+	struct str bytes = receive(it, PROXY_HEAD_MAX, MSG_PEEK);
+	struct http_refusal wrong = {400, "The request is incomplete."};
+	struct central_refusal refusal;
+	struct proxy_request request;
+	int r = HTTP_REFUSED;
+
+	if (!bytes.len)
+		return;
+	if (bytes.at[0] == TLS_HANDSHAKE)
+		wrong.detail = "The proxy listener is plain HTTP. Use http:// in its URL.";
+	else
+		r = proxy_request_read(bytes, &request, &wrong);
+	if (r == HTTP_MORE && status == 0 && !(events & UV_DISCONNECT)) {
+		uv_poll_stop(poll);
+		it->backoff_ms = MIN(2 * it->backoff_ms + 1, BACKOFF_MAX_MS);
+		loop_timer_start(it->loop, &it->backoff, it->backoff_ms);
+	} else if (r == HTTP_REFUSED && str_starts_with(str_from_index(bytes, str_find(bytes, ' ')),
+							STR(" /.counterfoil/"))) {
+		server_adopt(&it->central->server, release(it), NULL, NULL);
+	} else if (r != 0) {
+		central_refuse(&refusal, wrong.status, "%s", wrong.detail);
+		refuse(it, &refusal);
+	} else if (!dispatch(it, &request, &refusal)) {
+		refuse(it, &refusal);
+	}
+}
+
+static void look_again(struct loop_timer *timer)
+{
+	struct arrival *it = list_entry(timer, struct arrival, backoff);
+
+	await(it, on_head, it->deadline_ms - it->loop->now_ms);
+}
+
+static void begin(struct central *central, int fd, const struct sockaddr *peer)
+{
+	struct arrival *it = malloc(sizeof(*it));
+
+	if (it)
+		*it = (struct arrival){
+			.central = central, .loop = &central->gate->control.loop, .fd = fd};
+	if (!it || uv_poll_init(&it->loop->uv, &it->poll, fd) != 0) {
+		free(it);
+		close(fd);
+		return;
+	}
+	uv_ip_name(peer, it->peer, sizeof(it->peer));
+	loop_timer_init(&it->backoff, look_again);
+	enqueue(it, &central->listener.strangers, STRANGERS_MAX);
+	await(it, on_head, gate_settings(central->gate)->limits.head_timeout_ms);
+}
+
+static void on_connection(uv_poll_t *poll, int status, int events)
+{
+	struct central *central = list_entry(poll, struct central, listener.poll);
+
+	if (atomic_load(&central->gate->is_draining)) {
+		central_listener_close(&central->listener);
+		return;
+	}
+	for (int i = 0; i < ACCEPTS_PER_TURN; i++) {
+		struct sockaddr_storage peer;
+		int fd = accept4(central->listener.fd, (struct sockaddr *)&peer,
+				 &(socklen_t){sizeof(peer)}, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+		if (fd < 0 && errno != EAGAIN && errno != ECONNABORTED)
+			uv_poll_stop(poll); /* out of files; the next sweep tries again */
+		if (fd < 0)
+			return;
+		begin(central, fd, (struct sockaddr *)&peer);
+	}
+}
+
+const char *central_listener_open(struct central_listener *listener, struct str address,
+				  char out_bound[64])
+{
+	struct gate *gate = list_entry(listener, struct central, listener)->gate;
+	struct sockaddr_storage storage;
+	struct sockaddr *bound = (struct sockaddr *)&storage;
+	int yes = 1, fd;
+
+	listener->fd = -1;
+	list_init(&listener->strangers.list);
+	list_init(&listener->admitted.list);
+	if (!address_parse(address, &storage))
+		return "invalid address";
+	fd = socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (fd < 0)
+		return strerror(errno);
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
+	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)); /* connections inherit it */
+	if (bind(fd, bound, sizeof(storage)) != 0 || listen(fd, SOMAXCONN) != 0 ||
+	    getsockname(fd, bound, &(socklen_t){sizeof(storage)}) != 0 ||
+	    uv_poll_init(&gate->control.loop.uv, &listener->poll, fd) != 0) {
+		const char *reason = strerror(errno);
+
+		close(fd);
+		return reason;
+	}
+	listener->fd = fd;
+	address_format(bound, out_bound);
+	uv_poll_start(&listener->poll, UV_READABLE, on_connection);
+	return NULL;
+}
+
+void central_listener_sweep(struct central_listener *listener, int64_t now_ms)
+{
+	struct gate *gate = list_entry(listener, struct central, listener)->gate;
+	int64_t wall_ms = env_wall_ms(gate->env);
+
+	if (listener->fd >= 0 && !uv_is_active((uv_handle_t *)&listener->poll))
+		uv_poll_start(&listener->poll, UV_READABLE, on_connection);
+	list_for_each_entry (struct arrival, it, &listener->strangers.list, link) {
+		if (now_ms >= it->deadline_ms)
+			end(it);
+	}
+	list_for_each_entry (struct arrival, it, &listener->admitted.list, link) {
+		if (now_ms >= it->deadline_ms ||
+		    !callers_holds(gate->callers, str_from(it->handover.agent.key_id), wall_ms))
+			end(it);
+	}
+}
+
+void central_listener_close(struct central_listener *listener)
+{
+	if (listener->fd < 0)
+		return;
+	uv_close((uv_handle_t *)&listener->poll, NULL);
+	close(listener->fd);
+	listener->fd = -1;
+	central_listener_sweep(listener, INT64_MAX);
+}

@@ -1,0 +1,28 @@
+/* Accepts the proxy's connections, and keeps each until it is known where it belongs. */
+#ifndef PROXY_CENTRAL_LISTENER_H
+#define PROXY_CENTRAL_LISTENER_H
+
+#include "net/loop.h"
+
+/* Oldest first. When it is full, the oldest gives way, so silent clients lock nobody out. */
+struct arrival_queue {
+	struct list list;
+	size_t count;
+};
+
+struct central_listener {
+	int fd; /* -1: closed */
+	uv_poll_t poll;
+	struct arrival_queue strangers; /* without a valid key, so far or for good */
+	struct arrival_queue admitted;	/* after CONNECT, until their first byte */
+};
+
+/* It must be part of a `struct central`. Returns NULL, or why it failed. Close it either way. */
+const char *central_listener_open(struct central_listener *listener, struct str address,
+				  char out_bound[64]);
+void central_listener_close(struct central_listener *listener);
+
+/* Ends the connections whose time or key is over. */
+void central_listener_sweep(struct central_listener *listener, int64_t now_ms);
+
+#endif

@@ -1,0 +1,292 @@
+/* Gives each connection its interception, and ends it with its key (see sessions.h). */
+#include "proxy/central/sessions.h"
+
+#include "gate/guess/call_trace.h"
+#include "gate/guess/keyless.h"
+#include "gate/guess/recent_writes.h"
+#include "gate/report/coverage.h"
+#include "gate/report/replay_report.h"
+#include "net/connection.h"
+#include "proxy/central/central.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+enum {
+	BUCKETS = 1021,
+	IDLE_MS = 10 * 60 * 1000, /* a model may think for long between two connections */
+	SESSIONS_KEPT = 4096,	  /* with more in the gateway, idle ones end early */
+};
+
+struct central_worker {
+	struct worker *worker;
+	struct loop_post start;
+	struct loop_sweeper sweeper;
+	struct call_traces traces; /* stays empty */
+	struct list sessions;	   /* least recently connected first */
+	size_t count;
+	struct list buckets[BUCKETS];
+};
+
+/* Only the pages that are used take memory. */
+struct central_session {
+	struct list link, bucket_link;
+	struct central_worker *home;
+	struct hash identity;
+	struct central_agent agent;
+	struct list connections;
+	unsigned holders; /* its worker until it ends, and each connection */
+	int64_t used_ms;
+	bool has_ended, has_jobs;
+	struct run_counters counters;
+	struct run_report report;
+	struct task_history history;
+	struct run_coverage coverage;
+	struct recent_writes recent;
+};
+
+struct central_connection {
+	struct interception interception;
+	struct keyless_options keyless;
+	struct central_session *session;
+	struct list link;
+	char host[HOST_TEXT_SIZE];
+};
+
+/* On its way to a worker. */
+struct transfer {
+	struct loop_post post;
+	struct central_worker *home;
+	struct central_handover handover;
+	struct hash identity;
+	struct tls_context *tls; /* or NULL */
+	bool has_mcp;
+	int fd;
+};
+
+static uint64_t number_of(const struct hash *identity)
+{
+	uint64_t number;
+
+	memcpy(&number, identity->bytes, sizeof(number));
+	return number;
+}
+
+static void session_drop(struct central_session *session)
+{
+	if (--session->holders == 0)
+		munmap(session, sizeof(*session));
+}
+
+static void session_end(struct central_session *session)
+{
+	session->has_ended = true;
+	list_remove(&session->link);
+	list_remove(&session->bucket_link);
+	session->home->count--;
+	session_drop(session);
+}
+
+/* NULL without memory. */
+static struct central_session *session_of(const struct transfer *transfer)
+{
+	struct list *bucket = &transfer->home->buckets[number_of(&transfer->identity) % BUCKETS];
+	struct central_session *session;
+
+	list_for_each_entry (struct central_session, known, bucket, bucket_link) {
+		if (hash_equal(&known->identity, &transfer->identity))
+			return known;
+	}
+	session = mmap(NULL, sizeof(*session), PROT_READ | PROT_WRITE,
+		       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+	if (session == MAP_FAILED)
+		return NULL;
+	madvise(session, sizeof(*session), MADV_NOHUGEPAGE);
+	session->home = transfer->home;
+	session->identity = transfer->identity;
+	session->agent = transfer->handover.agent;
+	session->holders = 1;
+	session->history.report = &session->report;
+	session->history.sent_position = SIZE_MAX;
+	list_init(&session->link);
+	list_init(&session->connections);
+	list_init(&session->recent.sending);
+	list_init(&session->recent.presuming);
+	list_append(bucket, &session->bucket_link);
+	session->home->count++;
+	return session;
+}
+
+static void connection_free(struct adoption *adoption)
+{
+	struct central_connection *connection =
+		list_entry(adoption, struct central_connection, interception.adoption);
+	struct central_session *session = connection->session;
+
+	if (adoption->tls_ending == TLS_ENDING_ALERT) {
+		struct report_item item = {.kind = REPORT_CA_REJECTED};
+
+		interception_write_host(&connection->interception, &item.place);
+		run_report_add(&session->report, &item);
+	}
+	list_remove(&connection->link);
+	session_drop(session);
+	free(connection);
+}
+
+static void connection_init(struct central_connection *connection, struct central_session *session,
+			    const struct transfer *transfer)
+{
+	static const struct request_patterns no_patterns;
+	const struct destination *destination = &transfer->handover.destination;
+	const struct proxy_credentials *given = &session->agent.given;
+
+	connection->session = session;
+	connection->keyless.host = str_from(host_write(&destination->host, 0, connection->host));
+	connection->interception = (struct interception){
+		.adoption = {.holders = 1, .release = connection_free, .is_remote = true},
+		.destination = *destination,
+		.addresses = "",
+		.worker = session->home->worker,
+		.skips_mcp = !transfer->has_mcp,
+		.is_tunnel = transfer->handover.is_tunnel,
+		.run = str_from(given->attempt),
+		.client = str_from(given->client),
+		.task = STR(""),
+		.job = {str_from(given->task), str_from(given->task[0] ? given->attempt : "")},
+		.key = str_from(given->key),
+		.account = str_from(session->agent.account),
+		.has_ended = &session->has_ended,
+		.keyless = &connection->keyless,
+		.patterns = &no_patterns,
+		.counters = &session->counters,
+		.has_jobs = &session->has_jobs,
+		.report = &session->report,
+		.history = &session->history,
+		.coverage = &session->coverage,
+		.recent = &session->recent,
+		.traces = &session->home->traces,
+		.has_request = true, /* nothing counts the connections without one */
+	};
+	session->holders++;
+	session->used_ms = session->home->worker->station.loop.now_ms;
+	list_append(&session->connections, &connection->link);
+	list_remove(&session->link);
+	list_append(&session->home->sessions, &session->link);
+}
+
+static void transfer_free(struct transfer *transfer)
+{
+	tls_context_free(transfer->tls);
+	sodium_memzero(transfer, sizeof(*transfer));
+	free(transfer);
+}
+
+static void adopt(struct loop_post *post)
+{
+	struct transfer *transfer = list_entry(post, struct transfer, post);
+	struct worker *worker = transfer->home->worker;
+	struct central_connection *connection =
+		worker->is_draining ? NULL : calloc(1, sizeof(*connection));
+	struct central_session *session = connection ? session_of(transfer) : NULL;
+
+	if (session) {
+		connection_init(connection, session, transfer);
+		server_adopt(&worker->server, transfer->fd, transfer->tls,
+			     &connection->interception.adoption);
+		adoption_drop(&connection->interception.adoption);
+	} else {
+		free(connection);
+		close(transfer->fd);
+	}
+	transfer_free(transfer);
+}
+
+/* The first worker has all MCP sessions. */
+void central_sessions_serve(struct central *central, const struct central_handover *handover,
+			    int fd)
+{
+	const struct destination *destination = &handover->destination;
+	bool needs_tls = handover->is_tunnel && destination->is_https;
+	struct tls_context *tls =
+		needs_tls ? authority_context(&central->authority, &destination->host) : NULL;
+	struct transfer *transfer = needs_tls && !tls ? NULL : malloc(sizeof(*transfer));
+	struct hasher hasher = hasher_of(str_from(handover->agent.key_id));
+
+	if (!transfer) {
+		tls_context_free(tls);
+		close(fd);
+		return;
+	}
+	hasher_add_part(&hasher, str_from(handover->agent.given.task));
+	hasher_add_part(&hasher, str_from(handover->agent.given.attempt));
+	*transfer = (struct transfer){
+		.post.run = adopt,
+		.home = central->workers,
+		.handover = *handover,
+		.identity = hasher_result(&hasher),
+		.tls = tls,
+		.has_mcp = destination_has_mcp(gate_settings(central->gate), destination),
+		.fd = fd,
+	};
+	if (!transfer->has_mcp)
+		transfer->home += number_of(&transfer->identity) % central->gate->worker_count;
+	loop_post(&transfer->home->worker->station.loop, &transfer->post);
+}
+
+/* A write that has begun is finished and stored without its client. */
+static void review(struct central_session *session, int64_t now_ms, int64_t wall_ms)
+{
+	const struct worker *worker = session->home->worker;
+	const struct gate *gate = worker->gate;
+	bool has_key = callers_holds(gate->callers, str_from(session->agent.key_id), wall_ms);
+	bool is_crowded = session->home->count > gate_share(SESSIONS_KEPT, gate->worker_count);
+
+	list_for_each_entry (struct central_connection, each, &session->connections, link) {
+		struct connection *open = each->interception.adoption.connection;
+
+		if (open && has_key)
+			session->used_ms = now_ms;
+		else if (open)
+			connection_reset(open);
+	}
+	if (!has_key || now_ms - session->used_ms > (is_crowded ? 0 : IDLE_MS))
+		session_end(session);
+}
+
+static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
+{
+	struct central_worker *home = list_entry(sweeper, struct central_worker, sweeper);
+	int64_t wall_ms = env_wall_ms(home->worker->gate->env);
+
+	list_for_each_entry (struct central_session, session, &home->sessions, link)
+		review(session, now_ms, wall_ms);
+}
+
+static void start(struct loop_post *post)
+{
+	struct central_worker *home = list_entry(post, struct central_worker, start);
+
+	list_init(&home->traces.servers);
+	list_init(&home->traces.kept);
+	list_init(&home->sessions);
+	for (size_t i = 0; i < BUCKETS; i++)
+		list_init(&home->buckets[i]);
+	home->sweeper.sweep = sweep;
+	loop_add_sweeper(&home->worker->station.loop, &home->sweeper);
+}
+
+bool central_sessions_start(struct central *central)
+{
+	struct gate *gate = central->gate;
+
+	central->workers = calloc(gate->worker_count, sizeof(*central->workers));
+	for (unsigned i = 0; central->workers && i < gate->worker_count; i++) {
+		central->workers[i].worker = &gate->workers[i];
+		central->workers[i].start.run = start;
+		loop_post(&gate->workers[i].station.loop, &central->workers[i].start);
+	}
+	return central->workers != NULL;
+}

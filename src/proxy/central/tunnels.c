@@ -1,0 +1,157 @@
+/* The control thread owns each tunnel's memory, and its own thread the sockets (see tunnels.h). */
+#include "proxy/central/tunnels.h"
+
+#include "proxy/central/admission.h"
+#include "proxy/process/listener.h"
+#include "proxy/process/relay.h"
+#include "proxy/process/tunnel.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+enum { CLOSE_TRIES = 100, CLOSE_PAUSE_US = 10000 };
+
+struct central_tunnel {
+	struct list link;
+	struct central_tunnels *all;
+	int client, server; /* -1 unless open */
+	bool is_cut;
+	int idle_ms;
+	char key_id[KEY_ID_TEXT + 1];
+	struct proxy_request request;
+	char head[];
+};
+
+/* False: the tunnel has been cut. */
+static bool set_server(struct central_tunnel *it, int fd)
+{
+	bool is_cut;
+
+	pthread_mutex_lock(&it->all->lock);
+	it->server = fd;
+	is_cut = it->is_cut;
+	pthread_mutex_unlock(&it->all->lock);
+	return !is_cut;
+}
+
+static void relay(struct central_tunnel *it, const struct tunnel *tunnel)
+{
+	const struct relay_notice notice = {.flags_fd = -1, .idle_ms = it->idle_ms};
+	curl_socket_t server = -1;
+
+	curl_easy_getinfo(tunnel->server, CURLINFO_ACTIVESOCKET, &server);
+	if (set_server(it, server) &&
+	    (!it->request.is_connect || central_send_established(it->client)))
+		relay_run(it->client, tunnel->server, &it->request,
+			  tunnel->is_to_proxy ? tunnel->proxy_lines.at : NULL, &notice);
+	set_server(it, -1);
+}
+
+static void *serve(void *argument)
+{
+	struct central_tunnel *it = argument;
+	struct central_tunnels *all = it->all;
+	struct tunnel tunnel;
+	const char *why = tunnel_open(&tunnel, &it->request, &all->egress, "");
+
+	if (why) {
+		struct central_refusal refusal;
+
+		central_refuse(&refusal, 502, "The gateway cannot connect to %s: %s.",
+			       it->request.host.name, why);
+		central_send_refusal(it->client, &refusal);
+	} else {
+		relay(it, &tunnel);
+	}
+	tunnel_close(&tunnel);
+	sodium_memzero(it->head, it->request.head_len);
+	pthread_mutex_lock(&all->lock);
+	close(it->client);
+	it->client = -1;
+	pthread_mutex_unlock(&all->lock);
+	return NULL;
+}
+
+static bool take_head(struct central_tunnel *it, size_t len)
+{
+	struct http_refusal unused;
+
+	if (recv(it->client, it->head, len, 0) != (ssize_t)len ||
+	    proxy_request_read(str_of(it->head, len), &it->request, &unused) != 0)
+		return false;
+	it->request.addresses[0] = '\0'; /* a client must not choose where a name leads */
+	it->request.own_tls = 0;
+	return true;
+}
+
+void central_tunnels_serve(struct central_tunnels *tunnels, const char *key_id, size_t head_len,
+			   int fd)
+{
+	struct central_tunnel *it = malloc(sizeof(*it) + head_len);
+	int64_t idle_ms = gate_settings(tunnels->gate)->limits.websocket_idle_ms;
+
+	if (it) {
+		*it = (struct central_tunnel){.all = tunnels,
+					      .client = fd,
+					      .server = -1,
+					      .idle_ms = (int)MIN(idle_ms, INT_MAX)};
+		snprintf(it->key_id, sizeof(it->key_id), "%s", key_id);
+	}
+	if (!it || !take_head(it, head_len) || proxy_start_thread(serve, it) != 0) {
+		free(it);
+		close(fd);
+		return;
+	}
+	list_append(&tunnels->list, &it->link);
+	tunnels->count++;
+}
+
+static void review(struct central_tunnel *it, bool is_allowed)
+{
+	struct central_tunnels *all = it->all;
+	bool has_ended;
+
+	pthread_mutex_lock(&all->lock);
+	has_ended = it->client < 0;
+	it->is_cut |= !is_allowed;
+	if (it->is_cut && !has_ended)
+		shutdown(it->client, SHUT_RDWR);
+	if (it->is_cut && it->server >= 0)
+		shutdown(it->server, SHUT_RDWR);
+	pthread_mutex_unlock(&all->lock);
+	if (has_ended) {
+		list_remove(&it->link);
+		all->count--;
+		free(it);
+	}
+}
+
+void central_tunnels_sweep(struct central_tunnels *tunnels)
+{
+	struct gate *gate = tunnels->gate;
+	int64_t now_ms = env_wall_ms(gate->env);
+
+	list_for_each_entry (struct central_tunnel, it, &tunnels->list, link)
+		review(it, callers_holds(gate->callers, str_from(it->key_id), now_ms) &&
+				   settings_tunnels(gate_settings(gate), &it->request.host));
+}
+
+void central_tunnels_init(struct central_tunnels *tunnels, struct gate *gate)
+{
+	tunnels->gate = gate;
+	list_init(&tunnels->list);
+	pthread_mutex_init(&tunnels->lock, NULL);
+	(void)egress_read(&tunnels->egress);
+}
+
+/* One that is still connecting is left to the end of the process. */
+void central_tunnels_close(struct central_tunnels *tunnels)
+{
+	for (int i = 0; tunnels->count && i < CLOSE_TRIES; i++) {
+		list_for_each_entry (struct central_tunnel, it, &tunnels->list, link)
+			review(it, false);
+		usleep(CLOSE_PAUSE_US);
+	}
+}

@@ -1,0 +1,29 @@
+import pytest
+
+from harness.fleet import Proxy, proxy_config
+from harness.upstream import Upstream
+
+
+def serve_upstream():
+    server = Upstream()
+    yield server
+    server.stop()
+
+
+@pytest.fixture
+def api():
+    yield from serve_upstream()
+
+
+@pytest.fixture
+def other():
+    """A server that is no upstream."""
+    yield from serve_upstream()
+
+
+@pytest.fixture
+def start(start_gate, api):
+    def start_proxy(env=None, **options):
+        settings = proxy_config(api, **options)
+        return Proxy(start_gate(config=settings, env=env), settings)
+    return start_proxy
