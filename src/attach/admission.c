@@ -36,7 +36,10 @@ static const char *authenticate(struct attach_listener *listener, struct attach_
 	}
 	if (callers_find(gate->callers, str_from(guest->hello.key), env_wall_ms(gate->env),
 			 &guest->mem, &guest->caller) == 0)
-		return NULL;
+		return caller_may_name(&guest->caller, str_from(guest->hello.task.id))
+			       ? NULL
+			       : "the API key in COUNTERFOIL_KEY is only for another task; correct "
+				 "--task, or use this task's key";
 	caller_failed(gate, DOOR_DATA, "local", STR("invalid API key"), &after_s);
 	return "the API key in COUNTERFOIL_KEY is unknown, expired or revoked";
 }

@@ -338,6 +338,20 @@ int callers_list(struct callers *callers, struct arena *mem, struct callers_use 
 	return r;
 }
 
+size_t callers_list_purgeable(struct callers *callers, int64_t now_ms, size_t max,
+			      struct arena *mem, struct key_record *out_records)
+{
+	size_t count = 0;
+
+	require(pthread_rwlock_rdlock(&callers->lock) == 0);
+	list_for_each_entry (struct entry, entry, &callers->order, in_order) {
+		if (count < max && entry->record.task.len && standing(&entry->record, now_ms) != 0)
+			count += copy_record(mem, &entry->record, &out_records[count]);
+	}
+	pthread_rwlock_unlock(&callers->lock);
+	return count;
+}
+
 void callers_set_use(struct callers *callers, struct str id, int64_t used_ms)
 {
 	struct entry *entry;

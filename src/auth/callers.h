@@ -67,6 +67,10 @@ struct callers_use {
 int callers_list(struct callers *callers, struct arena *mem, struct callers_use **out_uses,
 		 size_t *out_count);
 
+/* Copies up to `max` expired or revoked keys of tasks, while `mem` lasts. Returns their number. */
+size_t callers_list_purgeable(struct callers *callers, int64_t now_ms, size_t max,
+			      struct arena *mem, struct key_record *out_records);
+
 /* Say when a key was used last, as it was kept; an earlier time than is known changes nothing. */
 void callers_set_use(struct callers *callers, struct str id, int64_t used_ms);
 

@@ -78,6 +78,16 @@ bool caller_may_call(const struct caller *caller, struct str action)
 	return caller->action_count == 0;
 }
 
+bool caller_may_name(const struct caller *caller, struct str task)
+{
+	return !caller->task.len || !task.len || str_equal(caller->task, task);
+}
+
+struct str caller_task(const struct caller *caller, struct str task)
+{
+	return caller->task.len ? caller->task : task;
+}
+
 bool caller_may_see(const struct caller *caller, struct str account)
 {
 	return caller->has_all_accounts || str_equal(caller->account, account);

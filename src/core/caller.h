@@ -80,6 +80,12 @@ bool caller_may_call(const struct caller *caller, struct str action);
 /* Is what belongs to `account` its to see? */
 bool caller_may_see(const struct caller *caller, struct str account);
 
+/* May it name this task in a request? An empty `task` names none. */
+bool caller_may_name(const struct caller *caller, struct str task);
+
+/* The task under which a request is stored, if it names `task`. */
+struct str caller_task(const struct caller *caller, struct str task);
+
 /*
  * Is `pattern` one: a name of an action, in which `*` at its end stands for any rest that is not
  * empty, or `*` alone for all?

@@ -199,8 +199,9 @@ struct gate {
 	struct janitor janitor;
 	struct survey survey;
 	struct key_uses key_uses;
-	struct settings_hold *hold; /* the newest */
-	const char *config_file;    /* NULL: none */
+	struct key_purge *key_purge; /* in progress; or NULL */
+	struct settings_hold *hold;  /* the newest */
+	const char *config_file;     /* NULL: none */
 	struct settings_override overrides;
 	unsigned started_workers;
 	char listen_text[64];		/* the data listener's address as bound */

@@ -118,6 +118,13 @@ struct store_caller {
 	 */
 	struct header_check headers;
 	struct header_difference difference; /* out: find, list */
+
+	/*
+	 * The only task that it may read; or empty. Another task's operation is STORE_ABSENT by its
+	 * id, and a list leaves it out. A claim still meets it, but does not pick it up.
+	 */
+	struct str task;
+	bool met_other_task; /* out: claim, list. `operation` must not be shown */
 };
 
 /* When the gateway next attends to an operation or a notification. */

@@ -330,6 +330,7 @@ struct store_administration {
 	struct str by;	       /* who did it */
 	struct str why;	       /* or empty */
 	struct str agent;      /* of a key: who shows it; or empty */
+	struct str task;       /* of a key that is kept or dropped: its only task; or empty */
 	enum caller_role role; /* of a key: what it lets them do; or 0 */
 };
 

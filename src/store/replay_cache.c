@@ -123,6 +123,8 @@ static struct cached **make_room(struct replay_cache *cache, const struct store_
 
 static bool is_claim_by_key(const struct store_command *command)
 {
+	if (command->caller.task.len)
+		return false; /* an entry does not know its operation's task */
 	return command->kind == STORE_CLAIM && !command->claim.repeat.match &&
 	       !command->claim.repeat.matches_new_key && !command->claim.repeat.task &&
 	       command->operation.token.len && !command->attempt.run.len; /* task_passes_key() */

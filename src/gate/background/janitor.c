@@ -4,6 +4,7 @@
  * One bounded purge a second. While more has expired, rounds follow at short intervals, each
  * large enough to outpace the writes since the last.
  */
+#include "gate/caller/key_purge.h"
 #include "gate/gate.h"
 #include "gate/peers_status.h"
 #include "gate/project.h"
@@ -51,6 +52,7 @@ static void time_to_purge(struct loop_timer *timer)
 {
 	struct janitor *janitor = list_entry(timer, struct janitor, timer);
 
+	key_purge_run(janitor->gate);
 	memory_trim(&janitor->gate->memory);
 	/* A gateway that is not ready gets no traffic, and needs a commit to become ready. */
 	if (!peers_status(janitor->gate).cluster.is_leader &&
@@ -84,6 +86,7 @@ void janitor_stop(struct gate *gate)
 	if (!gate->janitor.gate)
 		return;
 	loop_timer_cancel(&gate->janitor.timer);
+	key_purge_stop(gate);
 	if (gate->janitor.unanswered)
 		arena_fini(&gate->janitor.mem); /* the answers are not delivered any more */
 }

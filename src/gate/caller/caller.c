@@ -18,6 +18,7 @@
 #include "auth/callers.h"
 #include "base/err.h"
 #include "gate/peers_status.h"
+#include "gate/task_headers.h"
 
 #define KEY_HEADER "Counterfoil-Key"
 #define BEARER	   "Bearer "
@@ -110,8 +111,33 @@ static enum problem not_let_in(struct worker *worker, struct exchange *exchange,
 			      is_over ? STR("expired API key") : STR("unknown API key"), &after_s);
 	return refuse(out_refusal, problem,
 		      is_over ? "The API key has expired."
-			      : "The API key is unknown or was revoked.",
+			      : "The API key is unknown, has expired or was revoked.",
 		      after_s);
+}
+
+const char *caller_explain_task(const struct caller *caller, struct arena *mem)
+{
+	return arena_printf(
+		       mem,
+		       "This API key is only for the task \"%.*s\", but the request names another. "
+		       "Name that task, or use the other task's key. Nothing was sent.",
+		       STR_ARG(caller->task))
+		.at;
+}
+
+static bool names_other_task(const struct exchange *exchange, const struct caller *caller)
+{
+	const struct interception *run = interception_of(exchange);
+
+	for (size_t i = 0; i < exchange->request.field_count; i++) {
+		const struct http_field *field = &exchange->request.fields[i];
+
+		if (str_equal_nocase(field->name, STR(TASK_HEADER)) &&
+		    !caller_may_name(caller, field->value))
+			return true;
+	}
+	return !caller_may_name(caller, exchange->job.task) ||
+	       (run && !caller_may_name(caller, run->task));
 }
 
 static enum problem by_key(struct worker *worker, struct exchange *exchange,
@@ -133,6 +159,9 @@ static enum problem by_key(struct worker *worker, struct exchange *exchange,
 	r = callers_find(gate->callers, text, env_wall_ms(gate->env), &exchange->mem, out_caller);
 	if (r != 0)
 		return not_let_in(worker, exchange, r, out_refusal);
+	if (out_caller->task.len && names_other_task(exchange, out_caller))
+		return refuse(out_refusal, PROBLEM_FORBIDDEN,
+			      caller_explain_task(out_caller, &exchange->mem), -1);
 	return PROBLEM_NONE;
 }
 

@@ -53,4 +53,7 @@ bool caller_is_own_credential(const struct settings *settings, const struct http
  */
 struct str caller_key_shown(const struct http_request *request);
 
+/* The detail of PROBLEM_FORBIDDEN where caller_may_name() is false. NULL without memory. */
+const char *caller_explain_task(const struct caller *caller, struct arena *mem);
+
 #endif

@@ -10,6 +10,7 @@ sources += files(
   'header_check.c',
   'header_roles.c',
   'issuer.c',
+  'key_purge.c',
   'keys.c',
   'mesh_identity.c',
   'names.c',

@@ -20,6 +20,7 @@ static void ask(struct inquiry *inquiry, store_done done)
 	inquiry->command.mem = inquiry->mem;
 	inquiry->command.caller.legacy_account = inquiry->caller.evidence.legacy_account;
 	inquiry->command.caller.headers = inquiry->headers;
+	inquiry->command.caller.task = inquiry->caller.task;
 	inquiry->command.done = done;
 	inquiry->command.owner = inquiry;
 	gate_ask(&inquiry->worker->station, &inquiry->command);
@@ -301,10 +302,19 @@ static void cancel(struct inquiry *inquiry)
 /* An empty result for a key would suggest that the write never arrived. */
 static void listed(struct store_command *command)
 {
+	struct inquiry *inquiry = command->owner;
+
+	if (command->result == 0 && command->list.filter_token.len && !command->list.found_count &&
+	    command->caller.met_other_task) {
+		inquiry->refuse(inquiry, PROBLEM_FORBIDDEN,
+				"A write outside this API key's task has that idempotency key, and "
+				"may have executed. Ask an operator for its outcome.");
+		return;
+	}
 	if (command->result == 0 && command->list.filter_token.len && command->list.withheld_count)
 		command->result = STORE_WITHHELD;
-	if (!failed(command->owner))
-		show(command->owner);
+	if (!failed(inquiry))
+		show(inquiry);
 }
 
 /* What was found is its caller's to see, as far as we know. */
@@ -344,6 +354,13 @@ void inquiry_list(struct inquiry *inquiry)
 				"single operation by its id or with ?token=IDEMPOTENCY_KEY.");
 		return;
 	}
+	if (!caller_may_name(&inquiry->caller, inquiry->command.list.filter_task)) {
+		inquiry->refuse(inquiry, PROBLEM_FORBIDDEN,
+				caller_explain_task(&inquiry->caller, inquiry->mem));
+		return;
+	}
+	if (inquiry->caller.task.len && !inquiry->command.list.filter_token.len)
+		inquiry->command.list.filter_task = inquiry->caller.task; /* it has an index */
 	inquiry->command.page.filter_account = inquiry->caller.account;
 	if (admit(inquiry))
 		ask(inquiry, listed);

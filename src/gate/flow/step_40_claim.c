@@ -181,7 +181,7 @@ struct store_attempt request_attempt(const struct request *request)
 		.at_ms = env_wall_ms(request->worker->gate->env),
 		.agent = request->input.caller.agent,
 		.credential = request_credential(request),
-		.task = request->input.task,
+		.task = caller_task(&request->input.caller, request->input.task),
 		.step = request->input.task_step,
 		.request_id = request->input.request_id,
 		.trace = request->input.trace,
@@ -250,6 +250,7 @@ enum step step_claim_start(struct request *request)
 		.claim.plain_retention_ms = request->policy.plain_retention_ms,
 		.claim.tombstone_ms = settings->tokens.tombstones_ms,
 		.claim.waiting_max = settings->outbox.max_waiting,
+		.caller.task = request->input.caller.task,
 		.operation = operation_of(request),
 		.attempt = request_attempt(request),
 	};

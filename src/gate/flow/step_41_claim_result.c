@@ -573,6 +573,24 @@ static enum step not_claimed(struct request *request)
 	}
 }
 
+/* The repeat rule may still run the write, and one that was never sent keeps no business key. */
+static enum step met_other_task(struct request *request)
+{
+	switch (request->command.result) {
+	case STORE_EXISTS:
+		return request->command.claim.earlier.found_by ? STEP_REPEAT
+							       : request_refuse_other_task(request);
+	case STORE_REUSED:
+	case STORE_FOREIGN:
+		request->is_reuse = named_may_replace(request);
+		return request->is_reuse ? STEP_REPLACE : request_refuse_other_task(request);
+	case STORE_LOCKED:
+		return blocked(request, OUTCOME_LOCKED, PROBLEM_LOCK_HELD);
+	default:
+		return not_claimed(request);
+	}
+}
+
 enum step step_claim_finish(struct request *request)
 {
 	bool lacked_memory = memory_set_mode(request->mem, MEMORY_COUNT);
@@ -582,6 +600,8 @@ enum step step_claim_finish(struct request *request)
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	request->is_reuse = request->command.result == STORE_REUSED;
 	request->resends &= request->command.result <= 0;
+	if (request->command.result > 0 && request->command.caller.met_other_task)
+		return met_other_task(request);
 	if (renews_credential(request))
 		return STEP_REPLACE;
 	switch (request->command.result) {

@@ -133,6 +133,8 @@ static enum step carry_out(struct request *request)
 
 	if (restarts_window(request))
 		delivery_store(request->worker, &held, &(struct operation_id){0});
+	if (request->command.caller.met_other_task && decision.verdict != REPEAT_RUN)
+		return request_refuse_other_task(request);
 	switch (decision.verdict) {
 	case REPEAT_RUN:
 		return run(request);

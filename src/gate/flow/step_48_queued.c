@@ -32,6 +32,7 @@ enum step request_look(struct request *request)
 		.kind = STORE_FIND,
 		.find.by_id = true,
 		.operation = {.id = request->result.id, .account = account},
+		.caller.task = request->input.caller.task,
 		.caller.headers = request->headers,
 	};
 	return request_ask(request);

@@ -46,9 +46,13 @@ static int update_keys(struct gate *gate, const struct store_command *list)
 	size_t count = 0;
 	int r = callers_list(gate->callers, list->mem, &cached, &count);
 
-	for (size_t i = 0; i < count; i++)
-		if (!find(list, cached[i].id))
-			callers_drop(gate->callers, cached[i].id);
+	for (size_t i = 0; i < count; i++) {
+		if (find(list, cached[i].id))
+			continue;
+		callers_drop(gate->callers, cached[i].id);
+		/* It may have been revoked and purged between two polls. */
+		waiting_call_credential(&gate->waiting, cached[i].id);
+	}
 	for (size_t i = 0; r == 0 && i < list->kept.document_count; i++)
 		r = update_key(gate, &list->kept.documents[i], list->mem);
 	return r;

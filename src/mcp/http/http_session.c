@@ -147,7 +147,8 @@ static struct mcp_session *find_session(struct mcp_http *http)
 		return open_session(http, false);
 	if (http->session_id.len && !http->is_modern)
 		session = mcp_pool_find(hub, http->server, http->caller.account, http->session_id);
-	if (session)
+	if (session &&
+	    (!http->caller.task.len || str_equal(http->caller.task, session->caller.task)))
 		return session;
 	if (!http->is_modern && (http->server.len || !http->message.text.len)) {
 		if (http->session_id.len)

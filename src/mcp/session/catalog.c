@@ -47,7 +47,7 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 		is_unprotected |= !mcp_write_is_identified(call);
 	/* A call that may not pass is refused in the flow. */
 	return !is_unprotected || !settings_admits_server(settings, server_name) ||
-	       mcp_tools_check_caller(call) ||
+	       mcp_tools_check_caller(call) || mcp_call_names_other_task(call) ||
 	       caller_permit(&call->caller, STR(""), &unused) != PROBLEM_NONE;
 }
 
@@ -254,6 +254,21 @@ void mcp_catalog_fini(struct mcp_catalog *catalog)
 	buf_fini(&catalog->tools);
 	buf_fini(&catalog->request);
 	loop_timer_cancel(&catalog->timeout);
+}
+
+bool mcp_call_names_other_task(const struct mcp_call *call)
+{
+	struct editor scratch;
+	struct str task;
+	bool is_other;
+
+	if (!call->caller.task.len || !call->message.params.len)
+		return false;
+	editor_init(&scratch);
+	task = span_text(&scratch, SPAN_AT(call->message.params, "_meta", "io.counterfoil/task"));
+	is_other = !caller_may_name(&call->caller, task);
+	editor_fini(&scratch);
+	return is_other;
 }
 
 const char *mcp_tools_check_caller(const struct mcp_call *call)

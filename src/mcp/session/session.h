@@ -413,5 +413,7 @@ struct str mcp_add_retry_arguments(struct editor *editor, struct str tool);
 
 /* catalog.c: NULL, or why the caller is no longer authenticated. */
 const char *mcp_tools_check_caller(const struct mcp_call *call);
+/* Does its _meta name a task that its API key may not? */
+bool mcp_call_names_other_task(const struct mcp_call *call);
 
 #endif

@@ -160,6 +160,7 @@ static void look_up(struct mcp_call *call, const struct operation_id *id, store_
 		return;
 	}
 	*find = (struct store_command){.kind = STORE_FIND, .find.by_id = true, .operation.id = *id};
+	find->caller.task = call->caller.task;
 	find->mem = &call->request_mem;
 	find->done = done;
 	find->owner = call;

@@ -3,6 +3,7 @@
 
 #include "config/mcp.h"
 #include "core/rules/tool_call.h"
+#include "gate/caller/caller.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/http/trace.h"
@@ -297,6 +298,9 @@ static void check_limits(struct mcp_call *call)
 				 "The gateway is stopping or out of memory.");
 	else if (why)
 		mcp_write_refuse(request, PROBLEM_UNAUTHENTICATED, why);
+	else if (mcp_call_names_other_task(call))
+		mcp_write_refuse(request, PROBLEM_FORBIDDEN,
+				 caller_explain_task(&call->caller, request->mem));
 	else if (call->has_header_attempt && !call->envelope)
 		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
 				 "The gateway's own MCP endpoint has no tasks. Send an idempotency "

@@ -6,6 +6,7 @@
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/repeat/evidence.h"
 #include "store/logic/repeat/task.h"
+#include "store/logic/task_access.h"
 
 bool ledger_look(struct ledger *ledger, struct store_command *command)
 {
@@ -19,6 +20,7 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 		if (claim_is_tracked(command) || command->claim.repeat.task)
 			return false; /* it must see the deliveries queued before it */
 		r = ledger_claim(ledger, command, true, &changes);
+		r = task_access_check_claim(ledger, command, r);
 		r = ledger_check_preview(ledger, command, r);
 		break;
 	case STORE_FIND:
@@ -74,6 +76,7 @@ static int claim(struct ledger *ledger, struct store_command *command)
 
 	command->claim.permitted = 0;
 	result = ledger_claim(ledger, command, false, &changes);
+	result = task_access_check_claim(ledger, command, result);
 	is_retry = result == STORE_EXISTS ||
 		   (result == STORE_REUSED &&
 		    operation_id_equal(&command->claim.earlier.lost, &command->record->id));

@@ -247,6 +247,7 @@ static void tell_administration(struct teller *teller,
 	tell_text(teller, "subject", administration->subject);
 	tell_text(teller, "account", administration->account);
 	tell_text(teller, "agent", administration->agent);
+	tell_text(teller, "task", administration->task);
 	if (administration->role)
 		tell_text(teller, "role", str_from(role_name(administration->role)));
 	tell_text(teller, "by", administration->by);

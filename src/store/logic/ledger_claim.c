@@ -16,6 +16,7 @@
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/repeat/task_list.h"
 #include "store/logic/rules.h"
+#include "store/logic/task_access.h"
 
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms);
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,
@@ -41,6 +42,11 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	r = find_way(ledger, command, lapse_now(&ledger->lapse, ledger->env), &way, &record);
 	if (r != 0)
 		return r;
+	r = way == CLAIM_PICKS_UP ? task_access_is_denied(ledger, command, record) : 0;
+	if (r < 0)
+		return r;
+	if (r > 0)
+		way = CLAIM_IS_TAKEN;
 	if (way == CLAIM_IS_NEW && command->claim.needs_key && !command->claim.is_correction)
 		return STORE_KEY_FREE;
 	*out_changes = way == CLAIM_IS_NEW || way == CLAIM_PICKS_UP;

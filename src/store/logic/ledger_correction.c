@@ -8,6 +8,7 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+#include "store/logic/task_access.h"
 
 bool claim_corrects(const struct store_command *claim, const struct store_operation *record)
 {
@@ -47,6 +48,9 @@ int ledger_read_corrected(struct ledger *ledger, struct store_command *command,
 		return 0;
 	while (r == 0 && count < STORE_CORRECTIONS_MAX &&
 	       (r = read_predecessor(ledger, earlier, command->mem, &earlier)) == 0) {
+		r = task_access_is_denied(ledger, command, earlier);
+		if (r != 0)
+			break;
 		if (!chain)
 			chain = arena_alloc(command->mem, STORE_CORRECTIONS_MAX * sizeof(void *));
 		if (!chain)

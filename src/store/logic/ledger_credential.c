@@ -3,6 +3,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "store/logic/task_access.h"
 
 int ledger_find_legacy(struct ledger *ledger, const struct store_command *command, struct str token,
 		       int64_t *out_op)
@@ -24,7 +25,12 @@ int ledger_read_own(struct ledger *ledger, const struct store_command *command,
 	    id_op(id) <= ledger->legacy_op)
 		r = ledger_read_id(ledger, id, command->caller.legacy_account, command->mem,
 				   out_record);
-	return r;
+	if (r != 0)
+		return r;
+	r = task_access_is_denied(ledger, command, *out_record);
+	if (r != 0)
+		*out_record = NULL;
+	return r > 0 ? STORE_ABSENT : r;
 }
 
 /* The upstream refused the old credential: forget that, and send the request now. */
@@ -112,6 +118,9 @@ int ledger_renew_credentials(struct ledger *ledger, struct store_command *comman
 
 	if (!command->caller.credentials.len || !operation_is_open(record->state))
 		return 0;
+	r = task_access_is_denied(ledger, command, record);
+	if (r != 0)
+		return r < 0 ? r : 0;
 	arena_init(&mem, INT32_MAX); /* the stored body was bounded when it was claimed */
 	r = ledger_read_request(ledger, op, &mem, &request);
 	if (r == 0 && request.method.len)

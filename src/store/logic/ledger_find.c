@@ -6,6 +6,7 @@
 #include "store/logic/keys/freed_keys.h"
 
 #include "base/err.h"
+#include "store/logic/task_access.h"
 
 static int find_by_token(struct ledger *ledger, struct store_command *command,
 			 struct store_operation **out_record);
@@ -124,6 +125,10 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 	if (command->list.filter_keys)
 		return add_key_holder(ledger, command, op);
 	r = ledger_read(ledger, op, command->mem, &record);
+	if (r == 0) {
+		r = task_access_is_denied(ledger, command, record);
+		command->caller.met_other_task |= r > 0;
+	}
 	if (r == 0 && command->list.filter_blocking && record->blocks_nothing)
 		return 0;
 	if (r == 0)
@@ -195,6 +200,8 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		r = ledger_tell_approval(ledger, record, command);
 	if (r == 0)
 		r = ledger->rows->list_related(ledger, command, record);
+	if (r == 0)
+		task_access_hide_labels(command);
 	if (r == 0 && str_equal(command->find.attempts[0].agent, command->attempt.agent))
 		r = ledger_renew_credentials(ledger, command, record, out_changes);
 	if (r == 0 && command->find.leases_probe && ledger->rows->probe_lease)

@@ -50,4 +50,5 @@ sources += files(
   'repeat/task_permit.c',
   'repeat/task_receipt.c',
   'rules.c',
-  'sharing.c')
+  'sharing.c',
+  'task_access.c')

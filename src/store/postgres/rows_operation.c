@@ -323,6 +323,16 @@ static int attempt_run(struct ledger *ledger, int64_t op, struct str *out_run)
 	return r;
 }
 
+static int attempt_task(struct ledger *ledger, int64_t op, struct str *out_task)
+{
+	int r;
+	const struct pg_operation *row = pg_operation(ledger, op, &r);
+
+	if (row)
+		*out_task = row->first.task;
+	return r;
+}
+
 static int attempt_end(struct ledger *ledger, int64_t op, uint32_t n, enum outcome outcome)
 {
 	int r;
@@ -420,6 +430,7 @@ void pg_operation_rows(struct row_ops *rows)
 	rows->attempt_insert = attempt_insert;
 	rows->attempt_last = attempt_last;
 	rows->attempt_run = attempt_run;
+	rows->attempt_task = attempt_task;
 	rows->attempt_end = attempt_end;
 	rows->attempt_amend = attempt_amend;
 	rows->attempt_totals = attempt_totals;

@@ -281,6 +281,13 @@ static int attempt_run(struct ledger *ledger, int64_t op, struct str *out_run)
 	return GET(ledger, SQL_ATTEMPT_RUN, op, COL(*out_run));
 }
 
+static int attempt_task(struct ledger *ledger, int64_t op, struct str *out_task)
+{
+	struct str run;
+
+	return GET(ledger, SQL_ATTEMPT_FIRST, op, COL(*out_task), COL(run));
+}
+
 static int attempt_end(struct ledger *ledger, int64_t op, uint32_t n, enum outcome outcome)
 {
 	return RUN(ledger, n ? SQL_ATTEMPT_END : SQL_ATTEMPT_END_OPEN, COL(op), COL(n),
@@ -562,6 +569,7 @@ const struct row_ops sqlite_rows = {
 	.attempt_insert = attempt_insert,
 	.attempt_last = attempt_last,
 	.attempt_run = attempt_run,
+	.attempt_task = attempt_task,
 	.attempt_end = attempt_end,
 	.attempt_amend = attempt_amend,
 	.attempt_totals = attempt_totals,

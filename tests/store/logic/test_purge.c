@@ -1,6 +1,7 @@
 /* Purging deletes exactly the expired rows, and keeps pace with new writes. */
 #include "logged.h"
 
+#include "auth/callers.h"
 #include "gate/gate.h"
 
 #include <poll.h>
@@ -99,12 +100,13 @@ static void assert_janitor_keeps_pace(size_t body_size, int per_purge)
 	int writes = 2 * per_purge + 10;
 
 	open_world();
-	gate = (struct gate){.hold = &hold, .store = world.store};
+	gate = (struct gate){.env = &world.env, .hold = &hold, .store = world.store};
 	list_init(&gate.projects);
 	gate.control.gate = &gate;
 	gate.control.inbox.wake = ignore_wake;
 	memory_init(&gate.memory);
 	assert_int_equal(loop_init(&gate.control.loop, &world.env, NULL), 0);
+	assert_int_equal(callers_new(&gate.callers), 0);
 	janitor_start(&gate);
 
 	complete_operations(8 * per_purge, DAY_MS, body_size);
@@ -119,6 +121,7 @@ static void assert_janitor_keeps_pace(size_t body_size, int per_purge)
 
 	world_close(&world);
 	janitor_stop(&gate);
+	callers_free(gate.callers);
 	loop_fini(&gate.control.loop);
 }
 

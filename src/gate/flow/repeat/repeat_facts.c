@@ -191,5 +191,7 @@ void step_repeat_read_facts(struct request *request)
 	}
 	it->may_be_resent = it->is_open && operation->was_uncertain &&
 			    policy_first_look_ms(&request->policy) > 0;
-	it->is_other_caller = is_other_caller(request, it->is_similar);
+	it->is_other_caller =
+		request->command.caller.met_other_task || is_other_caller(request, it->is_similar);
+	it->is_foreign |= request->command.caller.met_other_task;
 }
