@@ -5,6 +5,7 @@ import pytest
 
 from harness import mcp
 from harness.client import build
+from harness.fleet import Agent, Proxy, proxy_config
 from harness.gate import command, config, head_lines
 from harness.mcp_http import Site
 from harness.people import Person
@@ -192,6 +193,21 @@ def test_purge(start_gate, upstream, config_of_file, clock, token):
     assert_withheld(gate.post('/approved', token, account='Bearer ' + other['key'], json=BODY), first)
     assert upstream.effects('/approved', since=mark) == 1
     eventually(lambda: removals(gate) == [('one', 'expired'), ('one', 'revoked')])
+
+
+def test_proxy_listener(start_gate, upstream):
+    # Each sandbox has its own key. A task's next sandbox gets its results, and another task's does not.
+    settings = proxy_config(upstream)
+    proxy = Proxy(start_gate(upstream, settings), settings)
+    mark = upstream.mark()
+    first, restarted, other = (Agent(proxy, proxy.gate.key('acme', 'bot', task=task)) for task in ('one', 'one', 'two'))
+    payment, bill = first.send('/pay'), first.send('/bill')
+    assert (restarted.send('/pay'), restarted.send('/bill')) == (payment, bill)
+    assert other.send('/pay', {'Counterfoil-Task': 'one', 'Counterfoil-Attempt': '1'}) == 'forbidden'
+    assert other.send('/pay') != payment and other.last.status == 201
+    assert other.send('/bill') == 'business-key-taken' and bill.encode() not in other.last.body
+    assert_withheld(other.last, first.last, 409)
+    assert (upstream.effects('/pay', since=mark), upstream.effects('/bill', since=mark)) == (2, 1)
 
 
 @pytest.fixture
