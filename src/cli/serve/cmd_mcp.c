@@ -5,6 +5,7 @@
 #include "cli/command.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/run_gateway.h"
 #include "cli/serve/run_task.h"
 #include "cli/serve/server_proxy.h"
 #include "cli/view/table.h"
@@ -256,6 +257,16 @@ static int run(const struct command_call *call)
 	int status = read_call(call, call->options[OPTION_WRAP] != NULL, &proxy, &attach.hello);
 	char configured[MCP_CONFIG_DATA_SIZE];
 
+	if (status != EXIT_DONE)
+		return status;
+	if (!proxy.command)
+		status = run_gateway_refuse_local(
+			"`counterfoil mcp` without --wrap",
+			"call the API directly, or use that gateway's MCP endpoint");
+	else if (proxy.is_wanted)
+		status = run_gateway_refuse_local(
+			"a wrapper with --host, --profile or its own run",
+			"remove that, and list the hosts in the gateway's file");
 	if (status != EXIT_DONE)
 		return status;
 	run_task_take_secret(&proxy.run.secret);

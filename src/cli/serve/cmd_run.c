@@ -4,6 +4,7 @@
 #include "base/ca_roots.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/run_gateway.h"
 #include "cli/serve/run_options.h"
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
@@ -32,6 +33,7 @@ enum {
 	OPTION_OBSERVE,
 	OPTION_CONFIG,
 	OPTION_DATA,
+	OPTION_GATEWAY,
 };
 enum { EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127 };
 enum { PATTERN_SHOWN_MAX = 200 };
@@ -42,6 +44,9 @@ static const struct command_option options[] = {
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
+	{"--gateway", "URL",
+	 "use the proxy listener of a central gateway,\n"
+	 "with the API key in COUNTERFOIL_KEY"},
 };
 
 static const size_t pattern_options[PATTERN_NONE] = {
@@ -162,7 +167,7 @@ int supervision_attach(struct supervision *run)
 	run->listener.report = command_message;
 	if (!proxy_listener_open(&run->listener))
 		return cannot("listen on 127.0.0.1", errno);
-	if (link_ensure(&run->link, &reply))
+	if (run->listener.remote || link_ensure(&run->link, &reply))
 		return EXIT_DONE;
 	/* The gateway of release 0.3.0 rejects a run without hosts, which needs none. */
 	if (str_starts_with(str_from(reply.text), STR("there is no host to intercept")))
@@ -181,6 +186,7 @@ void supervision_leave(struct supervision *run)
 
 int supervision_build_environment(struct supervision *run, pid_t pid)
 {
+	const struct remote *remote = run->listener.remote;
 	char *data = run->listener.data;
 	struct buf ca;
 	int error = 0;
@@ -191,9 +197,10 @@ int supervision_build_environment(struct supervision *run, pid_t pid)
 				", or set SSL_CERT_FILE. Until then, HTTPS servers "
 				"cannot be verified");
 	buf_init(&ca, ROOTS_MAX);
-	if (run->link.shared->target_count && !certificate_issue(run->link.shared, &ca))
+	if (remote ? buf_append_str(&ca, buf_str(&remote->ca)) != 0
+		   : run->link.shared->target_count && !certificate_issue(run->link.shared, &ca))
 		error = ENOMEM;
-	else if (!realpath(run->link.attach.data, data) ||
+	else if ((!remote && !realpath(run->link.attach.data, data)) ||
 		 !environment_build(&run->environment, &run->listener, buf_str(&ca), pid))
 		error = errno;
 	buf_fini(&ca);
@@ -215,7 +222,7 @@ int supervision_start(struct supervision *run)
 	enum { TASK_READ_MS_MAX = 5000 };
 	int error = monitor_start(&run->monitor, &run->environment, &run->listener);
 
-	if (!local_is_only_default(run->link.attach.data))
+	if (!run->listener.remote && !local_is_only_default(run->link.attach.data))
 		run->shown_data = run->listener.data;
 	for (int i = 0; run->link.shared->is_reading_task && i < TASK_READ_MS_MAX; i++)
 		usleep(1000);
@@ -231,6 +238,8 @@ void supervision_report(struct supervision *run)
 	live_report_stop(&run->live);
 	proxy_listener_settle(&run->listener);
 	monitor_end_command(&run->monitor);
+	if (run->listener.remote)
+		return;
 	if (getenv(ATTACH_DRILL_VARIABLE))
 		run_summary_save_gaps(&run->listener, run->suggested_count);
 	else
@@ -290,30 +299,43 @@ static int supervise(char *const *command, struct supervision *run, struct child
 	child_exit_like(status);
 }
 
+static int prepare_local(struct supervision *run, const struct command_call *call)
+{
+	static char configured[MCP_CONFIG_DATA_SIZE];
+	int status = run_gateway_refuse_local(
+		"a local run",
+		"start the command directly, or give this run --gateway and an API key");
+
+	run->link.attach.data = call->options[OPTION_DATA];
+	if (status == EXIT_DONE)
+		status = supervision_read(run, call);
+	if (status == EXIT_DONE)
+		status = run_task_inherit(&run->link.attach);
+	if (status == EXIT_DONE)
+		status = supervision_read_exact(run, call);
+	if (status == EXIT_DONE)
+		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
+					    run->link.shared, &run->link.attach, configured);
+	return status;
+}
+
 static int run(const struct command_call *call)
 {
 	static struct supervision run;
-	static char configured[MCP_CONFIG_DATA_SIZE];
 	struct child child = {0};
 	int status;
 
 	if (!call->program || !call->program[0])
 		return command_misused(call->command, "give the command to run after --");
 	run_task_take_secret(&run.secret);
-	run.link.attach.data = call->options[OPTION_DATA];
-	status = supervision_read(&run, call);
-	if (status == EXIT_DONE)
-		status = run_task_inherit(&run.link.attach);
-	if (status == EXIT_DONE)
-		status = supervision_read_exact(&run, call);
-	if (status == EXIT_DONE)
-		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
-					    run.link.shared, &run.link.attach, configured);
+	status = call->options[OPTION_GATEWAY] ? run_gateway_prepare(&run, call)
+					       : prepare_local(&run, call);
 	if (status == EXIT_DONE)
 		status = supervision_attach(&run);
 	if (status != EXIT_DONE)
 		return status;
-	container_detect(&run.container, run.link.attach.data);
+	if (!run.listener.remote)
+		container_detect(&run.container, run.link.attach.data);
 	if (!child_fork_supervisor(&child))
 		return cannot("start a process", errno);
 	if (!child.supervisor)
@@ -344,6 +366,9 @@ const struct command command_run_agent = {
 		"A PATTERN is a method or *, a space, and a glob for the path without its query.\n"
 		"For the tools of a remote MCP server, it is tool: and a glob for their names.\n"
 		"For a GraphQL mutation, AWS operation or JSON-RPC method, it is op: and a glob.\n"
+		"With --gateway, a central gateway sets the hosts and rules and keeps the\n"
+		"records, so --task is the only other option. The command does not get the key,\n"
+		"and does not start if the gateway is unreachable.\n"
 		"Runs and MCP servers with the same data directory share one gateway, which is\n"
 		"started in the background if needed. Prints a summary line to stderr, and below\n"
 		"it the writes that need attention. Exits as the command does: 126 if it cannot\n"

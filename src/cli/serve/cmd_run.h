@@ -11,6 +11,7 @@
 /* The listener's threads use it until the process exits. */
 struct supervision {
 	struct link link;
+	struct remote remote; /* with --gateway */
 	struct proxy_listener listener;
 	struct environment environment;
 	struct monitor monitor;

@@ -45,6 +45,11 @@ static int read_nested_run(struct server_proxy *proxy, const struct command_call
 		return EXIT_USAGE;
 	if (!run->program || !run->program[0])
 		return command_misused(run->command, "give the command to run after --");
+	if (command_value(run, "--gateway"))
+		return command_misused(
+			call->command,
+			"a wrapped server cannot have its own --gateway; start the agent "
+			"or this wrapper under `counterfoil run --gateway`");
 	proxy->is_wanted = !disagree(call, run, "--data") && !disagree(call, run, "--config");
 	if (proxy->is_wanted)
 		return EXIT_DONE;

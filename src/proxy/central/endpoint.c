@@ -1,6 +1,7 @@
 /* The proxy listener's own resources, below /.counterfoil/. Each connection gets one response. */
 #include "proxy/central/admission.h"
 #include "proxy/central/central.h"
+#include "json/json.h"
 
 enum { CONNECTIONS_MAX = 1024, EXCHANGE_MEMORY = 1024 * 1024, BODY_MAX = 1024 * 1024 };
 
@@ -12,13 +13,30 @@ static void respond_error(struct exchange *exchange, int status, const char *det
 	exchange_answer(exchange, status, str_from(refusal.headers), str_from(refusal.body));
 }
 
+void central_respond_json(struct exchange *exchange, const struct buf *body)
+{
+	if (body->is_spoiled || !body->len)
+		respond_error(exchange, 503,
+			      "The gateway is busy or stopping, or its store has failed.");
+	else
+		exchange_answer(
+			exchange, 200,
+			STR("Content-Type: application/json\r\nCache-Control: no-store\r\n"),
+			buf_str(body));
+}
+
+static bool write_ca(struct central *central, struct buf *out)
+{
+	return authority_refresh(&central->authority) &&
+	       x509_write_certificate(central->authority.ca.certificate, out);
+}
+
 static void respond_ca(struct central *central, struct exchange *exchange)
 {
 	struct buf pem;
 
 	buf_init(&pem, BODY_MAX);
-	if (authority_refresh(&central->authority) &&
-	    x509_write_certificate(central->authority.ca.certificate, &pem))
+	if (write_ca(central, &pem))
 		exchange_answer(
 			exchange, 200,
 			STR("Content-Type: application/x-pem-file\r\nCache-Control: no-store\r\n"),
@@ -26,6 +44,86 @@ static void respond_ca(struct central *central, struct exchange *exchange)
 	else
 		respond_error(exchange, 503, AUTHORITY_MISSING);
 	buf_fini(&pem);
+}
+
+static void write_host(struct json_writer *json, struct host host, uint16_t usual_port)
+{
+	char text[HOST_TEXT_SIZE];
+
+	host.port = host.port ? host.port : usual_port;
+	json_text(json, host_write(&host, 0, text));
+}
+
+/* Each with its port. One may appear twice. */
+static void write_hosts(struct json_writer *json, const struct settings *settings)
+{
+	struct host hosts[UPSTREAM_HOSTS_PER_ENTRY];
+
+	json_name(json, "hosts");
+	json_open_array(json);
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *upstream = &settings->upstreams[i];
+
+		if (upstream_has_hosts(upstream) && !upstream->hosts.count)
+			write_host(json, host_of_url(&upstream->url), 0);
+		for (size_t entry = 0; entry < upstream->hosts.count; entry++) {
+			for (size_t n = upstream_hosts_at(upstream, entry, hosts); n-- > 0;)
+				write_host(json, hosts[n], 0);
+		}
+	}
+	json_close_array(json);
+	json_name(json, "tunnel");
+	json_open_array(json);
+	for (size_t i = 0; i < settings->proxy.tunnel.count; i++) {
+		if (host_read(settings->proxy.tunnel.texts[i], hosts)) {
+			write_host(json, hosts[0], 443);
+			write_host(json, hosts[0], 80);
+		}
+	}
+	json_close_array(json);
+}
+
+static void respond_setup(struct central *central, struct exchange *exchange,
+			  const struct central_agent *agent)
+{
+	struct json_writer json;
+	struct buf pem, body;
+
+	buf_init(&pem, BODY_MAX);
+	buf_init(&body, BODY_MAX);
+	if (write_ca(central, &pem)) {
+		json_writer_init(&json, &body);
+		json_open_object(&json);
+		write_hosts(&json, gate_settings(central->gate));
+		json_pair(&json, "ca", buf_str(&pem));
+		json_put_text(&json, "task", str_from(agent->given.task));
+		json_close_object(&json);
+		central_respond_json(exchange, &body);
+	} else {
+		respond_error(exchange, 503, AUTHORITY_MISSING);
+	}
+	buf_fini(&pem);
+	buf_fini(&body);
+}
+
+/* The resource of `counterfoil run --gateway`. */
+static void serve_run(struct central *central, struct exchange *exchange)
+{
+	const struct http_request *request = &exchange->request;
+	struct central_refusal refusal;
+	struct central_agent agent;
+	struct buf lines;
+
+	buf_init(&lines, BODY_MAX);
+	for (size_t i = 0; i < request->field_count; i++)
+		buf_printf(&lines, "%.*s: %.*s\r\n", STR_ARG(request->fields[i].name),
+			   STR_ARG(request->fields[i].value));
+	if (!central_authenticate(central, buf_str(&lines), exchange->peer, &agent, &refusal))
+		exchange_answer(exchange, refusal.status, str_from(refusal.headers),
+				str_from(refusal.body));
+	else
+		respond_setup(central, exchange, &agent);
+	buf_fini_wiped(&lines);
 }
 
 static void on_finished(struct exchange *exchange, enum delivery delivery)
@@ -45,6 +143,8 @@ static void begin(struct service *service, struct exchange *exchange)
 	request->is_persistent = false;
 	if (is_read && str_equal(request->parts.path, STR("/.counterfoil/ca.pem")))
 		respond_ca(central, exchange);
+	else if (str_equal(request->parts.path, STR("/.counterfoil/run")))
+		serve_run(central, exchange);
 	else
 		respond_error(exchange, 404,
 			      "This is a proxy. GET /.counterfoil/ca.pem returns its CA.");

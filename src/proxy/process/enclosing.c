@@ -166,6 +166,17 @@ static bool ask_ancestors(char out[OFFER_MAX])
 	return false;
 }
 
+bool enclosing_is_remote(void)
+{
+	char *offer = calloc(1, OFFER_MAX);
+	bool is_remote = (is_set(REMOTE_VARIABLE) && !hooks_have_ended()) ||
+			 (offer && ask_ancestors(offer) &&
+			  procfs_variable(str_of(offer, OFFER_MAX), REMOTE_VARIABLE).len);
+
+	free(offer);
+	return is_remote;
+}
+
 static bool is_users(const char *name)
 {
 	return is_set(name) && !environment_is_runs_value(getenv(name));

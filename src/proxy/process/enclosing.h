@@ -21,6 +21,9 @@ void enclosing_offer_start(struct enclosing_offer *offer);
 /* Stops answering. */
 void enclosing_offer_end(struct enclosing_offer *offer);
 
+/* Whether this process is under a live `run --gateway`, even without its variables. */
+bool enclosing_is_remote(void);
+
 enum enclosing_result { ENCLOSING_UNCHANGED, ENCLOSING_RESTORED, ENCLOSING_LACKS_KEY };
 
 /*

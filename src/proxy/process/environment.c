@@ -423,8 +423,10 @@ bool environment_build(struct environment *environment, const struct proxy_liste
 	memcpy(environment->variables, environ, count * sizeof(char *));
 	is_done = put_proxy(environment, shared, listener->url) &&
 		  put(environment, "COUNTERFOIL_RUN", str_from(shared->id)) &&
-		  put(environment, "COUNTERFOIL_DATA", str_from(data)) && put_path(environment) &&
-		  put_hooks(environment, listener, ca_pem) &&
+		  (listener->remote
+			   ? put(environment, REMOTE_VARIABLE, str_from(listener->remote->url))
+			   : put(environment, "COUNTERFOIL_DATA", str_from(data))) &&
+		  put_path(environment) && put_hooks(environment, listener, ca_pem) &&
 		  make_directory(environment, shared->id) && put_roots(environment, ca_pem) &&
 		  put_wget(environment);
 	if (is_done)
@@ -457,6 +459,7 @@ void environment_leave_ended_runs(void)
 			unsetenv(names[i]);
 	}
 	unsetenv("COUNTERFOIL_HOOK");
+	unsetenv(REMOTE_VARIABLE);
 }
 
 bool environment_is_intact(const struct environment *environment)

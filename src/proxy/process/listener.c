@@ -261,6 +261,54 @@ static void intercept(struct client *client, const struct run_target *target)
 		refuse(client, 503, reply.text);
 }
 
+static void fail_remote(struct client *client, const char *why)
+{
+	struct proxy_listener *listener = client->listener;
+
+	listener->remote->failed_count++;
+	if (!atomic_exchange(&listener->has_reported, true))
+		listener->report("cannot reach %s through the gateway at %s: %s",
+				 client->request.host.name, listener->remote->url, why);
+	if (client->request.is_connect)
+		refuse(client, 503, why);
+	else
+		hang_up(client); /* curl would exit 0 after a response */
+}
+
+/* Whatever address or TLS settings the client has, the connection never goes direct. */
+static void relay_remote(struct client *client, const struct run_target *target)
+{
+	struct proxy_listener *listener = client->listener;
+	struct run_shared *shared = listener->link->shared;
+	const struct proxy_request *request = &client->request;
+	struct remote *remote = listener->remote;
+	bool is_intercepted = target < shared->targets + remote->intercepted_count;
+	const struct relay_notice notice = {.flags_fd = -1,
+					    .is_to_gateway = true,
+					    .used_count =
+						    is_intercepted ? &remote->used_count : NULL};
+	char why[REMOTE_WHY_SIZE] =
+		"the run has ended; start the command under a new counterfoil run";
+	CURL *server;
+
+	if (request->checks_direct) {
+		run_report_add_direct(&shared->report, REPORT_ADDRESS_REFUSED, &request->host,
+				      NULL);
+		refuse(client, 403, "This host may be reached only through the gateway.");
+		return;
+	}
+	server = listener->link->has_ended ? NULL : remote_open(remote, request, why);
+	if (!server) {
+		fail_remote(client, why);
+		return;
+	}
+	listener->has_reported = false;
+	if (take_head(client))
+		relay_run(client->fd, server, request, request->is_https ? remote->lines : NULL,
+			  &notice);
+	curl_easy_cleanup(server);
+}
+
 static void dispatch(struct client *client)
 {
 	const struct run_shared *shared = client->listener->link->shared;
@@ -271,6 +319,8 @@ static void dispatch(struct client *client)
 		refuse(client, 407, "Send the credentials that are in this run's HTTPS_PROXY.");
 	else if (target && client->listener->link->has_ended && !client->request.is_connect)
 		hang_up(client); /* curl would exit 0 after a response */
+	else if (target && client->listener->remote)
+		relay_remote(client, target);
 	else if (target)
 		intercept(client, target);
 	else
@@ -379,7 +429,7 @@ int proxy_listener_start(struct proxy_listener *listener)
 	}
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
 		return ENOMEM;
-	error = listener->link->shared->target_count
+	error = listener->link->shared->target_count && !listener->remote
 			? proxy_start_thread(link_watch, listener->link)
 			: 0;
 	return error ? error : proxy_start_thread(accept_all, listener);

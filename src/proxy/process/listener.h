@@ -5,6 +5,7 @@
 #include "config/hosts.h"
 #include "proxy/process/direct.h"
 #include "proxy/process/link.h"
+#include "proxy/process/remote.h"
 
 #include <pthread.h>
 
@@ -25,6 +26,7 @@ void contacts_add(struct contacts *contacts, const struct host *host);
 
 struct proxy_listener {
 	struct link *link;
+	struct remote *remote; /* or NULL. With it, `link` never attaches, and `data` is empty */
 	void (*report)(const char *format, ...); /* tells the user; any thread */
 	int fd;
 	char data[PATH_MAX]; /* canonical; set before the command's environment is built */

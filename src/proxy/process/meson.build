@@ -38,6 +38,7 @@ sources += files(
   'procfs.c',
   'program.c',
   'relay.c',
+  'remote.c',
   'request.c',
   'roots.c',
   'run_files.c',

@@ -34,6 +34,7 @@ struct relay {
 	struct relay_notice notice;
 	struct tls_records records; /* until the direct connection is reported */
 	bool is_broken;
+	bool may_get_hook_byte;
 
 	/* of a forwarded request */
 	bool is_limited; /* only its body goes up */
@@ -75,6 +76,13 @@ static void watch_for_request(struct relay *relay, struct str bytes)
 		report_direct(relay);
 }
 
+static void drop_hook_byte(struct buf *first)
+{
+	if (first->len && first->at[0] > 0 && first->at[0] <= PROXY_OWN_ALL &&
+	    (first->len == 1 || first->at[1] == TLS_HANDSHAKE))
+		buf_consume(first, 1);
+}
+
 /* These four return whether anything happened. */
 
 static bool read_client(struct relay *relay)
@@ -92,6 +100,9 @@ static bool read_client(struct relay *relay)
 		buf_commit(&relay->up.bytes, relay->is_limited
 						     ? count_body(relay, str_of(room, (size_t)n))
 						     : (size_t)n);
+	if (relay->may_get_hook_byte)
+		drop_hook_byte(&relay->up.bytes);
+	relay->may_get_hook_byte = false;
 	return true;
 }
 
@@ -106,6 +117,9 @@ static bool write_server(struct relay *relay)
 	CURLcode code;
 
 	server_link_set(relay->notice.flags_fd, SERVER_SENT_ELSEWHERE);
+	if (relay->notice.used_count)
+		++*relay->notice.used_count;
+	relay->notice.used_count = NULL;
 	code = curl_easy_send(relay->server, bytes->at, bytes->len, &n);
 	if (code == CURLE_AGAIN)
 		return false;
@@ -233,6 +247,7 @@ void relay_run(int client, CURL *server, const struct proxy_request *request,
 	buf_init(&relay.head, HELD_MAX);
 	relay.is_broken =
 		curl_easy_getinfo(server, CURLINFO_ACTIVESOCKET, &relay.socket) != CURLE_OK;
+	relay.may_get_hook_byte = notice->is_to_gateway && request->is_connect;
 	if (!request->is_connect)
 		begin_request(&relay, request, proxy_lines);
 	while (!relay.is_broken && !(relay.up.is_over && relay.down.is_over)) {
@@ -247,6 +262,8 @@ void relay_run(int client, CURL *server, const struct proxy_request *request,
 		report_direct(&relay);
 	if (relay.is_broken && !relay.down.is_over)
 		setsockopt(client, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+	if (relay.is_broken && notice->is_to_gateway)
+		setsockopt(relay.socket, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
 	buf_fini(&relay.up.bytes);
 	buf_fini(&relay.down.bytes);
 	buf_fini(&relay.head);

@@ -37,7 +37,7 @@ class Shell(Host):
         self.variables.update(clock.env)
 
     def argv(self, options, command):
-        if ON_POSTGRES and not {'--config', '--data'} & set(options):
+        if ON_POSTGRES and not {'--config', '--data', '--gateway'} & set(options):
             options = (*self.configure(), *options)
         program = self.variables.get('FAULT_PROGRAM', self.binary)
         return [str(word) for word in (program, 'run', *options, '--', *command)]

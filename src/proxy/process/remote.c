@@ -1,0 +1,250 @@
+/*
+ * Connects to a remote gateway (see remote.h).
+ *
+ * A plain request also goes through CONNECT. So its client cannot take a refusal by the gateway or
+ * a balancer for the upstream's response, and a failed connection is safe to try again.
+ */
+#include "proxy/process/remote.h"
+
+#include "base/curl_setup.h"
+#include "gate/task_headers.h"
+#include "net/x509.h"
+#include "json/json.h"
+
+#include <openssl/pem.h>
+#include <sodium.h>
+#include <unistd.h>
+
+#define NOT_A_LISTENER "it is not a gateway's proxy listener; use the address in proxy.listen"
+
+enum { CONNECT_MS = 5000, CALL_MS = 10000, RETRY_MS = 2000, RETRY_PAUSE_US = 100000 };
+enum { HEAD_SIZE = 4096, SETUP_MEMORY = 4 * 1024 * 1024 };
+
+bool remote_set_url(struct remote *remote, struct str url)
+{
+	bool is_https = str_starts_with_nocase(url, STR("https://"));
+	struct str authority = str_after(url, STR("://"));
+	char text[HOST_TEXT_SIZE];
+	struct host host;
+
+	authority.len -= str_ends_with(authority, STR("/"));
+	if (!(is_https || str_starts_with_nocase(url, STR("http://"))) ||
+	    !host_read(authority, &host))
+		return false;
+	if (!host.port)
+		host.port = is_https ? 443 : 80;
+	snprintf(remote->url, sizeof(remote->url), "%s://%s", is_https ? "https" : "http",
+		 host_write(&host, 0, text));
+	return true;
+}
+
+void remote_identify(struct remote *remote, const struct run_shared *run, const char *task,
+		     const char *key)
+{
+	char pair[192], encoded[2 * sizeof(pair)];
+
+	snprintf(pair, sizeof(pair), "%s:%s", run->id, key);
+	sodium_bin2base64(encoded, sizeof(encoded), (const unsigned char *)pair, strlen(pair),
+			  sodium_base64_VARIANT_ORIGINAL);
+	snprintf(remote->lines, sizeof(remote->lines),
+		 "Proxy-Authorization: Basic %s\r\n" RUN_CLIENT_HEADER ": %s%s%s\r\n", encoded,
+		 task_id_fault(str_from(run->client)) ? "" : run->client,
+		 task[0] ? "\r\n" RUN_TASK_HEADER ": " : "", task);
+}
+
+static int64_t now_ms(void)
+{
+	return env_monotonic_ms(&env_machine);
+}
+
+static CURL *connect_to(const struct remote *remote, char why[REMOTE_WHY_SIZE])
+{
+	const struct curl_setup setup = {.url = remote->url,
+					 .connect_timeout_ms = CONNECT_MS,
+					 .ca_file = remote->roots_path};
+	CURL *server = curl_easy_init();
+	CURLcode code = CURLE_OUT_OF_MEMORY;
+
+	if (server && curl_setup_apply(server, &setup) &&
+	    curl_easy_setopt(server, CURLOPT_CONNECT_ONLY, 1L) == CURLE_OK &&
+	    curl_easy_setopt(server, CURLOPT_TCP_KEEPALIVE, 1L) == CURLE_OK)
+		code = curl_easy_perform(server);
+	if (code == CURLE_OK)
+		return server;
+	if (code == CURLE_PEER_FAILED_VERIFICATION)
+		snprintf(why, REMOTE_WHY_SIZE,
+			 "its certificate is not trusted for this name; name its CA in "
+			 "SSL_CERT_FILE");
+	else
+		snprintf(why, REMOTE_WHY_SIZE, "%s; %s", curl_easy_strerror(code),
+			 code == CURLE_SSL_CONNECT_ERROR
+				 ? "use http:// unless a balancer adds TLS"
+				 : "check that it is running, with this address in proxy.listen");
+	curl_easy_cleanup(server);
+	return NULL;
+}
+
+/* Appends exactly `len` bytes, because any further ones belong to the tunnel. */
+static bool receive(CURL *server, size_t len, int64_t until_ms, struct buf *out)
+{
+	curl_socket_t fd = -1;
+
+	curl_easy_getinfo(server, CURLINFO_ACTIVESOCKET, &fd);
+	while (len) {
+		char *room = buf_reserve(out, len);
+		size_t n = 0;
+		CURLcode code = room ? curl_easy_recv(server, room, len, &n) : CURLE_OUT_OF_MEMORY;
+		int64_t left_ms = until_ms - now_ms();
+
+		if (code == CURLE_AGAIN ? left_ms <= 0 || !attach_await(fd, (int)left_ms) : !n)
+			return false;
+		buf_commit(out, n);
+		len -= n;
+	}
+	return true;
+}
+
+/* Returns the status, or 0 without a whole response. */
+static int read_response(CURL *server, bool is_connect, struct buf *body)
+{
+	int64_t until_ms = now_ms() + CALL_MS;
+	uint64_t status = 0, len = 0;
+	bool is_whole = false;
+	struct buf head;
+
+	buf_init(&head, HEAD_SIZE);
+	while (!is_whole && receive(server, 1, until_ms, &head))
+		is_whole = str_ends_with(buf_str(&head), STR("\r\n\r\n"));
+	is_whole = is_whole &&
+		   str_to_u64(str_cut(str_after(buf_str(&head), STR(" ")), 3), 999, &status);
+	if (is_whole && !(is_connect && status == 200) &&
+	    str_to_u64(
+		    http_line_value(str_after(buf_str(&head), STR("\r\n")), STR("Content-Length")),
+		    REMOTE_BODY_MAX, &len))
+		is_whole = receive(server, (size_t)len, until_ms, body);
+	buf_fini(&head);
+	return is_whole ? (int)status : 0;
+}
+
+/* Likewise. Sets `why` unless it is 200. */
+static int ask(const struct remote *remote, CURL *server, const char *method, const char *target,
+	       struct buf *body, char why[REMOTE_WHY_SIZE])
+{
+	bool is_connect = strcmp(method, "CONNECT") == 0;
+	char head[HEAD_SIZE];
+	size_t sent = 0;
+	int status = 0;
+
+	snprintf(head, sizeof(head), "%s %s HTTP/1.1\r\nHost: %s\r\n%s\r\n", method, target,
+		 is_connect ? target : strrchr(remote->url, '/') + 1, remote->lines);
+	buf_clear(body);
+	if (curl_easy_send(server, head, strlen(head), &sent) == CURLE_OK && sent == strlen(head))
+		status = read_response(server, is_connect, body);
+	if (!status)
+		snprintf(why, REMOTE_WHY_SIZE,
+			 "it sent no HTTP response; check that it is running, and the URL's scheme "
+			 "and port");
+	else if (status == 403 || status == 407 || status == 429 || status >= 500)
+		snprintf(why, REMOTE_WHY_SIZE, "status %d: %.*s", status,
+			 STR_ARG(str_cut(buf_str(body), str_find(buf_str(body), '\n'))));
+	else
+		snprintf(why, REMOTE_WHY_SIZE, "status %d: " NOT_A_LISTENER, status);
+	return status;
+}
+
+/* Tries again while a gateway restarts, or a balancer picks a dead one. `method` may be NULL. */
+static CURL *open_with(const struct remote *remote, const char *method, const char *target,
+		       struct buf *body, char why[REMOTE_WHY_SIZE])
+{
+	for (int64_t until_ms = now_ms() + RETRY_MS;; usleep(RETRY_PAUSE_US)) {
+		CURL *server = connect_to(remote, why);
+		int status = server && method ? ask(remote, server, method, target, body, why) : 0;
+
+		if (status == 200 || (server && !method))
+			return server;
+		curl_easy_cleanup(server);
+		/* Before the first response, the URL is more likely to be wrong. */
+		if ((status && status != 503) || now_ms() >= until_ms ||
+		    (!server && !remote->ca.len))
+			return NULL;
+	}
+}
+
+bool remote_call(const struct remote *remote, const char *method, const char *target,
+		 struct buf *out_body, char why[REMOTE_WHY_SIZE])
+{
+	CURL *server = open_with(remote, method, target, out_body, why);
+
+	if (!server)
+		return false;
+	curl_easy_cleanup(server);
+	return true;
+}
+
+CURL *remote_open(const struct remote *remote, const struct proxy_request *request,
+		  char why[REMOTE_WHY_SIZE])
+{
+	char host[HOST_TEXT_SIZE];
+	struct buf body;
+	CURL *server;
+
+	buf_init(&body, REMOTE_BODY_MAX);
+	server = open_with(remote, request->is_https ? NULL : "CONNECT",
+			   host_write(&request->host, 0, host), &body, why);
+	buf_fini(&body);
+	return server;
+}
+
+static const char *read_hosts(const struct json_value *list, struct run_shared *run)
+{
+	if (!list || list->type != JSON_ARRAY)
+		return NOT_A_LISTENER;
+	for (size_t i = 0; i < list->array.count; i++) {
+		struct host host;
+
+		if (!host_read(json_str_at(list->array.items[i], STR("")), &host))
+			return NOT_A_LISTENER;
+		if (run_target_find(run->targets, run->target_count, &host))
+			continue;
+		if (run->target_count == RUN_TARGETS_MAX)
+			return "it has more than 256 pairs of host and port; its operator can list "
+			       "fewer, or give each host its port";
+		run->targets[run->target_count++].host = host;
+	}
+	return NULL;
+}
+
+/* It is written again, so that nothing but one certificate gets into the command's variables. */
+static bool read_ca(struct str pem, struct buf *out)
+{
+	BIO *input = pem.len ? BIO_new_mem_buf(pem.at, (int)pem.len) : NULL;
+	X509 *certificate = input ? PEM_read_bio_X509(input, NULL, NULL, (char[]){""}) : NULL;
+	bool is_read = certificate && x509_write_certificate(certificate, out);
+
+	X509_free(certificate);
+	BIO_free(input);
+	return is_read;
+}
+
+const char *remote_read_setup(struct str body, struct remote *remote, struct run_shared *run)
+{
+	struct json_value *setup = NULL;
+	const char *wrong = NOT_A_LISTENER;
+	struct json_error unused;
+	struct arena mem;
+
+	arena_init(&mem, SETUP_MEMORY);
+	buf_init(&remote->ca, REMOTE_BODY_MAX);
+	if (json_read(body, &json_limits_default, &mem, &setup, &unused) == 0)
+		wrong = read_hosts(json_member(setup, STR("hosts")), run);
+	remote->intercepted_count = run->target_count;
+	if (!wrong)
+		wrong = read_hosts(json_member(setup, STR("tunnel")), run);
+	if (!wrong && !read_ca(json_member_str(setup, "ca"), &remote->ca))
+		wrong = NOT_A_LISTENER;
+	if (!wrong && !task_id_fault(json_member_str(setup, "task")))
+		snprintf(remote->task, sizeof(remote->task), "%.*s",
+			 STR_ARG(json_member_str(setup, "task")));
+	arena_fini(&mem);
+	return wrong;
+}

@@ -1,0 +1,51 @@
+/*
+ * The client of a gateway's proxy listener, for `counterfoil run --gateway`. It blocks. It connects
+ * directly, so that no other proxy sees the API key.
+ */
+#ifndef PROXY_PROCESS_REMOTE_H
+#define PROXY_PROCESS_REMOTE_H
+
+#include "proxy/process/request.h"
+#include "proxy/protocol.h"
+
+#include <curl/curl.h>
+
+/* The command gets the gateway's URL in it. */
+#define REMOTE_VARIABLE "COUNTERFOIL_RUN_GATEWAY"
+
+enum { REMOTE_BODY_MAX = 256 * 1024, REMOTE_WHY_SIZE = 1024 };
+
+struct remote {
+	char url[HOST_TEXT_SIZE + 8];
+	const char *roots_path; /* may be empty */
+	char lines[1024];	/* the headers of each request; they hold the key */
+
+	/* from the gateway */
+	struct buf ca;
+	char task[TASK_ID_MAX + 1];
+	size_t intercepted_count; /* of the run's first targets; it only tunnels the others */
+
+	atomic_uint used_count;	  /* intercepted connections that carried any bytes */
+	atomic_uint failed_count; /* connections that could not be opened */
+};
+
+/* False unless it is http[s]://HOST[:PORT]. */
+bool remote_set_url(struct remote *remote, struct str url);
+void remote_identify(struct remote *remote, const struct run_shared *run, const char *task,
+		     const char *key);
+
+/* Requests one of the listener's own resources. False: see `why`, which is not escaped. */
+bool remote_call(const struct remote *remote, const char *method, const char *target,
+		 struct buf *out_body, char why[REMOTE_WHY_SIZE]);
+
+/* Reads the body of GET /.counterfoil/run into both. Returns NULL, or what is wrong. No I/O. */
+const char *remote_read_setup(struct str body, struct remote *remote, struct run_shared *run);
+
+/*
+ * Any thread. Opens a tunnel for relay_run(). For a request with an https:// URL it only connects,
+ * and the request must carry `lines`. NULL: see `why`.
+ */
+CURL *remote_open(const struct remote *remote, const struct proxy_request *request,
+		  char why[REMOTE_WHY_SIZE]);
+
+#endif

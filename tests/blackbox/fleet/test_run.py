@@ -1,0 +1,122 @@
+"""`counterfoil run --gateway`, and the runs of the proxy listener's clients."""
+import shutil
+import socket
+import subprocess
+import sys
+
+import pytest
+
+from harness.certs import Certificates
+from harness.fleet import HOST
+from harness.ports import reserve
+from harness.run import Shell, read_all
+from harness.upstream import reset
+from harness.waiting import eventually
+
+PAY = f'https://{HOST}/pay'
+CURL = ('curl', '-sS', '-d', 'x', PAY)
+CLIENTS = {
+    'curl': CURL,
+    'plain': ('curl', '-sS', '-d', 'x', f'http://{HOST}/pay'),
+    'absolute': ('curl', '-sS', '-d', 'x', '--request-target', PAY, f'http://{HOST}/pay'),
+    'fetch': ('node', '-e', f'fetch("{PAY}", {{method: "POST", body: "x"}}).then(r => r.text()).then(console.log)'),
+    'own TLS': (sys.executable, '-c', f'''import http.client, ssl
+c = http.client.HTTPSConnection("{HOST}", context=ssl._create_unverified_context())
+c.request("POST", "/pay", "x")
+print(c.getresponse().read())'''),
+}
+
+
+@pytest.fixture
+def shell(tmp_path):
+    (tmp_path / 'home').mkdir()
+    shell = Shell(tmp_path / 'home')
+    yield shell
+    shell.stop()
+
+
+def join(shell, proxy, **key):
+    """Gives the shell an API key, and returns the options."""
+    shell.variables['COUNTERFOIL_KEY'] = proxy.gate.key('shop', 'bot', **key)['key']
+    return '--gateway', proxy.url
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('client', CLIENTS)
+def test_restarted_task_writes_once_without_a_home(start, api, shell, client):
+    options = (*join(shell, start()), '--task', 'shop/49')
+    for _ in range(2):
+        ran = shell.under(options, CLIENTS[client], {'HOME': '/dev/null'})
+        assert 'obj_1' in ran.stdout, ran.stderr
+    assert api.effects() == 1 and not api.last('/pay').get('Proxy-Authorization')
+
+
+def test_command_does_not_get_the_key(start, shell):
+    options, key = join(shell, start()), shell.variables['COUNTERFOIL_KEY']
+    script = 'env; cat /proc/$PPID/environ /proc/$(cut -d" " -f4 /proc/$PPID/stat)/environ'
+    ran = shell.under(options, ('sh', '-c', script), {'COPY': key})
+    assert 'HTTPS_PROXY' in ran.stdout and key not in ran.stdout + ran.stderr
+
+
+def test_command_does_not_start_after_a_mistake(start, api, shell):
+    proxy = start()
+    options, revoked = join(shell, proxy), proxy.agent().key
+    proxy.gate.revoke(revoked['id'])
+    for given, env, status, text in [
+            (options, {'COUNTERFOIL_KEY': ''}, 2, "needs an agent's API key"),
+            (options, {'COUNTERFOIL_KEY': revoked['key']}, 1, 'unknown or was revoked'),
+            (options, {'COUNTERFOIL_TASK_SECRET': 'x' * 16}, 2, 'unset it'),
+            ((*options, '--only', 'POST /pay'), {}, 2, '--only cannot be used'),
+            ((*options, '--data', 'here'), {}, 2, '--data cannot be used'),
+            (('--gateway', 'http://a:b@127.0.0.1:1'), {}, 2, 'takes http://HOST:PORT'),
+            (('--gateway', proxy.url.replace('http', 'https')), {}, 1, 'use http://'),
+            (('--gateway', f'http://127.0.0.1:{reserve()}'), {}, 1, 'check that it is running'),
+            (('--gateway', f'http://127.0.0.1:{proxy.gate.port}'), {}, 1, 'proxy.listen'),
+            (('--gateway', api.url), {}, 1, 'proxy.listen')]:
+        ran = shell.under(given, ('echo', 'started'), env)
+        assert (ran.returncode, ran.stdout) == (status, '') and text in ran.stderr, ran.stderr
+
+
+def test_named_and_tunnel_hosts_fail_until_the_gateway_is_back(start, api, other, shell):
+    named, tunnel = f'127.0.0.1:{api.port}', f'127.0.0.1:{other.port}'
+    proxy = start(default={'hosts': [named]}, tunnel=[tunnel])
+    run = shell.open(*join(shell, proxy))
+    assert read_all(run.send(f'CONNECT {named} HTTP/1.1\r\nProxy-Authorization: {run.authorization}\r\n'
+                             'Counterfoil-Check: direct\r\n\r\n'.encode())).startswith(b'HTTP/1.1 403')
+    proxy.gate.kill9()
+    urls = [f'http://{named}/pay', f'http://{tunnel}/pay']
+    assert all(curl.wait() for curl in [run.curl('-d', 'x', url, wait=False) for url in urls])
+    assert api.effects() == other.effects() == 0
+    assert run.curl('-d', 'x', f'http://localhost:{other.port}/direct')[0] == 201
+    proxy.gate.start()
+    assert [run.curl('-d', 'x', url)[0] for url in urls] == [201, 201]
+    other.plan('/reset', reset())
+    with run.tunnel(tunnel) as sock, pytest.raises(ConnectionResetError):
+        sock.sendall(b'GET /reset HTTP/1.1\r\nHost: x\r\n\r\n')
+        sock.recv(1)
+
+
+@pytest.mark.skipif(not shutil.which('haproxy'), reason='needs HAProxy')
+def test_balancer_with_tls_is_verified(start, api, shell, tmp_path):
+    proxy, port, certs = start(), reserve(), Certificates(tmp_path / 'certs')
+    join(shell, proxy)
+    (tmp_path / 'both.pem').write_text(certs.certificate.read_text() + certs.key.read_text())
+    (tmp_path / 'haproxy.cfg').write_text(f'global\n maxconn 50\nlisten all\n bind 127.0.0.1:{port} ssl crt both.pem\n'
+                                          f' server one 127.0.0.1:{proxy.port}\n')
+    shell.processes.append(subprocess.Popen(['haproxy', '-q', '-db', '-f', 'haproxy.cfg'], cwd=tmp_path))
+    with socket.socket() as sock:
+        eventually(lambda: sock.connect_ex(('127.0.0.1', port)) == 0)
+    options = ('--gateway', f'https://127.0.0.1:{port}')
+    assert 'name its CA in SSL_CERT_FILE' in shell.under(options, CURL).stderr
+    ran = shell.under(options, CURL, {'SSL_CERT_FILE': certs.ca})
+    assert ran.returncode == 0 and 'obj_1' in ran.stdout and api.effects() == 1
+
+
+def test_local_gateways_cannot_write_around_it(start, api, shell):
+    options = join(shell, start())
+    bare = ('env', '-i', f'HOME={shell.home}', f'PATH={shell.variables["PATH"]}', shell.binary)  # as MCP hosts do
+    for inner in ('run', '--', *CURL), ('mcp',), ('mcp', '--host', HOST, '--wrap', '--', *CURL):
+        ran = shell.under(options, (*bare, *inner))
+        assert ran.returncode == 2 and 'could bypass that gateway' in ran.stderr
+    shell.start(options, (*bare, 'mcp', '--wrap', '--', *CURL))
+    api.wait_seen('/pay')  # only the gateway knows where HOST is
