@@ -382,7 +382,8 @@ static const struct setting general_rows[] = {
 	 .example = "[/events]",
 	 .help = "Paths at which WebSockets are tunnelled although their messages bypass rules. "
 		 "Needed if the upstream has actions or a gateway credential, the API key is "
-		 "limited to some actions, or undeclared is `deny`."},
+		 "limited to some actions, or undeclared is `deny`. With proxy.listen, an upstream "
+		 "with a gateway credential has no WebSockets."},
 	{.name = "client_mode",
 	 .kind = KIND_CHOICE,
 	 .at = IN(client_mode),

@@ -7,7 +7,7 @@
 
 /* As the most lenient server reads it: decoded first, with `\` for `/`, and without `;parameters`.
  */
-static bool has_parent_segment(struct str path)
+bool confinement_path_climbs(struct str path)
 {
 	size_t len = 0, dots = 0;
 
@@ -38,7 +38,7 @@ const char *confinement_refusal(const struct settings_upstream *upstream, const 
 		return "the stored credential is not sent to this Host; list it in the upstream's "
 		       "hosts, or turn off preserve_host";
 	if (upstream->url.base_path.len &&
-	    has_parent_segment(str_of(call->target.at, str_find(call->target, '?'))))
+	    confinement_path_climbs(str_of(call->target.at, str_find(call->target, '?'))))
 		return "the stored credential must stay within the upstream's base path; remove "
 		       "`..` from the path";
 	return NULL;

@@ -8,6 +8,7 @@
 #include "config/mcp.h"
 #include "core/path.h"
 #include "core/query.h"
+#include "gate/credential/confinement.h"
 #include "gate/headers.h"
 #include "gate/reads.h"
 #include "http/proxied_method.h"
@@ -118,6 +119,14 @@ static bool evades_base_path(const struct settings *settings, struct exchange *e
 			return true;
 	}
 	return false;
+}
+
+/* A remote client gets no more of the server than the upstream's URL names. */
+static bool leaves_base_path(const struct exchange *exchange,
+			     const struct settings_upstream *chosen)
+{
+	return exchange->adoption->is_remote && chosen->url.base_path.len &&
+	       confinement_path_climbs(exchange->request.parts.path);
 }
 
 /* A GET can write too, through a method override or as a GraphQL mutation. */
@@ -236,8 +245,9 @@ bool interception_route(const struct settings *settings, struct exchange *exchan
 			out_refusal, PROBLEM_FORBIDDEN, 0,
 			"The gateway has no upstream for this URL. An operator can shorten the "
 			"path in the upstream's url, or add an upstream. Nothing was sent.");
-	if (destination_is_url(destination, upstream) &&
-	    evades_base_path(settings, exchange, upstream) && may_write(exchange))
+	if (leaves_base_path(exchange, upstream) ||
+	    (destination_is_url(destination, upstream) &&
+	     evades_base_path(settings, exchange, upstream) && may_write(exchange)))
 		return refuse(out_refusal, PROBLEM_REQUEST_MALFORMED, 0,
 			      "The path must spell the upstream's base path exactly, without "
 			      "doubled slashes or dot segments. Nothing was sent.");

@@ -80,6 +80,13 @@ def test_client_chooses_neither_address_nor_host(start, api, other):
     assert len(api.seen()) == len(other.seen()) == 1 and not api.seen()[0].get('X-Forwarded-For')
 
 
+def test_client_stays_below_the_base_path(start, api):
+    agent = start(default={'url': api.url + '/v1', 'hosts': [address(api)]}).agent()
+    with agent.tunnel(address(api)) as connection:
+        statuses = [connection.request('GET', path).status for path in ('/private', '/v1/%2e%2e/private', '/v1/a')]
+    assert statuses[:2] == [403, 400] and [seen.path for seen in api.seen()] == ['/v1/a']
+
+
 def test_tunnel_never_passes_the_key_on(start, other):
     closed = f'127.0.0.1:{reserve()}'
     proxy = start(tunnel=[address(other), closed])
