@@ -62,6 +62,7 @@ fuzz_targets = [
   'mcp/host_config',
   'mcp/mcp',
   'mcp/mcp_http',
+  'proxy/proxy_listener',
   'proxy/proxy_request',
   'proxy/server_link',
   'store/backup_name',

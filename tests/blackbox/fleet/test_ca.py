@@ -3,7 +3,9 @@ import ssl
 
 import pytest
 
-from harness.gate import files_of
+from harness.fleet import Proxy
+from harness.gate import command, files_of
+from harness.postgres import ON_POSTGRES
 from harness.waiting import eventually
 
 
@@ -40,3 +42,13 @@ def test_an_operator_supplies_one(start, certs):
         assert message in put(proxy, *files).body and proxy.ca() == before
     assert put(proxy, certs.directory / 'ca.key', certs.ca).status == 200
     assert proxy.ca() == certs.ca.read_text() and proxy.agent().send() == 'obj_1'
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason="restores SQLite's data directory")
+def test_backup_has_it(start, start_gate, tmp_path):
+    proxy = start()
+    before = proxy.ca()
+    assert command('backup', tmp_path / 'backup', '--data', proxy.gate.data).returncode == 0
+    proxy.gate.stop()
+    assert command('restore', tmp_path / 'backup', '--data', tmp_path / 'restored').returncode == 0
+    assert Proxy(start_gate(config=proxy.settings, data=tmp_path / 'restored'), proxy.settings).ca() == before

@@ -7,7 +7,7 @@ import pytest
 from harness.client import Connection
 from harness.fleet import HOST, Agent
 from harness.people import Person
-from harness.upstream import Hold, drop, held
+from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
 SIGNED = {'Authorization': 'AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20260101/eu-west-1/sqs/aws4_request, '
@@ -104,10 +104,19 @@ def test_approval_is_decided_and_sent_centrally(start, api):
     proxy.gate.operator('/api/secrets/api', 'PUT', {'value': 'stored-token'})
     agent, operator = proxy.agent(task='t'), Person(proxy.gate)
     with agent.begin('/deploy', {'Authorization': 'Bearer placeholder'}):
-        waiting = eventually(operator.waiting)[0]['id']
+        waiting = eventually(operator.waiting)[0]['operation']['id']
     assert agent.send(f'/api/approvals/{waiting}/approve') == 'undeclared'
     assert Person(proxy.gate, agent.key['key']).approve(waiting, operator.see(waiting)['fingerprint']).status == 403
     assert not api.seen() and operator.approve(waiting).status == 200
     api.wait_seen('/deploy')
     assert agent.restart().send('/deploy', {'Authorization': 'Bearer placeholder'}) == 'obj_1'
     assert [seen.get('Authorization') for seen in api.seen()] == ['Bearer stored-token']
+
+
+def test_echoed_credential_is_masked(start, api):
+    proxy = start(default={'credential': {'secret': 'api'}})
+    proxy.gate.operator('/api/secrets/api', 'PUT', {'value': 'stored-token'})
+    agent = proxy.agent()
+    for method, path in ('GET', '/me'), ('POST', '/unnamed'), ('POST', '/bill'), ('POST', '/bill'):
+        api.plan(path, answer(200, body=b'{"id": "stored-token"}'))
+        assert agent.send(path, {}, method) == '[redacted]**'
