@@ -136,7 +136,9 @@ static void on_sent(struct receipt_watch *watch, enum receipt receipt)
 	if (!keyless->awaits_ack)
 		mark(keyless, has_result ? kind_of(keyless, receipt) : STORE_RECEIPT_MISSED);
 	has_result |= request->named && request->result.is_replay; /* also for a reworded retry */
-	keyless->report(request, !has_result || kind_of(keyless, receipt) == STORE_RECEIPT_MISSED);
+	keyless->report(request,
+			!has_result || (receipt != RECEIPT_PENDING &&
+					kind_of(keyless, receipt) == STORE_RECEIPT_MISSED));
 }
 
 static void on_ack(struct receipt_watch *watch, enum receipt receipt)
