@@ -14,10 +14,11 @@ function totals({writes, truncated, ...parts}) {
 		...Object.entries(parts).filter(([, n]) => n).map(([name, n]) => `${formatted(n)} ${name}`)].join(', ');
 }
 
+const runPath = (run) => '#/runs/' + encodeURIComponent(run.record ?? run.id);
 const attentionBadge = (run) => (run.attention ? badge('needs attention', 'warn') : null);
 
 function runRow(run) {
-	return h('tr', null, h('td', null, runLink(run.id)),
+	return h('tr', null, h('td', null, h('a', {class: 'id', href: runPath(run)}, said(run.id))),
 		h('td', {class: 'name'}, said(run.client), ' ', said(run.client_version, 'quiet'), run.task ? h('div', {class: 'quiet'}, 'task ', taskLink(run.task)) : null),
 		h('td', null, h('div', null, totals(run.counts)), attentionBadge(run)),
 		h('td', {class: 'name'}, run.server ? said(run.server) : h('span', {class: 'quiet'}, 'own tools')), h('td', null, who(run.account)),
@@ -66,7 +67,7 @@ function writeRow(write, operation) {
 }
 
 function writeList(run, skip, operations) {
-	const link = (label, to) => h('a', {class: 'button', href: query('#/runs/' + run.id, {skip: to > 0 ? to : null})}, label);
+	const link = (label, to) => h('a', {class: 'button', href: query(runPath(run), {skip: to > 0 ? to : null})}, label);
 	const rows = run.writes.slice(skip, skip + PAGE).map((write) => writeRow({...write, run: run.id}, operations[write.operation]));
 
 	return [h('h2', null, 'Writes'),

@@ -11,11 +11,15 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#define REMOTE_PREFIX "proxy_" /* sorts before the IDs of local runs */
+
 enum {
-	RUNS_KEPT = 2000, /* older ones remain in the audit log */
+	RUNS_KEPT =
+		2000, /* local ones, and as many remote ones; older ones remain in the audit log */
 	PRUNE_EVERY = 100,
 	UPDATES_MAX = 1000, /* with this many waiting, a new run gets audit entries only */
-	RECORD_MEMORY = 1024 * 1024,
+	RECORD_MEMORY = 64 * 1024 * 1024, /* pruning loads all of them */
+	REMOTE_DIGEST_SIZE = 16,
 };
 
 /* A store command that nobody waits for. It holds a generation, so shutdown does. */
@@ -81,15 +85,29 @@ static void submit(struct update *update)
 		gate_ask(&update->hub->worker->station, &update->command);
 }
 
-/* Ids sort by time. */
+static int compare_updates(const void *left, const void *right)
+{
+	const struct store_document *one = left, *other = right;
+
+	return (one->updated_ms > other->updated_ms) - (one->updated_ms < other->updated_ms);
+}
+
+/* The IDs of local runs sort by time. */
 static void drop_oldest(struct store_command *command)
 {
 	struct attach_hub *hub = list_entry(command, struct update, command)->hub;
+	struct store_document *runs = command->kept.documents;
+	size_t count = command->result == 0 ? command->kept.document_count : 0, remote = 0;
 
 	hub->is_listing_runs = false;
-	for (size_t i = 0; command->result == 0 && i + RUNS_KEPT < command->kept.document_count;
-	     i++)
-		submit(update_new(hub, STORE_DROP, command->kept.documents[i].name));
+	while (remote < count && str_starts_with(runs[remote].name, STR(REMOTE_PREFIX)))
+		remote++;
+	if (remote)
+		qsort(runs, remote, sizeof(*runs), compare_updates);
+	for (size_t i = 0; i < count; i++) {
+		if (i + RUNS_KEPT < (i < remote ? remote : count))
+			submit(update_new(hub, STORE_DROP, runs[i].name));
+	}
 	update_free(command);
 }
 
@@ -107,10 +125,21 @@ static void prune(struct store_command *saved)
 	update_free(saved);
 }
 
+/* The position sorts among the IDs of local runs. */
+static void write_remote(struct json_writer *json, const struct run_record *run)
+{
+	char position[RUN_ID_SIZE];
+
+	run_record_write_id(run->hub->worker->gate->env, run->started_ms, position);
+	json_pair(json, "id", run->id);
+	json_pair(json, "position", str_from(position));
+}
+
 static void save_document(const struct run_record *run, const struct store_administration *entry,
 			  int64_t ended_ms)
 {
-	struct update *update = update_new(run->hub, STORE_KEEP, run->id);
+	struct update *update =
+		update_new(run->hub, STORE_KEEP, run->name.len ? run->name : run->id);
 	struct json_writer json;
 	struct buf out;
 
@@ -119,6 +148,8 @@ static void save_document(const struct run_record *run, const struct store_admin
 	buf_init(&out, STORE_DOCUMENT_VALUE_MAX);
 	json_writer_init(&json, &out);
 	json_open_object(&json);
+	if (run->name.len)
+		write_remote(&json, run);
 	json_pair(&json, "client", run->client);
 	json_pair(&json, "client_version", run->version);
 	json_pair(&json, "server", run->server);
@@ -154,13 +185,15 @@ static void save_document(const struct run_record *run, const struct store_admin
 	buf_fini(&out);
 	update->command.keep.administration = (struct store_administration){
 		.event = entry->event,
-		.subject = update->command.keep.document.name,
+		.subject = update_copy(update, run->id),
 		.account = update_copy(update, entry->account),
 		.agent = update_copy(update, entry->agent),
 		.by = entry->by,
 		.why = update_copy(update, entry->why),
 	};
-	if (entry->event && !ended_ms && run->hub->run_count++ % PRUNE_EVERY == 0)
+	update->command.keep.must_be_new = run->name.len && !ended_ms;
+	if (entry->event && (!ended_ms || run->name.len) &&
+	    run->hub->run_count++ % PRUNE_EVERY == 0)
 		update->command.done = prune;
 	submit(update);
 }
@@ -213,6 +246,22 @@ struct run_record *run_record_open(struct attach_hub *hub, const struct run_fact
 	run->has_document = hub->run_updates < UPDATES_MAX;
 	save(run, "run_started", 0);
 	return run;
+}
+
+void run_record_save_remote(struct run_record run)
+{
+	char name[sizeof(REMOTE_PREFIX) + 2 * (size_t)REMOTE_DIGEST_SIZE] = REMOTE_PREFIX;
+	struct hasher hasher = hasher_of(run.account);
+	struct hash digest;
+
+	hasher_add_part(&hasher, run.task);
+	hasher_add_part(&hasher, run.id);
+	hasher_end(&hasher, &digest);
+	hex_write(digest.bytes, REMOTE_DIGEST_SIZE, name + strlen(REMOTE_PREFIX));
+	run.name = str_from(name);
+	run.has_document = run.hub->run_updates < UPDATES_MAX;
+	if (!run.hub->worker->is_drained)
+		save(&run, run.ended_ms ? "run_ended" : "run_started", run.ended_ms);
 }
 
 void run_record_name(struct run_record *run, struct str client)

@@ -21,11 +21,12 @@ struct run_facts {
 	int64_t started_ms;
 };
 
-/* Only record.c changes it. */
+/* Once it is open, only record.c changes it. */
 struct run_record {
 	struct attach_hub *hub;
 	struct arena mem;
 	struct str id, client, version, server, task, account, agent, credential;
+	struct str name; /* of a remote run's document; otherwise empty, and that is the ID */
 	struct buf report, replays; /* JSON; or empty */
 	int64_t started_ms, ended_ms;
 	int64_t write_count, replay_count; /* its owner may set them before the end */
@@ -38,6 +39,12 @@ void run_record_write_id(const struct env *env, int64_t started_ms, char out[RUN
 
 /* On the hub's worker. Copies the facts and records the start. NULL without memory. */
 struct run_record *run_record_open(struct attach_hub *hub, const struct run_facts *facts);
+
+/*
+ * On the hub's worker. Records the end of a proxy client's run, or without ended_ms its start,
+ * unless a gateway has done so. The client chose the ID, so the account and task also identify it.
+ */
+void run_record_save_remote(struct run_record run);
 
 /* Records the name of a client that had none. */
 void run_record_name(struct run_record *run, struct str client);

@@ -309,6 +309,11 @@ void report_advise_response(const char *id, const char *data, struct buf *out);
 void report_write_next(const struct report_item *line, struct str run, const char *data,
 		       struct buf *out);
 
+struct json_writer;
+
+/* One line as an object, with `next` as its advice. */
+void report_write_json(struct json_writer *json, const struct report_item *line, struct str next);
+
 /*
  * The report as GET /api/runs shows it. Leaves a buffer empty if there is nothing to report.
  * Failures show in its is_spoiled.

@@ -108,6 +108,12 @@ static bool has_named_writes(const struct settings *settings, const struct excha
 bool task_headers_admit(const struct settings *settings, const struct exchange *exchange,
 			struct problem_facts *out_refusal)
 {
+	if (adoption_is_remote(exchange->adoption) && !has_named_writes(settings, exchange))
+		return refuse(
+			out_refusal,
+			"A task remembers only named writes, and this upstream has none. "
+			"Have the gateway's operator declare an action, or send no " ATTEMPT_HEADER
+			" header to this host. Nothing was sent.");
 	return has_named_writes(settings, exchange) ||
 	       refuse(out_refusal,
 		      "This request's task remembers only named writes, and its upstream has "

@@ -62,6 +62,7 @@ struct store_request_row {
 /* STORE_REQUESTS. Rows come newest operation first. More may follow a full page. */
 struct store_requests {
 	struct str run;			/* empty: any, or none */
+	struct str account, task;	/* with `run`; empty: any */
 	struct store_request_row after; /* the last row of the previous page; or zero */
 	struct store_request_row *rows; /* room for STORE_REQUESTS_MAX */
 	size_t count;			/* out */

@@ -64,6 +64,7 @@ fuzz_targets = [
   'mcp/mcp_http',
   'proxy/proxy_listener',
   'proxy/proxy_request',
+  'proxy/remote_setup',
   'proxy/server_link',
   'store/backup_name',
   'store/index_run',

@@ -17,6 +17,8 @@ enum {
 
 struct listed_run {
 	struct str id;
+	struct str position; /* in the list; the ID of a local run */
+	const struct store_document *stored;
 	struct json_value *document;
 	struct run_totals totals;
 };
@@ -25,7 +27,7 @@ struct listing {
 	size_t limit;
 	struct str cursor, id;
 	struct live_gateways live; /* empty with SQLite, where no other gateway can be running */
-	struct listed_run runs[STORE_LIST_MAX];
+	struct listed_run runs[STORE_LIST_MAX + 1]; /* one may fall off the page */
 	size_t count, counted;
 	bool has_more;
 	char data[PATH_MAX]; /* the data directory; empty if the caller must not learn it */
@@ -33,6 +35,11 @@ struct listing {
 	struct store_requests listed;					/* of one run at a time */
 	struct store_request_row rows[LISTED_MAX + STORE_REQUESTS_MAX]; /* those, then a page */
 };
+
+static bool is_remote(const struct json_value *run)
+{
+	return json_member(run, STR("position")) != NULL;
+}
 
 /* A gateway that died could not record the end of its runs. */
 static const char *state_of(const struct api_call *call, const struct json_value *run)
@@ -43,6 +50,8 @@ static const char *state_of(const struct api_call *call, const struct json_value
 
 	if (json_member_str(run, "ended").len)
 		return "ended";
+	if (is_remote(run))
+		return "unreported"; /* it may go on through any gateway */
 	for (int i = 0; i < listing->live.count; i++) {
 		snprintf(id, sizeof(id), "%" PRId64, listing->live.ids[i]);
 		if (str_equal(gateway, str_from(id)))
@@ -91,6 +100,8 @@ static void write_run(struct json_writer *json, struct api_call *call,
 
 	json_open_object(json);
 	json_pair(json, "id", listed->id);
+	if (is_remote(run))
+		json_pair(json, "record", listed->stored->name);
 	json_pair(json, "state", str_from(state_of(call, run)));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		json_put_text(json, names[i], json_member_str(run, names[i]));
@@ -120,7 +131,7 @@ static void answer(struct api_call *call)
 		write_run(&json, call, &listing->runs[i]);
 	json_close_array(&json);
 	json_put_text(&json, "next",
-		      listing->has_more ? listing->runs[listing->count - 1].id : STR(""));
+		      listing->has_more ? listing->runs[listing->count - 1].position : STR(""));
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -205,6 +216,7 @@ static void counted(struct store_command *command)
 static void count_next(struct api_call *call)
 {
 	struct listing *listing = call->state;
+	const struct listed_run *run = &listing->runs[listing->counted];
 
 	if (listing->counted == listing->count) {
 		answer(call);
@@ -213,10 +225,51 @@ static void count_next(struct api_call *call)
 	listing->listed = (struct store_requests){.rows = listing->rows};
 	call->command = (struct store_command){
 		.kind = STORE_REQUESTS,
-		.requests = {.run = listing->runs[listing->counted].id,
-			     .rows = listing->rows + LISTED_MAX},
+		.requests = {.run = run->id, .rows = listing->rows + LISTED_MAX},
 	};
+	if (is_remote(run->document)) {
+		call->command.requests.account = json_member_str(run->document, "account");
+		call->command.requests.task = json_member_str(run->document, "task");
+	}
 	api_ask(call, counted);
+}
+
+static bool read_run(const struct store_document *stored, struct arena *mem, struct listed_run *out)
+{
+	struct json_error unused;
+
+	*out = (struct listed_run){.id = stored->name, .position = stored->name, .stored = stored};
+	if (json_read(stored->value, &json_limits_default, mem, &out->document, &unused) != 0)
+		return false;
+	if (is_remote(out->document)) {
+		out->id = json_member_str(out->document, "id");
+		out->position = json_member_str(out->document, "position");
+	}
+	return true;
+}
+
+/* Keeps the page sorted. A position has no escapes, so it points into the stored text. */
+static void consider(struct api_call *call, const struct listed_run *run)
+{
+	struct listing *listing = call->state;
+	size_t at = listing->count;
+
+	if ((listing->cursor.len && str_compare(run->position, listing->cursor) >= 0) ||
+	    !caller_may_see(&call->caller, json_member_str(run->document, "account")))
+		return;
+	if (listing->id.len) { /* clients can share an ID, but not take another record's name */
+		if (str_equal(run->stored->name, listing->id) ||
+		    (!at && str_equal(run->id, listing->id))) {
+			listing->runs[0] = *run;
+			listing->count = 1;
+		}
+		return;
+	}
+	for (; at && str_compare(listing->runs[at - 1].position, run->position) < 0; at--)
+		listing->runs[at] = listing->runs[at - 1];
+	listing->runs[at] = *run;
+	listing->has_more = listing->count == listing->limit;
+	listing->count += !listing->has_more;
 }
 
 static void select_runs(struct store_command *command)
@@ -226,21 +279,20 @@ static void select_runs(struct store_command *command)
 
 	if (api_failed(call, NULL))
 		return;
-	for (size_t i = command->kept.document_count; i-- > 0 && !listing->has_more;) {
-		const struct store_document *document = &command->kept.documents[i];
-		struct json_error unused;
-		struct json_value *run;
+	for (size_t i = command->kept.document_count; i-- > 0;) {
+		struct listed_run run;
+		struct arena scratch;
 
-		if ((listing->cursor.len && str_compare(document->name, listing->cursor) >= 0) ||
-		    (listing->id.len && !str_equal(document->name, listing->id)) ||
-		    json_read(document->value, &json_limits_default, command->mem, &run, &unused) !=
-			    0 ||
-		    !caller_may_see(&call->caller, json_member_str(run, "account")))
-			continue;
-		listing->has_more = listing->count == listing->limit;
-		if (!listing->has_more)
-			listing->runs[listing->count++] =
-				(struct listed_run){.id = document->name, .document = run};
+		arena_init(&scratch, INT32_MAX);
+		if (read_run(&command->kept.documents[i], &scratch, &run))
+			consider(call, &run);
+		arena_fini(&scratch);
+	}
+	for (size_t i = 0; i < listing->count; i++) {
+		if (!read_run(listing->runs[i].stored, command->mem, &listing->runs[i])) {
+			api_problem(call, PROBLEM_OVERLOADED, NULL);
+			return;
+		}
 	}
 	count_next(call);
 }

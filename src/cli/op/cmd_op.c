@@ -526,7 +526,7 @@ static void add_run(const struct json_value *run, struct arena *mem, struct tabl
 static void print_runs(const struct command_call *call, struct admin_client *client)
 {
 	static const struct table_column columns[] = {
-		{"RUN", 24},	 {"CLIENT", 24}, {"SERVER", 20}, {"ACCOUNT", 20},
+		{"RUN", 64},	 {"CLIENT", 24}, {"SERVER", 20}, {"ACCOUNT", 20},
 		{"STARTED", 24}, {"ENDED", 24},	 {"TASK", 64}};
 	size_t count = sizeof(columns) / sizeof(columns[0]);
 
@@ -554,7 +554,8 @@ static const struct command command_runs = {
 	.usage = "[--limit N] [--cursor CURSOR] [--json]",
 	.text = "Each MCP connection and each counterfoil run is a run. Pass its id to\n"
 		"op list --run or audit show --run.\n"
-		"A run is interrupted if the gateway stopped before it ended.\n",
+		"A run is interrupted if the gateway stopped before it ended.\n"
+		"A proxy client's run is unreported until run --gateway reports its end.\n",
 	.options = runs_options,
 	.option_count = sizeof(runs_options) / sizeof(runs_options[0]),
 	.run = run_runs,

@@ -239,8 +239,8 @@ void supervision_report(struct supervision *run)
 	proxy_listener_settle(&run->listener);
 	monitor_end_command(&run->monitor);
 	if (run->listener.remote)
-		return;
-	if (getenv(ATTACH_DRILL_VARIABLE))
+		run_summary_print_remote(&run->listener);
+	else if (getenv(ATTACH_DRILL_VARIABLE))
 		run_summary_save_gaps(&run->listener, run->suggested_count);
 	else
 		run_summary_print(&run->listener, run->suggested_count, run->shown_data);

@@ -14,6 +14,7 @@
 #include "config/profiles.h"
 #include "core/name_words.h"
 #include "vendor_facts.h"
+#include "json/json.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -72,7 +73,8 @@ static void print_counts(const struct link *link, size_t suggested_count)
 	add_count(&line, stopped, "held");
 	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
 	add_count(&line, writes - answered,
-		  link->attach.fd < 0 || attach_await(link->attach.fd, 0) || link->attach_count > 1
+		  link->attach_count && (link->attach.fd < 0 || attach_await(link->attach.fd, 0) ||
+					 link->attach_count > 1)
 			  ? "unfinished after the gateway stopped"
 			  : "still in flight");
 	if (shared->observes) {
@@ -225,6 +227,96 @@ static void print_hosts(struct contacts *contacts, bool has_targets, struct str 
 			total - count);
 	pthread_mutex_unlock(&contacts->lock);
 	buf_fini(&line);
+}
+
+static unsigned long long count_in(const struct json_value *object, const char *name)
+{
+	const struct json_value *value = json_member(object, str_from(name));
+	int64_t count;
+
+	return value && value->type == JSON_NUMBER && json_number_to_i64(&value->number, &count) &&
+			       count > 0
+		       ? (unsigned long long)count
+		       : 0;
+}
+
+static void print_remote_lines(const struct json_value *group)
+{
+	const struct json_value *items = json_member(group, STR("items"));
+	size_t count = items && items->type == JSON_ARRAY ? items->array.count : 0;
+	struct buf line;
+
+	buf_init(&line, LINE_MAX_BYTES);
+	for (size_t i = 0; i < count && i < REPORT_LINES_MAX; i++) {
+		const struct json_value *item = items->array.items[i];
+		struct str method = json_member_str(item, "method"),
+			   host = json_member_str(item, "host");
+
+		buf_printf(&line, "%.*s%s%.*s%.*s: %.*s. %.*s", STR_ARG(method),
+			   method.len ? " " : "", STR_ARG(host.len ? host : STR("Other writes")),
+			   STR_ARG(json_member_str(item, "path")),
+			   STR_ARG(json_member_str(item, "text")),
+			   STR_ARG(json_member_str(item, "next")));
+		print_line(INDENT, &line);
+	}
+	if (count_in(group, "omitted"))
+		fprintf(stderr, INDENT "and %llu more.\n", count_in(group, "omitted"));
+	buf_fini(&line);
+}
+
+static void print_remote_report(struct link *link, const struct json_value *report)
+{
+	struct run_counters *counters = &link->shared->counters;
+
+	counters->requests = count_in(report, "requests");
+	counters->writes = count_in(report, "writes");
+	counters->answered = count_in(report, "answered");
+	counters->replayed = count_in(report, "replayed");
+	counters->failed = count_in(report, "failed");
+	counters->unapproved = count_in(report, "unapproved");
+	counters->stopped = count_in(report, "stopped");
+	link->shared->report.is_kept = true;
+	print_counts(link, 0);
+	print_remote_lines(json_member(report, STR("replays")));
+	print_remote_lines(json_member(report, STR("attention")));
+	if (count_in(report, "partial"))
+		fputs(INDENT
+		      "No one gateway has the whole run in memory, so these are its stored writes. "
+		      "Rejections, warnings and the writes of jobs may be missing.\n",
+		      stderr);
+}
+
+void run_summary_print_remote(struct proxy_listener *listener)
+{
+	const struct run_shared *shared = listener->link->shared;
+	const struct remote *remote = listener->remote;
+	char target[SUMMARY_MAX], why[REMOTE_WHY_SIZE];
+	struct json_value *report;
+	struct json_error unused;
+	struct arena mem;
+	struct buf body;
+
+	snprintf(target, sizeof(target), "/.counterfoil/run?connections=%u&elapsed_ms=%lld",
+		 remote->used_count, (long long)(env_wall_ms(&env_machine) - shared->started_ms));
+	buf_init(&body, REMOTE_BODY_MAX);
+	arena_init(&mem, (size_t)8 * REMOTE_BODY_MAX);
+	if (remote_call(remote, "POST", target, &body, why) &&
+	    json_read(buf_str(&body), &json_limits_default, &mem, &report, &unused) == 0 &&
+	    json_member(report, STR("writes")))
+		print_remote_report(listener->link, report);
+	else
+		command_message("%s: no report, and writes may have happened; on the gateway, see "
+				"`counterfoil op list --run %s`. "
+				"Cannot get it from %s: %s",
+				shared->id, shared->id, remote->url, why);
+	if (remote->failed_count)
+		fprintf(stderr,
+			INDENT "%u of the command's connections did not get through the gateway, "
+			       "and sent nothing.\n",
+			remote->failed_count);
+	print_report(listener->link, NULL);
+	arena_fini(&mem);
+	buf_fini(&body);
 }
 
 static void redirect_stderr(const char *data, const char *name)

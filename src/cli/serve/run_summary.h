@@ -11,6 +11,9 @@
  */
 void run_summary_print(struct proxy_listener *listener, size_t suggested_count, const char *data);
 
+/* The same with --gateway, which it asks for the report. That ends the run there. */
+void run_summary_print_remote(struct proxy_listener *listener);
+
 /* Prints one line of the report while the command still runs. */
 void run_summary_print_early(const struct report_item *item, const struct link *link,
 			     const char *data);

@@ -109,7 +109,8 @@ static void advise_idempotent(const struct request *request, struct buf *out)
 {
 	struct report_place place;
 
-	if (!keyless_suggests_idempotent(request))
+	if (!keyless_suggests_idempotent(request) ||
+	    adoption_is_remote(((struct exchange *)request->owner)->adoption))
 		return;
 	intercepted_describe_place(request->owner, NULL, &place);
 	buf_append_byte(out, ' ');

@@ -5,6 +5,7 @@ sources += files(
   'pass_report.c',
   'recorder.c',
   'rejection.c',
+  'remote_report.c',
   'replay_report.c',
   'report_place.c',
   'report_text.c',

@@ -571,7 +571,7 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 
 enum { TEXT_MAX = 2048 };
 
-static void write_line(struct json_writer *json, const struct report_item *line, struct str run)
+void report_write_json(struct json_writer *json, const struct report_item *line, struct str next)
 {
 	char id[OPERATION_ID_TEXT + 1] = "";
 	struct buf text;
@@ -598,9 +598,7 @@ static void write_line(struct json_writer *json, const struct report_item *line,
 	buf_init(&text, TEXT_MAX);
 	report_write_event(line, &text);
 	json_put_text(json, "text", buf_str(&text));
-	buf_clear(&text);
-	report_write_next(line, run, NULL, &text);
-	json_put_text(json, "next", buf_str(&text));
+	json_put_text(json, "next", next);
 	buf_fini(&text);
 	json_close_object(json);
 }
@@ -609,8 +607,14 @@ static void write_lines(struct json_writer *json, const struct report_item *line
 			struct str run)
 {
 	json_open_array(json);
-	for (size_t i = 0; i < count; i++)
-		write_line(json, &lines[i], run);
+	for (size_t i = 0; i < count; i++) {
+		struct buf next;
+
+		buf_init(&next, TEXT_MAX);
+		report_write_next(&lines[i], run, NULL, &next);
+		report_write_json(json, &lines[i], buf_str(&next));
+		buf_fini(&next);
+	}
 	json_close_array(json);
 }
 

@@ -311,7 +311,7 @@ static void check_limits(struct mcp_call *call)
 			request, PROBLEM_BODY_TOO_LARGE,
 			request->policy.is_named
 				? "The arguments are too large to protect. Raise limits.max_body, "
-				  "or the action's max_body, in a --config file."
+				  "or the action's max_body, in the configuration file."
 				: "The arguments exceed limits.max_body.");
 }
 

@@ -3,7 +3,7 @@
  *
  *   listener.c ─► admission.c ─┬─► sessions.c   an upstream's host, on a worker
  *        │                     └─► tunnels.c    a host in proxy.tunnel, on its own thread
- *        └────────────────────────► endpoint.c   /.counterfoil/…
+ *        └────────────────────────► endpoint.c   /.counterfoil/…, with run_end.c
  *
  * A client chooses only its key, attempt, task, name and host. All else comes from the gateway's
  * settings. Unless its header says otherwise, each part runs on the control thread.
@@ -15,6 +15,8 @@
 #include "proxy/central/listener.h"
 #include "proxy/central/tunnels.h"
 
+struct central_agent;
+
 struct central {
 	struct gate *gate; /* NULL: there is no listener */
 	char address[64];  /* as it is bound */
@@ -25,6 +27,7 @@ struct central {
 	struct central_worker *workers; /* one for each of the gateway's */
 	struct service service;		/* of the endpoint */
 	struct server server;
+	unsigned ending_count; /* of the runs that wait for their reports */
 	struct loop_sweeper sweeper;
 };
 
@@ -43,5 +46,8 @@ void central_endpoint_open(struct central *central);
 
 /* Responds to one of them; with 503 if `body` is empty or spoiled. */
 void central_respond_json(struct exchange *exchange, const struct buf *body);
+
+void central_end_run(struct central *central, struct exchange *exchange,
+		     const struct central_agent *agent);
 
 #endif

@@ -121,6 +121,8 @@ static void serve_run(struct central *central, struct exchange *exchange)
 	if (!central_authenticate(central, buf_str(&lines), exchange->peer, &agent, &refusal))
 		exchange_answer(exchange, refusal.status, str_from(refusal.headers),
 				str_from(refusal.body));
+	else if (str_equal(request->method, STR("POST")))
+		central_end_run(central, exchange, &agent);
 	else
 		respond_setup(central, exchange, &agent);
 	buf_fini_wiped(&lines);

@@ -5,5 +5,6 @@ sources += files(
   'credentials.c',
   'endpoint.c',
   'listener.c',
+  'run_end.c',
   'sessions.c',
   'tunnels.c')

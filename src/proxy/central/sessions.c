@@ -1,6 +1,7 @@
 /* Gives each connection its interception, and ends it with its key (see sessions.h). */
 #include "proxy/central/sessions.h"
 
+#include "attach/hub.h"
 #include "gate/guess/call_trace.h"
 #include "gate/guess/keyless.h"
 #include "gate/guess/recent_writes.h"
@@ -22,6 +23,7 @@ enum {
 
 struct central_worker {
 	struct worker *worker;
+	struct attach_hub records;
 	struct loop_post start;
 	struct loop_sweeper sweeper;
 	struct call_traces traces; /* stays empty */
@@ -39,6 +41,7 @@ struct central_session {
 	struct list connections;
 	unsigned holders; /* its worker until it ends, and each connection */
 	int64_t used_ms;
+	uint64_t served; /* connections so far */
 	bool has_ended, has_jobs;
 	struct run_counters counters;
 	struct run_report report;
@@ -74,6 +77,46 @@ static uint64_t number_of(const struct hash *identity)
 	return number;
 }
 
+static struct hash identity_of(const struct central_agent *agent)
+{
+	struct hasher hasher = hasher_of(str_from(agent->key_id));
+
+	hasher_add_part(&hasher, str_from(agent->given.task));
+	hasher_add_part(&hasher, str_from(agent->given.attempt));
+	return hasher_result(&hasher);
+}
+
+static struct central_worker *home_of(struct central *central, const struct hash *identity)
+{
+	return &central->workers[number_of(identity) % central->gate->worker_count];
+}
+
+static struct central_session *session_find(struct central_worker *home,
+					    const struct hash *identity)
+{
+	struct list *bucket = &home->buckets[number_of(identity) % BUCKETS];
+
+	list_for_each_entry (struct central_session, known, bucket, bucket_link) {
+		if (hash_equal(&known->identity, identity))
+			return known;
+	}
+	return NULL;
+}
+
+static struct run_record record_of(struct central_worker *home, const struct central_agent *agent)
+{
+	return (struct run_record){
+		.hub = &home->records,
+		.id = str_from(agent->given.attempt),
+		.client = str_from(agent->given.client),
+		.server = STR("proxy"),
+		.task = str_from(agent->given.task),
+		.account = str_from(agent->account),
+		.agent = str_from(agent->name),
+		.started_ms = env_wall_ms(home->worker->gate->env),
+	};
+}
+
 static void session_drop(struct central_session *session)
 {
 	if (--session->holders == 0)
@@ -93,12 +136,10 @@ static void session_end(struct central_session *session)
 static struct central_session *session_of(const struct transfer *transfer)
 {
 	struct list *bucket = &transfer->home->buckets[number_of(&transfer->identity) % BUCKETS];
-	struct central_session *session;
+	struct central_session *session = session_find(transfer->home, &transfer->identity);
 
-	list_for_each_entry (struct central_session, known, bucket, bucket_link) {
-		if (hash_equal(&known->identity, &transfer->identity))
-			return known;
-	}
+	if (session)
+		return session;
 	session = mmap(NULL, sizeof(*session), PROT_READ | PROT_WRITE,
 		       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 	if (session == MAP_FAILED)
@@ -116,6 +157,7 @@ static struct central_session *session_of(const struct transfer *transfer)
 	list_init(&session->recent.presuming);
 	list_append(bucket, &session->bucket_link);
 	session->home->count++;
+	run_record_save_remote(record_of(session->home, &session->agent));
 	return session;
 }
 
@@ -171,6 +213,7 @@ static void connection_init(struct central_connection *connection, struct centra
 		.has_request = true, /* nothing counts the connections without one */
 	};
 	session->holders++;
+	session->served++;
 	session->used_ms = session->home->worker->station.loop.now_ms;
 	list_append(&session->connections, &connection->link);
 	list_remove(&session->link);
@@ -213,27 +256,67 @@ void central_sessions_serve(struct central *central, const struct central_handov
 	struct tls_context *tls =
 		needs_tls ? authority_context(&central->authority, &destination->host) : NULL;
 	struct transfer *transfer = needs_tls && !tls ? NULL : malloc(sizeof(*transfer));
-	struct hasher hasher = hasher_of(str_from(handover->agent.key_id));
 
 	if (!transfer) {
 		tls_context_free(tls);
 		close(fd);
 		return;
 	}
-	hasher_add_part(&hasher, str_from(handover->agent.given.task));
-	hasher_add_part(&hasher, str_from(handover->agent.given.attempt));
 	*transfer = (struct transfer){
 		.post.run = adopt,
 		.home = central->workers,
 		.handover = *handover,
-		.identity = hasher_result(&hasher),
+		.identity = identity_of(&handover->agent),
 		.tls = tls,
 		.has_mcp = destination_has_mcp(gate_settings(central->gate), destination),
 		.fd = fd,
 	};
 	if (!transfer->has_mcp)
-		transfer->home += number_of(&transfer->identity) % central->gate->worker_count;
+		transfer->home = home_of(central, &transfer->identity);
 	loop_post(&transfer->home->worker->station.loop, &transfer->post);
+}
+
+struct worker *central_sessions_tally(struct central *central, const struct worker *worker,
+				      const struct central_agent *agent, struct central_tally *sum)
+{
+	const struct hash identity = identity_of(agent);
+	const struct central_session *session =
+		session_find(&central->workers[worker - central->gate->workers], &identity);
+
+	if (session) {
+		sum->connections += session->served;
+		sum->has_jobs |= session->has_jobs;
+		sum->counters.requests += session->counters.requests;
+		sum->counters.writes += session->counters.writes;
+		sum->counters.answered += session->counters.answered;
+		sum->counters.replayed += session->counters.replayed;
+		sum->counters.failed += session->counters.failed;
+		sum->counters.unapproved += session->counters.unapproved;
+		sum->counters.stopped += session->counters.stopped;
+		sum->report.dropped += session->report.dropped;
+	}
+	for (size_t i = 0; session && i < session->report.used; i++) {
+		if (sum->report.used < REPORT_ITEMS_MAX)
+			sum->report.items[sum->report.used++] = session->report.items[i];
+		else if (session->report.items[i].kind)
+			sum->report.dropped++;
+	}
+	return home_of(central, &identity)->worker;
+}
+
+void central_sessions_record_end(struct central *central, const struct central_agent *agent,
+				 int64_t elapsed_ms, bool has_jobs, struct str attention)
+{
+	const struct hash identity = identity_of(agent);
+	struct run_record run = record_of(home_of(central, &identity), agent);
+
+	run.ended_ms = run.started_ms;
+	run.started_ms -= elapsed_ms;
+	run.has_jobs = has_jobs;
+	buf_init(&run.report, STORE_DOCUMENT_VALUE_MAX);
+	buf_append_str(&run.report, attention);
+	run_record_save_remote(run);
+	buf_fini(&run.report);
 }
 
 /* A write that has begun is finished and stored without its client. */
@@ -285,6 +368,7 @@ bool central_sessions_start(struct central *central)
 	central->workers = calloc(gate->worker_count, sizeof(*central->workers));
 	for (unsigned i = 0; central->workers && i < gate->worker_count; i++) {
 		central->workers[i].worker = &gate->workers[i];
+		central->workers[i].records.worker = &gate->workers[i];
 		central->workers[i].start.run = start;
 		loop_post(&gate->workers[i].station.loop, &central->workers[i].start);
 	}

@@ -24,4 +24,20 @@ bool central_sessions_start(struct central *central);
 void central_sessions_serve(struct central *central, const struct central_handover *handover,
 			    int fd);
 
+/* The sum of a run's sessions. */
+struct central_tally {
+	uint64_t connections;
+	bool has_jobs;
+	struct run_counters counters;
+	struct run_report report;
+};
+
+/* On `worker`: adds its session. Returns the run's own worker. Only the first may have another. */
+struct worker *central_sessions_tally(struct central *central, const struct worker *worker,
+				      const struct central_agent *agent, struct central_tally *sum);
+
+/* On the run's own worker. `attention` is JSON, or empty. */
+void central_sessions_record_end(struct central *central, const struct central_agent *agent,
+				 int64_t elapsed_ms, bool has_jobs, struct str attention);
+
 #endif

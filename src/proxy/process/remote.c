@@ -126,7 +126,7 @@ static int read_response(CURL *server, bool is_connect, struct buf *body)
 	return is_whole ? (int)status : 0;
 }
 
-/* Likewise. Sets `why` unless it is 200. */
+/* Likewise. Also sets `why` after a 200, whose body the caller may reject. */
 static int ask(const struct remote *remote, CURL *server, const char *method, const char *target,
 	       struct buf *body, char why[REMOTE_WHY_SIZE])
 {

@@ -60,8 +60,11 @@ static const char lease_notices_sql[] =
  */
 #define ATTEMPTS(table, n, filter) \
 	"(SELECT op, " n " AS n, at_ms, outcome, sends, note FROM counterfoil." table \
-	" WHERE actor = 0 AND op <= $1 AND (op, " n ") < ($1, $2)" filter \
+	" t WHERE actor = 0 AND op <= $1 AND (op, " n ") < ($1, $2)" filter \
 	" ORDER BY 1 DESC, 2 DESC LIMIT $3)"
+#define OF_RUN \
+	" AND run = $4 AND run <> '' AND (task = $6 OR $6 = '') AND" \
+	" ((SELECT account FROM counterfoil.operation WHERE op = t.op LIMIT 1) = $5 OR $5 = '')"
 #define REQUESTS(filter) \
 	"SELECT a.op, random, n, at_ms, outcome, state, sends, note FROM (" \
 	ATTEMPTS("operation", "1", " AND state <> 3" filter) " UNION ALL " \
@@ -370,11 +373,11 @@ static int survey_unknown(struct pg_ledger *pg, struct store_survey *survey)
 static int list_requests(struct pg_connection *db, struct store_requests *requests)
 {
 	int64_t after = id_op(&requests->after.id);
-	int r = 0,
-	    count = pg_query(
-		    db, requests->run.len ? REQUESTS(" AND run = $4 AND run <> ''") : REQUESTS(""),
-		    PG_VALUES(PG_NUM(after ? after : INT64_MAX), PG(requests->after.number),
-			      PG_NUM(STORE_REQUESTS_MAX), PG(requests->run)));
+	int r = 0, count = pg_query(db, requests->run.len ? REQUESTS(OF_RUN) : REQUESTS(""),
+				    PG_VALUES(PG_NUM(after ? after : INT64_MAX),
+					      PG(requests->after.number),
+					      PG_NUM(STORE_REQUESTS_MAX), PG(requests->run),
+					      PG(requests->account), PG(requests->task)));
 
 	for (int i = 0; r == 0 && i < count; i++) {
 		struct store_request_row *row = &requests->rows[requests->count++];

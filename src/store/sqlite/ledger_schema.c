@@ -363,8 +363,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		" ORDER BY " REFERENCE_ORDER " DESC), " NEWEST_OF_ACTIONS ")",
 	[SQL_LIST_TERM] = "SELECT op FROM term WHERE hash = ?2 AND op < ?1 ORDER BY op DESC",
 	[SQL_REQUESTS] = REQUESTS("", ""),
-	[SQL_REQUESTS_OF_RUN] =
-		REQUESTS("INDEXED BY attempt_run", " AND a.run = ?4 AND a.run <> ''"),
+	[SQL_REQUESTS_OF_RUN] = REQUESTS("INDEXED BY attempt_run",
+					 " AND a.run = ?4 AND a.run <> ''"
+					 " AND ?5 IN ('', o.account) AND ?6 IN ('', a.task)"),
 	[SQL_TERM_PUT] = "INSERT INTO term VALUES(?1, ?2)",
 	[SQL_ATTEMPT_OF] =
 		"SELECT max(?2 IN ('', task)) AND max(?3 IN ('', run)) FROM attempt WHERE op = ?1",

@@ -316,7 +316,8 @@ static int list_requests(struct ledger *ledger, struct store_requests *requests)
 	sqlite3_stmt *list =
 		sql_bind(ledger, requests->run.len ? SQL_REQUESTS_OF_RUN : SQL_REQUESTS,
 			 CELLS(NUM(after ? after : INT64_MAX), COL(requests->after.number),
-			       NUM(STORE_REQUESTS_MAX), COL(requests->run)));
+			       NUM(STORE_REQUESTS_MAX), COL(requests->run), COL(requests->account),
+			       COL(requests->task)));
 	int r = 0;
 
 	while (r == 0 && (r = ledger_step(ledger, list)) > 0) {

@@ -7,10 +7,11 @@ import sys
 import pytest
 
 from harness.certs import Certificates
-from harness.fleet import HOST
+from harness.client import Connection
+from harness.fleet import ACTIONS, HOST, Agent
 from harness.ports import reserve
-from harness.run import Shell, read_all
-from harness.upstream import reset
+from harness.run import Shell, read_all, read_summary
+from harness.upstream import Hold, drop, held, reset
 from harness.waiting import eventually
 
 PAY = f'https://{HOST}/pay'
@@ -48,6 +49,8 @@ def test_restarted_task_writes_once_without_a_home(start, api, shell, client):
     for _ in range(2):
         ran = shell.under(options, CLIENTS[client], {'HOME': '/dev/null'})
         assert 'obj_1' in ran.stdout, ran.stderr
+    summary, [line] = read_summary(ran.stderr)
+    assert summary.endswith(': 1 write, 1 replayed') and line.startswith(f'POST {HOST}/pay: replayed')
     assert api.effects() == 1 and not api.last('/pay').get('Proxy-Authorization')
 
 
@@ -94,6 +97,7 @@ def test_named_and_tunnel_hosts_fail_until_the_gateway_is_back(start, api, other
     with run.tunnel(tunnel) as sock, pytest.raises(ConnectionResetError):
         sock.sendall(b'GET /reset HTTP/1.1\r\nHost: x\r\n\r\n')
         sock.recv(1)
+    assert run.end().endswith(': 1 write') and run.report[0].startswith("2 of the command's connections did not")
 
 
 @pytest.mark.skipif(not shutil.which('haproxy'), reason='needs HAProxy')
@@ -120,3 +124,88 @@ def test_local_gateways_cannot_write_around_it(start, api, shell):
         assert ran.returncode == 2 and 'could bypass that gateway' in ran.stderr
     shell.start(options, (*bare, 'mcp', '--wrap', '--', *CURL))
     api.wait_seen('/pay')  # only the gateway knows where HOST is
+
+
+def test_gateway_learns_that_a_client_has_left(start, api, shell):
+    run, hold = shell.open(*join(shell, start(undeclared='protect'))), Hold()
+    api.plan('/note', held(hold))
+    first = run.curl('-d', 'x', f'https://{HOST}/note', wait=False)
+    hold.wait_entered()
+    first.kill()
+    first.wait()
+    run.curl(f'https://{HOST}/read')
+    hold.release()
+    assert run.curl('-d', 'x', f'https://{HOST}/note')[0] == 201 and api.effects('/note') == 1
+    assert run.end().endswith('2 writes, 1 replayed') and not run.report
+
+
+def runs(proxy, query=''):
+    return proxy.gate.operator('/api/runs' + query).json()['runs']
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('restarts', [False, True])
+def test_report_lists_what_needs_attention(start, api, shell, restarts):
+    proxy = start(undeclared='deny', actions={**ACTIONS, 'lose': {'route': 'POST /lose'}})
+    run = shell.open(*join(shell, proxy), '--task', 't')
+    api.plan('/lose', drop())
+    for path in 'pay', 'pay', 'lose':
+        run.curl('-d', 'x', f'https://{HOST}/{path}')
+    if restarts:
+        proxy.gate.stop()
+        proxy.gate.start()
+    run.curl('-d', 'x', f'https://{HOST}/undeclared')
+    assert run.end().endswith(': 3 writes, 1 held, 1 with a gateway error')
+    text = '\n'.join(run.report)
+    assert all(HOST + part in text for part in ('/lose: may have happened', '/pay: held', '/undeclared: was rejected'))
+    assert ' --' not in text and ('may be missing' in text) == restarts
+    eventually(lambda: runs(proxy)[0]['ended'])
+    [listed] = runs(proxy)
+    assert (listed['id'], listed['account'], listed['task'], listed['client']) == (run.id, 'shop', 't', 'sh')
+    assert listed['counts']['writes'] == len(listed['attention']['items']) == 3 and api.effects() == 2
+
+
+def test_report_admits_what_is_not_known(start, api, shell):
+    proxy, hold = start(), Hold()
+    options = join(shell, proxy)
+    first, second = shell.open(*options), shell.open(*options)
+    api.plan('/pay', held(hold))
+    first.curl('-d', 'x', PAY, wait=False)
+    hold.wait_entered()
+    assert first.end().endswith('1 write, 1 still in flight') and 'had not finished' in first.report[0]
+    proxy.gate.kill9()
+    assert 'no report, and writes may have happened' in second.end()
+
+
+def test_accounts_and_tasks_that_share_an_attempt_have_their_own_runs(start):
+    proxy = start()
+    owners = [('shop', 'a'), ('shop', 'b'), ('bank', 'a')]
+    agents = [Agent(proxy, proxy.gate.key(account, 'bot'), task, 'try "1"') for account, task in owners]
+    for count, agent in enumerate(agents, 1):
+        for invoice in range(count):
+            agent.send(invoice=f'{count}-{invoice}')
+    listed = runs(proxy)
+    assert {(run['id'], run['state']) for run in listed} == {('try "1"', 'unreported')}
+    assert [(run['account'], run['task'], run['counts']['writes']) for run in listed] == [
+        ('bank', 'a', 3), ('shop', 'b', 2), ('shop', 'a', 1)]
+    assert len(runs(proxy, '?id=' + listed[1]['record'])[0]['writes']) == 2
+    assert runs(proxy, '?cursor=' + proxy.gate.operator('/api/runs?limit=1').json()['next']) == listed[1:]
+    with Connection(proxy.port) as connection:
+        assert connection.request('POST', '/.counterfoil/run', agents[0].lines).json()['writes'] == 1
+    eventually(lambda: sorted(run['state'] for run in runs(proxy)) == ['ended', 'unreported', 'unreported'])
+    assert proxy.get('/.counterfoil/run').status == 407
+
+
+@pytest.mark.slow
+def test_oldest_runs_are_pruned(start):
+    proxy = start(threads=1)
+    key = proxy.agent().key
+    for number in range(2200):
+        with Connection(proxy.port) as connection:
+            connection.send_request('POST', '/.counterfoil/run', Agent(proxy, key, attempt=f'n{number}').lines)
+            if number % 50 == 1:
+                connection.abort()
+            else:
+                assert connection.read_response().status == 200
+    eventually(lambda: not runs(proxy, '?id=n0'))
+    assert runs(proxy, '?id=n300')

@@ -203,7 +203,15 @@ bool named_may_replace(const struct request *request)
 
 const char *named_explain_refusal(const struct request *request)
 {
-	switch (request->command.claim.relation) {
+	enum named_relation relation = request->command.claim.relation;
+
+	if (request->policy.settings->proxy.listen.text.len &&
+	    (relation == NAMED_OTHER_CREDENTIAL || relation == NAMED_OTHER_USER))
+		return "This write was not sent, because it was already made with another "
+		       "credential or other headers. "
+		       "Retry with those. If these are two callers, the gateway's operator can "
+		       "give each its own account.";
+	switch (relation) {
 	case NAMED_OTHER_CREDENTIAL:
 		return "This write was not sent, because an earlier run made it with another "
 		       "credential or other headers. If both are one caller, set `accounts: {from: "

@@ -6,7 +6,7 @@
 
 #define NAMED_TOO_LARGE                                                                            \
 	"This write is too large to protect, and was not sent. Raise limits.max_body, or its "     \
-	"action's max_body, in a --config file."
+	"action's max_body, in the configuration file."
 
 /* Sets request->named, and adds the key to request->rules. STEP_CLAIM, or STEP_ANSWER to refuse. */
 enum step named_read_keys(struct request *request);

@@ -1,0 +1,78 @@
+/* Chooses the lines and the advice for a remote client (see remote_report.h). */
+#include "gate/report/remote_report.h"
+
+#define DECLARE "To stop it, the gateway's operator can declare an action with a business key"
+#define ALLOW	"If it is a new write, the gateway's operator can allow it with op repeat"
+
+enum { ADVICE_MAX = 1024 };
+
+static const struct {
+	bool is_final;
+	const char *advice; /* or NULL */
+} kinds[REPORT_KINDS] = {
+	[REPORT_UNKNOWN] = {false, "Have the gateway's operator check the upstream and resolve it"},
+	[REPORT_HELD] = {false, ALLOW},
+	[REPORT_TASK_HELD] = {false, ALLOW},
+	[REPORT_BLOCKED] = {false, ALLOW},
+	[REPORT_KEY_REUSED] = {false, "If it is a new write, give it a new key"},
+	[REPORT_REPEATED] = {true, DECLARE},
+	[REPORT_LATE] = {true, DECLARE},
+	[REPORT_VARIANT] = {true, DECLARE},
+	[REPORT_REKEYED] = {true, DECLARE},
+	[REPORT_UNNAMED] = {true, DECLARE},
+	[REPORT_TASK_UNNAMED] = {true, DECLARE},
+	[REPORT_OVERSIZED] = {true, "The gateway's operator can raise limits.max_body"},
+	[REPORT_BYPASSED] = {true, "The gateway's operator can declare an action for it"},
+	[REPORT_CA_REJECTED] = {true, "Make it trust the file in $SSL_CERT_FILE"},
+	[REPORT_UNVERIFIED] = {true, "The gateway's operator can set the upstream's ca_file"},
+	[REPORT_REJECTED] = {true, "See the error that its client got"},
+	[REPORT_MCP_UNSUPPORTED] = {true},
+	[REPORT_UNRECORDED] = {true},
+	[REPORT_OTHER_FIELDS] = {true},
+	[REPORT_OTHER_CREDENTIAL] = {true},
+	[REPORT_TASK_REPLAYED] = {true},
+};
+
+bool remote_report_is_final(enum report_kind kind)
+{
+	return kinds[kind].is_final;
+}
+
+static void advise(const struct report_item *line, struct buf *out)
+{
+	char id[OPERATION_ID_TEXT + 1];
+
+	operation_id_write(&line->id, id);
+	if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
+		buf_append_str(out, report_place_note(&line->place));
+	else
+		buf_append_str(out, str_from(kinds[line->kind].advice));
+	if (!operation_id_equal(&line->id, &(struct operation_id){0}))
+		buf_printf(out, "%sOn the gateway, see `counterfoil op show %s`",
+			   out->len ? ". " : "", id);
+	if (!out->len)
+		buf_printf(out, "Ask the gateway's operator");
+}
+
+void remote_report_json(struct json_writer *json, const struct report_item *lines, size_t count,
+			size_t max, uint64_t omitted)
+{
+	struct buf next;
+
+	buf_init(&next, ADVICE_MAX);
+	json_open_object(json);
+	json_name(json, "items");
+	json_open_array(json);
+	for (size_t i = 0; i < count && i < max; i++) {
+		buf_clear(&next);
+		advise(&lines[i], &next);
+		report_write_json(json, &lines[i], buf_str(&next));
+	}
+	for (size_t i = max; i < count; i++)
+		omitted += lines[i].count;
+	json_close_array(json);
+	json_name(json, "omitted");
+	json_integer(json, (int64_t)omitted);
+	json_close_object(json);
+	buf_fini(&next);
+}

@@ -1,0 +1,275 @@
+/*
+ * POST /.counterfoil/run?connections=N&elapsed_ms=N ends a run, and returns its report.
+ *
+ *   control ─► first worker ─► the run's worker ─► store ─► control
+ *
+ * If this gateway's sessions served all N connections, they have the whole report. Otherwise the
+ * store gives the counts, and the sessions only what cannot have changed elsewhere. Unknown and
+ * running writes always come from the store, where they may have been resolved.
+ */
+#include "core/path_mask.h"
+#include "gate/flow/request.h"
+#include "gate/query.h"
+#include "gate/report/remote_report.h"
+#include "proxy/central/central.h"
+#include "proxy/central/sessions.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+
+enum {
+	ENDINGS_MAX = 1024,
+	NOTES_MS = 1100,  /* other gateways store their replays and holds within a second */
+	STORED_LINES = 5, /* GET /api/runs loads every record */
+};
+
+struct ending {
+	struct loop_post post;
+	struct central *central;
+	struct exchange *exchange;
+	struct central_agent agent;
+	uint64_t connections, elapsed_ms; /* as the client says */
+
+	struct worker *worker;
+	struct generation *generation; /* held, so that shutdown waits */
+	struct loop_timer timer;
+	struct store_command command;
+	struct arena mem;
+	struct buf body;
+	bool is_partial;
+	struct report_item stored[REPORT_LINES_MAX];
+	size_t stored_count, described;
+	struct store_request_row rows[STORE_REQUESTS_MAX];
+	struct central_tally tally;
+};
+
+static void go(struct ending *it, struct station *station, void (*then)(struct loop_post *))
+{
+	it->post.run = then;
+	loop_post(&station->loop, &it->post);
+}
+
+static void respond(struct loop_post *post)
+{
+	struct ending *it = list_entry(post, struct ending, post);
+
+	central_respond_json(it->exchange, &it->body);
+	it->central->ending_count--;
+	buf_fini(&it->body);
+	sodium_memzero(&it->agent, sizeof(it->agent));
+	free(it);
+}
+
+static void finish(struct ending *it)
+{
+	struct generation *generation = it->generation;
+
+	arena_fini(&it->mem);
+	go(it, &it->central->gate->control, respond);
+	generation_drop(generation);
+}
+
+static void write_report(struct ending *it)
+{
+	const struct run_counters *sum = &it->tally.counters;
+	struct report_lines shown;
+	struct json_writer json;
+
+	run_report_read(&it->tally.report, true, &shown);
+	json_writer_init(&json, &it->body);
+	if (shown.count)
+		remote_report_json(&json, shown.lines, shown.count, STORED_LINES, shown.omitted);
+	central_sessions_record_end(it->central, &it->agent, (int64_t)it->elapsed_ms,
+				    it->tally.has_jobs, buf_str(&it->body));
+	buf_clear(&it->body);
+	buf_printf(&it->body,
+		   "{\"partial\":%d,\"requests\":%llu,\"writes\":%llu,\"answered\":%llu,"
+		   "\"replayed\":%llu,"
+		   "\"failed\":%llu,\"unapproved\":%llu,\"stopped\":%llu,",
+		   it->is_partial, sum->requests + it->is_partial, sum->writes, sum->answered,
+		   sum->replayed, sum->failed, sum->unapproved, sum->stopped);
+	json_writer_init(&json, &it->body);
+	json_name(&json, "replays");
+	remote_report_json(&json, shown.replays, shown.replay_count, REPORT_LINES_MAX, 0);
+	json_name(&json, "attention");
+	remote_report_json(&json, shown.lines, shown.count, REPORT_LINES_MAX, shown.omitted);
+	json_close_object(&json);
+}
+
+static void ask(struct ending *it, struct store_command command, store_done done)
+{
+	arena_fini(&it->mem);
+	arena_init(&it->mem, INT32_MAX); /* for one stored operation */
+	it->command = command;
+	it->command.mem = &it->mem;
+	it->command.done = done;
+	gate_ask(&it->worker->station, &it->command);
+}
+
+static void describe(const struct settings *settings, const struct store_operation *operation,
+		     struct report_place *out)
+{
+	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
+	struct str host =
+		upstream && upstream->hosts.count ? upstream->hosts.texts[0] : operation->upstream;
+	struct masked_path room;
+
+	snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(operation->method));
+	snprintf(out->host, sizeof(out->host), "%.*s%s", STR_ARG(host),
+		 str_starts_with(operation->path, STR("/")) ? "" : " ");
+	report_place_set_path(out, path_mask_with_ids(operation->path,
+						      origin_path_ids(&operation->origin), &room));
+}
+
+static void describe_next(struct store_command *command)
+{
+	struct ending *it = list_entry(command, struct ending, command);
+
+	if (command->kind == STORE_FIND) {
+		struct report_item *line = &it->stored[it->described++];
+
+		if (command->result == 0)
+			describe(it->generation->settings, &command->operation, &line->place);
+		run_report_add(&it->tally.report, line);
+	}
+	if (it->described < it->stored_count) {
+		ask(it,
+		    (struct store_command){.kind = STORE_FIND,
+					   .operation.id = it->stored[it->described].id,
+					   .find.by_id = true},
+		    describe_next);
+		return;
+	}
+	write_report(it);
+	finish(it);
+}
+
+static void count_row(const struct store_request_row *row, struct run_counters *sum)
+{
+	sum->writes++;
+	sum->answered += row->is_held || row->state != STATE_RUNNING;
+	sum->replayed += outcome_is_replay(row->outcome);
+	sum->stopped += row->is_held;
+	sum->unapproved += !row->is_held && row->state == STATE_AWAITING_APPROVAL;
+	sum->failed += row->is_held || row->outcome >= OUTCOME_CONFLICT;
+}
+
+/* Takes the run's last attempt of an operation. */
+static void list_row(struct ending *it, const struct store_request_row *row)
+{
+	struct report_item line = {.id = row->id};
+
+	if (row->state == STATE_UNKNOWN)
+		line.kind = REPORT_UNKNOWN;
+	else if (row->state == STATE_RUNNING && row->outcome != OUTCOME_CREATED)
+		line.kind = REPORT_IN_FLIGHT;
+	else if (it->is_partial && row->is_held && !row->is_allowed &&
+		 row->outcome != OUTCOME_UNKNOWN)
+		line.kind = REPORT_HELD;
+	if (line.kind && it->stored_count < REPORT_LINES_MAX)
+		it->stored[it->stored_count++] = line;
+	else if (line.kind)
+		it->tally.report.dropped++;
+}
+
+static void on_page(struct store_command *command)
+{
+	struct ending *it = list_entry(command, struct ending, command);
+	struct store_requests *page = &command->requests;
+
+	if (command->result != 0) {
+		finish(it);
+		return;
+	}
+	for (size_t i = 0; i < page->count; i++) {
+		if (it->is_partial)
+			count_row(&page->rows[i], &it->tally.counters);
+		if (!operation_id_equal(&page->rows[i].id, &page->after.id))
+			list_row(it, &page->rows[i]);
+		page->after = page->rows[i];
+	}
+	if (page->count == STORE_REQUESTS_MAX)
+		ask(it, (struct store_command){.kind = STORE_REQUESTS, .requests = *page}, on_page);
+	else
+		describe_next(command);
+}
+
+static void read_store(struct loop_timer *timer)
+{
+	struct ending *it = list_entry(timer, struct ending, timer);
+	const struct store_requests own = {.run = str_from(it->agent.given.attempt),
+					   .account = str_from(it->agent.account),
+					   .task = str_from(it->agent.given.task),
+					   .rows = it->rows};
+
+	ask(it, (struct store_command){.kind = STORE_REQUESTS, .requests = own}, on_page);
+}
+
+/* The store has the writes of jobs under their own attempts, so their lines stay. */
+static void drop_stale(struct ending *it)
+{
+	for (size_t i = 0; i < it->tally.report.used; i++) {
+		enum report_kind *kind = &it->tally.report.items[i].kind;
+
+		if (*kind == REPORT_UNKNOWN || *kind == REPORT_IN_FLIGHT
+			    ? !it->tally.has_jobs
+			    : it->is_partial && !remote_report_is_final(*kind))
+			*kind = REPORT_NONE;
+	}
+	if (it->is_partial)
+		it->tally.counters = (struct run_counters){0};
+}
+
+static void collect(struct loop_post *post)
+{
+	struct ending *it = list_entry(post, struct ending, post);
+	struct worker *own =
+		central_sessions_tally(it->central, it->worker, &it->agent, &it->tally);
+
+	if (own != it->worker) {
+		it->worker = own;
+		go(it, &own->station, collect);
+	} else if (own->is_draining) {
+		go(it, &own->gate->control, respond);
+	} else {
+		it->is_partial = it->tally.connections != it->connections;
+		drop_stale(it);
+		it->generation = own->generation;
+		generation_hold(it->generation);
+		loop_timer_init(&it->timer, read_store);
+		loop_timer_start(&own->station.loop, &it->timer,
+				 it->is_partial && own->gate->peers ? NOTES_MS : 0);
+	}
+}
+
+static uint64_t parameter(struct exchange *exchange, struct str name, uint64_t otherwise)
+{
+	struct str text;
+	uint64_t number;
+
+	return query_value(exchange->request.parts.query, name, &exchange->mem, &text) &&
+			       str_to_u64(text, (uint64_t)exchange->began_wall_ms, &number)
+		       ? number
+		       : otherwise;
+}
+
+void central_end_run(struct central *central, struct exchange *exchange,
+		     const struct central_agent *agent)
+{
+	struct ending *it = central->ending_count < ENDINGS_MAX ? calloc(1, sizeof(*it)) : NULL;
+
+	if (!it) {
+		central_respond_json(exchange, &(struct buf){0});
+		return;
+	}
+	central->ending_count++;
+	it->central = central;
+	it->exchange = exchange;
+	it->agent = *agent;
+	it->connections = parameter(exchange, STR("connections"), UINT64_MAX);
+	it->elapsed_ms = parameter(exchange, STR("elapsed_ms"), 0);
+	it->worker = central->gate->workers;
+	arena_init(&it->mem, INT32_MAX);
+	buf_init(&it->body, (size_t)2 * STORE_DOCUMENT_VALUE_MAX);
+	go(it, &it->worker->station, collect);
+}
