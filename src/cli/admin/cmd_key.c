@@ -153,8 +153,8 @@ static void add_row(const struct json_value *key, struct arena *mem, struct tabl
 		op_member_text(key, "role", mem),
 		or_dash(op_member_text(key, "expires_at", mem)),
 		or_dash(op_member_text(key, "last_used_at", mem)),
-		or_dash(op_member_text(key, "task", mem)),
 		or_dash(op_member_text(key, "label", mem)),
+		or_dash(op_member_text(key, "task", mem)),
 	};
 
 	table_add(table, texts);
@@ -164,9 +164,13 @@ static void print_list(const struct command_call *call, struct admin_client *cli
 {
 	static const struct table_column columns[COLUMNS] = {
 		{"KEY", 20},	 {"STATE", 8},	    {"ACCOUNT", 24}, {"AGENT", 24}, {"ROLE", 10},
-		{"EXPIRES", 24}, {"LAST USED", 24}, {"TASK", 40},    {"LABEL", 40}};
+		{"EXPIRES", 24}, {"LAST USED", 24}, {"LABEL", 40},   {"TASK", 40}};
+	const struct json_value *keys = op_member(client->json, "keys");
+	bool has_task = false; /* otherwise the label ends the line, as scripts may expect */
 
-	admin_print_table(client, "keys", columns, COLUMNS, add_row,
+	for (size_t i = 0; keys && keys->type == JSON_ARRAY && i < keys->array.count; i++)
+		has_task |= json_member_str(keys->array.items[i], "task").len > 0;
+	admin_print_table(client, "keys", columns, has_task ? COLUMNS : COLUMNS - 1, add_row,
 			  "no API keys; create one with counterfoil key create");
 }
 
