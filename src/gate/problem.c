@@ -214,9 +214,9 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "A filter or pagination parameter is invalid, so no results were returned."},
 	[PROBLEM_UNAUTHENTICATED] = {"unauthenticated", 401, "Not authenticated", ADVICE_FIX, 0,
 				     "The credential is missing or invalid."},
-	[PROBLEM_FORBIDDEN] =
-		{"forbidden", 403, "Permission denied", ADVICE_STOP, 0,
-		 "The credential is valid, but its role or account does not allow this request."},
+	[PROBLEM_FORBIDDEN] = {"forbidden", 403, "Permission denied", ADVICE_STOP, 0,
+			       "The credential is valid, but its role, account or task does not "
+			       "allow this request."},
 	[PROBLEM_KEYS_UNAVAILABLE] =
 		{"keys-unavailable", 503, "JWT signing keys unavailable", ADVICE_SAME_KEY, 5,
 		 "The gateway cannot load the issuer's keys to authenticate the caller. This "
@@ -263,8 +263,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "idempotency key to receive the stored response."},
 	[PROBLEM_BUSINESS_KEY_TAKEN] =
 		{"business-key-taken", 409, "The business key is already in use", ADVICE_STOP, 0,
-		 "Another account or tenant has an operation with the same business key, and its "
-		 "result cannot be shown to you. Or the store cannot tell which server an old "
+		 "Another account, tenant or task has an operation with the same business key, and "
+		 "its result cannot be shown to you. Or the store cannot tell which server an old "
 		 "business key or budget belongs to. This request was not sent."},
 	[PROBLEM_BUSINESS_KEY_MISSING] =
 		{"business-key-missing", 422, "A field of the business key is missing", ADVICE_FIX,

@@ -1,4 +1,4 @@
-"""The PostgreSQL steps of docs/guide/tasks-ci.md, with a directory for each machine."""
+"""The steps for runs that share a database, with a directory for each machine."""
 import contextlib
 import os
 import re
@@ -11,7 +11,7 @@ from harness.walk import section
 
 
 def test_second_runner_resumes_the_task(cluster, upstream, tmp_path):
-    guide = section((ROOT / 'docs' / 'guide' / 'tasks-ci.md').read_text(), 'Share a task through PostgreSQL')
+    guide = section((ROOT / 'docs' / 'internals' / 'cluster.md').read_text(), 'Runs that share the database')
     settings, setup, job = re.findall(r'```\w+\n(.*?)```', guide, re.DOTALL)
     agent = f'curl -fsS {upstream.url}/orders -H "Authorization: Bearer $$" -d a=1'
     job = job.replace('github -- my-agent', f'github=127.0.0.1:{upstream.port} -- {agent}')
@@ -34,5 +34,6 @@ def test_second_runner_resumes_the_task(cluster, upstream, tmp_path):
             shutil.copytree(files, tmp_path / runner / 'ci', ignore=shutil.ignore_patterns('counterfoil-data'))
             printed = run(job, tmp_path / runner)
             assert f'Task shop/issue-49 is {age}.' in printed and 'obj_1' in printed and 'completed' in printed
+            assert 'can approve its own writes' in printed
             assert not (tmp_path / runner / 'ci' / 'counterfoil-data' / 'gate.sock').exists()
     assert upstream.effects() == 1

@@ -111,6 +111,12 @@ static int read_file(const char *file, struct attach_hello *hello, struct attach
 			 dirname(memcpy(path, hello->config, sizeof(path))), settings->data.at);
 	if (status == EXIT_DONE && attach)
 		require_protocol(attach, settings);
+	if (status == EXIT_DONE && attach && hello->purpose == ATTACH_RUN &&
+	    settings->store == SETTINGS_STORE_POSTGRESQL &&
+	    settings->accounts.from == SETTINGS_ACCOUNTS_KEY)
+		command_message("warning: with this file's database and master key, the command "
+				"can approve its own writes and read other accounts' responses; "
+				"use `counterfoil run --gateway` instead");
 	settings_free(settings);
 	return status;
 }
