@@ -14,8 +14,7 @@
 #define REMOTE_PREFIX "proxy_" /* sorts before the IDs of local runs */
 
 enum {
-	RUNS_KEPT =
-		2000, /* local ones, and as many remote ones; older ones remain in the audit log */
+	RUNS_KEPT = 2000, /* each of local and remote ones; the audit log has the older ones */
 	PRUNE_EVERY = 100,
 	UPDATES_MAX = 1000, /* with this many waiting, a new run gets audit entries only */
 	RECORD_MEMORY = 64 * 1024 * 1024, /* pruning loads all of them */

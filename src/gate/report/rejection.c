@@ -67,7 +67,7 @@ void rejection_report_result(struct request *request, const struct report_place 
 	}
 	/* The error's own text is too long for an item. */
 	if (problem.problem == PROBLEM_BUSINESS_KEY_TAKEN && request->named &&
-	    !request->policy.settings->proxy.listen.text.len &&
+	    !settings_has_proxy(request->policy.settings) &&
 	    request->command.claim.relation == NAMED_OTHER_CREDENTIAL)
 		problem.detail = "An earlier run made it with another credential or header. For "
 				 "one caller, set accounts: {from: project} in a --config file, or "

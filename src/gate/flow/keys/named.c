@@ -205,7 +205,7 @@ const char *named_explain_refusal(const struct request *request)
 {
 	enum named_relation relation = request->command.claim.relation;
 
-	if (request->policy.settings->proxy.listen.text.len &&
+	if (settings_has_proxy(request->policy.settings) &&
 	    (relation == NAMED_OTHER_CREDENTIAL || relation == NAMED_OTHER_USER))
 		return "This write was not sent, because it was already made with another "
 		       "credential or other headers. "
