@@ -64,7 +64,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
 	bench-drill bench-fleet bench-workers \
 	release static bench-static bench-instructions bench-config test-release test-static \
-	deb test-packages test-postgres build-tests build-sanitized \
+	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser test-workers \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind check-bindings \
@@ -165,6 +165,14 @@ test-failover-full: ## the fault test with 100,000 keys and 20 failovers
 test-packages: deb ## install, use and remove the Debian, Python and npm packages; needs micromamba
 	@tools/setup test packages
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/packages
+
+test-kubernetes: build build-kubernetes/bin/kubectl ## the manifests; needs root and micromamba
+	@tools/setup test postgres kubernetes
+	$(BLACKBOX) tests/kubernetes
+
+build-kubernetes/bin/kubectl:
+	micromamba create --quiet --yes --prefix "$(CURDIR)/build-kubernetes" --override-channels \
+		--channel conda-forge kubernetes-server=1.34 kubernetes-client=1.34 etcd
 
 # One after the other, also under -j: each of them uses the whole machine.
 check: lint ## linters, both compilers, sanitizers and valgrind
@@ -425,7 +433,7 @@ clean: ## remove all build directories
 	rm -rf $(BUILD) build-gcc build-clang build-asan build-tsan build-node \
 		build-deb build-interop tests/interop/node_modules tools/eslint/node_modules \
 		build-lint build-debian build-release bench/peer/node_modules \
-		build-actionlint build-test-release tests/release/node_modules
+		build-actionlint build-kubernetes build-test-release tests/release/node_modules
 
 help: ## list these targets
 	@sed -n 's/^\([a-z-]*\):.*##/\1|/p' $(MAKEFILE_LIST) | sort | \

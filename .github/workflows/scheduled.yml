@@ -17,6 +17,7 @@ jobs:
           - .ci/run --all # includes new simulator seeds, which it prints
           - make release test-release
           - make check-debian
+          - make test-kubernetes
     runs-on: ubuntu-24.04
     container:
       image: debian:12
