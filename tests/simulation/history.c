@@ -122,7 +122,9 @@ static void run_events(void)
 static void start_clients(void)
 {
 	if (world.has_gateway) {
-		gateway_set_up(&(struct gateway_setup){gateway_configuration, upstream_accept});
+		gateway_set_up(&(struct gateway_setup){job_option(FLEET) ? fleet_configuration()
+									 : gateway_configuration,
+						       upstream_accept});
 		gateway_start();
 	}
 	if (world.is_job)

@@ -1,5 +1,5 @@
 /* HTTP clients: one that uses the gateway's listener, and one under `counterfoil run`. */
-#include "world.h"
+#include "jobs/job.h"
 
 /* A body on its way. The network still delivers it after its client has left. */
 struct upload {
@@ -59,6 +59,8 @@ static void on_response(void *argument)
 
 static const char *host_of(const struct client *client)
 {
+	if (client->line->option[FLEET] && client->kind->calls_tools)
+		return SECOND_HOST;
 	return client->write ? route_host(client->write->route) : UPSTREAM_HOST;
 }
 
@@ -70,6 +72,8 @@ struct socket *http_connect(struct client *client, event_fn *on_ready)
 		upstream_accept(socket->peer);
 	else if (world.is_gateway_down)
 		socket_close(socket->peer);
+	else if (client->line->option[FLEET])
+		fleet_connect(client, host_of(client), socket->peer);
 	else if (client->kind->is_intercepted)
 		run_hand_over(client->process, host_of(client), socket->peer);
 	else
@@ -83,6 +87,8 @@ struct str http_head(const struct client *client, const char *method, const char
 	/* {"sub":0} and so on */
 	static const char *const claims[] = {".eyJzdWIiOjB9.x", ".eyJzdWIiOjF9.x",
 					     ".eyJzdWIiOjJ9.x"};
+	/* Only their API keys tell a fleet's accounts apart. */
+	int subject = client->line->option[FLEET] ? 0 : client->account;
 
 	headers = text_of("%s%s", run_task_headers(client), headers).at;
 	if (client->line->option[CLIENT_TOKENS])
@@ -94,7 +100,7 @@ struct str http_head(const struct client *client, const char *method, const char
 	return text_of("%s /%s HTTP/1.1\r\nHost: %s\r\n"
 		       "Authorization: Bearer account-%d-token-%d%s\r\n%s\r\n",
 		       method, path, host_of(client), client->account, client->token,
-		       client->line->option[NAMED_USERS] ? claims[client->account] : "", headers);
+		       client->line->option[NAMED_USERS] ? claims[subject] : "", headers);
 }
 
 static void send_head(struct client *client, const char *method, const char *path,

@@ -32,6 +32,7 @@ static const char usage[] =
 	"  --script FILE   run this script; the seed then decides only the schedule\n"
 	"  --restarts      generate jobs that are killed and restarted, instead of clients\n"
 	"  --workers       generate such jobs whose requests name their task and attempt\n"
+	"  --fleet         generate such jobs on the proxy listener, behind a load balancer\n"
 	"  --named         generate clients whose runs name some writes with --only\n"
 	"  --declared      generate clients of business keys, budgets, locks and approvals\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
@@ -94,7 +95,7 @@ static const struct client_kind *kind_of(char **argument)
 static void choose_generator(void (*generate)(uint64_t seed, struct script *out))
 {
 	if (options.generate != script_generate)
-		die("use only one of --restarts, --workers, --named and --declared");
+		die("use only one of --restarts, --workers, --fleet, --named and --declared");
 	options.generate = generate;
 }
 
@@ -119,6 +120,8 @@ static void read_options(char **argument)
 			choose_generator(job_generate);
 		else if (strcmp(*argument, "--workers") == 0)
 			choose_generator(job_generate_worker);
+		else if (strcmp(*argument, "--fleet") == 0)
+			choose_generator(job_generate_fleet);
 		else if (strcmp(*argument, "--named") == 0)
 			choose_generator(named_generate);
 		else if (strcmp(*argument, "--declared") == 0)

@@ -14,7 +14,7 @@ static struct str run_id(const struct client *client)
 	return text_of("run_%013d%013d", client->index, client->run);
 }
 
-static struct str task_id(const struct client *client)
+struct str run_task_id(const struct client *client)
 {
 	return text_of("acme/billing/monthly-invoices/task-%d",
 		       client->index + (world.is_in_earlier_task &&
@@ -23,10 +23,10 @@ static struct str task_id(const struct client *client)
 
 const char *run_task_headers(const struct client *client)
 {
-	if (!client->line->option[WORKER])
+	if (!client->line->option[WORKER] || client->line->option[FLEET])
 		return "";
-	return text_of("Counterfoil-Task: %s\r\nCounterfoil-Attempt: %d\r\n", task_id(client).at,
-		       client->run)
+	return text_of("Counterfoil-Task: %s\r\nCounterfoil-Attempt: %d\r\n",
+		       run_task_id(client).at, client->run)
 		.at;
 }
 
@@ -41,7 +41,7 @@ void run_describe_task(const struct client *client, struct attach_hello *hello)
 			require(!named_list_add(hello->only_patterns, STR("tool:create_*")));
 		return;
 	}
-	snprintf(hello->task.id, sizeof(hello->task.id), "%s", task_id(client).at);
+	snprintf(hello->task.id, sizeof(hello->task.id), "%s", run_task_id(client).at);
 	snprintf(hello->task.run, sizeof(hello->task.run), "%s", run_id(client).at);
 	hello->task.is_exact = client->line->option[EXACT];
 	hello->task.key.bytes[0] = client->line->option[FRESH_RUNNERS] != 0;

@@ -30,6 +30,7 @@ static const struct {
 	[ONLY] = {"only", LEVEL_CLIENT},
 	[JOB] = {"job", LEVEL_CLIENT},
 	[WORKER] = {"worker", LEVEL_CLIENT},
+	[FLEET] = {"fleet", LEVEL_CLIENT, 0, {1, 50, 3000, 3000}},
 	[QUEUE] = {"queue", LEVEL_CLIENT},
 	[THREADS] = {"threads", LEVEL_CLIENT},
 	[TWO_COPIES] = {"two_copies", LEVEL_CLIENT},

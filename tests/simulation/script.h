@@ -35,6 +35,7 @@ enum option {
 	/* of a job, which is the only client of its script (see jobs/job.h) */
 	JOB,
 	WORKER, /* its requests name its task and attempt, instead of --task */
+	FLEET,	/* a WORKER on the proxy listener; the balancer delays its closes this long */
 	QUEUE,	/* it has no task, and a queue delivers it again and again */
 	THREADS,
 	TWO_COPIES,

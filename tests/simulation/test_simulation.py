@@ -75,6 +75,12 @@ class Simulation(unittest.TestCase):
                      'response: replayed', 'supplies a response'):
             self.assertIn(part, summary)
 
+    def test_jobs_behind_a_balancer_keep_the_properties(self):
+        summary = self.assert_passes('--fleet', '--count', 150)
+        for part in ('job: finishes', 'is killed', 'fault: crash', 'acknowledges a lost response', 'several users',
+                     'follows another task', 'response: replayed', 'remote: '):
+            self.assertIn(part, summary)
+
     def test_named_and_unnamed_writes_keep_the_properties(self):
         summary = self.assert_passes('--named', '--count', 200)
         for part in ('response: reused', 'a new token gets the first result', 'business-key-taken', 'outcome-unknown',

@@ -89,7 +89,7 @@ static bool have_same_content(const struct write *a, const struct write *b)
 /* Until it has succeeded, another user's identical write may be its retry with a new token. */
 static bool may_hold_other_user(const struct write *write)
 {
-	for (int i = 0; i < world.write_count; i++) {
+	for (int i = 0; i < world.write_count && !job_option(FLEET); i++) {
 		if (&world.writes[i] != write && have_same_content(&world.writes[i], write))
 			return true;
 	}
@@ -266,7 +266,8 @@ static void check_other_user(const struct client *thread, const struct reply *re
 	    checks.labelled[reply->effect->label % LABELS_MAX] == thread->write &&
 	    (!own->second_user || reply->effect->arrived < own->second_user))
 		is_known = false;
-	if (!job_option(TASK) || job_option(NAMED_USERS) || (is_known && !checks.has_met_limit) ||
+	if (!job_option(TASK) || job_option(FLEET) || job_option(NAMED_USERS) ||
+	    (is_known && !checks.has_met_limit) ||
 	    !have_same_content(reply->effect->write, thread->write))
 		violate(right_result,
 			text_of("that is the result of %s", reply->effect->write->name));

@@ -262,6 +262,22 @@ void job_generate_worker(uint64_t seed, struct script *out)
 	} while (!job_is_supported(out));
 }
 
+/* The workers that use a proxy. Some of their responses get no further than the balancer. */
+void job_generate_fleet(uint64_t seed, struct script *out)
+{
+	struct job_generator generator = {.state = seed};
+
+	do {
+		job_generate_worker((uint64_t)random_below(&generator.state, INT32_MAX), out);
+		draw(&generator, out->lines, FLEET, 1);
+		draw(&generator, out->lines, NAMED_USERS, 3);
+		for (struct line *line = out->lines; line->level; line++) {
+			if (line->level == LEVEL_ATTEMPT)
+				draw(&generator, line, DISCARD, 4);
+		}
+	} while (!job_is_supported(out));
+}
+
 /* On the listener each token is an account, and only the first can finish the job. */
 static bool is_supported_worker(const struct line *job)
 {
@@ -353,11 +369,26 @@ static bool is_supported_route(const int *has, const struct line *step)
 	return (has[EXACT] || !step->option[ADDED]) && !(route->host && has[KEEP_ALIVE]);
 }
 
-static bool is_supported_attempt(const struct line *job, const struct line *attempt)
+/* A gateway trusts a step of its clock once it restarts, which ends every repeat window. */
+static bool may_end_window(const struct line *job)
+{
+	for (const struct line *line = job; line->level; line++) {
+		if (line->option[CRASH])
+			return job->option[LATE_RESTARTS];
+	}
+	return false;
+}
+
+static bool is_supported_attempt(const struct line *job, const struct line *step,
+				 const struct line *attempt)
 {
 	const int *fault = attempt->option;
 	bool fails = fault[FAIL_BEFORE] || fault[FAIL_AFTER];
 
+	/* In the same run, a keyless retry of a delivered write looks like an intended repeat. */
+	if (fault[DISCARD] && job->option[RETRIES] && !step->option[KEY] &&
+	    (step->route->kind == REPEATABLE || step->option[REDO] || may_end_window(job)))
+		return false;
 	/* A write is sent if its scan fails. */
 	if (job->option[FRESH_RUNNERS] && fault[UNREACHABLE])
 		return false;
@@ -382,6 +413,8 @@ bool job_is_supported(const struct script *script)
 
 	if (!has[JOB] || (has[QUEUE] ? !has[SAME_TOKEN] : !has[TASK]))
 		return false;
+	if (has[FLEET] && (!has[WORKER] || !job->kind->is_intercepted))
+		return false;
 	if (has[WORKER] ? !is_supported_worker(job) : job->kind == &http_client)
 		return false;
 	if ((has[QUEUE] || has[FRESH_RUNNERS]) &&
@@ -402,7 +435,7 @@ bool job_is_supported(const struct script *script)
 	for (const struct line *line = job + 1; line->level; line++) {
 		if (line->level == LEVEL_STEP ? !is_supported_step(job, previous, line) ||
 							!is_supported_route(has, line)
-					      : !is_supported_attempt(job, line))
+					      : !is_supported_attempt(job, previous, line))
 			return false;
 		if (line->level == LEVEL_STEP)
 			previous = line;

@@ -321,6 +321,8 @@ static void begin_step(void *argument)
 	thread->write->client = thread;
 	if (thread->account != thread->write->account)
 		remote_end(thread);
+	if (thread->account != thread->write->account && job_option(FLEET))
+		client_disconnect(thread);
 	thread->account = thread->write->account;
 	thread->deleting = step->option[DELETE] ? previous_result(run, step) : NULL;
 	thread->step_began = now();

@@ -15,6 +15,7 @@ struct job_run {
 	struct client threads[THREADS_MAX];
 	int busy_threads; /* 0: it has ended */
 	bool is_on_new_runner, has_failed;
+	const char *proxy_keys[USERS_MAX]; /* or NULL */
 	bool skips[LINES_MAX];
 	struct effect *results[LINES_MAX]; /* of each step; or NULL */
 };
@@ -34,8 +35,15 @@ static inline bool job_follows_other(const int *has)
 
 void job_generate(uint64_t seed, struct script *out);
 void job_generate_worker(uint64_t seed, struct script *out);
+void job_generate_fleet(uint64_t seed, struct script *out);
 /* Whether the manual promises that such a job finishes with each effect exactly once. */
 bool job_is_supported(const struct script *script);
+
+/* fleet.c */
+
+const char *fleet_configuration(void);
+/* `front` becomes the balancer's end of the thread's connection. */
+void fleet_connect(const struct client *thread, const char *host, struct socket *front);
 
 /* job.c */
 

@@ -4,6 +4,8 @@
 
 #include "mcp/service.h"
 #include "net/client_channel_internal.h"
+#include "proxy/central/central.h"
+#include "proxy/central/sessions.h"
 #include "proxy/gateway/runs.h"
 
 #include <stdlib.h>
@@ -16,6 +18,7 @@ static struct {
 	struct attach_listener listener;
 	struct mcp_service mcp;
 	struct proxy_runs runs;
+	struct central central;
 } * process; /* NULL while it is down */
 static struct gateway_setup current;
 static struct api_key {
@@ -53,6 +56,9 @@ void gateway_start(void)
 		die("cannot start the gateway: %s", why);
 	mcp_service_start(&process->mcp, &process->listener);
 	proxy_runs_start(&process->runs, &process->listener);
+	process->central.gate = &process->gate;
+	if (settings_has_proxy(settings))
+		require(central_sessions_start(&process->central));
 	for (const struct api_key *key = api_keys; key; key = key->next)
 		put_key(key);
 }
@@ -104,6 +110,17 @@ void gateway_accept(struct socket *socket)
 void gateway_accept_admin(struct socket *socket)
 {
 	server_adopt(&process->admin.server, socket_give_to_gateway(socket), NULL, NULL);
+}
+
+void gateway_accept_proxy(struct socket *socket, const char *host, struct str lines)
+{
+	struct central_handover handover = {.destination.profile = STR(""), .is_tunnel = true};
+	struct central_refusal refusal;
+
+	require(host_read(text_of("%s:80", host), &handover.destination.host));
+	if (!central_authenticate(&process->central, lines, "balancer", &handover.agent, &refusal))
+		die("the proxy listener refuses a client: %s", refusal.body);
+	central_sessions_serve(&process->central, &handover, socket_give_to_gateway(socket));
 }
 
 const char *gateway_admin_token(void)

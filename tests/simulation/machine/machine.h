@@ -176,6 +176,8 @@ bool gateway_is_ready(void);
 void gateway_reload(const char *configuration);
 void gateway_accept(struct socket *socket);
 void gateway_accept_admin(struct socket *socket);
+/* As the proxy listener does after a CONNECT request with these header lines. */
+void gateway_accept_proxy(struct socket *socket, const char *host, struct str lines);
 const char *gateway_admin_token(void);
 /* An agent's API key. */
 void gateway_create_key(const char *account, char *out_key);
