@@ -366,5 +366,9 @@ bool keyless_route_recorded(struct worker *worker, struct exchange *exchange,
 			http_field_find(http->fields, http->field_count, settings->tokens.header))))
 		return false;
 	policy = policy_of_exchange(settings, exchange, action);
+	/* A record can be lost, and the next attempt would then get the deleted item. */
+	if (adoption_is_remote(exchange->adoption) && is_delete_of_task(exchange) &&
+	    keyless_generates(keyless_mode(&policy, exchange->keyless)))
+		return false;
 	return start(worker, exchange, &policy, handle_recorded(&policy, exchange, access), route);
 }
