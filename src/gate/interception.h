@@ -149,7 +149,11 @@ const struct settings_upstream *destination_upstream(const struct settings *sett
 bool destination_is_url(const struct destination *destination,
 			const struct settings_upstream *upstream);
 
-/* Whether a declared MCP server is there. */
+/* Whether their URLs have the same host and port. */
+bool upstream_shares_host(const struct settings_upstream *upstream,
+			  const struct settings_upstream *other);
+
+/* Whether a declared MCP server is there, also through another upstream's alias. */
 bool destination_has_mcp(const struct settings *settings, const struct destination *destination);
 
 static inline bool upstream_lends_credential(const struct settings_upstream *upstream)

@@ -41,6 +41,8 @@ void mcp_service_init(struct mcp_service *service, struct attach_listener *liste
 		.sweeper.sweep = sweep,
 	};
 	list_init(&service->hub.sessions);
+	for (size_t i = 0; i < MCP_RUN_BUCKETS; i++)
+		list_init(&service->hub.by_run[i]);
 	list_init(&service->hub.writes);
 	list_init(&service->hub.traces.servers);
 	list_init(&service->hub.traces.kept);

@@ -234,6 +234,8 @@ void lane_wait(struct lane *lane)
 	}
 	if (lane_is_ready(lane))
 		ms = nearer(nearer(ms, lane->take_ms, now_ms), lane->ask_ms, now_ms);
+	if (now_ms + ms == lane->yielded_ms)
+		ms += BACKGROUND_SOON_MS;
 	if (lane_rests(lane))
 		ms = BACKGROUND_FAILED_MS;
 	else if (ms == 0)

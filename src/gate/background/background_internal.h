@@ -36,7 +36,8 @@ struct lane {
 	struct generation *generation; /* the newest that declares it, or else the gateway's */
 	size_t index;		       /* in that generation's settings */
 	struct loop_timer timer;       /* the next look */
-	int64_t quiet_until_ms;	       /* monotonic: the store failed */
+	int64_t yielded_ms;	/* when a call is due whose MCP client may be on another gateway */
+	int64_t quiet_until_ms; /* monotonic: the store failed */
 
 	/* the dispatcher's */
 	unsigned sending;	/* errands */

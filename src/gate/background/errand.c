@@ -224,7 +224,11 @@ static void forwarded(struct forward *forward)
 	errand->upstream_us = forward->duration_us;
 	histogram_add(&background_of(errand)->metrics.upstream, errand->upstream_us);
 	if ((forward->lacks_secret || forward->lacks_server) && !errand->is_resend) {
-		put_back(errand, now_ms(errand) + PLAN_UNSET_MS, forward->reason);
+		int64_t due_ms = now_ms(errand) + PLAN_UNSET_MS;
+
+		if (forward->lacks_server && background_of(errand)->gate->peers)
+			errand->lane->yielded_ms = due_ms;
+		put_back(errand, due_ms, forward->reason);
 		return;
 	}
 	if (forward->had_no_turn && !errand->is_resend) {

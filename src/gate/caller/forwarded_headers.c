@@ -3,6 +3,7 @@
 
 #include "core/name_words.h"
 #include "gate/caller/caller_jwt.h"
+#include "gate/caller/session_binding.h"
 #include "gate/caller/signed_headers.h"
 #include "gate/credential/credential.h"
 #include "gate/task_headers.h"
@@ -133,6 +134,9 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 		}
 		if (str_equal_nocase(field->name, STR("Cookie")))
 			headers_write_cookies(field->value, out);
+		else if (str_equal_nocase(field->name, STR(SESSION_BINDING_HEADER)))
+			http_write_field(out, field->name,
+					 session_binding_open(exchange, settings, field->value));
 		else
 			http_write_field(out, field->name, field->value);
 	}

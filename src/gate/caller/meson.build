@@ -16,5 +16,6 @@ sources += files(
   'names.c',
   'principal.c',
   'random_key.c',
+  'session_binding.c',
   'signed_headers.c',
   'tenant.c')

@@ -17,6 +17,7 @@
 #include "core/token.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/forwarded_headers.h"
+#include "gate/caller/session_binding.h"
 #include "gate/credential/credential.h"
 #include "gate/guess/keyless.h"
 #include "gate/guess/sigv4.h"
@@ -236,6 +237,7 @@ static void send_head(struct pass *pass)
 	buf_init(&lines, PASS_LINES_MAX);
 	buf_init(&received, PASS_LINES_MAX);
 	headers_from_upstream(buf_str(&call->answer.fields), &received, &received);
+	session_binding_sign(pass->exchange, pass->policy.settings, &received);
 	links_rewrite(pass->exchange, pass->policy.settings, policy_upstream(&pass->policy),
 		      buf_str(&received), &lines);
 	lines.is_spoiled |= received.is_spoiled;

@@ -72,13 +72,24 @@ const struct settings_upstream *destination_upstream(const struct settings *sett
 	return find(settings, destination, STR("/"));
 }
 
+bool upstream_shares_host(const struct settings_upstream *upstream,
+			  const struct settings_upstream *other)
+{
+	return destination_is_url(&(struct destination){.host = host_of_url(&other->url)},
+				  upstream);
+}
+
 bool destination_has_mcp(const struct settings *settings, const struct destination *destination)
 {
+	const struct settings_upstream *aliased =
+		settings->mcp.server_count ? destination_upstream(settings, destination) : NULL;
+
 	for (size_t i = 0; i < settings->mcp.server_count; i++) {
 		const struct settings_mcp_server *server = &settings->mcp.servers[i];
 		const struct settings_upstream *upstream = &settings->upstreams[server->upstream];
 
 		if (server->is_remote && (destination_is_url(destination, upstream) ||
+					  (aliased && upstream_shares_host(upstream, aliased)) ||
 					  upstream_lists_host(upstream, &destination->host)))
 			return true;
 	}

@@ -7,6 +7,7 @@
  */
 #include "core/fingerprint/coding.h"
 #include "core/text.h"
+#include "gate/caller/session_binding.h"
 #include "gate/guess/keyless.h"
 #include "gate/guess/request_kind.h"
 #include "gate/headers.h"
@@ -65,7 +66,9 @@ static void find_tool_actions(struct arrival *it)
 		if (!server->is_remote || !server->has_actions)
 			continue;
 		it->has_rules |=
-			upstream == own || destination_is_url(&it->run->destination, upstream);
+			upstream == own ||
+			(it->run->adoption.is_remote && upstream_shares_host(upstream, own)) ||
+			destination_is_url(&it->run->destination, upstream);
 		it->is_declared_twice |= it->declared && server != it->declared &&
 					 str_equal(upstream->url.text, own->url.text);
 	}
@@ -170,8 +173,20 @@ static void pass(struct arrival *it, bool may_list_tools)
 	bool offers_tool = it->mode != WITHOUT_TOKEN_OBSERVE && !it->run->server;
 	enum mcp_list_use list = offers_tool ? MCP_LIST_EXTENDED : MCP_LIST_LEARNED;
 
-	pass_message(it->worker, it->exchange, it->is_declared_url ? ACCESS_READ : ACCESS_BY_METHOD,
-		     watch(it, may_list_tools ? list : MCP_LIST_IGNORED));
+	/* Idle streams must leave connections for calls. After a 405, clients go on without one. */
+	if (mcp_listens(&it->call, it->exchange) &&
+	    it->call.session->hub->remote_stream_count >=
+		    client_max_connections(
+			    it->worker->generation->clients[it->exchange->upstream]) /
+			    2)
+		respond(it, 405,
+			mcp_error(&it->call.editor, RPC_INTERNAL_ERROR,
+				  "Too many event streams are open. Raise the upstream's "
+				  "max_connections."));
+	else
+		pass_message(it->worker, it->exchange,
+			     it->is_declared_url ? ACCESS_READ : ACCESS_BY_METHOD,
+			     watch(it, may_list_tools ? list : MCP_LIST_IGNORED));
 }
 
 static struct mcp_session *find_session(struct arrival *it, struct str account)
@@ -509,6 +524,13 @@ static bool route_bodiless(struct arrival *it)
 	return true;
 }
 
+static bool has_foreign_session(const struct arrival *it)
+{
+	struct str id = header(it, MCP_HEADER_SESSION);
+
+	return id.len && !session_binding_open(it->exchange, it->settings, id).len;
+}
+
 bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_classified,
 		   void (*route)(struct worker *, struct exchange *))
 {
@@ -530,7 +552,10 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 	    !read_settings(&it, is_classified))
 		return false;
 	editor_init(&it.call.editor);
-	if (!exchange_has_body(exchange))
+	if (has_foreign_session(&it))
+		respond(&it, 404,
+			mcp_error(&it.call.editor, RPC_INVALID_REQUEST, MCP_SESSION_UNKNOWN));
+	else if (!exchange_has_body(exchange))
 		is_taken = route_bodiless(&it);
 	else if (!needs_body(&it))
 		is_taken = false;

@@ -16,7 +16,7 @@ struct watch {
 	enum mcp_list_use list;
 	enum mcp_mask_scope scope;
 	int64_t handle; /* of the task that it polls; or 0 */
-	bool masks, shows_transport, is_stream, has_failed;
+	bool masks, listens, shows_transport, is_stream, has_failed;
 	struct mcp_events events;
 	struct buf json;
 };
@@ -88,6 +88,7 @@ static void release(struct pass_filter *filter)
 	struct watch *watch = list_entry(filter, struct watch, filter);
 
 	watch->call.session->call_count--;
+	watch->call.session->hub->remote_stream_count -= watch->listens;
 	mcp_events_fini(&watch->events);
 	buf_fini(&watch->json);
 	editor_fini(&watch->call.editor);
@@ -101,8 +102,10 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 	bool masks = generation->settings->upstreams[exchange->upstream].credential.secret.len > 0;
 	bool learns = list != MCP_LIST_IGNORED || span_is(request->message.method, "initialize");
 	bool polls = request->envelope && span_is(request->message.method, "tasks/get");
-	struct watch *watch =
-		masks || learns || polls ? arena_alloc(&exchange->mem, sizeof(*watch)) : NULL;
+	bool listens = mcp_listens(request, exchange);
+	struct watch *watch = masks || listens || learns || polls
+				      ? arena_alloc(&exchange->mem, sizeof(*watch))
+				      : NULL;
 
 	if (!watch)
 		return NULL;
@@ -115,10 +118,12 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 		.upstream = exchange->upstream,
 		.list = list,
 		.masks = masks,
+		.listens = listens,
 		.shows_transport = learns && request->message.id.len,
 		.events = {.on_message = on_message, .owner = watch},
 	};
 	request->session->call_count++;
+	request->session->hub->remote_stream_count += listens;
 	editor_init(&watch->call.editor);
 	if (polls)
 		watch->handle = store_handle_of(

@@ -92,6 +92,8 @@ static int64_t page_timeout_ms(const struct mcp_session *session)
 {
 	const struct settings_mcp_server *server = mcp_pool_server(session);
 
+	if (session->run)
+		return LIST_TIMEOUT_MS;
 	return server && server->is_remote ? server->timeout_ms : 0;
 }
 
@@ -102,7 +104,7 @@ static void request_page(struct mcp_session *session, struct editor *editor, str
 		span_put(editor, buf_str(&catalog->request), SPAN_PATH("params", "cursor"), cursor);
 
 	mcp_rpc_drop(&catalog->rpc);
-	if (!cursor.len) {
+	if (!cursor.len && !session->run) {
 		memset(catalog->buckets, 0, sizeof(catalog->buckets));
 		buf_clear(&catalog->tools);
 		buf_clear(&catalog->schemas);
@@ -112,6 +114,7 @@ static void request_page(struct mcp_session *session, struct editor *editor, str
 		return;
 	}
 	mcp_rpc_begin(session, &catalog->rpc, page_timeout_ms(session));
+	catalog->rpc.envelope = mcp_envelope_hold(catalog->envelope);
 	mcp_rpc_write(&catalog->rpc, line);
 }
 
@@ -150,6 +153,18 @@ void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct
 				      : INT64_MAX;
 	loop_timer_start(session->loop, &catalog->timeout, LIST_TIMEOUT_MS);
 	request_page(session, editor, STR(""));
+}
+
+void mcp_catalog_load_missing(struct mcp_call *call)
+{
+	struct mcp_catalog *catalog = &call->session->catalog;
+
+	if (!call->session->is_central || call->envelope->is_signed || catalog->rpc.session ||
+	    find_tool(catalog, call->tool))
+		return;
+	mcp_envelope_drop(catalog->envelope);
+	catalog->envelope = mcp_envelope_hold(call->envelope);
+	mcp_catalog_load(call->session, &call->editor, call->message.params);
 }
 
 /* Defaults are optional, so they leave room for the schemas that headers need. */
@@ -249,6 +264,8 @@ void mcp_catalog_init(struct mcp_catalog *catalog)
 void mcp_catalog_fini(struct mcp_catalog *catalog)
 {
 	mcp_rpc_drop(&catalog->rpc);
+	mcp_envelope_drop(catalog->envelope);
+	catalog->envelope = NULL;
 	buf_fini(&catalog->schemas);
 	memset(catalog->buckets, 0, sizeof(catalog->buckets));
 	buf_fini(&catalog->tools);

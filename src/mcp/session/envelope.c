@@ -6,6 +6,7 @@
 #include "gate/caller/carriers.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/header_check.h"
+#include "gate/caller/header_roles.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
 #include "gate/guess/keyless.h"
@@ -116,6 +117,31 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	return true;
 }
 
+/* A path, query or header of the client's may select a tenant, and is not stored. */
+static bool needs_no_client(const struct mcp_envelope *envelope, const struct settings *settings,
+			    const struct exchange *exchange)
+{
+	struct str lines = envelope->headers;
+	struct http_field field;
+
+	if (!adoption_is_remote(exchange->adoption) || envelope->target.len > 1 ||
+	    !settings_remote_server(settings, exchange->upstream) ||
+	    !upstream_lends_credential(&settings->upstreams[exchange->upstream]))
+		return false;
+	while (http_next_line(&lines, &field)) {
+		const struct header_name name = {HEADER_PLAIN, field.name};
+
+		if (name_is_among(field.name, "Mcp-* Accept* Content-Type"))
+			continue;
+		if (name_is_among(field.name, "Authorization Cookie") ||
+		    carrier_is_header(settings, field.name) ||
+		    (!header_is_ignored(settings, name) &&
+		     header_role_of(settings, name) != HEADER_IGNORED))
+			return false;
+	}
+	return true;
+}
+
 static bool copy_request(struct mcp_envelope *envelope, const struct settings *settings,
 			 struct exchange *exchange)
 {
@@ -137,6 +163,7 @@ static bool copy_request(struct mcp_envelope *envelope, const struct settings *s
 	envelope->target = arena_str(mem, interception_exact_target(exchange, upstream));
 	envelope->job.task = arena_str(mem, exchange->job.task);
 	envelope->job.attempt = arena_str(mem, exchange->job.attempt);
+	envelope->needs_no_client = needs_no_client(envelope, settings, exchange);
 	if (addresses)
 		envelope->addresses = arena_str(mem, str_from(addresses)).at;
 	return envelope->headers.at && envelope->upstream.at && envelope->target.at &&

@@ -3,15 +3,21 @@
 
 #include "core/name_words.h"
 #include "core/text.h"
+#include "gate/caller/session_binding.h"
 #include "gate/headers.h"
 
-enum { HOST_IN_NAME_MAX = 48, REFUSAL_SCAN_MAX = 1024 };
+enum { HOST_IN_NAME_MAX = 48, REFUSAL_SCAN_MAX = 1024, DELETES_MAX = 16 };
+
+static struct list *bucket_of(struct mcp_hub *hub, const struct interception *run)
+{
+	return &hub->by_run[(uintptr_t)run->report % MCP_RUN_BUCKETS];
+}
 
 struct mcp_session *mcp_intercepted_find(struct mcp_hub *hub, const struct interception *run,
 					 int64_t url, struct str account)
 {
-	list_for_each_entry (struct mcp_session, session, &hub->sessions, link) {
-		if (session->run && session->run->report == run->report && !session->is_ended &&
+	list_for_each_entry (struct mcp_session, session, bucket_of(hub, run), run_link) {
+		if (session->run->report == run->report && !session->is_ended &&
 		    (!url || session->url == url) &&
 		    (!account.len || str_equal(session->caller.account, account)))
 			return session;
@@ -25,7 +31,9 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 					 const struct caller *caller)
 {
 	const char *unused;
-	struct mcp_session *session = mcp_pool_open(hub, STR(""), caller, &unused);
+	struct mcp_session *session = adoption_is_remote(exchange->adoption)
+					      ? mcp_pool_open_central(hub, caller)
+					      : mcp_pool_open(hub, STR(""), caller, &unused);
 	struct attach_hello *hello;
 
 	if (!session)
@@ -36,11 +44,19 @@ struct mcp_session *mcp_intercepted_open(struct mcp_hub *hub, struct exchange *e
 	session->run = list_entry(adoption_hold(exchange->adoption), struct interception, adoption);
 	session->project = session->run->project;
 	session->url = url;
+	list_append(bucket_of(hub, session->run), &session->run_link);
 	if (declared)
 		snprintf(hello->name, sizeof(hello->name), "%s", declared->name.at);
 	else
 		snprintf(hello->name, sizeof(hello->name), "%.*s-%08x", HOST_IN_NAME_MAX,
 			 session->run->destination.host.name, (unsigned)session->url);
+	if (session->is_central) { /* it has no patterns, and is one connection on all gateways */
+		struct hasher hasher = hasher_of(session->run->run);
+
+		hasher_add_part(&hasher, caller->credential);
+		session->repeats.connection = hasher_end_number(&hasher);
+		return session;
+	}
 	request_patterns_of_tools(session->run->patterns, PATTERN_READ, hello->read_patterns);
 	request_patterns_of_tools(session->run->patterns, PATTERN_GUARD, hello->guard_patterns);
 	request_patterns_of_tools(session->run->patterns, PATTERN_REPEATABLE,
@@ -107,6 +123,12 @@ static void stop_responding(struct mcp_call *call)
 	flow_gone(call->request);
 }
 
+/* Then another gateway may be running a write of the same client. */
+static bool has_peers(const struct mcp_session *session)
+{
+	return session->is_central && mcp_settings(session)->store == SETTINGS_STORE_POSTGRESQL;
+}
+
 /* Only the same session and credential prove who cancels. In doubt, a call keeps its response. */
 bool mcp_intercepted_cancel(struct mcp_call *cancellation)
 {
@@ -134,23 +156,35 @@ bool mcp_intercepted_cancel(struct mcp_call *cancellation)
 	}
 	if (!is_write)
 		mcp_repeat_note_cancel(session, key);
-	return is_write;
+	/* It may be for a write on another gateway, or without a session ID, of another account. */
+	return is_write || has_peers(session) || (session->is_central && !sender->session_id.len);
 }
 
 static bool has_running_write(struct mcp_session *session, struct str session_id)
 {
 	list_for_each_entry (const struct mcp_call, call, &session->calls, link) {
-		if (call->request && call->request->step < STEP_SETTLE &&
+		if ((call->request ? call->request->step < STEP_SETTLE
+				   : call->state == CALL_HELD) &&
 		    str_equal(call->envelope->session_id, session_id))
 			return true;
 	}
 	return false;
 }
 
+static bool must_wait(struct mcp_session *session, const struct mcp_envelope *delete)
+{
+	int64_t waited_ms = env_wall_ms(session->loop->env) - delete->arrived_ms;
+
+	return has_running_write(session, delete->session_id) ||
+	       (has_peers(session) && !session->is_ended &&
+		waited_ms < mcp_settings(session)->mcp.timeout_ms);
+}
+
 /* Ending a session aborts its calls, and a client that has timed out often reconnects to retry. */
 bool mcp_intercepted_delete(struct mcp_session *session, struct mcp_envelope *delete)
 {
-	bool waits = has_running_write(session, delete->session_id);
+	bool waits = must_wait(session, delete);
+	size_t count = 0;
 
 	list_for_each_entry (struct mcp_call, call, &session->calls, link) {
 		if (call->is_closed || !str_equal(call->envelope->session_id, delete->session_id))
@@ -159,7 +193,9 @@ bool mcp_intercepted_delete(struct mcp_session *session, struct mcp_envelope *de
 		if (call->envelope->scope == delete->scope)
 			mcp_call_abandon(call);
 	}
-	if (waits)
+	for (const struct list *at = session->deletes.next; at != &session->deletes; at = at->next)
+		count++;
+	if (waits && (!session->is_central || count < DELETES_MAX)) /* or the server expires it */
 		list_append(&session->deletes, &mcp_envelope_hold(delete)->link);
 	return waits;
 }
@@ -189,7 +225,7 @@ void mcp_intercepted_review(struct mcp_session *session)
 		}
 	}
 	list_for_each_entry (struct mcp_envelope, delete, &session->deletes, link) {
-		if (has_running_write(session, delete->session_id))
+		if (must_wait(session, delete))
 			continue;
 		list_remove(&delete->link);
 		mcp_remote_delete(session, delete);
@@ -229,13 +265,15 @@ void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *mes
 	editor_fini(&editor);
 }
 
-void mcp_intercepted_head(struct mcp_http *http, const struct http_answer *head)
+void mcp_intercepted_head(struct mcp_http *http, const struct settings *settings,
+			  const struct http_answer *head)
 {
 	struct http_field field;
 	struct str lines;
 
 	headers_from_upstream(buf_str(&head->fields), &http->relayed.headers,
 			      &http->relayed.headers);
+	session_binding_sign(http->exchange, settings, &http->relayed.headers);
 	for (lines = buf_str(&http->relayed.headers); http_next_line(&lines, &field);) {
 		if (!name_is_among(field.name, "Content-* Cache-Control ETag X-Accel-Buffering"))
 			http_write_field(&http->headers, field.name, field.value);

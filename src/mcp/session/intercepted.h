@@ -4,6 +4,9 @@
  * Clients keep their own connections, credentials and MCP sessions, and most of their messages pass
  * as plain HTTP. Only the calls of write tools enter the gateway's session, of which there is one
  * for each run, URL and account. Intercepted connections are served on the hub's loop.
+ *
+ * On the proxy listener, each attempt of an agent is a run. Its next request may reach another
+ * gateway, so no guarantee depends on what its session remembers.
  */
 #ifndef MCP_INTERCEPTED_H
 #define MCP_INTERCEPTED_H
@@ -26,8 +29,9 @@ struct mcp_envelope {
 	bool is_guarded;    /* its route matches a --guard pattern */
 	bool is_once;	    /* or a --once pattern */
 	bool is_observed, is_modern;
-	bool is_signed;	  /* so it is valid for no other body */
-	struct list link; /* in session->deletes */
+	bool needs_no_client; /* the gateway's own session would send the same request */
+	bool is_signed;	      /* so it is valid for no other body */
+	struct list link;     /* in session->deletes */
 	struct {
 		uint64_t tenant;
 		int64_t credential, user;
@@ -68,7 +72,8 @@ bool mcp_intercepted_delete(struct mcp_session *session, struct mcp_envelope *de
 /* A request or notification on the response stream of `origin`. */
 void mcp_intercepted_relay(struct mcp_rpc *origin, const struct mcp_message *message);
 /* The head of the response to a client's own POST. */
-void mcp_intercepted_head(struct mcp_http *http, const struct http_answer *head);
+void mcp_intercepted_head(struct mcp_http *http, const struct settings *settings,
+			  const struct http_answer *head);
 /* Whether that response, which is complete, shows that the tool did not run. */
 bool mcp_intercepted_is_refusal(const struct mcp_envelope *envelope, int status, struct str body);
 void mcp_intercepted_review(struct mcp_session *session);
@@ -114,9 +119,23 @@ static inline bool mcp_is_handshake(const struct mcp_message *message)
 	       span_is(message->method, "server/discover");
 }
 
+/* Whether a remote client's request stays open for the server's notifications. */
+static inline bool mcp_listens(const struct mcp_call *call, const struct exchange *exchange)
+{
+	return call->session->is_central && (str_equal(exchange->request.method, STR("GET")) ||
+					     span_is(call->message.method, "subscriptions/listen"));
+}
+
 static inline int64_t mcp_call_scope(const struct mcp_call *call)
 {
 	return call->envelope ? call->envelope->scope : call->session->hello.scope;
+}
+
+/* Selects the session that sends its approved call, probes and lookups. */
+static inline int64_t mcp_sender_scope(const struct mcp_call *call)
+{
+	return call->envelope && call->envelope->needs_no_client ? MCP_SCOPE_GATEWAY
+								 : mcp_call_scope(call);
 }
 
 /* Whether `call` may see what the server sends in response to `rpc`. */

@@ -7,9 +7,11 @@
 #include "mcp/session/session.h"
 
 #include <stdlib.h>
+#include <sys/mman.h>
 
 enum {
-	PLAIN_SESSIONS_MAX = 1024, /* without a child process */
+	PLAIN_SESSIONS_MAX = 1024,    /* without a child process */
+	CENTRAL_SESSIONS_KEPT = 4096, /* limits.max_connections bounds the busy ones */
 	SESSION_MEMORY = 128 * 1024,
 	PROTECTED_MS = 60000, /* after its last use, no other account can displace a session */
 };
@@ -125,7 +127,7 @@ static bool make_room(struct mcp_hub *hub, bool is_child, struct str account)
 	if (is_child && hub->child_count >= 2 * max)
 		return false;
 	list_for_each_entry (struct mcp_session, session, &hub->sessions, link) {
-		if (!session->is_pooled || session->is_ended ||
+		if (!session->is_pooled || session->is_ended || session->is_central ||
 		    is_child != (session->kind == MCP_SERVER_CHILD))
 			continue;
 		count++;
@@ -153,7 +155,7 @@ static const char *prepare(struct mcp_session *session, struct str name,
 		return "The server has neither a command nor an upstream.";
 	if (worker->is_draining || !mcp_caller_copy(caller, &session->mem, &session->caller))
 		return "The gateway is stopping or out of memory.";
-	if (!make_room(session->hub, is_child, caller->account))
+	if (!session->is_central && !make_room(session->hub, is_child, caller->account))
 		return "Too many sessions are in use (mcp.max_sessions). Try again later.";
 	snprintf(session->hello.name, sizeof(session->hello.name), "%.*s", STR_ARG(name));
 	session->kind = MCP_SERVER_OWN;
@@ -164,30 +166,70 @@ static const char *prepare(struct mcp_session *session, struct str name,
 	return is_child ? mcp_child_start(session, server) : NULL;
 }
 
-struct mcp_session *mcp_pool_open(struct mcp_hub *hub, struct str server,
-				  const struct caller *caller, const char **out_why)
+void mcp_pool_free(struct mcp_session *session)
 {
-	struct mcp_session *session = malloc(sizeof(*session));
+	arena_fini(&session->mem);
+	if (session->is_central)
+		munmap(session, sizeof(*session));
+	else
+		free(session);
+}
 
-	*out_why = "The gateway is out of memory.";
-	if (!session)
-		return NULL;
-	*session = (struct mcp_session){
-		.hub = hub,
-		.loop = &hub->worker->station.loop,
-		.hello = {.repeat_window_ms = -1, .scope = MCP_SCOPE_GATEWAY},
-		.pipes = {-1, -1, -1, -1},
-		.control_fd = -1,
-		.is_pooled = true,
-	};
+/* Takes a zeroed session. */
+static struct mcp_session *start(struct mcp_session *session, struct mcp_hub *hub,
+				 struct str server, const struct caller *caller,
+				 const char **out_why)
+{
+	session->hub = hub;
+	session->loop = &hub->worker->station.loop;
+	session->hello.repeat_window_ms = -1;
+	session->hello.scope = MCP_SCOPE_GATEWAY;
+	memset(session->pipes, -1, sizeof(session->pipes));
+	session->control_fd = -1;
+	session->is_pooled = true;
 	arena_init(&session->mem, SESSION_MEMORY);
 	*out_why = prepare(session, server, caller);
 	if (*out_why) {
-		arena_fini(&session->mem);
-		free(session);
+		mcp_pool_free(session);
 		return NULL;
 	}
 	hub->worker->mcp_sessions++;
 	mcp_session_open(session);
 	return session;
+}
+
+struct mcp_session *mcp_pool_open(struct mcp_hub *hub, struct str server,
+				  const struct caller *caller, const char **out_why)
+{
+	struct mcp_session *session = calloc(1, sizeof(*session));
+
+	*out_why = "The gateway is out of memory.";
+	return session ? start(session, hub, server, caller, out_why) : NULL;
+}
+
+/* Its client loses no more than by reaching another gateway, so no account is protected. */
+static void displace_central(struct mcp_hub *hub)
+{
+	list_for_each_entry (struct mcp_session, session, &hub->sessions, link) {
+		if (session->is_central && !session->is_ended && is_idle(session)) {
+			mcp_session_end(session, false);
+			return;
+		}
+	}
+}
+
+/* Most of a session is its `hello`, whose pages take no memory while they are untouched. */
+struct mcp_session *mcp_pool_open_central(struct mcp_hub *hub, const struct caller *caller)
+{
+	struct mcp_session *session = mmap(NULL, sizeof(*session), PROT_READ | PROT_WRITE,
+					   MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+	const char *unused;
+
+	if (session == MAP_FAILED)
+		return NULL;
+	madvise(session, sizeof(*session), MADV_NOHUGEPAGE);
+	session->is_central = true;
+	if (hub->worker->mcp_sessions >= CENTRAL_SESSIONS_KEPT)
+		displace_central(hub);
+	return start(session, hub, STR(""), caller, &unused);
 }

@@ -172,7 +172,7 @@ static void on_head(struct call *call)
 	if (fetch->rpc)
 		fetch->rpc->http_status = status;
 	if (own_post(fetch))
-		mcp_intercepted_head(own_post(fetch), &call->answer);
+		mcp_intercepted_head(own_post(fetch), fetch->generation->settings, &call->answer);
 	/* Servers without a route for GET respond to it with 404, too. */
 	if (status == 404 && session->remote_id.len && fetch->body.len)
 		session->is_lost = true;

@@ -257,7 +257,9 @@ static void route(struct mcp_call *call, struct editor *editor)
 		call->state = CALL_IN_FLOW;
 		mcp_tools_begin(call);
 	} else if (call->session->run) {
-		classify(call);
+		mcp_catalog_load_missing(call);
+		if (call->session->catalog.state != CATALOG_LOADING)
+			classify(call);
 	} else if (is_tool_call) {
 		mcp_catalog_load(call->session, editor, call->message.params);
 	} else {
@@ -474,6 +476,7 @@ static void close_session(struct mcp_session *session)
 	loop_task_cancel(&session->review);
 	list_remove(&session->sweeper.link);
 	list_remove(&session->link);
+	list_remove(&session->run_link);
 	if (session->is_pooled)
 		session->hub->worker->mcp_sessions--;
 	else
@@ -487,8 +490,7 @@ static void close_session(struct mcp_session *session)
 	mcp_charge_set(&session->charge, 0, false);
 	buf_fini(&session->unsent);
 	buf_fini_wiped(&session->secrets);
-	arena_fini(&session->mem);
-	free(session);
+	mcp_pool_free(session);
 }
 
 /* Runs after every change, outside the callbacks that made it. */
@@ -540,6 +542,7 @@ void mcp_session_open(struct mcp_session *session)
 	list_append(&session->hub->sessions, &session->link);
 	list_init(&session->calls);
 	list_init(&session->deletes);
+	list_init(&session->run_link);
 	loop_task_init(&session->review, review);
 	mcp_catalog_init(&session->catalog);
 	buf_init(&session->unsent, UNSENT_MAX);

@@ -27,12 +27,15 @@ enum {
 	MCP_STORED_UNCLEAR = 500,
 };
 
+enum { MCP_RUN_BUCKETS = 1021 };
+
 /* What the sessions share. The control thread sets it up, then uses only the atomics. */
 struct mcp_hub {
 	struct worker *worker;
 	struct attach_hub *attach;
 	struct list sessions;
-	struct list writes; /* calls in the flow, oldest first */
+	struct list by_run[MCP_RUN_BUCKETS]; /* the intercepted ones */
+	struct list writes;		     /* calls in the flow, oldest first */
 	struct mcp_warnings warnings;
 	struct mcp_unread cancelled, reset;		/* what the client did after the response */
 	_Atomic int64_t unacknowledged[MCP_UNREAD_MAX]; /* a ring of operations; any worker */
@@ -54,6 +57,7 @@ struct mcp_catalog {
 	uint16_t buckets[MCP_CATALOG_BUCKETS]; /* by name: a position in `tools`, from 1; or 0 */
 	struct buf schemas; /* of the tools that have defaults or mirror arguments in headers */
 	struct buf request; /* tools/list, without id and cursor */
+	struct mcp_envelope *envelope; /* of the call that needed the list; or NULL */
 	struct mcp_rpc rpc;
 	unsigned pages;
 	int64_t expires_ms; /* monotonic */
@@ -82,6 +86,7 @@ struct mcp_session {
 
 	/* filled by the pool */
 	bool is_pooled;		  /* it has no stdio client */
+	bool is_central;	  /* of a client of the proxy listener; from mmap() */
 	bool is_shared;		  /* by all of the account's requests that name no session */
 	char id[MCP_OWN_ID_SIZE]; /* Mcp-Session-Id; or empty */
 	struct hash configuration;
@@ -130,8 +135,9 @@ struct mcp_session {
 
 	/* an intercepted server; see intercepted.h */
 	struct interception *run; /* a connection of its run, which it holds; otherwise NULL */
-	int64_t url;		  /* digest */
-	bool has_rules;		  /* tool actions, or undeclared: deny */
+	struct list run_link;
+	int64_t url;	/* digest */
+	bool has_rules; /* tool actions, or undeclared: deny */
 	bool has_old_transport;
 	bool has_profile;
 	bool is_route_guarded, is_route_repeatable; /* by the run's patterns; --once guards too */
@@ -250,6 +256,9 @@ struct mcp_session *mcp_pool_find(struct mcp_hub *hub, struct str server, struct
 /* NULL with *out_why on failure. */
 struct mcp_session *mcp_pool_open(struct mcp_hub *hub, struct str server,
 				  const struct caller *caller, const char **out_why);
+/* For a client of the proxy listener. NULL if the gateway is stopping or out of memory. */
+struct mcp_session *mcp_pool_open_central(struct mcp_hub *hub, const struct caller *caller);
+void mcp_pool_free(struct mcp_session *session);
 /* NULL if a reload has removed the session's server or changed how it is reached. */
 const struct settings_mcp_server *mcp_pool_server(const struct mcp_session *session);
 void mcp_pool_sweep(struct mcp_session *session, int64_t now_ms);
@@ -293,6 +302,8 @@ void mcp_catalog_init(struct mcp_catalog *catalog);
 void mcp_catalog_fini(struct mcp_catalog *catalog);
 /* Lists the server's tools if needed. `params` are those of the call that needs them. */
 void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct str params);
+/* For an intercepted call, whose client may have listed the tools through another gateway. */
+void mcp_catalog_load_missing(struct mcp_call *call);
 /* Adds the tools of one tools/list result. */
 void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struct str result);
 void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor);
@@ -388,6 +399,12 @@ static inline bool mcp_passes_extensions(const struct mcp_session *session)
 {
 	return session->run && (!session->has_rules ||
 				mcp_settings(session)->undeclared == SETTINGS_UNDECLARED_RECORD);
+}
+
+/* The data directory, for the commands in an error. NULL: a remote client must not learn it. */
+static inline const char *mcp_shown_data(const struct mcp_session *session)
+{
+	return session->is_central ? NULL : session->hub->attach->data;
 }
 
 static inline bool mcp_is_given(struct str value)

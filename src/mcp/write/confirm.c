@@ -15,6 +15,13 @@
 
 enum { HELD_BYTES_MAX = 16 * 1024, ADVICE_SIZE = 256 };
 
+#define SEND_AGAIN                                                                                 \
+	"The call's arguments are not stored. Send the held call again now. Your confirmation "    \
+	"applies once, if this operation still holds it."
+#define ON_ANY_GATEWAY                                                                             \
+	" If it is held again, add the arguments " MCP_ARGUMENT_OPERATION                          \
+	" with the same id, and " MCP_ARGUMENT_RETRY ": \"again\"."
+
 /* Valid in OpenAI's strict mode and in Gemini's subset of JSON Schema. */
 static const char definition[] =
 	"{\"description\":\"Runs a call that Counterfoil held as a possible repeat. Use it only "
@@ -219,8 +226,7 @@ static void on_found(struct store_command *find)
 	} else {
 		call->session->repeats.confirmed = find->operation.id;
 		call->session->repeats.confirmed_scope = mcp_call_scope(call);
-		respond(call, "The call's arguments are not stored. Send the held call again now. "
-			      "Your confirmation applies once, if this operation still holds it.");
+		respond(call, call->session->is_central ? SEND_AGAIN ON_ANY_GATEWAY : SEND_AGAIN);
 	}
 }
 

@@ -264,7 +264,7 @@ static void write_lines(const struct request *request, struct buf *out)
 	out->is_spoiled |= call->editor.has_failed;
 	if (!call->own) {
 		buf_append_str(out, STR("Content-Type: application/json\r\n"));
-		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_call_scope(call));
+		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_sender_scope(call));
 		if (request->policy.is_named)
 			buf_printf(out, MCP_NAMED_HEADER ": %s\r\n",
 				   policy_has_named_key(&request->policy) ? "key" : "1");

@@ -87,8 +87,9 @@ void mcp_named_before_claim(struct mcp_call *call)
 
 	if (request->named && request->named->is_attached && !call->own && !request->has_looked &&
 	    policy_first_look_ms(&request->policy))
-		request->command.caller.credentials = arena_printf(
-			request->mem, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_call_scope(call));
+		request->command.caller.credentials =
+			arena_printf(request->mem, MCP_SCOPE_HEADER "%lld\r\n",
+				     (long long)mcp_sender_scope(call));
 }
 
 static bool denies_success(struct editor *editor, struct str text)

@@ -349,6 +349,8 @@ static bool may_be_renewed_retry(const struct mcp_call *call, const struct repea
 	const struct operation_id *id = &call->request->command.operation.id;
 	const struct mcp_hub *hub = call->session->hub;
 
+	if (call->session->is_central && it->is_elsewhere && it->is_same_connection)
+		return true; /* perhaps only a balancer received the result */
 	if (call->request->command.claim.earlier.replayed_ms && !it->is_same_connection)
 		return false; /* the run that left it unread is not this one */
 	return call->envelope && (it->is_elsewhere || it->has_other_key) &&
@@ -412,7 +414,7 @@ static void on_receipt(struct receipt_watch *receipt, enum receipt outcome)
 {
 	const struct result_watch *watch = list_entry(receipt, struct result_watch, receipt);
 
-	if (outcome != RECEIPT_READ)
+	if (outcome != RECEIPT_READ && outcome != RECEIPT_PENDING)
 		unread_add(watch->reset, &watch->id);
 }
 
@@ -434,7 +436,7 @@ void mcp_repeat_watch(struct mcp_call *call)
 	if (!watch)
 		return;
 	*watch = (struct result_watch){
-		.receipt = {.on_sent = on_receipt, .on_end = on_last_receipt},
+		.receipt = {.on_sent = on_receipt, .on_ack = on_receipt, .on_end = on_last_receipt},
 		.reset = &call->session->hub->reset,
 		.id = call->request->result.id,
 	};

@@ -121,12 +121,15 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 	if (call->envelope && request->result.state == STATE_RUNNING)
 		buf_printf(out,
 			   " That call is still running, and may take effect. Check that first.");
-	if (call->envelope && request->result.state == STATE_QUEUED)
+	if (call->envelope && request->result.state == STATE_QUEUED) {
 		buf_printf(out,
 			   " That call waits to be sent with its own credential. If that has "
-			   "expired, have a person run `counterfoil op cancel %s --why expired "
-			   "--data %s` first.",
-			   id, SHELL_WORD(call->session->hub->attach->data));
+			   "expired, have a person run `counterfoil op cancel %s --why expired",
+			   id);
+		if (mcp_shown_data(call->session))
+			buf_printf(out, " --data %s", SHELL_WORD(mcp_shown_data(call->session)));
+		buf_printf(out, "` first.");
+	}
 	mcp_repeat_write_advice(out, call, id);
 	write_hold_end(out, request);
 	buf_printf(out, "\nThe earlier call was made at %s", when);

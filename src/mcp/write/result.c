@@ -99,7 +99,8 @@ static void write_last_error(struct buf *out, struct mcp_call *call)
 
 static void write_data_option(struct buf *out, const struct mcp_call *call)
 {
-	buf_printf(out, " --data %s", SHELL_WORD(call->session->hub->attach->data));
+	if (mcp_shown_data(call->session))
+		buf_printf(out, " --data %s", SHELL_WORD(call->session->hub->attach->data));
 }
 
 /* What a probe, a lookup or a person found is no tool result, unless the person gave one. */

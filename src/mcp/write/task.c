@@ -84,7 +84,7 @@ void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id)
 	const struct request *request = call->request;
 
 	buf_printf(out, "This call was not run. ");
-	request_task_explain(request, "call", call->session->hub->attach->data, out);
+	request_task_explain(request, "call", mcp_shown_data(call->session), out);
 	request_task_quote(request, out);
 	if (operation_is_terminal(request->result.state))
 		mcp_repeat_write_advice(out, call, id);
