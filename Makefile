@@ -65,7 +65,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	bench-drill bench-fleet bench-workers \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
-	test-unit test-blackbox test-browser test-workers \
+	test-unit test-blackbox test-browser test-workers test-fleet \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind check-bindings \
 	check-debian check-fuzz check-all lint-quick lint-c build-headers \
@@ -127,11 +127,15 @@ ISOLATED = tests/interop/conversations/isolate $(BLACKBOX)
 # A sample has every test, with fewer jobs.
 WORKER_TESTS = COUNTERFOIL_WORKER_JOBS=$(call sampled,30,200) \
 	$(ISOLATED) -n 2 tests/interop/workers
+FLEET_TESTS = if tests/interop/conversations/isolate true; then \
+	COUNTERFOIL_FLEET_JOBS=$(call sampled,8,200) $(ISOLATED) -n 2 tests/interop/fleet; \
+	else echo 'Skipped the fleet tests: network namespaces are not permitted.'; fi
 test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
 	@tests/interop/setup
 	$(BLACKBOX) -n 2 --dist loadfile tests/interop $(call sampled,--cases=16 --one-in=10)
 	$(WORKER_TESTS)
+	$(FLEET_TESTS)
 	$(ISOLATED) tests/interop/conversations $(call sampled,--one-in=5)
 	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=10)
 	$(ISOLATED) -n 4 --dist loadfile $(call sampled,--one-in=7) \
@@ -141,6 +145,11 @@ test-workers: build ## the part of test-interop for Temporal, BullMQ, LangGraph 
 	@tools/setup interop
 	@tests/interop/setup
 	$(WORKER_TESTS)
+
+test-fleet: build ## the part of test-interop for agents in network namespaces behind HAProxy
+	@tools/setup interop
+	@tests/interop/setup
+	$(FLEET_TESTS)
 
 # Every file has its turn, and those that depend most on the store have it more often.
 POSTGRES_TESTS ?= $(sort $(call one_in,4,$(strip $(file <tests/blackbox/store-dependent.txt))) \
