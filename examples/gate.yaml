@@ -58,6 +58,15 @@ insecure: false
 trusted_proxies: []
 # trusted_proxies: [127.0.0.1, 10.0.0.0/8, "fd00::/8"]
 
+# proxy:
+  # Address of the proxy listener, which intercepts the upstreams' hosts for agents on other
+  # machines. It is plain HTTP, and needs accounts.from: key. Setting it makes every action
+  # a named write. Changing it requires a restart.
+  # listen: 127.0.0.1:8082
+  # Other hosts that agents may reach through the proxy listener, which neither decrypts nor
+  # protects them. A name without a port covers 443 and 80.
+  # tunnel: [models.example.com]
+
 # The upstream APIs, by name. `default` receives all requests except those of actions
 # that name another upstream.
 upstreams:
@@ -72,9 +81,9 @@ upstreams:
     # `counterfoil config profiles`, or the path of a file. Your own settings override the
     # profile's, and null removes one.
     # profile: stripe
-    # Hosts that `counterfoil run` intercepts and sends to this upstream's url. A name
-    # without a port covers 443, 80 and the port of url. With a profile, the default is the
-    # host of url.
+    # Hosts that `counterfoil run` and the proxy listener intercept and send to this
+    # upstream's url. A name without a port covers 443, 80 and the port of url. With a
+    # profile, the default is the host of url.
     # hosts: [api.example.com]
     # Timeout for one upstream request, from connecting to the last byte of the response, or
     # for each gap in a streamed response. A write that times out after being sent has an
@@ -322,7 +331,8 @@ graphql: []
 # graphql: [/graphql]
 # Paths at which WebSockets are tunnelled although their messages bypass rules. Needed if
 # the upstream has actions or a gateway credential, the API key is limited to some actions,
-# or undeclared is `deny`.
+# or undeclared is `deny`. With proxy.listen, an upstream with a gateway credential has no
+# WebSockets.
 websockets: []
 # websockets: [/events]
 # How the gateway responds to clients. `native` uses its own status codes and problem
