@@ -260,10 +260,12 @@ check-asan-blackbox: build-sanitized ## black-box tests under ASan and UBSan; ta
 	$(SANITIZER_OPTIONS) $(BLACKBOX) $(call one_in,8,$(BLACKBOX_FILES)) \
 		$(call sampled,$(QUICK) --cases=1 --one-in=4,-n $(JOBS) --dist loadfile)
 
-check-tsan: ## unit and store tests under ThreadSanitizer
+check-tsan: override BUILD = build-tsan
+check-tsan: ## unit, store and proxy listener tests under ThreadSanitizer
 	@tools/setup build test check
 	$(call build,build-tsan,$(QUICK_CLANG),-Db_sanitize=thread -Doptimization=1 $(SANITIZED))
 	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-tsan --no-suite tools
+	$(SANITIZER_OPTIONS) $(BLACKBOX) tests/blackbox/fleet
 
 VALGRIND = valgrind -q --error-exitcode=99 --leak-check=full --trace-children=no \
 	--suppressions="$(CURDIR)/tests/unit/valgrind.supp"

@@ -87,7 +87,8 @@ static bool take_socket(struct connection *connection, struct tls_context *tls)
 
 	if (uv_tcp_getpeername(&connection->tcp, (struct sockaddr *)&peer, &size) == 0)
 		uv_ip_name((struct sockaddr *)&peer, connection->peer, sizeof(connection->peer));
-	if (server->counters.open > server->limits.connections) {
+	if (!adoption_is_remote(connection->adoption) &&
+	    server->counters.open - server->remote_count > server->limits.connections) {
 		log_full(connection);
 		return false;
 	}
@@ -139,6 +140,7 @@ void server_adopt(struct server *server, int fd, struct tls_context *tls, struct
 	connection->adoption = adoption_hold(adoption);
 	if (adoption)
 		adoption->connection = connection;
+	server->remote_count += adoption_is_remote(adoption);
 	begin(connection, has_socket, tls);
 }
 
@@ -160,6 +162,8 @@ static void end_connection(struct connection *connection, bool with_reset)
 	connection->phase = PHASE_CLOSED;
 	connection->exchange = NULL;
 	connection->server->counters.open--;
+	if (adoption_is_remote(connection->adoption))
+		connection->server->remote_count--;
 	loop_task_cancel(&connection->pump);
 	loop_timer_cancel(&connection->close_delay);
 	if (!with_reset || uv_tcp_close_reset(&connection->tcp, (uv_close_cb)free_connection) != 0)

@@ -224,6 +224,7 @@ struct server {
 
 	/* for everybody to read */
 	struct server_counters counters;
+	_Atomic size_t remote_count; /* of the open ones; the proxy listener limits these */
 	bool is_draining;
 
 	/* the listener's */

@@ -125,11 +125,25 @@ static void on_first_byte(uv_poll_t *poll, int status, int events)
 	central_sessions_serve(it->central, &it->handover, release(it));
 }
 
+/* The limit is not divided among the workers, because one of them has all MCP connections. */
+static bool is_full(const struct central *central)
+{
+	size_t count = central->listener.admitted.count;
+
+	for (unsigned i = 0; i < central->gate->worker_count; i++)
+		count += central->gate->workers[i].server.remote_count;
+	return count >= gate_settings(central->gate)->limits.max_connections;
+}
+
 static bool intercept(struct arrival *it, const struct proxy_request *request,
 		      struct central_refusal *refusal)
 {
 	struct central *central = it->central;
 
+	if (is_full(central))
+		return central_refuse(refusal, 503,
+				      "The gateway has too many connections. Retry later, or raise "
+				      "limits.max_connections.");
 	it->handover.destination = (struct destination){request->host, request->is_https, STR("")};
 	it->handover.is_tunnel = request->is_connect;
 	if (!request->is_connect) {

@@ -148,6 +148,15 @@ def test_strangers_cannot_fill_the_listener(start):
         assert proxy.agent().send() == 'obj_1' and silent[0].is_closed_within(WAIT_SECONDS)
 
 
+def test_connection_limit_is_the_whole_gateways(start):
+    agent = start(threads=4, limits={'max_connections': 4}).agent()
+    connections = [agent.connect() for _ in range(4)]  # all on one worker
+    assert b'limits.max_connections' in agent.refusal().body
+    assert all(each.request('GET', '/').status < 300 for each in connections)
+    connections[0].close()
+    eventually(lambda: agent.ask(HOST + ':443').read_response('HEAD').status == 200)
+
+
 def test_head_may_arrive_in_pieces_or_with_the_first_request(start, api):
     proxy = start()
     head = build('CONNECT', HOST + ':80', proxy.agent().lines)
