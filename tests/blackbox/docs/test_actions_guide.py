@@ -35,16 +35,17 @@ def effects(port):
 def test_what_the_guide_says_of_money(start_gate, upstream, token):
     # Shows that the amounts the guide names as refused are, and those it calls the same are.
     text = next(b for b in BLOCKS if 'unit: major' in b).replace('https://pay.example.test', upstream.url)
-    gate = start_gate(upstream, text)
+    gate = start_gate(upstream, text.replace('accounts: {from: key}\n', ''))
     wrong = ['{"amount": "5.50", "currency": "JPY"}', '{"amount": "49.001", "currency": "USD"}',
              '{"amount": 0.30000000000000004, "currency": "USD"}', '{"amount": "1,000.00", "currency": "USD"}',
              '{"amount": "1", "currency": "ZZZ"}']
     for body in wrong:
+        body = body.replace('{', '{"invoice_id": "INV-1", ')
         refused = gate.post('/v1/payments', token, body=body.encode(), headers=JSON)
         problem = assert_problem(refused, 422, 'command-invalid', 'fix', operation=False)
         assert {e['pointer'] for e in problem['errors']} <= {'/amount', '/currency'}
-    first = gate.post('/v1/payments', token, json={'amount': 49, 'currency': 'USD'})
-    second = gate.post('/v1/payments', token, json={'amount': '49.00', 'currency': 'usd'})
+    first = gate.post('/v1/payments', token, json={'invoice_id': 'INV-1', 'amount': 49, 'currency': 'USD'})
+    second = gate.post('/v1/payments', token, json={'invoice_id': 'INV-1', 'amount': '49.00', 'currency': 'usd'})
     assert (first.outcome, second.outcome) == ('created', 'replayed')
     assert upstream.effects('/v1/payments') == 1
 

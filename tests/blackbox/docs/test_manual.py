@@ -116,13 +116,14 @@ def test_configuration_is_valid(name, tmp_path, certs):
 
 def test_states_outcomes_and_advice_are_documented(gate):
     # Shows that the tables have a row for each state, outcome and advice.
-    def rows(page):
-        return set(re.findall(r'^\| `([a-z_]+)` \|', (DOCS / page).read_text(), re.M))
+    def rows(page, after='#'):
+        return set(re.findall(r'^\| `([a-z_]+)` \|', (DOCS / page).read_text().partition(after)[2], re.M))
 
     metrics = gate.operator('/metrics').body.decode()
     names = set(re.findall(r'(?:requests_total\{outcome|operations_open\{state)="([a-z_]+)"\}', metrics))
     assert {'denied', 'unknown'} <= names - {'none'} <= rows('reference/http-api.md')
-    assert rows('guide/clients.md') == {'wait', 'query', 'same_key', 'new_key', 'fix', 'human', 'stop'}
+    advice = rows('guide/clients.md', after='### Handling responses')
+    assert advice == {'wait', 'query', 'same_key', 'new_key', 'fix', 'human', 'stop'}
 
 
 def test_alerts_use_exported_metrics(gate):
