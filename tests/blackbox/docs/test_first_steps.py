@@ -1,4 +1,5 @@
 """The README, the two starting guides and "Troubleshooting", followed by a reader who has only the program."""
+import contextlib
 import json
 import re
 import shlex
@@ -10,8 +11,7 @@ import pytest
 from harness.gate import BINARY, ROOT, command
 from harness.mcp import Client, outcome
 from harness.ports import reserve
-from harness.waiting import eventually
-from harness.walk import blocks, shell, walk
+from harness.walk import section, shell, walk
 
 README = ROOT / 'README.md'
 GUIDES = ROOT / 'docs' / 'guide'
@@ -46,15 +46,36 @@ def in_terminal(script):
     return 'set -e; exec 2>&1\n' + script
 
 
+@contextlib.contextmanager
+def serving(arguments, project, listen):
+    """Runs a page's `serve` command on free ports."""
+    with subprocess.Popen([project / 'counterfoil', *shlex.split(arguments), '--listen', listen,
+                           '--admin', '127.0.0.1:0'], cwd=project, stdout=subprocess.PIPE, text=True) as gateway:
+        try:
+            assert listen in gateway.stdout.readline()
+            yield
+        finally:
+            gateway.terminate()
+    assert gateway.returncode == 0
+
+
 def test_the_readme_pays_once(sandbox, project):
-    assert walk(read(README, sandbox), in_terminal, project) >= 1
-    assert sandbox.kinds()['payments'] == 1
+    # Shows that the file of `init` serves a central gateway, where two starts of a job make one payment.
+    page = read(README, sandbox).replace(':8082', f':{reserve()}')
+    assert (walk(page.split('## 3. ')[0], in_terminal, project), sandbox.kinds()['payments']) == (2, 2)
+    deploy = section(page, '4. Deploy')
+    configure, serve = first_script(deploy).split('\ncounterfoil ')
+    shell(configure, project)
+    with serving(serve, project, f'127.0.0.1:{reserve()}'):
+        assert (walk(deploy, in_terminal, project), sandbox.kinds()['payments']) == (2, 3)
 
 
-def test_the_readmes_client_pays_twice_without_the_gateway(sandbox):
-    [script] = [text for _, text in blocks(read(README, sandbox), 'try') if text.startswith('counterfoil run')]
-    shell(script[script.index('curl'):].rstrip() + ' || true')
-    eventually(lambda: sandbox.kinds()['payments'] == 2)
+@pytest.mark.slow
+def test_the_readmes_drill_before_and_after(sandbox, project):
+    # Shows that both tables are real.
+    page = read(README, sandbox)
+    steps = section(page, '2. Name your writes') + section(page, '3. Drill your agent')
+    assert walk(steps, in_terminal, project, timeout=180) == 3
 
 
 def test_the_readme_installs_as_the_guide_does():
@@ -75,7 +96,7 @@ def test_protect_your_agent(sandbox, project):
     original = json.dumps({'mcpServers': {'tickets': {'command': sys.executable, 'args': [str(POSTING_SERVER)]}}})
     file.write_text(original)
     protected, rest = read(GUIDES / 'run.md', sandbox).split('## Run your own agent')
-    assert (walk(protected, in_terminal, project), sandbox.kinds()['payments']) == (3, 1)
+    assert (walk(protected, in_terminal, project), sandbox.kinds()['payments']) == (2, 1)
     assert (walk(rest, in_terminal, project), sandbox.kinds()['payments']) == (3, 2)
 
     entry = json.loads(file.read_text())['mcpServers']['tickets']
@@ -98,12 +119,6 @@ def test_protect_your_api(sandbox, project):
     # Shows that the page's own `serve` command, on free ports, turns five requests into two tickets.
     listen = f'127.0.0.1:{reserve()}'
     page = read(GUIDES / 'quickstart.md', sandbox).replace('127.0.0.1:8080', listen)
-    serve = shlex.split(re.search(r'^counterfoil (serve .*) &$', page, re.M)[1])
-    with subprocess.Popen([project / 'counterfoil', *serve, '--listen', listen, '--admin', '127.0.0.1:0'],
-                          cwd=project, stdout=subprocess.PIPE, text=True) as gateway:
-        try:
-            assert listen in gateway.stdout.readline()
-            assert walk(page, in_terminal, project) == 7
-        finally:
-            gateway.terminate()
-    assert (gateway.returncode, sandbox.kinds()['tickets']) == (0, 2)
+    with serving(re.search(r'^counterfoil (serve .*) &$', page, re.M)[1], project, listen):
+        assert walk(page, in_terminal, project) == 7
+    assert sandbox.kinds()['tickets'] == 2

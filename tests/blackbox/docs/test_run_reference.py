@@ -41,7 +41,7 @@ def test_once(sandbox, tmp_path):
     ('live.yaml', 'localhost', True, 2),
 ])
 def test_when_an_api_moves(sandbox, data, monkeypatch, new_file, new_host, in_variable, tickets):
-    # Shows that a business key is kept or lost as each row of the table says.
+    # Shows that a business key is kept or lost as the page says.
     for file, host in (('live.yaml', '127.0.0.1'), (new_file, new_host)):
         url = f'http://{host}:{sandbox.port}'
         monkeypatch.setenv('API_URL', url)

@@ -4,7 +4,7 @@ from harness.walk import walk
 
 
 def test_the_commands(sandbox, tmp_path, monkeypatch):
-    # Shows that the commands print what is shown, and that three runs make one ticket.
+    # Shows that the commands print what is shown, and that two runs make one ticket.
     (tmp_path / 'counterfoil').symlink_to(BINARY.resolve())
     monkeypatch.setenv('HOME', str(tmp_path))
     for name in ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy'):

@@ -39,16 +39,16 @@ def expected_pattern(text):
     return re.compile(''.join(lines) + r'\n*')
 
 
-def shell(command, folder=None):
+def shell(command, folder=None, timeout=30):
     """What a command prints. Programs in `folder` are found by their names, and it is run there."""
     path = {'PATH': f'{folder}:{os.environ["PATH"]}'} if folder else {}
     done = subprocess.run(['bash', '-c', command], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          text=True, timeout=30, cwd=folder, env={**os.environ, **path})
+                          text=True, timeout=timeout, cwd=folder, env={**os.environ, **path})
     assert done.returncode == 0, (command, done.stderr)
     return EARLY_LINE.sub('', done.stdout.replace('\r\n', '\n')) + '\n'
 
 
-def walk(document, localised, folder=None):
+def walk(document, localised, folder=None, timeout=30):
     """Run every command of a document; the number of them. `localised` makes one fit this run."""
     steps = blocks(document, 'try')
     commands, outputs = steps[0::2], steps[1::2]
@@ -59,7 +59,7 @@ def walk(document, localised, folder=None):
         if OPERATION.search(command):
             assert seen, 'an id is used before one was seen'
             command = OPERATION.sub(seen, command)
-        printed = shell(localised(command), folder)
+        printed = shell(localised(command), folder, timeout)
         assert expected_pattern(shown).fullmatch(printed), f'{command}\nprints\n{printed}\nnot\n{shown}'
         found = OPERATION.search(printed)
         seen = found[0] if found else seen
