@@ -305,6 +305,7 @@ struct store_list {
 	struct str filter_reference;   /* upstream resource ID or upstream idempotency key */
 	struct str filter_fingerprint; /* its bytes; no index has it */
 	const struct business_key *filter_business; /* any key of this list */
+	int64_t filter_business_term;		    /* with that list: or this term; or 0 */
 	int64_t filter_term;			    /* one of store_claim.terms */
 	int64_t filter_from_ms, filter_to_ms;	    /* created in [from, to) */
 	enum operation_state filter_state;
@@ -312,7 +313,8 @@ struct store_list {
 	enum { KEYS_ANY, KEYS_HELD, KEYS_UNNAMED } filter_keys;
 	bool filter_blocking; /* only unknown operations that need an operator */
 	bool filter_held;     /* only those that held a request; needs with_repeats */
-	bool is_past;	      /* approvals, in and out: the page starts among the decided ones */
+	bool with_oldest;
+	bool is_past; /* approvals, in and out: the page starts among the decided ones */
 	/* For operators: only id, state, action, upstream and answer are filled. The page ends
 	 * early after STORE_PAGE_BYTES, and a damaged response counts as not kept. */
 	bool with_responses;
@@ -321,6 +323,7 @@ struct store_list {
 	struct store_operation *found;	  /* without responses, unless they were asked for */
 	struct store_approval *approvals; /* one for each of `found`; in a list without `shown` */
 	size_t found_count;
+	int64_t oldest_ms;     /* with_oldest: the oldest operation of any account; or 0 */
 	size_t withheld_count; /* left out for the caller's headers */
 };
 

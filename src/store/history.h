@@ -14,6 +14,12 @@ enum {
 	STORE_REQUESTS_MAX = 4096,	   /* in one page of STORE_REQUESTS */
 };
 
+/*
+ * The stored term of every operation that is linked to an identical one; digests are odd. As
+ * filter_term, it selects those that executed twice, and needs with_repeats.
+ */
+enum { STORE_TERM_DUPLICATE = 2 };
+
 /* A client's request that was not sent, because the operation took effect or may have. */
 static inline bool attempt_is_held(const struct store_attempt *attempt)
 {
@@ -66,6 +72,8 @@ struct store_requests {
 	struct store_request_row after; /* the last row of the previous page; or zero */
 	struct store_request_row *rows; /* room for STORE_REQUESTS_MAX */
 	size_t count;			/* out */
+	size_t duplicate_count;	  /* out, with `run`: its writes that repeated an executed one */
+	bool has_more_duplicates; /* out: some were not examined */
 };
 
 #endif

@@ -2,6 +2,7 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+#include "store/logic/duplicates.h"
 #include "store/logic/hold.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/repeat/evidence.h"
@@ -27,6 +28,11 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 		r = ledger_find(ledger, command, &changes);
 		break;
 	case STORE_LIST:
+		r = command->list.with_oldest ? ledger_read_oldest(ledger, &command->list.oldest_ms)
+					      : 0;
+		if (r == 0)
+			r = ledger->rows->list(ledger, command);
+		break;
 	case STORE_LOCKS:
 	case STORE_BUDGETS:
 	case STORE_APPROVALS:

@@ -212,7 +212,7 @@ int ledger_read_preview(struct ledger *ledger, struct store_command *find, int64
 int ledger_check_preview(struct ledger *ledger, struct store_command *claim, int result);
 
 /* ledger_history.c */
-int ledger_link(struct ledger *ledger, const struct store_command *command);
+int ledger_read_oldest(struct ledger *ledger, int64_t *out_ms);
 int ledger_requests(struct ledger *ledger, struct store_command *command);
 /* Sets record->repeats, in command->mem. The totals of its attempts must be set. */
 int ledger_read_repeats(struct ledger *ledger, const struct store_command *command,
@@ -365,6 +365,7 @@ struct ledger_said {
 	const struct store_answer *answer;     /* NULL, or status 0: none */
 	const struct store_approval *approval; /* NULL: not of one */
 	const struct store_consent *consent;   /* NULL: nobody answered */
+	const struct store_repeats *repeats;   /* its duplicates; or NULL */
 	const struct store_administration *administration; /* then nothing else but the type */
 };
 

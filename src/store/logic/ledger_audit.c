@@ -18,6 +18,7 @@
  *   needed, given             people who have to agree, and have; with
  *   policy, until_ms          the declaration that asks, and how long it is open
  *   answerer, role            who answered, in which role ("by" is their credential)
+ *   executed_twice, credential_differs   its duplicates, as the store purges it
  *   reason, note              why
  *   subject                   of administration: which key or secret; of a key, agent and role
  *                             say who has it, and as what
@@ -219,12 +220,31 @@ static void tell_consent(struct teller *teller, const struct store_consent *cons
 	tell_text(teller, "reason", consent->why);
 }
 
+static void tell_duplicates(struct json_writer *json, const struct store_repeats *repeats)
+{
+	char id[OPERATION_ID_TEXT + 1];
+
+	json_name(json, "executed_twice");
+	json_open_array(json);
+	for (size_t i = 0; i < repeats->duplicate_count; i++) {
+		operation_id_write(&repeats->duplicates[i], id);
+		json_text(json, id);
+	}
+	json_close_array(json);
+	if (repeats->spans_accounts) {
+		json_name(json, "credential_differs");
+		json_boolean(json, true);
+	}
+}
+
 static void tell_change(struct teller *teller, const struct ledger_said *said)
 {
 	tell_operation(teller, said->operation);
 	if (said->summary)
 		tell_hash(teller, "summary_digest", said->summary);
 	tell_move(teller, said);
+	if (said->repeats)
+		tell_duplicates(&teller->json, said->repeats);
 	if (said->attempt)
 		tell_attempt(teller, said->attempt);
 	if (said->type == ENTRY_REPLAY)

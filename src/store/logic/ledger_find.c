@@ -143,6 +143,9 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 		r = count_attempts(ledger, record);
 	if (r == 0 && command->with_repeats)
 		r = ledger_read_repeats(ledger, command, record);
+	if (r == 0 && command->list.filter_term == STORE_TERM_DUPLICATE && record->repeats &&
+	    !record->repeats->duplicate_count)
+		return 0;
 	if (r == 0 && command->list.filter_held && !record->repeats->held)
 		return 0;
 	if (r == 0)

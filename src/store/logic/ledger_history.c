@@ -1,90 +1,7 @@
-/*
- * Repeats and past requests, for operators (store/history.h).
- *
- * Identical operations form a doubly linked list of aliases, whatever their outcomes. Which of them
- * executed is worked out on reading, so resolving one changes the marks of all.
- * A list of one marks an idempotent write whose record does not show that.
- */
-#include "store/logic/ledger.h"
+/* Repeats and past requests, for operators (store/history.h). */
+#include "store/logic/duplicates.h"
 
 #include "base/err.h"
-
-static int set_earlier(struct ledger *ledger, int64_t op, int64_t earlier)
-{
-	struct duplicate_link link;
-	int r = alias_read(ledger, alias_duplicate(op, &link));
-
-	link.earlier = earlier;
-	return r == 0 && link.op ? alias_write(ledger, alias_duplicate(op, &link)) : r;
-}
-
-int ledger_link(struct ledger *ledger, const struct store_command *command)
-{
-	int64_t op = id_op(&command->operation.id), earlier_op = id_op(&command->earlier);
-	struct store_operation own = {0}, earlier = {0};
-	struct duplicate_link link = {0}, before = {0};
-	int r = ledger->rows->operation_get(ledger, op, NULL, &own);
-
-	if (r == 0)
-		r = ledger->rows->operation_get(ledger, earlier_op, NULL, &earlier);
-	if (r != 0 || own.tenant != earlier.tenant ||
-	    !(command->spans_accounts || hash_equal(&own.fingerprint, &earlier.fingerprint)))
-		return r;
-	r = alias_read(ledger, alias_duplicate(op, &link));
-	if (r == 0 && op == earlier_op) {
-		link.op = op;
-		return alias_write(ledger, alias_duplicate(op, &link));
-	}
-	if (r == 0)
-		r = alias_read(ledger, alias_duplicate(earlier_op, &before));
-	if (r != 0 || link.op || (!before.op && claim_may_retry(&earlier)))
-		return r;
-	link = (struct duplicate_link){op, earlier_op, before.later};
-	before = (struct duplicate_link){earlier_op, before.earlier, op};
-	if (link.later)
-		r = set_earlier(ledger, link.later, op);
-	if (r == 0)
-		r = alias_write(ledger, alias_duplicate(earlier_op, &before));
-	return r == 0 ? alias_write(ledger, alias_duplicate(op, &link)) : r;
-}
-
-/* A lookup can complete an operation without sending it. */
-static bool has_executed(const struct store_operation *record)
-{
-	return record->state == STATE_COMPLETED && record->forwarded;
-}
-
-/* The fingerprint covers the account, so a duplicate with another one is another account's. */
-static int add_duplicates(struct ledger *ledger, const struct store_command *command,
-			  const struct store_operation *record, bool is_later,
-			  struct store_repeats *repeats)
-{
-	int64_t op = id_op(&record->id);
-	int r = 0;
-
-	for (int step = 0; r == 0 && step < STORE_DUPLICATE_STEPS; step++) {
-		struct store_operation other = {0};
-		struct duplicate_link link = {0};
-		bool is_foreign;
-
-		r = alias_read(ledger, alias_duplicate(op, &link));
-		repeats->is_idempotent |= link.op && !link.earlier && !link.later;
-		op = is_later ? link.later : link.earlier;
-		if (r != 0 || !op)
-			break;
-		r = ledger->rows->operation_get(ledger, op, NULL, &other);
-		if (r == 0)
-			r = ledger_count_attempts(ledger, &other);
-		if (r == 0)
-			r = ledger->rows->attempt_totals(ledger, &other);
-		is_foreign = !hash_equal(&other.fingerprint, &record->fingerprint);
-		if (r != 0 || !has_executed(&other) || (is_foreign && !command->spans_accounts))
-			continue;
-		repeats->duplicates[repeats->duplicate_count++] = other.id;
-		repeats->spans_accounts |= is_foreign;
-	}
-	return r < 0 ? r : 0;
-}
 
 static bool lists_task(const struct store_command *command)
 {
@@ -151,11 +68,16 @@ int ledger_read_repeats(struct ledger *ledger, const struct store_command *comma
 		r = alias_read(ledger, alias_permit(&record->id, &permit));
 	repeats->allowed_ms = permit.at_ms;
 	repeats->is_permit_used = permit.taken_by != 0;
-	if (r != 0 || !has_executed(record))
-		return r;
-	repeats->is_idempotent = blocking_of(record).kind == BLOCKING_IDEMPOTENT;
-	r = add_duplicates(ledger, command, record, false, repeats);
-	return r == 0 ? add_duplicates(ledger, command, record, true, repeats) : r;
+	return r == 0 ? duplicates_read(ledger, record, command->spans_accounts, repeats) : r;
+}
+
+int ledger_read_oldest(struct ledger *ledger, int64_t *out_ms)
+{
+	struct row_hit hit;
+	int r = ledger_first(ledger, &(struct row_scan){SCAN_OPERATIONS, 1, INT64_MAX}, &hit);
+
+	*out_ms = hit.key / id_first_op_at(1);
+	return r;
 }
 
 int ledger_requests(struct ledger *ledger, struct store_command *command)
@@ -175,5 +97,5 @@ int ledger_requests(struct ledger *ledger, struct store_command *command)
 			r = alias_read(ledger, alias_permit(&row->id, &permit));
 		row->is_allowed = permit.at_ms >= row->at_ms;
 	}
-	return r;
+	return r == 0 && requests->run.len ? duplicates_count(ledger, command) : r;
 }

@@ -14,9 +14,20 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+#include "store/logic/duplicates.h"
 #include "store/logic/rules.h"
 
+#include <stdlib.h>
+
 enum { PURGE_BYTES_MAX = 4 * 1024 * 1024 };
+enum { PURGE_LINKED_MAX = 16 }; /* operations with duplicates: each may lock dozens of rows */
+
+static int compare_keys(const void *a, const void *b)
+{
+	const struct row_hit *left = a, *right = b;
+
+	return (left->key > right->key) - (left->key < right->key);
+}
 
 /* What its rules left. Its request went when it ended, its lock is somebody else's. */
 static int forget_rule(struct ledger *ledger, int64_t op)
@@ -63,7 +74,7 @@ static int forget_operation(struct ledger *ledger, struct row_hit *hit, int64_t 
 	return r < 0 ? r : forget_rule(ledger, hit->key);
 }
 
-/* Returns the number of hits to delete. `hits` has room for one more. */
+/* Returns the number of hits to delete, and sorts them by key. `hits` has room for one more. */
 static int scan_expired(struct ledger *ledger, enum scan_kind kind, int64_t now_ms,
 			struct row_hit *hits, bool *has_more)
 {
@@ -71,7 +82,10 @@ static int scan_expired(struct ledger *ledger, enum scan_kind kind, int64_t now_
 	int count = ledger->rows->scan(ledger, &scan, hits, STORE_PURGE_MAX + 1);
 
 	*has_more = *has_more || count > STORE_PURGE_MAX;
-	return count > STORE_PURGE_MAX ? STORE_PURGE_MAX : count;
+	count = count > STORE_PURGE_MAX ? STORE_PURGE_MAX : count;
+	if (count > 0)
+		qsort(hits, (size_t)count, sizeof(*hits), compare_keys);
+	return count;
 }
 
 static int forget_expired(struct ledger *ledger, struct store_command *command, int64_t now_ms)
@@ -81,12 +95,17 @@ static int forget_expired(struct ledger *ledger, struct store_command *command, 
 		scan_expired(ledger, SCAN_OPERATION_EXPIRY, now_ms, hits, &command->purge.has_more);
 	int r = count, i;
 	int64_t total = 0;
+	struct duplicates_purge linked = {0};
 
-	for (i = 0; r >= 0 && i < count && total <= PURGE_BYTES_MAX; i++) {
+	for (i = 0;
+	     r >= 0 && i < count && total <= PURGE_BYTES_MAX && linked.count < PURGE_LINKED_MAX;
+	     i++) {
 		int64_t until_ms = time_add(hits[i].value, command->purge.tombstone_ms);
 
 		hits[i].value = until_ms > now_ms ? until_ms : 0;
-		r = forget_operation(ledger, &hits[i], &total);
+		r = duplicates_before_purge(ledger, hits[i].key, &linked);
+		if (r == 0)
+			r = forget_operation(ledger, &hits[i], &total);
 	}
 	command->purge.purged = (uint64_t)i;
 	command->purge.has_more = command->purge.has_more || i < count;
@@ -116,17 +135,22 @@ static int forget_unknown_one(struct ledger *ledger, const struct store_purge *p
 static int forget_unknown(struct ledger *ledger, struct store_purge *purge, int64_t now_ms)
 {
 	struct row_hit hits[STORE_PURGE_MAX];
+	struct duplicates_purge linked = {0};
 	int count = 0;
 
 	require(purge->unknown_count <= STORE_PURGE_MAX);
-	for (size_t i = 0; i < purge->unknown_count; i++) {
+	for (size_t i = 0; i < purge->unknown_count; i++)
+		hits[i].key = purge->unknown[i];
+	qsort(hits, purge->unknown_count, sizeof(*hits), compare_keys);
+	for (size_t i = 0; i < purge->unknown_count && linked.count < PURGE_LINKED_MAX; i++) {
 		int r;
 
-		hits[count].key = purge->unknown[i];
+		hits[count].key = hits[i].key;
 		r = forget_unknown_one(ledger, purge, now_ms, &hits[count]);
+		if (r > 0)
+			r = duplicates_before_purge(ledger, hits[count++].key, &linked);
 		if (r < 0)
 			return r;
-		count += r;
 	}
 	purge->purged = (uint64_t)count;
 	return ledger->rows->operations_delete(ledger, hits, count);

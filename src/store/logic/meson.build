@@ -1,5 +1,6 @@
 sources += files(
   'approvals.c',
+  'duplicates.c',
   'hold.c',
   'keys/former_keys.c',
   'keys/freed_keys.c',

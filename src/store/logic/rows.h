@@ -103,6 +103,8 @@ enum scan_kind {
 	SCAN_OPERATION_EXPIRY, /* expires_ms of terminal operations */
 	SCAN_TOMBSTONE_EXPIRY, /* until_ms */
 	SCAN_BUDGET_EXPIRY,    /* until_ms */
+	SCAN_OPERATIONS,       /* key */
+	SCAN_TERM,	       /* key of the operations that have the term `of` */
 
 	/* These ignore `from` and `to`, and select one row at most. */
 	SCAN_NEXT_ACCOUNT, /* due time of the earliest queued operation of `upstream`, in the first
@@ -152,7 +154,7 @@ struct row_ops {
 	/* Indexes the idempotency key, and a tracked origin unless it is ORIGIN_REPEATED. */
 	int (*operation_insert)(struct ledger *ledger, const struct store_operation *record,
 				struct stored_text summary);
-	/* operations_delete() deletes these too. */
+	/* operations_delete() deletes these too. Inserting one again does nothing. */
 	int (*term_insert)(struct ledger *ledger, int64_t op, int64_t term);
 	int (*summary_get)(struct ledger *ledger, int64_t op, struct stored_text *out);
 	/* Without the response, summary, number of attempts and fields that `rule` holds. */
@@ -175,7 +177,8 @@ struct row_ops {
 	/*
 	 * Deletes operations with their responses, attempts, aliases, previews and notifications.
 	 * Each leaves a tombstone under its key until the hit's value, unless that is 0. Both
-	 * deletes may change `hits`, and take at most STORE_PURGE_MAX rows in a transaction.
+	 * deletes need `hits` in key order, may change them, and take at most STORE_PURGE_MAX rows
+	 * in a transaction.
 	 */
 	int (*operations_delete)(struct ledger *ledger, struct row_hit *hits, int count);
 	int (*tombstones_delete)(struct ledger *ledger, struct row_hit *hits, int count);

@@ -90,7 +90,8 @@ static bool operation_recall(struct ledger *ledger, const struct operation_id *i
 
 static int term_insert(struct ledger *ledger, int64_t op, int64_t term)
 {
-	return pg_write(ledger, "INSERT INTO counterfoil.term VALUES ($1, $2)",
+	return pg_write(ledger,
+			"INSERT INTO counterfoil.term VALUES ($1, $2) ON CONFLICT DO NOTHING",
 			PG_VALUES(PG(term), PG(op)));
 }
 

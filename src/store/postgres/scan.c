@@ -20,6 +20,8 @@ static const struct {
 	[SCAN_QUEUED_SCHEDULED] = {SCAN_TIMER("scheduled_ms", "1"), TABLE_OPERATION},
 	[SCAN_POLLED_SCHEDULED] = {SCAN_TIMER("scheduled_ms", "0"), TABLE_OPERATION},
 	[SCAN_STATE] = {SCAN("operation", "op", "state = $4 AND state < 5", ""), NOT_WORK},
+	[SCAN_OPERATIONS] = {SCAN("operation", "op", "true", ""), NOT_WORK},
+	[SCAN_TERM] = {SCAN("term", "op", "hash = $4", ""), NOT_WORK},
 	[SCAN_LINE] = {SCAN("line", "op", "lock = $4", ""), NOT_WORK},
 	[SCAN_REPEATS] = {SCAN("operation", "principal", "origin_flags & 16 <> 0 AND origin = $6",
 			       ""),

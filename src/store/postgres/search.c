@@ -4,7 +4,8 @@
 /*
  * $1, $2 key range; $3 candidates at most; $4 page size; $5 account; $6 idempotency key; $7 state;
  * $8 action; $9, $10 time range; $11 reference; $12 task; $13 run; $14 business key hashes;
- * $15 term; $16 the time, if only operations that block are wanted; $17 fingerprint.
+ * $15 term; $16 the time, if only operations that block are wanted; $17 fingerprint;
+ * $18 the term of a business key.
  */
 /* clang-format off */
 #define NEWEST(table, filter) \
@@ -30,7 +31,8 @@
 	" AND created_ms >= $9 AND ($10 = 0 OR created_ms < $10) AND $17 IN ('', fingerprint)" \
 	" AND $11 IN ('', reference, downstream) AND ($16 = 0 OR NOT " BLOCKS_NOTHING ")" \
 	HAS_ATTEMPT("task", "$12") HAS_ATTEMPT("run", "$13") \
-	" AND (cardinality($14) = 0" \
+	" AND (cardinality($14) = 0 AND $18 = 0" \
+	"  OR (SELECT true FROM counterfoil.term t WHERE hash = $18 AND t.op = o.op)" \
 	"  OR (SELECT identity = ANY($14) FROM counterfoil.rule r WHERE r.op = o.op))" \
 	" AND ($15 = 0 OR (SELECT true FROM counterfoil.term t WHERE hash = $15 AND t.op = o.op))" \
 	" FROM counterfoil.operation o WHERE o.op = c.op) ORDER BY op DESC LIMIT $4 + 1"
@@ -45,7 +47,8 @@ static const char *choose_query(const struct store_command *command)
 		return PAGE(IN_ANY_STATE("substr(downstream, 1, 7) = substr($11, 1, 7)") " UNION "
 			NEWEST("operation", "sha256(reference) = sha256($11) AND reference <> ''"));
 	if (command->list.filter_business)
-		return PAGE(NEWEST("rule", "flags & 1 <> 0 AND identity = ANY($14)"));
+		return PAGE(NEWEST("rule", "flags & 1 <> 0 AND identity = ANY($14)") " UNION "
+			NEWEST("term", "hash = $18"));
 	if (command->list.filter_term)
 		return PAGE(NEWEST("term", "hash = $15"));
 	if (command->list.filter_task.len)
@@ -190,7 +193,8 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 			  PG(command->list.filter_task), PG(command->list.filter_run),
 			  PG(search->hashes), PG(command->list.filter_term),
 			  PG_NUM(command->list.filter_blocking ? pg->base.now_ms : 0),
-			  PG(command->list.filter_fingerprint)),
+			  PG(command->list.filter_fingerprint),
+			  PG(command->list.filter_business_term)),
 		hits, STORE_LIST_MAX + 1);
 	int taken = 0, r;
 

@@ -366,7 +366,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_REQUESTS_OF_RUN] = REQUESTS("INDEXED BY attempt_run",
 					 " AND a.run = ?4 AND a.run <> ''"
 					 " AND ?5 IN ('', o.account) AND ?6 IN ('', a.task)"),
-	[SQL_TERM_PUT] = "INSERT INTO term VALUES(?1, ?2)",
+	[SQL_TERM_PUT] = "INSERT OR IGNORE INTO term VALUES(?1, ?2)",
 	[SQL_ATTEMPT_OF] =
 		"SELECT max(?2 IN ('', task)) AND max(?3 IN ('', run)) FROM attempt WHERE op = ?1",
 	[SQL_ATTEMPT_FIRST] = "SELECT task, run FROM attempt WHERE op = ?1 AND n = 1",
@@ -479,6 +479,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		" WHERE account = ?6 AND stand = 1 LIMIT 1 OFFSET ?4",
 	[SQL_SCAN + SCAN_STATE] =
 		SCAN("op", "operation INDEXED BY operation_open", "state = ?4 AND state < 5"),
+	[SQL_SCAN + SCAN_OPERATIONS] = SCAN("op", "operation", "true"),
+	[SQL_SCAN + SCAN_TERM] = SCAN("op", "term", "hash = ?4"),
 	[SQL_SCAN + SCAN_LINE] = SCAN("op", "line", "lock = ?4"),
 	[SQL_SCAN + SCAN_REPEATS] = SCAN("principal", "operation INDEXED BY operation_repeated",
 					 "origin_flags & 16 AND origin = ?3"),

@@ -63,14 +63,14 @@ static sqlite3_stmt *candidates(struct ledger *ledger, const struct store_comman
 	return sql_bind(ledger, SQL_LIST_ALL, CELLS(COL(before)));
 }
 
-/* The newest operation below `before` that has the wanted term; 0 if there is none. */
-static int next_with_term(const struct listing *listing, int64_t before, int64_t *out_op)
+/* The newest operation below `before` that has the term; 0 if there is none. */
+static int next_with_term(const struct listing *listing, int64_t term, int64_t before,
+			  int64_t *out_op)
 {
 	int r;
 
 	*out_op = 0;
-	r = sql_get(listing->ledger, SQL_LIST_TERM,
-		    CELLS(COL(before), COL(listing->command->list.filter_term)), NULL,
+	r = sql_get(listing->ledger, SQL_LIST_TERM, CELLS(COL(before), COL(term)), NULL,
 		    CELLS(COL(*out_op)));
 	return r < 0 ? r : 0;
 }
@@ -106,6 +106,7 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 	int64_t op = sqlite3_column_int64(row, 0);
 	bool matches = candidate_matches(row, listing);
 	struct hash identity;
+	int64_t found = 0;
 	int r = 0;
 
 	if (matches && (command->list.filter_task.len || command->list.filter_run.len))
@@ -115,12 +116,13 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 			    NULL, CELLS(COL(matches)));
 	if (r == 0 && matches && command->list.filter_business) {
 		r = GET(ledger, SQL_RULE_IDENTITY, op, COL(identity));
-		matches = r == 0 && search_has(&listing->business, &identity);
+		if (r == 0)
+			r = next_with_term(listing, command->list.filter_business_term, op + 1,
+					   &found);
+		matches = r == 0 && (found == op || search_has(&listing->business, &identity));
 	}
 	if (r == 0 && matches && command->list.filter_term) {
-		int64_t found;
-
-		r = next_with_term(listing, op + 1, &found);
+		r = next_with_term(listing, command->list.filter_term, op + 1, &found);
 		matches = found == op;
 	}
 	if (r == 0 && matches)
@@ -197,7 +199,7 @@ static int begin_lookup(struct listing *listing)
 static int next_hit(const struct listing *listing, int64_t *out_op)
 {
 	const struct store_command *command = listing->command;
-	int64_t op = 0;
+	int64_t op = 0, named = 0;
 	int r = 0;
 
 	if (command->list.filter_token.len) {
@@ -208,9 +210,13 @@ static int next_hit(const struct listing *listing, int64_t *out_op)
 			    CELLS(COL(listing->before), COL(command->list.filter_reference)), NULL,
 			    CELLS(COL(op)));
 	} else if (command->list.filter_term) {
-		r = next_with_term(listing, listing->before, &op);
+		r = next_with_term(listing, command->list.filter_term, listing->before, &op);
 	} else {
 		r = search_next(listing->ledger, &listing->business, listing->before, &op);
+		if (r >= 0)
+			r = next_with_term(listing, command->list.filter_business_term,
+					   listing->before, &named);
+		op = named > op ? named : op;
 	}
 	*out_op = listing->known < listing->before && listing->known > op ? listing->known : op;
 	return r < 0 ? r : 0;

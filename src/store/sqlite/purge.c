@@ -6,8 +6,6 @@
 
 #include "base/err.h"
 
-#include <stdlib.h>
-
 struct purged_table {
 	enum ledger_statement rows_from; /* key, token hash and origin, in key order */
 	enum ledger_statement first_delete, last_delete; /* each takes a range of keys */
@@ -17,13 +15,6 @@ static const struct purged_table operations = {SQL_OPERATIONS_FROM, SQL_ANSWERS_
 					       SQL_OPERATIONS_PURGE};
 static const struct purged_table tombstones = {SQL_TOMBSTONES_FROM, SQL_TOMBSTONES_PURGE,
 					       SQL_TOMBSTONES_PURGE};
-
-static int compare_keys(const void *a, const void *b)
-{
-	const struct row_hit *left = a, *right = b;
-
-	return (left->key > right->key) - (left->key < right->key);
-}
 
 /* With a tombstone, the idempotency key stays in the index and leads to it. */
 static int unindex(struct ledger *ledger, sqlite3_stmt *row, int64_t op, int64_t until_ms)
@@ -72,7 +63,6 @@ static int delete_rows(struct ledger *ledger, const struct purged_table *table,
 {
 	int r = 0;
 
-	qsort(hits, (size_t)count, sizeof(*hits), compare_keys);
 	for (int done = 0; r >= 0 && done < count; done += r)
 		r = delete_range(ledger, table, hits + done, count - done);
 	return r < 0 ? r : 0;

@@ -232,6 +232,30 @@ static void a_named_key_that_was_freed(void **state)
 	assert_table(rows, COUNT(rows));
 }
 
+/* An older release finds no operation -1, and so takes it for a purged neighbour. */
+static void a_duplicate_of_a_purged_write(void **state)
+{
+	struct row rows[] = {
+		{"duplicate", "0126900094468b02", OP + 2, 1, -1, 0},
+		{"purged duplicate", "480910694a4960ee", OP + 2, 0, OP, 0},
+	};
+	const struct store_operation *running;
+	struct operation_id first;
+
+	open_world();
+	first = complete("a", (struct store_repeat){0});
+	running = claim("b", (struct store_repeat){0}, 0);
+	rows[1].delivered_ms = (int64_t)(bytes_to_u64(running->fingerprint.bytes) | 1);
+	rows[1].connection = (int64_t)bytes_to_u64(first.bytes + 8);
+	store_link(world.store, &running->id, &first, false);
+	world_close(&world);
+	open_world();
+	world.now_ms += DAY_MS;
+	assert_int_equal(world_do(&world, world_command(&world, STORE_PURGE)), 0);
+	assert_table(rows, COUNT(rows));
+	assert_int_equal(number_of("SELECT sum(hash) FROM term"), 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -241,6 +265,7 @@ int main(void)
 		LOGGED_ROW(a_delete_in_a_task),
 		LOGGED_ROW(a_permit_that_a_run_has_used),
 		LOGGED_ROW(a_named_key_that_was_freed),
+		LOGGED_ROW(a_duplicate_of_a_purged_write),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -190,6 +190,16 @@ struct alias alias_duplicate(int64_t op, struct duplicate_link *record)
 		{&record->op, .scope = &record->earlier, .connection = &record->later}};
 }
 
+struct alias alias_purged_duplicate(int64_t op, int position, struct purged_duplicate *record)
+{
+	struct hasher hasher = hasher_of(STR("purged duplicate"));
+
+	hasher_add_number(&hasher, (uint64_t)op);
+	hasher_add_number(&hasher, (uint64_t)position);
+	return (struct alias){hasher_result(&hasher),
+			      {&record->op, &record->fingerprint, &record->key, &record->random}};
+}
+
 struct alias alias_named_key(const struct hash *key, struct named_holder *record)
 {
 	return (struct alias){*key,

@@ -79,11 +79,19 @@ struct last_hold {
 };
 struct alias alias_last_hold(int64_t op, struct last_hold *record);
 
-/* An operation's neighbours among those with an identical request; 0: none. */
+/* An operation's neighbours among those with an identical request; 0: none; -1: all purged. */
 struct duplicate_link {
 	int64_t op, earlier, later;
 };
 struct alias alias_duplicate(int64_t op, struct duplicate_link *record);
+
+/* An identical operation that executed and was purged. Positions count from 0, without gaps. */
+struct purged_duplicate {
+	int64_t op;
+	int64_t key, random; /* its ID */
+	int64_t fingerprint; /* the first bytes; never 0 */
+};
+struct alias alias_purged_duplicate(int64_t op, int position, struct purged_duplicate *record);
 
 /* Where an operation of a run or wrapper was sent. */
 struct store_place {
