@@ -120,9 +120,9 @@ void api_ask_in(struct api_call *call, struct arena *mem, store_done done);
 /* Makes call->command the list that `query` asks for. False: an error has been answered. */
 bool api_read_filter(struct api_call *call, struct str query);
 
-/* One business key for each action that `text` fits. NULL without memory. */
-const struct business_key *api_business_keys(const struct gate *gate, struct str text,
-					     struct arena *mem);
+/* Selects the operations whose business key is `text`. False without memory. */
+bool api_filter_business_key(const struct gate *gate, struct str text, struct arena *mem,
+			     struct store_list *list);
 
 /*
  * As api_ask() of a list, narrowed to the operations that `text` names: by ID, idempotency key,

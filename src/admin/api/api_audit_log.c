@@ -82,6 +82,8 @@ static bool is_wanted(const struct looking *looking, const struct audit_entry *e
 {
 	const struct json_value *value = entry->value;
 
+	if (looking->scope.len && value && json_member(value, STR("credential_differs")))
+		return false; /* it names another account's operation */
 	return is_in_time(looking, time) && is_any_or(looking->scope, value, "account") &&
 	       (is_any_or(looking->search, value, "operation") ||
 		is_any_or(looking->search, value, "token") ||

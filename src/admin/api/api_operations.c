@@ -15,6 +15,7 @@
 #include "gate/view/operation_json.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 /* A decision under way. */
 struct deciding {
@@ -23,6 +24,25 @@ struct deciding {
 };
 
 /* -- looking ----------------------------------------------------------------------- */
+
+/* How far back a search could look. Projects may differ in retention, so the shortest counts. */
+static void write_reach(struct json_writer *json, const struct api_call *call)
+{
+	const struct store_list *list = &call->command.list;
+	const struct settings *settings = NULL;
+	int64_t retention_ms = INT64_MAX;
+
+	while ((settings = gate_next_settings(call->admin->gate, settings)))
+		retention_ms = MIN(retention_ms, settings->tokens.retention_ms);
+	json_name(json, "searched");
+	json_open_object(json);
+	if (list->oldest_ms && call->caller.has_all_accounts && !call->command.page.has_more &&
+	    !list->filter_from_ms)
+		json_put_time(json, "oldest", list->oldest_ms);
+	json_name(json, "retention_ms");
+	json_integer(json, retention_ms);
+	json_close_object(json);
+}
 
 static void listed(struct store_command *command)
 {
@@ -35,6 +55,8 @@ static void listed(struct store_command *command)
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	operation_list_with_hosts_json(&json, command, call->admin->gate);
+	if (command->list.with_oldest)
+		write_reach(&json, call);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -45,6 +67,8 @@ void api_list_operations(struct api_call *call)
 
 	if (!api_read_filter(call, query))
 		return;
+	call->command.list.with_oldest =
+		call->command.list.filter_business || query_find(query, STR("search"), &text);
 	if (!query_find(query, STR("search"), &text))
 		api_ask(call, listed);
 	else if (query_unescape(text, true, &call->exchange->mem, &text) && text.len)

@@ -61,6 +61,9 @@ static void respond(struct api_call *call, const struct response_search *search)
 	json_integer(&json, (int64_t)search->read_count);
 	json_name(&json, "unreadable");
 	json_integer(&json, (int64_t)search->unreadable_count);
+	if (page->has_more) /* an ID starts with 48 bits of time */
+		json_put_time(&json, "back_to",
+			      (int64_t)(bytes_to_u64(page->next_before.bytes) >> 16));
 	list_next_json(&json, page->has_more ? &page->next_before : NULL, "");
 	json_close_object(&json);
 	api_json_end(call, 200, &body);

@@ -85,6 +85,12 @@ static void write_totals(struct json_writer *json, const struct run_totals *tota
 	json_integer(json, totals->held);
 	json_name(json, "unknown");
 	json_integer(json, totals->unknown);
+	if (totals->duplicates || totals->has_more_duplicates) {
+		json_name(json, "duplicates");
+		json_integer(json, totals->duplicates);
+		json_name(json, "duplicates_partial");
+		json_boolean(json, totals->has_more_duplicates);
+	}
 	json_name(json, "truncated");
 	json_boolean(json, totals->has_more || totals->is_trimmed || totals->has_jobs);
 	json_close_object(json);
@@ -199,7 +205,10 @@ static void counted(struct store_command *command)
 		struct store_requests next = command->requests;
 
 		next.after = next.rows[next.count - 1];
-		call->command = (struct store_command){.kind = STORE_REQUESTS, .requests = next};
+		call->command =
+			(struct store_command){.kind = STORE_REQUESTS,
+					       .spans_accounts = call->caller.has_all_accounts,
+					       .requests = next};
 		api_ask(call, counted);
 		return;
 	}
@@ -225,6 +234,7 @@ static void count_next(struct api_call *call)
 	listing->listed = (struct store_requests){.rows = listing->rows};
 	call->command = (struct store_command){
 		.kind = STORE_REQUESTS,
+		.spans_accounts = call->caller.has_all_accounts,
 		.requests = {.run = run->id, .rows = listing->rows + LISTED_MAX},
 	};
 	if (is_remote(run->document)) {

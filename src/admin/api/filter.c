@@ -4,6 +4,7 @@
 #include "core/query.h"
 #include "gate/project.h"
 #include "gate/query.h"
+#include "gate/view/search_terms.h"
 
 /* Of several parts: their values in declared order, separated by commas or as a JSON array. */
 static bool split_parts(struct str text, const struct json_value *array, struct business_key *key)
@@ -65,8 +66,17 @@ static bool add_keys(const struct settings *settings, struct str text,
 	return true;
 }
 
-const struct business_key *api_business_keys(const struct gate *gate, struct str text,
-					     struct arena *mem)
+static int64_t key_term(const struct vault *vault, struct str text, const struct json_value *array)
+{
+	struct business_key key = {.count = array ? array->array.count : 0};
+
+	if (key.count > 1 && key.count <= RULE_PARTS_MAX && split_parts(text, array, &key))
+		return search_key_term(vault, key.parts, key.count);
+	return search_key_term(vault, &text, 1);
+}
+
+bool api_filter_business_key(const struct gate *gate, struct str text, struct arena *mem,
+			     struct store_list *list)
 {
 	static const struct business_key matches_nothing = {.action = {"", 0}};
 	const struct business_key *keys = NULL;
@@ -79,9 +89,11 @@ const struct business_key *api_business_keys(const struct gate *gate, struct str
 		array = NULL;
 	while ((settings = gate_next_settings(gate, settings))) {
 		if (!add_keys(settings, text, array, mem, &keys))
-			return NULL;
+			return false;
 	}
-	return keys ? keys : &matches_nothing;
+	list->filter_business = keys ? keys : &matches_nothing;
+	list->filter_business_term = key_term(gate->vault, text, array);
+	return true;
 }
 
 static const char *read_needs_operator(struct str text, struct arena *mem, struct store_list *list)
@@ -119,10 +131,8 @@ bool api_read_filter(struct api_call *call, struct str query)
 				       .spans_accounts = call->caller.has_all_accounts};
 	wrong = query_list(query, true, mem, list);
 	if (!wrong && query_find(query, STR("business_key"), &text)) {
-		if (query_unescape(text, true, mem, &text) && text.len)
-			list->list.filter_business =
-				api_business_keys(call->admin->gate, text, mem);
-		if (!list->list.filter_business)
+		if (!query_unescape(text, true, mem, &text) || !text.len ||
+		    !api_filter_business_key(call->admin->gate, text, mem, &list->list))
 			wrong = "business_key must be the percent-encoded value of a business key.";
 	}
 	if (!wrong && query_find(query, STR("needs_operator"), &text))
@@ -130,6 +140,11 @@ bool api_read_filter(struct api_call *call, struct str query)
 	list->list.filter_held = query_find(query, STR("held"), &text);
 	if (list->list.filter_held && !str_equal(text, STR("true")))
 		wrong = "held must be true, or left out.";
+	if (query_find(query, STR("executed_twice"), &text)) {
+		list->list.filter_term = STORE_TERM_DUPLICATE;
+		if (!str_equal(text, STR("true")) || query_find(query, STR("search"), &text))
+			wrong = "executed_twice must be true, and cannot be combined with search.";
+	}
 	if (!wrong && query_find(query, STR("fingerprint"), &text))
 		wrong = read_fingerprint(text, mem, &list->list);
 	if (wrong)

@@ -9,6 +9,8 @@
 void run_writes_count(const struct store_requests *page, struct run_totals *totals)
 {
 	totals->writes += (int64_t)page->count;
+	totals->duplicates += (int64_t)page->duplicate_count;
+	totals->has_more_duplicates |= page->has_more_duplicates;
 	totals->has_more = page->count == STORE_REQUESTS_MAX;
 	for (size_t i = 0; i < page->count; i++) {
 		const struct store_request_row *row = &page->rows[i];

@@ -7,7 +7,9 @@
 
 struct run_totals {
 	int64_t writes, replayed, held;
-	int64_t unknown; /* operations that are still unknown */
+	int64_t unknown;    /* operations that are still unknown */
+	int64_t duplicates; /* writes that repeated an executed one */
+	bool has_more_duplicates;
 	bool has_more;	 /* pages */
 	bool is_trimmed; /* one of its operations has dropped old attempts */
 	bool has_jobs;	 /* whose writes are not in its pages */

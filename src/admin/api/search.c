@@ -64,6 +64,7 @@ static void listed(struct store_command *command)
 
 	if (api_operation_failed(call))
 		return;
+	search->list.list.oldest_ms = command->list.oldest_ms;
 	for (size_t i = 0; i < command->list.found_count; i++)
 		search->hits[search->count++] = command->list.found[i];
 	if (command->page.has_more &&
@@ -96,10 +97,8 @@ static bool choose(struct api_call *call, enum source source, struct str text)
 		list->filter_term = search_term(gate->vault, text);
 		return true;
 	}
-	if (list->filter_business)
-		return false;
-	list->filter_business = api_business_keys(gate, text, &call->exchange->mem);
-	return list->filter_business && list->filter_business->count;
+	return !list->filter_business &&
+	       api_filter_business_key(gate, text, &call->exchange->mem, list);
 }
 
 static void ask_next(struct api_call *call)

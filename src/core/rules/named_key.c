@@ -51,23 +51,35 @@ int named_key_of(const struct rule_unique *unique, const struct named_request *r
 	return r;
 }
 
-/* The name counts, or a change from `by order` to `by invoice` would take order 7 for invoice 7. */
-static int digest_field(const struct rule_part *part, const struct named_request *request,
-			struct arena *mem, struct hash *out)
+int named_key_part(const struct rule_part *part, const struct named_request *request,
+		   struct arena *mem, struct str *out_pointer, struct str *out_text)
 {
 	const struct json_value *value =
 		request->command ? json_at(request->command, part->pointer) : NULL;
-	struct str pointer = part->pointer, text;
-	struct hasher hasher;
-	int r;
+	struct str pointer = *out_pointer = part->pointer, values[ROUTE_SEGMENTS_MAX];
 
+	if (!pointer.len)
+		return request->route && route_values(request->route, request->path, values)
+			       ? text_unescape_all(values[part->parameter], mem, out_text)
+			       : PAYLOAD_ABSENT;
 	if (request->payload->is_rpc &&
 	    (str_starts_with(pointer, STR("/params/")) || str_equal(pointer, STR("/params"))))
 		pointer = str_from_index(pointer, strlen("/params"));
 	else if (request->payload->is_rpc)
 		value = NULL;
-	r = value ? payload_value_text(value, mem, &text)
-		  : payload_field(request->payload, pointer, mem, &text);
+	*out_pointer = pointer;
+	return value ? payload_value_text(value, mem, out_text)
+		     : payload_field(request->payload, pointer, mem, out_text);
+}
+
+/* The name counts, or a change from `by order` to `by invoice` would take order 7 for invoice 7. */
+static int digest_field(const struct rule_part *part, const struct named_request *request,
+			struct arena *mem, struct hash *out)
+{
+	struct str pointer, text;
+	struct hasher hasher;
+	int r = named_key_part(part, request, mem, &pointer, &text);
+
 	if (r != 0)
 		return r;
 	hasher = hasher_of(pointer);

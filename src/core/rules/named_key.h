@@ -33,4 +33,8 @@ struct named_request {
 int named_key_of(const struct rule_unique *unique, const struct named_request *request,
 		 struct arena *mem, struct hash *out_key, struct str *out_missing);
 
+/* The value of one field or route parameter, and its pointer. 0, PAYLOAD_ABSENT, FAIL_MEMORY. */
+int named_key_part(const struct rule_part *part, const struct named_request *request,
+		   struct arena *mem, struct str *out_pointer, struct str *out_text);
+
 #endif

@@ -87,6 +87,7 @@ struct request {
 	bool is_body_opaque;		     /* compared by its bytes: it could not be parsed */
 	struct rule_facts rules;	     /* what the rules of its action say of it */
 	struct store_named *named;	     /* see named.h; or NULL */
+	struct key_terms *key_terms;	     /* with `named`: see search_terms.h */
 	struct str rpc_id; /* with `named`: of a JSON-RPC call, as JSON; or empty */
 
 	/* step_40_claim */

@@ -2,6 +2,8 @@
 #include "gate/view/search_terms.h"
 
 #include "base/err.h"
+#include "core/name.h"
+#include "core/rules/rule_facts.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -31,6 +33,36 @@ int64_t search_term(const struct vault *vault, struct str text)
 	for (size_t i = 0; i < sizeof(digest); i++)
 		term = term << 8 | digest[i];
 	return (int64_t)(term | 1);
+}
+
+int64_t search_key_term(const struct vault *vault, const struct str *parts, size_t count)
+{
+	uint8_t key[HASH_SIZE];
+	struct hasher hasher;
+
+	vault_derive(vault, "search02", key, sizeof(key));
+	hasher_init(&hasher);
+	hasher_add(&hasher, key, sizeof(key));
+	sodium_memzero(key, sizeof(key));
+	for (size_t i = 0; i < count; i++) {
+		hasher_add(&hasher, ",", 1);
+		hasher_add(&hasher, parts[i].at, parts[i].len);
+	}
+	return (int64_t)(bytes_to_u64(hasher_result(&hasher).bytes) | 1);
+}
+
+void search_key_add(const struct vault *vault, const struct action *action,
+		    const struct rule_unique *unique, const struct str *parts, struct key_terms *to)
+{
+	require(to->count + unique->count < sizeof(to->terms) / sizeof(to->terms[0]));
+	to->terms[to->count++] = search_key_term(vault, parts, unique->count);
+	for (size_t i = 0; i < unique->count; i++) {
+		const struct rule_part *part = &unique->by[i];
+
+		if ((unique->count > 1 || part->ignores_case) && !name_is_secret(part->name) &&
+		    !(action && part->pointer.len && rule_is_secret(action, part->pointer)))
+			to->terms[to->count++] = search_term(vault, parts[i]);
+	}
 }
 
 static int add_value(struct terms *terms, const struct json_value *value)

@@ -14,6 +14,20 @@ enum { SEARCH_TERMS_MAX = 64 }; /* of one operation; later values are not indexe
 /* Never 0. */
 int64_t search_term(const struct vault *vault, struct str text);
 
+/* For a whole business key, whose parts are joined by commas. It is case-sensitive. Never 0. */
+int64_t search_key_term(const struct vault *vault, const struct str *parts, size_t count);
+
+/* The terms of a write's business keys: those of its pattern and of its action. */
+struct key_terms {
+	int64_t terms[2 * (RULE_PARTS_MAX + 1)];
+	size_t count;
+};
+
+/* Adds the whole key, and each of its parts that is no secret. `action` may be NULL. */
+void search_key_add(const struct vault *vault, const struct action *action,
+		    const struct rule_unique *unique, const struct str *parts,
+		    struct key_terms *to);
+
 /* Sets the claim's terms, in `mem`. `command` may be NULL. 0, FAIL_MEMORY. */
 int search_terms_of(const struct vault *vault, const struct action *action,
 		    const struct json_value *command, struct arena *mem, struct store_claim *claim);

@@ -4,22 +4,23 @@
 #include "base/err.h"
 #include "gate/caller/principal.h"
 #include "gate/key_declaration.h"
+#include "gate/view/search_terms.h"
 
 #include <endian.h>
 
-static int add_terms(struct request *request, struct store_claim *claim)
+static bool is_of_run(const struct request *request)
+{
+	return request->input.run.len &&
+	       (!request->input.job.run || request->input.named.is_attached);
+}
+
+static void add_declarations(struct request *request, struct store_claim *claim, int64_t *terms)
 {
 	const struct policy *policy = &request->policy;
-	int64_t *terms = arena_alloc(request->mem, (claim->term_count + 2) * sizeof(*terms));
 	struct key_declaration it = {.action = policy->action,
 				     .upstream =
 					     policy->transport ? NULL : policy_upstream(policy)};
 
-	if (!terms)
-		return FAIL_MEMORY;
-	for (size_t i = 0; i < claim->term_count; i++)
-		terms[i] = claim->terms[i];
-	claim->terms = terms;
 	if (it.action && it.action->unique.count)
 		terms[claim->term_count++] = key_declaration_term(&it);
 	for (size_t i = 0; i < policy->settings->named.count; i++) {
@@ -27,6 +28,34 @@ static int add_terms(struct request *request, struct store_claim *claim)
 		if (&it.pattern->unique == policy->named_by)
 			terms[claim->term_count++] = key_declaration_term(&it);
 	}
+}
+
+/* A search cannot recompute a named key, nor that of a run whose file is no longer loaded. */
+static int add_terms(struct request *request, struct store_claim *claim)
+{
+	const struct action *action = request->policy.action;
+	struct key_terms own = request->named ? *request->key_terms : (struct key_terms){0};
+	struct business_key key = {0};
+	int64_t *terms;
+
+	if (!request->named && action &&
+	    business_key_of(action, request->reading->path, request->reading->command, request->mem,
+			    &key) != 0)
+		return FAIL_MEMORY;
+	if (key.count)
+		search_key_add(request->worker->gate->vault, action, &action->unique, key.parts,
+			       &own);
+	terms = arena_alloc(request->mem,
+			    (claim->term_count + 2) * sizeof(*terms) + sizeof(own.terms));
+	if (!terms)
+		return FAIL_MEMORY;
+	for (size_t i = 0; i < claim->term_count; i++)
+		terms[i] = claim->terms[i];
+	for (size_t i = 0; i < own.count; i++)
+		terms[claim->term_count++] = own.terms[i];
+	if (is_of_run(request))
+		add_declarations(request, claim, terms);
+	claim->terms = terms;
 	return 0;
 }
 
@@ -79,12 +108,11 @@ int key_history_add(struct request *request, struct store_claim *claim)
 	const struct store_named *named = request->named;
 	int r;
 
-	if (!request->rules.has_unique || !request->input.run.len ||
-	    (request->input.job.run && !request->input.named.is_attached))
+	if (!request->rules.has_unique || (!named && !request->input.run.len))
 		return 0;
 	r = add_terms(request, claim);
-	if (r != 0 || !named || !named->is_attached || named->former || !policy->action ||
-	    !policy->action->unique.count ||
+	if (r != 0 || !is_of_run(request) || !named || !named->is_attached || named->former ||
+	    !policy->action || !policy->action->unique.count ||
 	    policy->settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL)
 		return r;
 	return add_former(request);

@@ -6,6 +6,7 @@
 #include "config/named.h"
 #include "gate/flow/recognise.h"
 #include "gate/operations.h"
+#include "gate/view/search_terms.h"
 #include "store/logic/rules.h"
 
 #include <sys/param.h>
@@ -95,6 +96,20 @@ static int add_key(struct store_named *named, const struct rule_unique *unique,
 	return r;
 }
 
+static int add_terms(struct request *request, const struct rule_unique *unique,
+		     const struct named_request *subject, struct arena *mem)
+{
+	struct str parts[RULE_PARTS_MAX], unused;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < unique->count; i++)
+		r = named_key_part(&unique->by[i], subject, mem, &unused, &parts[i]);
+	if (r == 0)
+		search_key_add(request->worker->gate->vault, request->policy.action, unique, parts,
+			       request->key_terms);
+	return MIN(r, 0);
+}
+
 /* If both a pattern and its action give a key, each of them holds. */
 static int add_keys(struct request *request, struct named_request *subject, struct arena *mem,
 		    struct str *out_missing)
@@ -103,11 +118,14 @@ static int add_keys(struct request *request, struct named_request *subject, stru
 	struct store_named *named = arena_zalloc(request->mem, sizeof(*named));
 	int r = 0;
 
-	if (!named)
+	request->key_terms = arena_zalloc(request->mem, sizeof(*request->key_terms));
+	if (!named || !request->key_terms)
 		return FAIL_MEMORY;
 	request->named = named;
 	if (request->policy.named_by)
 		r = add_key(named, request->policy.named_by, subject, mem, out_missing);
+	if (r == 0 && request->policy.named_by)
+		r = add_terms(request, request->policy.named_by, subject, mem);
 	named->stored_count = named->count;
 	if (r != 0 || !action || !action->unique.count)
 		return r;
@@ -116,6 +134,8 @@ static int add_keys(struct request *request, struct named_request *subject, stru
 	subject->command = request->reading->command;
 	r = add_key(named, &action->unique, subject, mem, out_missing);
 	named->stored_count = named->count;
+	if (r == 0)
+		r = add_terms(request, &action->unique, subject, mem);
 	if (r == 0 && request->input.job.run && !request->input.named.is_attached) {
 		struct named_request anyone = *subject;
 
