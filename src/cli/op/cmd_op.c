@@ -12,6 +12,8 @@
 
 #include "cli/view/preview_view.h"
 #include <strings.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 enum {
 	LIST_LIMIT_MAX = 200,	       /* operations of one page */
@@ -169,12 +171,22 @@ static void tell_next(struct admin_client *client)
 static void print_list(const struct command_call *call, struct admin_client *client)
 {
 	const struct json_value *operations = json_member(client->json, STR("operations"));
+	struct winsize size;
 	struct buf out;
 
 	buf_init(&out, OUTPUT_MAX);
-	if (op_view_list(operations, &client->mem, &out) == 0)
+	if (!op_count(operations))
 		command_message("no operations found");
+	else if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col)
+		op_view_list_within(operations, size.ws_col, &client->mem, &out);
+	else
+		op_view_list(operations, &client->mem, &out);
 	admin_print_buf(&out);
+	buf_init(&out, OUTPUT_MAX);
+	op_view_searched(op_member(client->json, "searched"), &out);
+	for (struct str rest = buf_str(&out), line; str_split(&rest, '\n', &line) && line.len;)
+		command_message("%.*s", STR_ARG(line));
+	buf_fini(&out);
 	if (has_queued(operations, &client->mem))
 		command_message("run op show OP to see why an operation has not been sent");
 	tell_unblocked(operations, &client->mem);

@@ -124,6 +124,8 @@ static int search(struct inquiry *inquiry, bool in_log, const char *filter, stru
 
 		r = admin_ask_kept(client, "GET", page_target(inquiry, list, filter, value, cursor),
 				   STR(""));
+		if (!in_log)
+			inquiry->coverage.searched = op_member(client->json, "searched");
 		page = op_member(client->json, in_log ? "entries" : "operations");
 		for (size_t i = 0; r == EXIT_DONE && i < op_count(page); i++)
 			r = append(out, page->array.items[i], &client->mem);
@@ -225,6 +227,7 @@ static int find_in_responses(struct inquiry *inquiry, struct str query)
 		coverage->read_count += op_member_number(page, "read");
 		coverage->unreadable_count += op_member_number(page, "unreadable");
 		cursor = audit_member(page, "next");
+		coverage->responses_back_to = audit_member(page, "back_to");
 	} while (r == EXIT_DONE && cursor.len && reads_all);
 	coverage->has_read_responses = true;
 	coverage->has_older_responses = cursor.len > 0;
@@ -340,8 +343,14 @@ static int read_entries(struct inquiry *inquiry, const struct match *match, stru
 	bool is_trimmed = op_member_number(stored, "attempt_count") >
 			  (int64_t)op_count(op_member(stored, "attempts"));
 	bool may_wait = inquiry->log && stored && (is_trimmed || inquiry->call->options[OPT_PROOF]);
-	int r;
+	int r = stored ? EXIT_DONE : read_log_status(inquiry);
 
+	/* A purge that has just happened may have logged a duplicate. */
+	if (!stored && !inquiry->polls &&
+	    op_member_number(inquiry->log, "recorded") > op_member_number(inquiry->log, "size"))
+		(void)await_checkpoint(inquiry, &r);
+	if (r != EXIT_DONE)
+		return r;
 	do {
 		r = search(inquiry, true, "operation", match->id, out);
 		sort_entries(out);
@@ -354,7 +363,7 @@ static int read_entries(struct inquiry *inquiry, const struct match *match, stru
 static int write_report(struct inquiry *inquiry, struct buf *out)
 {
 	struct arena *mem = &inquiry->client.mem;
-	struct json_value entries;
+	struct json_value entries = {.type = JSON_ARRAY};
 	struct json_writer json;
 	int r = EXIT_DONE;
 
@@ -393,7 +402,7 @@ static int print_report(struct inquiry *inquiry, const struct buf *report)
 		return admin_print_document(report);
 	operations = op_member(root, "operations");
 	buf_init(&out, MEMORY_MAX);
-	explain_summary_view(operations, &inquiry->coverage, &out);
+	explain_summary_view(operations, &inquiry->coverage, mem, &out);
 	if (inquiry->rejected.array.count)
 		buf_printf(&out,
 			   "Requests with this key that were rejected without an operation: %zu "
@@ -469,6 +478,7 @@ static int report_no_match(struct inquiry *inquiry)
 			"not searched)");
 	buf_init(&text, MEMORY_MAX);
 	explain_responses_view(&inquiry->coverage, &text);
+	op_view_searched(inquiry->coverage.searched, &text);
 	lines = buf_str(&text);
 	while (str_split(&lines, '\n', &line) && line.len)
 		command_message("%.*s", STR_ARG(line));
@@ -477,7 +487,8 @@ static int report_no_match(struct inquiry *inquiry)
 			"expired: look for it by time with `counterfoil op list --since 24h%s`, "
 			"or search another gateway with --data DIR",
 			gateway.at);
-	command_message("to index a field of later requests, declare it with searchable: true");
+	command_message("to index a field of later requests, name the write with `by`, or declare "
+			"it with searchable: true");
 	return EXIT_NOT_SO;
 }
 

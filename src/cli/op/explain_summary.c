@@ -9,6 +9,14 @@
 
 void explain_coverage_write(const struct explain_coverage *coverage, struct json_writer *json)
 {
+	if (coverage->searched) {
+		json_name(json, "searched");
+		json_open_object(json);
+		json_put_text(json, "oldest", audit_member(coverage->searched, "oldest"));
+		json_name(json, "retention_ms");
+		json_integer(json, op_member_number(coverage->searched, "retention_ms"));
+		json_close_object(json);
+	}
 	if (coverage->identical.type == JSON_ARRAY) {
 		json_name(json, "identical");
 		json_open_array(json);
@@ -31,10 +39,14 @@ void explain_coverage_write(const struct explain_coverage *coverage, struct json
 	json_close_object(json);
 }
 
+static bool have_same(const struct json_value *a, const struct json_value *b, const char *name)
+{
+	return str_equal(audit_member(a, name), audit_member(b, name));
+}
+
 bool explain_is_same_request(const struct json_value *one, const struct json_value *other)
 {
-	return str_equal(audit_member(one, "fingerprint"), audit_member(other, "fingerprint")) &&
-	       str_equal(audit_member(one, "upstream"), audit_member(other, "upstream")) &&
+	return have_same(one, other, "fingerprint") && have_same(one, other, "upstream") &&
 	       op_member_number(one, "tenant_digest") == op_member_number(other, "tenant_digest");
 }
 
@@ -86,6 +98,8 @@ static void view_repeats(const struct json_value *operations, const struct json_
 		buf_printf(out, "The same request was executed twice%s.\n", how);
 	else if (most > 2)
 		buf_printf(out, "The same request was executed %zu times%s.\n", most, how);
+	if (most > 1 && op_count(operations) == 1 && !op_count(identical))
+		buf_printf(out, "The query itself matches ");
 	if (!op_count(identical))
 		return;
 	buf_printf(out, "Other operations with this request:\n");
@@ -121,6 +135,47 @@ static void view_totals(const struct json_value *operations, struct buf *out)
 		   forwarded == 1 ? "" : "s", replayed, replayed == 1 ? "" : "s");
 }
 
+/* An action's paths may differ in their parameters. A purged operation has no host. */
+static bool is_same_route(const struct json_value *one, const struct json_value *other)
+{
+	if (audit_member(one, "action").len && have_same(one, other, "action"))
+		return true;
+	return have_same(one, other, "method") && have_same(one, other, "path") &&
+	       (have_same(one, other, "host") || !op_member(one, "host") ||
+		!op_member(other, "host"));
+}
+
+/* A payment and its receipt share an invoice, so a total over both would read as a duplicate. */
+static void view_routes(const struct json_value *operations, struct arena *mem, struct buf *out)
+{
+	size_t count = op_count(operations);
+	bool *is_counted = arena_zalloc(mem, count + 1);
+	struct json_value route = {.type = JSON_ARRAY};
+
+	route.array.items = (struct json_value **)arena_alloc(mem, (count + 1) * sizeof(void *));
+	out->is_spoiled |= !is_counted || !route.array.items;
+	if (!count)
+		view_totals(operations, out);
+	for (size_t i = 0; is_counted && route.array.items && i < count; i++) {
+		const struct json_value *first = operations->array.items[i];
+
+		if (is_counted[i])
+			continue;
+		route.array.count = 0;
+		for (size_t k = i; k < count; k++) {
+			if (is_counted[k] || !is_same_route(first, operations->array.items[k]))
+				continue;
+			is_counted[k] = true;
+			route.array.items[route.array.count++] = operations->array.items[k];
+		}
+		if (route.array.count < count) {
+			terminal_append(out, op_route_name(first, mem));
+			buf_append_str(out, STR(": "));
+		}
+		view_totals(&route, out);
+	}
+}
+
 void explain_responses_view(const struct explain_coverage *coverage, struct buf *out)
 {
 	if (!coverage->has_read_responses)
@@ -131,6 +186,11 @@ void explain_responses_view(const struct explain_coverage *coverage, struct buf 
 		buf_printf(
 			out,
 			"Older responses were not searched; add --responses to read them all.\n");
+	if (coverage->responses_back_to.len) {
+		buf_append_str(out, STR("The responses that were read go back to "));
+		terminal_append(out, coverage->responses_back_to);
+		buf_append_str(out, STR(".\n"));
+	}
 	if (coverage->unreadable_count)
 		buf_printf(out,
 			   "Writes that may have executed, but have no result to search: %lld "
@@ -139,7 +199,8 @@ void explain_responses_view(const struct explain_coverage *coverage, struct buf 
 }
 
 void explain_summary_view(const struct json_value *operations,
-			  const struct explain_coverage *coverage, struct buf *out)
+			  const struct explain_coverage *coverage, struct arena *mem,
+			  struct buf *out)
 {
 	bool is_marked = false;
 
@@ -147,15 +208,17 @@ void explain_summary_view(const struct json_value *operations,
 		is_marked |= op_count(op_member(operations->array.items[i], "executed_twice")) > 0;
 	if (is_marked || coverage->has_read_responses || op_count(&coverage->identical))
 		view_repeats(operations, &coverage->identical, out);
-	view_totals(operations, out);
+	view_routes(operations, mem, out);
 	explain_responses_view(coverage, out);
+	op_view_searched(coverage->searched, out);
 	if (coverage->has_older_operations)
 		buf_printf(out, "Only the newest operations were checked for the same request.\n");
 	if (coverage->is_by_name && !coverage->has_read_responses)
-		buf_printf(out,
-			   "A search by key or ID misses a duplicate %s.\n"
-			   "Also search by invoice or customer, or add --responses.\n",
+		buf_printf(out, "A search by key or ID misses a duplicate %s.\n%s",
 			   coverage->identical.type == JSON_ARRAY
 				   ? "with other content or credentials"
-				   : "under another key");
+				   : "under another key",
+			   op_any_has(operations, "expires") /* one is still stored */
+				   ? "Also search by invoice or customer, or add --responses.\n"
+				   : "");
 }

@@ -120,6 +120,7 @@ static void write_logged_operation(struct merge *merge)
 		     "id=operation created=time account token fingerprint action method path "
 		     "retry_of task run");
 	copy(merge, last, "state=to updated=time epoch reference resource reason");
+	copy(merge, newest_with(merge, "executed_twice"), "executed_twice credential_differs");
 	if (op_member(last, "status")) {
 		json_name(merge->json, "response");
 		json_open_object(merge->json);
@@ -311,6 +312,7 @@ void explanation_view(const struct json_value *explained, struct arena *mem, str
 	long long unlisted = op_member_number(explained, "unlisted");
 
 	op_view_facts(explained, mem, out);
+	op_append_fact(out, "Tool", op_tool_name(explained, mem));
 	if (op_member(explained, "purged")->type == JSON_TRUE)
 		op_append_fact(out, "Source",
 			       STR("the audit log; the store has purged this operation"));

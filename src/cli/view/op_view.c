@@ -8,7 +8,9 @@
 #include "cli/view/preview_view.h"
 #include "core/command/money.h"
 #include "core/operation.h"
+#include "core/rules/tool_call.h"
 #include "gate/caller/account.h"
+#include "gate/query.h"
 #include "store/history.h"
 
 #include <stdlib.h>
@@ -98,6 +100,24 @@ static struct str request_text(const struct json_value *operation, struct arena 
 	if (action.len)
 		return action;
 	return arena_printf(mem, "%.*s %.*s", STR_ARG(method), STR_ARG(path));
+}
+
+struct str op_tool_name(const struct json_value *operation, struct arena *mem)
+{
+	struct str path = op_member_text(operation, "path", mem), name = STR("");
+
+	if (!str_equal(op_member_text(operation, "method", mem), STR(TOOL_CALL_METHOD)))
+		return name;
+	while (path.len)
+		(void)str_split(&path, '/', &name);
+	return query_unescape(name, false, mem, &path) ? path : name;
+}
+
+struct str op_route_name(const struct json_value *operation, struct arena *mem)
+{
+	struct str tool = op_tool_name(operation, mem);
+
+	return tool.len ? tool : request_text(operation, mem);
 }
 
 static bool is_anonymous(const struct json_value *operation, struct arena *mem)
@@ -236,6 +256,73 @@ size_t op_view_list(const struct json_value *operations, struct arena *mem, stru
 			count = COLUMNS;
 	}
 	return op_list_table(operations, columns, count, add_row, mem, out);
+}
+
+static void add_terminal_row(const struct json_value *operation, struct arena *mem,
+			     struct table *table)
+{
+	size_t others = op_count(op_member(operation, "executed_twice"));
+	long long held = op_member_number(operation, "held");
+	struct str state =
+		op_is_unsent(operation, mem) ? STR("not_sent") : state_text(operation, mem);
+	const struct str texts[] = {
+		op_member_text(operation, "id", mem),
+		others ? arena_printf(mem, "executed twice%s", others > 1 ? "+" : "") : state,
+		op_route_name(operation, mem),
+		op_member_text(operation, "reference", mem),
+		held ? arena_printf(mem, "%lld", held) : STR(""),
+		arena_printf(mem, "%.*sZ",
+			     STR_ARG(str_cut(op_member_text(operation, "created", mem),
+					     strlen("2000-01-01T00:00")))),
+		op_member_text(operation, "forwarded", mem),
+		attempts_text(operation, mem),
+		host_text(operation, mem),
+		op_member_text(operation, "task", mem),
+		op_member_text(operation, "token", mem),
+		op_member_text(operation, "run", mem),
+		is_anonymous(operation, mem) ? STR("") : op_member_text(operation, "account", mem),
+	};
+
+	table_add(table, texts);
+}
+
+size_t op_view_list_within(const struct json_value *operations, size_t width, struct arena *mem,
+			   struct buf *out)
+{
+	/* A narrow terminal shortens the request, to leave room for the reference. */
+	const struct table_column by_use[COLUMNS] = {
+		{"OPERATION", 29}, {"STATE", 18},    {"REQUEST", width < 176 ? width / 4 + 1 : 44},
+		{"REFERENCE", 32}, {"HELD", 4},	     {"CREATED", 17},
+		{"FORWARDED", 9},  {"ATTEMPTS", 64}, {"HOST", 32},
+		{"TASK", 32},	   {"KEY", 36},	     {"RUN", 24},
+		{"ACCOUNT", 24},
+	};
+	size_t count = op_count(operations);
+	struct table table;
+
+	if (!count || !table_begin(&table, by_use, COLUMNS, count, mem))
+		return 0;
+	for (size_t i = 0; i < count; i++)
+		add_terminal_row(operations->array.items[i], mem, &table);
+	table_fit(&table, width);
+	table_write(&table, out);
+	return count;
+}
+
+void op_view_searched(const struct json_value *searched, struct buf *out)
+{
+	if (!searched)
+		return;
+	if (op_member(searched, "oldest")) {
+		buf_append_str(out, STR("Searched back to the oldest stored operation, of "));
+		terminal_append(out, json_member_str(searched, "oldest"));
+		buf_append_str(out, STR(".\n"));
+	}
+	buf_append_str(out, STR("Writes are now kept for "));
+	buf_append_duration(out, op_member_number(searched, "retention_ms"));
+	buf_append_str(out, STR(", or as their business key, action or task requires.\n"
+				"After that, they are found only in the audit log, by idempotency "
+				"key or ID.\n"));
 }
 
 /* -- the page of one --------------------------------------------------------------- */

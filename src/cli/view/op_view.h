@@ -19,6 +19,19 @@
  */
 size_t op_view_list(const struct json_value *operations, struct arena *mem, struct buf *out);
 
+/* Likewise, with as many of the most useful columns as fit a terminal's `width`. */
+size_t op_view_list_within(const struct json_value *operations, size_t width, struct arena *mem,
+			   struct buf *out);
+
+/* Empty unless it is a tool call. */
+struct str op_tool_name(const struct json_value *operation, struct arena *mem);
+
+/* Its tool, or its action, or its method and path. */
+struct str op_route_name(const struct json_value *operation, struct arena *mem);
+
+/* Lines on how far back a search could look. `searched` is that member of a list, or NULL. */
+void op_view_searched(const struct json_value *searched, struct buf *out);
+
 /* One operation: its facts, then its time line, oldest first. Commands end in `options`. */
 void op_view_show(const struct json_value *operation, struct str options, struct arena *mem,
 		  struct buf *out);

@@ -9,6 +9,7 @@
 
 enum {
 	GAP = 2,	 /* blanks between two columns */
+	CUT_MIN = 9,	 /* a narrower rest of a column is left out */
 	CELL_MAX = 4096, /* bytes of a cell */
 };
 
@@ -63,6 +64,29 @@ static void measure(const struct table *table, size_t widths[TABLE_COLUMNS_MAX])
 
 		*width_max = width > *width_max ? width : *width_max;
 	}
+}
+
+void table_fit(struct table *table, size_t width)
+{
+	size_t widths[TABLE_COLUMNS_MAX] = {0}, count = table->column_count, used = 0, kept = 0;
+	bool has_text[TABLE_COLUMNS_MAX] = {true};
+
+	require(width > 0);
+	measure(table, widths);
+	for (size_t i = count; i < table->row_count * count; i++)
+		has_text[i % count] |= table->cells[i].len > 0;
+	for (size_t i = 0; i < count; i++) {
+		size_t room = has_text[i] && used < width ? width - used : 0;
+
+		if (widths[i] > room)
+			widths[i] = room >= CUT_MIN || !i ? room : 0;
+		used += widths[i] ? widths[i] + GAP : 0;
+		table->column_count -= !widths[i];
+	}
+	for (size_t i = 0; i < table->row_count * count; i++)
+		if (widths[i % count])
+			table->cells[kept++] =
+				clean(table->cells[i], widths[i % count], table->mem);
 }
 
 void table_write(const struct table *table, struct buf *out)

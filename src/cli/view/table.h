@@ -34,6 +34,9 @@ bool table_begin(struct table *table, const struct table_column *columns, size_t
 /* Add a row: a text for each column. */
 void table_add(struct table *table, const struct str *texts);
 
+/* Drops empty columns, and cuts or drops those beyond `width`. No row may be added afterwards. */
+void table_fit(struct table *table, size_t width);
+
 /* Append all of it. Refusals of the buffer show in out->is_spoiled. */
 void table_write(const struct table *table, struct buf *out);
 

@@ -125,7 +125,7 @@ def test_responses_can_be_searched_although_an_index_matches(gate, upstream, tok
     write(gate, upstream, token, said({'id': 'INV-own'}), '/invoices', account)
     write(gate, upstream, token + '-2', said({'invoice': 'INV-own'}), account=account)
     assert 'add --responses' in op(gate, 'explain', 'INV-own').stdout
-    assert op(gate, 'explain', 'INV-own', '--responses').stdout.startswith('2 operations, 2 completed')
+    assert op(gate, 'explain', 'INV-own', '--responses').stdout.count(': 1 operation, 1 completed') == 2
 
 
 def test_tool_results_are_found(gate, tmp_path, request):
