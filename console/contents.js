@@ -7,7 +7,7 @@ function lines(text) {
 }
 
 function block(label, content) {
-	return h('pre', {class: 'code', tabindex: 0, role: 'region', 'aria-label': label}, content);
+	return h('pre', {class: 'code', tabindex: 0, role: 'group', 'aria-label': label}, content);
 }
 
 function contents(preview, label, firstLine, remark) {

@@ -17,14 +17,14 @@ export const TO_RESOLVE = {needs_operator: 'true'};
 /* The gateway examines a limited number of records per request, so filling a page can take several. */
 export async function fetchPage(path, name, values, limit, isRefresh = true) {
 	const items = [];
-	let next = values.cursor;
+	let next = values.cursor, searched;
 
 	for (let i = 0; i < REQUESTS_PER_PAGE && items.length < limit && (i === 0 || next); i++) {
 		const page = await get(query(path, {...values, cursor: next, limit: Math.min(limit - items.length, REQUEST_LIMIT)}), isRefresh);
 		items.push(...page[name]);
-		({next} = page);
+		({next, searched} = page);
 	}
-	return {items, next};
+	return {items, next, searched};
 }
 
 /*

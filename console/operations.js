@@ -19,10 +19,17 @@ const HANDLINGS = {
 	blocked: ['Not forwarded', 'still'],
 };
 
-export function title(operation) {
-	const text = operation.summary?.text ?? operation.action;
+/* A tool call is stored with the path /SERVER/TOOL. Empty for any other request. */
+function serverAndTool({method, path}) {
+	return method === 'tools/call' ? path.split('/').slice(1).map((part) => new URLSearchParams('name=' + part).get('name')) : [];
+}
 
-	return text ? said(text) : h('code', null, said(`${operation.method} ${operation.path}`));
+export const routeName = (operation) => serverAndTool(operation)[1] ?? operation.action ?? `${operation.method} ${operation.path}`;
+
+export function title(operation) {
+	const text = operation.summary?.text ?? (serverAndTool(operation).length ? null : operation.action);
+
+	return text ? said(text) : h('code', null, said(routeName(operation)));
 }
 
 export function summaryFields(operation) {
@@ -51,9 +58,11 @@ export function taskLink(task) {
 export const hostOf = ({host, upstream}) => host ?? upstream?.match(/^https?:\/\/(.+)/)?.[1];
 
 export function requestCell(operation, relation) {
+	const place = serverAndTool(operation)[0] ?? hostOf(operation);
+
 	return h('td', {class: 'request'},
 		h('div', {class: 'request-title'}, title(operation), operation.reference ? [' → ', said(operation.reference)] : null), httpWrites(operation),
-		h('div', {class: 'quiet'}, hostOf(operation) ? [said(hostOf(operation)), ' · '] : null, relation,
+		h('div', {class: 'quiet'}, place ? [said(place), ' · '] : null, relation,
 			operation.purged ? h('a', {class: 'id', href: query('#/audit', {operation: operation.id})}, operation.id) : operationLink(operation.id)),
 		operation.task ? h('div', {class: 'quiet'}, 'task ', taskLink(operation.task), operation.run ? [' · ', runLink(operation.run)] : null) : null);
 }
@@ -203,6 +212,7 @@ export function allFacts(operation) {
 		['Task', taskLink(operation.task)],
 		['Run', runLink(operation.run)],
 		['Request', h('code', null, said(`${operation.method} ${operation.path}`))],
+		['Tool', serverAndTool(operation).length ? said(routeName(operation)) : null],
 		['HTTP writes', httpWrites(operation)],
 		['Upstream', operation.upstream ? said(operation.upstream) : null],
 		['Job state', operation.job ? said(operation.job.state || 'not reported yet') : null],
@@ -317,7 +327,8 @@ export const operation = {
 				}
 				alert.textContent = '';
 			} catch (problem) {
-				alert.textContent = problem.status === 404 ? 'This operation does not exist or has been purged.' : problem.message;
+				replace(alert, problem.status !== 404 ? problem.message : ['This operation does not exist or has been purged. ',
+					context.may('audit') ? h('a', {href: query('#/operations', {search: context.id})}, 'Search the audit log') : null]);
 			}
 		}
 		refresh(false);

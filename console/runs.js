@@ -9,9 +9,9 @@ import {runReport} from './run_report.js';
 
 const PAGE = 50, HELD_SHOWN = 10;
 
-function totals({writes, truncated, ...parts}) {
+function totals({writes, truncated, duplicates, duplicates_partial: isPartial, ...parts}) {
 	return [(truncated ? 'at least ' : '') + count(writes, 'write'),
-		...Object.entries(parts).filter(([, n]) => n).map(([name, n]) => `${formatted(n)} ${name}`)].join(', ');
+		...Object.entries(parts).filter(([, n]) => n).map(([name, n]) => `${formatted(n)} ${name}`), ...duplicates ? [(isPartial ? 'at least ' : '') + count(duplicates, 'duplicate')] : []].join(', ');
 }
 
 const runPath = (run) => '#/runs/' + encodeURIComponent(run.record ?? run.id);

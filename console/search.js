@@ -5,10 +5,10 @@
  * knows purged operations and the other keys of a business key. Failing that, an operator's search
  * reads the newest stored responses. The last resort is a partial match among the newest operations.
  */
-import {h, replace, stateName, emptyPlace, field} from './dom.js';
+import {h, replace, stateName, emptyPlace, field, count, moment, said} from './dom.js';
 import {get, query} from './api.js';
 import {fetchPage, filterForm, foldedFilter, formatted, pager, refresher} from './list.js';
-import {attemptTable, operationTable} from './operations.js';
+import {attemptTable, operationTable, routeName} from './operations.js';
 import {otherKeys, proofButton} from './proof.js';
 
 const ROUTE = '#/operations', PATH = '/api/operations';
@@ -16,11 +16,12 @@ const PAGE = 50, SCANNED = 2000, EXPLAINED = 5, IDENTICAL_PAGES = 8;
 const STATES = ['awaiting_approval', 'queued', 'running', 'unknown', 'completed', 'failed', 'cancelled'];
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['task', 'Task'], ['run', 'Agent run'], ['action', 'Action'], ['reference', 'Reference'], ['account', 'Account']];
 
-/* `entries` are its audit entries, newest first. */
-function purged(id, entries) {
+/* From its audit entries, of which the newest has the mark of a duplicate. */
+async function purged(id, isRefresh) {
+	const {items: entries} = await fetchPage('/api/audit', 'entries', {operation: id}, SCANNED, isRefresh);
 	const {to, time} = entries.find((entry) => entry.to) ?? entries[0];
 
-	return {...entries[0], id, state: to, updated: time, purged: true};
+	return {...Object.assign({}, ...entries.reverse()), id, state: to, updated: time, purged: true};
 }
 
 async function byId(id, isRefresh) {
@@ -31,8 +32,7 @@ async function fromAuditLog(search, known, isRefresh) {
 	const {items} = await fetchPage('/api/audit', 'entries', {search}, SCANNED, isRefresh);
 	const ids = [...new Set(items.map((entry) => entry.operation))].filter((id) => id && !known.some((operation) => operation.id === id));
 
-	return Promise.all(ids.slice(0, PAGE).map(async (id) => await byId(id, isRefresh) ??
-		purged(id, items.filter((entry) => entry.operation === id))));
+	return Promise.all(ids.slice(0, PAGE).map(async (id) => await byId(id, isRefresh) ?? purged(id, isRefresh)));
 }
 
 async function partialMatches({search, ...values}, isRefresh) {
@@ -92,7 +92,7 @@ async function findInIndexes(values, context, isRefresh, show) {
 async function find(values, context, isRefresh, show, cache) {
 	if (values.partial)
 		return partialMatches(values, isRefresh);
-	const page = values.responses ? {items: []} : await findInIndexes(values, context, isRefresh, show);
+	const page = values.responses ? {items: [], searched: (await get(query(PATH, {search: values.search, limit: 1}), isRefresh)).searched} : await findInIndexes(values, context, isRefresh, show);
 
 	if (!values.responses && (!values.search || page.next || values.cursor))
 		return page;
@@ -106,20 +106,41 @@ async function find(values, context, isRefresh, show, cache) {
 	return page.items.length || values.responses ? page : {...page, ...await partialMatches(values, isRefresh)};
 }
 
-function repeatNotice({items, responses, identical, isPartial}) {
-	const executed = [...items, ...identical?.items ?? []].filter((one) => one.state === 'completed' && one.forwarded > 0 && !isIdempotent(one));
+function repeatNotice({items, responses, identical, isPartial, searched}) {
+	const executed = [...items, ...identical?.items ?? []].filter((one) => one.state === 'completed' && (one.forwarded > 0 || one.executed_twice?.length) && !isIdempotent(one));
 	const times = executed.map((one) => Math.max(executed.filter((other) => isSameRequest(one, other)).length, (one.executed_twice?.length ?? 0) + 1));
 	const most = Math.max(...times), how = executed[times.indexOf(most)]?.credential_differs ? ' with different credentials' : '';
 
-	if (most < 2 || isPartial || !(responses || identical))
+	if (most < 2 || isPartial || !(responses || identical || (searched && items.some((one) => one.executed_twice?.length))))
 		return null;
 	return h('p', {class: 'notice'}, `The same request was executed ${most === 2 ? 'twice' : `${most} times`}${how}.`);
 }
 
-function responsesRead(values, {read, unreadable, next}) {
+/* An action's paths may differ in their parameters. A purged operation has no host. */
+const isSameRoute = (one, other) => (one.action && one.action === other.action) ||
+	(one.method === other.method && one.path === other.path && (one.host === other.host || !one.host || !other.host));
+
+/* A payment and its receipt share an invoice, so each route is counted on its own. */
+function routeCounts(items) {
+	if (!items.length)
+		return [];
+	const own = items.filter((one) => isSameRoute(items[0], one)), inState = (state) => own.filter((one) => one.state === state).length;
+
+	return [h('div', null, h('code', null, said(routeName(own[0]))), `: ${count(own.length, 'operation')}, ${inState('completed')} completed`,
+		inState('unknown') ? `, ${inState('unknown')} with an unknown outcome` : null), ...routeCounts(items.filter((one) => !own.includes(one)))];
+}
+
+function reach({oldest, retention_ms: ms}) {
+	const [size, unit] = [[86400000, 'day'], [3600000, 'hour'], [60000, 'minute']].find(([length]) => ms % length === 0) ?? [1000, 'second'];
+
+	return h('p', {class: 'hint'}, oldest ? `Searched back to the oldest stored operation, of ${moment(oldest)}. ` : null,
+		`Writes are now kept for ${count(ms / size, unit)}, or as their business key, action or task requires. After that, they are found only in the audit log, by idempotency key or ID.`);
+}
+
+function responsesRead(values, {read, unreadable, next, back_to: backTo}) {
 	return [`Searched ${formatted(read)} stored response${read === 1 ? '' : 's'}, except for masked values. `,
 		unreadable ? `Writes that may have executed, but have no result to search: ${formatted(unreadable)}. ` : null,
-		next ? ['Older ones were not searched. ', h('a', {href: query(ROUTE, {...values, responses: 1, cursor: next})}, 'Search older responses')] : null];
+		next ? [`They go back to ${moment(backTo)}. Older ones were not searched. `, h('a', {href: query(ROUTE, {...values, responses: 1, cursor: next})}, 'Search older responses')] : null];
 }
 
 /* One result, or none, must not be mistaken for proof that there is no duplicate. */
@@ -145,7 +166,7 @@ function searchForm(search, filter, searchAgain) {
 		const before = location.hash;
 
 		event.preventDefault();
-		location.hash = query(ROUTE, {search: input.value.trim(), ...filter});
+		location.hash = query(ROUTE, {search: input.value.trim(), ...filter, executed_twice: null});
 		if (location.hash === before)
 			searchAgain();
 	}}, input, h('button', {type: 'submit', class: 'primary'}, 'Find'));
@@ -173,16 +194,18 @@ export const operations = {
 
 		function show(page) {
 			const {items, next, identical, isPartial} = page;
+			const isWhole = !isPartial && !next && !page.responses?.next && !values.cursor;
 			const paging = pager(ROUTE, {...values, partial: isPartial ? 1 : null});
 
 			shown = items;
-			replace(list, repeatNotice(page), isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
+			replace(list, repeatNotice(page), page.searched && items.length > 1 && isWhole ? h('div', {class: 'routes'}, routeCounts(items)) : null,
+				isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
 				items.length ? operationTable(items, 'Operations') :
 					emptyPlace('No results', next ? 'No matches on this page. Older operations may match.' : 'No operations match.'),
 				attemptTable(items),
 				identical?.items.length ? [h('h2', null, 'Other operations with this request'), operationTable(identical.items, 'Identical requests')] : null,
-				values.search ? searchLimit(values, page, context) : null);
-			proof.hidden = !(context.may('audit') && values.search && items.length && !isPartial && !next && !page.responses?.next && !values.cursor);
+				values.search ? searchLimit(values, page, context) : null, page.searched ? reach(page.searched) : null);
+			proof.hidden = !(context.may('audit') && values.search && items.length && isWhole);
 			paging.show(next);
 			if (pages.dataset.next !== String(next))
 				replace(pages, paging.element);

@@ -9,12 +9,12 @@ import {TO_RESOLVE, countOf, fetchPage, filterForm, formatted, pager, refresher,
 import {verificationPanel} from './verification.js';
 
 const COLUMNS = 48;
-const QUEUED_PAGES = 10;
+const QUEUED_PAGES = 10, DAY_MS = 86400000;
 
 /* -- overview ------------------------------------------------------------------------- */
 
-function figure(n, label, href, tone) {
-	return h('a', {class: 'figure ' + tone, href}, h('b', null, formatted(n)), h('span', null, label));
+function figure(n, label, href, tone, hasMore) {
+	return h('a', {class: 'figure ' + tone, href}, h('b', null, formatted(n), hasMore ? '+' : null), h('span', null, label));
 }
 
 /* The queued writes that only a client's retry sends, among the newest ones. */
@@ -28,6 +28,20 @@ async function countUnsent() {
 	return unsent;
 }
 
+/* Each execution after the first counts. */
+async function duplicatesFigure() {
+	const {operations, next} = await get(query('/api/operations', {executed_twice: true, from: new Date(Date.now() - DAY_MS).toISOString(), limit: 100}), true);
+	const n = operations.filter(({id, executed_twice: others}) => others.some((other) => other < id)).length;
+
+	return figure(n, `${n === 1 ? 'duplicate' : 'duplicates'} in 24 h`, '#/operations?executed_twice=true', n ? 'bad' : 'still', next);
+}
+
+function heldFigure({buckets}) {
+	const n = buckets.flatMap(({held}) => Object.values(held)).reduce((sum, each) => sum + Number(each), 0);
+
+	return figure(n, 'held in 24 h', '#/operations?held=true', n ? 'warn' : 'still');
+}
+
 export const overview = {
 	title: 'Overview',
 	show(root, context) {
@@ -36,10 +50,7 @@ export const overview = {
 
 		replace(root, h('h1', null, 'Overview'), alert, hold, figures, chart, recent);
 
-		async function drawChart() {
-			if (!context.session.all_accounts)
-				return;
-			const document = await get('/api/outcomes?hours=24', true);
+		function drawChart(document) {
 			const columns = columnsOf(document, COLUMNS);
 			replace(chart, h('section', {class: 'panel', 'aria-labelledby': 'chart-title'}, h('h2', {id: 'chart-title'}, 'Request outcomes'),
 				outcomeChart(columns), legend(columns), h('p', {class: 'hint'}, 'Last 24 hours.',
@@ -49,15 +60,16 @@ export const overview = {
 
 		async function refresh() {
 			try {
-				const [waiting, doubtful, queued, newest, restore] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE), countOf('queued'),
-					get('/api/operations?limit=10', true), get('/api/restore', true)]);
+				const [waiting, doubtful, queued, newest, restore, duplicates, outcomes] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE), countOf('queued'),
+					get('/api/operations?limit=10', true), get('/api/restore', true), duplicatesFigure(), context.session.all_accounts && get('/api/outcomes?hours=24', true)]);
 				const unsent = queued && await countUnsent();
 				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are paused after a restore, because writes made since the backup would execute again. ',
 					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null);
 				replace(figures, figure(waiting, waiting === 1 ? 'pending approval' : 'pending approvals', '#/approvals', waiting ? 'ask' : 'still'),
-					figure(doubtful, 'unknown', '#/unknown', doubtful ? 'warn' : 'still'),
+					figure(doubtful, 'unknown', '#/unknown', doubtful ? 'warn' : 'still'), outcomes ? heldFigure(outcomes) : null, duplicates,
 					figure(Math.max(queued - unsent, 0), unsent ? `queued (${formatted(unsent)} more not sent)` : 'queued', '#/operations?state=queued', 'still'));
-				await drawChart();
+				if (outcomes)
+					drawChart(outcomes);
 				replace(recent, h('h2', null, 'Recent operations'), newest.operations.length ? operationTable(newest.operations, 'Recent operations') :
 					emptyPlace('No operations yet', ['Writes appear here when they come from ', h('code', null, 'counterfoil run'), ' or a wrapped MCP server, or have an ', h('code', null, 'Idempotency-Key'), ' header.']));
 				alert.textContent = '';

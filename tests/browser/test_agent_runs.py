@@ -24,8 +24,8 @@ def test_run_leads_to_its_operations(page, gate, tmp_path):
     page.open('runs')
     page.wait_text('<b>worker</b>')
     page.driver.execute_script("document.querySelector('main tbody a').click()")
-    page.wait_text('/mail/work')
-    assert '/mail/plan' not in page.text
+    page.wait_text('mail · op_')
+    assert [title.text for title in page.all('.request-title')] == ['work']
 
 
 def test_held_call_is_shown_with_its_reason(page, gate, tmp_path, request):

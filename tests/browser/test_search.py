@@ -95,7 +95,7 @@ def test_a_payment_without_an_action_is_found_by_its_invoice_and_its_id(page, ga
     page.press('Find')
     page.wait_text('Searched 3 stored responses')
     find(page, 'pay_1', first, second)
-    assert 'The same request was executed twice' in page.text and 'Searched' not in page.text
+    assert 'The same request was executed twice' in page.text and 'masked values' not in page.text
     page.shot('search-identical')
     page.click(lambda: page.wait_for('.hint a'), 'the link in the hint')
     page.wait_text('Searched 3 stored responses')

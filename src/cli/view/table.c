@@ -71,7 +71,7 @@ void table_fit(struct table *table, size_t width)
 	size_t widths[TABLE_COLUMNS_MAX] = {0}, count = table->column_count, used = 0, kept = 0;
 	bool has_text[TABLE_COLUMNS_MAX] = {true};
 
-	require(width > 0);
+	require(width > 0 && count > 0);
 	measure(table, widths);
 	for (size_t i = count; i < table->row_count * count; i++)
 		has_text[i % count] |= table->cells[i].len > 0;
@@ -93,6 +93,7 @@ void table_write(const struct table *table, struct buf *out)
 {
 	size_t widths[TABLE_COLUMNS_MAX] = {0};
 
+	require(table->column_count > 0);
 	measure(table, widths);
 	for (size_t i = 0; i < table->row_count * table->column_count; i++) {
 		size_t column = i % table->column_count;
