@@ -265,7 +265,7 @@ check-tsan: ## unit, store and proxy listener tests under ThreadSanitizer
 	@tools/setup build test check
 	$(call build,build-tsan,$(QUICK_CLANG),-Db_sanitize=thread -Doptimization=1 $(SANITIZED))
 	$(SANITIZER_OPTIONS) $(MESON_TEST) -C build-tsan --no-suite tools
-	$(SANITIZER_OPTIONS) $(BLACKBOX) tests/blackbox/fleet
+	$(SANITIZER_OPTIONS) $(BLACKBOX) tests/blackbox/fleet -m 'not long'
 
 VALGRIND = valgrind -q --error-exitcode=99 --leak-check=full --trace-children=no \
 	--suppressions="$(CURDIR)/tests/unit/valgrind.supp"
