@@ -205,6 +205,10 @@ static void on_completion(struct loop_post *post)
 
 void mcp_http_finish(struct mcp_http *http, int status, struct str line)
 {
+	/* Once the completion is posted, another worker may free it. */
+	bool writes_now =
+		!http->is_handed_over || (http->exchange->adoption && !http->exchange->is_ended);
+
 	if (http->call)
 		http->call->http = NULL;
 	if (http->listens_to)
@@ -215,7 +219,7 @@ void mcp_http_finish(struct mcp_http *http, int status, struct str line)
 	buf_append_str(&http->body, line);
 	if (http->is_handed_over)
 		loop_post(http->exchange->loop, &http->completion);
-	if (!http->is_handed_over || (http->exchange->adoption && !http->exchange->is_ended))
+	if (writes_now)
 		write_response(http);
 }
 
