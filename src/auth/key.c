@@ -59,6 +59,15 @@ bool key_is_whole(struct str text)
 	return true;
 }
 
+bool key_is_in(struct str text)
+{
+	for (size_t i = 0; i + KEY_TEXT <= text.len; i++) {
+		if (key_is_whole(str_of(text.at + i, KEY_TEXT)))
+			return true;
+	}
+	return false;
+}
+
 bool key_id_is_whole(struct str text)
 {
 	if (text.len != KEY_ID_TEXT || !str_starts_with(text, STR(ID_PREFIX)))

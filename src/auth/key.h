@@ -52,6 +52,9 @@ bool key_is_meant(struct str text);
 /* Has it the form of one? */
 bool key_is_whole(struct str text);
 
+/* Does any part of it have that form? */
+bool key_is_in(struct str text);
+
 /* Has a text the form of a key's id? */
 bool key_id_is_whole(struct str text);
 

@@ -43,6 +43,7 @@ void central_stop(struct central *central);
 
 /* Opens central->server, which takes the requests for the listener's own resources. */
 void central_endpoint_open(struct central *central);
+void central_endpoint_serve(struct central *central, int fd);
 
 /* Responds to one of them; with 503 if `body` is empty or spoiled. */
 void central_respond_json(struct exchange *exchange, const struct buf *body);

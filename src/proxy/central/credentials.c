@@ -24,7 +24,7 @@ static bool read_pair(struct str pair, struct proxy_credentials *out, struct htt
 	struct str attempt = str_of(pair.at, colon ? (size_t)(colon - pair.at) : 0);
 	struct str key = str_from_index(pair, attempt.len + 1);
 
-	if (task_id_fault(attempt) || key_is_meant(attempt))
+	if (task_id_fault(attempt) || key_is_in(attempt))
 		return refuse(refusal, 407, "The proxy's user name is missing or invalid. " FORM);
 	memcpy(out->attempt, attempt.at, attempt.len);
 	if (key_is_whole(key))

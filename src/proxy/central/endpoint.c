@@ -1,4 +1,5 @@
 /* The proxy listener's own resources, below /.counterfoil/. Each connection gets one response. */
+#include "net/connection.h"
 #include "proxy/central/admission.h"
 #include "proxy/central/central.h"
 #include "json/json.h"
@@ -173,4 +174,16 @@ void central_endpoint_open(struct central *central)
 
 	central->service = (struct service){.begin = begin, .refuse = refuse};
 	server_open(&central->server, &central->gate->control.loop, &central->service, &limits);
+}
+
+/* Anyone can connect, so the oldest connection that awaits no response gives way. */
+void central_endpoint_serve(struct central *central, int fd)
+{
+	list_for_each_entry (struct connection, each, &central->server.connections, link) {
+		if (central->server.counters.open < CONNECTIONS_MAX)
+			break;
+		if (!each->exchange)
+			connection_close(each);
+	}
+	server_adopt(&central->server, fd, NULL, NULL);
 }

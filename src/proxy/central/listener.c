@@ -20,7 +20,7 @@ enum {
 	STRANGERS_MAX = 1024,
 	ADMITTED_MAX = 4096,
 	ACCEPTS_PER_TURN = 64, /* so each is read before a burst of others displaces it */
-	BACKOFF_MAX_MS = 128,
+	BACKOFF_MAX_MS = 2048, /* each look scans the whole head */
 	LINGER_MS = 2000,
 };
 _Static_assert((size_t)PROXY_HEAD_MAX <= LOOP_READ_BUFFER, "a head fits the loop's buffer");
@@ -34,6 +34,7 @@ struct arrival {
 	uv_poll_t poll;
 	struct loop_timer backoff;
 	int64_t backoff_ms, deadline_ms;
+	size_t seen; /* bytes of the head at the last look */
 	char peer[INET6_ADDRSTRLEN];
 	struct central_handover handover;
 };
@@ -102,7 +103,8 @@ static void refuse(struct arrival *it, const struct central_refusal *refusal)
 	const char *key_id = it->handover.agent.key_id;
 	struct log_line line;
 
-	log_begin(&line, it->loop->log, LOG_INFO, "proxy-refused");
+	log_begin(&line, it->loop->log, refusal->status == 429 ? LOG_DEBUG : LOG_INFO,
+		  "proxy-refused");
 	log_text(&line, "client", it->peer);
 	if (key_id[0])
 		log_text(&line, "credential", key_id);
@@ -194,14 +196,15 @@ static void on_head(uv_poll_t *poll, int status, int events)
 	if (bytes.at[0] == TLS_HANDSHAKE)
 		wrong.detail = "The proxy listener is plain HTTP. Use http:// in its URL.";
 	else
-		r = proxy_request_read(bytes, &request, &wrong);
+		r = bytes.len == it->seen ? HTTP_MORE : proxy_request_read(bytes, &request, &wrong);
+	it->seen = bytes.len;
 	if (r == HTTP_MORE && status == 0 && !(events & UV_DISCONNECT)) {
 		uv_poll_stop(poll);
 		it->backoff_ms = MIN(2 * it->backoff_ms + 1, BACKOFF_MAX_MS);
 		loop_timer_start(it->loop, &it->backoff, it->backoff_ms);
 	} else if (r == HTTP_REFUSED && str_starts_with(str_from_index(bytes, str_find(bytes, ' ')),
 							STR(" /.counterfoil/"))) {
-		server_adopt(&it->central->server, release(it), NULL, NULL);
+		central_endpoint_serve(it->central, release(it));
 	} else if (r != 0) {
 		central_refuse(&refusal, wrong.status, "%s", wrong.detail);
 		refuse(it, &refusal);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 enum { CLOSE_TRIES = 100, CLOSE_PAUSE_US = 10000 };
+enum { PIECE = 16 * 1024 }; /* each of thousands keeps two buffers of this size */
 
 struct central_tunnel {
 	struct list link;
@@ -38,7 +39,7 @@ static bool set_server(struct central_tunnel *it, int fd)
 
 static void relay(struct central_tunnel *it, const struct tunnel *tunnel)
 {
-	const struct relay_notice notice = {.flags_fd = -1, .idle_ms = it->idle_ms};
+	const struct relay_notice notice = {.flags_fd = -1, .piece = PIECE, .idle_ms = it->idle_ms};
 	curl_socket_t server = -1;
 
 	curl_easy_getinfo(tunnel->server, CURLINFO_ACTIVESOCKET, &server);

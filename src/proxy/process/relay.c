@@ -87,8 +87,8 @@ static void drop_hook_byte(struct buf *first)
 
 static bool read_client(struct relay *relay)
 {
-	char *room = buf_reserve(&relay->up.bytes, PIECE);
-	ssize_t n = room ? recv(relay->client, room, PIECE, MSG_DONTWAIT) : 0;
+	char *room = buf_reserve(&relay->up.bytes, relay->notice.piece);
+	ssize_t n = room ? recv(relay->client, room, relay->notice.piece, MSG_DONTWAIT) : 0;
 
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return false;
@@ -159,7 +159,7 @@ static void release_heads(struct relay *relay)
 static bool read_server(struct relay *relay)
 {
 	struct buf *bytes = relay->awaits_head ? &relay->head : &relay->down.bytes;
-	size_t size = relay->awaits_head ? PROXY_HEAD_MAX : PIECE, n = 0;
+	size_t size = relay->awaits_head ? PROXY_HEAD_MAX : relay->notice.piece, n = 0;
 	char *room = buf_reserve(bytes, size);
 	CURLcode code = room ? curl_easy_recv(relay->server, room, size, &n) : CURLE_OUT_OF_MEMORY;
 
@@ -242,6 +242,7 @@ void relay_run(int client, CURL *server, const struct proxy_request *request,
 	struct relay relay = {
 		.client = client, .server = server, .host = &request->host, .notice = *notice};
 
+	relay.notice.piece = notice->piece ? notice->piece : PIECE;
 	buf_init(&relay.up.bytes, HELD_MAX);
 	buf_init(&relay.down.bytes, HELD_MAX);
 	buf_init(&relay.head, HELD_MAX);

@@ -12,7 +12,8 @@ struct relay_notice {
 	int flags_fd; /* the file of the wrapped server that the client belongs to; or -1 */
 	struct run_report *report;
 	enum report_kind direct; /* why a named host is relayed; or REPORT_NONE */
-	int idle_ms;		 /* without traffic, until it gives up; 0: no limit */
+	size_t piece; /* the most bytes that it reads at once; 0: enough for a fast download */
+	int idle_ms;  /* without traffic, until it gives up; 0: no limit */
 	bool is_to_gateway; /* it gets the client's resets, but not a hook's byte (see hooks.h) */
 	atomic_uint *used_count; /* grows when the first bytes are sent; or NULL */
 };

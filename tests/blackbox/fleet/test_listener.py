@@ -42,7 +42,7 @@ def test_only_an_agents_key_is_admitted(start, api):
     token = (proxy.gate.data / 'admin-token').read_text().strip()
     for wrong in [anonymous, proxy.agent(role='operator'), Agent(proxy, {'key': 'cfk_' + 'A' * 43}),
                   Agent(proxy, {'key': token}), Agent(proxy, {'key': ''}), Agent(proxy, agent.key, attempt=''),
-                  Agent(proxy, agent.key, attempt='a\nb'), Agent(proxy, agent.key, attempt=agent.key['key'])]:
+                  Agent(proxy, agent.key, attempt='a\nb'), Agent(proxy, agent.key, attempt='x-' + agent.key['key'])]:
         for response in wrong.refusal(), proxy.get(f'http://{HOST}/', [('Host', HOST), *wrong.lines]):
             assert response.status == 407 and response.get('Proxy-Authenticate').startswith('Basic ')
     assert not api.seen()
@@ -146,6 +146,15 @@ def test_strangers_cannot_fill_the_listener(start):
     with contextlib.ExitStack() as stack:
         silent = [stack.enter_context(Connection(proxy.port)) for _ in range(1100)]
         assert proxy.agent().send() == 'obj_1' and silent[0].is_closed_within(WAIT_SECONDS)
+        for _ in range(1100):
+            stack.enter_context(Connection(proxy.port)).send_request('GET', '/.counterfoil/none')
+        assert 'CERTIFICATE' in proxy.ca()
+
+
+def test_key_that_is_used_as_a_placeholder_is_not_sent(start, api):
+    agent = start().agent()
+    assert agent.send('/pay', {'Authorization': 'token ' + agent.key['key'], 'X-Api-Key': agent.key['key']}) == 'obj_1'
+    assert agent.key['key'] not in str(api.last('/pay').headers)
 
 
 def test_connection_limit_is_the_whole_gateways(start):
