@@ -1,7 +1,11 @@
 /*
  * Opens one ticket, however often it is run: pay URL TASK STEP.
  *
- *   cc pay.c $(pkg-config --cflags --libs counterfoil) -o pay
+ * After make install prefix="$HOME/.local":
+ *
+ *   lib="$HOME/.local/lib/$(cc -print-multiarch)"
+ *   export PKG_CONFIG_PATH="$lib/pkgconfig"
+ *   cc pay.c $(pkg-config --cflags --libs counterfoil) -Wl,-rpath,"$lib" -o pay
  */
 #include <counterfoil.h>
 

@@ -321,12 +321,13 @@ def test_cases_are_listed():
 
 def test_the_guide_has_everything():
     # Shows that the manual has every case and every key of a scenario, and no case that is none.
-    guide = (ROOT / 'docs' / 'internals' / 'drill.md').read_text()
+    guide = (ROOT / 'docs' / 'guide' / 'drill.md').read_text()
     table = (ROOT / 'src' / 'drill' / 'scenario' / 'scenario_table.c').read_text()
     keys = re.findall(r'\{\s*"([a-z_.]+)",\s*SCENARIO_', table)
     assert len(keys) > 40
     assert [key for key in keys if f'`{key}`' not in guide] == []
-    cases = guide.partition('## The cases')[2].partition('**Verdicts.**')[0]
+    internals = (ROOT / 'docs' / 'internals' / 'drill.md').read_text()
+    cases = internals.partition('## The cases')[2].partition('**Verdicts.**')[0]
     assert re.findall(r'^\| `([a-z-]+)` \| ', cases, re.M) == CASES
 
 
