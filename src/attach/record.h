@@ -34,6 +34,8 @@ struct run_record {
 	bool has_document;
 };
 
+#define RUN_ID_REMOTE "r" /* ends the ID of a `run --gateway` */
+
 /* Ids sort by time. */
 void run_record_write_id(const struct env *env, int64_t started_ms, char out[RUN_ID_SIZE]);
 

@@ -117,12 +117,18 @@ enum report_kind {
 	REPORT_TASK_UNNAMED,
 	REPORT_WITHHELD,
 
+	REPORT_UNAPPROVED, /* this and the next: one item for each operation of a remote run */
+	REPORT_DECIDED,
+
 	REPORT_KINDS,
 };
 
-#define TASK_EXACT_ADVICE "For a script, or an agent that resumes, add --exact to the run"
+#define TASK_ATTEMPT_ADVICE "If it is an identical retry, the task's next attempt gets the result"
+#define TASK_EXACT_ADVICE   "For a script, or an agent that resumes, add --exact to the run"
 
 enum report_detail {
+	DETAIL_NEEDS_ATTEMPT = -26, /* a held write whose result the task's next attempt gets */
+
 	/* What would send a replayed write. */
 	DETAIL_NO_REMEDY = 0,  /* it is named */
 	DETAIL_SAME_KEY = -24, /* --free-key, because its own key replays it too */

@@ -114,6 +114,8 @@ static int describe(const struct command_call *call, struct supervision *run)
 	}
 	shared->started_ms = env_wall_ms(&env_machine);
 	run_record_write_id(&env_machine, shared->started_ms, shared->id);
+	if (run->remote.url[0])
+		memcpy(shared->id + strlen(shared->id), RUN_ID_REMOTE, sizeof(RUN_ID_REMOTE));
 	snprintf(shared->client, sizeof(shared->client), "%.*s",
 		 STR_ARG(str_cut(name, RUN_CLIENT_MAX)));
 	shared->observes = call->options[OPTION_OBSERVE] != NULL;

@@ -4,6 +4,7 @@
  */
 #include "cli/view/op_view.h"
 
+#include "attach/record.h"
 #include "base/terminal.h"
 #include "cli/view/preview_view.h"
 #include "core/command/money.h"
@@ -188,7 +189,7 @@ static struct str repeats_text(const struct json_value *operation, struct arena 
 	return held ? arena_printf(mem, "%.*s%lld held", STR_ARG(text), held) : text;
 }
 
-/* Of a job. `op runs` lists the runs that the gateway has named. */
+/* Of a job or a remote run. `op runs` lists the local runs. */
 static struct str attempts_text(const struct json_value *operation, struct arena *mem)
 {
 	const struct json_value *requests = op_member(operation, "task_requests");
@@ -197,7 +198,7 @@ static struct str attempts_text(const struct json_value *operation, struct arena
 	for (size_t i = 0; i < op_count(requests); i++) {
 		struct str run = json_member_str(requests->array.items[i], "run");
 
-		if (!str_starts_with(run, STR("run_")))
+		if (!str_starts_with(run, STR("run_")) || str_ends_with(run, STR(RUN_ID_REMOTE)))
 			text = arena_printf(
 				mem, "%.*s%s%.*s %.*s", STR_ARG(text), text.len ? ", " : "",
 				STR_ARG(run),
@@ -715,6 +716,8 @@ static void append_unknown_advice(const struct json_value *operation, struct are
 
 	if (!str_equal(op_member_text(operation, "state", mem), STR("unknown")))
 		return;
+	if (str_ends_with(op_member_text(operation, "reason", mem), STR(" in time")))
+		buf_printf(out, "\nIf such writes need longer, raise the upstream's `timeout`.\n");
 	if (unblocked_by.len) {
 		buf_printf(out,
 			   "\nNo action is needed: %s.\n"

@@ -85,6 +85,13 @@ void preview_view_held(const struct json_value *operation, struct str options, s
 	}
 	if (!held_at.len)
 		return;
+	if (str_equal(op_member_text(operation, "state", mem), STR("completed")) &&
+	    !str_equal(op_member_text(op_member(operation, "response"), "kept", mem), STR("true")))
+		buf_printf(
+			out,
+			"\nThis write took effect, but has no stored response. For a retry, run "
+			"`counterfoil op resolve %.*s --happened --response FILE --why TEXT%.*s`\n",
+			STR_ARG(id), STR_ARG(options));
 	if (str_compare(op_member_text(allowed, "at", mem), held_at) < 0)
 		buf_printf(out,
 			   "\nTo compare the held request with this operation's result, add "

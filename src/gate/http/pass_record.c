@@ -8,6 +8,7 @@
 #include "gate/caller/header_check.h"
 #include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
+#include "gate/edits.h"
 #include "gate/flow/repeat/action_intent.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/flow/request.h"
@@ -250,6 +251,19 @@ static bool is_token_request(const struct request *request)
 	       sign_in_is_request(input->parts.path, input->parts.query, input->body, request->mem);
 }
 
+static bool is_listed_edit(const struct request *request)
+{
+	const struct edit_request edit = {
+		.method = request->input.method,
+		.target = ((const struct exchange *)request->owner)->request.target,
+		.content_type = request_header(request, STR("Content-Type")),
+		.content_encoding = request_header(request, STR("Content-Encoding")),
+		.body = request->input.body,
+	};
+
+	return edits_classify(&request->policy, &edit) == EDIT_PLAIN;
+}
+
 void pass_record_begin(struct pass_record *record)
 {
 	struct request *request = &record->request;
@@ -275,6 +289,7 @@ void pass_record_begin(struct pass_record *record)
 		.attempt.trace = trace_id_of(&exchange->request),
 		.is_idempotent = (action && action->is_natural) ||
 				 request_kind_matches_idempotent(exchange) ||
+				 (!record->is_large && is_listed_edit(request)) ||
 				 is_token_request(request),
 		.run = interception_of(exchange),
 		.task = request->input.tasks[TASK_OF_RUN],

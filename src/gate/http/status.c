@@ -426,6 +426,10 @@ void status_refuse(struct worker *worker, struct exchange *exchange, enum proble
 	struct inquiry *inquiry = inquiry_new(worker, exchange);
 	const char *detail = problem == PROBLEM_REQUEST_MALFORMED ? POLICY_PATH_DETAIL : NULL;
 
+	if (problem == PROBLEM_UNDECLARED && adoption_is_remote(exchange->adoption))
+		detail = "This request was not sent. The gateway's operator can declare an action "
+			 "for it, with `natural: true` if a repeat is harmless, as for git push. "
+			 "A read belongs in the upstream's `reads`.";
 	if (problem == PROBLEM_MUTATION_AMBIGUOUS)
 		detail = mutations_explain(exchange->body_text, &exchange->mem);
 	intercepted_reject(exchange, &(struct problem_facts){.problem = problem, .detail = detail});

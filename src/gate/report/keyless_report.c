@@ -83,6 +83,11 @@ static bool is_operator(const struct request *request)
 	return exchange_shown_data(request->owner) != NULL;
 }
 
+static bool is_remote(const struct request *request)
+{
+	return adoption_is_remote(((struct exchange *)request->owner)->adoption);
+}
+
 static void advise_command(const struct request *request, const char *verb, const char *id,
 			   struct buf *out)
 {
@@ -109,8 +114,7 @@ static void advise_idempotent(const struct request *request, struct buf *out)
 {
 	struct report_place place;
 
-	if (!keyless_suggests_idempotent(request) ||
-	    adoption_is_remote(((struct exchange *)request->owner)->adoption))
+	if (!keyless_suggests_idempotent(request) || is_remote(request))
 		return;
 	intercepted_describe_place(request->owner, NULL, &place);
 	buf_append_byte(out, ' ');
@@ -170,6 +174,8 @@ static const char *retry_advice(const struct request *request)
 	case ADVICE_WAIT:
 		return "It has not finished, and may still fail. Send this request again later.";
 	case ADVICE_STOP:
+		if (is_remote(request) && request_task_needs_attempt(request))
+			return TASK_ATTEMPT_ADVICE ".";
 		return "If this is a retry, do not send it again.";
 	default:
 		return "It may or may not have taken effect, so check the upstream.";
@@ -195,7 +201,8 @@ static const char *hold_reason(const struct request *request)
 	if (reason == REASON_PARALLEL || reason == REASON_ABANDONED)
 		return "It ran at the same time, and its own client got the response.";
 	if (reason == REASON_DELIVERED)
-		return "Its response was delivered.";
+		return is_remote(request) ? "Its response was sent, but may not have arrived."
+					  : "Its response was delivered.";
 	if (reason == REASON_FOLLOWED)
 		return "No client got its response, and another write followed, so its "
 		       "result may be out of date.";

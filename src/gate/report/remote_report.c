@@ -10,14 +10,18 @@ static const struct {
 	bool is_final;
 	const char *advice; /* or NULL */
 } kinds[REPORT_KINDS] = {
-	[REPORT_UNKNOWN] = {false, "Have the gateway's operator check the upstream and resolve it"},
+	[REPORT_UNKNOWN] = {false,
+			    "Have the gateway's operator check the upstream and resolve it. If "
+			    "it happened, op resolve --response gives a retry its result"},
+	[REPORT_UNAPPROVED] = {false, "Once it is approved, an identical request gets its result"},
 	[REPORT_HELD] = {false, ALLOW},
 	[REPORT_TASK_HELD] = {false, ALLOW},
 	[REPORT_BLOCKED] = {false, ALLOW},
 	[REPORT_KEY_REUSED] = {false, "If it is a new write, give it a new key"},
 	[REPORT_REPEATED] = {true, DECLARE},
 	[REPORT_LATE] = {true, DECLARE},
-	[REPORT_VARIANT] = {true, DECLARE},
+	[REPORT_VARIANT] = {true,
+			    DECLARE ", or list a header that changes in tokens.ignore_headers"},
 	[REPORT_REKEYED] = {true, DECLARE},
 	[REPORT_UNNAMED] = {true, DECLARE},
 	[REPORT_TASK_UNNAMED] = {true, DECLARE},
@@ -43,6 +47,13 @@ static void advise(const struct report_item *line, struct buf *out)
 	char id[OPERATION_ID_TEXT + 1];
 
 	operation_id_write(&line->id, id);
+	if (line->kind == REPORT_TASK_HELD && line->detail == DETAIL_NEEDS_RESPONSE) {
+		buf_printf(out, "That write took effect, and the gateway's operator can ");
+		report_advise_response(id, NULL, out);
+		buf_append_byte(out, ' ');
+	} else if (line->kind == REPORT_TASK_HELD && line->detail == DETAIL_NEEDS_ATTEMPT) {
+		buf_printf(out, TASK_ATTEMPT_ADVICE ". ");
+	}
 	if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
 		buf_append_str(out, report_place_note(&line->place));
 	else

@@ -195,6 +195,9 @@ static const struct {
 	[REPORT_REPEAT_UNAPPROVED] = {"repeat_for_approval",
 				      "was submitted for approval, and may repeat an earlier write",
 				      NEXT_SHOW, "Before you approve it, see"},
+	[REPORT_UNAPPROVED] = {"awaiting_approval", "awaits approval", NEXT_SHOW, "See"},
+	[REPORT_DECIDED] = {"approval_ended", "its approval ended, but its client has no result",
+			    NEXT_SHOW, "See"},
 	[REPORT_UNVERIFIED] = {"unverified",
 			       "the gateway could not verify the server's certificate", NEXT_TEXT,
 			       "If you trust its CA, name it in SSL_CERT_FILE when you start the "

@@ -42,7 +42,8 @@ static bool is_about_replays(enum report_kind kind)
 
 bool report_is_same_line(const struct report_item *a, const struct report_item *b)
 {
-	bool is_held = a->kind == REPORT_TASK_HELD || a->kind == REPORT_HELD;
+	bool is_held = a->kind == REPORT_TASK_HELD || a->kind == REPORT_HELD ||
+		       a->kind == REPORT_UNAPPROVED || a->kind == REPORT_DECIDED;
 	bool is_conflict = a->kind == REPORT_KEY_REUSED || a->kind == REPORT_CREDENTIAL_CHANGED;
 
 	if ((a->kind == REPORT_UNNAMED || is_about_replays(a->kind)) && b->kind == a->kind) {

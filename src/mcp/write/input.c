@@ -260,7 +260,9 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 				 "Spell the tool's name exactly as --only does.");
 	else if (!declared && settings->undeclared == SETTINGS_UNDECLARED_DENY)
 		mcp_write_refuse(request, PROBLEM_UNDECLARED,
-				 "The gateway runs with undeclared: deny.");
+				 "The gateway runs with undeclared: deny. Its operator can declare "
+				 "an action for this tool, or list a read tool under `read:` in "
+				 "mcp_servers.");
 }
 
 /* Like a direct call, it waits for as long as its client does, unless an action may queue it. */

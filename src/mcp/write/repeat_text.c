@@ -90,7 +90,7 @@ void mcp_repeat_write_block(struct buf *out, const struct mcp_call *call)
 			   until);
 	else
 		buf_printf(out, "The same call is held until it is resolved. ");
-	if (!call->own && !call->request->policy.is_named &&
+	if (!call->own && !call->session->is_central && !call->request->policy.is_named &&
 	    keyless_suggests_idempotent(call->request) && !str_contains(call->tool, STR("'")))
 		buf_printf(out,
 			   "To let a retry run, and only if running it twice is harmless, a person "

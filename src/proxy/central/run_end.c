@@ -4,8 +4,8 @@
  *   control ─► first worker ─► the run's worker ─► store ─► control
  *
  * If this gateway's sessions served all N connections, they have the whole report. Otherwise the
- * store gives the counts, and the sessions only what cannot have changed elsewhere. Unknown and
- * running writes always come from the store, where they may have been resolved.
+ * store gives the counts, and the sessions only what cannot have changed elsewhere. Unknown,
+ * running and unapproved writes always come from the store, where they may have been resolved.
  */
 #include "core/path_mask.h"
 #include "gate/flow/request.h"
@@ -130,6 +130,10 @@ static void describe_next(struct store_command *command)
 
 		if (command->result == 0)
 			describe(it->generation->settings, &command->operation, &line->place);
+		if (command->result == 0 && line->kind == REPORT_TASK_HELD &&
+		    command->operation.action.len && command->operation.state == STATE_COMPLETED)
+			line->detail = command->operation.answer.is_kept ? DETAIL_NEEDS_ATTEMPT
+									 : DETAIL_NEEDS_RESPONSE;
 		run_report_add(&it->tally.report, line);
 	}
 	if (it->described < it->stored_count) {
@@ -150,7 +154,6 @@ static void count_row(const struct store_request_row *row, struct run_counters *
 	sum->answered += row->is_held || row->state != STATE_RUNNING;
 	sum->replayed += outcome_is_replay(row->outcome);
 	sum->stopped += row->is_held;
-	sum->unapproved += !row->is_held && row->state == STATE_AWAITING_APPROVAL;
 	sum->failed += row->is_held || row->outcome >= OUTCOME_CONFLICT;
 }
 
@@ -165,7 +168,13 @@ static void list_row(struct ending *it, const struct store_request_row *row)
 		line.kind = REPORT_IN_FLIGHT;
 	else if (it->is_partial && row->is_held && !row->is_allowed &&
 		 row->outcome != OUTCOME_UNKNOWN)
-		line.kind = REPORT_HELD;
+		line.kind = it->agent.given.task[0] ? REPORT_TASK_HELD : REPORT_HELD;
+	else if (row->state == STATE_AWAITING_APPROVAL)
+		line.kind = REPORT_UNAPPROVED;
+	else if (row->outcome == OUTCOME_AWAITING_APPROVAL)
+		line.kind = REPORT_DECIDED;
+	if (it->is_partial || !it->tally.has_jobs)
+		it->tally.counters.unapproved += row->state == STATE_AWAITING_APPROVAL;
 	if (line.kind && it->stored_count < REPORT_LINES_MAX)
 		it->stored[it->stored_count++] = line;
 	else if (line.kind)
@@ -218,6 +227,8 @@ static void drop_stale(struct ending *it)
 	}
 	if (it->is_partial)
 		it->tally.counters = (struct run_counters){0};
+	else if (!it->tally.has_jobs)
+		it->tally.counters.unapproved = 0;
 }
 
 static void collect(struct loop_post *post)

@@ -148,7 +148,9 @@ static int ask(const struct remote *remote, CURL *server, const char *method, co
 		snprintf(why, REMOTE_WHY_SIZE, "status %d: %.*s", status,
 			 STR_ARG(str_cut(buf_str(body), str_find(buf_str(body), '\n'))));
 	else
-		snprintf(why, REMOTE_WHY_SIZE, "status %d: " NOT_A_LISTENER, status);
+		snprintf(why, REMOTE_WHY_SIZE, "status %d: %s", status,
+			 is_connect ? "a balancer refused CONNECT; make it forward TCP instead"
+				    : NOT_A_LISTENER);
 	return status;
 }
 

@@ -1,6 +1,7 @@
 import pytest
 
 from harness.fleet import Proxy, proxy_config
+from harness.run import Shell
 from harness.upstream import Upstream
 
 
@@ -19,6 +20,14 @@ def api():
 def other():
     """A server that is no upstream."""
     yield from serve_upstream()
+
+
+@pytest.fixture
+def shell(tmp_path):
+    (tmp_path / 'home').mkdir()
+    shell = Shell(tmp_path / 'home')
+    yield shell
+    shell.stop()
 
 
 @pytest.fixture

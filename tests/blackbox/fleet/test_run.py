@@ -10,7 +10,7 @@ from harness.certs import Certificates
 from harness.client import Connection
 from harness.fleet import ACTIONS, HOST, Agent
 from harness.ports import reserve
-from harness.run import Shell, read_all, read_summary
+from harness.run import read_all, read_summary
 from harness.upstream import Hold, drop, held, reset
 from harness.waiting import eventually
 
@@ -26,14 +26,6 @@ c = http.client.HTTPSConnection("{HOST}", context=ssl._create_unverified_context
 c.request("POST", "/pay", "x")
 print(c.getresponse().read())'''),
 }
-
-
-@pytest.fixture
-def shell(tmp_path):
-    (tmp_path / 'home').mkdir()
-    shell = Shell(tmp_path / 'home')
-    yield shell
-    shell.stop()
 
 
 def join(shell, proxy, **key):
@@ -158,7 +150,7 @@ def test_report_lists_what_needs_attention(start, api, shell, restarts):
     assert run.end().endswith(': 3 writes, 1 held, 1 with a gateway error')
     text = '\n'.join(run.report)
     assert all(HOST + part in text for part in ('/lose: may have happened', '/pay: held', '/undeclared: was rejected'))
-    assert ' --' not in text and ('may be missing' in text) == restarts
+    assert ' --' not in text.replace('resolve --response', '') and ('may be missing' in text) == restarts
     eventually(lambda: runs(proxy)[0]['ended'])
     [listed] = runs(proxy)
     assert (listed['id'], listed['account'], listed['task'], listed['client']) == (run.id, 'shop', 't', 'sh')

@@ -176,12 +176,23 @@ void request_task_quote(const struct request *request, struct buf *out)
 	}
 }
 
+bool request_task_needs_attempt(const struct request *request)
+{
+	return request->input.tasks[TASK_OF_RUN].run && request->policy.is_named &&
+	       request->result.state == STATE_COMPLETED &&
+	       request->command.operation.answer.is_kept &&
+	       (request->repeat.decision.reason == REASON_DELIVERED ||
+		request->repeat.facts.task.obstacle == TASK_REPLAYED);
+}
+
 static int64_t detail_of_hold(const struct request *request)
 {
 	if (request->repeat.facts.is_unknown)
 		return needs_exact(request) ? DETAIL_NEEDS_EXACT_OR_OUTCOME : DETAIL_NEEDS_OUTCOME;
 	if (request->repeat.facts.task.obstacle == TASK_NOT_STORED)
 		return DETAIL_NEEDS_RESPONSE;
+	if (request_task_needs_attempt(request))
+		return DETAIL_NEEDS_ATTEMPT;
 	return needs_exact(request) ? DETAIL_NEEDS_EXACT : 0;
 }
 

@@ -78,4 +78,7 @@ void task_report(const struct request *request, const struct report_place *place
 /* The claim met an operation that the caller's key may not read. Shows nothing of it. */
 enum step request_refuse_other_task(struct request *request);
 
+/* For a held write: would the next attempt of its task get the earlier result? */
+bool request_task_needs_attempt(const struct request *request);
+
 #endif

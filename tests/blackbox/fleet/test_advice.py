@@ -1,0 +1,195 @@
+"""What a remote client is told is true, and following the advice does not repeat a write."""
+import http.server
+import re
+import subprocess
+import sys
+import threading
+
+import pytest
+
+from harness.certs import Certificates
+from harness.fleet import HOST
+from harness.people import Person, cli
+from harness.remote_mcp import RemoteClient, RemoteServer, tool
+from harness.upstream import Hold, drop, held
+from harness.waiting import eventually
+
+from .test_run import CURL, PAY, join, runs
+
+both_reports = pytest.mark.parametrize('from_store', [False, True])
+
+
+def report(run, proxy=None, from_store=False):
+    if from_store:
+        proxy.gate.stop()
+        proxy.gate.start()
+    text = '\n'.join([run.end(), *run.report])
+    assert ('may be missing' in text) == from_store
+    return text
+
+
+def operation_in(text):
+    return re.search(r'op_\w{26}', text)[0]
+
+
+@both_reports
+def test_resolved_write_needs_a_response(start, api, shell, tmp_path, from_store):
+    proxy = start()
+    options = (*join(shell, proxy), '--task', 't')
+    api.plan('/pay', drop())
+    unknown = shell.under(options, CURL).stderr
+    assert 'op resolve --response' in unknown
+    lost = operation_in(unknown)
+    cli(proxy.gate, 'op', 'resolve', lost, '--happened', '--why', 'seen')
+    run = shell.open(*options)
+    assert run.curl('-d', 'x', PAY)[0] == 409
+    advice = f'op resolve {lost} --happened --response FILE --why TEXT'
+    assert advice in report(run, proxy, from_store)
+    eventually(lambda: advice in cli(proxy.gate, 'op', 'show', lost).stdout)
+    (tmp_path / 'result').write_text('{"id": 7}')
+    cli(proxy.gate, *advice.replace('FILE', str(tmp_path / 'result')).split())
+    assert shell.under(options, CURL).stdout == '{"id": 7}' and api.effects() == 1
+    assert advice not in cli(proxy.gate, 'op', 'show', lost).stdout
+
+
+@both_reports
+@pytest.mark.parametrize('key', [{}, {'task': 't'}], ids=['no task', 'task'])
+def test_hold_promises_the_result_only_to_a_task(start, api, shell, key, from_store):
+    proxy = start()
+    options = join(shell, proxy, **key)
+    run = shell.open(*options)
+    _, (status, body) = (run.curl('-d', 'x', PAY) for _ in range(2))
+    assert status == 409 and 'was sent, but may not have arrived' in body
+    assert ('next attempt' in body) == ('next attempt' in report(run, proxy, from_store)) == bool(key)
+    if key:
+        assert 'obj_1' in shell.under(options, CURL).stdout
+    assert api.effects() == 1
+
+
+def test_undeclared_write_names_what_to_declare(start, api, shell):
+    proxy = start(undeclared='deny', default={'reads': ['POST /find']},
+                  actions={'push': {'route': 'POST /push', 'natural': True}})
+    run = shell.open(*join(shell, proxy))
+    assert [run.curl('-d', 'x', f'https://{HOST}/{path}')[0] for path in ('push', 'find')] == [201, 201]
+    for text in run.curl('-d', 'x', PAY)[1], report(run):
+        assert all(part in text for part in ('declare an action', 'natural: true', '`reads`'))
+    assert api.effects('/pay') == 0
+
+
+@pytest.mark.parametrize('undeclared', ['deny', 'protect'])
+def test_tool_advice_names_no_local_option(start, shell, request, undeclared):
+    server = RemoteServer()
+    request.addfinalizer(server.stop)
+    server.pages = [[tool('frob')]]
+    proxy = start(undeclared=undeclared, actions={'create': {'tool': 'tracker/create_issue'}},
+                  default={'url': server.url + '/mcp', 'hosts': [server.host]},
+                  mcp_servers={'tracker': {'upstream': 'default'}})
+    client = RemoteClient(shell.open(*join(shell, proxy)), server).connect()
+    server.on('tools/call', drop())
+    _, text = (str(client.call('frob')) for _ in range(2))
+    assert ('`read:`' if undeclared == 'deny' else 'is held') in text and '--idempotent' not in text
+
+
+def test_key_for_a_task_needs_no_option_and_allows_no_other(start, api, shell):
+    proxy = start()
+    options = join(shell, proxy, task='t')
+    for more in (), ('--task', 't'):
+        assert 'obj_1' in shell.under((*options, *more), CURL).stdout
+    ran = shell.under((*options, '--task', 'u'), ('echo', 'started'))
+    assert (ran.returncode, ran.stdout) == (1, '') and 'bound to the task t' in ran.stderr
+    second, first = (run['id'] for run in runs(proxy))
+    eventually(lambda: f'{first} created, {second} replayed' in cli(proxy.gate, 'op', 'list', '--task', 't').stdout)
+    assert 'forbidden' in shell.under(options, (*CURL, '-HCounterfoil-Task: u', '-HCounterfoil-Attempt: 1')).stdout
+    assert api.effects() == 1
+    assert 'obj_2' in shell.under(join(shell, proxy, task='u'), CURL).stdout
+
+
+@both_reports
+@pytest.mark.parametrize('state', ['pending', 'denied', 'sent', 'fetched'])
+def test_approval_is_reported_as_it_is_at_the_end(start, api, shell, state, from_store):
+    proxy = start(undeclared='deny', actions={'pay': {'route': 'POST /pay', 'approval': {'when': 'always'}}})
+    run, is_sent = shell.open(*join(shell, proxy, task='t')), state in ('sent', 'fetched')
+    [waiting] = {operation_in(run.curl('-d', 'x', PAY)[1]) for _ in range(2 if state == 'pending' else 1)}
+    if state == 'denied':
+        Person(proxy.gate).deny(waiting)
+    if is_sent:
+        Person(proxy.gate).approve(waiting)
+        eventually(lambda: proxy.gate.operator('/api/operations?state=completed').json()['operations'])
+    if state == 'fetched':
+        assert run.curl('-d', 'x', PAY)[0] == 201
+    text = report(run, proxy, from_store)
+    assert ('1 awaiting approval' in text) == ('awaits approval' in text) == (state == 'pending'), text
+    assert (waiting in text) == (state != 'fetched') and api.effects() == is_sent, text
+
+
+def test_listed_edit_is_no_duplicate_unless_excepted(start, api, shell):
+    edits = ['POST /paid', 'POST /ticket unless comment']
+    run = shell.open(*join(shell, start(default={'edits': edits}), task='t'))
+    for path in ('paid', 'ticket') * 2:
+        run.curl('--json', '{"comment": 1}', f'https://{HOST}/{path}')
+    text = report(run)
+    assert '/ticket: possible duplicate' in text and '/paid' not in text and api.effects() == 4
+
+
+def test_variant_names_ignore_headers(start, api, shell):
+    run = shell.open(*join(shell, start()))
+    for value in 'ab':
+        run.curl('-d', 'x', '-H', f'X-Pod: {value}', PAY)
+    assert 'tokens.ignore_headers' in report(run) and api.effects() == 2
+
+
+def test_slow_write_names_the_timeout(start, api, shell):
+    proxy, hold = start(default={'timeout': '1s'}), Hold()
+    api.plan('/pay', held(hold))
+    slow = operation_in(shell.under(join(shell, proxy), CURL).stderr)
+    hold.release()
+    assert "raise the upstream's `timeout`" in cli(proxy.gate, 'op', 'show', slow).stdout
+
+
+def test_balancer_that_refuses_connect_is_named(start, api, shell):
+    proxy = start()
+    join(shell, proxy)
+
+    class Balancer(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = proxy.get(self.path, [('Proxy-Authorization', self.headers['Proxy-Authorization'])]).body
+            self.wfile.write(b'HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s' % (len(body), body))
+
+        def do_CONNECT(self):
+            self.send_error(400)
+
+    with http.server.HTTPServer(('127.0.0.1', 0), Balancer) as server:
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        ran = shell.under(('--gateway', f'http://127.0.0.1:{server.server_port}'), CURL)
+        server.shutdown()
+    assert 'a balancer refused CONNECT' in ran.stderr and api.effects() == 0
+
+
+SERVER = """const [cert, key] = process.argv.slice(1).map(path => fs.readFileSync(path));
+const server = http2.createSecureServer({cert, key, allowHTTP1: true}, (_, response) => response.end('direct'));
+server.listen(0, '127.0.0.1', () => console.log(server.address().port))"""
+BYPASSES = {
+    'uses HTTP/2': ('node', '-e', """const session = http2.connect(process.argv[1]);
+session.request({':method': 'POST', ':path': '/pay'}).end().on('end', () => session.close()).pipe(process.stdout)"""),
+    'ignores the proxy': (sys.executable, '-I', '-c', """import http.client, sys, time
+connection = http.client.HTTPSConnection(sys.argv[1].split('/')[2])
+connection.request('POST', '/pay')
+print(connection.getresponse().read().decode(), end='')
+time.sleep(2)  # sockets are sampled"""),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('reason', BYPASSES)
+def test_bypass_is_reported_as_in_a_local_run(start, shell, tmp_path, reason):
+    certs, file = Certificates(tmp_path / 'certs'), tmp_path / 'local.yaml'
+    server = subprocess.Popen(['node', '-e', SERVER, certs.certificate, certs.key], stdout=subprocess.PIPE)
+    shell.processes.append(server)
+    host = f'127.0.0.1:{int(server.stdout.readline())}'
+    url, env = f'https://{host}', {'SSL_CERT_FILE': certs.ca}
+    file.write_text(f'undeclared: deny\nupstreams: {{default: {{url: "{url}", hosts: ["{host}"]}}}}\n'
+                    'actions: {pay: {route: POST /pay}}\n')
+    local = shell.under(('--config', file), (*BYPASSES[reason], url), env)
+    proxy = start(undeclared='deny', default={'url': url, 'hosts': [host]})
+    for ran in local, shell.under(join(shell, proxy), (*BYPASSES[reason], url), env):
+        assert ran.stdout == 'direct' and reason in ran.stderr, ran.stderr
