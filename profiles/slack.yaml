@@ -16,6 +16,8 @@ upstreams:
     # The same write can succeed later, or with another token.
     not_sent_when:
       - {at: /error, in: [ratelimited, rate_limited, token_expired, token_revoked, invalid_auth, not_authed]}
+    # Methods also run when they are sent as GET. Those in `reads` stay reads.
+    creates: ["GET /api/{method}"]
     # A repeat sets the same value, or gets an error such as already_reacted. Setting a topic or a
     # purpose is not listed, because it also posts a message.
     edits:

@@ -45,6 +45,18 @@ static inline bool upstream_has_hosts(const struct settings_upstream *upstream)
 	       (upstream->hosts.count || upstream->profile.len);
 }
 
+/* The path that the URL of `inner` adds to that of `outer`; or empty. */
+static inline struct str upstream_below(const struct settings_upstream *inner,
+					const struct settings_upstream *outer)
+{
+	struct str rest = str_from_index(inner->url.base_path, outer->url.base_path.len);
+	bool is_below = inner->url.port == outer->url.port &&
+			str_equal(inner->url.host, outer->url.host) &&
+			str_starts_with(inner->url.base_path, outer->url.base_path);
+
+	return is_below && str_starts_with(rest, STR("/")) ? rest : STR("");
+}
+
 /* Whether its `hosts` include this name and port. */
 bool upstream_lists_host(const struct settings_upstream *upstream, const struct host *host);
 

@@ -191,7 +191,8 @@ static enum edit_kind classify_route(struct inspection *inspection, bool is_list
 	enum edit_kind kind = is_listed && !has_override(inspection) ? EDIT_PLAIN : EDIT_UNLISTED;
 
 	for (size_t i = 0; i < upstream->creates.count; i++) {
-		if (may_match(inspection, &upstream->creates.routes[i]))
+		if (!reads_is_safe_method(inspection->method) &&
+		    may_match(inspection, &upstream->creates.routes[i]))
 			return EDIT_CREATES;
 	}
 	for (size_t i = 0; i < upstream->edits.count; i++) {

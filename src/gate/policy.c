@@ -9,6 +9,8 @@
  */
 #include "gate/policy.h"
 
+#include "config/hosts.h"
+#include "config/mcp.h"
 #include "config/named.h"
 #include "config/project.h"
 #include "core/fingerprint/fingerprint.h"
@@ -135,6 +137,20 @@ static bool is_mistakable(const struct settings *settings, const struct routed_r
 	return false;
 }
 
+/* Does `creates` say that the upstream runs this GET like a POST, which is not in `reads`? */
+static bool writes_by_get(const struct settings_upstream *upstream, struct str path)
+{
+	for (size_t i = 0; i < upstream->creates.count; i++) {
+		const struct route *route = &upstream->creates.routes[i].route;
+
+		if (!is_write(upstream->creates.routes[i].method) &&
+		    (!path.len || route_matches(route, path, NULL) ||
+		     route_is_mistakable(route, NULL, path)))
+			return !reads_lists(upstream, STR("POST"), path);
+	}
+	return false;
+}
+
 /* The checks that depend on whether the request writes. `path` is empty if it is malformed. */
 static enum problem check_access(const struct settings *settings,
 				 const struct routed_request *routed, struct str path,
@@ -143,6 +159,9 @@ static enum problem check_access(const struct settings *settings,
 	struct str method = routed->head->method;
 	bool writes = access == ACCESS_BY_METHOD ? is_write(method) : access == ACCESS_WRITE;
 
+	if (settings_has_proxy(settings) && !is_write(method) &&
+	    writes_by_get(reads_upstream(settings, routed->upstream), path))
+		writes = true;
 	if (access == ACCESS_OVERRIDE)
 		return PROBLEM_METHOD_OVERRIDE;
 	if (!action && writes && settings->undeclared == SETTINGS_UNDECLARED_DENY)
@@ -152,7 +171,8 @@ static enum problem check_access(const struct settings *settings,
 	if (is_write(method) && is_mistakable(settings, routed, path, method, action))
 		return PROBLEM_REQUEST_MALFORMED;
 	/* A mutation sent by another method would skip the rules of the endpoint's POST action. */
-	if (!action && access == ACCESS_WRITE && !str_equal(method, STR("POST")) &&
+	if (!action && writes && (access == ACCESS_WRITE || !is_write(method)) &&
+	    !str_equal(method, STR("POST")) &&
 	    (is_declared(settings, routed, path, STR("POST")) ||
 	     is_mistakable(settings, routed, path, STR("POST"), NULL)))
 		return PROBLEM_METHOD_OVERRIDE;
@@ -212,6 +232,18 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 		problem = operations_route(settings, routed, path, &action, out_access);
 	if (problem == PROBLEM_NONE)
 		problem = check_access(settings, routed, path, action, *out_access);
+	/* Frameworks take a POST's method from its body too. A redirect repeats a checked body. */
+	if (!problem && settings_has_proxy(settings) && !routed->is_redirected &&
+	    str_equal(request->method, STR("POST")) &&
+	    ((action && !action->inbox.is_declared && (is_denied || !action->forwards_invalid)) ||
+	     is_declared(settings, routed, path, STR("DELETE")) ||
+	     is_declared(settings, routed, path, STR("PUT")) ||
+	     is_declared(settings, routed, path, STR("PATCH")))) {
+		if (!routed->is_collected && reads_confirm(settings, routed) == ACCESS_NEEDS_BODY)
+			*out_access = ACCESS_NEEDS_BODY;
+		else if (reads_may_override(settings, routed))
+			return PROBLEM_METHOD_OVERRIDE;
+	}
 	if (problem == PROBLEM_NONE)
 		*out_action = action;
 	return problem;
@@ -238,6 +270,28 @@ static bool has_actions(const struct settings *settings, const struct routed_req
 			return true;
 	}
 	return false;
+}
+
+const char *policy_check_nested(const struct settings *settings, size_t upstream,
+				const struct http_request *head, struct arena *mem)
+{
+	for (size_t i = 0; settings_has_proxy(settings) && i < settings->upstream_count; i++) {
+		const struct settings_upstream *inner = &settings->upstreams[i];
+		const struct routed_request routed = {.upstream = i, .is_by_host = true};
+		struct str base = upstream_below(inner, reads_upstream(settings, upstream)), path;
+		struct fingerprint_error unused;
+
+		if (!base.len || (path_normalise(head->parts.path, mem, &path, &unused) == 0 &&
+				  !route_may_be_below(path, base)))
+			continue;
+		if (settings_remote_server(settings, i) || inner->graphql.count ||
+		    inner->creates.count ||
+		    (has_actions(settings, &routed) &&
+		     (is_write(head->method) || reads_has_override(head, mem))))
+			return "Another upstream has rules for this path. Use its host, action or "
+			       "MCP server, and spell the path exactly. Nothing was sent.";
+	}
+	return NULL;
 }
 
 enum problem policy_find(const struct settings *settings, struct exchange *exchange,
@@ -273,6 +327,7 @@ const struct action *policy_find_redirected(const struct settings *settings,
 				  ? str_cut(path, path.len - 1)
 				  : arena_printf(routed.mem, "%.*s/", STR_ARG(path));
 	routed.head = &head;
+	routed.is_redirected = true;
 	if (!head.parts.path.at ||
 	    policy_route(settings, &routed, &action, &access) != PROBLEM_NONE || !action ||
 	    access == ACCESS_READ || access == ACCESS_NEEDS_BODY || action->forwards_invalid ||

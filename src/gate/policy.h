@@ -44,6 +44,10 @@ enum problem policy_find(const struct settings *settings, struct exchange *excha
 enum problem policy_route(const struct settings *settings, const struct routed_request *routed,
 			  const struct action **out_action, enum access *out_access);
 
+/* Why it must not go to this upstream: that would skip the rules of one below it. Or NULL. */
+const char *policy_check_nested(const struct settings *settings, size_t upstream,
+				const struct http_request *head, struct arena *mem);
+
 #define POLICY_PATH_DETAIL                                                                         \
 	"The path must not contain dot segments, control characters or invalid escapes. An "       \
 	"action's path must match its route exactly, including case and slashes, with no suffix. " \

@@ -41,9 +41,9 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "fields needs a JSON or URL-encoded form body. This request was not sent."},
 	[PROBLEM_METHOD_OVERRIDE] =
 		{"method-override", 400, "Method override not allowed", ADVICE_FIX, 0,
-		 "A header or query parameter would make the upstream treat this request as a "
-		 "different write. Use that HTTP method directly, with an idempotency key. This "
-		 "request was not sent."},
+		 "A header, parameter or body could make the upstream treat this request as a "
+		 "different write. Use that HTTP method directly, with an idempotency key and a "
+		 "well-formed UTF-8 body. This request was not sent."},
 	[PROBLEM_MUTATION_AMBIGUOUS] =
 		{"mutation-ambiguous", 400, "GraphQL request cannot be matched to one action",
 		 ADVICE_FIX, 0,

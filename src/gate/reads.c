@@ -8,6 +8,7 @@
 
 #include "core/fingerprint/coding.h"
 #include "core/fingerprint/form.h"
+#include "core/fingerprint/multipart.h"
 #include "core/graphql.h"
 #include "core/query.h"
 #include "core/text.h"
@@ -151,6 +152,30 @@ enum access reads_confirm(const struct settings *settings, const struct routed_r
 	buf_fini(&inspection.decoded);
 	arena_fini(&inspection.mem);
 	return access;
+}
+
+static bool note_override(void *found, struct str name, struct str value)
+{
+	*(bool *)found |= value.len && form_name_aliases(name, STR("_method"));
+	return true;
+}
+
+bool reads_may_override(const struct settings *settings, const struct routed_request *routed)
+{
+	enum access access = reads_confirm(settings, routed);
+	bool found = access == ACCESS_OVERRIDE;
+	const struct multipart_filter filter = {note_override, &found};
+	struct fingerprint_error unused;
+	struct media_type type;
+	struct buf rest;
+
+	buf_init(&rest, settings->limits.max_body);
+	if (access == ACCESS_BY_METHOD && /* an uploaded file may mention _method */
+	    (!reads_media_type(routed->head, &type) || media_type_kind(&type) != BODY_MULTIPART ||
+	     multipart_canonical_without(routed->body, &type, &filter, &rest, &unused) != 0))
+		found = true;
+	buf_fini(&rest);
+	return found;
 }
 
 /* GraphQL */

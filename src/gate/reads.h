@@ -23,7 +23,7 @@ struct routed_request {
 	size_t upstream; /* the one it is addressed to; 0, the default, unless it names another */
 	bool is_by_host; /* only that upstream's actions apply */
 	struct str body; /* with is_collected */
-	bool has_body, is_collected;
+	bool has_body, is_collected, is_redirected;
 };
 
 /*
@@ -68,6 +68,9 @@ bool reads_is_graphql_query(const struct settings *settings, struct exchange *ex
 
 /* What a request would be on a `reads` route: ACCESS_READ unless it may ask for another method. */
 enum access reads_confirm(const struct settings *settings, const struct routed_request *routed);
+
+/* Does its head or collected body ask for a write method, or is that impossible to tell? */
+bool reads_may_override(const struct settings *settings, const struct routed_request *routed);
 
 /* GET, HEAD or OPTIONS. */
 bool reads_is_safe_method(struct str method);

@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 
-enum { STORE_NAMED_KEYS_MAX = 4 };
+enum { STORE_NAMED_KEYS_MAX = 5 };
 
 /* Who makes a write. All are digests. */
 struct named_caller {
@@ -39,6 +39,7 @@ struct store_named {
 	struct hash keys[STORE_NAMED_KEYS_MAX];
 	size_t count;
 	size_t stored_count; /* the others only find writes that were declared differently */
+	size_t guard;	     /* index of a wider key, whose holder only causes a refusal; or 0 */
 	struct named_caller caller;
 	bool is_attached;   /* from a run or wrapper, so the keys hold across credentials */
 	bool is_one_caller; /* accounts.from: project */
@@ -52,6 +53,7 @@ enum named_relation {
 	NAMED_NEW_CREDENTIAL,	/* in the same run, task or project, so it gets the result too */
 	NAMED_OTHER_CREDENTIAL, /* anywhere else */
 	NAMED_OTHER_USER,
+	NAMED_OTHER_SCOPE, /* only store_named.guard is the same */
 };
 
 #endif

@@ -327,7 +327,6 @@ int check_settings(struct reading *reading)
 	check_default_upstream(reading);
 	check_loops(reading);
 	check_hosts(reading);
-	check_proxy(reading);
 	check_statuses(reading, node_at(reading->root, "statuses"), &reading->settings->statuses);
 	check_outbox(reading);
 	check_master_key(reading);
@@ -344,6 +343,7 @@ int check_settings(struct reading *reading)
 		r = check_mcp(reading);
 	if (r != 0)
 		return r;
+	check_proxy(reading);
 	check_credential_headers(reading);
 	r = name_services(reading->settings);
 	if (r != 0)

@@ -1,6 +1,7 @@
 /* The `proxy` section: agents must not get around the rules, or to the gateway's other listeners.
  */
 #include "config/hosts.h"
+#include "config/mcp.h"
 #include "config/settings/table.h"
 #include "config/settings/values.h"
 #include "core/name_words.h"
@@ -46,6 +47,18 @@ static void check_upstream_use(struct reading *reading, const struct settings_up
 		report_add(reading->report, place, "use the address of the API behind the gateway",
 			   "the upstream %s points to one of the gateway's own listeners",
 			   upstream->name.at);
+	for (size_t i = 0, own = (size_t)(upstream - settings->upstreams); i < own; i++) {
+		const struct settings_upstream *twin = &settings->upstreams[i];
+
+		if (twin->url.text.len && str_equal(twin->url.text, upstream->url.text) &&
+		    (!settings_remote_server(settings, i) !=
+			     !settings_remote_server(settings, own) ||
+		     twin->graphql.count != upstream->graphql.count ||
+		     twin->creates.count != upstream->creates.count))
+			report_add(reading->report, place, "merge them, or declare both alike",
+				   "%s and %s share a url, but differ in graphql, creates or MCP",
+				   twin->name.at, upstream->name.at);
+	}
 	if (str_equal(upstream->credential.secret, STR(SECRET_PROXY_CA)))
 		report_add(reading->report, place, "give its secret another name",
 			   "the upstream %s would be sent the secret that holds the proxy's CA",
@@ -94,6 +107,39 @@ static void check_tunnel(struct reading *reading, struct str text)
 			shown, bypassed_upstream(settings, &host));
 }
 
+static void check_reach(struct reading *reading, const struct action *action)
+{
+	const struct settings *settings = reading->settings;
+	const struct settings_mcp_server *server = settings_mcp_server(settings, action->server);
+	size_t index = server && server->is_remote ? server->upstream : action->upstream;
+	const struct settings_upstream *own = &settings->upstreams[index];
+	const struct host host = host_of_url(&own->url);
+	struct place place = check_place(reading, "proxy.listen");
+	bool is_reached = upstream_has_hosts(own) || settings_intercepts(settings, &host);
+
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *other = &settings->upstreams[i];
+		struct str base = upstream_below(other, own);
+		struct route start = action->route;
+
+		is_reached |=
+			upstream_has_hosts(other) && (upstream_below(own, other).len ||
+						      str_equal(own->url.text, other->url.text));
+		start.count = route_count_loosely(base);
+		if (base.len && !server && !action->is_inherited &&
+		    start.count <= action->route.count &&
+		    (route_may_be_below(start.pattern, base) ||
+		     (!settings_remote_server(settings, i) && route_values(&start, base, NULL))))
+			report_add(reading->report, place, "declare it there, or merge the two",
+				   "requests for %s would go to the upstream %s, without its rules",
+				   action->name.at, other->name.at);
+	}
+	if (!is_reached && host.port && !action->inbox.is_declared)
+		reading_warn(reading, place, "give its upstream `hosts`",
+			     "the proxy does not see %s, so under `run --gateway` it goes direct",
+			     action->name.at);
+}
+
 void check_proxy(struct reading *reading)
 {
 	const struct settings *settings = reading->settings;
@@ -108,6 +154,8 @@ void check_proxy(struct reading *reading)
 	check_listener(reading);
 	for (size_t i = 0; i < settings->upstream_count; i++)
 		check_upstream_use(reading, &settings->upstreams[i]);
+	for (size_t i = 0; settings->upstream_count && i < settings->action_count; i++)
+		check_reach(reading, &settings->actions[i]);
 	for (size_t i = 0; i < settings->proxy.tunnel.count; i++)
 		check_tunnel(reading, settings->proxy.tunnel.texts[i]);
 }

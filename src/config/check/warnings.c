@@ -149,6 +149,7 @@ int collect_warnings(struct reading *reading)
 		warn_of_upstream(reading, &settings->upstreams[i]);
 	for (size_t i = 0; i < reading->draft_count; i++)
 		warn_of_action(reading, &reading->drafts[i]);
-	warn_of_client_mode(reading);
+	if (!settings_has_proxy(settings)) /* whose clients get `auto` as transparent */
+		warn_of_client_mode(reading);
 	return reading->has_lost_warning ? fail(FAIL_MEMORY) : 0;
 }

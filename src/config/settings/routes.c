@@ -63,7 +63,9 @@ int read_route(struct reading *reading, const struct setting *setting, const str
 			     quote(shown, node->text));
 		return 0;
 	}
-	if (value_method(method, &refusal) != 0) {
+	if (value_method(method, &refusal) != 0 &&
+	    !(str_equal(method, STR("GET")) &&
+	      strcmp(setting->name, UPSTREAM_PREFIX "creates") == 0)) {
 		value_report(reading, setting, node->place, refusal.mend, "has `%s`, which %s",
 			     quote(shown, method), refusal.what);
 		return 0;

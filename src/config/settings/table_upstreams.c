@@ -159,7 +159,9 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(creates),
 	 .example = "[PUT /tickets/update_many]",
 	 .help = "Undeclared writes that are not idempotent, although their method, such as PUT, "
-		 "or an entry in edits says so."},
+		 "or an entry in edits says so. With proxy.listen, a GET route marks paths where "
+		 "the upstream runs a GET like a POST, so that it cannot bypass an action or "
+		 "`undeclared: deny`."},
 	{.name = UPSTREAM_PREFIX "base_paths",
 	 .kind = KIND_ROUTE_PATHS,
 	 .at = IN_UPSTREAM(base_paths),

@@ -133,7 +133,7 @@ static struct str without_port(struct str host)
 struct tenant_digests tenant_digests_of(const struct settings *settings,
 					const struct http_request *request)
 {
-	uint64_t sum = 0, secrets = 0;
+	uint64_t sum = 0, secrets = 0, declared = 0;
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
@@ -148,8 +148,11 @@ struct tenant_digests tenant_digests_of(const struct settings *settings,
 			secrets += digest;
 		else
 			sum += digest;
+		if (name_is_listed(field->name, &settings->accounts.tenant_headers) &&
+		    !http_is_hop_by_hop(request->fields, request->field_count, field->name))
+			declared += digest;
 	}
-	return (struct tenant_digests){sum, secrets};
+	return (struct tenant_digests){sum, secrets, sum - declared};
 }
 
 void tenant_identify(const struct settings *settings, const struct settings_upstream *upstream,

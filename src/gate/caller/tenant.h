@@ -28,6 +28,7 @@ void tenant_identify(const struct settings *settings, const struct settings_upst
 /* Of the tenant headers alone. A secret one, such as X-Account-Token, may also be renewed. */
 struct tenant_digests {
 	uint64_t plain, secret;
+	uint64_t guessed; /* the part of `plain` that is undeclared, or is not forwarded */
 };
 
 struct tenant_digests tenant_digests_of(const struct settings *settings,

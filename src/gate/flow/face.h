@@ -60,6 +60,7 @@ struct request_input {
 	/* With policy_has_named_key(); see gate/flow/keys/named.h. */
 	struct {
 		struct named_target target; /* for HTTP, only its account and tenant */
+		uint64_t guessed_tenant;    /* see tenant_digests.guessed */
 		struct str former_server;   /* whose keys also hold; or empty */
 		int64_t credential,
 			user;	  /* see named_caller; a credential of 0 means the account */

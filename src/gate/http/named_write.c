@@ -19,6 +19,7 @@ void named_write_identify(struct request *request)
 
 	input->named.target.tenant = run ? tenant_digests_of(settings, &exchange->request).plain
 					 : input->caller.evidence.tenant;
+	input->named.guessed_tenant = tenant_digests_of(settings, &exchange->request).guessed;
 	if (!run)
 		return;
 	if (upstream->preserve_host && !destination_is_url(&run->destination, upstream))

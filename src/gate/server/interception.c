@@ -63,6 +63,13 @@ static const struct settings_upstream *find(const struct settings *settings,
 			best_fit = its_fit;
 		}
 	}
+	/* An alias stands for the whole server, so the longest base path wins there too. */
+	for (size_t i = 0; best && settings_has_proxy(settings) && i < settings->upstream_count;
+	     i++) {
+		if (!best->preserve_host && upstream_below(&settings->upstreams[i], best).len &&
+		    is_below(path, settings->upstreams[i].url.base_path))
+			best = &settings->upstreams[i];
+	}
 	return best;
 }
 

@@ -140,8 +140,11 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	problem = policy_find(settings, exchange, &action, &access);
 	if (serve_redirected(worker, exchange, problem))
 		return;
+	refusal = (struct problem_facts){.problem = PROBLEM_FORBIDDEN, .after_s = -1};
+	refusal.detail = policy_check_nested(
+		settings, action ? action->upstream : exchange->upstream, request, &exchange->mem);
 	if (!problem && (action || has_upstream(settings, exchange)) &&
-	    !enter_task(worker, exchange, action, access, &refusal)) {
+	    (refusal.detail || !enter_task(worker, exchange, action, access, &refusal))) {
 		status_refuse_with(worker, exchange, &refusal);
 		return;
 	}

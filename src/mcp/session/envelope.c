@@ -76,6 +76,7 @@ static void read_named(struct mcp_envelope *envelope, const struct header_reques
 	hasher_add_part(&hasher, caller->evidence.signer ? STR("") : caller->account);
 	header_digests_hash(headers, 0, &hasher);
 	envelope->named.credential = hasher_end_number(&hasher);
+	envelope->named.guessed_tenant = tenant_digests_of(subject->settings, http).guessed;
 	envelope->named.tenant = tenant_digests_of(subject->settings, http).plain;
 }
 

@@ -346,6 +346,9 @@ static enum problem route(struct builder *b, const struct action *called, const 
 		*out_why = select_upstream(b);
 	else if (action != called)
 		*out_why = "With these route parameters, the path is not that of this tool.";
+	if (!*out_why)
+		*out_why = policy_check_nested(b->settings, request->policy.upstream,
+					       &request->head, routed.mem);
 	if (!*out_why && b->settings->named.count)
 		*out_why = apply_pattern(b);
 	request->is_recorded =

@@ -37,6 +37,8 @@ static void identify(struct mcp_call *call, struct request_input *input)
 	input->named.is_attached = session->run || !session->is_pooled;
 	input->named.target.account = call->caller.account;
 	if (call->own) {
+		input->named.guessed_tenant =
+			tenant_digests_of(mcp_settings(session), &call->own->head).guessed;
 		input->named.target.tenant =
 			input->named.is_attached
 				? tenant_digests_of(mcp_settings(session), &call->own->head).plain
@@ -47,6 +49,7 @@ static void identify(struct mcp_call *call, struct request_input *input)
 	if (call->envelope) {
 		input->named.target.server = digest_text(call, session->url);
 		input->named.target.tenant = call->envelope->named.tenant;
+		input->named.guessed_tenant = call->envelope->named.guessed_tenant;
 		input->named.credential = call->envelope->named.credential;
 		input->named.user = call->envelope->named.user;
 	} else if (input->named.is_attached) {

@@ -133,6 +133,20 @@ static int add_keys(struct request *request, struct named_request *subject, stru
 	subject->route = &action->route;
 	subject->command = request->reading->command;
 	r = add_key(named, &action->unique, subject, mem, out_missing);
+	if (r == 0 && settings_has_proxy(request->policy.settings)) {
+		/* Without what an agent can vary and the file does not declare. */
+		struct named_request wide = *subject;
+		struct payload payload = *subject->payload;
+
+		payload.operations.text = action->name;
+		wide.payload = &payload;
+		wide.target.tenant -= request->input.named.guessed_tenant;
+		wide.method = STR("guard");
+		if (request->policy.transport)
+			wide.target.server = request->policy.server;
+		named->guard = named->count;
+		r = add_key(named, &action->unique, &wide, mem, out_missing);
+	}
 	named->stored_count = named->count;
 	if (r == 0)
 		r = add_terms(request, &action->unique, subject, mem);
@@ -232,6 +246,10 @@ const char *named_explain_refusal(const struct request *request)
 		       "Retry with those. If these are two callers, the gateway's operator can "
 		       "give each its own account.";
 	switch (relation) {
+	case NAMED_OTHER_SCOPE:
+		return "This write was not sent, because it was already made with another tenant "
+		       "header, operation or MCP URL. If these are two writes, list the header in "
+		       "accounts.tenant_headers, or declare an action for each.";
 	case NAMED_OTHER_CREDENTIAL:
 		return "This write was not sent, because an earlier run made it with another "
 		       "credential or other headers. If both are one caller, set `accounts: {from: "

@@ -37,6 +37,8 @@ int named_find_owner(struct ledger *ledger, struct store_command *command,
 				      : STORE_ABSENT;
 		if (r == 0)
 			command->claim.relation = relation_of(command, &holder.caller, *out_record);
+		if (r == 0 && i && i == named->guard)
+			command->claim.relation = NAMED_OTHER_SCOPE;
 	}
 	command->claim.has_named_owner = r == 0;
 	return r;
