@@ -91,6 +91,7 @@ class Bench:
     def start_peer(self, service: services.Service, ca: pathlib.Path) -> Subject:
         service.start(service.address, f'http://{self.upstream.address}/', 201)
         time.sleep(1)  # for Squid's second worker
+        assert service.process
         service.pids = services.family(service.process.pid)
         return Subject(service, service.address, ca)
 
