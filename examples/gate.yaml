@@ -142,7 +142,8 @@ upstreams:
     # commands:NAME counts only a text with a command such as /close.
     # edits: ["PATCH /issues/{id} unless comment", mutation updateIssue]
     # Undeclared writes that are not idempotent, although their method, such as PUT, or an
-    # entry in edits says so.
+    # entry in edits says so. With proxy.listen, a GET route marks paths where the upstream
+    # runs a GET like a POST, so that it cannot bypass an action or `undeclared: deny`.
     # creates: [PUT /tickets/update_many]
     # Paths below which the upstream also serves its API. Its actions, reads, edits and
     # creates match there too, and a probe uses the base path of its write.
