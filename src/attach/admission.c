@@ -4,6 +4,7 @@
 #include "base/shell_word.h"
 #include "config/mcp.h"
 #include "gate/background/background.h"
+#include "gate/caller/account.h"
 #include "gate/caller/caller.h"
 #include "store/outage.h"
 
@@ -29,7 +30,7 @@ static const char *authenticate(struct attach_listener *listener, struct attach_
 	int after_s;
 
 	if (!guest->hello.key[0]) {
-		guest->caller = (struct caller){.account = STR("local"), .role = ROLE_AGENT};
+		guest->caller = (struct caller){.account = STR(ACCOUNT_LOCAL), .role = ROLE_AGENT};
 		return attach_settings_of(listener, guest)->accounts.from == SETTINGS_ACCOUNTS_KEY
 			       ? "this gateway requires an API key; set COUNTERFOIL_KEY"
 			       : NULL;

@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 
-enum { STORE_NAMED_KEYS_MAX = 5 };
+enum { STORE_NAMED_KEYS_MAX = 6 };
 
 /* Who makes a write. All are digests. */
 struct named_caller {
@@ -40,6 +40,7 @@ struct store_named {
 	size_t count;
 	size_t stored_count; /* the others only find writes that were declared differently */
 	size_t guard;	     /* index of a wider key, whose holder only causes a refusal; or 0 */
+	size_t local;	     /* likewise, of the key that a run without an API key would have */
 	struct named_caller caller;
 	bool is_attached;   /* from a run or wrapper, so the keys hold across credentials */
 	bool is_one_caller; /* accounts.from: project */
@@ -54,6 +55,7 @@ enum named_relation {
 	NAMED_OTHER_CREDENTIAL, /* anywhere else */
 	NAMED_OTHER_USER,
 	NAMED_OTHER_SCOPE, /* only store_named.guard is the same */
+	NAMED_LOCAL_RUN,   /* only store_named.local is */
 };
 
 #endif

@@ -22,6 +22,9 @@ struct str account_of(struct exchange *exchange);
  */
 #define ACCOUNT_OF_INBOXES "inbox/"
 
+/* Of a run or wrapper without an API key. */
+#define ACCOUNT_LOCAL "local"
+
 /*
  * May somebody else's word (a proxy's, an issuer's) name a caller so? UTF-8 without control
  * characters, at most ACCOUNT_NAME_MAX bytes, not empty: two names are two texts wherever they are

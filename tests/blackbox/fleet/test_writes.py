@@ -5,7 +5,8 @@ import uuid
 import pytest
 
 from harness.client import Connection
-from harness.fleet import HOST, Agent
+from harness.fleet import HOST, Agent, Proxy, proxy_config
+from harness.gate import command
 from harness.people import Person
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
@@ -120,3 +121,18 @@ def test_echoed_credential_is_masked(start, api):
     for method, path in ('GET', '/me'), ('POST', '/unnamed'), ('POST', '/bill'), ('POST', '/bill'):
         api.plan(path, answer(200, body=b'{"id": "stored-token"}'))
         assert agent.send(path, {}, method) == '[redacted]**'
+
+
+def test_business_key_of_a_local_run_holds_after_the_move_to_api_keys(start_gate, api, shell):
+    settings = proxy_config(api)
+    local = shell.configure(accounts={'from': 'project'},
+                            **{name: settings[name] for name in ('upstreams', 'undeclared', 'actions')})
+    assert 'obj_1' in shell.under(local, ('curl', '-sS', '-d', 'invoice=A', f'http://{HOST}/bill')).stdout
+    assert command('stop', '--data', shell.data).returncode == 0
+    proxy = Proxy(start_gate(config=settings, data=shell.data), settings)
+    agent = proxy.agent(task='t')
+    assert agent.send('/bill') == 'business-key-taken' and b'a local run' in agent.last.body and api.effects() == 1
+
+    [first] = proxy.gate.operator('/api/operations?business_key=A').json()['operations']
+    freed = command('op', 'repeat', first['id'], '--free-key', '--why', 'a test', '--data', shell.data)
+    assert freed.returncode == 0 and agent.restart().send('/bill') == 'obj_2', freed

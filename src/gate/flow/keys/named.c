@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "config/hosts.h"
 #include "config/named.h"
+#include "gate/caller/account.h"
 #include "gate/flow/recognise.h"
 #include "gate/operations.h"
 #include "gate/view/search_terms.h"
@@ -110,6 +111,35 @@ static int add_terms(struct request *request, const struct rule_unique *unique,
 	return MIN(r, 0);
 }
 
+/*
+ * Keys whose holder only causes a refusal. One leaves out what an agent can vary and the file does
+ * not declare. The other finds the write of a local run, from before the move to API keys.
+ */
+static int add_guards(struct request *request, const struct named_request *subject,
+		      struct arena *mem, struct str *out_missing)
+{
+	const struct action *action = request->policy.action;
+	struct named_request wide = *subject, local = *subject;
+	struct store_named *named = request->named;
+	struct payload payload = *subject->payload;
+	int r;
+
+	payload.operations.text = action->name;
+	wide.payload = &payload;
+	wide.target.tenant -= request->input.named.guessed_tenant;
+	wide.method = STR("guard");
+	if (request->policy.transport)
+		wide.target.server = request->policy.server;
+	named->guard = named->count;
+	r = add_key(named, &action->unique, &wide, mem, out_missing);
+	named->stored_count = named->count;
+	if (r != 0 || str_equal(subject->target.account, STR(ACCOUNT_LOCAL)))
+		return r;
+	local.target.account = STR(ACCOUNT_LOCAL);
+	named->local = named->count;
+	return add_key(named, &action->unique, &local, mem, out_missing);
+}
+
 /* If both a pattern and its action give a key, each of them holds. */
 static int add_keys(struct request *request, struct named_request *subject, struct arena *mem,
 		    struct str *out_missing)
@@ -133,21 +163,9 @@ static int add_keys(struct request *request, struct named_request *subject, stru
 	subject->route = &action->route;
 	subject->command = request->reading->command;
 	r = add_key(named, &action->unique, subject, mem, out_missing);
-	if (r == 0 && settings_has_proxy(request->policy.settings)) {
-		/* Without what an agent can vary and the file does not declare. */
-		struct named_request wide = *subject;
-		struct payload payload = *subject->payload;
-
-		payload.operations.text = action->name;
-		wide.payload = &payload;
-		wide.target.tenant -= request->input.named.guessed_tenant;
-		wide.method = STR("guard");
-		if (request->policy.transport)
-			wide.target.server = request->policy.server;
-		named->guard = named->count;
-		r = add_key(named, &action->unique, &wide, mem, out_missing);
-	}
 	named->stored_count = named->count;
+	if (r == 0 && settings_has_proxy(request->policy.settings))
+		r = add_guards(request, subject, mem, out_missing);
 	if (r == 0)
 		r = add_terms(request, &action->unique, subject, mem);
 	if (r == 0 && request->input.job.run && !request->input.named.is_attached) {
@@ -246,6 +264,10 @@ const char *named_explain_refusal(const struct request *request)
 		       "Retry with those. If these are two callers, the gateway's operator can "
 		       "give each its own account.";
 	switch (relation) {
+	case NAMED_LOCAL_RUN:
+		return "This write was not sent, because a local run on this store has made it. An "
+		       "operator finds it with `op explain`, and can allow another with `op repeat "
+		       "--free-key`.";
 	case NAMED_OTHER_SCOPE:
 		return "This write was not sent, because it was already made with another tenant "
 		       "header, operation or MCP URL. If these are two writes, list the header in "

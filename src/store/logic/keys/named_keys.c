@@ -39,6 +39,8 @@ int named_find_owner(struct ledger *ledger, struct store_command *command,
 			command->claim.relation = relation_of(command, &holder.caller, *out_record);
 		if (r == 0 && i && i == named->guard)
 			command->claim.relation = NAMED_OTHER_SCOPE;
+		if (r == 0 && i && i == named->local)
+			command->claim.relation = NAMED_LOCAL_RUN;
 	}
 	command->claim.has_named_owner = r == 0;
 	return r;
