@@ -2,8 +2,8 @@
  * The operations page: one search box, and filters that fold away.
  *
  * It finds what `op explain` finds: exact matches in the store, then in the audit log, which also
- * knows purged operations and the other keys of a business key. Failing that, an operator's search
- * reads the newest stored responses. The last resort is a partial match among the newest operations.
+ * knows purged operations and the other keys of a business key. Unless the query is an ID or idempotency key,
+ * an operator's search also reads the newest stored responses. The last resort is a partial match among the newest operations.
  */
 import {h, replace, stateName, emptyPlace, field, count, moment, said} from './dom.js';
 import {get, query} from './api.js';
@@ -96,10 +96,14 @@ async function find(values, context, isRefresh, show, cache) {
 
 	if (!values.responses && (!values.search || page.next || values.cursor))
 		return page;
-	if (!page.items.length && context.may('operate')) {
+	if (!page.items.some((one) => one.purged || isNamedBy(values.search, one)) && context.may('operate')) {
 		cache.responses ??= await get(query('/api/responses', {...values, responses: null, limit: PAGE}), isRefresh);
 		page.responses = cache.responses;
-		page.items = (await Promise.all(page.responses.matches.map((id) => byId(id, isRefresh)))).filter(Boolean);
+		const added = page.responses.matches.filter((id) => !page.items.some((one) => one.id === id));
+		const found = (await Promise.all(added.map((id) => byId(id, isRefresh)))).filter(Boolean);
+
+		page.indexed = page.items.length ? page.items : null;
+		page.items = [...page.items, ...found];
 	}
 	if (page.items.length === 1 && !page.items[0].purged && (page.responses || isNamedBy(values.search, page.items[0])))
 		page.identical = await identicalTo(page.items[0], isRefresh);
@@ -144,7 +148,7 @@ function responsesRead(values, {read, unreadable, next, back_to: backTo}) {
 }
 
 /* One result, or none, must not be mistaken for proof that there is no duplicate. */
-function searchLimit(values, {items, responses, identical, isPartial}, context) {
+function searchLimit(values, {items, indexed, responses, identical, isPartial}, context) {
 	const mayMiss = isPartial || (!responses && items.some((operation) => isNamedBy(values.search, operation)));
 	const offer = context.may('operate') ? h('a', {href: query(ROUTE, {...values, responses: 1, cursor: null, partial: null})}, 'Search stored responses') :
 		'Only an operator can search stored responses.';
@@ -155,6 +159,7 @@ function searchLimit(values, {items, responses, identical, isPartial}, context) 
 		items.length && mayMiss ? 'A duplicate under another idempotency key may be missing here. ' : null,
 		items.length ? null : 'The write may still exist, so also look by time. ',
 		identical?.next ? 'Only the newest operations were checked for the same request. ' : null,
+		indexed && items.length > indexed.length ? `Matches found only in a response, where the value may mean something else: ${items.length - indexed.length}. A proof omits them. ` : null,
 		responses ? responsesRead(values, responses) : offer);
 }
 
@@ -194,10 +199,10 @@ export const operations = {
 
 		function show(page) {
 			const {items, next, identical, isPartial} = page;
-			const isWhole = !isPartial && !next && !page.responses?.next && !values.cursor;
+			const isWhole = !isPartial && !next && (page.indexed || !page.responses?.next) && !values.cursor;
 			const paging = pager(ROUTE, {...values, partial: isPartial ? 1 : null});
 
-			shown = items;
+			shown = page.indexed ?? items;
 			replace(list, repeatNotice(page), page.searched && items.length > 1 && isWhole ? h('div', {class: 'routes'}, routeCounts(items)) : null,
 				isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
 				items.length ? operationTable(items, 'Operations') :

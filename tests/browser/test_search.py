@@ -169,3 +169,12 @@ def test_a_response_is_given_with_the_resolution_or_afterwards(page, gate, upstr
     page.wait_text('added the response; statement')
     retries = pay(gate, 'late-key', 'INV-1'), pay(gate, 'lost-key', 'INV-2')
     assert [retry.json()['id'] for retry in retries] == ['pay_1', 'pay_2'] and upstream.effects('/pay') == 2
+
+
+def test_an_indexed_value_does_not_hide_stored_responses(page, gate, upstream):
+    upstream.always('/charges', said({'invoice': 'INV-7'}))
+    indexed = pay(gate, 'indexed', 'INV-7').operation
+    first, second = (gate.post('/charges', key, json={}).operation for key in ('one', 'two'))
+    page.use_link()
+    find(page, 'INV-7', indexed, second, first)
+    assert 'The same request was executed twice' in page.text and 'POST /charges: 2 operations' in page.text

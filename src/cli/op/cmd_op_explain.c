@@ -34,6 +34,7 @@ static const struct command_option options[] = {
 struct match {
 	struct str id;
 	const struct json_value *stored; /* NULL: it was purged */
+	bool is_mention; /* only its response has the value, although an index has other matches */
 };
 
 struct inquiry {
@@ -149,9 +150,9 @@ static int fetch(struct inquiry *inquiry, struct str target, long absent,
 }
 
 /* Keeps the matches in the order of their creation. */
-static int add_match(struct inquiry *inquiry, struct str id)
+static int add_match(struct inquiry *inquiry, struct str id, bool is_mention)
 {
-	struct match match = {.id = id};
+	struct match match = {.id = id, .is_mention = is_mention};
 	size_t at = 0;
 	int r;
 
@@ -159,6 +160,10 @@ static int add_match(struct inquiry *inquiry, struct str id)
 		at++;
 	if (at < inquiry->count && str_equal(inquiry->matches[at].id, id))
 		return EXIT_DONE;
+	if (inquiry->count == MATCHES_MAX && is_mention) {
+		inquiry->coverage.has_older_responses = true;
+		return EXIT_DONE;
+	}
 	if (inquiry->count == MATCHES_MAX) {
 		command_message("more than %d operations match; add --account, or use op list",
 				MATCHES_MAX);
@@ -169,6 +174,7 @@ static int add_match(struct inquiry *inquiry, struct str id)
 	memmove(&inquiry->matches[at + 1], &inquiry->matches[at],
 		(inquiry->count++ - at) * sizeof(match));
 	inquiry->matches[at] = match;
+	inquiry->coverage.mention_count += is_mention;
 	return r;
 }
 
@@ -180,7 +186,7 @@ static int find_by(struct inquiry *inquiry, bool in_log, struct str value)
 	for (size_t i = found.array.count; r == EXIT_DONE && i-- > 0;) {
 		struct str id = audit_member(found.array.items[i], in_log ? "operation" : "id");
 
-		r = id.len ? add_match(inquiry, id)
+		r = id.len ? add_match(inquiry, id, false)
 			   : append(&inquiry->rejected, found.array.items[i], &inquiry->client.mem);
 	}
 	return r;
@@ -205,6 +211,7 @@ static int find_in_responses(struct inquiry *inquiry, struct str query)
 {
 	struct explain_coverage *coverage = &inquiry->coverage;
 	bool reads_all = inquiry->call->options[OPT_RESPONSES] != NULL;
+	bool is_mention = inquiry->count && !reads_all;
 	struct str cursor = STR("");
 	int r;
 
@@ -223,14 +230,14 @@ static int find_in_responses(struct inquiry *inquiry, struct str query)
 		}
 		ids = op_member(page, "matches");
 		for (size_t i = 0; r == EXIT_DONE && i < op_count(ids); i++)
-			r = add_match(inquiry, ids->array.items[i]->string);
+			r = add_match(inquiry, ids->array.items[i]->string, is_mention);
 		coverage->read_count += op_member_number(page, "read");
 		coverage->unreadable_count += op_member_number(page, "unreadable");
 		cursor = audit_member(page, "next");
 		coverage->responses_back_to = audit_member(page, "back_to");
 	} while (r == EXIT_DONE && cursor.len && reads_all);
 	coverage->has_read_responses = true;
-	coverage->has_older_responses = cursor.len > 0;
+	coverage->has_older_responses |= cursor.len > 0;
 	return r;
 }
 
@@ -304,7 +311,9 @@ static int find_all(struct inquiry *inquiry)
 
 	for (size_t i = 0; i < inquiry->count; i++)
 		coverage->is_by_name |= is_named_by(&inquiry->matches[i], query);
-	if (r == EXIT_DONE && ((!inquiry->count && !inquiry->rejected.array.count) ||
+	/* An index has only the writes that declare the value, such as a receipt but not its
+	 * charge. */
+	if (r == EXIT_DONE && ((!coverage->is_by_name && !inquiry->rejected.array.count) ||
 			       inquiry->call->options[OPT_RESPONSES]))
 		r = find_in_responses(inquiry, query);
 	if (r == EXIT_DONE && inquiry->count == 1 && inquiry->matches[0].stored &&
@@ -374,6 +383,9 @@ static int write_report(struct inquiry *inquiry, struct buf *out)
 	for (size_t i = 0; r == EXIT_DONE && i < inquiry->count; i++) {
 		r = read_entries(inquiry, &inquiry->matches[i], &entries);
 		explanation_write(inquiry->matches[i].stored, &entries, mem, &json);
+		if (inquiry->matches[i].is_mention)
+			continue; /* it may be another customer's, so a proof does not disclose it
+				   */
 		for (size_t e = 0; r == EXIT_DONE && e < entries.array.count; e++)
 			r = append(&inquiry->entries, entries.array.items[e], mem);
 	}
@@ -463,6 +475,9 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 		command_message("wrote %zu audit entries; check them with: counterfoil audit "
 				"verify --proof %s --vkey %.*s",
 				report.count, SHELL_WORD(path), STR_ARG(vkey));
+	if (r == EXIT_DONE && inquiry->coverage.mention_count)
+		command_message("the proof omits matches found only in a response; add --responses "
+				"to include them");
 	buf_fini(&file);
 	return r;
 }
@@ -541,8 +556,8 @@ const struct command command_op_explain = {
 		"the key, fingerprint, approvals and the upstream's result. Purged operations\n"
 		"are found in the audit log, by ID, idempotency key or resource ID. The exit\n"
 		"status is 1 if nothing matches.\n\n"
-		"If none of these matches, an operator's search reads the newest 10,000 stored\n"
-		"responses for QUERY as a whole word, such as an invoice number. Masked values\n"
+		"Unless QUERY is an ID or idempotency key, an operator's search also reads the\n"
+		"newest 10,000 stored responses for QUERY as a whole word. Masked values\n"
 		"never match. A search by key or ID also lists identical requests.\n\n"
 		"--proof waits for the next checkpoint and writes the decrypted audit entries\n"
 		"with their inclusion proofs, and each operation's summary, amount and business\n"

@@ -173,6 +173,11 @@ static void view_routes(const struct json_value *operations, struct arena *mem, 
 			buf_append_str(out, STR(": "));
 		}
 		view_totals(&route, out);
+		if (route.array.count == count) {
+			buf_append_str(out, STR("This counts only "));
+			terminal_append(out, op_route_name(first, mem));
+			buf_append_str(out, STR(".\n"));
+		}
 	}
 }
 
@@ -182,6 +187,11 @@ void explain_responses_view(const struct explain_coverage *coverage, struct buf 
 		return;
 	buf_printf(out, "Searched %lld stored response%s, except for masked values.\n",
 		   (long long)coverage->read_count, coverage->read_count == 1 ? "" : "s");
+	if (coverage->mention_count)
+		buf_printf(out,
+			   "Matches found only in a response, where the value may mean something "
+			   "else: %zu.\n",
+			   coverage->mention_count);
 	if (coverage->has_older_responses)
 		buf_printf(
 			out,

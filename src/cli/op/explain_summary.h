@@ -12,6 +12,7 @@ struct explain_coverage {
 	struct str responses_back_to;	   /* with has_older_responses */
 	bool has_read_responses, has_older_responses;
 	int64_t read_count, unreadable_count;
+	size_t mention_count; /* matches that the responses added to those of an index */
 
 	struct json_value identical; /* the other operations with the only match's request */
 	bool has_older_operations;   /* which were not compared with it */

@@ -13,6 +13,7 @@ import pytest
 from harness.fleet import Proxy, proxy_config
 from harness.gate import command, config, files_of
 from harness.postgres import ON_POSTGRES, sql, store_settings
+from harness.rules import said
 from harness.upstream import answer
 from harness.waiting import WAIT_SECONDS, eventually
 
@@ -204,3 +205,32 @@ def test_a_payment_and_its_receipt(bare, shell, plain):
         assert len(lines) == 3 and max(map(len, lines)) <= width
     assert lines[1].split()[:3] == [listed(bare)[0]['id'], 'completed', 'write'] and 'obj_1' in lines[2]
     assert 'tools/call /mail/write' in op(bare, 'list').stdout
+
+
+def test_a_named_receipt_does_not_hide_an_unnamed_charge(bare, shell, plain, tmp_path):
+    """A proof discloses what only a response matched on request."""
+    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /receipt by invoice')
+    agent.result('/receipt', {'invoice': 'INV-1'})
+    once = '1 operation, 1 completed: forwarded 1 time, replayed 0 times.'
+    assert op(bare, 'explain', 'INV-1').stdout.splitlines()[:2] == [once, 'This counts only POST /receipt.']
+    plain.always('/pay', said({'id': 'charge.1', 'invoice': 'INV-1'}))
+    agent.pay('INV-1')
+    agent.pay('INV-1')
+    eventually(lambda: len(listed(bare, 'executed_twice=true')) == plain.effects('/pay') == 2)
+    for options in (), ('--responses',):
+        assert op(bare, 'explain', 'INV-1', '--proof', tmp_path / 'proof', *options).stdout.splitlines()[:3] == [
+            'The same request was executed twice.', 'POST /receipt: ' + once,
+            'POST /pay: 2 operations, 2 completed: forwarded 2 times, replayed 0 times.']
+        assert (listed(bare)[0]['id'] in (tmp_path / 'proof').read_text()) == bool(options)
+
+
+@pytest.mark.slow
+def test_a_business_key_that_many_responses_mention_is_still_found(bare, shell, plain):
+    """More of them than op explain can list."""
+    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /pay by invoice')
+    agent.pay('1')
+    plain.always('/lines', said({'quantity': 1}))
+    for number in range(200):
+        agent.result('/lines', {'line': number})
+    shown = eventually(lambda: 'Older responses' in (text := op(bare, 'explain', '1').stdout) and text)
+    assert shown.startswith('POST /pay: 1 operation') and 'something else: 199' in shown
