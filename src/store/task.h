@@ -14,11 +14,12 @@ enum key_place { KEY_NOWHERE, KEY_IN_HEADER, KEY_IN_OTHER_HEADER, KEY_IN_FIELD }
 struct store_task {
 	struct task_run runs[TASK_KINDS];
 
-	bool may_create;    /* the task may remember it; otherwise it is only a DELETE */
-	bool is_final_edit; /* such as a merge or asset; remembered only if it succeeds */
-	bool is_declared;   /* it is a creation if it succeeds */
-	bool is_guarded;    /* the ordinary rule would hold it after an identical write */
-	bool is_named;	    /* by a pattern or a guarded action, so no guess sends it again */
+	bool may_create;	/* the task may remember it; otherwise it is only a DELETE */
+	bool is_final_edit;	/* such as a merge or asset; remembered only if it succeeds */
+	bool is_declared;	/* it is a creation if it succeeds */
+	bool is_guarded;	/* the ordinary rule would hold it after an identical write */
+	bool is_named;		/* by a pattern or a guarded action, so no guess sends it again */
+	bool guesses_reference; /* its action has the default reference */
 	struct hash route, content; /* of its method and path or mutation; of all of it */
 	int64_t target;		    /* narrows the route, as a channel does; or 0 */
 	int64_t key;		    /* of the idempotency key that its client chose; or 0 */

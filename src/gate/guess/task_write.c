@@ -22,6 +22,7 @@
 #include "gate/guess/task_exception.h"
 #include "gate/interception.h"
 #include "gate/reads.h"
+#include "gate/upstream/default_reference.h"
 
 enum { ASSET_MEMORY_PART = 5 };
 
@@ -253,6 +254,8 @@ static int describe(struct request *request, struct store_task *task)
 		return 0;
 	task->is_declared = request->policy.action || request->policy.is_named ||
 			    request_kind_pattern(request->owner) == PATTERN_GUARD;
+	task->guesses_reference =
+		request->policy.action && default_reference_applies(&request->policy);
 	task->is_named = request->policy.is_named || request_kind_matches_guard(request) ||
 			 request_kind_of(request) == REPEAT_GUARDED;
 	task->may_sign_in = names_sign_in(request, task->path);

@@ -1,9 +1,11 @@
 /* Finds a write's default reference. This runs for every write, so it builds no JSON tree. */
 #include "gate/upstream/default_reference.h"
 
+#include "config/named.h"
 #include "core/guess/creation.h"
 #include "core/guess/sign_in.h"
 #include "core/rules/mask.h"
+#include "core/rules/rule_facts.h"
 #include "core/rules/tool_call.h"
 #include "json/scan.h"
 
@@ -152,4 +154,15 @@ struct str default_reference(const struct forward *forward)
 		reference = arena_str(forward->mem, id);
 	arena_fini(&scratch);
 	return reference;
+}
+
+/* Jobs and budgets are matched by their reference, so they get no guess. */
+bool default_reference_applies(const struct policy *policy)
+{
+	const struct action *action = policy->action;
+
+	return !action ||
+	       (settings_names_action(policy->settings, action) &&
+		!action->response.reference.len && !action->job.is_declared &&
+		!action->opens_budget.is_declared && !rule_is_secret(action, STR("/id")));
 }

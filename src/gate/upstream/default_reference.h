@@ -1,6 +1,6 @@
 /*
- * The reference of a write that has no action: the `id` in its response, or the end of its
- * Location.
+ * The reference of a write that has no action, or a named one: the `id` in its response, or the end
+ * of its Location.
  *
  * It is a guess that helps operators find the write, so no decision may depend on it. References
  * are stored unencrypted and shown to every role, so a value that would be masked is not used.
@@ -9,6 +9,8 @@
 #define GATE_UPSTREAM_DEFAULT_REFERENCE_H
 
 #include "gate/upstream/forward.h"
+
+bool default_reference_applies(const struct policy *policy);
 
 /* Call it once the write has succeeded. The result is in forward->mem, or empty. */
 struct str default_reference(const struct forward *forward);

@@ -256,7 +256,7 @@ void forward_done(struct forward *forward, enum sending sending)
 		forward->facts = (struct response_facts){0};
 		write_error_headers(forward);
 	}
-	if (forward->event == EVENT_SUCCEEDED && !forward->policy->action)
+	if (forward->event == EVENT_SUCCEEDED && default_reference_applies(forward->policy))
 		forward->facts.reference = default_reference(forward);
 	warn_of_unfollowed_job(forward);
 	if (forward->transport == &transport_http)

@@ -458,3 +458,25 @@ def test_named_natural_action_keeps_its_fields_and_is_not_resent(start, file, pl
     for _ in range(3):
         assert not agent.pay().startswith('obj_')
     assert agent.last['retry']['advice'] == 'query' and plain.effects() == 1
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('undeclared, more, reference', [
+    ('record', {}, 'obj_1'), ('record', {'response': {'reference': '/absent'}}, None), ('protect', {}, None)])
+def test_only_a_named_action_gets_the_default_reference(start, file, shell, undeclared, more, reference):
+    assert start(*file({**PAY, **INVOICE, **more}, undeclared=undeclared)).pay() == 'obj_1'
+    assert [found['reference'] for found in shell.ask('op', 'list')['operations']] == [reference]
+
+
+@pytest.mark.parametrize('more, effects', [({}, 1), ({'response': {'reference': '/id'}}, 2)])
+def test_default_reference_does_not_prove_a_deletion(start, file, plain, more, effects):
+    """The API may address items by number, so the DELETE may be for another one."""
+    options = file(accounts={'from': 'project'}, actions={
+        'pay': {'route': 'POST /pay', **more}, 'remove': {'route': 'DELETE /pay/{number}'}})
+    plain.always('/pay', json_answer(201, {'id': 7, 'number': 3, 'url': '/pay/3'}))
+    agent = start(*options, task='job')
+    assert agent.pay() == 7
+    agent.result('/pay/7', method='DELETE')
+    agent.run.end()
+    start(*options, task='job').pay()
+    assert plain.effects('/pay') == effects

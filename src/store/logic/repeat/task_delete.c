@@ -46,9 +46,10 @@ static bool add_json_names(struct search *search, struct str body)
 }
 
 /* A default reference is a guess: of a response's `id` and `number`, either may be the address. */
-static bool has_default_reference(const struct store_operation *record)
+static bool has_default_reference(const struct search *search)
 {
-	return !record->action.len && !record->decided_by.len;
+	return (!search->record->action.len || search->task->guesses_reference) &&
+	       !search->record->decided_by.len;
 }
 
 /* False if the names may lack the ID, as with XML, Protocol Buffers or an empty response. */
@@ -62,7 +63,7 @@ static bool read_names(struct search *search, struct buf *decoded)
 
 	creation_add_name(names, text_header_value(answer->headers, STR("Location")), CREATION_OWN,
 			  &search->mem);
-	if (!has_default_reference(search->record))
+	if (!has_default_reference(search))
 		creation_add_name(names, search->record->reference, CREATION_OWN, &search->mem);
 	creation_add_name(names, search->record->resource, CREATION_VALUE, &search->mem);
 	has_id = names->count > 0;
