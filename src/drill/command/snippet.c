@@ -162,13 +162,24 @@ static const char *type_of(const struct snippet *snippet, struct str field)
 	return value && value->type == JSON_NUMBER ? "integer" : "string";
 }
 
+static struct str last_name(struct str pointer)
+{
+	struct str name = STR(""), part;
+
+	while (str_split(&pointer, '/', &part))
+		name = part;
+	return name;
+}
+
+/* A name under `fields` is a top-level one. A pointer needs no declaration, at any depth. */
 void snippet_probe(const struct snippet *snippet, const char *margin, struct str pointer)
 {
-	struct str name = str_from_index(pointer, 1);
-	struct str field = name.len && route_leading_name(name).len == name.len &&
-					   str_contains(snippet->request->payload.body, name)
-				   ? name
-				   : STR("FIELD");
+	struct str name = last_name(pointer);
+	bool is_known = name.len && str_span(pointer, WORD "/-") == pointer.len &&
+			str_contains(snippet->request->payload.body, name);
+	bool is_flat = is_known && route_leading_name(name).len + 1 == pointer.len;
+	struct str field = is_known ? name : STR("NAME");
+	struct str value = is_flat ? name : is_known ? pointer : STR("POINTER");
 	bool is_tool = snippet->request->kind == TRACED_TOOL;
 	struct str unused, path = snippet->request->kind == TRACED_HTTP
 					  ? snippet_path(snippet, &unused)
@@ -177,19 +188,21 @@ void snippet_probe(const struct snippet *snippet, const char *margin, struct str
 
 	put_setting(snippet, margin, "unknown_fields", STR("keep"));
 	put_setting(snippet, margin, "fields",
-		    arena_printf(mem, "{%.*s: {type: %s, required: true}}", STR_ARG(field),
-				 type_of(snippet, field)));
+		    !is_flat ? STR("{}   # the probe takes a JSON pointer into the body, such as "
+				   "/order/id")
+			     : arena_printf(mem, "{%.*s: {type: %s, required: true}}",
+					    STR_ARG(field), type_of(snippet, field)));
 	put_setting(snippet, margin, "probe",
 		    STR("  # asks whether a doubtful write was made; adapt it to the server"));
 	if (is_tool) {
 		put_setting(snippet, margin, "  call", STR("SEARCH_TOOL"));
 		put_setting(
 			snippet, margin, "  with",
-			arena_printf(mem, "{%.*s: \"{%.*s}\"}", STR_ARG(field), STR_ARG(field)));
+			arena_printf(mem, "{%.*s: \"{%.*s}\"}", STR_ARG(field), STR_ARG(value)));
 	} else {
 		put_setting(snippet, margin, "  get",
 			    snippet_scalar(arena_printf(mem, "%.*s?%.*s={%.*s}", STR_ARG(path),
-							STR_ARG(field), STR_ARG(field)),
+							STR_ARG(field), STR_ARG(value)),
 					   mem));
 	}
 	put_setting(snippet, margin, "  found",

@@ -8,6 +8,8 @@ import pytest
 import yaml
 
 from harness.drilled import PAY, PAYS_TWO, command_of
+from harness.rules import said
+from harness.upstream import behaviour, drop
 
 TOOL = '''tool() { post $1 '{"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "'$2'",
     "arguments": {"to": "canary"}}}' -H 'MCP-Protocol-Version: 2025-06-18'; }\n'''
@@ -151,3 +153,20 @@ def test_no_file_without_a_run_that_fits(user, pattern, script, message):
     """It would look like protection."""
     ran = user.init('--only', pattern, script=script)
     assert ran.returncode == 1 and message in ran.stderr and not user.file.exists()
+
+
+@pytest.mark.parametrize('body', ['-d order[ref]=R-1', """--json '{"order": {"ref": "R-1"}}'"""])
+@pytest.mark.parametrize('by', [' by /order/ref', ''])
+def test_suggested_probe_takes_a_nested_field(user, upstream, body, by):
+    """It finds a write whose response was lost. Without a key, the user fills in the field."""
+    script = f'curl -fs --retry 3 --retry-all-errors $API/v1/payments {body}'
+    user.init('--only', PAY + by, script=script)
+    text = user.file.read_text().replace('\n  # ', '\n  ').replace(user.api.host, f'127.0.0.1:{upstream.port}')
+    user.file.write_text(text if by else re.sub('FIELD|POINTER', '/order/ref', text).replace('NAME', 'ref'))
+    assert written(user)['actions']['payments']['probe']['get'] == '/v1/payments?ref={/order/ref}'
+    found = said({'data': [{'id': 'pay_1', 'order': {'ref': 'R-1'}}]}, 200)
+    upstream.plan('/v1/payments', drop(), behaviour(found, works=False))
+    user.variables['API'] = upstream.url
+    before = upstream.effects()
+    ran = user.run('run', '--config', user.file, '--', *command_of(script))
+    assert ran.returncode == 0 and 'pay_1' in ran.stdout and upstream.effects() == before + 1
