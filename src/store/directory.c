@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/permissions.h"
+#include "base/shell_word.h"
 #include "store/store.h"
 
 #include <dirent.h>
@@ -37,8 +38,9 @@ static int lock_is_taken(int fd, const char *path, char *why, size_t why_size)
 		pid[strcspn(pid, "\n")] = '\0';
 	snprintf(why, why_size,
 		 "%s is in use by another counterfoil (pid %s): stop that process, or choose "
-		 "another directory",
-		 path, len > 0 ? pid : "unknown");
+		 "another directory; for the background gateway of run or mcp, use "
+		 "`counterfoil stop --data %s`",
+		 path, len > 0 ? pid : "unknown", SHELL_WORD(path));
 	return FAIL_CONFIG;
 }
 

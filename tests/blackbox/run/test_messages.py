@@ -264,3 +264,13 @@ def test_write_held_for_another_credential_is_found_with_the_printed_command(fil
                     for token in ('old', 'new'))
     lost = first['operation']['id']
     assert lost not in json.dumps(error) and lost in paste(file_shell, error['detail']) and plain.effects() == 1
+
+
+def test_serve_after_a_run_names_the_command_that_frees_the_directory(shell, plain, tmp_path):
+    data = tmp_path / 'shared'
+    run = shell.open('--data', data, '--host', '127.0.0.1')
+    refused = shell.run('serve', '--upstream', plain.url, '--data', data, '--listen', '127.0.0.1:0',
+                        '--admin', '127.0.0.1:0')
+    run.end()
+    assert shell.run('stop', '--data', data).returncode == 0
+    assert refused.returncode == 1 and f'`counterfoil stop --data {data}`' in refused.stderr
