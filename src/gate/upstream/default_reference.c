@@ -6,6 +6,7 @@
 #include "core/guess/sign_in.h"
 #include "core/rules/mask.h"
 #include "core/rules/rule_facts.h"
+#include "core/rules/template.h"
 #include "core/rules/tool_call.h"
 #include "json/scan.h"
 
@@ -156,7 +157,7 @@ struct str default_reference(const struct forward *forward)
 	return reference;
 }
 
-/* Jobs and budgets are matched by their reference, so they get no guess. */
+/* Jobs, budgets and probes by key are matched by their reference, so they get no guess. */
 bool default_reference_applies(const struct policy *policy)
 {
 	const struct action *action = policy->action;
@@ -164,5 +165,6 @@ bool default_reference_applies(const struct policy *policy)
 	return !action ||
 	       (settings_names_action(policy->settings, action) &&
 		!action->response.reference.len && !action->job.is_declared &&
-		!action->opens_budget.is_declared && !rule_is_secret(action, STR("/id")));
+		!template_names_operation(action->probe.get) && !action->opens_budget.is_declared &&
+		!rule_is_secret(action, STR("/id")));
 }

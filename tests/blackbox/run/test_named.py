@@ -462,7 +462,8 @@ def test_named_natural_action_keeps_its_fields_and_is_not_resent(start, file, pl
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('undeclared, more, reference', [
-    ('record', {}, 'obj_1'), ('record', {'response': {'reference': '/absent'}}, None), ('protect', {}, None)])
+    ('record', {}, 'obj_1'), ('record', {'response': {'reference': '/absent'}}, None), ('protect', {}, None),
+    ('record', {'probe': {'get': '/pay/{token}', 'found': {'status': 200}, 'absent': {'status': 404}}}, None)])
 def test_only_a_named_action_gets_the_default_reference(start, file, shell, undeclared, more, reference):
     assert start(*file({**PAY, **INVOICE, **more}, undeclared=undeclared)).pay() == 'obj_1'
     assert [found['reference'] for found in shell.ask('op', 'list')['operations']] == [reference]
