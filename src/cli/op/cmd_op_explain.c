@@ -303,6 +303,19 @@ static bool is_named_by(const struct match *match, struct str query)
 	return !match->stored;
 }
 
+/*
+ * An index has only the writes that declare the value, such as a receipt but not its charge.
+ * Scripts count the operations in the JSON, so those get no further matches unless they ask.
+ */
+static bool needs_responses(const struct inquiry *inquiry)
+{
+	bool is_answered =
+		admin_wants_json(inquiry->call) ? inquiry->count > 0 : inquiry->coverage.is_by_name;
+
+	return inquiry->call->options[OPT_RESPONSES] ||
+	       (!is_answered && !inquiry->rejected.array.count);
+}
+
 static int find_all(struct inquiry *inquiry)
 {
 	struct str query = str_from(inquiry->call->operands[0]);
@@ -311,10 +324,7 @@ static int find_all(struct inquiry *inquiry)
 
 	for (size_t i = 0; i < inquiry->count; i++)
 		coverage->is_by_name |= is_named_by(&inquiry->matches[i], query);
-	/* An index has only the writes that declare the value, such as a receipt but not its
-	 * charge. */
-	if (r == EXIT_DONE && ((!coverage->is_by_name && !inquiry->rejected.array.count) ||
-			       inquiry->call->options[OPT_RESPONSES]))
+	if (r == EXIT_DONE && needs_responses(inquiry))
 		r = find_in_responses(inquiry, query);
 	if (r == EXIT_DONE && inquiry->count == 1 && inquiry->matches[0].stored &&
 	    (coverage->is_by_name || coverage->has_read_responses))
@@ -383,9 +393,9 @@ static int write_report(struct inquiry *inquiry, struct buf *out)
 	for (size_t i = 0; r == EXIT_DONE && i < inquiry->count; i++) {
 		r = read_entries(inquiry, &inquiry->matches[i], &entries);
 		explanation_write(inquiry->matches[i].stored, &entries, mem, &json);
+		/* It may be another customer's, so a proof does not disclose it. */
 		if (inquiry->matches[i].is_mention)
-			continue; /* it may be another customer's, so a proof does not disclose it
-				   */
+			continue;
 		for (size_t e = 0; r == EXIT_DONE && e < entries.array.count; e++)
 			r = append(&inquiry->entries, entries.array.items[e], mem);
 	}
@@ -557,8 +567,9 @@ const struct command command_op_explain = {
 		"are found in the audit log, by ID, idempotency key or resource ID. The exit\n"
 		"status is 1 if nothing matches.\n\n"
 		"Unless QUERY is an ID or idempotency key, an operator's search also reads the\n"
-		"newest 10,000 stored responses for QUERY as a whole word. Masked values\n"
-		"never match. A search by key or ID also lists identical requests.\n\n"
+		"newest 10,000 stored responses for QUERY as a whole word; with --json, only if\n"
+		"nothing else matches. Masked values never match. A search by key or ID also\n"
+		"lists identical requests.\n\n"
 		"--proof waits for the next checkpoint and writes the decrypted audit entries\n"
 		"with their inclusion proofs, and each operation's summary, amount and business\n"
 		"key. It discloses no other entry. Check the file with\n"

@@ -1,6 +1,7 @@
 """What op explain, op list and the admin API still know about a payment weeks later."""
 import contextlib
 import fcntl
+import json
 import os
 import pty
 import sqlite3
@@ -222,6 +223,8 @@ def test_a_named_receipt_does_not_hide_an_unnamed_charge(bare, shell, plain, tmp
             'The same request was executed twice.', 'POST /receipt: ' + once,
             'POST /pay: 2 operations, 2 completed: forwarded 2 times, replayed 0 times.']
         assert (listed(bare)[0]['id'] in (tmp_path / 'proof').read_text()) == bool(options)
+        found = json.loads(op(bare, 'explain', 'INV-1', '--json', *options).stdout)['operations']
+        assert len(found) == (3 if options else 1)
 
 
 @pytest.mark.slow
