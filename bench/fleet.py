@@ -24,7 +24,7 @@ RULES = """
 accounts: {from: key}
 undeclared: record
 actions:
-  tickets.create: {route: POST /v1/tickets}
+  tickets.create: {route: POST /slow/tickets}
 """
 # Two workers need /run/squid, and so root.
 SQUID = """
@@ -43,6 +43,7 @@ pinger_enable off
 dns_nameservers 127.0.0.1
 visible_hostname bench
 max_filedescriptors 16384
+shutdown_lifetime 0 seconds
 workers 2
 """
 
@@ -60,7 +61,8 @@ class Subject:
 class Bench:
     def __init__(self, binary: pathlib.Path, folder: pathlib.Path, stack: contextlib.ExitStack) -> None:
         self.binary, self.folder, self.stack = binary, folder, stack
-        self.upstream = services.Upstream(folder / 'upstream')
+        # Only /slow/ reads the body first. After an earlier response, Squid would close its upstream connection.
+        self.upstream = services.Upstream(folder / 'upstream', slow_seconds=0)
         self.certificate, self.key = self.upstream.certificate, folder / 'upstream/key.pem'
         self.target = self.upstream.tls_address.replace('127.0.0.1', 'localhost')
         stack.callback(self.upstream.stop)

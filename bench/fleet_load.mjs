@@ -9,6 +9,7 @@ import tls from 'node:tls';
  *   isProxy: boolean, isTask: boolean}} With 0 seconds, each connection writes once and stays until stdin ends. */
 const options = JSON.parse(process.argv[2] ?? '');
 const secureContext = tls.createSecureContext({ ca: readFileSync(options.ca) });
+const STALL_MS = options.seconds ? 5000 : 60000;
 let writes = 0;
 
 /** @returns {Promise<tls.TLSSocket>} */
@@ -30,7 +31,7 @@ async function connect() {
 function request() {
   const id = randomUUID();
   const body = `{"project":"apollo","title":"Valve ${id} sticks"}`;
-  return `POST /v1/tickets HTTP/1.1\r\nHost: ${options.target}\r\nContent-Type: application/json\r\n` +
+  return `POST /slow/tickets HTTP/1.1\r\nHost: ${options.target}\r\nContent-Type: application/json\r\n` +
     (options.isTask ? '' : `Idempotency-Key: ${id}\r\n`) +
     (options.isProxy ? '' : `Counterfoil-Key: ${options.key}\r\n`) + `Content-Length: ${body.length}\r\n\r\n${body}`;
 }
@@ -43,11 +44,12 @@ function request() {
 function writeUntil(socket, until) {
   let response = '';
   socket.on('close', () => { throw new Error(`closed after: ${response}`); });
+  socket.setTimeout(STALL_MS, () => { throw new Error(`stalled after: ${response}`); });
   socket.write(request());
   return new Promise((resolve) => socket.on('data', (piece) => {
     response += piece;
     if (!response.startsWith('HTTP/1.1 201')) throw new Error(response);
-    if (!response.endsWith('}')) return;
+    if (!response.endsWith(response.includes(': chunked\r\n') ? '\r\n0\r\n\r\n' : '}')) return;
     response = '';
     writes++;
     if (performance.now() < until) socket.write(request());
