@@ -195,6 +195,21 @@ static bool is_left_undeclared(const struct settings *settings, const struct rou
 		routed->head->length > max_body);
 }
 
+/* Frameworks take a POST's method from its body too. A redirect repeats a checked body. */
+static bool must_check_body(const struct settings *settings, const struct routed_request *routed,
+			    struct str path, const struct action *action)
+{
+	if (!settings_has_proxy(settings) || routed->is_redirected ||
+	    !str_equal(routed->head->method, STR("POST")))
+		return false;
+	if (action && !action->inbox.is_declared &&
+	    (settings->undeclared == SETTINGS_UNDECLARED_DENY || !action->forwards_invalid))
+		return true;
+	return is_declared(settings, routed, path, STR("DELETE")) ||
+	       is_declared(settings, routed, path, STR("PUT")) ||
+	       is_declared(settings, routed, path, STR("PATCH"));
+}
+
 enum problem policy_route(const struct settings *settings, const struct routed_request *routed,
 			  const struct action **out_action, enum access *out_access)
 {
@@ -232,13 +247,7 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 		problem = operations_route(settings, routed, path, &action, out_access);
 	if (problem == PROBLEM_NONE)
 		problem = check_access(settings, routed, path, action, *out_access);
-	/* Frameworks take a POST's method from its body too. A redirect repeats a checked body. */
-	if (!problem && settings_has_proxy(settings) && !routed->is_redirected &&
-	    str_equal(request->method, STR("POST")) &&
-	    ((action && !action->inbox.is_declared && (is_denied || !action->forwards_invalid)) ||
-	     is_declared(settings, routed, path, STR("DELETE")) ||
-	     is_declared(settings, routed, path, STR("PUT")) ||
-	     is_declared(settings, routed, path, STR("PATCH")))) {
+	if (problem == PROBLEM_NONE && must_check_body(settings, routed, path, action)) {
 		if (!routed->is_collected && reads_confirm(settings, routed) == ACCESS_NEEDS_BODY)
 			*out_access = ACCESS_NEEDS_BODY;
 		else if (reads_may_override(settings, routed))

@@ -1,5 +1,4 @@
-/* Requests a byte range with a margin on both sides, and finds it in the response (RFC 9110 § 14).
- */
+/* Requests a byte range with a margin on both sides, and finds it in the response (RFC 9110). */
 #ifndef HTTP_RANGE_H
 #define HTTP_RANGE_H
 

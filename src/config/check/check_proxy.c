@@ -1,5 +1,4 @@
-/* The `proxy` section: agents must not get around the rules, or to the gateway's other listeners.
- */
+/* The `proxy` section: agents must not get around the rules, or to the other listeners. */
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "config/settings/table.h"

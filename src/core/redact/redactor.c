@@ -13,13 +13,6 @@ static bool is_delimiter(const struct redactor *redactor, unsigned char byte)
 	return (byte <= ' ' || strchr("\">]},", byte)) && !redactor->is_used[byte];
 }
 
-static bool has_only_digits(struct str text)
-{
-	while (text.len && text.at[0] >= '0' && text.at[0] <= '9')
-		text = str_from_index(text, 1);
-	return !text.len;
-}
-
 /* Matches may overlap, so one that starts inside another extends it. */
 static void match_at(struct redactor *redactor, struct str text)
 {
@@ -31,7 +24,7 @@ static void match_at(struct redactor *redactor, struct str text)
 		longest = MAX(longest, len);
 	}
 	if (longest && !redactor->left) {
-		bool is_number = has_only_digits(str_of(text.at, longest));
+		bool is_number = str_span(str_of(text.at, longest), "0123456789") == longest;
 
 		redactor->label = is_number || longest < strlen(LABEL) ? "" : LABEL;
 		redactor->fill = is_number ? '9' : '*'; /* a JSON number stays valid */

@@ -5,8 +5,7 @@
 #include "core/text.h"
 #include "http/http.h"
 
-/* As the most lenient server reads it: decoded first, with `\` for `/`, and without `;parameters`.
- */
+/* As a lenient server reads it: decoded first, with `\` for `/`, and without `;parameters`. */
 bool confinement_path_climbs(struct str path)
 {
 	size_t len = 0, dots = 0;

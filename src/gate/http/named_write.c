@@ -15,11 +15,11 @@ void named_write_identify(struct request *request)
 	const struct settings *settings = request->policy.settings;
 	const struct exchange *exchange = request->owner;
 	const struct interception *run = interception_of(exchange);
+	const struct tenant_digests tenant = tenant_digests_of(settings, &exchange->request);
 	struct request_input *input = &request->input;
 
-	input->named.target.tenant = run ? tenant_digests_of(settings, &exchange->request).plain
-					 : input->caller.evidence.tenant;
-	input->named.guessed_tenant = tenant_digests_of(settings, &exchange->request).guessed;
+	input->named.target.tenant = run ? tenant.plain : input->caller.evidence.tenant;
+	input->named.guessed_tenant = tenant.guessed;
 	if (!run)
 		return;
 	if (upstream->preserve_host && !destination_is_url(&run->destination, upstream))

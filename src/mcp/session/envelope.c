@@ -68,6 +68,7 @@ int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchang
 static void read_named(struct mcp_envelope *envelope, const struct header_request *subject,
 		       const struct http_request *http, const struct header_check *headers)
 {
+	const struct tenant_digests tenant = tenant_digests_of(subject->settings, http);
 	const struct caller *caller = subject->caller;
 	struct hasher hasher;
 
@@ -76,8 +77,8 @@ static void read_named(struct mcp_envelope *envelope, const struct header_reques
 	hasher_add_part(&hasher, caller->evidence.signer ? STR("") : caller->account);
 	header_digests_hash(headers, 0, &hasher);
 	envelope->named.credential = hasher_end_number(&hasher);
-	envelope->named.guessed_tenant = tenant_digests_of(subject->settings, http).guessed;
-	envelope->named.tenant = tenant_digests_of(subject->settings, http).plain;
+	envelope->named.guessed_tenant = tenant.guessed;
+	envelope->named.tenant = tenant.plain;
 }
 
 /* Compares the headers that the exact digest of an HTTP write compares. False: out of memory. */

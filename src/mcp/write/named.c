@@ -37,12 +37,12 @@ static void identify(struct mcp_call *call, struct request_input *input)
 	input->named.is_attached = session->run || !session->is_pooled;
 	input->named.target.account = call->caller.account;
 	if (call->own) {
-		input->named.guessed_tenant =
-			tenant_digests_of(mcp_settings(session), &call->own->head).guessed;
+		const struct tenant_digests tenant =
+			tenant_digests_of(mcp_settings(session), &call->own->head);
+
+		input->named.guessed_tenant = tenant.guessed;
 		input->named.target.tenant =
-			input->named.is_attached
-				? tenant_digests_of(mcp_settings(session), &call->own->head).plain
-				: input->caller.evidence.tenant;
+			input->named.is_attached ? tenant.plain : input->caller.evidence.tenant;
 		return;
 	}
 	input->named.target.tool = call->tool;

@@ -100,7 +100,7 @@ static void write_last_error(struct buf *out, struct mcp_call *call)
 static void write_data_option(struct buf *out, const struct mcp_call *call)
 {
 	if (mcp_shown_data(call->session))
-		buf_printf(out, " --data %s", SHELL_WORD(call->session->hub->attach->data));
+		buf_printf(out, " --data %s", SHELL_WORD(mcp_shown_data(call->session)));
 }
 
 /* What a probe, a lookup or a person found is no tool result, unless the person gave one. */

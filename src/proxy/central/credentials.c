@@ -16,8 +16,7 @@ static bool refuse(struct http_refusal *out, int status, const char *detail)
 	return false;
 }
 
-/* A key has no colon, so an attempt may. An attempt is logged and stored, so it must hold no key.
- */
+/* A key has no colon, so an attempt may. An attempt is logged, so it must hold no key. */
 static bool read_pair(struct str pair, struct proxy_credentials *out, struct http_refusal *refusal)
 {
 	const char *colon = memrchr(pair.at, ':', pair.len);
