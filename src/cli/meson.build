@@ -24,7 +24,10 @@ cli_dep = declare_dependency(
   link_with: libcli,
   dependencies: counterfoil_dep)
 
-counterfoil = executable('counterfoil', files('main.c'), commit_h,
+sanitizer_support = (get_option('b_sanitize') == 'thread' ?
+  files('../../tests/fault/visible_close.c') : [])
+
+counterfoil = executable('counterfoil', files('main.c'), commit_h, sanitizer_support,
   c_args: '-DCOUNTERFOIL_VERSION="' + meson.project_version() + '"',
   dependencies: cli_dep,
   link_args: musl_link_args,
