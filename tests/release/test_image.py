@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from artefacts import ARCHITECTURES, DIST, VERSION, manual, stage
-from machine import BUNDLE, SECONDS
+from machine import BUNDLE, HOST, SECONDS
 from protection import WGET, check_all, check_serve, serve, url
 
 NAME = f'localhost/counterfoil:{VERSION}'
@@ -67,6 +67,22 @@ def test_protects_writes(container, upstream):
     """The agent and the MCP server bring their own shell."""
     container.mount('/bin/busybox', '/agent/busybox')
     check_all(container, upstream, WGET, ['/agent/busybox', 'sh'])
+
+
+def test_is_a_central_gateway_and_its_agent(container, upstream, tmp_path):
+    (tmp_path / 'gate.yaml').write_text(json.dumps({
+        'proxy': {'listen': '127.0.0.1:0'}, 'accounts': {'from': 'key'}, 'undeclared': 'record',
+        'upstreams': {'default': {'url': url(upstream), 'hosts': [HOST]}}, 'actions': {'pay': {'route': 'POST /pay'}}}))
+    container.mount(tmp_path / 'gate.yaml', '/etc/counterfoil/gate.yaml')
+    container.mount('/bin/busybox', '/agent/busybox')
+    gateway, _ = serve(container, *container.default_command)
+    proxy = gateway.stdout.readline().split()[-1]
+    container.env['COUNTERFOIL_KEY'] = container.run(*container.program, 'key', 'create', '--account', 'shop',
+                                                     '--agent', 'bot').stdout.strip()
+    first, retry, other = (container.run(*container.program, 'run', '--gateway', proxy, '--task', task, '--',
+                                         '/agent/busybox', *WGET.split(), 'amount=1', f'{url(upstream)}/pay').stdout
+                           for task in 'aab')
+    assert first == retry != other and len(upstream.seen('/pay')) == 2
 
 
 def test_podman_loads_it_under_a_local_name(sh, arch):
