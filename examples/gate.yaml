@@ -584,7 +584,8 @@ mcp:
     # Overrides without_token for this action. One of: auto | generate | observe | refuse.
     # without_token: generate
     # Run an HTTP request without a key again if an identical one got a response, instead of
-    # rejecting it as a possible repeat. Default: false.
+    # rejecting it as a possible repeat. With proxy.listen, a profile cannot set it.
+    # Default: false.
     # repeatable: false
     # statuses:
       # Overrides statuses.not_sent for this action. Range: 300 to 599.

@@ -39,7 +39,8 @@ const struct setting setting_mcp_rows[] = {
 	 .at = IN_ACTION(action.is_repeatable),
 	 .default_value = "false",
 	 .help = "Run an HTTP request without a key again if an identical one got a response, "
-		 "instead of rejecting it as a possible repeat."},
+		 "instead of rejecting it as a possible repeat. With proxy.listen, a profile "
+		 "cannot set it."},
 	{.name = ACTION_PREFIX "probe.call",
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(action.probe.call),

@@ -226,15 +226,27 @@ static bool hold_names_reference(const struct request *request)
 	       !request->command.operation.answer.is_kept;
 }
 
+static void advise_repeatable(const struct request *request, struct buf *out)
+{
+	const struct action *action = request->policy.action;
+
+	if (action && !action->is_repeatable && settings_has_proxy(request->policy.settings))
+		buf_printf(
+			out,
+			"If agents repeat it on purpose, give the action %s `repeatable: true`. ",
+			action->name.at);
+	else if (request->input.job.run && request->policy.is_named)
+		buf_printf(out, "If jobs repeat it on purpose, declare it repeatable. ");
+}
+
 static void explain_hold(struct request *request, const char *id, struct buf *out)
 {
 	char when[25];
 
 	buf_printf(out, "This request was not sent. It is held as a possible repeat. ");
-	if (request->input.job.run && request->policy.is_named &&
-	    (request->repeat.decision.reason == REASON_DELIVERED ||
-	     request->repeat.facts.task.obstacle == TASK_REPLAYED))
-		buf_printf(out, "If jobs repeat it on purpose, declare it repeatable. ");
+	if (request->repeat.decision.reason == REASON_DELIVERED ||
+	    request->repeat.facts.task.obstacle == TASK_REPLAYED)
+		advise_repeatable(request, out);
 	if (request_is_decided_by_task(request)) {
 		request_task_explain(request, "write", exchange_shown_data(request->owner), out);
 		advise_task(request, id, out);

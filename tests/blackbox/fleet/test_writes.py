@@ -5,7 +5,7 @@ import uuid
 import pytest
 
 from harness.client import Connection
-from harness.fleet import HOST, Agent, Proxy, proxy_config
+from harness.fleet import ACTIONS, HOST, Agent, Proxy, proxy_config
 from harness.gate import command
 from harness.people import Person
 from harness.upstream import Hold, answer, drop, held
@@ -58,6 +58,20 @@ def test_response_that_only_a_balancer_received_causes_no_second_write(start, ap
         agent = proxy.agent(task=task)
         assert [agent.send(), agent.send()] == [f'obj_{number}', 'possible-repeat']
     assert api.effects() == 2
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('action, effects', [(None, 1), ({'summary': 'A message'}, 1), ({'repeatable': True}, 2)])
+def test_only_the_file_makes_a_profiles_write_repeatable(start, api, action, effects):
+    """The gateway cannot tell the repeat from a retry whose response a balancer lost."""
+    proxy = start(default={'profile': 'resend'}, actions={'emails.send': action} if action else ACTIONS)
+    for number, task in enumerate([None, 't', 'u'], 1):
+        agent = proxy.agent(task=task)
+        first, second = agent.send('/emails'), agent.send('/emails')
+        assert api.effects() == number * effects
+        if effects == 1:
+            assert second == 'possible-repeat' and 'emails.send `repeatable: true`' in agent.last.json()['detail']
+    assert agent.restart().send('/emails') == first and api.effects() == 3 * effects
 
 
 def test_attempts_race_on_all_workers(start, api):
