@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 enum { OPTION_HOST, OPTION_PROFILE, OPTION_ONLY, OPTION_IDEMPOTENT, OPTION_READ, OPTION_OUTPUT };
+enum { DRAFTS_MAX = 1000 };
 
 static const struct command_option options[] = {
 	{"--host", "NAME", "watch this host, on every port or as NAME:PORT", .is_list = true},
@@ -105,6 +106,22 @@ static int save(const char *file, const struct buf *text)
 	return r == 0 ? EXIT_DONE : EXIT_NOT_SO;
 }
 
+/* Spares the user another run. Under the file's own name, a draft would look like protection. */
+static int save_draft(const char *file, const struct buf *text)
+{
+	char draft[2 * PATH_MAX];
+	struct stat unused;
+
+	snprintf(draft, sizeof(draft), "%s.draft", file);
+	for (int i = 2; i <= DRAFTS_MAX && lstat(draft, &unused) == 0; i++)
+		snprintf(draft, sizeof(draft), "%s.draft%d", file, i);
+	if (save(draft, text) == EXIT_DONE)
+		command_message("wrote only a draft, %s. Correct its actions and rename it to %s; "
+				"running init again would repeat these writes",
+				draft, file);
+	return EXIT_NOT_SO;
+}
+
 static void print_next_steps(const char *file, const char *folder, struct arena *mem)
 {
 	const char *earlier = local_user_directory();
@@ -129,6 +146,7 @@ static int discover(const struct command_call *call, const char *file, struct tr
 {
 	struct trial trial = {.command = call->program, .kind = TRIAL_DISCOVERY};
 	struct init_choices choices = {.trace = trace, .mem = mem};
+	bool is_complete;
 	struct buf text;
 	int status;
 
@@ -142,14 +160,14 @@ static int discover(const struct command_call *call, const char *file, struct tr
 	if (trace->status)
 		command_message("the command %s, so it may have other writes too",
 				trace->ending.at);
-	if (trace->failure.len || !init_choices_list(&choices) || trace->status ||
-	    !init_choices_complete(&choices, isatty(STDIN_FILENO))) {
+	if (trace->failure.len || !init_choices_list(&choices) || trace->status) {
 		command_message("no file was written");
 		return EXIT_NOT_SO;
 	}
+	is_complete = init_choices_complete(&choices, isatty(STDIN_FILENO));
 	buf_init(&text, SETTINGS_FILE_MAX);
 	init_file_write(&choices.all, mem, &text);
-	status = save(file, &text);
+	status = is_complete ? save(file, &text) : save_draft(file, &text);
 	buf_fini(&text);
 	return status;
 }

@@ -291,6 +291,8 @@ static bool ask_choice(struct init_choices *choices, struct init_write *write)
 
 bool init_choices_complete(struct init_choices *choices, bool may_ask)
 {
+	bool is_complete = true;
+
 	for (size_t i = 0; i < choices->answer_count; i++) {
 		const struct init_answer *answer = &choices->answers[i];
 
@@ -299,7 +301,7 @@ bool init_choices_complete(struct init_choices *choices, bool may_ask)
 		command_message("'%s' matches none of these writes; write * for an ID in a path",
 				answer->named.text.at);
 		if (answer->marking == MARKED_NAMED && !may_ask)
-			return false;
+			is_complete = false;
 	}
 	for (size_t i = 0; i < choices->all.count; i++) {
 		struct init_write *write = &choices->all.writes[i];
@@ -308,9 +310,9 @@ bool init_choices_complete(struct init_choices *choices, bool may_ask)
 		if (!write->count)
 			continue;
 		if (!check_key(choices, write) && !(may_ask && ask_key(choices, write)))
-			return false;
+			is_complete = may_ask = false;
 		if (is_open && may_ask && !ask_choice(choices, write))
-			return false;
+			is_complete = may_ask = false;
 		if (write->choice > MARKED_NAMED && write->request->action.len) {
 			command_message("%s keeps the rules of its profile", write->route.at);
 			write->choice = MARKED_NOTHING;
@@ -319,5 +321,5 @@ bool init_choices_complete(struct init_choices *choices, bool may_ask)
 			command_message("%s is not named, so a retry can repeat it",
 					write->route.at);
 	}
-	return true;
+	return is_complete;
 }

@@ -20,7 +20,7 @@ struct init_choices {
 	struct init_write **write_of; /* for each event of the trace; or NULL */
 };
 
-/* In this order. False after a message. */
+/* In this order. False after a message. Incomplete choices can still be written as a draft. */
 bool init_choices_list(struct init_choices *choices);
 bool init_choices_complete(struct init_choices *choices, bool may_ask);
 

@@ -155,6 +155,24 @@ def test_no_file_without_a_run_that_fits(user, pattern, script, message):
     assert ran.returncode == 1 and message in ran.stderr and not user.file.exists()
 
 
+def test_malformed_key_is_rejected_before_the_command(user):
+    """Its writes would be real."""
+    for key in '', 'a b', 'a,', 'a,a', '/a~', 'a for ever':
+        ran = user.init('--only', f'{PAY} by {key}', script='echo started')
+        assert ran.returncode == 2 and 'started' not in ran.stdout, key
+
+
+def test_wrong_field_leaves_a_draft(user):
+    """A dot is valid in a field's name, so only the run shows the mistake. An earlier draft stays."""
+    earlier, draft = (user.file.with_suffix(f'.yaml.{suffix}') for suffix in ('draft', 'draft2'))
+    earlier.write_text('edited')
+    ran = user.init('--only', 'POST /other', '--only', f'{PAY} by order.invoice')
+    assert ran.returncode == 1 and not user.file.exists() and earlier.read_text() == 'edited'
+    assert all(part in ran.stderr for part in ('matches none', 'no field `order.invoice`', draft.name))
+    user.file.write_text(draft.read_text().replace('order.invoice', 'invoice'))
+    assert user.drill('restart').results == ['once']
+
+
 @pytest.mark.parametrize('body', ['-d order[ref]=R-1', """--json '{"order": {"ref": "R-1"}}'"""])
 @pytest.mark.parametrize('by', [' by /order/ref', ''])
 def test_suggested_probe_takes_a_nested_field(user, upstream, body, by):
