@@ -116,8 +116,10 @@ def test_a_certificate_that_is_not_trusted(start_gate, certs, path, token):
     # Shows that TLS that cannot be verified is certainly not sent; with the right roots it works.
     server = Upstream(tls=certs.server())
     try:
-        gate = start_gate(server)
-        assert_not_sent(gate.post(path, token))
+        gate = start_gate(server, env={'SSL_CERT_FILE': str(certs.ca)})  # which serve ignores
+        refused = gate.post(path, token)
+        assert_not_sent(refused)
+        assert 'failed verification (for a private CA, set ca_file)' in refused.json()['detail']
         assert server.seen(path) == []
         trusting = start_gate(server, config({'url': server.url, 'ca_file': certs.ca}))
         assert trusting.post(path, token).outcome == 'created'
