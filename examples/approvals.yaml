@@ -62,3 +62,10 @@ actions:
       consequence: Replaces the running release; a rollback is a separate operation
       reversible: true
       class: deployment
+
+#notify:
+#  format: ntfy
+#  url: https://ntfy.example.com/on-call
+#  token_file: /etc/counterfoil/ntfy.token    # mode 0600
+#console:
+#  url: https://gateway.example.com:8081

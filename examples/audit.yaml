@@ -11,5 +11,7 @@ audit:
   # Appears in the verifier key and in every checkpoint. It cannot be changed later.
   origin: gate.example.com/practice
   checkpoint_interval: 1s
-  # In production, copy checkpoints to an existing directory on separate storage, or to a URL.
-  # anchors: [/mnt/elsewhere/counterfoil]
+  # In production, copy checkpoints to an existing directory on separate storage, or PUT them to a URL.
+  # anchors: [/mnt/elsewhere/counterfoil, https://anchor.example.com/counterfoil]
+  # witnesses:   # URL, a space, the witness's public key
+  # - https://witness.example.com witness.example.com+7e62d793+BHm1Vi6P5lT5QHixEuipi6eQH4U65pW+1+DjkQutBJZk

@@ -7,6 +7,14 @@
 upstreams:
   default: {url: http://127.0.0.1:9000}
 accounts: {from: key}
+# For JWTs, replace that line with:
+#accounts:
+#  from: jwt
+#  jwt:
+#    jwks: https://id.example.com/.well-known/jwks.json   # or a file
+#    issuer: https://id.example.com
+#    audience: counterfoil
+#    account_claim: org_id                                # or a JSON pointer such as /tenant/id
 actions:
   tickets.create:
     route: POST /v1/tickets

@@ -1,4 +1,4 @@
-"""Alertmanager's amtool sends no key and new timestamps with each run. Two configurations are the guide's."""
+"""Alertmanager's amtool sends no key and new timestamps with each run. One configuration is the guide's."""
 import json
 import re
 import subprocess
@@ -12,7 +12,8 @@ from harness.waiting import eventually
 from servers import Server, installed
 
 GUIDE = (ROOT / 'docs' / 'guide' / 'without-keys.md').read_text()
-UNDECLARED, SERVER_ASSIGNED = re.findall(r'^```yaml config\n(.*?)^```', GUIDE, re.DOTALL | re.MULTILINE)
+[SERVER_ASSIGNED] = re.findall(r'^```yaml config\n(.*?)^```', GUIDE, re.DOTALL | re.MULTILINE)
+UNDECLARED = SERVER_ASSIGNED.partition('actions:')[0]
 BUSINESS_KEY = UNDECLARED + """
 actions:
   silences.create:

@@ -13,14 +13,15 @@ import yaml
 
 from harness.gate import ROOT, config
 from harness.waiting import eventually
+from harness.walk import rollout_stages
 from servers import Gitea, Traefik
 
 
 def stages():
     guide = (ROOT / 'docs/guide/quickstart.md').read_text().partition('## Roll out')[2]
-    *files, reads = map(yaml.safe_load, re.findall(r'```yaml config\n(.*?)```', guide, re.S))
+    *files, last = map(yaml.safe_load, rollout_stages(guide))
     pages = yaml.safe_load(re.search(r'add `(without_token: \w+)`', guide)[1])
-    return [*files, {name: value for name, value in files[-1].items() if name != 'tokens'} | reads | pages]
+    return [*files, last | pages]
 
 
 def browse(url, *forms):

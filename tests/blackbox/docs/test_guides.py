@@ -8,8 +8,8 @@ from harness.walk import blocks, section, walk
 
 pytestmark = pytest.mark.slow
 
-GUIDES = {'tickets': 7, 'payments': 17, 'deployments': 15, 'recovery': 18, 'audit': 5, 'callers': 7,
-          'credentials': 5, 'approvals': 6}
+GUIDES = {'tickets': 7, 'payments': 17, 'deployments': 15, 'recovery': 18, 'audit': 3, 'callers': 3,
+          'credentials': 3, 'approvals': 6}
 
 
 def page(name):
@@ -40,9 +40,10 @@ def test_the_walk_through(start_gate, sandbox, tmp_path, name):
     folder = tmp_path / 'at-work'
     folder.mkdir()
     (folder / 'counterfoil').symlink_to(BINARY)
-    example = (ROOT / 'examples' / f'{name}.yaml').read_text()
+    example = (ROOT / 'examples' / f'{page(name).stem}.yaml').read_text()
     assert '127.0.0.1:9000' in example
-    example = example.replace('https://login.example.com', 'http://127.0.0.1:9000')
+    if name == 'credentials':
+        example = example.replace(':9000}', ':9000, credential: service_key}')
     gate = start_gate(None, example.replace('127.0.0.1:9000', f'127.0.0.1:{sandbox.port}'),
                       data=folder / 'counterfoil-data')
 

@@ -15,6 +15,10 @@ CONFIGURATIONS = {
     **{f'{page.name}-{number}': text for page in PAGES
        for number, (_, text) in enumerate(blocks(page.read_text(), 'config'), 1)},
     **{file.name: file.read_text() for file in sorted(ROOT.glob('examples/*.yaml'))},
+    # With the sections that their guides say to uncomment.
+    **{f'{name}-uncommented': re.sub(comment, '', (ROOT / 'examples' / f'{name}.yaml').read_text(), flags=re.M)
+       for name, comment in [('approvals', r'(?<=\n)#(?=\w|  \w)'), ('audit', r'# (?=anchors|witnesses|- )'),
+                             ('callers', r'^accounts.*|^#(?=(  )*\w)')]},
 }
 # From the messages, man pages, examples and packages of every release. Never remove an entry.
 NAMED_BY_RELEASES = """
@@ -87,6 +91,16 @@ def test_pages_named_in_the_program_and_packages_exist():
     assert {page: file for page, file in named.items() if not (ROOT / page).exists()} == {}
 
 
+def test_a_guide_has_one_complete_file():
+    # Shows that no guide has a second configuration or a fragment of one, or links to the internals.
+    for page in set(DOCS.glob('guide/*.md')) - {DOCS / 'guide/fleet.md'}:
+        shown = [yaml.safe_load(text) for _, text in blocks(page.read_text(), 'config')]
+        served = set(re.findall(r'--config (examples/\S+)', page.read_text()))
+        assert len(shown) + len(served) <= 1, page.name
+        assert all({'upstreams', 'mcp_servers'} & file.keys() for file in shown), page.name
+        assert not [file for file, _ in links(page) if 'internals' in file.parts], page.name
+
+
 def test_make_targets_exist():
     # Shows that the Makefile has every target that the manual mentions.
     pattern = re.compile(r'`make ([a-z-]+)|^make ([a-z-]+)(?:$|  )', re.M)
@@ -104,13 +118,13 @@ def test_configuration_is_valid(name, tmp_path, certs):
     (tmp_path / 'ntfy.token').touch(0o600)
     (tmp_path / 'ntfy.token').write_text('tk_' + 'a' * 29 + '\n')
     text = CONFIGURATIONS[name].replace('/etc/counterfoil', str(tmp_path))
-    if 'upstreams' not in yaml.safe_load(text):
+    if not {'upstreams', 'mcp_servers'} & yaml.safe_load(text).keys():
         text += 'upstreams: {default: {url: "http://127.0.0.1:9000"}}\n'
     (tmp_path / 'gate.yaml').write_text(text)
     done = command('config', 'check', tmp_path / 'gate.yaml')
     assert done.returncode == 0, done.stderr
     settings = yaml.safe_load(text)
-    if any('credential' in upstream for upstream in settings['upstreams'].values()):
+    if any('credential' in upstream for upstream in settings.get('upstreams', {}).values()):
         assert settings['accounts']['from'] in ('key', 'jwt', 'header')
 
 

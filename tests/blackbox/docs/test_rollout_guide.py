@@ -1,10 +1,8 @@
 """Follows the rollout in docs/guide/quickstart.md on one gateway and counts upstream effects at every stage."""
 from harness.gate import ROOT, command
-from harness.walk import blocks
+from harness.walk import rollout_stages
 
-STAGES = [text for _, text in blocks((ROOT / 'docs' / 'guide' / 'quickstart.md').read_text(), 'config')]
-# The last stage shows only the line that changes.
-STAGES[3] = STAGES[2].replace('tokens: {required: false}\n', STAGES[3])
+STAGES = rollout_stages((ROOT / 'docs' / 'guide' / 'quickstart.md').read_text())
 
 # Path, the idempotency keys of two otherwise equal requests, and their effects at stages 1 to 4.
 TRAFFIC = [
@@ -28,7 +26,7 @@ def test_no_stage_has_warnings(tmp_path):
 
 def test_each_stage_adds_protection(start_gate, upstream):
     # Shows that each stage protects what the guide says, and that keys from the previous stage stay used.
-    assert len(STAGES) == 4
+    assert len(set(STAGES)) == 4
     configurations = [text.replace('http://127.0.0.1:9000', upstream.url) for text in STAGES]
     gate = start_gate(None, configurations[0])
 
