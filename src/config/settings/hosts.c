@@ -7,8 +7,6 @@
 
 #include <arpa/inet.h>
 
-enum { URL_MEMORY = 16 * 1024 };
-
 struct host host_of_url(const struct settings_url *url)
 {
 	struct host host = {.port = url->port};
@@ -17,7 +15,8 @@ struct host host_of_url(const struct settings_url *url)
 
 	if (name.len && name.at[name.len - 1] == '.')
 		name.len--;
-	snprintf(host.name, sizeof(host.name), "%.*s", STR_ARG(name));
+	for (size_t i = 0; i < name.len && i < sizeof(host.name) - 1; i++)
+		host.name[i] = ascii_lower(name.at[i]);
 	if (inet_pton(AF_INET6, host.name, &address) == 1)
 		inet_ntop(AF_INET6, &address, host.name, sizeof(host.name));
 	return host;
@@ -35,25 +34,21 @@ bool host_read(struct str text, struct host *out)
 	struct str after_colon = str_from_index(text, str_find(text, ':') + 1);
 	bool is_bare_ipv6 =
 		!str_starts_with(text, STR("[")) && str_find(after_colon, ':') < after_colon.len;
-	char written[HOST_TEXT_SIZE];
-	struct value_refusal unused;
+	char bracketed[HOST_TEXT_SIZE];
 	struct settings_url url;
-	struct arena mem;
-	bool is_valid;
 
-	if (!value_is_url_text(text) || str_find(text, '/') < text.len ||
-	    snprintf(written, sizeof(written), is_bare_ipv6 ? "http://[%.*s]" : "http://%.*s",
-		     STR_ARG(text)) >= (int)sizeof(written))
+	if (!value_is_url_text(text) || text.len + strlen("http://") >= HOST_TEXT_SIZE)
 		return false;
-	arena_init(&mem, URL_MEMORY);
-	is_valid = value_url(str_from(written), &mem, &url, &unused) == 0;
-	if (is_valid) {
-		*out = host_of_url(&url);
-		if (is_bare_ipv6 || !has_port(text))
-			out->port = 0;
+	if (is_bare_ipv6) {
+		snprintf(bracketed, sizeof(bracketed), "[%.*s]", STR_ARG(text));
+		text = str_from(bracketed);
 	}
-	arena_fini(&mem);
-	return is_valid;
+	if (!value_authority(text, &url))
+		return false;
+	*out = host_of_url(&url);
+	if (!has_port(text))
+		out->port = 0;
+	return true;
 }
 
 const char *host_write(const struct host *host, uint16_t usual_port, char out[HOST_TEXT_SIZE])

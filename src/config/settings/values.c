@@ -240,6 +240,14 @@ static int read_authority(struct str authority, struct settings_url *url,
 	return 0;
 }
 
+bool value_authority(struct str text, struct settings_url *out_url)
+{
+	struct value_refusal unused;
+
+	*out_url = (struct settings_url){0};
+	return read_authority(text, out_url, &unused) == 0;
+}
+
 /* The URL's strings in one spelling: lower-case host, the scheme's own port left out. */
 static int fill_url(struct settings_url *url, struct arena *mem)
 {

@@ -37,6 +37,9 @@ int value_address(struct str text, struct arena *mem, struct settings_address *o
 int value_url(struct str text, struct arena *mem, struct settings_url *out_url,
 	      struct value_refusal *out_refusal);
 
+/* HOST or HOST:PORT. Sets only the port and the host, which points into `text`. */
+bool value_authority(struct str text, struct settings_url *out_url);
+
 /* Like value_url(), but allows a query and sets `target` to the path and query as written. */
 int value_endpoint(struct str text, struct arena *mem, struct settings_url *out_url,
 		   struct value_refusal *out_refusal);
