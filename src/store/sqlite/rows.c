@@ -400,8 +400,9 @@ static int approval_mark(struct ledger *ledger, int64_t op, enum approval_stand 
 static int alias_put(struct ledger *ledger, const struct hash *hash,
 		     const struct ledger_alias *alias)
 {
-	return RUN(ledger, SQL_ALIAS_PUT, COL(*hash), COL(alias->op), COL(alias->delivered_ms),
-		   COL(alias->scope), COL(alias->connection));
+	return row_queue_add(ledger, QUEUED_ALIAS,
+			     CELLS(COL(*hash), COL(alias->op), COL(alias->delivered_ms),
+				   COL(alias->scope), COL(alias->connection)));
 }
 
 static int alias_get(struct ledger *ledger, const struct hash *hash, struct ledger_alias *out)
