@@ -77,9 +77,10 @@ static void print_counts(const struct link *link, size_t suggested_count)
 					 link->attach_count > 1)
 			  ? "unfinished after the gateway stopped"
 			  : "still in flight");
-	add_count(&line, shared->report.repeats, "repeated an earlier one");
-	if (shared->observes)
+	if (shared->observes) {
+		add_count(&line, link->shared->report.repeats, "repeated an earlier one");
 		buf_printf(&line, ", %llu would have been stopped", counters->observed + 0);
+	}
 	if (!counters->requests)
 		buf_append_str(&line, STR("; no request was intercepted"));
 	run_targets_suggest(shared, suggested_count, hint, sizeof(hint));
@@ -274,7 +275,6 @@ static void print_remote_report(struct link *link, const struct json_value *repo
 	counters->failed = count_in(report, "failed");
 	counters->unapproved = count_in(report, "unapproved");
 	counters->stopped = count_in(report, "stopped");
-	link->shared->report.repeats = count_in(report, "repeats");
 	link->shared->report.is_kept = true;
 	print_counts(link, 0);
 	print_remote_lines(json_member(report, STR("replays")));

@@ -88,7 +88,6 @@ static void write_report(struct ending *it)
 		   "\"failed\":%llu,\"unapproved\":%llu,\"stopped\":%llu,",
 		   it->is_partial, sum->requests + it->is_partial, sum->writes, sum->answered,
 		   sum->replayed, sum->failed, sum->unapproved, sum->stopped);
-	buf_printf(&it->body, "\"repeats\":%llu,", it->tally.report.repeats);
 	json_writer_init(&json, &it->body);
 	json_name(&json, "replays");
 	remote_report_json(&json, shown.replays, shown.replay_count, REPORT_LINES_MAX, 0);

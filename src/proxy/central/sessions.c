@@ -293,7 +293,6 @@ struct worker *central_sessions_tally(struct central *central, const struct work
 		sum->counters.failed += session->counters.failed;
 		sum->counters.unapproved += session->counters.unapproved;
 		sum->counters.stopped += session->counters.stopped;
-		sum->report.repeats += session->report.repeats;
 		sum->report.dropped += session->report.dropped;
 	}
 	for (size_t i = 0; session && i < session->report.used; i++) {

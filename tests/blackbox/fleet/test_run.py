@@ -131,13 +131,6 @@ def test_gateway_learns_that_a_client_has_left(start, api, shell):
     assert run.end().endswith('2 writes, 1 replayed') and not run.report
 
 
-def test_summary_counts_doubled_writes(start, api, shell):
-    run = shell.open(*join(shell, start(undeclared='record')))
-    for path in 'note', 'note', 'pay', 'pay':
-        run.curl('-d', 'x', f'https://{HOST}/{path}')
-    assert run.end().endswith(': 4 writes, 1 held, 1 repeated an earlier one') and api.effects() == 3
-
-
 def runs(proxy, query=''):
     return proxy.gate.operator('/api/runs' + query).json()['runs']
 

@@ -166,7 +166,7 @@ def test_a_repeat_that_may_be_another_customers_is_reported(shell, api, is_waiti
     assert send(run, api, 'new')[0] == 201 and send(run, api, 'bob', key='invoice-8')[0] == 201
     finish(shell, hold)
     client.wait()
-    assert run.end().endswith(': 3 writes, 1 repeated an earlier one') and api.effects('/x') == 3
+    assert run.end().endswith(': 3 writes') and api.effects('/x') == 3
     [line] = run.report
     assert 'possible duplicate: sent again with the same idempotency key and another credential. ' in line
 

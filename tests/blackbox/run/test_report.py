@@ -119,7 +119,7 @@ def test_repeats_are_grouped_logged_and_counted(shell, start_gate, plain):
     run = shell.open('--data', gate.data, '--host', '127.0.0.1')
     plain.plan('/x', answer(201), answer(201), answer(429, works=False))
     assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(4)] == [201, 201, 429, 201]
-    assert run.end().endswith(': 4 writes, 2 repeated an earlier one')
+    assert run.end().endswith(': 4 writes')
     assert run.report == [f"POST 127.0.0.1:{plain.port}/x: possible duplicate: sent again unchanged (2 times). "
                           "To stop it, add --only 'POST /x'; other writes then lose their protection. "
                           "To return the first response instead, add --once 'POST /x', "

@@ -44,7 +44,7 @@ def test_retry_of_a_creation_that_is_named_like_a_read(shell: Shell, plain: Upst
         shell.stop_gateway()
         run = shell.open(*HOST)
     assert run.curl(*WRITE, plain.url + LIST)[0] == 201 == run.curl('-d', 'other', plain.url + LIST)[0]
-    assert run.end().endswith(': 2 writes, 1 repeated an earlier one')
+    assert run.end().endswith(': 2 writes')
     [line] = run.report
     assert 'possible duplicate: sent again unchanged. ' in line and guard_of(line) == ['--guard', f'POST {LIST}']
     if when == 'running':

@@ -45,7 +45,7 @@ def test_retry_from_a_later_run_gets_the_first_result(shell, api, plain, scheme)
     status, body = second.curl(*WRITE, url + '/x')
     assert (status, json.loads(body)['id'], server.effects('/x')) == (201, 'obj_1', 1)
     assert second.curl(*WRITE, url + '/x')[0] == 201 and server.effects('/x') == 2
-    assert second.end().endswith(': 2 writes, 1 replayed, 1 repeated an earlier one')
+    assert second.end().endswith(': 2 writes, 1 replayed')
 
 
 def test_repeat_after_another_write_is_stopped_until_confirmed(shell, api):
@@ -60,7 +60,7 @@ def test_repeat_after_another_write_is_stopped_until_confirmed(shell, api):
     assert status == 409 and 'possible-repeat' in body and api.effects('/x') == 1
     subprocess.run(['sh', '-c', re.search('or run `(.*?)`', body)[1]], env=run.env, check=True)
     assert run.curl(*WRITE, api.url + '/x')[0] == 201 and api.effects('/x') == 2
-    assert run.end().endswith(': 4 writes, 1 held, 1 repeated an earlier one')
+    assert run.end().endswith(': 4 writes, 1 held')
 
 
 def test_observe_reports_repeats_and_still_honours_keys(shell, api):
