@@ -372,7 +372,7 @@ const char *client_tls_handshake(struct channel *channel)
 	note_error(channel, "TLS handshake");
 	if (!channel_is_unverified(channel))
 		return why_handshake_failed;
-	channel_set_error(channel, "SSL certificate problem (see ca_file)",
+	channel_set_error(channel, "SSL certificate problem",
 			  X509_verify_cert_error_string(SSL_get_verify_result(ssl)));
 	return "the upstream's certificate failed verification (for a private CA, set ca_file)";
 }

@@ -227,7 +227,6 @@ def test_ca_file_replaces_the_system_roots(start_upstream, start_gate, caller, c
     gate = start_gate(config=config({'url': server.url, 'ca_file': certs.ca}))
     assert gate.post(path, token).outcome == 'not_sent'
     assert 'local issuer' in gate.wait_log('upstream_error')
-    assert 'ca_file' in gate.wait_log('upstream_error')
     assert server.effects() == 0
 
 
