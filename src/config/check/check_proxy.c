@@ -36,6 +36,21 @@ static bool points_to(const struct settings_url *url, const struct settings_addr
 		name_is_among(url->host, "localhost 127.0.0.1 ::1"));
 }
 
+/* By its own hosts, or by those of another upstream on its server. */
+static bool is_reached(const struct settings *settings, const struct settings_upstream *own)
+{
+	const struct host host = host_of_url(&own->url);
+
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *other = &settings->upstreams[i];
+
+		if (upstream_has_hosts(other) &&
+		    (upstream_below(own, other).len || str_equal(own->url.text, other->url.text)))
+			return true;
+	}
+	return settings_intercepts(settings, &host);
+}
+
 static void check_upstream_use(struct reading *reading, const struct settings_upstream *upstream)
 {
 	const struct settings *settings = reading->settings;
@@ -62,7 +77,7 @@ static void check_upstream_use(struct reading *reading, const struct settings_up
 		report_add(reading->report, place, "give its secret another name",
 			   "the upstream %s would be sent the secret that holds the proxy's CA",
 			   upstream->name.at);
-	if (upstream_has_hosts(upstream) && upstream->credential.secret.len &&
+	if (upstream->credential.secret.len && is_reached(settings, upstream) &&
 	    settings->undeclared != SETTINGS_UNDECLARED_DENY)
 		reading_warn(reading, place, "set `undeclared: deny`",
 			     "agents can send any write with the stored credential of the upstream "
@@ -112,18 +127,13 @@ static void check_reach(struct reading *reading, const struct action *action)
 	const struct settings_mcp_server *server = settings_mcp_server(settings, action->server);
 	size_t index = server && server->is_remote ? server->upstream : action->upstream;
 	const struct settings_upstream *own = &settings->upstreams[index];
-	const struct host host = host_of_url(&own->url);
 	struct place place = check_place(reading, "proxy.listen");
-	bool is_reached = upstream_has_hosts(own) || settings_intercepts(settings, &host);
 
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *other = &settings->upstreams[i];
 		struct str base = upstream_below(other, own);
 		struct route start = action->route;
 
-		is_reached |=
-			upstream_has_hosts(other) && (upstream_below(own, other).len ||
-						      str_equal(own->url.text, other->url.text));
 		start.count = route_count_loosely(base);
 		if (base.len && !server && !action->is_inherited &&
 		    start.count <= action->route.count &&
@@ -133,7 +143,7 @@ static void check_reach(struct reading *reading, const struct action *action)
 				   "requests for %s would go to the upstream %s, without its rules",
 				   action->name.at, other->name.at);
 	}
-	if (!is_reached && host.port && !action->inbox.is_declared)
+	if (own->url.port && !action->inbox.is_declared && !is_reached(settings, own))
 		reading_warn(reading, place, "give its upstream `hosts`",
 			     "the proxy does not see %s, so under `run --gateway` it goes direct",
 			     action->name.at);
