@@ -203,7 +203,7 @@ static bool must_check_body(const struct settings *settings, const struct routed
 	    !str_equal(routed->head->method, STR("POST")))
 		return false;
 	if (action && !action->inbox.is_declared &&
-	    (settings->undeclared == SETTINGS_UNDECLARED_DENY || !action->forwards_invalid))
+	    settings->undeclared == SETTINGS_UNDECLARED_DENY)
 		return true;
 	return is_declared(settings, routed, path, STR("DELETE")) ||
 	       is_declared(settings, routed, path, STR("PUT")) ||
@@ -250,7 +250,7 @@ enum problem policy_route(const struct settings *settings, const struct routed_r
 	if (problem == PROBLEM_NONE && must_check_body(settings, routed, path, action)) {
 		if (!routed->is_collected && reads_confirm(settings, routed) == ACCESS_NEEDS_BODY)
 			*out_access = ACCESS_NEEDS_BODY;
-		else if (reads_may_override(settings, routed))
+		else if (reads_may_override(settings, routed, action ? action->max_body : 0))
 			return PROBLEM_METHOD_OVERRIDE;
 	}
 	if (problem == PROBLEM_NONE)

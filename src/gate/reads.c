@@ -19,6 +19,7 @@ enum { GRAPHQL_PARAMETERS_MAX = 4 };
 struct inspection {
 	const struct settings *settings;
 	const struct routed_request *routed;
+	size_t max_body; /* 0: limits.max_body */
 	struct media_type type;
 	struct str body; /* without its content encoding */
 	struct buf decoded;
@@ -52,8 +53,9 @@ static bool decode_body(struct inspection *inspection)
 	struct fingerprint_error unused;
 
 	return coding_decode(headers_value(routed->head, STR("Content-Encoding")), routed->body,
-			     inspection->settings->limits.max_body, &inspection->decoded,
-			     &inspection->body, &unused) == 0;
+			     inspection->max_body ? inspection->max_body
+						  : inspection->settings->limits.max_body,
+			     &inspection->decoded, &inspection->body, &unused) == 0;
 }
 
 static struct json_value *parse_json(struct str text, struct arena *mem)
@@ -72,6 +74,17 @@ bool reads_is_safe_method(struct str method)
 	       str_equal(method, STR("OPTIONS"));
 }
 
+/* Some servers end a field's name at a NUL, which may be percent-encoded. */
+static struct str before_nul(struct str name)
+{
+	size_t len = 0;
+
+	while (len < name.len && name.at[len] &&
+	       !str_starts_with(str_from_index(name, len), STR("%00")))
+		len++;
+	return str_of(name.at, len);
+}
+
 bool reads_form_has_override(struct str form, struct arena *mem)
 {
 	struct query_pair pair;
@@ -82,7 +95,7 @@ bool reads_form_has_override(struct str form, struct arena *mem)
 
 		if (!pair.value.len || reads_is_safe_method(pair.value))
 			continue;
-		r = form_decode_pair(pair.name, mem, &name, &unused);
+		r = form_decode_pair(before_nul(pair.name), mem, &name, &unused);
 		if (r < 0 || (r == 0 && form_name_aliases(name, STR("_method"))))
 			return true;
 	}
@@ -111,6 +124,14 @@ static bool mentions_override(struct str body)
 	return false;
 }
 
+/* Whether JSON text has an escape that could stand for a character of _method. */
+static bool may_escape_name(struct str text)
+{
+	return text_contains_nocase(text, STR("\\u005f")) ||
+	       text_contains_nocase(text, STR("\\u006")) ||
+	       text_contains_nocase(text, STR("\\u0074"));
+}
+
 /* Frameworks honour _method in forms, multipart and JSON, and read an untyped body as a form. */
 static enum access classify_read(struct inspection *inspection)
 {
@@ -122,6 +143,13 @@ static enum access classify_read(struct inspection *inspection)
 	if (!read_type(inspection))
 		return ACCESS_BY_METHOD;
 	kind = inspection->type.type.len ? media_type_kind(&inspection->type) : BODY_FORM;
+	/* Some frameworks look for the word anywhere in the header. */
+	if (kind == BODY_OPAQUE && settings_has_proxy(inspection->settings) &&
+	    text_contains_nocase(
+		    str_after(headers_value(inspection->routed->head, STR("Content-Type")),
+			      STR(";")),
+		    STR("json")))
+		kind = BODY_JSON;
 	if (kind == BODY_OPAQUE)
 		return ACCESS_READ;
 	if (!inspection->routed->is_collected)
@@ -135,14 +163,16 @@ static enum access classify_read(struct inspection *inspection)
 	if (json)
 		return json_member(json, STR("_method")) ? ACCESS_OVERRIDE : ACCESS_READ;
 	/* JSON that did not parse, such as one value per line, could hide the name in escapes. */
-	if (kind == BODY_JSON && text_contains_nocase(inspection->body, STR("\\u00")))
+	if (kind == BODY_JSON && may_escape_name(inspection->body))
 		return ACCESS_BY_METHOD;
 	return mentions_override(inspection->body) ? ACCESS_BY_METHOD : ACCESS_READ;
 }
 
-enum access reads_confirm(const struct settings *settings, const struct routed_request *routed)
+static enum access confirm_within(const struct settings *settings,
+				  const struct routed_request *routed, size_t max_body)
 {
-	struct inspection inspection = {.settings = settings, .routed = routed};
+	struct inspection inspection = {
+		.settings = settings, .routed = routed, .max_body = max_body};
 	enum access access;
 
 	arena_init(&inspection.mem, settings->limits.request_memory);
@@ -154,22 +184,30 @@ enum access reads_confirm(const struct settings *settings, const struct routed_r
 	return access;
 }
 
+enum access reads_confirm(const struct settings *settings, const struct routed_request *routed)
+{
+	return confirm_within(settings, routed, 0);
+}
+
 static bool note_override(void *found, struct str name, struct str value)
 {
+	name = str_from_index(name, str_span(name, "'")); /* some servers take these as quotes */
+	name.len = str_find(name, '\'');
 	*(bool *)found |= value.len && form_name_aliases(name, STR("_method"));
 	return true;
 }
 
-bool reads_may_override(const struct settings *settings, const struct routed_request *routed)
+bool reads_may_override(const struct settings *settings, const struct routed_request *routed,
+			size_t max_body)
 {
-	enum access access = reads_confirm(settings, routed);
+	enum access access = confirm_within(settings, routed, max_body);
 	bool found = access == ACCESS_OVERRIDE;
 	const struct multipart_filter filter = {note_override, &found};
 	struct fingerprint_error unused;
 	struct media_type type;
 	struct buf rest;
 
-	buf_init(&rest, settings->limits.max_body);
+	buf_init(&rest, max_body ? max_body : settings->limits.max_body);
 	if (access == ACCESS_BY_METHOD && /* an uploaded file may mention _method */
 	    (!reads_media_type(routed->head, &type) || media_type_kind(&type) != BODY_MULTIPART ||
 	     multipart_canonical_without(routed->body, &type, &filter, &rest, &unused) != 0))

@@ -69,8 +69,12 @@ bool reads_is_graphql_query(const struct settings *settings, struct exchange *ex
 /* What a request would be on a `reads` route: ACCESS_READ unless it may ask for another method. */
 enum access reads_confirm(const struct settings *settings, const struct routed_request *routed);
 
-/* Does its head or collected body ask for a write method, or is that impossible to tell? */
-bool reads_may_override(const struct settings *settings, const struct routed_request *routed);
+/*
+ * Does its head or collected body ask for a write method, or is that impossible to tell? `max_body`
+ * is its action's own limit, or 0.
+ */
+bool reads_may_override(const struct settings *settings, const struct routed_request *routed,
+			size_t max_body);
 
 /* GET, HEAD or OPTIONS. */
 bool reads_is_safe_method(struct str method);

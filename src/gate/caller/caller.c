@@ -52,7 +52,7 @@ bool caller_is_own_credential(const struct settings *settings, const struct http
 	if (str_equal_nocase(field->name, STR(KEY_HEADER)))
 		return true;
 	if (settings_has_proxy(settings) && key_is_in(field->value))
-		return true; /* as the placeholder for a token, in any header or scheme */
+		return true; /* as the placeholder for a token, in any header */
 	return str_equal_nocase(field->name, STR("Authorization")) &&
 	       key_is_meant(bearer_of(field->value));
 }

@@ -19,6 +19,7 @@
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/session_binding.h"
 #include "gate/credential/credential.h"
+#include "gate/flow/keys/named.h"
 #include "gate/guess/keyless.h"
 #include "gate/guess/sigv4.h"
 #include "gate/http/cors.h"
@@ -164,7 +165,12 @@ static void collected(struct exchange *exchange, const struct http_refusal *refu
 	if (exchange->is_ended)
 		return;
 	if (refusal) {
-		pass_send_problem(pass, problem_of_refusal(refusal), STR(""));
+		struct problem_facts facts = problem_of_refusal(refusal);
+
+		if (refusal->status == 413 && pass->policy.action &&
+		    settings_has_proxy(pass->policy.settings))
+			facts.detail = NAMED_TOO_LARGE;
+		pass_send_problem(pass, facts, STR(""));
 		return;
 	}
 	exchange->owner = NULL;

@@ -1,4 +1,5 @@
 """An agent's key does not get around an approval, a business key or `undeclared: deny`."""
+import gzip
 import json
 
 import pytest
@@ -9,6 +10,7 @@ from harness.remote_mcp import RemoteServer, message
 
 APPROVAL = {'approval': {'when': 'always'}}
 FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
+JSON = {'Content-Type': 'application/json'}
 MULTIPART = {'Content-Type': 'multipart/form-data; boundary=b'}
 CALL = message(id=1, method='tools/call', params={'name': 'x', 'arguments': {'title': 'a'}})
 DOORS = HOST + ':80', 'data'
@@ -36,6 +38,9 @@ def test_post_cannot_name_another_method(start, api, edit):
                            'delete': {'route': 'DELETE /t/{id}', **APPROVAL}}).agent()
     for door in DOORS:
         for request in [('/t/1', b'_method=DELETE', FORM), ('/t/1?.method=DELETE', b'a=1', FORM),
+                        ('/t/1', b'_method%00%ff=DELETE', FORM), ('/t/1', part("name='_method'", 'DELETE'), MULTIPART),
+                        ('/t/1', b'{"_method": "DELETE"}', {'Content-Type': 'text/plain; a="/json"'}),
+                        ('/t/1', rb'{"\u005Fmethod": "DELETE", "a": NaN}', JSON),
                         ('/t/1', {'_method': 'DELETE'}), ('/t/1', part('name="_method"', 'DELETE'), MULTIPART)]:
             assert send(agent, door, 'POST', *request).slug == 'method-override', request
     assert not api.seen()
@@ -43,6 +48,21 @@ def test_post_cannot_name_another_method(start, api, edit):
                     (part('name="f"; filename="a.py"', 'def _method(): pass'), MULTIPART)]:
         send(agent, DOORS[0], 'POST', '/t/1', *request)
     assert len(api.seen()) == 3
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('undeclared', ['deny', 'record'])
+def test_search_for_another_method_lets_ordinary_bodies_through(start, api, undeclared):
+    agent = start(undeclared=undeclared, actions={
+        'small': {'route': 'POST /small', 'natural': True},
+        'large': {'route': 'POST /large', 'natural': True, 'max_body': '4MiB'}}).agent()
+    upload = part('name="f"; filename="a.js"', 'f().method;' + 'x' * 1_100_000), MULTIPART
+    for request in [upload, (b'{"a": "caf\\u00e9"}\n{"b": 1}\n', JSON),
+                    (gzip.compress(b'"%s"' % (b'x' * 1_100_000)), {**JSON, 'Content-Encoding': 'gzip'})]:
+        assert send(agent, DOORS[0], 'POST', '/large', *request).status == 201
+    response = send(agent, DOORS[0], 'POST', '/small', *upload)
+    assert "action's max_body" in response.json()['detail'] if undeclared == 'deny' else response.status == 201
+    assert api.effects() == 3 + (undeclared == 'record')
 
 
 @pytest.mark.parametrize('undeclared', ['deny', 'record'])
@@ -118,6 +138,7 @@ def test_check_finds_rules_that_would_not_apply(api, other, tmp_path):
     assert not check()
     for route in 'POST /v2/root', 'POST /{version}/root':
         assert 'would go to the upstream v2' in check(root={'route': route})
+    assert 'credential of the upstream v2' in check({'v2': {'url': api.url + '/v2', 'credential': 'admin'}})
     assert 'share a url' in check({'twin': {'url': api.url + '/mcp'}})
     assert 'does not see deploy' in check({'v2': {'url': other.url}})
     assert 'does not see x' in check({'m': {'url': other.url}})
