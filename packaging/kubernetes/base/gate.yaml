@@ -9,6 +9,8 @@ actions:
 # Change this to `deny` when you add a stored credential or an approval.
 undeclared: record
 accounts: {from: key}
+# Headers that may differ between a job's pods. Any other makes its retry a new write.
+tokens: {ignore_headers: [Time-Zone]}
 
 # The rest must agree with deployment.yaml.
 proxy:
