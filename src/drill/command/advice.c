@@ -137,6 +137,10 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 			   "it:\nthe command must retry or fail after an error, and a restart must "
 			   "finish what was left.\n",
 			   route->name.at);
+	if (was_probed && count->withheld && (ending == CASE_STUCK || ending == CASE_MISSING))
+		buf_printf(out,
+			   "A correct probe also fails if it finds the writes of earlier runs. "
+			   "Give --reset a command that\nremoves them, or makes new test data.\n");
 	if (request->has_client_key && !request->key &&
 	    (ending == CASE_HELD || ending == CASE_TWICE))
 		buf_printf(out, "Its client sends an idempotency key. Use the API's profile, or "

@@ -30,14 +30,18 @@ static void put_mark(enum drill_verdict verdict, bool has_colour, struct buf *ou
 		buf_append_str(out, STR("\x1b[0m"));
 }
 
-/* Several cases often have the same advice, which is shown once. */
+/* Advice is shown once, also if a later case has it beside another route's. */
 static void put_advice(const struct drill_scenario_result *scenario, size_t index, struct buf *out)
 {
 	struct str rest = scenario->cases[index].advice, line;
 
 	for (size_t i = 0; i < index; i++) {
-		if (str_equal(scenario->cases[i].advice, rest))
-			return;
+		struct str shown = scenario->cases[i].advice;
+
+		if (str_starts_with(rest, shown))
+			rest = str_from_index(rest, shown.len);
+		else if (str_ends_with(rest, shown))
+			rest.len -= shown.len;
 	}
 	if (rest.len)
 		buf_append_byte(out, '\n');

@@ -53,6 +53,20 @@ def test_wrong_file_fails_and_names_the_route(user, pay, case, result, count, ad
     assert re.search(f'{PAY} .*{advice}', ran.stdout)
 
 
+def test_probe_that_finds_an_earlier_run_needs_a_reset(user):
+    user.configure(probed())
+    user.reset = 'true'
+    ran = user.drill('error-before')
+    assert ran.returncode == 1 and 'writes of earlier runs. Give --reset' in ran.stdout
+
+
+def test_table_shows_each_routes_advice_once(user):
+    """The restart repeats both routes, and the lost response only one."""
+    ran = user.drill('lost-response restart', '--observe', f'--case={PAY}', script='post /v1/notes {}\n' + PAYS_TWO)
+    assert ran.results == ['twice'] * 2
+    assert ran.stdout.count(f'{PAY} is not named') == ran.stdout.count('POST /v1/notes is not named') == 1
+
+
 def test_write_without_a_probe_is_held(user):
     """That passes unless --strict is given. The rules can be options."""
     only = ('--only', f'{PAY} by invoice')
