@@ -385,6 +385,10 @@ static int refused(const struct admin_client *client)
 		command_message("%.*s", STR_ARG(detail->string));
 	else
 		command_message("%s returned status %ld", client->url.at, client->status);
+	if (client->status == 403 && str_equal(client->token_file, STR(KEY_VARIABLE)))
+		command_message(
+			"this used the API key in " KEY_VARIABLE
+			"; without that variable, commands use the data directory's admin token");
 	return EXIT_NOT_SO;
 }
 

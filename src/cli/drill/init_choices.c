@@ -170,9 +170,12 @@ static int64_t read_key(struct init_write *write, const struct traced_request *r
 					arena_printf(mem, "{%.*s}", STR_ARG(part->name)))) {
 			part->pointer = STR("");
 		} else {
-			command_message("a request to %s has no field `%.*s`; choose from: %s",
-					write->route.at, STR_ARG(part->name),
-					write->fields.len ? write->fields.at : "none");
+			command_message(
+				"a request to %s has no field `%.*s`; choose from: %s",
+				write->route.at, STR_ARG(part->name),
+				write->fields.len
+					? write->fields.at
+					: "none; `by` reads JSON, a URL-encoded form or the URL");
 			return 0;
 		}
 	}

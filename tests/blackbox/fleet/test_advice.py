@@ -38,7 +38,7 @@ def test_resolved_write_needs_a_response(start, api, shell, tmp_path, from_store
     options = (*join(shell, proxy), '--task', 't')
     api.plan('/pay', drop())
     unknown = shell.under(options, CURL).stderr
-    assert 'op resolve --response' in unknown
+    assert 'op resolve --response' in unknown and '--did-not' in unknown
     lost = operation_in(unknown)
     cli(proxy.gate, 'op', 'resolve', lost, '--happened', '--why', 'seen')
     run = shell.open(*options)
@@ -64,6 +64,13 @@ def test_hold_promises_the_result_only_to_a_task(start, api, shell, key, from_st
     if key:
         assert 'obj_1' in shell.under(options, CURL).stdout
     assert api.effects() == 1
+
+
+def test_operators_command_names_an_exported_agent_key(start, shell):
+    proxy = start()
+    shell.env['COUNTERFOIL_KEY'] = proxy.agent().key['key']
+    refused = shell.run('op', 'list', '--data', proxy.gate.data)
+    assert refused.returncode == 1 and 'the API key in COUNTERFOIL_KEY' in refused.stderr
 
 
 def test_undeclared_write_names_what_to_declare(start, api, shell):

@@ -1,4 +1,5 @@
 """`counterfoil run --gateway`, and the runs of the proxy listener's clients."""
+import re
 import shutil
 import socket
 import subprocess
@@ -150,7 +151,7 @@ def test_report_lists_what_needs_attention(start, api, shell, restarts):
     assert run.end().endswith(': 3 writes, 1 held, 1 with a gateway error')
     text = '\n'.join(run.report)
     assert all(HOST + part in text for part in ('/lose: may have happened', '/pay: held', '/undeclared: was rejected'))
-    assert ' --' not in text.replace('resolve --response', '') and ('may be missing' in text) == restarts
+    assert ' --' not in re.sub('--response|--did-not', '', text) and ('may be missing' in text) == restarts
     eventually(lambda: runs(proxy)[0]['ended'])
     [listed] = runs(proxy)
     assert (listed['id'], listed['account'], listed['task'], listed['client']) == (run.id, 'shop', 't', 'sh')
