@@ -127,6 +127,7 @@ http {{
     server_tokens off;
     keepalive_requests 1000000000;
     keepalive_timeout 300s;
+    client_header_timeout 300s;
     client_body_temp_path {folder}/body;
     proxy_temp_path {folder}/proxy;
     fastcgi_temp_path {folder}/fastcgi;
