@@ -25,7 +25,10 @@ simulate = executable('simulate',
   link_args: '-Wl,--wrap=' + ',--wrap='.join(simulated_symbols),
   dependencies: [counterfoil_dep, cc.find_library('m')])
 
-test('simulation', python, args: [files('test_simulation.py'), simulate, '10'], timeout: 60)
-test('simulation cases', python,
-  args: [files('test_simulation.py'), simulate, '200', '-k', 'cases'],
-  suite: ['slow', 'volume'], timeout: 240)
+# It has one thread, so ThreadSanitizer would only slow it down.
+if get_option('b_sanitize') != 'thread'
+  test('simulation', python, args: [files('test_simulation.py'), simulate, '10'], timeout: 60)
+  test('simulation cases', python,
+    args: [files('test_simulation.py'), simulate, '200', '-k', 'cases'],
+    suite: ['slow', 'volume'], timeout: 240)
+endif
