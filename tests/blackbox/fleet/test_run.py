@@ -4,6 +4,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import time
 
 import pytest
 
@@ -124,6 +125,7 @@ def test_gateway_learns_that_a_client_has_left(start, api, shell):
     api.plan('/note', held(hold))
     first = run.curl('-d', 'x', f'https://{HOST}/note', wait=False)
     hold.wait_entered()
+    time.sleep(0.1)  # an immediate close may be a half-close, whose repeat is held
     first.kill()
     first.wait()
     run.curl(f'https://{HOST}/read')
