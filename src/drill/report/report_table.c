@@ -38,6 +38,8 @@ static void put_advice(const struct drill_scenario_result *scenario, size_t inde
 	for (size_t i = 0; i < index; i++) {
 		struct str shown = scenario->cases[i].advice;
 
+		if (str_equal(scenario->cases[index].advice, shown))
+			return;
 		if (str_starts_with(rest, shown))
 			rest = str_from_index(rest, shown.len);
 		else if (str_ends_with(rest, shown))

@@ -61,9 +61,10 @@ def test_probe_that_finds_an_earlier_run_needs_a_reset(user):
 
 
 def test_table_shows_each_routes_advice_once(user):
-    """The restart repeats both routes, and the lost response only one."""
-    ran = user.drill('lost-response restart', '--observe', f'--case={PAY}', script='post /v1/notes {}\n' + PAYS_TWO)
-    assert ran.results == ['twice'] * 2
+    """Each restart repeats both routes, and the lost response only one."""
+    ran = user.drill('lost-response restart early-restart', '--observe', f'--case={PAY}',
+                     script='post /v1/notes {}\n' + PAYS_TWO)
+    assert ran.results == ['twice'] * 3
     assert ran.stdout.count(f'{PAY} is not named') == ran.stdout.count('POST /v1/notes is not named') == 1
 
 
