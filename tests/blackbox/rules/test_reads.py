@@ -44,7 +44,7 @@ def get(target):
 
 @pytest.mark.parametrize('read', [
     post({'payment_method': 'card'}, target='/search'),
-    post(b'{}\n{}\n', target='/search'),
+    post(b'{}\n{}\n', target='/search'), post(b'{}\n{"q": "caf\\u00e9"}\n', target='/search'),
     post(b'a=1&a=2', FORM, '/rpc/list'),
     post(b'0000', 'application/x-git-upload-pack-request', '/search'),
     post(QUERY), post([QUERY, QUERY]), post(QUERY, target='/plain'),
@@ -89,6 +89,7 @@ def test_a_possible_write_needs_a_key_and_runs_once(gate, sent, token, write):
     post({}, target='/rpc/WIPE'), post({}, target='/search?_method=DELETE'),
     post({}, target='/search', **{'X-HTTP-Method-Override': 'DELETE'}),
     post(b'a=1&%5Fmethod=delete', FORM, '/search'), post({'_method': 'DELETE'}, target='/search'),
+    post(b'_method%00=DELETE', FORM, '/search'),
     get('/guarded' + BY_GET), get('/x/../guarded' + BY_GET), {**post(MUTATION, target='/guarded'), 'method': 'PUT'},
 ])
 def test_a_disguised_write_is_never_sent(gate, sent, token, rejected):
