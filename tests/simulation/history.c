@@ -111,6 +111,7 @@ static void run_events(void)
 	bool was_pending = true;
 
 	while (!world.violation && now() < (int64_t)HISTORY_MAX_S * SECOND && events_step()) {
+		check_busy_loop();
 		if (was_pending || world.pending || traps_active_until() >= now())
 			last_busy = now();
 		else if (now() - last_busy > AFTERMATH_MS * MS)

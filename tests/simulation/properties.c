@@ -443,6 +443,15 @@ void check_reply(const struct client *client, const struct reply *reply)
 		violate(refused, text_of("%s was refused", client->write->name));
 }
 
+/* Such a loop ends in a 503 when the request runs out of memory, so a retry would hide it. */
+void check_busy_loop(void)
+{
+	enum { CLAIMS_PER_SECOND_MAX = 500 };
+
+	if (world.has_gateway && store_claim_rate() > CLAIMS_PER_SECOND_MAX)
+		violate(stuck, STR("a request keeps claiming without a pause"));
+}
+
 void report_stuck(const struct client *client)
 {
 	violate(stuck, text_of("%s makes no progress", client->write->name));

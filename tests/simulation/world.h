@@ -402,5 +402,6 @@ void excuse_second_delivery(const struct client *client, const struct effect *ef
 bool check_success(const struct client *client, struct effect *effect);
 void check_against_direct(const struct write *write, const struct write *direct);
 void report_stuck(const struct client *client);
+void check_busy_loop(void);
 
 #endif

@@ -104,9 +104,18 @@ enum step step_repeat_start(struct request *request)
 	return carry_out(request);
 }
 
+/* The next claim may not find the same match, whose facts must not apply to another operation. */
 enum step step_repeat_finish(struct request *request)
 {
-	request->repeat.facts.task.matches = false; /* the next claim may meet nothing */
+	struct request_repeat *repeat = &request->repeat;
+
+	repeat->facts.task.matches = false;
+	if (!repeat->own.token.len) {
+		repeat->match.is_foreign = false;
+	} else if (!operation_id_equal(&repeat->earlier, &request->result.id)) {
+		repeat->decision = (struct repeat_decision){0};
+		return claim_as_itself(request);
+	}
 	return STEP_CLAIM;
 }
 

@@ -125,6 +125,8 @@ void database_limit_index(size_t entries);
 
 /* Schedules the store thread, if it has work. */
 void store_poll(void);
+/* The claims submitted in the last second that had any. */
+int store_claim_rate(void);
 void store_delay_receipts(int delay_ms);
 void store_crash(void);
 /* Since when has some delivery been unrecorded? INT64_MAX: all are recorded. */

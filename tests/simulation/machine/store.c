@@ -25,6 +25,8 @@ static struct store_thread {
 	bool is_for_request; /* the transaction is more than housekeeping */
 	int receipts;	     /* that are submitted, and not known to be stored */
 	int64_t receipts_since;
+	int64_t second; /* in which the last claim was submitted */
+	int claims;	/* in that second */
 } thread;
 static int64_t receipt_delay;
 
@@ -166,8 +168,17 @@ static void submit(void *command)
 	store_poll();
 }
 
+int store_claim_rate(void)
+{
+	return thread.claims;
+}
+
 void __wrap_store_submit(struct store *store, struct store_command *command)
 {
+	if (command->kind == STORE_CLAIM) {
+		thread.claims = thread.second == now() / SECOND ? thread.claims + 1 : 1;
+		thread.second = now() / SECOND;
+	}
 	if (is_read_receipt(command) && command->result >= 0 && thread.receipts++ == 0)
 		thread.receipts_since = MIN(now(), unsubmitted_since());
 	if (command->done) {
