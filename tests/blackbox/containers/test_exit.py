@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from harness.gate import BINARY
+from harness.gate import BINARY, is_sanitized
 from harness.mcp import outcome
 from harness.postgres import ON_POSTGRES
 from harness.run import Shell
@@ -161,6 +161,8 @@ def test_mcp(containers, place):
 @pytest.mark.parametrize('place', [Namespace('no-proc', '--tmpfs', '/proc')], ids=repr)
 def test_missing_proc(containers, place, hosts):
     # Both commands name the cause.
+    if is_sanitized():
+        pytest.skip('a sanitizer needs /proc')
     ran = containers.under(hosts, ['true'])
     assert ran.returncode == 1 and '/proc is missing' in ran.stderr
     assert containers.connect(parent=place.wrap((), containers.home, {})).wait_exit() == 1
