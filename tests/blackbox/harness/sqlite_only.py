@@ -41,6 +41,9 @@ PATTERNS = {
     "runs an example's task without the API key that PostgreSQL needs": [
         'run/test_billing_agent.py::*',
     ],
+    'needs a run without --config, which names the database': [
+        'run/test_writes.py::test_summary_suggests_a_profile',
+    ],
 }
 
 

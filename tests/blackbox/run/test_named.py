@@ -469,6 +469,7 @@ def test_only_a_named_action_gets_the_default_reference(start, file, shell, unde
     assert [found['reference'] for found in shell.ask('op', 'list')['operations']] == [reference]
 
 
+@without_key
 @pytest.mark.parametrize('more, effects', [({}, 1), ({'response': {'reference': '/id'}}, 2)])
 def test_default_reference_does_not_prove_a_deletion(start, file, plain, more, effects):
     """The API may address items by number, so the DELETE may be for another one."""
