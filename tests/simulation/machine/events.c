@@ -3,7 +3,7 @@
 
 #include "base/env.h"
 
-enum { EVENTS_MAX = 512 };
+enum { EVENTS_MAX = 4096 };
 static const int64_t boot_us = 1000000000, epoch_ms = 1800000000000;
 
 static struct event {
