@@ -207,6 +207,16 @@ def test_job_remembers_its_write_after_the_business_key_has_ended(start, plain):
     assert [worker.send(job(task), '/bill') for task in 'tut'] == ['obj_1', 'obj_2', 'obj_1'] and plain.effects() == 2
 
 
+def test_replay_renews_an_ended_business_key_for_its_attempt(start, plain):
+    worker = start(actions={'bill': {**ACTIONS['bill'], 'unique': {'by': ['invoice'], 'for': '2s'}}})
+    first, second, third = job(), job(), job()
+    for attempt in first, second:
+        assert [worker.send(attempt, '/bill') for _ in range(3)] == ['obj_1'] * 3
+        time.sleep(2.1)
+    assert worker.send(second, '/bill') == 'obj_2'
+    assert [worker.send(third, '/bill') for _ in range(3)] == ['obj_1', 'obj_2', 'obj_2'] and plain.effects() == 2
+
+
 def test_profile_covers_writes_that_have_no_action(serve, plain):
     worker = serve(None, upstreams={'default': {'url': plain.url, 'profile': 'stripe'}})
     for key in (lambda: {}, lambda: {'Idempotency-Key': str(uuid.uuid4())}):

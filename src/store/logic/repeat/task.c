@@ -7,6 +7,8 @@
  */
 #include "store/logic/repeat/task_list.h"
 
+#include "store/logic/keys/named_keys.h"
+
 /* Uses up a permit or confirmation for a write besides `op`, if any. That clears the route. */
 static int take_permit(struct task_walk *route, struct store_command *command, int64_t op,
 		       struct repeat_facts *it)
@@ -203,19 +205,34 @@ int task_guard_recovered(struct ledger *ledger, struct store_command *command, e
 	return r < 0 ? r : note_replay(&content, id_op(&record->id), now_of(&content));
 }
 
+/* A job replays a write whose business key has ended. For that attempt, the key starts again. */
+static int renews_key(const struct task_walk *content, const struct task_replay *replay)
+{
+	bool has_later_write = content->position < content->head.length;
+
+	if (!content->task->is_job || has_later_write ||
+	    now_of(content) - replay->at_ms >= content->claim->claim.rules.unique_ms)
+		return false;
+	return named_keys_decide(content->ledger, content->claim, replay->op);
+}
+
 /* A replay guards its run as the write itself would have. The ordinary rule does not see it. */
 static int match_replayed(struct task_walk *content, struct task_walk *route,
 			  struct store_command *command, struct store_operation **out_record)
 {
-	bool is_once = command->claim.rules.has_once;
 	struct task_replay replay;
 	struct store_operation record = {0};
 	int r = alias_read(content->ledger,
 			   alias_task_replay(&content->list, content->run, &replay));
-	int is_others, counts;
+	int has_key, is_others, counts;
+	bool is_once;
 
 	if (r < 0 || !replay.at_ms || replay.credential != content->task->credential)
 		return r;
+	has_key = renews_key(content, &replay);
+	if (has_key < 0)
+		return has_key;
+	is_once = has_key || command->claim.rules.has_once;
 	r = receipts_restart_window(content->ledger, command, replay.op, &replay.at_ms);
 	if (r < 0 ||
 	    (!is_once && now_of(content) - replay.at_ms >= command->claim.repeat.window_ms))
@@ -229,7 +246,7 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	counts = is_others ? failure_of(is_others) : task_walk_counts(content, replay.op);
 	if (counts <= 0)
 		return failure_of(counts);
-	r = try_to_pass(route, command, replay.op);
+	r = has_key ? 0 : try_to_pass(route, command, replay.op);
 	if (r == EARLIER_PASSED)
 		return note_replay(content, replay.op, 0);
 	if (r == 0)
