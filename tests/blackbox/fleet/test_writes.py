@@ -1,5 +1,6 @@
 """Writes through the proxy listener: tasks, accounts and approvals."""
 import concurrent.futures
+import time
 import uuid
 
 import pytest
@@ -72,6 +73,21 @@ def test_only_the_file_makes_a_profiles_write_repeatable(start, api, action, eff
         if effects == 1:
             assert second == 'possible-repeat' and 'emails.send `repeatable: true`' in agent.last.json()['detail']
     assert agent.restart().send('/emails') == first and api.effects() == 3 * effects
+
+
+def test_lost_response_is_replayed_after_a_parallel_attempt_with_another_token_has_moved_on(start, api):
+    first, hold = start(actions={'note': {'route': 'POST /note', 'repeatable': True}}).agent(task='t'), Hold()
+    second = first.restart()
+    api.plan('/note', held(hold))
+    lost = first.begin('/note', {'Authorization': 'Bearer one'})
+    hold.wait_entered()
+    time.sleep(0.1)  # an immediate close may be a half-close, whose repeat is held
+    lost.abort()
+    assert second.send('/read', method='GET')
+    hold.release()
+    results = [second.send('/note', {'Authorization': 'Bearer two'}) for _ in range(2)]
+    assert [first.send('/note', {'Authorization': 'Bearer one'}) for _ in range(2)] == results
+    assert api.effects('/note') == len(set(results)) == 2
 
 
 def test_attempts_race_on_all_workers(start, api):

@@ -393,9 +393,14 @@ static int is_displaced(const struct task_walk *content)
 		return false;
 	r = task_walk_read_last(content, 0, &last);
 	if (r < 0 || last.op <= content->entry.op || last.run == content->run ||
-	    task_is_other_credential(content, content->entry.credential) ||
-	    task_is_other_credential(content, last.credential))
+	    task_is_other_credential(content, content->entry.credential))
 		return r;
+	/* An account may have several credentials, whose writes displace each other. */
+	if (task_is_other_credential(content, last.credential)) {
+		r = content->ledger->rows->operation_get(content->ledger, last.op, NULL, &record);
+		if (r != 0 || !str_equal(record.account, content->claim->operation.account))
+			return failure_of(r);
+	}
 	r = content->ledger->rows->operation_get(content->ledger, content->entry.op, NULL, &record);
 	return r < 0 ? r : record.state == STATE_COMPLETED;
 }
