@@ -370,7 +370,8 @@ void job_receive(struct client *thread, const struct reply *reply)
 	}
 	/* The next permit would be for the write that was held, and not for a replay. */
 	if ((!job_option(EXACT) ||
-	     (thread->write == job.redo && thread->write->route->kind == REPEATABLE)) &&
+	     (thread->write == job.redo &&
+	      (job_option(WORKER) || thread->write->route->kind == REPEATABLE))) &&
 	    str_equal(reply->problem, STR("possible-repeat")))
 		job.redo = NULL;
 	if (str_equal(reply->problem, STR("possible-repeat")))
