@@ -207,14 +207,19 @@ def test_job_remembers_its_write_after_the_business_key_has_ended(start, plain):
     assert [worker.send(job(task), '/bill') for task in 'tut'] == ['obj_1', 'obj_2', 'obj_1'] and plain.effects() == 2
 
 
-def test_replay_renews_an_ended_business_key_for_its_attempt(start, plain):
+@pytest.mark.parametrize('has_uuid', [False, True])
+def test_replay_renews_an_ended_business_key_for_its_attempt(start, plain, has_uuid):
     worker = start(actions={'bill': {**ACTIONS['bill'], 'unique': {'by': ['invoice'], 'for': '2s'}}})
     first, second, third = job(), job(), job()
+
+    def bill(attempt):
+        return worker.send({**attempt, **({'Idempotency-Key': str(uuid.uuid4())} if has_uuid else {})}, '/bill')
+
     for attempt in first, second:
-        assert [worker.send(attempt, '/bill') for _ in range(3)] == ['obj_1'] * 3
+        assert [bill(attempt) for _ in range(3)] == ['obj_1'] * 3
         time.sleep(2.1)
-    assert worker.send(second, '/bill') == 'obj_2'
-    assert [worker.send(third, '/bill') for _ in range(3)] == ['obj_1', 'obj_2', 'obj_2'] and plain.effects() == 2
+    assert bill(second) == 'obj_2'
+    assert [bill(third) for _ in range(3)] == ['obj_1', 'obj_2', 'obj_2'] and plain.effects() == 2
 
 
 def test_profile_covers_writes_that_have_no_action(serve, plain):

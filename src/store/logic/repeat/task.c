@@ -7,8 +7,6 @@
  */
 #include "store/logic/repeat/task_list.h"
 
-#include "store/logic/keys/named_keys.h"
-
 /* Uses up a permit or confirmation for a write besides `op`, if any. That clears the route. */
 static int take_permit(struct task_walk *route, struct store_command *command, int64_t op,
 		       struct repeat_facts *it)
@@ -205,34 +203,19 @@ int task_guard_recovered(struct ledger *ledger, struct store_command *command, e
 	return r < 0 ? r : note_replay(&content, id_op(&record->id), now_of(&content));
 }
 
-/* A job replays a write whose business key has ended. For that attempt, the key starts again. */
-static int renews_key(const struct task_walk *content, const struct task_replay *replay)
-{
-	bool has_later_write = content->position < content->head.length;
-
-	if (!content->task->is_job || has_later_write ||
-	    now_of(content) - replay->at_ms >= content->claim->claim.rules.unique_ms)
-		return false;
-	return named_keys_decide(content->ledger, content->claim, replay->op);
-}
-
 /* A replay guards its run as the write itself would have. The ordinary rule does not see it. */
 static int match_replayed(struct task_walk *content, struct task_walk *route,
 			  struct store_command *command, struct store_operation **out_record)
 {
+	bool is_once = command->claim.rules.has_once;
 	struct task_replay replay;
 	struct store_operation record = {0};
 	int r = alias_read(content->ledger,
 			   alias_task_replay(&content->list, content->run, &replay));
-	int has_key, is_others, counts;
-	bool is_once;
+	int is_others, counts;
 
 	if (r < 0 || !replay.at_ms || replay.credential != content->task->credential)
 		return r;
-	has_key = renews_key(content, &replay);
-	if (has_key < 0)
-		return has_key;
-	is_once = has_key || command->claim.rules.has_once;
 	r = receipts_restart_window(content->ledger, command, replay.op, &replay.at_ms);
 	if (r < 0 ||
 	    (!is_once && now_of(content) - replay.at_ms >= command->claim.repeat.window_ms))
@@ -246,12 +229,55 @@ static int match_replayed(struct task_walk *content, struct task_walk *route,
 	counts = is_others ? failure_of(is_others) : task_walk_counts(content, replay.op);
 	if (counts <= 0)
 		return failure_of(counts);
-	r = has_key ? 0 : try_to_pass(route, command, replay.op);
+	r = try_to_pass(route, command, replay.op);
 	if (r == EARLIER_PASSED)
 		return note_replay(content, replay.op, 0);
 	if (r == 0)
 		r = set_match(content, command, replay.op,
 			      is_once ? TASK_REPLAYABLE : TASK_REPLAYED, out_record);
+	return r < 0 ? r : SEARCH_DECIDED;
+}
+
+/*
+ * A job replays its write after that write's business key has ended. The key then starts again for
+ * the attempt's identical writes, whatever their idempotency keys.
+ */
+static bool renews_key(const struct task_walk *content)
+{
+	return content->task->is_job && content->claim->claim.named && content->head.op;
+}
+
+/* The inverted run keeps it apart from note_replay(), which reserve() also reads. */
+static struct alias alias_renewal(const struct task_walk *content, struct task_replay *renewal)
+{
+	return alias_task_replay(&content->list, ~content->run, renewal);
+}
+
+static int note_renewal(const struct task_walk *content, int64_t op)
+{
+	struct task_replay renewal = {op, now_of(content), content->task->credential};
+
+	return renews_key(content) ? alias_write(content->ledger, alias_renewal(content, &renewal))
+				   : 0;
+}
+
+/* 0 or SEARCH_DECIDED. The walk stops early at a write whose own business key still lasts. */
+static int match_renewal(const struct task_walk *content, struct store_command *command,
+			 struct store_operation **out_record)
+{
+	struct task_replay renewal = {0};
+	int r = 0, counts;
+
+	if (renews_key(content) && content->position >= content->head.length)
+		r = alias_read(content->ledger, alias_renewal(content, &renewal));
+	if (!renewal.op || renewal.credential != content->task->credential ||
+	    now_of(content) - renewal.at_ms >= command->claim.rules.unique_ms)
+		return r;
+	r = task_went_to_other_credential(content, renewal.op);
+	counts = r ? failure_of(r) : task_walk_counts(content, renewal.op);
+	if (counts <= 0)
+		return failure_of(counts);
+	r = set_match(content, command, renewal.op, TASK_REPLAYABLE, out_record);
 	return r < 0 ? r : SEARCH_DECIDED;
 }
 
@@ -280,6 +306,8 @@ static int try_to_pass_identical(const struct task_walk *content, struct task_wa
 	is_replay = repeat_decide(&it).verdict == REPEAT_REPLAY;
 	if (r == 0 && is_replay)
 		r = task_take_replay_permit(content, command, record, &permit);
+	if (r == 0 && is_replay)
+		r = note_renewal(content, op);
 	if (r != 0)
 		return r;
 	if (is_replay || (it.is_open && !it.is_unknown))
@@ -431,6 +459,8 @@ static int match_identical(struct task_walk *content, struct task_walk *route,
 	bool is_retry = task->key && task->key == entry->key && task->is_key_random;
 	bool may_follow_replay = task->is_guarded && content->head.op && !content->keeps_keys;
 
+	if (r == 0 && !entry->op)
+		r = match_renewal(content, command, out_record);
 	if (r != 0)
 		return r;
 	if (!entry->op)
