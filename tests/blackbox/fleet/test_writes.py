@@ -75,18 +75,25 @@ def test_only_the_file_makes_a_profiles_write_repeatable(start, api, action, eff
     assert agent.restart().send('/emails') == first and api.effects() == 3 * effects
 
 
-def test_lost_response_is_replayed_after_a_parallel_attempt_with_another_token_has_moved_on(start, api):
+@pytest.mark.parametrize('has_uuid', [False, True])
+def test_lost_write_is_not_resent_after_a_parallel_attempt_has_moved_on(start, api, has_uuid):
+    def headers(token):
+        return {'Authorization': f'Bearer {token}', **({'Idempotency-Key': str(uuid.uuid4())} if has_uuid else {})}
+
     first, hold = start(actions={'note': {'route': 'POST /note', 'repeatable': True}}).agent(task='t'), Hold()
     second = first.restart()
     api.plan('/note', held(hold))
-    lost = first.begin('/note', {'Authorization': 'Bearer one'})
+    lost = first.begin('/note', headers('one'))
     hold.wait_entered()
     time.sleep(0.1)  # an immediate close may be a half-close, whose repeat is held
     lost.abort()
     assert second.send('/read', method='GET')
     hold.release()
-    results = [second.send('/note', {'Authorization': 'Bearer two'}) for _ in range(2)]
-    assert [first.send('/note', {'Authorization': 'Bearer one'}) for _ in range(2)] == results
+    results = [second.send('/note', headers('two')) for _ in range(2)]
+    if has_uuid:
+        assert first.send('/note', headers('one')) == 'possible-repeat'
+        first = first.restart()
+    assert [first.send('/note', headers('one')) for _ in range(2)] == results
     assert api.effects('/note') == len(set(results)) == 2
 
 

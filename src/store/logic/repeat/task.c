@@ -417,8 +417,13 @@ static int is_displaced(const struct task_walk *content)
 	struct task_entry last;
 	int r;
 
-	if (!content->is_exact || content->task->key || content->entry.key || !repeat->digests)
+	if (!content->is_exact || !repeat->digests)
 		return false;
+	if (content->task->key || content->entry.key) {
+		r = content->task->key != content->entry.key ? is_key_drawn(content) : false;
+		if (r <= 0)
+			return r;
+	}
 	r = task_walk_read_last(content, 0, &last);
 	if (r < 0 || last.op <= content->entry.op || last.run == content->run ||
 	    task_is_other_credential(content, content->entry.credential))
@@ -433,6 +438,19 @@ static int is_displaced(const struct task_walk *content)
 	return r < 0 ? r : record.state == STATE_COMPLETED;
 }
 
+/* A new key may mark a retry of the entry's write, or the next one. The task has made both. */
+static int hold_new_key(struct task_walk *content, struct task_walk *route,
+			struct store_command *command, struct store_operation **out_record)
+{
+	bool has_paused = command->claim.repeat.has_paused;
+	int r = try_to_pass(route, command, content->entry.op);
+
+	if (r == 0)
+		r = set_match(content, command, content->entry.op,
+			      has_paused ? TASK_REPLAYED : TASK_REPLAYABLE, out_record);
+	return r < 0 ? r : SEARCH_DECIDED;
+}
+
 /* A repeat within one run is for the ordinary rule, but that sees only the newest write. */
 static int match_own_entry(struct task_walk *content, struct task_walk *route,
 			   struct store_command *command, struct store_operation **out_record)
@@ -443,7 +461,8 @@ static int match_own_entry(struct task_walk *content, struct task_walk *route,
 	earlier->unread_in_job = content->task->is_job ? content->entry.op : 0;
 	if (r <= 0)
 		return r < 0 ? r : SEARCH_DECIDED;
-	r = match_entry(content, route, command, out_record);
+	r = content->task->key ? hold_new_key(content, route, command, out_record)
+			       : match_entry(content, route, command, out_record);
 	if (*out_record && !command->claim.repeat.has_paused)
 		earlier->is_awaited = true; /* its receipt may be on the way */
 	return r;
