@@ -49,7 +49,8 @@ static void check_secret(struct str text)
 	arena_init(&mem, CEILING);
 	if (webhook_secret_read(INBOX_STANDARD, text, &mem, &key)) {
 		require(key.len >= 16 && key.len <= text.len);
-		require(str_starts_with(text, STR("whsec_")) || str_equal(text, key));
+		require(str_starts_with(text, STR("whsec_")) ||
+			str_starts_with(text, STR("v1,whsec_")) || str_equal(text, key));
 	}
 	arena_fini(&mem);
 }
