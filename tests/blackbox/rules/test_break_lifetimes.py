@@ -148,7 +148,8 @@ def test_a_long_head(start_gate, upstream, path, token, size):
 def test_two_signals_at_once(start_gate, upstream, path):
     # Shows that a second signal on the heels of the first ends the gate at once.
     for _ in range(8):
-        gate = start_gate(upstream)
+        # A forced exit does not free the store commands in flight.
+        gate = start_gate(upstream, env={'ASAN_OPTIONS': 'detect_leaks=0'})
         assert gate.get(path).status == 200
         os.kill(gate.pid, signal.SIGTERM)
         os.kill(gate.pid, signal.SIGINT)
