@@ -7,6 +7,7 @@ sources += files(
   'ca_roots.c',
   'curl_exchange.c',
   'curl_setup.c',
+  'directory.c',
   'env.c',
   'err.c',
   'exec.c',

@@ -1,6 +1,7 @@
 /* The per-user data directory and its background gateway (see local_gateway.h). */
 #include "cli/local_gateway.h"
 
+#include "base/directory.h"
 #include "cli/command.h"
 #include "config/settings.h"
 #include "store/cluster/cluster.h"
@@ -209,8 +210,8 @@ int local_make_directory(const char *data)
 	char parent[PATH_MAX] = "", why[COMMAND_MESSAGE_MAX];
 
 	for (size_t i = 0; data[i] && i < sizeof(parent) - 1; i++) {
-		if (i && data[i] == '/' && access(parent, F_OK) != 0 && mkdir(parent, 0700) != 0 &&
-		    errno != EEXIST) {
+		if (i && data[i] == '/' && access(parent, F_OK) != 0 &&
+		    directory_create(parent) != 0) {
 			command_message(
 				"cannot create %s: %s; choose another directory with --data DIR",
 				parent, strerror(errno));

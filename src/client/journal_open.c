@@ -10,6 +10,7 @@
  */
 #include "client/journal_internal.h"
 
+#include "base/directory.h"
 #include "base/err.h"
 #include "base/permissions.h"
 
@@ -164,7 +165,7 @@ static int make_folders(const char *path, struct journal_error *err)
 	for (char *slash = strchr(folder + 1, '/'); slash && r == 0;
 	     slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
-		if (mkdir(folder, 0700) != 0 && errno != EEXIST)
+		if (directory_create(folder) != 0)
 			r = journal_say(err, FAIL_STORE,
 					"the journal directory %s cannot be created: %s", folder,
 					strerror(errno));

@@ -1,6 +1,7 @@
 /* Creating and locking the data directory. */
 #include "store/directory.h"
 
+#include "base/directory.h"
 #include "base/err.h"
 #include "base/permissions.h"
 #include "base/shell_word.h"
@@ -132,7 +133,7 @@ int store_make_directory(const char *path, char *why, size_t why_size)
 	/* Root must not lock the gateway's user out of a volume. */
 	unsigned flags = store_is_another_users(path) ? PERMISSIONS_AS_IS : 0;
 
-	if (mkdir(path, 0700) != 0 && errno != EEXIST)
+	if (directory_create(path) != 0)
 		return refuse(why, why_size, path, errno);
 	if (check_mode(path, PERMISSIONS_UNWRITABLE | flags, why, why_size) != 0)
 		return FAIL_CONFIG;

@@ -7,11 +7,11 @@
  */
 #include "audit/publish/publisher_internal.h"
 
+#include "base/directory.h"
 #include "base/err.h"
 
 #include <errno.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
 static const char mend[] = "restore the audit log directory from a backup";
 
@@ -232,7 +232,7 @@ int publisher_open(struct publisher *publisher, const char *path, const struct p
 
 	*publisher = (struct publisher){.keys = *keys, .folder.fd = -1};
 	init_buffers(publisher);
-	if (mkdir(path, 0700) != 0 && errno != EEXIST) {
+	if (directory_create(path) != 0) {
 		r = fail_errno(FAIL_IO, errno);
 		return explain(why, why_size, r, path, "cannot be created");
 	}

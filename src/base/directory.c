@@ -1,0 +1,26 @@
+/* Creating a directory for data that must survive a power failure. */
+#include "base/directory.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+int directory_create(const char *path)
+{
+	char parent[PATH_MAX + sizeof("/..")];
+	int fd, error;
+
+	if (mkdir(path, 0700) != 0)
+		return errno == EEXIST ? 0 : -1;
+	snprintf(parent, sizeof(parent), "%s/..", path);
+	fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0) /* a parent may be writable but not readable */
+		return errno == EACCES ? 0 : -1;
+	error = fsync(fd) == 0 ? 0 : errno;
+	close(fd);
+	errno = error;
+	return error && error != EINVAL ? -1 : 0; /* some file systems cannot sync a directory */
+}
