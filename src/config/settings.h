@@ -150,6 +150,7 @@ struct settings_upstream {
 			       blanks. Two that differ do not know each other's effects */
 	struct str auth_check;	       /* the path of its own for auth.check; empty: auth.check.get;
 					  "none": it is not asked */
+	bool same_user;		       /* its callers' changed tokens are renewals */
 	bool preserve_host;	       /* forward the caller's Host header */
 	int64_t idle_timeout_ms;       /* a pooled connection idle for longer is not reused */
 	struct str client_certificate; /* PEM file for mutual TLS; empty: none */
@@ -263,6 +264,8 @@ enum settings_anonymous_responses { SETTINGS_ANONYMOUS_ALLOW, SETTINGS_ANONYMOUS
 enum settings_without_token { SETTINGS_WITHOUT_TOKEN_GENERATE, SETTINGS_WITHOUT_TOKEN_REFUSE };
 
 struct settings {
+	uint32_t version; /* of the file */
+
 	/* Listeners and files. A reload cannot change these. */
 	struct settings_address listen; /* the data listener */
 	struct settings_address admin;	/* the admin listener */
@@ -441,6 +444,11 @@ struct settings {
 
 	struct arena mem; /* every string and array above */
 };
+
+static inline bool settings_is_version_2(const struct settings *settings)
+{
+	return settings->version == 2;
+}
 
 static inline bool settings_has_proxy(const struct settings *settings)
 {

@@ -87,6 +87,12 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 /* Makes it a named write, unless `named` is NULL. */
 void policy_use_pattern(struct policy *policy, const struct named_pattern *named);
 
+/* Is it a version 2 write with `unique`? */
+static inline bool policy_has_business_key(const struct policy *policy)
+{
+	return policy->action && policy->action->contract == CONTRACT_BUSINESS_KEY;
+}
+
 /* Is it a named write with a business key? */
 bool policy_has_named_key(const struct policy *policy);
 

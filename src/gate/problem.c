@@ -266,6 +266,19 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "Another account, tenant or task has an operation with the same business key, and "
 		 "its result cannot be shown to you. Or the store cannot tell which server an old "
 		 "business key or budget belongs to. This request was not sent."},
+	[PROBLEM_REQUEST_DIFFERS] =
+		{"request-differs", 422, "A different request has this business key", ADVICE_FIX, 0,
+		 "This request was not sent. The detail names what differs from the earlier write, "
+		 "and the setting that makes them two writes or one."},
+	[PROBLEM_OTHER_CALLER] =
+		{"other-caller", 403, "Another caller has this business key", ADVICE_HUMAN, 0,
+		 "This request was not sent, and cannot get the result of another account, task or "
+		 "credential. If only a token was renewed, set same_user on the upstream."},
+	[PROBLEM_WRITE_BLOCKED] = {"write-blocked", 403, "An operator has blocked this write",
+				   ADVICE_HUMAN, 0,
+				   "This request was not sent, because the write with its business "
+				   "key was resolved with --no-retry. An operator can allow it "
+				   "with counterfoil op repeat --free-key."},
 	[PROBLEM_BUSINESS_KEY_MISSING] =
 		{"business-key-missing", 422, "A field of the business key is missing", ADVICE_FIX,
 		 0,

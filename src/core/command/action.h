@@ -94,6 +94,13 @@ enum rejected_repeat { REJECTS_NO_REPEAT, REJECTS_SAME_MARKER, REJECTS_SAME_REQU
 /* What a tool result with isError means. */
 enum tool_errors { TOOL_ERRORS_FINAL, TOOL_ERRORS_UNKNOWN };
 
+/* How an action's writes are identified. It is resolved when the file is loaded. */
+enum action_contract {
+	CONTRACT_VERSION_1,	  /* by the mode, the entrance and guesses */
+	CONTRACT_IDEMPOTENCY_KEY, /* by the client's key */
+	CONTRACT_BUSINESS_KEY,	  /* by `unique` */
+};
+
 struct action {
 	struct str name;    /* "payments.create" */
 	struct str summary; /* with {field} in it, for people */
@@ -131,7 +138,12 @@ struct action {
 	size_t max_body, max_response; /* bytes; 0: the settings' */
 	int64_t retention_ms;	       /* 0: the settings' */
 
+	enum action_contract contract;
 	struct rule_unique unique;
+	struct {
+		struct str *pointers; /* JSON pointers, in which a segment may be "*" */
+		size_t count;
+	} may_differ;
 	struct rule_lock lock;
 	struct rule_budget budget;
 	struct rule_opens_budget opens_budget;

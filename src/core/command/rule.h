@@ -26,6 +26,7 @@ struct rule_part {
 	struct str pointer; /* JSON pointer into the command; empty: a parameter of the route */
 	size_t parameter;   /* which, counted along the route */
 	bool ignores_case;  /* unique.ignore_case applies to this part */
+	struct str header; /* of `header:NAME`, which has neither pointer nor parameter; or empty */
 };
 
 /* Something that may be true of a JSON document. */
@@ -52,7 +53,16 @@ struct rule_unique {
 	size_t count;	/* 0: no such rule */
 	bool is_global; /* scope: global; applies across accounts */
 	int64_t for_ms;
+
+	/* only in version 2 */
+	bool is_per_task; /* then `count` may be 0, and is_global is false */
+	uint64_t without; /* bit N: the route's parameter N is no part of the key */
 };
+
+static inline bool rule_has_unique(const struct rule_unique *unique)
+{
+	return unique->count || unique->is_per_task;
+}
 
 /* One holder for each resource. */
 struct rule_lock {
@@ -89,7 +99,8 @@ struct rule_response {
 	struct rule_conditions unknown_when; /* it may have executed; overrides the other two */
 	struct rule_conditions
 		exists_when; /* the resource was there already; overrides a failure */
-	struct rule_conditions not_sent_when; /* not executed, and may be retried */
+	struct rule_conditions not_sent_when;  /* not executed, and may be retried */
+	struct rule_conditions succeeded_when; /* if there are any, nothing else is a success */
 };
 
 /* A key that the service honours: the same one, the same effect. At most one of the two. */

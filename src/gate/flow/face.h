@@ -20,9 +20,23 @@ struct intercepted;
 struct keyless;
 struct request;
 
+/*
+ * With request_input.caller, all that version 2 knows of a write's sender and destination. Every
+ * entrance fills it, and no rule asks which one did.
+ */
+struct request_sender {
+	struct str task, attempt; /* or empty */
+	const struct http_field
+		*headers; /* the client's that go upstream; a local server has none */
+	size_t header_count;
+	struct str host;     /* that an intercepted client asked for; or empty */
+	int64_t destination; /* of a local MCP server; another one is another caller. Or 0 */
+};
+
 /* Strings must live until `release`. */
 struct request_input {
-	struct caller caller;	    /* authenticated; the flow fills it for an inbox event */
+	struct caller caller; /* authenticated; the flow fills it for an inbox event */
+	struct request_sender sender;
 	struct str token;	    /* the validated idempotency key, unless the body carries it */
 	enum problem token_problem; /* why there is none; reported after authorization */
 	const char *token_detail;

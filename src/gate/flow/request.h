@@ -7,6 +7,7 @@
 
 #include "core/fingerprint/fingerprint.h"
 #include "core/rules/rule_facts.h"
+#include "gate/flow/declared/result.h"
 #include "gate/flow/face.h"
 #include "gate/flow/flow.h"
 #include "gate/policy.h"
@@ -86,13 +87,15 @@ struct request {
 	struct fingerprint_command *reading; /* its body, and what is wrong with it */
 	bool is_body_opaque;		     /* compared by its bytes: it could not be parsed */
 	struct rule_facts rules;	     /* what the rules of its action say of it */
+	struct declared_write *declared;     /* with policy_has_business_key(); or NULL */
 	struct store_named *named;	     /* see named.h; or NULL */
 	struct key_terms *key_terms;	     /* with `named`: see search_terms.h */
 	struct str rpc_id; /* with `named`: of a JSON-RPC call, as JSON; or empty */
 
 	/* step_40_claim */
 	struct store_command command;
-	struct header_check headers; /* made for the first claim; empty for an inbox event */
+	struct declared_result decided; /* with `declared` */
+	struct header_check headers;	/* made for the first claim; empty for an inbox event */
 	struct str lookup;  /* the question of its look-up, but for what only the operation knows */
 	bool is_dispatched; /* the dispatcher sends it, whenever it is queued */
 	bool is_claimed;    /* we hold it: it is ours to settle */

@@ -1,0 +1,41 @@
+/* What a request gets, by the write that has its business key. Pure; only for version 2 files. */
+#ifndef CORE_CONTRACT_H
+#define CORE_CONTRACT_H
+
+#include <stdbool.h>
+
+enum contract_write {
+	WRITE_NONE,	 /* also one whose key has ended or was freed */
+	WRITE_FORBIDDEN, /* resolved with --no-retry */
+	WRITE_DENIED,
+	WRITE_FAILED, /* or cancelled */
+	WRITE_UNSENT, /* it awaits its client's retry, also after it was proved absent */
+	WRITE_IN_FLIGHT,
+	WRITE_UNKNOWN,
+	WRITE_PENDING, /* it awaits approval or dispatch */
+	WRITE_DONE,    /* it succeeded, or is an accepted job */
+};
+
+struct contract_facts {
+	enum contract_write write;
+	bool reuses_idempotency_key; /* of a write with another business key that may happen */
+	bool is_other_caller;
+	bool has_other_fingerprint;
+	bool has_response; /* the write's response is stored */
+};
+
+enum contract_verdict {
+	CONTRACT_SEND,	   /* as a new operation, which cancels an unsent one */
+	CONTRACT_CONTINUE, /* as the unsent operation */
+	CONTRACT_KEY_REUSED,
+	CONTRACT_BLOCKED,
+	CONTRACT_OTHER_CALLER,
+	CONTRACT_WAIT,
+	CONTRACT_DIFFERS,
+	CONTRACT_REPLAY,
+	CONTRACT_NO_RESPONSE,
+};
+
+enum contract_verdict contract_decide(const struct contract_facts *facts);
+
+#endif

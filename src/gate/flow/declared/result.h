@@ -1,0 +1,18 @@
+/* What was decided about a version 2 write with `unique`, for responses, reports and the log. */
+#ifndef GATE_DECLARED_RESULT_H
+#define GATE_DECLARED_RESULT_H
+
+#include "base/str.h"
+#include "core/operation.h"
+#include "core/rules/contract.h"
+
+/* Of the request's latest claim. Strings live in the request's memory. */
+struct declared_result {
+	enum contract_verdict verdict;
+	struct operation_id write; /* that it met; or zero. Only for operators if it is another's */
+	int64_t written_ms;	   /* when that write was claimed */
+	struct str differing;	   /* names of what differs, as in "amount, header X-Worker" */
+	struct str tolerated;	   /* likewise, of the fields that may_differ covered */
+};
+
+#endif
