@@ -42,7 +42,7 @@ size_t upstream_hosts_at(const struct settings_upstream *upstream, size_t index,
 static inline bool upstream_has_hosts(const struct settings_upstream *upstream)
 {
 	return upstream && !upstream->is_implicit &&
-	       (upstream->hosts.count || upstream->profile.len);
+	       (upstream->hosts.count || upstream->profile.len || upstream->has_default_host);
 }
 
 /* The path that the URL of `inner` adds to that of `outer`; or empty. */

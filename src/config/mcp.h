@@ -27,6 +27,7 @@ struct settings_mcp_server {
 	struct str name;
 	bool is_implicit; /* not in the file: added for --approve */
 	bool is_remote, has_actions;
+	bool same_user; /* as written; its entry in settings.upstreams has the resolved value */
 	struct str upstream_name;
 	size_t upstream;	  /* with is_remote: the index of that upstream */
 	struct str target;	  /* after its base path: "/" or "", as its URL was written */
@@ -67,7 +68,7 @@ bool settings_admits_tool(const struct settings *settings, struct str server, st
  */
 
 /* Always asks one approver. Operations store it as mcp:SERVER/TOOL. */
-extern const struct action settings_approve_action;
+const struct action *settings_approve_action(const struct settings *settings);
 
 /* No declared action has a colon in its name. */
 static inline bool settings_is_approve_action(struct str name)

@@ -161,6 +161,7 @@ struct settings_upstream {
 
 	/* counterfoil run; see config/hosts.h */
 	struct text_list hosts; /* whose requests are intercepted and sent to `url` */
+	bool has_default_host;	/* version 2 without `hosts`: the host of `url` is intercepted */
 	bool is_implicit;	/* a run added it; no file declares it */
 	struct str profile;	/* its name or file; empty: none */
 	int client_mode;	/* enum client_mode; already resolved against the top level */
@@ -464,6 +465,7 @@ struct settings_run_upstream {
 struct settings_override {
 	const char *listen;   /* --listen */
 	const char *admin;    /* --admin */
+	const char *proxy;    /* --proxy */
 	const char *upstream; /* --upstream: the url of the upstream "default" */
 	const char *profile;  /* --profile: the profile of that upstream */
 	const char *data;     /* --data */

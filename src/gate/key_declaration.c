@@ -25,7 +25,7 @@ uint64_t key_declaration_fields(const struct key_declaration *it)
 			pointer = str_from_index(pointer, strlen("/params"));
 		if (pointer.len)
 			sum += (uint64_t)hash_to_int(pointer);
-		else
+		else if (!unique->by[i].header.len)
 			sum -= UINT64_C(1) << unique->by[i].parameter;
 	}
 	return unique->count ? sum : 0;

@@ -177,6 +177,7 @@ int check_accounts(struct reading *reading)
 		  sizeof(of_header) / sizeof(of_header[0]));
 	check_header(reading);
 	if (reading->settings->accounts.credential_headers.count &&
+	    !settings_is_version_2(reading->settings) &&
 	    reading->settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL)
 		report_add(reading->report, check_place(reading, "accounts.credential_headers"),
 			   "remove it, or use accounts.from: credential",

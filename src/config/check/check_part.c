@@ -36,8 +36,9 @@ static bool may_be_undeclared(const struct naming *naming)
 {
 	const struct action *action = &naming->draft->action;
 	const struct action_field *parent = naming->field;
+	const struct settings *settings = naming->reading->settings;
 
-	if (!naming->reading->settings->named.has_keys ||
+	if (!(settings->named.has_keys || settings_is_version_2(settings)) ||
 	    strncmp(naming->key, "unique.", strlen("unique.")) != 0 ||
 	    draft_gives(naming->draft, "inbox"))
 		return false;
@@ -118,6 +119,8 @@ static int find_part(struct naming *naming)
 
 	naming->part = (struct rule_part){.name = naming->name};
 	naming->is_sure = true;
+	if (naming_is_header(naming))
+		return naming_take_header(naming);
 	if (naming->name.at[0] == '/')
 		return follow_pointer(naming) ? 0 : PART_WRONG;
 	field = action_field(action->fields, action->field_count, naming->name);

@@ -38,4 +38,11 @@ int naming_take(struct naming *naming);
 void naming_complain(const struct naming *naming, const char *mend, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
+/* Sets an action's contract and the rest of its key, once unique.by is resolved. */
+int check_key(struct reading *reading, struct action_draft *draft);
+
+/* For `header:NAME` in a key. The second returns 0 or PART_WRONG. */
+bool naming_is_header(const struct naming *naming);
+int naming_take_header(struct naming *naming);
+
 #endif

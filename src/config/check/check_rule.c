@@ -14,7 +14,7 @@ enum { MEND_MAX = 256 };
 
 static bool is_same_part(const struct rule_part *a, const struct rule_part *b)
 {
-	return str_equal(a->pointer, b->pointer) &&
+	return str_equal(a->pointer, b->pointer) && str_equal_nocase(a->header, b->header) &&
 	       (a->pointer.len > 0 || a->parameter == b->parameter);
 }
 
@@ -232,13 +232,9 @@ static int check_opens_budget(struct reading *reading, struct action_draft *draf
 /* What is said of answers needs a part of one, and answers that are kept. */
 static void check_answers(struct reading *reading, const struct action_draft *draft)
 {
-	static const char *const keys[] = {"response.reference",
-					   "response.resource",
-					   "opens_budget.id",
-					   "failed_when",
-					   "unknown_when",
-					   "exists_when",
-					   "job"};
+	static const char *const keys[] = {
+		"response.reference", "response.resource", "opens_budget.id", "failed_when",
+		"unknown_when",	      "exists_when",	   "succeeded_when",  "job"};
 	bool is_none_kept =
 		!draft->action.max_response && reading->settings->limits.max_response == 0;
 
@@ -423,6 +419,8 @@ static void require_setting(struct reading *reading, const struct action_draft *
 	if ((!section && str_equal(name, STR("probe.scan.items"))) ||
 	    (str_equal(rest, STR("get")) && node_at(around->value, "post")))
 		return;
+	if (str_equal(name, STR("unique.by")) && node_at(around->value, "per"))
+		return;
 	write_addition(setting, rest, section != NULL, mend);
 	report_add(reading->report, section ? section->value->place : around->value->place, mend,
 		   "%.*s has no %s", STR_ARG(rule), rest.at);
@@ -503,6 +501,8 @@ static int check_parts(struct reading *reading, struct action_draft *draft)
 
 	if (has_rule(draft, "unique"))
 		r = check_unique(reading, draft);
+	if (r == 0)
+		r = check_key(reading, draft);
 	if (r == 0 && has_rule(draft, "lock"))
 		r = check_lock(reading, draft);
 	if (r == 0 && has_rule(draft, "budget"))

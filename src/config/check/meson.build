@@ -9,6 +9,7 @@ sources += files(
   'check_field.c',
   'check_inbox.c',
   'check_inquiry.c',
+  'check_key.c',
   'check_mutation.c',
   'check_marker.c',
   'check_notify.c',

@@ -100,8 +100,10 @@ static int read_action(struct reading *reading, struct node *key)
 	r = read_defaults(reading, draft, OWNER_ACTION);
 	if (r == 0)
 		r = inherit_from_upstream(reading, draft);
+	reading->is_in_profile = key->is_inherited;
 	if (r == 0)
 		r = read_map(reading, "actions.*", draft, key->value);
+	reading->is_in_profile = false;
 	if (r == 0 && !node_key(key->value, STR("route")) && !draft_gives(draft, "tool"))
 		report_add(reading->report, key->place, "add one, such as route: POST /v1/payments",
 			   "the action %s has no route", draft->action.name.at);

@@ -14,6 +14,7 @@
 #include "config/profiles.h"
 #include "config/settings/empty_sections.h"
 #include "config/settings/table.h"
+#include "config/settings/version.h"
 #include "config/yaml/variables.h"
 #include "core/nearest.h"
 
@@ -202,6 +203,8 @@ static int put_options(struct arena *tree, struct node *root, const struct setti
 	if (r == 0)
 		r = put_option(tree, root, "admin", "--admin", given->admin);
 	if (r == 0)
+		r = put_option(tree, root, "proxy.listen", "--proxy", given->proxy);
+	if (r == 0)
 		r = put_option(tree, root, "upstreams.default.url", "--upstream", given->upstream);
 	if (r == 0)
 		r = put_option(tree, root, "upstreams.default.profile", "--profile",
@@ -257,6 +260,8 @@ static int fill(struct reading *reading)
 	struct node *actions = node_at(reading->root, "actions");
 	int r = read_defaults(reading, reading->settings, OWNER_SETTINGS);
 
+	if (r == 0)
+		r = version_read(reading);
 	if (r == 0 && reading->root->kind != NODE_MAP)
 		report_add(reading->report, reading->root->place,
 			   "write one `name: value` setting per line", "the file is not a mapping");
@@ -267,6 +272,7 @@ static int fill(struct reading *reading)
 	if (settings->accounts.is_project)
 		settings->accounts.from = SETTINGS_ACCOUNTS_CREDENTIAL;
 	settings->named.has_keys |= settings->accounts.is_project || settings_has_proxy(settings);
+	settings->named.has_keys &= !settings_is_version_2(settings);
 	if (r == 0)
 		r = upstreams_inherit(reading);
 	if (r == 0)
@@ -648,6 +654,8 @@ static int read_key(struct reading *reading, const char *section, void *base, st
 		return 0;
 	}
 	setting = setting_find(str_from(path));
+	if (setting && !version_admits(reading, setting, key))
+		return 0;
 	if (setting && !(setting_is_short(setting) && key->value->kind == NODE_MAP))
 		return value_read(reading, setting, base, key->value);
 	if (!setting_is_section(str_from(path))) {

@@ -207,6 +207,8 @@ int append_mcp_upstreams(struct settings *settings)
 					     STR_ARG(all[server->upstream].credential.secret));
 		if (!entry->name.at || !entry->service.at)
 			return fail(FAIL_MEMORY);
+		entry->same_user =
+			server->same_user || (server->is_remote && all[server->upstream].same_user);
 		entry->timeout_ms = server->timeout_ms;
 		entry->max_connections = SERVER_CALLS_MAX;
 	}
@@ -345,25 +347,30 @@ static const struct route_segment segments[] = {
 	{TEXT("tool"), true, 1, (struct str *)no_literals, 0},
 };
 
-const struct action settings_approve_action = {
-	.name = TEXT(SETTINGS_MCP_PREFIX),
-	.summary = TEXT("Call {tool} on {server}"),
-	.method = TEXT(TOOL_CALL_METHOD),
-	.route = {.pattern = TEXT("/{server}/{tool}"),
-		  .segments = (struct route_segment *)segments,
-		  .count = 2,
-		  .parameters = (struct str *)parameters,
-		  .parameter_count = 2},
-	.tool = TEXT("*"),
-	.has_fields = true,
-	.keeps_unknown = true,
-	.has_rules = true,
-	.approval = {.is_declared = true,
-		     .is_always = true,
-		     .approvers = 1,
-		     .by_role = {[ROLE_APPROVER] = true, [ROLE_OPERATOR] = true},
-		     .expires_ms = EXPIRES_MS},
-};
+#define APPROVE_ACTION(its_contract)                                                               \
+	{                                                                                          \
+		.contract = (its_contract), .name = TEXT(SETTINGS_MCP_PREFIX),                     \
+		.summary = TEXT("Call {tool} on {server}"), .method = TEXT(TOOL_CALL_METHOD),      \
+		.route = {.pattern = TEXT("/{server}/{tool}"),                                     \
+			  .segments = (struct route_segment *)segments,                            \
+			  .count = 2,                                                              \
+			  .parameters = (struct str *)parameters,                                  \
+			  .parameter_count = 2},                                                   \
+		.tool = TEXT("*"), .has_fields = true, .keeps_unknown = true, .has_rules = true,   \
+		.approval = {.is_declared = true,                                                  \
+			     .is_always = true,                                                    \
+			     .approvers = 1,                                                       \
+			     .by_role = {[ROLE_APPROVER] = true, [ROLE_OPERATOR] = true},          \
+			     .expires_ms = EXPIRES_MS},                                            \
+	}
+
+const struct action *settings_approve_action(const struct settings *settings)
+{
+	static const struct action version_1 = APPROVE_ACTION(CONTRACT_VERSION_1);
+	static const struct action version_2 = APPROVE_ACTION(CONTRACT_IDEMPOTENCY_KEY);
+
+	return settings_is_version_2(settings) ? &version_2 : &version_1;
+}
 
 static int add_server(struct settings *settings, struct str name)
 {

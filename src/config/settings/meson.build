@@ -26,4 +26,5 @@ sources += files(
   'table_mcp.c',
   'table_upstreams.c',
   'value_json.c',
-  'values.c')
+  'values.c',
+  'version.c')

@@ -161,7 +161,7 @@ const struct named_pattern *settings_named_pattern(const struct settings *settin
 
 bool settings_names_action(const struct settings *settings, const struct action *action)
 {
-	if (!action_may_be_named(action) || action->is_inherited)
+	if (settings_is_version_2(settings) || !action_may_be_named(action) || action->is_inherited)
 		return false;
 	return action->unique.count ? settings->named.has_keys
 				    : settings->undeclared == SETTINGS_UNDECLARED_RECORD ||

@@ -202,16 +202,17 @@ static int put_choices(struct reading *reading, const struct node *map,
 	return 0;
 }
 
-/* Only not_sent_when is evaluated with the status and headers at hand. 0 or FAIL_MEMORY. */
+/* Only not_sent_when and succeeded_when see the status and headers. 0 or FAIL_MEMORY. */
 static int put_head(struct reading *reading, const struct node *map,
 		    const struct condition_draft *draft, struct rule_condition *condition)
 {
 	const struct node *status = node_key(map, STR("status"));
 	const struct node *header = node_key(map, STR("header"));
 	const struct node *either = status ? status : header;
+	bool is_success = strcmp(reading->conditions, "succeeded_when") == 0;
 	uint64_t *statuses;
 
-	if (either && strcmp(reading->conditions, "not_sent_when") != 0)
+	if (either && !is_success && strcmp(reading->conditions, "not_sent_when") != 0)
 		report_add(reading->report, either->place, "use `at`, or the statuses setting",
 			   "`%s` is only allowed in not_sent_when", either->text.at);
 	else if (header && node_key(map, STR("at")))
@@ -221,7 +222,7 @@ static int put_head(struct reading *reading, const struct node *map,
 		report_add(reading->report, header->place, "add one, such as status: 403",
 			   "a condition on a header needs a status, because a success may have "
 			   "the header too");
-	else if (!header && !node_key(map, STR("at")))
+	else if (!header && !node_key(map, STR("at")) && !(is_success && status && map->count == 1))
 		report_add(reading->report, map->place, "add a JSON pointer, such as at: /status",
 			   "the condition has no `at`");
 	condition->header = draft->header;

@@ -57,7 +57,7 @@ const struct action *settings_action(const struct settings *settings, struct str
 		if (str_equal(settings->actions[i].name, name))
 			return &settings->actions[i];
 	}
-	return settings_is_approve_action(name) ? &settings_approve_action : NULL;
+	return settings_is_approve_action(name) ? settings_approve_action(settings) : NULL;
 }
 
 bool settings_protects(const struct settings *settings, struct str method)

@@ -11,6 +11,15 @@
 #define IN(member) offsetof(struct settings, member)
 
 static const struct setting listener_rows[] = {
+	{.name = "version",
+	 .kind = KIND_COUNT,
+	 .at = IN(version),
+	 .default_value = "1",
+	 .range = "1 to 2",
+	 .help = "The rules that this file follows. In version 2, a declared write has one key and "
+		 "one fingerprint wherever it enters, and nothing is guessed. It changes three "
+		 "defaults: accounts.from to key, client_mode to transparent and undeclared to "
+		 "record. `counterfoil config upgrade` converts a file."},
 	{.name = "listen",
 	 .kind = KIND_ADDRESS,
 	 .at = IN(listen),

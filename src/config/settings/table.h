@@ -77,6 +77,7 @@ struct setting {
 	const char *help;	   /* sentences */
 	bool needs_restart;
 	bool is_required;
+	bool needs_version_2;
 	bool is_opt_in;	    /* giving it, even with its default, changes behaviour */
 	bool is_for_routes; /* not required of an action with `tool` */
 };
@@ -174,6 +175,8 @@ struct selection {
 struct rules_draft {
 	struct text_list unique_by, lock_on;
 	int unique_scope, lock_scope; /* enum draft_scope */
+	int unique_per;
+	struct text_list unique_without, may_differ;
 	struct selection unique_ignore_case;
 	struct text_list probe_incomplete, lookup_incomplete, probe_ignore, lookup_ignore;
 	struct value_list job_completed, job_failed, job_cancelled;
@@ -260,6 +263,7 @@ struct reading {
 	struct action_draft *drafts; /* of the actions, in the order of the file */
 	size_t draft_count;
 	struct draft_index index;
+	bool is_in_profile;	/* the action that is being read is wholly a profile's */
 	const char *conditions; /* the name of the list of conditions that is being read */
 	size_t field_depth;	/* lists of fields that are open, one inside another */
 	struct currency_digits currency_digits; /* of the action that is being read */

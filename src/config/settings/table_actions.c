@@ -276,7 +276,8 @@ const struct setting setting_action_rows[] = {
 	 .is_required = true,
 	 .help = "The business key, as field names, JSON pointers or route parameters. The "
 		 "action executes at most once per business key, whatever the idempotency key. "
-		 "The rule does not apply to a request that omits one of them."},
+		 "In version 1, the rule does not apply to a request that omits one of them. "
+		 "Version 2 rejects that request, needs no `fields`, and also takes header:NAME."},
 	{.name = ACTION_PREFIX "unique.for",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.unique.for_ms),
@@ -290,7 +291,8 @@ const struct setting setting_action_rows[] = {
 	 .range = "account | global",
 	 .help = "With `account`, each account has its own business keys. With `global`, all "
 		 "accounts share them, and another account's duplicate is rejected without "
-		 "revealing the original."},
+		 "revealing the original. In version 2 the default is `global`, except with per: "
+		 "task."},
 	{.name = ACTION_PREFIX "unique.ignore_case",
 	 .kind = KIND_SELECTION,
 	 .at = IN_ACTION(rules.unique_ignore_case),

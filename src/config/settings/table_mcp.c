@@ -165,6 +165,12 @@ const struct setting setting_mcp_rows[] = {
 	 .example = "{MAIL_KEY: {secret: mail_key}}",
 	 .help = "Environment variables for command. A value is a string, or {secret: NAME} for a "
 		 "stored secret."},
+	{.name = SERVER_PREFIX "same_user",
+	 .kind = KIND_BOOL,
+	 .at = IN_SERVER(same_user),
+	 .example = "true",
+	 .needs_version_2 = true,
+	 .help = "Version 2 only. Like an upstream's same_user, for this server's credentials."},
 	{.name = SERVER_PREFIX "read",
 	 .kind = KIND_STRINGS,
 	 .at = IN_SERVER(read),

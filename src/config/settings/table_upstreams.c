@@ -32,7 +32,17 @@ const struct setting setting_upstream_rows[] = {
 	 .example = "[api.example.com]",
 	 .help = "Hosts that `counterfoil run` and the proxy listener intercept and send to this "
 		 "upstream's url. A name without a port covers 443, 80 and the port of url. With a "
-		 "profile, the default is the host of url."},
+		 "profile or in version 2, the default is the host of url."},
+	{.name = UPSTREAM_PREFIX "same_user",
+	 .kind = KIND_BOOL,
+	 .at = IN_UPSTREAM(same_user),
+	 .example = "true",
+	 .needs_version_2 = true,
+	 .help = "Version 2 only. Declares that an account's different tokens for this upstream "
+		 "are "
+		 "renewals, so a new token gets the result of an earlier write. Test and live "
+		 "tokens "
+		 "then need separate data."},
 	{.name = UPSTREAM_PREFIX "timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(timeout_ms),

@@ -169,7 +169,8 @@ static bool read_parameter(const struct weighing *weighing, size_t index, struct
 	struct str values[ROUTE_SEGMENTS_MAX];
 
 	*out = text_value(STR(""));
-	return route_values(&weighing->action->route, weighing->input->path, values) &&
+	return index < weighing->action->route.parameter_count &&
+	       route_values(&weighing->action->route, weighing->input->path, values) &&
 	       text_unescape_all(values[index], weighing->mem, &out->string) == 0;
 }
 

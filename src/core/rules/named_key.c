@@ -58,6 +58,8 @@ int named_key_part(const struct rule_part *part, const struct named_request *req
 		request->command ? json_at(request->command, part->pointer) : NULL;
 	struct str pointer = *out_pointer = part->pointer, values[ROUTE_SEGMENTS_MAX];
 
+	if (part->header.len)
+		return PAYLOAD_ABSENT;
 	if (!pointer.len)
 		return request->route && route_values(request->route, request->path, values)
 			       ? text_unescape_all(values[part->parameter], mem, out_text)
