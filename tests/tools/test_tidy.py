@@ -86,7 +86,7 @@ class Tidy(unittest.TestCase):
 
     def test_only_one_file_and_the_engines_see_a_raw_alias(self):
         self.write('src/meson.build', "subdir('base')\nsubdir('store')\n")
-        for name in ('logic/repeat/alias.c', 'sqlite/rows.c', 'logic/bad.c'):
+        for name in ('logic/keys/alias.c', 'sqlite/rows.c', 'logic/bad.c'):
             self.write(f'src/store/{name}', GOOD + 'struct ledger_alias row;\nint r = rows->alias_put();\n')
         self.assert_finds('src/store/logic/bad.c:8: ledger_alias: use a typed record',
                           'src/store/logic/bad.c:9: alias_put: use a typed record')

@@ -16,6 +16,8 @@ sources += files(
   'names.c',
   'principal.c',
   'random_key.c',
+  'sdk.c',
   'session_binding.c',
   'signed_headers.c',
+  'sigv4.c',
   'tenant.c')

@@ -9,7 +9,7 @@
 #include "gate/guess/keyless.h"
 #include "gate/headers.h"
 #include "gate/interception.h"
-#include "store/logic/repeat/alias.h"
+#include "store/logic/keys/alias.h"
 
 /* What the settings contributed. */
 struct declaration {

@@ -16,10 +16,10 @@
 #include "gate/caller/random_key.h"
 #include "gate/flow/repeat/delivery.h"
 #include "gate/flow/repeat/task.h"
+#include "gate/guess/aws_request.h"
 #include "gate/guess/request_digests.h"
 #include "gate/guess/request_key.h"
 #include "gate/guess/request_kind.h"
-#include "gate/guess/sigv4.h"
 #include "gate/interception.h"
 #include "net/receipt.h"
 

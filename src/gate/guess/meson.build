@@ -1,4 +1,5 @@
 sources += files(
+  'aws_request.c',
   'call_routes.c',
   'call_trace.c',
   'former_digests.c',
@@ -7,7 +8,5 @@ sources += files(
   'request_digests.c',
   'request_key.c',
   'request_kind.c',
-  'sdk.c',
-  'sigv4.c',
   'task_exception.c',
   'task_write.c')

@@ -3,7 +3,7 @@
 
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
-#include "gate/guess/sigv4.h"
+#include "gate/caller/sigv4.h"
 
 struct str request_key_unscoped(const struct request *request, struct str token)
 {

@@ -13,8 +13,8 @@
 #include "core/text.h"
 #include "gate/edits.h"
 #include "gate/flow/request.h"
+#include "gate/guess/aws_request.h"
 #include "gate/guess/call_trace.h"
-#include "gate/guess/sigv4.h"
 #include "gate/headers.h"
 #include "gate/interception.h"
 

@@ -3,9 +3,9 @@
 
 #include "core/name_words.h"
 #include "core/query.h"
+#include "gate/caller/sigv4.h"
 #include "gate/flow/request.h"
 #include "gate/guess/request_kind.h"
-#include "gate/guess/sigv4.h"
 #include "net/server.h"
 
 static bool has_parameter(const struct http_request *http, struct str name, struct str wanted)

@@ -4,8 +4,8 @@
 #include "gate/flow/request.h"
 
 #include "base/buf.h"
+#include "gate/caller/sdk.h"
 #include "gate/guess/request_kind.h"
-#include "gate/guess/sdk.h"
 #include "gate/headers.h"
 #include "gate/http/cors.h"
 #include "gate/http/face.h"

@@ -4,8 +4,8 @@
  */
 #include "gate/http/problem_format.h"
 
-#include "gate/guess/sdk.h"
-#include "gate/guess/sigv4.h"
+#include "gate/caller/sdk.h"
+#include "gate/caller/sigv4.h"
 #include "gate/headers.h"
 
 enum { QUALITY_MAX = 1000 };

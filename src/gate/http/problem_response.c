@@ -3,7 +3,7 @@
  * format the client can parse, and tells SDKs whether an automatic retry can help.
  */
 #include "base/shell_word.h"
-#include "gate/guess/sdk.h"
+#include "gate/caller/sdk.h"
 #include "gate/headers.h"
 #include "gate/http/problem_format.h"
 #include "gate/interception.h"

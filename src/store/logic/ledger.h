@@ -8,7 +8,7 @@
 #define STORE_LEDGER_H
 
 #include "store/committer.h"
-#include "store/logic/repeat/alias.h"
+#include "store/logic/keys/alias.h"
 
 enum { REFUSALS = 64 };
 

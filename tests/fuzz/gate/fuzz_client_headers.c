@@ -4,7 +4,7 @@
  */
 #include "base/err.h"
 #include "gate/caller/signed_headers.h"
-#include "gate/guess/sigv4.h"
+#include "gate/caller/sigv4.h"
 #include "gate/http/links.h"
 #include "gate/http/problem_format.h"
 

@@ -4,7 +4,7 @@
 
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/signed_headers.h"
-#include "gate/guess/sigv4.h"
+#include "gate/caller/sigv4.h"
 
 /* What goes to the upstream of a request with these lines. */
 struct sent {

@@ -1,7 +1,7 @@
 /* The names of tools, SDKs, CSRF fields, final edits and AWS errors. */
 #include "core/fingerprint/intent.h"
 #include "core/refusal.h"
-#include "gate/guess/sdk.h"
+#include "gate/caller/sdk.h"
 #include "gate/guess/task_exception.h"
 #include "mcp/session/kind.h"
 

@@ -6,7 +6,7 @@
  * Headers that an API requires from every client (Stripe-Version, anthropic-version) do not
  * count, because curl and the gateway's own clients send them too.
  */
-#include "gate/guess/sdk.h"
+#include "gate/caller/sdk.h"
 
 #include "core/text.h"
 #include "gate/caller/names.h"

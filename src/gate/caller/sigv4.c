@@ -4,15 +4,11 @@
  * Emulators and mocks accept any signature, so a conflict is reported only if the operator set
  * preserve_host, or if an AWS SDK is calling AWS itself.
  */
-#include "gate/guess/sigv4.h"
+#include "gate/caller/sigv4.h"
 
-#include "core/name.h"
 #include "core/name_words.h"
-#include "core/query.h"
-#include "gate/caller/random_key.h"
-#include "gate/guess/sdk.h"
+#include "gate/caller/sdk.h"
 #include "gate/headers.h"
-#include "gate/operations.h"
 
 /* The value after `prefix` in "AWS4-HMAC-SHA256 Credential=..., SignedHeaders=..., ...". */
 static struct str parameter(const struct http_request *request, struct str prefix)
@@ -43,7 +39,7 @@ struct str sigv4_service(const struct http_request *request)
 }
 
 /* Without X-Amz-Target, these services pass the body on to their customer's code or data. */
-static bool calls_aws_api(const struct http_request *request)
+bool sigv4_calls_aws_api(const struct http_request *request)
 {
 	struct str service = sigv4_service(request);
 
@@ -52,37 +48,6 @@ static bool calls_aws_api(const struct http_request *request)
 		!name_is_among(service,
 			       "execute-api lambda vpc-lattice-svcs sagemaker bedrock-agentcore "
 			       "appsync es aoss osis s3 iotdata iotdevicegateway"));
-}
-
-bool sigv4_is_read(const struct http_request *request, struct str body)
-{
-	struct str operation = headers_value(request, STR("X-Amz-Target"));
-
-	if (str_equal(sigv4_service(request), STR("s3")))
-		return query_find(request->parts.query, STR("select"), &operation);
-	if (!operation.len && calls_aws_api(request) && !str_starts_with(body, STR("{")))
-		(void)query_find(body.len ? body : request->parts.query, STR("Action"), &operation);
-	return name_is_read_aws(operation, true);
-}
-
-bool sigv4_has_client_token(const struct exchange *exchange, const struct policy *policy)
-{
-	const struct http_request *request = &exchange->request;
-	struct str names = STR(AWS_TOKEN_FIELDS), name, token;
-	bool has_token = false;
-	struct payload payload;
-	struct arena mem;
-
-	if (!calls_aws_api(request))
-		return false;
-	arena_init(&mem, policy->settings->limits.request_memory);
-	payload = operations_read(policy->settings, policy->upstream, request, exchange->body_text,
-				  &mem);
-	while (!has_token && str_split(&names, ' ', &name) &&
-	       (name = payload_pointer(name, &mem)).at)
-		has_token = payload_field(&payload, name, &mem, &token) == 0;
-	arena_fini(&mem);
-	return has_token;
 }
 
 static bool is_aws(struct str host)

@@ -2,8 +2,8 @@
  * Vendor SDK detection, which decides what `client_mode: auto` means for a request.
  * The result affects only how a response is presented, never access or execution.
  */
-#ifndef GATE_GUESS_SDK_H
-#define GATE_GUESS_SDK_H
+#ifndef GATE_CALLER_SDK_H
+#define GATE_CALLER_SDK_H
 
 #include "core/command/action.h"
 #include "http/http.h"
