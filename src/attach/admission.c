@@ -31,6 +31,8 @@ static const char *authenticate(struct attach_listener *listener, struct attach_
 
 	if (!guest->hello.key[0]) {
 		guest->caller = (struct caller){.account = STR(ACCOUNT_LOCAL), .role = ROLE_AGENT};
+		if (settings_is_version_2(attach_settings_of(listener, guest)))
+			return NULL;
 		return attach_settings_of(listener, guest)->accounts.from == SETTINGS_ACCOUNTS_KEY
 			       ? "this gateway requires an API key; set COUNTERFOIL_KEY"
 			       : NULL;

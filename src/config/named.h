@@ -49,7 +49,8 @@ bool settings_names_action(const struct settings *settings, const struct action 
 static inline bool settings_only_records(const struct settings *settings,
 					 const struct settings_upstream *upstream)
 {
-	return settings->undeclared == SETTINGS_UNDECLARED_RECORD && !upstream->profile.len;
+	return settings->undeclared == SETTINGS_UNDECLARED_RECORD &&
+	       (!upstream->profile.len || settings_is_version_2(settings));
 }
 
 #endif

@@ -456,6 +456,12 @@ static inline bool settings_has_proxy(const struct settings *settings)
 	return settings->proxy.listen.text.len > 0;
 }
 
+/* Do the checks against hostile clients apply? Version 1 has them only with a proxy listener. */
+static inline bool settings_distrusts_clients(const struct settings *settings)
+{
+	return settings_is_version_2(settings) || settings_has_proxy(settings);
+}
+
 /* An upstream that `counterfoil run --profile` adds. */
 struct settings_run_upstream {
 	const char *name, *profile, *url;

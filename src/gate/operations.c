@@ -11,7 +11,8 @@
 #include "gate/headers.h"
 
 /* Elsewhere in a path, "graphql" may be the name of a repository or a project. */
-static bool is_graphql(const struct settings_upstream *upstream, const struct http_request *head)
+bool operations_is_graphql(const struct settings_upstream *upstream,
+			   const struct http_request *head)
 {
 	struct str last = path_last_segment(head->parts.path);
 
@@ -29,7 +30,7 @@ struct payload operations_read(const struct settings *settings, size_t upstream,
 	struct payload payload = {
 		.query = head->parts.query,
 		.aws_target = headers_value(head, STR("X-Amz-Target")),
-		.is_graphql = is_graphql(reads_upstream(settings, upstream), head),
+		.is_graphql = operations_is_graphql(reads_upstream(settings, upstream), head),
 	};
 	struct str coding = headers_value(head, STR("Content-Encoding"));
 	struct fingerprint_error unused;

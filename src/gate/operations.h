@@ -12,6 +12,10 @@
 struct payload operations_read(const struct settings *settings, size_t upstream,
 			       const struct http_request *head, struct str body, struct arena *mem);
 
+/* Is it addressed to a declared or conventional GraphQL endpoint? */
+bool operations_is_graphql(const struct settings_upstream *upstream,
+			   const struct http_request *head);
+
 /* Like mutations_route(), for the actions that have an `operation`. */
 enum problem operations_route(const struct settings *settings, const struct routed_request *routed,
 			      struct str path, const struct action **action, enum access *access);

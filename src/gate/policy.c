@@ -159,7 +159,7 @@ static enum problem check_access(const struct settings *settings,
 	struct str method = routed->head->method;
 	bool writes = access == ACCESS_BY_METHOD ? is_write(method) : access == ACCESS_WRITE;
 
-	if (settings_has_proxy(settings) && !is_write(method) &&
+	if (settings_distrusts_clients(settings) && !is_write(method) &&
 	    writes_by_get(reads_upstream(settings, routed->upstream), path))
 		writes = true;
 	if (access == ACCESS_OVERRIDE)
@@ -199,7 +199,7 @@ static bool is_left_undeclared(const struct settings *settings, const struct rou
 static bool must_check_body(const struct settings *settings, const struct routed_request *routed,
 			    struct str path, const struct action *action)
 {
-	if (!settings_has_proxy(settings) || routed->is_redirected ||
+	if (!settings_distrusts_clients(settings) || routed->is_redirected ||
 	    !str_equal(routed->head->method, STR("POST")))
 		return false;
 	if (action && !action->inbox.is_declared &&
@@ -284,7 +284,8 @@ static bool has_actions(const struct settings *settings, const struct routed_req
 const char *policy_check_nested(const struct settings *settings, size_t upstream,
 				const struct http_request *head, struct arena *mem)
 {
-	for (size_t i = 0; settings_has_proxy(settings) && i < settings->upstream_count; i++) {
+	for (size_t i = 0; settings_distrusts_clients(settings) && i < settings->upstream_count;
+	     i++) {
 		const struct settings_upstream *inner = &settings->upstreams[i];
 		const struct routed_request routed = {.upstream = i, .is_by_host = true};
 		struct str base = upstream_below(inner, reads_upstream(settings, upstream)), path;
@@ -356,7 +357,7 @@ bool policy_protects(const struct settings *settings, const struct action *actio
 {
 	if (action)
 		return has_token || !action->is_natural;
-	if (settings->undeclared == SETTINGS_UNDECLARED_PASS)
+	if (settings->undeclared == SETTINGS_UNDECLARED_PASS || settings_is_version_2(settings))
 		return false;
 	if (settings_protects(settings, method))
 		return has_token || settings->tokens.required;
@@ -408,7 +409,7 @@ struct policy policy_of(const struct settings *settings, const struct action *ac
 	if (action->retention_ms)
 		policy.plain_retention_ms = action->retention_ms;
 	policy.retention_ms = policy.plain_retention_ms;
-	if (action->unique.count && action->unique.for_ms > policy.retention_ms)
+	if (rule_has_unique(&action->unique) && action->unique.for_ms > policy.retention_ms)
 		policy.retention_ms = action->unique.for_ms;
 	policy.downstream_key = action->downstream_key;
 	if (action->has_statuses)
@@ -424,7 +425,8 @@ struct policy policy_of_exchange(const struct settings *settings, const struct e
 	if (!action && exchange->upstream)
 		policy_use_upstream(&policy, exchange->upstream);
 	policy_use_pattern(&policy, exchange->named);
-	policy.is_named |= exchange->job.task.len && action_may_be_named(action);
+	policy.is_named |= exchange->job.task.len && !settings_is_version_2(settings) &&
+			   action_may_be_named(action);
 	policy.is_guarded = exchange->has_pattern && (exchange->pattern == PATTERN_GUARD ||
 						      exchange->pattern == PATTERN_ONCE);
 	if (exchange->is_large_asset) {

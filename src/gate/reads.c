@@ -144,7 +144,7 @@ static enum access classify_read(struct inspection *inspection)
 		return ACCESS_BY_METHOD;
 	kind = inspection->type.type.len ? media_type_kind(&inspection->type) : BODY_FORM;
 	/* Some frameworks look for the word anywhere in the header. */
-	if (kind == BODY_OPAQUE && settings_has_proxy(inspection->settings) &&
+	if (kind == BODY_OPAQUE && settings_distrusts_clients(inspection->settings) &&
 	    text_contains_nocase(
 		    str_after(headers_value(inspection->routed->head, STR("Content-Type")),
 			      STR(";")),
@@ -411,7 +411,7 @@ static bool admits_queries(const struct action *action, const struct route *endp
 {
 	return endpoint && route_overlaps(&action->route, endpoint) && !action->has_fields &&
 	       !action->approval.is_declared && !action->inbox.is_declared &&
-	       !action->unique.count && !action->lock.count;
+	       !rule_has_unique(&action->unique) && !action->lock.count;
 }
 
 enum access reads_classify(const struct settings *settings, const struct routed_request *routed,

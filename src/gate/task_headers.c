@@ -79,6 +79,20 @@ bool task_headers_read(struct exchange *exchange, struct problem_facts *out_refu
 	return true;
 }
 
+bool task_headers_read_each(struct exchange *exchange, struct problem_facts *out_refusal)
+{
+	const struct http_request *http = &exchange->request;
+
+	if (http_field_find(http->fields, http->field_count, STR(TASK_HEADER)) &&
+	    !read_id(exchange, STR(TASK_HEADER), &exchange->job.task, out_refusal))
+		return false;
+	if (!http_field_find(http->fields, http->field_count, STR(ATTEMPT_HEADER)))
+		return true;
+	if (exchange->adoption)
+		*interception_of(exchange)->has_jobs = true;
+	return read_id(exchange, STR(ATTEMPT_HEADER), &exchange->job.attempt, out_refusal);
+}
+
 bool task_headers_remember(const struct settings *settings, const struct exchange *exchange,
 			   const struct action *action)
 {

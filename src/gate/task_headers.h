@@ -16,6 +16,9 @@ const char *task_id_fault(struct str id);
 /* Sets exchange->job, if there is an attempt header. False: reject it with `out_refusal`. */
 bool task_headers_read(struct exchange *exchange, struct problem_facts *out_refusal);
 
+/* The same in version 2, where each header also counts alone. */
+bool task_headers_read_each(struct exchange *exchange, struct problem_facts *out_refusal);
+
 /* Would a job's task remember this HTTP write? A profile keeps its protection, as under --only. */
 bool task_headers_remember(const struct settings *settings, const struct exchange *exchange,
 			   const struct action *action);

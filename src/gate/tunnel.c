@@ -3,6 +3,9 @@
 
 #include "gate/headers.h"
 
+#define IS_MASKED                                                                                  \
+	"stored credential is masked in responses, which the gateway cannot do in a WebSocket. "   \
+	"Use an upstream without a stored credential."
 #define LIST_IT " Add the path to `websockets` if its messages may bypass that."
 
 /* Clients that offer HTTP/2 or TLS carry on without it. */
@@ -49,10 +52,9 @@ const char *tunnel_refusal(const struct settings *settings,
 			   const struct settings_upstream *upstream, const struct caller *caller,
 			   struct str path)
 {
-	if (upstream->credential.secret.len && settings_has_proxy(settings))
-		return "With proxy.listen, the stored credential is masked in responses, which the "
-		       "gateway cannot do in a WebSocket. Use an upstream without a stored "
-		       "credential.";
+	if (upstream->credential.secret.len && settings_distrusts_clients(settings))
+		return settings_is_version_2(settings) ? "The " IS_MASKED
+						       : "With proxy.listen, the " IS_MASKED;
 	for (size_t i = 0; i < upstream->websockets.count; i++) {
 		if (route_matches(&upstream->websockets.routes[i].route, path, NULL))
 			return NULL;

@@ -302,7 +302,7 @@ void api_set_secret(struct api_call *call)
 	change->value = value->string;
 	fault = secret_value_fault(change->value);
 	if (!fault && str_equal(change->name, STR(SECRET_PROXY_CA)) &&
-	    settings_has_proxy(gate_settings(call->admin->gate))) {
+	    settings_distrusts_clients(gate_settings(call->admin->gate))) {
 		struct x509_pair ca;
 
 		fault = x509_read_ca(change->value, &ca);

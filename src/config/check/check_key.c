@@ -14,6 +14,23 @@
 static void resolve_without(struct reading *reading, struct action_draft *draft);
 static int resolve_may_differ(struct reading *reading, struct action_draft *draft);
 
+/* Does the user's file give a profile's action something that an undeclared write would evade? */
+static bool adds_rule(const struct action_draft *draft)
+{
+	static const char *const rules[] = {"unique",	 "lock",    "budget", "opens_budget",
+					    "approval",	 "lookup",  "job",    "inbox",
+					    "dispatch",	 "headers", "fields", "unknown_fields",
+					    "if_invalid"};
+
+	for (size_t i = 0; !draft->key->is_inherited && i < sizeof(rules) / sizeof(rules[0]); i++) {
+		const struct node *key = node_key(draft->key->value, str_from(rules[i]));
+
+		if (key && !key->is_inherited)
+			return true;
+	}
+	return false;
+}
+
 int check_key(struct reading *reading, struct action_draft *draft)
 {
 	struct action *action = &draft->action;
@@ -22,6 +39,7 @@ int check_key(struct reading *reading, struct action_draft *draft)
 	if (!settings_is_version_2(reading->settings))
 		return 0;
 	action->contract = CONTRACT_IDEMPOTENCY_KEY;
+	action->is_key_optional = action->profile_digest.len && !adds_rule(draft);
 	if (!draft_gives(draft, "unique") || draft_gives(draft, "inbox"))
 		return 0;
 	action->contract = CONTRACT_BUSINESS_KEY;

@@ -34,6 +34,7 @@ static int read_path(struct reading *reading, const struct setting *setting,
 	int r = route_read(path, &reading->settings->mem, out_route, &detail);
 	char mend[MEND_MAX] = "use a path such as /v1/orders/{order_id}";
 
+	out_route->ignores_slash = settings_is_version_2(reading->settings);
 	if (r == 0)
 		warn_of_dollars(reading, node, out_route->pattern);
 	if (r != ROUTE_WRONG)

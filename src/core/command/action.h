@@ -139,6 +139,7 @@ struct action {
 	int64_t retention_ms;	       /* 0: the settings' */
 
 	enum action_contract contract;
+	bool is_key_optional; /* a profile's without an added rule: undeclared without a key */
 	struct rule_unique unique;
 	struct {
 		struct str *pointers; /* JSON pointers, in which a segment may be "*" */

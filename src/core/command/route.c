@@ -275,7 +275,8 @@ bool route_matches(const struct route *route, struct str path, struct str *value
 	bool has_slash;
 
 	inner(path, &has_slash);
-	return has_slash == route->has_slash && route_values(route, path, values);
+	return (route->ignores_slash || has_slash == route->has_slash) &&
+	       route_values(route, path, values);
 }
 
 static bool match_segments(const struct route *route, struct str path, struct str *values)
@@ -335,7 +336,7 @@ bool route_parameter(const struct route *route, struct str name, size_t *out_par
 
 static bool have_one_shape(const struct route *a, const struct route *b)
 {
-	return a->count == b->count && a->has_slash == b->has_slash;
+	return a->count == b->count && (a->ignores_slash || a->has_slash == b->has_slash);
 }
 
 int route_compare(const struct route *a, const struct route *b)

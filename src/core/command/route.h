@@ -32,7 +32,8 @@ struct route {
 	size_t count;
 	struct str *parameters; /* names, at most ROUTE_SEGMENTS_MAX */
 	size_t parameter_count;
-	bool has_slash; /* it ends in one, and so must the path */
+	bool has_slash;	    /* it ends in one, and so must the path */
+	bool ignores_slash; /* unless this is set, as in a version 2 file */
 
 	const struct route *bases; /* it also matches below each of these (base_paths) */
 	size_t base_count;

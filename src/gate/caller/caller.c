@@ -17,6 +17,7 @@
 
 #include "auth/callers.h"
 #include "base/err.h"
+#include "gate/caller/account.h"
 #include "gate/peers_status.h"
 #include "gate/task_headers.h"
 
@@ -47,11 +48,11 @@ struct str caller_key_shown(const struct http_request *request)
 
 bool caller_is_own_credential(const struct settings *settings, const struct http_field *field)
 {
-	if (settings->accounts.from != SETTINGS_ACCOUNTS_KEY)
+	if (settings->accounts.from != SETTINGS_ACCOUNTS_KEY && !settings_is_version_2(settings))
 		return false;
 	if (str_equal_nocase(field->name, STR(KEY_HEADER)))
 		return true;
-	if (settings_has_proxy(settings) && key_is_in(field->value))
+	if (settings_distrusts_clients(settings) && key_is_in(field->value))
 		return true; /* as the placeholder for a token, in any header */
 	return str_equal_nocase(field->name, STR("Authorization")) &&
 	       key_is_meant(bearer_of(field->value));
@@ -167,6 +168,21 @@ static enum problem by_key(struct worker *worker, struct exchange *exchange,
 	return PROBLEM_NONE;
 }
 
+/* The control socket has admitted the run, so its user owns the data directory. */
+static enum problem by_run(struct worker *worker, struct exchange *exchange,
+			   struct caller *out_caller, struct problem_facts *out_refusal)
+{
+	if (interception_of(exchange)->key.len ||
+	    headers_value(&exchange->request, STR(KEY_HEADER)).len ||
+	    key_is_meant(caller_key_shown(&exchange->request)))
+		return by_key(worker, exchange, out_caller, out_refusal);
+	*out_caller = (struct caller){.account = STR(ACCOUNT_LOCAL),
+				      .agent = STR(""),
+				      .credential = STR(""),
+				      .role = ROLE_AGENT};
+	return PROBLEM_NONE;
+}
+
 int caller_key_id(struct worker *worker, const struct settings *settings, struct str authorization,
 		  struct arena *mem, struct str *out_id)
 {
@@ -188,6 +204,8 @@ enum problem caller_identify(struct worker *worker, struct exchange *exchange,
 {
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 
+	if (settings_is_version_2(settings) && adoption_is_local(exchange->adoption))
+		return by_run(worker, exchange, out_caller, out_refusal);
 	switch (settings->accounts.from) {
 	case SETTINGS_ACCOUNTS_CREDENTIAL:
 		return by_credential(settings, exchange, out_caller, out_refusal);

@@ -269,6 +269,8 @@ bool carrier_is_renewable(const struct settings *settings, struct str name)
 	if (is_explicit(settings, name) || str_equal_nocase(name, STR("Cookie")) ||
 	    name_is_among(name, signed_names))
 		return true;
+	if (settings_is_version_2(settings))
+		return str_equal_nocase(name, STR("X-Amz-Security-Token"));
 	return carrier_is_header(settings, name) && !tenant_may_select(settings, name) &&
 	       (name_is_account_secret(name) || name_has_word(name, name_table.auth_words) ||
 		name_has_word(name, "api access subscription"));
@@ -288,7 +290,8 @@ static bool status_may_renew(const struct settings *settings, const struct http_
 struct str carriers_renewal(const struct settings *settings,
 			    const struct settings_upstream *upstream, struct exchange *exchange)
 {
-	if (settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL ||
+	if ((settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL &&
+	     !settings_is_version_2(settings)) ||
 	    (!upstream && !status_may_renew(settings, &exchange->request)))
 		return STR("");
 	return carriers_of(settings, upstream, exchange);

@@ -142,6 +142,9 @@ struct tenant_digests tenant_digests_of(const struct settings *settings,
 		if (!field->value.len || !tenant_may_select(settings, field->name) ||
 		    names_caller(settings, field->name))
 			continue;
+		if (settings_is_version_2(settings) &&
+		    !name_is_listed(field->name, &settings->accounts.tenant_headers))
+			continue;
 		digest = digest_of(field->name, field->value,
 				   http_field_count(request->fields, i, field->name));
 		if (is_secret(settings, field->name))

@@ -11,29 +11,24 @@
 #include "gate/caller/sigv4.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/keys/named.h"
-#include "gate/flow/repeat/task.h"
 #include "gate/flow/request.h"
 #include "gate/flow/secret_path.h"
-#include "gate/guess/keyless.h"
-#include "gate/guess/request_kind.h"
-#include "gate/guess/task_write.h"
-#include "gate/http/intercepted_claim.h"
-#include "gate/http/named_write.h"
+#include "gate/http/http_sender.h"
 #include "gate/http/request_line.h"
 #include "gate/http/trace.h"
+#include "gate/http/version_1/entry.h"
 #include "gate/interception.h"
-#include "gate/profile_key.h"
 #include "gate/report/intercepted.h"
-#include "gate/report/keyless_report.h"
-#include "gate/task_headers.h"
 
 #include <stdio.h>
 
 /* Webhook senders are not SDKs: they need the 202 that acknowledges a queued event. */
 static bool is_transparent(const struct policy *policy, const struct exchange *exchange)
 {
-	enum client_mode mode = interception_client_mode(exchange, policy_client_mode(policy));
+	enum client_mode mode = policy_client_mode(policy);
 
+	if (!settings_is_version_2(policy->settings))
+		mode = interception_client_mode(exchange, mode);
 	return !policy_is_inbox(policy) && sdk_is_transparent(mode, &exchange->request);
 }
 
@@ -139,12 +134,6 @@ static void identify(struct request *request, struct exchange *exchange)
 	    PROBLEM_NONE)
 		return;
 	tenant_identify(settings, upstream, &exchange->request, caller);
-	intercepted_identify(request);
-	request_task_enter(request, exchange->job, interception_of(exchange),
-			   task_headers_remember(settings, exchange, request->policy.action) ||
-				   str_equal(request->input.method, STR("DELETE")));
-	if (policy_has_named_key(&request->policy))
-		named_write_identify(request);
 	if (policy_keeps_request(&request->policy) || request->policy.action)
 		caller->credential_lines = carriers_renewal(settings, upstream, exchange);
 	if (!policy_token_in_body(&request->policy))
@@ -152,29 +141,18 @@ static void identify(struct request *request, struct exchange *exchange)
 	else if (request->policy.action->forwards_invalid)
 		request->input.has_fallback_token =
 			read_token(request, &exchange->request) == PROBLEM_NONE;
-	keyless_begin(request, keyless_report_receipt);
+	if (!settings_is_version_2(settings))
+		version_1_identify(request);
+	else if (http_sender_read(request, exchange) != 0)
+		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 }
 
 /* What the flow asks of the exchange. */
 
 static void before_step(struct request *request)
 {
-	keyless_before_step(request);
 	intercepted_before_step(request);
 	secret_path_before_step(request);
-	task_write_before_step(request);
-}
-
-static int before_claim(struct request *request)
-{
-	int r = secret_path_before_claim(request);
-
-	named_write_before_claim(request);
-	if (r == 0)
-		r = intercepted_before_claim(request);
-	if (r == 0)
-		r = task_write_before_claim(request);
-	return r == 0 ? keyless_before_claim(request) : r;
 }
 
 static void collect(struct request *request)
@@ -187,7 +165,6 @@ static void write_lines(const struct request *request, struct buf *out)
 	headers_to_upstream(request->owner, request->generation->settings,
 			    policy_upstream(&request->policy), request->input.request_id, true,
 			    out);
-	keyless_write_lines(request, out);
 }
 
 static void start_check(const struct request *request, struct credential_check *check)
@@ -212,10 +189,9 @@ static void release(struct request *request)
 	exchange_release(request->owner);
 }
 
-static const struct face http_face = {
+const struct face http_face = {
 	.before_step = before_step,
-	.before_claim = before_claim,
-	.repeat_facts = keyless_repeat_facts,
+	.before_claim = secret_path_before_claim,
 	.collect = collect,
 	.write_lines = write_lines,
 	.check = start_check,
@@ -267,15 +243,13 @@ void http_face_begin(struct worker *worker, struct exchange *exchange, const str
 {
 	struct request *request = flow_new(worker, exchange_generation(worker, exchange), action,
 					   &http_face, exchange, &exchange->mem);
-	bool is_listed = request_kind_matches_idempotent(exchange); /* sets exchange->pattern */
 
 	if (!request) {
 		exchange_abort(exchange);
 		return;
 	}
-	request->policy = policy_of_exchange(request->generation->settings, exchange, action);
-	policy_detect_edit(&request->policy, exchange, is_listed);
-	profile_key_limit(&request->policy, exchange->request.method);
+	if (!settings_is_version_2(request->policy.settings))
+		version_1_begin(request);
 	exchange->owner = request;
 	exchange->events = &exchange_events;
 	if (exchange->is_gone)

@@ -5,7 +5,6 @@
 
 #include "base/buf.h"
 #include "gate/caller/sdk.h"
-#include "gate/guess/request_kind.h"
 #include "gate/headers.h"
 #include "gate/http/cors.h"
 #include "gate/http/face.h"
@@ -251,30 +250,16 @@ static void replace_failed_redirect(struct request *request)
 					.at);
 }
 
-/* Many clients repeat an idempotent write after a closed connection, but not after a 504. */
-static bool relays_close(const struct request *request)
-{
-	const struct exchange *exchange = request->owner;
-	bool is_idempotent = request->input.repeat.match
-				     ? request->input.repeat_kind == REPEAT_IDEMPOTENT
-				     : request_kind_is_keyed_edit(request);
-
-	return exchange->adoption && is_idempotent &&
-	       request->result.problem.problem == PROBLEM_OUTCOME_UNKNOWN_NOW &&
-	       request->forward.call.is_dropped;
-}
-
 void http_face_answer(struct request *request)
 {
-	if (relays_close(request)) {
-		exchange_abort(request->owner);
-		return;
-	}
+	bool is_version_1 = !settings_is_version_2(request->policy.settings);
+
 	replace_failed_redirect(request);
-	keyless_explain(request);
+	if (is_version_1)
+		keyless_explain(request);
 	named_write_adapt_replay(request);
 	intercepted_answer(request);
-	if (intercepted_is_unreachable(request))
+	if (is_version_1 && intercepted_is_unreachable(request))
 		exchange_reset(request->owner);
 	else if (request->result.problem.problem)
 		answer_problem(request);

@@ -1,7 +1,9 @@
 sources += files(
   'cors.c',
+  'declared_route.c',
   'face.c',
   'face_response.c',
+  'http_sender.c',
   'intercepted_claim.c',
   'keyless_route.c',
   'links.c',
@@ -15,4 +17,6 @@ sources += files(
   'problem_response.c',
   'request_line.c',
   'status.c',
-  'trace.c')
+  'trace.c',
+  'version_1/guessing_face.c',
+  'version_1/recorded_repeats.c')

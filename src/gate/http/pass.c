@@ -457,7 +457,10 @@ static void start_call(struct pass *pass)
 	headers_to_upstream(exchange, pass->generation->settings, policy_upstream(&pass->policy),
 			    is_invisible(pass) ? STR("") : pass->request_id, pass->filter != NULL,
 			    &pass->call_headers);
-	if (pass->report.is_recorded && (!exchange->adoption || interception_of(exchange)->key.len))
+	if (settings_is_version_2(pass->policy.settings)
+		    ? pass->access == ACCESS_WRITE
+		    : pass->report.is_recorded &&
+			      (!exchange->adoption || interception_of(exchange)->key.len))
 		pass_record_scope_key(&pass->policy, pass->caller.account, &pass->call_headers);
 	unmarking_prepare(&origin, request, &pass->call_headers);
 	cors_prepare_preflight(pass->policy.settings, request, &pass->call_headers);
@@ -488,7 +491,8 @@ static void start_call(struct pass *pass)
 	if (pass->report.is_recorded)
 		pass->record = pass_record_new(pass->worker, exchange, &pass->policy, &pass->caller,
 					       pass->request_id);
-	if (pass->access == ACCESS_WRITE && !pass->record)
+	if (pass->access == ACCESS_WRITE && !pass->record &&
+	    !settings_is_version_2(pass->policy.settings))
 		keyless_count_write(pass->worker, &pass->policy, exchange, pass->caller.account);
 	pass->report.account = pass->caller.account;
 	pass_report_begin(&pass->report);
@@ -562,7 +566,8 @@ void pass_peek(struct worker *worker, struct exchange *exchange, const struct ac
 
 static void start_unless_overridden(struct pass *pass)
 {
-	if (pass_overrides_method(pass))
+	/* Version 2 protects only actions, whose overrides policy_find() has checked. */
+	if (!settings_is_version_2(pass->policy.settings) && pass_overrides_method(pass))
 		pass_answer_problem(pass, PROBLEM_METHOD_OVERRIDE, NULL);
 	else
 		start_call(pass);
@@ -577,6 +582,7 @@ void pass_begin(struct worker *worker, struct exchange *exchange, const struct a
 		return;
 	/* With a key, a write whose method `protect` leaves out has not been classified. */
 	if (exchange->adoption && access == ACCESS_BY_METHOD &&
+	    !settings_is_version_2(pass->policy.settings) &&
 	    !request_method_is_safe(exchange->request.method))
 		pass->report.is_write =
 			headers_value(&exchange->request, pass->policy.settings->tokens.header)

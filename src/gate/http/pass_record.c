@@ -1,26 +1,16 @@
 /* Describes a write that passes through, and its outcome (see pass_record.h). */
 #include "gate/http/pass_record.h"
 
-#include "core/guess/sign_in.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "core/text.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
-#include "gate/edits.h"
-#include "gate/flow/repeat/action_intent.h"
-#include "gate/flow/repeat/task.h"
 #include "gate/flow/request.h"
-#include "gate/guess/keyless.h"
-#include "gate/guess/request_digests.h"
-#include "gate/guess/request_key.h"
-#include "gate/guess/request_kind.h"
-#include "gate/guess/task_write.h"
 #include "gate/headers.h"
-#include "gate/http/intercepted_claim.h"
 #include "gate/http/trace.h"
-#include "gate/operations.h"
+#include "gate/http/version_1/entry.h"
 #include "gate/report/intercepted.h"
 #include "gate/upstream/default_reference.h"
 #include "gate/upstream/rpc.h"
@@ -71,6 +61,13 @@ struct pass_record *pass_record_new(struct worker *worker, struct exchange *exch
 	return record;
 }
 
+static bool carries_key(const struct policy *policy, struct str name)
+{
+	return text_names_header(name, policy->settings->tokens.header) ||
+	       (settings_is_version_2(policy->settings) &&
+		text_names_header(name, policy->downstream_key.header));
+}
+
 void pass_record_scope_key(const struct policy *policy, struct str account, struct buf *lines)
 {
 	struct buf sent = *lines;
@@ -85,8 +82,8 @@ void pass_record_scope_key(const struct policy *policy, struct str account, stru
 		struct hasher hasher;
 		struct hash digest;
 
-		if (text_names_header(field.name, policy->settings->tokens.header) &&
-		    field.value.len && !key_has_random_uuid(field.value)) {
+		if (carries_key(policy, field.name) && field.value.len &&
+		    !key_has_random_uuid(field.value)) {
 			hasher = hasher_of(account);
 			hasher_add_part(&hasher, field.value);
 			hasher_end(&hasher, &digest);
@@ -114,97 +111,6 @@ void pass_record_upload(struct pass_record *record, struct str piece)
 	record->request.input.body = buf_str(&record->upload);
 }
 
-/* The `id` of a JSON-RPC call, within its body; or empty. */
-static struct str rpc_id(const struct request *request, struct arena *mem)
-{
-	const struct exchange *exchange = request->owner;
-	struct str body = request->input.body;
-	struct payload payload;
-
-	if (!str_contains(body, STR("\"jsonrpc\"")))
-		return STR("");
-	payload = operations_read(request->policy.settings, request->policy.upstream,
-				  &exchange->request, body, mem);
-	return payload.body.at == body.at ? payload_rpc_id(&payload) : STR("");
-}
-
-/* Leaves out the query's credentials, and returns an RPC's ID, which it also leaves out. */
-static struct str add_content(const struct pass_record *record, struct str field_key,
-			      struct hasher *content)
-{
-	const struct request *request = &record->request;
-	const struct caller_evidence *evidence = &request->input.caller.evidence;
-	struct intent_request sent = request_as_sent(request, request->input.target);
-	struct hasher bytes = record->bytes;
-	struct intent intent = {0};
-	struct str id = STR("");
-	struct arena mem;
-
-	arena_init(&mem, request->policy.settings->limits.request_memory);
-	if (evidence->is_in_query)
-		sent.target = arena_printf(&mem, "%.*s?%.*s", STR_ARG(request->input.parts.path),
-					   STR_ARG(evidence->query));
-	if (record->is_large) {
-		hasher_add_number(content, (uint64_t)hasher_end_number(&bytes));
-		sent.body = STR("");
-	} else {
-		id = rpc_id(request, &mem);
-	}
-	if (id.len) {
-		size_t start = (size_t)(id.at - sent.body.at);
-
-		hasher_add_part(content, str_from_index(sent.body, start + id.len));
-		sent.body.len = start;
-	}
-	sent.omitted = field_key;
-	if (!sent.target.at || intent_of(&sent, &intent) != 0)
-		hasher_add_part(content, request->input.request_id); /* it then repeats nothing */
-	hasher_add(content, &intent.target, HASH_SIZE);
-	hasher_add(content, &intent.content, HASH_SIZE);
-	arena_fini(&mem);
-	return id;
-}
-
-/* A key that is not random tells two intended writes apart. A run's credentials are one user's. */
-static void add_digests(const struct pass_record *record, struct recorded_write *write)
-{
-	const struct request *request = &record->request;
-	const struct caller *caller = &request->input.caller;
-	struct str key = request_header(request, request->policy.settings->tokens.header);
-	struct str field_key = record->is_large ? STR("") : request_key_in_field(request), id;
-	bool is_one_user = write->run &&
-			   request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL;
-	struct hasher hasher;
-
-	if (!key.len)
-		key = request_key_in_other_header(request);
-	hasher = hasher_of(is_one_user ? write->run->account : caller->account);
-	hasher_add_part(&hasher, policy_upstream(&request->policy)->url.text);
-	hasher_add_number(&hasher, (uint64_t)caller->tenant);
-	hasher_add_part(&hasher, key_is_uuid(key) || key_is_hex(key) ? STR("") : key);
-	header_digests_hash(&request->headers, 1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL,
-			    &hasher);
-	id = add_content(record, field_key, &hasher);
-	hasher_end(&hasher, &write->content);
-
-	hasher_init(&hasher);
-	header_digests_hash(&request->headers, 1u << HEADER_CREDENTIAL, &hasher);
-	hasher_add_part(&hasher, id);
-	if (request_kind_pattern(request->owner) ==
-	    PATTERN_REPEATABLE) /* only `by` would stop it */
-		hasher_add_part(&hasher, request->input.request_id);
-	hasher_add_part(&hasher, key_is_uuid(key) ? STR("") : key);
-	write->headers = (uint32_t)hasher_end_number(&hasher);
-
-	hasher_init(&hasher);
-	header_digests_hash(&request->headers, ~(1u << HEADER_CREDENTIAL), &hasher);
-	hasher_add_number(&hasher, caller->evidence.signer);
-	hasher_add_part(&hasher, caller->evidence.signer ? STR("") : caller->account);
-	hasher_add_part(&hasher, key_is_automatic(key) ? STR("") : key);
-	hasher_add_part(&hasher, field_key);
-	write->sender = (uint32_t)hasher_end_number(&hasher);
-}
-
 /* An anonymous body may hold a credential, so no client can ask for that response. 0, FAIL_MEMORY.
  */
 static int identify(struct request *request, const struct exchange *exchange)
@@ -222,12 +128,8 @@ static int identify(struct request *request, const struct exchange *exchange)
 			 (input->caller.evidence.is_anonymous ? HEADERS_PRIVATE : 0u),
 	};
 
-	if (exchange->adoption)
-		input->tasks[TASK_OF_RUN] = interception_of(exchange)->task_run;
 	tenant_identify(settings, policy_upstream(&request->policy), &exchange->request,
 			&input->caller);
-	intercepted_identify(request);
-	request_task_enter(request, exchange->job, interception_of(exchange), true);
 	return header_check_make(&subject, request->mem, &request->headers);
 }
 
@@ -240,28 +142,6 @@ static void add_run(struct request *request, struct recorded_write *write)
 	intercepted_describe_place(request->owner, request->policy.action, &write->place);
 	if (!exchange_is_collected(request->owner))
 		intercepted_name_operation(request->owner, request->input.body, &write->place);
-}
-
-/* Naming an OAuth token request would hand out an expired token, so its repeats are not listed. */
-static bool is_token_request(const struct request *request)
-{
-	const struct request_input *input = &request->input;
-
-	return str_contains(input->body, STR("\"grant_type\"")) &&
-	       sign_in_is_request(input->parts.path, input->parts.query, input->body, request->mem);
-}
-
-static bool is_listed_edit(const struct request *request)
-{
-	const struct edit_request edit = {
-		.method = request->input.method,
-		.target = ((const struct exchange *)request->owner)->request.target,
-		.content_type = request_header(request, STR("Content-Type")),
-		.content_encoding = request_header(request, STR("Content-Encoding")),
-		.body = request->input.body,
-	};
-
-	return edits_classify(&request->policy, &edit) == EDIT_PLAIN;
 }
 
 void pass_record_begin(struct pass_record *record)
@@ -287,26 +167,18 @@ void pass_record_begin(struct pass_record *record)
 		.attempt.step = request_header(request, STR("Counterfoil-Step")),
 		.attempt.request_id = request->input.request_id,
 		.attempt.trace = trace_id_of(&exchange->request),
-		.is_idempotent = (action && action->is_natural) ||
-				 request_kind_matches_idempotent(exchange) ||
-				 (!record->is_large && is_listed_edit(request)) ||
-				 is_token_request(request),
+		.is_idempotent = true, /* only version 1 looks for repeats */
 		.run = interception_of(exchange),
-		.task = request->input.tasks[TASK_OF_RUN],
-		.repeat.task = task_write_of_recorded(request),
 	};
-	if (keyless_counts_writes(&request->policy, exchange)) {
-		request_digests_of_upstream(&request->policy, exchange, write.caller->account,
-					    &digests);
-		write.repeat.digests = &digests;
-	}
 	if (write.run)
 		add_run(request, &write);
-	if (exchange->job.task.len) {
+	if (exchange->job.task.len)
 		write.attempt.task = exchange->job.task;
+	if (exchange->job.attempt.len)
 		write.attempt.run = exchange->job.attempt;
-	}
-	add_digests(record, &write);
+	if (!settings_is_version_2(request->policy.settings))
+		version_1_record(request, record->is_large ? &record->bytes : NULL, &digests,
+				 &write);
 	record->recording = recording_begin(request->worker, &write);
 }
 

@@ -5,8 +5,10 @@
 #include "gate/caller/tenant.h"
 #include "gate/flow/request.h"
 #include "gate/flow/secret_path.h"
+#include "gate/http/http_sender.h"
 #include "gate/http/trace.h"
 #include "gate/peers/peers.h"
+#include "gate/task_headers.h"
 
 #include <inttypes.h>
 
@@ -155,6 +157,21 @@ static struct request_input input_of(struct intake_request *item)
 	};
 }
 
+static void read_sender(struct request *request, struct intake_request *item)
+{
+	struct exchange exchange = {.request = item->http};
+	struct problem_facts refusal;
+
+	arena_init(&exchange.mem, FIXED_MEMORY);
+	if (!task_headers_read_each(&exchange, &refusal))
+		request_problem(request, refusal.problem,
+				refusal.detail ? arena_str(&item->mem, str_from(refusal.detail)).at
+					       : NULL);
+	else if (http_sender_read(request, &exchange) != 0)
+		request_problem(request, PROBLEM_OVERLOADED, NULL);
+	arena_fini(&exchange.mem);
+}
+
 void intake_begin(struct worker *worker, struct intake_request *item)
 {
 	const struct settings *settings = worker->generation->settings;
@@ -184,5 +201,7 @@ void intake_begin(struct worker *worker, struct intake_request *item)
 	else
 		tenant_identify(settings, policy_upstream(&request->policy), &item->http,
 				&request->input.caller);
+	if (!problem && settings_is_version_2(settings))
+		read_sender(request, item);
 	flow_begin(request);
 }

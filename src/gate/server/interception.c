@@ -64,8 +64,8 @@ static const struct settings_upstream *find(const struct settings *settings,
 		}
 	}
 	/* An alias stands for the whole server, so the longest base path wins there too. */
-	for (size_t i = 0; best && settings_has_proxy(settings) && i < settings->upstream_count;
-	     i++) {
+	for (size_t i = 0;
+	     best && settings_distrusts_clients(settings) && i < settings->upstream_count; i++) {
 		if (!best->preserve_host && upstream_below(&settings->upstreams[i], best).len &&
 		    is_below(path, settings->upstreams[i].url.base_path))
 			best = &settings->upstreams[i];

@@ -6,6 +6,7 @@
 #include "gate/caller/caller_jwt.h"
 #include "gate/guess/call_trace.h"
 #include "gate/headers.h"
+#include "gate/http/declared_route.h"
 #include "gate/http/face.h"
 #include "gate/http/keyless_route.h"
 #include "gate/http/named_route.h"
@@ -96,7 +97,7 @@ static bool enter_task(const struct worker *worker, struct exchange *exchange,
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 	bool is_remembered;
 
-	if (!exchange->job.task.len)
+	if (!exchange->job.task.len || settings_is_version_2(settings))
 		return true;
 	if (adoption_is_remote(exchange->adoption) &&
 	    !headers_value(&exchange->request, STR(ATTEMPT_HEADER)).len)
@@ -123,7 +124,8 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	enum access access;
 
 	if ((exchange->adoption && !interception_route(settings, exchange, &refusal)) ||
-	    !task_headers_read(exchange, &refusal)) {
+	    !(settings_is_version_2(settings) ? task_headers_read_each(exchange, &refusal)
+					      : task_headers_read(exchange, &refusal))) {
 		status_refuse_with(worker, exchange, &refusal);
 		return;
 	}
@@ -159,6 +161,8 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		problem = PROBLEM_UPGRADE_UNSUPPORTED;
 	if (problem != PROBLEM_NONE)
 		status_refuse(worker, exchange, problem);
+	else if (settings_is_version_2(settings))
+		declared_route(worker, exchange, action, access, serve);
 	else if (exchange->named && access != ACCESS_NEEDS_BODY)
 		named_route_begin(worker, exchange, action);
 	else if (!exchange->named && route_unnamed(worker, exchange, action, access, serve))

@@ -46,6 +46,8 @@ static void describe_upstream(const struct settings *settings, size_t index, str
 /* If the run has no API key, each request must bring its own, whose limits are not known yet. */
 static bool may_be_limited(const struct run_queries *queries, const struct settings *settings)
 {
+	if (!queries->has_key && settings_is_version_2(settings))
+		return false; /* it is the local account */
 	return queries->has_key ? queries->is_limited
 				: settings->accounts.from == SETTINGS_ACCOUNTS_KEY ||
 					  settings->accounts.from == SETTINGS_ACCOUNTS_JWT;

@@ -74,6 +74,8 @@ static bool is_refused(const struct request *request, bool is_altered)
 /* A job's named write counts as a run's, also on a listener. */
 static bool is_http_in_run(const struct request *request)
 {
+	if (settings_is_version_2(request->policy.settings))
+		return false;
 	return request->input.intercepted ||
 	       (request->input.tasks[TASK_OF_RUN].run && !request->input.is_tool_call);
 }

@@ -1,0 +1,11 @@
+/* The sender of a version 2 HTTP write. After this, no rule asks where the write came in. */
+#ifndef GATE_HTTP_HTTP_SENDER_H
+#define GATE_HTTP_HTTP_SENDER_H
+
+#include "gate/flow/request.h"
+#include "net/server.h"
+
+/* For an authenticated caller: fills input.sender and the labels of its task. 0, FAIL_MEMORY. */
+int http_sender_read(struct request *request, const struct exchange *exchange);
+
+#endif
