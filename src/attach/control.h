@@ -72,6 +72,11 @@ struct attach_task {
 	struct hash key; /* protocol 3: from TASK_SECRET_VARIABLE, or zero. Never print it */
 };
 
+/* What version 2 knows of a local MCP server besides its name. Digests; 0: it has none. */
+struct attach_server {
+	uint64_t secrets, destination;
+};
+
 struct attach_hello {
 	char version[ATTACH_VERSION_SIZE]; /* the release */
 	enum attach_purpose purpose;
@@ -105,6 +110,10 @@ struct attach_hello {
 		destination; /* digests of a server's command and variables, without secrets */
 	int64_t is_nameless; /* `name` is a digest of the whole command */
 	uint64_t network;    /* filled in transit; see attach_network() */
+
+	/* Protocol 5 */
+	struct attach_server identity;
+	char enclosing_run[RUN_ID_SIZE]; /* of a wrapper, also without a task; or empty */
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

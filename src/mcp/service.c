@@ -16,6 +16,7 @@ static bool start_session(void *owner, const struct attach_guest *guest)
 		session->kind = MCP_SERVER_OWN;
 	session->hub = owner;
 	session->hello = guest->hello;
+	session->hello.enclosing_run[RUN_ID_SIZE - 1] = '\0';
 	session->project = guest->project;
 	memcpy(session->pipes, guest->pipes, sizeof(session->pipes));
 	session->control_fd = guest->fd;

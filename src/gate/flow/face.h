@@ -30,6 +30,7 @@ struct request_sender {
 		*headers; /* the client's that go upstream; a local server has none */
 	size_t header_count;
 	struct str host;     /* that an intercepted client asked for; or empty */
+	struct str path;     /* of an intercepted tool call, below its server's URL; or empty */
 	int64_t destination; /* of a local MCP server; another one is another caller. Or 0 */
 };
 

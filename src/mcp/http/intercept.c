@@ -9,7 +9,6 @@
 #include "core/text.h"
 #include "gate/caller/session_binding.h"
 #include "gate/guess/keyless.h"
-#include "gate/guess/request_kind.h"
 #include "gate/headers.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
@@ -127,11 +126,13 @@ static bool read_settings(struct arrival *it, bool is_classified)
 	it->body.is_expected |= it->declared != NULL;
 	it->has_rules = denies || may_be_named_call(it);
 	find_tool_actions(it);
-	it->mode = keyless_mode(&policy, it->exchange->keyless);
+	it->mode = mcp_route_mode(&policy, it->exchange);
 	if (denies || it->is_declared_url)
 		return it->is_declared_url;
-	return it->has_rules || (!is_classified && keyless_generates(it->mode) &&
-				 request_kind_pattern(it->exchange) != PATTERN_READ);
+	return it->has_rules ||
+	       (!is_classified &&
+		(settings_is_version_2(it->settings) || keyless_generates(it->mode)) &&
+		mcp_route_pattern(it->settings, it->exchange) != PATTERN_READ);
 }
 
 /* An `error` is JSON-RPC's. Without one, the response is empty. */
@@ -254,7 +255,8 @@ static bool is_write(struct mcp_call *call)
 
 	call->tool = span_text(&call->editor, SPAN_AT(call->message.params, "name"));
 	return span_is(call->message.method, "tools/call") &&
-	       (str_equal(call->tool, str_from(mcp_confirm_name(session))) ||
+	       ((!mcp_is_version_2(session) &&
+		 str_equal(call->tool, str_from(mcp_confirm_name(session)))) ||
 		mcp_tool_is_protected(call, call->tool, mcp_catalog_flags(session, call->tool)));
 }
 
@@ -305,7 +307,8 @@ static void pass_unsupported(struct arrival *it)
 		if (is_write(call))
 			mcp_report_unprotected(call->session, call->tool);
 	}
-	traced_pass(it->exchange);
+	if (!settings_is_version_2(it->settings))
+		traced_pass(it->exchange);
 	pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, watch(it, list));
 }
 
@@ -414,7 +417,8 @@ static bool route_message(struct arrival *it)
 		pass_unsupported(it);
 	else if (!writes)
 		pass_supported(it);
-	else if (call->has_header_key && it->exchange->key_use == KEY_UNCHECKED)
+	else if (call->has_header_key && it->exchange->key_use == KEY_UNCHECKED &&
+		 !settings_is_version_2(it->settings))
 		pass_check_key(it->worker, it->exchange, it->route);
 	else
 		begin_write(it);
@@ -426,7 +430,8 @@ static bool is_sign_in(const struct arrival *it)
 {
 	return it->body.kind == MCP_BODY_REGISTRATION && !it->is_declared_url &&
 	       !it->call.has_header_key && !header(it, "Authorization").len &&
-	       !header(it, "Cookie").len && request_kind_pattern(it->exchange) == PATTERN_NONE &&
+	       !header(it, "Cookie").len &&
+	       mcp_route_pattern(it->settings, it->exchange) == PATTERN_NONE &&
 	       mcp_intercepted_find(it->worker->gate->mcp, it->run, 0, STR(""));
 }
 
@@ -498,7 +503,7 @@ static bool needs_body(const struct arrival *it)
 	if (exchange_view_body(it->exchange, &body))
 		return str_contains(body, STR("\"jsonrpc\"")) ||
 		       str_contains(body, STR("\"redirect_uris\""));
-	return request_kind_pattern(it->exchange) != PATTERN_NONE &&
+	return mcp_route_pattern(it->settings, it->exchange) != PATTERN_NONE &&
 	       it->exchange->request.length <= it->settings->limits.max_body;
 }
 

@@ -162,7 +162,8 @@ struct pass_filter *mcp_record_response(struct mcp_call *request, struct exchang
 		add_call(tap, request, item.value);
 	if (!tap->count)
 		return inner;
-	traced_pass(exchange);
+	if (!mcp_is_version_2(request->session))
+		traced_pass(exchange);
 	tap->session->call_count++;
 	mcp_events_begin(&tap->events, MCP_MESSAGE_MAX);
 	buf_init(&tap->json, MCP_MESSAGE_MAX);

@@ -101,7 +101,8 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 		exchange_generation(request->session->hub->worker, exchange);
 	bool masks = generation->settings->upstreams[exchange->upstream].credential.secret.len > 0;
 	bool learns = list != MCP_LIST_IGNORED || span_is(request->message.method, "initialize");
-	bool polls = request->envelope && span_is(request->message.method, "tasks/get");
+	bool polls = request->envelope && !mcp_is_version_2(request->session) &&
+		     span_is(request->message.method, "tasks/get");
 	bool listens = mcp_listens(request, exchange);
 	struct watch *watch = masks || listens || learns || polls
 				      ? arena_alloc(&exchange->mem, sizeof(*watch))

@@ -8,6 +8,7 @@
  */
 #include "mcp/process/scope.h"
 
+#include "core/name.h"
 #include "core/rules/mask.h"
 #include "gate/caller/names.h"
 #include "proxy/egress.h"
@@ -119,12 +120,9 @@ static void undo_run(const char *variable, struct buf *out)
 }
 
 /* As in VIRTUAL_ENV and GITHUB_ENV, an environment that is a path is no destination. */
-static bool is_destination(struct str variable)
+static bool is_destination(struct str name, struct str value)
 {
-	struct str name = str_cut(variable, str_find(variable, '='));
-
-	if (name_has_ending(name, "env") &&
-	    str_starts_with(str_from_index(variable, name.len), STR("=/")))
+	if (name_has_ending(name, "env") && str_starts_with(value, STR("/")))
 		return false;
 	return name_has_ending(name, destinations);
 }
@@ -141,15 +139,51 @@ static uint64_t masked_digest(struct str text)
 	return digest;
 }
 
+static uint64_t named_digest(struct str name, uint64_t value)
+{
+	struct hasher hasher = hasher_of(name);
+
+	hasher_add_number(&hasher, value);
+	return (uint64_t)hasher_end_number(&hasher);
+}
+
+void mcp_identity_add_variable(struct attach_server *identity, struct str name, struct str value)
+{
+	uint64_t whole = (uint64_t)hash_to_int(value), masked = masked_digest(value);
+
+	if (value.len && (name_is_secret(name) || masked != whole))
+		identity->secrets += named_digest(name, whole);
+	if (value.len && is_destination(name, value))
+		identity->destination += named_digest(name, masked);
+}
+
+void mcp_identity_add_argument(struct attach_server *identity, struct str previous,
+			       struct str argument)
+{
+	struct str name = str_cut(argument, str_find(argument, '=')), value = argument;
+
+	if (name.len < argument.len && !str_contains(name, STR(":")))
+		value = str_from_index(argument, name.len + 1);
+	else if (str_starts_with(previous, STR("-")) && !str_contains(previous, STR("=")))
+		name = previous;
+	else
+		name = STR("");
+	while (str_starts_with(name, STR("-")))
+		name = str_from_index(name, 1);
+	mcp_identity_add_variable(identity, name, value);
+	if (str_contains(value, STR("://")))
+		identity->destination += masked_digest(value);
+}
+
 /* Sums, because the order of the variables means nothing. */
-static void add_environment(uint64_t *scope, uint64_t *server)
+static void add_environment(uint64_t *scope, uint64_t *server, struct attach_server *identity)
 {
 	bool is_in_run = getenv("COUNTERFOIL_RUN") || getenv("COUNTERFOIL_HOOK");
 	struct buf users;
 
 	buf_init(&users, VARIABLE_MAX);
 	for (char **variable = environ; *variable; variable++) {
-		struct str text = str_from(*variable);
+		struct str text = str_from(*variable), name, value;
 
 		if (is_in_run) {
 			buf_clear(&users);
@@ -159,8 +193,11 @@ static void add_environment(uint64_t *scope, uint64_t *server)
 		if (!text.len || is_session_variable(text))
 			continue;
 		*scope += (uint64_t)hash_to_int(text);
-		if (is_destination(text))
+		name = str_cut(text, str_find(text, '='));
+		value = str_from_index(text, name.len + 1);
+		if (is_destination(name, value))
 			*server += masked_digest(text);
+		mcp_identity_add_variable(identity, name, value);
 	}
 	buf_fini_wiped(&users);
 }
@@ -193,7 +230,9 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 	struct hasher hasher, of_server;
 
 	hello->command = (int64_t)server;
-	add_environment(&environment, &server);
+	add_environment(&environment, &server, &hello->identity);
+	for (char *const *word = command; word[0] && word[1]; word++)
+		mcp_identity_add_argument(&hello->identity, str_from(word[0]), str_from(word[1]));
 	hello->destination = (int64_t)((server - (uint64_t)hello->command) | 1);
 	if (!getcwd(directory, sizeof(directory))) { /* deleted, or too deep */
 		stat(".", &status);

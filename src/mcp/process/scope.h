@@ -17,6 +17,11 @@ enum { MCP_SCOPE_GATEWAY = 1 };
 /* Sets the digests in `hello` for a server that this process starts with `command`. */
 void mcp_scope_identify(char *const *command, struct attach_hello *hello);
 
+/* Add a variable, or the argument after `previous`, if it has a secret or names a destination. */
+void mcp_identity_add_variable(struct attach_server *identity, struct str name, struct str value);
+void mcp_identity_add_argument(struct attach_server *identity, struct str previous,
+			       struct str argument);
+
 /* The scope among the header lines of a stored request; 0 if an earlier release stored it. */
 int64_t mcp_scope_read(struct str lines);
 

@@ -14,6 +14,8 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -138,6 +140,9 @@ static enum attach_status cannot_start(struct attach_client *attach, int error)
 
 void mcp_wrap_prepare(struct attach_client *attach, char *const *command)
 {
+	const char *run = getenv("COUNTERFOIL_RUN");
+
+	snprintf(attach->hello.enclosing_run, RUN_ID_SIZE, "%s", run ? run : "");
 	signal(SIGTERM, on_signal);
 	signal(SIGINT, on_signal);
 	signal(SIGCHLD, SIG_DFL);

@@ -291,7 +291,7 @@ bool mcp_call_names_other_task(const struct mcp_call *call)
 const char *mcp_tools_check_caller(const struct mcp_call *call)
 {
 	if (mcp_settings(call->session)->accounts.from == SETTINGS_ACCOUNTS_KEY &&
-	    !call->caller.credential.len)
+	    !call->caller.credential.len && !mcp_is_version_2(call->session))
 		return "Restart the server with COUNTERFOIL_KEY.";
 	return caller_holds(call->session->hub->worker->gate, &call->caller)
 		       ? NULL

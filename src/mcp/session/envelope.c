@@ -46,6 +46,17 @@ enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
 	return problem;
 }
 
+enum pattern_kind mcp_route_pattern(const struct settings *settings, struct exchange *exchange)
+{
+	return settings_is_version_2(settings) ? PATTERN_NONE : request_kind_pattern(exchange);
+}
+
+enum without_token mcp_route_mode(const struct policy *policy, const struct exchange *exchange)
+{
+	return settings_is_version_2(policy->settings) ? WITHOUT_TOKEN_AUTO
+						       : keyless_mode(policy, exchange->keyless);
+}
+
 int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchange)
 {
 	struct str path = exchange->request.parts.path, query = exchange->request.parts.query;
@@ -185,10 +196,10 @@ struct mcp_envelope *mcp_envelope_new(struct mcp_session *session, struct exchan
 	envelope->holders = 1;
 	envelope->arrived_ms = env_wall_ms(session->loop->env);
 	arena_init(&envelope->mem, ENVELOPE_MEMORY);
-	envelope->is_guarded =
-		request_kind_pattern(exchange) == PATTERN_GUARD && session->is_route_guarded;
-	envelope->is_once = request_kind_pattern(exchange) == PATTERN_ONCE;
-	envelope->is_observed = keyless_mode(&policy, exchange->keyless) == WITHOUT_TOKEN_OBSERVE;
+	envelope->is_guarded = mcp_route_pattern(policy.settings, exchange) == PATTERN_GUARD &&
+			       session->is_route_guarded;
+	envelope->is_once = mcp_route_pattern(policy.settings, exchange) == PATTERN_ONCE;
+	envelope->is_observed = mcp_route_mode(&policy, exchange) == WITHOUT_TOKEN_OBSERVE;
 	is_complete = hide_headers(exchange, "Content-Encoding") && /* a write is sent decoded */
 		      copy_request(envelope, policy.settings, exchange) &&
 		      hide_headers(exchange, "Mcp-*") && read_scope(envelope, session, exchange);

@@ -46,6 +46,9 @@ void mcp_envelope_drop(struct mcp_envelope *envelope);
 void mcp_envelope_write_common(const struct mcp_envelope *envelope, struct buf *out);
 /* Of the request's URL, without a final slash or a credential in the query. */
 int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchange);
+/* The run's pattern for the request, and its without_token. Version 2 has neither. */
+enum pattern_kind mcp_route_pattern(const struct settings *settings, struct exchange *exchange);
+enum without_token mcp_route_mode(const struct policy *policy, const struct exchange *exchange);
 /* Like caller_identify(), but no Mcp-* header passes for a credential. */
 enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
 			  struct caller *out_caller, struct problem_facts *out_refusal);
@@ -108,6 +111,8 @@ struct report_place mcp_report_place(const struct mcp_session *session, struct s
 void mcp_report_claim(struct mcp_call *call);
 /* Before the response is sent, because the run may end as soon as its client has that. */
 void mcp_report_result(struct mcp_call *call, bool is_delivered);
+/* The same for version 2, also for a wrapper in a run. */
+void mcp_report_declared(struct mcp_call *call);
 /* Lists the call if it ran although it repeats an earlier one. Also for a wrapper in a task. */
 void mcp_report_duplicate(const struct mcp_call *call, const struct report_place *place,
 			  struct run_report *report);
@@ -138,10 +143,12 @@ static inline int64_t mcp_sender_scope(const struct mcp_call *call)
 								 : mcp_call_scope(call);
 }
 
-/* Whether `call` may see what the server sends in response to `rpc`. */
+/* Whether `call` may see what the server sends in response to `rpc`. In version 2, only its own
+ * caller waits for a write. */
 static inline bool mcp_has_credential_of(const struct mcp_call *call, const struct mcp_rpc *rpc)
 {
-	return !call->envelope || !rpc->scope || rpc->scope == call->envelope->scope;
+	return !call->envelope || mcp_call_is_version_2(call) || !rpc->scope ||
+	       rpc->scope == call->envelope->scope;
 }
 
 #endif

@@ -140,6 +140,8 @@ struct mcp_kind mcp_tool_kind(const struct settings *settings, const struct atta
 		return (struct mcp_kind){.is_read = true, .reason = "it matches a read pattern"};
 	if (!(flags & TOOL_WRITES))
 		return (struct mcp_kind){.is_read = true, .reason = "it has readOnlyHint"};
+	if (settings_is_version_2(settings))
+		return write_kind(REPEAT_GUARDED, "it has no action");
 	if (matches(name, hello->guard_patterns, server->guard))
 		return chosen_kind("it matches a guard pattern");
 	has_window = hello->repeat_window_ms >= 0 || server->has_repeat_window ||
@@ -191,7 +193,7 @@ static bool is_named_on(const struct settings *settings, const char *server,
 			const struct action *action)
 {
 	return action->tool.len && str_equal(action->server, str_from(server)) &&
-	       settings_names_action(settings, action);
+	       (settings_is_version_2(settings) || settings_names_action(settings, action));
 }
 
 uint64_t mcp_tool_matches(const struct settings *settings, const char *server, struct str tool)

@@ -29,7 +29,8 @@ bool mcp_only_records(const struct mcp_session *session)
 {
 	const struct settings *settings = mcp_settings(session);
 
-	return settings->undeclared == SETTINGS_UNDECLARED_RECORD && !session->has_profile &&
+	return settings->undeclared == SETTINGS_UNDECLARED_RECORD &&
+	       (!session->has_profile || settings_is_version_2(settings)) &&
 	       !session->named_route && !session->is_route_guarded;
 }
 
@@ -39,7 +40,7 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 	const struct settings *settings = mcp_settings(session);
 	struct buf notice;
 
-	if (!settings->named.has_keys || session->is_pooled ||
+	if (!(settings->named.has_keys || settings_is_version_2(settings)) || session->is_pooled ||
 	    session->hello.protocol < ATTACH_PROTOCOL_4 || !span_opens(tool.rest, '['))
 		return;
 	while (span_next(&tool))

@@ -74,7 +74,8 @@ static struct str adapt_tool(struct mcp_call *call, struct str tool)
 
 	if (span_is(SPAN_AT(tool, "execution", "taskSupport"), "required"))
 		return mcp_passes_extensions(call->session) ? tool : STR("");
-	if (!name.len || !mcp_tool_is_protected(call, name, mcp_tool_flags(tool)))
+	if (!name.len || mcp_is_version_2(call->session) ||
+	    !mcp_tool_is_protected(call, name, mcp_tool_flags(tool)))
 		return tool;
 	call->session->repeats.has_write_tool |= !mcp_named_has_key(call->session, name);
 	return mcp_confirm_is_by_tool(call) ? tool : mcp_add_retry_arguments(editor, tool);

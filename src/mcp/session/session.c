@@ -108,8 +108,10 @@ void mcp_call_free(struct mcp_call *call)
 	session->call_bytes -= call->size;
 	session->used_ms = session->loop->now_ms;
 	mcp_envelope_drop(call->envelope);
-	call_trace_drop(call->trace);
-	call_trace_drop(call->retried);
+	if (call->trace)
+		call_trace_drop(call->trace);
+	if (call->retried)
+		call_trace_drop(call->retried);
 	arena_fini(&call->request_mem);
 	editor_fini(&call->editor);
 	free(call);
@@ -211,7 +213,7 @@ static void classify(struct mcp_call *call)
 	struct mcp_session *session = call->session;
 	const char *mismatch = NULL;
 
-	if (!mcp_confirm_read(call))
+	if (!mcp_is_version_2(session) && !mcp_confirm_read(call))
 		return;
 	call->tool_flags = mcp_catalog_flags(session, call->tool);
 	if (session->is_shared && !session->run)

@@ -188,8 +188,7 @@ struct mcp_call {
 	struct mcp_http *http; /* NULL once the call is closed */
 	bool has_header_key;
 	struct str header_key; /* empty: malformed */
-	struct str header_task, header_step;
-	bool has_header_attempt;
+	struct str header_task, header_step, header_attempt;
 	struct str credential_lines;   /* own tools: the caller's credential for the upstream */
 	struct str param_headers;      /* Mcp-Param-* lines */
 	struct mcp_envelope *envelope; /* NULL unless it was intercepted */
@@ -197,6 +196,7 @@ struct mcp_call {
 	/* continuation.c */
 	uint32_t round, answers_round; /* questions asked; the one that this call answers, or 0 */
 	struct str question, server_state;
+	struct operation_id continued; /* the operation whose question it answers */
 	bool has_continued;
 	bool was_asked; /* its response was a question */
 
@@ -210,6 +210,8 @@ struct mcp_call {
 	bool is_confirmed_by_tool; /* it arrived as a call of the confirmation tool */
 	char id[MCP_OWN_ID_SIZE];  /* the request id of its attempt */
 	struct str outgoing, response;
+	const char
+		*response_kind; /* version 2: "result" or "error" if the server responded to it */
 	int64_t sent_us;
 	struct loop_timer wait, timeout;
 	bool has_fixed_wait;			 /* the client chose it, so nothing extends it */
@@ -326,6 +328,9 @@ bool mcp_write_is_identified(const struct mcp_call *call);
 /* The idempotency key that its client gave, outside the arguments; or empty. */
 struct str mcp_write_given_key(struct mcp_call *call);
 
+/* sender.c: fills input.sender and the newest credential, once the policy is known. */
+void mcp_sender_read(struct mcp_call *call);
+
 /* decline.c: the server's request and the client's response, a continuation, and the result. */
 void mcp_decline_note_request(struct mcp_session *session, struct editor *editor,
 			      const struct mcp_message *request, const struct mcp_rpc *origin);
@@ -393,6 +398,18 @@ static inline struct generation *mcp_generation(const struct mcp_session *sessio
 static inline const struct settings *mcp_settings(const struct mcp_session *session)
 {
 	return mcp_generation(session)->settings;
+}
+
+static inline bool mcp_is_version_2(const struct mcp_session *session)
+{
+	return settings_is_version_2(mcp_settings(session));
+}
+
+/* A write keeps the settings with which it began. */
+static inline bool mcp_call_is_version_2(const struct mcp_call *call)
+{
+	return call->request ? settings_is_version_2(call->request->generation->settings)
+			     : mcp_is_version_2(call->session);
 }
 
 static inline bool mcp_passes_extensions(const struct mcp_session *session)

@@ -78,14 +78,14 @@ static void call_tool(struct mcp_call *call)
 	} else if (!action && !is_request) {
 		mcp_call_reject(call, RPC_INVALID_PARAMS, "Unknown tool. See tools/list.");
 	} else if (mcp_request_build(call, action)) {
-		(call->own->is_read || call->own->is_recorded ? mcp_read_begin
-							      : mcp_write_begin)(call);
+		(call->own->is_read || call->own->is_passed ? mcp_read_begin
+							    : mcp_write_begin)(call);
 	}
 }
 
 static struct str offer_of(struct mcp_call *call)
 {
-	if (!mcp_only_records(call->session))
+	if (!mcp_only_records(call->session) && !mcp_is_version_2(call->session))
 		return str_from(offer);
 	return span_put(&call->editor, str_from(offer), SPAN_PATH("instructions"),
 			STR("\"" MCP_ONLY_NAMED "\""));

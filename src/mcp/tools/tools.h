@@ -21,6 +21,7 @@ struct mcp_request {
 	struct policy policy;
 	bool is_read;
 	bool is_recorded; /* an unnamed write, which passes like a read */
+	bool is_passed;	  /* a write that passes like a read, recorded or not */
 };
 
 /* tools.c */

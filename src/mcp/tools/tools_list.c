@@ -160,7 +160,9 @@ static void write_action(struct json_writer *json, const struct action *action)
 	tool = span_put(&editor, STR(""), SPAN_PATH("name"), span_quote(&editor, action->own_tool));
 	tool = span_put(&editor, tool, SPAN_PATH("description"), description_of(&editor, action));
 	tool = span_put(&editor, tool, SPAN_PATH("inputSchema"), schema_of(&editor, action));
-	json_raw(json, mcp_add_retry_arguments(&editor, tool));
+	json_raw(json, action->contract == CONTRACT_VERSION_1
+			       ? mcp_add_retry_arguments(&editor, tool)
+			       : tool);
 	json->out->is_spoiled |= editor.has_failed;
 	editor_fini(&editor);
 }
@@ -171,7 +173,7 @@ static struct str request_definition(struct mcp_call *call)
 	struct editor *editor = &call->editor;
 	struct str names = STR(""), tool = str_from(request_tool);
 
-	if (settings->undeclared == SETTINGS_UNDECLARED_RECORD)
+	if (settings->undeclared == SETTINGS_UNDECLARED_RECORD || settings_is_version_2(settings))
 		tool = span_put(editor, tool, SPAN_PATH("description"),
 				STR("\"Sends an HTTP request to the API. " MCP_ONLY_NAMED "\""));
 	for (size_t i = 0; i < settings->upstream_count; i++) {
@@ -179,8 +181,10 @@ static struct str request_definition(struct mcp_call *call)
 			names = span_push(editor, names,
 					  span_quote(editor, settings->upstreams[i].name));
 	}
-	return span_put(editor, mcp_add_retry_arguments(editor, tool),
-			SPAN_PATH("inputSchema", "properties", "upstream", "enum"), names);
+	if (!settings_is_version_2(settings))
+		tool = mcp_add_retry_arguments(editor, tool);
+	return span_put(editor, tool, SPAN_PATH("inputSchema", "properties", "upstream", "enum"),
+			names);
 }
 
 struct str mcp_tools_list(struct mcp_call *call)

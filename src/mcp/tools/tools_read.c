@@ -90,15 +90,12 @@ static void on_done(struct forward *forward)
 static void record(struct reader *reader)
 {
 	const struct http_request *head = &reader->call->own->head;
-	struct str key = mcp_write_given_key(reader->call);
 	struct masked_path room;
 	struct recorded_write write = {
 		.policy = &reader->policy,
 		.method = head->method,
 		.path = mask_route(NULL, head->parts.path, STR(PATH_MASK), &room)};
 
-	if (token_is_fine(key))
-		http_write_field(&reader->lines, reader->policy.settings->tokens.header, key);
 	reader->recording = mcp_record_begin(reader->call, &write);
 }
 
@@ -125,9 +122,10 @@ void mcp_read_begin(struct mcp_call *call)
 	struct reader *reader = arena_zalloc(&call->request_mem, sizeof(*reader));
 	const struct mcp_request *request = call->own;
 	const struct action *action = request->policy.action;
+	struct str key = mcp_write_given_key(call);
 	uint64_t account = fair_account(call->caller.account);
 
-	if (!reader || ((action || request->is_recorded) &&
+	if (!reader || ((action || request->is_passed) &&
 			!caller_may_call(&call->caller, policy_action_name(&request->policy)))) {
 		mcp_tools_refuse(call, reader ? PROBLEM_ACTION_FORBIDDEN : PROBLEM_OVERLOADED,
 				 NULL);
@@ -146,6 +144,8 @@ void mcp_read_begin(struct mcp_call *call)
 	loop_task_init(&reader->stop, stop);
 	buf_init(&reader->lines, FORWARD_LINES_MAX);
 	mcp_request_lines(call, &reader->lines);
+	if (request->is_passed && token_is_fine(key))
+		http_write_field(&reader->lines, reader->policy.settings->tokens.header, key);
 	if (request->is_recorded)
 		record(reader);
 	reader->forward = (struct forward){

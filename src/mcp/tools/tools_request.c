@@ -322,6 +322,16 @@ static bool names_operation(struct mcp_call *call)
 	return operation_id_read(span_text(&call->editor, id), &(struct operation_id){0});
 }
 
+static bool passes_undeclared(struct builder *b)
+{
+	const struct policy *policy = &b->request->policy;
+
+	if (settings_is_version_2(b->settings))
+		return b->settings->undeclared != SETTINGS_UNDECLARED_DENY;
+	return !policy->is_named && !names_operation(b->call) &&
+	       settings_only_records(b->settings, policy_upstream(policy));
+}
+
 static enum problem route(struct builder *b, const struct action *called, const char **out_why)
 {
 	struct mcp_request *request = b->request;
@@ -351,10 +361,9 @@ static enum problem route(struct builder *b, const struct action *called, const 
 					       &request->head, routed.mem);
 	if (!*out_why && b->settings->named.count)
 		*out_why = apply_pattern(b);
+	request->is_passed = !*out_why && !request->is_read && !action && passes_undeclared(b);
 	request->is_recorded =
-		!*out_why && !request->is_read && !action && !request->policy.is_named &&
-		!names_operation(b->call) &&
-		settings_only_records(b->settings, policy_upstream(&request->policy));
+		request->is_passed && b->settings->undeclared == SETTINGS_UNDECLARED_RECORD;
 	return *out_why ? PROBLEM_REQUEST_MALFORMED : PROBLEM_NONE;
 }
 

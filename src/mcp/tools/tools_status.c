@@ -77,7 +77,8 @@ static void respond(struct inquiry *inquiry)
 	struct str result = mcp_result_of(&call->editor, describe(inquiry, &call->editor), false);
 
 	if (mcp_result_respond(call, result) && inquiry->command.kind != STORE_LIST &&
-	    operation_is_terminal(operation->state) && !inquiry->is_response_withheld)
+	    operation_is_terminal(operation->state) && !inquiry->is_response_withheld &&
+	    !mcp_call_is_version_2(call))
 		delivery_store(inquiry->worker, &(struct store_receipt){0}, &operation->id);
 	finish(inquiry);
 }

@@ -51,7 +51,7 @@ void mcp_confirm_avoid(struct mcp_session *session, struct str tools)
 
 bool mcp_confirm_is_by_tool(const struct mcp_call *call)
 {
-	return call->session->kind != MCP_SERVER_OWN &&
+	return call->session->kind != MCP_SERVER_OWN && !mcp_call_is_version_2(call) &&
 	       mcp_settings(call->session)->mcp.confirm_with == SETTINGS_CONFIRM_WITH_TOOL;
 }
 

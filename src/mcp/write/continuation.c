@@ -4,15 +4,17 @@
  * The first call keeps its claim until the last round. A continuation goes through the flow as a
  * retry of that operation, so its account, permissions and arguments are checked as for any other.
  * While it waits there, its input is sent. The client's requestState is the operation id and round,
- * encrypted for the account; the server's own state never leaves the gateway.
+ * encrypted for the account; the server's own state never leaves the gateway. In version 2 the
+ * call's key finds the operation, so the state also has the idempotency key if that is the key.
  */
 #include "base/base64.h"
+#include "core/token.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/session.h"
 
 #include <sodium.h>
 
-enum { PLAIN_SIZE = 128, SEALED_SIZE = PLAIN_SIZE + VAULT_OVERHEAD };
+enum { PLAIN_SIZE = 128 + TOKEN_MAX, SEALED_SIZE = PLAIN_SIZE + VAULT_OVERHEAD };
 
 static struct vault_place place_of(const struct mcp_call *call)
 {
@@ -22,10 +24,14 @@ static struct vault_place place_of(const struct mcp_call *call)
 static struct str issue_state(struct mcp_call *write)
 {
 	char id[OPERATION_ID_TEXT + 1], plain[PLAIN_SIZE], text[2 * SEALED_SIZE] = "";
+	bool has_key =
+		mcp_call_is_version_2(write) && !policy_has_business_key(&write->request->policy);
+	struct str key = has_key ? write->request->token : STR("");
 	struct buf sealed;
 
 	operation_id_write(&write->request->result.id, id);
-	snprintf(plain, sizeof(plain), "%s %u", id, write->round);
+	snprintf(plain, sizeof(plain), "%s %u%s%.*s", id, write->round, has_key ? " " : "",
+		 STR_ARG(key));
 	buf_init(&sealed, SEALED_SIZE);
 	vault_seal(write->request->worker->gate->vault, place_of(write), str_from(plain), &sealed);
 	if (sealed.is_spoiled)
@@ -37,8 +43,8 @@ static struct str issue_state(struct mcp_call *write)
 	return span_quote(&write->editor, str_from(text));
 }
 
-/* The state alone identifies the operation, so any key is removed. */
-static void make_retry(struct mcp_call *call, struct str id)
+/* The state alone identifies the operation, so the client's key is removed. */
+static void make_retry(struct mcp_call *call, struct str id, struct str key)
 {
 	struct editor *editor = &call->editor;
 	struct str params = call->message.params;
@@ -46,10 +52,14 @@ static void make_retry(struct mcp_call *call, struct str id)
 	call->has_header_key = false;
 	params = span_put(editor, params, SPAN_PATH("requestState"), STR(""));
 	params = span_put(editor, params, SPAN_PATH("idempotencyKey"), STR(""));
-	params = span_put(editor, params, SPAN_PATH("_meta", "io.counterfoil/token"), STR(""));
-	params = span_put(editor, params, SPAN_PATH("arguments", MCP_ARGUMENT_RETRY), STR(""));
-	params = span_put(editor, params, SPAN_PATH("arguments", MCP_ARGUMENT_OPERATION),
-			  span_quote(editor, id));
+	params = span_put(editor, params, SPAN_PATH("_meta", "io.counterfoil/token"),
+			  key.len ? span_quote(editor, key) : STR(""));
+	if (!mcp_call_is_version_2(call)) {
+		params = span_put(editor, params, SPAN_PATH("arguments", MCP_ARGUMENT_RETRY),
+				  STR(""));
+		params = span_put(editor, params, SPAN_PATH("arguments", MCP_ARGUMENT_OPERATION),
+				  span_quote(editor, id));
+	}
 	mcp_message_split(span_put(editor, call->message.text, SPAN_PATH("params"), params),
 			  &call->message);
 }
@@ -77,16 +87,17 @@ bool mcp_continuation_is_own(const struct mcp_call *call)
 
 bool mcp_continuation_read(struct mcp_call *call)
 {
-	struct str plain, id;
+	struct str plain, id, number;
 	uint64_t round;
 
 	if (!mcp_is_given(SPAN_AT(call->message.params, "requestState")))
 		return true;
 	if (!open_state(call, &call->editor, &plain) || !str_split(&plain, ' ', &id) ||
-	    !str_to_u64(plain, UINT32_MAX, &round))
+	    !operation_id_read(id, &call->continued) || !str_split(&plain, ' ', &number) ||
+	    !str_to_u64(number, UINT32_MAX, &round))
 		return false;
 	call->answers_round = (uint32_t)round;
-	make_retry(call, id);
+	make_retry(call, id, plain);
 	return true;
 }
 
@@ -139,7 +150,8 @@ static bool has_answer(const struct mcp_call *write, const struct mcp_call *call
 	if (call->has_continued)
 		return false;
 	if (call->answers_round)
-		return call->answers_round == write->round;
+		return call->answers_round == write->round &&
+		       operation_id_equal(&call->continued, &write->request->result.id);
 	return write->round == 1 && !write->server_state.len &&
 	       span_opens(SPAN_AT(call->message.params, "inputResponses"), '{') &&
 	       !str_equal(SPAN_AT(call->message.params, "inputResponses"),

@@ -55,9 +55,10 @@ static void on_response(struct mcp_rpc *rpc, enum sending sending,
 {
 	struct job *job = list_entry(rpc, struct job, rpc);
 
-	if (rpc->trace)
+	if (rpc->trace) {
 		job->writes = call_trace_writes(rpc->trace, &job->editor.mem);
-	call_trace_drop(rpc->trace);
+		call_trace_drop(rpc->trace);
+	}
 	if (response) {
 		job->status = mcp_response_status(&job->editor, response, &job->body);
 		job->body = editor_copy(&job->editor, job->body);

@@ -148,14 +148,11 @@ static void explain_wrapped_refusal(struct mcp_call *call)
 					  .at;
 }
 
-static void answer(struct request *request)
+static void complete_result(struct mcp_call *call)
 {
-	struct mcp_call *call = request->owner;
+	struct request *request = call->request;
 	struct request_result *result = &request->result;
-	bool is_sent;
 
-	hide_foreign_result(call);
-	explain_wrapped_refusal(call);
 	if (!result->problem.problem)
 		result->problem.problem = problem_of(result->outcome);
 	if (result->outcome == OUTCOME_CREATED && request->is_claimed && !call->own) {
@@ -164,6 +161,27 @@ static void answer(struct request *request)
 	}
 	if (result->problem.problem)
 		metrics_add(&request->worker->metrics.problems[result->problem.problem], 1);
+}
+
+static void answer_declared(struct request *request)
+{
+	struct mcp_call *call = request->owner;
+
+	complete_result(call);
+	mcp_report_declared(call);
+	call->delivery = send_result(call) || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
+	loop_soon(request->loop, &call->finish);
+}
+
+static void answer(struct request *request)
+{
+	struct mcp_call *call = request->owner;
+	struct request_result *result = &request->result;
+	bool is_sent;
+
+	hide_foreign_result(call);
+	explain_wrapped_refusal(call);
+	complete_result(call);
 	mcp_task_report(call);
 	mcp_report_result(call, delivers_result(request) && !mcp_call_is_abandoned(call));
 	if (delivers_result(request))
@@ -265,7 +283,7 @@ static void write_lines(const struct request *request, struct buf *out)
 	if (!call->own) {
 		buf_append_str(out, STR("Content-Type: application/json\r\n"));
 		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_sender_scope(call));
-		if (request->policy.is_named)
+		if (request->policy.is_named || mcp_call_is_version_2(call))
 			buf_printf(out, MCP_NAMED_HEADER ": %s\r\n",
 				   policy_has_named_key(&request->policy) ? "key" : "1");
 		if (mcp_write_is_confirmed(call))
@@ -320,6 +338,18 @@ static const struct face face = {
 	.release = release,
 };
 
+static const struct face declared_face = {
+	.before_step = before_step,
+	.collect = flow_wake_soon,
+	.check = start_check,
+	.write_lines = write_lines,
+	.on_wait = on_wait,
+	.answer = answer_declared,
+	.log_begin = log_call,
+	.log_traffic = log_traffic,
+	.release = release,
+};
+
 /* An action that declares fields decides for itself which of them are shown. */
 static void summarise(struct mcp_call *call)
 {
@@ -344,7 +374,8 @@ void mcp_write_begin(struct mcp_call *call)
 	}
 	arena_init(&call->request_mem, settings->limits.request_memory +
 					       policy_largest_response(settings) + FIXED_MEMORY);
-	call->request = flow_new(hub->worker, mcp_generation(call->session), NULL, &face, call,
+	call->request = flow_new(hub->worker, mcp_generation(call->session), NULL,
+				 settings_is_version_2(settings) ? &declared_face : &face, call,
 				 &call->request_mem);
 	if (!call->request) {
 		mcp_call_reject(call, RPC_INTERNAL_ERROR, "The gateway is out of memory.");

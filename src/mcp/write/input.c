@@ -149,10 +149,29 @@ static void read_identity(struct mcp_call *call, struct str meta, struct str arg
 	}
 }
 
+/* Version 2. The flow generates a missing key if the action has `unique`. */
+static void read_client_key(struct mcp_call *call, struct str meta)
+{
+	struct request *request = call->request;
+	struct request_input *input = &request->input;
+
+	if (read_key(call, meta)) {
+		mcp_write_set_key(call, input->token);
+	} else if (policy_is_natural(&request->policy)) {
+		mcp_write_set_key(call, input->request_id);
+	} else {
+		input->token_problem = PROBLEM_KEY_MISSING;
+		input->token_detail = "Send an idempotency key in _meta[\"io.counterfoil/token\"], "
+				      "or give the tool's action `unique`.";
+	}
+}
+
 struct str mcp_write_arguments(struct mcp_call *call)
 {
 	struct str arguments = SPAN_AT(call->message.params, "arguments");
 
+	if (mcp_call_is_version_2(call))
+		return arguments;
 	arguments = span_put(&call->editor, arguments, SPAN_PATH(MCP_ARGUMENT_OPERATION), STR(""));
 	return span_put(&call->editor, arguments, SPAN_PATH(MCP_ARGUMENT_RETRY), STR(""));
 }
@@ -232,12 +251,16 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 
 	request->policy = policy_of_tool(settings, action, &mcp_transport, upstream);
 	request->policy.is_named &= declared != NULL;
-	if (call->envelope && call->envelope->job.task.len)
+	if (call->envelope && call->envelope->job.task.len && !settings_is_version_2(settings))
 		request->policy.is_named = action_may_be_named(declared);
 	policy_use_pattern(&request->policy, mcp_named_pattern(call->session, call->tool, &fit));
 	request->policy.account = call->caller.account;
 	call->outgoing =
 		span_put(editor, call->message.text, SPAN_PATH("params", "arguments"), body);
+	/* If a continuation becomes a new write, the server must ask again. */
+	if (call->answers_round && settings_is_version_2(settings))
+		call->outgoing = span_put(editor, call->outgoing,
+					  SPAN_PATH("params", "inputResponses"), STR(""));
 	input->method = STR(TOOL_CALL_METHOD);
 	input->target = input->parts.path = tool_call_path(server, call->tool, &editor->mem);
 	input->fields = &json_type;
@@ -272,12 +295,16 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 
 	input->run = run->run;
 	input->client = run->client;
+	coverage_use_action(run->coverage, call->request->policy.action);
+	if (!call->answers_round)
+		atomic_fetch_add(&run->counters->writes, 1);
+	if (mcp_call_is_version_2(call))
+		return;
 	input->tasks[TASK_OF_RUN] = run->task_run;
 	if (run->task.len)
 		input->task = run->task;
 	request_task_scope(call->request, run->task, &input->tasks[TASK_OF_RUN]);
 	request_task_enter(call->request, call->envelope->job, run, call->request->policy.is_named);
-	coverage_use_action(run->coverage, call->request->policy.action);
 	input->caller.tenant = call->envelope->tenant;
 	input->observes_repeats = call->envelope->is_observed;
 	/* Retry arguments may be resent with a new token. The tool confirms for one credential. */
@@ -286,8 +313,6 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 		SPAN_AT(call->message.params, "arguments", MCP_ARGUMENT_RETRY).len;
 	if (!call->request->policy.action)
 		input->wait_ms += call->request->policy.timeout_ms;
-	if (!call->answers_round)
-		atomic_fetch_add(&run->counters->writes, 1);
 }
 
 static void check_limits(struct mcp_call *call)
@@ -303,7 +328,7 @@ static void check_limits(struct mcp_call *call)
 	else if (mcp_call_names_other_task(call))
 		mcp_write_refuse(request, PROBLEM_FORBIDDEN,
 				 caller_explain_task(&call->caller, request->mem));
-	else if (call->has_header_attempt && !call->envelope)
+	else if (call->header_attempt.len && !call->envelope && !mcp_call_is_version_2(call))
 		mcp_write_refuse(request, PROBLEM_REQUEST_MALFORMED,
 				 "The gateway's own MCP endpoint has no tasks. Send an idempotency "
 				 "key instead of Counterfoil-Attempt, or reach the server through "
@@ -311,7 +336,7 @@ static void check_limits(struct mcp_call *call)
 	else if (request->input.body.len > request->policy.max_body)
 		mcp_write_refuse(
 			request, PROBLEM_BODY_TOO_LARGE,
-			request->policy.is_named
+			request->policy.is_named || mcp_call_is_version_2(call)
 				? "The arguments are too large to protect. Raise limits.max_body, "
 				  "or the action's max_body, in the configuration file."
 				: "The arguments exceed limits.max_body.");
@@ -341,7 +366,9 @@ void mcp_write_read(struct mcp_call *call)
 		.is_tool_call = true,
 		.wait_ms = mcp_settings(call->session)->mcp.wait_ms,
 	};
-	input->tasks[TASK_OF_RUN] = attach_task_run(&call->session->hello, call->caller.account);
+	if (!mcp_call_is_version_2(call))
+		input->tasks[TASK_OF_RUN] =
+			attach_task_run(&call->session->hello, call->caller.account);
 	if (call->session->hello.task.id[0])
 		input->task = editor_copy(editor, str_from(call->session->hello.task.id));
 	if (call->own)
@@ -350,10 +377,15 @@ void mcp_write_read(struct mcp_call *call)
 		read_wrapped(call, input);
 	if (call->envelope)
 		read_intercepted(call, input);
-	mcp_repeat_read(call);
-	mcp_named_read(call);
-	read_identity(call, meta, SPAN_AT(call->message.params, "arguments"));
-	mcp_write_set_key(call, input->token);
+	if (mcp_call_is_version_2(call)) {
+		mcp_sender_read(call);
+		read_client_key(call, meta);
+	} else {
+		mcp_repeat_read(call);
+		mcp_named_read(call);
+		read_identity(call, meta, SPAN_AT(call->message.params, "arguments"));
+		mcp_write_set_key(call, input->token);
+	}
 	call->progress_token = SPAN_AT(meta, "progressToken");
 	call->has_fixed_wait = mcp_is_given(wait);
 	if (call->has_fixed_wait && !mcp_read_seconds(editor, wait, &input->wait_ms))

@@ -11,6 +11,7 @@ sources += files(
   'repeat_text.c',
   'report.c',
   'result.c',
+  'sender.c',
   'stop.c',
   'task.c',
   'trace.c',

@@ -91,7 +91,8 @@ void mcp_repeat_write_block(struct buf *out, const struct mcp_call *call)
 	else
 		buf_printf(out, "The same call is held until it is resolved. ");
 	if (!call->own && !call->session->is_central && !call->request->policy.is_named &&
-	    keyless_suggests_idempotent(call->request) && !str_contains(call->tool, STR("'")))
+	    !mcp_call_is_version_2(call) && keyless_suggests_idempotent(call->request) &&
+	    !str_contains(call->tool, STR("'")))
 		buf_printf(out,
 			   "To let a retry run, and only if running it twice is harmless, a person "
 			   "can add --idempotent '%s%.*s' to the counterfoil command. ",
@@ -139,7 +140,8 @@ void mcp_repeat_write_hold(struct buf *out, struct mcp_call *call, const char *i
 
 void mcp_repeat_write_advice(struct buf *out, struct mcp_call *call, const char *id)
 {
-	if (call->request->named) /* no confirmation gets past its key */
+	if (call->request->named ||
+	    mcp_call_is_version_2(call)) /* no confirmation gets past its key */
 		return;
 	buf_printf(out, "\nOnly if you intend to run it a second time, ");
 	if (mcp_confirm_is_by_tool(call))

@@ -32,7 +32,8 @@ static struct report_item call_item(const struct mcp_call *call, enum report_kin
 {
 	struct report_item item = item_of(call->session, call->tool);
 
-	task_report_name_run(call->request, STR(""), &item);
+	if (!mcp_call_is_version_2(call))
+		task_report_name_run(call->request, STR(""), &item);
 	item.kind = kind;
 	item.id = call->request->result.id;
 	memcpy(&item.content, call->request->fingerprint.bytes, sizeof(item.content));
@@ -135,10 +136,24 @@ void mcp_report_duplicate(const struct mcp_call *call, const struct report_place
 	atomic_fetch_add(&report->repeats, kind != REPORT_OBSERVED);
 }
 
-void mcp_report_result(struct mcp_call *call, bool is_delivered)
+static void count(const struct mcp_call *call)
 {
 	const struct interception *run = call->session->run;
 	int relayed = call->http && !call->is_closed ? call->http->relayed.status : 0;
+
+	if (call->answers_round) /* its first round was counted */
+		return;
+	if (relayed == 307 || relayed == 308) /* it is sent again */
+		atomic_fetch_sub(&run->counters->writes, 1);
+	else if (relayed)
+		atomic_fetch_add(&run->counters->answered, 1);
+	else
+		intercepted_count(call->request, run->counters);
+}
+
+void mcp_report_result(struct mcp_call *call, bool is_delivered)
+{
+	const struct interception *run = call->session->run;
 	struct report_item item;
 
 	if (!call->envelope)
@@ -159,12 +174,22 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 			      run->history);
 		task_scan_end(call->request, run->scans, &item.place);
 	}
-	if (call->answers_round) /* its first round was counted */
+	count(call);
+}
+
+void mcp_report_declared(struct mcp_call *call)
+{
+	const struct report_place place = mcp_report_place(call->session, call->tool);
+	const struct hub_report *enclosing = mcp_task_find_run(call->session);
+	const struct interception *run = call->session->run;
+
+	if (run || enclosing)
+		rejection_report_result(call->request, &place,
+					run ? run->report : enclosing->report);
+	if (!run)
 		return;
-	if (relayed == 307 || relayed == 308) /* it is sent again */
-		atomic_fetch_sub(&run->counters->writes, 1);
-	else if (relayed)
-		atomic_fetch_add(&run->counters->answered, 1);
-	else
-		intercepted_count(call->request, run->counters);
+	coverage_add_route(run->coverage, &place);
+	if (call->request->result.has_operation)
+		report_outcome(call, !call->is_closed);
+	count(call);
 }

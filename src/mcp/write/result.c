@@ -270,7 +270,7 @@ static void describe_open(struct buf *out, struct mcp_call *call, enum outcome o
 	if (call->request->is_reuse)
 		buf_printf(out, " It is an earlier call with the same business key. To get its "
 				"result, send this call again.");
-	else if (mcp_confirm_is_by_tool(call))
+	else if (mcp_confirm_is_by_tool(call) || mcp_call_is_version_2(call))
 		write_resend(out, call);
 	else
 		buf_printf(
@@ -328,7 +328,9 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 	struct buf out;
 
 	buf_init(&out, TEXT_MAX);
-	if (!outcome || outcome == OUTCOME_REFUSED)
+	if (result->problem.problem && mcp_call_is_version_2(call))
+		buf_printf(&out, "Counterfoil: %s", problem_kind(result->problem.problem)->slug);
+	else if (!outcome || outcome == OUTCOME_REFUSED)
 		buf_printf(&out, "Counterfoil: %s", is_repeat ? "held" : "rejected");
 	else
 		buf_printf(&out, "Counterfoil: %s", outcome_name(outcome));
@@ -337,6 +339,9 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 	buf_printf(&out, ". ");
 	if (is_repeat)
 		describe_repeat(&out, call, result, id);
+	else if (result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED &&
+		 mcp_call_is_version_2(call))
+		problem_message(&out, &result->problem);
 	else if (result->is_replay || outcome == OUTCOME_CREATED)
 		describe_end(&out, call, result, id);
 	else if (outcome == OUTCOME_UNKNOWN && result->problem.problem == PROBLEM_STORE_UNAVAILABLE)
@@ -348,7 +353,8 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 	else if (outcome == OUTCOME_RUNNING || outcome == OUTCOME_QUEUED ||
 		 outcome == OUTCOME_AWAITING_APPROVAL)
 		describe_open(&out, call, outcome, id);
-	else if (result->problem.problem == PROBLEM_KEY_REUSED && !result->problem.detail)
+	else if (result->problem.problem == PROBLEM_KEY_REUSED && !result->problem.detail &&
+		 !mcp_call_is_version_2(call))
 		buf_printf(&out, "This call was not run: that operation has another tool or other "
 				 "arguments. For a new write, omit " MCP_ARGUMENT_OPERATION
 				 " and " MCP_ARGUMENT_RETRY ", or use a new idempotency key.");
@@ -385,6 +391,8 @@ bool mcp_result_respond(struct mcp_call *call, struct str result)
 /* Clients reject a success that lacks the structured content which the tool promises. */
 static bool is_plain_success(const struct mcp_call *call, const struct request_result *result)
 {
+	if (result->problem.problem && mcp_call_is_version_2(call))
+		return false;
 	return (result->outcome == OUTCOME_CREATED || result->outcome == OUTCOME_REPLAYED ||
 		result->outcome == OUTCOME_REUSED) &&
 	       result->state == STATE_COMPLETED && !(call->tool_flags & TOOL_HAS_OUTPUT_SCHEMA);
@@ -395,6 +403,24 @@ static bool needs_sign_in(const struct mcp_call *call, const struct request_resu
 	return (result->outcome == OUTCOME_NOT_SENT || result->outcome == OUTCOME_QUEUED) &&
 	       call->request && !call->own && last_error(call).status == MCP_STORED_SIGN_IN &&
 	       last_error(call).body.len;
+}
+
+static bool send_with_metadata(struct mcp_call *call, const struct request_result *result,
+			       struct str body)
+{
+	char id[OPERATION_ID_TEXT + 1];
+
+	operation_id_write(&result->id, id);
+	return mcp_result_respond(call, span_put(&call->editor, body,
+						 SPAN_PATH("_meta", "io.counterfoil/operation"),
+						 metadata(call, result, id)));
+}
+
+/* In version 2 the sender gets the server's own response, once the outcome is stored. */
+static bool gets_own_response(const struct mcp_call *call, const struct request_result *result)
+{
+	return call->response_kind && !call->request->must_settle &&
+	       (result->outcome == OUTCOME_UNKNOWN || result->outcome == OUTCOME_NOT_SENT);
 }
 
 bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
@@ -410,7 +436,14 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 		call->http->relayed.is_broken = result->outcome == OUTCOME_NOT_SENT;
 	if (needs_sign_in(call, result))
 		return mcp_call_respond(call, "error", last_error(call).body);
-	if (is_text)
+	if (gets_own_response(call, result))
+		return strcmp(call->response_kind, "error") == 0
+			       ? mcp_call_respond(call, "error", call->response)
+			       : send_with_metadata(call, result, call->response);
+	if (call->own && call->request && call->request->relays_own_attempt &&
+	    mcp_call_is_version_2(call))
+		body = mcp_result_of(editor, response_of(call, result), true);
+	else if (is_text)
 		body = is_plain_success(call, result) ? STR("{}") : STR("{\"isError\":true}");
 	else if (call->own)
 		body = mcp_result_of(editor, response_of(call, result),
@@ -420,6 +453,8 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 		return mcp_call_respond(call, "error", body);
 	else if (call->envelope && mcp_is_extension_result(body))
 		return mcp_call_respond(call, "result", body);
+	else if (mcp_call_is_version_2(call))
+		return send_with_metadata(call, result, body);
 	operation_id_write(&result->id, id);
 	if (!is_text && result->outcome == OUTCOME_REPLAYED && !call->request->rules.has_once &&
 	    !call->request->input.tasks[TASK_OF_RUN].is_exact &&
@@ -427,7 +462,5 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 		body = mcp_repeat_add_notice(call, body, describe(call, result, id));
 	else if (is_text || call->own || result->outcome != OUTCOME_CREATED)
 		body = mcp_result_add_text(editor, body, describe(call, result, id));
-	return mcp_result_respond(call, span_put(editor, body,
-						 SPAN_PATH("_meta", "io.counterfoil/operation"),
-						 metadata(call, result, id)));
+	return send_with_metadata(call, result, body);
 }

@@ -21,6 +21,8 @@ enum { ERROR_SCAN_MAX = 4096, NOTICE_MAX = 2048 };
 /* The wrapper creates the file after it has attached. */
 static void collect_flags(struct mcp_session *session)
 {
+	if (mcp_is_version_2(session))
+		return;
 	if (session->flags_fd < 0 && session->traced.id)
 		session->flags_fd =
 			server_link_open(session->hub->attach->data, session->traced.id);
@@ -138,7 +140,8 @@ bool mcp_trace_send(struct mcp_session *session, struct call_trace **trace,
 	int64_t rules;
 
 	collect_flags(session);
-	if (!session->traced.id || !server_link_has_run(session->flags_fd))
+	if (mcp_is_version_2(session) || !session->traced.id ||
+	    !server_link_has_run(session->flags_fd))
 		return !attempt->retried;
 	rules = server_link_rules(session->flags_fd);
 	if (attempt->retried && rules != attempt->retried->rules)

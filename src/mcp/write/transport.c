@@ -184,8 +184,10 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 	    mcp_error_code(&write->editor, body) == RPC_INVALID_PARAMS)
 		status = MCP_STORED_RPC_ERROR; /* tools also raise it halfway through their work */
 	if (client && client != write && status != MCP_STORED_UNCLEAR &&
-	    !(status == MCP_STORED_RPC_ERROR && has_rules(write)))
+	    !(status == MCP_STORED_RPC_ERROR && has_rules(write) && !mcp_call_is_version_2(write)))
 		client->response = editor_copy(&client->editor, body);
+	if (client && status != MCP_STORED_UNCLEAR && mcp_call_is_version_2(write))
+		client->response_kind = response->error.len ? "error" : "result";
 	if (!write->retried)
 		mcp_decline_note_result(rpc);
 	complete(write, status, body);
