@@ -7,6 +7,7 @@
  */
 #include "attach/client.h"
 
+#include "attach/remembered.h"
 #include "attach/upgrade.h"
 #include "base/env.h"
 #include "base/exec.h"
@@ -105,12 +106,20 @@ static void exec_gateway(const char *data, const struct attach_hello *with, int 
 	      options[2], options[3], (char *)NULL);
 }
 
+static bool sends_writes(const struct attach_hello *hello)
+{
+	return attach_is_session(hello) || hello->purpose == ATTACH_RUN;
+}
+
 /* Completes the hello with the directory's last settings. */
 static enum attach_status choose_settings(struct attach_client *attach, struct attach_hello *with)
 {
 	const struct attach_hello *hello = &attach->hello;
 
-	attach_background_config(attach->data, with);
+	if (sends_writes(hello))
+		attach_default_config(attach->data, with);
+	else
+		attach_background_config(attach->data, with);
 	if (hello->config[0] && !hello->is_remembered)
 		*with = *hello;
 	else if (hello->upstream[0])
@@ -138,6 +147,7 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 					bool is_last_try)
 {
 	struct attach_hello with = attach->hello;
+	bool is_named = sends_writes(&with) && with.config[0] && !with.is_remembered;
 	char why[512] = "", data[PATH_MAX];
 	int report[2];
 	pid_t pid;
@@ -146,8 +156,7 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 		return failed(attach, "none is running, and another user owns the directory");
 	if (choose_settings(attach, &with) != ATTACH_OK)
 		return attach->reply.status;
-	if (!realpath(attach->data, data) || lseek(turn, 0, SEEK_SET) != 0 ||
-	    dprintf(turn, "%s%c%s%c%s%c", with.config, 0, with.upstream, 0, data, 0) < 0 ||
+	if (!realpath(attach->data, data) || !attach_remember(turn, data, &with, is_named) ||
 	    pipe2(report, O_CLOEXEC) != 0)
 		return failed(attach, strerror(errno));
 	keep_own_file(&attach->hello, &with);
@@ -261,24 +270,4 @@ enum attach_status attach_stop(struct attach_client *attach)
 	return why ? attach_reply_set(&attach->reply, ATTACH_FAILED,
 				      "cannot stop the gateway in %s: %s", attach->data, why)
 		   : ATTACH_OK;
-}
-
-bool attach_background_config(const char *data, struct attach_hello *out)
-{
-	char path[PATH_MAX], saved[3 * PATH_MAX + 3] = "";
-	const char *upstream, *used_in;
-	ssize_t len = 0;
-	int fd = -1;
-
-	if (snprintf(path, sizeof(path), "%s/" ATTACH_FILE, data) < (int)sizeof(path))
-		fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-	if (fd >= 0) {
-		len = read(fd, saved, sizeof(saved) - 3);
-		close(fd);
-	}
-	upstream = saved + strlen(saved) + 1;
-	used_in = upstream + strlen(upstream) + 1;
-	snprintf(out->config, PATH_MAX, "%.*s", PATH_MAX - 1, saved);
-	snprintf(out->upstream, PATH_MAX, "%.*s", PATH_MAX - 1, upstream);
-	return len > 0 && realpath(data, path) && strcmp(path, used_in) == 0;
 }

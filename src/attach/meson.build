@@ -5,6 +5,7 @@ sources += files(
   'listener.c',
   'record.c',
   'release_1.c',
+  'remembered.c',
   'settings.c',
   'upgrade.c',
   'used_hosts.c')

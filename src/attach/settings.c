@@ -7,6 +7,7 @@
 #include "attach/settings.h"
 
 #include "attach/client.h"
+#include "attach/remembered.h"
 #include "attach/used_hosts.h"
 #include "config/mcp.h"
 #include "config/named.h"
@@ -44,6 +45,14 @@ static struct str server_to_add(const struct attach_hello *hello)
 	return hello->approve_patterns[0] ? str_from(hello->name) : STR("");
 }
 
+/* A command that names its file has checked these itself. */
+static bool has_version_1_option(const struct attach_hello *hello)
+{
+	return hello->only_patterns[0] || hello->guard_patterns[0] ||
+	       hello->repeatable_patterns[0] || hello->idempotent_patterns[0] ||
+	       hello->read_patterns[0] || hello->repeat_window_ms > 0 || hello->task.is_exact;
+}
+
 /* Reloads `serve` if the command needs that. NULL, or why it cannot take the command. */
 static const char *prepare_serve(struct gate *gate, const struct attach_hello *hello)
 {
@@ -57,6 +66,9 @@ static const char *prepare_serve(struct gate *gate, const struct attach_hello *h
 		wants_reload = true;
 	if (wants_reload && !gate_reload_with_server(gate, server))
 		return "cannot reload its configuration (see its log); correct the file";
+	if (settings_is_version_2(gate_settings(gate)) && !names_file(hello) &&
+	    has_version_1_option(hello))
+		return ATTACH_NEEDS_VERSION_1;
 	if (hello->upstream[0] && !has_upstream(gate_settings(gate), hello->upstream))
 		return "was not started with this --upstream; give its URL";
 	return NULL;
@@ -145,7 +157,7 @@ static void take_for_release_1(const struct attach_listener *listener,
 			       struct project_source *source, struct attach_hello *last)
 {
 	if (!source->file) {
-		attach_background_config(listener->hub.data, last);
+		attach_default_config(listener->hub.data, last);
 		source->is_remembered = last->config[0];
 		source->file = source->is_remembered ? last->config : NULL;
 	}
@@ -177,7 +189,7 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 	if (!listener->gate->overrides.is_background)
 		return open_in_serve(listener, guest, &source, reply);
 	if (source.is_remembered && !source.upstream) {
-		attach_background_config(listener->hub.data, &last);
+		attach_default_config(listener->hub.data, &last);
 		source.upstream = last.upstream[0] ? last.upstream : NULL;
 	}
 	prepare_background(listener->gate, hello);
@@ -188,13 +200,11 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 	return true;
 }
 
-/* One write, and no truncation, so that a command that starts meanwhile reads a whole record. */
 void attach_settings_remember(const struct attach_listener *listener,
 			      const struct attach_hello *hello)
 {
 	struct attach_hello last = {0};
-	char record[3 * PATH_MAX + 3];
-	int fd, len;
+	int fd;
 
 	if (!listener->gate->overrides.is_background ||
 	    !(attach_is_session(hello) || hello->purpose == ATTACH_RUN) ||
@@ -204,11 +214,9 @@ void attach_settings_remember(const struct attach_listener *listener,
 	attach_background_config(listener->hub.data, &last);
 	if (last.upstream[0] && !hello->upstream[0] && strcmp(last.config, hello->config) == 0)
 		return;
-	len = snprintf(record, sizeof(record), "%s%c%s%c%s%c", hello->config, 0, hello->upstream, 0,
-		       listener->hub.data, 0);
 	fd = openat(listener->directory_fd, ATTACH_FILE,
 		    O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd < 0 || write(fd, record, (size_t)len) != len)
+	if (fd < 0 || !attach_remember(fd, listener->hub.data, hello, names_file(hello)))
 		log_note(listener->gate->log, LOG_WARNING, "control-socket-failed", "what",
 			 "cannot record the configuration file in the data directory");
 	if (fd >= 0)

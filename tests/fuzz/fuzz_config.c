@@ -28,8 +28,8 @@ static void expect_part(const struct action *action, const struct rule_part *par
 	for (size_t i = 0; i < action->route.count; i++)
 		parameters += action->route.segments[i].parameter_count;
 	require(part->name.len > 0);
-	require(part->pointer.len > 0 ? part->pointer.at[0] == '/' && action->field_count > 0
-				      : part->parameter < parameters);
+	require(part->pointer.len > 0 ? part->pointer.at[0] == '/'
+				      : part->header.len || part->parameter < parameters);
 }
 
 static void expect_inquiry(const struct rule_inquiry *inquiry)

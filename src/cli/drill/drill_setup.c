@@ -1,10 +1,12 @@
 /* Reads the options, the file and the secrets as `run` would (see drill_setup.h). */
 #include "cli/drill/drill_setup.h"
 
+#include "attach/remembered.h"
 #include "cli/data_place.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/unrelated_file.h"
+#include "cli/serve/version_options.h"
 #include "config/named.h"
 #include "config/settings/values.h"
 
@@ -117,7 +119,7 @@ static int read_file(struct drill_setup *setup, const struct run_shared *run)
 	if (!data)
 		data = file ? configured : local_user_directory();
 	if (!file && data)
-		attach_background_config(data, &hello);
+		attach_default_config(data, &hello);
 	if (hello.config[0] && (file || !unrelated_file_skip(data, &hello, run))) {
 		setup->file = arena_str(setup->mem, str_from(hello.config)).at;
 		if (!file)
@@ -156,6 +158,8 @@ int drill_setup_read(struct drill_setup *setup)
 			setup->timeout_ms < 1000 || setup->timeout_ms >= SETTINGS_FOREVER_MS))
 		return command_misused(
 			command, "give --timeout a duration of 1s or more, such as 90s or 10m");
+	if (version_options_check(setup->call, command_value(setup->call, "--config")) != EXIT_DONE)
+		return EXIT_USAGE;
 	add_options(setup, AS_GIVEN, &given);
 	run = trial_check(&given, setup->call);
 	if (!run || read_file(setup, run) != EXIT_DONE)

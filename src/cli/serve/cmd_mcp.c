@@ -2,17 +2,20 @@
 #include "base/hash.h"
 
 #include "attach/control.h"
+#include "attach/remembered.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_gateway.h"
 #include "cli/serve/run_task.h"
 #include "cli/serve/server_proxy.h"
+#include "cli/serve/version_options.h"
 #include "cli/view/table.h"
 #include "config/mcp.h"
 #include "config/project.h"
 #include "config/settings.h"
 #include "config/settings/values.h"
+#include "config/version.h"
 #include "mcp/install/rewrite.h"
 #include "mcp/process/tool_list.h"
 #include "mcp/process/wrapper.h"
@@ -227,7 +230,20 @@ static int read_call(const struct command_call *call, bool wraps, struct server_
 	if (!read_named(call->command, call, !wraps || proxy->is_wanted, hello) ||
 	    !read_named(&command_run_agent, &proxy->call, true, hello))
 		return EXIT_USAGE;
-	return EXIT_DONE;
+	return version_options_check(call, proxy->config);
+}
+
+/* Otherwise the server would escape the rules that the run's file declares for it. */
+static int inherit_run_config(const struct command_call *call, const char *server,
+			      struct server_proxy *proxy)
+{
+	const char *file = getenv(RUN_CONFIG_VARIABLE), *data = getenv("COUNTERFOIL_DATA");
+
+	if (!file || !data || proxy->config || proxy->data || !file_is_version_2(file, server))
+		return EXIT_DONE;
+	proxy->config = file;
+	proxy->data = data;
+	return version_options_check(call, file);
 }
 
 /* The wrapper exits abruptly, so in a container it gets a run's supervisor, which then waits. */
@@ -273,6 +289,8 @@ static int run(const struct command_call *call)
 	if ((!proxy.command || server_proxy_join_run(&proxy)) &&
 	    run_task_inherit(&attach) != EXIT_DONE)
 		return EXIT_NOT_SO;
+	if (inherit_run_config(call, attach.hello.name, &proxy) != EXIT_DONE)
+		return EXIT_USAGE;
 	if (call->options[OPTION_IDEMPOTENT])
 		attach_require(&attach, ATTACH_PROTOCOL_3, "--idempotent");
 	if (attach.hello.only_patterns[0])
@@ -382,7 +400,7 @@ static int run_tools(const struct command_call *call)
 		return status;
 	if (!data)
 		data = local_user_directory();
-	if (!config && data && attach_background_config(data, &last) && last.config[0])
+	if (!config && data && attach_default_config(data, &last) && last.config[0])
 		config = last.config;
 	status = mcp_config_load(config, &hello, &settings);
 	if (status == EXIT_DONE &&

@@ -8,7 +8,9 @@
 #include "cli/serve/run_options.h"
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
+#include "cli/serve/version_options.h"
 #include "config/named.h"
+#include "config/version.h"
 #include "proxy/process/certificate.h"
 #include "proxy/process/enclosing.h"
 #include "proxy/process/roots.h"
@@ -301,6 +303,23 @@ static int supervise(char *const *command, struct supervision *run, struct child
 	child_exit_like(status);
 }
 
+static int apply_version(const struct supervision *run)
+{
+	const char *file = run->link.attach.hello.config;
+
+	unsetenv(RUN_CONFIG_VARIABLE);
+	if (!file[0] || !file_is_version_2(file, NULL))
+		return EXIT_DONE;
+	if (run->secret.is_set && run->link.attach.hello.task.id[0]) {
+		command_message(TASK_SECRET_VARIABLE
+				" cannot be used with a version 2 file; unset it, and share keys "
+				"between machines with `run --gateway`");
+		return EXIT_USAGE;
+	}
+	return setenv(RUN_CONFIG_VARIABLE, file, true) == 0 ? EXIT_DONE
+							    : cannot("prepare the run", errno);
+}
+
 static int prepare_local(struct supervision *run, const struct command_call *call)
 {
 	static char configured[MCP_CONFIG_DATA_SIZE];
@@ -310,6 +329,8 @@ static int prepare_local(struct supervision *run, const struct command_call *cal
 
 	run->link.attach.data = call->options[OPTION_DATA];
 	if (status == EXIT_DONE)
+		status = version_options_check(call, call->options[OPTION_CONFIG]);
+	if (status == EXIT_DONE)
 		status = supervision_read(run, call);
 	if (status == EXIT_DONE)
 		status = run_task_inherit(&run->link.attach);
@@ -318,7 +339,7 @@ static int prepare_local(struct supervision *run, const struct command_call *cal
 	if (status == EXIT_DONE)
 		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
 					    run->link.shared, &run->link.attach, configured);
-	return status;
+	return status == EXIT_DONE ? apply_version(run) : status;
 }
 
 static int run(const struct command_call *call)

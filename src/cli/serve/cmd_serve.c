@@ -20,6 +20,7 @@ enum {
 	OPTION_CONFIG,
 	OPTION_LISTEN,
 	OPTION_ADMIN,
+	OPTION_PROXY,
 	OPTION_UPSTREAM,
 	OPTION_PROFILE,
 	OPTION_DATA,
@@ -31,6 +32,7 @@ static const struct command_option options[] = {
 	{"--config", "FILE", "configuration file (see counterfoil config example)"},
 	{"--listen", "ADDRESS", "data listener (default 127.0.0.1:8080; port 0 picks a free port)"},
 	{"--admin", "ADDRESS", "admin listener (default 127.0.0.1:8081)"},
+	{"--proxy", "ADDRESS", "open the proxy listener, as proxy.listen does"},
 	{"--upstream", "URL", "URL of the default upstream; makes --config optional"},
 	{"--profile", "PROFILE",
 	 "API profile of the default upstream, by name or path (see\n"
@@ -115,6 +117,7 @@ static int run(const struct command_call *call)
 	struct settings_override overrides = {
 		.listen = call->options[OPTION_LISTEN],
 		.admin = call->options[OPTION_ADMIN],
+		.proxy = call->options[OPTION_PROXY],
 		.upstream = call->options[OPTION_UPSTREAM],
 		.profile = call->options[OPTION_PROFILE],
 		.data = call->options[OPTION_DATA],

@@ -1,6 +1,7 @@
 /* Loads a configuration as the background gateway will (see mcp_config.h). */
 #include "cli/serve/mcp_config.h"
 
+#include "attach/remembered.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/unrelated_file.h"
 #include "config/project.h"
@@ -113,7 +114,8 @@ static int read_file(const char *file, struct attach_hello *hello, struct attach
 		require_protocol(attach, settings);
 	if (status == EXIT_DONE && attach && hello->purpose == ATTACH_RUN &&
 	    settings->store == SETTINGS_STORE_POSTGRESQL &&
-	    settings->accounts.from == SETTINGS_ACCOUNTS_KEY)
+	    settings->accounts.from == SETTINGS_ACCOUNTS_KEY &&
+	    (hello->key[0] || !settings_is_version_2(settings)))
 		command_message("warning: with this file's database and master key, the command "
 				"can approve its own writes and read other accounts' responses; "
 				"use `counterfoil run --gateway` instead");
@@ -170,6 +172,17 @@ static int use_remembered(struct attach_client *attach, struct attach_hello *las
 	return status;
 }
 
+static void skip_version_2(const char *data, struct attach_hello *last)
+{
+	char file[PATH_MAX];
+
+	memcpy(file, last->config, sizeof(file));
+	attach_default_config(data, last);
+	if (strcmp(file, last->config) != 0)
+		command_message("not using %s, because a version 2 file applies only with --config",
+				file);
+}
+
 static int recall(struct attach_client *attach, const struct run_shared *run)
 {
 	struct attach_hello *hello = &attach->hello;
@@ -178,6 +191,8 @@ static int recall(struct attach_client *attach, const struct run_shared *run)
 	if (attach_background_config(attach->data, &last) && hello->config[0] &&
 	    strcmp(last.config, hello->config) != 0)
 		memcpy(hello->previous_file, last.config, sizeof(hello->previous_file));
+	if (!hello->config[0])
+		skip_version_2(attach->data, &last);
 	/* Calls to the new API would be answered with the old one's stored results. */
 	if (last.upstream[0] && hello->upstream[0] &&
 	    !attach_is_same_url(str_from(last.upstream), str_from(hello->upstream))) {

@@ -24,4 +24,5 @@ cli_sources += files(
   'run_task.c',
   'server_proxy.c',
   'stable_program.c',
-  'unrelated_file.c')
+  'unrelated_file.c',
+  'version_options.c')

@@ -1,7 +1,9 @@
 /* Prepares a wrapped server's run in the wrapper, and serves it in the supervisor. */
 #include "cli/serve/server_proxy.h"
 
+#include "attach/remembered.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/version_options.h"
 #include "proxy/process/enclosing.h"
 
 #include <stdlib.h>
@@ -121,6 +123,8 @@ int server_proxy_read(struct server_proxy *proxy, const struct command_call *cal
 	proxy->command = run->program;
 	proxy->data = command_value(run, "--data");
 	proxy->config = command_value(run, "--config");
+	if (version_options_check(run, proxy->config) != EXIT_DONE)
+		return EXIT_USAGE;
 	run->command = call->command; /* for the usage line of an error */
 	if (proxy->is_wanted)
 		warn_if_elsewhere(proxy->command);
@@ -133,7 +137,7 @@ static bool can_use_directory(const char *data)
 	struct attach_hello last = {0}, loaded = {0};
 	char unused[MCP_CONFIG_DATA_SIZE];
 
-	attach_background_config(data, &last);
+	attach_default_config(data, &last);
 	return !last.config[0] || mcp_config_read(last.config, &loaded, unused) == EXIT_DONE;
 }
 

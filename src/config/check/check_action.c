@@ -8,6 +8,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
+#include "config/check/check_part.h"
 #include "config/hosts.h"
 #include "core/rules/template.h"
 
@@ -240,6 +241,12 @@ static void check_summary(struct reading *reading, struct action_draft *draft)
 static bool are_kept_apart(const struct settings *settings, const struct action *a,
 			   const struct action *b)
 {
+	const struct settings_upstream *all = settings->upstreams;
+
+	if (a->upstream != b->upstream && all[a->upstream].has_default_host &&
+	    all[b->upstream].has_default_host && !a->is_inherited && !b->is_inherited &&
+	    str_equal(all[a->upstream].url.text, all[b->upstream].url.text))
+		return false;
 	return a->upstream != b->upstream && !a->tool.len && !b->tool.len &&
 	       (upstream_has_hosts(&settings->upstreams[a->upstream]) ||
 		upstream_has_hosts(&settings->upstreams[b->upstream]));
@@ -300,8 +307,9 @@ static bool has_rules(const struct action_draft *draft)
 /* An invalid request must not become a way around a rule or an allow-list. */
 static bool may_forward_invalid(const struct reading *reading, const struct action_draft *draft)
 {
-	static const char *const rules[] = {"unique", "lock",  "budget",   "opens_budget", "lookup",
-					    "job",    "inbox", "approval", "headers",	   "tool"};
+	static const char *const rules[] = {
+		"unique", "lock",     "budget",	 "opens_budget",   "lookup", "job",
+		"inbox",  "approval", "headers", "succeeded_when", "tool"};
 	const struct action *action = &draft->action;
 
 	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
@@ -337,6 +345,8 @@ static int check_action(struct reading *reading, struct action_draft *draft)
 	draft->action.forwards_invalid = may_forward_invalid(reading, draft);
 	find_upstream(reading, draft);
 	r = check_tool(reading, draft);
+	if (r == 0)
+		r = declare_key_fields(reading, draft);
 	if (r == 0)
 		r = check_mutation(reading, draft);
 	if (r != 0)

@@ -167,13 +167,25 @@ static void check_pointer(const struct asking *asking, struct str pointer)
 	check_field_name(asking, field);
 }
 
+/* In version 2, these need not be in `fields`. */
+static bool is_key_part(const struct action *action, struct str name)
+{
+	for (size_t i = 0; action->contract == CONTRACT_BUSINESS_KEY && i < action->unique.count;
+	     i++) {
+		if (str_equal(action->unique.by[i].name, name))
+			return true;
+	}
+	return false;
+}
+
 /* The gate's own words come first, so a field of such a name cannot be meant. */
 static void check_name(const struct asking *asking, struct str name)
 {
 	const struct action *action = &asking->draft->action;
 	const struct action_field *field = action_field(action->fields, action->field_count, name);
 	size_t unused;
-	bool is_declared = field || route_parameter(&action->route, name, &unused);
+	bool is_declared = field || is_key_part(action, name) ||
+			   route_parameter(&action->route, name, &unused);
 	char shown[QUOTE_SIZE];
 	bool is_of_marker = template_is_marker_name(action, name);
 
@@ -196,7 +208,7 @@ static void check_name(const struct asking *asking, struct str name)
 		check_own_name(asking, name);
 	else if (field)
 		check_field_name(asking, field);
-	else if (value_is_pointer(name))
+	else if (value_is_pointer(name) && (action->has_fields || !is_declared))
 		check_pointer(asking, name);
 	else if (!is_declared && !asking->is_job)
 		complain(asking, "get",
@@ -212,7 +224,8 @@ static bool is_known_name(const struct asking *asking, struct str name)
 	const struct action *action = &asking->draft->action;
 	size_t unused;
 
-	return is_own_name(name) || template_is_marker_name(action, name) ||
+	return is_own_name(name) || is_key_part(action, name) ||
+	       template_is_marker_name(action, name) ||
 	       action_field(action->fields, action->field_count, name) ||
 	       route_parameter(&action->route, name, &unused);
 }

@@ -8,9 +8,13 @@
 #include "base/err.h"
 #include "config/settings/values.h"
 #include "core/payload.h"
+#include "core/rules/template.h"
 
 #define HEADER_PREFIX "header:"
 
+static void reject_key_settings(struct reading *reading, const struct action_draft *draft);
+static void check_scope(struct reading *reading, const struct action_draft *draft);
+static void check_lists(struct reading *reading, const struct action_draft *draft);
 static void resolve_without(struct reading *reading, struct action_draft *draft);
 static int resolve_may_differ(struct reading *reading, struct action_draft *draft);
 
@@ -38,22 +42,87 @@ int check_key(struct reading *reading, struct action_draft *draft)
 
 	if (!settings_is_version_2(reading->settings))
 		return 0;
-	action->contract = CONTRACT_IDEMPOTENCY_KEY;
-	action->is_key_optional = action->profile_digest.len && !adds_rule(draft);
-	if (!draft_gives(draft, "unique") || draft_gives(draft, "inbox"))
+	if (!draft_gives(draft, "unique") || draft_gives(draft, "inbox")) {
+		action->contract = CONTRACT_IDEMPOTENCY_KEY;
+		action->is_key_optional = action->profile_digest.len && !adds_rule(draft);
+		reject_key_settings(reading, draft);
 		return 0;
+	}
 	action->contract = CONTRACT_BUSINESS_KEY;
 	unique->is_per_task = draft_gives(draft, "unique.per");
 	if (!draft_gives(draft, "unique.scope"))
 		unique->is_global = !unique->is_per_task;
-	if (unique->is_per_task && draft->rules.unique_scope == DRAFT_SCOPE_GLOBAL)
-		report_add(
-			reading->report, draft_place(draft, "unique.scope"), "remove one of them",
-			"scope: global cannot be combined with per: task, because a task belongs "
-			"to one account");
+	check_scope(reading, draft);
+	check_lists(reading, draft);
 	if (!draft_is_refused(draft, "route"))
 		resolve_without(reading, draft);
 	return resolve_may_differ(reading, draft);
+}
+
+static void reject_key_settings(struct reading *reading, const struct action_draft *draft)
+{
+	static const char *const names[] = {"may_differ", "unique.per", "unique.without"};
+	bool is_inbox = draft_gives(draft, "inbox");
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (draft_gives(draft, names[i]))
+			report_add(reading->report, draft_place(draft, names[i]),
+				   is_inbox ? "remove it" : "add unique, or remove it", "%s %s",
+				   names[i],
+				   is_inbox ? "cannot be combined with inbox" : "requires unique");
+	}
+}
+
+static void check_scope(struct reading *reading, const struct action_draft *draft)
+{
+	static const char fix[] = "use accounts.from: key, jwt or header";
+	const struct settings *settings = reading->settings;
+	const struct action *action = &draft->action;
+	const char *rule = action->unique.is_per_task ? "per: task" : "scope: account";
+	struct place place = draft_place(draft, "unique");
+
+	if (action->unique.is_per_task && draft->rules.unique_scope == DRAFT_SCOPE_GLOBAL)
+		report_add(
+			reading->report, place, "remove one of them",
+			"scope: global cannot be combined with per: task, because a task belongs "
+			"to one account");
+	if (action->unique.is_global || settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL)
+		return;
+	if (settings->upstreams && settings->upstreams[action->upstream].same_user)
+		report_add(reading->report, place, fix,
+			   "same_user cannot protect a key with %s under accounts.from: "
+			   "credential, where a renewed token is a new account",
+			   rule);
+	else
+		reading_warn(reading, place, fix,
+			     "%s has %s, and with accounts.from: credential a renewed token is a "
+			     "new account on a listener, so it sends the write again",
+			     action->name.at, rule);
+}
+
+static void check_lists(struct reading *reading, const struct action_draft *draft)
+{
+	static const char fix[] = "use the batch's own ID, such as by: [batch_id]";
+	const struct rule_unique *unique = &draft->action.unique;
+	char shown[QUOTE_SIZE];
+
+	for (size_t i = 0; i < unique->count; i++) {
+		struct naming naming = naming_at(reading, draft, "unique.by", unique->by[i].name);
+		struct str rest = unique->by[i].pointer, step;
+		bool has_index = false;
+		int64_t index;
+
+		while (rest.len && str_split(&rest, '/', &step))
+			has_index |= value_count(step, &index);
+		if (str_contains(naming.name, STR("*")))
+			naming_complain(&naming, fix,
+					"but a key cannot contain *, because a batch is one write");
+		else if (has_index)
+			reading_warn(reading, naming.place, fix,
+				     "unique.by refers to `%s`, which is one item of a list, so a "
+				     "reordered or shortened batch is sent again",
+				     quote(shown, naming.name));
+	}
 }
 
 static void resolve_without(struct reading *reading, struct action_draft *draft)
@@ -81,6 +150,28 @@ static void resolve_without(struct reading *reading, struct action_draft *draft)
 	}
 }
 
+/* An entry may contain a part of the key, which still counts, but must not be or lie in one. */
+static void check_may_differ(struct naming naming, struct str pointer)
+{
+	const struct action *action = &naming.draft->action;
+
+	if (!value_is_member(naming.name) || !value_is_pointer(pointer))
+		naming_complain(&naming,
+				"use a field name, or a JSON pointer such as /lines/*/note",
+				"which is not a valid name or JSON pointer");
+	else if (str_starts_with_nocase(naming.name, STR(HEADER_PREFIX)))
+		naming_complain(&naming, "list it in tokens.ignore_headers", "which is a header");
+	for (size_t i = 0; i < action->unique.count; i++) {
+		struct str part = action->unique.by[i].pointer;
+
+		if (part.len && str_starts_with(pointer, part) &&
+		    (pointer.len == part.len || pointer.at[part.len] == '/'))
+			naming_complain(
+				&naming, "remove it from one of them",
+				"which is part of unique.by, so another value is another write");
+	}
+}
+
 static int resolve_may_differ(struct reading *reading, struct action_draft *draft)
 {
 	const struct text_list *names = &draft->rules.may_differ;
@@ -93,28 +184,118 @@ static int resolve_may_differ(struct reading *reading, struct action_draft *draf
 		pointers[i] = payload_pointer(names->texts[i], mem);
 		if (!pointers[i].at)
 			return fail(FAIL_MEMORY);
+		check_may_differ(naming_at(reading, draft, "may_differ", names->texts[i]),
+				 pointers[i]);
 	}
 	draft->action.may_differ.pointers = pointers;
 	draft->action.may_differ.count = names->count;
 	return 0;
 }
 
+static bool is_locked_on(const struct action_draft *draft, struct str name)
+{
+	for (size_t i = 0; i < draft->rules.lock_on.count; i++) {
+		if (str_equal(draft->rules.lock_on.texts[i], name))
+			return true;
+	}
+	return false;
+}
+
+int declare_key_fields(struct reading *reading, struct action_draft *draft)
+{
+	struct action *action = &draft->action;
+
+	if (!settings_is_version_2(reading->settings) ||
+	    (action->has_fields && !action->keeps_unknown))
+		return 0;
+	for (size_t i = 0; i < draft->rules.unique_by.count; i++) {
+		struct str name = draft->rules.unique_by.texts[i];
+		struct action_field *fields;
+		size_t unused;
+
+		if (strpbrk(name.at, "/[:") || route_parameter(&action->route, name, &unused) ||
+		    action_field(action->fields, action->field_count, name) ||
+		    !(is_locked_on(draft, name) || template_has(action->summary, name) ||
+		      template_has(action->approval.summary, name)))
+			continue;
+		fields = arena_alloc(&reading->settings->mem,
+				     (action->field_count + 1) * sizeof(*fields));
+		if (!fields)
+			return fail(FAIL_MEMORY);
+		for (size_t j = 0; j < action->field_count; j++)
+			fields[j] = action->fields[j];
+		fields[action->field_count++] = (struct action_field){
+			.name = name, .type = FIELD_ANY, .is_required = is_locked_on(draft, name)};
+		action->fields = fields;
+		action->has_fields = action->keeps_unknown = true;
+	}
+	return 0;
+}
+
+void check_task_probe(struct reading *reading, const struct action_draft *draft)
+{
+	const struct action *action = &draft->action;
+	struct str get = action->probe.get;
+
+	if (!action->unique.is_per_task)
+		return;
+	if (draft_gives(draft, "lookup"))
+		report_add(reading->report, draft_place(draft, "lookup"), "remove one of them",
+			   "lookup cannot be combined with per: task, because it would find "
+			   "another task's write");
+	if (get.len && !action->marker.at.len && !template_has(get, STR(TEMPLATE_OPERATION)) &&
+	    !template_has(get, STR(TEMPLATE_DOWNSTREAM_KEY)))
+		reading_warn(reading, draft_place(draft, "probe"),
+			     "add a marker, or search by one of these placeholders",
+			     "the probe of %s cannot confirm a write: under per: task, only a "
+			     "marker, {operation} or {downstream_key} identifies a hit",
+			     action->name.at);
+}
+
 bool naming_is_header(const struct naming *naming)
 {
 	return settings_is_version_2(naming->reading->settings) &&
+	       !draft_gives(naming->draft, "inbox") &&
 	       str_starts_with(str_from(naming->key), STR("unique.")) &&
 	       str_starts_with_nocase(naming->name, STR(HEADER_PREFIX));
 }
 
+static bool is_credential(const struct settings *settings, struct str header)
+{
+	const struct text_list *listed = &settings->accounts.credential_headers;
+
+	for (size_t i = 0; i < listed->count; i++) {
+		if (str_equal_nocase(listed->texts[i], header))
+			return true;
+	}
+	return str_equal_nocase(header, STR("Authorization")) ||
+	       str_equal_nocase(header, STR("Cookie"));
+}
+
 int naming_take_header(struct naming *naming)
 {
+	static const char fix[] = "use a field or header that identifies the write";
+	const struct settings *settings = naming->reading->settings;
 	struct str header = str_trim(str_from_index(naming->name, strlen(HEADER_PREFIX)));
 	struct value_refusal refusal;
 
 	naming->part.header = header;
 	naming->part.parameter = SIZE_MAX; /* which no route has */
-	if (value_header(header, &refusal) == 0)
+	if (is_credential(settings, header))
+		naming_complain(
+			naming, fix,
+			"which is a credential, so a renewed one would send the write again");
+	else if (str_starts_with_nocase(header, STR("Counterfoil-")))
+		naming_complain(naming, "use a header of the API, or per: task",
+				"which belongs to the gateway");
+	else if (value_header(header, &refusal) != 0)
+		naming_complain(naming, fix, "which %s", refusal.what);
+	else if (str_equal_nocase(header, settings->tokens.header) ||
+		 str_equal_nocase(header, naming->draft->action.token_header))
+		naming_complain(naming,
+				"remove unique to send the write once for each idempotency key",
+				"which is the idempotency key");
+	else
 		return 0;
-	naming_complain(naming, refusal.mend, "which %s", refusal.what);
 	return PART_WRONG;
 }

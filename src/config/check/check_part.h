@@ -41,6 +41,12 @@ void naming_complain(const struct naming *naming, const char *mend, const char *
 /* Sets an action's contract and the rest of its key, once unique.by is resolved. */
 int check_key(struct reading *reading, struct action_draft *draft);
 
+/* Declares the fields of a version 2 key that a summary or lock reads. 0 or FAIL_MEMORY. */
+int declare_key_fields(struct reading *reading, struct action_draft *draft);
+
+/* Warns of a probe that cannot tell one task's write from another's. After check_inquiry(). */
+void check_task_probe(struct reading *reading, const struct action_draft *draft);
+
 /* For `header:NAME` in a key. The second returns 0 or PART_WRONG. */
 bool naming_is_header(const struct naming *naming);
 int naming_take_header(struct naming *naming);

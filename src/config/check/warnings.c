@@ -91,7 +91,7 @@ static void warn_of_action(struct reading *reading, const struct action_draft *d
 		reading_warn(reading, draft->key->place, "rename the action",
 			     "%s is not offered over MCP, because its tool name collides with %s",
 			     action->name.at, other);
-	if (!reading->settings->accounts.is_project)
+	if (!reading->settings->accounts.is_project && action->contract != CONTRACT_BUSINESS_KEY)
 		warn_of_scope(reading, draft, "unique", scope_fix);
 	warn_of_scope(reading, draft, "lock", scope_fix);
 	warn_of_scope(reading, draft, "budget", "use accounts.from: key, jwt or header");

@@ -7,6 +7,8 @@
  */
 #include "config/settings/table.h"
 
+#include "config/version.h"
+
 enum { COMMENT_WIDTH = 92, COMMENT_MAX = 1024, INDENT = 2 };
 
 /* `text` as comment lines of at most COMMENT_WIDTH columns. */
@@ -435,6 +437,20 @@ static const struct example_line server_lines[] = {
 	{2, "repeat_window: 10m", "repeat_window"},
 };
 
+static const struct example_line version_2_lines[] = {
+	{0, "actions:", NULL},
+	{1, "reports.send:", NULL},
+	{2, "route: PUT /v1/reports/{report_id}", NULL},
+	{2, "unique:", NULL},
+	{3, "per: task", ACTION_PREFIX "unique.per"},
+	{3, "without: [report_id]", ACTION_PREFIX "unique.without"},
+	{2, "may_differ: [memo, /lines/*/note]", ACTION_PREFIX "may_differ"},
+	{2, "succeeded_when: [{status: 201, at: /id}]", ACTION_PREFIX "succeeded_when"},
+	{0, "mcp_servers:", NULL},
+	{1, "mail:", NULL},
+	{2, "same_user: true", SERVER_PREFIX "same_user"},
+};
+
 /* Shown with the upstream `default`, and another one for what cannot stand beside it. */
 static const struct example_line credential_lines[] = {
 	{2, "credential:", NULL},
@@ -543,6 +559,9 @@ void settings_write_example(FILE *out)
 	fputs("\n# Wrapped MCP servers, by name.\n", out);
 	for (size_t i = 0; i < sizeof(server_lines) / sizeof(server_lines[0]); i++)
 		write_line(out, SERVER_PREFIX, &server_lines[i]);
+	fputs("\n# More settings of actions and servers, for a file with `version: 2`.\n", out);
+	for (size_t i = 0; i < sizeof(version_2_lines) / sizeof(version_2_lines[0]); i++)
+		write_line(out, "", &version_2_lines[i]);
 }
 
 /* Text in which roff finds nothing to do. */
@@ -566,6 +585,8 @@ static void write_manual_row(FILE *out, const struct settings_row *row)
 	write_roff(out, row->name);
 	fputc('\n', out);
 	write_roff(out, row->help);
+	if (version_replacement(row->name))
+		fputs(" Version 1 only.", out);
 	fputs("\n.br\nTakes ", out);
 	write_roff(out, row->type);
 	if (row->range[0]) {

@@ -260,8 +260,7 @@ static int fill(struct reading *reading)
 	struct node *actions = node_at(reading->root, "actions");
 	int r = read_defaults(reading, reading->settings, OWNER_SETTINGS);
 
-	if (r == 0)
-		r = version_read(reading);
+	version_read(reading);
 	if (r == 0 && reading->root->kind != NODE_MAP)
 		report_add(reading->report, reading->root->place,
 			   "write one `name: value` setting per line", "the file is not a mapping");
@@ -283,6 +282,8 @@ static int fill(struct reading *reading)
 		r = profiles_yield(reading);
 	if (r == 0 && reading->root->kind == NODE_MAP)
 		r = check_settings(reading);
+	if (r == 0)
+		version_check(reading);
 	if (r == 0)
 		r = profiles_adopt_undeclared(reading->settings);
 	return r == 0 ? upstreams_add_bases(reading->settings) : r;

@@ -362,6 +362,12 @@ static void write_keys(struct json_writer *json, const char *section)
 	if (strcmp(section, "upstreams.*") == 0) {
 		json_name(json, "anyOf");
 		json_raw(json, STR("[{\"required\":[\"url\"]},{\"required\":[\"profile\"]}]"));
+	} else if (strcmp(section, "actions.*.unique") == 0) {
+		json_name(json, "anyOf");
+		json_raw(json, STR("[{\"required\":[\"by\"]},{\"required\":[\"per\"]}]"));
+	} else if (strcmp(section, "actions.*.failed_when.*") == 0) {
+		json_name(json, "anyOf");
+		json_raw(json, STR("[{\"required\":[\"at\"]},{\"required\":[\"status\"]}]"));
 	} else if (!may_be_partial(str_from(section))) {
 		write_required(json, str_from(section));
 	}

@@ -6,41 +6,76 @@
  */
 #include "config/settings/version.h"
 
-#define USE_A_KEY                                                                                  \
-	"declare each write as an action with unique: {by: [FIELD]} or unique: {per: task}"
-#define USE_FOR	   "remove it; unique.for says how long a key lasts"
-#define USE_NO_KEY "remove it; a write that no action declares is sent every time"
+#include "config/version.h"
 
+#define USE_UNIQUE "give the write's action `unique: {by: [FIELD]}` or `unique: {per: task}`"
+#define USE_FOR	   "set how long a key lasts with the action's unique.for"
+#define USE_UNDECLARED                                                                             \
+	"leave such writes to `undeclared: record`, which sends each of them, or declare a route " \
+	"with `natural: true`"
+#define USE_ACTIONS                                                                                \
+	"declare each write as an action, which requires an idempotency key unless it has "        \
+	"`unique`, and set `undeclared` for the others"
+
+/* Settings and options. With a `value`, the setting's other values remain. */
 static const struct {
-	const char *name, *replacement;
+	const char *name, *replacement, *value;
 } retired[] = {
-	{"without_token", USE_A_KEY},
+	{"accounts.from", "remove it, and set same_user: true on the upstream", "project"},
+	{"undeclared", "use record, pass or deny, and declare each write to protect as an action",
+	 "protect"},
+	{"protect", USE_ACTIONS},
+	{"tokens.required", USE_ACTIONS},
+	{"without_token", USE_ACTIONS},
 	{"repeat_window", USE_FOR},
-	{UPSTREAM_PREFIX "without_token", USE_A_KEY},
-	{UPSTREAM_PREFIX "edits", USE_NO_KEY},
-	{ACTION_PREFIX "without_token", USE_A_KEY},
+	{"mcp.without_token", USE_ACTIONS},
+	{"mcp.repeat_window", USE_FOR},
+	{"mcp.confirm_with", USE_UNIQUE},
+	{"mcp.call_ids", USE_UNIQUE},
+	{UPSTREAM_PREFIX "without_token", USE_ACTIONS},
+	{UPSTREAM_PREFIX "edits", USE_UNDECLARED},
+	{ACTION_PREFIX "without_token", USE_UNIQUE},
 	{ACTION_PREFIX "repeat_window", USE_FOR},
-	{ACTION_PREFIX "repeatable", USE_NO_KEY},
+	{ACTION_PREFIX "repeatable", USE_UNDECLARED},
+	{ACTION_PREFIX "assume_natural", "use natural: true, or list the route in reads"},
+	{SERVER_PREFIX "guard", USE_UNIQUE},
+	{SERVER_PREFIX "repeatable", USE_UNDECLARED},
+	{SERVER_PREFIX "idempotent", USE_UNDECLARED},
+	{SERVER_PREFIX "repeat_window", USE_FOR},
+	{"--only", USE_UNIQUE},
+	{"--once", USE_UNIQUE},
+	{"--guard", USE_UNIQUE},
+	{"--exact", USE_UNIQUE},
+	{"--repeatable", USE_UNDECLARED},
+	{"--idempotent", USE_UNDECLARED},
+	{"--repeat-window", USE_FOR},
+	{"--read", "list routes in `reads`, and tools in mcp_servers.NAME.read"},
+	{"--observe", "use `undeclared: record`, which reports writes without stopping them"},
 };
 
-int version_read(struct reading *reading)
+void version_read(struct reading *reading)
 {
 	struct settings *settings = reading->settings;
 	struct node *node = node_at(reading->root, "version");
-	int r = node ? value_read(reading, setting_find(STR("version")), settings, node) : 0;
 
-	if (settings_is_version_2(settings)) {
+	if (node && str_equal(node->text, STR("2"))) {
+		settings->version = 2;
 		settings->accounts.from = SETTINGS_ACCOUNTS_KEY;
 		settings->client_mode = CLIENT_MODE_TRANSPARENT;
 		settings->undeclared = SETTINGS_UNDECLARED_RECORD;
+	} else if (node && !str_equal(node->text, STR("1"))) {
+		node->is_refused = true;
+		report_add(reading->report, node->place,
+			   "write `version: 2` or `version: 1`, without a variable; a later "
+			   "version needs a newer release",
+			   "version is neither 1 nor 2");
 	}
-	return r;
 }
 
-static const char *version_replacement(const struct setting *setting)
+const char *version_replacement(const char *name)
 {
 	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
-		if (strcmp(setting->name, retired[i].name) == 0)
+		if (!retired[i].value && strcmp(name, retired[i].name) == 0)
 			return retired[i].replacement;
 	}
 	return NULL;
@@ -49,7 +84,7 @@ static const char *version_replacement(const struct setting *setting)
 bool version_admits(struct reading *reading, const struct setting *setting, struct node *key)
 {
 	bool is_version_2 = settings_is_version_2(reading->settings);
-	const char *replacement = is_version_2 ? version_replacement(setting) : NULL;
+	const char *replacement = is_version_2 ? version_replacement(setting->name) : NULL;
 
 	if (is_version_2 ? !replacement : !setting->needs_version_2)
 		return true;
@@ -63,4 +98,71 @@ bool version_admits(struct reading *reading, const struct setting *setting, stru
 		value_report(reading, setting, key->place, replacement,
 			     "does not exist in version 2");
 	return false;
+}
+
+/* What an undeclared write would misuse or get around; or NULL. */
+static const char *find_privilege(const struct settings *settings)
+{
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		if (settings->upstreams[i].credential.secret.len)
+			return "a stored credential";
+	}
+	for (size_t i = 0; i < settings->mcp.server_count; i++) {
+		const struct settings_environment *env = &settings->mcp.servers[i].env;
+
+		for (size_t j = 0; j < env->count; j++) {
+			if (env->variables[j].secret.len)
+				return "a stored credential";
+		}
+	}
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (settings->actions[i].approval.is_declared)
+			return "an approval";
+	}
+	return NULL;
+}
+
+void version_check(struct reading *reading)
+{
+	const char *privilege = find_privilege(reading->settings);
+
+	if (!settings_is_version_2(reading->settings))
+		return;
+	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
+		const struct node *node =
+			retired[i].value ? node_at(reading->root, retired[i].name) : NULL;
+
+		if (node && str_equal(node->text, str_from(retired[i].value)))
+			report_add(reading->report, node->place, retired[i].replacement,
+				   "%s: %s does not exist in version 2", retired[i].name,
+				   retired[i].value);
+	}
+	if (privilege && !check_gives(reading, "undeclared"))
+		report_add(reading->report, check_place(reading, "version"),
+			   "add `undeclared: deny` to allow only the declared writes, or "
+			   "`undeclared: record` to send all others too",
+			   "undeclared must be set, because the file has %s", privilege);
+}
+
+bool file_is_version_2(const char *file, const char *server)
+{
+	struct settings_report unused;
+	struct node *root = NULL, *version = NULL;
+	struct arena mem;
+	struct buf text;
+	bool is_so;
+
+	settings_report_init(&unused);
+	arena_init(&mem, SETTINGS_MEMORY_MAX);
+	buf_init(&text, SETTINGS_FILE_MAX + 1);
+	if (file_read(file, SETTINGS_FILE_MAX, &text, &unused) == 0 &&
+	    str_contains(buf_str(&text), STR("version")) &&
+	    yaml_read(buf_str(&text), file, &mem, &unused, &root) == 0)
+		version = node_at(root, "version");
+	is_so = version && str_equal(version->text, STR("2")) &&
+		(!server || node_key(node_at(root, "mcp_servers"), str_from(server)));
+	buf_fini(&text);
+	arena_fini(&mem);
+	settings_report_fini(&unused);
+	return is_so;
 }

@@ -87,6 +87,12 @@ static int complete(struct project *project, struct settings *settings, char why
 		snprintf(why, PROJECT_WHY_SIZE, "%s", conflict);
 		return PROJECT_CONFLICT;
 	}
+	if (settings_is_version_2(settings) && (source->is_remembered || source->only.len)) {
+		snprintf(why, PROJECT_WHY_SIZE,
+			 "a version 2 file applies only to a command that names it with --config "
+			 "and has no --only");
+		return SETTINGS_WRONG;
+	}
 	if (!project->hold)
 		project->digest = settings->project.digest;
 	if (source->is_remembered)

@@ -183,11 +183,24 @@ static struct run_upstreams *open_settings(struct proxy_runs *runs, const struct
 											 : NULL;
 }
 
+static bool has_version_1_option(const struct run_shared *shared)
+{
+	for (enum pattern_kind kind = 0; kind < PATTERN_NONE; kind++) {
+		if (shared->patterns.lists[kind][0])
+			return true;
+	}
+	return shared->observes;
+}
+
 static enum attach_status configure(struct run *run, struct run_shared *shared,
 				    struct attach_reply *reply)
 {
 	struct gate *gate = run->runs->gate;
 
+	if (!gate->overrides.is_background && settings_is_version_2(gate_settings(gate)) &&
+	    has_version_1_option(shared))
+		return attach_reply_set(reply, ATTACH_MISCONFIGURED,
+					"the running gateway " ATTACH_NEEDS_VERSION_1);
 	if (!shared->has_attached &&
 	    !runs_add_configured_hosts(run->project->hold->settings, shared))
 		return attach_reply_set(reply, ATTACH_MISCONFIGURED,

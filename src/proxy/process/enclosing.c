@@ -6,6 +6,7 @@
  */
 #include "proxy/process/enclosing.h"
 
+#include "config/version.h"
 #include "proxy/process/procfs.h"
 #include "proxy/process/roots.h"
 
@@ -84,6 +85,8 @@ static void describe(const struct environment *environment, struct buf *out)
 		buf_printf(out, "PYTHONPATH=%s", environment->hooks.python);
 		buf_append_byte(out, '\0');
 	}
+	if (is_set(RUN_CONFIG_VARIABLE))
+		buf_printf(out, RUN_CONFIG_VARIABLE "=%s%c", getenv(RUN_CONFIG_VARIABLE), '\0');
 	if (is_set(KEY))
 		buf_append(out, KEY "=", sizeof(KEY "="));
 	buf_append_byte(out, '\0');

@@ -388,6 +388,7 @@ static void the_examples_actions_are_right(void **state)
 	struct buf actions;
 
 	assert_non_null(line);
+	*strstr(text, "# More settings of actions") = '\0'; /* which need version 2 */
 	buf_init(&actions, 65536);
 	for (line++; *line; line = strchr(line, '\n') + 1) {
 		size_t indent = strspn(line, " ");
@@ -415,7 +416,7 @@ static void the_example_in_the_repository_is_the_written_one(void **state)
 	const char *folder = getenv("EXAMPLES");
 	struct settings *settings = NULL;
 	struct settings_report report;
-	char file[512], kept[65536];
+	char file[512], kept[131072];
 	size_t len, kept_len;
 	char *text;
 	FILE *in;

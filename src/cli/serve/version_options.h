@@ -1,0 +1,10 @@
+/* Keeps the options of version 1 away from a version 2 file. */
+#ifndef CLI_SERVE_VERSION_OPTIONS_H
+#define CLI_SERVE_VERSION_OPTIONS_H
+
+#include "cli/command.h"
+
+/* EXIT_DONE, or EXIT_USAGE after a message that names the replacement. `file` may be NULL. */
+int version_options_check(const struct command_call *call, const char *file);
+
+#endif

@@ -1,0 +1,19 @@
+/* What commands need to know about the versions of a configuration file. */
+#ifndef CONFIG_VERSION_H
+#define CONFIG_VERSION_H
+
+#include <stdbool.h>
+
+/* The version 2 file that a run names. It also applies to the run's MCP servers that it lists. */
+#define RUN_CONFIG_VARIABLE "COUNTERFOIL_RUN_CONFIG"
+
+/* What to do in version 2 instead of using this setting or option. NULL: it still exists. */
+const char *version_replacement(const char *name);
+
+/*
+ * Whether the file has `version: 2` and, unless `server` is NULL, lists that MCP server. The file
+ * need not be valid, and its variables need not be set. Blocks.
+ */
+bool file_is_version_2(const char *file, const char *server);
+
+#endif
