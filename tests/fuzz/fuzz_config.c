@@ -6,6 +6,7 @@
  */
 #include "base/err.h"
 #include "config/settings.h"
+#include "config/upgrade/upgrade.h"
 
 enum { JSON_MAX = 1 << 20 };
 
@@ -77,8 +78,8 @@ static void expect_rules(const struct action *action)
 
 static void expect_whole(const struct settings *settings)
 {
-	require(settings->upstream_count >= 1);
-	require(str_equal(settings->upstreams[0].name, STR("default")));
+	require(!settings->has_default_upstream ||
+		str_equal(settings->upstreams[0].name, STR("default")));
 	for (size_t i = 0; i < settings->upstream_count; i++)
 		expect_upstream(&settings->upstreams[i]);
 	for (size_t i = 0; i < settings->action_count; i++)
@@ -135,6 +136,25 @@ static void parse(struct str text, const struct settings_override *overrides)
 	settings_report_fini(&report);
 }
 
+/* An upgrade either succeeds or says why it did not. */
+static void upgrade(struct str text)
+{
+	struct config_upgrade it = {.name = "fuzz.yaml"};
+	struct settings_report report;
+	int r;
+
+	settings_report_init(&report);
+	buf_init(&it.text, SETTINGS_FILE_MAX);
+	buf_init(&it.changes, SETTINGS_FILE_MAX);
+	buf_init(&it.questions, SETTINGS_FILE_MAX);
+	r = config_upgrade(text, &it, &report);
+	require(r >= 0 && (r == 0) == (report.count == 0));
+	buf_fini(&it.text);
+	buf_fini(&it.changes);
+	buf_fini(&it.questions);
+	settings_report_fini(&report);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
 	static const struct settings_override options = {
@@ -143,5 +163,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 
 	parse(text, NULL);
 	parse(text, &options);
+	upgrade(text);
 	return 0;
 }

@@ -280,14 +280,18 @@ static const struct command command_import = {
 	.run = run_import,
 };
 
-static const struct command *const config_commands[] = {
-	&command_check,		  &command_example,
-	&command_config_profiles, &command_schema_of_config,
-	&command_import,	  NULL};
+static const struct command *const config_commands[] = {&command_check,
+							&command_config_upgrade,
+							&command_example,
+							&command_config_profiles,
+							&command_schema_of_config,
+							&command_import,
+							NULL};
 
 const struct command command_config = {
 	.name = "config",
 	.summary = "checks a configuration, or prints one to start from",
-	.usage = "check FILE [--json] | example | profiles [NAME] | schema | import-openapi FILE",
+	.usage = "check FILE [--json] | upgrade FILE | example | profiles [NAME] | schema | "
+		 "import-openapi FILE",
 	.commands = config_commands,
 };

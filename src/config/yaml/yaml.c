@@ -56,7 +56,8 @@ struct builder {
 	size_t depth;
 	size_t nodes;
 	struct aliases aliases;
-	bool is_done; /* the stream has ended */
+	struct node_end end; /* of the latest scalar, alias or closing bracket */
+	bool is_done;	     /* the stream has ended */
 };
 
 static int next_event(struct builder *builder, yaml_parser_t *parser);
@@ -231,6 +232,7 @@ static int hang_key(struct builder *builder, struct node *node)
 		return refuse(builder, node->place, "a mapping or list is used as a key",
 			      "use `key: value`, and quote values that contain braces");
 	node_add(builder->open[builder->depth - 1], node);
+	node->is_in_flow = builder->open[builder->depth - 1]->is_flow;
 	builder->key[builder->depth - 1] = node;
 	return 0;
 }
@@ -241,6 +243,7 @@ static int hang(struct builder *builder, struct node *node)
 
 	if (!node)
 		return fail(FAIL_MEMORY);
+	node->end = builder->end;
 	if (++builder->nodes > builder->rules->nodes)
 		return refuse(builder, node->place, "the file has too many keys and values",
 			      builder->rules->mend_nodes);
@@ -348,6 +351,9 @@ static int take_container(struct builder *builder, enum node_kind kind, const ya
 	if (builder->depth == builder->rules->depth)
 		return refuse(builder, place, "the value is nested too deeply",
 			      builder->rules->mend_depth);
+	node->is_flow = kind == NODE_LIST
+				? event->data.sequence_start.style == YAML_FLOW_SEQUENCE_STYLE
+				: event->data.mapping_start.style == YAML_FLOW_MAPPING_STYLE;
 	builder->key[builder->depth] = NULL;
 	builder->open[builder->depth++] = node;
 	return 0;
@@ -362,8 +368,23 @@ static int take_document(struct builder *builder, const yaml_event_t *event)
 		      "remove this `---`, and merge or delete what follows");
 }
 
+/* libyaml ends a block at the next token, after any comments, so its last value counts instead. */
+static void note_end(struct builder *builder, const yaml_event_t *event)
+{
+	bool closes =
+		event->type == YAML_MAPPING_END_EVENT || event->type == YAML_SEQUENCE_END_EVENT;
+	struct node *closed = closes ? builder->open[builder->depth - 1] : NULL;
+
+	if (!closed || closed->is_flow)
+		builder->end = (struct node_end){(uint32_t)event->end_mark.line + 1,
+						 (uint32_t)event->end_mark.column + 1};
+	if (closed)
+		closed->end = builder->end;
+}
+
 static int take_event(struct builder *builder, const yaml_event_t *event)
 {
+	note_end(builder, event);
 	switch (event->type) {
 	case YAML_DOCUMENT_START_EVENT:
 		return take_document(builder, event);

@@ -16,6 +16,11 @@
 
 enum node_kind { NODE_SCALAR, NODE_LIST, NODE_MAP };
 
+/* The position after a node's last character, counted as in struct place. */
+struct node_end {
+	uint32_t line, column;
+};
+
 /*
  * A mapping's children are its keys (scalars), each with its `value`; a list's children
  * are its items.
@@ -23,11 +28,14 @@ enum node_kind { NODE_SCALAR, NODE_LIST, NODE_MAP };
 struct node {
 	enum node_kind kind;
 	struct place place;
+	struct node_end end;
 	struct str text;       /* of a scalar */
 	struct str unexpanded; /* the text before variables were expanded; or .at NULL */
 	bool is_block;	       /* a scalar written with | or > */
 	bool is_plain;	       /* a scalar without quotes */
 	bool has_anchor;
+	bool is_flow;		   /* a mapping or list in brackets */
+	bool is_in_flow;	   /* a key of such a mapping */
 	bool is_inherited;	   /* a key that comes from a profile, with all below it */
 	bool is_new;		   /* a profile's action or route that is not in its baseline */
 	struct str profile_digest; /* of an action's key: see action.profile_digest */

@@ -1,0 +1,1 @@
+sources += files('upgrade.c', 'yaml_edit.c')
