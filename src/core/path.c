@@ -166,3 +166,26 @@ struct str path_last_segment(struct str path)
 		last = segment.len ? segment : last;
 	return last;
 }
+
+static struct str without_extension(struct str name)
+{
+	size_t end = name.len;
+
+	while (end && ascii_lower(name.at[end - 1]) >= 'a' && ascii_lower(name.at[end - 1]) <= 'z')
+		end--;
+	return end > 1 && end < name.len && name.at[end - 1] == '.' ? str_of(name.at, end - 1)
+								    : name;
+}
+
+struct str path_resource_name(struct str text, struct arena *mem)
+{
+	struct str rest = str_of(text.at, str_find(text, '?')), segment, last = STR("");
+
+	if (text_unescape_all(rest, mem, &rest) != 0)
+		return last;
+	while (str_split(&rest, '/', &segment)) {
+		if (segment.len)
+			last = segment;
+	}
+	return without_extension(last);
+}

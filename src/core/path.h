@@ -34,6 +34,9 @@ int path_normalise_unrouted(struct str path, struct arena *mem, struct str *out_
 /* The last segment that is not empty; or an empty text. */
 struct str path_last_segment(struct str path);
 
+/* The last segment of a URL, path or ID, decoded and without an extension such as ".json". */
+struct str path_resource_name(struct str text, struct arena *mem);
+
 /* Write the sentence and return FINGERPRINT_REFUSED: `return fingerprint_refuse(…);`. */
 int fingerprint_refuse(struct fingerprint_error *out_error, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -7,33 +7,10 @@
 
 enum { DEPTH_MAX = 3, FIELD_NAME_MAX = 64 };
 
-static struct str without_extension(struct str name)
-{
-	size_t end = name.len;
-
-	while (end && ascii_lower(name.at[end - 1]) >= 'a' && ascii_lower(name.at[end - 1]) <= 'z')
-		end--;
-	return end > 1 && end < name.len && name.at[end - 1] == '.' ? str_of(name.at, end - 1)
-								    : name;
-}
-
-struct str creation_name(struct str text, struct arena *mem)
-{
-	struct str rest = str_of(text.at, str_find(text, '?')), segment, last = STR("");
-
-	if (text_unescape_all(rest, mem, &rest) != 0)
-		return last;
-	while (str_split(&rest, '/', &segment)) {
-		if (segment.len)
-			last = segment;
-	}
-	return without_extension(last);
-}
-
 void creation_add_name(struct creation_names *names, struct str text, enum creation_role role,
 		       struct arena *mem)
 {
-	struct str name = creation_name(text, mem);
+	struct str name = path_resource_name(text, mem);
 	size_t i = 0;
 
 	while (i < names->count && !str_equal(names->names[i].text, name))

@@ -2,6 +2,7 @@
 #ifndef CORE_GUESS_CREATION_H
 #define CORE_GUESS_CREATION_H
 
+#include "core/path.h"
 #include "json/json.h"
 
 enum { CREATION_NAMES_MAX = 48 };
@@ -22,10 +23,7 @@ struct creation_names {
 	size_t count;
 };
 
-/* The last segment of a URL, path or ID, decoded and without an extension such as ".json". */
-struct str creation_name(struct str text, struct arena *mem);
-
-/* Adds creation_name(text), unless it is empty or there is no room. */
+/* Adds path_resource_name(text), unless it is empty or there is no room. */
 void creation_add_name(struct creation_names *names, struct str text, enum creation_role role,
 		       struct arena *mem);
 

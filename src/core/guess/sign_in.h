@@ -6,15 +6,10 @@
 #ifndef CORE_GUESS_SIGN_IN_H
 #define CORE_GUESS_SIGN_IN_H
 
+#include "core/redact/sign_in_name.h"
 #include "json/json.h"
 
-/* Does this path segment or operation name a token, a session or authentication? */
-bool sign_in_is_name(struct str name);
-
-/* Does the end of this path? */
-bool sign_in_is_path(struct str path);
-
-/* Does the end of this request's path, or the operation in its query or body? */
+/* Does the end of this request's path, or the operation in its query or body, name a sign-in? */
 bool sign_in_is_request(struct str path, struct str query, struct str body, struct arena *mem);
 
 /* For such a request: does `response` have a token that creation_has_credential() may miss? */

@@ -1,3 +1,4 @@
 sources += files(
   'redactor.c',
-  'secret_match.c')
+  'secret_match.c',
+  'sign_in_name.c')

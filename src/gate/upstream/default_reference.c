@@ -2,8 +2,7 @@
 #include "gate/upstream/default_reference.h"
 
 #include "config/named.h"
-#include "core/guess/creation.h"
-#include "core/guess/sign_in.h"
+#include "core/redact/sign_in_name.h"
 #include "core/rules/mask.h"
 #include "core/rules/rule_facts.h"
 #include "core/rules/template.h"
@@ -106,7 +105,7 @@ static struct str id_of_location(const struct forward *forward, struct arena *me
 		url = str_after(url, STR("//"));
 		url = str_from_index(url, str_find(url, '/'));
 	}
-	name = creation_name(url, mem);
+	name = path_resource_name(url, mem);
 	for (size_t i = 0; i < name.len; i++) {
 		if (forward->status == 201 || ascii_is_digit(name.at[i]))
 			return arena_str(mem, name);
@@ -133,13 +132,13 @@ static bool is_plain_id(struct str id)
 }
 
 /* An ID may repeat a secret from the request's URL, and the ID of a session is often its token. */
-static bool may_be_shown(const struct forward *forward, struct str id, struct arena *mem)
+static bool may_be_shown(const struct forward *forward, struct str id)
 {
 	struct str target = forward->target, path = str_of(target.at, str_find(target, '?'));
 
 	if (!is_plain_id(id) || (str_contains(target, id) && path_hides(target, id)))
 		return false;
-	return id.len < SESSION_TOKEN_MIN || !sign_in_is_request(path, STR(""), STR(""), mem);
+	return id.len < SESSION_TOKEN_MIN || !sign_in_is_path(path);
 }
 
 struct str default_reference(const struct forward *forward)
@@ -151,7 +150,7 @@ struct str default_reference(const struct forward *forward)
 	id = id_of_body(forward, &scratch);
 	if (!id.len)
 		id = id_of_location(forward, &scratch);
-	if (may_be_shown(forward, id, &scratch))
+	if (may_be_shown(forward, id))
 		reference = arena_str(forward->mem, id);
 	arena_fini(&scratch);
 	return reference;

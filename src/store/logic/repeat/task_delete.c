@@ -170,7 +170,8 @@ static bool is_same_collection(struct search *search)
 	struct str path = search->record->path, from = task_collection_of(search->delete->path);
 	struct str parent = str_cut(from, task_collection_of(from).len + 1);
 
-	return str_equal(creation_name(from, &search->mem), creation_name(path, &search->mem)) &&
+	return str_equal(path_resource_name(from, &search->mem),
+			 path_resource_name(path, &search->mem)) &&
 	       str_starts_with(path, parent);
 }
 
@@ -269,7 +270,7 @@ static void find_by_filter(struct search *search)
 /* Such as /issues, or a search index's /_doc. */
 static bool is_collection(struct search *search, struct str path)
 {
-	struct str name = creation_name(path, &search->mem);
+	struct str name = path_resource_name(path, &search->mem);
 
 	return str_ends_with(name, STR("s")) || str_starts_with(name, STR("_"));
 }

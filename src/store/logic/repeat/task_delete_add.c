@@ -93,7 +93,7 @@ static int add_delete(struct ledger *ledger, const struct store_task *task, int6
 	const struct str texts[DELETED_PARTS] = {
 		[DELETED_PATH] =
 			is_partial ? task_filtered_path(task->path, filter.text, mem) : task->path,
-		[DELETED_NAME] = creation_name(task->path, mem),
+		[DELETED_NAME] = path_resource_name(task->path, mem),
 		[DELETED_COLLECTION] = task_collection_of(task->path),
 	};
 	struct task_delete delete;
