@@ -120,6 +120,11 @@ enum report_kind {
 	REPORT_UNAPPROVED, /* this and the next: one item for each operation of a remote run */
 	REPORT_DECIDED,
 
+	/* Version 2; one item for each action and note. See gate/report/declared_report.h. */
+	REPORT_REPLAYED, /* needs no attention */
+	REPORT_TOLERATED,
+	REPORT_REFUSED, /* and for each problem */
+
 	REPORT_KINDS,
 };
 
@@ -173,10 +178,12 @@ struct report_item {
 	struct operation_id id; /* the newest; zero for a kind without operations */
 	union {
 		int64_t content; /* digest of the request; odd */
+		int64_t age_ms;	 /* of the oldest write that a REPORT_REPLAYED item counts */
 		int64_t once_ms; /* even: --once would have stopped this duplicate, for so long */
 	};
 	union {
 		int64_t route;	/* of a write that is not idempotent; see recent_writes.lost */
+		int64_t action; /* from REPORT_REPLAYED on: an odd digest of its name */
 		int64_t detail; /* of a duplicate or an unsent write: enum report_detail */
 	};
 	union {
@@ -241,6 +248,9 @@ void report_place_set_note(struct report_place *place, struct str sentences);
 /* Is `place` on this route, apart from IDs in its path? Then masks those in `route`. */
 bool report_place_widen(struct report_place *route, const struct report_place *place);
 
+/* The same for two places of one action, in which any segment that differs is an ID. */
+void report_place_merge(struct report_place *route, const struct report_place *place);
+
 /* Takes a masked path. Encodes what a terminal, a shell or a glob would interpret. */
 void report_place_set_path(struct report_place *place, struct str masked);
 
@@ -285,7 +295,7 @@ struct report_lines {
 	struct report_item lines[REPORT_LINES_MAX];
 	size_t count;
 	uint64_t omitted; /* events that no line counts */
-	struct report_item replays[REPORT_REPLAYS_MAX + 2 * REPORT_ROUTES_MAX];
+	struct report_item replays[REPORT_REPLAYS_MAX + 3 * REPORT_ROUTES_MAX];
 	size_t replay_count, sent_count; /* the writes that were sent again come second */
 };
 

@@ -76,7 +76,8 @@ void coverage_expect_actions(struct run_coverage *coverage, const struct setting
 			action->tool.len ? settings_mcp_server(settings, action->server) : NULL;
 
 		/* A wrapper checks the tools of its own server. */
-		if (action->unique.count && settings_names_action(settings, action) &&
+		if ((action->contract == CONTRACT_BUSINESS_KEY ||
+		     (action->unique.count && settings_names_action(settings, action))) &&
 		    (!server || server->is_remote))
 			snprintf(coverage->unused_actions[count++], COVERAGE_NAME_SIZE, "%s",
 				 action->name.at);
@@ -85,7 +86,8 @@ void coverage_expect_actions(struct run_coverage *coverage, const struct setting
 
 void coverage_use_action(struct run_coverage *coverage, const struct action *action)
 {
-	for (size_t i = 0; action && action->unique.count && i < COVERAGE_ACTIONS_MAX; i++) {
+	for (size_t i = 0; action && rule_has_unique(&action->unique) && i < COVERAGE_ACTIONS_MAX;
+	     i++) {
 		if (strncmp(coverage->unused_actions[i], action->name.at, COVERAGE_NAME_SIZE) == 0)
 			coverage->unused_actions[i][0] = '\0';
 	}

@@ -18,6 +18,7 @@
 #include "gate/operations.h"
 #include "gate/profile_key.h"
 #include "gate/report/coverage.h"
+#include "gate/report/declared_report.h"
 #include "gate/report/keyless_report.h"
 #include "gate/report/rejection.h"
 #include "gate/report/replay_report.h"
@@ -44,6 +45,11 @@ struct intercepted {
 	bool has_receipt, is_missed;
 };
 
+static bool is_version_1(const struct request *request)
+{
+	return !settings_is_version_2(request->policy.settings);
+}
+
 void intercepted_begin(struct request *request)
 {
 	const struct interception *interception = interception_of(request->owner);
@@ -53,11 +59,13 @@ void intercepted_begin(struct request *request)
 		return;
 	request->input.run = interception->run;
 	request->input.client = interception->client;
-	request->input.tasks[TASK_OF_RUN] = interception->task_run;
-	request->input.tasks[TASK_OF_RUN].is_exact |=
-		interception->task_run.run && request_kind_is_exact(request);
-	if (interception->task.len)
-		request->input.task = interception->task;
+	if (is_version_1(request)) {
+		request->input.tasks[TASK_OF_RUN] = interception->task_run;
+		request->input.tasks[TASK_OF_RUN].is_exact |=
+			interception->task_run.run && request_kind_is_exact(request);
+		if (interception->task.len)
+			request->input.task = interception->task;
+	}
 	own = arena_zalloc(request->mem, sizeof(*own));
 	if (!own) {
 		request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
@@ -68,7 +76,8 @@ void intercepted_begin(struct request *request)
 	own->sending.write = &own->write;
 	own->interception = interception;
 	request->input.intercepted = own;
-	traced_write_begin(&own->traced, request);
+	if (is_version_1(request))
+		traced_write_begin(&own->traced, request);
 	coverage_use_action(interception->coverage, request->policy.action);
 	atomic_fetch_add(&interception->counters->writes, 1);
 }
@@ -162,10 +171,12 @@ static void describe(struct request *request)
 	const struct action *action = request->policy.action;
 
 	own->item.id = own->write.id = request->result.id;
-	if (own->write.digest)
+	if (own->write.digest || (own->item.content && !is_version_1(request)))
 		return;
 	intercepted_describe_place(request->owner, action, &own->item.place);
 	own->item.content = content_digest(request);
+	if (!is_version_1(request))
+		return;
 	task_report_name_run(request, STR(""), &own->item);
 	own->write.run = hash_to_int(own->interception->run);
 	own->write.digest = request->input.route;
@@ -312,6 +323,11 @@ static void begin_write(struct request *request)
 	own->has_begun = true;
 	coverage_add_route(own->interception->coverage, &own->item.place);
 	own->was_unsent = run_report_remove_unsent(own->interception->report, &own->item, false);
+	if (!is_version_1(request)) {
+		if (request->is_claimed)
+			add(own, REPORT_IN_FLIGHT);
+		return;
+	}
 	if (!has_own_key(request))
 		run_report_remove_unsent(own->interception->report, &own->item, true);
 	if (request->repeat.again == AGAIN_CONFIRMED)
@@ -400,13 +416,16 @@ static void lose(const struct request *request, enum report_kind kind)
 	struct intercepted *own = request->input.intercepted;
 
 	add(own, kind);
-	if (!own->is_idempotent)
+	if (!own->is_idempotent && is_version_1(request))
 		remember(request, &own->interception->recent->lost, own->write);
 }
 
-static enum report_kind settle(const struct intercepted *own)
+static enum report_kind settle(const struct request *request)
 {
-	recent_remove(&own->interception->recent->lost, &own->item.id);
+	const struct intercepted *own = request->input.intercepted;
+
+	if (is_version_1(request))
+		recent_remove(&own->interception->recent->lost, &own->item.id);
 	return run_report_settle(own->interception->report, &own->item.id);
 }
 
@@ -419,7 +438,7 @@ static void report_delivery(const struct request *request, bool is_missed)
 		lose(request, REPORT_UNSEEN);
 		return;
 	}
-	settle(own);
+	settle(request);
 	if (own->is_idempotent)
 		run_report_supersede(own->interception->report, own->item.content);
 }
@@ -437,8 +456,8 @@ static void report_outcome(struct request *request)
 		lose(request, REPORT_UNKNOWN);
 	} else if (!has_happened) {
 		if (own->has_begun || operation_is_terminal(result->state))
-			settle(own);
-	} else if (settle(own) || own->has_begun) {
+			settle(request);
+	} else if (settle(request) || own->has_begun) {
 		own->awaits_delivery = is_presented;
 		report_delivery(request, !is_presented || receipt_has_left(request->owner));
 	}
@@ -464,7 +483,7 @@ void intercepted_count(const struct request *request, struct run_counters *count
 		atomic_fetch_add(&counters->failed, 1);
 	else if (request->result.is_replay)
 		atomic_fetch_add(&counters->replayed, 1);
-	if (keyless_find_repeat(request, &repeat)) {
+	if (is_version_1(request) && keyless_find_repeat(request, &repeat)) {
 		if (repeat.is_observed)
 			atomic_fetch_add(&counters->observed, 1);
 		else if (repeat.result != KEYLESS_REPLAYED)
@@ -546,7 +565,7 @@ static const struct call *last_call(const struct request *request)
 
 bool intercepted_is_unreachable(const struct request *request)
 {
-	if (!request->input.intercepted)
+	if (!request->input.intercepted || !is_version_1(request))
 		return false;
 	if (request->result.problem.problem == PROBLEM_CREDENTIAL_UNCHECKED)
 		return request->check.call.is_unreachable;
@@ -619,26 +638,10 @@ static bool may_exempt(const struct request *request)
 	       edits_classify_exchange(&request->policy, request->owner, true) == EDIT_PLAIN;
 }
 
-void intercepted_answer(struct request *request)
+static void report_repeats(struct request *request)
 {
-	struct intercepted *own = request->input.intercepted;
+	const struct intercepted *own = request->input.intercepted;
 
-	if (!own || own->has_result)
-		return;
-	own->has_result = true;
-	traced_write_end(&own->traced);
-	list_remove(&own->sending.link);
-	if (request->result.has_operation) {
-		describe(request);
-		report_outcome(request);
-		report_unsent(request);
-		if (keyless_suggests_idempotent(request))
-			report_blocked(request);
-	} else {
-		describe(request);
-	}
-	if (!own->has_begun)
-		coverage_add_route(own->interception->coverage, &own->item.place);
 	rejection_report_result(request, &own->item.place, own->interception->report);
 	intercepted_report_hold(request, &own->item.place, own->interception->report);
 	task_report(request, &own->item.place, own->interception->report);
@@ -648,6 +651,33 @@ void intercepted_answer(struct request *request)
 		recent_remove(&own->interception->recent->keyed, &own->item.id);
 	if (own->duplicate)
 		report_duplicate(request);
+}
+
+void intercepted_answer(struct request *request)
+{
+	struct intercepted *own = request->input.intercepted;
+
+	if (!own || own->has_result)
+		return;
+	own->has_result = true;
+	if (is_version_1(request))
+		traced_write_end(&own->traced);
+	list_remove(&own->sending.link);
+	if (request->result.has_operation) {
+		describe(request);
+		report_outcome(request);
+		report_unsent(request);
+		if (is_version_1(request) && keyless_suggests_idempotent(request))
+			report_blocked(request);
+	} else {
+		describe(request);
+	}
+	if (!own->has_begun)
+		coverage_add_route(own->interception->coverage, &own->item.place);
+	if (is_version_1(request))
+		report_repeats(request);
+	else
+		declared_report(request, &own->item.place, own->interception->report);
 	unreachable_report_host(request->owner, last_call(request),
 				last_call(request)->lacked_certificate);
 	if (request->result.problem.problem)
@@ -707,7 +737,7 @@ void intercepted_before_step(struct request *request)
 		return;
 	if (!own->has_begun && (request->is_claimed || request->is_maker))
 		begin_write(request);
-	if (!request->input.repeat.match &&
+	if (is_version_1(request) && !request->input.repeat.match &&
 	    (request->step == STEP_CLAIM ||
 	     (request->step == STEP_ANSWER && request->result.state == STATE_FAILED)))
 		track_refusal(request);

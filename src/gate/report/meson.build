@@ -1,5 +1,6 @@
 sources += files(
   'coverage.c',
+  'declared_report.c',
   'intercepted.c',
   'keyless_report.c',
   'pass_report.c',

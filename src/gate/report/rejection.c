@@ -24,7 +24,7 @@ void rejection_report(const struct problem_facts *problem, const struct report_p
 }
 
 /* The others have lines of their own, or will still be sent. */
-static bool is_rejection(const struct request *request)
+bool rejection_is_result(const struct request *request)
 {
 	switch (request->result.problem.problem) {
 	case PROBLEM_NONE:
@@ -78,6 +78,6 @@ void rejection_report_result(struct request *request, const struct report_place 
 				 "with op resolve OP --happened --response FILE --why TEXT";
 		rejection_report(&problem, place, report);
 	}
-	if (is_rejection(request))
+	if (rejection_is_result(request))
 		rejection_report(&problem, place, report);
 }

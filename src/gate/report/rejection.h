@@ -17,4 +17,7 @@ void rejection_report(const struct problem_facts *problem, const struct report_p
 void rejection_report_result(struct request *request, const struct report_place *place,
 			     struct run_report *report);
 
+/* Is the request's result a rejection that no other kind of line covers? */
+bool rejection_is_result(const struct request *request);
+
 #endif

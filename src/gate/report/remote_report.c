@@ -36,6 +36,9 @@ static const struct {
 	[REPORT_OTHER_FIELDS] = {true},
 	[REPORT_OTHER_CREDENTIAL] = {true},
 	[REPORT_TASK_REPLAYED] = {true},
+	[REPORT_REPLAYED] = {true},
+	[REPORT_TOLERATED] = {true},
+	[REPORT_REFUSED] = {true},
 };
 
 bool remote_report_is_final(enum report_kind kind)
@@ -55,7 +58,8 @@ static void advise(const struct report_item *line, struct buf *out)
 	} else if (line->kind == REPORT_TASK_HELD && line->detail == DETAIL_NEEDS_ATTEMPT) {
 		buf_printf(out, TASK_ATTEMPT_ADVICE ". ");
 	}
-	if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
+	if ((line->kind == REPORT_REJECTED || line->kind >= REPORT_REPLAYED) &&
+	    report_place_note(&line->place).len)
 		buf_append_str(out, report_place_note(&line->place));
 	else
 		buf_append_str(out, str_from(kinds[line->kind].advice));

@@ -76,7 +76,7 @@ bool report_may_be_id(struct str segment)
 	return str_equal(segment, STR(PATH_MASK));
 }
 
-bool report_place_widen(struct report_place *route, const struct report_place *place)
+static bool widen(struct report_place *route, const struct report_place *place, bool is_one_route)
 {
 	struct str left = text_of(route->path, REPORT_PATH_SIZE),
 		   right = text_of(place->path, REPORT_PATH_SIZE);
@@ -94,7 +94,7 @@ bool report_place_widen(struct report_place *route, const struct report_place *p
 		struct str other = str_of(right.at + 1, str_find(str_from_index(right, 1), '/'));
 		struct str shown = str_equal(one, other) ? one : STR(PATH_MASK);
 
-		if ((!str_equal(one, other) &&
+		if ((!is_one_route && !str_equal(one, other) &&
 		     !(report_may_be_id(one) && report_may_be_id(other))) ||
 		    len + shown.len + 1 >= sizeof(path))
 			return false;
@@ -107,4 +107,14 @@ bool report_place_widen(struct report_place *route, const struct report_place *p
 	memcpy(route->path, path, sizeof(path));
 	report_place_set_operation(route, report_place_operation(place));
 	return true;
+}
+
+bool report_place_widen(struct report_place *route, const struct report_place *place)
+{
+	return widen(route, place, false);
+}
+
+void report_place_merge(struct report_place *route, const struct report_place *place)
+{
+	(void)widen(route, place, true);
 }

@@ -222,6 +222,10 @@ static const struct {
 		 NEXT_TEXT, "To remember it, keep the data directory or use PostgreSQL"},
 	[REPORT_REJECTED] = {"rejected", "was rejected", NEXT_TEXT,
 			     "See the error that its client got"},
+	[REPORT_REPLAYED] = {"replayed", "replayed"},
+	[REPORT_TOLERATED] = {"may_differ",
+			      "replayed, although it differed from the first request"},
+	[REPORT_REFUSED] = {"rejected", "was rejected"},
 	[REPORT_OTHER_FIELDS] =
 		{"first_result",
 		 "got the first result of its business key, although other fields differed",
@@ -290,6 +294,19 @@ const char *report_kind_name(enum report_kind kind)
 	return kinds[kind].name;
 }
 
+static void write_age(const struct report_item *line, struct buf *out)
+{
+	int64_t unit_s = 1, age_s = line->age_ms / 1000;
+
+	if (age_s >= INT64_C(2) * 86400)
+		unit_s = 86400;
+	else if (age_s >= 120)
+		unit_s = age_s >= 7200 ? 3600 : 60;
+	buf_printf(out, " from %s", line->count > 1 ? "up to " : "");
+	buf_append_duration(out, age_s / unit_s * unit_s * 1000);
+	buf_printf(out, " ago");
+}
+
 void report_write_event(const struct report_item *line, struct buf *out)
 {
 	struct str operation = report_place_operation(&line->place);
@@ -304,8 +321,10 @@ void report_write_event(const struct report_item *line, struct buf *out)
 		buf_printf(out, "%.*s%s ", STR_ARG(operation),
 			   line->kind > REPORT_TASK_SENT ? ":" : "");
 	buf_append_str(out, str_from(kinds[line->kind].event));
-	if (line->kind == REPORT_REJECTED)
+	if (line->kind == REPORT_REJECTED || line->kind == REPORT_REFUSED)
 		buf_printf(out, " with %s", line->problem);
+	else if (line->kind == REPORT_REPLAYED)
+		write_age(line, out);
 	else if (line->kind == REPORT_NOT_SENT)
 		buf_printf(out, ", because %s", cause_of(line)->text);
 	else if (line->kind == REPORT_CONFIRMED &&
@@ -558,6 +577,19 @@ static void advise(const struct report_item *line, struct str run, const char *d
 	}
 }
 
+static void advise_by_note(const struct report_item *line, const char *data, struct buf *out)
+{
+	struct str note = report_place_note(&line->place);
+	char id[OPERATION_ID_TEXT + 1];
+
+	buf_append_str(out, note);
+	if (operation_id_equal(&line->id, &(struct operation_id){0}))
+		return;
+	operation_id_write(&line->id, id);
+	buf_printf(out, "%sSee `counterfoil op show %s", note.len ? ". " : "", id);
+	report_end_command(data, out);
+}
+
 void report_write_next(const struct report_item *line, struct str run, const char *data,
 		       struct buf *out)
 {
@@ -568,6 +600,8 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		advise_only(line, line->detail != 0, out);
 	else if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
 		buf_append_str(out, report_place_note(&line->place));
+	else if (line->kind >= REPORT_REPLAYED)
+		advise_by_note(line, data, out);
 	else
 		advise(line, run, data, out);
 }
@@ -589,7 +623,11 @@ void report_write_json(struct json_writer *json, const struct report_item *line,
 	json_pair(json, "host", str_from(line->place.host));
 	json_put_text(json, "path", str_from(line->place.path));
 	json_put_text(json, "operation", str_from(id));
-	if (line->kind == REPORT_REJECTED)
+	if (line->kind == REPORT_REPLAYED) {
+		json_name(json, "age_ms");
+		json_integer(json, line->age_ms);
+	}
+	if (line->kind == REPORT_REJECTED || line->kind == REPORT_REFUSED)
 		json_pair(json, "reason", str_from(line->problem));
 	else if (line->run[0] && !is_of_jobs(line))
 		json_pair(json, report_is_direct(line->kind) ? "program" : "run",

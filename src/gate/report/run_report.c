@@ -46,6 +46,10 @@ bool report_is_same_line(const struct report_item *a, const struct report_item *
 		       a->kind == REPORT_UNAPPROVED || a->kind == REPORT_DECIDED;
 	bool is_conflict = a->kind == REPORT_KEY_REUSED || a->kind == REPORT_CREDENTIAL_CHANGED;
 
+	if (a->kind >= REPORT_REPLAYED)
+		return a->kind == b->kind && a->action == b->action &&
+		       strncmp(a->problem, b->problem, sizeof(a->problem)) == 0 &&
+		       str_equal(report_place_note(&a->place), report_place_note(&b->place));
 	if ((a->kind == REPORT_UNNAMED || is_about_replays(a->kind)) && b->kind == a->kind) {
 		struct report_place route = a->place;
 
@@ -70,7 +74,9 @@ bool report_is_same_line(const struct report_item *a, const struct report_item *
 static size_t find_slot(const struct run_report *report, const struct report_item *item)
 {
 	size_t used = used_of(report), slot = used, of_kind = 0;
-	size_t places = is_about_replays(item->kind) ? REPORT_ROUTES_MAX : PLACES_PER_KIND;
+	size_t places = is_about_replays(item->kind) || item->kind == REPORT_REPLAYED
+				? REPORT_ROUTES_MAX
+				: PLACES_PER_KIND;
 	bool is_single = is_of_operation(item->kind), is_unsent = item->kind == REPORT_NOT_SENT;
 
 	for (size_t i = 0; i < used; i++) {
@@ -106,6 +112,11 @@ struct report_item *run_report_add(struct run_report *report, const struct repor
 	if ((item->kind == REPORT_UNNAMED || is_about_replays(item->kind)) && count > 1) {
 		(void)report_place_widen(&line.place, &report->items[slot].place);
 		line.detail |= report->items[slot].detail;
+	}
+	if (item->kind >= REPORT_REPLAYED && count > 1) {
+		report_place_merge(&line.place, &report->items[slot].place);
+		if (line.age_ms < report->items[slot].age_ms)
+			line.age_ms = report->items[slot].age_ms;
 	}
 	report->version++;
 	report->items[slot] = line;
@@ -300,6 +311,8 @@ static void read_replays(const struct run_report *report, struct report_item *it
 			 struct report_lines *out)
 {
 	out->replay_count = take_routes(items, count, REPORT_TASK_REPLAYED, out->replays);
+	out->replay_count +=
+		take_routes(items, count, REPORT_REPLAYED, out->replays + out->replay_count);
 	for (size_t i = 0; i < REPORT_REPLAYS_MAX; i++) {
 		struct report_item *line = &out->replays[out->replay_count];
 

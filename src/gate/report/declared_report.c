@@ -1,0 +1,103 @@
+/*
+ * Chooses the report's lines for a version 2 write (see declared_report.h).
+ *
+ * An item has room for about 230 bytes, so each way out is a short form of the error's detail.
+ */
+#include "gate/report/declared_report.h"
+
+#include "gate/report/rejection.h"
+
+enum { NAMES_MAX = 72 };
+
+static void add_replay(const struct request *request, struct report_item item,
+		       struct run_report *report);
+static const char *way_out(const struct request *request);
+
+void declared_report(const struct request *request, const struct report_place *place,
+		     struct run_report *report)
+{
+	const struct request_result *result = &request->result;
+	const struct action *action = request->policy.action;
+	struct report_item item = {.kind = REPORT_REFUSED, .place = *place};
+	const char *note = way_out(request);
+
+	item.action = hash_to_int(action ? action->name : STR("")) | 1;
+	if (result->has_operation)
+		item.id = result->id;
+	if (note) {
+		snprintf(item.problem, sizeof(item.problem), "%s",
+			 problem_kind(result->problem.problem)->slug);
+		report_place_set_note(&item.place, str_from(note));
+		run_report_add(report, &item);
+	} else if (rejection_is_result(request)) {
+		rejection_report(&result->problem, place, report);
+	} else if (result->is_replay && !request->is_claimed) {
+		add_replay(request, item, report);
+	}
+}
+
+static const char *differs_in(const struct request *request, struct str names, const char *advice)
+{
+	struct str text = arena_printf(request->mem, "It differs in %.*s%s. %s",
+				       STR_ARG(str_cut(names, NAMES_MAX)),
+				       names.len > NAMES_MAX ? "..." : "", advice);
+
+	return names.len && text.at ? text.at : advice;
+}
+
+static void add_replay(const struct request *request, struct report_item item,
+		       struct run_report *report)
+{
+	int64_t age_ms = env_wall_ms(request->loop->env) - request->command.operation.created_ms;
+
+	item.kind = REPORT_REPLAYED;
+	item.age_ms = age_ms > 0 ? age_ms : 0;
+	run_report_add(report, &item);
+	if (!request->decided.tolerated.len)
+		return;
+	item.kind = REPORT_TOLERATED;
+	report_place_set_note(&item.place,
+			      str_from(differs_in(request, request->decided.tolerated,
+						  "If these are two writes, move the field from "
+						  "`may_differ` to `by`")));
+	run_report_add(report, &item);
+}
+
+static const char *way_out_of_difference(const struct declared_result *decided)
+{
+	return "If these are two writes, add the field to `by`. Otherwise add it to `may_differ`, "
+	       "which discards the second request";
+}
+
+/* NULL unless an earlier or pending write is why the request has no result. */
+static const char *way_out(const struct request *request)
+{
+	switch (request->is_claimed ? PROBLEM_NONE : request->result.problem.problem) {
+	case PROBLEM_REQUEST_DIFFERS:
+		return differs_in(request, request->decided.differing,
+				  way_out_of_difference(&request->decided));
+	case PROBLEM_KEY_REUSED:
+		return "If it is a new write, give it a new idempotency key";
+	case PROBLEM_OTHER_CALLER:
+	case PROBLEM_CREDENTIAL_CHANGED:
+		return "Another account, task or credential made this write. If only a token was "
+		       "renewed, set `same_user: true`. If each account has its own, set "
+		       "`scope: account`. Another environment needs its own --data";
+	case PROBLEM_APPROVAL_DENIED:
+	case PROBLEM_WRITE_BLOCKED:
+		return request->declared ? "An operator can allow it with op repeat --free-key"
+					 : NULL;
+	case PROBLEM_OPERATION_RUNNING:
+	case PROBLEM_OPERATION_QUEUED:
+		return "The write had not finished. A later retry gets its result";
+	case PROBLEM_APPROVAL_PENDING:
+		return "Once the write is approved, a retry gets its result";
+	case PROBLEM_OUTCOME_UNKNOWN:
+		return "Check the upstream, and record the outcome with op resolve";
+	case PROBLEM_RESPONSE_NOT_RETAINED:
+		return "No response is stored. Supply one with op resolve --happened --response "
+		       "FILE";
+	default:
+		return NULL;
+	}
+}
