@@ -93,6 +93,22 @@ static inline bool policy_has_business_key(const struct policy *policy)
 	return policy->action && policy->action->contract == CONTRACT_BUSINESS_KEY;
 }
 
+/* Is it a write that a version 2 file protects, by either kind of key? */
+static inline bool policy_is_declared_write(const struct policy *policy)
+{
+	const struct action *action = policy->action;
+
+	return action && action->contract != CONTRACT_VERSION_1 && !action->is_natural &&
+	       !action->inbox.is_declared;
+}
+
+/* Does an error such as `"ok": false` outweigh a success status? A profile has its own rules. */
+static inline bool policy_reads_body_errors(const struct policy *policy)
+{
+	return policy->is_named || policy_has_business_key(policy) ||
+	       (policy_is_declared_write(policy) && !policy->action->is_inherited);
+}
+
 /* Is it a named write with a business key? */
 bool policy_has_named_key(const struct policy *policy);
 

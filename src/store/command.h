@@ -249,7 +249,8 @@ struct store_move {
 	 * operation.reference, or failed indistinguishably. Unless the move is a failure, only the
 	 * same path counts. */
 	bool checks_reference;
-	bool checks_search; /* move: STORE_REUSED as in logic/keys/probed_keys.h */
+	bool checks_all_accounts; /* with that: on the same path, any account and action count */
+	bool checks_search;	  /* move: STORE_REUSED as in logic/keys/probed_keys.h */
 	struct str preview; /* settle: of the request, stored if it ends unknown and has none */
 	/* move: only give `answer` or operation.reference to a completed operation that lacks it,
 	 * and open its budget. STORE_LOST if it is not such an operation. */

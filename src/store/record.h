@@ -138,6 +138,15 @@ static inline bool record_awaits_retry(const struct store_operation *record)
 	return record->state == STATE_QUEUED && !record->is_dispatched;
 }
 
+/* A stored format. An operation keeps this reason through resends, until its outcome is known. */
+#define REASON_UNCONFIRMED "the response did not match succeeded_when"
+
+/* The upstream took the request, so no probe can prove it absent. */
+static inline bool record_is_unconfirmed(const struct store_operation *record)
+{
+	return str_equal(record->reason, STR(REASON_UNCONFIRMED));
+}
+
 /* A request that is kept until its operation has ended. No method: none is. */
 struct store_request {
 	struct str method;

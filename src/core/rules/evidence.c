@@ -124,19 +124,27 @@ static struct str path_of(struct str target)
 static bool has_operation_value(const struct weighing *weighing)
 {
 	const struct inquiry_input *input = weighing->input;
+	struct str path = path_of(weighing->inquiry->get);
 	char id[OPERATION_ID_TEXT + 1], key[DOWNSTREAM_KEY_TEXT + 1];
 
-	if (template_names_operation(path_of(weighing->inquiry->get)))
-		return true;
-	/* Clients choose their keys, so only the operator can say that one is unique upstream. */
-	if (template_has(weighing->inquiry->get, STR(TEMPLATE_TOKEN)) &&
-	    shows_key(weighing, input->token))
+	if (template_has(path, STR(TEMPLATE_OPERATION)) ||
+	    template_has(path, STR(TEMPLATE_DOWNSTREAM_KEY)))
 		return true;
 	if (!input->id)
 		return false;
 	operation_id_write(input->id, id);
 	downstream_key_write(input->id, key);
 	return shows_key(weighing, str_from(id)) || shows_key(weighing, str_from(key));
+}
+
+/* Clients choose their keys, so only the operator can say that one is unique upstream. */
+static bool has_client_key(const struct weighing *weighing)
+{
+	struct str get = weighing->inquiry->get;
+
+	return template_has(path_of(get), STR(TEMPLATE_TOKEN)) ||
+	       (template_has(get, STR(TEMPLATE_TOKEN)) &&
+		shows_key(weighing, weighing->input->token));
 }
 
 /* What the action's response rules read from the hit; nothing if memory runs out. */
@@ -437,7 +445,12 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 	const struct weighing weighing = {inquiry, input, action, content_of(action, hit, mem),
 					  mem};
 	bool is_poll = inquiry != &action->probe && inquiry != &action->lookup;
-	bool is_own = is_poll || has_operation_value(&weighing) || has_known_reference(&weighing);
+	bool is_certain =
+		is_poll || has_operation_value(&weighing) || has_known_reference(&weighing);
+	bool is_own = is_certain || has_client_key(&weighing);
+	/* A lookup is meant to find what was there before, and a natural write only a state. */
+	bool must_be_new = !is_certain && action->contract != CONTRACT_VERSION_1 &&
+			   inquiry == &action->probe && !action->is_natural;
 	bool is_target = !is_listed && is_addressed(&weighing);
 	bool is_create = !is_target && !changes_existing(action->method);
 	bool has_key = !is_own && has_business_key(&weighing);
@@ -461,9 +474,14 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 	if (field.len || weighing.hit->type == JSON_FALSE ||
 	    (!is_poll && is_denial(weighing.hit, !inquiry->found_at.len)))
 		return (struct evidence){EVIDENCE_NO_RESOURCE, field};
+	if (must_be_new && action->unique.is_per_task)
+		return (struct evidence){.kind = EVIDENCE_ANY_TASK};
+	if (must_be_new && (is_create ? hit_is_older(input, weighing.hit, mem, &field)
+				      : hit_is_unchanged(input, weighing.hit, mem, &field)))
+		return (struct evidence){EVIDENCE_OLDER, field};
 	if (is_own || has_key)
-		return (struct evidence){.kind = is_own ? EVIDENCE_OPERATION
-							: EVIDENCE_BUSINESS_KEY};
+		return (struct evidence){.kind = is_own && !must_be_new ? EVIDENCE_OPERATION
+									: EVIDENCE_BUSINESS_KEY};
 	if (!is_listed && !is_target && match < MATCH_SEARCHED && is_fetched_by_field(&weighing))
 		match = MATCH_SEARCHED;
 	return weigh_fields(&weighing, match, is_target, is_create);

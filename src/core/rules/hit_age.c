@@ -199,3 +199,15 @@ bool hit_is_older(const struct inquiry_input *input, const struct json_value *hi
 	*out_field = dating.has_creation ? dating.created_before : dating.other_before;
 	return out_field->len && (dating.has_creation || !dating.has_recent);
 }
+
+bool hit_is_unchanged(const struct inquiry_input *input, const struct json_value *hit,
+		      struct arena *mem, struct str *out_field)
+{
+	struct dating dating = {.input = input, .mem = mem};
+
+	if (!input->sent_ms || hit->type != JSON_OBJECT)
+		return false;
+	note_object(&dating, STR(""), hit, DEPTH_MAX);
+	*out_field = dating.other_before.len ? dating.other_before : dating.created_before;
+	return out_field->len && !dating.has_recent;
+}

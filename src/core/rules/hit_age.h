@@ -20,4 +20,8 @@ bool hit_field_time(struct str name, const struct json_value *value, struct aren
 bool hit_is_older(const struct inquiry_input *input, const struct json_value *hit,
 		  struct arena *mem, struct str *out_field);
 
+/* The same for a resource that the write changes, so that any recent time outweighs its age. */
+bool hit_is_unchanged(const struct inquiry_input *input, const struct json_value *hit,
+		      struct arena *mem, struct str *out_field);
+
 #endif

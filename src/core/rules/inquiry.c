@@ -153,7 +153,7 @@ static bool is_earlier_failure(struct judging *judging, const struct json_value 
 {
 	const struct action *action = judging->input->action;
 
-	return action && (is_lookup(judging) || (count > 1 && action->unique.count)) &&
+	return action && (is_lookup(judging) || (count > 1 && rule_has_unique(&action->unique))) &&
 	       is_failure(judging, hit);
 }
 
@@ -191,6 +191,10 @@ static enum sight rejected(struct judging *judging, struct evidence evidence)
 	case EVIDENCE_UNMARKED:
 		return blurred_at(judging, "The result does not show the marker as it was sent in",
 				  evidence.field, ".");
+	case EVIDENCE_ANY_TASK:
+		return blurred(judging,
+			       "The result may be another task's. Under `per: task`, only a "
+			       "marker, {operation} or {downstream_key} identifies it.");
 	case EVIDENCE_NO_RESOURCE:
 		return blurred_at(judging, "The result is not a resource, according to",
 				  evidence.field, ".");
@@ -253,7 +257,7 @@ static enum sight choose(struct judging *judging, const struct json_value *first
 		struct evidence evidence = evidence_for(judging, hit, list);
 
 		if (evidence.kind == EVIDENCE_CONTRADICTS || evidence.kind == EVIDENCE_OLDER ||
-		    evidence.kind == EVIDENCE_UNMARKED) {
+		    evidence.kind == EVIDENCE_UNMARKED || evidence.kind == EVIDENCE_ANY_TASK) {
 			skipped = skipped.kind ? skipped : evidence;
 			continue;
 		}

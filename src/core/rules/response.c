@@ -30,7 +30,8 @@ bool response_is_read(const struct action *action)
 	const struct rule_response *response = &action->response;
 
 	return response->reference.len || response->resource.len || has_conditions(response) ||
-	       action->opens_budget.is_declared || action->job.is_declared;
+	       response->succeeded_when.count || action->opens_budget.is_declared ||
+	       action->job.is_declared;
 }
 
 static bool is_declared_json(struct str content_type)
@@ -237,6 +238,26 @@ static void read_doubts(const struct rule_response *response, const struct json_
 	facts->is_unclear = true;
 }
 
+static void read_success(const struct rule_conditions *conditions, const struct json_value *value,
+			 struct response_facts *facts)
+{
+	_Static_assert(RULE_CONDITIONS_MAX <= 32, "each has a bit in response_facts.confirms");
+	size_t contradicted = 0;
+
+	for (size_t i = 0; i < conditions->count; i++) {
+		const struct rule_condition *condition = &conditions->items[i];
+
+		if (!condition->pointer.at || !json_at(value, condition->pointer))
+			continue;
+		if (condition_holds(condition, value) &&
+		    !condition_is_undecidable(condition, value))
+			facts->confirms |= UINT32_C(1) << i;
+		else
+			contradicted++;
+	}
+	facts->contradicts_success = contradicted && !facts->confirms;
+}
+
 void response_read_value(const struct action *action, const struct json_value *value,
 			 struct arena *mem, struct response_facts *out_facts)
 {
@@ -268,6 +289,7 @@ void response_read_value(const struct action *action, const struct json_value *v
 		read_job(&action->job, value, mem, &facts);
 	facts.is_unclear &= !response_shows_failure(&facts);
 	read_doubts(response, value, &facts);
+	read_success(&response->succeeded_when, value, &facts);
 	*out_facts = facts;
 }
 

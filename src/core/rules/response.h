@@ -20,9 +20,11 @@ struct response_facts {
 	bool is_unclear; /* no failure is shown, but failed_when or job.state cannot be evaluated */
 	bool is_unknown; /* unknown_when; sets is_unclear, as does the next */
 	bool exists;	 /* exists_when */
-	bool has_job_field;   /* job.state exists, even as null */
-	enum job_phase job;   /* only for an action with a job */
-	struct str job_state; /* the value at job.state; empty: none */
+	uint32_t confirms;	  /* bit N: the body satisfies condition N of succeeded_when */
+	bool contradicts_success; /* it satisfies none, and has another value for one */
+	bool has_job_field;	  /* job.state exists, even as null */
+	enum job_phase job;	  /* only for an action with a job */
+	struct str job_state;	  /* the value at job.state; empty: none */
 };
 
 static inline bool response_shows_failure(const struct response_facts *facts)

@@ -261,7 +261,7 @@ bool describe_is_accepted(const struct tapped_call *tapped, const struct buf *re
 			  struct arena *mem)
 {
 	const struct call *call = tapped->call;
-	const struct forward forward = {
+	struct forward forward = {
 		.policy = &tapped->policy,
 		.method = call->method,
 		.target = call->target,

@@ -314,6 +314,7 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 			.retention_ms = trial->policy.retention_ms,
 			.plain_retention_ms = trial->policy.plain_retention_ms,
 			.checks_reference = trial->is_hit_ambiguous,
+			.checks_all_accounts = policy_is_declared_write(&trial->policy),
 			.checks_search = trial->is_hit_new,
 		};
 	trial->move.operation.job = operation->job;

@@ -22,7 +22,25 @@ bool relay_is_rpc_error(const struct request *request)
 	       !request->forward.was_uncertain && request->face->stream;
 }
 
-/* The upstream's last response. Its status is 0 unless it is an error and we have all of it. */
+bool relay_is_unconditional(const struct request *request)
+{
+	return policy_has_business_key(&request->policy) ||
+	       (policy_is_declared_write(&request->policy) && request->input.is_transparent);
+}
+
+/* A stored error answered another request, so this one gets the gateway's own. */
+static bool met_business_key(const struct request *request)
+{
+	return policy_has_business_key(&request->policy) && !is_own_attempt(request) &&
+	       !request->is_maker;
+}
+
+static bool gets_any_response(const struct request *request)
+{
+	return is_own_attempt(request) && relay_is_unconditional(request);
+}
+
+/* The upstream's last response. Its status is 0 unless it may be relayed and is complete. */
 static struct store_answer upstream_error(const struct request *request)
 {
 	const struct forward *forward = &request->forward;
@@ -36,8 +54,8 @@ static struct store_answer upstream_error(const struct request *request)
 			.headers = buf_str(&forward->answer_headers),
 			.body = buf_str(&forward->answer_body),
 		};
-	if ((error.status < 400 && !relay_is_rpc_error(request)) || error.status > 599 ||
-	    !error.is_kept)
+	if ((error.status < 400 && !relay_is_rpc_error(request) && !gets_any_response(request)) ||
+	    error.status > 599 || met_business_key(request) || !error.is_kept)
 		error.status = 0;
 	return error;
 }
@@ -65,12 +83,12 @@ static bool is_relayed(const struct request *request, int status)
 	switch (request->result.problem.problem) {
 	case PROBLEM_NOT_SENT:
 		return request->input.is_transparent || invites_retry(request) ||
-		       relay_is_rpc_error(request);
+		       relay_is_rpc_error(request) || gets_any_response(request);
 	case PROBLEM_OPERATION_QUEUED:
 		return relay_queued_refusal(request) != 0;
 	case PROBLEM_OUTCOME_UNKNOWN:
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:
-		if (relay_is_rpc_error(request))
+		if (relay_is_rpc_error(request) || gets_any_response(request))
 			return true;
 		/* Any other 4xx answered a resend, and would read as "the write did not happen".
 		 * A retry that is passed on gets what it would have got from the API. */
@@ -90,7 +108,7 @@ static bool is_fault_of_resend(const struct request *request, struct str body)
 							 : request->command.operation.epoch > 1;
 
 	return request->result.state == STATE_UNKNOWN && may_follow_effect &&
-	       refusal_is_soap_fault(body);
+	       !gets_any_response(request) && refusal_is_soap_fault(body);
 }
 
 void relay_upstream_error(struct request *request)

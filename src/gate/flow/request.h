@@ -198,6 +198,9 @@ enum step request_report(struct request *request, enum problem problem);
  */
 void relay_upstream_error(struct request *request);
 
+/* If it sends the write, does it get the upstream's response whatever the outcome is? */
+bool relay_is_unconditional(const struct request *request);
+
 /* Did this request's attempt end in an error that its client expects under a success status? */
 bool relay_is_rpc_error(const struct request *request);
 

@@ -58,6 +58,7 @@ enum step step_send_start(struct request *request)
 		.are_headers_spoiled = lines->is_spoiled,
 		.body = request->input.body,
 		.has_body = request->input.has_body,
+		.relays_unknown = relay_is_unconditional(request),
 		.mem = request->mem,
 		.env = request->worker->gate->env,
 		.account = request->share,

@@ -15,9 +15,12 @@ static void end_piped(struct request *request)
 {
 	const struct buf *held =
 		request->is_stream ? &request->held_events : &request->forward.answer_body;
-	bool is_complete = !request->result.problem.problem ||
-			   (relay_is_rpc_error(request) && request->command.result == 0 &&
-			    !step_stream_has_own_client(request));
+	bool is_relayed =
+		relay_is_rpc_error(request) ||
+		(request->forward.relays_unknown && request->forward.sending == SENDING_ANSWERED);
+	bool is_complete =
+		!request->result.problem.problem || (is_relayed && request->command.result == 0 &&
+						     !step_stream_has_own_client(request));
 
 	if (is_complete)
 		request->face->stream->write(request, buf_str(held));

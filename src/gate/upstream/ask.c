@@ -11,6 +11,7 @@
 #include "core/rules/reshape.h"
 #include "gate/gate.h"
 #include "gate/upstream/ask_page.h"
+#include "gate/upstream/default_reference.h"
 #include "gate/upstream/marking.h"
 #include "gate/upstream/transport.h"
 
@@ -102,6 +103,11 @@ static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *r
 	if (ask->inquiry == &action->lookup && action->job.is_declared &&
 	    ask->facts.job == JOB_PENDING)
 		return doubt(ask, "the lookup found a job that has not finished");
+	if (ask->facts.contradicts_success && !ask->facts.has_failed && !action->job.is_declared)
+		return doubt(ask, "the result does not match succeeded_when");
+	if (policy_is_declared_write(ask->policy) && default_reference_applies(ask->policy))
+		ask->facts.reference =
+			default_reference_of_hit(ask->request.target, result->body, ask->mem);
 	if (is_location(ask->facts.resource))
 		lines = arena_printf(ask->mem, "%.*sLocation: %.*s\r\n", STR_ARG(lines),
 				     STR_ARG(ask->facts.resource));
@@ -220,6 +226,10 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		result = inquiry_judge(ask->inquiry, &input, scratch);
 	ask->why = result.why;
 	ask->field = result.field;
+	if (result.verdict == INQUIRY_ABSENT && ask->operation &&
+	    record_is_unconfirmed(ask->operation))
+		return doubt(ask, "nothing was found, but the write may still take effect, because "
+				  "its response did not match succeeded_when");
 	if (result.verdict != INQUIRY_FOUND)
 		return result.verdict;
 	return keep(ask, &result, mutation.alias,

@@ -132,9 +132,9 @@ static bool is_plain_id(struct str id)
 }
 
 /* An ID may repeat a secret from the request's URL, and the ID of a session is often its token. */
-static bool may_be_shown(const struct forward *forward, struct str id)
+static bool may_be_shown(struct str target, struct str id)
 {
-	struct str target = forward->target, path = str_of(target.at, str_find(target, '?'));
+	struct str path = str_of(target.at, str_find(target, '?'));
 
 	if (!is_plain_id(id) || (str_contains(target, id) && path_hides(target, id)))
 		return false;
@@ -150,10 +150,19 @@ struct str default_reference(const struct forward *forward)
 	id = id_of_body(forward, &scratch);
 	if (!id.len)
 		id = id_of_location(forward, &scratch);
-	if (may_be_shown(forward, id))
+	if (may_be_shown(forward->target, id))
 		reference = arena_str(forward->mem, id);
 	arena_fini(&scratch);
 	return reference;
+}
+
+struct str default_reference_of_hit(struct str target, struct str hit, struct arena *mem)
+{
+	struct str id = id_of_object(hit, mem);
+
+	if (!id.len)
+		id = id_of_tool_result(hit, mem);
+	return may_be_shown(target, id) ? arena_str(mem, id) : STR("");
 }
 
 /* Jobs, budgets and probes by key are matched by their reference, so they get no guess. */
@@ -162,7 +171,8 @@ bool default_reference_applies(const struct policy *policy)
 	const struct action *action = policy->action;
 
 	return !action ||
-	       (settings_names_action(policy->settings, action) &&
+	       ((policy_is_declared_write(policy) ||
+		 settings_names_action(policy->settings, action)) &&
 		!action->response.reference.len && !action->job.is_declared &&
 		!template_names_operation(action->probe.get) && !action->opens_budget.is_declared &&
 		!rule_is_secret(action, STR("/id")));

@@ -68,7 +68,7 @@ enum rpc_result error_classes_apply(const struct policy *policy,
 }
 
 /* A header has no type, so it equals a string or a number that is written like it. */
-static bool header_holds(const struct rule_condition *condition, struct str lines)
+bool condition_header_holds(const struct rule_condition *condition, struct str lines)
 {
 	struct str text = http_line_value(lines, condition->header);
 	struct json_value number = {.type = JSON_NUMBER};
@@ -101,7 +101,7 @@ static bool was_not_sent(const struct rule_conditions *conditions,
 					: response->status >= 500)
 			continue;
 		if (condition->header.len
-			    ? header_holds(condition, response->lines)
+			    ? condition_header_holds(condition, response->lines)
 			    : condition_holds(condition, response->body) &&
 				      !condition_is_undecidable(condition, response->body))
 			return true;

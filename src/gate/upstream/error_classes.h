@@ -23,4 +23,7 @@ bool error_classes_exist(const struct policy *policy);
 enum rpc_result error_classes_apply(const struct policy *policy,
 				    const struct classified_response *response);
 
+/* Is a condition on a header true of these lines? */
+bool condition_header_holds(const struct rule_condition *condition, struct str lines);
+
 #endif

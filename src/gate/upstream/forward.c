@@ -10,6 +10,7 @@
 #include "gate/upstream/correctable.h"
 #include "gate/upstream/default_reference.h"
 #include "gate/upstream/marking.h"
+#include "gate/upstream/success.h"
 
 enum {
 	RETRY_AFTER_MAX_S = 86400,
@@ -53,21 +54,27 @@ int forward_retry_after_s(struct str lines, int64_t now_ms)
 
 static bool observe(struct forward *forward, struct str piece)
 {
-	return !forward->observe || forward->event != EVENT_SUCCEEDED ||
-	       forward->observe(forward, piece);
+	return !forward->observe || !forward->is_observed || forward->observe(forward, piece);
 }
 
 void forward_head(struct forward *forward)
 {
 	forward->transport->classify(forward);
+	forward->is_observed = forward->event == EVENT_SUCCEEDED;
 	(void)observe(forward, STR(""));
 }
 
 /* Over the limit: offered to whoever waits for it, and only digested. */
 static bool run_over(struct forward *forward, struct str piece)
 {
+	bool is_wanted;
+
+	if (!forward->is_over)
+		success_apply(forward);
 	forward->is_over = true;
-	return !is_final(forward) || !forward->overflow || forward->overflow(forward, piece);
+	is_wanted = is_final(forward) ||
+		    (forward->relays_unknown && forward->event == EVENT_LOST_SIGHT);
+	return !is_wanted || !forward->overflow || forward->overflow(forward, piece);
 }
 
 bool forward_data(struct forward *forward, struct str piece)
@@ -131,6 +138,7 @@ static void read_answer(struct forward *forward)
 	forward->facts.is_unclear = read.is_unclear;
 	forward->facts.is_unknown = read.is_unknown;
 	forward->facts.exists = read.exists;
+	forward->facts.confirms = read.confirms;
 	forward->facts.has_job_field = read.has_job_field;
 	forward->facts.job = read.job;
 	forward->facts.job_state = arena_str(forward->mem, read.job_state);
@@ -174,6 +182,8 @@ static const char *reason_of(const struct forward *forward)
 {
 	switch (forward->event) {
 	case EVENT_LOST_SIGHT:
+		if (forward->is_unconfirmed)
+			return REASON_UNCONFIRMED;
 		if (forward->was_uncertain && !forward->failure)
 			return "the response to the retry does not say whether the earlier attempt "
 			       "executed";
@@ -247,6 +257,7 @@ void forward_done(struct forward *forward, enum sending sending)
 		read_answer(forward);
 		forward->transport->classify(forward);
 		apply_conditions(forward);
+		success_apply(forward);
 		doubt_unclear_success(forward);
 	} else {
 		forward->event = outcome_of_sending(forward->policy->statuses, sending, 0);

@@ -32,8 +32,9 @@ struct forward {
 	bool are_headers_spoiled; /* they could not be put together: nothing is sent */
 	struct str body;
 	bool has_body;
-	bool was_uncertain; /* an earlier attempt may have executed */
-	struct arena *mem;  /* for the texts of `facts` */
+	bool was_uncertain;  /* an earlier attempt may have executed */
+	bool relays_unknown; /* `overflow` also gets a response that leaves the outcome unknown */
+	struct arena *mem;   /* for the texts of `facts` */
 	const struct env *env;
 	uint64_t account, client_connection; /* see struct call */
 	const char *addresses;		     /* likewise */
@@ -60,7 +61,8 @@ struct forward {
 	struct buf answer_body; /* what was collected of it, at most max_response */
 	struct hasher digest;
 	uint64_t answer_length;
-	bool is_over; /* the answer did not fit */
+	bool is_over;	     /* the answer did not fit */
+	bool is_unconfirmed; /* it missed succeeded_when */
 	struct response_facts facts;
 	const char *reason; /* a sentence for the history, where the status does not say it all; or
 			       NULL */
@@ -69,8 +71,9 @@ struct forward {
 
 	/* out: the transport's, once it is done */
 	enum rpc_result rpc;
-	const char *failure; /* why the response is missing, incomplete or doubted; or NULL */
-	const char *error;   /* the same in detail, for the log; or NULL */
+	bool has_error_class; /* `rpc` comes from a declared condition */
+	const char *failure;  /* why the response is missing, incomplete or doubted; or NULL */
+	const char *error;    /* the same in detail, for the log; or NULL */
 	int64_t duration_us;
 	bool had_no_turn;  /* not tried: every connection was busy */
 	bool lacks_secret; /* not tried: the upstream's secret is not set */
@@ -80,6 +83,7 @@ struct forward {
 	const struct transport *transport; /* NULL: never started */
 	struct log *log;
 	const struct vault *vault;
+	bool is_observed; /* its headers showed a success */
 	struct buf error_headers;
 	struct buf marked; /* `target` and `body`, once they carry a marker */
 	struct backpressure backpressure;

@@ -15,6 +15,7 @@ sources += files(
   'marking.c',
   'rpc.c',
   'stored_encoding.c',
+  'success.c',
   'transport.c',
   'transport_http.c',
   'unmarking.c')

@@ -159,7 +159,7 @@ static enum rpc_result read_protocol(const struct forward *forward, struct str b
 								  : result;
 }
 
-enum rpc_result rpc_result_of(const struct forward *forward)
+enum rpc_result rpc_result_of(struct forward *forward)
 {
 	const struct policy *policy = forward->policy;
 	bool has_classes = error_classes_exist(policy);
@@ -177,6 +177,7 @@ enum rpc_result rpc_result_of(const struct forward *forward)
 				     &body);
 	if (has_classes)
 		result = read_classes(forward, body, &mem);
+	forward->has_error_class = result != RPC_NO_ERROR;
 	if (result == RPC_NO_ERROR)
 		result = read_protocol(forward, body, &mem);
 	arena_fini(&mem);

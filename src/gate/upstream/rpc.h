@@ -5,6 +5,6 @@
 #include "gate/upstream/forward.h"
 
 /* For a complete response. Uses memory of its own, and frees it. */
-enum rpc_result rpc_result_of(const struct forward *forward);
+enum rpc_result rpc_result_of(struct forward *forward);
 
 #endif

@@ -41,9 +41,9 @@ static bool is_marked_as_replay(struct str lines)
 static bool has_rules(const struct action *action)
 {
 	return action &&
-	       (action->unique.count || action->lock.count || action->budget.is_declared ||
-		action->lookup.get.len || action->inbox.is_declared || response_is_read(action) ||
-		action_keeps_request(action));
+	       (rule_has_unique(&action->unique) || action->lock.count ||
+		action->budget.is_declared || action->lookup.get.len || action->inbox.is_declared ||
+		response_is_read(action) || action_keeps_request(action));
 }
 
 /* Most AWS services throttle with 400, and SQS with 403. */
@@ -151,7 +151,8 @@ static enum response_error error_of_named_write(const struct forward *forward)
 	struct arena mem;
 
 	/* A 202 says that the work goes on. */
-	if (!policy->is_named || forward->status / 100 != 2 || forward->status == 202)
+	if (!policy_reads_body_errors(policy) || forward->status / 100 != 2 ||
+	    forward->status == 202)
 		return RESPONSE_NO_ERROR;
 	arena_init(&mem, policy->settings->limits.request_memory);
 	(void)forward_decode(buf_str(&forward->answer_headers), body, policy->max_response, &mem,
@@ -181,7 +182,8 @@ static void classify(struct forward *forward)
 	response.shows_result = response.status == 303 && shows_result(forward);
 	forward->shows_result = response.shows_result;
 	response.has_failed = forward->facts.has_failed || error == RESPONSE_REFUSAL;
-	if (error == RESPONSE_ERROR && !response.has_failed && policy_has_named_key(policy))
+	if (error == RESPONSE_ERROR && !response.has_failed &&
+	    (policy_has_named_key(policy) || policy_has_business_key(policy)))
 		response.rpc = forward->rpc = RPC_UNKNOWN; /* its key is neither done nor free */
 	response.names_failure = forward->facts.names_failure && !is_natural;
 	response.has_rules = has_rules(policy->action) || policy->named_by;

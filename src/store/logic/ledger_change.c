@@ -159,6 +159,8 @@ static int check_reference(struct ledger *ledger, const struct store_command *co
 	int r = ledger->rows->find_reference(ledger, record, reference,
 					     fails ? STR("") : record->path);
 
+	if (r == STORE_ABSENT && command->move.checks_all_accounts && reference.len)
+		r = ledger->rows->find_result(ledger, record, reference);
 	if (r == STORE_ABSENT && fails)
 		r = ledger->rows->find_failure(ledger, record, reference);
 	if (r == 0)

@@ -17,7 +17,8 @@ static int interrupt(struct ledger *ledger, struct store_operation *record)
 		return r;
 	require(operation_move(STATE_RUNNING, EVENT_LOST_SIGHT, &record->state) == 0);
 	record->updated_ms = ledger->now_ms;
-	record->reason = str_from(stopped_reason);
+	if (!record_is_unconfirmed(record))
+		record->reason = str_from(stopped_reason);
 	record->decided_by = STR("");
 	record->tries = 0;
 	record->due_ms = rule.probe.bytes.len || rule.flags & RULE_REQUEST ? ledger->now_ms : 0;

@@ -140,6 +140,9 @@ struct row_ops {
 	/* Another operation of the account and action with `reference`, on `path` (empty: any). */
 	int (*find_reference)(struct ledger *ledger, const struct store_operation *record,
 			      struct str reference, struct str path);
+	/* The same of any account and action, on the record's path. */
+	int (*find_result)(struct ledger *ledger, const struct store_operation *record,
+			   struct str reference);
 	/*
 	 * A failed operation or cancelled job of the same account, action and business key. Unless
 	 * `reference` is empty, only one that has no reference.

@@ -316,6 +316,9 @@ int record_move(struct store_operation *record, const struct store_command *comm
 	record->updated_ms = now_ms;
 	if (operation_is_terminal(next))
 		record->expires_ms = record_expiry(command, next, taken_until_ms, now_ms);
+	if (record_is_unconfirmed(record) &&
+	    (next == STATE_UNKNOWN || command->move.event == EVENT_RESENT))
+		return 0;
 	if (record_says_anew(command, next))
 		record->reason = record->decided_by = STR("");
 	if (command->kind == STORE_SETTLE && next == STATE_FAILED && !record->was_uncertain)

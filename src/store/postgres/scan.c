@@ -165,6 +165,21 @@ static int find_reference(struct ledger *ledger, const struct store_operation *r
 		      NULL);
 }
 
+static int find_result(struct ledger *ledger, const struct store_operation *record,
+		       struct str reference)
+{
+	int r = pg_lock_topic(pg_of(ledger), STR("result"), reference);
+
+	if (r < 0)
+		return r;
+	return pg_get(pg_flush(pg_of(ledger)),
+		      "SELECT 1 FROM (SELECT op, path FROM counterfoil.operation"
+		      "  WHERE sha256(reference) = sha256($2) AND reference <> '' OFFSET 0) o"
+		      " WHERE op <> $1 AND lower(rtrim(encode(path, 'escape'), '/') COLLATE \"C\")"
+		      "  = lower(rtrim(encode($3, 'escape'), '/') COLLATE \"C\") LIMIT 1",
+		      PG_VALUES(PG_NUM(id_op(&record->id)), PG(reference), PG(record->path)), NULL);
+}
+
 static int find_failure(struct ledger *ledger, const struct store_operation *record,
 			struct str reference)
 {
@@ -183,5 +198,6 @@ void pg_scan_rows(struct row_ops *rows)
 {
 	rows->scan = scan_rows;
 	rows->find_reference = find_reference;
+	rows->find_result = find_result;
 	rows->find_failure = find_failure;
 }

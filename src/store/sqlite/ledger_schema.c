@@ -196,6 +196,7 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 	" WHERE reference = ?2 AND reference <> '' AND " REFERENCE_ORDER
 #define OF_SAME_ACTION                                                                             \
 	" AND op <> ?1 AND account = ?3 AND action = ?4 AND (?5 = '' OR path = ?5 COLLATE NOCASE)"
+#define ON_SAME_PATH	  " AND op <> ?1 AND rtrim(path, '/') = rtrim(?3, '/') COLLATE NOCASE"
 #define NEWEST_OF_ACTIONS "coalesce((" WITH_REFERENCE " = 0 AND op < ?1 ORDER BY op DESC), 0)"
 
 #define RULE                                                                                       \
@@ -239,6 +240,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 			   " due = ?15, scheduled = ?16, refusal = ?17 WHERE op = ?1",
 	[SQL_OPERATION_REFERENCED] = WITH_REFERENCE
 	" = 0" OF_SAME_ACTION " UNION ALL " WITH_REFERENCE " > 0 AND ?4 = ''" OF_SAME_ACTION,
+	[SQL_OPERATION_WITH_RESULT] =
+		WITH_REFERENCE " = 0" ON_SAME_PATH " UNION ALL " WITH_REFERENCE " > 0" ON_SAME_PATH,
 	[SQL_OPERATION_FAILED_ALIKE] =
 		"SELECT o.op FROM operation o INDEXED BY operation_failed CROSS JOIN rule r ON "
 		"r.op = o.op"

@@ -195,6 +195,14 @@ static int find_reference(struct ledger *ledger, const struct store_operation *r
 		       NULL, NULL);
 }
 
+static int find_result(struct ledger *ledger, const struct store_operation *record,
+		       struct str reference)
+{
+	return sql_get(ledger, SQL_OPERATION_WITH_RESULT,
+		       CELLS(NUM(id_op(&record->id)), COL(reference), COL(record->path)), NULL,
+		       NULL);
+}
+
 static int find_failure(struct ledger *ledger, const struct store_operation *record,
 			struct str reference)
 {
@@ -545,6 +553,7 @@ const struct row_ops sqlite_rows = {
 	.find_token = index_find_token,
 	.find_hash = index_find_hash,
 	.find_reference = find_reference,
+	.find_result = find_result,
 	.find_failure = find_failure,
 	.scan = scan_rows,
 	.remove = remove_rows,
