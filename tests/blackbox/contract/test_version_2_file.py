@@ -1,0 +1,177 @@
+"""What a version 2 file may contain, and which commands it applies to."""
+import json
+import re
+import sys
+
+import pytest
+import yaml
+
+from harness.gate import ROOT
+from harness.mcp import SERVER
+from harness.postgres import ON_POSTGRES
+from harness.run import Shell
+from harness.waiting import eventually
+
+BY = 'unique: {by: [invoice_id]}'
+# Top-level settings, the upstream's, the action's, and what `config check` says.
+ERRORS = [
+    ('version: 3', '', '', 'neither 1 nor 2'),
+    ('version: 1', 'same_user: true', '', 'same_user needs a version 2 file'),
+    ('version: 1', '', 'unique: {per: task}', 'unique.per needs a version 2 file'),
+    ('version: 1', '', 'succeeded_when: [{at: /id}]', 'succeeded_when needs a version 2 file'),
+    ('repeat_window: 1m', '', '', 'unique.for'),
+    ('without_token: generate', '', '', 'without_token does not exist in version 2'),
+    ('undeclared: protect', '', '', 'use record, pass or deny'),
+    ('accounts: {from: project}', '', '', 'same_user'),
+    ('mcp_servers: {mail: {guard: [send]}}', '', '', 'unique: {by'),
+    ('', 'edits: [PATCH /a]', '', 'edits does not exist'),
+    ('', '', 'repeatable: true', 'repeatable does not exist'),
+    ('', 'credential: shop', '', 'undeclared must be set'),
+    ('mcp_servers: {mail: {command: [mail], env: {KEY: {secret: mail}}}}', '', '', 'undeclared must be set'),
+    ('', '', 'approval: {when: always}', 'undeclared must be set'),
+    ('', '', 'unique: {for: 1d}', 'unique has no by'),
+    ('', '', 'unique: {by: [/items/*/id]}', "batch's own ID"),
+    ('', '', 'unique: {by: ["header:Authorization"]}', 'is a credential'),
+    ('accounts: {credential_headers: [X-Key]}', '', 'unique: {by: ["header:x-key"]}', 'is a credential'),
+    ('', '', 'unique: {by: ["header:Idempotency-Key"]}', 'is the idempotency key'),
+    ('', '', 'unique: {by: ["header:X-A", "header:x-a"]}', 'duplicate'),
+    ('', '', 'unique: {by: ["header:"]}', 'unique.by refers to `header:`'),
+    ('', '', 'unique: {per: task, scope: global}', 'cannot be combined'),
+    ('', '', 'unique: {by: [a], without: [b]}', 'not a route parameter'),
+    ('', '', 'unique: {by: [shop], without: [shop]}', 'also in unique.by'),
+    ('', '', 'may_differ: [memo]', 'requires unique'),
+    ('', '', BY + ', may_differ: [/invoice_id]', 'part of unique.by'),
+    ('', '', BY + ', may_differ: ["header:X-A"]', 'tokens.ignore_headers'),
+    ('accounts: {from: credential}', 'same_user: true', 'unique: {by: [a], scope: account}', 'a new account'),
+]
+ACCEPTED = [
+    ('', '', 'unique: {by: ["order[id]", /a/b, shop, "header:X-Order"], ignore_case: ["header:X-Order"]}', ''),
+    ('', '', 'unique: {per: task, without: [shop]}, may_differ: [/lines/*/note], succeeded_when: [{status: 201}]', ''),
+    ('', '', BY + ', probe: {get: "/find?i={invoice_id}", found: {status: 200}}', ''),
+    ('accounts: {credential_headers: [X-Key]}, proxy: {tunnel: [models.test]}', '', '', ''),
+    ('accounts: {from: credential}', '', BY, ''),
+    ('accounts: {from: credential}', '', 'unique: {by: [a], scope: account}', 'a new account'),
+    ('', '', 'unique: {by: [/items/0/id]}', "batch's own ID"),
+    ('', '', 'unique: {per: task}, probe: {get: "/find/{shop}", found: {status: 200}}', 'only a marker'),
+    ('', '', 'unique: {per: task}, probe: {get: "/find/{operation}", found: {status: 200}}', ''),
+]
+needs_default_store = pytest.mark.skipif(ON_POSTGRES, reason='only a file selects PostgreSQL')
+
+
+@pytest.fixture
+def shell(tmp_path):
+    shell = Shell(tmp_path)
+    yield shell
+    shell.stop()
+
+
+def settings(top='', upstream='', action='', url='http://127.0.0.1:9'):
+    top, upstream, action = (yaml.safe_load('{' + text + '}') for text in (top, upstream, action))
+    return {'version': 2, 'upstreams': {'default': {'url': url, **upstream}},
+            'actions': {'pay': {'route': 'POST /{shop}/pay', **action}}, **top}
+
+
+def check(shell, *parts):
+    (shell.home / 'checked.yaml').write_text(json.dumps(settings(*parts)))
+    return shell.run('config', 'check', 'checked.yaml')
+
+
+def test_errors_name_their_cause(shell):
+    # Shows that a setting of the other version, or a key that cannot work, is one error.
+    for *parts, message in ERRORS:
+        checked = check(shell, *parts)
+        assert checked.returncode == 2 and message in checked.stderr, (parts, checked.stderr)
+        assert checked.stderr.count('checked.yaml:') == 1, checked.stderr
+
+
+def test_only_risky_keys_get_a_warning(shell):
+    # Shows that keys need no `fields`, and that version 1's warnings about scope are gone.
+    for *parts, warning in ACCEPTED:
+        checked = check(shell, *parts)
+        assert checked.returncode == 0 and warning in checked.stderr, (parts, checked.stderr)
+        assert bool(warning) == bool(checked.stderr), checked.stderr
+
+
+def test_every_profile_loads(shell):
+    # Shows that a profile's version 1 settings are dropped, since its user cannot remove them.
+    for profile in (ROOT / 'profiles').glob('*.yaml'):
+        checked = check(shell, 'actions: {}', f'profile: {profile.stem}')
+        assert (checked.returncode, checked.stderr) == (0, '')
+
+
+def test_options_that_guess_are_errors(shell):
+    # Shows that each is rejected with its replacement, before the command starts.
+    config = shell.configure(**settings(action=BY))
+    for name, *options in (('run', '--only', 'POST /a'), ('run', '--exact', '--task', 't'), ('run', '--observe'),
+                           ('drill', '--once', 'POST /a'), ('mcp', '--guard', 'send', '--wrap'),
+                           ('mcp', '--repeat-window', '1m', '--wrap')):
+        ran = shell.run(name, *config, *options, '--', 'touch', 'started')
+        assert ran.returncode == 2 and re.search(options[0] + ' .*version 2.*(unique|undeclared)', ran.stderr), ran
+    assert not (shell.home / 'started').exists()
+
+
+def test_serve_rejects_them_for_its_own_file(shell, start_gate, upstream):
+    # Shows that leaving out --config does not get such an option ignored.
+    gate = start_gate(config=settings(action=BY, url=upstream.url))
+    for option in '--only', '--guard':
+        ran = shell.under(('--data', gate.data, option, 'POST /a'), ['true'])
+        assert ran.returncode == 2 and 'version 2' in ran.stderr, ran
+
+
+def test_proxy_option_survives_a_reload(shell, start_gate, upstream):
+    # Shows that a file without `proxy`, `hosts` or `accounts` is deployed as it is.
+    gate = start_gate(config=settings(action=BY, url=upstream.url), options=('--proxy', '127.0.0.1:0'))
+    address = eventually(lambda: re.search(r'proxy on (\S+)', '\n'.join(gate.stdout)))[1]
+    gate.signal_reload()
+    gate.wait_log('"reloaded"')
+    run = shell.open('--gateway', address, env={'COUNTERFOIL_KEY': gate.key('shop', 'bot')['key']})
+    assert [run.curl('-d', 'invoice_id=7', upstream.url + '/proxied/pay')[0] for _ in range(2)] == [201, 201]
+    assert upstream.effects('/proxied/pay') == 1
+
+
+def test_summary_and_lock_use_a_field_of_the_key(shell, upstream):
+    # Shows that they need no `fields` for it.
+    action = BY + ', summary: "Pay {invoice_id}", lock: {"on": [invoice_id]}'
+    run = shell.open(*shell.configure(**settings(action=action, url=upstream.url)))
+    for _ in range(2):
+        assert run.curl('-d', 'invoice_id=INV-7&amount=49', upstream.url + '/locked/pay')[0] == 201
+    assert upstream.effects('/locked/pay') == 1
+    assert re.search(r'Pay \W*INV-7', str(shell.ask('op', 'list')))
+
+
+@needs_default_store
+@pytest.mark.every_case
+@pytest.mark.parametrize('state', ['running', 'stopped', 'deleted', 'edited'])
+def test_remembered_file_changes_no_other_command(shell, upstream, path, state):
+    # Shows that a run without --config gets version 1's protection, and not the file's `deny`.
+    strict = settings('undeclared: deny', url=upstream.url)
+    config = shell.configure(**strict | {'version': 1 if state == 'edited' else 2})
+    shell.open(*config).end()
+    shell.configure(**strict)
+    if state != 'running':
+        shell.stop_gateway()
+    if state == 'deleted':
+        config[1].unlink()
+    run = shell.open('--host', f'127.0.0.1:{upstream.port}', '--once', 'POST /*')
+    assert [run.curl('-d', 'n=1', upstream.url + path)[0] for _ in range(2)] == [201, 201]
+    assert upstream.effects(path) == 1
+
+
+@needs_default_store
+def test_remembered_version_1_file_stays(shell, upstream, path):
+    # Shows that naming a version 2 file does not take the earlier file's rules from other commands.
+    (shell.home / 'old.yaml').write_text('undeclared: deny')
+    shell.open('--config', 'old.yaml', '--data', shell.data).end()
+    shell.open(*shell.configure(**settings(url=upstream.url))).end()
+    assert shell.open('--host', f'127.0.0.1:{upstream.port}').curl('-d', 'n=1', upstream.url + path)[0] == 403
+    assert upstream.effects(path) == 0
+
+
+def test_server_in_a_run_gets_the_rules_that_its_file_declares(shell):
+    # Shows that a wrapper without --config cannot escape them, even if its host clears the environment.
+    config = shell.configure(version=2, mcp_servers={'mail': {}},
+                             actions={'send': {'tool': 'mail/write', 'unique': {'by': ['to']}}})
+    call = {'jsonrpc': '2.0', 'id': 1, 'method': 'tools/call', 'params': {'name': 'write', 'arguments': {'n': 1}}}
+    ran = shell.under(config, ['env', '-i', f'HOME={shell.home}', shell.binary, 'mcp', '--name', 'mail', '--wrap', '--',
+                               sys.executable, '-IS', SERVER, shell.home], stdin=json.dumps(call) + '\n')
+    assert json.loads(ran.stdout)['result']['isError'] and shell.effects() == 0, ran
