@@ -6,6 +6,11 @@
 # Values can use environment variables as ${NAME} or ${NAME:-default}; $${ is a literal ${.
 # Validate a file with `counterfoil config check FILE`.
 
+# The rules that this file follows. In version 2, a declared write has one key and one
+# fingerprint wherever it enters, and nothing is guessed. It changes three defaults:
+# accounts.from to key, client_mode to transparent and undeclared to record. `counterfoil
+# config upgrade` converts a file. Range: 1 to 2.
+version: 1
 # Address of the data listener, which clients connect to. Port 0 picks a free port, printed
 # on the first line of output. Changing it requires a restart.
 listen: 127.0.0.1:8080
@@ -60,8 +65,8 @@ trusted_proxies: []
 
 # proxy:
   # Address of the proxy listener, which intercepts the upstreams' hosts for agents on other
-  # machines. It is plain HTTP, and needs accounts.from: key. Setting it makes every action
-  # a named write. Changing it requires a restart.
+  # machines. It is plain HTTP, and needs accounts.from: key. In version 1, it makes every
+  # action a named write. Changing it requires a restart.
   # listen: 127.0.0.1:8082
   # Other hosts that agents may reach through the proxy listener, which neither decrypts nor
   # protects them. A name without a port covers 443 and 80.
@@ -83,8 +88,12 @@ upstreams:
     # profile: stripe
     # Hosts that `counterfoil run` and the proxy listener intercept and send to this
     # upstream's url. A name without a port covers 443, 80 and the port of url. With a
-    # profile, the default is the host of url.
+    # profile or in version 2, the default is the host of url.
     # hosts: [api.example.com]
+    # Version 2 only. Declares that an account's different tokens for this upstream are
+    # renewals, so a new token gets the result of an earlier write. Test and live tokens
+    # then need separate data.
+    # same_user: true
     # Timeout for one upstream request, from connecting to the last byte of the response, or
     # for each gap in a streamed response. A write that times out after being sent has an
     # unknown outcome. Range: 10ms to 1h.
@@ -677,15 +686,17 @@ mcp:
         # items: {type: string}
     # unique:
       # The business key, as field names, JSON pointers or route parameters. The action
-      # executes at most once per business key, whatever the idempotency key. The rule does
-      # not apply to a request that omits one of them.
+      # executes at most once per business key, whatever the idempotency key. In version 1,
+      # the rule does not apply to a request that omits one of them. Version 2 rejects that
+      # request, needs no `fields`, and also takes header:NAME.
       # by: [invoice_id]
       # How long a business key stays reserved. After that it can execute again. Range: 1s
       # to forever. Default: 30d.
       # for: 30d
       # With `account`, each account has its own business keys. With `global`, all accounts
       # share them, and another account's duplicate is rejected without revealing the
-      # original. One of: account | global. Default: account.
+      # original. In version 2 the default is `global`, except with per: task. One of:
+      # account | global. Default: account.
       # scope: account
       # Compare the business key case-insensitively. Use true for the whole key, or list
       # entries of unique.by. Default: false.
@@ -1145,10 +1156,11 @@ mcp:
     # retried, as after a 429. The client gets the upstream's response, and its retry is
     # sent. They override failed_when.
     # not_sent_when:
-      # Only in not_sent_when: the response must also have one of these statuses. Defaults
-      # to any below 500. Range: 200 to 599.
+      # Only in not_sent_when and succeeded_when: the response must also have one of these
+      # statuses. Defaults to any below 500. Range: 200 to 599.
       # - status: 403
-        # Only in not_sent_when: a response header to test instead of `at`. Requires status.
+        # Only in not_sent_when and succeeded_when: a response header to test instead of
+        # `at`. Requires status.
         # header: Retry-After
     # Declares that the upstream rejects a second write with the same marker, such as an ID,
     # or the same request again. A write that its probe does not find is then resent. With
@@ -1212,3 +1224,27 @@ mcp:
     # timeout: 10m
     # Overrides mcp.repeat_window for this server. Range: 0s to forever.
     # repeat_window: 10m
+
+# More settings of actions and servers, for a file with `version: 2`.
+# actions:
+  # reports.send:
+    # route: PUT /v1/reports/{report_id}
+    # unique:
+      # Version 2 only. Sends the write once for each task, or with unique.by once for each
+      # task and value. unique.by is then optional. One of: task.
+      # per: task
+      # Version 2 only. Route parameters that the client generates, and that are therefore
+      # no part of the key. The rest of the path always is.
+      # without: [report_id]
+    # Version 2 only. Body and query fields that a retry may change, as names or as JSON
+    # pointers in which * matches any one step. Such a retry gets the first result, and its
+    # own values are discarded. Requires unique.
+    # may_differ: [memo, /lines/*/note]
+    # Version 2 only. Conditions like those of failed_when, of which a success must match
+    # one. The outcome of any other response below 400 is unknown, unless another condition
+    # decides it.
+    # succeeded_when: [{status: 201, at: /id}]
+# mcp_servers:
+  # mail:
+    # Version 2 only. Like an upstream's same_user, for this server's credentials.
+    # same_user: true

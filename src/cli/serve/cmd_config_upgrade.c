@@ -16,8 +16,15 @@ static void print_list(const char *heading, const struct buf *lines)
 static int print_upgrade(struct str text, struct config_upgrade *upgrade,
 			 struct settings_report *report)
 {
-	int r = config_upgrade(text, upgrade, report);
+	int r;
 
+	if (!text.len) {
+		command_message("%s is empty; name a configuration, and redirect the output to "
+				"another file",
+				upgrade->name);
+		return EXIT_USAGE;
+	}
+	r = config_upgrade(text, upgrade, report);
 	if (r == SETTINGS_WRONG) {
 		settings_report_print(report, stderr);
 		return EXIT_USAGE;

@@ -198,11 +198,8 @@ static void convert_scope(struct conversion *it, const struct action *action,
 static void convert_action(struct conversion *it, const struct action *action,
 			   const struct node *map)
 {
-	const struct node *unique = node_at(map, "unique"),
-			  *assumed = node_key(map, STR("assume_natural"));
+	const struct node *unique = node_at(map, "unique");
 
-	if (assumed && action->assumes_natural && !node_at(map, "natural"))
-		yaml_edit_add_after(&it->editor, assumed, "natural: true");
 	if (action->is_natural || action->inbox.is_declared)
 		return;
 	if (!action->unique.count) {
@@ -236,7 +233,9 @@ static void remove_retired(struct conversion *it, struct node *map, const char *
 		snprintf(path, sizeof(path), "%.1000s%s%.256s", section, dot,
 			 has_names ? "*" : key->text.at);
 		snprintf(name, sizeof(name), "%.1000s%s%.256s", shown, dot, key->text.at);
-		if (version_replacement(path)) {
+		if (strcmp(path, ACTION_PREFIX "assume_natural") == 0 && !node_at(map, "natural")) {
+			yaml_edit_replace(&it->editor, key, "natural");
+		} else if (version_replacement(path)) {
 			yaml_edit_remove(&it->editor, map, key);
 			buf_printf(&it->out->changes, "%s is removed. Instead, %s.\n", name,
 				   version_replacement(path));

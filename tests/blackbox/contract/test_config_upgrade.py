@@ -100,8 +100,8 @@ def test_examples_and_guides(shell):
     converted = 0
     for text in texts:
         ran = upgrade(shell, text)
-        if ran.returncode == 2 and shell.run('config', 'check', 'old.yaml').returncode == 2:
-            continue  # an excerpt, or it needs variables
+        if ran.returncode == 2 and not re.search('is valid[,\n]', shell.run('config', 'check', 'old.yaml').stdout):
+            continue  # a profile or an excerpt, or it needs variables
         assert ran.returncode == 0 and re.findall('# .*', text) == re.findall('# .*', ran.stdout), ran
         converted += 1
     assert converted > len(texts) / 2

@@ -175,3 +175,15 @@ def test_server_in_a_run_gets_the_rules_that_its_file_declares(shell):
     ran = shell.under(config, ['env', '-i', f'HOME={shell.home}', shell.binary, 'mcp', '--name', 'mail', '--wrap', '--',
                                sys.executable, '-IS', SERVER, shell.home], stdin=json.dumps(call) + '\n')
     assert json.loads(ran.stdout)['result']['isError'] and shell.effects() == 0, ran
+
+
+def test_upstreams_that_share_a_host_keep_their_actions(shell, upstream):
+    # Shows that the default hosts of one upstream do not take requests away from another's action.
+    pay = {'route': 'POST /pay', 'unique': {'by': ['id']}}
+    run = shell.open(*shell.configure(
+        version=2, actions={'twin': pay | {'upstream': 'twin'}, 'inner': pay | {'upstream': 'inner'}},
+        upstreams={'default': {'url': upstream.url}, 'twin': {'url': upstream.url},
+                   'inner': {'url': upstream.url + '/inner'}}))
+    for path in '/pay', '/inner/pay':
+        assert [run.curl('-d', 'id=7', upstream.url + path)[0] for _ in range(2)] == [201, 201]
+        assert upstream.effects(path) == 1
