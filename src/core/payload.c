@@ -98,6 +98,8 @@ static void read_graphql(struct payload *payload, const struct json_value *call,
 	if (graphql_find_mutation(call, mem, &only) == 0) {
 		add_name(payload, only.name, mem);
 		payload->arguments = only.arguments;
+		payload->graphql_lists[0] = only.at_variables.text.at;
+		payload->graphql_lists[1] = only.at_arguments.text.at;
 	} else if (graphql_list_mutations(call, mem, &mutation) == 0) {
 		for (; mutation; mutation = mutation->next)
 			add_name(payload, mutation->name, mem);
@@ -124,9 +126,9 @@ static void read_json(struct payload *payload, struct arena *mem)
 {
 	struct str body = payload->body;
 	struct json_error unused;
-	struct json_value *json;
+	struct json_value *json = (struct json_value *)payload->json;
 
-	if (json_read(body, &json_limits_default, mem, &json, &unused) != 0) {
+	if (!json && json_read(body, &json_limits_default, mem, &json, &unused) != 0) {
 		if (payload->is_graphql || str_contains(body, STR("\"jsonrpc\"")) ||
 		    (str_contains(body, STR("\"method\"")) &&
 		     str_contains(body, STR("\"params\""))) ||
@@ -206,11 +208,35 @@ struct str payload_rpc_id(const struct payload *payload)
 	return id ? json_source_of(payload->body, id) : STR("");
 }
 
-int payload_value_text(const struct json_value *value, struct arena *mem, struct str *out_text)
+int payload_write_value(const struct json_value *value, struct arena *mem, struct buf *out)
 {
+	const struct json_number *number = &value->number;
+
+	if (value->type != JSON_NUMBER || number->point <= 0 ||
+	    (size_t)number->point < number->digits.len)
+		return json_canonical(value, mem, out);
+	if (number->is_negative)
+		buf_append_byte(out, '-');
+	buf_append_str(out, number->digits);
+	for (size_t i = number->digits.len; i < (size_t)number->point; i++)
+		buf_append_byte(out, '0');
+	return out->is_spoiled ? FAIL_MEMORY : 0;
+}
+
+int payload_value_text(const struct payload *payload, const struct json_value *value,
+		       struct arena *mem, struct str *out_text)
+{
+	struct buf text;
+
 	if (!value || value->type == JSON_NULL ||
 	    (value->type == JSON_STRING && !value->string.len))
 		return PAYLOAD_ABSENT;
+	if (value->type == JSON_NUMBER && payload->spells_numbers) {
+		buf_init(&text, mem->ceiling);
+		text.is_spoiled = payload_write_value(value, mem, &text) != 0;
+		*out_text = text_take(&text, mem);
+		return out_text->at ? 0 : FAIL_MEMORY;
+	}
 	if (value->type != JSON_STRING)
 		return json_canonical_str(value, mem, out_text);
 	*out_text = value->string;
@@ -252,7 +278,7 @@ int payload_field(const struct payload *payload, struct str pointer, struct aren
 	/* A JSON-RPC call's own `id` changes with each attempt, or starts at 1 in each process. */
 	if (!value && payload->json && !payload->is_rpc)
 		value = json_at(payload->json, pointer);
-	if (payload_value_text(value, mem, &text) < 0)
+	if (payload_value_text(payload, value, mem, &text) < 0)
 		return FAIL_MEMORY;
 	buf_init(&values, mem->ceiling);
 	buf_append_str(&values, text);

@@ -27,10 +27,13 @@ struct payload {
 	struct str aws_target; /* the X-Amz-Target header; or empty */
 	bool is_form;	       /* by its Content-Type; JSON is recognised under any type */
 	bool is_graphql;       /* it goes to a GraphQL endpoint */
+	bool spells_numbers;   /* a whole number's text is its digits, however many */
+	struct str files;      /* of a multipart body, as a form of their digests; or empty */
 
 	/* Set by payload_read(). */
-	const struct json_value *json;	    /* or NULL */
+	const struct json_value *json;	    /* or NULL; the caller may have parsed it */
 	const struct json_value *arguments; /* of its only mutation or RPC call; or NULL */
+	const char *graphql_lists[2];	    /* where its mutation's variables and arguments start */
 	struct operation_names operations;
 	bool is_rpc;
 	bool is_unreadable; /* it has a body that is neither valid JSON nor a form */
@@ -52,7 +55,11 @@ int payload_field(const struct payload *payload, struct str pointer, struct aren
 struct str payload_rpc_id(const struct payload *payload);
 
 /* A string as it is, and another value in canonical form. `value` may be NULL. Returns likewise. */
-int payload_value_text(const struct json_value *value, struct arena *mem, struct str *out_text);
+int payload_value_text(const struct payload *payload, const struct json_value *value,
+		       struct arena *mem, struct str *out_text);
+
+/* Appends a whole number's digits, or else the canonical form. 0, or a failure. */
+int payload_write_value(const struct json_value *value, struct arena *mem, struct buf *out);
 
 /* The JSON pointer for a field such as `id`, `order[id]` or `/order/id`. NULL without memory. */
 struct str payload_pointer(struct str name, struct arena *mem);

@@ -6,8 +6,11 @@
  */
 #include "gate/operations.h"
 
+#include "base/err.h"
 #include "core/fingerprint/coding.h"
+#include "core/fingerprint/multipart.h"
 #include "core/path.h"
+#include "core/text.h"
 #include "gate/headers.h"
 
 /* Elsewhere in a path, "graphql" may be the name of a repository or a project. */
@@ -24,10 +27,12 @@ bool operations_is_graphql(const struct settings_upstream *upstream,
 				      STR("application/graphql"));
 }
 
-struct payload operations_read(const struct settings *settings, size_t upstream,
-			       const struct http_request *head, struct str body, struct arena *mem)
+static struct payload read_payload(const struct settings *settings, size_t upstream,
+				   const struct http_request *head, struct str body,
+				   const struct json_value *json, struct arena *mem)
 {
 	struct payload payload = {
+		.json = json,
 		.query = head->parts.query,
 		.aws_target = headers_value(head, STR("X-Amz-Target")),
 		.is_graphql = operations_is_graphql(reads_upstream(settings, upstream), head),
@@ -54,6 +59,51 @@ struct payload operations_read(const struct settings *settings, size_t upstream,
 	if (!payload.operations.kind && media_type_kind(&type) == BODY_JSON)
 		payload.operations.kind = OPERATIONS_HIDDEN;
 	return payload;
+}
+
+struct payload operations_read(const struct settings *settings, size_t upstream,
+			       const struct http_request *head, struct str body, struct arena *mem)
+{
+	return read_payload(settings, upstream, head, body, NULL, mem);
+}
+
+static int read_multipart(const struct media_type *type, struct arena *mem, struct payload *payload)
+{
+	struct buf fields, files;
+	int r;
+
+	buf_init(&fields, mem->ceiling);
+	buf_init(&files, mem->ceiling);
+	r = multipart_as_forms(payload->body, type, &fields, &files);
+	if (r != 0) {
+		buf_fini(&fields);
+		buf_fini(&files);
+		return r < 0 ? FAIL_MEMORY : 0;
+	}
+	payload->body = text_take(&fields, mem);
+	payload->files = text_take(&files, mem);
+	payload->is_form = true;
+	payload->is_unreadable = false;
+	return payload->body.at && payload->files.at ? 0 : FAIL_MEMORY;
+}
+
+int operations_read_fields(const struct policy *policy, const struct http_request *head,
+			   struct arena *mem, struct payload *payload)
+{
+	struct str body = payload->body;
+	struct media_type type = {0};
+	enum body_kind kind = reads_media_type(head, &type) ? media_type_kind(&type) : BODY_OPAQUE;
+
+	*payload = read_payload(policy->settings, policy->upstream, head, body,
+				kind == BODY_JSON ? payload->json : NULL, mem);
+	payload->spells_numbers = true;
+	if (!payload->body.at) { /* its coding is unknown, so only its bytes can be compared */
+		payload->body = body;
+		payload->is_form = false;
+	} else if (kind == BODY_MULTIPART) {
+		return read_multipart(&type, mem, payload);
+	}
+	return mem->has_hit_ceiling ? FAIL_MEMORY : 0;
 }
 
 static bool is_on_route(const struct settings *settings, const struct routed_request *routed,

@@ -4,6 +4,7 @@
 #define GATE_OPERATIONS_H
 
 #include "core/payload.h"
+#include "gate/policy.h"
 #include "gate/problem.h"
 #include "gate/reads.h"
 
@@ -15,6 +16,13 @@ struct payload operations_read(const struct settings *settings, size_t upstream,
 /* Is it addressed to a declared or conventional GraphQL endpoint? */
 bool operations_is_graphql(const struct settings_upstream *upstream,
 			   const struct http_request *head);
+
+/*
+ * The same for version 2, where a multipart body has fields too. In: payload->body as it came, and
+ * payload->json if that is parsed already. 0, FAIL_MEMORY.
+ */
+int operations_read_fields(const struct policy *policy, const struct http_request *head,
+			   struct arena *mem, struct payload *payload);
 
 /* Like mutations_route(), for the actions that have an `operation`. */
 enum problem operations_route(const struct settings *settings, const struct routed_request *routed,

@@ -12,6 +12,7 @@
 #include "core/fingerprint/header_digests.h"
 #include "core/rules/rule_facts.h"
 #include "store/blocking.h"
+#include "store/declared.h"
 #include "store/history.h"
 #include "store/named.h"
 #include "store/record.h"
@@ -179,6 +180,7 @@ struct store_one_user {
 struct store_claim {
 	struct rule_facts rules;
 	const struct rule_facts *legacy_rules; /* under caller.legacy_account; or NULL */
+	struct store_declared *declared;       /* in and out; or NULL */
 	const struct store_named *named;       /* or NULL */
 	const struct old_keys *old_keys;       /* see logic/keys/old_keys.h; or NULL */
 	struct store_request request;	       /* if it is to be stored */

@@ -125,9 +125,10 @@ static bool is_claim_by_key(const struct store_command *command)
 {
 	if (command->caller.task.len)
 		return false; /* an entry does not know its operation's task */
-	return command->kind == STORE_CLAIM && !command->claim.repeat.match &&
-	       !command->claim.repeat.matches_new_key && !command->claim.repeat.task &&
-	       command->operation.token.len && !command->attempt.run.len; /* task_passes_key() */
+	return command->kind == STORE_CLAIM && !command->claim.declared &&
+	       !command->claim.repeat.match && !command->claim.repeat.matches_new_key &&
+	       !command->claim.repeat.task && command->operation.token.len &&
+	       !command->attempt.run.len; /* task_passes_key() */
 }
 
 /* The store leaves out the response after a conflict, and the body when memory is short. */

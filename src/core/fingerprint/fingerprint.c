@@ -322,8 +322,14 @@ static int write_json(struct making *making)
 {
 	struct json_value *value;
 	struct json_error error;
-	int r = json_read(making->body, &json_limits_default, making->mem, &value, &error);
+	struct json_limits limits = json_limits_default;
+	int r;
 
+	/* A business key may be any whole number that is in range. */
+	if (making->request->action && making->request->action->contract == CONTRACT_BUSINESS_KEY &&
+	    !has_command(making))
+		limits.digits = (size_t)limits.exponent + 1;
+	r = json_read(making->body, &limits, making->mem, &value, &error);
 	if (r == JSON_REFUSED)
 		return fingerprint_refuse(making->error, "Invalid JSON at line %zu, column %zu: %s",
 					  error.line, error.column, error.detail);

@@ -4,11 +4,15 @@
  *
  * Names beyond NAMES_MAX, and overlong ones, share a last entry whose role is always unknown. That
  * bounds the size, and a difference there is still a difference.
+ *
+ * With HEADERS_SECTIONS, two sections come before the entries, each after its 32-bit length.
  */
 #include "core/fingerprint/header_digests.h"
 
 #include "base/err.h"
+#include "core/text.h"
 
+#include <endian.h>
 #include <sodium.h>
 #include <stdlib.h>
 
@@ -82,61 +86,126 @@ static bool key_is_evidence(struct str stored, struct str given, enum header_pur
 	       (purpose == HEADERS_FOR_KEY || purpose == HEADERS_FOR_ID);
 }
 
-static void weigh(const struct header_check *check, struct header_name name,
-		  enum header_purpose purpose, bool is_random, struct header_difference *worst)
+static struct str take_section(struct str *rest)
 {
-	enum header_role role = check->role_of(check->context, name);
+	struct str section = str_from_index(*rest, sizeof(uint32_t));
+	uint32_t len = 0;
 
-	if (is_random && check->is_single_use && check->is_single_use(check->context, name))
-		return;
-	if (role > worst->role && matters(role, purpose, is_random))
-		*worst = (struct header_difference){name, role};
+	if (section.len)
+		memcpy(&len, rest->at, sizeof(len));
+	*rest = str_from_index(section, be32toh(len));
+	return str_of(section.at, section.len - rest->len);
 }
 
-static bool differ(struct str stored, struct str given, const struct header_check *check,
-		   enum header_purpose purpose, struct header_difference *out)
+struct header_sections header_digests_split(struct str digests)
 {
-	bool is_random = key_is_evidence(stored, check->digests, purpose);
-	struct header_difference worst = {.role = HEADER_IGNORED};
-	bool may_omit =
-		purpose == HEADERS_FOR_ID && !(header_digests_flags(stored) & HEADERS_STRICT);
+	struct header_sections sections = {.entries = str_from_index(digests, 1)};
+
+	if (header_digests_flags(digests) & HEADERS_SECTIONS) {
+		sections.sender = take_section(&sections.entries);
+		sections.fields = take_section(&sections.entries);
+	}
+	return sections;
+}
+
+struct str header_digests_join(unsigned flags, const struct header_sections *sections,
+			       struct arena *mem)
+{
+	const uint32_t lengths[] = {htobe32((uint32_t)sections->sender.len),
+				    htobe32((uint32_t)sections->fields.len)};
+	struct buf joined;
+
+	buf_init(&joined, INT32_MAX);
+	buf_append_byte(&joined, (char)(flags | HEADERS_SECTIONS));
+	buf_append(&joined, &lengths[0], sizeof(uint32_t));
+	buf_append_str(&joined, sections->sender);
+	buf_append(&joined, &lengths[1], sizeof(uint32_t));
+	buf_append_str(&joined, sections->fields);
+	buf_append_str(&joined, sections->entries);
+	return text_take(&joined, mem);
+}
+
+void header_digests_visit(struct str stored, struct str given,
+			  void (*visit)(void *context, struct header_name name,
+					enum header_change change),
+			  void *context)
+{
 	struct entry first, now;
 
-	if (!(header_digests_flags(stored) & header_digests_flags(given) & HEADERS_RECORDED))
-		return false;
-	stored = str_from_index(stored, 1);
-	given = str_from_index(given, 1);
+	stored = header_digests_split(stored).entries;
+	given = header_digests_split(given).entries;
 	first = next_entry(&stored);
 	now = next_entry(&given);
 	while (first.digest || now.digest) {
 		int order = first.digest && now.digest ? compare_names(first.name, now.name)
 						       : !first.digest - !now.digest;
 
-		if (order < 0 && !may_omit)
-			weigh(check, first.name, purpose, is_random, &worst);
-		if (order > 0 ||
-		    (order == 0 && sodium_memcmp(first.digest, now.digest, DIGEST_SIZE)))
-			weigh(check, now.name, purpose, is_random, &worst);
+		if (order < 0)
+			visit(context, first.name, HEADER_REMOVED);
+		else if (order > 0 || sodium_memcmp(first.digest, now.digest, DIGEST_SIZE))
+			visit(context, now.name, order ? HEADER_ADDED : HEADER_CHANGED);
 		if (order <= 0)
 			first = next_entry(&stored);
 		if (order >= 0)
 			now = next_entry(&given);
 	}
-	if (out && worst.role != HEADER_IGNORED)
-		*out = worst;
-	return worst.role != HEADER_IGNORED;
+}
+
+struct weighing {
+	struct header_check check;
+	enum header_purpose purpose;
+	bool is_random, may_omit;
+	struct header_difference worst;
+};
+
+static void weigh(void *context, struct header_name name, enum header_change change)
+{
+	struct weighing *it = context;
+	const struct header_check *check = &it->check;
+	enum header_role role = check->role_of(check->context, name);
+
+	if ((it->may_omit && change == HEADER_REMOVED) ||
+	    (it->is_random && check->is_single_use && check->is_single_use(check->context, name)))
+		return;
+	if (role > it->worst.role && matters(role, it->purpose, it->is_random))
+		it->worst = (struct header_difference){name, role};
+}
+
+static bool differ(struct str stored, struct str given, const struct header_check *check,
+		   enum header_purpose purpose, struct header_difference *out)
+{
+	unsigned flags = header_digests_flags(stored);
+	struct weighing it = {
+		.check = *check,
+		.purpose = purpose,
+		.is_random = key_is_evidence(stored, check->digests, purpose),
+		.may_omit = purpose == HEADERS_FOR_ID && !(flags & HEADERS_STRICT),
+	};
+
+	if (!(flags & header_digests_flags(given) & HEADERS_RECORDED))
+		return false;
+	if (flags & HEADERS_SECTIONS && check->role_beside_sender)
+		it.check.role_of = check->role_beside_sender;
+	header_digests_visit(stored, given, weigh, &it);
+	if (out && it.worst.role != HEADER_IGNORED)
+		*out = it.worst;
+	return it.worst.role != HEADER_IGNORED;
 }
 
 bool header_digests_differ(struct str stored, const struct header_check *check,
 			   enum header_purpose purpose, struct header_difference *out)
 {
+	if (header_digests_flags(stored) & HEADERS_SECTIONS && check->senders_differ &&
+	    check->senders_differ(check->context, header_digests_split(stored).sender,
+				  header_digests_split(check->digests).sender, purpose, out))
+		return true;
 	return (!check->former.len || differ(stored, check->former, check, purpose, NULL)) &&
 	       differ(stored, check->digests, check, purpose, out);
 }
 
 void header_digests_hash(const struct header_check *check, unsigned left_out, struct hasher *hasher)
 {
-	struct str rest = str_from_index(check->digests, 1);
+	struct str rest = header_digests_split(check->digests).entries;
 
 	for (struct entry entry = next_entry(&rest); entry.digest; entry = next_entry(&rest)) {
 		enum header_role role = check->role_of(check->context, entry.name);

@@ -14,7 +14,16 @@
 enum { HEADER_DIGEST_KEY_SIZE = 16 };
 
 /* Each cookie and each preference is compared by itself. The numbers are stored. */
-enum header_kind { HEADER_PLAIN = 1, HEADER_COOKIE = 2, HEADER_PREFERENCE = 3 };
+enum header_kind {
+	HEADER_PLAIN = 1,
+	HEADER_COOKIE = 2,
+	HEADER_PREFERENCE = 3,
+	/* only in header_sections.sender */
+	HEADER_USER = 4, /* whom the header of this name identifies */
+	HEADER_COOKIE_USER = 5,
+	HEADER_FACT = 6,
+	HEADER_UPSTREAM = 7, /* its name is the upstream's */
+};
 
 struct header_name {
 	enum header_kind kind;
@@ -32,6 +41,7 @@ enum header_flag {
 	HEADERS_RANDOM_KEY = 2, /* the idempotency key is evidence of one sender */
 	HEADERS_PRIVATE = 4,	/* anonymous, with a credential in the body */
 	HEADERS_STRICT = 8,	/* a lookup by id may not omit headers */
+	HEADERS_SECTIONS = 16,	/* of a version 2 write: see header_digests_split() */
 };
 
 enum header_role {
@@ -53,6 +63,8 @@ enum header_purpose {
 	HEADERS_FOR_ID,	    /* the same, by operation id: headers may be omitted */
 };
 
+struct header_difference;
+
 /* The request to compare. Zeroed, it passes every comparison, as an operator's does. */
 struct header_check {
 	struct str digests;
@@ -62,6 +74,12 @@ struct header_check {
 	/* Which credentials may change under a random key; NULL: none. */
 	bool (*is_single_use)(const void *context, struct header_name name);
 	struct str former; /* as release 0.5.0 stored them, which match too; empty: the same */
+
+	/* For a version 2 write: the first compares the senders, and the second replaces role_of.
+	 */
+	bool (*senders_differ)(const void *context, struct str stored, struct str given,
+			       enum header_purpose purpose, struct header_difference *out);
+	enum header_role (*role_beside_sender)(const void *context, struct header_name name);
 };
 
 struct header_difference {
@@ -76,6 +94,26 @@ struct header_difference {
 int header_digests_make(const struct header_value *values, size_t count, unsigned flags,
 			const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct arena *mem,
 			struct str *out_digests);
+
+struct header_sections {
+	struct str sender;  /* see gate/caller/sender.h */
+	struct str fields;  /* encrypted; see core/rules/declared/field_digests.h */
+	struct str entries; /* the only section in version 1 */
+};
+
+struct header_sections header_digests_split(struct str digests);
+
+/* The reverse, in `mem`; `at` is NULL without memory. */
+struct str header_digests_join(unsigned flags, const struct header_sections *sections,
+			       struct arena *mem);
+
+enum header_change { HEADER_REMOVED, HEADER_CHANGED, HEADER_ADDED };
+
+/* Calls `visit` for each name in which the two differ. */
+void header_digests_visit(struct str stored, struct str given,
+			  void (*visit)(void *context, struct header_name name,
+					enum header_change change),
+			  void *context);
 
 /* 0 for an operation that was stored without digests. */
 unsigned header_digests_flags(struct str digests);

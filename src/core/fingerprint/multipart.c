@@ -402,3 +402,62 @@ static int write_others(const struct reader *reader, const struct part *part, st
 	text_close(out, text_open(out));
 	return 0;
 }
+
+static void write_escaped(struct str text, char end, struct buf *out)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		char escape[3];
+
+		text_escape((unsigned char)text.at[i], escape);
+		if (strchr("%&=+", text.at[i]))
+			buf_append(out, escape, sizeof(escape));
+		else
+			buf_append_byte(out, text.at[i]);
+	}
+	buf_append_byte(out, end);
+}
+
+static int write_as_pair(const struct reader *reader, const struct part *part, struct buf *fields,
+			 struct buf *files)
+{
+	const struct part_header *header = find_header(part, STR("content-disposition"));
+	struct parameters parameters = {0};
+	struct buf canonical;
+	bool is_text;
+	int r = 0;
+
+	if (header && reader->is_form)
+		r = parameters_read(str_from_index(header->value, str_find(header->value, ';')), "",
+				    &parameters, reader->error);
+	if (r != 0)
+		return r;
+	is_text = reader->is_form && !parameters_value(&parameters, STR("filename")).at &&
+		  !parameters_value(&parameters, STR("filename*")).at;
+	buf_init(&canonical, files->max);
+	if (!is_text)
+		r = write_part(reader, part, &canonical);
+	write_escaped(parameters_value(&parameters, STR("name")), '=', is_text ? fields : files);
+	write_escaped(is_text ? part->content : buf_str(&canonical), '&', is_text ? fields : files);
+	buf_fini(&canonical);
+	return r;
+}
+
+int multipart_as_forms(struct str body, const struct media_type *media_type, struct buf *fields,
+		       struct buf *files)
+{
+	char room[2 + MULTIPART_BOUNDARY_MAX];
+	struct fingerprint_error unused;
+	struct reader reader = {.rest = body, .error = &unused};
+	struct part part;
+	int r = read_boundary(media_type, room, &reader.boundary, &unused);
+
+	reader.is_form = str_equal_nocase(media_type->subtype, STR("form-data"));
+	if (r == 0)
+		r = open_body(&reader);
+	while (r == 0 && !str_starts_with(reader.rest, STR("--"))) {
+		r = read_part(&reader, &part);
+		if (r == 0)
+			r = write_as_pair(&reader, &part, fields, files);
+	}
+	return r == 0 ? close_body(&reader) : r;
+}

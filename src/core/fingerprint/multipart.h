@@ -34,4 +34,11 @@ int multipart_canonical_without(struct str body, const struct media_type *media_
 				const struct multipart_filter *filter, struct buf *out,
 				struct fingerprint_error *out_error);
 
+/*
+ * Appends the text fields to `fields` as a URL-encoded form, and the other parts to `files`, with
+ * digests as their values. Returns likewise.
+ */
+int multipart_as_forms(struct str body, const struct media_type *media_type, struct buf *fields,
+		       struct buf *files);
+
 #endif

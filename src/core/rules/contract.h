@@ -38,4 +38,7 @@ enum contract_verdict {
 
 enum contract_verdict contract_decide(const struct contract_facts *facts);
 
+/* False: it definitely did not happen, and the gateway will not send it by itself. */
+bool contract_may_happen(enum contract_write write);
+
 #endif

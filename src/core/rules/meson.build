@@ -1,5 +1,9 @@
 sources += files(
   'approval.c',
+  'declared/contract.c',
+  'declared/field_digests.c',
+  'declared/fields.c',
+  'declared/key.c',
   'distinct.c',
   'downstream_key.c',
   'evidence.c',

@@ -7,8 +7,6 @@
 
 #include <stdlib.h>
 
-static int add_path(struct hasher *hasher, const struct rule_unique *unique,
-		    const struct named_request *request, struct arena *mem);
 static int digest_field(const struct rule_part *part, const struct named_request *request,
 			struct arena *mem, struct hash *out);
 
@@ -46,7 +44,7 @@ int named_key_of(const struct rule_unique *unique, const struct named_request *r
 			target->tool.len ? target->tool : request->payload->operations.text);
 	hasher_add_part(&hasher, str_of((const char *)fields, count * sizeof(*fields)));
 	if (!target->tool.len)
-		r = add_path(&hasher, unique, request, mem);
+		r = named_key_add_path(&hasher, unique, UINT64_MAX, request, mem);
 	hasher_end(&hasher, out_key);
 	return r;
 }
@@ -70,7 +68,7 @@ int named_key_part(const struct rule_part *part, const struct named_request *req
 	else if (request->payload->is_rpc)
 		value = NULL;
 	*out_pointer = pointer;
-	return value ? payload_value_text(value, mem, out_text)
+	return value ? payload_value_text(request->payload, value, mem, out_text)
 		     : payload_field(request->payload, pointer, mem, out_text);
 }
 
@@ -115,14 +113,15 @@ static int add_segments(struct hasher *hasher, struct str path, bool ignores_cas
 static const struct rule_part *find_parameter(const struct rule_unique *unique, size_t parameter)
 {
 	for (size_t i = 0; i < unique->count; i++) {
-		if (!unique->by[i].pointer.len && unique->by[i].parameter == parameter)
+		if (!unique->by[i].pointer.len && !unique->by[i].header.len &&
+		    unique->by[i].parameter == parameter)
 			return &unique->by[i];
 	}
 	return NULL;
 }
 
-static int add_path(struct hasher *hasher, const struct rule_unique *unique,
-		    const struct named_request *request, struct arena *mem)
+int named_key_add_path(struct hasher *hasher, const struct rule_unique *unique, uint64_t without,
+		       const struct named_request *request, struct arena *mem)
 {
 	struct str values[ROUTE_SEGMENTS_MAX], rest = request->path;
 	bool has_values = request->route && route_values(request->route, rest, values);
@@ -131,7 +130,7 @@ static int add_path(struct hasher *hasher, const struct rule_unique *unique,
 	for (size_t i = 0; r == 0 && has_values && i < request->route->parameter_count; i++) {
 		const struct rule_part *part = find_parameter(unique, i);
 
-		if (part && (!part->ignores_case || request->is_plain))
+		if (part ? !part->ignores_case || request->is_plain : !(without >> i & 1))
 			continue;
 		r = add_segments(hasher, str_of(rest.at, (size_t)(values[i].at - rest.at)), false,
 				 mem);

@@ -37,4 +37,8 @@ int named_key_of(const struct rule_unique *unique, const struct named_request *r
 int named_key_part(const struct rule_part *part, const struct named_request *request,
 		   struct arena *mem, struct str *out_pointer, struct str *out_text);
 
+/* Adds the path, less each route parameter that has its bit in `without` and is not in `by`. */
+int named_key_add_path(struct hasher *hasher, const struct rule_unique *unique, uint64_t without,
+		       const struct named_request *request, struct arena *mem);
+
 #endif

@@ -72,7 +72,7 @@ int rule_facts_of(const struct action *action, struct str account, struct str up
 		return fail(FAIL_MEMORY);
 	looking.mem = mem;
 	find_parameters(&looking, path);
-	r = find_unique(&looking, &facts);
+	r = action->contract == CONTRACT_BUSINESS_KEY ? 0 : find_unique(&looking, &facts);
 	if (r == 0)
 		r = find_lock(&looking, &facts);
 	if (r == 0)

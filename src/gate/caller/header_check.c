@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "core/query.h"
 #include "core/text.h"
+#include "gate/caller/account.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/header_roles.h"
 #include "gate/caller/names.h"
@@ -157,13 +158,57 @@ struct header_check header_check_as_stored(struct header_check check)
 	return check;
 }
 
+static enum header_role role_beside_sender(const void *settings, struct header_name name)
+{
+	return sender_is_credential(settings, name) ? HEADER_IGNORED
+						    : role_in_force(settings, name);
+}
+
+static bool senders_differ(const void *settings, struct str stored, struct str given,
+			   enum header_purpose purpose, struct header_difference *out)
+{
+	const struct sender_comparison sender =
+		sender_compare(&(struct sender_rules){settings, .purpose = purpose}, stored, given);
+
+	if (out && sender.relation != SENDER_SAME)
+		*out = (struct header_difference){sender.credential, HEADER_CREDENTIAL};
+	else if (out && sender.selector.kind)
+		*out = (struct header_difference){sender.selector, HEADER_TENANT};
+	return sender.relation != SENDER_SAME || sender.selector.kind;
+}
+
+int header_check_add_sender(const struct header_request *request,
+			    const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct str fields,
+			    struct arena *mem, struct header_check *check)
+{
+	const struct request_sender asker = {.headers = request->fields,
+					     .header_count = request->field_count};
+	const struct sender_rules rules = {
+		.settings = request->settings,
+		.action = request->action,
+		.has_verified_token = request->settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
+				      !str_equal(request->caller->account, STR(ACCOUNT_LOCAL))};
+	struct header_sections sections = header_digests_split(check->digests);
+
+	if (sender_digests_make(&rules, request->sender ? request->sender : &asker, key, mem,
+				&sections.sender) != 0)
+		return FAIL_MEMORY;
+	sections.fields = fields;
+	check->digests = header_digests_join(header_digests_flags(check->digests), &sections, mem);
+	check->context = request->settings;
+	check->role_of = role_in_force;
+	check->role_beside_sender = role_beside_sender;
+	check->senders_differ = senders_differ;
+	return check->digests.at ? 0 : FAIL_MEMORY;
+}
+
 int header_check_make(const struct header_request *request, struct arena *mem,
 		      struct header_check *out_check)
 {
 	const struct settings *settings = request->settings;
 	struct selection selection = {.settings = settings};
 	uint8_t key[HEADER_DIGEST_KEY_SIZE] = {0};
-	struct str digests, former = STR("");
+	struct str digests = STR(""), former = STR("");
 	int r;
 
 	if (select_all(request, mem, &selection) != 0)
@@ -172,9 +217,9 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 		selection.values = arena_alloc(mem, selection.count * sizeof(*selection.values));
 		if (!selection.values || select_all(request, mem, &selection) != 0)
 			return FAIL_MEMORY;
-		if (request->vault)
-			vault_derive(request->vault, "headers1", key, sizeof(key));
 	}
+	if (request->vault && (selection.count || settings_is_version_2(settings)))
+		vault_derive(request->vault, HEADER_DIGEST_PURPOSE, key, sizeof(key));
 	r = header_digests_make(selection.values, selection.count, request->flags, key, mem,
 				&digests);
 	for (size_t i = 0; r == 0 && request->may_be_in_mesh && i < selection.count; i++) {
@@ -187,9 +232,6 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 	if (r == 0 && former.len)
 		r = header_digests_make(selection.values, selection.count, request->flags, key, mem,
 					&digests);
-	sodium_memzero(key, sizeof(key));
-	if (r != 0)
-		return r;
 	*out_check = (struct header_check){
 		.digests = digests,
 		.former = former,
@@ -199,8 +241,12 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 				  settings->accounts.anonymous_responses == SETTINGS_ANONYMOUS_DENY,
 		/* Without another credential, such a header is the login. */
 		.is_single_use = request->caller->evidence.is_anonymous ? NULL : is_single_use,
+		.senders_differ = senders_differ,
 	};
-	return 0;
+	if (r == 0 && settings_is_version_2(settings))
+		r = header_check_add_sender(request, key, STR(""), mem, out_check);
+	sodium_memzero(key, sizeof(key));
+	return r;
 }
 
 enum problem header_check_problem(const struct header_difference *difference)

@@ -8,8 +8,11 @@
 #include "config/settings.h"
 #include "core/caller.h"
 #include "core/fingerprint/header_digests.h"
+#include "gate/caller/sender.h"
 #include "gate/problem.h"
 #include "http/http.h"
+
+#define HEADER_DIGEST_PURPOSE "headers1" /* for vault_derive() */
 
 struct header_request {
 	const struct settings *settings; /* must outlive the check */
@@ -20,11 +23,20 @@ struct header_request {
 	struct str target;   /* path and query */
 	unsigned flags;	     /* enum header_flag */
 	bool may_be_in_mesh; /* no sidecar stands between a run and its command */
+
+	/* of a write; only version 2 reads them */
+	const struct action *action;
+	const struct request_sender *sender;
 };
 
 /* 0 and *out_check, whose digests live in `mem`; FAIL_MEMORY. */
 int header_check_make(const struct header_request *request, struct arena *mem,
 		      struct header_check *out_check);
+
+/* Adds the sections of version 2 to `check`, which may be zeroed. 0, FAIL_MEMORY. */
+int header_check_add_sender(const struct header_request *request,
+			    const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct str fields,
+			    struct arena *mem, struct header_check *check);
 
 /* The callers in X-Forwarded-Client-Cert; all of it if a hop names none; NULL without memory. */
 struct str mesh_identity(struct str header, struct arena *mem);

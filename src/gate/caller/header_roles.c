@@ -164,8 +164,19 @@ enum header_role header_role_as_stored(const struct settings *settings, struct h
 		return role_of_cookie(settings, name.text);
 	case HEADER_PREFERENCE:
 		return role_of_preference(name.text);
+	default:
+		return HEADER_UNKNOWN;
 	}
-	return HEADER_UNKNOWN;
+}
+
+bool header_is_transport(struct header_name name)
+{
+	static _Thread_local struct name_cache cache;
+
+	if (name.kind == HEADER_PREFERENCE)
+		return role_of_preference(name.text) == HEADER_IGNORED;
+	return name.kind == HEADER_PLAIN &&
+	       (name_cache_get(&cache, name.text, classify_header) & ROLE_MASK) == HEADER_IGNORED;
 }
 
 enum { NAMES_CSRF_TOKEN = 1, NAMES_SECRET = 2 };

@@ -13,6 +13,9 @@ enum header_role header_role_of(const struct settings *settings, struct header_n
 /* Its role in release 0.3.0, which decides whether a digest of it is stored. */
 enum header_role header_role_as_stored(const struct settings *settings, struct header_name name);
 
+/* Do the built-in lists say that it describes the transport or the attempt? */
+bool header_is_transport(struct header_name name);
+
 /* Is it a second factor, such as X-TOTP, that needs a new value for each attempt? */
 bool header_is_single_use(const struct settings *settings, struct header_name name);
 

@@ -17,6 +17,7 @@ sources += files(
   'principal.c',
   'random_key.c',
   'sdk.c',
+  'sender.c',
   'session_binding.c',
   'signed_headers.c',
   'sigv4.c',

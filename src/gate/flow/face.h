@@ -12,6 +12,7 @@
 #include "core/rules/named_key.h"
 #include "core/task.h"
 #include "gate/caller/credential_check.h"
+#include "gate/caller/sender.h"
 #include "gate/problem.h"
 #include "store/logic/repeat/rule.h"
 #include "store/named.h"
@@ -19,20 +20,6 @@
 struct intercepted;
 struct keyless;
 struct request;
-
-/*
- * With request_input.caller, all that version 2 knows of a write's sender and destination. Every
- * entrance fills it, and no rule asks which one did.
- */
-struct request_sender {
-	struct str task, attempt; /* or empty */
-	const struct http_field
-		*headers; /* the client's that go upstream; a local server has none */
-	size_t header_count;
-	struct str host;     /* that an intercepted client asked for; or empty */
-	struct str path;     /* of an intercepted tool call, below its server's URL; or empty */
-	int64_t destination; /* of a local MCP server; another one is another caller. Or 0 */
-};
 
 /* Strings must live until `release`. */
 struct request_input {

@@ -1,4 +1,7 @@
 sources += files(
+  'declared/decide.c',
+  'declared/read.c',
+  'declared/refusal.c',
   'flow.c',
   'inbox.c',
   'inquiry.c',

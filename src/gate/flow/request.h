@@ -7,6 +7,7 @@
 
 #include "core/fingerprint/fingerprint.h"
 #include "core/rules/rule_facts.h"
+#include "gate/caller/header_check.h"
 #include "gate/flow/declared/result.h"
 #include "gate/flow/face.h"
 #include "gate/flow/flow.h"
@@ -239,6 +240,12 @@ int request_unscoped_fingerprint(struct request *request, struct str query, stru
  */
 bool request_matches_without_rules(const struct request *request,
 				   const struct store_operation *operation);
+
+/* What header_check_make() needs of it. */
+struct header_request request_header_subject(const struct request *request);
+
+/* Makes request->command.operation the one that its response is about. */
+void request_take_operation(struct request *request);
 
 /* Add headers, tenant, origin, legacy account and newest credential to a claim. 0, FAIL_MEMORY. */
 int claim_add_caller(struct request *request, struct store_command *command);

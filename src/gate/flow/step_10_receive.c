@@ -24,7 +24,9 @@ static void set_wait(struct request *request)
 	int64_t max_ms = request->generation->settings->tokens.max_wait_ms;
 	int64_t now_ms = request->loop->now_ms;
 
-	if (request->input.waits_by_default || (wait_ms > max_ms && !request->input.is_tool_call))
+	if (request->input.waits_by_default ||
+	    (wait_ms > max_ms &&
+	     (!request->input.is_tool_call || policy_has_business_key(&request->policy))))
 		wait_ms = max_ms;
 	request->wait_until_ms = wait_ms ? now_ms + wait_ms : 0;
 	request->queue_wait_until_ms = now_ms + QUEUE_WAIT_MS;

@@ -36,6 +36,9 @@ enum step step_identify(struct request *request)
 				       "Counterfoil-Retry-Of is not an operation id.");
 	if (policy_token_in_body(&request->policy))
 		return STEP_RECOGNISE;
+	if (policy_has_business_key(&request->policy) && !input->token.len &&
+	    (!input->token_problem || input->token_problem == PROBLEM_KEY_MISSING))
+		return STEP_RECOGNISE;
 	if (input->token_problem)
 		return request_problem(request, input->token_problem, input->token_detail);
 	request->token = input->token;

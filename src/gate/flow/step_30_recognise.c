@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "core/rules/mask.h"
 #include "core/token.h"
+#include "gate/flow/declared/declared.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/named.h"
 #include "gate/profile_key.h"
@@ -344,7 +345,8 @@ static const char *read_token_in_body(struct request *request, enum problem *out
 	const struct json_value *value = body ? json_at(body, pointer) : NULL;
 
 	*out_problem = value ? PROBLEM_KEY_MALFORMED : PROBLEM_KEY_MISSING;
-	if (!value && request->input.has_fallback_token) {
+	if (!value &&
+	    (request->input.has_fallback_token || policy_has_business_key(&request->policy))) {
 		request->token = request->input.token;
 		return NULL;
 	}
@@ -438,8 +440,8 @@ static bool drop_action(struct request *request)
 	enum problem problem = request->result.problem.problem;
 	struct problem_facts unused;
 
-	if (!action || !action->forwards_invalid || problem == PROBLEM_OVERLOADED ||
-	    problem == PROBLEM_BODY_TOO_LARGE ||
+	if (!action || !action->forwards_invalid || policy_has_business_key(&request->policy) ||
+	    problem == PROBLEM_OVERLOADED || problem == PROBLEM_BODY_TOO_LARGE ||
 	    (!request->token.len && !request->input.has_fallback_token) ||
 	    caller_permit(&request->input.caller, STR(""), &unused) != PROBLEM_NONE)
 		return false;
@@ -472,6 +474,8 @@ enum step step_recognise_finish(struct request *request)
 		request->result = before;
 		step = recognise(request);
 	}
+	if (step == STEP_CLAIM && policy_has_business_key(&request->policy))
+		return declared_read(request);
 	return step == STEP_CLAIM && policy_has_named_key(&request->policy)
 		       ? named_read_keys(request)
 		       : step;

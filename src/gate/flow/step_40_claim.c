@@ -12,6 +12,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
+#include "gate/flow/declared/declared.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/claim_server.h"
 #include "gate/flow/keys/client_key.h"
@@ -28,7 +29,10 @@ static int fill_question(struct request *request, struct str get, struct str *ou
 	const struct fingerprint_command *reading = request->reading;
 	int r;
 
-	if (!get.len)
+	/* The upstream never sees a generated key, so a search for it would prove a false absence.
+	 */
+	if (!get.len || (request->declared && !request->declared->claim.token.len &&
+			 template_has(get, STR(TEMPLATE_TOKEN))))
 		return 0;
 	r = template_fill(get, request->policy.action, reading->path, request->token,
 			  reading->command ? reading->command : reading->body, request->mem,
@@ -257,7 +261,8 @@ enum step step_claim_start(struct request *request)
 	request->command.claim.repeat.is_sliding = request->input.repeat_kind == REPEAT_GUARDED;
 	request->command.attempt.note = request->correction.note;
 	if (!request->command.operation.upstream.at || add_rules(request, &request->command) != 0 ||
-	    claim_add_caller(request, &request->command) != 0 ||
+	    (request->declared ? declared_add_to_claim(request)
+			       : claim_add_caller(request, &request->command)) != 0 ||
 	    claim_add_server(request, &request->command) != 0 ||
 	    key_history_add(request, &request->command.claim) != 0 ||
 	    (request->face->before_claim && request->face->before_claim(request) != 0))

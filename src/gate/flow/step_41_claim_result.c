@@ -16,6 +16,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/template.h"
 #include "gate/caller/header_check.h"
+#include "gate/flow/declared/declared.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/claim_server.h"
 #include "gate/flow/keys/client_key.h"
@@ -31,7 +32,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static void take_operation(struct request *request)
+void request_take_operation(struct request *request)
 {
 	const struct store_operation *operation = &request->command.operation;
 
@@ -152,10 +153,13 @@ static enum step running(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 	bool is_accepted = operation->job.accepted_ms && operation->answer.is_kept;
 
-	if (step_wait_is_wished(request) && !(is_accepted && request->input.waits_by_default))
+	if (step_wait_is_wished(request) &&
+	    !(is_accepted && (request->input.waits_by_default || request->declared)))
 		return STEP_WAIT;
 	if (is_accepted)
 		return replay(request);
+	if (request->declared && operation->job.accepted_ms)
+		return not_retained(request);
 	return open_problem(request, OUTCOME_RUNNING, PROBLEM_OPERATION_RUNNING);
 }
 
@@ -181,6 +185,15 @@ static enum step resend(struct request *request)
 	return STEP_CLAIM;
 }
 
+static bool may_be_resolved_in_time(const struct request *request)
+{
+	int64_t due_ms = request->command.operation.due_ms;
+
+	return step_wait_is_wished(request) && due_ms &&
+	       due_ms - env_wall_ms(request->loop->env) <
+		       request->wait_until_ms - request->loop->now_ms;
+}
+
 /* Nobody knows what became of it: find out, where that is possible and not done already. */
 static enum step unknown(struct request *request)
 {
@@ -195,6 +208,10 @@ static enum step unknown(struct request *request)
 	if (!request->has_looked && (policy_first_look_ms(&request->policy) > 0 ||
 				     request->command.operation.job.accepted_ms))
 		return STEP_FIND_OUT;
+	if (request->declared)
+		return may_be_resolved_in_time(request)
+			       ? STEP_WAIT
+			       : open_problem(request, OUTCOME_UNKNOWN, PROBLEM_OUTCOME_UNKNOWN);
 	return open_problem(request, OUTCOME_UNKNOWN,
 			    request->input.is_transparent && client_key_was_passed_on(request)
 				    ? PROBLEM_OUTCOME_UNKNOWN_NOW
@@ -239,7 +256,8 @@ static enum step judge(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 	const struct verdict_facts facts = {
 		.stored = &operation->fingerprint,
-		.asked = request->is_reuse ? &operation->fingerprint : &request->fingerprint,
+		.asked = request->is_reuse || request->declared ? &operation->fingerprint
+								: &request->fingerprint,
 		.state = operation->state,
 		.has_answer = operation->answer.status != 0,
 		.is_answer_kept = operation->answer.is_kept,
@@ -306,7 +324,7 @@ static enum step met_operation(struct request *request)
 	if (request->is_reuse || !headers_differ(request, HEADERS_FOR_RETRY, &difference)) {
 		if (step_repeat_is_due(request))
 			return STEP_REPEAT;
-		take_operation(request);
+		request_take_operation(request);
 		return judge(request);
 	}
 	if (!hash_equal(&operation->fingerprint, &request->fingerprint))
@@ -410,8 +428,10 @@ static void link_duplicate(const struct request *request)
 /* It is ours: to send now, or made for the dispatcher to send, or for people to agree to first. */
 static enum step claimed(struct request *request)
 {
-	take_operation(request);
+	request_take_operation(request);
 	request->result.replayed_run = STR("");
+	if (request->declared)
+		request->token = request->command.operation.token;
 	if (request->command.claim.permitted)
 		request->repeat.again = AGAIN_CONFIRMED;
 	else if (request->command.claim.earlier.again)
@@ -591,17 +611,59 @@ static enum step met_other_task(struct request *request)
 	}
 }
 
+static enum step met_business_key(struct request *request)
+{
+	enum step step;
+
+	if (request->command.makes_due)
+		background_poke(request->worker->gate);
+	return declared_decide(request, &step) ? judge(request) : step;
+}
+
+/* How the request's sender relates to that of its idempotency key's version 2 write. */
+static struct sender_comparison compare_senders(const struct request *request)
+{
+	const struct sender_rules rules = {request->policy.settings, request->policy.action};
+	struct str stored = header_digests_split(request->command.operation.header_digests).sender;
+
+	if (request->command.result != STORE_EXISTS || !stored.len)
+		return (struct sender_comparison){SENDER_SAME};
+	return sender_compare(&rules, stored,
+			      header_digests_split(request->headers.digests).sender);
+}
+
+/* A write that was never sent, as after a 401, must not lock out the renewed token. */
+static enum step met_other_sender(struct request *request, const struct sender_comparison *sender)
+{
+	const struct store_operation *operation = &request->command.operation;
+	bool is_replaced = operation->state == STATE_CANCELLED && !operation->is_dispatched &&
+			   str_equal(operation->decided_by, STR("gate"));
+
+	if ((record_is_dormant(operation) || is_replaced) &&
+	    hash_equal(&operation->fingerprint, &request->fingerprint))
+		return start_anew(request);
+	request->decided = (struct declared_result){CONTRACT_OTHER_CALLER, operation->id,
+						    operation->created_ms};
+	return declared_refuse_caller(request, sender);
+}
+
 enum step step_claim_finish(struct request *request)
 {
 	bool lacked_memory = memory_set_mode(request->mem, MEMORY_COUNT);
+	struct sender_comparison sender;
 
 	if (lacked_memory && request->command.result != 0 &&
 	    request->command.result != FAIL_UNCERTAIN)
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+	if (request->declared && request->command.result == STORE_EXISTS)
+		return met_business_key(request);
 	request->is_reuse = request->command.result == STORE_REUSED;
 	request->resends &= request->command.result <= 0;
 	if (request->command.result > 0 && request->command.caller.met_other_task)
 		return met_other_task(request);
+	sender = compare_senders(request);
+	if (sender.relation != SENDER_SAME)
+		return met_other_sender(request, &sender);
 	if (renews_credential(request))
 		return STEP_REPLACE;
 	switch (request->command.result) {

@@ -27,6 +27,8 @@ static int64_t remaining_ms(const struct request *request)
 {
 	int64_t until_ms = request->wait_until_ms;
 
+	if (request->declared)
+		return until_ms - request->loop->now_ms;
 	if ((request->input.waits_by_default || request->input.is_tool_call) &&
 	    request->result.state == STATE_AWAITING_APPROVAL)
 		return 0;

@@ -24,9 +24,10 @@ enum step step_queued_or_wait(struct request *request)
 enum step request_look(struct request *request)
 {
 	/* A named key may have led to the operation of another credential. */
-	struct str account = request->named && request->is_reuse
-				     ? request->command.operation.account
-				     : request->account;
+	struct str account =
+		(request->named && request->is_reuse) || (request->declared && !request->is_maker)
+			? request->command.operation.account
+			: request->account;
 
 	request->command = (struct store_command){
 		.kind = STORE_FIND,
@@ -80,7 +81,7 @@ enum step request_report(struct request *request, enum problem problem)
 {
 	request->result.state = request->command.operation.state;
 	request->result.expires_ms = request->command.operation.expires_ms;
-	if (request->input.is_transparent || !write_report(request))
+	if (request->input.is_transparent || request->declared || !write_report(request))
 		return request_problem(request, problem, NULL);
 	request->result.is_report = true;
 	request->result.problem.after_s = problem_kind(problem)->after_s;

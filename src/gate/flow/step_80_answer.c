@@ -5,6 +5,7 @@
  * upstream's first or its replay), and the end of one that was piped. The answer is over when the
  * client's socket has taken it all, or the client has gone.
  */
+#include "gate/flow/declared/declared.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/request.h"
 
@@ -48,6 +49,8 @@ enum step step_answer_start(struct request *request)
 		return FLOW_WAITS;
 	}
 	relay_upstream_error(request);
+	if (request->declared)
+		declared_name_remedy(request);
 	inbox_acknowledge(request);
 	if (request->is_claimed || request->relays_own_attempt)
 		request->result.first_headers = buf_str(&request->forward.first_headers);

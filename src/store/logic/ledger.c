@@ -83,6 +83,8 @@ static int claim(struct ledger *ledger, struct store_command *command)
 	command->claim.permitted = 0;
 	result = ledger_claim(ledger, command, false, &changes);
 	result = task_access_check_claim(ledger, command, result);
+	if (command->claim.declared)
+		return result;
 	is_retry = result == STORE_EXISTS ||
 		   (result == STORE_REUSED &&
 		    operation_id_equal(&command->claim.earlier.lost, &command->record->id));

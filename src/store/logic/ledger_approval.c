@@ -16,6 +16,7 @@
 
 #include "base/err.h"
 #include "store/logic/approvals.h"
+#include "store/logic/keys/declared_keys.h"
 
 /* One operation, its rule and its question, while it is changed. */
 struct asked {
@@ -170,6 +171,7 @@ static int move(struct ledger *ledger, struct store_command *command, struct ask
 	record->due_ms = record_due(record->is_dispatched, step.next, now_ms);
 	if (operation_is_terminal(step.next))
 		record->expires_ms = time_add(now_ms, asked->rule.plain_ms);
+	declared_keys_retain(record, &asked->rule, asked->approval->stand);
 	command->makes_due = record->due_ms != 0;
 	r = ledger_update(ledger, record);
 	if (r == 0)

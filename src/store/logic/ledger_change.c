@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "store/logic/hold.h"
+#include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/repeat/task.h"
 #include "store/logic/rules.h"
@@ -60,6 +61,7 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	record->owner = 0;
 	if (record_move(record, command, taken_until(&rule), step.now_ms) != 0)
 		return STORE_LOST;
+	declared_keys_retain(record, &rule, 0);
 	step.next = record->state;
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
 	record->first_created =
@@ -290,6 +292,7 @@ int ledger_move(struct ledger *ledger, struct store_command *command)
 		r = judge_move(ledger, command, record, &rule, &lock);
 	if (r != 0)
 		return r;
+	declared_keys_retain(record, &rule, 0);
 	step.next = record->state;
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
 	r = ledger_update(ledger, record);

@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "core/rules/recovery_record.h"
+#include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/repeat/task_list.h"
@@ -25,6 +26,8 @@ static int claim_taken(struct ledger *ledger, struct store_command *command,
 		       struct store_operation *record);
 static int find_way(struct ledger *ledger, struct store_command *command, int64_t now_ms,
 		    enum claim_way *out_way, struct store_operation **out_record);
+static int claim_declared(struct ledger *ledger, struct store_command *command, bool only_look,
+			  bool *out_changes);
 static int look_for_twin(struct ledger *ledger, struct store_command *command, bool *out_changes);
 
 /*
@@ -39,6 +42,8 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	enum claim_way way;
 	int r;
 
+	if (command->claim.declared)
+		return claim_declared(ledger, command, only_look, out_changes);
 	r = find_way(ledger, command, lapse_now(&ledger->lapse, ledger->env), &way, &record);
 	if (r != 0)
 		return r;
@@ -79,6 +84,47 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 		return r < 0 ? r : STORE_EXISTS;
 	}
 	unreachable("a claim goes one of four ways");
+}
+
+/* See store/declared.h. An unsent operation is cancelled first, so that its budget is free. */
+static int claim_declared(struct ledger *ledger, struct store_command *command, bool only_look,
+			  bool *out_changes)
+{
+	const struct store_declared *declared = command->claim.declared;
+	bool has_notes = declared->replayed_key || declared->first_content;
+	struct store_operation *target;
+	int r;
+
+	*out_changes = false;
+	r = declared_keys_find(ledger, command);
+	if (r != 0)
+		return r;
+	target = declared_keys_target(command);
+	if (declared->step != DECLARED_LOOK && engine_is_held(&ledger->engine))
+		return STORE_HELD;
+	*out_changes = has_notes || declared->step != DECLARED_LOOK;
+	if (only_look && *out_changes)
+		return 0;
+	switch (declared->step) {
+	case DECLARED_SEND:
+		r = target ? declared_keys_cancel(ledger, command, target) : 0;
+		r = r == 0 ? claim_new(ledger, command, ledger->now_ms) : r;
+		break;
+	case DECLARED_CONTINUE:
+		require(target != NULL);
+		r = claim_pick_up(ledger, command, target, ledger->now_ms);
+		break;
+	case DECLARED_LOOK:
+		if (target)
+			r = ledger_renew_credentials(ledger, command, target,
+						     only_look ? out_changes : NULL);
+		if (r == 0 && target && has_notes)
+			r = declared_keys_note(ledger, command, target);
+		if (r == 0 && has_notes)
+			r = declared_keys_find(ledger, command);
+		return r < 0 ? r : STORE_EXISTS;
+	}
+	return r == 0 ? declared_keys_note(ledger, command, command->record) : r;
 }
 
 /* The first write's token may have expired, and its probe needs a valid one. */

@@ -105,13 +105,14 @@ static int add_key_holder(struct ledger *ledger, struct store_command *command, 
 	struct ledger_rule rule;
 	int r = ledger_read_rule(ledger, op, &rule);
 
-	if (r != 0 || rule.until_ms <= lapse_now(&ledger->lapse, ledger->env))
+	if (r != 0 || (!(rule.flags & RULE_DECLARED) &&
+		       rule.until_ms <= lapse_now(&ledger->lapse, ledger->env)))
 		return r < 0 ? r : 0;
 	if (command->list.filter_keys == KEYS_HELD)
 		r = ledger_read_owner(ledger, command, op, NULL, &record);
-	else if (!(rule.flags & RULE_NAMED))
+	else if (!(rule.flags & (RULE_NAMED | RULE_DECLARED)))
 		r = ledger_read(ledger, op, command->mem, &record);
-	if (record && !claim_may_retry(record))
+	if (record && (rule.flags & RULE_DECLARED || !claim_may_retry(record)))
 		command->list.found[command->list.found_count++] = *record;
 	return r < 0 ? r : 0;
 }
@@ -237,7 +238,7 @@ static int read_rules(struct ledger *ledger, struct store_command *command,
 	if (r != 0)
 		return r < 0 ? r : 0;
 	r = ledger_view(ledger, record, &rule, command);
-	if (r == 0 && command->view.has_unique && record->state == STATE_COMPLETED)
+	if (r == 0 && command->view.has_unique && operation_is_terminal(record->state))
 		r = freed_keys_find(ledger, id_op(&record->id), &command->view.unique_freed_ms);
 	if (r >= 0 && command->find.by_id)
 		r = ledger_read_request(ledger, id_op(&record->id), command->mem,

@@ -13,11 +13,14 @@
 
 #include "base/err.h"
 #include "store/logic/hold.h"
+#include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/former_keys.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/old_keys.h"
 #include "store/logic/sharing.h"
+
+#include <sys/param.h>
 
 static int judge_lock(struct ledger *ledger, struct store_command *command,
 		      struct ledger_plan *plan);
@@ -73,6 +76,12 @@ int ledger_read_owner(struct ledger *ledger, const struct store_command *command
 		return STORE_ABSENT;
 	if (r == 0)
 		r = ledger_read(ledger, op, command->mem, &record);
+	if (r == 0 && rule.flags & RULE_DECLARED) {
+		r = declared_keys_holds(ledger, record);
+		if (r > 0)
+			*out_record = record;
+		return r == 0 ? STORE_ABSENT : MIN(r, 0);
+	}
 	if (r == 0 && !identity_is_taken(record, rule.until_ms, now_ms))
 		return STORE_ABSENT;
 	if (r == 0 && record->state == STATE_COMPLETED)
@@ -153,7 +162,7 @@ int ledger_judge_identity(struct ledger *ledger, struct store_command *command,
 	struct store_operation *record = NULL;
 	int r;
 
-	if (!command->claim.rules.has_unique)
+	if (!command->claim.rules.has_unique || command->claim.declared)
 		return 0;
 	r = named_find_owner(ledger, command, &record);
 	if (r == STORE_ABSENT) {
@@ -383,6 +392,7 @@ static unsigned flags_of(const struct store_command *command)
 	const struct rule_facts *rules = &command->claim.rules;
 
 	return (rules->has_unique || rules->has_once ? RULE_IDENTITY : 0u) |
+	       (command->claim.declared ? RULE_DECLARED : 0u) |
 	       (command->claim.named ? RULE_NAMED : 0u) |
 	       (command->claim.named && command->claim.named->is_attached ? RULE_ATTACHED : 0u) |
 	       (rules->has_lock ? RULE_LOCK : 0u) |
@@ -610,7 +620,7 @@ int ledger_view(struct ledger *ledger, const struct store_operation *record,
 		.has_lock = rule->flags & RULE_LOCK,
 		.has_budget = rule->flags & RULE_BUDGET,
 		.opens_budget = rule->flags & RULE_OPENS,
-		.unique_until_ms = rule->until_ms,
+		.unique_until_ms = declared_keys_end_ms(record, rule),
 		.lock_name = str_of("", 0),
 		.fence = rule->fence,
 	};

@@ -3,6 +3,7 @@ sources += files(
   'duplicates.c',
   'hold.c',
   'keys/alias.c',
+  'keys/declared_keys.c',
   'keys/former_keys.c',
   'keys/freed_keys.c',
   'keys/named_keys.c',

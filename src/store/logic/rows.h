@@ -33,8 +33,9 @@ enum rule_flag {
 	RULE_DISPATCHED = 32,
 	RULE_REQUEST = 64, /* one was kept */
 	RULE_APPROVAL = 128,
-	RULE_NAMED = 256,    /* alias_named_key() leads to it */
-	RULE_ATTACHED = 512, /* with RULE_NAMED: see store_named.is_attached */
+	RULE_NAMED = 256,     /* alias_named_key() leads to it */
+	RULE_ATTACHED = 512,  /* with RULE_NAMED: see store_named.is_attached */
+	RULE_DECLARED = 1024, /* its identity is a version 2 business key */
 };
 
 /* A row of `rule`. */

@@ -73,6 +73,19 @@ static void want_former(struct pg_ledger *pg, const struct store_former *former)
 		pg_want(pg, TABLE_NAME, pg_hash_name(pg, KIND_IDENTITY, &former->keys[i]), false);
 }
 
+static void want_declared(struct pg_ledger *pg, const struct store_declared *declared)
+{
+	for (size_t i = 0; i < declared->count; i++) {
+		const struct declared_lookup *lookup = &declared->lookups[i];
+
+		if (lookup->kind == LOOKUP_BUSINESS_KEY)
+			want_operation_by(pg, pg_hash_name(pg, KIND_IDENTITY, &lookup->hash), true,
+					  true);
+		else if (lookup->kind == LOOKUP_REPLAYED_KEY)
+			want_alias(pg, lookup->hash);
+	}
+}
+
 static void want_claim(struct pg_ledger *pg, const struct store_command *command)
 {
 	const struct store_operation *operation = &command->operation;
@@ -85,6 +98,10 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	if (origin_is_set(&operation->origin))
 		want_origin(pg, &operation->origin.request);
 	want_rules(pg, &command->claim.rules);
+	if (command->claim.declared) {
+		want_declared(pg, command->claim.declared);
+		return;
+	}
 	if (command->claim.legacy_rules)
 		want_rules(pg, command->claim.legacy_rules);
 	for (enum alias_kind kind = 0; kind < ALIAS_KINDS; kind++) {

@@ -13,6 +13,7 @@ struct declared_result {
 	int64_t written_ms;	   /* when that write was claimed */
 	struct str differing;	   /* names of what differs, as in "amount, header X-Worker" */
 	struct str tolerated;	   /* likewise, of the fields that may_differ covered */
+	bool has_other_header, has_one_sided_field; /* among `differing` */
 };
 
 #endif

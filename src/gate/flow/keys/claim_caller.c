@@ -106,11 +106,10 @@ static void warn_if_readable(const struct request *request)
 		 "accounts.credential_headers, or set accounts.anonymous_responses: deny");
 }
 
-/* Digests the headers for the first claim. Claims after a wait reuse them. */
-static int add_headers(struct request *request, struct store_command *command)
+struct header_request request_header_subject(const struct request *request)
 {
 	/* An MCP server never sees its client's headers. */
-	struct header_request subject = {
+	return (struct header_request){
 		.settings = request->generation->settings,
 		.vault = request->worker->gate->vault,
 		.caller = &request->input.caller,
@@ -119,7 +118,15 @@ static int add_headers(struct request *request, struct store_command *command)
 		.target = request->input.target,
 		.flags = request->policy.transport ? 0 : HEADERS_RECORDED,
 		.may_be_in_mesh = !request->input.intercepted,
+		.action = request->policy.action,
+		.sender = &request->input.sender,
 	};
+}
+
+/* Digests the headers for the first claim. Claims after a wait reuse them. */
+static int add_headers(struct request *request, struct store_command *command)
+{
+	struct header_request subject = request_header_subject(request);
 
 	if (policy_is_inbox(&request->policy))
 		return 0;

@@ -108,7 +108,7 @@ int key_history_add(struct request *request, struct store_claim *claim)
 	const struct store_named *named = request->named;
 	int r;
 
-	if (!request->rules.has_unique || (!named && !request->input.run.len))
+	if (!request->rules.has_unique || request->declared || (!named && !request->input.run.len))
 		return 0;
 	r = add_terms(request, claim);
 	if (r != 0 || !is_of_run(request) || !named || !named->is_attached || named->former ||

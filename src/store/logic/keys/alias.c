@@ -207,6 +207,20 @@ struct alias alias_named_key(const struct hash *key, struct named_holder *record
 			       .scope = &record->caller.work, .connection = &record->caller.user}};
 }
 
+struct alias alias_replayed_key(const struct hash *name, int64_t *op)
+{
+	return (struct alias){*name, {.op = op}};
+}
+
+struct alias alias_first_request(int64_t op, int64_t attempt, struct first_request *record)
+{
+	struct hasher hasher = hasher_of(STR("first request"));
+
+	hasher_add_number(&hasher, (uint64_t)op);
+	hasher_add_number(&hasher, (uint64_t)attempt);
+	return (struct alias){hasher_result(&hasher), {&record->op, .scope = &record->content}};
+}
+
 struct alias alias_recorded(const struct store_recorded *write, struct recorded_alias *record)
 {
 	struct hasher hasher = hasher_of(STR("recorded"));

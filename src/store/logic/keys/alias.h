@@ -107,6 +107,15 @@ struct named_holder {
 };
 struct alias alias_named_key(const struct hash *key, struct named_holder *record);
 
+/* The version 2 write that an idempotency key got as its result, without being stored under it. */
+struct alias alias_replayed_key(const struct hash *name, int64_t *op);
+
+/* The first request with which an attempt met a version 2 write that is unique per task. */
+struct first_request {
+	int64_t op, content;
+};
+struct alias alias_first_request(int64_t op, int64_t attempt, struct first_request *record);
+
 /* The newest recorded write with some content. */
 struct recorded_alias {
 	int64_t op, repeated; /* the operation that it repeats; or 0 */

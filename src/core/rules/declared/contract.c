@@ -1,0 +1,31 @@
+/* The table of docs/reference/contract.md, in its order (see contract.h). */
+#include "core/rules/contract.h"
+
+enum contract_verdict contract_decide(const struct contract_facts *facts)
+{
+	enum contract_write write = facts->write;
+
+	if (facts->reuses_idempotency_key)
+		return CONTRACT_KEY_REUSED;
+	if (write == WRITE_FORBIDDEN || (write == WRITE_DENIED && !facts->has_other_fingerprint))
+		return CONTRACT_BLOCKED;
+	if (write == WRITE_UNSENT && !facts->is_other_caller && !facts->has_other_fingerprint)
+		return CONTRACT_CONTINUE;
+	if (!contract_may_happen(write))
+		return CONTRACT_SEND;
+	if (facts->is_other_caller)
+		return CONTRACT_OTHER_CALLER;
+	if (write == WRITE_IN_FLIGHT || write == WRITE_UNKNOWN)
+		return CONTRACT_WAIT;
+	if (facts->has_other_fingerprint)
+		return CONTRACT_DIFFERS;
+	if (write == WRITE_PENDING)
+		return CONTRACT_WAIT;
+	return facts->has_response ? CONTRACT_REPLAY : CONTRACT_NO_RESPONSE;
+}
+
+bool contract_may_happen(enum contract_write write)
+{
+	return write == WRITE_IN_FLIGHT || write == WRITE_UNKNOWN || write == WRITE_PENDING ||
+	       write == WRITE_DONE;
+}

@@ -1,0 +1,225 @@
+/*
+ * Stored format, big-endian: struct totals, and then for each named field its place, the length of
+ * its name, its two digests and the name.
+ *
+ * The shallowest fields are named, and among those the key's parts first. The others are summed
+ * twice, with and without those that may differ, so that an identical rest matches under any
+ * setting.
+ */
+#include "core/rules/declared/field_digests.h"
+
+#include "base/err.h"
+
+#include <endian.h>
+
+struct totals {
+	uint64_t bytes;	   /* digest of the request as it came, whatever its action's `fields` */
+	uint64_t is_typed; /* the values are those of a validated command */
+	uint64_t rest, compared_rest;
+};
+
+enum { ENTRY_SIZE = 2 + 2 * sizeof(uint64_t) };
+
+static struct totals totals_of(const struct field_source *source)
+{
+	const struct payload *payload = source->payload;
+	const struct str parts[] = {source->path, payload->query, payload->body, payload->files};
+	struct totals totals = {.is_typed = source->command != NULL};
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		totals.bytes = field_digest(source, totals.bytes, parts[i]);
+	return totals;
+}
+
+static void add_to_rest(struct totals *totals, const struct request_field *field)
+{
+	if (field->role == FIELD_LEFT_OUT || field->place == FIELD_IN_PATH)
+		return;
+	totals->rest += field->exact;
+	if (field->role != FIELD_MAY_DIFFER)
+		totals->compared_rest += field->exact;
+}
+
+/* Storing */
+
+struct selection {
+	struct totals totals;
+	uint64_t content;
+	size_t count, deepest;
+	struct selected {
+		struct request_field field;
+		size_t depth;
+		char name[FIELD_NAME_MAX];
+	} * fields;
+};
+
+static void select_field(void *context, const struct request_field *field)
+{
+	struct selection *selection = context;
+	struct selected *slot = &selection->fields[selection->deepest];
+	size_t depth = 0;
+
+	for (size_t i = 0; i < field->name.len; i++)
+		depth += field->name.at[i] == '/' ? 2 : 0;
+	depth -= depth && field->role >= FIELD_OF_KEY;
+	if (field->role <= FIELD_MAY_DIFFER)
+		selection->content += field->exact;
+	if (selection->count < FIELD_DIGESTS_MAX) {
+		slot = &selection->fields[selection->count++];
+	} else {
+		add_to_rest(&selection->totals, depth < slot->depth ? &slot->field : field);
+		if (depth >= slot->depth)
+			return;
+	}
+	slot->field = *field;
+	slot->field.name.at = memcpy(slot->name, field->name.at, field->name.len);
+	slot->depth = depth;
+	for (size_t i = 0; selection->count == FIELD_DIGESTS_MAX && i < selection->count; i++) {
+		if (selection->fields[i].depth >= selection->fields[selection->deepest].depth)
+			selection->deepest = i;
+	}
+}
+
+static void append_pair(struct buf *out, uint64_t first, uint64_t second)
+{
+	const uint64_t both[] = {htobe64(first), htobe64(second)};
+
+	buf_append(out, both, sizeof(both));
+}
+
+int field_digests_make(const struct field_source *source, struct buf *out, uint64_t *out_content)
+{
+	struct selected fields[FIELD_DIGESTS_MAX];
+	struct selection selection = {.totals = totals_of(source), .fields = fields};
+	int r = fields_visit(source, select_field, &selection);
+
+	append_pair(out, selection.totals.bytes, selection.totals.is_typed);
+	append_pair(out, selection.totals.rest, selection.totals.compared_rest);
+	for (size_t i = 0; i < selection.count; i++) {
+		const struct request_field *field = &fields[i].field;
+
+		buf_append(out, (uint8_t[]){(uint8_t)field->place, (uint8_t)field->name.len}, 2);
+		append_pair(out, field->text, field->exact);
+		buf_append_str(out, field->name);
+	}
+	*out_content = selection.content;
+	return out->is_spoiled ? FAIL_MEMORY : r;
+}
+
+/* Comparing */
+
+struct comparing {
+	struct totals stored, own;
+	struct request_field unmatched[FIELD_DIGESTS_MAX]; /* of the stored write */
+	size_t count;
+	bool is_same_key;
+	struct arena *mem;
+	struct field_comparison *result;
+};
+
+void differences_add(struct differences *list, struct str name)
+{
+	for (size_t i = 0; i < list->count && i < DIFFERENCES_NAMED_MAX; i++) {
+		if (str_equal(list->names[i], name))
+			return;
+	}
+	if (list->count < DIFFERENCES_NAMED_MAX)
+		list->names[list->count] = name;
+	list->count++;
+}
+
+static void report(struct comparing *it, const struct request_field *field,
+		   struct differences *list)
+{
+	struct str plain = str_from_index(field->name, 1);
+	bool is_plain = plain.len > 0;
+
+	if (field->role == FIELD_LEFT_OUT || field->place == FIELD_IN_PATH ||
+	    (field->role >= FIELD_OF_KEY && it->is_same_key))
+		return;
+	if (field->role == FIELD_MAY_DIFFER)
+		list = &it->result->tolerated;
+	for (size_t i = 0; i < plain.len; i++)
+		is_plain &= !strchr("/~[]", plain.at[i]);
+	if (list->count < DIFFERENCES_NAMED_MAX)
+		differences_add(list, arena_str(it->mem, is_plain ? plain : field->name));
+	else
+		list->count++;
+}
+
+static void compare_field(void *context, const struct request_field *field)
+{
+	struct comparing *it = context;
+
+	for (size_t i = 0; i < it->count; i++) {
+		const struct request_field stored = it->unmatched[i];
+
+		if (stored.place != field->place || !str_equal(stored.name, field->name))
+			continue;
+		it->unmatched[i] = it->unmatched[--it->count];
+		if (field->role >= FIELD_OF_KEY ? stored.text == field->text
+						: stored.exact == field->exact)
+			return;
+		it->result->has_other_key |=
+			field->role == FIELD_OF_KEY && !it->is_same_key &&
+			(it->stored.is_typed == it->own.is_typed || field->place == FIELD_IN_PATH);
+		report(it, field, &it->result->changed);
+		return;
+	}
+	if (it->stored.rest)
+		add_to_rest(&it->own, field);
+	else
+		report(it, field, &it->result->one_sided);
+}
+
+static uint64_t take_number(struct str *rest)
+{
+	uint64_t number = rest->len < sizeof(number) ? 0 : bytes_to_u64((const uint8_t *)rest->at);
+
+	*rest = str_from_index(*rest, sizeof(number));
+	return number;
+}
+
+static void read_stored(struct str rest, struct comparing *it)
+{
+	it->stored.bytes = take_number(&rest);
+	it->stored.is_typed = take_number(&rest);
+	it->stored.rest = take_number(&rest);
+	it->stored.compared_rest = take_number(&rest);
+	while (it->count < FIELD_DIGESTS_MAX && rest.len >= ENTRY_SIZE &&
+	       rest.len - ENTRY_SIZE >= (uint8_t)rest.at[1]) {
+		struct request_field *field = &it->unmatched[it->count++];
+
+		field->place = (uint8_t)rest.at[0];
+		field->name = str_of(rest.at + ENTRY_SIZE, (uint8_t)rest.at[1]);
+		rest = str_from_index(rest, 2);
+		field->text = take_number(&rest);
+		field->exact = take_number(&rest);
+		rest = str_from_index(rest, field->name.len);
+	}
+}
+
+int field_digests_compare(struct str stored, const struct field_source *source, bool is_same_key,
+			  struct arena *mem, struct field_comparison *out)
+{
+	struct comparing it = {
+		.own = totals_of(source), .is_same_key = is_same_key, .mem = mem, .result = out};
+	int r;
+
+	*out = (struct field_comparison){0};
+	read_stored(stored, &it);
+	if (it.stored.bytes == it.own.bytes)
+		return 0;
+	r = fields_visit(source, compare_field, &it);
+	for (size_t i = 0; i < it.count; i++) {
+		struct request_field *field = &it.unmatched[i];
+
+		field->role = field_role_of(source, field->place, field->name);
+		report(&it, field, &out->one_sided);
+	}
+	if (it.stored.rest != it.own.rest)
+		differences_add(it.stored.compared_rest == it.own.compared_rest ? &out->tolerated
+										: &out->changed,
+				STR(""));
+	return r;
+}

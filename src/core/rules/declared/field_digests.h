@@ -1,0 +1,42 @@
+/*
+ * What a version 2 write stores of its fields, and how a later request compares with that. Pure.
+ *
+ * Roles are looked up in the comparison, so a wider may_differ also applies to stored writes.
+ */
+#ifndef CORE_FIELD_DIGESTS_H
+#define CORE_FIELD_DIGESTS_H
+
+#include "core/rules/declared/fields.h"
+
+enum { FIELD_DIGESTS_MAX = 64, DIFFERENCES_NAMED_MAX = 6 };
+
+/* Names as a file spells them. An empty one stands for fields that cannot be named. */
+struct differences {
+	struct str names[DIFFERENCES_NAMED_MAX];
+	size_t count; /* may exceed the names */
+};
+
+struct field_comparison {
+	struct differences changed;   /* both requests have them */
+	struct differences one_sided; /* only one has them */
+	struct differences tolerated; /* may_differ covers them */
+	bool has_other_key;	      /* a part of the key certainly differs */
+};
+
+/*
+ * Appends the stored form, which contains the fields' names. *out_content is equal for identical
+ * requests with one key. 0, FAIL_MEMORY.
+ */
+int field_digests_make(const struct field_source *source, struct buf *out, uint64_t *out_content);
+
+/*
+ * `is_same_key`: both have the same key under the present definition, so its parts are left out.
+ * Names live in `mem`. 0, FAIL_MEMORY.
+ */
+int field_digests_compare(struct str stored, const struct field_source *source, bool is_same_key,
+			  struct arena *mem, struct field_comparison *out);
+
+/* `name` is borrowed. */
+void differences_add(struct differences *list, struct str name);
+
+#endif

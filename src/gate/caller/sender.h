@@ -1,0 +1,66 @@
+/*
+ * What a version 2 write stores of its headers and credentials, and how a later request compares
+ * with that. Roles are looked up in the comparison, so changed settings apply to stored writes.
+ */
+#ifndef GATE_CALLER_SENDER_H
+#define GATE_CALLER_SENDER_H
+
+#include "config/settings.h"
+#include "core/fingerprint/header_digests.h"
+#include "core/rules/declared/field_digests.h"
+#include "http/http.h"
+
+/*
+ * With its struct caller, all that version 2 knows of a write's sender and destination. Every
+ * entrance fills it, and no rule asks which one did.
+ */
+struct request_sender {
+	struct str task, attempt;	  /* or empty */
+	const struct http_field *headers; /* the client's that go upstream */
+	size_t header_count;
+	struct str host;     /* that an intercepted client asked for; or empty */
+	struct str path;     /* of an intercepted tool call, below its server's URL; or empty */
+	int64_t destination; /* of a local MCP server; another one is another caller. Or 0 */
+};
+
+/* A later value outranks an earlier one. */
+enum sender_relation {
+	SENDER_SAME,
+	SENDER_OTHER_CREDENTIAL, /* same_user would make it a renewal */
+	SENDER_OTHER_USER,
+	SENDER_OTHER_DESTINATION,
+	SENDER_OTHER_TASK, /* these two come from the operation, not from digests */
+	SENDER_OTHER_ACCOUNT,
+};
+
+/* Names point into the digests. */
+struct sender_comparison {
+	enum sender_relation relation;
+	struct header_name credential; /* that decided the relation; its text may be empty */
+	struct differences headers;    /* of the fingerprint */
+	struct header_name selector;   /* one of them that may select a user or tenant; or kind 0 */
+	bool has_other_key;	       /* a part of the key certainly differs */
+	bool is_other_attempt;
+};
+
+struct sender_rules {
+	const struct settings *settings;
+	const struct action *action; /* NULL in a status query */
+	bool is_same_key;	     /* see field_digests_compare() */
+	enum header_purpose purpose;
+	bool has_verified_token; /* Authorization is the JWT of the gateway's own account */
+};
+
+/* In the format of header_digests_make(), in `mem`. 0, FAIL_MEMORY. */
+int sender_digests_make(const struct sender_rules *rules, const struct request_sender *sender,
+			const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct arena *mem,
+			struct str *out);
+
+/* Any thread. */
+struct sender_comparison sender_compare(const struct sender_rules *rules, struct str stored,
+					struct str given);
+
+/* Authorization, a session token, a cookie or one of accounts.credential_headers. */
+bool sender_is_credential(const struct settings *settings, struct header_name name);
+
+#endif

@@ -1,0 +1,339 @@
+/*
+ * Decides what a version 2 write gets, from the writes that its claim found.
+ *
+ * A verdict that changes the store becomes the step of another claim, which acts only if those
+ * writes are unchanged. So a decision is never stale, and the store thread compares no fields.
+ */
+#include "gate/flow/declared/declared.h"
+
+#include "base/err.h"
+#include "core/rules/template.h"
+#include "gate/caller/header_check.h"
+#include "gate/flow/preview.h"
+#include "gate/flow/recognise.h"
+
+#include <sys/param.h>
+
+static int find_match(struct request *request, struct declared_match *out, bool *out_reuses);
+static struct contract_facts facts_of(const struct declared_match *match, bool reuses);
+static void plan_send(struct request *request, const struct declared_match *match);
+static bool plan_notes(struct request *request, const struct declared_match *match);
+static void meet(struct request *request, const struct declared_hit *hit);
+
+static bool go_to(enum step step, enum step *out_step)
+{
+	*out_step = step;
+	return false;
+}
+
+static bool carry_out(struct request *request, const struct declared_match *match,
+		      enum step *out_step)
+{
+	enum contract_verdict verdict = request->decided.verdict;
+
+	/* That step leaves the waiting room of the previous operation, and claims again. */
+	if (verdict == CONTRACT_SEND || verdict == CONTRACT_CONTINUE) {
+		plan_send(request, match);
+		return go_to(STEP_CORRECT, out_step);
+	}
+	if (verdict == CONTRACT_KEY_REUSED || match->sender.relation != SENDER_SAME)
+		return go_to(declared_refuse(request, match), out_step);
+	if (request->has_waiter &&
+	    !operation_id_equal(&request->result.id, &request->decided.write))
+		return go_to(STEP_CORRECT, out_step);
+	if (step_check_is_due(request))
+		return go_to(STEP_CHECK, out_step);
+	if (plan_notes(request, match))
+		return go_to(STEP_CLAIM, out_step);
+	meet(request, match->hit);
+	if (verdict == CONTRACT_BLOCKED || verdict == CONTRACT_DIFFERS)
+		return go_to(declared_refuse(request, match), out_step);
+	return true;
+}
+
+bool declared_decide(struct request *request, enum step *out_step)
+{
+	struct store_declared *claim = &request->declared->claim;
+	struct declared_match match = {0};
+	struct contract_facts facts;
+	bool reuses = false;
+	int r;
+
+	if (request->is_maker && !claim->lookups[0].hit.record)
+		return go_to(request_problem(request, PROBLEM_KEY_EXPIRED, NULL), out_step);
+	if (request->is_maker) {
+		meet(request, &claim->lookups[0].hit);
+		return true;
+	}
+	request->declared->has_renewed |=
+		request->declared->credentials.len && claim->found == claim->seen;
+	request->declared->credentials = STR("");
+	request->result.has_operation = request->is_reuse = false;
+	request->result.outcome = 0;
+	claim->step = DECLARED_LOOK;
+	claim->seen = claim->found;
+	claim->target = (struct operation_id){0};
+	claim->replayed_key = NULL;
+	claim->first_content = 0;
+
+	r = find_match(request, &match, &reuses);
+	if (r != 0)
+		return go_to(request_problem(request,
+					     r == FAIL_MEMORY ? PROBLEM_OVERLOADED
+							      : PROBLEM_STORE_UNAVAILABLE,
+					     NULL),
+			     out_step);
+	facts = facts_of(&match, reuses);
+	request->decided = (struct declared_result){.verdict = contract_decide(&facts)};
+	if (match.hit) {
+		request->decided.write = match.hit->record->id;
+		request->decided.written_ms = match.hit->record->created_ms;
+	}
+	if (match.hit && !facts.is_other_caller)
+		declared_name_differences(request, &match);
+	return carry_out(request, &match, out_step);
+}
+
+/* Facts */
+
+static bool is_other_account(const struct request *request, const struct store_operation *write)
+{
+	const struct policy *policy = &request->policy;
+	struct hash unused;
+
+	/* Such an account is only a digest of a credential, which the sender's digests decide. */
+	if (policy->settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL &&
+	    former_account_read(write->account, &unused) &&
+	    former_account_read(request->account, &unused) && policy_upstream(policy)->same_user)
+		return false;
+	return !str_equal(write->account, request->account);
+}
+
+static int compare_declared(struct request *request, struct declared_match *match)
+{
+	const struct declared_write *own = request->declared;
+	const struct store_operation *write = match->hit->record;
+	const struct sender_rules rules = {.settings = request->policy.settings,
+					   .action = request->policy.action,
+					   .is_same_key =
+						   hash_equal(&match->hit->key, &own->key.digest)};
+	const struct header_sections stored = header_digests_split(write->header_digests);
+	struct str fields;
+	int r = vault_unseal(request->worker->gate->vault, FIELD_DIGESTS_PLACE, stored.fields,
+			     request->mem, &fields);
+
+	if (r != 0)
+		return r < 0 ? r : fail(FAIL_STORE);
+	r = field_digests_compare(fields, &own->fields, rules.is_same_key, request->mem,
+				  &match->fields);
+	match->sender = sender_compare(&rules, stored.sender,
+				       header_digests_split(request->headers.digests).sender);
+	if (is_other_account(request, write))
+		match->sender.relation = SENDER_OTHER_ACCOUNT;
+	match->has_other_key = !rules.is_same_key &&
+			       (match->fields.has_other_key || match->sender.has_other_key ||
+				(!rules.action->unique.is_global &&
+				 match->sender.relation == SENDER_OTHER_ACCOUNT &&
+				 rules.settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL));
+	match->is_second_request =
+		own->claim.attempt &&
+		(!match->sender.is_other_attempt ||
+		 (match->hit->first_content && match->hit->first_content != own->content));
+	return r;
+}
+
+/* The client's key has found a write from before its action had this `unique`. */
+static int compare_keyed(struct request *request, struct declared_match *match)
+{
+	const struct store_operation *write = match->hit->record;
+	const struct header_request subject = request_header_subject(request);
+	struct header_difference difference;
+	struct header_check check;
+
+	if (header_check_make(&subject, request->mem, &check) != 0)
+		return FAIL_MEMORY;
+	match->has_other_key = !recognise_has_content_of(request, write);
+	if (!header_digests_differ(write->header_digests, &check, HEADERS_FOR_RETRY, &difference))
+		return 0;
+	if (difference.role == HEADER_CREDENTIAL)
+		match->sender =
+			(struct sender_comparison){SENDER_OTHER_CREDENTIAL, difference.name};
+	else
+		differences_add(&match->sender.headers, difference.name.text);
+	return 0;
+}
+
+static bool is_by_client_key(const struct declared_lookup *lookup)
+{
+	return lookup->kind == LOOKUP_IDEMPOTENCY_KEY || lookup->kind == LOOKUP_REPLAYED_KEY;
+}
+
+static bool is_of_action(const struct request *request, const struct store_operation *write)
+{
+	return str_equal(write->action, request->policy.action->name) ||
+	       (str_equal(write->method, request->input.method) &&
+		str_equal(write->path, request->input.parts.path) &&
+		str_equal(upstream_plain_name(write->upstream),
+			  policy_upstream(&request->policy)->name) &&
+		!request->declared->payload.operations.kind);
+}
+
+static bool is_under_own_key(const struct store_declared *claim, const struct declared_hit *hit)
+{
+	for (size_t i = 0; i < claim->count; i++) {
+		const struct declared_lookup *lookup = &claim->lookups[i];
+
+		if (!is_by_client_key(lookup) &&
+		    (lookup->hit.record == hit->record || hash_equal(&lookup->hash, &hit->key)))
+			return true;
+	}
+	return false;
+}
+
+static int compare(struct request *request, struct declared_match *match)
+{
+	int r = 0;
+
+	if (!match->hit->is_declared)
+		r = compare_keyed(request, match);
+	else if (is_under_own_key(&request->declared->claim, match->hit))
+		r = compare_declared(request, match);
+	else
+		match->has_other_key = true;
+	if (match->hit->is_other_task)
+		match->sender.relation = MAX(match->sender.relation, SENDER_OTHER_TASK);
+	return r;
+}
+
+/* Under several definitions a key can have several writes. The one that stops the most counts. */
+static int rank_of(const struct declared_hit *hit)
+{
+	if (!hit || !hit->holds_key)
+		return 0;
+	if (contract_may_happen(hit->write) || hit->write == WRITE_FORBIDDEN)
+		return 3;
+	return hit->write == WRITE_UNSENT ? 2 : 1;
+}
+
+static int find_match(struct request *request, struct declared_match *out, bool *out_reuses)
+{
+	const struct store_declared *claim = &request->declared->claim;
+
+	for (size_t i = 0; i < claim->count; i++) {
+		const struct declared_lookup *lookup = &claim->lookups[i];
+		struct declared_match match = {.hit = &lookup->hit};
+		const struct store_operation *write = lookup->hit.record;
+		bool is_by_key = is_by_client_key(lookup);
+		int r;
+
+		if (!write || (out->hit && out->hit->record == write) ||
+		    (!is_by_key && rank_of(match.hit) <= rank_of(out->hit)) ||
+		    (lookup->kind == LOOKUP_IDEMPOTENCY_KEY && !is_of_action(request, write)))
+			continue;
+		r = compare(request, &match);
+		if (r != 0)
+			return r;
+		if (match.has_other_key)
+			*out_reuses |= is_by_key && contract_may_happen(match.hit->write);
+		else if (!(is_by_key && match.hit->is_declared) &&
+			 rank_of(match.hit) > rank_of(out->hit))
+			*out = match;
+	}
+	return 0;
+}
+
+static struct contract_facts facts_of(const struct declared_match *match, bool reuses)
+{
+	const struct field_comparison *fields = &match->fields;
+
+	return (struct contract_facts){
+		.write = match->hit ? match->hit->write : WRITE_NONE,
+		.reuses_idempotency_key = reuses,
+		.is_other_caller = match->sender.relation != SENDER_SAME,
+		.has_other_fingerprint = fields->changed.count || fields->one_sided.count ||
+					 match->sender.headers.count ||
+					 (fields->tolerated.count && match->is_second_request),
+		.has_response = match->hit && match->hit->record->answer.is_kept,
+	};
+}
+
+/* Steps */
+
+static const struct store_operation *found_by(const struct store_declared *claim,
+					      enum lookup_kind kind)
+{
+	for (size_t i = 0; i < claim->count; i++) {
+		if (claim->lookups[i].kind == kind)
+			return claim->lookups[i].hit.record;
+	}
+	return NULL;
+}
+
+/* An operation's probe, digests and approval are fixed, so they must fit what is sent now. */
+static bool fits_operation(const struct request *request, const struct declared_hit *hit)
+{
+	const struct action *action = request->policy.action;
+	const struct store_approval *approval = &request->command.approval;
+
+	return hash_equal(&hit->key, &request->declared->key.digest) &&
+	       hash_equal(&hit->record->fingerprint, &request->fingerprint) &&
+	       (!approval->needed || approval->unless_known) &&
+	       (str_equal(hit->record->token, request->token) ||
+		!(template_has(action->probe.get, STR(TEMPLATE_TOKEN)) ||
+		  template_has(action->job.get, STR(TEMPLATE_TOKEN))));
+}
+
+static void plan_send(struct request *request, const struct declared_match *match)
+{
+	struct store_declared *claim = &request->declared->claim;
+	const struct store_operation *keyed = found_by(claim, LOOKUP_IDEMPOTENCY_KEY);
+
+	if (request->decided.verdict == CONTRACT_CONTINUE && fits_operation(request, match->hit)) {
+		(void)plan_notes(request, match);
+		claim->step = DECLARED_CONTINUE;
+		return;
+	}
+	claim->step = DECLARED_SEND;
+	if (match->hit && match->hit->write == WRITE_UNSENT)
+		claim->target = match->hit->record->id;
+	/* Another action's write stays stored under the idempotency key. */
+	if (keyed && !is_of_action(request, keyed))
+		claim->replayed_key = &request->declared->replayed_key;
+}
+
+/* Returns whether anything must be stored before the request is answered or waits. */
+static bool plan_notes(struct request *request, const struct declared_match *match)
+{
+	struct declared_write *own = request->declared;
+	const struct store_operation *write = match->hit->record;
+	enum contract_verdict verdict = request->decided.verdict;
+	struct store_declared *claim = &own->claim;
+	bool is_result = verdict == CONTRACT_REPLAY || verdict == CONTRACT_NO_RESPONSE;
+
+	claim->target = write->id;
+	claim->known = write->state == STATE_COMPLETED && write->answer.is_kept ? write : NULL;
+	if ((is_result || verdict == CONTRACT_CONTINUE) && claim->token.len &&
+	    found_by(claim, LOOKUP_IDEMPOTENCY_KEY) != write &&
+	    found_by(claim, LOOKUP_REPLAYED_KEY) != write)
+		claim->replayed_key = &own->replayed_key;
+	if (claim->attempt && match->sender.is_other_attempt && !match->hit->first_content)
+		claim->first_content = own->content;
+	if ((is_result || verdict == CONTRACT_WAIT) && operation_is_open(write->state) &&
+	    !own->has_renewed)
+		own->credentials = request->input.caller.credential_lines;
+	return claim->replayed_key || claim->first_content || own->credentials.len;
+}
+
+/* Leaves the command as if the claim had found this operation by its idempotency key. */
+static void meet(struct request *request, const struct declared_hit *hit)
+{
+	struct store_command *command = &request->command;
+
+	command->operation = *hit->record;
+	command->approval = (struct store_approval){.stand = hit->stand};
+	command->claim.lacks_preview = hit->write == WRITE_UNKNOWN && !request->has_looked;
+	request_preview_retry(request);
+	request->is_reuse = !request->is_maker && request->declared->claim.token.len &&
+			    !str_equal(request->token, hit->record->token);
+	request_take_operation(request);
+}

@@ -1,0 +1,68 @@
+/*
+ * A version 2 write with `unique`: the keyed write, with a key that is derived from the request.
+ *
+ * read.c derives the key and the digests. decide.c turns what a claim found into the facts for
+ * contract_decide(), and its verdict into the next step. refusal.c words the refusals.
+ */
+#ifndef GATE_DECLARED_H
+#define GATE_DECLARED_H
+
+#include "core/rules/declared_key.h"
+#include "gate/flow/request.h"
+#include "gate/view/search_terms.h"
+#include "store/declared.h"
+
+/* It lives in the request's memory. */
+struct declared_write {
+	/* read.c */
+	struct payload payload;
+	struct declared_request subject;
+	struct declared_key key;
+	struct field_source fields;
+	int64_t content; /* equal for identical requests */
+	struct str generated_token;
+	struct hash replayed_key; /* names the client's idempotency key within the action */
+
+	/* decide.c */
+	struct store_declared claim;
+	struct str credentials; /* for the next claim */
+	bool has_renewed;	/* a stored request has been offered them */
+};
+
+/* The request beside one stored write. */
+struct declared_match {
+	const struct declared_hit *hit; /* NULL: the key has no write */
+	struct field_comparison fields;
+	struct sender_comparison sender;
+	bool has_other_key;	/* it was found under a wider key, and is another write */
+	bool is_second_request; /* of its attempt, so may_differ does not cover it */
+};
+
+/* Field names may be data, so they are stored encrypted. */
+#define FIELD_DIGESTS_PLACE ((struct vault_place){"fields", 0, STR("")})
+
+/* After the body was parsed. Sets request->declared, and returns STEP_CLAIM or STEP_ANSWER. */
+enum step declared_read(struct request *request);
+
+/* Completes request->command. 0, FAIL_MEMORY. */
+int declared_add_to_claim(struct request *request);
+
+/*
+ * After a claim's STORE_EXISTS. True: the request is a retry of request->command.operation, and
+ * gets what any retry of it gets. False: it goes on with *out_step.
+ */
+bool declared_decide(struct request *request, enum step *out_step);
+
+/* Answers with the refusal for request->decided.verdict. */
+enum step declared_refuse(struct request *request, const struct declared_match *match);
+
+/* Also for an action without `unique`. The response shows nothing of the stored write. */
+enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender);
+
+/* Adds the operator's command to a refusal that keyed writes share. */
+void declared_name_remedy(struct request *request);
+
+/* Sets the names in request->decided. */
+void declared_name_differences(struct request *request, const struct declared_match *match);
+
+#endif

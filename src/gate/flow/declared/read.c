@@ -1,0 +1,275 @@
+/* Derives the business key and the digests of a version 2 write, and adds them to its claims. */
+#include "gate/flow/declared/declared.h"
+
+#include "base/err.h"
+#include "config/hosts.h"
+#include "config/mcp.h"
+#include "core/text.h"
+#include "core/token.h"
+#include "gate/caller/account.h"
+#include "gate/caller/header_check.h"
+#include "gate/caller/random_key.h"
+#include "gate/caller/sigv4.h"
+#include "gate/operations.h"
+
+enum { GENERATED_KEY_BYTES = 16, DIGESTS_SIZE_MAX = 64 * 1024 };
+
+static int read_payload(struct request *request, struct declared_write *write);
+static int read_key(struct request *request, struct declared_write *write);
+static int read_digests(struct request *request, struct declared_write *write);
+static int read_lookups(struct request *request, struct declared_write *write);
+static enum step refuse_missing(struct request *request, const struct declared_write *write);
+
+enum step declared_read(struct request *request)
+{
+	struct declared_write *write = arena_zalloc(request->mem, sizeof(*write));
+	int r = write ? read_payload(request, write) : FAIL_MEMORY;
+
+	if (r == 0 && write->payload.operations.kind > OPERATIONS_ONE) {
+		request->result.outcome = OUTCOME_REFUSED;
+		return request_problem(request, PROBLEM_OPERATION_AMBIGUOUS, NULL);
+	}
+	if (r == 0)
+		r = read_key(request, write);
+	if (r == PAYLOAD_ABSENT)
+		return refuse_missing(request, write);
+	if (r == 0)
+		r = read_digests(request, write);
+	if (r == 0)
+		r = read_lookups(request, write);
+	if (r != 0)
+		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+	request->declared = write;
+	request->rules.has_unique = true;
+	request->rules.unique = write->key.digest;
+	request->rules.unique_ms = request->policy.action->unique.for_ms;
+	return STEP_CLAIM;
+}
+
+static int read_payload(struct request *request, struct declared_write *write)
+{
+	const struct request_input *input = &request->input;
+	const struct http_request head = {.method = input->method,
+					  .parts = input->parts,
+					  .fields = (struct http_field *)input->fields,
+					  .field_count = input->field_count};
+	struct payload *payload = &write->payload;
+	uint8_t random[GENERATED_KEY_BYTES];
+	char key[sizeof(KEYLESS_KEY_PREFIX) + 2 * sizeof(random)] = KEYLESS_KEY_PREFIX;
+	int r = 0;
+
+	env_random(request->loop->env, random, sizeof(random));
+	hex_write(random, sizeof(random), key + strlen(key));
+	write->generated_token = arena_str(request->mem, str_from(key));
+	write->claim.token = request->token;
+	if (!request->token.len)
+		request->token = write->generated_token;
+
+	/* A tool's arguments are data, whatever they resemble. */
+	*payload = (struct payload){.query = input->parts.query,
+				    .body = input->body,
+				    .json = request->reading->body,
+				    .spells_numbers = true};
+	if (!request->policy.transport)
+		r = operations_read_fields(&request->policy, &head, request->mem, payload);
+	request->rpc_id = payload_rpc_id(payload);
+	if (sigv4_calls_aws_api(&head))
+		write->fields.token_fields = AWS_TOKEN_FIELDS;
+	return write->generated_token.at ? r : FAIL_MEMORY;
+}
+
+static struct str join_header(const void *context, struct str name, struct arena *mem)
+{
+	const struct request_sender *sender = context;
+	struct str joined = STR("");
+
+	if (sender->host.len && str_equal_nocase(name, STR("Host")))
+		return sender->host;
+	for (size_t i = 0; joined.at && i < sender->header_count; i++) {
+		struct str value = sender->headers[i].value;
+
+		if (value.len && str_equal_nocase(sender->headers[i].name, name))
+			joined = joined.len ? arena_printf(mem, "%.*s, %.*s", STR_ARG(joined),
+							   STR_ARG(value))
+					    : value;
+	}
+	return joined;
+}
+
+/* An upstream is its first address, and a local MCP server its name. */
+static struct named_target target_of(const struct request *request)
+{
+	const struct settings *settings = request->policy.settings;
+	const struct action *action = request->policy.action;
+	const struct settings_mcp_server *server =
+		action->tool.len ? settings_mcp_server(settings, action->server) : NULL;
+	struct named_target target = {.account = request->account, .tool = action->tool};
+	const struct settings_url *url;
+	char text[HOST_TEXT_SIZE];
+	struct host host;
+
+	/* Otherwise a renewed token would start its task again. */
+	if (action->unique.is_per_task && settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+		target.account = STR(ACCOUNT_LOCAL);
+	if (action->tool.len && !(server && server->is_remote)) {
+		target.server = action->server;
+		return target;
+	}
+	url = upstream_first_url(
+		&settings->upstreams[server ? server->upstream : action->upstream]);
+	host = host_of_url(url);
+	target.server = arena_str(request->mem, str_from(host_write(&host, 0, text)));
+	target.base_path = url->base_path;
+	return target;
+}
+
+static int read_key(struct request *request, struct declared_write *write)
+{
+	const struct text_list *tenant = &request->policy.settings->accounts.tenant_headers;
+	const struct action *action = request->policy.action;
+
+	write->subject = (struct declared_request){
+		.named = {.target = target_of(request),
+			  .method = request->input.method,
+			  .path = action->tool.len ? request->input.sender.path
+						   : request->reading->path,
+			  .route = action->tool.len ? NULL : &action->route,
+			  .command = request->reading->command,
+			  .payload = &write->payload},
+		.fields = action->fields,
+		.field_count = action->field_count,
+		.task = request->input.sender.task,
+		.tenant_headers = tenant->texts,
+		.tenant_header_count = tenant->count,
+		.header = join_header,
+		.context = &request->input.sender,
+	};
+	if (!write->subject.named.target.server.at)
+		return FAIL_MEMORY;
+	return declared_key_of(&action->unique, &write->subject, request->mem, &write->key);
+}
+
+static int read_digests(struct request *request, struct declared_write *write)
+{
+	struct vault *vault = request->worker->gate->vault;
+	const struct header_request headers = request_header_subject(request);
+	struct field_source *fields = &write->fields;
+	struct buf plain, sealed;
+	uint64_t content = 0;
+	int r;
+
+	fields->action = request->policy.action;
+	fields->payload = &write->payload;
+	fields->command = request->reading->command;
+	fields->path = write->subject.named.path;
+	fields->memory_max = request->mem->ceiling;
+	vault_derive(vault, HEADER_DIGEST_PURPOSE, fields->key, sizeof(fields->key));
+	buf_init(&plain, DIGESTS_SIZE_MAX);
+	buf_init(&sealed, DIGESTS_SIZE_MAX);
+	r = field_digests_make(fields, &plain, &content);
+	write->content = (int64_t)(content | 1);
+	vault_seal(vault, FIELD_DIGESTS_PLACE, buf_str(&plain), &sealed);
+	if (r == 0)
+		r = sealed.is_spoiled
+			    ? FAIL_MEMORY
+			    : header_check_add_sender(&headers, fields->key, buf_str(&sealed),
+						      request->mem, &request->headers);
+	buf_fini(&plain);
+	buf_fini(&sealed);
+	return r;
+}
+
+static int read_lookups(struct request *request, struct declared_write *write)
+{
+	enum { OWN_LOOKUPS = 3 };
+	struct store_declared *claim = &write->claim;
+	struct hasher hasher;
+
+	claim->lookups = arena_alloc(request->mem, OWN_LOOKUPS * sizeof(*claim->lookups));
+	if (!claim->lookups)
+		return FAIL_MEMORY;
+	claim->lookups[claim->count++] =
+		(struct declared_lookup){LOOKUP_BUSINESS_KEY, write->key.digest};
+	if (request->policy.action->unique.is_per_task)
+		claim->attempt = hash_to_int(request->input.sender.attempt);
+	if (!claim->token.len)
+		return 0;
+	hasher = hasher_of(STR("replayed key"));
+	hasher_add_part(&hasher, request->account);
+	hasher_add_part(&hasher, request->policy.action->name);
+	hasher_add_part(&hasher, claim->token);
+	hasher_end(&hasher, &write->replayed_key);
+	claim->lookups[claim->count++] = (struct declared_lookup){LOOKUP_IDEMPOTENCY_KEY};
+	claim->lookups[claim->count++] =
+		(struct declared_lookup){LOOKUP_REPLAYED_KEY, write->replayed_key};
+	return 0;
+}
+
+static enum step refuse_missing(struct request *request, const struct declared_write *write)
+{
+	const char *detail =
+		"This write was not sent, because it is unique per task and has no task. Send the "
+		"header Counterfoil-Task with the job's ID, or start the run with --task.";
+
+	if (write->key.missing.len)
+		detail = arena_printf(
+				 request->mem,
+				 "This write was not sent, because its business key needs %.*s, "
+				 "which is missing or empty. %s",
+				 STR_ARG(write->key.missing),
+				 write->payload.is_unreadable
+					 ? "Fields are read only from JSON, forms and the query. "
+					   "For another body, key the write by header:NAME or per "
+					   "task."
+					 : "Send it, or correct `by`: a nested field is written "
+					   "/parent/field, and a header as header:NAME.")
+				 .at;
+	request->result.outcome = OUTCOME_REFUSED;
+	return request_problem(request, PROBLEM_BUSINESS_KEY_MISSING, detail);
+}
+
+/* Operators search by a key's values, from which they could not compute its digest. */
+static int add_terms(struct request *request, struct store_claim *claim)
+{
+	const struct action *action = request->policy.action;
+	struct key_terms own = {0};
+	int64_t *terms;
+
+	if (!action->unique.count)
+		return 0;
+	search_key_add(request->worker->gate->vault, action, &action->unique,
+		       request->declared->key.parts, &own);
+	terms = arena_alloc(request->mem, (claim->term_count + own.count) * sizeof(*terms));
+	if (!terms)
+		return FAIL_MEMORY;
+	memcpy(terms, own.terms, own.count * sizeof(*terms));
+	for (size_t i = 0; i < claim->term_count; i++)
+		terms[own.count + i] = claim->terms[i];
+	claim->terms = terms;
+	claim->term_count += own.count;
+	return 0;
+}
+
+int declared_add_to_claim(struct request *request)
+{
+	struct declared_write *write = request->declared;
+	struct store_command *command = &request->command;
+
+	if (request->is_maker) {
+		write->claim = (struct store_declared){.lookups = write->claim.lookups,
+						       .count = 1,
+						       .token = write->claim.token,
+						       .step = DECLARED_LOOK,
+						       .target = request->result.id};
+		write->claim.lookups[0].kind = LOOKUP_OWN;
+	}
+	if (write->claim.step == DECLARED_SEND && write->claim.replayed_key)
+		command->operation.token = write->generated_token;
+	command->claim.declared = &write->claim;
+	command->claim.intake = request->input.intake;
+	command->operation.tenant = request->input.caller.tenant;
+	command->operation.header_digests = request->headers.digests;
+	command->caller.headers = request->headers;
+	command->caller.credentials = write->credentials;
+	return write->claim.step == DECLARED_SEND ? add_terms(request, &command->claim) : 0;
+}

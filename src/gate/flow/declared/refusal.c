@@ -1,0 +1,225 @@
+/* Words the refusals of a version 2 write. Each names its way out, and none shows a field's value.
+ */
+#include "gate/flow/declared/declared.h"
+
+#include "base/terminal.h"
+#include "core/text.h"
+#include "gate/caller/header_check.h"
+
+enum { DETAIL_MAX = 64 * 1024, NAME_SHOWN_MAX = 120 };
+
+#define FREE_KEY ": counterfoil op repeat %s --free-key"
+
+static void explain_difference(const struct request *request, const struct declared_match *match,
+			       const char *id, struct buf *out);
+
+static enum step refuse(struct request *request, enum outcome outcome, enum problem problem,
+			struct buf *detail)
+{
+	request->result.outcome = outcome;
+	return request_problem(request, problem, text_take(detail, request->mem).at);
+}
+
+enum step declared_refuse(struct request *request, const struct declared_match *match)
+{
+	char id[OPERATION_ID_TEXT + 1] = "OPERATION";
+	struct buf detail;
+	bool is_denied;
+
+	buf_init(&detail, DETAIL_MAX);
+	if (request->result.has_operation)
+		operation_id_write(&request->result.id, id);
+	switch (request->decided.verdict) {
+	case CONTRACT_KEY_REUSED:
+		buf_printf(&detail,
+			   "This request was not sent, because its idempotency key was used for a "
+			   "write with another business key. Send a new idempotency key, or none.");
+		return refuse(request, OUTCOME_CONFLICT, PROBLEM_KEY_REUSED, &detail);
+	case CONTRACT_OTHER_CALLER:
+		return declared_refuse_caller(request, &match->sender);
+	case CONTRACT_DIFFERS:
+		explain_difference(request, match, id, &detail);
+		return refuse(request, OUTCOME_CONFLICT, PROBLEM_REQUEST_DIFFERS, &detail);
+	default:
+		is_denied = match->hit->write == WRITE_DENIED;
+		buf_printf(&detail, "This request was not sent, because its write was %s",
+			   is_denied ? "denied" : "resolved with --no-retry");
+		if (request->result.has_operation && match->hit->record->reason.len)
+			buf_printf(&detail, " (%.*s)", STR_ARG(match->hit->record->reason));
+		buf_printf(&detail, ". An operator can allow it again" FREE_KEY, id);
+		return refuse(request, is_denied ? OUTCOME_DENIED : OUTCOME_REFUSED,
+			      is_denied ? PROBLEM_APPROVAL_DENIED : PROBLEM_WRITE_BLOCKED, &detail);
+	}
+}
+
+void declared_name_remedy(struct request *request)
+{
+	static const char *const remedies[PROBLEM_COUNT][2] = {
+		[PROBLEM_OUTCOME_UNKNOWN] =
+			{"This request was not sent, because the write with its business key may "
+			 "have executed. Retry later. Unless a probe or a resend finds out, an "
+			 "operator checks the upstream and records --happened or --did-not: "
+			 "counterfoil op resolve",
+			 " --happened|--did-not --why TEXT"},
+		[PROBLEM_APPROVAL_PENDING] = {"The write is sent once it is approved. Retry later "
+					      "for its result. To approve it: counterfoil approve",
+					      ""},
+		[PROBLEM_RESPONSE_NOT_RETAINED] =
+			{"An operator can supply the response: counterfoil op resolve",
+			 " --happened --response FILE --why TEXT"},
+	};
+	struct problem_facts *problem = &request->result.problem;
+	const char *const *remedy = remedies[problem->problem];
+	char id[OPERATION_ID_TEXT + 1];
+
+	if (!remedy[0] || !request->result.has_operation)
+		return;
+	operation_id_write(&request->result.id, id);
+	problem->detail =
+		arena_printf(request->mem, "%s%s%s %s%s", problem->detail ? problem->detail : "",
+			     problem->detail ? " " : "", remedy[0], id, remedy[1])
+			.at;
+}
+
+static void explain_credential(struct request *request, struct header_name name, struct buf *out)
+{
+	buf_printf(out, "with another credential");
+	if (name.text.len)
+		buf_printf(out, " in %s",
+			   header_check_name(&(struct header_difference){name}, request->mem));
+	buf_printf(out, ". If that was only renewed, set `same_user: true` on the %s. ",
+		   request->policy.transport ? "server under mcp_servers" : "upstream");
+	if (name.kind == HEADER_COOKIE)
+		buf_printf(out,
+			   "If the cookie is no credential, add it to tokens.ignore_cookies. ");
+	buf_printf(out, "Test and live credentials need separate data (--data).");
+}
+
+enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender)
+{
+	static const char *const causes[] = {
+		[SENDER_OTHER_USER] = "by another user. Retry as that user.",
+		[SENDER_OTHER_DESTINATION] = "while this server had another destination. Give each "
+					     "destination its own server name or --data directory.",
+		[SENDER_OTHER_TASK] = "outside the task that this API key is bound to. Ask an "
+				      "operator for its outcome.",
+		[SENDER_OTHER_ACCOUNT] = "by another account. Ask an operator for its outcome.",
+	};
+	static const char *const separations[SENDER_OTHER_ACCOUNT + 1] = {
+		[SENDER_OTHER_USER] = "add a field that tells the users apart to `by`",
+		[SENDER_OTHER_TASK] = "add `per: task` to `unique`",
+		[SENDER_OTHER_ACCOUNT] = "add `scope: account` to `unique`",
+	};
+	struct buf detail;
+
+	buf_init(&detail, DETAIL_MAX);
+	buf_printf(&detail, "This request was not sent, because its %s key was used ",
+		   request->declared ? "business" : "idempotency");
+	if (sender->relation == SENDER_OTHER_CREDENTIAL)
+		explain_credential(request, sender->credential, &detail);
+	else
+		buf_printf(&detail, "%s", causes[sender->relation]);
+	if (separations[sender->relation])
+		buf_printf(&detail, " If these are two writes, %s.",
+			   request->declared ? separations[sender->relation] : "use a new key");
+	request->result.has_operation = false;
+	return refuse(request, OUTCOME_REFUSED, PROBLEM_OTHER_CALLER, &detail);
+}
+
+/* Appends to the list that starts at out->at[start]. A NULL prefix leaves out what has no name. */
+static void list_names(const struct differences *list, const char *prefix, size_t start,
+		       struct buf *out)
+{
+	for (size_t i = 0; i < list->count && i < DIFFERENCES_NAMED_MAX; i++) {
+		struct str name = str_cut(list->names[i], NAME_SHOWN_MAX);
+
+		if (!name.len && !prefix)
+			continue;
+		buf_printf(out, "%s%s", out->len > start ? ", " : "", prefix ? prefix : "");
+		terminal_append(out, name.len ? name : STR("the rest of the body"));
+	}
+	if (prefix && list->count > DIFFERENCES_NAMED_MAX)
+		buf_printf(out, " and %zu more", list->count - DIFFERENCES_NAMED_MAX);
+}
+
+void declared_name_differences(struct request *request, const struct declared_match *match)
+{
+	struct buf differing, tolerated;
+
+	buf_init(&differing, DETAIL_MAX);
+	buf_init(&tolerated, DETAIL_MAX);
+	list_names(&match->fields.changed, "", 0, &differing);
+	list_names(&match->fields.one_sided, "", 0, &differing);
+	list_names(&match->fields.tolerated, "", 0,
+		   match->is_second_request ? &differing : &tolerated);
+	list_names(&match->sender.headers, "header ", 0, &differing);
+	request->decided.has_other_header = match->sender.headers.count > 0;
+	request->decided.has_one_sided_field = match->fields.one_sided.count > 0;
+	request->decided.differing = text_take(&differing, request->mem);
+	request->decided.tolerated = text_take(&tolerated, request->mem);
+}
+
+static bool has_name(const struct differences *list)
+{
+	return list->count > 1 || (list->count && list->names[0].len);
+}
+
+static void advise_may_differ(const struct request *request, const struct field_comparison *fields,
+			      struct buf *out)
+{
+	size_t start;
+
+	buf_printf(out, " If they are one write, add `may_differ: [");
+	start = out->len;
+	list_names(&fields->changed, NULL, start, out);
+	list_names(&fields->one_sided, NULL, start, out);
+	buf_printf(out, "]` to the action, which discards the second request%s.",
+		   request->declared->claim.attempt ? ", and retry in a new attempt" : "");
+}
+
+static void explain_difference(const struct request *request, const struct declared_match *match,
+			       const char *id, struct buf *out)
+{
+	const struct field_comparison *fields = &match->fields;
+	const struct store_operation *write = match->hit->record;
+	bool is_second = match->is_second_request && fields->tolerated.count;
+	char when[25];
+
+	time_format(write->created_ms, when);
+	buf_printf(out,
+		   "This request was not sent. It differs in %.*s from the write with its business "
+		   "key (operation %s, %s, %s",
+		   STR_ARG(request->decided.differing), id, operation_state_name(write->state),
+		   when);
+	if (write->reference.len)
+		buf_printf(out, ", reference %.*s", STR_ARG(write->reference));
+	buf_printf(out, ").");
+	if (has_name(&fields->changed) || is_second)
+		buf_printf(out, " Add the field to `by` if these are two writes.");
+	if (has_name(&fields->changed) || has_name(&fields->one_sided))
+		advise_may_differ(request, fields, out);
+	if (is_second)
+		buf_printf(out,
+			   " Under `per: task`, may_differ covers only an attempt's first request, "
+			   "so a reworded retry needs a new Counterfoil-Attempt or run.");
+	if (match->sender.headers.count)
+		buf_printf(out, " Add the header to accounts.tenant_headers if it selects a "
+				"tenant, to accounts.credential_headers if it is a credential, or "
+				"to tokens.ignore_headers if it does not change the write.");
+	if (match->hit->write == WRITE_PENDING)
+		buf_printf(out,
+			   " To send this request instead, cancel that one: counterfoil op cancel "
+			   "%s --why TEXT",
+			   id);
+	else if (fields->one_sided.count)
+		buf_printf(out,
+			   " Only one of the two has some of these fields. If the first did "
+			   "nothing, like a dry run, declare its response in `failed_when`, and "
+			   "free its key" FREE_KEY,
+			   id);
+	else if (fields->changed.count && !has_name(&fields->changed))
+		buf_printf(
+			out,
+			" Repeat the first request, or free its key to send this one too" FREE_KEY,
+			id);
+}

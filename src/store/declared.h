@@ -1,0 +1,64 @@
+/*
+ * What a claim carries if it is a version 2 write with a business key.
+ *
+ * The store decides nothing about it. It finds the writes that the lookups lead to, and carries out
+ * the claim's step only if they are still as the claim has seen them. Otherwise, and after
+ * DECLARED_LOOK, the result is STORE_EXISTS. A first claim has seen nothing, so a new key takes
+ * one.
+ */
+#ifndef STORE_DECLARED_H
+#define STORE_DECLARED_H
+
+#include "core/rules/contract.h"
+#include "store/record.h"
+
+enum lookup_kind {
+	LOOKUP_BUSINESS_KEY,	/* by `hash` */
+	LOOKUP_IDEMPOTENCY_KEY, /* the operation that is stored under the client's key */
+	LOOKUP_REPLAYED_KEY,	/* by `hash`: another one that the client's key was used for */
+	LOOKUP_OWN,		/* store_declared.target, which this request made */
+};
+
+struct declared_lookup {
+	enum lookup_kind kind;
+	struct hash hash;
+
+	/* out; all zero if it leads to nothing */
+	struct declared_hit {
+		struct store_operation
+			*record;	   /* with its response, if it may be the key's write */
+		enum contract_write write; /* whether or not it still holds its key */
+		bool holds_key;
+		bool is_declared; /* it has a version 2 business key: `key` */
+		struct hash key;
+		bool is_other_task; /* than the one that the caller's API key is bound to */
+		enum approval_stand stand;
+		int64_t first_content; /* of the attempt's first request that met it; or 0 */
+	} hit;
+};
+
+enum declared_step {
+	DECLARED_SEND,	   /* claim a new operation, and cancel `target` if there is one */
+	DECLARED_CONTINUE, /* pick up `target` */
+	DECLARED_LOOK,	   /* only note the request at `target`, if there is one */
+};
+
+struct store_declared {
+	struct declared_lookup *lookups; /* the first is the request's own business key */
+	size_t count;
+	struct str token; /* the client's idempotency key; or empty */
+	int64_t attempt;  /* digest of the request's attempt, under `per: task`; or 0 */
+
+	enum declared_step step;
+	int64_t seen; /* `found` of the claim that the step was decided from */
+	struct operation_id target;
+	/* To note at the target, with caller.credentials, or else at the new operation. */
+	const struct hash *replayed_key; /* or NULL */
+	int64_t first_content;		 /* or 0 */
+	const struct store_operation
+		*known; /* completed; its response is not read again. Or NULL */
+
+	int64_t found; /* out: a digest of the hits; 0 if there is none */
+};
+
+#endif

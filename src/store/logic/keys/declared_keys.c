@@ -1,0 +1,245 @@
+/*
+ * Finds and keeps the writes that have version 2 business keys (see declared_keys.h).
+ *
+ * A key is the identity in its operation's rule row, so a first write appends rows and adds no
+ * alias. Only a later request with another idempotency key or attempt does.
+ */
+#include "store/logic/keys/declared_keys.h"
+
+#include "base/err.h"
+#include "store/logic/keys/freed_keys.h"
+#include "store/logic/task_access.h"
+
+#include <sys/param.h>
+
+static int find_operation(struct ledger *ledger, const struct store_command *claim,
+			  const struct declared_lookup *lookup, int64_t *out_op);
+static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t op,
+		    struct declared_lookup *lookup);
+
+static int64_t digest_hit(int64_t before, size_t index, const struct declared_hit *hit)
+{
+	const int64_t facts[] = {before,
+				 (int64_t)index,
+				 id_op(&hit->record->id),
+				 hit->write,
+				 hit->record->epoch,
+				 hit->holds_key,
+				 hit->first_content};
+
+	return hash_to_int(str_of((const char *)facts, sizeof(facts)));
+}
+
+int declared_keys_find(struct ledger *ledger, struct store_command *claim)
+{
+	struct store_declared *declared = claim->claim.declared;
+
+	declared->found = 0;
+	for (size_t i = 0; i < declared->count; i++) {
+		struct declared_lookup *lookup = &declared->lookups[i];
+		int64_t op = 0;
+		int r = find_operation(ledger, claim, lookup, &op);
+
+		lookup->hit = (struct declared_hit){0};
+		if (r == 0 && op)
+			r = read_hit(ledger, claim, op, lookup);
+		if (r < 0)
+			return r;
+		if (lookup->hit.record)
+			declared->found = digest_hit(declared->found, i, &lookup->hit);
+	}
+	return declared->found == declared->seen ? 0 : STORE_EXISTS;
+}
+
+static int find_operation(struct ledger *ledger, const struct store_command *claim,
+			  const struct declared_lookup *lookup, int64_t *out_op)
+{
+	switch (lookup->kind) {
+	case LOOKUP_BUSINESS_KEY:
+		return ledger->rows->find_hash(ledger, KIND_IDENTITY, &lookup->hash, out_op);
+	case LOOKUP_IDEMPOTENCY_KEY:
+		return ledger->rows->find_token(ledger, claim->operation.account,
+						claim->claim.declared->token, out_op);
+	case LOOKUP_REPLAYED_KEY:
+		return alias_read(ledger, alias_replayed_key(&lookup->hash, out_op));
+	case LOOKUP_OWN:
+		*out_op = id_op(&claim->claim.declared->target);
+		return 0;
+	}
+	unreachable("a lookup is of one of its kinds");
+}
+
+/* Only an operator's verdict clears was_uncertain, and a response names nobody who decided. */
+static bool is_forbidden(const struct store_operation *record)
+{
+	return record->decided_by.len && !record->was_uncertain &&
+	       !str_equal(record->decided_by, STR("job")) &&
+	       !str_equal(record->decided_by, STR("gate"));
+}
+
+static enum contract_write write_of(const struct store_operation *record, enum approval_stand stand)
+{
+	switch (record->state) {
+	case STATE_AWAITING_APPROVAL:
+	case STATE_QUEUED:
+		return record_awaits_retry(record) ? WRITE_UNSENT : WRITE_PENDING;
+	case STATE_RUNNING:
+		return record->job.accepted_ms ? WRITE_DONE : WRITE_IN_FLIGHT;
+	case STATE_COMPLETED:
+		return WRITE_DONE;
+	case STATE_FAILED:
+		return is_forbidden(record) ? WRITE_FORBIDDEN : WRITE_FAILED;
+	case STATE_CANCELLED:
+		return stand == APPROVAL_DENIED ? WRITE_DENIED : WRITE_FAILED;
+	default:
+		return WRITE_UNKNOWN;
+	}
+}
+
+int64_t declared_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule)
+{
+	if (!(rule->flags & RULE_DECLARED) || operation_is_open(record->state))
+		return rule->until_ms;
+	return time_add(rule->until_ms, MAX(record->updated_ms - record->created_ms, 0));
+}
+
+void declared_keys_retain(struct store_operation *record, const struct ledger_rule *rule,
+			  enum approval_stand stand)
+{
+	if (rule->flags & RULE_DECLARED && operation_is_terminal(record->state) &&
+	    write_of(record, stand) != WRITE_FAILED)
+		record->expires_ms = MAX(record->expires_ms, declared_keys_end_ms(record, rule));
+}
+
+/* Without a business key, a write holds its idempotency key while it is retained. */
+static int read_standing(struct ledger *ledger, const struct store_operation *record,
+			 struct declared_hit *hit)
+{
+	struct store_approval approval = {0};
+	int64_t op = id_op(&record->id), end_ms;
+	struct ledger_rule rule;
+	struct hash unused;
+	int r = 0;
+
+	if (record->is_asked && record->state == STATE_CANCELLED)
+		r = ledger->rows->approval_get(ledger, op, NULL, &approval, &unused, NULL);
+	if (r >= 0)
+		r = ledger_read_rule(ledger, op, &rule);
+	if (r < 0)
+		return r;
+	hit->stand = approval.stand;
+	hit->write = write_of(record, approval.stand);
+	hit->is_declared = rule.flags & RULE_DECLARED;
+	hit->key = rule.identity;
+	hit->holds_key = operation_is_open(record->state);
+	end_ms = rule.until_ms ? declared_keys_end_ms(record, &rule) : record->expires_ms;
+	if (hit->holds_key || hit->write == WRITE_FAILED ||
+	    (!hit->is_declared && hit->write != WRITE_DONE) ||
+	    end_ms <= lapse_now(&ledger->lapse, ledger->env))
+		return 0;
+	r = freed_keys_find(ledger, op, NULL);
+	hit->holds_key = r == 0;
+	return MIN(r, 0);
+}
+
+int declared_keys_holds(struct ledger *ledger, const struct store_operation *record)
+{
+	struct declared_hit hit = {0};
+	int r = read_standing(ledger, record, &hit);
+
+	return r < 0 ? r : hit.holds_key;
+}
+
+static int read_details(struct ledger *ledger, struct store_command *claim,
+			struct declared_hit *hit)
+{
+	const struct store_declared *declared = claim->claim.declared;
+	struct first_request first = {0};
+	int r = task_access_is_denied(ledger, claim, hit->record);
+
+	hit->is_other_task = r > 0;
+	if (r >= 0 && declared->attempt)
+		r = alias_read(ledger, alias_first_request(id_op(&hit->record->id),
+							   declared->attempt, &first));
+	hit->first_content = first.content;
+	if (r >= 0)
+		r = ledger_count_attempts(ledger, hit->record);
+	if (r < 0)
+		return r;
+	if (!declared->known || !operation_id_equal(&declared->known->id, &hit->record->id))
+		return ledger_read_answer(ledger, claim->mem, hit->record);
+	hit->record->answer = declared->known->answer;
+	return 0;
+}
+
+static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t op,
+		    struct declared_lookup *lookup)
+{
+	struct declared_hit *hit = &lookup->hit;
+	int r;
+
+	for (const struct declared_lookup *at = claim->claim.declared->lookups; at < lookup; at++) {
+		if (at->hit.record && id_op(&at->hit.record->id) == op) {
+			*hit = at->hit;
+			return 0;
+		}
+	}
+	r = ledger_read(ledger, op, claim->mem, &hit->record);
+	if (r == 0)
+		r = read_standing(ledger, hit->record, hit);
+	if (r != 0 || (lookup->kind != LOOKUP_OWN && !hit->holds_key))
+		return r;
+	return read_details(ledger, claim, hit);
+}
+
+struct store_operation *declared_keys_target(const struct store_command *claim)
+{
+	const struct store_declared *declared = claim->claim.declared;
+
+	for (size_t i = 0; i < declared->count; i++) {
+		struct store_operation *record = declared->lookups[i].hit.record;
+
+		if (record && operation_id_equal(&record->id, &declared->target))
+			return record;
+	}
+	return NULL;
+}
+
+int declared_keys_note(struct ledger *ledger, const struct store_command *claim,
+		       const struct store_operation *record)
+{
+	const struct store_declared *declared = claim->claim.declared;
+	struct first_request first = {id_op(&record->id), declared->first_content};
+	int r = 0;
+
+	if (declared->replayed_key)
+		r = alias_write(ledger, alias_replayed_key(declared->replayed_key, &first.op));
+	if (r == 0 && first.content)
+		r = alias_write(ledger, alias_first_request(first.op, declared->attempt, &first));
+	return r;
+}
+
+int declared_keys_cancel(struct ledger *ledger, const struct store_command *claim,
+			 const struct store_operation *unsent)
+{
+	struct arena mem;
+	struct store_command cancel = {
+		.kind = STORE_MOVE,
+		.mem = &mem,
+		.move = {.event = EVENT_CANCELLED,
+			 .retention_ms = claim->claim.retention_ms,
+			 .plain_retention_ms = claim->claim.plain_retention_ms},
+		.operation = {.id = unsent->id,
+			      .epoch = unsent->epoch,
+			      .reason = STR("replaced by another request with the same business "
+					    "key before it was sent"),
+			      .decided_by = STR("gate")},
+	};
+	int r;
+
+	require(record_awaits_retry(unsent));
+	arena_init(&mem, INT32_MAX);
+	r = ledger_move(ledger, &cancel);
+	arena_fini(&mem);
+	return r > 0 ? fail(FAIL_UNPLANNED) : r;
+}

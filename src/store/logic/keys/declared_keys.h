@@ -1,0 +1,31 @@
+/* The store's part of a claim with a version 2 business key (see store/declared.h). */
+#ifndef STORE_DECLARED_KEYS_H
+#define STORE_DECLARED_KEYS_H
+
+#include "store/logic/ledger.h"
+
+/* Fills the hits. 0: they are as the claim has seen them; STORE_EXISTS: not; a failure. */
+int declared_keys_find(struct ledger *ledger, struct store_command *claim);
+
+/* The hit that the claim's step concerns; or NULL. */
+struct store_operation *declared_keys_target(const struct store_command *claim);
+
+/* Stores the claim's replayed key and first content with this operation. 0, or a failure. */
+int declared_keys_note(struct ledger *ledger, const struct store_command *claim,
+		       const struct store_operation *record);
+
+/* Cancels the unsent operation that the claim replaces. 0, or a failure. */
+int declared_keys_cancel(struct ledger *ledger, const struct store_command *claim,
+			 const struct store_operation *unsent);
+
+/* Does it stop other requests with its business key? 1, 0, or a failure. */
+int declared_keys_holds(struct ledger *ledger, const struct store_operation *record);
+
+/* When its key ends: `for` after its outcome, so that a late outcome still reaches a retry. */
+int64_t declared_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule);
+
+/* After its outcome: keeps the operation, whatever its retention, for as long as its key. */
+void declared_keys_retain(struct store_operation *record, const struct ledger_rule *rule,
+			  enum approval_stand stand);
+
+#endif
