@@ -262,4 +262,7 @@ void claim_add_once(struct request *request, const struct hash *content);
  */
 bool claim_adopt_legacy(struct request *request);
 
+/* The claim met an operation that the caller's key may not read. Shows nothing of it. */
+enum step request_refuse_other_task(struct request *request);
+
 #endif

@@ -20,7 +20,7 @@
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "gate/caller/tenant.h"
-#include "gate/flow/repeat/action_intent.h"
+#include "gate/flow/keys/action_intent.h"
 #include "gate/guess/former_digests.h"
 #include "gate/guess/request_key.h"
 #include "gate/guess/request_kind.h"

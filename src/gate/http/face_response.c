@@ -9,7 +9,6 @@
 #include "gate/http/cors.h"
 #include "gate/http/face.h"
 #include "gate/http/links.h"
-#include "gate/http/named_write.h"
 #include "gate/report/intercepted.h"
 #include "gate/report/keyless_report.h"
 #include "gate/trailers.h"
@@ -257,7 +256,7 @@ void http_face_answer(struct request *request)
 	replace_failed_redirect(request);
 	if (is_version_1)
 		keyless_explain(request);
-	named_write_adapt_replay(request);
+	http_face_adapt_replay(request);
 	intercepted_answer(request);
 	if (is_version_1 && intercepted_is_unreachable(request))
 		exchange_reset(request->owner);

@@ -271,7 +271,7 @@ bool ledger_has_same_client_key(const struct ledger *ledger, const struct store_
 /* Gives a new operation the key and the time that its claim shares. 0, FAIL_MEMORY. */
 int key_sharing_apply(const struct store_command *claim, struct store_operation *record);
 
-/* repeat/match_key.c and ledger_credential.c */
+/* keys/origin.c and ledger_credential.c */
 /* Sets only answer.status, and only of a failed or queued operation. */
 int ledger_read_status(struct ledger *ledger, struct store_operation *record);
 

@@ -13,7 +13,7 @@
 #include "gate/caller/body_fields.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/random_key.h"
-#include "gate/flow/repeat/action_intent.h"
+#include "gate/flow/keys/action_intent.h"
 
 #include <endian.h>
 
@@ -228,4 +228,29 @@ bool claim_adopt_legacy(struct request *request)
 	if (request->command.claim.legacy_rules && !request->named)
 		request->rules = *request->command.claim.legacy_rules;
 	return true;
+}
+
+enum step request_refuse_other_task(struct request *request)
+{
+	const char *shared = "idempotency key", *advice = "Use a new key for a different write.";
+	enum problem problem = PROBLEM_FORBIDDEN;
+	struct str detail;
+
+	if (request->command.result != STORE_EXISTS) {
+		problem = PROBLEM_BUSINESS_KEY_TAKEN;
+		shared = "business key";
+		advice = "Ask an operator for its outcome.";
+	} else if (request->command.claim.earlier.found_by) {
+		shared = "content";
+		advice = "If both are intended, give this one its own idempotency key.";
+	}
+	detail = arena_printf(request->mem,
+			      "A write outside this API key's task has the same %s, and may have "
+			      "executed. This request was not sent, and cannot get that result. %s",
+			      shared, advice);
+	request->command = (struct store_command){.kind = STORE_CLAIM, .result = STORE_FOREIGN};
+	request->repeat = (struct request_repeat){0};
+	request->result = (struct request_result){.outcome = OUTCOME_REFUSED};
+	request->is_reuse = false;
+	return request_problem(request, problem, detail.at);
 }

@@ -14,8 +14,8 @@
 
 #include "core/rules/template.h"
 #include "gate/caller/account.h"
+#include "gate/flow/keys/action_intent.h"
 #include "gate/flow/recognise.h"
-#include "gate/flow/repeat/action_intent.h"
 #include "gate/profile_key.h"
 #include "store/logic/rules.h"
 

@@ -30,31 +30,6 @@ void request_task_enter(struct request *request, struct task_attempt job,
 	input->tasks[TASK_OF_RUN] = is_noted ? input->job : (struct task_run){0};
 }
 
-enum step request_refuse_other_task(struct request *request)
-{
-	const char *shared = "idempotency key", *advice = "Use a new key for a different write.";
-	enum problem problem = PROBLEM_FORBIDDEN;
-	struct str detail;
-
-	if (request->command.result != STORE_EXISTS) {
-		problem = PROBLEM_BUSINESS_KEY_TAKEN;
-		shared = "business key";
-		advice = "Ask an operator for its outcome.";
-	} else if (request->command.claim.earlier.found_by) {
-		shared = "content";
-		advice = "If both are intended, give this one its own idempotency key.";
-	}
-	detail = arena_printf(request->mem,
-			      "A write outside this API key's task has the same %s, and may have "
-			      "executed. This request was not sent, and cannot get that result. %s",
-			      shared, advice);
-	request->command = (struct store_command){.kind = STORE_CLAIM, .result = STORE_FOREIGN};
-	request->repeat = (struct request_repeat){0};
-	request->result = (struct request_result){.outcome = OUTCOME_REFUSED};
-	request->is_reuse = false;
-	return request_problem(request, problem, detail.at);
-}
-
 struct store_task *request_task_new(struct request *request)
 {
 	struct store_task *task = arena_zalloc(request->mem, sizeof(*task));

@@ -75,9 +75,6 @@ void task_report_name_run(const struct request *request, struct str run, struct 
 void task_report(const struct request *request, const struct report_place *place,
 		 struct run_report *report);
 
-/* The claim met an operation that the caller's key may not read. Shows nothing of it. */
-enum step request_refuse_other_task(struct request *request);
-
 /* For a held write: would the next attempt of its task get the earlier result? */
 bool request_task_needs_attempt(const struct request *request);
 

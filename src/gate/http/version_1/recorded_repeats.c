@@ -4,14 +4,14 @@
 #include "core/guess/sign_in.h"
 #include "gate/caller/random_key.h"
 #include "gate/edits.h"
-#include "gate/flow/repeat/action_intent.h"
+#include "gate/flow/keys/action_intent.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/guess/keyless.h"
 #include "gate/guess/request_digests.h"
 #include "gate/guess/request_key.h"
 #include "gate/guess/request_kind.h"
 #include "gate/guess/task_write.h"
-#include "gate/http/intercepted_claim.h"
+#include "gate/http/version_1/intercepted_claim.h"
 #include "gate/operations.h"
 
 /* The `id` of a JSON-RPC call, within its body; or empty. */

@@ -8,7 +8,7 @@
  * Actions and `undeclared: deny` were applied before, so neither a name nor a run's pattern can
  * exempt a request from them.
  */
-#include "gate/http/keyless_route.h"
+#include "gate/http/version_1/keyless_route.h"
 
 #include "config/named.h"
 #include "core/guess/named_read.h"

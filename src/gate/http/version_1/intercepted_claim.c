@@ -1,5 +1,5 @@
 /* What a run adds to a write's claim: its host, its server and the lost writes on its route. */
-#include "gate/http/intercepted_claim.h"
+#include "gate/http/version_1/intercepted_claim.h"
 
 #include "base/err.h"
 #include "gate/flow/repeat/task.h"

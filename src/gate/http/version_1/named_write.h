@@ -10,7 +10,4 @@ void named_write_identify(struct request *request);
 /* Offers its credential to the probe of an unknown write that has its key. */
 void named_write_before_claim(struct request *request);
 
-/* A JSON-RPC client accepts only a response with its own `id`, so a replay gets that one. */
-void named_write_adapt_replay(struct request *request);
-
 #endif

@@ -3,7 +3,7 @@
  * defaults work as they do in the fingerprint. A mutation is compared by its whole body, because
  * its hash alone belongs to no action.
  */
-#include "gate/flow/repeat/action_intent.h"
+#include "gate/flow/keys/action_intent.h"
 
 #include "base/err.h"
 #include "core/fingerprint/intent.h"
