@@ -470,8 +470,8 @@ void keyless_repeat_facts(const struct request *request, struct repeat_facts *it
 	it->key.matches = it->key.is_shared = it->request.is_retry && it->is_similar;
 }
 
-void keyless_count_write(struct worker *worker, const struct policy *policy,
-			 const struct exchange *exchange, struct str account)
+void version_1_count_write(struct worker *worker, const struct policy *policy,
+			   const struct exchange *exchange, struct str account)
 {
 	struct store_digests digests = {0};
 	const struct store_receipt receipt = {.kind = STORE_RECEIPT_BYPASS, .digests = &digests};

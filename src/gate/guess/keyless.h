@@ -50,8 +50,8 @@ void keyless_write_lines(const struct request *request, struct buf *out);
 bool keyless_has_doubtful_key(const struct request *request);
 
 /* A write passes through without a claim. */
-void keyless_count_write(struct worker *worker, const struct policy *policy,
-			 const struct exchange *exchange, struct str account);
+void version_1_count_write(struct worker *worker, const struct policy *policy,
+			   const struct exchange *exchange, struct str account);
 
 /* Does a new call get a new key of this kind? Under --exact or --once, that is any random UUID. */
 bool keyless_is_drawn(const struct request *request, struct str key);

@@ -493,7 +493,7 @@ static void start_call(struct pass *pass)
 					       pass->request_id);
 	if (pass->access == ACCESS_WRITE && !pass->record &&
 	    !settings_is_version_2(pass->policy.settings))
-		keyless_count_write(pass->worker, &pass->policy, exchange, pass->caller.account);
+		version_1_count_write(pass->worker, &pass->policy, exchange, pass->caller.account);
 	pass->report.account = pass->caller.account;
 	pass_report_begin(&pass->report);
 	pass->is_call_open = true;

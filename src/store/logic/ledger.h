@@ -227,8 +227,8 @@ static inline bool claim_is_tracked(const struct store_command *command)
 }
 /* The operation that command->repeat leads to, or NULL. 0, STORE_ABSENT, STORE_MORE or a failure.
  */
-int ledger_match(struct ledger *ledger, struct store_command *command,
-		 struct store_operation **out_record);
+int version_1_match(struct ledger *ledger, struct store_command *command,
+		    struct store_operation **out_record);
 /* 1 if `op` has the claim's business key, 0 or a failure. */
 int ledger_has_business_key(struct ledger *ledger, const struct store_command *command, int64_t op);
 /* After a claim: stores the aliases of command->record, or fills command->earlier. */

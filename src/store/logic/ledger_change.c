@@ -66,7 +66,7 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
 	record->first_created =
 		command->attempt_number == 1 && command->attempt.outcome == OUTCOME_CREATED;
-	r = task_end(ledger, command, record, claimed_ms);
+	r = version_1_end(ledger, command, record, claimed_ms);
 	if (r == 0)
 		r = ledger->rows->operation_put(ledger, record);
 	if (r == 0)
@@ -194,7 +194,7 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 	if (r == 0)
 		r = record_move(record, command, taken_until(rule), ledger->now_ms);
 	if (r == 0)
-		r = task_end(ledger, command, record, claimed_ms);
+		r = version_1_end(ledger, command, record, claimed_ms);
 	if (r == 0)
 		record->owner = 0;
 	if (r == 0 && is_sent) {

@@ -61,7 +61,7 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	}
 	if (only_look && *out_changes)
 		return way == CLAIM_IS_NEW ? look_for_twin(ledger, command, out_changes) : 0;
-	r = *out_changes ? task_check_exclusive(ledger, command) : 0;
+	r = *out_changes ? version_1_check_exclusive(ledger, command) : 0;
 	if (r != 0)
 		return r;
 	switch (way) {
@@ -199,7 +199,7 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 		    enum claim_way *out_way, struct store_operation **out_record)
 {
 	int64_t op;
-	int r = ledger_match(ledger, command, out_record);
+	int r = version_1_match(ledger, command, out_record);
 
 	if (r != 0)
 		return r;

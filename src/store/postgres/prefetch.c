@@ -61,7 +61,7 @@ static void want_digests(struct pg_ledger *pg, const struct store_digests *diges
 static void want_task(struct pg_ledger *pg, const struct store_task *task)
 {
 	struct hash aliases[TASK_ALIASES_MAX];
-	size_t count = task ? task_aliases(task, aliases) : 0;
+	size_t count = task ? version_1_aliases(task, aliases) : 0;
 
 	for (size_t i = 0; i < count; i++)
 		want_alias(pg, aliases[i]);

@@ -43,7 +43,7 @@ struct store_task *request_task_new(struct request *request)
 }
 
 /* The store falls back to the usual retention for a write that its task does not remember. */
-void request_task_claim(const struct request *request, struct store_claim *claim)
+void version_1_claim(const struct request *request, struct store_claim *claim)
 {
 	const struct store_task *task = request->input.repeat.task;
 

@@ -47,10 +47,10 @@ void request_task_enter(struct request *request, struct task_attempt job,
 struct store_task *request_task_new(struct request *request);
 
 /* After the face's part: completes the claim of a request that has a description. */
-void request_task_claim(const struct request *request, struct store_claim *claim);
+void version_1_claim(const struct request *request, struct store_claim *claim);
 
 /* Adds what a task or --once must know, should move->answer complete the write. */
-void request_task_settle(const struct request *request, struct store_move *move);
+void version_1_settle(const struct request *request, struct store_move *move);
 
 /* Is it a RESPONSE_REFUSAL? */
 bool response_reports_failure(const struct request *request, const struct store_answer *answer);

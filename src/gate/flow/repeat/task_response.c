@@ -115,7 +115,7 @@ static int64_t handle_of(const struct request *request, struct str body)
 			       json_member_str(result, "taskId"));
 }
 
-void request_task_settle(const struct request *request, struct store_move *move)
+void version_1_settle(const struct request *request, struct store_move *move)
 {
 	const struct store_task *task = request->input.repeat.task;
 	bool is_listed = task && task->may_create;

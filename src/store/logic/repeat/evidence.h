@@ -27,7 +27,8 @@ static inline int failure_of(int result)
 	return result < 0 ? result : 0;
 }
 
-/* Each protocol's part of ledger_match(), and of ledger_track() for a claim that met a record. */
+/* Each protocol's part of version_1_match(), and of ledger_track() for a claim that met a record.
+ */
 int match_http(struct ledger *ledger, struct store_command *command,
 	       struct store_operation **out_record);
 int match_mcp(struct ledger *ledger, struct store_command *command,

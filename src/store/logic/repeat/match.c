@@ -170,8 +170,8 @@ int match_once(struct ledger *ledger, struct store_command *command,
 	return match_alias(ledger, command, &owner, CANDIDATE_IN_SCOPE, out_record);
 }
 
-int ledger_match(struct ledger *ledger, struct store_command *command,
-		 struct store_operation **out_record)
+int version_1_match(struct ledger *ledger, struct store_command *command,
+		    struct store_operation **out_record)
 {
 	int r;
 

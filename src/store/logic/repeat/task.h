@@ -16,8 +16,8 @@ void task_read_facts(const struct store_earlier *earlier, const struct store_ope
 uint64_t task_flags(const struct store_claim *claim);
 
 /* After `command` has ended `record`, which was to be kept for `claimed_ms`. */
-int task_end(struct ledger *ledger, const struct store_command *command,
-	     struct store_operation *record, int64_t claimed_ms);
+int version_1_end(struct ledger *ledger, const struct store_command *command,
+		  struct store_operation *record, int64_t claimed_ms);
 
 /*
  *   0           *out_record is another run's write that decides the claim, or NULL
@@ -47,7 +47,7 @@ int task_passes_key(struct ledger *ledger, struct store_command *command,
 int task_choose_permit(struct ledger *ledger, const struct store_operation *record);
 
 /* Before a claim makes or picks up an operation. STORE_TASK_TAKEN: see store_task.exclusive. */
-int task_check_exclusive(struct ledger *ledger, struct store_command *command);
+int version_1_check_exclusive(struct ledger *ledger, struct store_command *command);
 
 /* After a claim that made or picked up command->record. */
 int task_add(struct ledger *ledger, const struct store_command *command);
@@ -64,7 +64,7 @@ int task_receipt(struct ledger *ledger, const struct store_command *command);
 
 /* The aliases that a write of `task` always reads. Returns their number. */
 enum { TASK_ALIASES_MAX = 4 * TASK_KINDS + 1 };
-size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX]);
+size_t version_1_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX]);
 
 /* task_import.c */
 int task_import(struct ledger *ledger, struct store_command *command);

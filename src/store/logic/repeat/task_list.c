@@ -47,7 +47,7 @@ static struct alias alias_exclusive(const struct store_task *task, struct proof 
 	return alias_proof(PROOF_EXCLUSIVE, &task->exclusive.write, 0, record);
 }
 
-size_t task_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX])
+size_t version_1_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX])
 {
 	size_t count = 0;
 
@@ -344,7 +344,7 @@ static int read_exclusive(struct ledger *ledger, const struct store_command *com
 	return r;
 }
 
-int task_check_exclusive(struct ledger *ledger, struct store_command *command)
+int version_1_check_exclusive(struct ledger *ledger, struct store_command *command)
 {
 	const struct store_task *task = command->claim.repeat.task;
 	struct store_operation *record = NULL;

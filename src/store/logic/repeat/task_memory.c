@@ -67,8 +67,8 @@ static void set_memory(uint64_t *flags, enum task_memory memory)
 			 (uint64_t)memory << BLOCKING_KIND_SHIFT;
 }
 
-int task_end(struct ledger *ledger, const struct store_command *command,
-	     struct store_operation *record, int64_t claimed_ms)
+int version_1_end(struct ledger *ledger, const struct store_command *command,
+		  struct store_operation *record, int64_t claimed_ms)
 {
 	bool is_delete = str_equal(record->method, STR("DELETE"));
 	struct proof proof = {id_op(&record->id), .value = command->move.is_named};

@@ -42,7 +42,7 @@ static enum treatment treat_write(struct request *request, const struct json_val
 	assert_int_equal(task_write_before_claim(request), 0);
 	if (!request->input.repeat.task)
 		return AS_EXCEPTION;
-	request_task_settle(request, &move);
+	version_1_settle(request, &move);
 	if (move.task_memory == TASK_SIGN_IN)
 		return AS_SIGN_IN;
 	return move.task_memory == TASK_SUCCESS ? AS_REPLAY : AS_OTHER;
