@@ -14,6 +14,7 @@ from harness.gate import BINARY, ROOT
 from harness.people import Person
 from harness.ports import reserve
 from harness.rules import at_once, needed
+from harness.upstream import Hold, answer, held
 from harness.waiting import eventually
 
 OUTBOX = {'dispatch': 'outbox', 'fields': {'name': needed()}}
@@ -213,3 +214,30 @@ def test_a_new_claim_holds_one_lock_until_its_transaction_ends(connect):
             finish(db, f'key{n}')
         assert locks() == 50
     assert locks() == 0
+
+
+@pytest.mark.parametrize('gateway', [None])
+def test_enqueued_requests_follow_the_version_2_contract(version_2, cluster, connect, upstream):
+    """A request that meets a write in flight stays in the table, and is sent when that write fails."""
+    db, hold, task = connect(), Hold(), {'Counterfoil-Task': 'job'}
+    upstream.plan('/mail', held(hold, answer(400, works=False)))
+    enqueue(db, 'fails', headers=task)
+    hold.wait_entered()
+    enqueue(db, 'waits', headers=task)
+    version_2.wait_log('operation-running')
+    hold.release()
+    operation = wait_for(db, 'waits', 'accepted')[0]
+    assert operation != wait_for(db, 'fails', 'accepted')[0]
+    enqueue(db, 'repeats', headers=task)
+    assert wait_for(db, 'repeats', 'accepted')[0] == operation
+    for problem, options in {'request-differs': {'headers': task, 'body': '{"name": "b"}'},
+                             'other-caller': {'headers': task | {'Authorization': 'Bearer other'}},
+                             'business-key-missing': {}}.items():
+        enqueue(db, problem, **options)
+        assert problem in str(wait_for(db, problem, 'refused')[1])
+    eventually(lambda: len(upstream.seen('/mail')) == 2)
+
+
+@pytest.fixture
+def version_2(cluster):
+    return cluster.start(version=2, actions={'mail': {**ACTIONS['mail'], 'unique': {'per': 'task'}}})

@@ -91,6 +91,23 @@ class Tidy(unittest.TestCase):
         self.assert_finds('src/store/logic/bad.c:8: ledger_alias: use a typed record',
                           'src/store/logic/bad.c:9: alias_put: use a typed record')
 
+    def test_the_core_reaches_guessing_only_through_entry_points(self):
+        self.write('src/meson.build', "subdir('base')\nsubdir('gate')\n")
+        for name in ('guess_kind', 'version_1_route'):
+            self.write(f'src/gate/guess/{name}.c', GOOD.replace('one(', f'{name}('))
+        self.write('src/gate/flow/good.c', GOOD.replace('1;', 'version_1_route();'))
+        self.write('src/gate/flow/repeat/inside.c', GOOD.replace('1;', 'guess_kind();'))
+        self.assert_clean()
+        self.write('src/gate/flow/call.c', GOOD.replace('1;', 'guess_kind();'))
+        self.write('src/gate/http/hook.c', GOOD + 'struct face face = {\n\t.kind = guess_kind,\n};\n')
+        self.assert_finds('src/gate/flow/call.c:6: guess_kind() belongs to the guessing of version 1',
+                          'src/gate/http/hook.c:9: guess_kind() belongs to the guessing of version 1')
+
+    def test_entry_points_stay_few(self):
+        self.write('src/meson.build', "subdir('base')\nsubdir('gate')\n")
+        self.write('src/gate/guess/many.c', ''.join(GOOD.replace('one(', f'version_1_{n}(') for n in range(30)))
+        self.assert_finds('src: 30 version_1_* functions')
+
     def test_headers_are_named_with_their_folder(self):
         self.write('src/json/bad.c', GOOD + '#include "json.h"\n#include "nowhere/x.h"\n')
         self.assert_finds('src/json/bad.c:8: "json.h": name the folder too, "json/json.h"',

@@ -103,6 +103,8 @@ enum step step_finish_finish(struct request *request);
 
 /* Has the claim met an operation that the request may or may not be a retry of? */
 bool step_repeat_is_due(const struct request *request);
+/* The name of the rule that decided the request. */
+const char *step_repeat_reason(const struct request *request);
 bool step_repeat_is_due_for_task(const struct request *request);
 
 /* Fills request->repeat.facts from the operation that the claim has met. No I/O. */

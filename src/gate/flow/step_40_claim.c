@@ -267,7 +267,9 @@ enum step step_claim_start(struct request *request)
 	    key_history_add(request, &request->command.claim) != 0 ||
 	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
-	version_1_claim(request, &request->command.claim);
+	request->command.claim.is_version_2 = settings_is_version_2(request->policy.settings);
+	if (!request->command.claim.is_version_2)
+		version_1_claim(request, &request->command.claim);
 	if (!request->command.operation.summary.len)
 		request->command.operation.summary = request->input.summary;
 	if (request->scan && request->scan->phase == SCAN_DUE)

@@ -507,3 +507,8 @@ enum step step_repeat_set_key(struct request *request)
 		request->input.is_scope_renewable ? 0 : (unsigned long long)repeat->scope);
 	return request->token.at ? STEP_CLAIM : request_problem(request, PROBLEM_OVERLOADED, NULL);
 }
+
+const char *step_repeat_reason(const struct request *request)
+{
+	return repeat_reason_name(request->repeat.decision.reason);
+}

@@ -119,7 +119,8 @@ enum step step_settle_start(struct request *request)
 	} else if (request->forward.done) { /* else nothing was sent */
 		forward_settlement(&request->forward, request->account, &request->command);
 		note_omitted_cookie(request, &request->command.move.answer);
-		version_1_settle(request, &request->command.move);
+		if (!settings_is_version_2(request->policy.settings))
+			version_1_settle(request, &request->command.move);
 	}
 	if (request->has_given_up) {
 		request->command.move.event = EVENT_REFUSED;

@@ -69,7 +69,7 @@ void request_note(struct request *request, enum delivery delivery)
 	attempt->delivered = delivery;
 	if (is_held)
 		attempt->note = arena_printf(request->mem, ATTEMPT_HELD_NOTE "%s",
-					     repeat_reason_name(request->repeat.decision.reason));
+					     step_repeat_reason(request));
 	if (is_held && request->result.has_operation)
 		request_preview_held(request, &request->result.id);
 	else if (is_held && request->input.intercepted &&

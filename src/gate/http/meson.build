@@ -20,4 +20,5 @@ sources += files(
   'version_1/intercepted_claim.c',
   'version_1/keyless_route.c',
   'version_1/named_write.c',
-  'version_1/recorded_repeats.c')
+  'version_1/recorded_repeats.c',
+  'version_1/route.c')

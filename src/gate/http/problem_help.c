@@ -30,7 +30,10 @@ static struct str undeclared_rule(const struct settings *settings)
 
 static void write_usage(struct buf *body, const struct settings *settings)
 {
-	bool generates = keyless_generates(keyless_mode_of(settings, NULL));
+	int mode = reads_upstream(settings, 0)->without_token;
+	bool generates =
+		settings->upstream_count &&
+		keyless_generates((enum without_token)(mode ? mode : settings->without_token));
 
 	buf_append_str(body, STR("Using idempotency keys with this gateway\n\n"));
 	if (settings->undeclared == SETTINGS_UNDECLARED_PROTECT)

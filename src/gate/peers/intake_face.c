@@ -24,6 +24,9 @@ static bool is_temporary(const struct request *request)
 	case PROBLEM_OVERLOADED:
 	case PROBLEM_LOCK_HELD:
 		return true;
+	case PROBLEM_OPERATION_RUNNING:
+	case PROBLEM_OUTCOME_UNKNOWN: /* that write may yet fail, or differ from this one */
+		return request->declared && !request->is_maker;
 	case PROBLEM_UNDECLARED:
 	case PROBLEM_COMMAND_INVALID: /* the configuration that is being rolled out may accept it */
 		return peers_status(request->worker->gate).is_outdated;

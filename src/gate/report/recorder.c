@@ -217,6 +217,7 @@ static void describe_claim(struct recording *recording, const struct recorded_wr
 		.sender = write->sender,
 		.headers = write->headers,
 	};
+	claim->is_version_2 = settings_is_version_2(settings);
 	claim->blocking.kind = BLOCKING_WINDOW;
 	claim->retention_ms = recording->retention_ms = write->policy->plain_retention_ms;
 	claim->repeat = write->repeat;

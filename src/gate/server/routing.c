@@ -4,14 +4,12 @@
 #include "config/mcp.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller_jwt.h"
-#include "gate/guess/call_trace.h"
 #include "gate/headers.h"
 #include "gate/http/declared_route.h"
 #include "gate/http/face.h"
 #include "gate/http/named_route.h"
-#include "gate/http/pass.h"
 #include "gate/http/status.h"
-#include "gate/http/version_1/keyless_route.h"
+#include "gate/http/version_1/entry.h"
 #include "gate/interception.h"
 #include "gate/policy.h"
 #include "gate/report/coverage.h"
@@ -57,61 +55,12 @@ static bool serve_redirected(struct worker *worker, struct exchange *exchange, e
 	return true;
 }
 
-/* Without an idempotency key, keyless_route() has already taken every write. */
-static void pass(struct worker *worker, struct exchange *exchange, const struct action *action,
-		 enum access access)
-{
-	if (tunnel_is_requested(&exchange->request) ||
-	    (access != ACCESS_READ && !reads_is_safe_method(exchange->request.method)))
-		traced_pass(exchange);
-	pass_begin(worker, exchange, action, access);
-}
-
 static void note_patterns(const struct settings *settings, struct exchange *exchange)
 {
 	const struct interception *run = interception_of(exchange);
 	struct pattern_subject subject = interception_subject(exchange);
 
 	coverage_match(run->coverage, settings, run->patterns, &subject);
-}
-
-/* False: neither `undeclared: record` nor without_token affects the request. */
-static bool route_unnamed(struct worker *worker, struct exchange *exchange,
-			  const struct action *action, enum access access,
-			  void (*route)(struct worker *, struct exchange *))
-{
-	if (keyless_route_recorded(worker, exchange, action, access, route))
-		return true;
-	if (!has_token(exchange_generation(worker, exchange)->settings, &exchange->request))
-		return keyless_route(worker, exchange, action, access, route);
-	return exchange->adoption && !action &&
-	       keyless_route_oversized(worker, exchange, access, route);
-}
-
-/* On the listener, a task's named writes get the defaults of a run. False: it is rejected. */
-static bool enter_task(const struct worker *worker, struct exchange *exchange,
-		       const struct action *action, enum access access,
-		       struct problem_facts *out_refusal)
-{
-	static const struct keyless_options as_in_run;
-	const struct settings *settings = exchange_generation(worker, exchange)->settings;
-	bool is_remembered;
-
-	if (!exchange->job.task.len || settings_is_version_2(settings))
-		return true;
-	if (adoption_is_remote(exchange->adoption) &&
-	    !headers_value(&exchange->request, STR(ATTEMPT_HEADER)).len)
-		return true; /* a connection's task covers every host, like --task */
-	is_remembered = task_headers_remember(settings, exchange, action);
-	if (exchange->adoption)
-		*interception_of(exchange)->has_jobs = true;
-	else
-		exchange->keyless = is_remembered ? &as_in_run : NULL;
-	if (worker->gate->tap && !settings->action_count) /* `init` is finding the writes to name */
-		return true;
-	return is_remembered || access == ACCESS_READ || access == ACCESS_NEEDS_BODY ||
-	       reads_is_safe_method(exchange->request.method) ||
-	       task_headers_admit(settings, exchange, out_refusal);
 }
 
 static void serve(struct worker *worker, struct exchange *exchange)
@@ -146,7 +95,9 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	refusal.detail = policy_check_nested(
 		settings, action ? action->upstream : exchange->upstream, request, &exchange->mem);
 	if (!problem && (action || has_upstream(settings, exchange)) &&
-	    (refusal.detail || !enter_task(worker, exchange, action, access, &refusal))) {
+	    (refusal.detail ||
+	     (!settings_is_version_2(settings) &&
+	      !version_1_enter_task(worker, exchange, action, access, &refusal)))) {
 		status_refuse_with(worker, exchange, &refusal);
 		return;
 	}
@@ -163,16 +114,9 @@ static void serve(struct worker *worker, struct exchange *exchange)
 		status_refuse(worker, exchange, problem);
 	else if (settings_is_version_2(settings))
 		declared_route(worker, exchange, action, access, serve);
-	else if (exchange->named && access != ACCESS_NEEDS_BODY)
-		named_route_begin(worker, exchange, action);
-	else if (!exchange->named && route_unnamed(worker, exchange, action, access, serve))
-		return;
-	else if (access == ACCESS_NEEDS_BODY)
-		pass_collect(worker, exchange, action, serve);
-	else if (is_protected(settings, request, action, access))
-		http_face_begin(worker, exchange, action);
 	else
-		pass(worker, exchange, action, access);
+		version_1_route(worker, exchange, action, access,
+				is_protected(settings, request, action, access), serve);
 }
 
 /* Without these settings, an application behind an edge proxy builds wrong links. */

@@ -5,8 +5,7 @@
 #include "store/logic/duplicates.h"
 #include "store/logic/hold.h"
 #include "store/logic/keys/freed_keys.h"
-#include "store/logic/repeat/evidence.h"
-#include "store/logic/repeat/task.h"
+#include "store/logic/repeat/entry.h"
 #include "store/logic/task_access.h"
 
 bool ledger_look(struct ledger *ledger, struct store_command *command)
@@ -77,7 +76,7 @@ static int tell(struct ledger *ledger, const struct store_command *command)
 
 static int claim(struct ledger *ledger, struct store_command *command)
 {
-	bool changes, is_retry;
+	bool changes;
 	int result, r = 0;
 
 	command->claim.permitted = 0;
@@ -85,19 +84,8 @@ static int claim(struct ledger *ledger, struct store_command *command)
 	result = task_access_check_claim(ledger, command, result);
 	if (command->claim.declared)
 		return result;
-	is_retry = result == STORE_EXISTS ||
-		   (result == STORE_REUSED &&
-		    operation_id_equal(&command->claim.earlier.lost, &command->record->id));
-	if (result == 0 || (is_retry && claim_is_tracked(command)))
-		r = ledger_track(ledger, command, result == 0);
-	if (r == 0 && command->claim.repeat.task && result == 0)
-		r = task_add(ledger, command);
-	if (r == 0 && command->claim.repeat.task && result == STORE_EXISTS)
-		r = task_describe(ledger, command);
-	if (r == 0 && result == 0 && command->claim.permitted)
-		r = ledger_mark_repeated(ledger, command->claim.permitted);
-	if (r == 0 && result == 0 && command->claim.permitted)
-		r = receipts_take_permit(ledger, command->claim.permitted, PERMIT_USED);
+	if (!command->claim.is_version_2)
+		r = version_1_track(ledger, command, result);
 	return r < 0 ? r : ledger_check_preview(ledger, command, result);
 }
 
@@ -105,13 +93,13 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 {
 	switch (command->kind) {
 	case STORE_CLAIM:
-		return command->claim.import ? task_import(ledger, command)
+		return command->claim.import ? version_1_carry_out(ledger, command)
 					     : claim(ledger, command);
 	case STORE_DELIVERED:
-		return receipts_store(ledger, command);
+		return version_1_carry_out(ledger, command);
 	case STORE_PERMIT:
 		return command->frees_key ? freed_keys_add(ledger, command)
-					  : receipts_permit(ledger, command);
+					  : version_1_carry_out(ledger, command);
 	case STORE_FIND:
 		return ledger_find(ledger, command, NULL);
 	case STORE_SETTLE:

@@ -225,10 +225,6 @@ static inline bool claim_is_tracked(const struct store_command *command)
 	return command->claim.repeat.match || command->claim.repeat.matches_new_key ||
 	       command->claim.repeat.once_route;
 }
-/* The operation that command->repeat leads to, or NULL. 0, STORE_ABSENT, STORE_MORE or a failure.
- */
-int version_1_match(struct ledger *ledger, struct store_command *command,
-		    struct store_operation **out_record);
 /* 1 if `op` has the claim's business key, 0 or a failure. */
 int ledger_has_business_key(struct ledger *ledger, const struct store_command *command, int64_t op);
 /* After a claim: stores the aliases of command->record, or fills command->earlier. */
@@ -242,6 +238,8 @@ int ledger_read_server(struct ledger *ledger, const struct store_command *comman
 int ledger_find_key(struct ledger *ledger, struct store_command *command, int64_t *out_op);
 
 /* ledger_claim.c */
+/* The origin.flags of an operation that this claim makes. */
+uint64_t task_flags(const struct store_claim *claim);
 int ledger_claim(struct ledger *ledger, struct store_command *command, bool only_look,
 		 bool *out_changes);
 

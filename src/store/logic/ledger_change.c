@@ -10,7 +10,7 @@
 #include "store/logic/hold.h"
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/probed_keys.h"
-#include "store/logic/repeat/task.h"
+#include "store/logic/repeat/entry.h"
 #include "store/logic/rules.h"
 
 static int settle_missed(struct ledger *ledger, struct store_command *command);
@@ -42,6 +42,13 @@ static int read_running(struct ledger *ledger, const struct store_command *comma
 	return record->job.accepted_ms || record->owner != ledger->owner ? STORE_LOST : 0;
 }
 
+/* Only version 1 sets any of these. */
+static bool concerns_task(const struct store_command *command, const struct store_operation *record)
+{
+	return record->origin.flags & ORIGIN_TASK || command->move.has_error ||
+	       command->move.handle;
+}
+
 static int settle_row(struct ledger *ledger, struct store_command *command,
 		      struct store_operation *record)
 {
@@ -66,7 +73,7 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
 	record->first_created =
 		command->attempt_number == 1 && command->attempt.outcome == OUTCOME_CREATED;
-	r = version_1_end(ledger, command, record, claimed_ms);
+	r = concerns_task(command, record) ? version_1_end(ledger, command, record, claimed_ms) : 0;
 	if (r == 0)
 		r = ledger->rows->operation_put(ledger, record);
 	if (r == 0)
@@ -193,7 +200,7 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 		r = check_reference(ledger, command, record);
 	if (r == 0)
 		r = record_move(record, command, taken_until(rule), ledger->now_ms);
-	if (r == 0)
+	if (r == 0 && concerns_task(command, record))
 		r = version_1_end(ledger, command, record, claimed_ms);
 	if (r == 0)
 		record->owner = 0;

@@ -15,7 +15,7 @@
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/probed_keys.h"
-#include "store/logic/repeat/task_list.h"
+#include "store/logic/repeat/entry.h"
 #include "store/logic/rules.h"
 #include "store/logic/task_access.h"
 
@@ -61,7 +61,8 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	}
 	if (only_look && *out_changes)
 		return way == CLAIM_IS_NEW ? look_for_twin(ledger, command, out_changes) : 0;
-	r = *out_changes ? version_1_check_exclusive(ledger, command) : 0;
+	r = *out_changes && command->claim.repeat.task ? version_1_check_exclusive(ledger, command)
+						       : 0;
 	if (r != 0)
 		return r;
 	switch (way) {
@@ -180,15 +181,13 @@ static int way_at(struct ledger *ledger, struct store_command *command, int64_t 
 	if (r < 0)
 		return r;
 	if (r == 0) {
-		r = claim_corrects(command, *out_record) || redoes_edit(command, *out_record);
-		r = r ? r : task_passes_key(ledger, command, *out_record);
-		*out_way = r > 0 ? CLAIM_IS_NEW : claim_way(command, *out_record, now_ms);
-		if (r != 0 || *out_way != CLAIM_IS_TAKEN || claim_may_retry(*out_record) ||
-		    !command->claim.repeat.task || command->claim.rules.has_unique)
-			return r < 0 ? r : 0;
-		/* The users of one gateway API key share its account, and so its keys. */
-		r = task_names_other_user(ledger, command->claim.repeat.task->user, op);
-		return r > 0 ? STORE_CREDENTIAL_CHANGED : r;
+		bool takes_key =
+			claim_corrects(command, *out_record) || redoes_edit(command, *out_record);
+
+		*out_way = takes_key ? CLAIM_IS_NEW : claim_way(command, *out_record, now_ms);
+		return takes_key || command->claim.is_version_2
+			       ? 0
+			       : version_1_meet_key(ledger, command, *out_record, out_way);
 	}
 	r = ledger->rows->tombstone_get(ledger, op, &until_ms);
 	*out_way = claim_way_tombstone(command, until_ms, now_ms);
@@ -199,8 +198,10 @@ static int find_way(struct ledger *ledger, struct store_command *command, int64_
 		    enum claim_way *out_way, struct store_operation **out_record)
 {
 	int64_t op;
-	int r = version_1_match(ledger, command, out_record);
+	int r;
 
+	*out_record = NULL;
+	r = command->claim.is_version_2 ? 0 : version_1_match(ledger, command, out_record);
 	if (r != 0)
 		return r;
 	if (command->claim.earlier.found_by == FOUND_IN_TASK) {
@@ -263,6 +264,15 @@ static int begin_attempt(struct ledger *ledger, struct store_command *command,
 	command->attempt_number = ++record->attempts;
 	return ledger_add_attempt(ledger, id_op(&record->id), record->attempts,
 				  attempt_time(&attempt, record->created_ms), &attempt);
+}
+
+uint64_t task_flags(const struct store_claim *claim)
+{
+	const struct store_task *task = claim->repeat.task;
+
+	if (!task)
+		return 0;
+	return ORIGIN_TASK | (task->is_declared || task->is_delete ? ORIGIN_TASK_KEPT : 0u);
 }
 
 /* The record of a claim that was let through. */

@@ -1,7 +1,7 @@
 /* Predicts the rows that a command needs. An omission costs a round trip, never correctness. */
 #include "store/postgres/ledger.h"
 
-#include "store/logic/repeat/task.h"
+#include "store/logic/repeat/entry.h"
 
 static void want_operation_by(struct pg_ledger *pg, union pg_key name, bool has_rule, bool locks)
 {

@@ -210,6 +210,8 @@ int claim_add_caller(struct request *request, struct store_command *command)
 	if (settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL ||
 	    policy_is_inbox(&request->policy) || request->policy.transport || command->claim.intake)
 		return 0;
+	if (settings_is_version_2(settings) && !str_equal(caller->credential, caller->account))
+		return 0; /* a run's account does not come from its credential */
 	command->caller.legacy_account = caller->evidence.legacy_account;
 	if (command->caller.legacy_account.len && request->policy.action)
 		r = add_legacy_rules(request, command);

@@ -5,6 +5,16 @@
 #include "gate/flow/request.h"
 #include "gate/report/recorder.h"
 
+/* On the listener, a task's named writes get the defaults of a run. False: it is rejected. */
+bool version_1_enter_task(const struct worker *worker, struct exchange *exchange,
+			  const struct action *action, enum access access,
+			  struct problem_facts *out_refusal);
+
+/* Like declared_route(). `is_protected` is what the settings say of it before any guess. */
+void version_1_route(struct worker *worker, struct exchange *exchange, const struct action *action,
+		     enum access access, bool is_protected,
+		     void (*route)(struct worker *, struct exchange *));
+
 /* Gives a new request the face and the policy of version 1. */
 void version_1_begin(struct request *request);
 

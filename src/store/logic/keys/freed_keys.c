@@ -1,7 +1,7 @@
 /* Frees the business key of a finished operation (see freed_keys.h). */
 #include "store/logic/keys/freed_keys.h"
 
-#include "store/logic/repeat/task.h"
+#include "store/logic/repeat/entry.h"
 
 int freed_keys_add(struct ledger *ledger, struct store_command *command)
 {
@@ -18,7 +18,7 @@ int freed_keys_add(struct ledger *ledger, struct store_command *command)
 	r = command->permit ? 0 : ledger_read_owner(ledger, command, freed.op, NULL, &record);
 	if (r != 0)
 		return r < 0 ? r : STORE_EXISTS;
-	r = command->permit ? task_replace(ledger, freed.op, true)
+	r = command->permit ? version_1_carry_out(ledger, command)
 			    : alias_write(ledger, alias_freed_key(freed.op, &freed));
 	return r == 0 ? ledger_say_administration(ledger, &command->administration) : r;
 }

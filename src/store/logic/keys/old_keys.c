@@ -69,8 +69,10 @@ static int trace_call(struct ledger *ledger, const struct store_command *claim, 
 	static const enum alias_kind kinds[] = {ALIAS_SIMILAR, ALIAS_SCOPE};
 
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-		struct request_alias alias;
-		int r = match_read(ledger, claim, kinds[i], &alias);
+		struct request_alias alias = {0};
+		int r = claim_has_alias(claim, kinds[i])
+				? alias_read(ledger, alias_claim(claim, kinds[i], &alias))
+				: 0;
 
 		if (r < 0 || alias.op == op)
 			return r < 0 ? r : KEY_OWN;

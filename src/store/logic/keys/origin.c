@@ -5,57 +5,29 @@
  * found by its origin, a digest of key and request. The first operation of an origin is in the
  * token index, which costs no random write; the rare later ones are found by a scan.
  */
-#include "store/logic/repeat/task_list.h"
+#include "store/logic/repeat/entry.h"
 
 enum {
 	REPEATS_MAX = 1024, /* candidates examined; a claim with more is rejected */
 	RECORD_MEMORY = 16 * 1024 * 1024,
 };
 
-/* An unknown write stays lost if a probe or an operator completes it. A job's client has a 202. */
-static bool is_lost(const struct store_one_user *user, const struct store_operation *other)
+/* The same caller's retry must not run again, unless the upstream deduplicates it. */
+static int judge(struct ledger *ledger, struct store_command *claim,
+		 const struct store_operation *other)
 {
-	for (size_t i = 0; i < user->lost_count; i++) {
-		if (operation_id_equal(&user->lost[i], &other->id))
-			return true;
-	}
-	if (other->job.accepted_ms || record_awaits_retry(other))
-		return false;
-	/* Or the dispatcher could send it after its retry, once the old token works again. */
-	if (other->state == STATE_QUEUED && other->answer.status == 401)
-		return true;
-	return operation_is_open(other->state) ? other->was_uncertain : other->decided_by.len > 0;
-}
-
-static int apply_rule(struct ledger *ledger, struct store_command *claim,
-		      const struct store_operation *other)
-{
-	struct store_one_user *user = &claim->claim.one_user;
 	int is_shared = ledger_share_key(ledger, claim, other);
-	const struct repeat_facts it = {
-		.is_unsent = record_awaits_retry(other),
-		.request.is_observed = user->observes,
-		.key.matches =
-			claim_may_duplicate(claim, other, lapse_now(&ledger->lapse, ledger->env)),
-		.key.is_shared = is_shared > 0,
-		.key.is_same_caller = claim_changes_credential(claim, other),
-		.key.is_same_user = user->decision != NULL,
-		.key.is_lost = is_lost(user, other),
-	};
-	const struct repeat_decision decision = repeat_decide(&it);
 
-	if (is_shared < 0 || !it.key.matches)
-		return failure_of(is_shared);
-	if (user->decision && decision.reason == REASON_SAME_USER && !user->decision->withheld) {
-		*user->decision = decision;
-		user->other = other->id;
-	}
-	return decision.verdict == REPEAT_RUN ? 0 : STORE_CREDENTIAL_CHANGED;
+	if (is_shared != 0)
+		return is_shared < 0 ? is_shared : 0;
+	return claim_may_duplicate(claim, other, lapse_now(&ledger->lapse, ledger->env)) &&
+			       claim_changes_credential(claim, other)
+		       ? STORE_CREDENTIAL_CHANGED
+		       : 0;
 }
 
 static int check_other(struct ledger *ledger, struct store_command *claim, int64_t op)
 {
-	const struct store_task *task = claim->claim.repeat.task;
 	struct store_operation *other;
 	struct store_place place;
 	struct arena mem;
@@ -70,11 +42,8 @@ static int check_other(struct ledger *ledger, struct store_command *claim, int64
 	if (r == 0)
 		r = ledger_read_status(ledger, other);
 	if (r == 0)
-		r = apply_rule(ledger, claim, other);
-	if (r == STORE_CREDENTIAL_CHANGED &&
-	    (task_passes_key(ledger, claim, other) > 0 ||
-	     (task && task_names_other_user(ledger, task->user, op) > 0)))
-		r = 0;
+		r = claim->claim.is_version_2 ? judge(ledger, claim, other)
+					      : version_1_judge_origin(ledger, claim, other, op);
 	if (r == STORE_CREDENTIAL_CHANGED && other->state == STATE_QUEUED &&
 	    ledger_read(ledger, id_op(&other->id), claim->mem, &claim->record) == 0)
 		claim->record->answer.status = other->answer.status; /* a 401 lets it be replaced */

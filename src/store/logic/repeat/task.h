@@ -2,6 +2,7 @@
 #ifndef STORE_LOGIC_TASK_H
 #define STORE_LOGIC_TASK_H
 
+#include "store/logic/repeat/entry.h"
 #include "store/logic/repeat/evidence.h"
 
 /* One that may still succeed counts as a creation. Both read only its flags and state. */
@@ -11,13 +12,6 @@ bool task_remembers(enum task_kind of, const struct store_operation *record);
 /* Adds the facts of `record`, which a claim has met in its task. No I/O. */
 void task_read_facts(const struct store_earlier *earlier, const struct store_operation *record,
 		     struct repeat_facts *it);
-
-/* The origin.flags of an operation that this claim makes. */
-uint64_t task_flags(const struct store_claim *claim);
-
-/* After `command` has ended `record`, which was to be kept for `claimed_ms`. */
-int version_1_end(struct ledger *ledger, const struct store_command *command,
-		  struct store_operation *record, int64_t claimed_ms);
 
 /*
  *   0           *out_record is another run's write that decides the claim, or NULL
@@ -46,9 +40,6 @@ int task_passes_key(struct ledger *ledger, struct store_command *command,
 /* The enum permit_use of a new permit for `record`, or a failure. */
 int task_choose_permit(struct ledger *ledger, const struct store_operation *record);
 
-/* Before a claim makes or picks up an operation. STORE_TASK_TAKEN: see store_task.exclusive. */
-int version_1_check_exclusive(struct ledger *ledger, struct store_command *command);
-
 /* After a claim that made or picked up command->record. */
 int task_add(struct ledger *ledger, const struct store_command *command);
 
@@ -61,10 +52,6 @@ int task_read_delivery(struct ledger *ledger, const struct store_task *task, int
 
 /* The part of a STORE_DELIVERED that concerns receipt.task. */
 int task_receipt(struct ledger *ledger, const struct store_command *command);
-
-/* The aliases that a write of `task` always reads. Returns their number. */
-enum { TASK_ALIASES_MAX = 4 * TASK_KINDS + 1 };
-size_t version_1_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX]);
 
 /* task_import.c */
 int task_import(struct ledger *ledger, struct store_command *command);

@@ -34,15 +34,6 @@ bool task_remembers(enum task_kind of, const struct store_operation *record)
 	return memory == TASK_CREATION || (memory == TASK_SUCCESS && of == TASK_OF_RUN);
 }
 
-uint64_t task_flags(const struct store_claim *claim)
-{
-	const struct store_task *task = claim->repeat.task;
-
-	if (!task)
-		return 0;
-	return ORIGIN_TASK | (task->is_declared || task->is_delete ? ORIGIN_TASK_KEPT : 0u);
-}
-
 /* A write that was once unknown has no response of its own to show that it created nothing. */
 static enum task_memory memory_at_end(const struct store_command *command,
 				      const struct store_operation *record)

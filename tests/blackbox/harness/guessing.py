@@ -1,0 +1,43 @@
+"""Observes which functions of version 1's guessing the real program calls, with tests/fault/breakpoints.c."""
+import contextlib
+import functools
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from .fault import find_library
+from .gate import BINARY
+
+SOURCE = pathlib.Path(__file__).resolve().parents[3] / 'src'
+FOLDERS = ('core/guess', 'gate/guess', 'gate/flow/repeat', 'gate/http/version_1', 'store/logic/repeat')
+PUBLIC_FUNCTION = re.compile(r'^(?!static)\w[^\n(;=]*?\b(\w+)\([^;{]*\)\n\{', re.MULTILINE)
+
+
+@functools.cache
+def functions():
+    """By address. A static function is reached only through one of them. Empty if this build cannot be watched."""
+    if not find_library('breakpoints'):
+        return {}
+    names = {name for folder in FOLDERS for file in (SOURCE / folder).glob('*.c')
+             for name in PUBLIC_FUNCTION.findall(file.read_text())}
+    symbols = subprocess.run(['nm', '--defined-only', BINARY], capture_output=True, text=True, check=True).stdout
+    return {address: name for address, kind, name in map(str.split, symbols.splitlines())
+            if kind in 'tT' and name in names}
+
+
+@contextlib.contextmanager
+def watch_guessing(directory):
+    """Applies to shells, clocks and gateways made inside. Yields a function that returns the calls since its last."""
+    if not functions():
+        yield set
+        return
+    library = shutil.copy(find_library('breakpoints'), directory)
+    lines = [str(BINARY.resolve()), *map(' '.join, functions().items()), '']
+    pathlib.Path(f'{library}.list').write_text('\n'.join(lines))
+    with open(f'{library}.log', 'w+') as log, pytest.MonkeyPatch.context() as patch:
+        patch.setenv('LD_PRELOAD', f'{library} {os.environ.get("LD_PRELOAD", "")}'.strip())
+        yield lambda: {line.split()[1] for line in log.read().splitlines()}
