@@ -102,7 +102,7 @@ static void it_says_what_values_may_be(void **state)
 	found = json_at(schema,
 			STR(ACTION "probe/properties/found/properties/status/items/maximum"));
 	assert_true(found && json_number_to_i64(&found->number, &number) && number == 299);
-	found = json_at(schema, STR(ACTION "unique/required/0"));
+	found = json_at(schema, STR(ACTION "unique/anyOf/0/required/0"));
 	assert_true(found && str_equal(found->string, STR("by")));
 	found = json_at(schema, STR(ACTION "failed_when/items/additionalProperties"));
 	assert_true(found && found->type == JSON_FALSE);
