@@ -34,6 +34,7 @@ fuzz_targets = [
   'client/url_credentials',
   'core/coding',
   'core/date_format',
+  'core/field_digests',
   'core/form_tree',
   'core/graphql',
   'core/marker',

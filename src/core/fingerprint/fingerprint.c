@@ -482,7 +482,8 @@ static int add_body(struct making *making)
 	return r == 0 ? add_canonical(making) : r;
 }
 
-/* An action is strict unless it opts out, which it can only do if it has no rules. */
+/* An action is strict unless it opts out, which it can only do if it has no rules. A version 2
+ * business key reads its own fields, also from a form that repeats a name. */
 static bool may_be_opaque(const struct making *making)
 {
 	const struct action *action = making->request->action;
@@ -493,6 +494,8 @@ static bool may_be_opaque(const struct making *making)
 	if (action->token_pointer.len || action->downstream_key.field.len ||
 	    action->inbox.is_declared)
 		return false;
+	if (!action->has_fields && action->contract == CONTRACT_BUSINESS_KEY)
+		return !action->approval.is_declared && !action->mutation.len;
 	if (!action->has_fields)
 		return action->is_lenient || action->accepts_other_bodies;
 	kind = kind_of(making);
