@@ -4,6 +4,7 @@
 A figure is the difference between two whole runs, one with the requests and one without. That
 excludes start-up and includes deferred work. Writes share the cost of a commit, so they are counted
 both one at a time and in waves of 64. Exits 1 if a figure exceeds the baseline's by the margin.
+Version 2 writes with a business key are counted too, beside the keyed write.
 """
 
 import argparse
@@ -11,10 +12,11 @@ import http.client
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 from contextlib import ExitStack, closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import load
@@ -24,6 +26,7 @@ CONNECTIONS = 64
 WARM_UP_KEYS = 2 * CONNECTIONS
 TIMEOUT_S = 120
 SETTINGS = "threads: 1\nlimits: {idle_timeout: 1h}\n"
+VERSION_2 = "version: 2\nactions: {tickets: {route: POST /v1/tickets, unique: {by: [source_event_id]}}}\n"
 
 
 @dataclass(frozen=True)
@@ -31,6 +34,8 @@ class Workload:
     kind: str
     wave: int  # requests sent together
     requests: int
+    has_business_key: bool = False
+    is_in_task: bool = False
 
 
 NO_REQUESTS = Workload("none", 1, 0)
@@ -43,11 +48,21 @@ class Count:
     commits: float
 
 
-def send(connections: list[http.client.HTTPConnection], keys: list[int]) -> None:
+def send_declared(connection: http.client.HTTPConnection, key: str, workload: Workload, api_key: str) -> None:
+    headers = {"Content-Type": "application/json", "Idempotency-Key": key, "Counterfoil-Key": api_key}
+    if workload.is_in_task:
+        headers |= {"Counterfoil-Task": key, "Counterfoil-Attempt": f"{key}-1"}
+    connection.request("POST", "/v1/tickets", load.BODY.replace("evt_", key), headers)
+
+
+def send(connections: list[http.client.HTTPConnection], keys: list[int], workload: Workload, api_key: str) -> None:
     """Send one request on each connection, wait for all responses, and repeat."""
     for start in range(0, len(keys), len(connections)):
         for connection, key in zip(connections, keys[start:]):
-            load.send(connection, load.key_of("bench", key))
+            if workload.has_business_key:
+                send_declared(connection, load.key_of("bench", key), workload, api_key)
+            else:
+                load.send(connection, load.key_of("bench", key))
         for connection in connections:
             response = connection.getresponse()
             body = response.read()
@@ -61,16 +76,19 @@ def count_run(program: Path, workload: Workload, upstream: services.Upstream, pr
     keys = [i % WARM_UP_KEYS if workload.kind == "replay" else WARM_UP_KEYS + i for i in range(workload.requests)]
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="counterfoil-bench-")))
+        settings = SETTINGS + VERSION_2 * workload.has_business_key
         # Under Valgrind, idle connections would time out and be reopened at random.
-        gateway = services.Gate(program.name, directory, upstream, program.resolve(), SETTINGS, idle_timeout="1h")
+        gateway = services.Gate(program.name, directory, upstream, program.resolve(), settings, idle_timeout="1h")
         gateway.command[:0] = ["valgrind", "--tool=callgrind", "--vgdb=no", f"--callgrind-out-file={profile}"]
         stack.callback(gateway.stop)
         gateway.start()
+        create = [str(program), "key", "create", "--account", "shop", "--agent", "bench", "--data", f"{directory}/data"]
+        api_key = subprocess.run(create, capture_output=True, text=True, check=True).stdout.strip()
         connections = [stack.enter_context(closing(http.client.HTTPConnection(gateway.address, timeout=TIMEOUT_S)))
                        for _ in range(CONNECTIONS)]
         before = upstream.count()
-        send(connections, warm_up * 2)
-        send(connections[:workload.wave], keys)
+        send(connections, warm_up * 2, workload, api_key)
+        send(connections[:workload.wave], keys, workload, api_key)
         effects, writes = upstream.count() - before, len({*warm_up, *keys})
         if effects != writes:
             sys.exit(f"invalid run: {effects} effects of {writes} writes")
@@ -90,6 +108,16 @@ def measure(name: str, program: Path, upstream: services.Upstream, profiles: Pat
     return figures
 
 
+def measure_version_2(program: Path, upstream: services.Upstream, profiles: Path, keyed: float) -> None:
+    for name, is_in_task in ("by", False), ("by-in-task", True):
+        workload = replace(WORKLOADS[0], has_business_key=True, is_in_task=is_in_task)
+        idle = count_run(program, replace(workload, requests=0), upstream, profiles / f"{name}-none.out")
+        run = count_run(program, workload, upstream, profiles / f"{name}.out")
+        figure = (run.instructions - idle.instructions) / workload.requests
+        print(f"| current | first, {name} | {workload.wave} | {figure:,.0f} ({figure / keyed:.2f} of keyed) "
+              f"| {(run.commits - idle.commits) / workload.requests:.3f} |", flush=True)
+
+
 def compare(options: argparse.Namespace, stack: ExitStack) -> bool:
     # On one core and without preemption on wake-up, a thread queues a whole wave before the next one runs.
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
@@ -103,6 +131,7 @@ def compare(options: argparse.Namespace, stack: ExitStack) -> bool:
 
     print("| Program | Load | Connections | Instructions per request | Commits per request |\n" + "| --- " * 5 + "|")
     figures = measure("current", options.binary, upstream, profiles)
+    measure_version_2(options.binary, upstream, profiles, figures[0])
     if not options.baseline:
         return True
     ratios = [ours / theirs for ours, theirs in zip(figures, measure("baseline", options.baseline, upstream, profiles))]
