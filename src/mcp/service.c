@@ -17,6 +17,9 @@ static bool start_session(void *owner, const struct attach_guest *guest)
 	session->hub = owner;
 	session->hello = guest->hello;
 	session->hello.enclosing_run[RUN_ID_SIZE - 1] = '\0';
+	if (guest->hello.protocol < ATTACH_PROTOCOL_5) /* anything in its scope may be a secret */
+		session->hello.identity = (struct attach_server){
+			(uint64_t)guest->hello.scope, (uint64_t)guest->hello.destination};
 	session->project = guest->project;
 	memcpy(session->pipes, guest->pipes, sizeof(session->pipes));
 	session->control_fd = guest->fd;

@@ -189,3 +189,17 @@ def test_drill_example(host, name, status, edits):
                   env={**host.env, 'COUNTERFOIL': str(BINARY)})
     assert ran.returncode == status, ran.stdout + ran.stderr
     assert (data / 'files' / 'notes.txt').read_text().count('answer-dropped') == edits
+
+
+def test_restart_under_version_2_is_replayed(client, host, note):
+    """The second client has a new wrapper and server. The tool has an output schema, which the clients check."""
+    file = host.configure(version=2, mcp_servers={'files': {}},
+                          actions={'edit': {'tool': 'files/edit_file', 'unique': {'by': ['path']}}})
+    entry = {'command': str(BINARY), 'args': ['mcp', *map(str, file), '--name', 'files', '--wrap', '--',
+                                              *reference_server('filesystem', note.parent)]}
+    with connected(client, entry):
+        first = client.call('edit_file', **EDIT)
+    with connected(client, entry):
+        assert client.call('edit_file', **EDIT) == first
+        assert 'request-differs' in str(client.call('edit_file', **{**EDIT, 'edits': EDIT['edits'] * 2}))
+    assert note.read_text() == 'xx'

@@ -303,3 +303,19 @@ def test_python_sdk(shell, tmp_path, is_protected, sessions, format):
         (tmp_path / 'release').touch()
         effects = 1 if is_protected else 2
         assert f'Created issue {effects}' in client.result(retry) and issues.read_text() == 'a\n' * effects
+
+
+@stacks(lambda each: each in TYPICAL)
+def test_restart_under_version_2_is_replayed(shell, host, servers, stack):
+    """Each run has a new client process and MCP session. With OAuth it also has a new token."""
+    scene = Scene(servers, None, stack)
+    file = host.configure(
+        version=2, mcp_servers={'tracker': {'upstream': 'tracker'}},
+        upstreams={'tracker': {'url': scene.url, 'same_user': stack.auth == 'oauth'}},
+        actions={'create': {'tool': 'tracker/create_issue', 'unique': {'by': ['title']}}})
+    for _ in range(2):
+        with started(shell, shell.argv(file, [installed('node'), HERE / 'remote_mcp/clients.mjs'])) as scene.clients:
+            scene.connect()
+            assert scene.call('create_issue') == CREATED
+            assert scene.clients.request('close') is None
+    assert scene.state('issues') == ['a']

@@ -87,6 +87,8 @@ int mcp_config_load(const char *file, struct attach_hello *hello, struct setting
 /* An older gateway would report these as mistakes in the file. */
 static void require_protocol(struct attach_client *attach, const struct settings *settings)
 {
+	if (settings_is_version_2(settings))
+		attach_require(attach, ATTACH_PROTOCOL_5, "version: 2");
 	if (settings->named.has_keys)
 		attach_require(attach, ATTACH_PROTOCOL_4,
 			       settings->accounts.is_project ? "accounts.from: project"
@@ -237,8 +239,10 @@ void mcp_config_share(const struct attach_client *from, struct attach_client *to
 
 	to->data = from->data;
 	to->warn = warn;
-	if (from->options[ATTACH_PROTOCOL_4])
-		attach_require(to, ATTACH_PROTOCOL_4, from->options[ATTACH_PROTOCOL_4]);
+	for (int protocol = ATTACH_PROTOCOL_4; protocol <= ATTACH_PROTOCOL; protocol++) {
+		if (from->options[protocol])
+			attach_require(to, protocol, from->options[protocol]);
+	}
 	to->remembers_lax_file = from->remembers_lax_file;
 	memcpy(hello->version, prepared->version, sizeof(hello->version));
 	memcpy(hello->key, prepared->key, sizeof(hello->key));

@@ -7,6 +7,7 @@
 #include "gate/caller/sender.h"
 
 #include "base/err.h"
+#include "config/mcp.h"
 #include "core/fingerprint/media_type.h"
 #include "core/name_words.h"
 #include "core/text.h"
@@ -36,6 +37,8 @@ int sender_digests_make(const struct sender_rules *rules, const struct request_s
 {
 	const struct settings_upstream *upstream =
 		rules->action ? &rules->settings->upstreams[rules->action->upstream] : NULL;
+	const struct settings_mcp_server *server =
+		upstream ? settings_mcp_server(rules->settings, rules->action->server) : NULL;
 	struct collection it = {.rules = rules, .upstream = upstream, .mem = mem};
 	int r = FAIL_MEMORY;
 
@@ -49,6 +52,8 @@ int sender_digests_make(const struct sender_rules *rules, const struct request_s
 	add_number(&it, HEADER_FACT, STR("destination"), (uint64_t)sender->destination);
 	if (upstream)
 		add(&it, HEADER_UPSTREAM, upstream->name, STR(""));
+	if (server && server->is_remote)
+		upstream = &rules->settings->upstreams[server->upstream];
 	if (upstream && upstream->credential.secret.len)
 		add(&it, HEADER_FACT, STR("secret"), upstream->credential.secret);
 	if (upstream && upstream->preserve_host && sender->host.len)

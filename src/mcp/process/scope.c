@@ -150,8 +150,11 @@ static uint64_t named_digest(struct str name, uint64_t value)
 void mcp_identity_add_variable(struct attach_server *identity, struct str name, struct str value)
 {
 	uint64_t whole = (uint64_t)hash_to_int(value), masked = masked_digest(value);
+	/* A host gives each start its own SESSION_ID, and an access key's ID comes with a secret.
+	 */
+	bool is_secret = name_is_credential(name) && !name_has_ending(name, "id");
 
-	if (value.len && (name_is_secret(name) || masked != whole))
+	if (value.len && (is_secret || masked != whole))
 		identity->secrets += named_digest(name, whole);
 	if (value.len && is_destination(name, value))
 		identity->destination += named_digest(name, masked);

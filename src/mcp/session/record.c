@@ -88,7 +88,8 @@ struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write 
 	if (run && call->envelope && call->envelope->job.task.len) {
 		write->task = interception_job(run, call->envelope->job);
 		write->attempt.task = call->envelope->job.task;
-		write->attempt.run = call->envelope->job.attempt;
+		if (call->envelope->job.attempt.len || !mcp_is_version_2(session))
+			write->attempt.run = call->envelope->job.attempt;
 		write->repeat.job = hash_to_int(call->envelope->job.task);
 	}
 	add_digests(call, write);

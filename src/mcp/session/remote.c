@@ -294,7 +294,9 @@ static void fail_request(const struct mcp_fetch *fetch, enum sending sending)
 		refusal = "The server could not be reached. See the gateway's log.";
 	if (fetch->envelope && refusal && fetch->call.is_unreachable)
 		fetch->rpc->unreachable = unreachable_cause(&fetch->call);
-	if (refusal || fetch->call.answer.status == 202 || relays_failure(fetch))
+	if (refusal || fetch->call.answer.status == 202 || relays_failure(fetch) ||
+	    (mcp_is_version_2(fetch->session) && sending == SENDING_ANSWERED &&
+	     fetch->call.answer.status >= 400))
 		relay_status(fetch);
 	if (!refusal && relays_failure(fetch))
 		own_post(fetch)->relayed.is_broken = sending != SENDING_ANSWERED;

@@ -412,6 +412,15 @@ static inline bool mcp_call_is_version_2(const struct mcp_call *call)
 			     : mcp_is_version_2(call->session);
 }
 
+/* The ID of a wrapper's run; or empty. In version 1, only a run with a task counts. */
+static inline struct str mcp_enclosing_run(const struct mcp_session *session)
+{
+	const struct attach_hello *hello = &session->hello;
+
+	return str_from(!hello->task.run[0] && mcp_is_version_2(session) ? hello->enclosing_run
+									 : hello->task.run);
+}
+
 static inline bool mcp_passes_extensions(const struct mcp_session *session)
 {
 	return session->run && (!session->has_rules ||

@@ -322,6 +322,19 @@ static bool names_operation(struct mcp_call *call)
 	return operation_id_read(span_text(&call->editor, id), &(struct operation_id){0});
 }
 
+/* In version 2, a profile's action without a rule of the file is declared only with a key. */
+static bool lacks_optional_key(struct builder *b, const struct action *action)
+{
+	const char *const *path;
+
+	if (!action || !action->is_key_optional || action->is_natural ||
+	    !settings_is_version_2(b->settings))
+		return false;
+	path = mcp_key_path(b->editor, action);
+	return !b->call->has_header_key && !mcp_write_given_key(b->call).len &&
+	       !(path && mcp_is_given(span_at(b->request->body, path)));
+}
+
 static bool passes_undeclared(struct builder *b)
 {
 	const struct policy *policy = &b->request->policy;
@@ -361,7 +374,8 @@ static enum problem route(struct builder *b, const struct action *called, const 
 					       &request->head, routed.mem);
 	if (!*out_why && b->settings->named.count)
 		*out_why = apply_pattern(b);
-	request->is_passed = !*out_why && !request->is_read && !action && passes_undeclared(b);
+	request->is_passed = !*out_why && !request->is_read &&
+			     (!action || lacks_optional_key(b, action)) && passes_undeclared(b);
 	request->is_recorded =
 		request->is_passed && b->settings->undeclared == SETTINGS_UNDECLARED_RECORD;
 	return *out_why ? PROBLEM_REQUEST_MALFORMED : PROBLEM_NONE;

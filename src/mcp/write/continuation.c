@@ -167,9 +167,17 @@ static void send_answer(struct mcp_call *write, struct mcp_call *call)
 	line = span_put(editor, line, SPAN_PATH("params", "arguments"),
 			SPAN_AT(write->outgoing, "params", "arguments"));
 	call->has_continued = true;
+	if (call->request->declared) /* a failure is its result, and no reason to send it again */
+		call->request->is_maker = true;
 	mcp_decline_note_round(write, call);
 	if (!editor->has_failed)
 		mcp_transport_send(write, call, line);
+}
+
+static bool has_same_arguments(const struct request *retry, const struct request *write)
+{
+	return retry->declared ? !retry->decided.differing.len
+			       : hash_equal(&retry->fingerprint, &write->fingerprint);
 }
 
 void mcp_continuation_meet(struct mcp_call *call)
@@ -178,7 +186,7 @@ void mcp_continuation_meet(struct mcp_call *call)
 		return;
 	list_for_each_entry (struct mcp_call, write, &call->session->hub->writes, write_link) {
 		if (write->state != CALL_ASKING || !is_same_operation(call, write) ||
-		    !hash_equal(&call->request->fingerprint, &write->request->fingerprint) ||
+		    !has_same_arguments(call->request, write->request) ||
 		    (!call->answers_round && !mcp_has_credential_of(call, &write->rpc)))
 			continue;
 		if (has_answer(write, call))

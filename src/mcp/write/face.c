@@ -44,7 +44,8 @@ static bool send_result(struct mcp_call *call)
 
 	if (result.outcome == OUTCOME_RUNNING)
 		mcp_continuation_meet(call);
-	if (call->has_continued && call->response.len && result.is_replay) {
+	if (call->has_continued && call->response.len &&
+	    (result.is_replay || (call->request->declared && result.outcome == OUTCOME_CREATED))) {
 		result.outcome = OUTCOME_CREATED;
 		result.problem.problem = PROBLEM_NONE;
 		result.body = call->response;
@@ -167,6 +168,10 @@ static void answer_declared(struct request *request)
 {
 	struct mcp_call *call = request->owner;
 
+	/* Only its scope tells who used an idempotency key under version 1. */
+	if (!request->declared &&
+	    !(header_digests_flags(request->command.operation.header_digests) & HEADERS_SECTIONS))
+		hide_foreign_result(call);
 	complete_result(call);
 	mcp_report_declared(call);
 	call->delivery = send_result(call) || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
@@ -283,7 +288,7 @@ static void write_lines(const struct request *request, struct buf *out)
 	if (!call->own) {
 		buf_append_str(out, STR("Content-Type: application/json\r\n"));
 		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_sender_scope(call));
-		if (request->policy.is_named || mcp_call_is_version_2(call))
+		if (policy_reads_body_errors(&request->policy))
 			buf_printf(out, MCP_NAMED_HEADER ": %s\r\n",
 				   policy_has_named_key(&request->policy) ? "key" : "1");
 		if (mcp_write_is_confirmed(call))

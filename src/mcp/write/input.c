@@ -157,7 +157,8 @@ static void read_client_key(struct mcp_call *call, struct str meta)
 
 	if (read_key(call, meta)) {
 		mcp_write_set_key(call, input->token);
-	} else if (policy_is_natural(&request->policy)) {
+	} else if (policy_is_natural(&request->policy) ||
+		   (policy_has_business_key(&request->policy) && key_path(call))) {
 		mcp_write_set_key(call, input->request_id);
 	} else {
 		input->token_problem = PROBLEM_KEY_MISSING;
@@ -298,6 +299,7 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 	coverage_use_action(run->coverage, call->request->policy.action);
 	if (!call->answers_round)
 		atomic_fetch_add(&run->counters->writes, 1);
+	input->caller.tenant = call->envelope->tenant;
 	if (mcp_call_is_version_2(call))
 		return;
 	input->tasks[TASK_OF_RUN] = run->task_run;
@@ -305,7 +307,6 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 		input->task = run->task;
 	request_task_scope(call->request, run->task, &input->tasks[TASK_OF_RUN]);
 	request_task_enter(call->request, call->envelope->job, run, call->request->policy.is_named);
-	input->caller.tenant = call->envelope->tenant;
 	input->observes_repeats = call->envelope->is_observed;
 	/* Retry arguments may be resent with a new token. The tool confirms for one credential. */
 	input->is_scope_renewable =

@@ -2,6 +2,7 @@
 #include "gate/flow/repeat/task.h"
 #include "gate/flow/repeat/task_scan.h"
 #include "gate/report/coverage.h"
+#include "gate/report/declared_report.h"
 #include "gate/report/intercepted.h"
 #include "gate/report/keyless_report.h"
 #include "gate/report/rejection.h"
@@ -41,12 +42,22 @@ static struct report_item call_item(const struct mcp_call *call, enum report_kin
 	return item;
 }
 
+/* NULL outside a run. */
+static struct run_report *report_of(const struct mcp_session *session)
+{
+	const struct hub_report *enclosing = mcp_task_find_run(session);
+
+	if (session->run)
+		return session->run->report;
+	return enclosing ? enclosing->report : NULL;
+}
+
 static void add(const struct mcp_call *call, enum report_kind kind, int64_t detail)
 {
 	struct report_item item = call_item(call, kind);
 
 	item.detail = detail;
-	run_report_add(call->session->run->report, &item);
+	run_report_add(report_of(call->session), &item);
 }
 
 void mcp_report_unprotected(const struct mcp_session *session, struct str tool)
@@ -72,7 +83,7 @@ void mcp_report_claim(struct mcp_call *call)
 /* A call that only met the operation changes its item if it learned the outcome. */
 static void report_outcome(const struct mcp_call *call, bool is_delivered)
 {
-	struct run_report *report = call->session->run->report;
+	struct run_report *report = report_of(call->session);
 	const struct request *request = call->request;
 	const struct request_result *result = &request->result;
 
@@ -180,16 +191,16 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 void mcp_report_declared(struct mcp_call *call)
 {
 	const struct report_place place = mcp_report_place(call->session, call->tool);
-	const struct hub_report *enclosing = mcp_task_find_run(call->session);
-	const struct interception *run = call->session->run;
+	struct run_report *report = report_of(call->session);
 
-	if (run || enclosing)
-		rejection_report_result(call->request, &place,
-					run ? run->report : enclosing->report);
-	if (!run)
+	if (!report)
 		return;
-	coverage_add_route(run->coverage, &place);
 	if (call->request->result.has_operation)
-		report_outcome(call, !call->is_closed);
+		report_outcome(call, !call->is_closed || call->was_asked);
+	if (!call->has_continued && !call->was_asked) /* a round is no retry */
+		declared_report(call->request, &place, report);
+	if (!call->envelope)
+		return;
+	coverage_add_route(call->session->run->coverage, &place);
 	count(call);
 }

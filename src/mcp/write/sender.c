@@ -50,36 +50,39 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 	size_t path_len = str_find(envelope->target, '?');
 
 	read_headers(call, envelope->headers, &input->sender);
+	input->sender.host = str_from(call->session->run->destination.host.name);
 	input->sender.path = str_of(envelope->target.at, path_len);
 	input->sender.path.len -= str_ends_with(input->sender.path, STR("/"));
 	input->parts.query = str_from_index(envelope->target, path_len + 1);
 	input->parts.has_query = input->parts.query.len > 0;
 }
 
-static void read_task(const struct mcp_call *call, struct request_sender *sender)
+static struct task_attempt task_of(const struct mcp_call *call)
 {
 	const struct attach_hello *hello = &call->session->hello;
 	const struct interception *run = call->session->run;
+	struct task_attempt job = {call->header_task, call->header_attempt};
 
-	sender->task = call->header_task;
-	if (!sender->task.len)
-		sender->task = run ? (run->job.task.len ? run->job.task : run->task)
-				   : str_from(hello->task.id);
-	sender->task = caller_task(&call->caller, sender->task);
-	sender->attempt = call->header_attempt;
-	if (!sender->attempt.len)
-		sender->attempt =
-			run ? run->run
-			    : str_from(hello->task.run[0] ? hello->task.run : hello->enclosing_run);
+	if (call->envelope)
+		job = call->envelope->job;
+	if (!job.task.len)
+		job.task = run ? run->task : str_from(hello->task.id);
+	if (!job.attempt.len)
+		job.attempt = run ? run->run : mcp_enclosing_run(call->session);
+	job.task = caller_task(&call->caller, job.task);
+	return job;
 }
 
 void mcp_sender_read(struct mcp_call *call)
 {
 	struct request_input *input = &call->request->input;
+	const struct task_attempt job = task_of(call);
 
-	read_task(call, &input->sender);
-	if (input->sender.task.len)
-		input->task = input->sender.task;
+	input->sender = (struct request_sender){.task = job.task, .attempt = job.attempt};
+	if (job.task.len)
+		input->task = job.task;
+	if (call->header_attempt.len)
+		input->run = call->header_attempt;
 	if (call->own) {
 		input->sender.headers = input->fields;
 		input->sender.header_count = input->field_count;

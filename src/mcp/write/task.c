@@ -94,10 +94,7 @@ void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id)
 
 const struct hub_report *mcp_task_find_run(const struct mcp_session *session)
 {
-	const struct attach_hello *hello = &session->hello;
-	struct str id =
-		str_from(!hello->task.run[0] && mcp_is_version_2(session) ? hello->enclosing_run
-									  : hello->task.run);
+	struct str id = mcp_enclosing_run(session);
 
 	list_for_each_entry (const struct hub_report, run, &session->hub->attach->reports, link) {
 		if (id.len && str_equal(run->run, id))

@@ -108,18 +108,21 @@ static void warn_if_readable(const struct request *request)
 
 struct header_request request_header_subject(const struct request *request)
 {
-	/* An MCP server never sees its client's headers. */
+	/* Of an MCP client's headers, only those in `sender` count. */
+	const struct request_sender *sender = &request->input.sender;
+	bool has_tool_headers = request->policy.transport && sender->headers;
+
 	return (struct header_request){
 		.settings = request->generation->settings,
 		.vault = request->worker->gate->vault,
 		.caller = &request->input.caller,
-		.fields = request->input.fields,
-		.field_count = request->input.field_count,
+		.fields = has_tool_headers ? sender->headers : request->input.fields,
+		.field_count = has_tool_headers ? sender->header_count : request->input.field_count,
 		.target = request->input.target,
-		.flags = request->policy.transport ? 0 : HEADERS_RECORDED,
+		.flags = request->policy.transport && !has_tool_headers ? 0 : HEADERS_RECORDED,
 		.may_be_in_mesh = !request->input.intercepted,
 		.action = request->policy.action,
-		.sender = &request->input.sender,
+		.sender = sender,
 	};
 }
 
