@@ -78,15 +78,6 @@ static bool can_record(const struct attach_listener *listener, const struct atta
 			"first end that gateway with `counterfoil stop`");
 		return false;
 	}
-	if (hello->task.id[0] && !hello->key[0] && gate->peers) {
-		attach_reply_set(
-			reply, ATTACH_MISCONFIGURED,
-			"on PostgreSQL a task belongs to an account, so --task needs an API "
-			"key; create one with `counterfoil key create --account ACCOUNT --agent "
-			"NAME --data %s`, and set COUNTERFOIL_KEY",
-			SHELL_WORD(listener->hub.data));
-		return false;
-	}
 	if (!gate->overrides.is_background ||
 	    store_find_outage(gate->store) != STORE_OUTAGE_DELETED)
 		return true;

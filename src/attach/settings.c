@@ -9,6 +9,7 @@
 #include "attach/client.h"
 #include "attach/remembered.h"
 #include "attach/used_hosts.h"
+#include "base/shell_word.h"
 #include "config/mcp.h"
 #include "config/named.h"
 #include "gate/project.h"
@@ -165,6 +166,25 @@ static void take_for_release_1(const struct attach_listener *listener,
 		source->environment = str_of(NULL, 0);
 }
 
+/* In version 2, a task without an API key belongs to the local account on both stores. */
+static bool admits_task(struct attach_listener *listener, const struct attach_guest *guest,
+			struct attach_reply *reply)
+{
+	const struct attach_hello *hello = &guest->hello;
+
+	if (hello->task.id[0] && !hello->key[0] && listener->gate->peers &&
+	    !settings_is_version_2(attach_settings_of(listener, guest))) {
+		attach_reply_set(
+			reply, ATTACH_MISCONFIGURED,
+			"on PostgreSQL a task belongs to an account, so --task needs an API "
+			"key; create one with `counterfoil key create --account ACCOUNT --agent "
+			"NAME --data %s`, and set COUNTERFOIL_KEY",
+			SHELL_WORD(listener->hub.data));
+		return false;
+	}
+	return true;
+}
+
 bool attach_settings_open(struct attach_listener *listener, struct attach_guest *guest,
 			  struct project_extension *extension, struct attach_reply *reply)
 {
@@ -187,13 +207,14 @@ bool attach_settings_open(struct attach_listener *listener, struct attach_guest 
 	if (hello->protocol == ATTACH_PROTOCOL_1)
 		take_for_release_1(listener, &source, &last);
 	if (!listener->gate->overrides.is_background)
-		return open_in_serve(listener, guest, &source, reply);
+		return open_in_serve(listener, guest, &source, reply) &&
+		       admits_task(listener, guest, reply);
 	if (source.is_remembered && !source.upstream) {
 		attach_default_config(listener->hub.data, &last);
 		source.upstream = last.upstream[0] ? last.upstream : NULL;
 	}
 	prepare_background(listener->gate, hello);
-	if (!open_project(listener, guest, &source, reply))
+	if (!open_project(listener, guest, &source, reply) || !admits_task(listener, guest, reply))
 		return false;
 	if (source.file)
 		used_hosts_add(listener->hub.data, source.file, guest->project->hold->settings);

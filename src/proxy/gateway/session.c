@@ -79,6 +79,14 @@ static void save_report(struct run_session *session)
 	lost_writes_save(session->hub, session->recent);
 }
 
+/* Only version 1 compares a write with the lost ones, and with those of its task. */
+static bool is_version_2(const struct run_session *session)
+{
+	const struct generation *generation = session->project->generation;
+
+	return generation && settings_is_version_2(generation->settings);
+}
+
 /* No client will get the results of the writes that a run or its last gateway left unfinished. */
 static void remember_unfinished(struct run_session *session)
 {
@@ -86,7 +94,7 @@ static void remember_unfinished(struct run_session *session)
 	const struct generation *generation = session->project->generation;
 	struct recent_write write = {.run = hash_to_int(session->facts.id)};
 
-	if (!generation)
+	if (!generation || is_version_2(session))
 		return;
 	write.until_ms = time_add(env_wall_ms(session->hub->worker->gate->env),
 				  generation->settings->repeat_window_ms);
@@ -121,8 +129,8 @@ static void on_found(struct store_command *command)
 	if (command->kind == STORE_LIST) {
 		if (command->result == 0 && !session->shared->task_age)
 			session->shared->task_age = age_of(&command->list, session->facts.id);
-		if (command->result == 0 && task_history_add(&session->history, &command->list) &&
-		    command->page.has_more)
+		if (command->result == 0 && !is_version_2(session) &&
+		    task_history_add(&session->history, &command->list) && command->page.has_more)
 			look_up_task(session, command->page.next_before);
 		else
 			session->shared->is_reading_task = false;
@@ -130,8 +138,10 @@ static void on_found(struct store_command *command)
 		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_UNSEEN);
 	} else if (command->result == 0 && had_no_effect(&command->operation)) {
 		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_NONE);
-		recent_remove(&session->recent->lost, &command->operation.id);
-		recent_remove(&session->recent->keyed, &command->operation.id);
+		if (!is_version_2(session)) {
+			recent_remove(&session->recent->lost, &command->operation.id);
+			recent_remove(&session->recent->keyed, &command->operation.id);
+		}
 	}
 	arena_fini(&lookup->mem);
 	free(lookup);
@@ -173,8 +183,8 @@ static void look_up_task(struct run_session *session, struct operation_id before
 
 	command.page.before = before;
 	command.list.filter_task = session->facts.task;
-	if (session->key[0] && generation &&
-	    generation->settings->accounts.from == SETTINGS_ACCOUNTS_KEY)
+	if (is_version_2(session) || (session->key[0] && generation &&
+				      generation->settings->accounts.from == SETTINGS_ACCOUNTS_KEY))
 		command.page.filter_account = session->caller.account;
 	ask_store(session, &command);
 }
