@@ -226,16 +226,16 @@ def test_enqueued_requests_follow_the_version_2_contract(version_2, cluster, con
     enqueue(db, 'waits', headers=task)
     version_2.wait_log('operation-running')
     hold.release()
-    operation = wait_for(db, 'waits', 'accepted')[0]
-    assert operation != wait_for(db, 'fails', 'accepted')[0]
+    operation = wait_for(db, 'waits', 'completed')[0]
+    assert operation != wait_for(db, 'fails', 'failed')[0]
     enqueue(db, 'repeats', headers=task)
-    assert wait_for(db, 'repeats', 'accepted')[0] == operation
+    assert wait_for(db, 'repeats', 'completed')[0] == operation
     for problem, options in {'request-differs': {'headers': task, 'body': '{"name": "b"}'},
                              'other-caller': {'headers': task | {'Authorization': 'Bearer other'}},
                              'business-key-missing': {}}.items():
         enqueue(db, problem, **options)
         assert problem in str(wait_for(db, problem, 'refused')[1])
-    eventually(lambda: len(upstream.seen('/mail')) == 2)
+    assert len(upstream.seen('/mail')) == 2
 
 
 @pytest.fixture
