@@ -4,6 +4,7 @@ import sys
 
 import pytest
 
+from harness.guessing import no_guessing  # noqa: F401
 from harness.mcp import operation, text
 from harness.run import Shell
 from harness.upstream import Upstream, answer

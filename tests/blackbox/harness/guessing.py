@@ -41,3 +41,12 @@ def watch_guessing(directory):
     with open(f'{library}.log', 'w+') as log, pytest.MonkeyPatch.context() as patch:
         patch.setenv('LD_PRELOAD', f'{library} {os.environ.get("LD_PRELOAD", "")}'.strip())
         yield lambda: {line.split()[1] for line in log.read().splitlines()}
+
+
+@pytest.fixture(scope='module', autouse=True)
+def no_guessing(tmp_path_factory):
+    """A module of version 2 tests imports this, and then fails at its end if any of its gateways has guessed."""
+    with watch_guessing(tmp_path_factory.mktemp('guessing')) as calls:
+        yield
+        called = calls()
+        assert not called, f'a version 2 gateway called {sorted(called)}'
