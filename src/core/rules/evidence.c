@@ -182,18 +182,33 @@ static bool read_parameter(const struct weighing *weighing, size_t index, struct
 	       text_unescape_all(values[index], weighing->mem, &out->string) == 0;
 }
 
-static bool has_part(const struct weighing *weighing, const struct rule_part *part)
+/* match_hit() sees only the body, and so not that the hit has another value under this name. */
+static bool shows_outside_body(const struct weighing *weighing, const struct rule_part *part,
+			       const struct json_value *value)
 {
+	const struct json_value *named =
+		part->pointer.len ? json_at(weighing->hit, part->pointer) : NULL;
+
+	return is_scalar(value) && (is_scalar(named) ? match_values(value, named, weighing->mem)
+						     : shows(weighing, part->name, value));
+}
+
+static bool has_part(const struct weighing *weighing, size_t index)
+{
+	const struct rule_part *part = &weighing->action->unique.by[index];
 	struct str path = path_of(weighing->inquiry->get);
 	const struct json_value *request = weighing->input->request, *value = NULL;
 	struct json_value parameter;
 
 	if (template_has(path, part->name) || template_has(path, part->pointer))
 		return true;
-	if (!part->pointer.len && read_parameter(weighing, part->parameter, &parameter))
+	if (!part->pointer.len && !part->header.len &&
+	    read_parameter(weighing, part->parameter, &parameter))
 		value = &parameter;
 	else if (part->pointer.len && request)
 		value = json_at(request, part->pointer);
+	if (!value && weighing->input->key)
+		return shows_outside_body(weighing, part, weighing->input->key[index]);
 	return is_scalar(value) && shows(weighing, part->name, value);
 }
 
@@ -202,10 +217,28 @@ static bool has_business_key(const struct weighing *weighing)
 	const struct rule_unique *unique = &weighing->action->unique;
 
 	for (size_t i = 0; i < unique->count; i++) {
-		if (!has_part(weighing, &unique->by[i]))
+		if (!has_part(weighing, i))
 			return false;
 	}
 	return unique->count > 0;
+}
+
+/* Equal fields cannot stand in for a part of the key that they do not include. Empty: none. */
+static struct str unshown_outside_body(const struct weighing *weighing)
+{
+	const struct rule_unique *unique = &weighing->action->unique;
+	const struct json_value *request = weighing->input->request;
+
+	for (size_t i = 0; i < unique->count; i++) {
+		const struct rule_part *part = &unique->by[i];
+		bool is_outside =
+			part->header.len ||
+			(part->pointer.len && !(request && json_at(request, part->pointer)));
+
+		if (is_outside && !has_part(weighing, i))
+			return part->name;
+	}
+	return STR("");
 }
 
 static const struct json_value *field_of(const struct json_value *request, struct str placeholder)
@@ -482,6 +515,11 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 	if (is_own || has_key)
 		return (struct evidence){.kind = is_own && !must_be_new ? EVIDENCE_OPERATION
 									: EVIDENCE_BUSINESS_KEY};
+	if (action->contract == CONTRACT_BUSINESS_KEY && !is_target) {
+		field = unshown_outside_body(&weighing);
+		if (field.len)
+			return (struct evidence){EVIDENCE_NONE, field};
+	}
 	if (!is_listed && !is_target && match < MATCH_SEARCHED && is_fetched_by_field(&weighing))
 		match = MATCH_SEARCHED;
 	return weigh_fields(&weighing, match, is_target, is_create);

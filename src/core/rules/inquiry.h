@@ -38,7 +38,8 @@ struct inquiry_input {
 	int64_t earliest_ms; /* that the first attempt can have been if our clock was wrong; or 0 */
 	struct str query;    /* the write's, without "?" */
 	bool is_completed;   /* so `request`, `query` and `marked_text` are no longer known */
-	const struct json_value *response; /* of a completed write; or NULL */
+	const struct json_value *response;   /* of a completed write; or NULL */
+	const struct json_value *const *key; /* see template_values */
 };
 
 /* Everything in it is constant or lives in the `mem` of inquiry_judge(). */

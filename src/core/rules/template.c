@@ -23,6 +23,7 @@ struct filling {
 	const struct action *action;
 	struct str token;
 	const struct json_value *command, *response;
+	const struct json_value *const *key;
 	struct str values[ROUTE_SEGMENTS_MAX]; /* of the route's parameters, as in the path */
 	bool has_values;
 	struct arena *mem;
@@ -75,11 +76,19 @@ int template_fill(struct str text, const struct action *action, struct str path,
 		  const struct json_value *command, struct arena *mem, struct str *out_text)
 {
 	const struct template_values values = {.path = path, .token = token, .command = command};
+
+	return template_fill_question(text, action, &values, mem, out_text);
+}
+
+int template_fill_question(struct str text, const struct action *action,
+			   const struct template_values *values, struct arena *mem,
+			   struct str *out_text)
+{
 	int r = TEMPLATE_ABSENT;
 
 	if (action->probe.preferred.len && text.at == action->probe.get.at)
-		r = template_fill_from(action->probe.preferred, action, &values, mem, out_text);
-	return r == TEMPLATE_ABSENT ? template_fill_from(text, action, &values, mem, out_text) : r;
+		r = template_fill_from(action->probe.preferred, action, values, mem, out_text);
+	return r == TEMPLATE_ABSENT ? template_fill_from(text, action, values, mem, out_text) : r;
 }
 
 bool template_has(struct str text, struct str name)
@@ -91,6 +100,31 @@ bool template_has(struct str text, struct str name)
 			return true;
 	}
 	return false;
+}
+
+size_t template_key_part(const struct action *action, struct str name)
+{
+	for (size_t i = 0; i < action->unique.count; i++) {
+		const struct rule_part *part = &action->unique.by[i];
+		struct str rest = part->pointer;
+
+		if (!str_equal(name, part->name) && !(rest.len && str_equal(name, rest)))
+			continue;
+		if (part->header.len ||
+		    (rest.len && !action_field_enter(action->fields, action->field_count, &rest)))
+			return i;
+	}
+	return SIZE_MAX;
+}
+
+bool template_searches_by_key(struct str text, const struct rule_unique *unique)
+{
+	for (size_t i = 0; i < unique->count; i++) {
+		if (!template_has(text, unique->by[i].name) &&
+		    !template_has(text, unique->by[i].pointer))
+			return false;
+	}
+	return unique->count && !template_names_operation(text);
 }
 
 bool template_is_marker_name(const struct action *action, struct str name)
@@ -127,6 +161,7 @@ int template_fill_from(struct str text, const struct action *action,
 		.token = values->token,
 		.command = values->command,
 		.response = values->response,
+		.key = values->key,
 		.mem = mem,
 	};
 	struct str filled;
@@ -298,6 +333,7 @@ static int add_parameter(struct filling *filling, struct str name)
 
 static int add_name(struct filling *filling, struct str name)
 {
+	size_t part = filling->key ? template_key_part(filling->action, name) : SIZE_MAX;
 	const struct action_field *field;
 
 	if (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY)) ||
@@ -311,6 +347,8 @@ static int add_name(struct filling *filling, struct str name)
 		add_encoded(filling->out, filling->token);
 		return filling->token.len ? 0 : TEMPLATE_ABSENT;
 	}
+	if (part != SIZE_MAX)
+		return add_value(filling, filling->key[part]);
 	if (name.at[0] == '/')
 		return add_pointer(filling, name);
 	field = action_field(filling->action->fields, filling->action->field_count, name);

@@ -43,9 +43,21 @@ int template_fill(struct str text, const struct action *action, struct str path,
 
 struct template_values {
 	struct str path, token;
-	const struct json_value *command;  /* or NULL */
-	const struct json_value *response; /* the body that accepted a job; or NULL */
+	const struct json_value *command;    /* or NULL */
+	const struct json_value *response;   /* the body that accepted a job; or NULL */
+	const struct json_value *const *key; /* of version 2: one for each part of `by`; or NULL */
 };
+
+/* template_fill(), in which a part of the business key need not be a declared field. */
+int template_fill_question(struct str text, const struct action *action,
+			   const struct template_values *values, struct arena *mem,
+			   struct str *out_text);
+
+/* The index in `by` of the header or undeclared field that a placeholder names; or SIZE_MAX. */
+size_t template_key_part(const struct action *action, struct str name);
+
+/* Whether the template names the business key and nothing that only one operation has. */
+bool template_searches_by_key(struct str text, const struct rule_unique *unique);
 
 /*
  * template_fill() with a response. {response/pointer} and {reference} come from it, and so does any

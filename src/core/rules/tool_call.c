@@ -9,6 +9,7 @@ enum { TEXT_MAX = 8 * 1024 * 1024 };
 
 struct conversion {
 	const struct action *action;
+	const struct json_value *const *key; /* see template_values */
 	struct arena *mem;
 	struct buf out;
 	struct json_writer json;
@@ -83,13 +84,18 @@ struct str tool_call_template(const struct rule_inquiry *inquiry, struct arena *
 	return text_take(&c.out, mem);
 }
 
-static bool is_typed_placeholder(const struct action *action, struct str text)
+static bool is_typed_placeholder(const struct conversion *c, struct str text)
 {
+	const struct action *action = c->action;
 	const struct action_field *field;
 	struct str literal, name;
+	size_t part;
 
 	if (!template_next(&text, &literal, &name) || literal.len || text.len)
 		return false;
+	part = template_key_part(action, name);
+	if (part != SIZE_MAX && c->key[part])
+		return c->key[part]->type != JSON_STRING;
 	if (name.at[0] == '/') {
 		field = action_field_enter(action->fields, action->field_count, &name);
 		while (field && name.len)
@@ -110,7 +116,7 @@ static void write_scalar(struct conversion *c, const struct json_value *value)
 
 	if (!query_pair_next(&c->pairs, &pair) || text_unescape_all(pair.value, c->mem, &text) != 0)
 		c->out.is_spoiled = true;
-	else if ((value->type != JSON_STRING || is_typed_placeholder(c->action, value->string)) &&
+	else if ((value->type != JSON_STRING || is_typed_placeholder(c, value->string)) &&
 		 json_read(text, &json_limits_default, c->mem, &parsed, &unused) == 0 &&
 		 parsed->type < JSON_STRING)
 		json_raw(&c->json, text);
@@ -138,9 +144,10 @@ static void write_value(struct conversion *c, const struct json_value *value)
 }
 
 struct str tool_call_arguments(const struct action *action, const struct rule_inquiry *inquiry,
+			       const struct json_value *const key[RULE_PARTS_MAX],
 			       struct str target, struct arena *mem)
 {
-	struct conversion c = {.action = action, .mem = mem};
+	struct conversion c = {.action = action, .key = key, .mem = mem};
 
 	c.pairs = str_from_index(target, str_find(target, '?') + 1);
 	buf_init(&c.out, TEXT_MAX);

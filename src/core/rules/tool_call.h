@@ -26,6 +26,7 @@ struct str tool_call_template(const struct rule_inquiry *inquiry, struct arena *
  * placeholder of a numeric or boolean field takes that field's type.
  */
 struct str tool_call_arguments(const struct action *action, const struct rule_inquiry *inquiry,
+			       const struct json_value *const key[RULE_PARTS_MAX],
 			       struct str target, struct arena *mem);
 
 #endif

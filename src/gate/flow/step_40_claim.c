@@ -19,6 +19,7 @@
 #include "gate/flow/keys/key_history.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/flow/repeat/task_scan.h"
+#include "gate/upstream/key_values.h"
 #include "gate/upstream/marking.h"
 #include "gate/view/search_terms.h"
 #include "gate/view/summary.h"
@@ -27,16 +28,26 @@
 static int fill_question(struct request *request, struct str get, struct str *out_question)
 {
 	const struct fingerprint_command *reading = request->reading;
-	int r;
+	const struct json_value *key[RULE_PARTS_MAX];
+	const struct template_values values = {
+		.path = reading->path,
+		.token = request->token,
+		.command = reading->command ? reading->command : reading->body,
+		.key = request->declared ? key : NULL,
+	};
+	int r = 0;
 
 	/* The upstream never sees a generated key, so a search for it would prove a false absence.
 	 */
 	if (!get.len || (request->declared && !request->declared->claim.token.len &&
 			 template_has(get, STR(TEMPLATE_TOKEN))))
 		return 0;
-	r = template_fill(get, request->policy.action, reading->path, request->token,
-			  reading->command ? reading->command : reading->body, request->mem,
-			  out_question);
+	if (request->declared)
+		r = key_values_read(&request->policy.action->unique, &request->declared->payload,
+				    buf_str(request_lines(request)), request->mem, key);
+	if (r == 0)
+		r = template_fill_question(get, request->policy.action, &values, request->mem,
+					   out_question);
 	if (r == TEMPLATE_ABSENT)
 		*out_question = STR("");
 	return r < 0 ? r : 0;
@@ -119,6 +130,13 @@ static int pin_probe(struct request *request, struct recovery_record *pinned)
 				 request->mem, &pinned->question);
 	if (!pinned->marker.len && searches_by_client_key(action, probe))
 		request->command.claim.probed_request = request_digest(request);
+	/* Any other operation with this search may have made a hit, even by an identical request.
+	 */
+	if (request->declared && !pinned->marker.len && probe.len &&
+	    (searches_by_client_key(action, probe) ||
+	     template_searches_by_key(action->probe.get, &action->unique)))
+		request->command.claim.probed_request =
+			hash_to_int(request->declared->generated_token) | 1;
 	if (policy_keeps_request(&request->policy))
 		pinned->profile = action->profile_digest;
 	if (action->probe.scan.is_declared)
@@ -160,6 +178,7 @@ static int add_rules(struct request *request, struct store_command *command)
 	r = fill_question(request, action->lookup.get, &request->lookup);
 	if (r == 0)
 		r = summary_of(action, request->reading->path, request->reading->command,
+			       request->declared ? request->declared->key.parts : NULL,
 			       request->mem, &command->operation.summary);
 	if (r == 0)
 		r = search_terms_of(request->worker->gate->vault, action, request->reading->command,

@@ -21,8 +21,11 @@ bool step_pipe_begin(struct request *request)
 enum step step_pipe_open(struct request *request, int64_t length)
 {
 	request->result.status = request->forward.status;
-	request->result.outcome =
-		request->forward.event == EVENT_LOST_SIGHT ? OUTCOME_UNKNOWN : OUTCOME_CREATED;
+	request->result.outcome = OUTCOME_CREATED;
+	if (request->forward.event == EVENT_LOST_SIGHT) {
+		request->result.outcome = OUTCOME_UNKNOWN;
+		request->result.state = STATE_UNKNOWN;
+	}
 	request->result.headers = buf_str(&request->forward.answer_headers);
 	request->result.first_headers = buf_str(&request->forward.first_headers);
 	request->face->stream->open(request, length);
@@ -39,9 +42,7 @@ enum step step_pipe_start(struct request *request)
 
 	if (held->max < CALL_PIECE_MAX)
 		held->max = CALL_PIECE_MAX;
-	if (request->forward.event == EVENT_LOST_SIGHT)
-		request->result.state = STATE_UNKNOWN;
-	else if (request->forward.event != EVENT_ACCEPTED) /* a job stays running */
+	if (request->forward.event != EVENT_ACCEPTED) /* a job stays running */
 		request->result.state =
 			request->forward.event == EVENT_SUCCEEDED ? STATE_COMPLETED : STATE_FAILED;
 	return step_pipe_open(request, request->forward.declared_length);

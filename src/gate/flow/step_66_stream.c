@@ -12,6 +12,7 @@
 #include "gate/flow/request.h"
 
 #include "gate/task_headers.h"
+#include "gate/upstream/success.h"
 
 enum { HELD_MAX = 4 * 1024 * 1024 }; /* of a larger record, only the end is held back */
 enum { ABANDONED_TIMEOUTS = 10 };    /* how long a stream may go on without its client */
@@ -35,6 +36,7 @@ bool step_stream_has_own_client(const struct request *request)
 static bool begin_stream(struct request *request)
 {
 	request->is_stream = true;
+	success_apply(&request->forward);
 	return step_pipe_begin(request);
 }
 

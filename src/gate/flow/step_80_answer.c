@@ -11,17 +11,24 @@
 
 enum { SOCKET_BUFFER = 16384 };
 
+/* Counterfoil's own clients take a clean end for a success, unless the headers said otherwise. */
+static bool ends_despite_doubt(const struct request *request)
+{
+	const struct forward *forward = &request->forward;
+	bool is_relayed = forward->relays_unknown && forward->sending == SENDING_ANSWERED;
+
+	if (is_relayed && (forward->is_unconfirmed || forward->status >= 300))
+		return true;
+	return (is_relayed || relay_is_rpc_error(request)) && !step_stream_has_own_client(request);
+}
+
 /* What was held back of a piped answer goes out only when the operation has been settled. */
 static void end_piped(struct request *request)
 {
 	const struct buf *held =
 		request->is_stream ? &request->held_events : &request->forward.answer_body;
-	bool is_relayed =
-		relay_is_rpc_error(request) ||
-		(request->forward.relays_unknown && request->forward.sending == SENDING_ANSWERED);
-	bool is_complete =
-		!request->result.problem.problem || (is_relayed && request->command.result == 0 &&
-						     !step_stream_has_own_client(request));
+	bool is_complete = !request->result.problem.problem ||
+			   (request->command.result == 0 && ends_despite_doubt(request));
 
 	if (is_complete)
 		request->face->stream->write(request, buf_str(held));

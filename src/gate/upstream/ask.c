@@ -12,6 +12,7 @@
 #include "gate/gate.h"
 #include "gate/upstream/ask_page.h"
 #include "gate/upstream/default_reference.h"
+#include "gate/upstream/key_values.h"
 #include "gate/upstream/marking.h"
 #include "gate/upstream/transport.h"
 
@@ -174,6 +175,7 @@ static struct inquiry_input input_of(const struct ask *ask, struct str headers, 
 		.action = ask->policy->action,
 		.target = ask->searched,
 		.token = ask->token,
+		.key = ask->key,
 		.id = operation ? &operation->id : NULL,
 		.reference = operation ? operation->reference : STR(""),
 		.sent_ms = sent_ms_of(ask),
@@ -218,6 +220,8 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 	    (!reading.body || graphql_find_mutation(reading.body, scratch, &mutation) != 0))
 		return doubt(ask, "the stored request is not the action's mutation");
 	input.request = mutation.arguments ? mutation.arguments : reading.body;
+	if (ask->call_arguments && !input.marker)
+		input.request = ask->call_arguments;
 	if (path_normalise(path, scratch, &input.path, &unused) != 0)
 		input.path = path;
 	if (is_scan)
@@ -341,6 +345,22 @@ static bool recall_marker(struct ask *ask)
 	return false;
 }
 
+static bool recall_key(struct ask *ask)
+{
+	struct payload payload;
+
+	if (!policy_has_business_key(ask->policy))
+		return true;
+	if (key_values_read_payload(ask->policy, &ask->request, ask->mem, &payload) != 0 ||
+	    key_values_read(&ask->policy->action->unique, &payload, ask->request.headers, ask->mem,
+			    ask->key) != 0) {
+		ask->verdict = doubt(ask, "the request is too large to compare it with a result");
+		return false;
+	}
+	ask->call_arguments = payload.arguments;
+	return true;
+}
+
 static void report_unsent(struct loop_task *task)
 {
 	struct ask *ask = list_entry(task, struct ask, unstarted);
@@ -353,7 +373,7 @@ void ask_start(struct generation *generation, struct ask *ask)
 	ask->generation = generation;
 	ask->question = ask->target;
 	buf_init(&ask->body, ask->inquiry->scan.is_declared ? ASK_PAGE_MAX : ASK_ANSWER_MAX);
-	if (!recall_marker(ask) || !ask_rewind(ask)) {
+	if (!recall_marker(ask) || !recall_key(ask) || !ask_rewind(ask)) {
 		loop_task_init(&ask->unstarted, report_unsent);
 		loop_soon(generation->home->loop, &ask->unstarted);
 		return;

@@ -147,8 +147,8 @@ const char *ask_page_prepare(struct ask *ask)
 	if (inquiry->post.len)
 		values = split_post(ask);
 	if (inquiry->with)
-		ask->arguments =
-			tool_call_arguments(ask->policy->action, inquiry, values, ask->mem);
+		ask->arguments = tool_call_arguments(ask->policy->action, inquiry, ask->key, values,
+						     ask->mem);
 	if (!ask->searched.at || (inquiry->with && !ask->arguments.at) ||
 	    (inquiry->scan.is_declared && !select_page(ask)) ||
 	    (inquiry->query && !wrap_in_query(ask)))

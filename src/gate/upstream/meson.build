@@ -12,6 +12,7 @@ sources += files(
   'forward.c',
   'freshness.c',
   'job.c',
+  'key_values.c',
   'marking.c',
   'rpc.c',
   'stored_encoding.c',

@@ -4,7 +4,7 @@
 
 #include "gate/upstream/forward.h"
 
-/* Corrects forward->event, once the body has been read or has turned out to be too large. */
+/* Corrects forward->event, once the body has been read or has turned out to be unreadable. */
 void success_apply(struct forward *forward);
 
 #endif

@@ -69,6 +69,26 @@ static void add_business_key(struct summary *summary, const struct action *actio
 	}
 }
 
+static bool is_secret_header(const struct rule_part *part)
+{
+	return part->header.len && name_is_secret(part->header);
+}
+
+static void add_key_parts(struct summary *summary, const struct action *action,
+			  const struct str *values)
+{
+	for (size_t i = 0; i < action->unique.count; i++) {
+		const struct rule_part *part = &action->unique.by[i];
+		const struct json_value value = {.type = JSON_STRING, .string = values[i]};
+
+		if (part->header.len)
+			add_value(summary, part->header, &value, NULL, false);
+		else if (part->pointer.len)
+			add_value(summary, str_from_index(part->pointer, 1), &value, NULL,
+				  rule_is_secret(action, part->pointer));
+	}
+}
+
 static bool is_hidden_in(struct str path, struct str part)
 {
 	return part.len && str_contains(path, part) && path_hides(path, part);
@@ -86,6 +106,8 @@ static void write_business_key(struct summary *summary, const struct action *act
 			    ? rule_is_secret(action, pointer) || name_is_secret(pointer)
 			    : is_hidden_in(path, part) && !str_contains(summary->shown_path, part))
 			part = STR(APPROVAL_MASK);
+		if (is_secret_header(&action->unique.by[i]))
+			part = STR(APPROVAL_MASK);
 		buf_clear(&summary->value);
 		mask_value_beside(part, summary->shown_path, SUMMARY_KEY_PART_MAX, &summary->value);
 		json_string(&summary->json, buf_str(&summary->value));
@@ -94,18 +116,20 @@ static void write_business_key(struct summary *summary, const struct action *act
 }
 
 int summary_of(const struct action *action, struct str path, const struct json_value *command,
-	       struct arena *mem, struct str *out_json)
+	       const struct str *key_parts, struct arena *mem, struct str *out_json)
 {
 	struct summary summary = {.mem = mem};
 	struct str text = STR("");
-	struct business_key key;
+	struct business_key key = {.count = action->unique.count};
 	struct buf out;
 
 	*out_json = STR("");
 	if ((action->summary.len || action->approval.summary.len) &&
 	    approval_sentence(action, path, command, mem, &text) != 0)
 		return FAIL_MEMORY;
-	if (business_key_of(action, path, command, mem, &key) != 0)
+	if (key_parts)
+		memcpy(key.parts, key_parts, key.count * sizeof(*key_parts));
+	else if (business_key_of(action, path, command, mem, &key) != 0)
 		return FAIL_MEMORY;
 	buf_init(&out, SUMMARY_MAX);
 	buf_init(&summary.value, SUMMARY_MAX);
@@ -119,6 +143,8 @@ int summary_of(const struct action *action, struct str path, const struct json_v
 		add_business_key(&summary, action, command);
 		add_fields(&summary, action, command, false);
 	}
+	if (key_parts)
+		add_key_parts(&summary, action, key_parts);
 	json_close_object(&summary.json);
 	if (key.count) {
 		struct masked_path room;

@@ -11,10 +11,11 @@ enum { SUMMARY_FIELDS_MAX = 8, SUMMARY_VALUE_MAX = 80, SUMMARY_KEY_PART_MAX = 51
  * JSON in `mem`: {"text": the action's summary, filled in, "fields": {name: text}}. The fields are
  * the amounts, the business key and then the other declared scalars; secrets are masked.
  * "business_key", if there is one, lists its parts in the order of `unique.by`.
+ * In version 2, `key_parts` has their values; otherwise it is NULL.
  * Empty if the action declares nothing to show. `command` may be NULL. 0, FAIL_MEMORY.
  */
 int summary_of(const struct action *action, struct str path, const struct json_value *command,
-	       struct arena *mem, struct str *out_json);
+	       const struct str *key_parts, struct arena *mem, struct str *out_json);
 
 /*
  * Masks a stored summary for display, since 0.3.0 and earlier hid only declared secrets. Always

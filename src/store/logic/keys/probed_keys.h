@@ -3,6 +3,7 @@
  *
  * A key names one operation within an account, but several accounts can be one at the upstream, as
  * after a token is renewed. So operations that make the same search are linked, newest first.
+ * In version 2, so are those that search by a business key.
  */
 #ifndef STORE_LOGIC_PROBED_KEYS_H
 #define STORE_LOGIC_PROBED_KEYS_H

@@ -1,0 +1,21 @@
+/* The values of a version 2 business key, as a probe or lookup searches for them. */
+#ifndef GATE_UPSTREAM_KEY_VALUES_H
+#define GATE_UPSTREAM_KEY_VALUES_H
+
+#include "core/payload.h"
+#include "gate/policy.h"
+#include "store/record.h"
+
+/*
+ * Sets out[N] to the value of part N, in `mem` or the payload. It is NULL for a route parameter,
+ * and for anything but one scalar. `lines` are the request's headers. 0, FAIL_MEMORY.
+ */
+int key_values_read(const struct rule_unique *unique, const struct payload *payload,
+		    struct str lines, struct arena *mem,
+		    const struct json_value *out[RULE_PARTS_MAX]);
+
+/* Reads the payload of a stored request of the policy's action. 0, FAIL_MEMORY. */
+int key_values_read_payload(const struct policy *policy, const struct store_request *request,
+			    struct arena *mem, struct payload *out);
+
+#endif
