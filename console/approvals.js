@@ -96,6 +96,11 @@ function answersSoFar(approval) {
 		answer.why ? [': ', said(answer.why)] : null)));
 }
 
+function differentRequest({different_request: other}) {
+	return other ? h('p', {class: 'consequence', role: 'note'}, 'A different request for this write was rejected ', when(other.at),
+		'. It differs in ', said(other.differs_in), '. Approving sends only the one shown here.') : null;
+}
+
 function equals(approval) {
 	if (!approval.alike)
 		return null;
@@ -181,6 +186,7 @@ class Card {
 			h('div', {class: 'chips'}, h('span', {class: 'chip'}, said(approval.action)),
 				approval.class ? h('span', {class: 'chip'}, said(approval.class)) : null),
 			approval.consequence ? h('p', {class: 'consequence'}, said(approval.consequence)) : null,
+			differentRequest(approval),
 			facts([
 				['Destination', destination(approval)],
 				['Path and query', approval.sent?.target?.includes('?') ? h('code', null, said(approval.sent.target)) : null],
@@ -274,7 +280,8 @@ async function whole(approval, known) {
 		return was.whole;
 	try {
 		const found = await get('/api/approvals/' + encodeURIComponent(approval.operation.id), true);
-		const made = {...approval, operation: found.operation, previous: found.previous, changed: found.changed, sent_changed: found.sent_changed, command: found.command};
+		const made = {...approval, operation: found.operation, previous: found.previous, changed: found.changed, sent_changed: found.sent_changed, command: found.command,
+			different_request: found.different_request};
 		known.set(approval.operation.id, {of: now, whole: made});
 		return made;
 	} catch {

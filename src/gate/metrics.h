@@ -29,6 +29,7 @@ struct metrics {
 	_Atomic uint64_t problems[METRICS_PROBLEMS]; /* answers the gate made, by enum problem */
 	_Atomic uint64_t passed[METRICS_CLASSES];    /* unprotected requests by class of status */
 	_Atomic uint64_t passed_broken;		     /* broken off before their end */
+	_Atomic uint64_t tolerated;		     /* replays that relied on may_differ */
 	_Atomic uint64_t undelivered;		     /* answers that did not get out */
 	_Atomic uint64_t waiters_refused;	     /* the room was full, or closed */
 	_Atomic uint64_t dispatched[OUTCOME_COUNT];  /* sendings by the dispatcher */

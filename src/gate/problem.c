@@ -411,8 +411,10 @@ void problem_budget_detail(enum problem problem, const struct store_rule_view *v
 			 view->currency, total, view->currency, wanted, asked->currency);
 }
 
-static void write_faults(struct json_writer *json, const struct command_faults *faults)
+static void write_faults(struct json_writer *json, const struct problem_facts *facts)
 {
+	const struct command_faults *faults = facts->faults;
+
 	json_name(json, "errors");
 	json_open_array(json);
 	for (size_t i = 0; i < faults->count; i++) {
@@ -421,6 +423,8 @@ static void write_faults(struct json_writer *json, const struct command_faults *
 		json_string(json, faults->faults[i].pointer);
 		json_name(json, "detail");
 		json_text(json, faults->faults[i].detail);
+		if (facts->is_graphql)
+			json_pair(json, "message", str_from(faults->faults[i].detail));
 		json_close_object(json);
 	}
 	json_close_array(json);
@@ -500,6 +504,36 @@ static struct str error_type(const struct problem_facts *facts)
 								  : STR("api_error");
 }
 
+static void write_graphql_errors(struct json_writer *json, struct str slug, struct str message)
+{
+	json_name(json, "errors");
+	json_open_array(json);
+	json_open_object(json);
+	json_pair(json, "message", message);
+	json_name(json, "extensions");
+	json_open_object(json);
+	json_pair(json, "code", slug);
+	json_close_object(json);
+	json_close_object(json);
+	json_close_array(json);
+}
+
+/* JSON-RPC 2.0 § 5.1. The predefined codes would claim that no write was executed. */
+static void write_rpc_error(struct json_writer *json, struct str id, struct str message)
+{
+	enum { RPC_SERVER_ERROR = -32000 };
+
+	json_pair(json, "jsonrpc", STR("2.0"));
+	json_name(json, "id");
+	json_raw(json, id);
+	json_name(json, "error");
+	json_open_object(json);
+	json_name(json, "code");
+	json_integer(json, RPC_SERVER_ERROR);
+	json_pair(json, "message", message);
+	json_close_object(json);
+}
+
 /* SDKs look for one of these two fields instead of RFC 9457's. */
 static void write_sdk_fields(struct json_writer *json, const struct problem_facts *facts)
 {
@@ -513,12 +547,19 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 	else
 		problem_message(&message, facts); /* parts that do not fit are left out */
 	json_pair(json, "message", buf_str(&message));
-	json_name(json, "error");
-	json_open_object(json);
-	json_pair(json, "type", error_type(facts));
-	json_pair(json, "code", str_from(problem_kind(facts->problem)->slug));
-	json_pair(json, "message", buf_str(&message));
-	json_close_object(json);
+	if (facts->is_graphql && !facts->faults)
+		write_graphql_errors(json, str_from(problem_kind(facts->problem)->slug),
+				     buf_str(&message));
+	if (facts->rpc_id.len) {
+		write_rpc_error(json, facts->rpc_id, buf_str(&message));
+	} else {
+		json_name(json, "error");
+		json_open_object(json);
+		json_pair(json, "type", error_type(facts));
+		json_pair(json, "code", str_from(problem_kind(facts->problem)->slug));
+		json_pair(json, "message", buf_str(&message));
+		json_close_object(json);
+	}
 	buf_fini(&message);
 }
 
@@ -537,7 +578,7 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 	else if (facts->detail && facts->detail[0])
 		json_pair(json, "detail", str_from(facts->detail));
 	if (facts->faults)
-		write_faults(json, facts->faults);
+		write_faults(json, facts);
 	if (facts->view)
 		write_rule(json, facts);
 	if (facts->id)

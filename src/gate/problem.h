@@ -121,6 +121,8 @@ struct problem_facts {
 
 	enum client_mode client_mode; /* how problem_answer() presents it */
 	bool is_for_sdk;	      /* the client shows its user only a message field */
+	bool is_graphql;	      /* the client expects `errors` */
+	struct str rpc_id;	      /* of the JSON-RPC call that it answers, as JSON; or empty */
 };
 
 int problem_status(const struct problem_facts *facts);

@@ -159,6 +159,9 @@ static void write_gauges(const struct gate *gate, struct buf *out)
 	write_number(out, "waiters_refused_total", "counter",
 		     "Requests that could not wait because the waiter limit was reached.",
 		     SUM(gate, waiters_refused));
+	write_number(out, "may_differ_replays_total", "counter",
+		     "Replays for requests that differed from the first in a may_differ field.",
+		     SUM(gate, tolerated));
 	write_number(out, "undelivered_total", "counter",
 		     "Responses not delivered because the client disconnected.",
 		     SUM(gate, undelivered));

@@ -104,6 +104,22 @@ static void append_answers(const struct json_value *approval, struct arena *mem,
 			       answer_text(answers->array.items[i], mem));
 }
 
+static void append_different_request(const struct json_value *approval, struct arena *mem,
+				     struct buf *out)
+{
+	const struct json_value *other = op_member(approval, "different_request");
+	struct str at = op_member_text(other, "at", mem),
+		   names = op_member_text(other, "differs_in", mem);
+
+	if (other)
+		op_append_fact(
+			out, "Warning",
+			arena_printf(mem,
+				     "a different request for this write was rejected at %.*s. "
+				     "It differs in %.*s. Approving sends only the one shown here.",
+				     STR_ARG(at), STR_ARG(names)));
+}
+
 /* One that asks the same many times over is asked about once at a time all the same. */
 static void append_alike(const struct json_value *approval, struct arena *mem, struct buf *out)
 {
@@ -241,6 +257,7 @@ void approval_view_show(const struct json_value *approval, struct arena *mem, st
 	append_asker(approval, mem, out);
 	append_answers(approval, mem, out);
 	append_alike(approval, mem, out);
+	append_different_request(approval, mem, out);
 	append_headers(approval, mem, out);
 	append_command(approval, mem, out);
 	op_append_fact(out, "Marker",

@@ -10,6 +10,7 @@
 #include "gate/flow/keys/named.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/request.h"
+#include "gate/view/attempt_note.h"
 
 static void amend_attempt(struct request *request)
 {
@@ -55,6 +56,37 @@ static void note_foreign(struct request *request, const struct operation_id *id)
 	store_note(request->worker->gate->store, id, &attempt);
 }
 
+static bool relied_on_may_differ(const struct request *request)
+{
+	return request->decided.tolerated.len && request->result.is_replay &&
+	       !request->result.problem.problem;
+}
+
+/* A write that the request may not see records the refusal, but nothing about its sender. */
+static void note_verdict(struct request *request, struct store_attempt *attempt)
+{
+	enum { NAMES_MAX = 256 };
+	const struct declared_result *decided = &request->decided;
+	enum problem problem = request->result.problem.problem;
+	const char *slug = problem ? problem_kind(problem)->slug : "";
+	struct store_attempt foreign = {
+		.at_ms = attempt->at_ms, .outcome = OUTCOME_REFUSED, .delivered = -1};
+
+	if (relied_on_may_differ(request))
+		attempt->note = arena_printf(request->mem, NOTE_TOLERATED "%.*s",
+					     STR_ARG(str_cut(decided->tolerated, NAMES_MAX)));
+	else if (problem == PROBLEM_REQUEST_DIFFERS)
+		attempt->note = arena_printf(request->mem, NOTE_DIFFERS "%.*s",
+					     STR_ARG(str_cut(decided->differing, NAMES_MAX)));
+	else if (problem)
+		attempt->note = arena_printf(request->mem, NOTE_REFUSED "%s", slug);
+	if (request->result.has_operation ||
+	    (decided->verdict != CONTRACT_OTHER_CALLER && decided->verdict != CONTRACT_BLOCKED))
+		return;
+	foreign.note = arena_printf(request->mem, NOTE_FOREIGN "%s", slug);
+	store_note(request->worker->gate->store, &decided->write, &foreign);
+}
+
 void request_note(struct request *request, enum delivery delivery)
 {
 	struct store_attempt *attempt = &request->noted;
@@ -67,6 +99,8 @@ void request_note(struct request *request, enum delivery delivery)
 	*attempt = request_attempt(request);
 	attempt->outcome = request->result.outcome;
 	attempt->delivered = delivery;
+	if (policy_is_declared_write(&request->policy))
+		note_verdict(request, attempt);
 	if (is_held)
 		attempt->note = arena_printf(request->mem, ATTEMPT_HELD_NOTE "%s",
 					     step_repeat_reason(request));
@@ -112,6 +146,8 @@ static void count(struct request *request)
 		metrics_add(&metrics->created_failed, 1);
 	if (request->noted.outcome && attempt_is_held(&request->noted))
 		metrics_add(&metrics->held[request->noted.outcome], 1);
+	if (relied_on_may_differ(request))
+		metrics_add(&metrics->tolerated, 1);
 	if (request->delivery == DELIVERY_FAILED)
 		metrics_add(&metrics->undelivered, 1);
 	histogram_add(&metrics->request,
@@ -141,7 +177,7 @@ static void log_request(struct request *request)
 	if (request->policy.action)
 		log_str(&line, "action", request->policy.action->name);
 	log_operation(&line, request);
-	if (named_differences(request) & NAMED_DIFFERS_IN_FIELDS)
+	if (named_differences(request) & NAMED_DIFFERS_IN_FIELDS || relied_on_may_differ(request))
 		log_bool(&line, "other_fields", true);
 	if (request->result.problem.problem)
 		log_text(&line, "problem", problem_kind(request->result.problem.problem)->slug);

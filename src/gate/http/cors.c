@@ -3,6 +3,8 @@
 
 #include "gate/caller/names.h"
 #include "gate/headers.h"
+#include "gate/http/problem_protocol.h"
+#include "gate/interception.h"
 
 #include <pthread.h>
 #include <sodium.h>
@@ -293,12 +295,16 @@ void cors_permit(struct gate *gate, const struct http_request *request, struct b
 void cors_answer_problem(struct worker *worker, struct exchange *exchange,
 			 const struct problem_facts *facts, struct str headers)
 {
+	const struct generation *generation = exchange_generation(worker, exchange);
+	struct problem_facts shown = *facts;
 	struct buf lines;
 
+	if (generation)
+		problem_detect_protocol(generation->settings, exchange, &shown);
 	buf_init(&lines, LINES_MAX);
 	buf_append_str(&lines, headers);
 	cors_permit(worker->gate, &exchange->request, &lines);
-	problem_answer(exchange, facts, lines.is_spoiled ? headers : buf_str(&lines),
+	problem_answer(exchange, &shown, lines.is_spoiled ? headers : buf_str(&lines),
 		       &worker->metrics);
 	buf_fini(&lines);
 }

@@ -9,6 +9,7 @@
 #include "gate/http/cors.h"
 #include "gate/http/face.h"
 #include "gate/http/links.h"
+#include "gate/http/problem_protocol.h"
 #include "gate/report/intercepted.h"
 #include "gate/report/keyless_report.h"
 #include "gate/trailers.h"
@@ -30,18 +31,25 @@ static void write_own(struct buf *out, struct str name, const char *value)
 	http_copy_field(out, &(struct http_field){name, str_from(value)});
 }
 
+/* A client that is told to wait polls the operation, and takes its result for its own. */
+static bool shows_operation(const struct request *request)
+{
+	return request->result.has_operation &&
+	       !(request->decided.verdict == CONTRACT_WAIT && request->decided.differing.len);
+}
+
 static void operation_headers(const struct request *request, struct buf *out)
 {
 	char text[OPERATION_ID_TEXT + 1];
 
-	if (request->result.has_operation) {
+	if (shows_operation(request)) {
 		operation_id_write(&request->result.id, text);
 		write_own(out, STR("Operation-Id"), text);
 		write_own(out, STR("Operation-State"), operation_state_name(request->result.state));
 	}
 	if (request->result.outcome)
 		write_own(out, STR("Operation-Outcome"), outcome_name(request->result.outcome));
-	if (request->result.has_operation) {
+	if (shows_operation(request)) {
 		time_format(request->result.expires_ms, text);
 		write_own(out, STR("Operation-Expires"), text);
 	}
@@ -87,7 +95,7 @@ static void answer_problem(struct request *request)
 	struct buf lines;
 
 	buf_init(&lines, ANSWER_HEAD_MAX);
-	if (request->result.has_operation) {
+	if (shows_operation(request)) {
 		request->result.problem.id = &request->result.id;
 		request->result.problem.state = request->result.state;
 	}
@@ -98,6 +106,7 @@ static void answer_problem(struct request *request)
 		request->input.is_transparent ? CLIENT_MODE_TRANSPARENT : CLIENT_MODE_NATIVE;
 	operation_headers(request, &lines);
 	cors_permit(request->worker->gate, http_of(request), &lines);
+	problem_detect_protocol(request->policy.settings, request->owner, &request->result.problem);
 	problem_answer(request->owner, &request->result.problem, buf_str(&lines),
 		       &request->worker->metrics);
 	buf_fini(&lines);
@@ -237,7 +246,8 @@ static void replace_failed_redirect(struct request *request)
 
 	if (!request->input.is_transparent || request->result.problem.problem ||
 	    request->result.state != STATE_FAILED || request->result.status < 301 ||
-	    request->result.status > 303)
+	    request->result.status > 303 ||
+	    (request->is_claimed && relay_is_unconditional(request)))
 		return;
 	location = http_line_value(request->result.headers, STR("Location"));
 	if (location.len)
@@ -258,7 +268,7 @@ void http_face_answer(struct request *request)
 		keyless_explain(request);
 	http_face_adapt_replay(request);
 	intercepted_answer(request);
-	if (is_version_1 && intercepted_is_unreachable(request))
+	if (intercepted_is_unreachable(request))
 		exchange_reset(request->owner);
 	else if (request->result.problem.problem)
 		answer_problem(request);

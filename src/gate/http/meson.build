@@ -11,6 +11,7 @@ sources += files(
   'pass_record.c',
   'problem_format.c',
   'problem_help.c',
+  'problem_protocol.c',
   'problem_response.c',
   'request_line.c',
   'rpc_replay.c',

@@ -141,6 +141,7 @@ static void complete_command(struct problem_facts *facts, const char *data, stru
 void problem_answer(struct exchange *exchange, const struct problem_facts *facts,
 		    struct str more_headers, struct metrics *metrics)
 {
+	static const struct problem_format protocol_error = {.media_type = "application/json"};
 	const struct problem_format *format = &problem_format_native;
 	struct problem_facts shown = *facts;
 	struct buf headers, body, detail;
@@ -156,6 +157,8 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 		if (problem_status(facts) < 400)
 			shown.status = 409;
 	}
+	if (facts->is_graphql || facts->rpc_id.len)
+		format = &protocol_error;
 	shown.is_for_sdk = facts->summary && shows_only_message(&exchange->request);
 	write_headers(&headers, &shown, format);
 	buf_append_str(&headers, more_headers);

@@ -65,6 +65,13 @@ static void add_replay(const struct request *request, struct report_item item,
 
 static const char *way_out_of_difference(const struct declared_result *decided)
 {
+	if (decided->has_other_header)
+		return "List the header in accounts.tenant_headers, accounts.credential_headers or "
+		       "tokens.ignore_headers";
+	if (decided->has_one_sided_field)
+		return "After a dry run, declare `failed_when` and use op repeat --free-key. For "
+		       "one "
+		       "write, add the field to `may_differ`";
 	return "If these are two writes, add the field to `by`. Otherwise add it to `may_differ`, "
 	       "which discards the second request";
 }

@@ -39,7 +39,7 @@ static enum report_kind why_unprotected(const struct pass_report *report)
 	const struct policy *policy = report->policy;
 
 	if (report->is_recorded || (policy->action && policy->action->is_natural) ||
-	    request_kind_is_git_push(http))
+	    settings_is_version_2(policy->settings) || request_kind_is_git_push(http))
 		return REPORT_NONE;
 	if ((http->framing == HTTP_LENGTH && http->length > policy->max_body) ||
 	    report->exchange->body_text.len > policy->max_body)
@@ -53,7 +53,8 @@ static void begin_write(struct pass_report *report, struct run_report *lines)
 	const struct http_request *http = &report->exchange->request;
 	struct report_item item;
 
-	traced_pass(report->exchange);
+	if (!settings_is_version_2(report->policy->settings))
+		traced_pass(report->exchange);
 	hasher_add_number(&report->content, http->framing == HTTP_LENGTH ? http->length : 0);
 	hasher_add_part(&report->content,
 			headers_value(http, report->policy->settings->tokens.header));

@@ -35,12 +35,18 @@ static void write_parts(struct json_writer *json, const char *name, const struct
 	json_close_array(json);
 }
 
-static void write_unique(struct json_writer *json, const struct rule_unique *unique)
+static void write_unique(struct json_writer *json, const struct action *action)
 {
+	const struct rule_unique *unique = &action->unique;
+
 	json_name(json, "unique");
 	json_open_object(json);
 	write_parts(json, "by", unique->by, unique->count);
 	member_duration(json, "for", unique->for_ms);
+	if (unique->is_per_task)
+		member_text(json, "per", "task");
+	if (action->contract == CONTRACT_BUSINESS_KEY)
+		member_text(json, "scope", unique->is_global ? "global" : "account");
 	json_close_object(json);
 }
 
@@ -84,13 +90,22 @@ void action_rules_json(struct json_writer *json, const struct settings *settings
 	json_name(json, "rules");
 	json_open_object(json);
 	member_text(json, "dispatch", action->is_outbox ? "outbox" : "sync");
-	member_boolean(json, "needs_token", !action->is_natural && !action->inbox.is_declared);
+	member_boolean(json, "needs_token",
+		       !action->is_natural && !action->inbox.is_declared &&
+			       !policy_has_business_key(&policy));
 	member_boolean(json, "inbox", action->inbox.is_declared);
 	member_boolean(json, "downstream_key", policy_has_downstream_key(&policy));
 	member_boolean(json, "probe", action->probe.get.len > 0);
 	member_boolean(json, "lookup", action->lookup.get.len > 0);
-	if (action->unique.count)
-		write_unique(json, &action->unique);
+	if (rule_has_unique(&action->unique))
+		write_unique(json, action);
+	if (action->may_differ.count) {
+		json_name(json, "may_differ");
+		json_open_array(json);
+		for (size_t i = 0; i < action->may_differ.count; i++)
+			json_string(json, action->may_differ.pointers[i]);
+		json_close_array(json);
+	}
 	if (action->lock.count)
 		write_lock(json, &action->lock);
 	if (action->budget.is_declared)

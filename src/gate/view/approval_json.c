@@ -12,6 +12,7 @@
 #include "core/rules/approval.h"
 #include "core/rules/mask.h"
 #include "gate/project.h"
+#include "gate/view/attempt_note.h"
 #include "gate/view/difference.h"
 #include "gate/view/marker_json.h"
 #include "gate/view/operation_json.h"
@@ -422,6 +423,24 @@ static void write_previous(struct json_writer *json, const struct telling *telli
 			telling->mem);
 }
 
+/* Left out unless a different request with the same business key was rejected. */
+static void write_different_request(struct json_writer *json, const struct store_find *found)
+{
+	for (size_t i = found->attempt_count; i-- > 0;) {
+		const struct store_attempt *attempt = &found->attempts[i];
+
+		if (attempt->by != ACTOR_CALLER ||
+		    !str_starts_with(attempt->note, STR(NOTE_DIFFERS)))
+			continue;
+		json_name(json, "different_request");
+		json_open_object(json);
+		json_put_time(json, "at", attempt->at_ms);
+		json_pair(json, "differs_in", str_from_index(attempt->note, strlen(NOTE_DIFFERS)));
+		json_close_object(json);
+		return;
+	}
+}
+
 void approval_found_json(struct json_writer *json, const struct store_command *find,
 			 const struct settings *settings)
 {
@@ -445,6 +464,7 @@ void approval_found_json(struct json_writer *json, const struct store_command *f
 		member_id(json, NULL, &store_found(find)->alike[i]);
 	json_close_array(json);
 	write_previous(json, &telling);
+	write_different_request(json, store_found(find));
 	json_close_object(json);
 }
 

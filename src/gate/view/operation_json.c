@@ -17,6 +17,7 @@
 
 #include "base/err.h"
 #include "core/path_mask.h"
+#include "gate/view/attempt_note.h"
 #include "gate/view/summary.h"
 
 #include <stdio.h>
@@ -414,8 +415,11 @@ static void write_attempts(struct json_writer *json, const struct telling *telli
 {
 	json_name(json, "attempts");
 	json_open_array(json);
-	for (size_t i = 0; i < telling->attempt_count; i++)
-		write_attempt(json, &telling->attempts[i], i == 0, telling->is_for_caller);
+	for (size_t i = 0; i < telling->attempt_count; i++) {
+		if (!telling->is_for_caller ||
+		    !str_starts_with(telling->attempts[i].note, STR(NOTE_FOREIGN)))
+			write_attempt(json, &telling->attempts[i], i == 0, telling->is_for_caller);
+	}
 	json_close_array(json);
 }
 

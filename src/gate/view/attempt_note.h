@@ -1,0 +1,10 @@
+/* The starts of the notes of version 2 attempts. They are stored, so they never change. */
+#ifndef GATE_VIEW_ATTEMPT_NOTE_H
+#define GATE_VIEW_ATTEMPT_NOTE_H
+
+#define NOTE_REFUSED   "rejected with "			/* a problem's slug follows */
+#define NOTE_DIFFERS   NOTE_REFUSED "request-differs: " /* this and the next: names follow */
+#define NOTE_TOLERATED "may_differ covered "
+#define NOTE_FOREIGN   "another caller was " NOTE_REFUSED /* only operators see this attempt */
+
+#endif
