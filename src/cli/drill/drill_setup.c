@@ -55,7 +55,8 @@ static void add_options(const struct drill_setup *setup, enum option_form form, 
 				add_option(trial, option, call->values[j].value, form, setup->mem);
 		}
 	}
-	if (form == FOR_BASELINE && !command_value(call, "--observe"))
+	if (form == FOR_BASELINE && !command_value(call, "--observe") &&
+	    !(setup->settings && settings_is_version_2(setup->settings)))
 		trial_add_option(trial, "--observe", NULL);
 }
 
@@ -76,8 +77,9 @@ struct trial drill_setup_trial(const struct drill_setup *setup, bool is_baseline
 
 static bool needs_credentials(const struct settings *settings)
 {
-	bool needs = getenv("COUNTERFOIL_KEY") ||
-		     (settings && settings->accounts.from == SETTINGS_ACCOUNTS_KEY);
+	bool needs =
+		getenv("COUNTERFOIL_KEY") || (settings && !settings_is_version_2(settings) &&
+					      settings->accounts.from == SETTINGS_ACCOUNTS_KEY);
 
 	for (size_t i = 0; settings && i < settings->upstream_count; i++)
 		needs |= settings->upstreams[i].credential.secret.len > 0;

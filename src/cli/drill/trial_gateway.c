@@ -39,6 +39,9 @@ static void isolate_without_keys(struct settings *settings)
 	isolate(settings);
 	for (size_t i = 0; i < settings->action_count; i++) {
 		settings->actions[i].unique.count = 0;
+		settings->actions[i].unique.is_per_task = false;
+		if (settings_is_version_2(settings))
+			settings->actions[i].contract = CONTRACT_IDEMPOTENCY_KEY;
 		settings->actions[i].lookup.get = STR("");
 	}
 }
@@ -72,6 +75,7 @@ static int prepare(void *owner, struct gate *gate, char *why, size_t why_size)
 	snprintf(why, why_size, "it lacks memory or disk space");
 	if (!drill_tap_install(&own->tap, gate, own->trace))
 		return FAIL_MEMORY;
+	own->tap.supplies_keys = own->trial->kind != TRIAL_CASE;
 	return own->trial->credentials
 		       ? add_credentials(gate, own->trial->credentials, why, why_size)
 		       : 0;

@@ -17,7 +17,15 @@ static void advise_key(const struct snippet *snippet, const char *sentence)
 
 	put_action(snippet, sentence);
 	snippet_unique(snippet, MARGIN, fields);
-	if (str_contains(snippet->route, STR("{")))
+	if (snippet->request->is_version_2)
+		buf_printf(snippet->out,
+			   "If no field identifies it, use `unique: {per: task}` and pass --task "
+			   "ID.\n%s",
+			   str_contains(snippet->route, STR("{"))
+				   ? "Move a parameter that the agent invents from `by` to "
+				     "`without`.\n"
+				   : "");
+	else if (str_contains(snippet->route, STR("{")))
 		buf_printf(snippet->out, "Leave out of `by` a parameter that the agent invents.\n");
 	else if (!fields.len)
 		buf_printf(snippet->out,
@@ -38,7 +46,7 @@ static void advise_naming(const struct snippet *snippet)
 			   "   - %.*s\n",
 			   request->kind == TRACED_TOOL ? "mcp_servers" : "upstreams",
 			   snippet->upstream.at, list, STR_ARG(entry));
-	else if (request->kind == TRACED_MUTATION)
+	else if (request->kind == TRACED_MUTATION && !request->is_version_2)
 		buf_printf(snippet->out, SNIPPET_IDEMPOTENT_OPTION, snippet->route.at);
 	else
 		buf_printf(
@@ -78,7 +86,7 @@ static void advise_twice(const struct snippet *snippet, const struct route_count
 	else if (!snippet->request->has_business_key)
 		advise_key(snippet,
 			   "has no business key, so a restart or a reworded retry repeats it. Add");
-	else if (count->identical)
+	else if (count->identical && !snippet->request->is_version_2)
 		advise_accounts(snippet);
 	else
 		advise_key(snippet, "has a business key that changes on a retry. Choose fields "
@@ -88,11 +96,17 @@ static void advise_twice(const struct snippet *snippet, const struct route_count
 					 "probe fails to find the write.\n");
 }
 
-static void advise_stuck(const struct snippet *snippet, enum problem problem)
+static void advise_stuck(const struct snippet *snippet, const struct trace_event *refusal)
 {
+	enum problem problem = refusal->problem;
+
 	if (problem == PROBLEM_OUTCOME_UNKNOWN && snippet->request->has_probe)
 		advise_probe(snippet, "has a probe that neither finds the write nor proves it "
 				      "absent. Correct it");
+	else if (problem == PROBLEM_KEY_MISSING && snippet->request->is_version_2)
+		advise_key(snippet, "has neither an idempotency key nor a business key. Add");
+	else if (refusal->remedy.len)
+		buf_printf(snippet->out, "%s: %s\n", snippet->route.at, refusal->remedy.at);
 	else if (problem == PROBLEM_BUSINESS_KEY_TAKEN || problem == PROBLEM_CREDENTIAL_CHANGED)
 		advise_accounts(snippet);
 	else if (problem == PROBLEM_BUSINESS_KEY_MISSING)
@@ -123,7 +137,7 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 	else if (ending == CASE_TWICE)
 		advise_twice(&snippet, count, was_probed);
 	else if (problem)
-		advise_stuck(&snippet, problem);
+		advise_stuck(&snippet, count->withheld);
 	else if (count->withheld && was_probed && trace->has_fired)
 		advise_probe(&snippet, "was not made, but its probe found something. Make it "
 				       "search for this write alone");

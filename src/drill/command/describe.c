@@ -168,11 +168,12 @@ static void describe_rules(const struct policy *policy, struct traced_request *o
 {
 	const struct action *action = policy->action;
 	const struct rule_unique *key =
-		action && action->unique.count ? &action->unique : policy->named_by;
+		action && rule_has_unique(&action->unique) ? &action->unique : policy->named_by;
 	struct str upstream = policy_upstream(policy)->name;
 
 	out->has_business_key = key != NULL;
-	if (key)
+	out->is_version_2 = settings_is_version_2(policy->settings);
+	if (key && key->count)
 		out->key_field = key->by[key->count - 1].pointer;
 	if (!action)
 		return;

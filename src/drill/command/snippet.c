@@ -88,6 +88,8 @@ static struct str route_of(const struct snippet *snippet)
 
 const char *snippet_list(const struct snippet *snippet, enum marking marking)
 {
+	if (snippet->request->is_version_2 && marking != MARKED_READ)
+		return snippet->request->kind == TRACED_TOOL ? "read" : NULL;
 	if (snippet->request->kind == TRACED_TOOL)
 		return marking == MARKED_READ ? "read" : "idempotent";
 	/* A list in the file would replace the profile's. */

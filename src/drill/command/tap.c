@@ -103,9 +103,24 @@ static void note_withheld(struct trace *trace, const struct request *request, en
 		describe_keep(trace, &described);
 		event->request = described;
 		event->problem = problem;
+		if (settings_is_version_2(request->policy.settings))
+			event->remedy = trace_copy(trace, str_from(request->result.problem.detail));
 		event->kind = TRACE_WITHHELD;
 	}
 	arena_fini(&mem);
+}
+
+static void supply_key(struct request *request)
+{
+	struct request_input *input = &request->input;
+	unsigned long long random;
+
+	if (input->token.len || !settings_is_version_2(request->policy.settings) ||
+	    (input->token_problem && input->token_problem != PROBLEM_KEY_MISSING))
+		return;
+	env_random(&env_machine, &random, sizeof(random));
+	input->token = arena_printf(request->mem, "drill-%016llx", random);
+	input->token_problem = PROBLEM_NONE;
 }
 
 static void before_step(struct gate_tap *hooks, struct request *request)
@@ -116,6 +131,8 @@ static void before_step(struct gate_tap *hooks, struct request *request)
 	bool is_own = request->is_claimed || request->is_maker || request->forward.transport;
 	int64_t settle_ms = action && action->probe.get.len ? action->probe.settle_ms : 0;
 
+	if (tap->supplies_keys && request->step == STEP_IDENTIFY)
+		supply_key(request);
 	if (result->has_operation && result->state >= STATE_COMPLETED)
 		watch(tap, &result->id, 0);
 	else if (result->has_operation && is_own && request->step != STEP_FINISH)

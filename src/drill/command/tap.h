@@ -10,6 +10,8 @@ struct drill_tap {
 	struct gate_tap hooks;
 	struct gate *gate;
 	struct trace *trace;
+	bool supplies_keys; /* to version 2 writes without an idempotency key, so that each is sent
+			     */
 
 	atomic_int open_calls;
 	atomic_int route_writes; /* on the fault's route, less those that were refused */

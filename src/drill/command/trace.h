@@ -47,7 +47,7 @@ struct traced_request {
 	int status; /* of its response; or 0 */
 	bool is_https, looks_like_read, has_client_key;
 	bool is_resend; /* by the gateway, so no pattern has marked it */
-	bool has_business_key, has_probe, can_prove_absence;
+	bool is_version_2, has_business_key, has_probe, can_prove_absence;
 	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
 	size_t body_len;
 	int64_t content, key; /* digests of it and of its declared downstream key; or 0 */
@@ -61,6 +61,7 @@ struct trace_event {
 	struct traced_request request; /* except for a note */
 	bool is_refused;	       /* it was sent, and had no effect */
 	enum problem problem;	       /* why it was withheld; none for a replay */
+	struct str remedy;	       /* the detail of a version 2 refusal; or empty */
 };
 
 struct trace {

@@ -52,6 +52,10 @@ static void write_quoted(struct buf *out, struct str text)
 
 void derived_write(const struct node *root, const struct derived_places *places, struct buf *out)
 {
+	const struct node *version = node_at(root, "version");
+
+	if (version && str_equal(version->text, STR("2")))
+		buf_printf(out, "version: 2\naccounts: {from: credential}\nclient_mode: native\n");
 	buf_printf(out, "listen: 127.0.0.1:0\nadmin: 127.0.0.1:0\nthreads: 1\ndata: ");
 	write_quoted(out, places->data);
 	buf_printf(out, "\nlog: {level: warning, requests: false}\n");
@@ -158,6 +162,8 @@ static void write_actions(const struct node *actions, struct buf *out)
 		for (const struct node *key = name->value->first; key; key = key->next) {
 			if (str_equal(key->text, STR("client_mode")))
 				continue; /* the cases speak the native protocol */
+			if (str_equal(key->text, STR("succeeded_when")))
+				continue; /* it describes the real upstream's responses */
 			write_key(out, key, 2);
 			if (str_equal(key->text, STR("approval")) && key->value->kind == NODE_MAP)
 				write_approval(key->value, out);

@@ -125,9 +125,20 @@ static const char *list_parts(const struct rule_part *parts, size_t count, char 
 	return out;
 }
 
+static const char *list_key(const struct rule_unique *unique, char out[LIST_MAX_BYTES])
+{
+	size_t len = strlen(list_parts(unique->by, unique->count, out));
+
+	if (unique->is_per_task)
+		snprintf(out + len, LIST_MAX_BYTES - len, "%stask", len ? " and " : "");
+	return out;
+}
+
 /* A declared action ignores tokens.required. */
 static bool needs_key(const struct saying *saying)
 {
+	if (saying->action->contract != CONTRACT_VERSION_1)
+		return saying->action->contract == CONTRACT_IDEMPOTENCY_KEY;
 	if (saying->action->tool.len)
 		return saying->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE;
 	return !keyless_generates(keyless_mode_of(saying->settings, saying->action));
@@ -140,6 +151,9 @@ static void say_token(struct saying *saying)
 	if (saying->action->is_natural)
 		holds(saying,
 		      "No idempotency key is needed: the request is inherently idempotent.");
+	else if (saying->action->contract == CONTRACT_BUSINESS_KEY)
+		holds(saying, "No idempotency key is needed. A different request with the same "
+			      "business key is rejected.");
 	else if (!needs_key(saying) && mode != WITHOUT_TOKEN_OBSERVE)
 		holds(saying, "Each idempotency key executes at most once. Without a key, only an "
 			      "identical request is recognised as a retry.");
@@ -156,9 +170,9 @@ static void say_unique(struct saying *saying)
 	const struct rule_unique *unique = &saying->action->unique;
 	char parts[LIST_MAX_BYTES];
 
-	if (unique->count)
+	if (rule_has_unique(unique))
 		holds(saying, "One effect for each %s %s, whatever the caller or idempotency key.",
-		      list_parts(unique->by, unique->count, parts),
+		      list_key(unique, parts),
 		      unique->is_global ? "across all accounts" : "within an account");
 	else if (!saying->action->is_natural)
 		lacks(saying,
@@ -241,8 +255,7 @@ static void summarise(struct saying *saying)
 		action->is_natural  ? "not needed"
 		: needs_key(saying) ? "yes"
 				    : "optional",
-		action->unique.count ? list_parts(action->unique.by, action->unique.count, unique)
-				     : "none",
+		rule_has_unique(&action->unique) ? list_key(&action->unique, unique) : "none",
 		action->lock.count ? list_parts(action->lock.on, action->lock.count, lock) : "none",
 		STR_ARG(action->budget.is_declared ? action->budget.of.name : STR("none")),
 		!action->approval.is_declared ? "none"

@@ -88,6 +88,12 @@ static void run_key_missing(struct scene *scene)
 	if (!scene_act(scene, &act))
 		return;
 	act.token[0] = '\0';
+	if (scene->action->contract == CONTRACT_BUSINESS_KEY) {
+		if (scene_do(scene, &act, &answer) && scene_complete(scene, &act, &answer) &&
+		    scene_wants(scene, &act, 1, "sent twice without a key"))
+			scene_pass(scene, "sent twice without a key: 1 effect");
+		return;
+	}
 	if (!scene_send(scene, &act, &answer) || !scene_wants(scene, &act, 0, "sent without a key"))
 		return;
 	if (answer.status >= 400 && answer.status < 500)
@@ -162,7 +168,8 @@ static void run_changed_body(struct scene *scene)
 		scene_skip(scene, "the action has no idempotency key to reuse");
 		return;
 	}
-	if (!scene->action->field_count) {
+	if (!scene->action->field_count &&
+	    !(scene->action->contract == CONTRACT_BUSINESS_KEY && scene->action->unique.count)) {
 		scene_skip(scene, "the action declares no fields to change");
 		return;
 	}
@@ -281,7 +288,7 @@ static void run_two_tokens(struct scene *scene)
 	if (!scene_act(scene, &act) || !scene_act_again(scene, act.number, "", &again) ||
 	    !scene_do(scene, &act, &first) || !scene_complete(scene, &again, &second))
 		return;
-	if (action->unique.count || action->is_natural) {
+	if (rule_has_unique(&action->unique) || action->is_natural) {
 		if (scene_wants(scene, &act, 1, "one payload with two keys"))
 			scene_pass(scene, "two agents, two keys: 1 effect, the second got %d%s%.*s",
 				   second.status, scene_outcome(&second).len ? " " : "",
@@ -342,7 +349,8 @@ static void run_lock(struct scene *scene)
 	else if (most > 1)
 		scene_fail(scene, "%d requests for the same lock ran concurrently", most);
 	else if (scene_effects(scene, &acts[0]) == 1 &&
-		 str_equal(scene_outcome(&last), STR("reused")))
+		 (str_equal(scene_outcome(&last), STR("reused")) ||
+		  scene->action->contract == CONTRACT_BUSINESS_KEY))
 		scene_skip(scene, "the business key already stops a second request for this lock");
 	else
 		scene_pass(scene, "two requests for the same lock never overlapped; the second %s",

@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "core/rules/json_edit.h"
 
 #include <stdio.h>
 
@@ -41,6 +42,30 @@ static struct str marker_of(const struct making *making, unsigned number)
 	return arena_printf(making->mem, "drill%.*s%05u", STR_ARG(making->wish->run), number);
 }
 
+/* A version 2 key may need a task, headers, and fields that are not declared. */
+static void add_key_parts(const struct making *making, struct sample *sample)
+{
+	const struct rule_unique *unique = &making->action->unique;
+	struct arena *mem = making->mem;
+	struct json_slot slot;
+
+	if (unique->is_per_task)
+		sample->headers =
+			arena_printf(mem, "Counterfoil-Task: %.*s\n", STR_ARG(making->marker));
+	for (size_t i = 0; i < unique->count; i++) {
+		const struct rule_part *part = &unique->by[i];
+
+		if (part->header.len)
+			sample->headers =
+				arena_printf(mem, "%.*s%.*s: %.*s\n", STR_ARG(sample->headers),
+					     STR_ARG(part->header), STR_ARG(making->marker));
+		else if (part->pointer.len &&
+			 json_slot_find(sample->body, part->pointer, mem, &slot) &&
+			 json_slot_is_free(&slot))
+			sample->body = json_slot_fill(&slot, json_quote(making->marker, mem), mem);
+	}
+}
+
 int sample_make(const struct action *action, const struct sample_wish *wish, struct arena *mem,
 		struct sample *out_sample, char why[SAMPLE_WHY_MAX])
 {
@@ -56,6 +81,8 @@ int sample_make(const struct action *action, const struct sample_wish *wish, str
 	add_token(&making);
 	json_close_object(&making.writer);
 	sample.body = arena_str(mem, buf_str(&body));
+	if (action->contract == CONTRACT_BUSINESS_KEY)
+		add_key_parts(&making, &sample);
 	sample.has_body = action->has_fields || !action->is_natural;
 	if (making.result == 0)
 		making.result = make_path(&making, &sample.path);

@@ -25,9 +25,10 @@ struct sample_wish {
 
 struct sample {
 	struct str path;
-	struct str body;   /* JSON */
-	bool has_body;	   /* a command without fields has `{}` */
-	struct str marker; /* a text that stands in it and in no other; empty: none fits */
+	struct str body;    /* JSON */
+	struct str headers; /* "Name: value\n" lines that its business key needs */
+	bool has_body;	    /* a command without fields has `{}` */
+	struct str marker;  /* a text that stands in it and in no other; empty: none fits */
 };
 
 /* 0; SAMPLE_IMPOSSIBLE with `why`: no such command is to be had; FAIL_MEMORY. Texts are in `mem`.

@@ -240,8 +240,8 @@ struct target_request scene_request(struct scene *scene, const struct act *act)
 		.url = arena_printf(&scene->mem, "%.*s%.*s", STR_ARG(scene->stage->url),
 				    STR_ARG(act->sample.path)),
 		.headers = arena_printf(
-			&scene->mem, "Authorization: Bearer rehearsal\n%.*s%sPrefer: wait=1\n",
-			STR_ARG(token),
+			&scene->mem, "Authorization: Bearer rehearsal\n%.*s%.*s%sPrefer: wait=1\n",
+			STR_ARG(token), STR_ARG(act->sample.headers),
 			act->sample.has_body ? "Content-Type: application/json\n" : ""),
 		.body = act->sample.body,
 		.has_body = act->sample.has_body,
@@ -378,7 +378,9 @@ bool scene_do(struct scene *scene, const struct act *act, struct target_answer *
 
 	if (!scene_complete(scene, act, out_answer))
 		return false;
-	if (str_equal(scene_outcome(out_answer), STR("reused")))
+	if (str_equal(scene_outcome(out_answer), STR("reused")) ||
+	    (act->action->contract == CONTRACT_BUSINESS_KEY && scene_is_success(out_answer) &&
+	     standin_count(scene->stage->standin) == act->before))
 		return scene_error(
 			scene, "the business key has too few possible values to run every case");
 	if (scene_is_success(out_answer))

@@ -18,6 +18,7 @@ EXAMPLE = ROOT / 'examples' / 'billing-agent'
 README = (EXAMPLE / 'README.md').read_text()
 MOCKS = runpy.run_path(str(EXAMPLE / 'servers.py'))
 SETUPS = ('direct', 'only', 'file')
+FILES = {'file': 'counterfoil.yaml', 'version 2': 'counterfoil-v2.yaml'}
 ROWS = [[cell.strip(' `') for cell in row.split('|')] for row in re.findall(r'^\|(.*)\|$', README, re.M)[2:]]
 ONLY, FILE = re.findall(r'^counterfoil run (.*) -- python3 agent.py$', README.replace('\\\n', ''), re.M)
 # The exit status, the payments and the receipts of each invoice, and the number of invoices that are marked paid.
@@ -38,9 +39,9 @@ class Trial(MOCKS['Billing']):
         super().__init__(fault)
         self.shell = shell
         self.servers = {port: MOCKS['Server'](0, self) for port in ('9100', '9101')}
-        self.options = shlex.split(self.localize({'direct': '', 'only': ONLY, 'file': FILE}[setup]))
-        if setup == 'file':
-            shell.configure(**yaml.safe_load(self.localize((EXAMPLE / 'counterfoil.yaml').read_text())))
+        self.options = shlex.split(self.localize({'direct': '', 'only': ONLY}.get(setup, FILE)))
+        if setup in FILES:
+            shell.configure(**yaml.safe_load(self.localize((EXAMPLE / FILES[setup]).read_text())))
 
     def __enter__(self):
         return self
@@ -92,6 +93,11 @@ def test_agent_ends_as_the_table_says(shell, setup, fault, flags, ending):
         assert trial.run(flags.replace('--crash', '')) == ENDINGS[ending]
         assert len(trial.tokens) == 1 + ('--crash' in flags)
         assert not (fault and trial.faults), 'no request met the fault'
+
+
+@pytest.mark.parametrize('fault, flags', [row[1:3] for row in ROWS])
+def test_version_2_file_makes_each_effect_once(shell, fault, flags):
+    test_agent_ends_as_the_table_says(shell, 'version 2', fault, flags, 'Once')
 
 
 @pytest.mark.slow
