@@ -13,7 +13,12 @@ NAMESPACES = 6
 
 
 @pytest.fixture
-def deployment(store, tmp_path_factory):
+def version():
+    return 1
+
+
+@pytest.fixture
+def deployment(store, version, tmp_path_factory):
     with contextlib.ExitStack() as cleanup:
         namespaces = [cleanup.enter_context(contextlib.closing(Namespace())) for _ in range(NAMESPACES)]
-        yield Deployment(cleanup, tmp_path_factory.mktemp('f'), namespaces, store)
+        yield Deployment(cleanup, tmp_path_factory.mktemp('f'), namespaces, store, version)

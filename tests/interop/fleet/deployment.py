@@ -8,10 +8,12 @@ import tempfile
 import urllib.parse
 import uuid
 
+import yaml
+
 from fleet.network import BALANCER, PlainProxy, balancer
 from harness.certs import Certificates
 from harness.fleet import HOST, Proxy
-from harness.gate import BINARY, Gate
+from harness.gate import BINARY, ROOT, Gate
 from harness.people import cli
 from harness.ports import reserve
 from harness.postgres import shared_server, write_key
@@ -76,12 +78,12 @@ class Services:
 class Deployment:
     """`store` is postgresql (two gateways), sqlite (one) or None (no gateway)."""
 
-    def __init__(self, cleanup, directory, namespaces, store):
+    def __init__(self, cleanup, directory, namespaces, store, version):
         self.cleanup, self.directory, self.namespaces, self.proxies = cleanup, directory, namespaces, []
         certs = None if store else Certificates(directory, HOST)
         self.services = cleanup.enter_context(contextlib.closing(Services(certs and certs.server())))
         self.ca = directory / 'ca.pem'
-        servers = self.start_gateways(store) if store else self.start_plain_proxy()
+        servers = self.start_gateways(store, version) if store else self.start_plain_proxy()
         cleanup.enter_context(balancer(namespaces, servers[0], servers[-1]))
 
     def start_plain_proxy(self):
@@ -89,12 +91,15 @@ class Deployment:
         self.cleanup.callback(proxy.stop)
         return [(proxy.port, proxy.port)]
 
-    def start_gateways(self, store):
+    def start_gateways(self, store, version):
         stored = {'credential': {'secret': 'api'}}
         settings = {'upstreams': {'default': {'url': self.services.api.url, 'hosts': [HOST], **stored},
                                   'tracker': {'url': self.services.mcp.url + '/mcp', 'hosts': [MCP_HOST], **stored}},
                     'mcp_servers': {'tracker': {'upstream': 'tracker'}}, 'accounts': {'from': 'key'},
                     'undeclared': 'deny', 'actions': ACTIONS, 'threads': 2}
+        if version == 2:
+            example = yaml.safe_load((ROOT / 'examples/fleet/counterfoil-v2.yaml').read_text())
+            settings = {**example, 'upstreams': settings['upstreams'], 'threads': 2}
         if store == 'postgresql':
             settings |= {'store': shared_server().create(), 'master_key': {'file': write_key(self.directory / 'key')}}
         for number in range(2 if store == 'postgresql' else 1):

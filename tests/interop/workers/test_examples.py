@@ -102,9 +102,9 @@ def temporal(shell):
     shell.variables['TEMPORAL_ADDRESS'] = f'127.0.0.1:{port}'
 
 
-@with_and_without
+@pytest.mark.parametrize('file', ['counterfoil', 'counterfoil-v2', None])
 @pytest.mark.parametrize('system', ['temporal', 'bullmq'])
-def test_queue(request, shell, start_example, system, protected):
+def test_queue(request, shell, start_example, system, file):
     # Shows that every job finishes with its own payment and receipt, and that without a gateway some pay twice.
     request.getfixturevalue(system)
     program = installed('node'), f'{system}.mjs'
@@ -121,11 +121,11 @@ def test_queue(request, shell, start_example, system, protected):
 
     api = Billing(replace_worker, CONCURRENCY)
     request.addfinalizer(api.stop)
-    target = start_example('counterfoil', api, 'examples/workers') if protected else api
+    target = start_example(file, api, 'examples/workers') if file else api
     shell.variables['API_URL'] = f'http://127.0.0.1:{target.port}'
     worker = start(shell, *program, 'work')
     results = output(shell, *program, 'submit', *invoices).splitlines()[-1]
-    api.check(invoices, json.loads(results), protected)
+    api.check(invoices, json.loads(results), protected=bool(file))
 
 
 @with_and_without
