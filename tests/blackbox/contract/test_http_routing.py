@@ -187,7 +187,8 @@ def test_a_run_is_one_account_unless_it_has_an_api_key(enter, accounts, upstream
     send = enter('run', {'same_user': True}, accounts=accounts, actions={'keyed': ACTIONS['keyed']})
     key = str(uuid.uuid4())
     assert [send('/keyed', key=key, Authorization=f'Bearer {token}') for token in 'ab'] == ['sent', 'replayed']
-    assert send(f'/.counterfoil/operations/{send.response.operation}', None, method='GET', Authorization='Bearer b') == 200
+    status = f'/.counterfoil/operations/{send.response.operation}'
+    assert send(status, None, method='GET', Authorization='Bearer b') == 200
     assert [each['account'] for each in send.operate('op', 'list')['operations']] == ['local']
     api_key = send.operate('key', 'create', '--account', 'shop', '--agent', 'bot')['key']
     assert [send('/keyed', key=key, Counterfoil_Key=shown) for shown in (api_key, 'wrong')] == ['sent', 401]
