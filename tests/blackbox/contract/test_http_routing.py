@@ -10,6 +10,7 @@ from harness.client import Closed, Connection
 from harness.gate import command
 from harness.guessing import functions, watch_guessing
 from harness.ports import reserve
+from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 from harness.upstream import answer, drop
 from run.conftest import one_system_root  # noqa: F401
@@ -197,6 +198,12 @@ def test_a_run_is_one_account_unless_it_has_an_api_key(enter, accounts, upstream
 
 def test_a_local_task_needs_no_api_key_on_either_store(enter):
     assert [enter('run', options=('--task', task))('/report') for task in 'aab'] == ['sent', 'replayed', 'sent']
+
+
+@pytest.mark.skipif(not ON_POSTGRES, reason='SQLite needs none')
+def test_a_version_1_task_still_needs_an_api_key(enter):
+    with pytest.raises(AssertionError, match='--task needs an API key'):
+        enter('run', {'hosts': ['127.0.0.1']}, ('--task', 'a'), version=1, actions={})
 
 
 def test_a_listener_needs_an_api_key(enter):
