@@ -87,6 +87,27 @@ static bool fit_to_mutation(struct ask *ask, const struct json_value *found, str
 	       (found && json_canonical_str(found, ask->mem, &ask->found_body) == 0);
 }
 
+/* Rules address a whole response, and a hit is often the bare item. Version 2 allows for that. */
+static void read_hit(struct ask *ask, const struct inquiry_result *result)
+{
+	const struct action *action = ask->policy->action;
+	struct json_value hit = *result->found;
+	struct json_member content = {STR("structuredContent"), &hit};
+	const struct json_value tool_result = {.type = JSON_OBJECT, .object = {&content, 1}};
+	bool is_declared = policy_is_declared_write(ask->policy);
+	bool is_bare = is_declared && action->tool.len && ask->inquiry == &action->probe &&
+		       !json_member(&hit, content.name) && !json_at(&hit, STR("/content/0/type"));
+
+	response_read_value(action, &hit, ask->mem, &ask->facts);
+	if (is_bare && !ask->facts.has_failed && !ask->facts.is_unclear)
+		response_read_value(action, &tool_result, ask->mem, &ask->facts);
+	if (is_declared && !ask->facts.reference.len && !action->job.is_declared &&
+	    (default_reference_applies(ask->policy) ||
+	     str_ends_with(action->response.reference, STR("/id"))))
+		ask->facts.reference =
+			default_reference_of_hit(ask->request.target, result->body, ask->mem);
+}
+
 /* Prepare the response that replays will return. `document` is the client's mutation, or NULL. */
 static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *result,
 				 struct str alias, const struct json_value *document)
@@ -98,7 +119,7 @@ static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *r
 	if (!fit_to_mutation(ask, result->found, alias, document))
 		return doubt(ask, "the result is too large to store");
 	ask->is_own = result->is_own;
-	response_read_value(action, result->found, ask->mem, &ask->facts);
+	read_hit(ask, result);
 	if (ask->facts.is_unclear)
 		return doubt(ask, "the result is ambiguous at failed_when or job.state");
 	if (ask->inquiry == &action->lookup && action->job.is_declared &&
@@ -106,9 +127,6 @@ static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *r
 		return doubt(ask, "the lookup found a job that has not finished");
 	if (ask->facts.contradicts_success && !ask->facts.has_failed && !action->job.is_declared)
 		return doubt(ask, "the result does not match succeeded_when");
-	if (policy_is_declared_write(ask->policy) && default_reference_applies(ask->policy))
-		ask->facts.reference =
-			default_reference_of_hit(ask->request.target, result->body, ask->mem);
 	if (is_location(ask->facts.resource))
 		lines = arena_printf(ask->mem, "%.*sLocation: %.*s\r\n", STR_ARG(lines),
 				     STR_ARG(ask->facts.resource));

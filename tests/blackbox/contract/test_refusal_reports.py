@@ -140,6 +140,23 @@ def test_run_report(tmp_path, start_gate, upstream, number, is_remote):
         shell.stop()
 
 
+def test_run_report_as_json(tmp_path, start_gate, upstream):
+    # The admin API has the same lines.
+    gate = start_gate(config=json.dumps(config(upstream, **SETTINGS)))
+    shell = Shell(tmp_path)
+    try:
+        run = shell.open('--data', gate.data, env={'COUNTERFOIL_KEY': gate.key('shop', 'bot')['key']})
+        for more in {}, {'memo': 'again'}, {'amount': 490}:
+            run.curl(f'{upstream.url}/pay/json', '--json', json.dumps({'invoice': 'J-1', **more}))
+        run.end()
+        eventually(lambda: b'request-differs' in gate.operator(f'/api/runs?id={run.id}').body)
+        found, = gate.operator(f'/api/runs?id={run.id}').json()['runs']
+        assert [(line['kind'], line['age_ms'] >= 0) for line in found['replayed']] == [('replayed', True)]
+        assert {'may_differ', 'rejected'} <= {line['kind'] for line in found['attention']['items']}
+    finally:
+        shell.stop()
+
+
 @pytest.fixture(params=speakers.ALL, ids=str)
 def call(request, tmp_path, gate, send, number):
     """Returns the outcome of a step, by `counterfoil call` or a library."""
