@@ -4,11 +4,12 @@ import sys
 
 import pytest
 
-from harness.guessing import no_guessing  # noqa: F401
+from harness.guessing import watch_guessing
 from harness.mcp import operation, text
 from harness.run import Shell
 from harness.upstream import Upstream, answer
 from harness.waiting import eventually
+from run.conftest import one_system_root  # noqa: F401
 
 BY_REF = {'unique': {'by': ['ref']}}
 FIELDS = {'ref': {'type': 'string', 'required': True}}
@@ -29,6 +30,13 @@ def without_meta(result):
 
 def writes(shell):
     return [json.loads(line)['params']['name'] for line in shell.received('tools/call')].count('write')
+
+
+@pytest.fixture(autouse=True)
+def no_guesses(tmp_path, request):
+    with watch_guessing(tmp_path) as calls:
+        yield
+        assert 'version_1' in request.node.name or not calls()
 
 
 @pytest.fixture
@@ -150,6 +158,16 @@ def test_cancelled_call_finishes_for_its_retry(shell):
     shell.release()
     eventually(lambda: verdict(client.call(ref='a', hold=1)) == 'replayed')
     assert writes(shell) == 1
+
+
+def test_question_reaches_the_user_once(shell):
+    """The server's elicitation is relayed while the call runs."""
+    client = wrap(shell, configure(shell))
+    request = client.begin(ref='a', elicit=1)
+    [sent] = eventually(lambda: shell.received('tools/call'))
+    question = client.receive(json.loads(sent)['id'] + ' 0')
+    client.send(id=question['id'], result={'action': 'accept'})
+    assert text(client.result(request)) == text(client.call(ref='a', elicit=1)) and writes(shell) == 1
 
 
 def test_approved_call_goes_to_the_restarted_server(shell):

@@ -5,12 +5,14 @@ import pytest
 
 from harness.mcp import operation, text
 from harness.mcp_http import LEGACY, MODERN, Site
+from harness.people import Person
+from harness.ports import reserve
 from harness.remote_mcp import RemoteClient, RemoteServer, returns
 from harness.run import Shell
 from harness.upstream import answer, drop
 from harness.waiting import eventually
 
-from .test_local_tools import BY_REF, KEY, verdict
+from .test_local_tools import BY_REF, KEY, no_guesses, one_system_root, verdict  # noqa: F401
 
 BY_TITLE = {'unique': {'by': ['title']}}
 
@@ -132,6 +134,32 @@ def test_undeclared_tool_is_no_read_by_its_name(start, shell, remote, undeclared
         client.call('get_issue')
     assert remote.calls() == calls
     eventually(lambda: len(shell.ask('op', 'list')['operations']) == records)
+
+
+def test_approval_through_the_proxy_listener(start_gate, shell, remote):
+    """The first `run --gateway` has ended, so the approved call is sent with the token of the second."""
+    address = f'127.0.0.1:{reserve()}'
+    gate = start_gate(config=json.dumps({
+        'version': 2, 'undeclared': 'deny', 'proxy': {'listen': address}, 'tokens': {'max_wait': '100ms'},
+        'upstreams': {'tracker': {'url': remote.url + '/mcp', 'same_user': True}},
+        'mcp_servers': {'tracker': {'upstream': 'tracker'}},
+        'actions': {'create': {'tool': 'tracker/create_issue', 'unique': {'per': 'task'}, 'may_differ': ['title'],
+                               'approval': {'when': 'always'}}}}))
+    env = {'COUNTERFOIL_KEY': gate.key('shop', 'bot')['key']}
+
+    def attempt(token):
+        run = shell.open('--gateway', f'http://{address}', '--task', 't1', env=env)
+        return RemoteClient(run, remote, token=token).connect()
+
+    first = attempt('ann')
+    pending = first.call()
+    first.run.end()
+    second = attempt('new')
+    assert verdict(pending) == verdict(second.call(title='b')) == 'approval-pending'
+    Person(gate).approve(operation(pending)['id'])
+    eventually(lambda: verdict(second.call(title='b')) == 'replayed')
+    [sent] = remote.received('tools/call')
+    assert sent.json()['params']['arguments'] == {'title': 'a'} and sent.get('Authorization') == 'Bearer new'
 
 
 def serve(site, server, action):
