@@ -320,6 +320,14 @@ static void describe_refusal(struct buf *out, struct mcp_call *call,
 		buf_printf(out, "\nDo not retry it; tell the user.");
 }
 
+static bool needs_only_message(const struct mcp_call *call, const struct request_result *result)
+{
+	if (result->problem.problem == PROBLEM_STORE_UNAVAILABLE)
+		return result->outcome == OUTCOME_UNKNOWN && !result->is_replay;
+	return result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED &&
+	       mcp_call_is_version_2(call);
+}
+
 static struct str describe(struct mcp_call *call, const struct request_result *result,
 			   const char *id)
 {
@@ -339,13 +347,10 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 	buf_printf(&out, ". ");
 	if (is_repeat)
 		describe_repeat(&out, call, result, id);
-	else if (result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED &&
-		 mcp_call_is_version_2(call))
+	else if (needs_only_message(call, result))
 		problem_message(&out, &result->problem);
 	else if (result->is_replay || outcome == OUTCOME_CREATED)
 		describe_end(&out, call, result, id);
-	else if (outcome == OUTCOME_UNKNOWN && result->problem.problem == PROBLEM_STORE_UNAVAILABLE)
-		problem_message(&out, &result->problem);
 	else if (outcome == OUTCOME_UNKNOWN && may_simply_run_again(call))
 		describe_idempotent_unknown(&out, call);
 	else if (outcome == OUTCOME_UNKNOWN)
