@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from harness.guessing import watch_guessing
+from harness.guessing import no_guessing  # noqa: F401
 from harness.mcp import operation, text
 from harness.run import Shell
 from harness.upstream import Upstream, answer
@@ -30,13 +30,6 @@ def without_meta(result):
 
 def writes(shell):
     return [json.loads(line)['params']['name'] for line in shell.received('tools/call')].count('write')
-
-
-@pytest.fixture(autouse=True)
-def no_guesses(tmp_path, request):
-    with watch_guessing(tmp_path) as calls:
-        yield
-        assert 'version_1' in request.node.name or not calls()
 
 
 @pytest.fixture

@@ -3,6 +3,7 @@ import json
 
 import pytest
 
+from harness.guessing import watch_guessing
 from harness.mcp import operation, text
 from harness.mcp_http import LEGACY, MODERN, Site
 from harness.people import Person
@@ -12,9 +13,16 @@ from harness.run import Shell
 from harness.upstream import answer, drop
 from harness.waiting import eventually
 
-from .test_local_tools import BY_REF, KEY, no_guesses, one_system_root, verdict  # noqa: F401
+from .test_local_tools import BY_REF, KEY, one_system_root, verdict  # noqa: F401
 
 BY_TITLE = {'unique': {'by': ['title']}}
+
+
+@pytest.fixture(autouse=True)
+def no_guesses(tmp_path, request):
+    with watch_guessing(tmp_path) as calls:
+        yield
+        assert 'version_1' in request.node.name or not calls()
 
 
 @pytest.fixture
