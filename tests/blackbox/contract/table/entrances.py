@@ -28,7 +28,7 @@ CONDITIONS = ('succeeded_when', 'failed_when', 'unknown_when')
 @dataclasses.dataclass(frozen=True)
 class Sender:
     task: str = ''
-    attempt: int = 1
+    attempt: int = 1        # 0: a listener's client names none
     account: str = ''       # with a name, it has an API key at every entrance
     bound_task: str = ''    # of its API key
 
@@ -62,7 +62,7 @@ class Response:
 class Entrance:
     """`actions` are written for HTTP, and get the route POST /NAME unless they have one."""
 
-    features = {'http', 'headers'}
+    features = {'http', 'headers', 'hosts'}
 
     def __init__(self, directory, clock, actions, **settings):
         self.shell, self.clock = Shell(directory), clock
@@ -170,17 +170,20 @@ class Served(Entrance):
 
 
 class DataListener(Served):
+    features = {'http', 'headers', 'listener'}
+
     def address(self, sender, bank):
-        attempt = f'attempt-{sender.attempt}' if sender.task or sender.bound_task else ''
         return self.gate.port, '', {'Counterfoil-Key': self.api_key(sender), 'Counterfoil-Task': sender.task,
-                                    'Counterfoil-Attempt': attempt}
+                                    'Counterfoil-Attempt': str(sender.attempt or '')}
 
 
 class ProxyListener(Served):
+    features = {'http', 'headers', 'hosts', 'listener'}
+
     def address(self, sender, bank):
         return self.proxy_port, bank.url, {
             'Host': bank.host, 'Counterfoil-Task': sender.task,
-            'Proxy-Authorization': basic(f'attempt-{sender.attempt}', self.api_key(sender))}
+            'Proxy-Authorization': basic(sender.attempt or '', self.api_key(sender))}
 
 
 class Tools(Entrance):
@@ -191,6 +194,8 @@ class Tools(Entrance):
             rules[kind] = [{**each, 'at': '/structuredContent' + each['at']} for each in rules[kind]]
         if 'response' in rules:
             rules['response'] = {'reference': '/structuredContent' + rules['response']['reference']}
+        if 'opens_budget' in rules:
+            rules['opens_budget'] = {**rules['opens_budget'], 'id': 'response/structuredContent/id'}
         if 'probe' in rules:
             rules['probe'] = {'call': 'find', 'with': {'invoice': '{invoice}'},
                               'found': {'at': '/structuredContent/data/0'},
@@ -206,7 +211,7 @@ class Tools(Entrance):
 class WrappedServer(Tools):
     """A server with a task is wrapped inside a run."""
 
-    features = {'mcp', 'local'}
+    features = {'mcp', 'local', 'hosts'}
 
     def servers(self, settings):
         return {'mcp_servers': {name: settings for name in self.banks}}
@@ -235,7 +240,7 @@ class WrappedServer(Tools):
 
 
 class RemoteServer(Tools):
-    features = {'mcp', 'headers'}
+    features = {'mcp', 'headers', 'hosts'}
     ids = itertools.count(1000)
 
     def servers(self, settings):

@@ -1,7 +1,7 @@
 """The table's rows: the rules of docs/reference/contract.md.
 
 A row never asks for its entrance. It `needs` a feature only if the request cannot be expressed without it: a tool
-call has no path, and a local server no headers.
+call has no path, a local server no headers, and the data listener only one host.
 """
 import dataclasses
 import datetime
@@ -171,8 +171,8 @@ def key_contains_the_route_or_tool(job):
     job.is_sent(name=job.name + '_2')
 
 
-@row('mcp', second={'route': 'POST /NAME', 'upstream': 'other'})
-def key_contains_the_server(job):
+@row('hosts', second={'route': 'POST /NAME', 'upstream': 'other'})
+def key_contains_the_upstream(job):
     first, second = job.is_sent(), job.is_sent(server='other')
     job.is_replayed(first)
     job.is_replayed(second, server='other')
@@ -371,6 +371,20 @@ def identical_replay_is_an_attempts_first_request(job):
     job.is_refused('request-differs', 'memo', memo='b', attempt=2)
 
 
+@row('task listener', unique=PER_TASK, may_differ=['memo'])
+def requests_without_an_attempt_are_one_attempt(job):
+    first = job.is_sent(memo='a', attempt=0)
+    job.is_refused('request-differs', 'memo', memo='b', attempt=0)
+    job.is_replayed(first, memo='b')
+
+
+@row('task headers', unique=PER_TASK, may_differ=['memo'])
+def attempt_comes_from_a_header(job):
+    first = job.is_sent(memo='a', headers={'Counterfoil-Attempt': 'first'})
+    job.is_refused('request-differs', 'memo', memo='b', headers={'Counterfoil-Attempt': 'first'}, attempt=2)
+    job.is_replayed(first, memo='b', headers={'Counterfoil-Attempt': 'second'})
+
+
 # 3. What a request gets
 
 @row()
@@ -450,6 +464,17 @@ def lock_applies(job):
     assert job.is_refused(None, invoice=job.invoice + '-2', payer=job.invoice).outcome == 'locked'
     finish()
     job.is_sent(invoice=job.invoice + '-2', payer=job.invoice)
+
+
+@row(fields={**PROBED['fields'], 'amount': {'type': 'money', 'currency': 'USD', 'unit': 'minor', 'required': True},
+             'payment': {'type': 'string', 'required': True}},
+     opens_budget={'id': 'response/id', 'amount': 'amount'},
+     second={'opens_budget': None, 'budget': {'of': 'payment', 'amount': 'amount'}})
+def budget_applies_and_a_replay_spends_nothing(job):
+    refund = {'name': job.name + '_2', 'payment': job.is_sent(payment='new', amount=100).body['id']}
+    job.is_replayed(job.is_sent(**refund), **refund)
+    job.is_sent(**refund, invoice=job.invoice + '-2')
+    assert job.is_refused(None, **refund, invoice=job.invoice + '-3').problem == 'budget-exceeded'
 
 
 @row(file='patient')
@@ -585,18 +610,15 @@ def operator_sees_refusals_and_tolerated_replays(job):
     first = job.is_sent(memo='a')
     job.is_replayed(first, memo='b')
     job.is_refused('request-differs', memo='a', amount=490)
-    eventually(lambda: re.search('(?s)may_differ.*amount', job.operate('op', 'explain', first.operation)),
-               what=lambda: job.operate('op', 'explain', first.operation))
+    eventually(lambda: re.search('(?s)may_differ.*amount', job.operate('op', 'explain', first.operation)))
 
 
 @row('http')
-def status_api_finds_the_write_by_each_key(job):
-    keys = new_key(), new_key()
-    job.is_replayed(job.is_sent(key=keys[0]), 'reused', key=keys[1])
-    for key in keys:
-        query = {'method': 'GET', 'name': '.counterfoil/operations', 'suffix': f'?token={key}', 'body': ''}
-        assert [each['state'] for each in job.request(0, **query).body['operations']] == ['completed']
-        assert not job.request(0, **query, token=RENEWED).body.get('operations')
+def status_api_finds_the_write_by_the_senders_key(job):
+    first = job.is_sent(key=(key := new_key()))
+    query = {'method': 'GET', 'name': '.counterfoil/operations', 'suffix': f'?token={key}', 'body': ''}
+    assert [each['id'] for each in job.request(0, **query, attempt=2).body['operations']] == [first.operation]
+    assert not job.request(0, **query, token=RENEWED).body.get('operations')
 
 
 # 4. The outcome

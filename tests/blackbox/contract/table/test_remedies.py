@@ -125,7 +125,8 @@ def test_ignore_cookies(start):
     job = start()
     first = job.is_sent(headers={'Cookie': 'seat=a'})
     refusal = job.is_another_callers(first, headers={'Cookie': 'seat=b'})
-    edit(job, job.entrance.settings['tokens'], {quote(refusal, r'tokens\.(\w+)'): [quote(refusal, r'cookie (\w+)')]})
+    cookie = quote(refusal, r'Cookie \((\w+)\)')
+    edit(job, job.entrance.settings['tokens'], {quote(refusal, r'tokens\.(\w+)'): [cookie]})
     job.is_replayed(first, headers={'Cookie': 'seat=b'})
 
 
@@ -174,7 +175,9 @@ def test_missing_parts_and_reused_key(start):
 def test_unknown_and_blocked_write(start):
     job = start()
     job.gets(500)
-    paste(job, job.is_refused('outcome-unknown'), 'op resolve', '--no-retry', **{'--happened|--did-not': '--did-not'})
+    refusal = job.is_refused('outcome-unknown')
+    verdict = ('--did-not', '--why', 'checked') if 'add their verdict' in refusal.text else ()
+    paste(job, refusal, 'op resolve', *verdict, '--no-retry', **{'--happened|--did-not': '--did-not'})
     paste(job, job.is_refused('write-blocked'), 'op repeat')
     job.is_sent()
 

@@ -5,6 +5,7 @@ import pytest
 
 from harness.clock import Clock, RealClock
 from harness.fault import IS_STATIC
+from harness.guessing import no_guessing  # noqa: F401
 
 from .entrances import ENTRANCES
 from .job import Job
@@ -21,7 +22,8 @@ def columns_of(row):
 def pytest_generate_tests(metafunc):
     """A sample keeps a diagonal, which has every row and every column. The rotation shifts it."""
     shift = sum(metafunc.config.getoption('rotation', '').encode())
-    diagonal = {row.name: columns_of(row)[(number + shift) % len(columns_of(row))] for number, row in enumerate(ROWS)}
+    diagonal = {row.name: columns_of(row)[(number + shift) % len(columns_of(row))]
+                for number, row in enumerate(sorted(ROWS, key=columns_of))}
     assert set(diagonal.values()) == set(COLUMNS)
     metafunc.parametrize('row, entrance, task', [
         pytest.param(row, entrance, task, id=f'{row.name}-{entrance}-{task}',
