@@ -98,7 +98,7 @@ static bool operation_recall(struct ledger *ledger, const struct operation_id *i
 	out->state = STATE_RUNNING;
 	out->epoch = slot->epoch;
 	out->tries = slot->tries;
-	out->updated_ms = slot->updated_ms;
+	out->created_ms = out->updated_ms = slot->updated_ms; /* only an insert fills a slot */
 	out->expires_ms = slot->expires_ms;
 	return true;
 }
