@@ -28,7 +28,7 @@ CONDITIONS = ('succeeded_when', 'failed_when', 'unknown_when')
 @dataclasses.dataclass(frozen=True)
 class Sender:
     task: str = ''
-    attempt: int = 1        # 0: a listener's client names none
+    attempt: int = 1        # 0: none, which only the data listener accepts
     account: str = ''       # with a name, it has an API key at every entrance
     bound_task: str = ''    # of its API key
 
@@ -170,7 +170,7 @@ class Served(Entrance):
 
 
 class DataListener(Served):
-    features = {'http', 'headers', 'listener'}
+    features = {'http', 'headers', 'no-attempt'}
 
     def address(self, sender, bank):
         return self.gate.port, '', {'Counterfoil-Key': self.api_key(sender), 'Counterfoil-Task': sender.task,
@@ -178,12 +178,10 @@ class DataListener(Served):
 
 
 class ProxyListener(Served):
-    features = {'http', 'headers', 'hosts', 'listener'}
-
     def address(self, sender, bank):
         return self.proxy_port, bank.url, {
             'Host': bank.host, 'Counterfoil-Task': sender.task,
-            'Proxy-Authorization': basic(sender.attempt or '', self.api_key(sender))}
+            'Proxy-Authorization': basic(sender.attempt, self.api_key(sender))}
 
 
 class Tools(Entrance):

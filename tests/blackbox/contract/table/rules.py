@@ -371,7 +371,7 @@ def identical_replay_is_an_attempts_first_request(job):
     job.is_refused('request-differs', 'memo', memo='b', attempt=2)
 
 
-@row('task listener', unique=PER_TASK, may_differ=['memo'])
+@row('task no-attempt', unique=PER_TASK, may_differ=['memo'])
 def requests_without_an_attempt_are_one_attempt(job):
     first = job.is_sent(memo='a', attempt=0)
     job.is_refused('request-differs', 'memo', memo='b', attempt=0)
