@@ -216,9 +216,10 @@ static struct str compare_baselines(struct plan *plan)
 				plan->mem,
 				"%s: %d accepted in the first run, and %d in the second%s",
 				route->name.at, route->expected.accepted, second.accepted,
-				route->request->marking != MARKED_NAMED
-					? "; if it only reads, mark it with --read"
-					: "");
+				route->request->marking == MARKED_NAMED ? ""
+				: route->request->is_version_2
+					? "; if it only reads, list it in `reads` or `read`"
+					: "; if it only reads, mark it with --read");
 	}
 	return find_unwritten(plan);
 }

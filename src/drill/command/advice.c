@@ -56,8 +56,10 @@ static void advise_naming(const struct snippet *snippet)
 		buf_printf(snippet->out,
 			   "Either way, the upstream's `graphql` must list the path.\n");
 	if (!(request->kind == TRACED_TOOL ? request->server : request->upstream).len)
-		buf_printf(snippet->out, "No file declares its server yet: run `counterfoil init`, "
-					 "or pass --only or --idempotent.\n");
+		buf_printf(snippet->out, "No file declares its server yet: %s.\n",
+			   request->is_version_2
+				   ? "add it to the file"
+				   : "run `counterfoil init`, or pass --only or --idempotent");
 }
 
 static void advise_accounts(const struct snippet *snippet)

@@ -79,6 +79,7 @@ static struct traced_request describe_withheld(const struct request *request, st
 		return (struct traced_request){
 			.kind = TRACED_TOOL,
 			.route = arena_printf(mem, PATTERN_TOOL "%.*s", STR_ARG(tool)),
+			.is_version_2 = settings_is_version_2(request->policy.settings),
 			.action = policy_action_name(&request->policy)};
 	}
 	buf_init(&lines, HEADERS_MAX);
@@ -103,7 +104,7 @@ static void note_withheld(struct trace *trace, const struct request *request, en
 		describe_keep(trace, &described);
 		event->request = described;
 		event->problem = problem;
-		if (settings_is_version_2(request->policy.settings))
+		if (described.is_version_2)
 			event->remedy = trace_copy(trace, str_from(request->result.problem.detail));
 		event->kind = TRACE_WITHHELD;
 	}

@@ -74,3 +74,13 @@ def test_configuration_passes(user, pay):
     cases = {case['name']: case for case in json.loads(ran.stdout)['scenarios'][0]['cases']}
     assert ran.returncode == 0 and cases['replay']['verdict'] == cases['answer-dropped']['verdict'] == 'pass'
     assert [cases[name]['effects']['after'] for name in ('key-missing', 'two-tokens')] == ([1, 1] if pay else [0, 2])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('example', ['billing-agent', 'fleet', 'workers'])
+def test_example_configuration_passes(user, example):
+    settings = yaml.safe_load((EXAMPLE.with_name(example) / 'counterfoil-v2.yaml').read_text())
+    for name, upstream in settings['upstreams'].items():
+        upstream['url'] = f'{user.api.url}/{name}'
+    user.file.write_text(yaml.safe_dump(settings))
+    assert user.run('drill', '--config', user.file).returncode == 0
