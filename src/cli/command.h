@@ -156,6 +156,7 @@ extern const struct command command_deny; /* in cmd_approve.c */
 extern const struct command command_drill;
 extern const struct command command_drill_init; /* of drill */
 extern const struct command command_config;
+extern const struct command command_config_accept;   /* of config */
 extern const struct command command_config_profiles; /* of config */
 extern const struct command command_config_upgrade;
 extern const struct command command_key;

@@ -431,6 +431,8 @@ struct settings {
 		const char *former_gap; /* why some are missing, and what to do; or NULL */
 	} named;			/* see config/named.h */
 
+	const struct known_keys *known_keys; /* see gate/known_keys.h; or NULL */
+
 	struct network_list trusted_proxies; /* whose X-Forwarded-* are kept */
 
 	struct {

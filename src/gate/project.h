@@ -47,7 +47,7 @@ struct project {
 	atomic_bool has_left;
 };
 
-enum { PROJECT_WHY_SIZE = 768, PROJECT_CONFLICT = 2 };
+enum { PROJECT_WHY_SIZE = 1024, PROJECT_CONFLICT = 2 };
 
 /*
  * Control thread. Takes the extension, also on failure. The first worker has the settings before

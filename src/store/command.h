@@ -13,6 +13,7 @@
 #include "core/rules/rule_facts.h"
 #include "store/blocking.h"
 #include "store/declared.h"
+#include "store/definitions.h"
 #include "store/history.h"
 #include "store/named.h"
 #include "store/record.h"
@@ -207,6 +208,7 @@ struct store_claim {
 	struct operation_id replaces; /* or from this failed or cancelled one; zero: none */
 	bool is_edit;		      /* or, by --idempotent, from an identical unknown one */
 	struct store_key_sharing key_sharing;
+	struct store_definition_check definitions;
 	int64_t intake;	      /* the row of counterfoil.intake that it consumes; or 0 */
 	size_t waiting_max;   /* for queued and for unapproved operations, each; 0: no limit */
 	int64_t retention_ms; /* once terminal; at least rules.unique_ms with a business key */
@@ -318,6 +320,7 @@ struct store_list {
 	bool filter_blocking; /* only unknown operations that need an operator */
 	bool filter_held;     /* only those that held a request; needs with_repeats */
 	bool with_oldest;
+	struct store_live_keys *live_keys; /* or NULL */
 	bool is_past; /* approvals, in and out: the page starts among the decided ones */
 	/* For operators: only id, state, action, upstream and answer are filled. The page ends
 	 * early after STORE_PAGE_BYTES, and a damaged response counts as not kept. */
@@ -425,6 +428,7 @@ struct store_keep {
 	struct store_document document;		    /* out, keep: updated_ms */
 	struct store_administration administration; /* its audit entry, in the same transaction */
 	bool must_be_new;			    /* keep: otherwise STORE_EXISTS */
+	const struct store_definition_change *definitions; /* or NULL */
 };
 
 struct store_kept {

@@ -10,6 +10,7 @@
 #define STORE_DECLARED_H
 
 #include "core/rules/contract.h"
+#include "store/named.h"
 #include "store/record.h"
 
 enum lookup_kind {
@@ -17,6 +18,11 @@ enum lookup_kind {
 	LOOKUP_IDEMPOTENCY_KEY, /* the operation that is stored under the client's key */
 	LOOKUP_REPLAYED_KEY,	/* by `hash`: another one that the client's key was used for */
 	LOOKUP_OWN,		/* store_declared.target, which this request made */
+
+	/* By `hash`: the business keys of version 1. */
+	LOOKUP_PLAIN_KEY,
+	LOOKUP_FORMER_KEY, /* the same in one of many accounts, so it is locked only if it exists */
+	LOOKUP_NAMED_KEY,
 };
 
 struct declared_lookup {
@@ -35,6 +41,11 @@ struct declared_lookup {
 		enum approval_stand stand;
 		int64_t first_content; /* of the attempt's first request that met it; or 0 */
 	} hit;
+
+	/* only for version 1's keys */
+	bool is_guard;			/* see store_named.guard */
+	bool is_attached, is_same_task; /* out */
+	struct named_caller first;	/* out */
 };
 
 enum declared_step {

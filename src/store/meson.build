@@ -4,6 +4,7 @@ sources += files(
   'chain.c',
   'committer.c',
   'deferred.c',
+  'definitions.c',
   'directory.c',
   'note_backlog.c',
   'notes.c',

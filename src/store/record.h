@@ -317,10 +317,11 @@ struct store_consent {
 
 /* What documents are of. The numbers are stored; they never change. */
 enum document_kind {
-	DOCUMENT_KEY = 1,     /* a caller's key */
-	DOCUMENT_SECRET = 2,  /* a credential of an upstream */
-	DOCUMENT_SETTING = 3, /* what is set while the gate runs */
-	DOCUMENT_RUN = 4,     /* an agent run */
+	DOCUMENT_KEY = 1,	 /* a caller's key */
+	DOCUMENT_SECRET = 2,	 /* a credential of an upstream */
+	DOCUMENT_SETTING = 3,	 /* what is set while the gate runs */
+	DOCUMENT_RUN = 4,	 /* an agent run */
+	DOCUMENT_DEFINITION = 5, /* see definitions.h */
 };
 
 /* A small record with a name of its own. What is in it is its writer's. */

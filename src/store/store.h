@@ -110,6 +110,8 @@ enum {
 
 	STORE_KEY_FREE = 23, /* claim with needs_key: the key has no operation */
 
+	STORE_OUTDATED = 13, /* claim: see store_definition_check */
+
 	STORE_MORE = 24, /* claim in a task: there is more to search, so submit it again */
 
 	STORE_SERVER_UNCLEAR = 25, /* claim: its business key or budget may be another server's */

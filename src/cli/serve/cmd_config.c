@@ -280,13 +280,11 @@ static const struct command command_import = {
 	.run = run_import,
 };
 
-static const struct command *const config_commands[] = {&command_check,
-							&command_config_upgrade,
-							&command_example,
-							&command_config_profiles,
-							&command_schema_of_config,
-							&command_import,
-							NULL};
+static const struct command *const config_commands[] = {
+	&command_check,		  &command_config_upgrade,
+	&command_config_accept,	  &command_example,
+	&command_config_profiles, &command_schema_of_config,
+	&command_import,	  NULL};
 
 const struct command command_config = {
 	.name = "config",

@@ -144,7 +144,7 @@ int serve_gateway(const char *file, const struct settings_override *overrides,
 	struct settings *settings;
 	struct admin admin = {0};
 	struct gate gate;
-	char why[512] = "";
+	char why[1024] = "";
 	int r;
 
 	if (load(file, overrides, &settings) != 0)

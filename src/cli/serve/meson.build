@@ -6,6 +6,7 @@ cli_sources += custom_target('demo',
 
 cli_sources += files(
   'cmd_config.c',
+  'cmd_config_accept.c',
   'cmd_config_profiles.c',
   'cmd_config_upgrade.c',
   'cmd_demo.c',

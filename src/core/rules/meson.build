@@ -1,6 +1,7 @@
 sources += files(
   'approval.c',
   'declared/contract.c',
+  'declared/definition.c',
   'declared/field_digests.c',
   'declared/fields.c',
   'declared/key.c',

@@ -18,6 +18,7 @@
 #include "auth/callers.h"
 #include "base/err.h"
 #include "gate/caller/account.h"
+#include "gate/caller/former_caller.h"
 #include "gate/peers_status.h"
 #include "gate/task_headers.h"
 
@@ -199,7 +200,7 @@ int caller_key_id(struct worker *worker, const struct settings *settings, struct
 	return r < 0 ? r : 0;
 }
 
-enum problem caller_identify(struct worker *worker, struct exchange *exchange,
+static enum problem identify(struct worker *worker, struct exchange *exchange,
 			     struct caller *out_caller, struct problem_facts *out_refusal)
 {
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
@@ -217,6 +218,19 @@ enum problem caller_identify(struct worker *worker, struct exchange *exchange,
 		return caller_by_headers(worker, exchange, out_caller, out_refusal);
 	}
 	unreachable("the settings have no other way to tell an account");
+}
+
+enum problem caller_identify(struct worker *worker, struct exchange *exchange,
+			     struct caller *out_caller, struct problem_facts *out_refusal)
+{
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
+	enum problem problem = identify(worker, exchange, out_caller, out_refusal);
+
+	if (problem == PROBLEM_NONE && settings_is_version_2(settings) &&
+	    former_caller_add_account(settings, env_wall_ms(worker->gate->env), exchange,
+				      out_caller) != 0)
+		return refuse(out_refusal, PROBLEM_OVERLOADED, NULL, -1);
+	return problem;
 }
 
 /* -- may they, still ---------------------------------------------------------------- */

@@ -6,6 +6,7 @@ sources += files(
   'caller_jwt.c',
   'carriers.c',
   'credential_check.c',
+  'former_caller.c',
   'forwarded_headers.c',
   'header_check.c',
   'header_roles.c',

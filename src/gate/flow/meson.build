@@ -1,5 +1,7 @@
 sources += files(
   'declared/decide.c',
+  'declared/earlier.c',
+  'declared/earlier_version_1.c',
   'declared/read.c',
   'declared/refusal.c',
   'flow.c',

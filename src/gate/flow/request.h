@@ -95,6 +95,8 @@ struct request {
 
 	/* step_40_claim */
 	struct store_command command;
+	int64_t known_revision; /* of key definitions, if newer than that of its settings; or 0 */
+	struct former_caller *former;	/* once it has been needed; or NULL */
 	struct declared_result decided; /* with `declared` */
 	struct header_check headers;	/* made for the first claim; empty for an inbox event */
 	struct str lookup;  /* the question of its look-up, but for what only the operation knows */

@@ -17,6 +17,7 @@
 #include "core/rules/template.h"
 #include "gate/caller/header_check.h"
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/declared/earlier.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/claim_server.h"
 #include "gate/flow/keys/client_key.h"
@@ -650,11 +651,14 @@ static enum step met_other_sender(struct request *request, const struct sender_c
 enum step step_claim_finish(struct request *request)
 {
 	bool lacked_memory = memory_set_mode(request->mem, MEMORY_COUNT);
+	enum step step;
 	struct sender_comparison sender;
 
 	if (lacked_memory && request->command.result != 0 &&
 	    request->command.result != FAIL_UNCERTAIN)
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+	if (earlier_handle_result(request, &step))
+		return step;
 	if (request->declared && request->command.result == STORE_EXISTS)
 		return met_business_key(request);
 	request->is_reuse = request->command.result == STORE_REUSED;

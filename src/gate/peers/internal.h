@@ -27,7 +27,7 @@ struct peers {
 	struct pg_connection db;
 	struct member member;
 	struct intake intake;
-	char name[HOST_NAME_MAX + 32];
+	char name[HOST_NAME_MAX + 32 + sizeof(MEMBER_NAME_SUFFIX)];
 	int64_t renewed_ms, poked_ms, merged_ms;
 	bool must_reload;	 /* after a failover, the same revision may mean other rows */
 	struct list unconfirmed; /* jobs that wait for the other gateways */

@@ -97,6 +97,8 @@ static int search(struct gate *gate, struct account_survey *survey, size_t *coun
 
 static bool needs_accounts(const struct settings *settings)
 {
+	if (settings_is_version_2(settings)) /* once it is known to have keys of version 1 */
+		return settings->known_keys != NULL;
 	for (size_t i = 0; settings->named.has_keys && i < settings->action_count; i++) {
 		if (settings->actions[i].unique.count &&
 		    settings_names_action(settings, &settings->actions[i]))
@@ -165,7 +167,8 @@ void former_accounts_warn(const struct settings *settings, struct buf *out)
 		if (is_per_credential(settings, &settings->actions[i]) && count++ == 0)
 			first = &settings->actions[i];
 	}
-	if (first && settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+	if (first && !settings_is_version_2(settings) &&
+	    settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
 		buf_printf(out,
 			   "a new access token would get past the business key of %s%s, which "
 			   "holds per credential; "

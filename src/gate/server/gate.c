@@ -21,6 +21,7 @@
 #include "gate/project.h"
 #include "gate/resource_limits.h"
 #include "gate/restore_hold.h"
+#include "gate/server/changes/changes.h"
 #include "gate/server/realms.h"
 #include "store/postgres/postgres.h"
 
@@ -158,6 +159,16 @@ static int qualify_own(struct gate *gate, struct settings *settings)
 	return r == 0 ? settings_qualify(settings, project, is_serves) : r;
 }
 
+/* A background gateway's own settings serve only requests that were enqueued in SQL. */
+static int check_keys(struct gate *gate, struct settings *settings, char *why, size_t why_size)
+{
+	int r = changes_load(gate, settings,
+			     gate->overrides.is_background ? NULL : gate->config_file, why,
+			     why_size);
+
+	return r > 0 ? FAIL_CONFIG : r;
+}
+
 int gate_open(struct gate *gate, const char *config_file, const struct settings_override *overrides,
 	      struct settings *settings, char *why, size_t why_size)
 {
@@ -209,7 +220,9 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 	if (r == 0 && (load_no_settings(gate) != 0 || qualify_own(gate, settings) != 0 ||
 		       background_open(gate) != 0))
 		return explain(why, why_size, FAIL_MEMORY, "out of memory");
-	return r == 0 ? peers_start(gate, why, why_size) : r;
+	if (r == 0)
+		r = peers_start(gate, why, why_size);
+	return r == 0 ? check_keys(gate, settings, why, why_size) : r;
 }
 
 static void take_signals(struct gate *gate);
@@ -331,7 +344,7 @@ static bool reload(struct gate *gate, struct str server, bool needs_file)
 	struct settings_hold *hold;
 	struct settings_report report;
 	const char *against = against_reload(gate, needs_file);
-	char why[512] = "";
+	char why[PROJECT_WHY_SIZE] = "";
 
 	if (against) {
 		log_note(gate->log, LOG_WARNING, "reload-refused", "what", against);
@@ -361,6 +374,9 @@ static bool reload(struct gate *gate, struct str server, bool needs_file)
 		settings_free(settings);
 	} else if (settings_hold_new(settings, gate->secrets, &hold, why, sizeof(why)) != 0) {
 		log_note(gate->log, LOG_ERROR, "reload-refused", "what", why);
+	} else if (check_keys(gate, settings, why, sizeof(why)) != 0) {
+		log_note(gate->log, LOG_ERROR, "reload-refused", "what", why);
+		settings_hold_drop(hold);
 	} else {
 		put_in_force(gate, hold);
 		is_reloaded = true;

@@ -1,4 +1,8 @@
 sources += files(
+  'changes/changes.c',
+  'changes/index.c',
+  'changes/risks.c',
+  'changes/version_1.c',
   'documents.c',
   'former_accounts.c',
   'gate.c',

@@ -14,6 +14,7 @@
 #include "gate/background/background.h"
 #include "gate/credential/credential.h"
 #include "gate/resource_limits.h"
+#include "gate/server/changes/changes.h"
 #include "gate/server/former_accounts.h"
 #include "gate/server/key_changes.h"
 #include "gate/server/realms.h"
@@ -161,6 +162,21 @@ static int publish(struct project *project, struct settings_hold *hold)
 	return 0;
 }
 
+/* A command that has left claims nothing, and one that names no file is as it was released. */
+static int check_keys(struct project *project, struct settings_hold *hold,
+		      char why[PROJECT_WHY_SIZE])
+{
+	const struct project_source *source = &project->source;
+	int r = 0;
+
+	if (source->file && !source->is_remembered && !atomic_load(&project->has_left))
+		r = changes_load(project->gate, hold->settings, source->file, why,
+				 PROJECT_WHY_SIZE);
+	if (r != 0)
+		settings_hold_drop(hold);
+	return r;
+}
+
 int project_reload(struct project *project, char why[PROJECT_WHY_SIZE])
 {
 	struct settings *settings = NULL;
@@ -174,6 +190,8 @@ int project_reload(struct project *project, char why[PROJECT_WHY_SIZE])
 		return r;
 	}
 	r = settings_hold_new(settings, project->gate->secrets, &hold, why, PROJECT_WHY_SIZE);
+	if (r == 0)
+		r = check_keys(project, hold, why);
 	if (r == 0)
 		r = publish(project, hold);
 	return r == FAIL_MEMORY ? out_of_memory(why) : r;

@@ -4,6 +4,7 @@
 #include "core/name_words.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/carriers.h"
+#include "gate/caller/former_caller.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/header_roles.h"
@@ -11,6 +12,7 @@
 #include "gate/caller/tenant.h"
 #include "gate/guess/keyless.h"
 #include "gate/guess/request_kind.h"
+#include "gate/known_keys.h"
 #include "mcp/protocol/headers.h"
 
 #include <sodium.h>
@@ -92,6 +94,26 @@ static void read_named(struct mcp_envelope *envelope, const struct header_reques
 	envelope->named.tenant = tenant.plain;
 }
 
+/* The same for a version 2 call, which may meet a key of version 1. False: out of memory. */
+static bool read_former(struct mcp_envelope *envelope, struct header_request subject,
+			struct exchange *exchange)
+{
+	const struct former_caller *former =
+		former_caller_of(subject.settings, &exchange->request, &exchange->mem);
+	struct header_check headers;
+
+	/* Calls without an API key had accounts of credentials. */
+	if (!former ||
+	    former_caller_headers(former, subject,
+				  interception_of(exchange)->key.len ? STR("")
+								     : former->caller.account,
+				  &exchange->mem, &headers) != 0)
+		return false;
+	envelope->named.user = principal_request_user(&former->settings, &former->head);
+	read_named(envelope, &subject, &former->head, &headers);
+	return true;
+}
+
 /* Compares the headers that the exact digest of an HTTP write compares. False: out of memory. */
 static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *session,
 		       struct exchange *exchange)
@@ -127,7 +149,7 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 		envelope->named.user = principal_request_user(settings, &exchange->request);
 	if (settings->named.has_keys || exchange->job.task.len)
 		read_named(envelope, &subject, &exchange->request, &headers);
-	return true;
+	return !known_keys_have_version_1(settings) || read_former(envelope, subject, exchange);
 }
 
 /* A path, query or header of the client's may select a tenant, and is not stored. */

@@ -28,6 +28,8 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 /* write/named.c */
 /* Applies the rules for named writes to the input of call->request, once its kind is known. */
 void mcp_named_read(struct mcp_call *call);
+/* Describes a version 2 call as version 1 did, if keys of that version live. */
+void mcp_named_identify_former(struct mcp_call *call);
 /* Lets the probe of an unknown call with its key use this call's credential. */
 void mcp_named_before_claim(struct mcp_call *call);
 /* Does a tool result have `"ok": false` in its structured content, or as its only text? */

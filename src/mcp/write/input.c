@@ -380,6 +380,7 @@ void mcp_write_read(struct mcp_call *call)
 		read_intercepted(call, input);
 	if (mcp_call_is_version_2(call)) {
 		mcp_sender_read(call);
+		mcp_named_identify_former(call);
 		read_client_key(call, meta);
 	} else {
 		mcp_repeat_read(call);

@@ -3,6 +3,7 @@
 
 #include "core/rules/response.h"
 #include "gate/caller/tenant.h"
+#include "gate/known_keys.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/tools/tools.h"
 
@@ -55,6 +56,12 @@ static void identify(struct mcp_call *call, struct request_input *input)
 	} else if (input->named.is_attached) {
 		identify_wrapped(call, input);
 	}
+}
+
+void mcp_named_identify_former(struct mcp_call *call)
+{
+	if (known_keys_have_version_1(call->request->policy.settings))
+		identify(call, &call->request->input);
 }
 
 bool mcp_has_guard(const struct mcp_call *call)

@@ -8,6 +8,9 @@
 /* How long after a renewal a gateway may rely on its cached keys, secrets and sessions. */
 enum { MEMBER_LEASE_MS = 8000 };
 
+/* Ends the name of a gateway that checks key definitions, which 0.6.0 does not. */
+#define MEMBER_NAME_SUFFIX ", reads version 2"
+
 struct member {
 	struct hash instance, configuration;
 	struct str name;
@@ -18,6 +21,7 @@ struct member_view {
 	int64_t document_revision, sign_in_revision;
 	int64_t slowest_revision;   /* of the other live gateways; INT64_MAX if there are none */
 	int64_t others, mismatched; /* live gateways; those with another configuration */
+	int64_t older;		    /* live gateways without MEMBER_NAME_SUFFIX */
 	bool is_outdated;	    /* another configuration was loaded more recently than ours */
 };
 

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "store/logic/duplicates.h"
 #include "store/logic/hold.h"
+#include "store/logic/keys/definitions.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/repeat/entry.h"
 #include "store/logic/task_access.h"
@@ -27,6 +28,10 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 		r = ledger_find(ledger, command, &changes);
 		break;
 	case STORE_LIST:
+		if (command->list.live_keys) {
+			r = definitions_list_keys(ledger, command);
+			break;
+		}
 		r = command->list.with_oldest ? ledger_read_oldest(ledger, &command->list.oldest_ms)
 					      : 0;
 		if (r == 0)

@@ -34,6 +34,8 @@ struct ledger {
 	struct buf sealed;	/* what ledger_seal() made last */
 	struct buf *audit_text; /* the engine's, with ENTRY_TEXT_MAX bytes reserved */
 	struct refusal refusals[REFUSALS];
+	struct definition_index definitions;
+	bool has_definitions; /* that copy is valid; an engine clears this when it may not be */
 };
 
 /* The entry points. ledger_look() implements engine_kind.look. */
@@ -278,6 +280,8 @@ int ledger_check_origin(struct ledger *ledger, struct store_command *claim, bool
 /* What `token` stands for under command->legacy_account: 0 and *out_op; STORE_ABSENT. */
 int ledger_find_legacy(struct ledger *ledger, const struct store_command *command, struct str token,
 		       int64_t *out_op);
+/* The newest operation that counts in caller.legacy_account; 0: none does. */
+int64_t ledger_last_legacy_op(const struct ledger *ledger, const struct store_command *command);
 /* ledger_read_id() under the command's account, then under its legacy account. */
 int ledger_read_own(struct ledger *ledger, const struct store_command *command,
 		    const struct operation_id *id, struct store_operation **out_record);
@@ -311,6 +315,7 @@ int ledger_move(struct ledger *ledger, struct store_command *command);
 int ledger_update(struct ledger *ledger, const struct store_operation *record);
 
 /* ledger_find.c */
+int ledger_read_summary(struct ledger *ledger, struct arena *mem, struct store_operation *record);
 struct vault_place summary_place(int64_t op);
 /* Appends a row, whose response is still as stored, to a STORE_LIST with responses. */
 int ledger_list_response(struct ledger *ledger, struct store_command *command,
@@ -338,6 +343,7 @@ struct vault_place shown_place(int64_t op);
 struct vault_place document_place(const struct store_document *document);
 
 /* ledger_document.c */
+int ledger_put_document(struct ledger *ledger, const struct store_document *document);
 int ledger_keep(struct ledger *ledger, struct store_command *command);
 int ledger_drop(struct ledger *ledger, const struct store_command *command);
 

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "core/rules/recovery_record.h"
 #include "store/logic/keys/declared_keys.h"
+#include "store/logic/keys/definitions.h"
 #include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/repeat/entry.h"
@@ -65,6 +66,9 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 						       : 0;
 	if (r != 0)
 		return r;
+	r = *out_changes ? definitions_check(ledger, command) : 0;
+	if (r != 0)
+		return r;
 	switch (way) {
 	case CLAIM_IS_NEW:
 		return claim_new(ledger, command, now_ms);
@@ -106,6 +110,9 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 	*out_changes = has_notes || declared->step != DECLARED_LOOK;
 	if (only_look && *out_changes)
 		return 0;
+	r = declared->step == DECLARED_LOOK ? 0 : definitions_check(ledger, command);
+	if (r != 0)
+		return r;
 	switch (declared->step) {
 	case DECLARED_SEND:
 		r = target ? declared_keys_cancel(ledger, command, target) : 0;

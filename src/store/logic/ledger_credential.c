@@ -5,15 +5,30 @@
 #include "base/err.h"
 #include "store/logic/task_access.h"
 
+/* Only version 2 gives one to a caller whose own account is no digest of a credential. */
+int64_t ledger_last_legacy_op(const struct ledger *ledger, const struct store_command *command)
+{
+	struct str account = command->kind == STORE_LIST ? command->page.filter_account
+							 : command->operation.account;
+	struct hash unused;
+
+	if (!command->caller.legacy_account.len)
+		return 0;
+	return former_account_read(command->caller.legacy_account, &unused) &&
+			       !former_account_read(account, &unused)
+		       ? INT64_MAX
+		       : ledger->legacy_op;
+}
+
 int ledger_find_legacy(struct ledger *ledger, const struct store_command *command, struct str token,
 		       int64_t *out_op)
 {
 	int r;
 
-	if (!command->caller.legacy_account.len || !ledger->legacy_op)
+	if (!ledger_last_legacy_op(ledger, command))
 		return STORE_ABSENT;
 	r = ledger->rows->find_token(ledger, command->caller.legacy_account, token, out_op);
-	return r == 0 && *out_op > ledger->legacy_op ? STORE_ABSENT : r;
+	return r == 0 && *out_op > ledger_last_legacy_op(ledger, command) ? STORE_ABSENT : r;
 }
 
 int ledger_read_own(struct ledger *ledger, const struct store_command *command,
@@ -22,7 +37,7 @@ int ledger_read_own(struct ledger *ledger, const struct store_command *command,
 	int r = ledger_read_id(ledger, id, command->operation.account, command->mem, out_record);
 
 	if (r == STORE_ABSENT && command->caller.legacy_account.len &&
-	    id_op(id) <= ledger->legacy_op)
+	    id_op(id) <= ledger_last_legacy_op(ledger, command))
 		r = ledger_read_id(ledger, id, command->caller.legacy_account, command->mem,
 				   out_record);
 	if (r != 0)

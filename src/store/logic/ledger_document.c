@@ -7,6 +7,7 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+#include "store/logic/keys/definitions.h"
 
 /* May it be kept? 0, STORE_EXISTS, STORE_FULL. */
 static int judge(struct ledger *ledger, const struct store_command *command)
@@ -32,7 +33,7 @@ struct vault_place document_place(const struct store_document *document)
 	return (struct vault_place){"document", (int64_t)document->kind, document->name};
 }
 
-static int put(struct ledger *ledger, const struct store_document *document)
+int ledger_put_document(struct ledger *ledger, const struct store_document *document)
 {
 	struct stored_text value;
 	int r = ledger_seal_text(ledger, document_place(document), document->value, &value);
@@ -44,10 +45,12 @@ int ledger_keep(struct ledger *ledger, struct store_command *command)
 {
 	int r = document_fits(&command->keep.document) ? judge(ledger, command) : FAIL_LIMIT;
 
+	if (r == 0 && command->keep.definitions)
+		r = definitions_change(ledger, command->keep.definitions);
 	if (r != 0)
 		return r;
 	command->keep.document.updated_ms = ledger->now_ms;
-	r = put(ledger, &command->keep.document);
+	r = ledger_put_document(ledger, &command->keep.document);
 	return r == 0 ? ledger_say_administration(ledger, &command->keep.administration) : r;
 }
 

@@ -18,7 +18,7 @@ struct vault_place summary_place(int64_t op)
 	return (struct vault_place){"summary", op, STR("")};
 }
 
-static int read_summary(struct ledger *ledger, struct arena *mem, struct store_operation *record)
+int ledger_read_summary(struct ledger *ledger, struct arena *mem, struct store_operation *record)
 {
 	int64_t op = id_op(&record->id);
 	struct stored_text stored = {0};
@@ -150,7 +150,7 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 	if (r == 0 && command->list.filter_held && !record->repeats->held)
 		return 0;
 	if (r == 0)
-		r = read_summary(ledger, command->mem, record);
+		r = ledger_read_summary(ledger, command->mem, record);
 	if (r == 0 && record->is_asked)
 		r = ledger_read_approval(ledger, op, command->mem, false,
 					 &command->list.approvals[command->list.found_count],
@@ -191,7 +191,7 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 	if (r == 0)
 		r = ledger_read_is_corrected(ledger, record);
 	if (r == 0)
-		r = read_summary(ledger, command->mem, record);
+		r = ledger_read_summary(ledger, command->mem, record);
 	if (r == 0)
 		r = read_call_writes(ledger, command->mem, record);
 	if (r == 0)

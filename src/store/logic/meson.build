@@ -4,6 +4,8 @@ sources += files(
   'hold.c',
   'keys/alias.c',
   'keys/declared_keys.c',
+  'keys/definitions.c',
+  'keys/earlier_keys.c',
   'keys/former_keys.c',
   'keys/freed_keys.c',
   'keys/named_keys.c',

@@ -106,6 +106,11 @@ enum scan_kind {
 	SCAN_BUDGET_EXPIRY,    /* until_ms */
 	SCAN_OPERATIONS,       /* key */
 	SCAN_TERM,	       /* key of the operations that have the term `of` */
+	SCAN_KEY_TERM,	       /* the same, where each hit will be read */
+	SCAN_TERMS,	       /* by key; a hit's value is one of the operation's terms */
+	/* By key. A hit's value is odd if it has a version 1 key or task. It is also about its
+	 * expiry if its account is a credential's digest, and otherwise below 2. */
+	SCAN_VERSION_1,
 
 	/* These ignore `from` and `to`, and select one row at most. */
 	SCAN_NEXT_ACCOUNT, /* due time of the earliest queued operation of `upstream`, in the first

@@ -36,6 +36,7 @@ void pg_cache_clear(struct pg_ledger *pg)
 	arena_fini(&cache->mem);
 	cache->lock_count = 0;
 	cache->is_purging = false;
+	cache->wants_definitions = pg->base.has_definitions = false;
 	memset(cache->buckets, 0, sizeof(cache->buckets));
 	for (int i = 0; i <= TABLE_COUNT; i++) {
 		cache->tables[i].first = cache->tables[i].last = NULL;

@@ -34,8 +34,9 @@ struct pg_cached_table {
 
 struct pg_cache {
 	struct arena mem;
-	bool is_purging; /* operations are loaded in part, and may only be deleted */
-	int lock_count;	 /* asked for */
+	bool is_purging;	/* operations are loaded in part, and may only be deleted */
+	int lock_count;		/* asked for */
+	bool wants_definitions; /* a claim will check them */
 	struct pg_row *buckets[1 << PG_BUCKET_BITS];
 	struct pg_cached_table tables[TABLE_COUNT + 1];
 	struct pg_array lists[PG_LISTS], arrays[PG_COLUMNS_MAX];

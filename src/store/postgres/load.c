@@ -9,6 +9,8 @@
  */
 #include "store/postgres/ledger.h"
 
+#include "store/logic/keys/definitions.h"
+
 #define NAMED_LOCKS "unnest($1) AS k"
 #define SHARED_LOCKS                                                                               \
 	"unnest(ARRAY(SELECT op FROM counterfoil.name WHERE hash = ANY($1)) || ARRAY(SELECT "      \
@@ -184,6 +186,26 @@ static bool send_select_locks(struct pg_ledger *pg, struct pg_array *names,
 	return true;
 }
 
+static int read_definitions(void *context, const PGresult *rows)
+{
+	struct stored_text stored = {0};
+
+	if (PQntuples(rows))
+		pg_read(rows, 0, NULL, PG_VALUES(PG(stored.bytes), PG(stored.is_sealed)));
+	return definitions_cache(context, stored) == 0 ? 0 : FAIL_STORE;
+}
+
+/* A claim needs an index that was read after its keys were locked. It takes no lock itself. */
+static void send_select_definitions(struct pg_ledger *pg)
+{
+	pg->base.has_definitions = false;
+	if (pg->cache.wants_definitions)
+		pg_send_read(&pg->writer.db,
+			     "SELECT value, is_sealed FROM counterfoil.document"
+			     " WHERE kind = $1 AND name = '" DEFINITION_INDEX "'",
+			     PG_VALUES(PG_NUM(DOCUMENT_DEFINITION)), read_definitions, &pg->base);
+}
+
 int pg_load(struct pg_ledger *pg)
 {
 	struct pg_array *lists = pg->cache.lists, *none = &pg->cache.arrays[1];
@@ -198,6 +220,8 @@ int pg_load(struct pg_ledger *pg)
 		pg_send_read(db, pg->waits ? AWAIT_LOCKS(NAMED_LOCKS) : TRY_LOCKS(NAMED_LOCKS),
 			     PG_VALUES(PG(lists[LOAD_LOCKS])), read_locks, pg);
 	pg->waits &= !is_needed;
+	if (is_needed)
+		send_select_definitions(pg);
 	pg_array_reset(none, PG_NAME);
 	is_needed |= send_select(pg, TABLE_NAME, NULL, NULL);
 	is_needed |= send_select(pg, TABLE_ALIAS, NULL, NULL);

@@ -78,10 +78,13 @@ static void want_declared(struct pg_ledger *pg, const struct store_declared *dec
 	for (size_t i = 0; i < declared->count; i++) {
 		const struct declared_lookup *lookup = &declared->lookups[i];
 
-		if (lookup->kind == LOOKUP_BUSINESS_KEY)
+		if (lookup->kind == LOOKUP_BUSINESS_KEY || lookup->kind == LOOKUP_PLAIN_KEY)
 			want_operation_by(pg, pg_hash_name(pg, KIND_IDENTITY, &lookup->hash), true,
 					  true);
-		else if (lookup->kind == LOOKUP_REPLAYED_KEY)
+		else if (lookup->kind == LOOKUP_FORMER_KEY)
+			pg_want(pg, TABLE_NAME, pg_hash_name(pg, KIND_IDENTITY, &lookup->hash),
+				false);
+		else if (lookup->kind == LOOKUP_REPLAYED_KEY || lookup->kind == LOOKUP_NAMED_KEY)
 			want_alias(pg, lookup->hash);
 	}
 }
@@ -92,7 +95,7 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 
 	want_operation_by(pg, pg_token_name(pg, operation->account, operation->token),
 			  claim_has_rule(command), true);
-	if (command->caller.legacy_account.len && pg->base.legacy_op)
+	if (ledger_last_legacy_op(&pg->base, command))
 		pg_want(pg, TABLE_NAME,
 			pg_token_name(pg, command->caller.legacy_account, operation->token), true);
 	if (origin_is_set(&operation->origin))
@@ -164,6 +167,7 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 
 	switch (command->kind) {
 	case STORE_CLAIM:
+		pg->cache.wants_definitions |= command->claim.definitions.server != 0;
 		want_claim(pg, command);
 		break;
 	case STORE_FIND:

@@ -22,6 +22,18 @@ static const struct {
 	[SCAN_STATE] = {SCAN("operation", "op", "state = $4 AND state < 5", ""), NOT_WORK},
 	[SCAN_OPERATIONS] = {SCAN("operation", "op", "true", ""), NOT_WORK},
 	[SCAN_TERM] = {SCAN("term", "op", "hash = $4", ""), NOT_WORK},
+	[SCAN_KEY_TERM] = {SCAN("term", "op", "hash = $4", ""), NOT_WORK},
+	[SCAN_TERMS] = {"SELECT op, hash FROM counterfoil.term WHERE op BETWEEN $1 AND $2 ORDER BY "
+			"op LIMIT $3",
+			NOT_WORK},
+	[SCAN_VERSION_1] =
+		{"SELECT op, CASE WHEN length(account) <> 64 THEN 0 WHEN state < 5 THEN $2 ELSE"
+		 " expires_ms END / 2 * 2 + CASE WHEN origin_flags & 64 <> 0 OR (SELECT flags & "
+		 "1025"
+		 " FROM counterfoil.rule WHERE op = o.op) = 1 THEN 1 ELSE 0 END FROM "
+		 "counterfoil.operation o"
+		 " WHERE op BETWEEN $1 AND $2 ORDER BY op LIMIT $3",
+		 NOT_WORK},
 	[SCAN_LINE] = {SCAN("line", "op", "lock = $4", ""), NOT_WORK},
 	[SCAN_REPEATS] = {SCAN("operation", "principal", "origin_flags & 16 <> 0 AND origin = $6",
 			       ""),
@@ -131,6 +143,19 @@ static int lock_hits(struct pg_ledger *pg, const struct row_scan *scan, struct r
 	return count < 0 ? count : kept;
 }
 
+static void want_key_holders(struct pg_ledger *pg, const struct row_hit *hits, int count)
+{
+	for (int i = 0; i < count; i++) {
+		struct freed_key unused;
+
+		if (!(hits[i].value & 1))
+			continue;
+		pg_want(pg, TABLE_OPERATION, pg_number(hits[i].key), false);
+		pg_want(pg, TABLE_ALIAS, (union pg_key){alias_freed_key(hits[i].key, &unused).name},
+			false);
+	}
+}
+
 static int scan_rows(struct ledger *ledger, const struct row_scan *scan, struct row_hit *out_hits,
 		     int limit)
 {
@@ -139,6 +164,8 @@ static int scan_rows(struct ledger *ledger, const struct row_scan *scan, struct 
 	bool is_unbounded = scan->from <= 1 && scan->to >= INT64_MAX - 1;
 	int count = is_known_empty(pg, scan) ? 0 : run_scan(pg, scan, out_hits, limit);
 
+	if (scan->kind == SCAN_KEY_TERM || scan->kind == SCAN_VERSION_1)
+		want_key_holders(pg, out_hits, count);
 	if (count > 0 && scan->kind == SCAN_REPEATS)
 		pg_load_hits(pg, out_hits, count);
 	if (count <= 0 || !pg->is_writing || is_unbounded || scans[scan->kind].work == NOT_WORK)

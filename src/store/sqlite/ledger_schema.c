@@ -484,6 +484,14 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		SCAN("op", "operation INDEXED BY operation_open", "state = ?4 AND state < 5"),
 	[SQL_SCAN + SCAN_OPERATIONS] = SCAN("op", "operation", "true"),
 	[SQL_SCAN + SCAN_TERM] = SCAN("op", "term", "hash = ?4"),
+	[SQL_SCAN + SCAN_KEY_TERM] = SCAN("op", "term", "hash = ?4"),
+	[SQL_SCAN + SCAN_TERMS] =
+		"SELECT op, hash FROM term WHERE op BETWEEN ?1 AND ?2 ORDER BY op",
+	[SQL_SCAN + SCAN_VERSION_1] =
+		"SELECT op, CASE WHEN length(account) <> 64 THEN 0 WHEN state < 5 THEN ?2 ELSE"
+		" expires_ms END / 2 * 2 + CASE WHEN origin_flags & 64 <> 0 OR (SELECT flags & 1025"
+		" FROM rule WHERE op = o.op) = 1 THEN 1 ELSE 0 END FROM operation o"
+		" WHERE op BETWEEN ?1 AND ?2 ORDER BY op",
 	[SQL_SCAN + SCAN_LINE] = SCAN("op", "line", "lock = ?4"),
 	[SQL_SCAN + SCAN_REPEATS] = SCAN("principal", "operation INDEXED BY operation_repeated",
 					 "origin_flags & 16 AND origin = ?3"),

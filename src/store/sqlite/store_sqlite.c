@@ -385,6 +385,7 @@ static void engine_rollback(struct engine *engine)
 	if (!sqlite3_get_autocommit(ledger->db)) /* SQLite may have done it by itself */
 		ledger_run(&ledger->base, ledger_statement(&ledger->base, SQL_ROLLBACK));
 	index_undo(ledger);
+	ledger->base.has_definitions = false;
 	memcpy(ledger->base.counts, ledger->counts_before, sizeof(ledger->base.counts));
 	ledger->base.waiting = ledger->waiting_before;
 	engine->acknowledged_ms = ledger->acknowledged_before_ms;

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "core/rules/template.h"
 #include "gate/caller/header_check.h"
+#include "gate/flow/declared/earlier.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
 
@@ -130,11 +131,12 @@ static int compare_declared(struct request *request, struct declared_match *matc
 				       header_digests_split(request->headers.digests).sender);
 	if (is_other_account(request, write))
 		match->sender.relation = SENDER_OTHER_ACCOUNT;
-	match->has_other_key = !rules.is_same_key &&
-			       (match->fields.has_other_key || match->sender.has_other_key ||
-				(!rules.action->unique.is_global &&
-				 match->sender.relation == SENDER_OTHER_ACCOUNT &&
-				 rules.settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL));
+	match->has_other_key =
+		!rules.is_same_key &&
+		((match->fields.has_other_key && !own->is_retyped) || match->sender.has_other_key ||
+		 (!rules.action->unique.is_global &&
+		  match->sender.relation == SENDER_OTHER_ACCOUNT &&
+		  rules.settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL));
 	match->is_second_request =
 		own->claim.attempt &&
 		(!match->sender.is_other_attempt ||
@@ -190,11 +192,14 @@ static bool is_under_own_key(const struct store_declared *claim, const struct de
 	return false;
 }
 
-static int compare(struct request *request, struct declared_match *match)
+static int compare(struct request *request, const struct declared_lookup *lookup,
+		   struct declared_match *match)
 {
 	int r = 0;
 
-	if (!match->hit->is_declared)
+	if (!(header_digests_flags(match->hit->record->header_digests) & HEADERS_SECTIONS))
+		r = version_1_compare(request, lookup, match);
+	else if (!match->hit->is_declared)
 		r = compare_keyed(request, match);
 	else if (is_under_own_key(&request->declared->claim, match->hit))
 		r = compare_declared(request, match);
@@ -230,7 +235,7 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		    (!is_by_key && rank_of(match.hit) <= rank_of(out->hit)) ||
 		    (lookup->kind == LOOKUP_IDEMPOTENCY_KEY && !is_of_action(request, write)))
 			continue;
-		r = compare(request, &match);
+		r = compare(request, lookup, &match);
 		if (r != 0)
 			return r;
 		if (match.has_other_key)

@@ -23,6 +23,10 @@ struct declared_write {
 	struct str generated_token;
 	struct hash replayed_key; /* names the client's idempotency key within the action */
 
+	/* earlier.c */
+	size_t lookup_room;
+	bool is_retyped; /* digests cannot tell whether a field of its key differs */
+
 	/* decide.c */
 	struct store_declared claim;
 	struct str credentials; /* for the next claim */

@@ -10,6 +10,7 @@
 #include "gate/caller/header_check.h"
 #include "gate/caller/random_key.h"
 #include "gate/caller/sigv4.h"
+#include "gate/flow/declared/earlier.h"
 #include "gate/operations.h"
 
 enum { GENERATED_KEY_BYTES = 16, DIGESTS_SIZE_MAX = 64 * 1024 };
@@ -190,6 +191,8 @@ static int read_lookups(struct request *request, struct declared_write *write)
 		return FAIL_MEMORY;
 	claim->lookups[claim->count++] =
 		(struct declared_lookup){LOOKUP_BUSINESS_KEY, write->key.digest};
+	if (earlier_add_lookups(request, write) != 0)
+		return FAIL_MEMORY;
 	if (request->policy.action->unique.is_per_task)
 		claim->attempt = hash_to_int(request->input.sender.attempt);
 	if (!claim->token.len)

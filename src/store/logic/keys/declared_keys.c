@@ -7,13 +7,14 @@
 #include "store/logic/keys/declared_keys.h"
 
 #include "base/err.h"
+#include "store/logic/keys/earlier_keys.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/task_access.h"
 
 #include <sys/param.h>
 
 static int find_operation(struct ledger *ledger, const struct store_command *claim,
-			  const struct declared_lookup *lookup, int64_t *out_op);
+			  struct declared_lookup *lookup, int64_t *out_op);
 static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t op,
 		    struct declared_lookup *lookup);
 
@@ -40,6 +41,8 @@ int declared_keys_find(struct ledger *ledger, struct store_command *claim)
 		int64_t op = 0;
 		int r = find_operation(ledger, claim, lookup, &op);
 
+		if (r == STORE_ABSENT && lookup->kind == LOOKUP_IDEMPOTENCY_KEY)
+			r = ledger_find_legacy(ledger, claim, declared->token, &op);
 		lookup->hit = (struct declared_hit){0};
 		if (r == 0 && op)
 			r = read_hit(ledger, claim, op, lookup);
@@ -52,7 +55,7 @@ int declared_keys_find(struct ledger *ledger, struct store_command *claim)
 }
 
 static int find_operation(struct ledger *ledger, const struct store_command *claim,
-			  const struct declared_lookup *lookup, int64_t *out_op)
+			  struct declared_lookup *lookup, int64_t *out_op)
 {
 	switch (lookup->kind) {
 	case LOOKUP_BUSINESS_KEY:
@@ -62,6 +65,10 @@ static int find_operation(struct ledger *ledger, const struct store_command *cla
 						claim->claim.declared->token, out_op);
 	case LOOKUP_REPLAYED_KEY:
 		return alias_read(ledger, alias_replayed_key(&lookup->hash, out_op));
+	case LOOKUP_PLAIN_KEY:
+	case LOOKUP_FORMER_KEY:
+	case LOOKUP_NAMED_KEY:
+		return earlier_keys_find(ledger, claim, lookup, out_op);
 	case LOOKUP_OWN:
 		*out_op = id_op(&claim->claim.declared->target);
 		return 0;

@@ -1,0 +1,73 @@
+/*
+ * counterfoil config accept: lets a file load although it frees business keys.
+ *
+ * It leaves a file for the next load, so it needs neither a running gateway nor the store's lock.
+ */
+#include "cli/command.h"
+#include "gate/server/changes/changes.h"
+#include "json/json.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { OPTION_DATA, OPTION_WHY };
+enum { WHY_MAX = 500 };
+
+static const struct command_option options[] = {
+	{"--data", "DIR", "data directory of the gateway that refused the file"},
+	{"--why", "TEXT", "reason, for the audit log"},
+};
+
+/* The gateway may be another user than the administrator, and must be able to read it. */
+static bool write_acceptance(const char *path, const char *why)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	bool is_written = fd >= 0 && dprintf(fd, "uid:%ld\n%s", (long)getuid(), why) > 0 &&
+			  fchmod(fd, 0644) == 0;
+
+	return fd >= 0 && close(fd) == 0 && is_written;
+}
+
+static int run(const struct command_call *call)
+{
+	const char *data = call->options[OPTION_DATA];
+	const char *why = call->options[OPTION_WHY] ? call->options[OPTION_WHY] : "";
+	struct str code = str_from(call->operand_count == 1 ? call->operands[0] : "");
+	char path[PATH_MAX];
+
+	if (code.len != CHANGES_CODE_DIGITS || str_span(code, "0123456789abcdef") != code.len ||
+	    !data)
+		return command_misused(call->command, "give the code and the --data directory from "
+						      "the message that refused the file");
+	if (strlen(why) > WHY_MAX || !json_is_utf8(str_from(why)))
+		return command_misused(call->command, "--why takes at most %d bytes of UTF-8",
+				       WHY_MAX);
+	errno = ENAMETOOLONG;
+	if (snprintf(path, sizeof(path), "%s/" CHANGES_ACCEPTED_PREFIX "%s", data, code.at) >=
+		    (int)sizeof(path) ||
+	    !write_acceptance(path, why)) {
+		command_message(
+			"cannot write to %s: %s; run this on the gateway's host, as its user", data,
+			strerror(errno));
+		return EXIT_NOT_SO;
+	}
+	puts("Start or reload with the file again. That load records this acceptance in the audit "
+	     "log.");
+	return EXIT_DONE;
+}
+
+const struct command command_config_accept = {
+	.name = "config accept",
+	.summary = "lets a file load although it frees business keys",
+	.usage = "CODE --data DIR [--why TEXT]",
+	.text = "A gateway refuses a file under which earlier writes could be sent again, and "
+		"prints\n"
+		"this command. It applies once, to that change only, and needs no running "
+		"gateway.\n",
+	.options = options,
+	.option_count = sizeof(options) / sizeof(options[0]),
+	.operands_max = 1,
+	.run = run,
+};

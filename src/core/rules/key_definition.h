@@ -1,0 +1,56 @@
+/*
+ * Everything that shapes the business keys of one action, apart from the file that declared it.
+ * Its text is a stored format; see docs/internals/key-definitions.md. Pure.
+ */
+#ifndef CORE_KEY_DEFINITION_H
+#define CORE_KEY_DEFINITION_H
+
+#include "core/command/action.h"
+
+#define DEFINITION_ACCOUNTS "its accounts.from" /* as a removed part */
+
+enum { DEFINITION_MALFORMED = 1 };
+
+/* The numbers are stored. */
+enum key_format {
+	KEY_FORMAT_DECLARED, /* declared_key.h */
+	KEY_FORMAT_PLAIN,    /* version 1: rule_facts.h */
+	KEY_FORMAT_NAMED,    /* version 1: named_key.h */
+};
+
+struct key_definition {
+	int64_t id; /* a digest of its text; 0: the action has no business key */
+	enum key_format format;
+	struct str name, realm;	      /* of the action; only version 1's keys contain them */
+	struct str server, base_path; /* host and port, or the name of a local MCP server */
+	struct str method;
+	struct str operation; /* the tool, mutation or operation; or empty */
+	struct route route;   /* "/" for a tool */
+	struct rule_unique unique;
+	int accounts;		  /* accounts.from, unless the key is global */
+	struct action_field body; /* its `fields` give the parts their types and defaults */
+	struct str *tenant_headers;
+	size_t tenant_header_count;
+};
+
+/* Sets its id, and returns its text in `mem`; `at` is NULL without memory. */
+struct str key_definition_write(struct key_definition *definition, struct arena *mem);
+
+/* 0 and *out in `mem`; DEFINITION_MALFORMED, also without memory. */
+int key_definition_read(struct str text, struct arena *mem, struct key_definition *out);
+
+/* Does its route have this path, which starts with the base path? */
+bool key_definition_matches(const struct key_definition *definition, struct str path);
+
+/* May one request match both, if their addresses are disregarded? */
+bool key_definitions_overlap(const struct key_definition *a, const struct key_definition *b);
+
+/* Does `outer` certainly match every request that `inner` does, at the same server? */
+bool key_definition_contains(const struct key_definition *outer,
+			     const struct key_definition *inner);
+
+/* The name of a part that the old key has and the new one lacks; or empty. */
+struct str key_definition_removed_part(const struct key_definition *old,
+				       const struct key_definition *now);
+
+#endif

@@ -1,0 +1,260 @@
+/*
+ * Looks a request up under other definitions of its key (see earlier.h).
+ *
+ * Its settings know those that were stored when they were loaded. The store hands over any newer
+ * ones in place of starting the write, and the request is claimed again with their lookups.
+ */
+#include "gate/flow/declared/earlier.h"
+
+#include "base/err.h"
+#include "core/fingerprint/form_tree.h"
+#include "gate/caller/account.h"
+#include "gate/flow/recognise.h"
+
+enum { OWN_LOOKUPS = 2 }; /* that read.c may add afterwards */
+
+static const struct action_keys *keys_of(const struct request *request)
+{
+	return known_keys_of(request->policy.settings, request->policy.action);
+}
+
+int earlier_add_lookup(struct request *request, struct declared_write *write,
+		       struct declared_lookup lookup)
+{
+	struct store_declared *claim = &write->claim;
+
+	for (size_t i = 0; i < claim->count; i++) {
+		if (claim->lookups[i].kind == lookup.kind &&
+		    hash_equal(&claim->lookups[i].hash, &lookup.hash))
+			return 0;
+	}
+	if (claim->count + OWN_LOOKUPS >= write->lookup_room) {
+		size_t room = 2 * claim->count + OWN_LOOKUPS;
+		void *grown = arena_alloc(request->mem, room * sizeof(lookup));
+
+		if (!grown)
+			return FAIL_MEMORY;
+		claim->lookups = memcpy(grown, claim->lookups, claim->count * sizeof(lookup));
+		write->lookup_room = room;
+	}
+	claim->lookups[claim->count++] = lookup;
+	return 0;
+}
+
+/* 1, with its path below the definition's base path; 0: it does not apply; FAIL_MEMORY. */
+static int applies(struct request *request, const struct key_definition *other,
+		   struct str *out_path)
+{
+	const struct action_keys *keys = keys_of(request);
+	struct str base = action_keys_base_at(keys, other), path;
+
+	if (!base.at || !key_definitions_overlap(&keys->own, other))
+		return 0;
+	if (request->policy.action->tool.len)
+		return str_equal(base, other->base_path);
+	path = arena_printf(request->mem, "%.*s%.*s", STR_ARG(base),
+			    STR_ARG(request->reading->path));
+	*out_path = str_from_index(path, other->base_path.len);
+	return path.at ? key_definition_matches(other, path) : FAIL_MEMORY;
+}
+
+/* The key's fields with the types and defaults that they had. NULL if they do not fit those. */
+static int read_typed(struct request *request, const struct payload *payload,
+		      const struct key_definition *old, const struct json_value **out)
+{
+	const struct action action = {.fields = old->body.fields,
+				      .field_count = old->body.field_count,
+				      .has_fields = true,
+				      .keeps_unknown = true,
+				      .is_lenient = true};
+	const struct json_value *body =
+		payload->arguments && !payload->is_rpc ? payload->arguments : payload->json;
+	struct json_value empty = {.type = JSON_OBJECT}, *form = &empty;
+	struct fingerprint_error error;
+	struct command_faults faults;
+	struct buf unused;
+	int r = 0;
+
+	*out = NULL;
+	if (!action.field_count)
+		return 0;
+	if (!body && payload->is_form)
+		r = form_tree(&action, payload->body, STR(""), request->mem, &form, &error);
+	buf_init(&unused, request->mem->ceiling);
+	if (r == 0)
+		r = command_read(&action, body ? body : form, request->mem, &unused, out, &faults);
+	buf_fini(&unused);
+	return r < 0 ? FAIL_MEMORY : 0;
+}
+
+/* Does a field of both keys have another canonical form under the other definition? */
+static bool is_retyped(const struct rule_unique *own, const struct declared_key *own_key,
+		       const struct rule_unique *other, const struct declared_key *other_key)
+{
+	for (size_t i = 0; i < own->count; i++) {
+		for (size_t n = 0; own->by[i].pointer.len && n < other->count; n++) {
+			if (str_equal(own->by[i].pointer, other->by[n].pointer) &&
+			    !str_equal(own_key->parts[i], other_key->parts[n]))
+				return true;
+		}
+	}
+	return false;
+}
+
+static int look_under(struct request *request, struct declared_write *write,
+		      const struct key_definition *old)
+{
+	struct declared_request subject = write->subject;
+	struct named_target *target = &subject.named.target;
+	struct declared_key key;
+	int r = applies(request, old, &subject.named.path);
+
+	if (r <= 0 || read_typed(request, &write->payload, old, &subject.named.command) != 0)
+		return r ? FAIL_MEMORY : 0;
+	target->server = old->server;
+	target->base_path = old->base_path;
+	target->account = old->unique.is_per_task && old->accounts == SETTINGS_ACCOUNTS_CREDENTIAL
+				  ? STR(ACCOUNT_LOCAL)
+				  : request->account;
+	subject.named.route = target->tool.len ? NULL : &old->route;
+	if (old->format != KEY_FORMAT_DECLARED)
+		return version_1_add_lookups(request, write, old, subject.named);
+	subject.fields = old->body.fields;
+	subject.field_count = old->body.field_count;
+	subject.tenant_headers = old->tenant_headers;
+	subject.tenant_header_count = old->tenant_header_count;
+	r = declared_key_of(&old->unique, &subject, request->mem, &key);
+	if (r != 0)
+		return r < 0 ? r : 0;
+	write->is_retyped |=
+		is_retyped(&request->policy.action->unique, &write->key, &old->unique, &key);
+	return earlier_add_lookup(request, write,
+				  (struct declared_lookup){LOOKUP_BUSINESS_KEY, key.digest});
+}
+
+int earlier_add_lookups(struct request *request, struct declared_write *write)
+{
+	const struct action_keys *keys = keys_of(request);
+	int r = 0;
+
+	for (const struct earlier_definition *it = keys ? keys->earlier : NULL; r == 0 && it;
+	     it = it->next)
+		r = look_under(request, write, &it->definition);
+	return r;
+}
+
+/* The account that its credential had before `accounts` changed; or empty. */
+static struct str former_account_of(const struct request *request)
+{
+	struct str account = request->input.caller.evidence.legacy_account;
+	struct hash unused;
+
+	return !account.len || former_account_read(request->account, &unused) ? STR("") : account;
+}
+
+int earlier_add_to_claim(struct request *request)
+{
+	const struct action_keys *keys = keys_of(request);
+	struct store_claim *claim = &request->command.claim;
+	struct store_definition_check *check = &claim->definitions;
+	int64_t *terms;
+
+	if (!keys)
+		return 0;
+	check->server = keys->server;
+	check->id = keys->own.id;
+	check->revision = request->known_revision ? request->known_revision
+						  : request->policy.settings->known_keys->revision;
+	if (former_account_of(request).len) {
+		request->command.caller.legacy_account = former_account_of(request);
+		check->has_origin = str_equal(request->account, STR(ACCOUNT_LOCAL)) &&
+				    (!request->declared || request->declared->claim.token.len);
+		if (check->has_origin && version_1_origin(request, &check->origin) != 0)
+			return FAIL_MEMORY;
+	}
+	if (!check->id)
+		return 0;
+	terms = arena_alloc(request->mem, (claim->term_count + 1) * sizeof(*terms));
+	if (!terms)
+		return FAIL_MEMORY;
+	for (size_t i = 0; i < claim->term_count; i++)
+		terms[i] = claim->terms[i];
+	terms[claim->term_count++] = check->id;
+	claim->terms = terms;
+	return 0;
+}
+
+static enum step claim_again(struct request *request, int r)
+{
+	if (!request->declared)
+		request->input.caller.credential_lines = request->command.caller.credentials;
+	return r == 0 ? STEP_CLAIM : request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+}
+
+/* A request without a version 2 key cannot be looked up, so it is left to the newer file. */
+static enum step learn_newer(struct request *request)
+{
+	const struct store_definition_check *check = &request->command.claim.definitions;
+	int r = check->has_ended;
+
+	for (size_t i = 0; r == 0 && i < check->newer_count; i++) {
+		struct key_definition newer;
+		struct str unused;
+
+		r = key_definition_read(check->newer[i], request->mem, &newer);
+		if (r == 0)
+			r = request->declared ? look_under(request, request->declared, &newer)
+					      : applies(request, &newer, &unused);
+	}
+	request->known_revision = check->newest;
+	if (r <= 0)
+		return claim_again(request, r);
+	return request_problem(request, PROBLEM_STORE_UNAVAILABLE,
+			       "This request was not sent, because a newer configuration file has "
+			       "changed its business key. Retry it. If that does not help, reload "
+			       "this gateway or restart this command with the current file.");
+}
+
+/* A run sent this request and idempotency key under version 1, with another credential. */
+static enum step met_former_credential(struct request *request)
+{
+	const struct sender_comparison other = {SENDER_OTHER_CREDENTIAL, {HEADER_FACT, STR("")}};
+
+	if (!version_1_is_renewal(request, &request->command.operation)) {
+		request->decided = (struct declared_result){CONTRACT_OTHER_CALLER,
+							    request->command.operation.id,
+							    request->command.operation.created_ms};
+		return declared_refuse_caller(request, &other);
+	}
+	request->input.caller.evidence.legacy_account = request->command.operation.account;
+	return claim_again(request, 0);
+}
+
+static bool has_sections(struct str digests)
+{
+	return header_digests_flags(digests) & HEADERS_SECTIONS;
+}
+
+bool earlier_handle_result(struct request *request, enum step *out_step)
+{
+	const struct store_command *command = &request->command;
+
+	if (command->result == STORE_OUTDATED) {
+		*out_step = learn_newer(request);
+	} else if (command->result == STORE_CREDENTIAL_CHANGED &&
+		   command->claim.definitions.has_origin) {
+		*out_step = met_former_credential(request);
+	} else if (command->result == STORE_LEGACY && former_account_of(request).len) {
+		request->account = former_account_of(request);
+		request->input.caller.evidence.legacy_account = STR("");
+		*out_step = claim_again(request, recognise_with_body(request, request->input.body,
+								     &request->fingerprint));
+	} else if (command->result == STORE_EXISTS && !request->declared &&
+		   has_sections(request->headers.digests) &&
+		   !has_sections(command->operation.header_digests)) {
+		*out_step = claim_again(request, version_1_adapt_retry(request));
+	} else {
+		return false;
+	}
+	return true;
+}

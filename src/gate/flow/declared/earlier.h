@@ -1,0 +1,43 @@
+/*
+ * Finds a request's write under the definitions of other files (see gate/known_keys.h).
+ * Unless they say otherwise, these return 0 or FAIL_MEMORY.
+ */
+#ifndef GATE_DECLARED_EARLIER_H
+#define GATE_DECLARED_EARLIER_H
+
+#include "gate/flow/declared/declared.h"
+#include "gate/known_keys.h"
+
+/* Adds the lookups under the definitions that its settings know. */
+int earlier_add_lookups(struct request *request, struct declared_write *write);
+
+/* Adds one, unless the claim has it. */
+int earlier_add_lookup(struct request *request, struct declared_write *write,
+		       struct declared_lookup lookup);
+
+/* For every claim, of any version. */
+int earlier_add_to_claim(struct request *request);
+
+/* Likewise, on its result. True: that is dealt with, and the request goes on with *out_step. */
+bool earlier_handle_result(struct request *request, enum step *out_step);
+
+/* earlier_version_1.c */
+
+/* `subject` is the request as that definition reads it. */
+int version_1_add_lookups(struct request *request, struct declared_write *write,
+			  const struct key_definition *old, struct named_request subject);
+
+/* For a hit without a version 2 key. */
+int version_1_compare(struct request *request, const struct declared_lookup *lookup,
+		      struct declared_match *match);
+
+/* The digest by which version 1 found an idempotency key under another credential. */
+int version_1_origin(struct request *request, struct hash *out);
+
+/* After version_1_origin(): does same_user make its credential a renewal of that write's? */
+bool version_1_is_renewal(const struct request *request, const struct store_operation *write);
+
+/* Makes the request look as the version 1 write that its idempotency key has met expects it. */
+int version_1_adapt_retry(struct request *request);
+
+#endif

@@ -1,0 +1,262 @@
+/*
+ * Loads a file against the keys in the store (see changes.h).
+ *
+ * A refused file changes nothing, so the running one goes on. Older settings can take keys until
+ * the new index is stored, so a load ends only with a pass that finds nothing left to store.
+ */
+#include "gate/server/changes/load.h"
+
+#include "base/err.h"
+#include "config/hosts.h"
+#include "config/mcp.h"
+#include "gate/peers_status.h"
+#include "gate/server/former_accounts.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { LOAD_MEMORY = 256 * 1024 * 1024, PASSES_MAX = 16 };
+
+static struct str server_of(const struct settings_url *url, struct arena *mem)
+{
+	const struct host host = host_of_url(url);
+	char text[HOST_TEXT_SIZE];
+
+	return arena_str(mem, str_from(host_write(&host, 0, text)));
+}
+
+static bool describe_action(struct settings *settings, const struct action *action,
+			    struct action_keys *out)
+{
+	const struct settings_upstream *upstream = &settings->upstreams[action->upstream];
+	struct key_definition *own = &out->own;
+
+	*own = (struct key_definition){
+		.name = action->name,
+		.method = action->method,
+		.operation = action->mutation.len ? action->mutation : action->operation,
+		.route = action->route,
+		.unique = action->unique,
+		.accounts = settings->accounts.from,
+		.body = {.fields = action->fields, .field_count = action->field_count},
+	};
+	if (action->tool.len) {
+		own->operation = action->tool;
+		own->route = (struct route){.pattern = STR("/")};
+	}
+	if (action->upstream < settings->upstream_count) {
+		own->server = server_of(upstream_first_url(upstream), &settings->mem);
+		own->base_path = upstream_first_url(upstream)->base_path;
+		own->tenant_headers = settings->accounts.tenant_headers.texts;
+		own->tenant_header_count = settings->accounts.tenant_headers.count;
+		out->present_server = server_of(&upstream->url, &settings->mem);
+		out->present_base_path = upstream->url.base_path;
+	} else {
+		own->server = out->present_server = action->server;
+	}
+	out->server = hash_to_int(own->server) | 1;
+	return own->server.at && out->present_server.at;
+}
+
+static int describe_file(struct load *load, const char *file)
+{
+	struct settings *settings = load->settings;
+	char path[PATH_MAX];
+	uint64_t shape = settings->version + 4u * (unsigned)settings->accounts.from;
+
+	load->project = hash_to_int(str_from(file && realpath(file, path) ? path : file));
+	load->flags = load->gate->overrides.is_background ? 0 : DEFINITION_SERVED;
+	load->keys = arena_zalloc(&settings->mem,
+				  sizeof(*load->keys) +
+					  settings->action_count * sizeof(struct action_keys));
+	for (size_t i = 0; load->keys && i < settings->action_count; i++) {
+		const struct action *action = &settings->actions[i];
+		struct action_keys *keys = &load->keys->actions[i];
+
+		if (!describe_action(settings, action, keys) ||
+		    !key_definition_write(&keys->own, &load->mem).at)
+			return fail(FAIL_MEMORY);
+		if (!settings->upstreams[action->upstream].is_implicit)
+			shape += (uint64_t)keys->own.id +
+				 (uint64_t)hash_to_int(keys->present_server) +
+				 settings->upstreams[action->upstream].credential.secret.len;
+		if (action->contract != CONTRACT_BUSINESS_KEY)
+			keys->own.id = 0;
+	}
+	load->shape = (int64_t)shape;
+	return load->keys ? 0 : fail(FAIL_MEMORY);
+}
+
+/* Using a definition again withdraws an acceptance of losing its keys. */
+static void use_definition(struct load *load, struct action_keys *keys)
+{
+	struct definition_entry *entry =
+		load_add_entry(load, (struct definition_entry){keys->own.id, .server = keys->server,
+							       .ends_ms = 1});
+
+	load_add_definition(load, &keys->own);
+	if (entry && entry->ends_ms) {
+		entry->revision = load->index.revision + 1;
+		entry->ends_ms = entry->checked = 0;
+		entry->flags &= DEFINITION_SERVED;
+	}
+	if (entry)
+		entry->flags |= load->flags;
+}
+
+static void add_earlier(struct load *load, struct action_keys *keys, int64_t id)
+{
+	struct earlier_definition *earlier = arena_alloc(&load->settings->mem, sizeof(*earlier));
+
+	if (!earlier) {
+		load->failure = fail(FAIL_MEMORY);
+	} else if (load_read_definition(load, id, &load->settings->mem, &earlier->definition)) {
+		load->keys->has_version_1 |= earlier->definition.format != KEY_FORMAT_DECLARED;
+		earlier->next = keys->earlier;
+		keys->earlier = earlier;
+	}
+}
+
+/* A definition without keys counts too, because another gateway may be about to use it. */
+static int give_definitions(struct load *load)
+{
+	for (size_t n = 0; n < load->index.count; n++) {
+		struct key_definition old;
+
+		if (!load_is_first_entry(load, n) ||
+		    !load_read_definition(load, load->index.entries[n].id, &load->mem, &old))
+			continue;
+		for (size_t i = 0; i < load->settings->action_count; i++) {
+			struct action_keys *keys = &load->keys->actions[i];
+
+			if (keys->own.id && keys->own.id != old.id &&
+			    action_keys_base_at(keys, &old).at &&
+			    key_definitions_overlap(&keys->own, &old))
+				add_earlier(load, keys, old.id);
+		}
+	}
+	load->keys->revision = load->index.revision;
+	load->settings->known_keys = load->keys;
+	if (!load->failure && load->keys->has_version_1)
+		return former_accounts_load(load->gate, load->settings);
+	return load->failure;
+}
+
+static void refuse(const struct load *load, const char *code, char *why, size_t why_size)
+{
+	const char *data = gate_settings(load->gate)->data.at;
+	char path[PATH_MAX];
+	const char *quote;
+
+	data = realpath(data, path) ? path : data;
+	quote = strpbrk(data, " \t\"\\$`&|;()<>*?[#") ? "'" : "";
+	snprintf(why, why_size,
+		 "the file is not loaded, because it would free %s%zu live key%s: %.*s%s. %.*s, or "
+		 "accept that those writes can be sent again with `counterfoil config accept %s "
+		 "--data %s%s%s`",
+		 load->risk_count >= RISKS_COUNTED ? "at least " : "", load->risk_count,
+		 load->risk_count == 1 ? "" : "s", STR_ARG(load->cause),
+		 load->risks & (load->risks - 1) ? ", among other causes" : "",
+		 STR_ARG(load->remedy), code, quote, data, quote);
+}
+
+/* The code names the file's definitions and the kinds of risk, but no count, which may grow. */
+static int store_if_accepted(struct load *load, char *why, size_t why_size)
+{
+	char code[CHANGES_CODE_DIGITS + 1], path[PATH_MAX], text[CHANGES_ACCEPTANCE_MAX];
+	struct store_administration audit = {.event = "key_change_accepted"};
+	ssize_t len = -1;
+	int fd, r;
+
+	snprintf(code, sizeof(code), "%016" PRIx64, (uint64_t)load->shape + load->risks);
+	snprintf(path, sizeof(path), "%s/" CHANGES_ACCEPTED_PREFIX "%s",
+		 gate_settings(load->gate)->data.at, code);
+	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd >= 0) {
+		len = read(fd, text, sizeof(text));
+		close(fd);
+	}
+	if (len < 0) {
+		refuse(load, code, why, why_size);
+		return SETTINGS_WRONG;
+	}
+	audit.why = str_of(text, (size_t)len);
+	str_split(&audit.why, '\n', &audit.by);
+	audit.subject = arena_printf(&load->mem, "%s, keys: %zu, %.*s", code, load->risk_count,
+				     STR_ARG(load->cause));
+	r = load_write_index(load, audit);
+	load->has_accepted |= r == 0;
+	if (r == 0)
+		unlink(path);
+	return r;
+}
+
+/* As changes_load(), or STORE_LOST if another pass is needed. */
+static int make_pass(struct load *load, char *why, size_t why_size)
+{
+	int64_t revision;
+	int r;
+
+	load->risk_count = load->risks = 0;
+	load_read_index(load);
+	revision = load->index.revision;
+	for (size_t i = 0; !load->failure && i < load->settings->action_count; i++) {
+		if (load->keys->actions[i].own.id)
+			use_definition(load, &load->keys->actions[i]);
+	}
+	if (!load->failure && settings_is_version_2(load->settings))
+		load_survey_version_1(load);
+	load_check_definitions(load);
+	if (load->failure)
+		return load->failure;
+	r = load->risks ? store_if_accepted(load, why, why_size)
+			: load_write_index(load, (struct store_administration){0});
+	if (r != 0)
+		return r;
+	return load->index.revision == revision ? give_definitions(load) : STORE_LOST;
+}
+
+int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
+		 size_t why_size)
+{
+	struct load *load;
+	int r = FAIL_MEMORY;
+
+	if (settings_is_version_2(settings) && peers_status(gate).older) {
+		snprintf(
+			why, why_size,
+			"version 2 does not load beside a live gateway of release 0.6.0 or "
+			"earlier, "
+			"which would not find its keys; upgrade every gateway on this database "
+			"with "
+			"the version 1 file first (the table counterfoil.gateway lists them, and a "
+			"killed one counts for 8 seconds)");
+		return SETTINGS_WRONG;
+	}
+	load = calloc(1, sizeof(*load));
+	if (load) {
+		load->gate = gate;
+		load->settings = settings;
+		load->now_ms = env_wall_ms(gate->env);
+		arena_init(&load->mem, LOAD_MEMORY);
+		r = describe_file(load, file);
+		if (r == 0 && !file && gate->overrides.is_background)
+			settings->known_keys = load->keys;
+		else if (r == 0)
+			r = STORE_LOST;
+		for (int i = 0; r == STORE_LOST && i < PASSES_MAX; i++)
+			r = make_pass(load, why, why_size);
+		arena_fini(&load->mem);
+		free(load);
+	}
+	if (r == 0 || r == SETTINGS_WRONG)
+		return r;
+	snprintf(why, why_size, "cannot compare the file with the stored business keys: %s",
+		 r == FAIL_LIMIT
+			 ? "the store has 1024 key definitions; give this project its own data"
+		 : r > 0 ? "other gateways keep changing them; try again"
+			 : fail_text(r));
+	return r < 0 ? r : FAIL_BUSY;
+}

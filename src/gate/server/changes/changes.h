@@ -1,0 +1,22 @@
+/* Compares a file with the business keys in the store; see docs/reference/changing-keys.md. */
+#ifndef GATE_SERVER_CHANGES_H
+#define GATE_SERVER_CHANGES_H
+
+#include "gate/gate.h"
+
+/* With a change's code, the file in the data directory that accepts it: a name, "\n", a reason. */
+#define CHANGES_ACCEPTED_PREFIX "accepted-change-"
+
+enum { CHANGES_CODE_DIGITS = 16, CHANGES_ACCEPTANCE_MAX = 1024 };
+
+/*
+ * Records the file's key definitions, and sets settings->known_keys. Call it last, once nothing
+ * else can refuse the settings. Control thread; waits for the store. A background gateway's own
+ * settings pass no `file`: they record nothing, and each claim learns the stored definitions. 0
+ * they may be used SETTINGS_WRONG  they would free live keys, or an older release is running; see
+ * `why` < 0             `why` says what failed
+ */
+int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
+		 size_t why_size);
+
+#endif

@@ -1,0 +1,77 @@
+/* One attempt to load a file, as the files of this folder share it. */
+#ifndef GATE_SERVER_CHANGES_LOAD_H
+#define GATE_SERVER_CHANGES_LOAD_H
+
+#include "gate/known_keys.h"
+#include "gate/server/changes/changes.h"
+
+/* Why lookups cannot protect a write. The numbers are stored as flags of an entry that accepts it.
+ */
+enum risk {
+	RISK_NONE = 0,
+	RISK_PART = 4,
+	RISK_NO_KEY = 8,
+	RISK_ADDRESS = 16,
+	RISK_TASK = 32,
+	RISK_ACCOUNT = 64,
+};
+
+enum { RISKS_COUNTED = 100000 };
+
+struct load {
+	struct gate *gate;
+	struct settings *settings;
+	struct known_keys *keys; /* in the settings' memory */
+	struct arena mem;
+	int64_t now_ms;
+	int64_t project, flags; /* as in a definition_entry */
+	int64_t shape;		/* a digest of the definitions of all actions */
+	int failure;		/* the first; check it after each stage */
+
+	struct store_kept stored;
+	int64_t stored_ms;	       /* when the index last changed */
+	struct definition_index index; /* as it will be if the file loads */
+	struct store_document changed[2 * DEFINITION_ENTRIES_MAX];
+	size_t changed_count;
+
+	size_t risk_count;
+	unsigned risks;
+	bool has_accepted;	  /* in an earlier pass */
+	struct str cause, remedy; /* of the first */
+};
+
+/* index.c */
+void load_read_index(struct load *load);
+/* 0, also if nothing has changed; STORE_LOST; a failure. */
+int load_write_index(struct load *load, struct store_administration audit);
+bool load_owns(const struct load *load, const struct definition_entry *entry);
+/* Is it the first entry of a definition? */
+bool load_is_first_entry(const struct load *load, size_t index);
+/* This project's entry for that id; or NULL. */
+struct definition_entry *load_find_entry(struct load *load, int64_t id);
+/* The same, adding `entry` if there is none. NULL after a failure. */
+struct definition_entry *load_add_entry(struct load *load, struct definition_entry entry);
+/* Sets its id, and stores it with the index unless it is stored. */
+void load_add_definition(struct load *load, struct key_definition *definition);
+bool load_read_definition(struct load *load, int64_t id, struct arena *mem,
+			  struct key_definition *out);
+void load_remove_definition(struct load *load, int64_t id);
+
+/* risks.c */
+/* Calls `visit` for each live key until it returns false. Returns the number of pages. */
+size_t load_visit_keys(struct load *load, struct store_live_keys *page,
+		       bool (*visit)(void *context, const struct live_key *key, struct arena *mem),
+		       void *context);
+/* The action that would get this write of `old`; or NULL. */
+const struct action_keys *load_find_action(const struct load *load,
+					   const struct key_definition *old, struct str path,
+					   struct arena *mem);
+/* `detail` is the part or the address. False: no more are counted. */
+bool load_add_risk(struct load *load, const struct store_operation *write, enum risk risk,
+		   struct str detail);
+void load_check_definitions(struct load *load);
+
+/* version_1.c */
+void load_survey_version_1(struct load *load);
+
+#endif

@@ -1,0 +1,266 @@
+/*
+ * Finds the live version 2 keys that a file would free.
+ *
+ * Comparing two definitions usually shows that none can be. Otherwise the stored writes decide:
+ * each has its definition's id as a search term, and is matched to the action that would get it
+ * now.
+ */
+#include "gate/server/changes/load.h"
+
+#include "base/err.h"
+#include "core/path.h"
+#include "core/rules/tool_call.h"
+#include "gate/caller/account.h"
+
+enum {
+	PAGE_MEMORY = 256 * 1024 * 1024,
+	FIRST_PAGE = 16,
+	ROLLOUT_MS = 24 * 3600 * 1000, /* how long a replaced definition still takes keys */
+	COMMIT_MS = 60 * 1000,	       /* after that, for claims that commit late */
+	ENDED = 1,		       /* an ends_ms that no clock precedes */
+};
+
+/* A stored definition, and how the file relates to it. */
+struct comparison {
+	struct load *load;
+	struct key_definition old;
+	bool is_own;	   /* this project has used it */
+	bool is_current;   /* the file has it */
+	bool is_contained; /* an action with all its parts gets all its requests */
+	bool is_weakened;  /* an action that lacks a part may get some */
+	bool has_moved;	   /* its action has another address */
+	unsigned accepted, risks;
+};
+
+size_t load_visit_keys(struct load *load, struct store_live_keys *page,
+		       bool (*visit)(void *context, const struct live_key *key, struct arena *mem),
+		       void *context)
+{
+	bool continues = true;
+	size_t pages = 0;
+
+	for (; continues && !load->failure; pages++) {
+		struct arena mem;
+		struct store_command list = {
+			.kind = STORE_LIST, .mem = &mem, .list.live_keys = page};
+
+		arena_init(&mem, PAGE_MEMORY);
+		page->limit = pages ? LIVE_KEYS_PAGE : FIRST_PAGE;
+		page->after = page->last;
+		gate_ask_now(load->gate->store, &list);
+		load->failure = list.result;
+		for (size_t i = 0; continues && !load->failure && i < page->count; i++)
+			continues = visit(context, &page->keys[i], &mem);
+		continues &= list.page.has_more;
+		arena_fini(&mem);
+	}
+	return pages;
+}
+
+static bool is_better(const struct key_definition *a, const struct key_definition *b,
+		      const struct key_definition *old)
+{
+	if (!str_equal(a->operation, b->operation))
+		return str_equal(a->operation, old->operation);
+	return route_compare(&a->route, &b->route) < 0;
+}
+
+const struct action_keys *load_find_action(const struct load *load,
+					   const struct key_definition *old, struct str path,
+					   struct arena *mem)
+{
+	const struct action_keys *best = NULL;
+	struct fingerprint_error unused;
+
+	if (str_equal(old->method, STR(TOOL_CALL_METHOD)))
+		path = STR("/");
+	(void)path_normalise_unrouted(path, mem, &path, &unused);
+	path = arena_printf(mem, "%.*s%.*s", STR_ARG(old->base_path), STR_ARG(path));
+	for (size_t i = 0; path.at && i < load->settings->action_count; i++) {
+		const struct action_keys *keys = &load->keys->actions[i];
+		struct key_definition now = keys->own;
+
+		now.base_path = action_keys_base_at(keys, old);
+		if (now.base_path.at && str_equal(now.method, old->method) &&
+		    (!now.operation.len || !old->operation.len ||
+		     str_equal(now.operation, old->operation)) &&
+		    key_definition_matches(&now, path) &&
+		    (!best || is_better(&now, &best->own, old)))
+			best = keys;
+	}
+	return best;
+}
+
+static void explain(struct load *load, const struct store_operation *write, enum risk risk,
+		    struct str detail)
+{
+	struct str name = write->action.len ? write->action : STR("a write without an action");
+	const char *cause = "has no `unique` for them any more";
+
+	load->remedy = STR("Restore the action and its `unique`");
+	if (!settings_is_version_2(load->settings)) {
+		cause = "has version 2 keys, which a version 1 file cannot find";
+		detail = STR("");
+		load->remedy = STR("Keep `version: 2`");
+	} else if (risk == RISK_PART) {
+		cause = "has lost a part of its key: ";
+		load->remedy = STR("Restore that part");
+	} else if (risk == RISK_ADDRESS) {
+		cause = "was sent to another address: ";
+		load->remedy =
+			STR("Another environment needs its own data (--data or store). For the "
+			    "same API, set the upstream's moved_from to the old URL, or "
+			    "restore the MCP server's name");
+	} else if (risk == RISK_TASK) {
+		cause = "has no business key, so only a version 1 task remembers it";
+		load->remedy = STR("Keep version 1 until those tasks expire");
+	} else if (risk == RISK_ACCOUNT) {
+		cause = "has keys under credentials that its clients may no longer send";
+		load->remedy = STR("Store the upstream's credential after those keys expire");
+	}
+	load->cause = arena_printf(&load->mem, "%.*s %s%.*s", STR_ARG(str_cut(name, 64)), cause,
+				   STR_ARG(str_cut(detail, 96)));
+}
+
+bool load_add_risk(struct load *load, const struct store_operation *write, enum risk risk,
+		   struct str detail)
+{
+	if (!load->risks)
+		explain(load, write, risk, detail);
+	load->risks |= risk;
+	return ++load->risk_count < RISKS_COUNTED;
+}
+
+static bool check_key(void *context, const struct live_key *key, struct arena *mem)
+{
+	struct comparison *it = context;
+	const struct action_keys *now = load_find_action(it->load, &it->old, key->write->path, mem);
+	struct str detail = STR("");
+	enum risk risk = RISK_NO_KEY;
+
+	if (now && now->own.id) {
+		detail = key_definition_removed_part(&it->old, &now->own);
+		if (str_equal(detail, STR(DEFINITION_ACCOUNTS)) &&
+		    str_equal(key->write->account, STR(ACCOUNT_LOCAL)))
+			detail = STR("");
+		risk = detail.len ? RISK_PART : RISK_NONE;
+	} else if (!now && it->has_moved) {
+		detail = arena_printf(mem, "%.*s%.*s", STR_ARG(it->old.server),
+				      STR_ARG(it->old.base_path));
+		risk = RISK_ADDRESS;
+	} else if (!it->is_own &&
+		   (!now ||
+		    it->load->settings->actions[now - it->load->keys->actions].is_inherited)) {
+		risk = RISK_NONE;
+	}
+	it->risks |= risk;
+	return !(risk & ~it->accepted) || load_add_risk(it->load, key->write, risk, detail);
+}
+
+static void compare(struct comparison *it)
+{
+	const struct settings *settings = it->load->settings;
+
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct action_keys *keys = &it->load->keys->actions[i];
+		const struct key_definition *now = &keys->own;
+		struct str base = action_keys_base_at(keys, &it->old);
+
+		it->is_current |= now->id == it->old.id;
+		if (!key_definitions_overlap(now, &it->old) ||
+		    (settings->actions[i].is_inherited && !now->id && !it->is_own))
+			continue;
+		if (!base.at || !str_equal(base, it->old.base_path))
+			it->has_moved |=
+				it->is_own || (now->id && str_equal(now->name, it->old.name));
+		if (base.at && (!now->id || key_definition_removed_part(&it->old, now).len))
+			it->is_weakened = true;
+		else if (base.at)
+			it->is_contained |= key_definition_contains(now, &it->old);
+	}
+}
+
+static void end_entries(struct load *load, int64_t id, int64_t ends_ms, bool of_any_project)
+{
+	for (size_t i = 0; i < load->index.count; i++) {
+		struct definition_entry *entry = &load->index.entries[i];
+
+		if (entry->id == id && (of_any_project || load_owns(load, entry)) &&
+		    (!entry->ends_ms || entry->ends_ms > ends_ms))
+			entry->ends_ms = ends_ms;
+	}
+}
+
+/* The index is edited as if the risks were accepted, and is stored only if they are. */
+static void check_definition(struct load *load, struct definition_entry stored)
+{
+	struct definition_entry *own = load_find_entry(load, stored.id);
+	struct comparison it = {.load = load, .is_own = own != NULL};
+	bool may_free;
+
+	if (!load_read_definition(load, stored.id, &load->mem, &it.old))
+		return;
+	compare(&it);
+	it.accepted = own ? (unsigned)own->flags : 0;
+	may_free = it.is_weakened || (!it.is_contained && (it.is_own || it.has_moved));
+	if (may_free && !(own && own->checked == load->shape))
+		load_visit_keys(load, &(struct store_live_keys){.term = stored.id}, check_key, &it);
+	if (it.risks && !own) {
+		stored.flags = 0;
+		own = load_add_entry(load, stored);
+	}
+	if (own) {
+		own->flags |= it.risks;
+		own->checked = load->shape;
+	}
+	if (it.is_current)
+		return;
+	/* Keys that it took from now on would be free under this file, and nobody accepted that. */
+	if (may_free)
+		end_entries(load, stored.id, ENDED,
+			    it.is_weakened && !own && !settings_is_version_2(load->settings));
+	else
+		end_entries(load, stored.id, load->now_ms + ROLLOUT_MS,
+			    load->index.count > DEFINITION_ENTRIES_MAX / 2);
+}
+
+static bool note_key(void *has_keys, const struct live_key *key, struct arena *mem)
+{
+	(void)key;
+	(void)mem;
+	*(bool *)has_keys = true;
+	return false;
+}
+
+static bool is_obsolete(struct load *load, int64_t id)
+{
+	bool has_keys = false;
+
+	for (size_t i = 0; i < load->index.count; i++) {
+		const struct definition_entry *entry = &load->index.entries[i];
+
+		if (entry->id == id &&
+		    (!entry->ends_ms || entry->ends_ms > load->now_ms - COMMIT_MS))
+			return false;
+	}
+	load_visit_keys(load, &(struct store_live_keys){.term = id}, note_key, &has_keys);
+	return !has_keys;
+}
+
+void load_check_definitions(struct load *load)
+{
+	bool is_settled = load->now_ms - load->stored_ms > COMMIT_MS;
+
+	for (size_t i = 0; !load->failure && i < load->index.count; i++) {
+		const struct definition_entry entry = load->index.entries[i];
+
+		if (!load_is_first_entry(load, i))
+			continue;
+		if (is_settled && is_obsolete(load, entry.id)) {
+			load_remove_definition(load, entry.id);
+			i--;
+		} else if (!(entry.flags & DEFINITION_VERSION_1)) {
+			check_definition(load, entry);
+		}
+	}
+}

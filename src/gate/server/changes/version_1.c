@@ -1,0 +1,456 @@
+/*
+ * Recovers the definitions of version 1's live keys, which that version did not store.
+ *
+ * A run recorded its address and `by` (key_changes.h). Any other write has only its summary, with
+ * the values of its key and of the fields that they came from. Types and ignore_case are taken from
+ * the action that gets the write now. A key that cannot be recovered counts as freed.
+ */
+#include "gate/server/changes/load.h"
+
+#include "config/hosts.h"
+#include "config/project.h"
+#include "core/path.h"
+#include "core/payload.h"
+#include "core/rules/approval.h"
+#include "core/rules/tool_call.h"
+#include "core/text.h"
+#include "gate/caller/account.h"
+#include "gate/server/key_changes.h"
+#include "gate/view/summary.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#define UNNAMED_PART "one that the store cannot name"
+
+enum {
+	OVERLAP_MS = 60 * 1000, /* for claims that commit late, and other gateways' clocks */
+	SHORT_SURVEY_PAGES = 2, /* it is repeated, to spare the start a commit */
+	SHOWN_PREFIX = 32,	/* a summary cuts values, but not below this */
+	CHOICES_MAX = 12,	/* parts from which a key may have been made */
+};
+
+struct survey_state {
+	struct load *load;
+	struct recorded_key *declarations;
+	size_t declaration_count;
+	const struct recorded_key *recorded; /* the declaration of the visited write; or NULL */
+	struct definition_entry last;	     /* this project's last survey */
+	unsigned risks;
+};
+
+/* One write, and the definition that is being recovered from it. */
+struct recovery {
+	const struct live_key *key;
+	const struct action_keys *now;
+	const struct action *action;
+	struct key_definition old;
+	struct rule_part parts[RULE_PARTS_MAX];
+	struct business_key values; /* as its summary shows them */
+	const struct json_value *fields;
+	struct arena *mem;
+};
+
+static bool is_tool_call(const struct store_operation *write)
+{
+	return str_equal(write->method, STR(TOOL_CALL_METHOD));
+}
+
+static bool is_of_project(const struct load *load, const struct store_operation *write)
+{
+	if (upstream_plain_name(write->upstream).len == write->upstream.len)
+		return load->flags & DEFINITION_SERVED;
+	return settings_fit(load->settings, false, write->upstream) != PROJECT_FOREIGN;
+}
+
+/* May the write have gone to this action's upstream? Then *out_base is the base path that it had.
+ */
+static bool may_be_at(const struct survey_state *survey, const struct store_operation *write,
+		      const struct action *action, struct str *out_base)
+{
+	const struct settings_upstream *upstream =
+		&survey->load->settings->upstreams[action->upstream];
+	const struct settings_url *url = upstream_first_url(upstream);
+	struct str name = upstream_plain_name(write->upstream);
+
+	*out_base = url->base_path;
+	if (action->tool.len) /* a server without --name had another one */
+		return str_equal(name, action->server) || !write->action.len ||
+		       (action->upstream < survey->load->settings->upstream_count &&
+			str_equal(write->action, action->name));
+	if (survey->recorded) {
+		*out_base = survey->recorded->base_path;
+		return recorded_key_is_at(survey->recorded, url);
+	}
+	if (str_contains(name, STR("://"))) { /* of --host */
+		*out_base = STR("");
+		return str_equal(str_after(name, STR("://")), url->authority);
+	}
+	return is_of_project(survey->load, write) || str_equal(write->action, action->name) ||
+	       (str_equal(name, upstream->name) && !upstream->realm.len);
+}
+
+static void find_action(const struct survey_state *survey, struct recovery *it)
+{
+	const struct store_operation *write = it->key->write;
+	const struct load *load = survey->load;
+
+	for (size_t i = 0; i < load->settings->action_count; i++) {
+		const struct action *action = &load->settings->actions[i];
+		const struct action_keys *keys = &load->keys->actions[i];
+		struct key_definition place = keys->own;
+
+		if (!str_equal(write->method, action->method) ||
+		    !may_be_at(survey, write, action, &place.base_path))
+			continue;
+		if (is_tool_call(write) && !str_equal(path_last_segment(write->path),
+						      path_last_segment(action->route.pattern)))
+			continue;
+		if (survey->recorded &&
+		    !recorded_key_has_operation(survey->recorded, place.operation))
+			continue;
+		if (load_find_action(load, &place, write->path, it->mem) == keys &&
+		    (!it->now || str_equal(write->action, action->name) ||
+		     (keys->own.id && !it->now->own.id &&
+		      !str_equal(write->action, it->action->name)))) {
+			it->now = keys;
+			it->action = action;
+		}
+	}
+}
+
+static void read_summary(struct recovery *it)
+{
+	const struct json_value *values = NULL;
+	struct json_value *summary;
+	struct json_error unused;
+
+	if (json_read(it->key->write->summary, &json_limits_default, it->mem, &summary, &unused) ==
+	    0) {
+		values = json_member(summary, STR("business_key"));
+		it->fields = json_member(summary, STR("fields"));
+	}
+	for (size_t i = 0; values && it->fields && i < MIN(values->array.count, RULE_PARTS_MAX);
+	     i++)
+		it->values.parts[it->values.count++] = values->array.items[i]->string;
+}
+
+static const struct rule_part *find_part(const struct rule_unique *unique, struct rule_part wanted)
+{
+	for (size_t i = 0; i < unique->count; i++) {
+		const struct rule_part *part = &unique->by[i];
+
+		if (!part->header.len && str_equal(part->pointer, wanted.pointer) &&
+		    (part->pointer.len || part->parameter == wanted.parameter))
+			return part;
+	}
+	return NULL;
+}
+
+static void add_part(struct recovery *it, struct rule_part part)
+{
+	const struct rule_part *present = find_part(&it->action->unique, part);
+
+	it->parts[it->old.unique.count++] = present ? *present : part;
+	if (!part.pointer.len)
+		it->old.unique.without &= ~(UINT64_C(1) << part.parameter);
+}
+
+static void recover_from_names(struct recovery *it, struct str names)
+{
+	struct str name;
+
+	while (it->old.unique.count < RULE_PARTS_MAX && str_split(&names, ',', &name)) {
+		struct rule_part part = {.name = name};
+
+		if (!it->key->write->action.len ||
+		    !route_parameter(&it->old.route, name, &part.parameter))
+			part.pointer = payload_pointer(name, it->mem);
+		add_part(it, part);
+	}
+}
+
+/* 2: the summary shows that the part had this value. 1: it cannot show that. 0: it had another. */
+static int evidence_for(const struct recovery *it, struct rule_part part, struct str value)
+{
+	struct str parameters[ROUTE_SEGMENTS_MAX], shown = STR("");
+	const struct json_value *field = json_member(it->fields, str_from_index(part.pointer, 1));
+
+	if (part.header.len || find_part(&it->old.unique, part))
+		return 0;
+	if (part.pointer.len && field)
+		shown = field->string;
+	else if (!part.pointer.len &&
+		 route_values(&it->old.route, it->key->write->path, parameters))
+		(void)text_unescape_all(parameters[part.parameter], it->mem, &shown);
+	if (str_equal(str_cut(shown, SHOWN_PREFIX), str_cut(value, SHOWN_PREFIX)))
+		return 2;
+	return str_span(value, "{[") || str_contains(value, STR(APPROVAL_MASK)) ||
+	       str_contains(shown, STR(APPROVAL_MASK)) ||
+	       (part.pointer.len && !field && it->fields->object.count == SUMMARY_FIELDS_MAX);
+}
+
+/* The present key's parts, then the route's parameters, then the summary's fields. */
+static bool candidate_at(const struct recovery *it, size_t index, struct rule_part *out)
+{
+	const struct rule_unique *unique = &it->action->unique;
+	size_t parameter = index - unique->count, field = parameter - it->old.route.parameter_count;
+
+	if (index < unique->count) {
+		*out = unique->by[index];
+	} else if (parameter < it->old.route.parameter_count) {
+		*out = (struct rule_part){it->old.route.parameters[parameter],
+					  .parameter = parameter};
+	} else if (field < it->fields->object.count) {
+		struct str name = it->fields->object.members[field].name;
+
+		*out = (struct rule_part){name, arena_printf(it->mem, "/%.*s", STR_ARG(name))};
+	} else {
+		return false;
+	}
+	return true;
+}
+
+static void recover_from_values(struct recovery *it)
+{
+	for (size_t i = 0; i < it->values.count; i++) {
+		struct rule_part best = {STR(UNNAMED_PART), STR("/")}, part;
+		int most = 0;
+
+		for (size_t n = 0; candidate_at(it, n, &part); n++) {
+			int evidence = evidence_for(it, part, it->values.parts[i]);
+
+			if (evidence > most) {
+				best = part;
+				most = evidence;
+			}
+		}
+		add_part(it, best);
+	}
+}
+
+/* The digest confirms the scope and the realm, unless the summary hides a value. */
+static bool confirm(struct recovery *it, struct str realm, bool is_global)
+{
+	struct hash digests[2];
+
+	it->values.action = it->key->write->action;
+	it->values.realm = realm;
+	it->values.is_global = is_global;
+	for (size_t i = 0; i < it->values.count; i++)
+		it->values.ignores_case[i] = it->parts[i].ignores_case;
+	return business_key_hashes(&it->values, it->key->write->account, digests) == 0 &&
+	       hash_equal(&digests[0], &it->key->identity);
+}
+
+/* A realm follows the action's name, so a renamed action may have had another. */
+static void recover_realm(const struct load *load, struct recovery *it)
+{
+	const struct settings_url *url =
+		upstream_first_url(&load->settings->upstreams[it->action->upstream]);
+	const struct str realms[] = {
+		STR(""), arena_printf(it->mem, "%.*s#%" PRIx64,
+				      STR_ARG(upstream_plain_name(it->key->write->upstream)),
+				      (uint64_t)hash_to_int(url->text))};
+
+	for (size_t i = 0; i < 2; i++) {
+		if (confirm(it, realms[i], false) || confirm(it, realms[i], true))
+			it->old.realm = realms[i];
+	}
+}
+
+static void keep(struct load *load, struct recovery *it, enum key_format format)
+{
+	struct definition_entry *entry;
+
+	it->old.format = format;
+	load_add_definition(load, &it->old);
+	entry = load_add_entry(load,
+			       (struct definition_entry){it->old.id, .flags = DEFINITION_VERSION_1,
+							 .server = it->now->server,
+							 .revision = load->index.revision + 1});
+	/* Rounded up by some hours, so that a busy version 1 gateway cannot keep a load going. */
+	if (entry)
+		entry->ends_ms =
+			MAX(entry->ends_ms, MAX(it->key->until_ms, load->now_ms) | 0xffffff);
+}
+
+static bool has_searchable(const struct action_field *fields, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (fields[i].is_searchable ||
+		    has_searchable(fields[i].fields, fields[i].field_count))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Without a summary, only its search terms are left: one for a named key, and one for each of
+ * several parts. Such a key contains the parts' names, so a wrong choice of that many finds
+ * nothing.
+ */
+static struct str recover_from_count(const struct survey_state *survey, struct recovery *it)
+{
+	const struct rule_unique *present = &it->action->unique, empty = it->old.unique;
+	size_t terms = it->key->term_count - (survey->recorded != NULL), count = 0, listed = 0;
+	size_t wanted = it->key->is_named ? MAX(terms, 2) - 1 : 0;
+	struct rule_part choices[CHOICES_MAX], part;
+
+	for (size_t i = 0;
+	     count < CHOICES_MAX && i < present->count + it->old.route.parameter_count &&
+	     candidate_at(it, i, &part);
+	     i++) {
+		if (i < present->count ? !part.header.len
+				       : !find_part(present, part) &&
+						 !(present->without >> part.parameter & 1))
+			choices[count++] = part;
+		listed = i < present->count ? count : listed;
+	}
+	for (unsigned set = 1; set < 1u << count; set++) {
+		size_t size = (size_t)__builtin_popcount(set);
+
+		if (size > RULE_PARTS_MAX ||
+		    (size != wanted && size != count && set != (1u << listed) - 1))
+			continue;
+		it->old.unique = empty;
+		for (size_t i = 0; i < count; i++) {
+			if (set >> i & 1)
+				add_part(it, choices[i]);
+		}
+		keep(survey->load, it, it->key->is_named ? KEY_FORMAT_NAMED : KEY_FORMAT_PLAIN);
+	}
+	return !count || (wanted > count &&
+			  !has_searchable(it->action->fields, it->action->field_count))
+		       ? STR(UNNAMED_PART)
+		       : STR("");
+}
+
+/* Returns the name of a part that the present key lacks; or empty. */
+static struct str recover(const struct survey_state *survey, struct recovery *it)
+{
+	const struct recorded_key *recorded = survey->recorded;
+
+	it->old = it->now->own;
+	it->old.name = it->key->write->action;
+	it->old.realm = it->action->realm;
+	it->old.unique = (struct rule_unique){
+		.by = it->parts, .is_global = true, .without = it->old.name.len ? UINT32_MAX : 0};
+	if (it->values.count && !(recorded && it->key->is_named))
+		recover_from_values(it);
+	else if (recorded && !recorded->is_cut)
+		recover_from_names(it, recorded->by);
+	else
+		return recover_from_count(survey, it);
+	if (recorded && !is_tool_call(it->key->write))
+		recover_realm(survey->load, it);
+	if (it->key->is_named)
+		keep(survey->load, it, KEY_FORMAT_NAMED);
+	if (it->old.name.len && (it->values.count || !it->key->is_named))
+		keep(survey->load, it, KEY_FORMAT_PLAIN);
+	return key_definition_removed_part(&it->old, &it->now->own);
+}
+
+/* Only the request's credential leads to such an account, and a client needs none any more. */
+static bool loses_account(const struct load *load, struct recovery *it)
+{
+	const struct store_operation *write = it->key->write;
+	struct hash unused;
+
+	return load->settings->upstreams[it->action->upstream].credential.secret.len &&
+	       load->settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL &&
+	       upstream_plain_name(write->upstream).len == write->upstream.len &&
+	       former_account_read(write->account, &unused) &&
+	       !str_equal(write->account, STR(ACCOUNT_ANONYMOUS)) &&
+	       !confirm(it, it->old.realm, true);
+}
+
+static enum risk assess(const struct survey_state *survey, struct recovery *it,
+			struct str *out_detail)
+{
+	const struct store_operation *write = it->key->write;
+	const struct action *namesake = settings_action(survey->load->settings, write->action);
+	bool is_own = is_of_project(survey->load, write);
+
+	if (namesake && namesake->inbox.is_declared)
+		return RISK_NONE;
+	find_action(survey, it);
+	if (!it->key->until_ms)
+		return it->now || is_own ? RISK_TASK : RISK_NONE;
+	if (it->now && it->now->own.id) {
+		read_summary(it);
+		*out_detail = recover(survey, it);
+		if (!out_detail->len)
+			return loses_account(survey->load, it) ? RISK_ACCOUNT : RISK_NONE;
+		return RISK_PART;
+	}
+	if (!it->now && survey->recorded && namesake && (is_own || !is_tool_call(write)) &&
+	    (is_tool_call(write) || route_values(&namesake->route, write->path, NULL))) {
+		*out_detail = STR("that of its version 1 file");
+		return RISK_ADDRESS;
+	}
+	return is_own || (it->now && (survey->recorded || namesake) && !it->action->is_inherited)
+		       ? RISK_NO_KEY
+		       : RISK_NONE;
+}
+
+/* A write has two declarations if both a pattern and an action gave it a key. */
+static bool visit(void *context, const struct live_key *key, struct arena *mem)
+{
+	struct survey_state *survey = context;
+	struct str detail = STR("");
+	enum risk risk = RISK_NONE;
+
+	survey->recorded = NULL;
+	for (size_t i = 0; i < survey->declaration_count * key->term_count; i++) {
+		const struct recorded_key *declaration = &survey->declarations[i / key->term_count];
+		struct str part = STR("");
+		enum risk found;
+
+		if (declaration->term != key->terms[i % key->term_count])
+			continue;
+		survey->recorded = declaration;
+		found = assess(survey, &(struct recovery){key, .mem = mem}, &part);
+		detail = found ? part : detail;
+		risk = found ? found : risk;
+	}
+	if (!survey->recorded)
+		risk = assess(survey, &(struct recovery){key, .mem = mem}, &detail);
+	if (risk &&
+	    !(risk & survey->last.flags && key->write->created_ms <= survey->last.accepted_ms)) {
+		survey->risks |= risk;
+		load_add_risk(survey->load, key->write, risk, detail);
+	}
+	return true;
+}
+
+void load_survey_version_1(struct load *load)
+{
+	struct definition_entry *entry = load_find_entry(load, 0);
+	struct survey_state survey = {load, .last = entry ? *entry : (struct definition_entry){0}};
+	struct store_live_keys page = {0};
+	size_t pages;
+
+	if (survey.last.checked != load->shape || survey.last.surveyed_ms > load->now_ms)
+		survey.last.surveyed_ms = survey.last.credential_until_ms = 0;
+	if (load->has_accepted) /* also what the old file wrote while that was stored */
+		survey.last.accepted_ms = INT64_MAX;
+	load->failure = key_changes_list(load->gate, &load->mem, &survey.declarations,
+					 &survey.declaration_count);
+	page.from_ms = survey.last.surveyed_ms;
+	pages = load_visit_keys(load, &page, visit, &survey);
+	load->keys->credential_until_ms =
+		MAX(page.credential_until_ms, survey.last.credential_until_ms);
+	if (!survey.risks &&
+	    (pages <= SHORT_SURVEY_PAGES || page.from_ms == load->now_ms - OVERLAP_MS))
+		return;
+	entry = load_add_entry(load, (struct definition_entry){0});
+	if (!entry)
+		return;
+	entry->flags |= survey.risks;
+	entry->checked = load->shape;
+	entry->surveyed_ms = load->now_ms - OVERLAP_MS;
+	entry->credential_until_ms = load->keys->credential_until_ms;
+	if (survey.risks)
+		entry->accepted_ms = env_wall_ms(load->gate->env);
+}

@@ -1,0 +1,177 @@
+/*
+ * Keeps a claim from starting a write that a newer definition may hold under another key.
+ *
+ * A definition is committed before its first key, and its claims also lock the keys of every
+ * earlier one. So an older claim either commits first and is found, or sees the newer index.
+ */
+#include "store/logic/keys/definitions.h"
+
+#include "base/err.h"
+#include "store/logic/keys/declared_keys.h"
+#include "store/logic/keys/earlier_keys.h"
+
+#include <sys/param.h>
+
+#define INDEX_DOCUMENT (&(struct store_document){DOCUMENT_DEFINITION, STR(DEFINITION_INDEX)})
+
+int definitions_cache(struct ledger *ledger, struct stored_text stored)
+{
+	struct str text = STR("");
+	struct arena mem;
+	int r = 0;
+
+	arena_init(&mem, (size_t)4 * STORE_DOCUMENT_VALUE_MAX);
+	if (stored.bytes.len)
+		r = ledger_unseal_text(ledger, document_place(INDEX_DOCUMENT), stored, &mem, &text);
+	if (r == 0 && !definition_index_read(text, &ledger->definitions))
+		r = fail(FAIL_UNPLANNED);
+	arena_fini(&mem);
+	ledger->has_definitions = r == 0;
+	return r;
+}
+
+static int read_index(struct ledger *ledger)
+{
+	struct stored_text stored = {0};
+	int r = ledger->rows->document_get(ledger, INDEX_DOCUMENT, &stored);
+
+	return r < 0 ? r : definitions_cache(ledger, stored);
+}
+
+static int add_newer(struct ledger *ledger, struct store_command *command, int64_t id)
+{
+	struct store_definition_check *check = &command->claim.definitions;
+	const struct store_document document = {DOCUMENT_DEFINITION,
+						definition_document_name(id, command->mem)};
+	struct stored_text stored;
+	int r;
+
+	if (!check->newer_count)
+		check->newer =
+			arena_alloc(command->mem, ledger->definitions.count * sizeof(struct str));
+	if (!check->newer || !document.name.at)
+		return FAIL_MEMORY;
+	r = ledger->rows->document_get(ledger, &document, &stored);
+	if (r == 0)
+		r = ledger_unseal_text(ledger, document_place(&document), stored, command->mem,
+				       &check->newer[check->newer_count++]);
+	return MIN(r, 0);
+}
+
+int definitions_check(struct ledger *ledger, struct store_command *command)
+{
+	struct store_definition_check *check = &command->claim.definitions;
+	const struct definition_index *index = &ledger->definitions;
+	int r;
+
+	if (!check->server)
+		return 0;
+	r = check->has_origin ? earlier_keys_check_origin(ledger, command) : 0;
+	if (r == 0 && !ledger->has_definitions)
+		r = read_index(ledger);
+	check->has_ended = check->id != 0;
+	check->newer_count = 0;
+	for (size_t i = 0; r == 0 && i < index->count; i++) {
+		const struct definition_entry *entry = &index->entries[i];
+		bool takes_keys = !entry->ends_ms || entry->ends_ms > ledger->now_ms;
+
+		if (!entry->id || entry->server != check->server ||
+		    (entry->flags & DEFINITION_VERSION_1 && !check->id))
+			continue;
+		if (entry->id == check->id)
+			check->has_ended &= !takes_keys;
+		else if (entry->revision > check->revision && (check->id || takes_keys))
+			r = add_newer(ledger, command, entry->id);
+	}
+	check->newest = index->revision;
+	return r == 0 && (check->has_ended || check->newer_count) ? STORE_OUTDATED : r;
+}
+
+int definitions_change(struct ledger *ledger, const struct store_definition_change *change)
+{
+	int r = read_index(ledger);
+
+	ledger->has_definitions = false;
+	if (r == 0 && ledger->definitions.revision != change->revision)
+		return STORE_LOST;
+	for (size_t i = 0; r >= 0 && i < change->count; i++)
+		r = change->documents[i].value.len
+			    ? ledger_put_document(ledger, &change->documents[i])
+			    : ledger->rows->document_delete(ledger, &change->documents[i]);
+	return MIN(r, 0);
+}
+
+/* 0 if it holds a key or a task remembers it; STORE_ABSENT; a failure. */
+static int read_key(struct ledger *ledger, struct store_command *command, int64_t op,
+		    struct live_key *out)
+{
+	struct ledger_rule rule;
+	int r = ledger_read_rule(ledger, op, &rule);
+
+	if (r < 0)
+		return r;
+	*out = (struct live_key){NULL, rule.identity, rule.until_ms, rule.flags & RULE_NAMED};
+	r = ledger_read(ledger, op, command->mem, &out->write);
+	if (r != 0)
+		return r;
+	if (!rule.until_ms &&
+	    (!(out->write->origin.flags & ORIGIN_TASK) || record_is_dormant(out->write)))
+		return STORE_ABSENT;
+	r = declared_keys_holds(ledger, out->write);
+	if (r <= 0)
+		return r < 0 ? r : STORE_ABSENT;
+	return rule.flags & RULE_DECLARED ? 0
+					  : ledger_read_summary(ledger, command->mem, out->write);
+}
+
+/* A scan may end within an operation's terms, so the next one starts with that operation. */
+static int read_terms(struct ledger *ledger, struct store_live_keys *page, struct arena *mem)
+{
+	struct row_hit hits[LIVE_KEYS_PAGE];
+	int count = 0, at = 0;
+
+	for (struct live_key *key = page->keys; key < page->keys + page->count; key++) {
+		int64_t op = id_op(&key->write->id);
+
+		if (key == page->keys || (count == LIVE_KEYS_PAGE && op >= hits[count - 1].key)) {
+			count = ledger->rows->scan(ledger,
+						   &(struct row_scan){SCAN_TERMS, op, page->last},
+						   hits, LIVE_KEYS_PAGE);
+			at = 0;
+		}
+		for (; at < count && hits[at].key <= op; at++)
+			key->term_count += hits[at].key == op;
+		key->terms = arena_alloc(mem, (key->term_count + 1) * sizeof(*key->terms));
+		if (count < 0 || !key->terms)
+			return count < 0 ? count : FAIL_MEMORY;
+		for (size_t i = 0; i < key->term_count; i++)
+			key->terms[i] = hits[(size_t)at - 1 - i].value;
+	}
+	return 0;
+}
+
+int definitions_list_keys(struct ledger *ledger, struct store_command *command)
+{
+	struct store_live_keys *page = command->list.live_keys;
+	const struct row_scan scan = {page->term ? SCAN_KEY_TERM : SCAN_VERSION_1,
+				      MAX(page->after + 1, id_first_op_at(page->from_ms)),
+				      INT64_MAX, page->term};
+	struct row_hit hits[LIVE_KEYS_PAGE];
+	int r = ledger->rows->scan(ledger, &scan, hits, page->limit), count = r;
+
+	page->count = 0;
+	page->keys = arena_alloc(command->mem, (size_t)page->limit * sizeof(*page->keys));
+	if (!page->keys)
+		return FAIL_MEMORY;
+	for (int i = 0; r >= 0 && i < count; i++) {
+		page->last = hits[i].key;
+		if (!page->term)
+			page->credential_until_ms = MAX(page->credential_until_ms, hits[i].value);
+		if (!(hits[i].value & 1))
+			continue;
+		r = read_key(ledger, command, hits[i].key, &page->keys[page->count]);
+		page->count += r == 0;
+	}
+	command->page.has_more = count == page->limit;
+	return r < 0 || page->term ? MIN(r, 0) : read_terms(ledger, page, command->mem);
+}

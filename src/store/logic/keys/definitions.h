@@ -1,0 +1,18 @@
+/* The commands of store/definitions.h. Each returns 0, a result named there, or a failure. */
+#ifndef STORE_LOGIC_KEYS_DEFINITIONS_H
+#define STORE_LOGIC_KEYS_DEFINITIONS_H
+
+#include "store/logic/ledger.h"
+
+/* Before a claim starts a write, and after it has locked its keys. */
+int definitions_check(struct ledger *ledger, struct store_command *command);
+
+/* Before the index is replaced. */
+int definitions_change(struct ledger *ledger, const struct store_definition_change *change);
+
+int definitions_list_keys(struct ledger *ledger, struct store_command *command);
+
+/* Caches the index document, which is empty if there is none. A shared engine reads it ahead. */
+int definitions_cache(struct ledger *ledger, struct stored_text stored);
+
+#endif

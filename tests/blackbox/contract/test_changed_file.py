@@ -1,0 +1,171 @@
+"""A change from one version 2 file to another never frees keys silently."""
+import json
+
+import pytest
+
+from harness.changes import accept, reload, result_of
+from harness.gate import command
+from harness.mcp import outcome
+from harness.run import Shell
+from harness.waiting import eventually
+
+FIRST = {'invoice': 'A', 'part': 1, 'due': '2030-01-01T01:00:00+01:00'}
+HEADERS = {'X-Shop': 'one', 'Counterfoil-Task': 'monday'}
+BY_INVOICE, BY_PART, BY_DUE = {'by': ['invoice']}, {'by': ['invoice', 'part']}, {'by': ['due']}
+TIMESTAMP = {'unique': BY_DUE, 'fields': {'due': {'type': 'timestamp'}}, 'unknown_fields': 'keep'}
+
+
+def file(upstream, name='payments', version=2, accounts=None, default=None, **action):
+    action = {'route': 'POST /v1/shops/{shop}/pay', 'unique': BY_INVOICE, **action}
+    default = {key: url.format(port=upstream.port) for key, url in (default or {}).items()}
+    return {'version': version, 'undeclared': 'record', 'upstreams': {'default': {'url': upstream.url, **default}},
+            'accounts': {'from': 'credential', **(accounts or {})},
+            'actions': {name: {key: value for key, value in action.items() if value}}}
+
+
+def pay(gate, upstream, path='/v1/shops/1/pay', headers=None, **fields):
+    return result_of(upstream, lambda: gate.post(path, json=FIRST | fields, headers=HEADERS | (headers or {})).status)
+
+
+# The old file, the new one, and a request that only the new one takes for another write.
+NARROWED = {
+    'field': ({}, {'unique': BY_PART}, {'part': 2}),
+    'field that could differ': ({'may_differ': ['part']}, {'unique': BY_PART}, {'part': 2}),
+    'header': ({}, {'unique': {'by': ['invoice', 'header:X-Shop']}}, {'headers': {'X-Shop': 'two'}}),
+    'tenant': ({}, {'accounts': {'tenant_headers': ['X-Shop']}}, {'headers': {'X-Shop': 'two'}}),
+    'task': ({}, {'unique': BY_INVOICE | {'per': 'task'}}, {'headers': {'Counterfoil-Task': 'tuesday'}}),
+    'parameter': ({'unique': BY_INVOICE | {'without': ['shop']}}, {}, {'path': '/v1/shops/2/pay'}),
+}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('old, new, second', NARROWED.values(), ids=NARROWED)
+def test_part_can_be_added_but_not_removed(start_gate, upstream, old, new, second):
+    gate = start_gate(config=file(upstream, **old))
+    assert pay(gate, upstream) == 'sent' and pay(gate, upstream, **second) != 'sent'
+    assert not reload(gate, file(upstream, **new))
+    assert [pay(gate, upstream, **request) for request in (second, {}, second)] == ['sent', 'replayed', 'replayed']
+
+    refusal = reload(gate, file(upstream, **old))
+    assert 'free 1 live key: payments has lost a part' in refusal
+    assert pay(gate, upstream, invoice='B') == 'sent'
+    accept(refusal)
+    assert not reload(gate, file(upstream, **old))
+    assert [pay(gate, upstream, **request) for request in (second, {}, {'invoice': 'B'})] == ['replayed'] * 3
+
+
+EQUIVALENT = {
+    'name and pattern': ({}, {'name': 'charges', 'route': 'POST /v1/{kind}/1/pay'}),
+    'order': ({'unique': BY_PART}, {'unique': {'by': ['part', 'invoice']}}),
+    'case': ({}, {'unique': BY_INVOICE | {'ignore_case': ['invoice']}}),
+    'type': ({'unique': BY_DUE}, TIMESTAMP),
+    'default': tuple({'unique': {'by': ['invoice', 'region']}, 'unknown_fields': 'keep',
+                      'fields': {'region': {'type': 'string', 'default': region}}} for region in ('eu', 'us')),
+    'address': ({}, {'default': {'url': 'http://localhost:{port}', 'moved_from': 'http://127.0.0.1:{port}'}}),
+}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('files', EQUIVALENT.values(), ids=EQUIVALENT)
+def test_keys_hold_back_and_forth(start_gate, upstream, files):
+    gate = start_gate(config=file(upstream, **files[0]))
+    for step in 1, 2, 3:
+        write = {'invoice': f'A{step}', 'due': f'2030-01-0{step}T01:00:00+01:00'}
+        assert pay(gate, upstream, **write) == 'sent'
+        assert not reload(gate, file(upstream, **files[step % 2]))
+        assert [pay(gate, upstream, **write), pay(gate, upstream, **write, amount=5)] == ['replayed', 422]
+
+
+FREEING = {
+    'unique': ({'unique': None}, 'no `unique`'),
+    'route': ({'route': 'POST /v2/pay'}, 'no `unique`'),
+    'narrower route': ({'route': 'POST /v1/shops/2/pay'}, 'no `unique`'),
+    'scope': ({}, 'scope: account'),
+    'accounts': ({'unique': BY_INVOICE | {'scope': 'account'}, 'accounts': {'from': 'key'}}, 'accounts.from'),
+    'address': ({'default': {'url': 'http://localhost:{port}'}}, 'Another environment needs its own data'),
+    'base path': ({'default': {'url': 'http://127.0.0.1:{port}/live'}}, 'moved_from'),
+    'version': ({'version': 1}, 'version 1 file cannot find'),
+}
+
+
+@pytest.mark.parametrize('new, cause', FREEING.values(), ids=FREEING)
+def test_acceptance_needs_no_gateway_and_is_audited_once(start_gate, upstream, new, cause):
+    old = file(upstream, unique=BY_INVOICE | {'scope': 'account'})
+    gate = start_gate(config=old)
+    assert [pay(gate, upstream, invoice=invoice) for invoice in 'AB'] == ['sent'] * 2
+    gate.stop()
+    gate.write_config(file(upstream, **new))
+    assert gate.launch().wait_exit() == 1
+    assert 'free 2 live keys' in gate.tail() and cause in gate.tail()
+
+    accept(gate.tail(), '--why', 'all were refunded')
+    gate.restart().stop()
+    gate.restart()
+    eventually(lambda: 'all were refunded' in command('audit', 'show', '--json', '--data', gate.data).stdout)
+    assert not reload(gate, old) and pay(gate, upstream) == 'replayed'
+    assert cause in reload(gate, file(upstream, **new))
+
+
+def test_expired_keys_prevent_nothing(start_gate, upstream):
+    gate = start_gate(config=file(upstream, unique=BY_PART | {'for': '1s'}))
+    assert pay(gate, upstream) == 'sent'
+    eventually(lambda: not reload(gate, file(upstream)))
+
+
+def test_acceptance_takes_only_a_code(tmp_path):
+    assert command('config', 'accept', '../counterfoil.db', '--data', tmp_path).returncode == 2
+    assert 'cannot write' in command('config', 'accept', '0' * 16, '--data', tmp_path / 'absent').stderr
+
+
+@pytest.fixture
+def shell(tmp_path):
+    shell = Shell(tmp_path)
+    yield shell
+    shell.stop()
+
+
+def project(shell, name, settings):
+    return '--config', shell.configure(**settings)[1].rename(shell.home / name)
+
+
+def pay_in(run, upstream, path='/v1/shops/1/pay', **fields):
+    return result_of(upstream, lambda: run.curl('--json', json.dumps(FIRST | fields), upstream.url + path)[0])
+
+
+def test_concurrent_runs_with_different_files_send_nothing_twice(shell, upstream):
+    older = shell.open(*project(shell, 'older.yaml', file(upstream)))
+    version_1 = shell.open(*project(shell, 'first.yaml', file(upstream, 'refunds', 1, route='POST /refunds')),
+                           '--host', f'127.0.0.1:{upstream.port}')
+    newer = shell.open(*project(shell, 'newer.yaml', file(upstream, unique=BY_PART)))
+    assert [pay_in(run, upstream) for run in (newer, older)] == ['sent', 'replayed']
+    assert [pay_in(run, upstream, invoice='B') for run in (older, newer)] == ['sent', 'replayed']
+    assert pay_in(version_1, upstream, '/refunds') == 'sent'
+
+    moved = shell.open(*project(shell, 'moved.yaml', file(upstream, 'refunds', route='POST /refunds')))
+    assert pay_in(moved, upstream, '/refunds') == 'replayed'
+    assert [pay_in(run, upstream, '/refunds', invoice='B') for run in (moved, version_1)] == ['sent', 503]
+    assert pay_in(older, upstream, invoice='C') == 'sent'
+
+
+def test_run_does_not_start_with_a_new_address(shell, upstream):
+    run = shell.open(*shell.configure(**file(upstream)))
+    assert pay_in(run, upstream) == 'sent' and run.end()
+    elsewhere = {'url': 'http://localhost:{port}'}
+    assert shell.under(project(shell, 'other.yaml', file(upstream, 'tips', default=elsewhere)), ['true']).returncode == 0
+    options = shell.configure(**file(upstream, default=elsewhere))
+    refused = shell.under(options, ['echo', 'started'])
+    assert (refused.returncode, refused.stdout) == (2, '') and 'moved_from' in refused.stderr
+    accept(refused.stderr)
+    assert shell.under(options, ['true']).returncode == 0
+
+
+def test_wrapped_server_keeps_its_keys_and_its_name(shell):
+    def options(name, unique):
+        return *shell.configure(version=2, mcp_servers={name: {}},
+                                actions={'pay': {'tool': f'{name}/write', 'unique': unique}}), '--name', name
+
+    assert outcome(shell.connect(*options('shop', BY_INVOICE)).call(**FIRST)) == 'created'
+    client = shell.connect(*options('shop', BY_PART))
+    assert [outcome(client.call(**FIRST | {'part': part})) for part in (1, 2)] == ['replayed', 'created']
+    refused = shell.run('mcp', *options('store', BY_PART), '--wrap', '--', 'true')
+    assert refused.returncode == 2 and 'free 2 live keys' in refused.stderr

@@ -1,0 +1,39 @@
+"""Gateways with different definitions of a business key send nothing twice."""
+from harness.changes import result_of
+
+
+def file(*by, version=2):
+    return {'version': version, 'undeclared': 'record', 'accounts': {'from': 'credential'},
+            'actions': {'payments': {'route': 'POST /pay', 'unique': {'by': by}}}}
+
+
+def pay(gateway, invoice):
+    return gateway.post('/pay', f'{gateway.port}-{invoice}', json={'invoice': invoice, 'part': 1}).status
+
+
+def test_race_between_two_files(cluster, upstream, background):
+    older, newer = cluster.start(**file('invoice')), cluster.start(**file('invoice', 'part'))
+    races = [background(pay, gateway, invoice) for invoice in range(40) for gateway in (older, newer)]
+    assert {race.result() for race in races} == {201} and upstream.effects() == 40
+
+
+def test_version_1_gateway_leaves_new_writes_to_version_2(cluster, upstream):
+    older = cluster.start(**file('invoice', version=1))
+    assert pay(older, 'A') == 201
+    newer = cluster.start(**file('invoice'))
+    assert [pay(newer, 'A'), pay(newer, 'B'), pay(older, 'B'), upstream.effects()] == [201, 201, 503, 2]
+
+
+def test_definition_without_keys_ends_when_a_part_is_removed(cluster, upstream):
+    older, newer = cluster.start(**file('invoice', 'part')), cluster.start(**file('invoice'))
+    assert [pay(older, 'A'), pay(newer, 'A')] == [503, 201]
+    cluster.reload(newer, **file('invoice', 'part'))
+    assert result_of(upstream, lambda: pay(older, 'A')) == 'replayed' and pay(older, 'B') == 201
+
+
+def test_version_2_does_not_load_beside_an_older_release(cluster):
+    cluster.start(**file('invoice', version=1))
+    cluster.sql("INSERT INTO counterfoil.gateway SELECT 'old', 'host, pid 7', '', 0, 1e9, counterfoil.clock_ms() + 1e6")
+    assert 'release 0.6.0' in cluster.refusal(**file('invoice'))
+    cluster.sql("UPDATE counterfoil.gateway SET renewed_ms = 0 WHERE instance = 'old'")
+    cluster.start(**file('invoice'))
