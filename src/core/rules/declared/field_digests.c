@@ -62,7 +62,7 @@ static void select_field(void *context, const struct request_field *field)
 	for (size_t i = 0; i < field->name.len; i++)
 		depth += field->name.at[i] == '/' ? 2 : 0;
 	depth -= depth && field->role >= FIELD_OF_KEY;
-	if (field->role <= FIELD_MAY_DIFFER)
+	if (field->role != FIELD_LEFT_OUT && field->place != FIELD_IN_PATH)
 		selection->content += field->exact;
 	if (selection->count < FIELD_DIGESTS_MAX) {
 		slot = &selection->fields[selection->count++];

@@ -233,6 +233,8 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 
 		if (!write || (out->hit && out->hit->record == write) ||
 		    (!is_by_key && rank_of(match.hit) <= rank_of(out->hit)) ||
+		    (lookup->kind == LOOKUP_REPLAYED_KEY && !match.hit->is_declared &&
+		     !match.hit->holds_key) ||
 		    (lookup->kind == LOOKUP_IDEMPOTENCY_KEY && !is_of_action(request, write)))
 			continue;
 		r = compare(request, lookup, &match);

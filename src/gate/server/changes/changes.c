@@ -30,7 +30,10 @@ static struct str server_of(const struct settings_url *url, struct arena *mem)
 static bool describe_action(struct settings *settings, const struct action *action,
 			    struct action_keys *out)
 {
-	const struct settings_upstream *upstream = &settings->upstreams[action->upstream];
+	const struct settings_mcp_server *server =
+		action->tool.len ? settings_mcp_server(settings, action->server) : NULL;
+	size_t index = server && server->is_remote ? server->upstream : action->upstream;
+	const struct settings_upstream *upstream = &settings->upstreams[index];
 	struct key_definition *own = &out->own;
 
 	*own = (struct key_definition){
@@ -46,7 +49,7 @@ static bool describe_action(struct settings *settings, const struct action *acti
 		own->operation = action->tool;
 		own->route = (struct route){.pattern = STR("/")};
 	}
-	if (action->upstream < settings->upstream_count) {
+	if (index < settings->upstream_count) {
 		own->server = server_of(upstream_first_url(upstream), &settings->mem);
 		own->base_path = upstream_first_url(upstream)->base_path;
 		own->tenant_headers = settings->accounts.tenant_headers.texts;

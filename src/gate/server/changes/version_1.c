@@ -15,6 +15,7 @@
 #include "core/rules/tool_call.h"
 #include "core/text.h"
 #include "gate/caller/account.h"
+#include "gate/key_declaration.h"
 #include "gate/server/key_changes.h"
 #include "gate/view/summary.h"
 
@@ -73,11 +74,10 @@ static bool may_be_at(const struct survey_state *survey, const struct store_oper
 	const struct settings_url *url = upstream_first_url(upstream);
 	struct str name = upstream_plain_name(write->upstream);
 
-	*out_base = url->base_path;
 	if (action->tool.len) /* a server without --name had another one */
-		return str_equal(name, action->server) || !write->action.len ||
-		       (action->upstream < survey->load->settings->upstream_count &&
-			str_equal(write->action, action->name));
+		return str_equal(name, upstream->name) || str_equal(name, action->server) ||
+		       !write->action.len;
+	*out_base = url->base_path;
 	if (survey->recorded) {
 		*out_base = survey->recorded->base_path;
 		return recorded_key_is_at(survey->recorded, url);
@@ -285,6 +285,24 @@ static bool has_searchable(const struct action_field *fields, size_t count)
 	return false;
 }
 
+/* The proxy listener's writes have the term of a declaration that was never recorded. */
+static bool has_declaration_term(const struct load *load, const struct recovery *it)
+{
+	const struct settings_upstream *upstream = &load->settings->upstreams[it->action->upstream];
+	struct action old = *it->action;
+	int64_t term;
+
+	old.name = it->old.name;
+	old.unique = it->old.unique;
+	term = key_declaration_term(
+		&(struct key_declaration){NULL, &old, old.tool.len ? NULL : upstream});
+	for (size_t i = 0; i < it->key->term_count; i++) {
+		if (it->key->terms[i] == term)
+			return true;
+	}
+	return false;
+}
+
 /*
  * Without a summary, only its search terms are left: one for a named key, and one for each of
  * several parts. Such a key contains the parts' names, so a wrong choice of that many finds
@@ -310,15 +328,18 @@ static struct str recover_from_count(const struct survey_state *survey, struct r
 	for (unsigned set = 1; set < 1u << count; set++) {
 		size_t size = (size_t)__builtin_popcount(set);
 
-		if (size > RULE_PARTS_MAX ||
-		    (size != wanted && size != count && set != (1u << listed) - 1))
+		if (size > RULE_PARTS_MAX)
 			continue;
 		it->old.unique = empty;
 		for (size_t i = 0; i < count; i++) {
 			if (set >> i & 1)
 				add_part(it, choices[i]);
 		}
-		keep(survey->load, it, it->key->is_named ? KEY_FORMAT_NAMED : KEY_FORMAT_PLAIN);
+		if (size + 1 == wanted && has_declaration_term(survey->load, it))
+			wanted = size;
+		if (size == wanted || size == count || set == (1u << listed) - 1)
+			keep(survey->load, it,
+			     it->key->is_named ? KEY_FORMAT_NAMED : KEY_FORMAT_PLAIN);
 	}
 	return !count || (wanted > count &&
 			  !has_searchable(it->action->fields, it->action->field_count))
