@@ -33,7 +33,8 @@ def test_definition_without_keys_ends_when_a_part_is_removed(cluster, upstream):
 
 def test_version_2_does_not_load_beside_an_older_release(cluster):
     cluster.start(**file('invoice', version=1))
-    cluster.sql("INSERT INTO counterfoil.gateway SELECT 'old', 'host, pid 7', '', 0, 1e9, counterfoil.clock_ms() + 1e6")
+    cluster.sql('SET counterfoil.schema = 6; INSERT INTO counterfoil.gateway '
+                "SELECT 'old', 'host, pid 7', '', 0, 1e9, counterfoil.clock_ms() + 1e6")
     assert 'release 0.6.0' in cluster.refusal(**file('invoice'))
-    cluster.sql("UPDATE counterfoil.gateway SET renewed_ms = 0 WHERE instance = 'old'")
+    cluster.sql("DELETE FROM counterfoil.gateway WHERE instance = 'old'")
     cluster.start(**file('invoice'))

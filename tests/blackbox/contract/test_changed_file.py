@@ -151,7 +151,7 @@ def test_run_does_not_start_with_a_new_address(shell, upstream):
     run = shell.open(*shell.configure(**file(upstream)))
     assert pay_in(run, upstream) == 'sent' and run.end()
     elsewhere = {'url': 'http://localhost:{port}'}
-    assert shell.under(project(shell, 'other.yaml', file(upstream, 'tips', default=elsewhere)), ['true']).returncode == 0
+    assert shell.under(project(shell, 'tips.yaml', file(upstream, 'tips', default=elsewhere)), ['true']).returncode == 0
     options = shell.configure(**file(upstream, default=elsewhere))
     refused = shell.under(options, ['echo', 'started'])
     assert (refused.returncode, refused.stdout) == (2, '') and 'moved_from' in refused.stderr

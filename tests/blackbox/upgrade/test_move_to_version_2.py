@@ -102,7 +102,7 @@ class Site(Shell):
             self.gate = Gate(self.home / 'serve', config=file, data=self.data).start()
             self.port, self.origin = self.gate.port, ''
             if file.get('accounts', {}).get('from', 'key' if 'version' in file else '') == 'key':
-                self.variables['COUNTERFOIL_KEY'] = self.headers['Counterfoil-Key'] = self.gate.key('shop', 'bot')['key']
+                self.variables['COUNTERFOIL_KEY'] = self.headers['Counterfoil-Key'] = self.gate.key('shop', 'a')['key']
         if self.entrance != 'serve':
             run = self.open(*(('--gateway', f'http://{proxy}') if self.gate else self.configure(**file)), *options)
             self.port, self.origin = run.port, f'http://{ORIGIN}'
@@ -158,7 +158,7 @@ def moved(*by, name='charges'):
 
 
 @pytest.mark.parametrize('name, with_other_token', [
-    ('serve', 'sent'), ('serve-global', 403), ('serve-record', 'sent'), ('proxy', 403), ('run', 403),
+    ('serve', 'sent'), ('serve-global', 403), ('serve-record', 'sent'), ('proxy', 'replayed'), ('run', 403),
     ('run-record', 403), ('run-only', 403)])
 def test_business_key_holds(site, with_other_token):
     """The move also renames the action, reorders its key, drops its fields and changes the accounts."""

@@ -220,6 +220,23 @@ static int rank_of(const struct declared_hit *hit)
 	return hit->write == WRITE_UNSENT ? 2 : 1;
 }
 
+static bool is_retry_of(const struct declared_match *match)
+{
+	const struct contract_facts facts = facts_of(match, false);
+
+	return !facts.is_other_caller && !facts.has_other_fingerprint;
+}
+
+/* After a part was removed, each of the key's writes is still found by its own retries. */
+static bool is_better(const struct declared_match *match, const struct declared_match *best)
+{
+	int rank = rank_of(match->hit);
+
+	if (!rank || rank != rank_of(best->hit))
+		return rank > rank_of(best->hit);
+	return match->hit->is_declared && is_retry_of(match) && !is_retry_of(best);
+}
+
 static int find_match(struct request *request, struct declared_match *out, bool *out_reuses)
 {
 	const struct store_declared *claim = &request->declared->claim;
@@ -232,7 +249,7 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		int r;
 
 		if (!write || (out->hit && out->hit->record == write) ||
-		    (!is_by_key && rank_of(match.hit) <= rank_of(out->hit)) ||
+		    (!is_by_key && !match.hit->holds_key) ||
 		    (lookup->kind == LOOKUP_REPLAYED_KEY && !match.hit->is_declared &&
 		     !match.hit->holds_key) ||
 		    (lookup->kind == LOOKUP_IDEMPOTENCY_KEY && !is_of_action(request, write)))
@@ -242,8 +259,7 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 			return r;
 		if (match.has_other_key)
 			*out_reuses |= is_by_key && contract_may_happen(match.hit->write);
-		else if (!(is_by_key && match.hit->is_declared) &&
-			 rank_of(match.hit) > rank_of(out->hit))
+		else if (!(is_by_key && match.hit->is_declared) && is_better(&match, out))
 			*out = match;
 	}
 	return 0;

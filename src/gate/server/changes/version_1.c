@@ -405,8 +405,10 @@ static enum risk assess(const struct survey_state *survey, struct recovery *it,
 			return loses_account(survey->load, it) ? RISK_ACCOUNT : RISK_NONE;
 		return RISK_PART;
 	}
-	if (!it->now && survey->recorded && namesake && (is_own || !is_tool_call(write)) &&
-	    (is_tool_call(write) || route_values(&namesake->route, write->path, NULL))) {
+	if (!it->now && survey->recorded && namesake &&
+	    (is_tool_call(write) ? str_equal(path_last_segment(write->path),
+					     path_last_segment(namesake->route.pattern))
+				 : route_values(&namesake->route, write->path, NULL))) {
 		*out_detail = STR("that of its version 1 file");
 		return RISK_ADDRESS;
 	}
