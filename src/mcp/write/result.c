@@ -267,6 +267,9 @@ static void describe_open(struct buf *out, struct mcp_call *call, enum outcome o
 			   "The write has not run yet. The gateway sends it when its turn comes.");
 	else
 		buf_printf(out, "The write is still in progress.");
+	if (outcome == OUTCOME_QUEUED && call->request->declared &&
+	    call->request->result.problem.detail)
+		buf_printf(out, " %s", call->request->result.problem.detail);
 	if (call->request->is_reuse)
 		buf_printf(out, " It is an earlier call with the same business key. To get its "
 				"result, send this call again.");

@@ -64,6 +64,9 @@ void declared_name_remedy(struct request *request)
 		[PROBLEM_APPROVAL_PENDING] = {"The write is sent once it is approved. Retry later "
 					      "for its result. To approve it: counterfoil approve",
 					      ""},
+		[PROBLEM_OPERATION_QUEUED] = {"If the write stays queued, an operator can cancel "
+					      "it, so that a retry is sent: counterfoil op cancel",
+					      " --why TEXT"},
 		[PROBLEM_RESPONSE_NOT_RETAINED] =
 			{"An operator can supply the response: counterfoil op resolve",
 			 " --happened --response FILE --why TEXT"},
