@@ -348,17 +348,18 @@ SIMULATOR = tests/simulation/simulate
 given = $(filter-out file,$(origin $(1)))
 FIRST_SEED = $(or $(SEED),$(if $(SEEDS),1,$(shell date +%s)000))
 IS_TIMED = $(if $(SEED)$(SEEDS),$(call given,SECONDS),yes)
-simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT, RESTARTS, WORKERS, FLEET, NAMED, DECLARED
+simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT and a kind, such as NAMED or CONTRACT
 	@tools/setup build test
 	$(call build,$(BUILD),,,$(SIMULATOR))
 	$(BUILD)/$(SIMULATOR) $(strip --seed '$(FIRST_SEED)' $(SEEDS:%=--count '%') \
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
 		$(if $(call given,JOBS),--jobs '$(JOBS)') $(if $(RESTARTS),--restarts) \
 		$(if $(WORKERS),--workers) $(if $(FLEET),--fleet) $(if $(NAMED),--named) \
-		$(if $(DECLARED),--declared))
+		$(if $(DECLARED),--declared) $(if $(CONTRACT),--contract))
 
 # Run a simulator command for each kind of history, also after one kind has failed.
-each_kind = status=0; for kind in '' --restarts --workers --fleet --named --declared; do \
+KINDS = '' --restarts --workers --fleet --named --declared --contract
+each_kind = status=0; for kind in $(KINDS); do \
 	echo "simulate $$kind"; $(1) $$kind || status=1; done; exit $$status
 
 FIXED_SEEDS = 8000
@@ -370,6 +371,7 @@ check-simulation: build-sanitized build-tests ## the simulator's fixed seeds; ta
 	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,300,3000) --fleet
 	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,1000,3000) --named
 	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,3000,$(FIXED_SEEDS)) --declared
+	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,2000,$(FIXED_SEEDS)) --contract
 	$(call each_kind,$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
 		--count $(call sampled,100,3000))
 

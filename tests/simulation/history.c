@@ -1,4 +1,5 @@
 /* Runs a script without the gateway and then with it, injects its faults, and shrinks failures. */
+#include "contract/contract.h"
 #include "declared/declared.h"
 #include "jobs/job.h"
 
@@ -154,6 +155,8 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 	}
 	if (script_is_declared(script))
 		declared_start();
+	else if (script_is_contract(script))
+		contract_start();
 	else
 		start_clients();
 	run_events();
@@ -178,7 +181,7 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 	static struct write direct[LINES_MAX];
 
 	if (script->lines->option[JOB] || script->lines->option[ONLY] ||
-	    script_is_declared(script)) {
+	    script_is_declared(script) || script_is_contract(script)) {
 		trace_reset(verbosity);
 		play(script, seed, true, counters);
 		return world.violation;

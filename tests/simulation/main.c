@@ -4,6 +4,7 @@
  * Child processes run the histories in batches and report through shared memory, so the parent can
  * name the seed of one that crashes or hangs.
  */
+#include "contract/contract.h"
 #include "declared/declared.h"
 #include "jobs/job.h"
 
@@ -35,6 +36,7 @@ static const char usage[] =
 	"  --fleet         generate such jobs on the proxy listener, behind a load balancer\n"
 	"  --named         generate clients whose runs name some writes with --only\n"
 	"  --declared      generate clients of business keys, budgets, locks and approvals\n"
+	"  --contract      generate clients of a version 2 file, and changes of that file\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
 	"  --exceptions    list the exceptions to the properties, with their caps\n"
@@ -95,7 +97,8 @@ static const struct client_kind *kind_of(char **argument)
 static void choose_generator(void (*generate)(uint64_t seed, struct script *out))
 {
 	if (options.generate != script_generate)
-		die("use only one of --restarts, --workers, --fleet, --named and --declared");
+		die("use only one of --restarts, --workers, --fleet, --named, --declared and "
+		    "--contract");
 	options.generate = generate;
 }
 
@@ -126,6 +129,8 @@ static void read_options(char **argument)
 			choose_generator(named_generate);
 		else if (strcmp(*argument, "--declared") == 0)
 			choose_generator(declared_generate);
+		else if (strcmp(*argument, "--contract") == 0)
+			choose_generator(contract_generate);
 		else if (strcmp(*argument, "--exceptions") == 0)
 			options.lists_exceptions = true;
 		else if (strcmp(*argument, "--forbid") == 0)

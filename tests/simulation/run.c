@@ -1,5 +1,5 @@
 /* The process of `counterfoil run`: it attaches, and hands over its command's connections. */
-#include "world.h"
+#include "contract/contract.h"
 
 #include "config/named.h"
 #include "proxy/protocol.h"
@@ -9,7 +9,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-static struct str run_id(const struct client *client)
+struct str run_id(const struct client *client)
 {
 	return text_of("run_%013d%013d", client->index, client->run);
 }
@@ -92,7 +92,7 @@ void run_attach(struct client *client)
 		client->run_file = create_shared_file(client);
 	files[RUN_FD_SHARED] = dup(client->run_file);
 	files[RUN_FD_ROOTS] = dup(client->run_file); /* unread without TLS */
-	run_describe_task(client, &hello);
+	(script_is_contract(world.script) ? entrance_describe : run_describe_task)(client, &hello);
 	if (world.names_writes)
 		named_describe(&hello);
 	client->control = gateway_attach(&hello, files, COUNT_OF(files));

@@ -1,4 +1,5 @@
 /* Generates, reads and prints scripts (see script.h). */
+#include "contract/contract.h"
 #include "declared/declared.h"
 
 #include <errno.h>
@@ -87,6 +88,15 @@ static const struct {
 	[COMMAND_AGAIN] = {"command_again", LEVEL_ATTEMPT},
 	[HESITATE] = {"hesitate", LEVEL_ATTEMPT},
 	[WRONG_FINGERPRINT] = {"wrong_fingerprint", LEVEL_ATTEMPT},
+	[FILE_FLAGS] = {"file", LEVEL_CLIENT},
+	[IN_RUN] = {"in_run", LEVEL_CLIENT},
+	[BY_PROXY] = {"by_proxy", LEVEL_CLIENT},
+	[NO_API_KEY] = {"no_api_key", LEVEL_CLIENT},
+	[BOUND] = {"bound", LEVEL_CLIENT},
+	[NO_ATTEMPT] = {"no_attempt", LEVEL_CLIENT},
+	[DIFFER] = {"differ", LEVEL_STEP},
+	[NO_ITEM] = {"no_item", LEVEL_ATTEMPT},
+	[EDIT] = {"edit", LEVEL_ATTEMPT},
 	[UNATTENDED] = {"unattended", LEVEL_CLIENT},
 	[REWORDS] = {"rewords", LEVEL_CLIENT},
 	[DAYS_LATER] = {"days_later", LEVEL_CLIENT},
@@ -244,6 +254,8 @@ static bool read_word(struct str word, struct line *line)
 	}
 	if (line->level == LEVEL_STEP && !line->route) {
 		line->route = route_named(word) ? route_named(word) : declared_route_named(word);
+		if (!line->route)
+			line->route = contract_route_named(word);
 		return line->route;
 	}
 	if (name.len < word.len && !str_to_u64(str_after(word, STR("=")), VALUE_MAX, &value))
@@ -255,6 +267,17 @@ static bool read_word(struct str word, struct line *line)
 		}
 	}
 	return false;
+}
+
+static void check_contract_line(const char *path, const struct script *script,
+				const struct line *line)
+{
+	if (line->level == LEVEL_CLIENT &&
+	    (!line->kind || line->kind == &run_client || line->kind != script->lines->kind))
+		die("%s: version 2 actions need one kind of client: http, remote or mcp", path);
+	if (line->level == LEVEL_STEP &&
+	    !(line->route && contract_route_named(str_from(line->route->name))))
+		die("%s: a script with version 2 actions can have no other routes", path);
 }
 
 static void check_structure(const char *path, const struct script *script)
@@ -272,6 +295,10 @@ static void check_structure(const char *path, const struct script *script)
 		}
 		if (clients > 1 && (line->option[JOB] || script->lines->option[JOB]))
 			die("%s: a job must be the only client", path);
+		if (script_is_contract(script)) {
+			check_contract_line(path, script, line);
+			continue;
+		}
 		if (!kind || (line->level == LEVEL_STEP &&
 			      !(line->route && client_can_use(kind, line->route))))
 			die("%s: a client needs a kind, and a step a route of that kind", path);

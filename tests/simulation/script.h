@@ -106,6 +106,17 @@ enum option {
 	HESITATE,      /* between reading the operation and the command */
 	WRONG_FINGERPRINT,
 
+	/* of a client under a version 2 file (see contract/contract.h); TASK numbers its task */
+	FILE_FLAGS, /* of the first client: see enum file_flag */
+	IN_RUN,
+	BY_PROXY,
+	NO_API_KEY, /* of its run or wrapper */
+	BOUND,	    /* its API key, to its task */
+	NO_ATTEMPT, /* in its headers */
+	DIFFER,	    /* of its step: like CHANGE, for every attempt */
+	NO_ITEM,    /* of its attempt */
+	EDIT,	    /* after its attempt: the operator toggles this flag of the file */
+
 	/* of a step */
 	ITEM,	 /* the content of the request */
 	KEY,	 /* it has an idempotency key */

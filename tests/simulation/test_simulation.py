@@ -95,6 +95,14 @@ class Simulation(unittest.TestCase):
                      'its token', 'a job is done', 'used again after its end'):
             self.assertIn(part, summary)
 
+    def test_contract_holds_without_exceptions(self):
+        summary = self.assert_passes('--contract', '--count', 400)
+        self.assertNotIn('limit ', summary)
+        for part in ('request-differs', 'other-caller', 'key-reused', 'outcome-unknown', 'approval-denied',
+                     'probe: found', 'on may_differ', 'on same_user', 'is freed and', 'expires and',
+                     'from version 1', 'file: is refused', 'fault: crash', 'kind mcp', 'kind remote'):
+            self.assertIn(part, summary)
+
     def test_retry_with_a_new_key_finishes_a_probed_write(self):
         for case in 'new-key-resumes-probed-write', 'new-key-after-absent-probe':
             history = self.assert_passes('--script', CASES / f'{case}.txt')
@@ -118,7 +126,8 @@ class Simulation(unittest.TestCase):
         self.assertEqual(digest('--count', 60), digest('--count', 60, '--jobs', 3))
 
     def test_declared_history_does_not_depend_on_its_batch(self):
-        self.assertEqual(digest('--declared', '--count', 40), digest('--declared', '--count', 40, '--jobs', 3))
+        for kind in '--declared', '--contract':
+            self.assertEqual(digest(kind, '--count', 40), digest(kind, '--count', 40, '--jobs', 3))
 
     def test_printed_script_gives_the_same_history(self):
         with tempfile.NamedTemporaryFile('w') as script:

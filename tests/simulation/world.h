@@ -321,6 +321,7 @@ bool is_in_handshake(const struct client *client);
 /* Connects with a credential, which shows the gateway that it is not a renewed token. */
 void remote_introduce(struct client *client, int account);
 void remote_end(struct client *client);
+struct str run_id(const struct client *client);
 struct str run_task_id(const struct client *client);
 void run_hand_over(struct client *client, const char *host, struct socket *socket);
 void run_describe_task(const struct client *client, struct attach_hello *hello);

@@ -243,7 +243,7 @@ static void change_policy(enum reload reload)
 	trace("operator", "changes the %s", reload == OTHER_URL ? "upstream's URL" : "rules");
 	declared.reload = reload;
 	declared.policy_changed = now();
-	gateway_reload(declared_configuration());
+	require(gateway_reload(declared_configuration()));
 }
 
 static void begin(void *argument)

@@ -80,10 +80,10 @@ void gateway_set_up(const struct gateway_setup *setup)
 	settings_use(setup->configuration);
 }
 
-void gateway_reload(const char *configuration)
+bool gateway_reload(const char *configuration)
 {
 	settings_use(configuration);
-	require(gate_reload(&process->gate));
+	return gate_reload(&process->gate);
 }
 
 void gateway_install(const char *configuration)

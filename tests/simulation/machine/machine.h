@@ -175,7 +175,8 @@ void gateway_start(void);
 void gateway_crash(void);
 /* Running, and not in the middle of a reload. The functions below require that. */
 bool gateway_is_ready(void);
-void gateway_reload(const char *configuration);
+/* False: the gateway refuses the file. */
+bool gateway_reload(const char *configuration);
 void gateway_accept(struct socket *socket);
 void gateway_accept_admin(struct socket *socket);
 /* As the proxy listener does after a CONNECT request with these header lines. */

@@ -9,7 +9,7 @@
 
 #include <errno.h>
 
-enum { CACHED_MAX = 256 };
+enum { CACHED_MAX = 8192 };
 
 static struct cached {
 	struct settings *settings;

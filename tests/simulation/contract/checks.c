@@ -1,0 +1,471 @@
+/*
+ * The contract, as seen from outside the gateway.
+ *
+ * An observer cannot tell just when a request was decided, or under which file. So a fact is
+ * POSSIBLY or CERTAINLY true: what is certain forbids a send or a success, and a refusal needs a
+ * row of the contract that possibly applies.
+ */
+#include "contract.h"
+
+#include <sys/param.h>
+
+enum certainty { POSSIBLY, CERTAINLY };
+enum { ROUNDING_MS = 3 };
+
+static const char twice[] = "17. A key has at most one effect";
+static const char forbidden[] = "17. A request that the contract refuses is not sent";
+static const char false_success[] = "18. A success is that of the same write";
+static const char leaked[] = "19. No result or credential passes to another caller";
+static const char unjustified[] = "20. A row of the contract justifies each refusal";
+
+bool has_problem(const struct submission *request, const char *problem)
+{
+	return str_equal(request->problem, str_from(problem));
+}
+
+bool names(const struct submission *request, const char *word)
+{
+	return strcasestr(text_of("%.*s", STR_ARG(request->text)).at, word);
+}
+
+static enum certainty opposite(enum certainty how)
+{
+	return how == CERTAINLY ? POSSIBLY : CERTAINLY;
+}
+
+static bool has_flag(const struct submission *request, int flag, enum certainty how)
+{
+	return (how == CERTAINLY ? request->every_file : request->some_file) & flag;
+}
+
+static bool has_business_key(const struct submission *request)
+{
+	return request->action->key != BY_CLIENT_KEY;
+}
+
+static bool is_version_1(const struct submission *request)
+{
+	return has_flag(request, VERSION_1, POSSIBLY);
+}
+
+static bool lacks_key(const struct submission *request)
+{
+	if (request->is_query)
+		return true;
+	if (!has_business_key(request))
+		return !request->key;
+	return (is_per_task(request->action) && !request->task) ||
+	       (request->action->key != BY_TASK && !request->content[IN_ITEM]);
+}
+
+static bool differs_in(const struct submission *a, const struct submission *b, int part)
+{
+	return a->content[part] != b->content[part];
+}
+
+/* A version 1 write has no digests that could show that a new part of the key differs. */
+static bool is_told_apart(const struct submission *write, const struct submission *request,
+			  int part, enum certainty how)
+{
+	int flag = content_rules[part].keyed_by;
+
+	if (!differs_in(write, request, part))
+		return false;
+	if (how == POSSIBLY)
+		return has_flag(request, flag, how) || has_flag(write, flag, how);
+	return has_business_key(write) && has_flag(request, flag, how) &&
+	       (has_flag(write, flag, how) || !is_version_1(write));
+}
+
+static bool has_same_key(const struct submission *write, const struct submission *request,
+			 enum certainty how)
+{
+	enum key_kind key = request->action->key;
+	bool is_global = key == BY_ITEM && !has_flag(write, VERSION_1, opposite(how));
+
+	if (write->action != request->action || lacks_key(write) || lacks_key(request) ||
+	    (!is_global && write->account != request->account) ||
+	    is_told_apart(write, request, IN_TENANT, opposite(how)))
+		return false;
+	if (key == BY_CLIENT_KEY)
+		return write->key == request->key;
+	return !differs_in(write, request, IN_PATH) &&
+	       !is_told_apart(write, request, IN_LINE, opposite(how)) &&
+	       (key == BY_TASK || !differs_in(write, request, IN_ITEM)) &&
+	       (!is_per_task(request->action) || write->task == request->task);
+}
+
+static bool is_other_sender(const struct submission *write, const struct submission *request,
+			    enum certainty how)
+{
+	bool shows_user = contract.is_wrapped || world.script->lines->option[NAMED_USERS];
+	bool has_both = write->user != NOBODY && request->user != NOBODY;
+
+	if (write->account != request->account)
+		return true;
+	if (is_version_1(write))
+		return how == POSSIBLY;
+	if (write->task != request->task &&
+	    (request->is_bound || (write->is_bound && how == POSSIBLY)))
+		return true;
+	if (write->user != request->user && (has_both ? shows_user : how == POSSIBLY))
+		return true;
+	return (write->user != request->user || write->token != request->token) &&
+	       !has_flag(request, HAS_SAME_USER, opposite(how));
+}
+
+/* A write can have continued the unsent operation of an earlier request, which keeps its caller. */
+static bool is_other_caller(const struct submission *write, const struct submission *request,
+			    enum certainty how)
+{
+	for_each_submission (each) {
+		bool is_origin = each == write ||
+				 (each != request && !each->executed && each->at < write->arrived &&
+				  has_same_key(each, write, POSSIBLY) &&
+				  !is_other_sender(each, write, CERTAINLY));
+
+		if (is_origin && is_other_sender(each, request, how) == (how == POSSIBLY))
+			return how == POSSIBLY;
+	}
+	return how == CERTAINLY;
+}
+
+/* Has its attempt made a different request for the key first? */
+static bool is_second_request(const struct submission *write, const struct submission *request,
+			      enum certainty how)
+{
+	int64_t first_at = request->at;
+	int64_t other_at = INT64_MAX;
+
+	for_each_submission (each) {
+		bool is_identical = !memcmp(each->content, request->content, sizeof(each->content));
+
+		if (each->attempt != request->attempt || !has_same_key(each, request, POSSIBLY))
+			continue;
+		if (how == POSSIBLY && !is_identical)
+			return true;
+		if (!differs_in(each, request, IN_MEMO))
+			first_at = MIN(first_at, each->at);
+		else if (each == write || each->result == write)
+			other_at = MIN(other_at, each == write ? each->executed : each->answered);
+	}
+	return other_at < first_at;
+}
+
+static bool counts_as_different(const struct submission *write, const struct submission *request,
+				int part, enum certainty how)
+{
+	int flag =
+		part == IN_MEMO && !has_business_key(request) ? 0 : content_rules[part].ignored_by;
+
+	if (!differs_in(write, request, part))
+		return false;
+	if (part == IN_MEMO && is_per_task(request->action) &&
+	    is_second_request(write, request, how))
+		return true;
+	if (how == CERTAINLY && has_flag(write, flag, POSSIBLY))
+		return false;
+	return !has_flag(request, flag, opposite(how));
+}
+
+static bool has_other_fingerprint(const struct submission *write, const struct submission *request,
+				  enum certainty how)
+{
+	for (int part = 0; part < CONTENT_COUNT; part++) {
+		if (counts_as_different(write, request, part, how))
+			return true;
+	}
+	return false;
+}
+
+static bool may_have_expired(int64_t since)
+{
+	return (contract.has_jumped && world.crashed) ||
+	       moment() - since >= (KEY_MS - ROUNDING_MS) * MS;
+}
+
+/* A key lasts at least `for` from its send, and while its outcome is unknown. */
+static bool holds_key(const struct submission *write)
+{
+	return (write->executed || write->in_progress) && !write->freed.is_sent &&
+	       !(has_business_key(write) && write->is_revealed &&
+		 may_have_expired(is_version_1(write) ? 0 : write->sent));
+}
+
+static bool is_before(int64_t time, const struct submission *request)
+{
+	return time && time < request->at;
+}
+
+/* It lasts at most `for` from when its outcome was recorded. */
+static bool has_key_ended(const struct submission *write, const struct submission *request)
+{
+	return has_business_key(write) &&
+	       (is_before(write->freed.confirmed, request) ||
+		(write->recorded && !contract.has_jumped &&
+		 request->at - write->recorded - contract.lost > (KEY_MS + ROUNDING_MS) * MS));
+}
+
+bool has_live_key(int flags)
+{
+	for_each_submission (each) {
+		if (has_business_key(each) && holds_key(each) && !is_version_1(each) &&
+		    (each->every_file & flags) == flags)
+			return true;
+	}
+	return false;
+}
+
+/* Was it refused or replayed, so that it never became a write? */
+static bool is_turned_away(const struct submission *request)
+{
+	return (request->result && request->result != request) ||
+	       has_problem(request, "other-caller") || has_problem(request, "key-reused") ||
+	       has_problem(request, "request-differs");
+}
+
+static bool may_be_write_of(const struct submission *write, const struct submission *request)
+{
+	if (!has_same_key(write, request, POSSIBLY) || has_key_ended(write, request))
+		return false;
+	for_each_submission (each) {
+		if (!write->executed && is_before(each->recorded, request) && holds_key(each) &&
+		    !is_version_1(each) && has_same_key(each, request, CERTAINLY))
+			return false;
+	}
+	return write->arrivals || write->denied.is_sent || write->blocked.is_sent ||
+	       !is_turned_away(write);
+}
+
+/* A denial stops being the key's write when a different request is accepted. */
+static bool is_blocked_by(const struct submission *write, const struct submission *request)
+{
+	bool is_denied = is_before(write->denied.confirmed, request);
+
+	for_each_submission (each) {
+		if (has_same_key(write, each, POSSIBLY) &&
+		    (has_other_fingerprint(write, each, POSSIBLY) ||
+		     is_other_caller(write, each, POSSIBLY)))
+			is_denied = false;
+	}
+	return (is_denied || is_before(write->blocked.confirmed, request)) &&
+	       !is_version_1(write) && has_same_key(write, request, CERTAINLY) &&
+	       !write->freed.is_sent && !may_have_expired(write->at);
+}
+
+/* An idempotency key keeps its released scope: the action's name, the tenant and a tool's URL. */
+static bool may_be_rescoped(const struct submission *write, const struct submission *request)
+{
+	return (write->some_file | request->some_file) &
+	       ~(write->every_file & request->every_file) &
+	       (RENAMED | TENANT_IN_KEY | (contract.has_tools ? MOVED : 0));
+}
+
+static bool may_be_continued(const struct submission *write)
+{
+	for_each_submission (each) {
+		if (each != write && write->faults->option[RATE_LIMIT] &&
+		    has_same_key(write, each, POSSIBLY))
+			return true;
+	}
+	return false;
+}
+
+static bool reuses_key(const struct submission *request, enum certainty how)
+{
+	for_each_submission (each) {
+		const struct submission *write = each->result ? each->result : each;
+
+		if (each == request || lacks_key(each) || !request->key ||
+		    each->key != request->key || each->account != request->account ||
+		    each->action != request->action ||
+		    (has_same_key(each, request, opposite(how)) && !is_version_1(each)))
+			continue;
+		if (how == POSSIBLY
+			    ? !is_before(each->released, request) || may_be_continued(each)
+			    : holds_key(write) && !is_version_1(write) && !is_version_1(each) &&
+				      !differs_in(each, request, IN_TENANT) &&
+				      !may_be_rescoped(each, request) &&
+				      is_before(each == write ? each->executed : each->answered,
+						request))
+			return true;
+	}
+	return false;
+}
+
+void contract_check_credential(const struct submission *write, struct str message)
+{
+	struct submission used = *write;
+
+	if (write->user == NOBODY || !str_contains(message, STR("user-")))
+		return;
+	used.user = number_after(message, "user-");
+	used.token = number_after(message, "-token-");
+	for_each_submission (each)
+		used.some_file |= each->some_file | contract.file;
+	if (is_other_sender(write, &used, CERTAINLY))
+		violate(leaked, text_of("#%d is sent or probed as another caller", write->number));
+}
+
+void contract_check_arrival(const struct submission *request)
+{
+	if (is_version_1(request))
+		return;
+	if (lacks_key(request) || reuses_key(request, CERTAINLY) || is_turned_away(request))
+		violate(forbidden, STR("it lacks a key, reuses one, or was turned away"));
+	if (request->action->has_approval &&
+	    (!request->approved.is_sent || request->denied.confirmed))
+		violate(forbidden, STR("it is not approved"));
+	for_each_submission (each) {
+		if (is_blocked_by(each, request))
+			violate(forbidden, text_of("an operator has blocked #%d", each->number));
+		if (!has_same_key(each, request, CERTAINLY))
+			continue;
+		if (holds_key(each))
+			violate(twice, text_of("#%d has its key", each->number));
+		else if (each->executed)
+			count(each->freed.is_sent ? "key: is freed and used again"
+						  : "key: expires and is used again");
+	}
+}
+
+/* Even a reference in an error is a result. */
+void contract_check_reader(const struct submission *request)
+{
+	const struct submission *write = submission_after(request->text, "effect-");
+
+	if (write && write != request && is_other_caller(write, request, CERTAINLY))
+		violate(leaked, text_of("#%d is another caller's", write->number));
+}
+
+static void check_result(const struct submission *request, const struct submission *write)
+{
+	if (!write || !write->executed)
+		violate(false_success, STR("the response names no effect"));
+	else if (!has_same_key(write, request, POSSIBLY) || reuses_key(request, CERTAINLY))
+		violate(false_success, STR("the keys do not match"));
+	else if (is_version_1(write))
+		count("key: holds after the move from version 1");
+	else if (has_key_ended(write, request))
+		violate(false_success, STR("that write's key has ended"));
+	else if (has_other_fingerprint(write, request, CERTAINLY))
+		violate(false_success, STR("the requests differ"));
+	else if (differs_in(write, request, IN_MEMO))
+		count("replay: relies on may_differ");
+	else if (write->token != request->token)
+		count("replay: relies on same_user");
+}
+
+static bool names_difference(const struct submission *write, const struct submission *request)
+{
+	for (int part = 0; part < CONTENT_COUNT; part++) {
+		/* A stored digest cannot name a part that only the first request had. */
+		if (request->content[part] &&
+		    counts_as_different(write, request, part, CERTAINLY) &&
+		    !names(request, content_rules[part].name))
+			return false;
+	}
+	return has_other_fingerprint(write, request, POSSIBLY);
+}
+
+static bool is_refusal(const struct submission *request, int status, const char *problem)
+{
+	return has_problem(request, problem) &&
+	       (!request->status || !has_business_key(request) ||
+		(request->status == status &&
+		 (status != 503 || http_header(request->text, "Retry-After").len)));
+}
+
+/* The contract's table, in its order. */
+static bool has_row(const struct submission *write, const struct submission *request)
+{
+	bool is_open = !is_before(write->recorded, request);
+
+	if (is_refusal(request, 403, "write-blocked"))
+		return write->blocked.is_sent;
+	if (is_refusal(request, 403, "approval-denied"))
+		return write->denied.is_sent && !has_other_fingerprint(write, request, CERTAINLY);
+	if (has_business_key(request) && is_before(write->released, request))
+		return false;
+	if (is_refusal(request, 403, "other-caller") ||
+	    (!has_business_key(request) && has_problem(request, "forbidden")))
+		return is_other_caller(write, request, POSSIBLY);
+	if (!has_business_key(request) &&
+	    (has_problem(request, "key-reused") || has_problem(request, "headers-changed")))
+		return has_other_fingerprint(write, request, POSSIBLY) ||
+		       may_be_rescoped(write, request);
+	if (is_other_caller(write, request, CERTAINLY))
+		return false;
+	if (is_refusal(request, 503, "operation-running") ||
+	    is_refusal(request, 503, "outcome-unknown"))
+		return is_open && (write != request || write->arrivals ||
+				   is_dispatched(write->action) || traps_active_until() > 0);
+	if (is_refusal(request, 422, "request-differs"))
+		return (write->executed || is_dispatched(write->action)) &&
+		       names_difference(write, request);
+	if (has_other_fingerprint(write, request, CERTAINLY))
+		return false;
+	if (is_refusal(request, 503, "approval-pending"))
+		return is_open && write->action->has_approval;
+	if (is_refusal(request, 503, "operation-queued"))
+		return is_open && is_dispatched(write->action);
+	if (is_refusal(request, 410, "response-not-retained"))
+		return write->may_lack_response;
+	return !has_business_key(request) && is_open &&
+	       (request->error || str_equal(request->state, STR("failed")) ||
+		str_equal(request->state, STR("cancelled"))); /* the replay of a failure */
+}
+
+/* Errors that tell a sender of its own fault, and refuse nothing. */
+static bool is_own_failure(const struct submission *request)
+{
+	if (request->error)
+		return request->error == request;
+	if (has_problem(request, "store-unavailable"))
+		return traps_active_until() > 0;
+	if (has_problem(request, "not-sent") ||
+	    (is_dispatched(request->action) && request->status != 409 &&
+	     str_equal(request->state, STR("cancelled")) &&
+	     !has_problem(request, "approval-denied")))
+		return !request->executed && !request->in_progress;
+	return request->status == 504 &&
+	       (request->arrivals || (contract.outage_until && traps_active_until() > 0));
+}
+
+static bool is_justified(const struct submission *request)
+{
+	if (lacks_key(request))
+		return is_refusal(request, 422,
+				  has_business_key(request) ? "business-key-missing"
+							    : "key-missing");
+	if (is_own_failure(request) ||
+	    (is_refusal(request, 422, "key-reused") && reuses_key(request, POSSIBLY)))
+		return true;
+	for_each_submission (each) {
+		/* A version 1 key keeps its answers. */
+		if (may_be_write_of(each, request) &&
+		    (is_version_1(each) || has_row(each, request)))
+			return true;
+	}
+	return false;
+}
+
+void contract_check_response(struct submission *request)
+{
+	const int *fault = request->faults->option;
+	bool is_stored = str_equal(request->state, STR("completed"));
+
+	if (request->result && is_stored && !request->result->recorded)
+		request->result->recorded = moment();
+	if (request->error == request && request->arrivals == 1 && !request->executed &&
+	    (str_equal(request->state, STR("failed")) ||
+	     (fault[RATE_LIMIT] && str_equal(request->state, STR("queued")) &&
+	      !is_dispatched(request->action))))
+		request->released = moment();
+	if (is_version_1(request))
+		return;
+	if (request->is_success && (!request->error || is_stored))
+		check_result(request, request->result);
+	else if (!is_justified(request))
+		violate(unjustified, text_of("no row gives #%d this response", request->number));
+}

@@ -1,0 +1,304 @@
+/* Clients that send their script's requests, and then follow remedies until they have a result. */
+#include "contract.h"
+
+#include <sys/param.h>
+
+enum { RECONNECT_MS = 3, REMEDY_MS = 15, JUMP_MS = 60000, RECOVERY_TRIES = 3 };
+enum { TRIES_MAX = 20 }; /* they outlast the 10 s after which the dispatcher finds any write */
+
+static const char stuck[] = "21. A job finishes once faults stop and remedies are followed";
+
+struct contract_world contract;
+
+static struct sender {
+	struct client *client;
+	struct submission next; /* what it sends if its attempt changes nothing */
+	struct submission *latest;
+	int calm_tries; /* of this step, since the last fault */
+} senders[CLIENTS_MAX];
+
+static void send_attempt(void *argument);
+
+struct submission *submission_after(struct str text, const char *prefix)
+{
+	int number = number_after(text, prefix);
+
+	return number ? &contract.requests[number - 1] : NULL;
+}
+
+static void change(struct submission *request, int choice)
+{
+	if (choice)
+		request->content[(choice - 1) % (contract.has_tools ? IN_WORKER : CONTENT_COUNT)]++;
+}
+
+static void go_to(struct sender *sender, const struct line *step)
+{
+	struct client *client = sender->client;
+	const int *option = step->option;
+
+	client_disconnect(client);
+	for (int i = 0; i < CLIENTS_MAX; i++)
+		senders[i].calm_tries = 0; /* the others may have waited for this step */
+	client->step = step->level == LEVEL_STEP ? step : NULL;
+	if (!client->step) {
+		world.pending--;
+		return;
+	}
+	sender->next = (struct submission){.client = client,
+					   .action = (const struct contract_action *)step->route,
+					   .content[IN_ITEM] = 1 + option[ITEM]};
+	if (!option[KEYLESS])
+		sender->next.key = option[SHARED_KEY] ? LINES_MAX : step_number(step);
+	change(&sender->next, option[DIFFER]);
+	client->attempt = step + 1;
+	client->tries = 0;
+	event_after(option[PAUSE] * MS + jitter(), send_attempt, sender);
+}
+
+static void draw_key(struct sender *sender)
+{
+	sender->next.key =
+		LINES_MAX + 1 + contract.request_count * CLIENTS_MAX + sender->client->index;
+}
+
+static void restart(struct client *client)
+{
+	client_disconnect(client);
+	run_end(client);
+	client->run++;
+}
+
+/* False: the refused request's file already had the flag. */
+static bool add_to_file(const struct submission *refused, int flag)
+{
+	if (!(contract.file & flag))
+		file_edit(flag);
+	return !(refused->every_file & flag);
+}
+
+/* Otherwise two clients could cancel or free each other's writes for ever. */
+static bool is_everyone_refused(void)
+{
+	for (const struct sender *each = senders; each < senders + world.client_count; each++) {
+		if (each->client->step && each->latest &&
+		    !has_problem(each->latest, "request-differs"))
+			return false;
+	}
+	return true;
+}
+
+/* Uses a setting if the refusal names a part that has one, and otherwise frees the key. */
+static void settle_difference(const struct submission *refused)
+{
+	for (const struct content_rule *rule = content_rules; rule < content_rules + CONTENT_COUNT;
+	     rule++) {
+		int flag = rule->ignored_by | rule->keyed_by;
+
+		if (flag && names(refused, rule->name) && add_to_file(refused, flag))
+			return;
+	}
+	if (names(refused, "new Counterfoil-Attempt") && refused->client->tries < RECOVERY_TRIES)
+		restart(refused->client);
+	else if (is_everyone_refused())
+		command_start(refused, names(refused, "op cancel") ? CANCEL : FREE_KEY, 1);
+}
+
+/* False: the step has its result, or its write is rightly not this client's to make. */
+static bool follow_remedy(struct sender *sender)
+{
+	const struct submission *request = sender->latest;
+	const struct endpoint *route = &request->action->route;
+	bool has_failed = str_equal(request->state, STR("failed")) ||
+			  str_equal(request->state, STR("cancelled")) ||
+			  (request->error && request->error != request &&
+			   !request->error->executed && contract.has_tools);
+
+	if (request->result || has_problem(request, "response-not-retained") ||
+	    has_problem(request, "business-key-missing") ||
+	    has_problem(request, "business-key-taken"))
+		return false;
+	if (request->some_file & VERSION_1)
+		file_edit(VERSION_1);
+	else if (has_problem(request, "other-caller"))
+		return add_to_file(request, HAS_SAME_USER);
+	else if (has_problem(request, "request-differs"))
+		settle_difference(request);
+	else if (has_problem(request, "key-reused") || has_problem(request, "key-missing") ||
+		 has_problem(request, "forbidden") || has_problem(request, "headers-changed") ||
+		 (has_failed && request->action->key == BY_CLIENT_KEY))
+		draw_key(sender);
+	else if (has_problem(request, "write-blocked") || has_problem(request, "approval-denied"))
+		command_start(request, FREE_KEY, 1);
+	else if (has_problem(request, "approval-pending"))
+		command_start(request, APPROVE, 1);
+	else if (has_problem(request, "operation-queued") && names(request, "op cancel") &&
+		 sender->client->tries > RECOVERY_TRIES)
+		command_start(request, CANCEL, 1);
+	else if (sender->client->tries > RECOVERY_TRIES ||
+		 !(route->has_probe || route->deduplicates))
+		command_start(request, RESOLVE, 1);
+	return true;
+}
+
+static void retry(struct sender *sender)
+{
+	int64_t faults_until = MAX(contract.faults_until, traps_active_until());
+
+	sender->calm_tries = now() < faults_until ? 0 : sender->calm_tries + 1;
+	if (sender->calm_tries > TRIES_MAX)
+		violate(stuck, text_of("%s makes no progress", sender->client->name));
+	event_after((REMEDY_MS * MS) << MIN(sender->client->tries, 6), send_attempt, sender);
+	sender->client->tries++;
+}
+
+static void end_attempt(void *argument)
+{
+	static const enum option commands[] = {APPROVE, DENY, CANCEL, RESOLVE, FREE_KEY, EDIT};
+	struct sender *sender = argument;
+	struct client *client = sender->client;
+	const struct submission *request = sender->latest;
+
+	if (!request->answered)
+		trace(client->name, "gets no response to #%d", request->number);
+	client->is_waiting = false;
+	event_cancel(end_attempt, sender);
+	entrance_leave(request);
+	for (int i = 0; i < COUNT_OF(commands); i++) {
+		if (request->faults->option[commands[i]])
+			command_start(request, commands[i], request->faults->option[commands[i]]);
+	}
+	if (client->attempt->level == LEVEL_ATTEMPT)
+		event_after(client->attempt++->option[BACKOFF] * MS + jitter(), send_attempt,
+			    sender);
+	else if (follow_remedy(sender))
+		retry(sender);
+	else
+		go_to(sender, client->attempt);
+}
+
+static void on_response(void *argument)
+{
+	struct socket *socket = argument;
+	const struct client *client = socket->owner;
+	struct sender *sender = &senders[client->index];
+	struct submission *request = sender->latest;
+
+	if (!client->is_waiting)
+		return;
+	if (entrance_receive(request)) {
+		struct str label = request->problem.len ? request->problem : request->outcome;
+
+		trace(client->name, "gets %d %.*s for #%d%s", request->status, STR_ARG(label),
+		      request->number,
+		      request->result ? text_of(", the effect of #%d", request->result->number).at
+				      : "");
+		if (label.len)
+			count(text_of("response: %.*s", STR_ARG(label)).at);
+		contract_check_reader(request);
+		if (!request->is_query)
+			contract_check_response(request);
+	}
+	if (request->answered || socket->has_eof)
+		end_attempt(sender);
+}
+
+static void give_up(void *argument)
+{
+	const struct sender *sender = argument;
+
+	if (sender->client->is_waiting)
+		violate(stuck, text_of("#%d never gets a response", sender->latest->number));
+}
+
+static void inject_faults(struct sender *sender, const int *option)
+{
+	int step_ms = option[CLOCK_FORWARD] - option[CLOCK_BACK];
+
+	sender->next.content[IN_MEMO] += option[REWORD];
+	if (option[NEW_KEY])
+		draw_key(sender);
+	sender->client->token += option[NEW_TOKEN];
+	if (option[NEW_RUN] || (option[NEW_TOKEN] && contract.is_wrapped))
+		restart(sender->client);
+	if (option[TIMEOUT])
+		event_after(option[TIMEOUT] * MS, end_attempt, sender);
+	if (option[OUTAGE])
+		contract.outage_until = now() + option[OUTAGE] * MS;
+	if (step_ms > JUMP_MS)
+		contract.has_jumped = true;
+	else if (step_ms > 0)
+		contract.gained += (int64_t)step_ms * MS;
+	else
+		contract.lost -= (int64_t)step_ms * MS;
+	contract.faults_until = now() + PROBE_SETTLE_MS * MS + contract.lost;
+	history_inject_at_gateway(option);
+}
+
+static struct str newest_operation(void)
+{
+	struct str operation = STR("");
+
+	for_each_submission (each)
+		operation = each->operation.len ? each->operation : operation;
+	return operation;
+}
+
+static void send_attempt(void *argument)
+{
+	static const struct line no_faults;
+	struct sender *sender = argument;
+	struct client *client = sender->client;
+	const struct line *faults =
+		client->attempt->level == LEVEL_ATTEMPT ? client->attempt : &no_faults;
+	struct str operation =
+		faults->option[PEEK] && !contract.has_tools ? newest_operation() : STR("");
+	struct submission *request = &contract.requests[contract.request_count];
+
+	if (!gateway_is_ready()) {
+		event_after(RECONNECT_MS * MS, send_attempt, sender);
+		return;
+	}
+	if (faults != &no_faults)
+		inject_faults(sender, faults->option);
+	require(contract.request_count < REQUESTS_MAX);
+	*request = sender->next;
+	request->number = ++contract.request_count;
+	request->is_query = operation.len > 0;
+	request->faults = faults;
+	request->some_file = request->every_file = contract.file;
+	request->at = moment();
+	change(request, faults->option[CHANGE]);
+	if (faults->option[NO_ITEM])
+		request->content[IN_ITEM] = 0;
+	entrance_identify(request);
+	trace(client->name, "sends #%d with key %d, token %d and attempt %d: %s", request->number,
+	      request->key, request->token, request->attempt,
+	      operation.len ? "a status query" : submission_json(request).at);
+	sender->latest = request;
+	client->is_waiting = true;
+	event_cancel(give_up, sender);
+	event_after(30 * SECOND, give_up, sender);
+	entrance_send(request, operation, on_response);
+}
+
+void contract_start(void)
+{
+	static struct submission requests[REQUESTS_MAX];
+	const struct line *line = world.script->lines;
+
+	contract = (struct contract_world){.requests = requests,
+					   .file = line->option[FILE_FLAGS],
+					   .has_tools = line->kind->calls_tools,
+					   .is_wrapped = line->kind == &mcp_client};
+	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true});
+	gateway_start();
+	for (; line->level; line = line_skip(line)) {
+		struct client *client = client_add(line);
+
+		senders[client->index] = (struct sender){client};
+		entrance_open(client);
+		world.pending++;
+		go_to(&senders[client->index], line + 1);
+	}
+}

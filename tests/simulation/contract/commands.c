@@ -1,0 +1,205 @@
+/*
+ * The operator, who works while the clients go on. A command reads the operation that a response
+ * named, or else the newest one, and may be outdated when it arrives. A resolution is truthful.
+ */
+#include "contract.h"
+
+enum { PATIENCE_MS = 20 };
+
+struct command {
+	enum option kind;
+	int value, delay_ms;
+	void (*then)(struct command *command, struct str body);
+	struct str id, operation; /* as it was read */
+	struct str path, body;
+	struct submission *first, *effect; /* of the operation's requests; `effect` may be NULL */
+};
+
+static void begin(void *argument);
+
+static void on_response(void *argument)
+{
+	struct socket *socket = argument;
+	struct command *command = socket->owner;
+	struct str response = http_take(socket);
+
+	if (!response.len && !socket->has_eof)
+		return;
+	socket_close(socket);
+	world.pending--;
+	if (http_status(response) == 200)
+		command->then(command, http_body(response));
+	else
+		trace("operator", "gets %d for '%s'", http_status(response),
+		      option_name(command->kind));
+}
+
+static void ask(struct command *command, struct str path, struct str body,
+		void (*then)(struct command *command, struct str body))
+{
+	if (world.is_gateway_down)
+		return;
+	command->then = then;
+	world.pending++;
+	admin_request(gateway_admin_token(), path, body, on_response, command);
+}
+
+static void later(struct command *command, int delay_ms, event_fn *run)
+{
+	world.pending++;
+	event_after(delay_ms * MS + jitter(), run, command);
+}
+
+static bool is_listed(const struct command *command, const struct submission *request)
+{
+	return str_contains(command->operation, text_of("\"step\":\"%d\"", request->number));
+}
+
+/* NULL: no check needs the time of this command. */
+static struct command_times *times_of(const struct command *command)
+{
+	struct submission *write = command->effect ? command->effect : command->first;
+
+	if (command->kind == APPROVE)
+		return &write->approved;
+	if (command->kind == DENY)
+		return &write->denied;
+	if (command->kind == FREE_KEY)
+		return &write->freed;
+	return command->kind == RESOLVE && command->value > 1 && !command->effect ? &write->blocked
+										  : NULL;
+}
+
+static void confirm(struct command *command, struct str body)
+{
+	struct command_times *times = times_of(command);
+
+	trace("operator", "has done '%s' for #%d", option_name(command->kind),
+	      command->first->number);
+	count(text_of("command: %s", option_name(command->kind)).at);
+	if (times && !times->confirmed)
+		times->confirmed = moment();
+	if (command->kind == RESOLVE && command->effect && !command->effect->recorded)
+		command->effect->recorded = moment();
+	if (command->kind == DENY || command->kind == CANCEL)
+		command->first->released = moment();
+}
+
+static void send_command(void *argument)
+{
+	struct command *command = argument;
+	struct command_times *times = times_of(command);
+
+	world.pending--;
+	trace("operator", "sends '%s=%d' for #%d", option_name(command->kind), command->value,
+	      command->first->number);
+	if (times)
+		times->is_sent = true;
+	if (command->kind == RESOLVE && command->effect) {
+		command->effect->is_revealed = true;
+		command->effect->may_lack_response |= command->value > 1;
+	}
+	ask(command, command->path, command->body, confirm);
+}
+
+static void prepare(struct command *command, const char *collection, const char *verb,
+		    struct str members)
+{
+	command->path = text_of("/%s/%.*s/%s", collection, STR_ARG(command->id), verb);
+	command->body = text_of("{\"why\":\"checked\"%s}", members.at);
+	later(command, command->delay_ms, send_command);
+}
+
+static void decide(struct command *command, struct str approval)
+{
+	prepare(command, "approvals", option_name(command->kind),
+		text_of(",\"fingerprint\":%.*s,\"question\":%.*s",
+			STR_ARG(SPAN_AT(approval, "fingerprint")),
+			STR_ARG(SPAN_AT(approval, "question"))));
+}
+
+/* A value over 1 supplies no response, or forbids the retry. */
+static void resolve(struct command *command)
+{
+	struct str verdict = text_of("false,\"retry\":%s", command->value > 1 ? "false" : "true");
+
+	if (command->effect)
+		verdict = text_of("true,\"reference\":\"effect-%d\"", command->effect->number);
+	if (command->effect && command->value == 1)
+		verdict = text_of(
+			"%s,\"response\":\"%s{\\\"id\\\":\\\"effect-%d\\\"}%s\"", verdict.at,
+			contract.has_tools ? "{\\\"content\\\":[],\\\"structuredContent\\\":" : "",
+			command->effect->number, contract.has_tools ? "}" : "");
+	prepare(command, "operations", "resolve",
+		text_of(",\"epoch\":%d,\"happened\":%s",
+			number_after(command->operation, "\"epoch\":"), verdict.at));
+}
+
+static void examine(struct command *command, struct str operation)
+{
+	struct str state = SPAN_AT(operation, "state");
+	bool is_unknown = span_is(state, "unknown"), is_done = span_is(state, "completed");
+	bool has_ended = is_done || span_is(state, "failed") || span_is(state, "cancelled");
+	bool is_idle = traps_active_until() < now();
+	enum option kind = command->kind;
+
+	command->operation = operation;
+	command->first = submission_after(operation, "\"step\":\"");
+	if (!command->first)
+		return;
+	for_each_submission (each) {
+		if (!each->arrivals || !is_listed(command, each))
+			continue;
+		is_idle = is_idle && !each->in_progress;
+		if (each->executed && !command->effect && (is_unknown || is_done))
+			command->effect = each;
+	}
+	if ((kind == APPROVE || kind == DENY) && span_is(state, "awaiting_approval"))
+		ask(command, text_of("/approvals/%.*s", STR_ARG(command->id)), STR(""), decide);
+	else if (kind == CANCEL && !has_ended)
+		prepare(command, "operations", "cancel", STR(""));
+	else if (kind == FREE_KEY && has_ended && command->first->action->key != BY_CLIENT_KEY)
+		prepare(command, "operations", "repeat", STR(",\"free_key\":true"));
+	else if (kind == RESOLVE && is_unknown && is_idle)
+		resolve(command);
+}
+
+static void choose_newest(struct command *command, struct str body)
+{
+	struct span_cursor list = {.rest = SPAN_AT(body, "operations")};
+
+	if (!span_next(&list))
+		return;
+	command->id = unquoted(SPAN_AT(list.value, "id"));
+	later(command, 0, begin);
+}
+
+static void begin(void *argument)
+{
+	struct command *command = argument;
+
+	world.pending--;
+	if (command->kind == EDIT) {
+		if (!file_edit(command->value))
+			later(command, PATIENCE_MS, begin);
+	} else if (world.is_gateway_down) {
+		later(command, PATIENCE_MS, begin);
+	} else if (command->id.len) {
+		ask(command, text_of("/operations/%.*s", STR_ARG(command->id)), STR(""), examine);
+	} else {
+		ask(command, STR("/operations?limit=1"), STR(""), choose_newest);
+	}
+}
+
+void command_start(const struct submission *cause, enum option kind, int value)
+{
+	struct command *command = scratch(sizeof(*command));
+
+	if ((kind == APPROVE || kind == DENY) && !cause->action->has_approval)
+		return;
+	if (cause->result && kind != EDIT && kind != FREE_KEY)
+		return;
+	*command = (struct command){kind, value, cause->faults->option[HESITATE],
+				    .id = cause->operation};
+	later(command, kind == EDIT ? command->delay_ms : 0, begin);
+}

@@ -1,0 +1,288 @@
+/*
+ * The bytes of requests and responses. HTTP requests and remote tool calls use the data listener,
+ * a run or the proxy listener. A client of kind `mcp` has a wrapped server.
+ */
+#include "contract.h"
+
+#include "attach/control.h"
+#include "auth/key.h"
+#include "core/operation.h"
+
+#include <sodium.h>
+#include <stdio.h>
+
+static const char *api_keys[CLIENTS_MAX]; /* or empty */
+
+static bool is_attached(const struct client *client)
+{
+	return contract.is_wrapped || client->line->option[IN_RUN];
+}
+
+static bool is_direct(const struct client *client)
+{
+	return !is_attached(client) && !client->line->option[BY_PROXY];
+}
+
+static bool has_api_key(const struct client *client)
+{
+	return !is_attached(client) || !client->line->option[NO_API_KEY] ||
+	       world.script->lines->option[FILE_FLAGS] & VERSION_1;
+}
+
+static bool is_bound(const struct client *client)
+{
+	return client->line->option[BOUND] && client->line->option[TASK] && !is_attached(client);
+}
+
+static bool has_task_headers(const struct client *client)
+{
+	return is_direct(client) || (client->line->option[WORKER] && !contract.is_wrapped);
+}
+
+static struct str task_of(const struct client *client)
+{
+	return client->line->option[TASK] ? text_of("task-%d", client->line->option[TASK])
+					  : STR("");
+}
+
+void entrance_open(const struct client *client)
+{
+	const struct key_record record = {.account = text_of("account-%d", client->account),
+					  .agent = str_from(client->name),
+					  .role = ROLE_AGENT,
+					  .task = is_bound(client) ? task_of(client) : STR("")};
+
+	api_keys[client->index] = has_api_key(client) ? gateway_add_key(&record) : "";
+}
+
+void entrance_identify(struct submission *request)
+{
+	const struct client *client = request->client;
+	bool has_credential = !contract.has_tools || !is_direct(client);
+
+	request->account = has_api_key(client) ? client->account : NOBODY;
+	request->user = has_credential ? client->step->option[USER] % USER_COUNT : NOBODY;
+	request->token = has_credential ? client->token : NOBODY;
+	request->task = client->line->option[TASK];
+	request->is_bound = is_bound(client);
+	request->attempt = is_direct(client) && client->line->option[NO_ATTEMPT]
+				   ? 0
+				   : 1 + client->index + CLIENTS_MAX * client->run;
+}
+
+void entrance_describe(const struct client *client, struct attach_hello *hello)
+{
+	snprintf(hello->key, sizeof(hello->key), "%s", api_keys[client->index]);
+	if (has_task_headers(client) || !client->line->option[TASK])
+		return;
+	snprintf(hello->task.id, sizeof(hello->task.id), "%s", task_of(client).at);
+	snprintf(hello->task.run, sizeof(hello->task.run), "%s", run_id(client).at);
+}
+
+/* A number that is 0 is left out, with the text around it. */
+static const char *optional(const char *before, int number, const char *after)
+{
+	return number ? text_of("%s%d%s", before, number, after).at : "";
+}
+
+/* A queued tool call loses its metadata, so an argument that may differ numbers it. */
+struct str submission_json(const struct submission *request)
+{
+	const int *content = request->content;
+	bool is_numbered = contract.has_tools && is_dispatched(request->action);
+
+	return text_of("{%s\"line_no\":%d,\"amount\":%d,\"memo\":\"wording-%d\"%s%s%s}",
+		       optional("\"item\":", content[IN_ITEM], ","), content[IN_LINE],
+		       content[IN_AMOUNT], content[IN_MEMO],
+		       optional(",\"dry_run\":", content[IN_DRY_RUN], ""),
+		       optional(",\"sent\":", is_numbered ? request->number : 0, ""),
+		       request->action->route.has_marker ? ",\"text\":\"Note\"" : "");
+}
+
+static struct str call_of(const struct submission *request)
+{
+	struct str meta = text_of(
+		"%s\"note\":\"request-%d\",\"io.counterfoil/step\":\"%d\"%s",
+		contract.is_wrapped ? "" : MODERN_META ",", request->number, request->number,
+		optional(",\"io.counterfoil/token\":\"client-key-number-", request->key, "\""));
+
+	return jsonrpc(text_of("\"id\":%d,\"method\":\"tools/call\",\"params\":"
+			       "{\"name\":\"%s\",\"arguments\":%s,\"_meta\":{%s}}",
+			       request->number, request->action->route.name,
+			       submission_json(request).at, meta.at)
+			       .at);
+}
+
+/* Its user is the server's destination, and its token is a secret in the server's environment. */
+static void wrap_server(struct submission *request, struct socket *host)
+{
+	int environment = 1 + request->user + USER_COUNT * request->token;
+	struct attach_hello hello = {
+		.purpose = ATTACH_WRAP,
+		.name = "shop",
+		.scope = environment,
+		.directory = 1,
+		.server = environment,
+		.command = 1,
+		.destination = 1 + request->user,
+		.identity = {(uint64_t)environment, 1 + (uint64_t)request->user}};
+	struct socket *server = socket_pair(shop_serve_pipe, request)->peer;
+	int pipes[ATTACH_PIPES];
+
+	host->is_pipe = server->is_pipe = true;
+	for (int i = 0; i < ATTACH_PIPES; i++)
+		pipes[i] = socket_give_to_gateway(i < MCP_FROM_SERVER ? host : server);
+	entrance_describe(request->client, &hello);
+	gateway_attach(&hello, pipes, ATTACH_PIPES);
+	socket_write(host->peer, jsonrpc(INITIALIZE));
+	socket_write(host->peer, jsonrpc(INITIALIZED));
+}
+
+static struct str connect_headers(const struct submission *request)
+{
+	struct str pair = text_of("%d:%s", request->attempt, api_keys[request->client->index]);
+	bool names_task = !request->is_bound && !has_task_headers(request->client);
+	char encoded[256];
+
+	sodium_bin2base64(encoded, sizeof(encoded), (const unsigned char *)pair.at, pair.len,
+			  sodium_base64_VARIANT_ORIGINAL);
+	return text_of(
+		"Proxy-Authorization: Basic %s\r\n%s", encoded,
+		optional("Counterfoil-Run-Task: task-", names_task ? request->task : 0, "\r\n"));
+}
+
+static void enter(struct submission *request, struct socket *socket)
+{
+	if (contract.is_wrapped)
+		wrap_server(request, socket);
+	else if (is_attached(request->client))
+		run_hand_over(request->client, file_host(contract.file), socket);
+	else if (is_direct(request->client))
+		gateway_accept(socket);
+	else
+		gateway_accept_proxy(socket, file_host(contract.file), connect_headers(request));
+}
+
+static const char *caller_headers(const struct submission *request)
+{
+	/* {"sub":0} and so on */
+	static const char *const claims[USER_COUNT] = {".eyJzdWIiOjB9.x", ".eyJzdWIiOjF9.x",
+						       ".eyJzdWIiOjJ9.x"};
+	const struct client *client = request->client;
+	struct str text = is_direct(client) ? text_of("Host: localhost\r\nCounterfoil-Key: %s\r\n",
+						      api_keys[client->index])
+					    : text_of("Host: %s\r\n", file_host(contract.file));
+
+	if (request->user != NOBODY)
+		text = text_of("%sAuthorization: Bearer user-%d-token-%d%s\r\n", text.at,
+			       request->user, request->token,
+			       world.script->lines->option[NAMED_USERS] ? claims[request->user]
+									: "");
+	if (request->task && has_task_headers(client))
+		text = text_of("%s%s%s", text.at,
+			       optional("Counterfoil-Task: task-",
+					request->is_bound ? 0 : request->task, "\r\n"),
+			       optional("Counterfoil-Attempt: ", request->attempt, "\r\n"));
+	return text.at;
+}
+
+static struct str post_of(const struct submission *request)
+{
+	const char *name = request->action->route.name;
+	const int *content = request->content;
+	struct str body = contract.has_tools ? call_of(request) : submission_json(request), head;
+
+	if (contract.has_tools)
+		head = text_of("%s HTTP/1.1\r\nMCP-Protocol-Version: 2026-07-28\r\n"
+			       "Mcp-Method: tools/call\r\nMcp-Name: %s\r\n"
+			       "Accept: application/json, text/event-stream\r\n",
+			       is_direct(request->client) ? ".counterfoil/mcp/shop" : REMOTE_PATH,
+			       name);
+	else
+		head = text_of(
+			"%s/shop-%d%s HTTP/1.1\r\nX-Request-Id: request-%d\r\n"
+			"Counterfoil-Step: %d\r\nX-Branch: branch-%d\r\n%s%s",
+			name, content[IN_PATH], optional("?carrier=", content[IN_QUERY], ""),
+			request->number, request->number, content[IN_TENANT],
+			optional("X-Worker: ", content[IN_WORKER], "\r\n"),
+			optional("Idempotency-Key: client-key-number-", request->key, "\r\n"));
+	return text_of("POST /%s%sContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
+		       head.at, caller_headers(request), body.len, body.at);
+}
+
+void entrance_send(struct submission *request, struct str operation, event_fn *on_ready)
+{
+	struct client *client = request->client;
+
+	if (!client->connection || client->connection->has_eof) {
+		client_disconnect(client);
+		client->connection = socket_pair(on_ready, client);
+		enter(request, client->connection->peer);
+	}
+	if (operation.len)
+		socket_write(
+			client->connection,
+			text_of("GET /.counterfoil/operations/%.*s/response HTTP/1.1\r\n%s\r\n",
+				STR_ARG(operation), caller_headers(request)));
+	else
+		socket_write(client->connection,
+			     contract.is_wrapped ? call_of(request) : post_of(request));
+}
+
+static void read_result(struct submission *request, struct str message)
+{
+	struct str result = SPAN_AT(message, "result");
+	struct str operation = SPAN_AT(result, "_meta", "io.counterfoil/operation");
+
+	request->status = 0;
+	request->is_success = result.len && !str_equal(SPAN_AT(result, "isError"), STR("true"));
+	request->operation = unquoted(SPAN_AT(operation, "id"));
+	request->state = unquoted(SPAN_AT(operation, "state"));
+	request->outcome = unquoted(SPAN_AT(operation, "outcome"));
+	request->problem = unquoted(SPAN_AT(operation, "problem"));
+}
+
+static void read_response(struct submission *request, struct str response)
+{
+	struct str body = http_body(response);
+
+	request->status = http_status(response);
+	request->is_success = request->status / 100 == 2;
+	request->operation = http_header(response, "Operation-Id");
+	request->state = http_header(response, "Operation-State");
+	request->outcome = http_header(response, "Operation-Outcome");
+	request->problem = str_after(unquoted(SPAN_AT(body, "type")), STR(":problem:"));
+	if (contract.has_tools && request->status == 200)
+		read_result(request, str_from_index(body, str_find(body, '{')));
+}
+
+bool entrance_receive(struct submission *request)
+{
+	struct socket *socket = request->client->connection;
+	struct str text = contract.is_wrapped ? line_take(socket) : http_take(socket);
+
+	while (contract.is_wrapped && text.len && number_after(text, "\"id\":") != request->number)
+		text = line_take(socket);
+	if (!text.len)
+		return false;
+	(contract.is_wrapped ? read_result : read_response)(request, text);
+	if (!request->operation.len && str_contains(text, STR(" op_"))) /* in the remedy */
+		request->operation =
+			str_of(str_after(text, STR(" op_")).at - strlen("op_"), OPERATION_ID_TEXT);
+	request->text = text;
+	request->answered = moment();
+	request->result = submission_after(text, "\"id\":\"effect-");
+	request->error = submission_after(text, "error-of-");
+	return true;
+}
+
+void entrance_leave(const struct submission *request)
+{
+	struct client *client = request->client;
+
+	client->call_id = request->number;
+	if (!contract.is_wrapped || request->faults->option[DISCONNECT])
+		client_disconnect(client);
+	else if (!request->answered)
+		socket_write(client->connection, tool_cancellation(client));
+}

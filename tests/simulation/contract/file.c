@@ -1,0 +1,214 @@
+/* The version 2 file, which declares the actions of the script, and its changes. */
+#include "contract.h"
+
+static const char silent[] = "22. A file is refused only, and always, if it would free live keys";
+
+static const struct contract_action actions[] = {
+	{{"by_item"}, BY_ITEM},
+	{{"in_account"}, BY_ITEM_IN_ACCOUNT},
+	{{"per_task"}, BY_TASK},
+	{{"per_task_and_item"}, BY_TASK_AND_ITEM},
+	{{"by_client_key"}, BY_CLIENT_KEY},
+	{{"approved"}, BY_ITEM, .has_approval = true},
+	{{"queued"}, BY_ITEM, .has_outbox = true},
+	{{"searched", .has_probe = true}, BY_ITEM},
+	{{"marked", .has_probe = true, .has_marker = true}, BY_TASK_AND_ITEM},
+	{{"deduplicated", .deduplicates = true}, BY_ITEM},
+};
+
+const struct content_rule content_rules[CONTENT_COUNT] = {
+	[IN_MEMO] = {"memo", .ignored_by = MEMO_MAY_DIFFER},
+	[IN_LINE] = {"line_no", .keyed_by = LINE_IN_KEY},
+	[IN_AMOUNT] = {"amount"},
+	[IN_ITEM] = {"item"},
+	[IN_DRY_RUN] = {"dry_run"},
+	[IN_WORKER] = {"x-worker", .ignored_by = IGNORES_WORKER},
+	[IN_TENANT] = {"x-branch", .keyed_by = TENANT_IN_KEY},
+	[IN_QUERY] = {"carrier"},
+	[IN_PATH] = {"shop"},
+};
+
+const struct endpoint *contract_route_named(struct str name)
+{
+	for (int i = 0; i < COUNT_OF(actions); i++) {
+		if (str_equal(name, str_from(actions[i].route.name)))
+			return &actions[i].route;
+	}
+	return NULL;
+}
+
+const struct contract_action *contract_action_draw(uint64_t *state, bool is_tool)
+{
+	const struct contract_action *action = &actions[random_below(state, COUNT_OF(actions))];
+
+	return is_tool && (action->route.has_probe || action->route.deduplicates) ? actions
+										  : action;
+}
+
+bool script_is_contract(const struct script *script)
+{
+	const struct line *line = script->lines;
+
+	while (line->level == LEVEL_CLIENT)
+		line++;
+	return line->route && contract_route_named(str_from(line->route->name));
+}
+
+#define ADD(text, ...) ((text) = text_of("%s    %s\n", text, text_of(__VA_ARGS__).at).at)
+
+static const char *key_rules(const struct contract_action *action, int flags)
+{
+	const char *text = "", *line = flags & LINE_IN_KEY ? ", line_no" : "";
+	const char *scope = action->key == BY_ITEM_IN_ACCOUNT ? ", scope: account" : "";
+
+	if (action->key == BY_CLIENT_KEY)
+		return ADD(text, "retention: forever");
+	if (flags & VERSION_1)
+		return ADD(text, "unique: {for: %dms, by: [%sitem%s]}", KEY_MS,
+			   contract.has_tools ? "" : "shop, ", line);
+	if (action->key == BY_TASK)
+		ADD(text, "unique: {for: %dms, per: task%s}", KEY_MS,
+		    *line ? ", by: [line_no]" : "");
+	else
+		ADD(text, "unique: {for: %dms, by: [item%s]%s}", KEY_MS, line,
+		    is_per_task(action) ? ", per: task" : scope);
+	return ADD(text, "may_differ: [sent%s]", flags & MEMO_MAY_DIFFER ? ", memo" : "");
+}
+
+static const char *declaration_of(const struct contract_action *action, int flags)
+{
+	/* Version 1 stores the names in `by`, so it takes a renamed parameter for a removed part.
+	 */
+	bool was_version_1 = world.script->lines->option[FILE_FLAGS] & VERSION_1;
+	const char *name = action->route.name;
+	const char *shop = flags & RENAMED && !was_version_1 ? "store" : "shop";
+	const char *result = contract.has_tools ? "/structuredContent" : "";
+	const char *text = text_of("  %s%s:\n%s", name, flags & RENAMED ? ".new" : "",
+				   key_rules(action, flags))
+				   .at;
+
+	if (contract.has_tools) {
+		ADD(text, "tool: shop/%s", name);
+	} else {
+		ADD(text, "route: POST /%s/{%s}", name, shop);
+		ADD(text, "max_response: %d", STORED_RESPONSE_MAX);
+	}
+	ADD(text, "failed_when: [{at: %s/status, is: declined}]", result);
+	if (!(flags & VERSION_1))
+		ADD(text, "succeeded_when: [{at: %s/id}]", result);
+	if (action->has_approval)
+		ADD(text, "approval: {when: always, expires: 3s}");
+	if (action->has_outbox)
+		ADD(text, "dispatch: outbox");
+	if (action->route.deduplicates)
+		ADD(text, "downstream_key: {header: Upstream-Key, for: 23h}");
+	if (action->route.has_marker)
+		ADD(text, "marker: {at: /text, append: ' {marker}'}");
+	if (action->route.has_probe && !action->route.has_marker) {
+		ADD(text, "fields: {item: {type: integer}}");
+		ADD(text, "unknown_fields: keep");
+	}
+	if (action->route.has_probe) {
+		ADD(text, "response: {reference: /id}");
+		ADD(text, "probe: {get: '/%s/{%s}?%s', settle: %dms, every: 100ms,", name, shop,
+		    action->route.has_marker ? "marker={marker}" : "item={item}", PROBE_SETTLE_MS);
+		ADD(text, "  found: {status: 200, at: /data/0, as: 201},");
+		ADD(text, "  absent: {status: 200, empty: /data}}");
+	}
+	return text;
+}
+
+static bool is_used(const struct contract_action *action)
+{
+	for (const struct line *line = world.script->lines; line->level; line++) {
+		if (line->route == &action->route)
+			return true;
+	}
+	return false;
+}
+
+const char *file_host(int flags)
+{
+	return flags & (MOVED | MOVED_UNDECLARED) ? SECOND_HOST : UPSTREAM_HOST;
+}
+
+const char *file_text(int flags)
+{
+	const char *same_user = flags & HAS_SAME_USER ? ", same_user: true" : "";
+	struct str text = text_of(
+		"%sthreads: 2\n"
+		"log: {level: warning}\n"
+		"audit: {checkpoint_interval: 1h}\n"
+		"proxy: {listen: '127.0.0.1:8082'}\n"
+		"undeclared: record\n"
+		"outbox: {first_pause: 100ms, attempts: 3}\n"
+		"mcp: {wait: 150ms}\n"
+		"tokens: {max_wait: 150ms, retention: 1s, tombstones: 2s%s}\n"
+		"accounts: {from: key%s}\n"
+		"upstreams: {default: {url: 'http://%s%s', timeout: %dms%s%s%s}}\n",
+		flags & VERSION_1 ? "without_token: generate\n" : "version: 2\n",
+		flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
+		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),
+		contract.has_tools ? "/" REMOTE_PATH : "", SEND_TIMEOUT_MS, same_user,
+		flags & VERSION_1 ? ", hosts: [" UPSTREAM_HOST "]" : "",
+		flags & MOVED ? text_of(", hosts: [" UPSTREAM_HOST ", " SECOND_HOST
+					"], moved_from: 'http://" UPSTREAM_HOST "%s'",
+					contract.has_tools ? "/" REMOTE_PATH : "")
+					.at
+			      : "");
+
+	if (contract.has_tools)
+		text = text_of("%smcp_servers: {shop: {timeout: %dms%s}}\n", text.at,
+			       SEND_TIMEOUT_MS,
+			       contract.is_wrapped ? same_user : ", upstream: default");
+	text = text_of("%sactions:\n", text.at);
+	for (int i = 0; i < COUNT_OF(actions); i++) {
+		if (is_used(&actions[i]))
+			text = text_of("%s%s", text.at, declaration_of(&actions[i], flags));
+	}
+	return text.at;
+}
+
+/* A file never returns to version 1 or to its old host, and never starts another environment. */
+static bool is_skipped(int flag)
+{
+	if (flag == VERSION_1)
+		return !(contract.file & VERSION_1);
+	if (flag == MOVED || flag == MOVED_UNDECLARED)
+		return contract.file & MOVED || contract.is_wrapped ||
+		       (flag == MOVED_UNDECLARED && !has_live_key(0));
+	return contract.has_tools && (flag == TENANT_IN_KEY || flag == IGNORES_WORKER);
+}
+
+bool file_edit(int flag)
+{
+	int next = (contract.file ^ flag) & ~VERSION_1;
+	int removed = contract.file & flag & (LINE_IN_KEY | TENANT_IN_KEY);
+	bool is_risky = removed || flag == MOVED_UNDECLARED, is_loaded = true;
+
+	if (is_skipped(flag))
+		return true;
+	if (world.is_gateway_down && !is_risky)
+		settings_use(file_text(next));
+	else if (gateway_is_ready())
+		is_loaded = gateway_reload(file_text(next));
+	else
+		return false;
+	trace("operator", "changes the file from %d to %d: %s", contract.file, next,
+	      is_loaded ? "loaded" : "refused");
+	count(is_loaded ? "file: is changed" : "file: is refused");
+	if (is_loaded ? is_risky && has_live_key(removed) : !is_risky)
+		violate(silent, text_of("flag %d", flag));
+	if (!is_loaded) {
+		settings_use(file_text(contract.file));
+		return true;
+	}
+	contract.file = next;
+	for_each_submission (each) {
+		if (!each->answered) {
+			each->some_file |= next;
+			each->every_file &= next;
+		}
+	}
+	return true;
+}
