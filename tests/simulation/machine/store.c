@@ -29,10 +29,12 @@ static struct store_thread {
 	int claims;	/* in that second */
 } thread;
 static int64_t receipt_delay;
+static bool has_definitions; /* of keys, which only a version 2 file stores */
 
-void store_delay_receipts(int delay_ms)
+void store_begin_history(int receipt_delay_ms)
 {
-	receipt_delay = (int64_t)delay_ms * MS;
+	receipt_delay = (int64_t)receipt_delay_ms * MS;
+	has_definitions = false;
 }
 
 static void step(void *unused)
@@ -207,6 +209,11 @@ void __wrap_gate_ask_now(struct store *store, struct store_command *command)
 {
 	struct store_inbox *inbox = scratch(sizeof(*inbox));
 
+	/* Each load reads them. An empty result takes no turn, so version 1 keeps its schedules. */
+	has_definitions |= command->kind == STORE_KEEP && command->keep.definitions;
+	if (!has_definitions && command->kind == STORE_KEPT &&
+	    command->kept.kind == DOCUMENT_DEFINITION)
+		return;
 	inbox->wake = ignore_wake;
 	command->home = inbox;
 	command->done = ignore_result;
