@@ -113,6 +113,18 @@ static int draw_file(uint64_t *state, const struct contract_action *action)
 		       : file;
 }
 
+/* A write that only its version 1 task remembers would keep version 2 from loading. */
+static void avoid_task_memory(struct script *script, const struct contract_action *action)
+{
+	bool may_lack_key = action->key == BY_CLIENT_KEY;
+
+	for (const struct line *line = script->lines; line->level; line++)
+		may_lack_key |= line->option[CLOCK_FORWARD] || line->option[FREE_KEY] ||
+				line->option[BACKOFF] > KEY_MS / 2;
+	for (struct line *line = script->lines; line->level && may_lack_key; line++)
+		line->option[TASK] = 0;
+}
+
 void contract_generate(uint64_t seed, struct script *out)
 {
 	static const struct client_kind *const kinds[] = {&http_client,	  &http_client,
@@ -135,8 +147,6 @@ void contract_generate(uint64_t seed, struct script *out)
 		client->kind = kind;
 		if (is_per_task(action) && !client->option[TASK] && random_below(state, 20))
 			client->option[TASK] = 1;
-		if (file == VERSION_1 && action->key == BY_CLIENT_KEY)
-			client->option[TASK] = 0; /* such a task would keep the file from loading */
 		for (int steps = clients > 1 ? 1 : 1 + random_below(state, 2); steps; steps--) {
 			add_line(&generator, LEVEL_STEP)->route = &action->route;
 			for (int left = !i + random_below(state, ATTEMPTS_MAX + 1 - clients); left;
@@ -145,6 +155,8 @@ void contract_generate(uint64_t seed, struct script *out)
 		}
 	}
 	out->lines->option[FILE_FLAGS] = file;
+	if (file == VERSION_1)
+		avoid_task_memory(out, action);
 	if (file == VERSION_1 && !out->lines[2].option[EDIT])
 		out->lines[2].option[EDIT] = VERSION_1;
 }
