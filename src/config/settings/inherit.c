@@ -28,6 +28,35 @@ int upstreams_inherit(struct reading *reading)
 	return upstreams_inherit_from(reading, 0);
 }
 
+/* A client that still calls the old address would otherwise bypass the keys that moved. */
+static int add_former_host(struct settings *settings, struct settings_upstream *upstream)
+{
+	const struct host hosts[] = {host_of_url(&upstream->url),
+				     host_of_url(&upstream->moved_from)};
+	char text[HOST_TEXT_SIZE];
+	struct str *texts;
+
+	if (host_equal(&hosts[0], &hosts[1]))
+		return 0;
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *other = &settings->upstreams[i];
+		const struct host own =
+			other->url.text.len ? host_of_url(&other->url) : (struct host){0};
+
+		for (size_t n = 0; other != upstream && n < 2; n++) {
+			if (host_equal(&own, &hosts[n]) || upstream_lists_host(other, &hosts[n]))
+				return 0;
+		}
+	}
+	texts = arena_alloc(&settings->mem, 2 * sizeof(*texts));
+	for (size_t n = 0; texts && n < 2; n++)
+		texts[n] = arena_str(&settings->mem, str_from(host_write(&hosts[n], 0, text)));
+	if (!texts || !texts[0].at || !texts[1].at)
+		return FAIL_MEMORY;
+	upstream->hosts = (struct text_list){texts, 2};
+	return 0;
+}
+
 int upstreams_inherit_from(struct reading *reading, size_t first)
 {
 	struct settings *settings = reading->settings;
@@ -44,6 +73,9 @@ int upstreams_inherit_from(struct reading *reading, size_t first)
 		if (!node_at(map, "client_mode"))
 			upstream->client_mode = settings->client_mode;
 		r = add_routes(&settings->mem, &upstream->reads, &settings->reads);
+		if (r == 0 && upstream->has_default_host && !upstream->hosts.count &&
+		    upstream->url.text.len && upstream->moved_from.text.len)
+			r = add_former_host(settings, upstream);
 		if (r == 0)
 			r = add_routes(&settings->mem, &upstream->graphql, &settings->graphql);
 		if (r == 0)

@@ -54,6 +54,14 @@ def test_part_can_be_added_but_not_removed(start_gate, upstream, old, new, secon
     assert [pay(gate, upstream, **request) for request in (second, {}, {'invoice': 'B'})] == ['replayed'] * 3
 
 
+def test_retyped_part_does_not_show_another_key(start_gate, upstream):
+    """A timestamp is digested in another spelling than a string, although the request has the same value."""
+    gate = start_gate(config=file(upstream, fields={'due': {'type': 'string'}}, unknown_fields='keep'))
+    assert pay(gate, upstream) == 'sent'
+    assert not reload(gate, file(upstream, **TIMESTAMP | {'unique': {'by': ['invoice', 'due']}}, may_differ=['part']))
+    assert [pay(gate, upstream), pay(gate, upstream, part=2)] == ['replayed', 422]
+
+
 EQUIVALENT = {
     'name and pattern': ({}, {'name': 'charges', 'route': 'POST /v1/{kind}/1/pay'}),
     'order': ({'unique': BY_PART}, {'unique': {'by': ['part', 'invoice']}}),
@@ -157,6 +165,13 @@ def test_run_does_not_start_with_a_new_address(shell, upstream):
     assert (refused.returncode, refused.stdout) == (2, '') and 'moved_from' in refused.stderr
     accept(refused.stderr)
     assert shell.under(options, ['true']).returncode == 0
+
+
+def test_old_address_stays_protected_after_a_move(shell, upstream):
+    """The program still calls the address in moved_from."""
+    for each, expected in zip(EQUIVALENT['address'], ('sent', 'replayed')):
+        run = shell.open(*shell.configure(**file(upstream, **each)))
+        assert pay_in(run, upstream) == expected and run.end()
 
 
 def test_wrapped_server_keeps_its_keys_and_its_name(shell):

@@ -13,18 +13,37 @@
 #include <endian.h>
 
 struct totals {
-	uint64_t bytes;	   /* digest of the request as it came, whatever its action's `fields` */
-	uint64_t is_typed; /* the values are those of a validated command */
+	uint64_t bytes; /* digest of the request as it came, whatever its action's `fields` */
+	uint64_t types; /* digest of the declared types, under which the values were normalised */
 	uint64_t rest, compared_rest;
 };
 
 enum { ENTRY_SIZE = 2 + 2 * sizeof(uint64_t) };
 
+static uint64_t digest_types(const struct field_source *source, const struct action_field *fields,
+			     size_t count)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct action_field *field = &fields[i];
+		uint64_t type = field_digest(source, field->is_major,
+					     str_from(field_type_name(field->type)));
+
+		type = field_digest(source, type, field->currency);
+		type += digest_types(source, field->fields, field->field_count);
+		if (field->type != FIELD_ANY)
+			sum += field_digest(source, type, field->name);
+	}
+	return sum;
+}
+
 static struct totals totals_of(const struct field_source *source)
 {
 	const struct payload *payload = source->payload;
 	const struct str parts[] = {source->path, payload->query, payload->body, payload->files};
-	struct totals totals = {.is_typed = source->command != NULL};
+	struct totals totals = {
+		.types = digest_types(source, source->action->fields, source->action->field_count)};
 
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
 		totals.bytes = field_digest(source, totals.bytes, parts[i]);
@@ -93,7 +112,7 @@ int field_digests_make(const struct field_source *source, struct buf *out, uint6
 	struct selection selection = {.totals = totals_of(source), .fields = fields};
 	int r = fields_visit(source, select_field, &selection);
 
-	append_pair(out, selection.totals.bytes, selection.totals.is_typed);
+	append_pair(out, selection.totals.bytes, selection.totals.types);
 	append_pair(out, selection.totals.rest, selection.totals.compared_rest);
 	for (size_t i = 0; i < selection.count; i++) {
 		const struct request_field *field = &fields[i].field;
@@ -162,7 +181,7 @@ static void compare_field(void *context, const struct request_field *field)
 			return;
 		it->result->has_other_key |=
 			field->role == FIELD_OF_KEY && !it->is_same_key &&
-			(it->stored.is_typed == it->own.is_typed || field->place == FIELD_IN_PATH);
+			(it->stored.types == it->own.types || field->place == FIELD_IN_PATH);
 		report(it, field, &it->result->changed);
 		return;
 	}
@@ -183,7 +202,7 @@ static uint64_t take_number(struct str *rest)
 static void read_stored(struct str rest, struct comparing *it)
 {
 	it->stored.bytes = take_number(&rest);
-	it->stored.is_typed = take_number(&rest);
+	it->stored.types = take_number(&rest);
 	it->stored.rest = take_number(&rest);
 	it->stored.compared_rest = take_number(&rest);
 	while (it->count < FIELD_DIGESTS_MAX && rest.len >= ENTRY_SIZE &&
