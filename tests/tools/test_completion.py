@@ -39,7 +39,8 @@ class Completion(unittest.TestCase):
     def test_sub_commands_and_their_options(self):
         self.assertEqual(complete('op', ''), ['list', 'show', 'explain', 'probe', 'cancel', 'resolve',
                                               'repeat', 'reference', 'locks', 'release', 'runs'])
-        self.assertEqual(complete('config', ''), ['check', 'example', 'profiles', 'schema', 'import-openapi'])
+        self.assertEqual(complete('config', ''), ['check', 'upgrade', 'accept', 'example', 'profiles', 'schema',
+                                                  'import-openapi'])
         self.assertEqual(complete('op', 'resolve', 'op_1', '--h'), ['--help', '--happened'])
         self.assertEqual(complete('help', ''), COMMANDS)
         self.assertEqual(complete('op', 'release', 'op_1', '--w'), ['--why'])
