@@ -92,6 +92,7 @@ enum settings_notify_event {
 	SETTINGS_NOTIFY_APPROVALS = 1,
 	SETTINGS_NOTIFY_UNKNOWN = 2,
 	SETTINGS_NOTIFY_RESTORE = 4,
+	SETTINGS_NOTIFY_PAUSE = 8,
 };
 
 enum settings_credential_as {
@@ -158,6 +159,8 @@ struct settings_upstream {
 	struct str proxy;  /* URL of the egress proxy, may hold a password; empty: direct */
 	int without_token; /* enum without_token */
 	struct currency_digits currency_digits;
+	bool pause;	   /* new declared writes are paused during an outage */
+	struct str health; /* the path that tests it then; empty: its URL */
 
 	/* counterfoil run; see config/hosts.h */
 	struct text_list hosts; /* whose requests are intercepted and sent to `url` */

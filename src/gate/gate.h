@@ -167,6 +167,7 @@ struct gate {
 	struct secrets *secrets; /* see secrets.h */
 	struct peers *peers;	 /* see peers.h; NULL with SQLite */
 	struct cors_cache *cors; /* see http/cors.h */
+	struct pauses *pauses;	 /* see upstream/pauses.h */
 	struct waiting_room waiting;
 	struct memory_budget memory;
 	struct callers *callers; /* the keys that are in force; keys.h changes them */

@@ -199,6 +199,7 @@ struct store_claim {
 	int64_t probed_request;
 	struct store_one_user one_user;
 	bool is_version_2; /* so nothing in logic/repeat/ applies */
+	bool is_paused;	   /* STORE_PAUSED if its caller would send a new write now */
 	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
 	bool resends;	  /* so does an unknown one, which the upstream deduplicates */

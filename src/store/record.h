@@ -286,6 +286,10 @@ enum notice_event {
 	NOTICE_RECONCILING = 7,	 /* it became unknown, and reconciliation is scheduled */
 	NOTICE_UNKNOWN = 8,	 /* it is unknown, and no reconciliation is scheduled */
 	NOTICE_RESTORE_HOLD = 9, /* it has no operation */
+
+	/* Never stored. */
+	NOTICE_PAUSED = 10,
+	NOTICE_RESUMED = 11,
 };
 
 /* One thing that somebody outside is to be told, and how often that was tried. */

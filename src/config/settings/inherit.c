@@ -70,6 +70,8 @@ int upstreams_inherit_from(struct reading *reading, size_t first)
 
 		upstream->has_default_host =
 			settings_is_version_2(settings) && !node_at(map, "hosts");
+		if (!node_at(map, "pause"))
+			upstream->pause = settings_is_version_2(settings);
 		if (!node_at(map, "client_mode"))
 			upstream->client_mode = settings->client_mode;
 		r = add_routes(&settings->mem, &upstream->reads, &settings->reads);

@@ -43,6 +43,18 @@ const struct setting setting_upstream_rows[] = {
 		 "renewals, so a new token gets the result of an earlier write. Test and live "
 		 "tokens "
 		 "then need separate data."},
+	{.name = UPSTREAM_PREFIX "pause",
+	 .kind = KIND_BOOL,
+	 .at = IN_UPSTREAM(pause),
+	 .example = "false",
+	 .help = "Answer new declared writes with 503 not-sent while this upstream gives no "
+		 "definite answers. The default is true in version 2 and false in version 1."},
+	{.name = UPSTREAM_PREFIX "health",
+	 .kind = KIND_TEXT,
+	 .at = IN_UPSTREAM(health),
+	 .example = "/health",
+	 .help = "Path below url that is tested during a pause, with a GET without credentials. "
+		 "Any status below 500 passes. By default url itself is tested."},
 	{.name = UPSTREAM_PREFIX "timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(timeout_ms),

@@ -104,6 +104,9 @@ struct background {
 	int64_t started_ms;    /* Unix time at which that was first seen */
 	struct lapser lapser;
 	struct notifier notifier;
+	struct loop_timer health_timer; /* see health.c */
+	bool is_checking_health;	/* that timer runs */
+	struct list health_checks;
 	bool is_listing; /* those that nobody would see to: stranded.c */
 	bool has_loop, is_running;
 
@@ -195,6 +198,13 @@ void lapser_stop(struct lapser *lapser);
 void notifier_init(struct notifier *notifier, struct background *background);
 void notifier_look(struct notifier *notifier);
 void notifier_stop(struct notifier *notifier);
+/* Sends one that is not stored. Its due_ms becomes 0, or the time at which to call again. */
+void notifier_send(struct notifier *notifier, struct store_notice *notice);
+
+/* health.c: tests paused upstreams, and announces their pauses. */
+void health_init(struct background *background);
+void health_look(struct background *background);
+void health_stop(struct background *background);
 
 /* How many connections a declared lane has; how many tries to find out at once it may have. Each at
  * least one. */

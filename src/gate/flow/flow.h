@@ -13,7 +13,7 @@
  * for what people have to agree to, which is the dispatcher's once they have. stream takes the
  * place of pipe for server-sent events. repeat follows a claim without a key that has matched an
  * earlier operation. correct claims again for the retry that a refusal asked for. scan comes
- * before the first claim of a task that has a secret.
+ * before the first claim of a task that has a secret. admit follows a claim that met a pause.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does
@@ -48,6 +48,7 @@ enum step {
 	STEP_PAUSE,
 	STEP_ANSWER,
 	STEP_FINISH,
+	STEP_ADMIT,
 	STEP_COUNT,
 	FLOW_WAITS, /* not a step: this one goes on when it is woken */
 	FLOW_ENDS,  /* not a step: the request is gone */
@@ -66,6 +67,9 @@ enum step step_recognise_start(struct request *request);
 enum step step_recognise_finish(struct request *request);
 enum step step_claim_start(struct request *request);
 enum step step_claim_finish(struct request *request);
+enum step step_admit_start(struct request *request);
+enum step step_admit_finish(struct request *request);
+int step_admit_add_to_claim(struct request *request); /* 0, FAIL_MEMORY */
 enum step step_repeat_start(struct request *request);
 enum step step_repeat_finish(struct request *request);
 enum step step_correct_start(struct request *request);

@@ -111,6 +111,11 @@ struct request {
 	bool has_same_token;	      /* see client_key_has_same_token() */
 	bool resends;		      /* it claims, or has claimed, that unknown operation */
 
+	/* step_41_admit */
+	struct pause_ticket *ticket; /* from the first claim on */
+	int64_t admit_until_ms;	     /* monotonic; 0: it has not met a pause */
+	bool is_paused;		     /* a pause refused it */
+
 	/* step_42_repeat */
 	struct request_repeat repeat;
 

@@ -37,6 +37,10 @@ const char *notify_event_name(enum notice_event event)
 		return "operation.unknown";
 	case NOTICE_RESTORE_HOLD:
 		return "restore.hold";
+	case NOTICE_PAUSED:
+		return "upstream.paused";
+	case NOTICE_RESUMED:
+		return "upstream.resumed";
 	}
 	return "approval.changed";
 }

@@ -38,6 +38,7 @@ struct forward {
 	const struct env *env;
 	uint64_t account, client_connection; /* see struct call */
 	const char *addresses;		     /* likewise */
+	struct pause_ticket *ticket;	     /* see pauses.h; or NULL */
 	void *owner;
 	void (*done)(struct forward *forward);
 	/* The answer does not fit: this piece and what follows comes here, as in call_events.data.
@@ -74,6 +75,7 @@ struct forward {
 	bool has_error_class; /* `rpc` comes from a declared condition */
 	const char *failure;  /* why the response is missing, incomplete or doubted; or NULL */
 	const char *error;    /* the same in detail, for the log; or NULL */
+	int http_status;      /* of a remote MCP server; or 0 */
 	int64_t duration_us;
 	bool had_no_turn;  /* not tried: every connection was busy */
 	bool lacks_secret; /* not tried: the upstream's secret is not set */
