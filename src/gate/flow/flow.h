@@ -31,6 +31,7 @@ enum step {
 	STEP_IDENTIFY,
 	STEP_RECOGNISE,
 	STEP_CLAIM,
+	STEP_ADMIT,
 	STEP_REPEAT,
 	STEP_CORRECT,
 	STEP_SCAN,
@@ -48,7 +49,6 @@ enum step {
 	STEP_PAUSE,
 	STEP_ANSWER,
 	STEP_FINISH,
-	STEP_ADMIT,
 	STEP_COUNT,
 	FLOW_WAITS, /* not a step: this one goes on when it is woken */
 	FLOW_ENDS,  /* not a step: the request is gone */
