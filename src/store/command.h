@@ -356,6 +356,7 @@ struct store_budgets {
 struct store_take {
 	size_t limit;		       /* to STORE_ERRANDS_MAX */
 	struct store_sharing *sharing; /* take; NULL: strictly by due time */
+	bool is_deferred; /* due: they will wait for room, so other gateways may still probe them */
 
 	/* out */
 	struct store_errand *errands; /* with their requests */

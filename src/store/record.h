@@ -144,7 +144,7 @@ static inline bool record_awaits_retry(const struct store_operation *record)
 /* The upstream took the request, so no probe can prove it absent. */
 static inline bool record_is_unconfirmed(const struct store_operation *record)
 {
-	return str_equal(record->reason, STR(REASON_UNCONFIRMED));
+	return str_starts_with(record->reason, STR(REASON_UNCONFIRMED));
 }
 
 /* A request that is kept until its operation has ended. No method: none is. */

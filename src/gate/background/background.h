@@ -30,6 +30,9 @@ void background_poke(struct gate *gate);
  */
 bool background_find_out(struct gate *gate, const struct operation_id *id, bool is_edit);
 
+/* The same with one probe, of which only a hit counts. Nothing is resent. */
+bool background_probe(struct gate *gate, const struct operation_id *id);
+
 /*
  * Its life, all from the control thread and as a worker's (gate.h). Open: 0, or a failure, after
  * which it is to be closed all the same; from then on it may be poked. Start: the thread. Reload:

@@ -12,8 +12,9 @@
  * is met and auth.check is in force, asks about the caller's credential and claims again; approve
  * for what people have to agree to, which is the dispatcher's once they have. stream takes the
  * place of pipe for server-sent events. repeat follows a claim without a key that has matched an
- * earlier operation. correct claims again for the retry that a refusal asked for. scan comes
- * before the first claim of a task that has a secret. admit follows a claim that met a pause.
+ * earlier operation. reclaim leaves the waiter list and claims again. recover lets a version 2
+ * sender wait for one probe after settle. scan comes before the first claim of a task that has a
+ * secret. admit follows a claim that met a pause.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does
@@ -33,7 +34,7 @@ enum step {
 	STEP_CLAIM,
 	STEP_ADMIT,
 	STEP_REPEAT,
-	STEP_CORRECT,
+	STEP_RECLAIM,
 	STEP_SCAN,
 	STEP_WAIT,
 	STEP_FIND_OUT,
@@ -47,6 +48,7 @@ enum step {
 	STEP_STREAM,
 	STEP_SETTLE,
 	STEP_PAUSE,
+	STEP_RECOVER,
 	STEP_ANSWER,
 	STEP_FINISH,
 	STEP_COUNT,
@@ -72,8 +74,8 @@ enum step step_admit_finish(struct request *request);
 int step_admit_add_to_claim(struct request *request); /* 0, FAIL_MEMORY */
 enum step step_repeat_start(struct request *request);
 enum step step_repeat_finish(struct request *request);
-enum step step_correct_start(struct request *request);
-enum step step_correct_finish(struct request *request);
+enum step step_reclaim_start(struct request *request);
+enum step step_reclaim_finish(struct request *request);
 enum step step_scan_start(struct request *request);
 enum step step_scan_finish(struct request *request);
 enum step step_wait_start(struct request *request);
@@ -100,10 +102,15 @@ enum step step_settle_start(struct request *request);
 enum step step_settle_finish(struct request *request);
 enum step step_pause_start(struct request *request);
 enum step step_pause_finish(struct request *request);
+enum step step_recover_start(struct request *request);
+enum step step_recover_finish(struct request *request);
 enum step step_answer_start(struct request *request);
 enum step step_answer_finish(struct request *request);
 enum step step_finish_start(struct request *request);
 enum step step_finish_finish(struct request *request);
+
+/* Should a probe look for the write that this request has just left unknown? */
+bool step_recover_is_due(const struct request *request);
 
 /* Has the claim met an operation that the request may or may not be a retry of? */
 bool step_repeat_is_due(const struct request *request);
@@ -130,7 +137,7 @@ int64_t step_repeat_until_ms(const struct request *request);
 enum step step_repeat_set_key(struct request *request);
 
 /*
- * Compares the request with the refusals of its key. True: go to STEP_CORRECT. Otherwise the
+ * Compares the request with the refusals of its key. True: go to STEP_RECLAIM. Otherwise the
  * request may have become a retry of command.operation, and that may have become an earlier
  * operation.
  */

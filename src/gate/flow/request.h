@@ -175,7 +175,11 @@ struct request {
 	int64_t settle_pause_ms;
 	struct loop_timer pause;
 
+	/* step_75_recover */
+	enum { RECOVER_BEGINS, RECOVER_PROBES, RECOVER_READS } recover_phase;
+
 	/* step_80_answer */
+	bool recovers_itself;	 /* its version 2 write is unknown, but needs no operator */
 	char detail[256];	 /* for the problem */
 	bool relays_own_attempt; /* the response is the error that `forward` received */
 	bool is_answered;	 /* the face has reported the delivery */

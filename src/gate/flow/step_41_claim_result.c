@@ -350,7 +350,7 @@ static enum step met_key(struct request *request)
 	const struct operation_id newest = request->command.operation.id;
 
 	if (step_correct_review(request))
-		return STEP_CORRECT;
+		return STEP_RECLAIM;
 	if (operation_id_equal(&newest, &request->command.operation.id) &&
 	    client_key_retries_refusal(request))
 		return start_anew(request);

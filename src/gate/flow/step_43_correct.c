@@ -346,14 +346,3 @@ bool step_correct_review(struct request *request)
 		return claim_as_correction(request, change);
 	return !repeats_newest(request) && meet_earlier_form(request, &own);
 }
-
-/* A request that waited for the refused operation may have to wait for another one. */
-enum step step_correct_start(struct request *request)
-{
-	return request->has_waiter ? step_wait_leave(request) : STEP_CLAIM;
-}
-
-enum step step_correct_finish(struct request *request)
-{
-	return STEP_CLAIM;
-}

@@ -98,3 +98,14 @@ void step_wait_gone(struct request *request)
 	request->is_waiting = false;
 	request->is_waiting = step_wait_finish(request) == FLOW_WAITS;
 }
+
+/* A request that waited for one operation may have to wait for another one. */
+enum step step_reclaim_start(struct request *request)
+{
+	return request->has_waiter ? step_wait_leave(request) : STEP_CLAIM;
+}
+
+enum step step_reclaim_finish(struct request *request)
+{
+	return STEP_CLAIM;
+}

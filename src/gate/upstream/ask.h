@@ -50,6 +50,7 @@ struct ask {
 	const char *why;	     /* a sentence for the history; as long as `mem` */
 	struct str field;	     /* that made it inconclusive, in `mem`; or empty */
 	int status;		     /* of the response; 0: there was none */
+	int retry_after_s;	     /* of the response, if positive */
 	struct freshness freshness;  /* of the response; its header is in `mem` */
 	bool is_own;		     /* what was found has a value that only this operation has */
 	bool had_no_turn;	     /* not sent: no connection or server was available */

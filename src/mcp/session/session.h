@@ -312,6 +312,8 @@ void mcp_catalog_invalidate(struct mcp_session *session, struct editor *editor);
 unsigned mcp_catalog_flags(const struct mcp_session *session, struct str tool);
 /* The input schema of a tool that has defaults or mirrors arguments in headers; or empty. */
 struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool);
+/* Empty unless the tool has an outputSchema and the session is of version 2. */
+struct str mcp_catalog_output_schema(const struct mcp_session *session, struct str tool);
 /* Whether the current settings protect a tool with those flags. */
 bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags);
 

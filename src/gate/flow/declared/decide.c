@@ -32,16 +32,15 @@ static bool carry_out(struct request *request, const struct declared_match *matc
 {
 	enum contract_verdict verdict = request->decided.verdict;
 
-	/* That step leaves the waiting room of the previous operation, and claims again. */
 	if (verdict == CONTRACT_SEND || verdict == CONTRACT_CONTINUE) {
 		plan_send(request, match);
-		return go_to(STEP_CORRECT, out_step);
+		return go_to(STEP_RECLAIM, out_step);
 	}
 	if (verdict == CONTRACT_KEY_REUSED || match->sender.relation != SENDER_SAME)
 		return go_to(declared_refuse(request, match), out_step);
 	if (request->has_waiter &&
 	    !operation_id_equal(&request->result.id, &request->decided.write))
-		return go_to(STEP_CORRECT, out_step);
+		return go_to(STEP_RECLAIM, out_step);
 	if (step_check_is_due(request))
 		return go_to(STEP_CHECK, out_step);
 	if (plan_notes(request, match))
