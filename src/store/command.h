@@ -257,6 +257,8 @@ struct store_move {
 	bool checks_reference;
 	bool checks_all_accounts; /* with that: on the same path, any account and action count */
 	bool checks_search;	  /* move: STORE_REUSED as in logic/keys/probed_keys.h */
+	int64_t key_term;	  /* with that, for a late probe: see probed_keys.h; or 0 */
+	bool is_dry_run;	  /* move: return its result, but store nothing */
 	struct str preview; /* settle: of the request, stored if it ends unknown and has none */
 	/* move: only give `answer` or operation.reference to a completed operation that lacks it,
 	 * and open its budget. STORE_LOST if it is not such an operation. */
@@ -406,6 +408,7 @@ struct store_purge {
 	 * still expired. */
 	const int64_t *unknown;
 	size_t unknown_count;
+	bool with_abandoned; /* also look for version 2 writes that no client has retried in time */
 
 	/* out */
 	uint64_t purged, tombstones; /* operations and tombstones deleted */

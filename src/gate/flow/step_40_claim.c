@@ -63,7 +63,9 @@ static int keep_request(struct request *request, struct store_command *command)
 	const struct buf *lines;
 	int r = 0;
 
-	if (!policy_keeps_request(&request->policy) && !command->approval.needed)
+	/* A version 2 write may get its probe later. */
+	if (!policy_keeps_request(policy) && !policy_is_declared_write(policy) &&
+	    !command->approval.needed)
 		return 0;
 	lines = request_lines(request);
 	command->claim.request = (struct store_request){

@@ -297,7 +297,7 @@ int ledger_move(struct ledger *ledger, struct store_command *command)
 		return amend(ledger, command, record, &rule);
 	if (r >= 0)
 		r = judge_move(ledger, command, record, &rule, &lock);
-	if (r != 0)
+	if (r != 0 || command->move.is_dry_run)
 		return r;
 	declared_keys_retain(record, &rule, 0);
 	step.next = record->state;

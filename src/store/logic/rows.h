@@ -36,6 +36,8 @@ enum rule_flag {
 	RULE_NAMED = 256,     /* alias_named_key() leads to it */
 	RULE_ATTACHED = 512,  /* with RULE_NAMED: see store_named.is_attached */
 	RULE_DECLARED = 1024, /* its identity is a version 2 business key */
+	RULE_EXPIRES =
+		2048, /* it is purged after plain_ms if it did not execute and awaits a retry */
 };
 
 /* A row of `rule`. */
@@ -111,6 +113,8 @@ enum scan_kind {
 	/* By key. A hit's value is odd if it has a version 1 key or task. It is also about its
 	 * expiry if its account is a credential's digest, and otherwise below 2. */
 	SCAN_VERSION_1,
+	SCAN_ABANDONED, /* queued operations by key; a hit's value is its expiry by RULE_EXPIRES, or
+			   0 */
 
 	/* These ignore `from` and `to`, and select one row at most. */
 	SCAN_NEXT_ACCOUNT, /* due time of the earliest queued operation of `upstream`, in the first

@@ -34,6 +34,12 @@ static const struct {
 		 "counterfoil.operation o"
 		 " WHERE op BETWEEN $1 AND $2 ORDER BY op LIMIT $3",
 		 NOT_WORK},
+	[SCAN_ABANDONED] =
+		{"SELECT op, coalesce((SELECT updated_ms + plain_ms FROM counterfoil.rule WHERE"
+		 " op = o.op AND flags & 2080 = 2048 AND uncertain = 0), 0) FROM "
+		 "counterfoil.operation o"
+		 " WHERE state = 2 AND state < 5 AND op >= $1 ORDER BY op LIMIT $3",
+		 NOT_WORK},
 	[SCAN_LINE] = {SCAN("line", "op", "lock = $4", ""), NOT_WORK},
 	[SCAN_REPEATS] = {SCAN("operation", "principal", "origin_flags & 16 <> 0 AND origin = $6",
 			       ""),

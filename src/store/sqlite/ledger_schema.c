@@ -492,6 +492,10 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		" expires_ms END / 2 * 2 + CASE WHEN origin_flags & 64 <> 0 OR (SELECT flags & 1025"
 		" FROM rule WHERE op = o.op) = 1 THEN 1 ELSE 0 END FROM operation o"
 		" WHERE op BETWEEN ?1 AND ?2 ORDER BY op",
+	[SQL_SCAN + SCAN_ABANDONED] =
+		"SELECT op, coalesce((SELECT updated_ms + plain_ms FROM rule WHERE op = o.op"
+		" AND flags & 2080 = 2048 AND uncertain = 0), 0) FROM operation o INDEXED BY"
+		" operation_open WHERE state = 2 AND state < 5 AND op >= ?1 ORDER BY op",
 	[SQL_SCAN + SCAN_LINE] = SCAN("op", "line", "lock = ?4"),
 	[SQL_SCAN + SCAN_REPEATS] = SCAN("principal", "operation INDEXED BY operation_repeated",
 					 "origin_flags & 16 AND origin = ?3"),

@@ -45,6 +45,27 @@ static int check_other(struct ledger *ledger, const struct store_command *move, 
 	return r == STORE_ABSENT || may_have_made(other, move, action) ? STORE_REUSED : 0;
 }
 
+static int check_key_term(struct ledger *ledger, const struct store_command *move,
+			  const struct store_operation *record)
+{
+	const struct row_scan scan = {SCAN_KEY_TERM, .to = INT64_MAX, .of = move->move.key_term};
+	struct row_hit hits[LINKS_MAX];
+	int count = ledger->rows->scan(ledger, &scan, hits, LINKS_MAX), r = count;
+
+	for (int i = 0; r >= 0 && i < count; i++) {
+		struct store_operation *other;
+
+		r = ledger_read(ledger, hits[i].key, move->mem, &other);
+		if (r == 0 && hits[i].key != id_op(&record->id) &&
+		    other->tenant == record->tenant && str_equal(other->path, record->path) &&
+		    may_have_made(other, move, record->action))
+			return STORE_REUSED;
+	}
+	if (r < 0)
+		return r;
+	return count == LINKS_MAX ? STORE_REUSED : 0;
+}
+
 int probed_keys_check(struct ledger *ledger, const struct store_command *move,
 		      const struct store_operation *record)
 {
@@ -53,6 +74,8 @@ int probed_keys_check(struct ledger *ledger, const struct store_command *move,
 	bool has_met_own = false;
 	int r = alias_read(ledger, alias_search(record, &link));
 
+	if (r == 0 && move->move.key_term)
+		return check_key_term(ledger, move, record);
 	own = link;
 	if (r == 0 && own.op != op)
 		r = alias_read(ledger, alias_earlier_search(op, &own));

@@ -3,7 +3,8 @@
  *
  * A key names one operation within an account, but several accounts can be one at the upstream, as
  * after a token is renewed. So operations that make the same search are linked, newest first.
- * In version 2, so are those that search by a business key.
+ * In version 2, so are those that search by a business key. A probe that was declared after
+ * the write has no links, so the search term of the business key leads to the others.
  */
 #ifndef STORE_LOGIC_PROBED_KEYS_H
 #define STORE_LOGIC_PROBED_KEYS_H
