@@ -63,8 +63,9 @@ struct store_definition_check {
 	int64_t server; /* 0: nothing is checked */
 	int64_t id;	/* of the definition that it stores its key under; or 0 */
 	int64_t revision;
-	bool has_origin;
-	struct hash origin; /* its store_origin.request under version 1 */
+	bool has_origin, has_scoped_key;
+	struct hash scoped_key; /* names a key of `token.scope: action` without the action's name */
+	struct hash origin;	/* its store_origin.request under version 1 */
 
 	/* out */
 	int64_t newest; /* revision */
