@@ -7,7 +7,7 @@
 sqlite3_stmt *ledger_statement(struct ledger *ledger, enum ledger_statement which)
 {
 	sql_release(ledger);
-	row_queue_write(sqlite_of(ledger));
+	row_queue_write(sqlite_of(ledger), which);
 	return sqlite_of(ledger)->statements[which];
 }
 

@@ -175,11 +175,14 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 #define EIGHT(row)	 row "," row "," row "," row "," row "," row "," row "," row
 #define OPERATION_VALUES "(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,'','','','',?,?,?,?,?,?)"
 #define ATTEMPT_VALUES	 "(?,?,?,?,?,?,?,?,?,'',?,?,?,?,?)"
+#define RULE_VALUES	 "(?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)"
 #define INSERT_OPERATIONS(times)                                                                   \
 	"INSERT OR FAIL INTO operation(" ROW ", due, scheduled, hash, origin, summary,"            \
 	" header_digests) VALUES" times(OPERATION_VALUES)
 #define INSERT_ATTEMPTS(times) "INSERT OR FAIL INTO attempt VALUES" times(ATTEMPT_VALUES)
 #define PUT_ANSWERS(times)     "INSERT OR REPLACE INTO answer VALUES" times("(?,?,?,?,?,?,?)")
+#define PUT_TERMS(times)       "INSERT OR IGNORE INTO term VALUES" times("(?,?)")
+#define INSERT_RULES(times)    "INSERT OR FAIL INTO rule(op, " RULE ") VALUES" times(RULE_VALUES)
 
 #define UPDATE_ROW                                                                                 \
 	"UPDATE operation SET state = ?2, epoch = ?3, updated_ms = ?4, expires_ms = ?5, tries = "  \
@@ -257,8 +260,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_OPERATION_RETRIES] = "SELECT o.op, o.random FROM rule r INDEXED BY rule_retries"
 				  " CROSS JOIN operation o ON o.op = r.op"
 				  " WHERE r.retries = ?1 AND r.retries <> 0 ORDER BY r.op LIMIT ?2",
-	[SQL_RULE_PUT] = "INSERT INTO rule(op, " RULE ")"
-			 " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+	[SQL_RULE_PUT] = INSERT_RULES(ONE),
+	[SQL_RULES_PUT] = INSERT_RULES(EIGHT),
 	[SQL_RULE_GET] = "SELECT " RULE " FROM rule WHERE op = ?1",
 	[SQL_RULE_SENT] = "UPDATE rule SET fence = ?2, sent_ms = ?3 WHERE op = ?1",
 	[SQL_RULE_DELETE] = "DELETE FROM rule WHERE op = ?1",
@@ -369,7 +372,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_REQUESTS_OF_RUN] = REQUESTS("INDEXED BY attempt_run",
 					 " AND a.run = ?4 AND a.run <> ''"
 					 " AND ?5 IN ('', o.account) AND ?6 IN ('', a.task)"),
-	[SQL_TERM_PUT] = "INSERT OR IGNORE INTO term VALUES(?1, ?2)",
+	[SQL_TERM_PUT] = PUT_TERMS(ONE),
+	[SQL_TERMS_PUT] = PUT_TERMS(EIGHT),
 	[SQL_ATTEMPT_OF] =
 		"SELECT max(?2 IN ('', task)) AND max(?3 IN ('', run)) FROM attempt WHERE op = ?1",
 	[SQL_ATTEMPT_FIRST] = "SELECT task, run FROM attempt WHERE op = ?1 AND n = 1",

@@ -29,6 +29,8 @@ static const struct {
 	[QUEUED_ATTEMPT] = {SQL_ATTEMPT_INSERT, SQL_ATTEMPTS_INSERT, GROUP_ROWS},
 	[QUEUED_ANSWER] = {SQL_ANSWER_PUT, SQL_ANSWERS_PUT, GROUP_ROWS},
 	[QUEUED_ALIAS] = {SQL_ALIAS_PUT, SQL_ALIAS_PUT, 1},
+	[QUEUED_TERM] = {SQL_TERM_PUT, SQL_TERMS_PUT, GROUP_ROWS},
+	[QUEUED_RULE] = {SQL_RULE_PUT, SQL_RULES_PUT, GROUP_ROWS},
 };
 
 struct row_queue *row_queue_new(void)
@@ -68,6 +70,8 @@ static void *copy_value(struct row_queue *queue, const struct cell *cell)
 		return copy_bytes(queue, cell->at, sizeof(struct hash));
 	case CELL_ID:
 		return copy_bytes(queue, cell->at, sizeof(struct operation_id));
+	case CELL_CURRENCY:
+		return copy_bytes(queue, cell->at, strlen(cell->at) + 1);
 	case CELL_TEXT: /* a stored_text begins with its struct str */
 		return copy_text(queue, (struct stored_text){*(struct str *)cell->at});
 	case CELL_STORED:
@@ -112,9 +116,25 @@ static void write_rows(struct sqlite_ledger *ledger, enum queued_row kind)
 	rows->count = 0;
 }
 
-void row_queue_write(struct sqlite_ledger *ledger)
+/* The listed statements are part of a first write, and use one table each. */
+static bool may_observe(const struct row_queue *queue, enum ledger_statement statement)
 {
-	if (!ledger->queue->words_used)
+	switch (statement) {
+	case SQL_ALIAS_GET:
+		return queue->rows[QUEUED_ALIAS].count > 0;
+	case SQL_RULE_GET:
+		return queue->rows[QUEUED_RULE].count > 0;
+	case SQL_REQUEST_PUT:
+	case SQL_REQUEST_DELETE:
+		return false;
+	default:
+		return true;
+	}
+}
+
+void row_queue_write(struct sqlite_ledger *ledger, enum ledger_statement next)
+{
+	if (!ledger->queue->words_used || !may_observe(ledger->queue, next))
 		return;
 	ledger->queue->words_used = 0; /* first, since sql_bind() calls this function */
 	for (enum queued_row kind = 0; kind < QUEUED_KINDS; kind++)

@@ -3,8 +3,8 @@
  * SQLite opens and closes a cursor on each index for every statement, which is a third of the cost
  * of inserting an operation.
  *
- * The queue is written before any other prepared statement runs, so nothing can observe it. If that
- * fails, ledger_step() runs nothing more and returns the failure until the rollback.
+ * The queue is written before any prepared statement that could observe it. If that fails,
+ * ledger_step() runs nothing more and returns the failure until the rollback.
  */
 #ifndef STORE_SQLITE_ROW_QUEUE_H
 #define STORE_SQLITE_ROW_QUEUE_H
@@ -18,6 +18,8 @@ enum queued_row {
 	QUEUED_ATTEMPT,
 	QUEUED_ANSWER,
 	QUEUED_ALIAS,
+	QUEUED_TERM,
+	QUEUED_RULE,
 	QUEUED_KINDS
 };
 
@@ -27,8 +29,8 @@ struct row_queue *row_queue_new(void);
 /* Copies the row, or writes it at once if the queue has no room. Returns as ledger_run(). */
 int row_queue_add(struct ledger *ledger, enum queued_row kind, const struct cell *cells);
 
-/* Writes the queued rows. A failure is kept in sqlite_ledger.queue_failure. */
-void row_queue_write(struct sqlite_ledger *ledger);
+/* Writes the rows if `next` may need them. A failure is kept in sqlite_ledger.queue_failure. */
+void row_queue_write(struct sqlite_ledger *ledger, enum ledger_statement next);
 
 /* Drops the rows and the failure of a transaction that will not commit. */
 void row_queue_discard(struct sqlite_ledger *ledger);

@@ -128,7 +128,7 @@ static int operation_insert(struct ledger *ledger, const struct store_operation 
 
 static int term_insert(struct ledger *ledger, int64_t op, int64_t term)
 {
-	return RUN(ledger, SQL_TERM_PUT, COL(term), COL(op));
+	return row_queue_add(ledger, QUEUED_TERM, CELLS(COL(term), COL(op)));
 }
 
 static int summary_get(struct ledger *ledger, int64_t op, struct stored_text *out)
@@ -324,8 +324,10 @@ static int rule_insert(struct ledger *ledger, int64_t op, const struct ledger_ru
 {
 	if (rule->flags & RULE_IDENTITY)
 		index_add_hash(ledger, KIND_IDENTITY, &rule->identity, op);
-	return RUN(ledger, SQL_RULE_PUT, COL(op), RULE_COLUMNS(rule),
-		   BLOB(&rule->identity, rule->flags & RULE_IDENTITY ? HASH_SIZE : 0));
+	return row_queue_add(
+		ledger, QUEUED_RULE,
+		CELLS(COL(op), RULE_COLUMNS(rule),
+		      BLOB(&rule->identity, rule->flags & RULE_IDENTITY ? HASH_SIZE : 0)));
 }
 
 static int rule_get(struct ledger *ledger, int64_t op, struct ledger_rule *out)
