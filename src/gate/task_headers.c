@@ -13,6 +13,8 @@ static bool is_printable(struct str id)
 	struct buf shown;
 	bool is_same;
 
+	while (id.len && id.at[0] >= ' ' && id.at[0] <= '~')
+		id = str_of(id.at + 1, id.len - 1);
 	buf_init(&shown, TASK_ID_MAX);
 	terminal_append(&shown, id);
 	is_same = !shown.is_spoiled && str_equal(buf_str(&shown), id);

@@ -103,6 +103,24 @@ static int add_field(struct terms *terms, const struct action_field *field,
 	return r;
 }
 
+int search_terms_add(struct store_claim *claim, const int64_t *terms, size_t count,
+		     struct arena *mem)
+{
+	int64_t *all;
+
+	if (!count)
+		return 0;
+	all = arena_alloc(mem, (claim->term_count + count) * sizeof(*all));
+	if (!all)
+		return FAIL_MEMORY;
+	for (size_t i = 0; i < claim->term_count; i++)
+		all[i] = claim->terms[i];
+	memcpy(all + claim->term_count, terms, count * sizeof(*all));
+	claim->terms = all;
+	claim->term_count += count;
+	return 0;
+}
+
 int search_terms_of(const struct vault *vault, const struct action *action,
 		    const struct json_value *command, struct arena *mem, struct store_claim *claim)
 {
@@ -110,14 +128,6 @@ int search_terms_of(const struct vault *vault, const struct action *action,
 					  .field_count = action->field_count};
 	struct terms terms = {.vault = vault, .mem = mem};
 	int r = add_field(&terms, &body, command);
-	int64_t *copy;
 
-	if (r != 0 || !terms.count)
-		return r;
-	copy = arena_alloc(mem, terms.count * sizeof(*copy));
-	if (!copy)
-		return FAIL_MEMORY;
-	claim->terms = memcpy(copy, terms.found, terms.count * sizeof(*copy));
-	claim->term_count = terms.count;
-	return 0;
+	return r == 0 ? search_terms_add(claim, terms.found, terms.count, mem) : r;
 }

@@ -28,7 +28,11 @@ void search_key_add(const struct vault *vault, const struct action *action,
 		    const struct rule_unique *unique, const struct str *parts,
 		    struct key_terms *to);
 
-/* Sets the claim's terms, in `mem`. `command` may be NULL. 0, FAIL_MEMORY. */
+/* Appends to the claim's terms, in `mem`. 0, FAIL_MEMORY. */
+int search_terms_add(struct store_claim *claim, const int64_t *terms, size_t count,
+		     struct arena *mem);
+
+/* Adds the terms of the searchable fields. `command` may be NULL. 0, FAIL_MEMORY. */
 int search_terms_of(const struct vault *vault, const struct action *action,
 		    const struct json_value *command, struct arena *mem, struct store_claim *claim);
 

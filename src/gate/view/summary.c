@@ -7,6 +7,7 @@
 #include "core/rules/approval.h"
 #include "core/rules/mask.h"
 #include "core/rules/rule_facts.h"
+#include "gate/caller/names.h"
 
 enum { SUMMARY_MAX = 64 * 1024 };
 
@@ -19,6 +20,18 @@ struct summary {
 	struct arena *mem;
 };
 
+static uint8_t classify(struct str name)
+{
+	return name_is_secret(name);
+}
+
+static bool is_secret_name(struct str name)
+{
+	static _Thread_local struct name_cache cache;
+
+	return name_cache_get(&cache, name, classify);
+}
+
 static void add_value(struct summary *summary, struct str name, const struct json_value *value,
 		      const struct action_field *money, bool is_secret)
 {
@@ -30,7 +43,7 @@ static void add_value(struct summary *summary, struct str name, const struct jso
 		if (str_equal(summary->names[i], name))
 			return;
 	buf_clear(out);
-	if (is_secret || name_is_secret(name)) {
+	if (is_secret || is_secret_name(name)) {
 		buf_append_str(out, STR(APPROVAL_MASK));
 	} else if (money) {
 		approval_money(out, money, value);
@@ -71,7 +84,7 @@ static void add_business_key(struct summary *summary, const struct action *actio
 
 static bool is_secret_header(const struct rule_part *part)
 {
-	return part->header.len && name_is_secret(part->header);
+	return part->header.len && is_secret_name(part->header);
 }
 
 static void add_key_parts(struct summary *summary, const struct action *action,
@@ -103,7 +116,7 @@ static void write_business_key(struct summary *summary, const struct action *act
 		struct str pointer = action->unique.by[i].pointer, part = key->parts[i];
 
 		if (pointer.len
-			    ? rule_is_secret(action, pointer) || name_is_secret(pointer)
+			    ? rule_is_secret(action, pointer) || is_secret_name(pointer)
 			    : is_hidden_in(path, part) && !str_contains(summary->shown_path, part))
 			part = STR(APPROVAL_MASK);
 		if (is_secret_header(&action->unique.by[i]))
@@ -183,7 +196,7 @@ static void write_masked(struct summary *summary, struct str name, const struct 
 		buf_clear(&summary->value);
 		if (depth == 1)
 			mask_summary(value->string, summary->shown_path, false, &summary->value);
-		else if (name_is_secret(name))
+		else if (is_secret_name(name))
 			buf_append_str(&summary->value, STR(APPROVAL_MASK));
 		else
 			mask_value_beside(value->string, summary->shown_path, SUMMARY_MAX,

@@ -74,6 +74,8 @@ static bool covers(struct str pattern, struct str name)
 {
 	struct str wanted, given;
 
+	if (pattern.len > 1 && name.len > 1 && pattern.at[1] != '*' && pattern.at[1] != name.at[1])
+		return false;
 	while (str_split(&pattern, '/', &wanted)) {
 		if (!str_split(&name, '/', &given) ||
 		    !(str_equal(wanted, given) || str_equal(wanted, STR("*"))))

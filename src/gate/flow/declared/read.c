@@ -236,21 +236,12 @@ static int add_terms(struct request *request, struct store_claim *claim)
 {
 	const struct action *action = request->policy.action;
 	struct key_terms own = {0};
-	int64_t *terms;
 
 	if (!action->unique.count)
 		return 0;
 	search_key_add(request->worker->gate->vault, action, &action->unique,
 		       request->declared->key.parts, &own);
-	terms = arena_alloc(request->mem, (claim->term_count + own.count) * sizeof(*terms));
-	if (!terms)
-		return FAIL_MEMORY;
-	memcpy(terms, own.terms, own.count * sizeof(*terms));
-	for (size_t i = 0; i < claim->term_count; i++)
-		terms[own.count + i] = claim->terms[i];
-	claim->terms = terms;
-	claim->term_count += own.count;
-	return 0;
+	return search_terms_add(claim, own.terms, own.count, request->mem);
 }
 
 int declared_add_to_claim(struct request *request)

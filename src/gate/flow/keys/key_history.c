@@ -14,20 +14,23 @@ static bool is_of_run(const struct request *request)
 	       (!request->input.job.run || request->input.named.is_attached);
 }
 
-static void add_declarations(struct request *request, struct store_claim *claim, int64_t *terms)
+static int add_declarations(struct request *request, struct store_claim *claim)
 {
 	const struct policy *policy = &request->policy;
 	struct key_declaration it = {.action = policy->action,
 				     .upstream =
 					     policy->transport ? NULL : policy_upstream(policy)};
+	int64_t terms[2];
+	size_t count = 0;
 
 	if (it.action && it.action->unique.count)
-		terms[claim->term_count++] = key_declaration_term(&it);
+		terms[count++] = key_declaration_term(&it);
 	for (size_t i = 0; i < policy->settings->named.count; i++) {
 		it.pattern = &policy->settings->named.patterns[i];
 		if (&it.pattern->unique == policy->named_by)
-			terms[claim->term_count++] = key_declaration_term(&it);
+			terms[count++] = key_declaration_term(&it);
 	}
+	return search_terms_add(claim, terms, count, request->mem);
 }
 
 /* A search cannot recompute a named key, nor that of a run whose file is no longer loaded. */
@@ -36,7 +39,6 @@ static int add_terms(struct request *request, struct store_claim *claim)
 	const struct action *action = request->policy.action;
 	struct key_terms own = request->named ? *request->key_terms : (struct key_terms){0};
 	struct business_key key = {0};
-	int64_t *terms;
 
 	if (!request->named && action &&
 	    business_key_of(action, request->reading->path, request->reading->command, request->mem,
@@ -45,18 +47,9 @@ static int add_terms(struct request *request, struct store_claim *claim)
 	if (key.count)
 		search_key_add(request->worker->gate->vault, action, &action->unique, key.parts,
 			       &own);
-	terms = arena_alloc(request->mem,
-			    (claim->term_count + 2) * sizeof(*terms) + sizeof(own.terms));
-	if (!terms)
+	if (search_terms_add(claim, own.terms, own.count, request->mem) != 0)
 		return FAIL_MEMORY;
-	for (size_t i = 0; i < claim->term_count; i++)
-		terms[i] = claim->terms[i];
-	for (size_t i = 0; i < own.count; i++)
-		terms[claim->term_count++] = own.terms[i];
-	if (is_of_run(request))
-		add_declarations(request, claim, terms);
-	claim->terms = terms;
-	return 0;
+	return is_of_run(request) ? add_declarations(request, claim) : 0;
 }
 
 static int add_former_keys(struct request *request, struct store_former *former)
