@@ -5,6 +5,7 @@ metadata:
   name: ticket-49
   namespace: agents
 spec:
+  backoffLimit: 6 # about 10 minutes of retries, which must outlast an outage plus probe.settle
   template:
     spec:
       restartPolicy: Never
