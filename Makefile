@@ -62,7 +62,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
-	bench-drill bench-fleet bench-workers \
+	bench-drill bench-fleet bench-workers bench-outage \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser test-workers test-fleet \
@@ -323,6 +323,12 @@ bench-fleet: build ## measure the proxy listener beside mitmproxy and Squid; nee
 	@tools/setup bench interceptors
 	PATH="$$PATH:/usr/sbin" $(PYTHON) bench/fleet.py --binary $(BUILD)/counterfoil \
 		--directory /var/tmp
+
+bench-outage: build ## count the BullMQ jobs that finish after an API's outages; needs micromamba
+	@tools/setup bench
+	@tests/interop/setup
+	PATH="$$PATH:/usr/sbin" $(PYTHON) bench/outage.py --binary $(BUILD)/counterfoil \
+		--directory $(BUILD)
 
 bench-drill: build ## measure what a case of drill -- COMMAND adds to the command's own time
 	@tools/setup test

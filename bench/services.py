@@ -263,6 +263,18 @@ class Proxy(Nginx):
         raise RuntimeError('nginx is still busy long after the load')
 
 
+class Front(Nginx):
+    """An API's own reverse proxy, with nginx's default timeouts and error pages."""
+
+    def __init__(self, folder, api):
+        super().__init__('nginx', folder)
+        self.configure(f'server {{ listen {self.address}; access_log {folder}/access.log; '
+                       f'location / {{ proxy_pass http://{api}; }} location = {STATUS} {{ stub_status; }} }}')
+
+    def address_for(self, scheme):
+        return self.address
+
+
 class NodePeer(Service):
     """Fastify and node-idempotency on Redis, which syncs every write. CPU and memory include Redis."""
 
