@@ -275,9 +275,12 @@ static int compute(struct request *request, struct fingerprint_error *error)
 	if (request->generation->settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
 		facts.out_unscoped = &request->unscoped_fingerprint;
 	if (facts.action) {
-		request->reading = arena_zalloc(request->mem, sizeof(*request->reading));
+		request->reading = arena_alloc(request->mem, sizeof(*request->reading));
 		if (!request->reading)
 			return FAIL_MEMORY;
+		/* The list of faults is large, and nearly always unused. */
+		memset(request->reading, 0, offsetof(struct fingerprint_command, faults));
+		request->reading->faults.count = request->reading->faults.left_out = 0;
 	}
 	return parse_request(request, &facts, error);
 }

@@ -78,8 +78,10 @@ enum ledger_statement {
 	SQL_BUDGET_LIST,
 	SQL_BUDGET_DELETE,
 	SQL_REQUEST_PUT,
+	SQL_REQUESTS_PUT,
 	SQL_REQUEST_GET,
 	SQL_REQUEST_DELETE,
+	SQL_REQUESTS_DELETE,
 	SQL_ANSWER_PUT,
 	SQL_ANSWERS_PUT,
 	SQL_ANSWER_GET,
@@ -201,6 +203,7 @@ struct running {
 	uint32_t epoch, tries;
 	uint8_t account_len;
 	char account[RUNNING_ACCOUNT_MAX];
+	struct ledger_rule rule; /* without flags: it must be read */
 };
 
 struct sqlite_ledger {

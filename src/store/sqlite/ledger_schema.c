@@ -181,6 +181,7 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 	" header_digests) VALUES" times(OPERATION_VALUES)
 #define INSERT_ATTEMPTS(times) "INSERT OR FAIL INTO attempt VALUES" times(ATTEMPT_VALUES)
 #define PUT_ANSWERS(times)     "INSERT OR REPLACE INTO answer VALUES" times("(?,?,?,?,?,?,?)")
+#define PUT_REQUESTS(times)    "INSERT OR REPLACE INTO request VALUES" times("(?,?,?,?,?,?,?,?)")
 #define PUT_TERMS(times)       "INSERT OR IGNORE INTO term VALUES" times("(?,?)")
 #define INSERT_RULES(times)    "INSERT OR FAIL INTO rule(op, " RULE ") VALUES" times(RULE_VALUES)
 
@@ -296,11 +297,12 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		" FROM budget b LEFT JOIN operation o ON o.op = b.opener WHERE b.op < ?1"
 		" ORDER BY b.op DESC",
 	[SQL_BUDGET_DELETE] = "DELETE FROM budget WHERE op = ?1",
-	[SQL_REQUEST_PUT] = "INSERT OR REPLACE INTO request"
-			    " VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
+	[SQL_REQUEST_PUT] = PUT_REQUESTS(ONE),
+	[SQL_REQUESTS_PUT] = PUT_REQUESTS(EIGHT),
 	[SQL_REQUEST_GET] = "SELECT method, target, headers, has_body, body, lookup, key_place"
 			    " FROM request WHERE op = ?1",
 	[SQL_REQUEST_DELETE] = "DELETE FROM request WHERE op = ?1",
+	[SQL_REQUESTS_DELETE] = "DELETE FROM request WHERE op IN (" EIGHT("?") ")",
 	[SQL_ANSWER_PUT] = PUT_ANSWERS(ONE),
 	[SQL_ANSWERS_PUT] = PUT_ANSWERS(EIGHT),
 	[SQL_ANSWER_GET] =

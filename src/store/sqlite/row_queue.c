@@ -8,7 +8,7 @@
 enum {
 	GROUP_ROWS = 8, /* of the statements that ledger_schema.c builds with EIGHT() */
 	CELLS_MAX = 2048,
-	VALUE_WORDS = 8192,
+	VALUE_WORDS = 32768,
 };
 
 struct row_queue {
@@ -31,6 +31,8 @@ static const struct {
 	[QUEUED_ALIAS] = {SQL_ALIAS_PUT, SQL_ALIAS_PUT, 1},
 	[QUEUED_TERM] = {SQL_TERM_PUT, SQL_TERMS_PUT, GROUP_ROWS},
 	[QUEUED_RULE] = {SQL_RULE_PUT, SQL_RULES_PUT, GROUP_ROWS},
+	[QUEUED_REQUEST] = {SQL_REQUEST_PUT, SQL_REQUESTS_PUT, GROUP_ROWS},
+	[QUEUED_REQUEST_DELETION] = {SQL_REQUEST_DELETE, SQL_REQUESTS_DELETE, GROUP_ROWS},
 };
 
 struct row_queue *row_queue_new(void)
@@ -124,9 +126,6 @@ static bool may_observe(const struct row_queue *queue, enum ledger_statement sta
 		return queue->rows[QUEUED_ALIAS].count > 0;
 	case SQL_RULE_GET:
 		return queue->rows[QUEUED_RULE].count > 0;
-	case SQL_REQUEST_PUT:
-	case SQL_REQUEST_DELETE:
-		return false;
 	default:
 		return true;
 	}

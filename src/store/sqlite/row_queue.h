@@ -20,6 +20,8 @@ enum queued_row {
 	QUEUED_ALIAS,
 	QUEUED_TERM,
 	QUEUED_RULE,
+	QUEUED_REQUEST,
+	QUEUED_REQUEST_DELETION, /* its operation has ended, so no later request is stored */
 	QUEUED_KINDS
 };
 

@@ -217,10 +217,11 @@ static int request_put(struct ledger *ledger, int64_t op, const struct store_req
 {
 	struct stored_text target = {request->target, is_sealed};
 
-	return RUN(ledger, SQL_REQUEST_PUT, COL(op), COL(request->method), COL(target),
-		   COL(request->headers), COL(request->has_body),
-		   BLOB(request->body.at, request->body.len), COL(request->lookup),
-		   COL(request->key_place));
+	return row_queue_add(ledger, QUEUED_REQUEST,
+			     CELLS(COL(op), COL(request->method), COL(target),
+				   COL(request->headers), COL(request->has_body),
+				   BLOB(request->body.at, request->body.len), COL(request->lookup),
+				   COL(request->key_place)));
 }
 
 static int request_get(struct ledger *ledger, int64_t op, struct store_request *out,
@@ -322,6 +323,12 @@ static int attempt_totals(struct ledger *ledger, struct store_operation *record)
 
 static int rule_insert(struct ledger *ledger, int64_t op, const struct ledger_rule *rule)
 {
+	struct running *slot = running_slot(ledger, op, op);
+
+	if (slot && rule->flags & RULE_DECLARED && !rule->probe.bytes.len) {
+		slot->rule = *rule;
+		slot->rule.probe.bytes = STR("");
+	}
 	if (rule->flags & RULE_IDENTITY)
 		index_add_hash(ledger, KIND_IDENTITY, &rule->identity, op);
 	return row_queue_add(
@@ -332,11 +339,21 @@ static int rule_insert(struct ledger *ledger, int64_t op, const struct ledger_ru
 
 static int rule_get(struct ledger *ledger, int64_t op, struct ledger_rule *out)
 {
+	const struct running *slot = running_slot(ledger, op, op);
+
+	if (slot && slot->rule.flags) {
+		*out = slot->rule;
+		return 0;
+	}
 	return GET(ledger, SQL_RULE_GET, op, RULE_COLUMNS(out), COL(out->identity));
 }
 
 static int rule_put(struct ledger *ledger, int64_t op, uint64_t fence, int64_t sent_ms)
 {
+	struct running *slot = running_slot(ledger, op, op);
+
+	if (slot)
+		slot->rule.flags = 0;
 	return RUN(ledger, SQL_RULE_SENT, COL(op), COL(fence), COL(sent_ms));
 }
 
@@ -541,12 +558,15 @@ static int unindex(struct ledger *ledger, enum row_table table, int64_t key)
 static int remove_rows(struct ledger *ledger, enum row_table table, int64_t key)
 {
 	static const enum ledger_statement deletes[] = {
-		[ROW_RULE] = SQL_RULE_DELETE,	  [ROW_REQUEST] = SQL_REQUEST_DELETE,
-		[ROW_ANSWER] = SQL_ANSWER_DELETE, [ROW_APPROVAL] = SQL_APPROVAL_DELETE,
+		[ROW_RULE] = SQL_RULE_DELETE,
+		[ROW_ANSWER] = SQL_ANSWER_DELETE,
+		[ROW_APPROVAL] = SQL_APPROVAL_DELETE,
 		[ROW_BUDGET] = SQL_BUDGET_DELETE,
 	};
 	int r = unindex(ledger, table, key);
 
+	if (table == ROW_REQUEST)
+		return row_queue_add(ledger, QUEUED_REQUEST_DELETION, CELLS(COL(key)));
 	return r < 0 ? r : RUN(ledger, deletes[table], COL(key));
 }
 
