@@ -46,6 +46,8 @@ int check_key(struct reading *reading, struct action_draft *draft)
 		action->contract = CONTRACT_IDEMPOTENCY_KEY;
 		action->is_key_optional = action->profile_digest.len && !adds_rule(draft);
 		reject_key_settings(reading, draft);
+		if (!action->is_key_optional && !action->is_natural && !draft_gives(draft, "inbox"))
+			check_scope(reading, draft);
 		return 0;
 	}
 	action->contract = CONTRACT_BUSINESS_KEY;
@@ -78,7 +80,7 @@ static void check_scope(struct reading *reading, const struct action_draft *draf
 	static const char fix[] = "use accounts.from: key, jwt or header";
 	const struct settings *settings = reading->settings;
 	const struct action *action = &draft->action;
-	const char *rule = action->unique.is_per_task ? "per: task" : "scope: account";
+	bool is_same_user = settings->upstreams && settings->upstreams[action->upstream].same_user;
 	struct place place = draft_place(draft, "unique");
 
 	if (action->unique.is_per_task && draft->rules.unique_scope == DRAFT_SCOPE_GLOBAL)
@@ -86,18 +88,18 @@ static void check_scope(struct reading *reading, const struct action_draft *draf
 			reading->report, place, "remove one of them",
 			"scope: global cannot be combined with per: task, because a task belongs "
 			"to one account");
-	if (action->unique.is_global || settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL)
+	if (action->unique.is_global || action->unique.is_per_task ||
+	    settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL)
 		return;
-	if (settings->upstreams && settings->upstreams[action->upstream].same_user)
+	if (action->contract == CONTRACT_BUSINESS_KEY && is_same_user)
 		report_add(reading->report, place, fix,
-			   "same_user cannot protect a key with %s under accounts.from: "
-			   "credential, where a renewed token is a new account",
-			   rule);
-	else
+			   "same_user cannot protect a key with scope: account under "
+			   "accounts.from: credential, where a renewed token is a new account");
+	else if (action->contract == CONTRACT_BUSINESS_KEY || is_same_user)
 		reading_warn(reading, place, fix,
 			     "%s has %s, and with accounts.from: credential a renewed token is a "
 			     "new account on a listener, so it sends the write again",
-			     action->name.at, rule);
+			     action->name.at, is_same_user ? "no `unique`" : "scope: account");
 }
 
 static void check_lists(struct reading *reading, const struct action_draft *draft)

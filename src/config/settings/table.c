@@ -119,10 +119,9 @@ static const struct setting listener_rows[] = {
 	 .at = IN(proxy.listen),
 	 .example = "127.0.0.1:8082",
 	 .needs_restart = true,
-	 .help = "Address of the proxy listener, which intercepts the upstreams' hosts for agents "
-		 "on other machines. It is plain HTTP, and needs accounts.from: key. In version 1, "
-		 "it "
-		 "makes every action a named write."},
+	 .help = "Address of the proxy listener, which intercepts the upstreams' hosts for "
+		 "agents on other machines. It is plain HTTP, and needs accounts.from: key. In "
+		 "version 1, it makes every action a named write."},
 	{.name = "proxy.tunnel",
 	 .kind = KIND_STRINGS,
 	 .at = IN(proxy.tunnel),

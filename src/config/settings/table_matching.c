@@ -57,35 +57,30 @@ const struct setting setting_matching_rows[] = {
 	 .example = "task",
 	 .needs_version_2 = true,
 	 .help = "Version 2 only. Sends the write once for each task, or with unique.by once for "
-		 "each "
-		 "task and value. unique.by is then optional."},
+		 "each task and value. unique.by is then optional."},
 	{.name = ACTION_PREFIX "unique.without",
 	 .kind = KIND_PARTS,
 	 .at = IN_ACTION(rules.unique_without),
 	 .example = "[upload_id]",
 	 .needs_version_2 = true,
 	 .help = "Version 2 only. Route parameters that the client generates, and that are "
-		 "therefore "
-		 "no part of the key. The rest of the path always is."},
+		 "therefore no part of the key. The rest of the path always is."},
 	{.name = ACTION_PREFIX "may_differ",
 	 .kind = KIND_STRINGS,
 	 .at = IN_ACTION(rules.may_differ),
 	 .example = "[memo, /lines/*/note]",
 	 .needs_version_2 = true,
 	 .help = "Version 2 only. Body and query fields that a retry may change, as names or as "
-		 "JSON "
-		 "pointers in which * matches any one step. Such a retry gets the first result, "
-		 "and "
-		 "its own values are discarded. Requires unique."},
+		 "JSON pointers in which * matches any one step. Such a retry gets the first "
+		 "result, and its own values are discarded. Requires unique."},
 	{.name = ACTION_PREFIX "succeeded_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.succeeded_when),
 	 .example = "[{status: 201, at: /id}]",
 	 .needs_version_2 = true,
 	 .help = "Version 2 only. Conditions like those of failed_when, of which a success must "
-		 "match "
-		 "one. The outcome of any other response below 400 is unknown, unless another "
-		 "condition decides it."},
+		 "match one. The outcome of any other response below 400 is unknown, unless "
+		 "another condition decides it."},
 	{.name = ACTION_PREFIX "unknown_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.unknown_when),
@@ -125,15 +120,13 @@ const struct setting setting_matching_rows[] = {
 	 .range = "200 to 599",
 	 .example = "403",
 	 .help = "Only in not_sent_when and succeeded_when: the response must also have one of "
-		 "these statuses. "
-		 "Defaults to any below 500."},
+		 "these statuses. Defaults to any below 500."},
 	{.name = CONDITION_PREFIX "header",
 	 .kind = KIND_TEXT,
 	 .at = IN_CONDITION(header),
 	 .example = "X-RateLimit-Remaining",
 	 .help = "Only in not_sent_when and succeeded_when: a response header to test instead of "
-		 "`at`. Requires "
-		 "status."},
+		 "`at`. Requires status."},
 	{.name = CONDITION_PREFIX "contains",
 	 .kind = KIND_TEXT,
 	 .at = IN_CONDITION(contains),

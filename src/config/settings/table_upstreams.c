@@ -39,10 +39,8 @@ const struct setting setting_upstream_rows[] = {
 	 .example = "true",
 	 .needs_version_2 = true,
 	 .help = "Version 2 only. Declares that an account's different tokens for this upstream "
-		 "are "
-		 "renewals, so a new token gets the result of an earlier write. Test and live "
-		 "tokens "
-		 "then need separate data."},
+		 "are renewals, so a new token gets the result of an earlier write. Test and "
+		 "live tokens then need separate data."},
 	{.name = UPSTREAM_PREFIX "pause",
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(pause),

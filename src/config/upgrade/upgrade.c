@@ -89,9 +89,11 @@ static void convert_accounts(struct conversion *it)
 				    "tokens are renewed, set same_user: true on the upstream.\n");
 	}
 	if (it->old->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
-		buf_printf(changes, "Runs and MCP servers without an API key are one account. A "
-				    "listener keeps its accounts through accounts.from: "
-				    "credential; `serve --proxy` needs from: key.\n");
+		buf_printf(changes,
+			   "Runs and MCP servers without an API key are one account. A "
+			   "listener keeps its accounts through accounts.from: "
+			   "credential, so there a renewed token still sends a write again "
+			   "unless it has `unique`. `serve --proxy` needs from: key.\n");
 	buf_printf(changes, "No header counts as a tenant or credential because of its name. List "
 			    "yours in accounts.tenant_headers and accounts.credential_headers.\n");
 }
@@ -270,12 +272,12 @@ static int convert(struct conversion *it, struct str text, struct settings_repor
 
 static int verify(const struct conversion *it, struct settings_report *report)
 {
-	struct settings *new = NULL;
+	struct settings *result = NULL;
 	int r = settings_parse_offline(buf_str(&it->out->text), it->out->name,
-				       it->out->may_read_profiles, &new, report);
+				       it->out->may_read_profiles, &result, report);
 
-	for (size_t i = 0; new &&i < new->action_count; i++) {
-		const struct action *action = &new->actions[i],
+	for (size_t i = 0; result && i < result->action_count; i++) {
+		const struct action *action = &result->actions[i],
 				    *old = settings_action(it->old, action->name);
 
 		if (old && action->contract == CONTRACT_BUSINESS_KEY &&
@@ -291,6 +293,6 @@ static int verify(const struct conversion *it, struct settings_report *report)
 		if (strcmp(report->errors[i].source, it->out->name) == 0)
 			report->errors[i].source = RESULT_NAME;
 	}
-	settings_free(new);
+	settings_free(result);
 	return r >= 0 && report->count ? UPGRADE_UNFINISHED : r;
 }

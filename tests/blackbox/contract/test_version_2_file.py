@@ -51,6 +51,8 @@ ACCEPTED = [
     ('accounts: {credential_headers: [X-Key]}, proxy: {tunnel: [models.test]}', '', '', ''),
     ('accounts: {from: credential}', '', BY, ''),
     ('accounts: {from: credential}', '', 'unique: {by: [a], scope: account}', 'a new account'),
+    ('accounts: {from: credential}', 'same_user: true', '', 'a new account'),
+    ('accounts: {from: credential}', 'same_user: true', 'unique: {per: task}', ''),
     ('', '', 'unique: {by: [/items/0/id]}', "batch's own ID"),
     ('', '', 'unique: {per: task}, probe: {get: "/find/{shop}", found: {status: 200}}', 'only a marker'),
     ('', '', 'unique: {per: task}, probe: {get: "/find/{operation}", found: {status: 200}}', ''),
