@@ -9,6 +9,7 @@
 #include "gate/caller/header_roles.h"
 
 #include "auth/session.h"
+#include "core/name.h"
 #include "core/name_table.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/names.h"
@@ -169,14 +170,21 @@ enum header_role header_role_as_stored(const struct settings *settings, struct h
 	}
 }
 
+static uint8_t classify_transport(struct str name)
+{
+	uint8_t traits = classify_header(name);
+
+	return (traits & ROLE_MASK) == HEADER_IGNORED &&
+	       (traits & IS_FINAL || !name_is_account_credential(name));
+}
+
 bool header_is_transport(struct header_name name)
 {
 	static _Thread_local struct name_cache cache;
 
 	if (name.kind == HEADER_PREFERENCE)
 		return role_of_preference(name.text) == HEADER_IGNORED;
-	return name.kind == HEADER_PLAIN &&
-	       (name_cache_get(&cache, name.text, classify_header) & ROLE_MASK) == HEADER_IGNORED;
+	return name.kind == HEADER_PLAIN && name_cache_get(&cache, name.text, classify_transport);
 }
 
 enum { NAMES_CSRF_TOKEN = 1, NAMES_SECRET = 2 };

@@ -21,6 +21,10 @@ void success_apply(struct forward *forward)
 	if (!action || !action->response.succeeded_when.count || is_decided(forward))
 		return;
 	match = match_of(forward);
+	/* The client repeats such a request at the new address, so its key must be free. */
+	if (match == MATCHES_NOTHING && forward->event != EVENT_SUCCEEDED &&
+	    outcome_is_elsewhere(forward->status))
+		return;
 	if (match == MATCHES_NOTHING) {
 		forward->event = EVENT_LOST_SIGHT;
 		forward->failure = REASON_UNCONFIRMED;

@@ -106,6 +106,8 @@ def write(gate, upstream, number):
     ('strict', 201, '<html>', 'unknown'),
     ('strict', 201, {'state': 'declined'}, 'failed'),
     ('strict', 400, {'state': 'paid'}, 'failed'),
+    ('strict', 307, '/moved', 'failed'),
+    ('strict', 302, '/login', 'unknown'),
     ('strict', 302, '/paid/7', 'completed'),
     ('strict', 303, '/payments/7', 'unknown'),
     ('status', 201, '<html>', 'completed'),

@@ -147,6 +147,38 @@ void differences_add(struct differences *list, struct str name)
 	list->count++;
 }
 
+/* The pointer with * for each index, which is no longer. */
+static struct str without_indexes(struct str pointer, char room[FIELD_NAME_MAX + 1])
+{
+	struct str segment;
+	size_t len = 0;
+
+	while (str_split(&pointer, '/', &segment)) {
+		if (len && segment.len && str_span(segment, "0123456789") == segment.len)
+			segment = STR("*");
+		memcpy(room + len, segment.at, segment.len);
+		len += segment.len;
+		room[len++] = '/';
+	}
+	return str_of(room, len ? len - 1 : 0);
+}
+
+/* A field that differs in several items of a list gets one name, which may_differ accepts. */
+static bool merge_items(struct differences *list, struct str name, struct arena *mem)
+{
+	char own[FIELD_NAME_MAX + 1], other[FIELD_NAME_MAX + 1];
+	struct str pattern = without_indexes(name, own);
+
+	for (size_t i = 0; name.len && i < list->count && i < DIFFERENCES_NAMED_MAX; i++) {
+		if (!str_equal(without_indexes(list->names[i], other), pattern))
+			continue;
+		if (!str_equal(list->names[i], pattern))
+			list->names[i] = arena_str(mem, pattern);
+		return true;
+	}
+	return false;
+}
+
 static void report(struct comparing *it, const struct request_field *field,
 		   struct differences *list)
 {
@@ -158,6 +190,8 @@ static void report(struct comparing *it, const struct request_field *field,
 		return;
 	if (field->role == FIELD_MAY_DIFFER)
 		list = &it->result->tolerated;
+	if (merge_items(list, field->name, it->mem))
+		return;
 	for (size_t i = 0; i < plain.len; i++)
 		is_plain &= !strchr("/~[]", plain.at[i]);
 	if (list->count < DIFFERENCES_NAMED_MAX)

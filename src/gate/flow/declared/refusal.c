@@ -167,6 +167,12 @@ static bool has_name(const struct differences *list)
 	return list->count > 1 || (list->count && list->names[0].len);
 }
 
+static bool has_rest(const struct differences *list)
+{
+	return list->count && list->count <= DIFFERENCES_NAMED_MAX &&
+	       !list->names[list->count - 1].len;
+}
+
 static void advise_may_differ(const struct request *request, const struct field_comparison *fields,
 			      struct buf *out)
 {
@@ -178,6 +184,10 @@ static void advise_may_differ(const struct request *request, const struct field_
 	list_names(&fields->one_sided, NULL, start, out);
 	buf_printf(out, "]` to the action, which discards the second request%s.",
 		   request->declared->claim.attempt ? ", and retry in a new attempt" : "");
+	if (has_rest(&fields->changed))
+		buf_printf(out,
+			   " That helps only later writes, because this one has over %d fields.",
+			   FIELD_DIGESTS_MAX);
 }
 
 static void explain_difference(const struct request *request, const struct declared_match *match,
@@ -220,7 +230,7 @@ static void explain_difference(const struct request *request, const struct decla
 			   "nothing, like a dry run, declare its response in `failed_when`, and "
 			   "free its key" FREE_KEY,
 			   id);
-	else if (fields->changed.count && !has_name(&fields->changed))
+	else if (has_rest(&fields->changed))
 		buf_printf(
 			out,
 			" Repeat the first request, or free its key to send this one too" FREE_KEY,
