@@ -94,6 +94,12 @@ upstreams:
     # renewals, so a new token gets the result of an earlier write. Test and live tokens
     # then need separate data.
     # same_user: true
+    # Answer new declared writes with 503 not-sent while this upstream gives no definite
+    # answers. The default is true in version 2 and false in version 1.
+    # pause: false
+    # Path below url that is tested during a pause, with a GET without credentials. Any
+    # status below 500 passes. By default url itself is tested.
+    # health: /health
     # Timeout for one upstream request, from connecting to the last byte of the response, or
     # for each gap in a streamed response. A write that times out after being sent has an
     # unknown outcome. Range: 10ms to 1h.
@@ -296,8 +302,9 @@ tokens:
   # cookies.
   # ignore_cookies: [lb_node]
   # How long a finished operation is stored and replayed. Pending operations never expire,
-  # except an unknown write without a key, this long after it has stopped blocking retries.
-  # Range: 100ms to forever.
+  # except an unknown write without a key, this long after it has stopped blocking retries,
+  # and a version 2 write that never executed and awaits its client's retry. Range: 100ms to
+  # forever.
   retention: 24h
   # How long an idempotency key is still rejected after its retention ends, so that a late
   # retry cannot execute again. With 0s the key is reusable as soon as its operation is

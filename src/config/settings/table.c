@@ -306,7 +306,8 @@ static const struct setting general_rows[] = {
 	 .range = "100ms to forever",
 	 .help = "How long a finished operation is stored and replayed. Pending operations never "
 		 "expire, except an unknown write without a key, this long after it has stopped "
-		 "blocking retries."},
+		 "blocking retries, and a version 2 write that never executed and awaits its "
+		 "client's retry."},
 	{.name = "tokens.tombstones",
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.tombstones_ms),

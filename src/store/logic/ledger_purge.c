@@ -3,8 +3,8 @@
  *
  * One command forgets at most STORE_PURGE_MAX records and PURGE_BYTES_MAX of answers, so
  * that nobody waits long behind it. The index that is walked has only terminal operations, and
- * their state is checked once more. The only open operations that are deleted are unknown ones
- * that block nothing (store/blocking.h). No index has those, so the command names them.
+ * their state is checked once more. Two kinds of open operations are deleted: abandoned version 2
+ * writes, and unknown ones that block nothing (store/blocking.h), which the command names.
  *
  * A forgotten operation leaves a tombstone; its token's entry in the index stays and leads
  * to it. Without a tombstone, or when that has had its time, the entry goes. The entry of its
@@ -156,6 +156,63 @@ static int forget_unknown(struct ledger *ledger, struct store_purge *purge, int6
 	return ledger->rows->operations_delete(ledger, hits, count);
 }
 
+/* Cancels a write that never executed and was not retried in time. Returns 1 if it is one. */
+static int cancel_abandoned(struct ledger *ledger, int64_t op, int64_t now_ms, struct arena *mem)
+{
+	const struct ledger_step step = {.op = op,
+					 .before = STATE_QUEUED,
+					 .next = STATE_CANCELLED,
+					 .now_ms = ledger->now_ms};
+	struct store_command cancel = {.kind = STORE_MOVE, .move.event = EVENT_CANCELLED};
+	struct store_operation *record;
+	struct ledger_rule rule;
+	int r = ledger_read(ledger, op, mem, &record);
+
+	if (r == 0)
+		r = ledger_read_rule(ledger, op, &rule);
+	if (r != 0 || !record_is_dormant(record) ||
+	    time_add(record->updated_ms, rule.plain_ms) > now_ms)
+		return r < 0 ? r : 0;
+	record->state = STATE_CANCELLED;
+	record->reason = STR("its client did not retry it within its retention");
+	record->decided_by = STR("gate");
+	ledger->counts[STATE_QUEUED]--;
+	r = ledger_follow(ledger, &rule, &step, &cancel);
+	if (r == 0)
+		r = ledger_say_moved(ledger, &cancel, record, STATE_QUEUED);
+	if (r == 0)
+		r = forget_rule(ledger, op);
+	return r < 0 ? r : 1;
+}
+
+/* Examines the next page of queued operations. They leave no tombstone, so a late retry is sent. */
+static int forget_abandoned(struct ledger *ledger, struct store_purge *purge, int64_t now_ms)
+{
+	const struct row_scan scan = {SCAN_ABANDONED, ledger->abandoned_from, INT64_MAX};
+	struct row_hit hits[STORE_PURGE_MAX];
+	struct duplicates_purge linked = {0};
+	int found = ledger->rows->scan(ledger, &scan, hits, STORE_PURGE_MAX), r = found, count = 0;
+	struct arena mem;
+
+	arena_init(&mem, INT32_MAX);
+	ledger->abandoned_from = found == STORE_PURGE_MAX ? hits[found - 1].key + 1 : 0;
+	for (int i = 0; r >= 0 && i < found && count < PURGE_LINKED_MAX; i++) {
+		int64_t op = hits[i].key, expiry_ms = hits[i].value;
+
+		r = expiry_ms && expiry_ms <= now_ms ? cancel_abandoned(ledger, op, now_ms, &mem)
+						     : 0;
+		if (r <= 0)
+			continue;
+		hits[count++] = (struct row_hit){op, 0};
+		ledger->abandoned_from = op;
+		r = duplicates_before_purge(ledger, op, &linked);
+	}
+	arena_fini(&mem);
+	purge->purged = (uint64_t)count;
+	purge->has_more = count > 0;
+	return r < 0 ? r : ledger->rows->operations_delete(ledger, hits, count);
+}
+
 static int drop_tombstones(struct ledger *ledger, struct store_command *command, int64_t now_ms)
 {
 	struct row_hit hits[STORE_PURGE_MAX + 1];
@@ -188,6 +245,11 @@ int ledger_purge(struct ledger *ledger, struct store_command *command)
 	command->purge.has_more = false;
 	if (command->purge.unknown_count)
 		return forget_unknown(ledger, &command->purge, now_ms);
+	if (command->purge.with_abandoned && !engine_is_held(&ledger->engine)) {
+		r = forget_abandoned(ledger, &command->purge, now_ms);
+		if (r < 0 || command->purge.purged)
+			return r;
+	}
 	r = forget_expired(ledger, command, now_ms);
 	if (r >= 0)
 		r = drop_tombstones(ledger, command, now_ms);
