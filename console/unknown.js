@@ -1,14 +1,14 @@
 /*
  * Unknown operations: what the gate knows of each, and a person's word for those who found out.
  */
-import {h, replace, said, when, count, state, emptyPlace, operationLink, field} from './dom.js';
+import {h, replace, said, when, count, state, emptyPlace, operationLink, field, moment} from './dom.js';
 import {get, post, query} from './api.js';
 import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
-import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, pager, refresher} from './list.js';
+import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
 import {allFacts, blocking, hostOf, responseInput, summaryFields, title} from './operations.js';
 
-const SHOWN = 25;
+const ROWS = 200, CARDS = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
 
 function known(operation) {
@@ -21,6 +21,17 @@ function known(operation) {
 		blocking(operation) ? h('p', null, blocking(operation)) : null,
 		last ? h('p', {class: 'consequence'}, said(last.note), ' (', when(last.at), ')') : null,
 	];
+}
+
+function overview(operations) {
+	const rows = operations.map((operation) => h('tr', null,
+		h('td', {class: 'request-title'}, said(operation.summary?.business_key?.join(', ') ?? '–')),
+		h('td', {title: operation.reason}, String(operation.upstream_status ?? '–')),
+		h('td', {class: 'updated', title: operation.created}, moment(operation.created)),
+		h('td', {class: 'request-title'}, h('a', {href: '#/unknown/' + operation.id}, title(operation)))));
+
+	return rows.length ? [table('Unknown writes', ['Business key', 'Status', 'Time', 'Write'], rows),
+		h('h2', null, rows.length > CARDS ? `The first ${CARDS} in detail` : 'In detail')] : null;
 }
 
 function resolveForm(operation, happened, card) {
@@ -156,10 +167,11 @@ export const unknown = {
 		const pages = pager('#/unknown', values);
 		const refresh = refresher(alert, load);
 		const bulk = bulkResolver(selection, refresh), others = h('p', {class: 'hint'});
-		let total = 0;
+		const rows = h('div');
+		let total = 0, drawn = '';
 
 		replace(root, h('h1', null, 'Unknown'), lead, foldedFilter(filter, filterForm('#/unknown', 'Unknown operations', context, FILTERS)),
-			alert, context.may('operate') ? bulk.element : null, list, pages.element, others);
+			alert, context.may('operate') ? bulk.element : null, rows, list, pages.element, others);
 
 		function showSelection() {
 			bulk.show(total, [...cards.values()].filter((card) => card.box.checked).map((card) => card.operation));
@@ -187,14 +199,19 @@ export const unknown = {
 		}
 
 		async function load() {
-			const page = await fetchPage('/api/operations', 'operations', {...selection, cursor, state: 'unknown'}, SHOWN);
-			const found = await Promise.all(page.items.map((operation) => get('/api/operations/' + operation.id, true)));
+			const page = await fetchPage('/api/operations', 'operations', {...selection, cursor, state: 'unknown'}, ROWS);
+			const found = await Promise.all(page.items.slice(0, CARDS).map((operation) => get('/api/operations/' + operation.id, true)));
 
 			total = await countOf('unknown', selection);
 			const more = await countOf('unknown', filter) - total;
 
 			replace(others, more > 0 ? [h('a', {href: query('#/operations', {...filter, state: 'unknown'})}, count(more, 'other unknown write')),
 				more === 1 ? ' holds nothing and needs no action.' : ' hold nothing and need no action.'] : null);
+			const listed = page.items.map(({id, upstream_status: status}) => id + status).join();
+
+			if (listed !== drawn)
+				replace(rows, overview(page.items));
+			drawn = listed;
 			place(found.filter((operation) => operation.state === 'unknown'));
 			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. A write stays here until it is resolved or no longer holds anything.` : '';
 			pages.show(page.next);

@@ -117,6 +117,17 @@ static int add_key_holder(struct ledger *ledger, struct store_command *command, 
 	return r < 0 ? r : 0;
 }
 
+/* The upstream's last error, for an operator's list. */
+static int read_error_status(struct ledger *ledger, struct store_operation *record)
+{
+	struct store_answer answer = {0};
+	bool is_sealed;
+	int r = ledger->rows->answer_get(ledger, id_op(&record->id), &answer, &is_sealed);
+
+	record->answer.status = answer.status >= 400 ? answer.status : 0;
+	return r < 0 ? r : 0;
+}
+
 int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_t op)
 {
 	struct store_operation *record;
@@ -151,6 +162,8 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 		return 0;
 	if (r == 0)
 		r = ledger_read_summary(ledger, command->mem, record);
+	if (r == 0 && command->with_repeats && record->state == STATE_UNKNOWN)
+		r = read_error_status(ledger, record);
 	if (r == 0 && record->is_asked)
 		r = ledger_read_approval(ledger, op, command->mem, false,
 					 &command->list.approvals[command->list.found_count],
