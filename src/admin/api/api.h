@@ -247,4 +247,8 @@ void api_list_secrets(struct api_call *call);
 void api_set_secret(struct api_call *call);
 void api_remove_secret(struct api_call *call);
 
+/* Records in the audit log what the caller did with call->command.operation. `event` is a literal.
+ */
+void api_audit_operation(const struct api_call *call, const char *event, struct str why);
+
 #endif

@@ -76,12 +76,13 @@ void api_complete_preview(struct api_call *call)
 		find->held_previews = visible_held_previews(call);
 }
 
-static void audit_read(struct api_call *call)
+void api_audit_operation(const struct api_call *call, const char *event, struct str why)
 {
 	const struct store_operation *operation = &call->command.operation;
 	char id[OPERATION_ID_TEXT + 1] = "";
 	const struct store_administration entry = {
-		.event = "response_viewed",
+		.event = event,
+		.why = why,
 		.subject = str_of(id, OPERATION_ID_TEXT),
 		.account = operation->account,
 		.by = call->caller.credential,
@@ -109,7 +110,7 @@ static void response_found(struct store_command *command)
 		return;
 	}
 	action = settings_action(settings, command->operation.action);
-	audit_read(call);
+	api_audit_operation(call, "response_viewed", STR(""));
 	api_json_begin(&json, &body);
 	preview_response(settings, action, response, &body);
 	api_json_end(call, 200, &body);

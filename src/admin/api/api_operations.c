@@ -193,6 +193,9 @@ static void considered(struct store_command *command)
 		wrong = decision_read_response(decision,
 					       settings_action(settings, seen.operation.action),
 					       &seen.operation, &call->exchange->mem);
+	if (decision->response && !wrong)
+		wrong = decision_compare_response(decision, settings, &seen,
+						  json_member_str(call->body, "business_key"));
 	if (wrong) {
 		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
 		return;

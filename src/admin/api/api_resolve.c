@@ -5,10 +5,12 @@
 #include "admin/api/api.h"
 
 #include "admin/api/decision.h"
+#include "gate/background/probe_resolution.h"
 #include "gate/project.h"
 #include "gate/view/operation_json.h"
 
 enum { TARGETS_MAX = 1000, STEP_MEMORY = INT32_MAX };
+enum { PROBING_MS_MAX = 10 * 1000 }; /* after which a call starts no further probe */
 
 struct target {
 	struct operation_id id;
@@ -17,7 +19,10 @@ struct target {
 
 struct bulk {
 	struct decision decision;
-	bool is_dry_run;
+	bool is_dry_run, probes;
+	int64_t probes_until_ms; /* monotonic */
+	struct probe_resolution probe;
+	const char *verdict; /* of that probe, about the operation at hand; or NULL */
 	struct target targets[TARGETS_MAX];
 	size_t count, done, resolved;
 	const char *warning; /* about the operation at hand; or NULL */
@@ -42,14 +47,21 @@ static void report(struct api_call *call, const char *result,
 	json_pair(json, "id", str_from(id));
 	json_pair(json, "result", str_from(result));
 	if (operation) {
-		json_pair(json, "state", str_from(operation_state_name(operation->state)));
+		json_pair(json, "state",
+			  str_from(operation_state_name(bulk->verdict && !bulk->is_dry_run
+								? bulk->probe.state
+								: operation->state)));
 		json_name(json, "epoch");
 		json_integer(json, operation->epoch);
 	}
 	if (operation && bulk->warning)
 		json_pair(json, "reference_warning", str_from(bulk->warning));
-	bulk->warning = NULL;
-	if (operation && bulk->is_dry_run) {
+	if (bulk->verdict) {
+		json_pair(json, "verdict", str_from(bulk->verdict));
+		json_pair(json, "reason", str_from(bulk->probe.reason));
+	}
+	bulk->warning = bulk->verdict = NULL;
+	if (operation && (bulk->is_dry_run || bulk->probes)) {
 		json_name(json, "operation");
 		operation_json(json, operation, NULL, 0, false);
 	}
@@ -85,6 +97,34 @@ static void moved(struct store_command *command)
 	report(call, "resolved", &command->operation);
 }
 
+static void probed(struct probe_resolution *probe)
+{
+	struct api_call *call = probe->owner;
+	struct bulk *bulk = call->state;
+	const char *result = bulk->is_dry_run ? "would_resolve" : "resolved";
+
+	bulk->verdict = probe->state == STATE_QUEUED ? "absent" : "found";
+	if (probe->state == STATE_UNKNOWN)
+		result = bulk->verdict = "inconclusive";
+	else
+		bulk->resolved += !bulk->is_dry_run;
+	if (call->admin->gate->control.loop.now_ms > bulk->probes_until_ms)
+		bulk->count = bulk->done + 1;
+	report(call, result, &call->command.operation);
+}
+
+static void start_probe(struct api_call *call)
+{
+	struct bulk *bulk = call->state;
+
+	bulk->probe = (struct probe_resolution){call->command.operation.id, bulk->is_dry_run, call,
+						probed};
+	if (!bulk->is_dry_run)
+		api_audit_operation(call, "probe_requested", bulk->decision.why);
+	if (!probe_resolution_start(call->admin->gate, &bulk->probe))
+		report(call, "store_unavailable", NULL);
+}
+
 static void found(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
@@ -100,6 +140,8 @@ static void found(struct store_command *command)
 	if (seen.result != 0 || seen.operation.state != STATE_UNKNOWN ||
 	    (epoch >= 0 && epoch != seen.operation.epoch)) {
 		report_skipped(call);
+	} else if (bulk->probes) {
+		start_probe(call);
 	} else if (bulk->is_dry_run) {
 		report(call, "would_resolve", &seen.operation);
 	} else {
@@ -253,6 +295,7 @@ static const char *read_request(const struct json_value *body, struct bulk *bulk
 	const struct json_value *list = json_member(body, STR("operations"));
 	const struct json_value *dry_run = json_member(body, STR("dry_run"));
 	const struct json_value *confirm = json_member(body, STR("confirm"));
+	const struct json_value *probe = json_member(body, STR("probe"));
 
 	if (!list == !json_member(body, STR("filter")))
 		return "Give either \"operations\" or \"filter\".";
@@ -265,18 +308,29 @@ static const char *read_request(const struct json_value *body, struct bulk *bulk
 	if (!bulk->is_dry_run && (confirm ? confirm->type != JSON_TRUE : !list))
 		return "Add \"dry_run\": true to list the matching operations, or \"confirm\": "
 		       "true to resolve them.";
-	return decision_read(DECISION_RESOLVE, body, &bulk->decision);
+	if (probe && (probe->type != JSON_TRUE || !list || json_member(body, STR("happened"))))
+		return "\"probe\" must be true, with \"operations\" and without \"happened\".";
+	bulk->probes = probe != NULL;
+	return decision_read(probe ? DECISION_PROBE : DECISION_RESOLVE, body, &bulk->decision);
 }
 
 void api_resolve_many(struct api_call *call)
 {
 	const struct json_value *filter = json_member(call->body, STR("filter"));
 	struct bulk *bulk = api_state_new(call, sizeof(*bulk));
+	struct gate *gate = call->admin->gate;
 	const char *wrong;
 
 	if (!bulk)
 		return;
 	wrong = read_request(call->body, bulk);
+	bulk->probes_until_ms = gate->control.loop.now_ms + PROBING_MS_MAX;
+	/* The gateway of `run` and `mcp` otherwise reads an edited file only at their next start.
+	 */
+	if (!wrong && bulk->probes && gate->overrides.is_background) {
+		projects_reload(gate, NULL);
+		gate_reload(gate);
+	}
 	if (wrong)
 		api_problem(call, PROBLEM_BODY_MALFORMED, wrong);
 	else if (!decision_by(&bulk->decision, &call->caller, &call->exchange->mem))

@@ -16,14 +16,15 @@ static const struct api_member repeat[] = {
 static const struct api_member snapshot[] = {{"step", true}, {0}};
 static const struct api_member sign_in[] = {{"key", true}, {"link", true}, {0}};
 static const struct api_member resolve[] = {
-	{"happened", false}, {"why", true}, {"retry", false}, {"reference", true}, {"epoch", false},
-	{"response", true},  {0},
+	{"happened", false}, {"why", true},	 {"retry", false},	 {"reference", true},
+	{"epoch", false},    {"response", true}, {"business_key", true}, {0},
 };
 static const struct api_member reference[] = {{"reference", true}, {"why", true}, {0}};
 static const struct api_member probe[] = {{"headers", true}, {0}};
 static const struct api_member resolve_many[] = {
-	{"operations", false}, {"filter", false},  {"happened", false}, {"why", true},
-	{"retry", false},      {"dry_run", false}, {"confirm", false},	{0}};
+	{"operations", false}, {"filter", false}, {"happened", false},
+	{"why", true},	       {"retry", false},  {"dry_run", false},
+	{"confirm", false},    {"probe", false},  {0}};
 static const struct api_member answer[] = {
 	{"fingerprint", true}, {"question", true}, {"why", true}, {0}};
 static const struct api_member erase[] = {{"epoch", false}, {"prune", false}, {"why", true}, {0}};

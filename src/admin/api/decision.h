@@ -19,6 +19,7 @@ enum decision_kind {
 	DECISION_RELEASE,   /* the lock of one, whatever became of it */
 	DECISION_REFERENCE, /* for a completed one that has none */
 	DECISION_RESPONSE,  /* likewise */
+	DECISION_PROBE,	    /* to let the probe of an unknown one decide; it is only read */
 };
 
 struct decision {
@@ -49,6 +50,14 @@ const char *decision_read(enum decision_kind kind, const struct json_value *body
 /* Read `response`: a tool result, a JSON body or `curl -i` output. NULL or an error message. */
 const char *decision_read_response(struct decision *decision, const struct action *action,
 				   const struct store_operation *operation, struct arena *mem);
+
+/*
+ * After that: NULL, or a message that names the field in which the response contradicts the write.
+ * `business_key` selected the write, or is empty. Version 1 compares only with one.
+ */
+const char *decision_compare_response(const struct decision *decision,
+				      const struct settings *settings,
+				      const struct store_command *found, struct str business_key);
 
 /* Say who decides; words live in `mem`. False: no room. */
 bool decision_by(struct decision *decision, const struct caller *caller, struct arena *mem);

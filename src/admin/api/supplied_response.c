@@ -2,9 +2,14 @@
 #include "admin/api/decision.h"
 
 #include "base/text_file.h"
+#include "core/rules/approval.h"
+#include "core/rules/mask.h"
+#include "core/rules/match.h"
 #include "core/rules/response.h"
 #include "core/rules/tool_call.h"
 #include "gate/headers.h"
+#include "gate/upstream/ask.h"
+#include "gate/upstream/key_values.h"
 #include "http/answer.h"
 
 /* Takes the status line and the headers from the start of answer->body. */
@@ -97,4 +102,108 @@ const char *decision_read_response(struct decision *decision, const struct actio
 	decision->budget_id = facts.budget_id;
 	return response_shows_failure(&facts) ? "The action counts this response as a failure."
 					      : wrong;
+}
+
+/* The result without the envelope of MCP or JSON-RPC. NULL unless it is JSON. */
+static const struct json_value *result_of(const struct action *action, struct str body,
+					  struct arena *mem)
+{
+	const struct json_value *result = response_json(STR(""), body, mem, NULL), *inner;
+
+	if (result && action->tool.len) {
+		inner = json_member(result, STR("structuredContent"));
+		return inner ? inner
+			     : response_json(STR(""), json_str_at(result, STR("/content/0/text")),
+					     mem, NULL);
+	}
+	return json_member(result, STR("jsonrpc")) ? json_member(result, STR("result")) : result;
+}
+
+/* The only member or item; or NULL. */
+static const struct json_value *unwrap(const struct json_value *value)
+{
+	if (value->type == JSON_ARRAY)
+		return value->array.count == 1 ? value->array.items[0] : NULL;
+	return value->type == JSON_OBJECT && value->object.count == 1
+		       ? value->object.members[0].value
+		       : NULL;
+}
+
+/*
+ * The part of the business key for which the result has another value; or empty. This also covers
+ * a key outside the body, and a write whose request is no longer stored.
+ */
+static struct str other_key_part(const struct action *action, const struct store_command *found,
+				 struct str given, const struct json_value *result)
+{
+	const struct json_value *parts =
+		json_member(response_json(STR(""), found->operation.summary, found->mem, NULL),
+			    STR("business_key"));
+
+	for (size_t i = 0; i < action->unique.count; i++) {
+		const struct rule_part *part = &action->unique.by[i];
+		const struct json_value *got = part->pointer.len ? json_at(result, part->pointer)
+								 : json_member(result, part->name);
+		const struct action_field *field =
+			action_field(action->fields, action->field_count, part->name);
+		struct json_value sent = {.type = JSON_STRING,
+					  .string = action->unique.count == 1 ? given : STR("")};
+
+		if (parts && parts->array.count == action->unique.count)
+			sent = *parts->array.items[i];
+		/* A result has an ID of its own, and a key holds money in another form. */
+		if (!got || !sent.string.len || str_equal(part->name, STR("id")) ||
+		    (field && field->type == FIELD_MONEY) ||
+		    str_contains(sent.string, STR(APPROVAL_MASK)) ||
+		    str_contains(sent.string, STR(MASK_CUT)))
+			continue;
+		if ((got->type == JSON_STRING || got->type == JSON_NUMBER) &&
+		    !match_values(&sent, got, found->mem))
+			return part->name;
+	}
+	return STR("");
+}
+
+static const struct json_value *request_of(const struct policy *policy,
+					   const struct store_command *found)
+{
+	const struct store_request *request = &found->find.request;
+	struct fingerprint_command reading = {0};
+	struct payload payload;
+
+	if (!request->method.len || ask_read_request(policy, request, found->mem, &reading) != 0 ||
+	    key_values_read_payload(policy, request, found->mem, &payload) != 0)
+		return NULL;
+	return payload.arguments ? payload.arguments : reading.body;
+}
+
+const char *decision_compare_response(const struct decision *decision,
+				      const struct settings *settings,
+				      const struct store_command *found, struct str business_key)
+{
+	static const struct rule_inquiry no_probe;
+	const struct action *action = settings_action(settings, found->operation.action);
+	const struct policy policy = policy_of(settings, action);
+	struct match_input input = {
+		.action = action, .inquiry = &no_probe, .is_create = true, .is_identified = true};
+	enum match match = MATCH_NO_EVIDENCE;
+	struct str field = STR(""), message;
+
+	if (!action || (!settings_is_version_2(settings) && !business_key.len))
+		return NULL;
+	input.request = request_of(&policy, found);
+	input.hit = result_of(action, decision->answer.body, found->mem);
+	for (; input.hit && match == MATCH_NO_EVIDENCE; input.hit = unwrap(input.hit)) {
+		input.renamed = input.hit;
+		field = other_key_part(action, found, business_key, input.hit);
+		match = field.len ? MATCH_CONTRADICTS : match_hit(&input, found->mem, &field);
+	}
+	if (match != MATCH_CONTRADICTS)
+		return NULL;
+	message = arena_printf(found->mem,
+			       "The response contradicts the request in `%.*s`, so it may be "
+			       "another write's. If the upstream changes that field, mark it "
+			       "server_assigned or leave it out of the response.",
+			       STR_ARG(inquiry_show(field, found->mem)));
+	return message.at ? message.at : "The response contradicts the request.";
 }

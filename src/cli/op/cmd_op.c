@@ -9,6 +9,7 @@
 #include "cli/suggest.h"
 #include "cli/view/lock_view.h"
 #include "cli/view/op_view.h"
+#include "cli/view/unknown_view.h"
 
 #include "cli/view/preview_view.h"
 #include <strings.h>
@@ -177,10 +178,10 @@ static void print_list(const struct command_call *call, struct admin_client *cli
 	buf_init(&out, OUTPUT_MAX);
 	if (!op_count(operations))
 		command_message("no operations found");
-	else if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col)
-		op_view_list_within(operations, size.ws_col, &client->mem, &out);
-	else
+	else if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || !size.ws_col)
 		op_view_list(operations, &client->mem, &out);
+	else if (!unknown_view_list(operations, size.ws_col, &client->mem, &out))
+		op_view_list_within(operations, size.ws_col, &client->mem, &out);
 	admin_print_buf(&out);
 	buf_init(&out, OUTPUT_MAX);
 	op_view_searched(op_member(client->json, "searched"), &out);

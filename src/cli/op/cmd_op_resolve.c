@@ -5,6 +5,7 @@
  * attempt number it had, so that the confirmation covers nothing that the operator did not see.
  */
 #include "cli/admin/admin_call.h"
+#include "cli/view/unknown_view.h"
 
 #include <strings.h>
 
@@ -14,6 +15,7 @@ enum { RESPONSE_MAX = 256 * 1024 };
 enum {
 	OPT_HAPPENED,
 	OPT_DID_NOT,
+	OPT_PROBE,
 	OPT_NO_RETRY,
 	OPT_WHY,
 	OPT_REFERENCE,
@@ -46,6 +48,7 @@ static const struct command_option resolve_options[] = {
 	{"--did-not", NULL,
 	 "the upstream did not execute it and no longer can;\n"
 	 "allow a retry with the same idempotency key"},
+	{"--probe", NULL, "let the action's present probe decide each outcome"},
 	{"--no-retry", NULL, "with --did-not: mark it permanently failed"},
 	{"--why", "TEXT", "evidence, stored with the operation"},
 	{"--reference", "TEXT", "upstream resource ID"},
@@ -80,7 +83,9 @@ struct bulk {
 	struct buf report;
 	struct json_writer results; /* into `report` */
 	size_t resolved, skipped;
-	size_t unreferenced; /* selected operations with a reference_warning */
+	bool is_probing;      /* the selection is complete, and its probes run */
+	size_t found, absent; /* by those probes */
+	size_t unreferenced;  /* selected operations with a reference_warning */
 	struct str warning;
 	const char *filters[OPT_COUNT]; /* the options, with times in RFC 3339 */
 	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
@@ -104,40 +109,61 @@ static bool is_single(const struct command_call *call)
 	return call->operand_count == 1 && !reads_stdin(call);
 }
 
+/* A result belongs to one write, so the key must select exactly one. */
+static bool is_single_by_key(const struct command_call *call)
+{
+	return call->options[OPT_BUSINESS_KEY] &&
+	       (call->options[OPT_RESPONSE] || call->options[OPT_REFERENCE]);
+}
+
 /* NULL, or what is wrong with the command line. */
 static const char *check(const struct command_call *call, int64_t *out_epoch)
 {
 	const char *const *options = call->options;
+	bool is_one = is_single(call) || is_single_by_key(call);
 	uint64_t epoch = 0;
 
-	if (has_filter(call) == (call->operand_count > 0))
+	if (call->operand_count ? has_filter(call) : !has_filter(call) && !options[OPT_PROBE])
 		return "give either operation IDs, or a filter such as --action or --all";
-	if (!options[OPT_HAPPENED] == !options[OPT_DID_NOT])
-		return "give either --happened or --did-not";
-	if (options[OPT_HAPPENED] && options[OPT_NO_RETRY])
+	if (options[OPT_PROBE] &&
+	    (options[OPT_HAPPENED] || options[OPT_DID_NOT] || options[OPT_REFERENCE]))
+		return "--probe finds the outcome itself; leave out --happened, --did-not and "
+		       "--reference";
+	if (!options[OPT_PROBE] && !options[OPT_HAPPENED] == !options[OPT_DID_NOT])
+		return "give either --happened or --did-not, or --probe";
+	if (!options[OPT_DID_NOT] && options[OPT_NO_RETRY])
 		return "--no-retry requires --did-not";
-	if (!options[OPT_WHY] && !options[OPT_DRY_RUN])
+	if (!options[OPT_WHY] && !options[OPT_DRY_RUN] && !options[OPT_PROBE])
 		return "--why is required: describe how you checked the outcome";
 	if (options[OPT_EPOCH] && !str_to_u64(str_from(options[OPT_EPOCH]), UINT32_MAX, &epoch))
 		return "--epoch must be the Attempt number from op show";
-	if ((options[OPT_EPOCH] || options[OPT_REFERENCE]) && !is_single(call))
+	if ((options[OPT_EPOCH] && !is_single(call)) || (options[OPT_REFERENCE] && !is_one))
 		return "--reference and --epoch apply to a single operation";
-	if (options[OPT_RESPONSE] &&
-	    (!is_single(call) || options[OPT_DID_NOT] || options[OPT_DRY_RUN]))
-		return "--response needs a single operation and --happened, without --dry-run";
+	if (options[OPT_RESPONSE] && (!is_one || !options[OPT_HAPPENED] || options[OPT_DRY_RUN]))
+		return "--response needs a single operation or --business-key, and --happened, "
+		       "without --dry-run";
 	if (options[OPT_STATE] && strcmp(options[OPT_STATE], "unknown") != 0)
 		return "--state must be unknown: no other operation can be resolved";
-	if (reads_stdin(call) && !options[OPT_YES] && !options[OPT_DRY_RUN])
+	if (reads_stdin(call) && !options[OPT_YES] && !options[OPT_DRY_RUN] && !options[OPT_PROBE])
 		return "IDs on standard input need --yes or --dry-run";
 	*out_epoch = options[OPT_EPOCH] ? (int64_t)epoch : -1;
 	return NULL;
 }
 
-static void begin_body(const struct command_call *call, struct json_writer *json, struct buf *body)
+static void begin_body(const struct command_call *call, bool probes, struct json_writer *json,
+		       struct buf *body)
 {
 	buf_init(body, call->options[OPT_RESPONSE] ? 4 * RESPONSE_MAX : BODY_MAX);
 	json_writer_init(json, body);
 	json_open_object(json);
+	if (probes) {
+		json_name(json, "probe");
+		json_boolean(json, true);
+		json_pair(json, "why",
+			  str_from(call->options[OPT_WHY] ? call->options[OPT_WHY]
+							  : "op resolve --probe"));
+		return;
+	}
 	json_name(json, "happened");
 	json_boolean(json, call->options[OPT_HAPPENED] != NULL);
 	json_name(json, "retry");
@@ -162,21 +188,23 @@ static bool add_response(const char *path, struct json_writer *json)
 	return is_read;
 }
 
-static int resolve_one(const struct command_call *call, int64_t epoch)
+static int resolve_one(const struct command_call *call, const char *operation, int64_t epoch)
 {
 	char id[OPERATION_ID_TEXT + 1], path[128];
 	struct json_writer json;
 	struct buf body;
 
-	if (!command_read_operation(call->command, call->operands[0], id))
+	if (!command_read_operation(call->command, operation, id))
 		return EXIT_USAGE;
-	begin_body(call, &json, &body);
+	begin_body(call, false, &json, &body);
 	if (call->options[OPT_RESPONSE] && !add_response(call->options[OPT_RESPONSE], &json)) {
 		buf_fini(&body);
 		return EXIT_USAGE;
 	}
 	if (call->options[OPT_REFERENCE])
 		json_pair(&json, "reference", str_from(call->options[OPT_REFERENCE]));
+	if (call->options[OPT_BUSINESS_KEY])
+		json_pair(&json, "business_key", str_from(call->options[OPT_BUSINESS_KEY]));
 	if (epoch >= 0) {
 		json_name(&json, "epoch");
 		json_integer(&json, epoch);
@@ -203,9 +231,30 @@ static void explain_skip(const char *id, struct str result, struct str state)
 		command_message("%s: the store is unavailable; check it with op show", id);
 }
 
+static void take_probed(struct bulk *bulk, const struct json_value *results)
+{
+	struct str text;
+
+	for (size_t i = 0; i < op_count(results); i++) {
+		const struct json_value *item = results->array.items[i];
+		struct str verdict = json_member_str(item, "verdict");
+
+		if (str_equal(verdict, STR("found")))
+			bulk->found++;
+		else if (str_equal(verdict, STR("absent")))
+			bulk->absent++;
+		else
+			bulk->skipped++;
+		if (json_canonical_str(item, &bulk->client.mem, &text) == 0)
+			json_raw(&bulk->results, text);
+	}
+	bulk->resolved += (size_t)op_member_number(bulk->client.json, "resolved");
+	unknown_view_probed(results, &bulk->client.mem, &bulk->table);
+}
+
 static void take_results(struct bulk *bulk, const struct json_value *results)
 {
-	bool is_dry_run = bulk->call->options[OPT_DRY_RUN] != NULL;
+	bool is_dry_run = bulk->call->options[OPT_DRY_RUN] && !bulk->call->options[OPT_PROBE];
 	struct arena *mem = &bulk->client.mem;
 	struct json_value shown = {.type = JSON_ARRAY};
 
@@ -254,7 +303,8 @@ static int send_body(struct bulk *bulk, struct json_writer *json, bool is_dry_ru
 				buf_str(json->out));
 	buf_fini(json->out);
 	if (r == EXIT_DONE)
-		take_results(bulk, op_member(bulk->client.json, "results"));
+		(bulk->is_probing ? take_probed
+				  : take_results)(bulk, op_member(bulk->client.json, "results"));
 	return r;
 }
 
@@ -281,14 +331,16 @@ static int send_targets(struct bulk *bulk, const struct buf *targets, bool is_dr
 	struct buf body;
 	int r = EXIT_DONE;
 
-	for (size_t from = 0; r == EXIT_DONE && from < count; from += IDS_PER_CALL) {
-		begin_body(bulk->call, &json, &body);
+	for (size_t from = 0, done = 1; r == EXIT_DONE && done && from < count; from += done) {
+		begin_body(bulk->call, bulk->is_probing, &json, &body);
 		json_name(&json, "operations");
 		json_open_array(&json);
 		for (size_t i = from; i < count && i < from + IDS_PER_CALL; i++)
 			write_target(&json, targets, i);
 		json_close_array(&json);
 		r = send_body(bulk, &json, is_dry_run);
+		done = op_count(
+			op_member(bulk->client.json, "results")); /* fewer if probes are slow */
 	}
 	return r;
 }
@@ -301,7 +353,7 @@ static int select_by_filter(struct bulk *bulk)
 	int r;
 
 	do {
-		begin_body(bulk->call, &json, &body);
+		begin_body(bulk->call, false, &json, &body);
 		json_name(&json, "filter");
 		json_open_object(&json);
 		for (int i = 0; i < OPT_COUNT; i++)
@@ -374,7 +426,12 @@ static int print_report(struct bulk *bulk)
 	json_close_object(&bulk->results);
 	if (admin_wants_json(bulk->call))
 		return admin_print_document(&bulk->report);
-	if (bulk->call->options[OPT_DRY_RUN])
+	if (bulk->is_probing)
+		printf("%.*s%s%zu found; %zu absent, which may be sent again; %zu not resolved.\n",
+		       STR_ARG(buf_str(&bulk->table)),
+		       bulk->call->options[OPT_DRY_RUN] ? "Dry run: " : "", bulk->found,
+		       bulk->absent, bulk->skipped);
+	else if (bulk->call->options[OPT_DRY_RUN])
 		printf("%.*sDry run: %zu would be marked as %s; %zu skipped.\n",
 		       STR_ARG(buf_str(&bulk->table)), count_of(&bulk->selected),
 		       outcome_text(bulk->call), bulk->skipped);
@@ -384,18 +441,40 @@ static int print_report(struct bulk *bulk)
 	return EXIT_DONE;
 }
 
+static int resolve_by_key(const struct bulk *bulk)
+{
+	struct target target;
+
+	if (count_of(&bulk->selected) != 1) {
+		fprintf(stderr, "%.*s", STR_ARG(buf_str(&bulk->table)));
+		command_message("%zu unknown operations have this business key, so nothing was "
+				"changed; give the ID of one from op list --business-key",
+				count_of(&bulk->selected));
+		return EXIT_NOT_SO;
+	}
+	memcpy(&target, bulk->selected.at, sizeof(target));
+	return resolve_one(bulk->call, target.id, target.epoch);
+}
+
 static int resolve_many(struct bulk *bulk)
 {
-	int r = has_filter(bulk->call) ? select_by_filter(bulk)
-				       : send_targets(bulk, &bulk->given, true);
+	bool is_dry_run = bulk->call->options[OPT_DRY_RUN] != NULL;
+	int r = !bulk->call->operand_count ? select_by_filter(bulk)
+					   : send_targets(bulk, &bulk->given, true);
 
 	if (r != EXIT_DONE)
 		return r;
+	if (is_single_by_key(bulk->call) && !is_dry_run)
+		return resolve_by_key(bulk);
 	if (bulk->unreferenced)
 		command_message("warning for %zu of these: %.*s Resolve them one by one with "
 				"--reference, or add it later with op reference.",
 				bulk->unreferenced, STR_ARG(bulk->warning));
-	if (!bulk->call->options[OPT_DRY_RUN]) {
+	if (bulk->call->options[OPT_PROBE]) {
+		bulk->is_probing = true;
+		buf_clear(&bulk->table);
+		r = send_targets(bulk, &bulk->selected, is_dry_run);
+	} else if (!is_dry_run) {
 		if (!confirm(bulk))
 			return EXIT_NOT_SO;
 		r = send_targets(bulk, &bulk->selected, false);
@@ -414,8 +493,8 @@ static int run_resolve(const struct command_call *call)
 
 	if (wrong)
 		return command_misused(call->command, "%s", wrong);
-	if (is_single(call) && !call->options[OPT_DRY_RUN])
-		return resolve_one(call, epoch);
+	if (is_single(call) && !call->options[OPT_DRY_RUN] && !call->options[OPT_PROBE])
+		return resolve_one(call, call->operands[0], epoch);
 	for (size_t i = 0; buffers[i]; i++)
 		buf_init(buffers[i], ADMIN_MEMORY_MAX);
 	json_writer_init(&bulk.results, &bulk.report);
@@ -439,7 +518,7 @@ static int run_resolve(const struct command_call *call)
 const struct command command_op_resolve = {
 	.name = "op resolve",
 	.summary = "records the outcome of unknown operations",
-	.usage = "OP...|-|FILTERS --happened|--did-not [--no-retry] --why TEXT\n"
+	.usage = "OP...|-|FILTERS --happened|--did-not|--probe [--no-retry] --why TEXT\n"
 		 "           [--reference TEXT] [--response FILE] [--epoch N] [--dry-run] [--yes] "
 		 "[--json]",
 	.text = "An operation is unknown when it was sent but got no definitive response. Check "
@@ -452,9 +531,13 @@ const struct command command_op_resolve = {
 		"Give several IDs, - to read them from standard input, or filters to resolve\n"
 		"many at once. They are listed for confirmation, and each gets its own audit\n"
 		"entry. One that has changed meanwhile is skipped, with exit status 1.\n\n"
+		"--probe runs each write's probe and records what it proves, without --why or a\n"
+		"confirmation. In a version 2 file, the probe may be newer than the write. If a\n"
+		"write stays unknown, the reason is shown and the exit status is 1.\n\n"
 		"The --response file is a JSON body (status 200), an HTTP response as curl -i\n"
 		"prints it, or an MCP tool result. To add it later, resolve the operation "
-		"again.\n\n"
+		"again.\n"
+		"With --business-key or a version 2 file, it must not contradict the request.\n\n"
 		"If the action opens a budget, --reference is the budget's ID. Without it,\n"
 		"--happened opens no budget until you add it with op reference.\n",
 	.options = resolve_options,

@@ -3,4 +3,5 @@ cli_sources += files(
   'lock_view.c',
   'op_view.c',
   'preview_view.c',
+  'unknown_view.c',
   'table.c')

@@ -21,7 +21,8 @@ enum {
 	UP_TO_TASK = 10,
 	UP_TO_REFERENCE = 11,
 	UP_TO_REPEATS = 12,
-	COLUMNS = 13,	 /* of the table */
+	UP_TO_ATTEMPTS = 13,
+	COLUMNS = 15,	 /* of the table */
 	FACT_WIDTH = 13, /* of the names on a page */
 };
 
@@ -30,9 +31,10 @@ enum {
 
 /* Scripts read columns by position, so new ones go last. */
 static const struct table_column columns[COLUMNS] = {
-	{"OPERATION", 29}, {"STATE", 17},   {"CREATED", 24},   {"FORWARDED", 9}, {"REQUEST", 44},
-	{"KEY", 36},	   {"ACCOUNT", 24}, {"HOST", 48},      {"RUN", 24},	 {"TASK", 64},
-	{"REFERENCE", 48}, {"REPEATS", 80}, {"ATTEMPTS", 400},
+	{"OPERATION", 29}, {"STATE", 17}, {"CREATED", 24},	 {"FORWARDED", 9},
+	{"REQUEST", 44},   {"KEY", 36},	  {"ACCOUNT", 24},	 {"HOST", 48},
+	{"RUN", 24},	   {"TASK", 64},  {"REFERENCE", 48},	 {"REPEATS", 80},
+	{"ATTEMPTS", 400}, {"STATUS", 6}, {"BUSINESS_KEY", 400},
 };
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
@@ -207,6 +209,28 @@ static struct str attempts_text(const struct json_value *operation, struct arena
 	return text;
 }
 
+static struct str joined_text(const struct json_value *list, const char *separator,
+			      struct arena *mem)
+{
+	struct str text = STR("");
+
+	for (size_t i = 0; i < op_count(list); i++) {
+		struct str item = value_text(list->array.items[i], mem);
+
+		text = arena_printf(mem, "%.*s%s%.*s", STR_ARG(text), i ? separator : "",
+				    STR_ARG(item));
+	}
+	return text;
+}
+
+struct str op_unknown_key(const struct json_value *operation, struct arena *mem)
+{
+	return str_equal(op_member_text(operation, "state", mem), STR("unknown"))
+		       ? joined_text(op_member(op_member(operation, "summary"), "business_key"),
+				     ",", mem)
+		       : STR("");
+}
+
 static void add_row(const struct json_value *operation, struct arena *mem, struct table *table)
 {
 	const struct str texts[COLUMNS] = {
@@ -224,6 +248,8 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 		op_member_text(operation, "reference", mem),
 		repeats_text(operation, mem),
 		attempts_text(operation, mem),
+		op_member_text(operation, "upstream_status", mem),
+		op_unknown_key(operation, mem),
 	};
 
 	table_add(table, texts);
@@ -251,9 +277,13 @@ size_t op_view_list(const struct json_value *operations, struct arena *mem, stru
 	if (op_any_has(operations, "reference"))
 		count = UP_TO_REFERENCE;
 	for (size_t i = 0; i < op_count(operations) && count < COLUMNS; i++) {
-		if (repeats_text(operations->array.items[i], mem).len)
+		const struct json_value *operation = operations->array.items[i];
+
+		if (repeats_text(operation, mem).len && count < UP_TO_REPEATS)
 			count = UP_TO_REPEATS;
-		if (attempts_text(operations->array.items[i], mem).len)
+		if (attempts_text(operation, mem).len)
+			count = UP_TO_ATTEMPTS;
+		if (op_unknown_key(operation, mem).len || op_member(operation, "upstream_status"))
 			count = COLUMNS;
 	}
 	return op_list_table(operations, columns, count, add_row, mem, out);
@@ -291,7 +321,7 @@ size_t op_view_list_within(const struct json_value *operations, size_t width, st
 			   struct buf *out)
 {
 	/* A narrow terminal shortens the request, to leave room for the reference. */
-	const struct table_column by_use[COLUMNS] = {
+	const struct table_column by_use[UP_TO_ATTEMPTS] = {
 		{"OPERATION", 29}, {"STATE", 18},    {"REQUEST", width < 176 ? width / 4 + 1 : 44},
 		{"REFERENCE", 32}, {"HELD", 4},	     {"CREATED", 17},
 		{"FORWARDED", 9},  {"ATTEMPTS", 64}, {"HOST", 32},
@@ -301,7 +331,7 @@ size_t op_view_list_within(const struct json_value *operations, size_t width, st
 	size_t count = op_count(operations);
 	struct table table;
 
-	if (!count || !table_begin(&table, by_use, COLUMNS, count, mem))
+	if (!count || !table_begin(&table, by_use, UP_TO_ATTEMPTS, count, mem))
 		return 0;
 	for (size_t i = 0; i < count; i++)
 		add_terminal_row(operations->array.items[i], mem, &table);
@@ -356,15 +386,7 @@ static void append_response(const struct json_value *response, struct arena *mem
 static void append_names(const char *title, const struct json_value *names, struct arena *mem,
 			 struct buf *out)
 {
-	size_t count = names && names->type == JSON_ARRAY ? names->array.count : 0;
-	struct str text = STR("");
-
-	for (size_t i = 0; i < count; i++) {
-		struct str name = value_text(names->array.items[i], mem);
-
-		text = arena_printf(mem, "%.*s%s%.*s", STR_ARG(text), i ? ", " : "", STR_ARG(name));
-	}
-	op_append_fact(out, title, text);
+	op_append_fact(out, title, joined_text(names, ", ", mem));
 }
 
 static void append_http_writes(const struct json_value *writes, struct arena *mem, struct buf *out)

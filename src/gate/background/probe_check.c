@@ -10,6 +10,7 @@
 #include "core/rules/template.h"
 #include "gate/adoption.h"
 #include "gate/background/background_internal.h"
+#include "gate/background/late_probe.h"
 
 #include <stdlib.h>
 
@@ -134,7 +135,9 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 	const struct action *action = settings_action(settings, operation->action);
 	const struct settings_upstream *upstream =
 		adoption_upstream(check->background->gate, settings, operation->upstream);
-	const struct recovery_record recovery = recovery_record_read(operation->probe);
+	struct recovery_record recovery;
+	const char *obstacle;
+	int64_t unused;
 	struct str question;
 
 	if (check->found.result != 0)
@@ -147,15 +150,20 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 		return not_attached;
 	if (!action || !upstream || !action->probe.get.len)
 		return "The configuration declares no probe for this operation.";
+	check->policy = policy_of(settings, action);
+	policy_use_upstream(&check->policy, (size_t)(upstream - settings->upstreams));
+	check->policy.account = operation->account;
+	obstacle = late_probe_apply(&check->policy, check->background->gate->vault, &check->found,
+				    &unused);
+	if (obstacle)
+		return obstacle;
+	recovery = recovery_record_read(operation->probe);
 	if (!recovery.question.len && recovery.unmarked.len)
 		return "The request could not carry the marker that the probe searches for.";
 	if (!recovery.question.len)
 		return "The request lacks a value that the probe needs, or was sent before the "
 		       "probe "
 		       "was declared.";
-	check->policy = policy_of(settings, action);
-	policy_use_upstream(&check->policy, (size_t)(upstream - settings->upstreams));
-	check->policy.account = operation->account;
 	if (plan_has_other_profile(&check->policy, operation))
 		return "The profile was changed after the request was sent.";
 	if (plan_question(&check->policy, operation, &question))

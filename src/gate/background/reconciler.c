@@ -18,8 +18,10 @@
 
 #include "base/err.h"
 #include "core/rules/inquiry.h"
+#include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/adoption.h"
+#include "gate/background/late_probe.h"
 
 #include <stdlib.h>
 
@@ -43,7 +45,7 @@ static void find(struct loop_timer *timer)
 		.done = found,
 		.owner = trial,
 		.find.by_id = true,
-		.find.leases_probe = true,
+		.find.leases_probe = !trial->resolution,
 		.operation = {.id = trial->id},
 	};
 	gate_ask(&trial->background->station, &trial->found);
@@ -92,7 +94,7 @@ static bool enter_lane(struct trial *trial)
 	}
 	if (trial->lane)
 		return true;
-	if (lane->trying >= lane_asks_max(lane)) {
+	if (lane->trying >= lane_asks_max(lane) && !trial->resolution) {
 		wish_wait_in(lane, &trial->id, trial->is_edit);
 		release(trial);
 		reconciler_take_wishes(background);
@@ -124,6 +126,7 @@ static void found(struct store_command *command)
 	if (command->result < 0 && trial->lane)
 		lane_rest(trial->lane);
 	if (command->result != 0 || !needs_trial(&command->operation) ||
+	    (trial->resolution && command->operation.state != STATE_UNKNOWN) ||
 	    trial->background->is_draining)
 		trial_end(trial);
 	else if (enter_lane(trial))
@@ -132,6 +135,7 @@ static void found(struct store_command *command)
 
 static struct plan_facts facts_of(const struct trial *trial)
 {
+	static const struct store_request nothing_to_resend;
 	const struct store_operation *operation = &trial->found.operation;
 	struct background *background = trial->background;
 
@@ -139,7 +143,7 @@ static struct plan_facts facts_of(const struct trial *trial)
 	return (struct plan_facts){
 		.policy = &trial->policy,
 		.operation = operation,
-		.request = &trial->found.find.request,
+		.request = trial->resolution ? &nothing_to_resend : &trial->found.find.request,
 		.now_ms = background_wall_ms(background),
 		.gained_ms = steps_since(&background->steps, operation->updated_ms),
 		.trusted_ms = background->steps.trusted_ms,
@@ -155,6 +159,18 @@ bool trial_may_still_resend(const struct trial *trial)
 
 	return plan_first(&facts) == PLAN_RESEND || plan_may_resend(&facts) ||
 	       plan_may_resend_after_probe(&facts);
+}
+
+/*
+ * An edit of the file alone decides nothing, so that an operator can try the new probe first. Once
+ * a retry has used a new probe, the following trials use it too.
+ */
+static bool may_use_late_probe(const struct trial *trial)
+{
+	const struct store_operation *operation = &trial->found.operation;
+
+	return trial->is_wished ||
+	       (operation->tries && !recovery_record_read(operation->probe).question.len);
 }
 
 static void begin(struct trial *trial)
@@ -179,6 +195,13 @@ static void begin(struct trial *trial)
 	trial->policy.account = operation->account;
 	if (operation->job.accepted_ms) {
 		trial_follow_job(trial);
+		return;
+	}
+	if (may_use_late_probe(trial))
+		trial->why = late_probe_apply(&trial->policy, trial->background->gate->vault,
+					      &trial->found, &trial->key_term);
+	if (trial->why && trial->resolution) {
+		trial_end(trial);
 		return;
 	}
 	facts = facts_of(trial);
@@ -316,6 +339,7 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 			.checks_reference = trial->is_hit_ambiguous,
 			.checks_all_accounts = policy_is_declared_write(&trial->policy),
 			.checks_search = trial->is_hit_new,
+			.key_term = trial->is_hit_ambiguous ? trial->key_term : 0,
 		};
 	trial->move.operation.job = operation->job;
 	if (trial->ask.facts.job_state.len)
@@ -329,7 +353,10 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 
 void trial_submit(struct trial *trial)
 {
-	gate_ask(&trial->background->station, &trial->move);
+	if (trial->resolution)
+		trial_submit_resolution(trial);
+	else
+		gate_ask(&trial->background->station, &trial->move);
 }
 
 /* It is there; where the action says how one looks that failed, it may be one of those. */
@@ -519,6 +546,8 @@ void trial_end(struct trial *trial)
 	bool is_routine_poll = !trial->is_wished && trial->move.kind == STORE_POSTPONE &&
 			       trial->found.operation.state == STATE_RUNNING;
 
+	if (trial->resolution)
+		trial_end_resolution(trial);
 	log_try(trial);
 	release(trial);
 	if (!is_routine_poll) /* it would end a status request's wait before the job ends */

@@ -23,7 +23,9 @@ struct trial {
 	struct store_command found; /* the find; what it brought is read until the end */
 	struct arena mem;	    /* of the find */
 	struct policy policy;
-	struct rule_inquiry poll; /* how a job poll is read */
+	struct probe_resolution *resolution; /* of the operator who asked for it; or NULL */
+	int64_t key_term;		     /* see late_probe_apply() */
+	struct rule_inquiry poll;	     /* how a job poll is read */
 	bool is_hit_new;       /* the operation is to take a result that only the probe has named */
 	bool is_hit_ambiguous; /* what the probe found may belong to another operation */
 	struct ask ask;
@@ -68,6 +70,10 @@ void trial_moved(struct store_command *command);
 /* trial->move, about the operation as it was found; what is asked of it is the caller's to add. */
 struct store_command *trial_command(struct trial *trial, enum store_kind kind, store_done done);
 void trial_submit(struct trial *trial);
+
+/* The parts of trial_submit() and trial_end() for trial->resolution. */
+void trial_submit_resolution(struct trial *trial);
+void trial_end_resolution(struct trial *trial);
 
 /* A wish whose lane has no room waits there, by its id alone. */
 void wish_wait_in(struct lane *lane, const struct operation_id *id, bool is_edit);

@@ -1,0 +1,14 @@
+/* Tables of unknown writes, by business key, upstream status and time. */
+#ifndef CLI_UNKNOWN_VIEW_H
+#define CLI_UNKNOWN_VIEW_H
+
+#include "cli/view/op_view.h"
+
+/* For a terminal. False, and no output, unless all are unknown and one has a key or a status. */
+bool unknown_view_list(const struct json_value *operations, size_t width, struct arena *mem,
+		       struct buf *out);
+
+/* The results of op resolve --probe. */
+void unknown_view_probed(const struct json_value *results, struct arena *mem, struct buf *out);
+
+#endif

@@ -1,0 +1,135 @@
+/*
+ * Fills a probe from a stored request (see late_probe.h).
+ *
+ * A search at another destination, or for a value that the write never carried, finds nothing and
+ * would allow a second write. Such a probe does not run.
+ */
+#include "gate/background/late_probe.h"
+
+#include "core/rules/downstream_key.h"
+#include "core/rules/named_key.h"
+#include "core/rules/recovery_record.h"
+#include "core/rules/template.h"
+#include "gate/background/plan.h"
+#include "gate/upstream/ask.h"
+#include "gate/upstream/key_values.h"
+#include "gate/view/search_terms.h"
+
+static bool has_marker(const struct action *action, const struct store_command *found)
+{
+	struct str stored = recovery_record_read(found->operation.probe).marker;
+	struct request_marker sent;
+
+	return stored.len && request_marker_read(stored, &found->operation.id, found->mem, &sent) &&
+	       str_equal(sent.rule.at, action->marker.at) &&
+	       sent.rule.place == action->marker.place;
+}
+
+/* An upstream idempotency key replaces what the client sent in its place. */
+static bool has_searched_keys(const struct policy *policy, const struct store_command *found,
+			      struct str get)
+{
+	const struct store_request *request = &found->find.request;
+	struct str header = policy->settings->tokens.header;
+	struct rule_downstream_key sent;
+
+	downstream_key_put_at(&sent, request->key_place);
+	if (template_has(get, STR(TEMPLATE_OPERATION)) || template_has(get, sent.field))
+		return false;
+	if (template_has(get, STR(TEMPLATE_DOWNSTREAM_KEY)) &&
+	    !downstream_key_is_at(&policy->downstream_key, policy_service(policy),
+				  request->key_place))
+		return false;
+	if (!template_has(get, STR(TEMPLATE_TOKEN)))
+		return true;
+	if (policy_token_in_body(policy))
+		return !sent.field.len && str_contains(request->body, found->operation.token);
+	return !str_equal_nocase(sent.header, header) &&
+	       str_equal(http_line_value(request->headers, header), found->operation.token);
+}
+
+/* An action can keep its name and get another route or tool. */
+static bool has_route(const struct action *action, struct str method, struct str path)
+{
+	struct str unused[ROUTE_SEGMENTS_MAX];
+
+	if (action->tool.len)
+		return str_equal(inquiry_last_step(path), action->tool);
+	return str_equal(method, action->method) && route_values(&action->route, path, unused);
+}
+
+/* 0, or nonzero if a value or memory is missing. */
+static int fill(const struct policy *policy, const struct store_command *found,
+		const struct fingerprint_command *reading, struct str *out_parts,
+		struct str *out_question)
+{
+	const struct action *action = policy->action;
+	const struct json_value *key[RULE_PARTS_MAX];
+	struct payload payload;
+	const struct named_request named = {.path = reading->path,
+					    .route = &action->route,
+					    .command = reading->command,
+					    .payload = &payload};
+	const struct template_values values = {
+		.path = reading->path,
+		.token = found->operation.token,
+		.command = reading->command ? reading->command : reading->body,
+		.key = key,
+	};
+	struct str headers = found->find.request.headers, unused;
+	int r = key_values_read_payload(policy, &found->find.request, found->mem, &payload);
+
+	for (size_t i = 0; r == 0 && i < action->unique.count; i++) {
+		const struct rule_part *part = &action->unique.by[i];
+
+		if (part->header.len)
+			out_parts[i] = http_line_value(headers, part->header);
+		else
+			r = named_key_part(part, &named, found->mem, &unused, &out_parts[i]);
+	}
+	if (r == 0)
+		r = key_values_read(&action->unique, &payload, headers, found->mem, key);
+	return r == 0 ? template_fill_question(action->probe.get, action, &values, found->mem,
+					       out_question)
+		      : r;
+}
+
+const char *late_probe_apply(const struct policy *policy, const struct vault *vault,
+			     struct store_command *found, int64_t *out_key_term)
+{
+	struct recovery_record recovery = recovery_record_read(found->operation.probe);
+	const struct store_request *request = &found->find.request;
+	const struct action *action = policy->action;
+	struct str parts[RULE_PARTS_MAX], question, pinned = {0};
+	struct fingerprint_command reading = {0};
+
+	if (!policy_is_declared_write(policy) || !action->probe.get.len ||
+	    found->operation.state != STATE_UNKNOWN ||
+	    !plan_question(policy, &found->operation, &question))
+		return NULL;
+	if (!request->method.len || ask_read_request(policy, request, found->mem, &reading) != 0)
+		return "The request was not stored, or the action can no longer read it.";
+	if (!downstream_key_is_for(request->key_place, policy_service(policy)) ||
+	    action->upstream != policy->upstream ||
+	    !has_route(action, request->method, reading.path))
+		return "The write had another upstream URL, stored credential or route than its "
+		       "action has now.";
+	if ((template_needs_marker(action) && !has_marker(action, found)) ||
+	    !has_searched_keys(policy, found, action->probe.get) ||
+	    !has_searched_keys(policy, found, action->probe.preferred))
+		return "The write did not carry the marker or key that the probe searches for. "
+		       "Search by its fields instead.";
+	if (fill(policy, found, &reading, parts, &question) != 0)
+		return "The request lacks a value that the probe or the business key needs.";
+	recovery.profile = action->profile_digest;
+	if (template_set_key(recovery.key, found->mem, &question) == 0 &&
+	    inquiry_mark(&action->probe, policy_service(policy), question, found->mem,
+			 &recovery.question) == 0)
+		pinned = recovery_record_write(&recovery, found->mem);
+	if (!pinned.at)
+		return "The gateway is out of memory.";
+	found->operation.probe = pinned;
+	*out_key_term =
+		action->unique.count ? search_key_term(vault, parts, action->unique.count) : 0;
+	return NULL;
+}
