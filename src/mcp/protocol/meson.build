@@ -3,5 +3,6 @@ sources += files(
   'headers.c',
   'message.c',
   'recognise.c',
+  'schema.c',
   'similar.c',
   'span.c')

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "mcp/protocol/message.h"
+#include "mcp/protocol/schema.h"
 #include "mcp/protocol/similar.h"
 #include "mcp/session/kind.h"
 #include "mcp/write/quote.h"
@@ -61,6 +62,7 @@ static void on_line(void *hasher, struct str line, bool is_cut)
 	editor_init(&editor);
 	check_line(&editor, line);
 	check_tool_name(&editor, line);
+	(void)mcp_schema_accepts(span_parse(&editor, line), span_parse(&editor, line));
 	editor_fini(&editor);
 }
 

@@ -1,4 +1,4 @@
-foreach subject : ['channel', 'redaction', 'similar', 'summary']
+foreach subject : ['channel', 'redaction', 'schema', 'similar', 'summary']
   test('mcp ' + subject,
     executable('test_mcp_' + subject, 'test_' + subject + '.c', dependencies: unit_dep),
     suite: 'unit')

@@ -1,0 +1,10 @@
+/* Checks a value against a tool's JSON Schema (draft 7 or 2020-12). */
+#ifndef MCP_SCHEMA_H
+#define MCP_SCHEMA_H
+
+#include "json/json.h"
+
+/* False also if either is NULL, or if that depends on an unsupported keyword or too much work. */
+bool mcp_schema_accepts(const struct json_value *schema, const struct json_value *value);
+
+#endif
