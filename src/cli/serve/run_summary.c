@@ -112,7 +112,7 @@ static void print_item(const char *prefix, const struct report_item *item, const
 	report_write_event(item, &line);
 	buf_append_str(&line, STR(". "));
 	report_write_next(item, str_from(link->shared->id), data, &line);
-	if (link->attach.hello.task.id[0] &&
+	if (link->attach.hello.task.id[0] && !report_place_note(place).len &&
 	    (item->kind == REPORT_UNKNOWN || item->kind == REPORT_IN_FLIGHT))
 		buf_printf(&line, ". To supply its result, use op resolve --response");
 	print_line(prefix, &line);

@@ -111,10 +111,8 @@ static void drop_wishes(struct lane *lane)
 	list_for_each (link, after, &lane->wishes) {
 		struct wish *wish = list_entry(link, struct wish, link);
 
-		list_remove(&wish->link);
-		background_forget_wish(lane->background);
 		waiting_call(&lane->background->gate->waiting, &wish->id);
-		free(wish);
+		wish_free(lane, wish);
 	}
 }
 
@@ -284,29 +282,28 @@ static void run_wished(struct loop_post *post)
 	reconciler_take_wishes(background);
 }
 
-bool wish_is_among(const struct list *wishes, const struct operation_id *id)
+struct wish *wish_find(struct list *wishes, const struct operation_id *id)
 {
-	for (const struct list *link = wishes->next; link != wishes; link = link->next) {
-		if (memcmp(&list_entry(link, struct wish, link)->id, id, sizeof(*id)) == 0)
-			return true;
+	list_for_each_entry (struct wish, wish, wishes, link) {
+		if (operation_id_equal(&wish->id, id))
+			return wish;
 	}
-	return false;
+	return NULL;
 }
 
 /* Under the lock. */
-static bool add_wish(struct background *background, const struct operation_id *id, bool is_edit)
+static bool add_wish(struct background *background, const struct wish *wanted)
 {
 	struct wish *wish;
 
-	if (wish_is_among(&background->wishes, id))
+	if (wish_find(&background->wishes, &wanted->id))
 		return true;
 	if (background->wish_count >= BACKGROUND_WISHES_MAX)
 		return false;
 	wish = calloc(1, sizeof(*wish));
 	if (!wish)
 		return false;
-	wish->id = *id;
-	wish->is_edit = is_edit;
+	*wish = *wanted;
 	list_append(&background->wishes, &wish->link);
 	background->wish_count++;
 	if (!background->is_wished)
@@ -315,7 +312,7 @@ static bool add_wish(struct background *background, const struct operation_id *i
 	return true;
 }
 
-bool background_find_out(struct gate *gate, const struct operation_id *id, bool is_edit)
+static bool post_wish(struct gate *gate, const struct wish *wish)
 {
 	struct background *background = gate->background;
 	bool is_added;
@@ -323,9 +320,19 @@ bool background_find_out(struct gate *gate, const struct operation_id *id, bool 
 	if (atomic_load(&gate->is_draining))
 		return false;
 	pthread_mutex_lock(&background->lock);
-	is_added = add_wish(background, id, is_edit);
+	is_added = add_wish(background, wish);
 	pthread_mutex_unlock(&background->lock);
 	return is_added;
+}
+
+bool background_find_out(struct gate *gate, const struct operation_id *id, bool is_edit)
+{
+	return post_wish(gate, &(struct wish){.id = *id, .is_edit = is_edit});
+}
+
+bool background_probe(struct gate *gate, const struct operation_id *id)
+{
+	return post_wish(gate, &(struct wish){.id = *id, .kind = WISH_PROBE});
 }
 
 bool background_next_wish(struct background *background, struct wish *out)

@@ -30,7 +30,7 @@ void background_poke(struct gate *gate);
  */
 bool background_find_out(struct gate *gate, const struct operation_id *id, bool is_edit);
 
-/* The same with one probe, of which only a hit counts. Nothing is resent. */
+/* The same with one probe, after which nothing is resent. */
 bool background_probe(struct gate *gate, const struct operation_id *id);
 
 /*

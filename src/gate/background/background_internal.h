@@ -25,6 +25,7 @@ enum {
 	BACKGROUND_FAILED_MS = 1000,  /* after the store could not say what is due */
 	BACKGROUND_WARNINGS_MAX = 16, /* of one generation, about what waits for a declaration */
 	BACKGROUND_FINDS_MAX = 16,    /* wishes whose upstream is not known yet, at once */
+	BACKGROUND_THROTTLES = 61,
 	BACKGROUND_ASK_MEMORY = 64 * 1024 * 1024, /* to read one answer of ASK_ANSWER_MAX */
 };
 
@@ -52,6 +53,11 @@ struct lane {
 	bool is_looking, looks_again;
 	int64_t ask_ms;
 	struct list wishes; /* that wait for room */
+	unsigned backlog;   /* of those, how many have an account */
+	struct throttle {
+		uint64_t who; /* the account and action whose probe got a 429 */
+		int64_t until_ms;
+	} throttles[BACKGROUND_THROTTLES];
 };
 
 /* Ends questions to people whose time is over: lapser.c. */
@@ -85,7 +91,9 @@ struct notifier {
 struct wish {
 	struct list link;
 	struct operation_id id;
-	bool is_edit; /* see background_find_out() */
+	bool is_edit;						  /* see background_find_out() */
+	enum wish_kind { WISH_RETRY, WISH_PROBE, WISH_DUE } kind; /* the most demanding first */
+	uint64_t account; /* in the lane of a version 2 file; otherwise 0 */
 };
 
 struct background {
@@ -149,8 +157,11 @@ static inline bool lane_rests(const struct lane *lane)
 /* Something may have become due, in whatever lane. */
 void background_look(struct background *background);
 
-/* Does somebody wish for it in this list? */
-bool wish_is_among(const struct list *wishes, const struct operation_id *id);
+/* The wish for it in this list; or NULL. */
+struct wish *wish_find(struct list *wishes, const struct operation_id *id);
+
+/* Removes a wish from its lane, and frees it. */
+void wish_free(struct lane *lane, struct wish *wish);
 
 /* Take the next wish that has no lane; false: there is none. */
 bool background_next_wish(struct background *background, struct wish *out);

@@ -14,6 +14,8 @@
 #include "core/rules/template.h"
 #include "gate/profile_key.h"
 
+#include <sys/param.h>
+
 static void conclude(struct errand *errand, enum operation_event event, const char *reason);
 static void send_it(struct errand *errand);
 static void look_up(struct errand *errand);
@@ -206,12 +208,17 @@ static void lost_sight(struct errand *errand, const char *why)
 		.now_ms = now_ms(errand),
 	};
 
+	errand->wait.until_ms =
+		retry_after_end_ms(&errand->policy, errand->forward.retry_after_s, facts.now_ms);
 	if (refuses_retry(errand))
 		errand->next_ms = INT64_MAX;
 	else if (errand->is_resend)
 		errand->next_ms = plan_next_ms(&facts, background_random(background_of(errand)));
 	else
 		errand->next_ms = plan_first_look_ms(&errand->policy, facts.now_ms);
+	if (errand->wait.until_ms && errand->next_ms && errand->next_ms != INT64_MAX)
+		errand->next_ms =
+			MAX(errand->is_wished ? 0 : errand->next_ms, errand->wait.until_ms);
 	conclude(errand, EVENT_LOST_SIGHT, why);
 }
 
@@ -408,6 +415,11 @@ static void settle(struct errand *errand)
 		fill_own(errand, command);
 	if (errand->is_resend && !command->operation.reason.len)
 		command->operation.reason = STR("the upstream responded to a retry");
+	if (errand->event == EVENT_LOST_SIGHT)
+		command->operation.reason = retry_after_write(
+			record_is_unconfirmed(errand->operation) ? errand->operation->reason
+								 : command->operation.reason,
+			errand->wait, &errand->command_mem);
 	command->operation.epoch = errand->epoch;
 	command->move.is_untried = errand->is_untried;
 	gate_ask(&background_of(errand)->station, command);

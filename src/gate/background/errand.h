@@ -49,6 +49,7 @@ struct errand {
 	enum operation_event event;
 	bool is_found;	 /* its look-up found it: nothing is sent */
 	bool is_untried; /* it is put back: nothing was even tried to be sent */
+	struct retry_after wait;
 	int64_t next_ms; /* when the gate sees to it next, should that be needed */
 	struct store_command command;
 	struct arena command_mem;

@@ -13,6 +13,7 @@ sources += files(
   'reconciler_job.c',
   'reconciler_resend.c',
   'reconciler_wishes.c',
+  'retry_after.c',
   'steps.c',
   'stranded.c',
   'survey.c')

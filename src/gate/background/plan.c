@@ -16,6 +16,9 @@
 #include "gate/caller/random_key.h"
 #include "gate/edits.h"
 #include "gate/profile_key.h"
+#include "gate/upstream/forward.h"
+
+#include <sys/param.h>
 
 /* Background resends under a marker. A deleted resource frees its marker, so they end soon. */
 enum { MARKER_ATTEMPTS_MAX = 6, MARKER_RESENDS_FOR_MS = 60 * 60 * 1000 };
@@ -67,6 +70,10 @@ enum plan_step plan_first(const struct plan_facts *facts)
 {
 	if (facts->is_wished && is_edit(facts) &&
 	    downstream_key_is_for(facts->request->key_place, policy_service(facts->policy)))
+		return PLAN_RESEND;
+	/* A probe that is always throttled must not keep a safe resend from its turn. */
+	if (retry_after_read(facts->operation->reason, facts->now_ms).is_of_probe &&
+	    plan_may_resend(facts))
 		return PLAN_RESEND;
 	if (has_probe(facts))
 		return PLAN_ASK;
@@ -165,6 +172,63 @@ bool plan_may_resend_after_probe(const struct plan_facts *facts)
 		operation->epoch < MARKER_ATTEMPTS_MAX && age_ms < MARKER_RESENDS_FOR_MS);
 }
 
+bool plan_was_rejected(const struct policy *policy, const struct store_operation *operation)
+{
+	const struct store_answer *answer = &operation->answer;
+
+	return outcome_of_sending(policy->statuses, SENDING_ANSWERED, answer->status) ==
+		       EVENT_REFUSED &&
+	       !outcome_is_inconclusive(answer->status) &&
+	       !forward_stored_invites_retry(policy, answer);
+}
+
+/* A 409 usually means that the first attempt is still running. */
+bool plan_relies_on_key(const struct policy *policy, const struct store_operation *operation,
+			int64_t now_ms)
+{
+	const struct plan_facts facts = {.policy = policy, .operation = operation};
+
+	return policy_is_declared_write(policy) &&
+	       time_add(now_ms, policy_timeout_ms(policy)) < known_until_ms(&facts) &&
+	       (operation->epoch == 1 || operation->answer.status == 409 ||
+		!plan_was_rejected(policy, operation));
+}
+
+static bool can_prove_absence(const struct rule_inquiry *probe)
+{
+	static const uint64_t none[STATUS_WORDS];
+
+	return probe->scan.is_declared ? probe->scan.is_consistent
+				       : memcmp(probe->absent, none, sizeof(none)) != 0;
+}
+
+/* A retry starts a probe or resend of its own, so it need not sit out a long backoff. */
+int64_t plan_time_left_ms(const struct policy *policy, const struct store_operation *operation,
+			  int64_t now_ms)
+{
+	const struct rule_inquiry *probe = &policy->action->probe;
+	int64_t asked_ms = retry_after_read(operation->reason, now_ms).until_ms - now_ms;
+	int64_t settle_ms = time_add(operation->updated_ms, probe->settle_ms) - now_ms;
+	bool is_scheduled = operation->due_ms && operation->due_ms != INT64_MAX;
+	int64_t next_ms =
+		is_scheduled ? MIN(operation->due_ms - now_ms, PLAN_POLL_MAX_MS) : PLAN_RESEND_MS;
+	bool is_taken = record_is_unconfirmed(operation);
+
+	next_ms = asked_ms > 0 ? asked_ms : MAX(next_ms, 0);
+	if (plan_relies_on_key(policy, operation, now_ms) && !is_taken &&
+	    !operation->job.accepted_ms && (is_scheduled || operation->epoch > 1))
+		return next_ms;
+	if (!is_scheduled || !probe->get.len)
+		return asked_ms > 0 ? next_ms : -1;
+	if (is_taken || !can_prove_absence(probe))
+		return settle_ms > 0 || asked_ms > 0 ? next_ms : -1;
+	if (settle_ms > 0)
+		return MAX(settle_ms, asked_ms);
+	/* From then on, operators are notified that the probe stays inconclusive. */
+	return asked_ms > 0 || -settle_ms < policy->settings->notify.unknown_after_ms ? next_ms
+										      : -1;
+}
+
 bool plan_shared_key_has_expired(const struct policy *policy,
 				 const struct store_operation *operation, int64_t now_ms)
 {
@@ -207,10 +271,13 @@ static struct rhythm rhythm_of(const struct plan_facts *facts)
 
 /* Tries that callers ask for count as well. So that they do not put the next one off for those who
  * do not ask, a pause is never longer than all the time before it, as if it had only doubled. */
-static int64_t longest_pause_ms(const struct rhythm *rhythm, int64_t now_ms)
+static int64_t longest_pause_ms(const struct rhythm *rhythm, const struct plan_facts *facts)
 {
-	int64_t longest_ms = now_ms - rhythm->since_ms;
+	int64_t longest_ms = facts->now_ms - rhythm->since_ms;
 
+	/* Version 2 notices the end of an outage after a tenth of its length. */
+	if (policy_is_declared_write(facts->policy) && longest_ms > PLAN_POLL_MAX_MS)
+		longest_ms = MAX(longest_ms / 10, PLAN_POLL_MAX_MS);
 	if (longest_ms > PLAN_PAUSE_MAX_MS)
 		longest_ms = PLAN_PAUSE_MAX_MS;
 	return longest_ms > rhythm->every_ms ? longest_ms : rhythm->every_ms;
@@ -219,13 +286,16 @@ static int64_t longest_pause_ms(const struct rhythm *rhythm, int64_t now_ms)
 int64_t plan_next_ms(const struct plan_facts *facts, uint32_t random)
 {
 	struct rhythm rhythm = rhythm_of(facts);
-	int64_t next_ms;
+	int64_t next_ms, settled_ms;
 
 	if (facts->now_ms >= rhythm.end_ms)
 		return INT64_MAX;
 	next_ms = time_add(facts->now_ms,
-			   backoff_ms(rhythm.every_ms, longest_pause_ms(&rhythm, facts->now_ms),
+			   backoff_ms(rhythm.every_ms, longest_pause_ms(&rhythm, facts),
 				      facts->operation->tries, random));
+	if (policy_is_declared_write(facts->policy) && has_probe(facts) &&
+	    !plan_absence_counts(facts, facts->now_ms, &settled_ms))
+		next_ms = MIN(next_ms, settled_ms);
 	return next_ms < rhythm.end_ms ? next_ms : rhythm.end_ms;
 }
 

@@ -7,7 +7,7 @@
 #ifndef GATE_PLAN_H
 #define GATE_PLAN_H
 
-#include "gate/policy.h"
+#include "gate/background/retry_after.h"
 #include "store/record.h"
 
 enum {
@@ -53,6 +53,18 @@ enum plan_step plan_first(const struct plan_facts *facts);
  * store to say, in the same move.
  */
 bool plan_may_resend(const struct plan_facts *facts);
+
+/* Did the upstream reject the last attempt, so that another would most likely fare the same? */
+bool plan_was_rejected(const struct policy *policy, const struct store_operation *operation);
+
+/* In version 2: will its downstream key let a resend find out, without waiting for probe.settle? */
+bool plan_relies_on_key(const struct policy *policy, const struct store_operation *operation,
+			int64_t now_ms);
+
+/* For an unknown version 2 write: how long until a retry can get further. -1: it needs an operator.
+ */
+int64_t plan_time_left_ms(const struct policy *policy, const struct store_operation *operation,
+			  int64_t now_ms);
 
 /* The same after an inconclusive probe, for an action with rejects_repeat. */
 bool plan_may_resend_after_probe(const struct plan_facts *facts);

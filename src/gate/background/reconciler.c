@@ -24,6 +24,7 @@
 #include "gate/background/late_probe.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* Waiting for the probe of another gateway. */
 enum { LEASE_RETRY_MS = 200, LEASE_TRIES = 50 };
@@ -95,7 +96,9 @@ static bool enter_lane(struct trial *trial)
 	if (trial->lane)
 		return true;
 	if (lane->trying >= lane_asks_max(lane) && !trial->resolution) {
-		wish_wait_in(lane, &trial->id, trial->is_edit);
+		wish_wait_in(lane, &trial->found.operation,
+			     (struct wish){.is_edit = trial->is_edit,
+					   .kind = trial->only_probes ? WISH_PROBE : WISH_RETRY});
 		release(trial);
 		reconciler_take_wishes(background);
 		return false;
@@ -181,6 +184,7 @@ static void begin(struct trial *trial)
 	const struct settings_upstream *upstream =
 		adoption_upstream(trial->background->gate, settings, operation->upstream);
 	struct plan_facts facts;
+	int64_t until_ms;
 
 	generation_hold(trial->lane->generation);
 	generation_drop(trial->generation);
@@ -205,7 +209,14 @@ static void begin(struct trial *trial)
 		return;
 	}
 	facts = facts_of(trial);
-	switch (plan_first(&facts)) {
+	until_ms = retry_after_read(operation->reason, facts.now_ms).until_ms;
+	if (until_ms > facts.now_ms) {
+		trial->why = "probe skipped: the upstream's Retry-After has not ended";
+		trial_postpone(trial, until_ms);
+		return;
+	}
+	switch (trial->only_probes && action && action->probe.get.len ? PLAN_ASK
+								      : plan_first(&facts)) {
 	case PLAN_ASK:
 		trial_probe(trial);
 		return;
@@ -221,10 +232,28 @@ static void begin(struct trial *trial)
 
 /* Asking. */
 
+/* A rate limit also holds for the account's other probes of the action. Returns when it ends. */
+static int64_t throttle(struct trial *trial, int64_t until_ms)
+{
+	const struct store_operation *operation = &trial->found.operation;
+	uint64_t who = fair_account(operation->account) + 31 * fair_account(operation->action);
+	struct throttle *slot = &trial->lane->throttles[who % BACKGROUND_THROTTLES];
+
+	if (until_ms)
+		*slot = (struct throttle){who, until_ms};
+	return slot->who == who && slot->until_ms > background_wall_ms(trial->background)
+		       ? slot->until_ms
+		       : 0;
+}
+
 static void asked(struct ask *ask)
 {
 	struct trial *trial = ask->owner;
 
+	trial->throttled_ms = retry_after_end_ms(&trial->policy, ask->retry_after_s,
+						 background_wall_ms(trial->background));
+	if (ask->status == 429)
+		throttle(trial, trial->throttled_ms);
 	background_asked(trial->background, ask);
 	if (ask_was_broken_off(ask))
 		trial_postpone(trial,
@@ -266,6 +295,12 @@ void trial_probe(struct trial *trial)
 
 		trial->why = why.at ? why.at : obstacle;
 		doubt(trial);
+		return;
+	}
+	trial->throttled_ms = throttle(trial, 0);
+	if (trial->throttled_ms) {
+		trial_postpone_in_vain(trial,
+				       "probe skipped: the upstream's rate limit was reached");
 		return;
 	}
 	if (template_finish(question, &trial->id, &trial->ask_mem, &target) != 0) {
@@ -389,22 +424,26 @@ static void move_absent(struct trial *trial)
 	trial_submit(trial);
 }
 
+static bool may_send(const struct trial *trial)
+{
+	return !trial->found.operation.job.accepted_ms && !trial->background->is_draining &&
+	       !trial->only_probes && !trial->throttled_ms;
+}
+
 /* Asking told nothing. */
 static void doubt(struct trial *trial)
 {
 	const struct plan_facts facts = facts_of(trial);
 
 	trial->is_hit_ambiguous = trial->is_hit_new = false;
-	if (!facts.operation->job.accepted_ms &&
-	    (plan_may_resend(&facts) || plan_may_resend_after_probe(&facts)) &&
-	    !trial->background->is_draining)
+	if (may_send(trial) && (plan_may_resend(&facts) || plan_may_resend_after_probe(&facts)))
 		trial_resend(trial);
 	else
 		trial_postpone_in_vain(trial, trial->why);
 }
 
 /* True if probe.settle had not passed when the upstream produced the response; the probe is then
- * repeated later. */
+ * repeated later, unless a resend can find out. */
 static bool wait_to_settle(struct trial *trial, const char *why)
 {
 	const struct plan_facts facts = facts_of(trial);
@@ -417,6 +456,16 @@ static bool wait_to_settle(struct trial *trial, const char *why)
 		trial->why = asked_in_vain(trial);
 		doubt(trial);
 		return true;
+	}
+	if (may_send(trial) && plan_may_resend(&facts) &&
+	    plan_relies_on_key(facts.policy, facts.operation, facts.now_ms)) {
+		trial_resend(trial);
+		return true;
+	}
+	if (policy_is_declared_write(facts.policy)) {
+		int64_t backoff_ms = plan_next_ms(&facts, background_random(trial->background));
+
+		next_ms = MIN(next_ms, backoff_ms);
 	}
 	trial->outcome = OUTCOME_UNKNOWN;
 	trial->why = why;
@@ -456,13 +505,9 @@ static void judge_hit(struct trial *trial)
 static bool would_loop(const struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
-	const struct store_answer *answer = &operation->answer;
 
 	return operation->is_dispatched && !trial->is_wished &&
-	       outcome_of_sending(trial->policy.statuses, SENDING_ANSWERED, answer->status) ==
-		       EVENT_REFUSED &&
-	       !outcome_is_inconclusive(answer->status) &&
-	       !forward_stored_invites_retry(&trial->policy, answer);
+	       plan_was_rejected(&trial->policy, operation);
 }
 
 /* Each absence resets `tries`, so count by the epoch, which every attempt advances. */
@@ -512,7 +557,13 @@ void trial_postpone(struct trial *trial, int64_t next_ms)
 {
 	struct store_command *command = trial_command(trial, STORE_POSTPONE, trial_moved);
 
-	command->postpone.next_ms = next_ms;
+	command->postpone.next_ms = trial->throttled_ms && trial->is_wished
+					    ? trial->throttled_ms
+					    : MAX(next_ms, trial->throttled_ms);
+	if (trial->throttled_ms)
+		command->operation.reason = retry_after_write(
+			trial->found.operation.reason,
+			(struct retry_after){trial->throttled_ms, true}, &trial->move_mem);
 	trial_submit(trial);
 }
 
@@ -549,6 +600,8 @@ void trial_end(struct trial *trial)
 	if (trial->resolution)
 		trial_end_resolution(trial);
 	log_try(trial);
+	if (lane && lane->backlog)
+		wishes_end_turn(lane, trial->found.operation.account);
 	release(trial);
 	if (!is_routine_poll) /* it would end a status request's wait before the job ends */
 		call_waiters(background, &id);

@@ -16,9 +16,11 @@ struct trial {
 	struct list link; /* among the background's */
 	struct background *background;
 	struct operation_id id;
-	bool is_wished;	   /* by a caller; else it was due */
-	bool is_edit;	   /* see background_find_out() */
-	struct lane *lane; /* whose room it has; NULL: it has none yet */
+	bool is_wished;	      /* by a caller; else it was due */
+	bool is_edit;	      /* see background_find_out() */
+	bool only_probes;     /* see background_probe() */
+	int64_t throttled_ms; /* Unix time at which the Retry-After of a probe ends; or 0 */
+	struct lane *lane;    /* whose room it has; NULL: it has none yet */
 	struct generation *generation;
 	struct store_command found; /* the find; what it brought is read until the end */
 	struct arena mem;	    /* of the find */
@@ -76,7 +78,10 @@ void trial_submit_resolution(struct trial *trial);
 void trial_end_resolution(struct trial *trial);
 
 /* A wish whose lane has no room waits there, by its id alone. */
-void wish_wait_in(struct lane *lane, const struct operation_id *id, bool is_edit);
+void wish_wait_in(struct lane *lane, const struct store_operation *operation, struct wish wanted);
+
+/* The account has had its turn, so its wishes go behind those of the others. */
+void wishes_end_turn(struct lane *lane, struct str account);
 
 static inline void call_waiters(struct background *background, const struct operation_id *id)
 {

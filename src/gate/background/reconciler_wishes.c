@@ -5,10 +5,14 @@
  * A wish comes by an operation's id alone, so it is looked up before it has a lane; where that has
  * no room it waits there. Wishes come before what is merely due. What the store has handed out as
  * due is leased to us, and nobody else tries it meanwhile.
+ *
+ * In version 2, due operations wait there too while the lane is full, and accounts take turns.
  */
 #include "gate/background/reconciler_internal.h"
 
 #include <stdlib.h>
+
+enum { BACKLOG_MAX = 8192, BACKLOG_PAGE = 16 };
 
 static bool is_tried(const struct background *background, const struct operation_id *id)
 {
@@ -33,7 +37,8 @@ static bool try_it(struct background *background, struct lane *lane, const struc
 		return false;
 	trial->background = background;
 	trial->id = *id;
-	trial->is_wished = wish != NULL;
+	trial->is_wished = wish && wish->kind != WISH_DUE;
+	trial->only_probes = wish && wish->kind == WISH_PROBE;
 	trial->is_edit = wish && wish->is_edit;
 	trial->lane = lane;
 	if (lane)
@@ -46,15 +51,17 @@ static bool try_it(struct background *background, struct lane *lane, const struc
 }
 
 /* Is somebody already going to find out, so that whoever waits for it will be called? */
-static bool is_seen_to(const struct background *background, const struct operation_id *id)
+static bool is_seen_to(struct background *background, const struct wish *wish)
 {
-	struct list *link, *after;
+	list_for_each_entry (struct lane, lane, &background->lanes, link) {
+		struct wish *waiting = wish_find(&lane->wishes, &wish->id);
 
-	list_for_each (link, after, &background->lanes) {
-		if (wish_is_among(&list_entry(link, struct lane, link)->wishes, id))
+		if (waiting && waiting->kind <= wish->kind)
 			return true;
+		if (waiting)
+			wish_free(lane, waiting);
 	}
-	return is_tried(background, id);
+	return is_tried(background, &wish->id);
 }
 
 void reconciler_take_wishes(struct background *background)
@@ -64,7 +71,7 @@ void reconciler_take_wishes(struct background *background)
 	while (!background->is_draining && background->finds < BACKGROUND_FINDS_MAX &&
 	       background_next_wish(background, &wish)) {
 		background_forget_wish(background);
-		if (!is_seen_to(background, &wish.id) && !try_it(background, NULL, &wish.id, &wish))
+		if (!is_seen_to(background, &wish) && !try_it(background, NULL, &wish.id, &wish))
 			call_waiters(background, &wish.id);
 	}
 }
@@ -79,11 +86,9 @@ static void grant_wishes(struct lane *lane)
 
 		if (lane->trying >= lane_asks_max(lane))
 			return;
-		list_remove(&wish->link);
-		background_forget_wish(lane->background);
 		if (!try_it(lane->background, lane, &wish->id, wish))
 			call_waiters(lane->background, &wish->id);
-		free(wish);
+		wish_free(lane, wish);
 	}
 }
 
@@ -109,10 +114,16 @@ static void told_due(struct store_command *command)
 	else
 		lane_rest(lane);
 	for (size_t i = 0; command->result == 0 && i < command->take.errand_count; i++) {
-		const struct operation_id *id = &command->take.errands[i].operation.id;
+		const struct store_operation *operation = &command->take.errands[i].operation;
 
-		if (!background->is_draining && !is_tried(background, id))
-			try_it(background, lane, id, NULL);
+		if (background->is_draining || is_tried(background, &operation->id) ||
+		    (lane->backlog && wish_find(&lane->wishes, &operation->id)))
+			continue;
+		lane->looks_again |= command->take.is_deferred;
+		if (command->take.is_deferred)
+			wish_wait_in(lane, operation, (struct wish){.kind = WISH_DUE});
+		else
+			try_it(background, lane, &operation->id, NULL);
 	}
 	arena_fini(&due->mem);
 	free(due);
@@ -124,6 +135,7 @@ static void told_due(struct store_command *command)
 static void look(struct lane *lane)
 {
 	struct due *due = calloc(1, sizeof(*due));
+	bool is_full = lane->trying >= lane_asks_max(lane);
 
 	if (!due) {
 		lane_rest(lane);
@@ -136,13 +148,20 @@ static void look(struct lane *lane)
 		.mem = &due->mem,
 		.done = told_due,
 		.owner = due,
-		.take.limit = lane_asks_max(lane) - lane->trying,
+		.take.limit = is_full ? BACKLOG_PAGE : lane_asks_max(lane) - lane->trying,
+		.take.is_deferred = is_full,
 		.operation = {.upstream = lane->name},
 	};
 	lane->is_looking = true;
 	lane->looks_again = false;
 	lane->background->commands++;
 	gate_ask(&lane->background->station, &due->command);
+}
+
+static bool takes_more(const struct lane *lane)
+{
+	return lane->trying < lane_asks_max(lane) ||
+	       (settings_is_version_2(lane->generation->settings) && lane->backlog < BACKLOG_MAX);
 }
 
 void reconciler_look(struct lane *lane)
@@ -152,22 +171,64 @@ void reconciler_look(struct lane *lane)
 	grant_wishes(lane);
 	if (lane->is_looking)
 		lane->looks_again = true;
-	else if (lane->trying < lane_asks_max(lane) && !lane_rests(lane) && lane_is_ready(lane))
+	else if (takes_more(lane) && !lane_rests(lane) && lane_is_ready(lane))
 		look(lane);
 }
 
-void wish_wait_in(struct lane *lane, const struct operation_id *id, bool is_edit)
+/* Within an account, a waiting client goes before what is only due. */
+static struct list *place_of(struct lane *lane, const struct wish *wish)
 {
-	struct wish *wish = calloc(1, sizeof(*wish));
+	list_for_each_entry (struct wish, other, &lane->wishes, link) {
+		if (wish->kind != WISH_DUE && other->kind == WISH_DUE &&
+		    other->account == wish->account)
+			return &other->link;
+	}
+	return &lane->wishes;
+}
+
+void wish_wait_in(struct lane *lane, const struct store_operation *operation, struct wish wanted)
+{
+	struct wish *wish = lane->backlog < 2 * BACKLOG_MAX ? malloc(sizeof(*wish)) : NULL;
 
 	if (!wish) {
-		call_waiters(lane->background, id);
+		call_waiters(lane->background, &operation->id);
 		return;
 	}
-	wish->id = *id;
-	wish->is_edit = is_edit;
-	pthread_mutex_lock(&lane->background->lock);
-	lane->background->wish_count++;
-	pthread_mutex_unlock(&lane->background->lock);
-	list_append(&lane->wishes, &wish->link);
+	*wish = wanted;
+	wish->id = operation->id;
+	if (settings_is_version_2(lane->generation->settings)) {
+		wish->account = fair_account(operation->account) | 1;
+		lane->backlog++;
+	} else {
+		pthread_mutex_lock(&lane->background->lock);
+		lane->background->wish_count++;
+		pthread_mutex_unlock(&lane->background->lock);
+	}
+	list_append(place_of(lane, wish), &wish->link);
+}
+
+void wish_free(struct lane *lane, struct wish *wish)
+{
+	if (wish->account)
+		lane->backlog--;
+	else
+		background_forget_wish(lane->background);
+	list_remove(&wish->link);
+	free(wish);
+}
+
+void wishes_end_turn(struct lane *lane, struct str account)
+{
+	uint64_t served = fair_account(account) | 1;
+	struct list *link = lane->wishes.next;
+
+	for (unsigned left = lane->backlog; left; left--) {
+		struct wish *wish = list_entry(link, struct wish, link);
+
+		link = link->next;
+		if (wish->account != served)
+			continue;
+		list_remove(&wish->link);
+		list_append(&lane->wishes, &wish->link);
+	}
 }

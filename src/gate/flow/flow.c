@@ -51,8 +51,9 @@ static const struct flow_step flow[STEP_COUNT] = {
 	[STEP_PIPE]      = WAITS(pipe,        TO(SETTLE)),
 	[STEP_STREAM]    = WAITS(stream,      TO(SETTLE)),
 	[STEP_SETTLE]    = WAITS(settle,      TO(ANSWER) | TO(WAIT) | TO(QUEUED) | TO(PAUSE) |
-					      TO(FINISH)),
+					      TO(RECOVER) | TO(FINISH)),
 	[STEP_PAUSE]     = WAITS(pause,       TO(SETTLE)),
+	[STEP_RECOVER]   = WAITS(recover,     TO(ANSWER)),
 	[STEP_ANSWER]    = WAITS(answer,      TO(FINISH) | TO(PAUSE)),
 	[STEP_FINISH]    = WAITS(finish,      0),
 };

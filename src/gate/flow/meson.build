@@ -41,5 +41,6 @@ sources += files(
   'step_65_pipe.c',
   'step_66_stream.c',
   'step_70_settle.c',
+  'step_75_recover.c',
   'step_80_answer.c',
   'step_90_finish.c')

@@ -5,6 +5,7 @@
 #include "gate/flow/request.h"
 
 #include "core/refusal.h"
+#include "core/text.h"
 #include "gate/flow/keys/client_key.h"
 
 static bool is_own_attempt(const struct request *request)
@@ -37,7 +38,10 @@ static bool met_business_key(const struct request *request)
 
 static bool gets_any_response(const struct request *request)
 {
-	return is_own_attempt(request) && relay_is_unconditional(request);
+	bool was_sent_for_it =
+		request->is_maker && request->result.state == STATE_UNKNOWN && request->epoch == 1;
+
+	return (is_own_attempt(request) || was_sent_for_it) && relay_is_unconditional(request);
 }
 
 /* The upstream's last response. Its status is 0 unless it may be relayed and is complete. */
@@ -111,6 +115,21 @@ static bool is_fault_of_resend(const struct request *request, struct str body)
 	       !gets_any_response(request) && refusal_is_soap_fault(body);
 }
 
+/* The Retry-After of a stored error is out of date. */
+static struct str with_time_left(const struct request *request, struct str lines)
+{
+	struct http_field field;
+	struct buf out;
+
+	buf_init(&out, 2 * lines.len + sizeof("Retry-After: 2147483647\r\n"));
+	while (http_next_line(&lines, &field)) {
+		if (!str_equal_nocase(field.name, STR("Retry-After")))
+			http_copy_field(&out, &field);
+	}
+	buf_printf(&out, "Retry-After: %d\r\n", request->result.problem.after_s);
+	return text_take(&out, request->mem);
+}
+
 void relay_upstream_error(struct request *request)
 {
 	const struct store_answer error = upstream_error(request);
@@ -120,7 +139,9 @@ void relay_upstream_error(struct request *request)
 		return;
 	request->result.problem.problem = PROBLEM_NONE;
 	request->result.status = error.status;
-	request->result.headers = error.headers;
+	request->result.headers = request->recovers_itself && !is_own_attempt(request)
+					  ? with_time_left(request, error.headers)
+					  : error.headers;
 	request->result.body = error.body;
 	request->relays_own_attempt = is_own_attempt(request);
 }

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/template.h"
+#include "gate/background/plan.h"
 #include "gate/caller/header_check.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/earlier.h"
@@ -168,7 +169,8 @@ static bool may_be_resent_only_on_retry(const struct request *request)
 {
 	const struct policy *policy = &request->policy;
 
-	return policy->downstream_key.is_retry_only || policy->may_be_edit ||
+	return (policy_is_declared_write(policy) && policy_has_downstream_key(policy)) ||
+	       policy->downstream_key.is_retry_only || policy->may_be_edit ||
 	       profile_key_applies(policy) || (policy->action && policy->action->rejects_repeat);
 }
 
@@ -186,18 +188,45 @@ static enum step resend(struct request *request)
 	return STEP_CLAIM;
 }
 
-static bool may_be_resolved_in_time(const struct request *request)
+static int64_t upstream_wait_ms(const struct request *request)
 {
-	int64_t due_ms = request->command.operation.due_ms;
+	int64_t now_ms = env_wall_ms(request->loop->env);
 
-	return step_wait_is_wished(request) && due_ms &&
-	       due_ms - env_wall_ms(request->loop->env) <
-		       request->wait_until_ms - request->loop->now_ms;
+	return retry_after_read(request->command.operation.reason, now_ms).until_ms - now_ms;
+}
+
+/* In version 2: waits for a probe or resend that is due in time, or else says how long to wait. */
+static enum step await_recovery(struct request *request, enum problem problem)
+{
+	const struct store_operation *write = &request->command.operation;
+	int64_t now_ms = env_wall_ms(request->loop->env);
+	int64_t left_ms = plan_time_left_ms(&request->policy, write, now_ms);
+
+	if (step_wait_is_wished(request) && write->due_ms &&
+	    write->due_ms - now_ms < request->wait_until_ms - request->loop->now_ms)
+		return STEP_WAIT;
+	open_problem(request, OUTCOME_UNKNOWN,
+		     request->is_maker ? PROBLEM_OUTCOME_UNKNOWN_NOW : problem);
+	request->recovers_itself = left_ms >= 0;
+	if (request->recovers_itself)
+		request->result.problem.after_s = left_ms ? (int)((left_ms + 999) / 1000) : 1;
+	return STEP_ANSWER;
 }
 
 /* Nobody knows what became of it: find out, where that is possible and not done already. */
 static enum step unknown(struct request *request)
 {
+	enum problem problem = !request->declared && request->input.is_transparent &&
+					       client_key_was_passed_on(request)
+				       ? PROBLEM_OUTCOME_UNKNOWN_NOW
+				       : PROBLEM_OUTCOME_UNKNOWN;
+	bool is_declared = policy_is_declared_write(&request->policy);
+	int64_t asked_ms = is_declared ? upstream_wait_ms(request) : 0;
+
+	/* If the upstream's wait ends in time, the look below makes the write due at its end. */
+	if (asked_ms > 0 &&
+	    (request->has_same_token || asked_ms >= request->wait_until_ms - request->loop->now_ms))
+		return await_recovery(request, problem);
 	if (request->has_same_token && !request->command.claim.resends)
 		return resend(request);
 	/* It may have joined a background look, which does not resend such a write. */
@@ -209,14 +238,8 @@ static enum step unknown(struct request *request)
 	if (!request->has_looked && (policy_first_look_ms(&request->policy) > 0 ||
 				     request->command.operation.job.accepted_ms))
 		return STEP_FIND_OUT;
-	if (request->declared)
-		return may_be_resolved_in_time(request)
-			       ? STEP_WAIT
-			       : open_problem(request, OUTCOME_UNKNOWN, PROBLEM_OUTCOME_UNKNOWN);
-	return open_problem(request, OUTCOME_UNKNOWN,
-			    request->input.is_transparent && client_key_was_passed_on(request)
-				    ? PROBLEM_OUTCOME_UNKNOWN_NOW
-				    : PROBLEM_OUTCOME_UNKNOWN);
+	return is_declared ? await_recovery(request, problem)
+			   : open_problem(request, OUTCOME_UNKNOWN, problem);
 }
 
 /* The upstream would get this request's key, while the probe would search for the operation's. */

@@ -32,7 +32,7 @@ static enum step ask_and_sit(struct request *request)
 	if (!background_find_out(request->worker->gate, &request->result.id,
 				 request->policy.may_be_edit))
 		return step_wait_leave(request);
-	if (request->declared && request->wait_until_ms)
+	if (policy_is_declared_write(&request->policy) && request->wait_until_ms)
 		longest = 1; /* tokens.max_wait is its only limit */
 	waiting_sit(&request->waiter, wished_ms > longest ? wished_ms : longest);
 	return FLOW_WAITS;

@@ -25,6 +25,9 @@ enum step step_pipe_open(struct request *request, int64_t length)
 	if (request->forward.event == EVENT_LOST_SIGHT) {
 		request->result.outcome = OUTCOME_UNKNOWN;
 		request->result.state = STATE_UNKNOWN;
+	} else if (request->forward.event == EVENT_NOT_SENT) {
+		request->result.outcome = OUTCOME_NOT_SENT;
+		request->result.state = STATE_QUEUED;
 	}
 	request->result.headers = buf_str(&request->forward.answer_headers);
 	request->result.first_headers = buf_str(&request->forward.first_headers);

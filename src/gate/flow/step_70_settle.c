@@ -49,6 +49,13 @@ static void give_up_if_last(struct request *request)
 	metrics_add(&request->worker->metrics.gave_up, 1);
 }
 
+static struct retry_after asked_wait(const struct request *request)
+{
+	return (struct retry_after){
+		.until_ms = retry_after_end_ms(&request->policy, request->forward.retry_after_s,
+					       env_wall_ms(request->loop->env))};
+}
+
 /* When the gate sees to it by itself, should that be needed: 0 is never. */
 static int64_t next_ms(const struct request *request)
 {
@@ -56,6 +63,9 @@ static int64_t next_ms(const struct request *request)
 	int64_t now_ms = env_wall_ms(env);
 	uint32_t random;
 
+	if (request->event == EVENT_LOST_SIGHT && policy_first_look_ms(&request->policy) &&
+	    asked_wait(request).until_ms)
+		return asked_wait(request).until_ms;
 	if (request->event == EVENT_LOST_SIGHT)
 		return plan_first_look_ms(&request->policy, now_ms);
 	if (request->event == EVENT_ACCEPTED)
@@ -121,6 +131,11 @@ enum step step_settle_start(struct request *request)
 		note_omitted_cookie(request, &request->command.move.answer);
 		if (!settings_is_version_2(request->policy.settings))
 			version_1_settle(request, &request->command.move);
+		else if (request->event == EVENT_LOST_SIGHT &&
+			 policy_first_look_ms(&request->policy))
+			request->command.operation.reason =
+				retry_after_write(request->command.operation.reason,
+						  asked_wait(request), request->mem);
 	}
 	if (request->has_given_up) {
 		request->command.move.event = EVENT_REFUSED;
@@ -135,7 +150,7 @@ static enum step not_sent(struct request *request)
 {
 	bool was_sent = request->forward.done != NULL;
 
-	if (request->is_dispatched && !request->forward.invites_retry) {
+	if (request->is_dispatched && !request->forward.invites_retry && !request->is_piped) {
 		request->is_claimed = false;
 		request->is_maker = true;
 		return step_queued_or_wait(request);
@@ -192,8 +207,13 @@ static enum step tell(struct request *request)
 		return not_sent(request);
 	default:
 		request->result.outcome = OUTCOME_UNKNOWN;
-		return request_problem(request, PROBLEM_OUTCOME_UNKNOWN_NOW,
-				       why_unusable(&request->forward));
+		request->recovers_itself = policy_is_declared_write(&request->policy) &&
+					   policy_first_look_ms(&request->policy);
+		request_problem(request, PROBLEM_OUTCOME_UNKNOWN_NOW,
+				why_unusable(&request->forward));
+		if (asked_wait(request).until_ms)
+			request->result.problem.after_s = request->forward.retry_after_s;
+		return step_recover_is_due(request) ? STEP_RECOVER : STEP_ANSWER;
 	}
 }
 

@@ -56,7 +56,7 @@ enum step step_answer_start(struct request *request)
 		return FLOW_WAITS;
 	}
 	relay_upstream_error(request);
-	if (request->declared)
+	if (request->declared || request->recovers_itself)
 		declared_name_remedy(request);
 	inbox_acknowledge(request);
 	if (request->is_claimed || request->relays_own_attempt)

@@ -100,7 +100,9 @@ static const char *way_out(const struct request *request)
 	case PROBLEM_APPROVAL_PENDING:
 		return "Once the write is approved, a retry gets its result";
 	case PROBLEM_OUTCOME_UNKNOWN:
-		return "Check the upstream, and record the outcome with op resolve";
+		return request->recovers_itself
+			       ? RETRY_ADVICE
+			       : "Check the upstream, and record the outcome with op resolve";
 	case PROBLEM_RESPONSE_NOT_RETAINED:
 		return "No response is stored. Supply one with op resolve --happened --response "
 		       "FILE";

@@ -5,6 +5,9 @@
 #include "gate/flow/request.h"
 #include "gate/run_report.h"
 
+/* The note of an unknown write with request.recovers_itself. */
+#define RETRY_ADVICE "A later retry finds out, and gets its result or sends it"
+
 /* Once the request has its result, on the report's worker. */
 void declared_report(const struct request *request, const struct report_place *place,
 		     struct run_report *report);

@@ -453,7 +453,12 @@ static void report_outcome(struct request *request)
 			    (result->state == STATE_RUNNING && result->outcome == OUTCOME_CREATED);
 
 	if (result->outcome == OUTCOME_UNKNOWN || result->state == STATE_UNKNOWN) {
+		const struct report_place place = own->item.place;
+
+		if (request->recovers_itself)
+			report_place_set_note(&own->item.place, STR(RETRY_ADVICE));
 		lose(request, REPORT_UNKNOWN);
+		own->item.place = place;
 	} else if (!has_happened) {
 		if (own->has_begun || operation_is_terminal(result->state))
 			settle(request);

@@ -600,7 +600,8 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		advise_only(line, line->detail != 0, out);
 	else if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
 		buf_append_str(out, report_place_note(&line->place));
-	else if (line->kind >= REPORT_REPLAYED)
+	else if (line->kind >= REPORT_REPLAYED ||
+		 (line->kind == REPORT_UNKNOWN && report_place_note(&line->place).len))
 		advise_by_note(line, data, out);
 	else
 		advise(line, run, data, out);

@@ -63,7 +63,7 @@ bool report_is_same_line(const struct report_item *a, const struct report_item *
 	       ((!report_is_direct(a->kind) && a->kind != REPORT_REJECTED) ||
 		strncmp(a->program, b->program, sizeof(a->program)) == 0) &&
 	       str_equal(report_place_operation(&a->place), report_place_operation(&b->place)) &&
-	       (a->kind != REPORT_REJECTED ||
+	       ((a->kind != REPORT_REJECTED && a->kind != REPORT_UNKNOWN) ||
 		str_equal(report_place_note(&a->place), report_place_note(&b->place))) &&
 	       strncmp(a->place.path, b->place.path, REPORT_PATH_SIZE) == 0 &&
 	       strncmp(a->place.host, b->place.host, HOST_TEXT_SIZE) == 0 &&

@@ -319,6 +319,7 @@ void ask_judge(struct ask *ask, int status, struct str headers)
 
 	ask->has_next_page = false;
 	ask->status = status;
+	ask->retry_after_s = forward_retry_after_s(headers, now_ms);
 	ask->field = STR("");
 	ask->freshness = freshness_of(ask->inquiry, headers, now_ms);
 	ask->freshness.header = inquiry_show(ask->freshness.header, ask->mem);

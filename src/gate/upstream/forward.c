@@ -73,7 +73,8 @@ static bool run_over(struct forward *forward, struct str piece)
 		success_apply(forward);
 	forward->is_over = true;
 	is_wanted = is_final(forward) ||
-		    (forward->relays_unknown && forward->event == EVENT_LOST_SIGHT);
+		    (forward->relays_unknown && (forward->event == EVENT_LOST_SIGHT ||
+						 !forward->policy->action->lock.is_queue));
 	return !is_wanted || !forward->overflow || forward->overflow(forward, piece);
 }
 
@@ -273,8 +274,9 @@ void forward_done(struct forward *forward, enum sending sending)
 	if (forward->transport == &transport_http)
 		forward->refusal = correctable_write(forward);
 	forward->reason = reason_of(forward);
-	forward->retry_after_s =
-		forward_retry_after_s(buf_str(&forward->first_headers), env_wall_ms(forward->env));
+	if (forward->retry_after_s < 0) /* an MCP transport sets its own */
+		forward->retry_after_s = forward_retry_after_s(buf_str(&forward->first_headers),
+							       env_wall_ms(forward->env));
 	forward->done(forward);
 }
 

@@ -21,7 +21,7 @@ struct tool {
 	uint64_t name; /* digest */
 	unsigned flags;
 	uint16_t next; /* in its bucket */
-	size_t schema_at, schema_len;
+	size_t schema_at, schema_len, output_at, output_len;
 };
 
 bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigned flags)
@@ -79,6 +79,18 @@ static struct str schema_of(const struct mcp_catalog *catalog, const struct tool
 struct str mcp_catalog_schema(const struct mcp_session *session, struct str tool)
 {
 	return schema_of(&session->catalog, find_tool(&session->catalog, tool));
+}
+
+static struct str output_of(const struct mcp_catalog *catalog, const struct tool *tool)
+{
+	return tool && tool->output_len
+		       ? str_of(catalog->schemas.at + tool->output_at, tool->output_len)
+		       : STR("");
+}
+
+struct str mcp_catalog_output_schema(const struct mcp_session *session, struct str tool)
+{
+	return output_of(&session->catalog, find_tool(&session->catalog, tool));
 }
 
 static void finish(struct mcp_catalog *catalog, enum mcp_catalog_state state)
@@ -155,12 +167,22 @@ void mcp_catalog_load(struct mcp_session *session, struct editor *editor, struct
 	request_page(session, editor, STR(""));
 }
 
+/* A client may list the tools only after its call, and then checks the recovered result. */
+static bool needs_output_schema(const struct mcp_call *call)
+{
+	const struct action *action = settings_tool_action(
+		mcp_settings(call->session), str_from(call->session->hello.name), call->tool);
+
+	return mcp_is_version_2(call->session) && action &&
+	       (action->probe.get.len || action->lookup.get.len);
+}
+
 void mcp_catalog_load_missing(struct mcp_call *call)
 {
 	struct mcp_catalog *catalog = &call->session->catalog;
 
-	if (!call->session->is_central || call->envelope->is_signed || catalog->rpc.session ||
-	    find_tool(catalog, call->tool))
+	if (!(call->session->is_central || needs_output_schema(call)) ||
+	    call->envelope->is_signed || catalog->rpc.session || find_tool(catalog, call->tool))
 		return;
 	mcp_envelope_drop(catalog->envelope);
 	catalog->envelope = mcp_envelope_hold(call->envelope);
@@ -183,6 +205,17 @@ static void keep_schema(struct mcp_catalog *catalog, struct tool *tool, struct s
 		tool->schema_len = schema.len;
 }
 
+static void keep_output(struct mcp_catalog *catalog, struct tool *tool, struct str schema)
+{
+	if (str_equal(schema, output_of(catalog, tool)))
+		return;
+	tool->output_at = catalog->schemas.len;
+	tool->output_len = 0;
+	if (catalog->schemas.len + schema.len < DEFAULTS_BYTES_MAX &&
+	    buf_append_str(&catalog->schemas, schema) == 0)
+		tool->output_len = schema.len;
+}
+
 /* Flags are merged, so one client's list cannot remove another client's protection. */
 void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struct str result)
 {
@@ -200,6 +233,8 @@ void mcp_catalog_learn(struct mcp_session *session, struct editor *editor, struc
 
 		tool->flags |= mcp_tool_flags(item.value);
 		keep_schema(catalog, tool, SPAN_AT(item.value, "inputSchema"));
+		if (mcp_is_version_2(session))
+			keep_output(catalog, tool, SPAN_AT(item.value, "outputSchema"));
 		if (!known && buf_append(&catalog->tools, &added, sizeof(added)) == 0)
 			*bucket = (uint16_t)(catalog->tools.len / sizeof(added));
 	}

@@ -171,6 +171,9 @@ static void on_head(struct call *call)
 	fetch->is_event_stream = status == 200 && sse_is_stream(lines);
 	if (fetch->rpc)
 		fetch->rpc->http_status = status;
+	if (fetch->rpc && mcp_is_version_2(session))
+		fetch->rpc->retry_after_s =
+			forward_retry_after_s(lines, env_wall_ms(session->loop->env));
 	if (own_post(fetch))
 		mcp_intercepted_head(own_post(fetch), fetch->generation->settings, &call->answer);
 	/* Servers without a route for GET respond to it with 404, too. */

@@ -43,6 +43,7 @@ struct mcp_rpc {
 
 	const char *failure;		/* why there is no response; a constant */
 	int http_status;		/* of a remote server's response */
+	int retry_after_s;		/* of that response, if positive; only in version 2 */
 	enum report_detail unreachable; /* why it could not connect to that server; or 0 */
 	int64_t scope;			/* whose it is, at an intercepted server; otherwise 0 */
 

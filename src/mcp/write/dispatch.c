@@ -132,6 +132,8 @@ static void finish_write(struct job *job)
 		forward->facts.resource = arena_printf(forward->mem, "%.*s", STR_ARG(job->writes));
 	forward->lacks_server = job->lacks_server;
 	forward->duration_us = env_monotonic_us(forward->env) - job->began_us;
+	if (job->rpc.retry_after_s > 0)
+		forward->retry_after_s = job->rpc.retry_after_s;
 	forward_done(forward, job->sending);
 }
 
@@ -171,6 +173,7 @@ static void finish_ask(struct job *job)
 	struct ask *ask = job->owner;
 
 	ask->had_no_turn = job->lacks_server;
+	ask->retry_after_s = job->rpc.retry_after_s;
 	buf_append_str(&ask->body, job->body);
 	if (job->sending != SENDING_ANSWERED)
 		ask_failed(ask, job->failure);

@@ -228,7 +228,9 @@ static void before_step(struct request *request)
 	struct mcp_call *call = request->owner;
 	enum step step = request->step;
 
-	if (step == STEP_SEND || step == STEP_LOOKUP || step == STEP_FIND_OUT) {
+	if (step == STEP_SEND || step == STEP_LOOKUP ||
+	    (step == STEP_FIND_OUT &&
+	     !(policy_is_declared_write(&request->policy) && request->wait_until_ms))) {
 		int64_t ms = request->input.wait_ms -
 			     (env_monotonic_us(request->loop->env) - call->began_us) / 1000;
 

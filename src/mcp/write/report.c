@@ -57,6 +57,8 @@ static void add(const struct mcp_call *call, enum report_kind kind, int64_t deta
 	struct report_item item = call_item(call, kind);
 
 	item.detail = detail;
+	if (kind == REPORT_UNKNOWN && call->request->recovers_itself)
+		report_place_set_note(&item.place, STR(RETRY_ADVICE));
 	run_report_add(report_of(call->session), &item);
 }
 

@@ -3,6 +3,7 @@
  * content, so the text always says whether anything ran and what to do next.
  */
 #include "base/shell_word.h"
+#include "mcp/protocol/schema.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/tools/tools.h"
 #include "mcp/write/quote.h"
@@ -113,6 +114,14 @@ static bool is_finding(const struct mcp_call *call, const struct request_result 
 		(!request->is_claimed && request->command.operation.decided_by.len));
 }
 
+static bool needs_structured_content(const struct mcp_call *call,
+				     const struct request_result *result)
+{
+	return !result->problem.problem && result->state == STATE_COMPLETED &&
+	       call->tool_flags & TOOL_HAS_OUTPUT_SCHEMA && mcp_call_is_version_2(call) &&
+	       is_finding(call, result);
+}
+
 /* What the operation ended with, unless the tool result itself shows that. */
 static void write_ending(struct buf *out, struct mcp_call *call,
 			 const struct request_result *result)
@@ -184,6 +193,10 @@ static void describe_end(struct buf *out, struct mcp_call *call,
 	else
 		buf_printf(out, "Its state is %s.", operation_state_name(result->state));
 	write_ending(out, call, result);
+	if (needs_structured_content(call, result))
+		buf_printf(out, "\nThe write succeeded, so do not repeat it. This is marked as an "
+				"error only because the result is not known to fit the tool's "
+				"outputSchema. The probe's found.body can give it that shape.");
 	if (operation_is_open(result->state))
 		buf_printf(out,
 			   "\nThe upstream is still working. Follow it with " MCP_TOOL_STATUS ".");
@@ -205,11 +218,18 @@ static void describe_idempotent_unknown(struct buf *out, struct mcp_call *call)
 }
 
 /* The command has no verdict, so that pasting it unchecked resolves nothing. */
-static void describe_unknown(struct buf *out, struct mcp_call *call, const char *id)
+static void describe_unknown(struct buf *out, struct mcp_call *call,
+			     const struct request_result *result, const char *id)
 {
 	buf_printf(
 		out,
 		"The write may or may not have happened. Do not retry it with other arguments. ");
+	if (call->request->recovers_itself) {
+		buf_printf(out, "The gateway is finding out. Send the same call again in %d s.",
+			   problem_retry_after(&result->problem));
+		write_last_error(out, call);
+		return;
+	}
 	mcp_repeat_write_block(out, call);
 	if (policy_first_look_ms(&call->request->policy))
 		buf_printf(out,
@@ -357,7 +377,7 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 	else if (outcome == OUTCOME_UNKNOWN && may_simply_run_again(call))
 		describe_idempotent_unknown(&out, call);
 	else if (outcome == OUTCOME_UNKNOWN)
-		describe_unknown(&out, call, id);
+		describe_unknown(&out, call, result, id);
 	else if (outcome == OUTCOME_RUNNING || outcome == OUTCOME_QUEUED ||
 		 outcome == OUTCOME_AWAITING_APPROVAL)
 		describe_open(&out, call, outcome, id);
@@ -431,17 +451,38 @@ static bool gets_own_response(const struct mcp_call *call, const struct request_
 	       (result->outcome == OUTCOME_UNKNOWN || result->outcome == OUTCOME_NOT_SENT);
 }
 
+/* The finding as structured content; empty unless it fits. It may be a whole tool result. */
+static struct str structured_finding(struct mcp_call *call, struct str found)
+{
+	struct str schema = mcp_catalog_output_schema(call->session, call->tool);
+	struct editor scratch;
+
+	if (SPAN_AT(found, "structuredContent").len)
+		found = SPAN_AT(found, "structuredContent");
+	editor_init(&scratch);
+	if (!mcp_schema_accepts(span_parse(&scratch, schema), span_parse(&scratch, found)))
+		found = STR("");
+	editor_fini(&scratch);
+	return found;
+}
+
 bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 {
 	bool is_text = result->problem.problem || is_finding(call, result);
 	struct editor *editor = &call->editor;
-	struct str body = result->body;
+	struct str body = result->body, structured;
 	char id[OPERATION_ID_TEXT + 1];
 
 	if (call->is_closed)
 		return false;
 	if (call->http && call->rpc.unreachable)
 		call->http->relayed.is_broken = result->outcome == OUTCOME_NOT_SENT;
+	if (call->http && call->request && call->request->recover_phase && !result->problem.problem)
+		call->http->relayed.status = 0; /* the result replaces the server's HTTP error */
+	structured =
+		needs_structured_content(call, result) ? structured_finding(call, body) : STR("");
+	if (structured.len)
+		return send_with_metadata(call, result, mcp_result_of(editor, structured, false));
 	if (needs_sign_in(call, result))
 		return mcp_call_respond(call, "error", last_error(call).body);
 	if (gets_own_response(call, result))

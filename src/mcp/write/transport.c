@@ -32,6 +32,8 @@ static void finish(struct mcp_call *call, enum sending sending, const char *fail
 	loop_timer_cancel(&call->timeout);
 	forward->failure = forward->error = failure;
 	forward->duration_us = env_monotonic_us(forward->env) - call->sent_us;
+	if (call->rpc.retry_after_s > 0)
+		forward->retry_after_s = call->rpc.retry_after_s;
 	forward_done(forward, sending);
 }
 

@@ -247,7 +247,7 @@ static int lease_one(struct ledger *ledger, struct store_command *command, int64
 	if (r == 0)
 		r = ledger->rows->due_put(ledger, op, STATE_UNKNOWN, until_ms);
 	/* Record the holder, so that other gateways need not wait if it stops before it probes. */
-	if (r == 0 && ledger->rows->probe_lease)
+	if (r == 0 && ledger->rows->probe_lease && !command->take.is_deferred)
 		r = ledger->rows->probe_lease(ledger, op);
 	errand->operation.due_ms = until_ms;
 	return r < 0 ? r : 1;

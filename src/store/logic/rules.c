@@ -317,8 +317,11 @@ int record_move(struct store_operation *record, const struct store_command *comm
 	if (operation_is_terminal(next))
 		record->expires_ms = record_expiry(command, next, taken_until_ms, now_ms);
 	if (record_is_unconfirmed(record) &&
-	    (next == STATE_UNKNOWN || command->move.event == EVENT_RESENT))
+	    (next == STATE_UNKNOWN || command->move.event == EVENT_RESENT)) {
+		if (record_is_unconfirmed(given))
+			record->reason = given->reason;
 		return 0;
+	}
 	if (record_says_anew(command, next))
 		record->reason = record->decided_by = STR("");
 	if (command->kind == STORE_SETTLE && next == STATE_FAILED && !record->was_uncertain)
@@ -356,6 +359,7 @@ int record_postpone(struct store_operation *record, const struct store_command *
 	    record->epoch != command->operation.epoch)
 		return STORE_LOST;
 	replace_if_given(&record->job.state, command->operation.job.state);
+	replace_if_given(&record->reason, command->operation.reason);
 	record->due_ms = command_next_ms(&command->postpone, record->updated_ms, now_ms);
 	record->tries++;
 	return 0;

@@ -124,14 +124,14 @@ def test_probe_has_the_newest_token(start, remote):
     """The first run has ended, and its token may have expired."""
     action = {**BY_TITLE, 'fields': {'title': {'type': 'string', 'required': True}}, 'probe': {
         'call': 'get_issue', 'with': {'title': '{title}'}, 'found': {'at': '/structuredContent'}, 'settle': '1h'}}
-    remote.on('tools/call', drop(), returns(result={'structuredContent': {'id': 7, 'title': 'a'}}))
+    remote.on('tools/call', drop(), drop(), returns(result={'structuredContent': {'id': 7, 'title': 'a'}}))
     first = start(action, {'same_user': True})
     assert verdict(first.call()) == 'outcome-unknown'
     first.run.end()
     assert verdict(start(action, {'same_user': True}, token='new').call()) == 'replayed'
     assert [(request.json()['params']['name'], request.get('Authorization'))
             for request in remote.received('tools/call')] == [
-        ('create_issue', 'Bearer ann'), ('get_issue', 'Bearer new')]
+        ('create_issue', 'Bearer ann'), ('get_issue', 'Bearer ann'), ('get_issue', 'Bearer new')]
 
 
 @pytest.mark.parametrize('undeclared, calls, records', [('record', 2, 2), ('pass', 2, 0), ('deny', 0, 0)])

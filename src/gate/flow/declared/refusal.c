@@ -57,7 +57,7 @@ void declared_name_remedy(struct request *request)
 	static const char *const remedies[PROBLEM_COUNT][2] = {
 		[PROBLEM_OUTCOME_UNKNOWN] =
 			{"This request was not sent, because the write with its business key may "
-			 "have executed. Retry later. Unless a probe or a resend finds out, an "
+			 "have executed. The gateway cannot find out, so an "
 			 "operator checks the upstream and records --happened or --did-not: "
 			 "counterfoil op resolve",
 			 " --happened|--did-not --why TEXT"},
@@ -75,7 +75,17 @@ void declared_name_remedy(struct request *request)
 	const char *const *remedy = remedies[problem->problem];
 	char id[OPERATION_ID_TEXT + 1];
 
-	if (!remedy[0] || !request->result.has_operation)
+	if (request->recovers_itself && problem->problem && !problem->detail)
+		problem->detail =
+			arena_printf(request->mem,
+				     "%s may have executed, and the gateway is finding out. Retry "
+				     "the same request in %d s.",
+				     request->is_claimed || request->is_maker
+					     ? "The write"
+					     : "This request was not sent. The write with its key",
+				     problem_retry_after(problem))
+				.at;
+	if (request->recovers_itself || !remedy[0] || !request->result.has_operation)
 		return;
 	operation_id_write(&request->result.id, id);
 	problem->detail =

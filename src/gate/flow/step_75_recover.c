@@ -1,0 +1,85 @@
+/*
+ * Recover: the sender of a version 2 write that became unknown waits for one probe.
+ *
+ * Its answer is prepared already, and only a stored result replaces it. The operation is read by
+ * its ID, because another claim could send the write again.
+ */
+#include "gate/background/background.h"
+#include "gate/flow/request.h"
+
+enum { STORE_SPARE_MS = 1000 };
+
+bool step_recover_is_due(const struct request *request)
+{
+	const struct forward *forward = &request->forward;
+
+	return request->event == EVENT_LOST_SIGHT && policy_is_declared_write(&request->policy) &&
+	       request->policy.action->probe.get.len && !request->is_gone && !request->is_piped &&
+	       forward->retry_after_s <= 0 &&
+	       (forward->sending != SENDING_ANSWERED || forward->status >= 500 ||
+		forward->status == 408);
+}
+
+static enum step probe(struct request *request)
+{
+	int64_t wait_ms = request->policy.action->probe.timeout_ms + STORE_SPARE_MS;
+	int64_t max_ms = request->policy.settings->tokens.max_wait_ms;
+
+	request->recover_phase = RECOVER_PROBES;
+	if (!step_wait_enter(request) ||
+	    !background_probe(request->worker->gate, &request->result.id))
+		return STEP_ANSWER;
+	request->waiter.seen_state = STATE_UNKNOWN;
+	waiting_sit(&request->waiter, max_ms && max_ms < wait_ms ? max_ms : wait_ms);
+	return FLOW_WAITS;
+}
+
+/* With a result, the request is like one that has waited for the dispatcher. */
+static void on_read(struct store_command *find)
+{
+	struct request *request = find->owner;
+	const struct store_operation *write = &find->operation;
+
+	if (find->result == 0 && write->answer.is_kept &&
+	    (write->state == STATE_COMPLETED || write->state == STATE_FAILED ||
+	     (write->state == STATE_RUNNING && write->job.accepted_ms))) {
+		request->command = *find;
+		request->is_claimed = false;
+		request->is_maker = true;
+		request->result = (struct request_result){.outcome = OUTCOME_CREATED,
+							  .status = write->answer.status,
+							  .headers = write->answer.headers,
+							  .body = write->answer.body};
+		request_take_operation(request);
+	}
+	flow_wake(request);
+}
+
+static enum step read_result(struct request *request)
+{
+	struct store_command *find = arena_alloc(request->mem, sizeof(*find));
+
+	if (!find)
+		return STEP_ANSWER;
+	request->recover_phase = RECOVER_READS;
+	*find = (struct store_command){.kind = STORE_FIND,
+				       .mem = request->mem,
+				       .done = on_read,
+				       .owner = request,
+				       .find.by_id = true,
+				       .operation.id = request->result.id};
+	gate_ask(&request->worker->station, find);
+	return FLOW_WAITS;
+}
+
+enum step step_recover_start(struct request *request)
+{
+	if (request->has_waiter)
+		return step_wait_leave(request);
+	return request->recover_phase == RECOVER_BEGINS ? probe(request) : read_result(request);
+}
+
+enum step step_recover_finish(struct request *request)
+{
+	return request->recover_phase == RECOVER_READS ? STEP_ANSWER : step_recover_start(request);
+}
