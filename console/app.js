@@ -89,7 +89,7 @@ async function begin(given) {
 /* What this user can act on. The overview also reports paused writes, and a gateway that does not respond. */
 async function firstPage() {
 	try {
-		if ((await api.get('/api/restore', true)).held)
+		if ((await api.get('/api/restore', true)).held || (await api.get('/api/pauses', true)).paused.length)
 			return 'overview';
 		if (may('operate') && await countOf('unknown', TO_RESOLVE))
 			return 'unknown';

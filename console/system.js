@@ -60,11 +60,11 @@ export const overview = {
 
 		async function refresh() {
 			try {
-				const [waiting, doubtful, queued, newest, restore, duplicates, outcomes] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE), countOf('queued'),
-					get('/api/operations?limit=10', true), get('/api/restore', true), duplicatesFigure(), context.session.all_accounts && get('/api/outcomes?hours=24', true)]);
+				const [waiting, doubtful, queued, newest, restore, pauses, duplicates, outcomes] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE), countOf('queued'),
+					get('/api/operations?limit=10', true), get('/api/restore', true), get('/api/pauses', true), duplicatesFigure(), context.session.all_accounts && get('/api/outcomes?hours=24', true)]);
 				const unsent = queued && await countUnsent();
 				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are paused after a restore, because writes made since the backup would execute again. ',
-					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null);
+					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null, pauses.paused.map(pauseNotice));
 				replace(figures, figure(waiting, waiting === 1 ? 'pending approval' : 'pending approvals', '#/approvals', waiting ? 'ask' : 'still'),
 					figure(doubtful, 'unknown', '#/unknown', doubtful ? 'warn' : 'still'), outcomes ? heldFigure(outcomes) : null, duplicates,
 					figure(Math.max(queued - unsent, 0), unsent ? `queued (${formatted(unsent)} more not sent)` : 'queued', '#/operations?state=queued', 'still'));
@@ -85,6 +85,11 @@ export const overview = {
 		return {refresh, stop: () => narrow.removeEventListener('change', refresh)};
 	},
 };
+
+function pauseNotice(pause) {
+	return h('p', {class: 'notice'}, 'Writes to ', h('code', null, pause.upstream), ' have been paused since ', moment(pause.since),
+		`, because it stopped giving definite answers. Its health check is ${pause.health}. Affected writes are not sent, and are safe to retry. The pause ends by itself.`);
+}
 
 /* -- locks, budgets, queue -------------------------------------------------------------- */
 

@@ -401,9 +401,9 @@ notify:
   # one message. One of: webhook | slack | ntfy.
   format: webhook
   # What to report: approval requests, unknown outcomes that reconciliation cannot settle,
-  # and the pause after a restore. Defaults to all three for slack and ntfy, and to
-  # approvals for a webhook.
-  # events: [approvals, unknown, restore]
+  # the pause after a restore, and an upstream's pause. Defaults to all four for slack and
+  # ntfy, and to approvals and pause for a webhook.
+  # events: [approvals, unknown, restore, pause]
   # How long reconciliation may try, after probe.settle, before an unknown outcome is
   # reported. An outcome that cannot be reconciled is reported at once. Range: 10ms to 24h.
   unknown_after: 2m

@@ -326,6 +326,13 @@ static const struct api_endpoint endpoints[] = {
 	},
 	{
 		.method = "GET",
+		.path = "/api/pauses",
+		.power = POWER_LOOK,
+		.handler = api_list_pauses,
+		.summary = "list the upstreams to which this gateway has paused writes",
+	},
+	{
+		.method = "GET",
 		.path = "/api/restore",
 		.power = POWER_LOOK,
 		.handler = api_show_restore,

@@ -2,6 +2,8 @@
 #include "admin/api/api.h"
 #include "gate/headers.h"
 #include "gate/peers/peers.h"
+#include "gate/upstream/pauses.h"
+#include "gate/view/operation_json.h"
 #include "store/outage.h"
 
 #include <sys/param.h>
@@ -39,6 +41,32 @@ void api_ready(struct api_call *call)
 		admin_answer_text(call->exchange, 503, STR("the audit log is too far behind\n"));
 	else
 		admin_answer_text(call->exchange, 200, STR("ready\n"));
+}
+
+void api_list_pauses(struct api_call *call)
+{
+	struct json_writer json;
+	struct buf body;
+
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_name(&json, "paused");
+	json_open_array(&json);
+	for (struct upstream_pause *it = pauses_first(call->admin->gate); it; it = it->next) {
+		if (!it->counters[PAUSE_ACTIVE])
+			continue;
+		json_open_object(&json);
+		json_pair(&json, "upstream", pause_name(it));
+		json_put_time(&json, "since", it->since_ms);
+		pthread_mutex_lock(&it->lock);
+		json_pair(&json, "health",
+			  str_from(it->breaker.health == HEALTH_PASSING ? "passing" : "failing"));
+		pthread_mutex_unlock(&it->lock);
+		json_close_object(&json);
+	}
+	json_close_array(&json);
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
 }
 
 void api_metrics(struct api_call *call)

@@ -12,6 +12,7 @@
 #include "gate/background/background.h"
 #include "gate/peers/peers.h"
 #include "gate/report/keyless_report.h"
+#include "gate/upstream/pauses.h"
 
 #include <stddef.h>
 #include <stdio.h>
@@ -148,6 +149,39 @@ static void write_background(const struct gate *gate, struct buf *out)
 	write_number(out, "resent_total", "counter",
 		     "Unknown operations that were resent because the upstream is idempotent.",
 		     SUM(gate, resent));
+}
+
+/* Projects may share a name. Only the `first` of them writes it; NULL is the gateway's file. */
+static void write_upstream(const struct gate *gate, struct buf *out, enum pause_counter counter,
+			   const char *name, struct str upstream,
+			   const struct upstream_pause *first)
+{
+	const struct upstream_pause *oldest = NULL;
+	unsigned long long total = 0;
+
+	for (const struct upstream_pause *it = pauses_first(gate); it; it = it->next) {
+		if (str_equal(pause_name(it), upstream)) {
+			total += it->counters[counter];
+			oldest = it;
+		}
+	}
+	if (!first || first == oldest)
+		buf_printf(out, "counterfoil_%s{upstream=\"%.*s\"} %llu\n", name, STR_ARG(upstream),
+			   counter == PAUSE_ACTIVE ? total > 0 : total);
+}
+
+static void write_by_upstream(const struct gate *gate, struct buf *out, enum pause_counter counter,
+			      const char *name, const char *help)
+{
+	const struct settings *settings = gate_settings(gate);
+
+	describe(out, name, counter == PAUSE_ACTIVE ? "gauge" : "counter", help);
+	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++)
+		write_upstream(gate, out, counter, name, settings->upstreams[i].name, NULL);
+	for (const struct upstream_pause *it = pauses_first(gate); it; it = it->next) {
+		if (!settings_upstream(settings, pause_name(it)))
+			write_upstream(gate, out, counter, name, pause_name(it), it);
+	}
 }
 
 static void write_gauges(const struct gate *gate, struct buf *out)
@@ -423,6 +457,15 @@ void admin_metrics(const struct admin *admin, struct buf *out)
 	write_repeats(gate, out);
 	write_passed(gate, out);
 	write_background(gate, out);
+	write_by_upstream(gate, out, PAUSE_ACTIVE, "upstream_paused",
+			  "1 while some or all new writes to the upstream are paused.");
+	write_by_upstream(gate, out, PAUSE_BEGUN, "upstream_pauses_total", "Pauses that began.");
+	write_by_upstream(gate, out, PAUSE_REFUSED, "upstream_paused_requests_total",
+			  "Requests that were not sent because of a pause.");
+	write_by_upstream(gate, out, PAUSE_ATTEMPTS, "upstream_attempts_total",
+			  "Upstream attempts of protected writes, without resends.");
+	write_by_upstream(gate, out, PAUSE_UNKNOWN, "upstream_unknown_total",
+			  "Upstream attempts that left a write unknown, without resends.");
 	write_approvals(gate, &stats, out);
 	write_failures(gate, out);
 	write_gauges(gate, out);

@@ -79,6 +79,34 @@ static void write_unsent(long long count, struct arena *mem, struct buf *text,
 	json_integer(json, count);
 }
 
+/* An older gateway has no such endpoint. */
+static int write_pauses(struct admin_client *client, struct buf *text, struct json_writer *json)
+{
+	struct arena *mem = &client->mem;
+	const struct json_value *paused;
+	struct str list;
+	int r;
+
+	client->quiet_status = 404;
+	r = admin_ask(client, "GET", STR("/api/pauses"), STR(""));
+	client->quiet_status = 0;
+	paused = r == EXIT_DONE ? op_member(client->json, "paused") : NULL;
+	for (size_t i = 0; i < op_count(paused); i++) {
+		struct str upstream = op_member_text(paused->array.items[i], "upstream", mem),
+			   since = op_member_text(paused->array.items[i], "since", mem),
+			   health = op_member_text(paused->array.items[i], "health", mem);
+
+		op_append_fact(text, "Paused",
+			       arena_printf(mem, "writes to %.*s, since %.*s (health check %.*s)",
+					    STR_ARG(upstream), STR_ARG(since), STR_ARG(health)));
+	}
+	if (op_count(paused) && json_canonical_str(paused, mem, &list) == 0) {
+		json_name(json, "paused");
+		json_raw(json, list);
+	}
+	return client->status == 404 ? EXIT_DONE : r;
+}
+
 static int write_report(struct admin_client *client, struct str problem, struct buf *text,
 			struct json_writer *json)
 {
@@ -91,7 +119,9 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 		op_append_fact(text, "Problem", problem);
 		json_pair(json, "problem", problem);
 	}
-	r = write_unknown(client, text, json);
+	r = write_pauses(client, text, json);
+	if (r == EXIT_DONE)
+		r = write_unknown(client, text, json);
 	for (size_t i = 0; r == EXIT_DONE && i < sizeof(pending) / sizeof(pending[0]); i++) {
 		long long count = 0, unsent = 0;
 
@@ -151,7 +181,8 @@ const struct command command_status = {
 		"op list, op runs and op explain. With --json, no command does.\n\n"
 		"An unknown write that blocks nothing needs no action. With --json, unknown\n"
 		"counts all unknown operations, and unblocked, if any, those that need none.\n"
-		"Likewise, queued includes not_sent: writes that only a client's retry sends.\n\n"
+		"Likewise, queued includes not_sent: writes that only a client's retry sends.\n"
+		"During an outage, paused lists the upstreams whose writes are not sent.\n\n"
 		"Exits 1 and names the problem if the gateway cannot take writes, as when its\n"
 		"disk is full.\n",
 	.options = options,

@@ -32,6 +32,8 @@ static void isolate(struct settings *settings)
 	settings->notify.url.text = settings->console.url.text = STR("");
 	settings->notify.events = 0;
 	settings->mcp.idle_ms = SETTINGS_FOREVER_MS;
+	for (size_t i = 0; i < settings->upstream_count; i++)
+		settings->upstreams[i].pause = false; /* injected faults are no outage */
 }
 
 static void isolate_without_keys(struct settings *settings)

@@ -154,6 +154,9 @@ static void check_asking(struct reading *reading)
 		const struct settings_upstream *upstream = &settings->upstreams[i];
 
 		check_whom(reading, i);
+		snprintf(path, sizeof(path), "upstreams.%s.health", upstream->name.at);
+		if (upstream->health.len && !is_path(upstream->health))
+			refuse_path(reading, path);
 		if (!upstream->auth_check.len || is_path(upstream->auth_check) ||
 		    str_equal(upstream->auth_check, STR("none")))
 			continue;

@@ -16,6 +16,8 @@ static unsigned event_named(struct str name)
 		return SETTINGS_NOTIFY_APPROVALS;
 	if (str_equal(name, STR("unknown")))
 		return SETTINGS_NOTIFY_UNKNOWN;
+	if (str_equal(name, STR("pause")))
+		return SETTINGS_NOTIFY_PAUSE;
 	return str_equal(name, STR("restore")) ? SETTINGS_NOTIFY_RESTORE : 0;
 }
 
@@ -26,7 +28,7 @@ static void select_events(struct reading *reading)
 	char shown[QUOTE_SIZE];
 
 	if (!names->count)
-		settings->notify.events = SETTINGS_NOTIFY_APPROVALS;
+		settings->notify.events = SETTINGS_NOTIFY_APPROVALS | SETTINGS_NOTIFY_PAUSE;
 	if (!names->count && settings->notify.format != SETTINGS_NOTIFY_WEBHOOK)
 		settings->notify.events |= SETTINGS_NOTIFY_UNKNOWN | SETTINGS_NOTIFY_RESTORE;
 	for (size_t i = 0; i < names->count; i++) {
@@ -35,7 +37,7 @@ static void select_events(struct reading *reading)
 		settings->notify.events |= event;
 		if (!event)
 			report_add(reading->report, check_place(reading, "notify.events"),
-				   "use approvals, unknown or restore",
+				   "use approvals, unknown, restore or pause",
 				   "notify.events has no event `%s`",
 				   quote(shown, names->texts[i]));
 	}

@@ -488,11 +488,10 @@ static const struct setting general_rows[] = {
 	{.name = "notify.events",
 	 .kind = KIND_WORDS,
 	 .at = IN(notify.event_names),
-	 .example = "[approvals, unknown, restore]",
+	 .example = "[approvals, unknown, restore, pause]",
 	 .help = "What to report: approval requests, unknown outcomes that reconciliation cannot "
-		 "settle, and the pause after a restore. Defaults to all three for slack and ntfy, "
-		 "and to "
-		 "approvals for a webhook."},
+		 "settle, the pause after a restore, and an upstream's pause. Defaults to all "
+		 "four for slack and ntfy, and to approvals and pause for a webhook."},
 	{.name = "notify.unknown_after",
 	 .kind = KIND_DURATION,
 	 .at = IN(notify.unknown_after_ms),

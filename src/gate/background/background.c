@@ -249,6 +249,7 @@ void background_look(struct background *background)
 		lane_look(list_entry(link, struct lane, link));
 	lapser_look(&background->lapser);
 	notifier_look(&background->notifier);
+	health_look(background);
 }
 
 /* What other threads ask for. */
@@ -443,6 +444,7 @@ int background_open(struct gate *gate)
 	pthread_mutex_init(&background->lock, NULL);
 	lapser_init(&background->lapser, background);
 	notifier_init(&background->notifier, background);
+	health_init(background);
 	background->poke.run = run_poke;
 	background->wished.run = run_wished;
 	snprintf(background->steps.file, PATH_MAX, "%s/clock", gate_settings(gate)->data.at);
@@ -602,6 +604,7 @@ static void run_drain(struct loop_post *post)
 		lane_wait(list_entry(link, struct lane, link));
 	lapser_stop(&background->lapser);
 	notifier_stop(&background->notifier);
+	health_stop(background);
 	break_off_questions(background);
 	sweep(&background->sweeper, background->station.loop.now_ms); /* it may be idle already */
 }

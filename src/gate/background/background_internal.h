@@ -113,7 +113,6 @@ struct background {
 	struct lapser lapser;
 	struct notifier notifier;
 	struct loop_timer health_timer; /* see health.c */
-	bool is_checking_health;	/* that timer runs */
 	struct list health_checks;
 	bool is_listing; /* those that nobody would see to: stranded.c */
 	bool has_loop, is_running;

@@ -16,6 +16,9 @@
 
 #include <sys/param.h>
 
+enum { PAUSED_MIN_MS = 1000, PAUSED_MAX_MS = 30 * 1000 };
+
+static void put_back(struct errand *errand, int64_t next_ms, const char *reason);
 static void conclude(struct errand *errand, enum operation_event event, const char *reason);
 static void send_it(struct errand *errand);
 static void look_up(struct errand *errand);
@@ -40,9 +43,32 @@ static void begin(struct errand *errand)
 		     fair_account(errand->operation->account));
 }
 
+/* Each time is a store transaction, so the delay grows with the age of the pause. */
+static bool put_back_if_paused(struct errand *errand)
+{
+	int64_t retry_ms, delay_ms;
+
+	errand->ticket = (struct pause_ticket){
+		.gate = background_of(errand)->gate,
+		.policy = &errand->policy,
+		.account = errand->operation->account,
+		.header_digests = errand->operation->header_digests,
+		.key = errand->operation->token,
+	};
+	if (errand->is_resend || !pause_applies(&errand->ticket) ||
+	    pause_admit(&errand->ticket, &retry_ms) == BREAKER_SEND)
+		return false;
+	delay_ms = (now_ms(errand) - errand->ticket.pause->since_ms) / 4;
+	put_back(errand, now_ms(errand) + MIN(MAX(delay_ms, PAUSED_MIN_MS), PAUSED_MAX_MS),
+		 "writes to its upstream are paused");
+	return true;
+}
+
 void errand_start(struct errand *errand)
 {
 	begin(errand);
+	if (put_back_if_paused(errand))
+		return;
 	/* As it was claimed: its body was checked for that, and it is sent again by that alone. */
 	downstream_key_put_at(&errand->policy.downstream_key, errand->request->key_place);
 	if (!errand->is_resend &&
@@ -60,6 +86,7 @@ void errand_start(struct errand *errand)
 /* The reason lives in `mem` from here on; a text that has no room is left out. */
 static void conclude(struct errand *errand, enum operation_event event, const char *reason)
 {
+	pause_release(&errand->ticket);
 	errand->event = event;
 	errand->reason = arena_str(&errand->mem, str_from(reason));
 	settle(errand);
@@ -292,6 +319,7 @@ static void send_it(struct errand *errand)
 		.was_uncertain = errand->is_resend || errand->operation->was_uncertain,
 		.mem = &errand->mem,
 		.env = background_of(errand)->gate->env,
+		.ticket = &errand->ticket,
 		.owner = errand,
 		.done = forwarded,
 	};

@@ -15,7 +15,7 @@
 
 #include "gate/background/background_internal.h"
 #include "gate/upstream/ask.h"
-#include "gate/upstream/forward.h"
+#include "gate/upstream/pauses.h"
 
 #define ERRAND_STOPPING "the gateway was shutting down"
 
@@ -44,6 +44,7 @@ struct errand {
 	/* its own */
 	struct ask ask;
 	struct forward forward;
+	struct pause_ticket ticket;
 	bool is_forwarded;
 	struct arena mem; /* what is found and learned */
 	enum operation_event event;

@@ -2,6 +2,7 @@ sources += files(
   'background.c',
   'dispatcher.c',
   'errand.c',
+  'health.c',
   'janitor.c',
   'lapser.c',
   'late_probe.c',

@@ -38,6 +38,7 @@ struct envelope {
 	struct arena mem;
 	struct store_notice *notices; /* due_ms becomes what is recorded */
 	size_t count, unrecorded;
+	struct store_notice *unstored; /* see notifier_send(); or NULL */
 	struct store_command found;
 	struct notify_message message;
 	struct call call;
@@ -186,6 +187,12 @@ static void record(struct envelope *envelope, bool is_unsent)
 	struct store_command *commands =
 		arena_alloc(&envelope->mem, envelope->count * sizeof(*commands));
 
+	if (envelope->unstored) {
+		envelope->unstored->due_ms = envelope->notices->due_ms;
+		envelope->unstored->tries++;
+		end(envelope);
+		return;
+	}
 	if (!commands) {
 		envelope->notifier->has_failed = true;
 		end(envelope);
@@ -215,7 +222,7 @@ static void log_delivery(const struct envelope *envelope, const char *event, con
 	operation_id_write(&notice->id, id);
 	log_begin(&line, envelope->notifier->background->gate->log, why ? LOG_WARNING : LOG_INFO,
 		  event);
-	if (notice->event != NOTICE_RESTORE_HOLD)
+	if (notice->event != NOTICE_RESTORE_HOLD && !envelope->unstored)
 		log_text(&line, "operation", id);
 	log_text(&line, "what", notify_event_name(notice->event));
 	if (envelope->count > 1)
@@ -307,7 +314,7 @@ static void write_message(struct envelope *envelope, const struct store_command 
 
 	*message = (struct notify_message){
 		.settings = settings,
-		.notice = envelope->notices,
+		.notice = envelope->unstored ? envelope->unstored : envelope->notices,
 		.count = found ? envelope->count : 1,
 		.found = found,
 		.console = settings->console.url.text,
@@ -435,6 +442,23 @@ static void deliver(struct notifier *notifier, const struct store_notice *notice
 	ask(notifier, &envelope->found);
 }
 
+void notifier_send(struct notifier *notifier, struct store_notice *notice)
+{
+	struct generation *generation = generation_of(notifier, notice);
+	struct envelope *envelope = NULL;
+
+	notice->due_ms = 0;
+	if (generation && generation->settings->notify.url.text.len &&
+	    generation->settings->notify.events & notify_group(notice->event) &&
+	    has_client(notifier, generation))
+		envelope = begin(notifier, generation, notice, 1);
+	if (!envelope)
+		return;
+	notice->due_ms = INT64_MAX;
+	envelope->unstored = notice;
+	send_message(envelope, NULL);
+}
+
 /* Moves notices[from] to notices[to], which is not behind it. */
 static void move_up(struct store_notice *notices, size_t from, size_t to)
 {
@@ -517,9 +541,9 @@ static void dispatch(struct notifier *notifier, struct store_notices *due)
 static void wait_for_next(struct notifier *notifier, int64_t due_ms)
 {
 	const struct generation *generation = find_receiver(notifier);
-	bool polls =
-		generation && (is_chat(generation) || generation->hold->project ||
-			       generation->settings->notify.events != SETTINGS_NOTIFY_APPROVALS);
+	bool polls = generation && (is_chat(generation) || generation->hold->project ||
+				    generation->settings->notify.events &
+					    (SETTINGS_NOTIFY_UNKNOWN | SETTINGS_NOTIFY_RESTORE));
 	int64_t longest_ms = polls ? POLL_MS : BACKGROUND_LOOK_MS;
 	int64_t ms = due_ms ? due_ms - wall_ms(notifier) : longest_ms;
 

@@ -9,11 +9,15 @@
 
 #include "base/err.h"
 #include "gate/tap.h"
+#include "gate/upstream/pauses.h"
 #include "store/replay_cache.h"
 
 #include <stdio.h>
 
 #define TO(step) (1u << STEP_##step)
+
+/* In any other step, a request stops being the trial of a pause. */
+#define TOWARDS_SEND (TO(CLAIM) | TO(RECLAIM) | TO(REPLACE) | TO(LOOKUP) | TO(SEND) | TO(PIPE))
 
 struct flow_step {
 	const char *name;
@@ -36,13 +40,14 @@ static const struct flow_step flow[STEP_COUNT] = {
 	[STEP_CLAIM]     = WAITS(claim,       TO(LOOKUP) | TO(SEND) | TO(WAIT) | TO(FIND_OUT) |
 					      TO(REPLACE) | TO(QUEUED) | TO(CHECK) | TO(APPROVE) |
 					      TO(REPEAT) | TO(RECLAIM) | TO(SCAN) | TO(CLAIM) |
-					      TO(ANSWER)),
+					      TO(ADMIT) | TO(ANSWER)),
+	[STEP_ADMIT]     = WAITS(admit,       TO(CLAIM) | TO(ANSWER)),
 	[STEP_SCAN]      = WAITS(scan,        TO(CLAIM) | TO(ANSWER)),
 	[STEP_RECLAIM]   = WAITS(reclaim,     TO(CLAIM)),
 	[STEP_REPEAT]    = WAITS(repeat,      TO(CLAIM) | TO(ANSWER)),
 	[STEP_WAIT]      = WAITS(wait,        TO(CLAIM) | TO(ANSWER)),
 	[STEP_FIND_OUT]  = WAITS(find_out,    TO(CLAIM)),
-	[STEP_REPLACE]   = WAITS(replace,     TO(CLAIM) | TO(ANSWER)),
+	[STEP_REPLACE]   = WAITS(replace,     TO(CLAIM) | TO(ADMIT) | TO(ANSWER)),
 	[STEP_QUEUED]    = WAITS(queued,      TO(CLAIM) | TO(ANSWER)),
 	[STEP_CHECK]     = WAITS(check,       TO(CLAIM) | TO(ANSWER)),
 	[STEP_APPROVE]   = WAITS(approve,     TO(CLAIM) | TO(ANSWER)),
@@ -78,6 +83,8 @@ static void run_from(struct request *request, enum step next)
 
 		check_move(request->step, next);
 		request->step = next;
+		if (!(TOWARDS_SEND & (1u << next)))
+			pause_release(request->ticket);
 		if (request->face->before_step)
 			request->face->before_step(request);
 		if (tap)

@@ -26,6 +26,7 @@ sources += files(
   'step_20_identify.c',
   'step_30_recognise.c',
   'step_40_claim.c',
+  'step_41_admit.c',
   'step_41_claim_result.c',
   'step_42_repeat.c',
   'step_43_correct.c',

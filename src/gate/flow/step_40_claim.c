@@ -286,7 +286,7 @@ enum step step_claim_start(struct request *request)
 	    (request->declared ? declared_add_to_claim(request)
 			       : claim_add_caller(request, &request->command)) != 0 ||
 	    claim_add_server(request, &request->command) != 0 ||
-	    earlier_add_to_claim(request) != 0 ||
+	    earlier_add_to_claim(request) != 0 || step_admit_add_to_claim(request) != 0 ||
 	    key_history_add(request, &request->command.claim) != 0 ||
 	    (request->face->before_claim && request->face->before_claim(request) != 0))
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);

@@ -680,6 +680,8 @@ enum step step_claim_finish(struct request *request)
 	if (lacked_memory && request->command.result != 0 &&
 	    request->command.result != FAIL_UNCERTAIN)
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+	if (request->command.result == STORE_PAUSED)
+		return STEP_ADMIT;
 	if (earlier_handle_result(request, &step))
 		return step;
 	if (request->declared && request->command.result == STORE_EXISTS)

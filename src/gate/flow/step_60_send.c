@@ -63,6 +63,7 @@ enum step step_send_start(struct request *request)
 		.env = request->worker->gate->env,
 		.account = request->share,
 		.client_connection = request->input.connection,
+		.ticket = request->ticket,
 		.owner = request,
 		.done = forwarded,
 		.overflow = request->face->stream ? overflow : NULL,

@@ -230,6 +230,21 @@ static void describe_hold(struct chat *chat)
 		   "execute again. Reconcile them, then run: counterfoil restore --acknowledge");
 }
 
+static void describe_pause(struct chat *chat)
+{
+	bool is_paused = chat->message->notice->event == NOTICE_PAUSED;
+
+	snprintf(chat->title, sizeof(chat->title), "Writes to an upstream %s",
+		 is_paused ? "are paused" : "have resumed");
+	chat->link_text = "Open the console";
+	chat->tag = is_paused ? "pause_button" : "arrow_forward";
+	buf_printf(&chat->details, "Upstream: %.*s\n%s",
+		   STR_ARG(upstream_plain_name(chat->message->notice->upstream)),
+		   is_paused ? "It stopped giving definite answers. Affected writes are not sent "
+			       "until it recovers, and are safe to retry."
+			     : "The pause has ended. Requeue any job that ran out of retries.");
+}
+
 /* `verbatim` and plain_text both keep Slack from finding mentions and links by itself. */
 static void write_section(struct json_writer *json, bool is_markup, struct str text)
 {
@@ -303,6 +318,8 @@ void notify_write_chat(struct notify_message *message)
 		describe_approval(&chat);
 	else if (group == SETTINGS_NOTIFY_UNKNOWN)
 		describe_unknown(&chat);
+	else if (group == SETTINGS_NOTIFY_PAUSE)
+		describe_pause(&chat);
 	else
 		describe_hold(&chat);
 	buf_printf(&message->headers, "User-Agent: counterfoil\r\n");

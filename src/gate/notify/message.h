@@ -14,7 +14,7 @@ struct notify_message {
 	const struct settings *settings;
 	const struct store_notice *notice; /* the oldest one that it reports */
 	size_t count;			   /* how many it reports; above 1 only in a chat format */
-	const struct store_command *found; /* the operation of `notice`; NULL for a restore hold */
+	const struct store_command *found; /* the operation of `notice`; or NULL */
 	struct str console;		   /* the console's URL; or empty */
 	int64_t now_ms;
 	struct arena *mem;

@@ -10,6 +10,8 @@ enum settings_notify_event notify_group(enum notice_event event)
 {
 	if (event == NOTICE_RESTORE_HOLD)
 		return SETTINGS_NOTIFY_RESTORE;
+	if (event == NOTICE_PAUSED || event == NOTICE_RESUMED)
+		return SETTINGS_NOTIFY_PAUSE;
 	return event == NOTICE_RECONCILING || event == NOTICE_UNKNOWN ? SETTINGS_NOTIFY_UNKNOWN
 								      : SETTINGS_NOTIFY_APPROVALS;
 }

@@ -53,7 +53,7 @@ struct str notify_link(const struct notify_message *message)
 
 	if (!message->console.len)
 		return STR("");
-	if (group == SETTINGS_NOTIFY_RESTORE) {
+	if (group == SETTINGS_NOTIFY_RESTORE || group == SETTINGS_NOTIFY_PAUSE) {
 		page = "overview";
 	} else if (message->count == 1) {
 		id[0] = '/';
@@ -138,6 +138,8 @@ static void write_body(struct notify_message *message, const char *id)
 			write_unknown(&json, message);
 		else
 			write_approval(&json, message);
+	} else if (message->notice->upstream.len) {
+		json_pair(&json, "upstream", upstream_plain_name(message->notice->upstream));
 	}
 	json_put_text(&json, "link", notify_link(message));
 	json_close_object(&json);
@@ -153,6 +155,8 @@ void notify_write_webhook(struct notify_message *message)
 
 	if (message->found)
 		operation_id_write(&message->notice->id, id);
+	else if (message->notice->upstream.len)
+		snprintf(id, sizeof(id), "pause");
 	write_body(message, id);
 	snprintf(name, sizeof(name), "msg_%s_%u", id, message->notice->number);
 	snprintf(seconds, sizeof(seconds), "%lld", (long long)(message->now_ms / 1000));

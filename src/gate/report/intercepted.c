@@ -584,7 +584,8 @@ static void report_unsent(const struct request *request)
 	struct run_report *report = own->interception->report;
 	struct report_item item = own->item;
 
-	if (request->result.outcome == OUTCOME_NOT_SENT && !request->forward.status) {
+	if (request->result.outcome == OUTCOME_NOT_SENT && !request->forward.status &&
+	    !request->is_paused) {
 		item.kind = REPORT_NOT_SENT;
 		item.detail = request->forward.lacks_secret ? DETAIL_NO_SECRET
 							    : unreachable_cause(last_call(request));

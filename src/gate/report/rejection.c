@@ -37,9 +37,10 @@ bool rejection_is_result(const struct request *request)
 	case PROBLEM_OUTCOME_UNKNOWN:
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:
 	case PROBLEM_RESPONSE_NOT_RETAINED:
-	case PROBLEM_NOT_SENT:
 	case PROBLEM_RESTORE_HOLD:
 		return false;
+	case PROBLEM_NOT_SENT:
+		return request->is_paused;
 	case PROBLEM_STORE_UNAVAILABLE:
 		return !request->is_maker &&
 		       store_find_outage(request->worker->gate->store) == STORE_OUTAGE_NONE;

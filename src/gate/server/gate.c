@@ -23,6 +23,7 @@
 #include "gate/restore_hold.h"
 #include "gate/server/changes/changes.h"
 #include "gate/server/realms.h"
+#include "gate/upstream/pauses.h"
 #include "store/postgres/postgres.h"
 
 #include <signal.h>
@@ -198,8 +199,9 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 		return r;
 	gate->workers = calloc(gate->worker_count, sizeof(*gate->workers));
 	gate->cors = cors_cache_new();
-	if (!gate->log || !gate->workers || !gate->cors || client_init_process() != 0 ||
-	    callers_new(&gate->callers) != 0)
+	gate->pauses = pauses_new(background_poke);
+	if (!gate->log || !gate->workers || !gate->cors || !gate->pauses ||
+	    client_init_process() != 0 || callers_new(&gate->callers) != 0)
 		return explain(why, why_size, FAIL_MEMORY, "out of memory");
 	raise_file_limit(gate);
 	memory_limit_apply(gate);
@@ -546,6 +548,7 @@ void gate_close(struct gate *gate)
 	callers_free(gate->callers);
 	limiter_fini(&gate->limiter);
 	cors_cache_free(gate->cors);
+	pauses_free(gate->pauses);
 	free(gate->workers);
 	log_free(gate->log);
 }

@@ -10,6 +10,7 @@
 #include "gate/upstream/correctable.h"
 #include "gate/upstream/default_reference.h"
 #include "gate/upstream/marking.h"
+#include "gate/upstream/pauses.h"
 #include "gate/upstream/success.h"
 
 enum {
@@ -61,6 +62,8 @@ void forward_head(struct forward *forward)
 {
 	forward->transport->classify(forward);
 	forward->is_observed = forward->event == EVENT_SUCCEEDED;
+	if (forward->status < 400) /* a long stream must not keep others paused */
+		pause_record(forward, false);
 	(void)observe(forward, STR(""));
 }
 
@@ -277,6 +280,7 @@ void forward_done(struct forward *forward, enum sending sending)
 	if (forward->retry_after_s < 0) /* an MCP transport sets its own */
 		forward->retry_after_s = forward_retry_after_s(buf_str(&forward->first_headers),
 							       env_wall_ms(forward->env));
+	pause_record(forward, true);
 	forward->done(forward);
 }
 

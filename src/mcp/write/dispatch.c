@@ -122,6 +122,7 @@ static void finish_write(struct job *job)
 {
 	struct forward *forward = job->owner;
 
+	forward->http_status = job->rpc.http_status;
 	if (job->sending == SENDING_ANSWERED &&
 	    !mcp_forward_response(forward, &job->rpc, job->status, job->body))
 		job->sending = SENDING_UNCLEAR;

@@ -158,6 +158,7 @@ static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_
 	struct str body;
 	int status;
 
+	write->request->forward.http_status = rpc->http_status;
 	if (!response) {
 		if (write->round && sending == SENDING_NEVER_LEFT)
 			round_not_sent(write, client);

@@ -115,6 +115,8 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 		return r;
 	switch (declared->step) {
 	case DECLARED_SEND:
+		if (target && command->claim.is_paused)
+			return STORE_PAUSED;
 		r = target ? declared_keys_cancel(ledger, command, target) : 0;
 		r = r == 0 ? claim_new(ledger, command, ledger->now_ms) : r;
 		break;
@@ -327,6 +329,8 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 		r = ledger_judge(ledger, command, &plan);
 	if (r != 0)
 		return r;
+	if (command->claim.is_paused && !plan.asks && !plan.must_wait)
+		return STORE_PAUSED;
 	record = command->record = arena_alloc(command->mem, sizeof(*record));
 	if (!record)
 		return FAIL_MEMORY;
@@ -432,6 +436,8 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 		r = judge_pick_up(ledger, command, record, &rule, &lock);
 	if (r != 0)
 		return r;
+	if (command->claim.is_paused && before != STATE_UNKNOWN)
+		return STORE_PAUSED;
 	record_send(record, ledger->engine.doubts, now_ms);
 	ledger_own(ledger, record);
 	r = ledger_update(ledger, record);

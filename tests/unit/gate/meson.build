@@ -8,6 +8,7 @@ foreach file : [
     'flow/test_face.c',
     'flow/test_repeat.c',
     'notify/test_triage.c',
+    'upstream/test_breaker.c',
     'test_waiting.c',
     'test_headers.c',
     'test_query.c',

@@ -6,7 +6,7 @@
 #include "core/rules/inquiry.h"
 #include "faulty_store.h"
 
-enum { WORKERS = 2, FAMILIES_MAX = 64, SAMPLES_MAX = 512 };
+enum { WORKERS = 2, FAMILIES_MAX = 96, SAMPLES_MAX = 512 };
 
 struct sample {
 	struct str name, labels; /* labels: what is between the braces */

@@ -1,0 +1,78 @@
+/*
+ * Admit: the claim would have sent a new write into a pause, and has stored nothing. The request
+ * becomes the trial and claims again, waits briefly for another trial, or is refused.
+ */
+#include "gate/flow/request.h"
+
+#include "base/err.h"
+#include "gate/upstream/pauses.h"
+
+#include <sys/param.h>
+
+enum { POLL_MS = 20 };
+
+int step_admit_add_to_claim(struct request *request)
+{
+	struct pause_ticket *ticket = request->ticket;
+
+	if (!ticket)
+		ticket = request->ticket = arena_zalloc(request->mem, sizeof(*ticket));
+	if (!ticket)
+		return FAIL_MEMORY;
+	ticket->gate = request->worker->gate;
+	ticket->policy = &request->policy;
+	ticket->account = request->account;
+	ticket->header_digests = request->headers.digests;
+	ticket->key = request->rules.has_unique
+			      ? str_of((const char *)request->rules.unique.bytes, HASH_SIZE)
+			      : request->token;
+	request->command.claim.is_paused =
+		pause_applies(ticket) && !request->policy.action->is_outbox;
+	return 0;
+}
+
+static enum step refuse(struct request *request, int64_t retry_ms)
+{
+	request->ticket->pause->counters[PAUSE_REFUSED]++;
+	request->is_paused = true;
+	request->command.operation.answer = (struct store_answer){0}; /* of an earlier attempt */
+	request->result.has_operation = false;
+	request->result.state = 0;
+	request->result.outcome = OUTCOME_NOT_SENT;
+	request_problem(
+		request, PROBLEM_NOT_SENT,
+		"New writes are paused, because the upstream stopped giving definite answers. "
+		"This request was not sent. Retry it; the pause ends by itself.");
+	if (retry_ms > 0)
+		request->result.problem.after_s = (int)((retry_ms + 999) / 1000);
+	return STEP_ANSWER;
+}
+
+static void poll_again(struct loop_timer *timer)
+{
+	flow_wake(list_entry(timer, struct request, pause));
+}
+
+enum step step_admit_start(struct request *request)
+{
+	if (!request->admit_until_ms)
+		request->admit_until_ms =
+			request->loop->now_ms +
+			MIN(BREAKER_PENDING_MS, request->policy.settings->tokens.max_wait_ms);
+	return step_admit_finish(request);
+}
+
+enum step step_admit_finish(struct request *request)
+{
+	int64_t retry_ms = 0;
+	enum breaker_verdict verdict =
+		request->is_gone ? BREAKER_REFUSE : pause_admit(request->ticket, &retry_ms);
+
+	if (verdict == BREAKER_SEND)
+		return STEP_CLAIM;
+	if (verdict == BREAKER_REFUSE || request->loop->now_ms >= request->admit_until_ms)
+		return refuse(request, retry_ms);
+	loop_timer_init(&request->pause, poll_again);
+	loop_timer_start(request->loop, &request->pause, POLL_MS);
+	return FLOW_WAITS;
+}
