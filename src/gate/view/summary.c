@@ -16,6 +16,7 @@ struct summary {
 	struct str names[SUMMARY_FIELDS_MAX];
 	size_t count;
 	struct str shown_path; /* a value that is part of it is no secret */
+	struct str unmasked;   /* the last text in which masking found nothing */
 	struct buf value;
 	struct arena *mem;
 };
@@ -49,6 +50,8 @@ static void add_value(struct summary *summary, struct str name, const struct jso
 		approval_money(out, money, value);
 	} else if (value->type == JSON_STRING) {
 		mask_value(value->string, SUMMARY_VALUE_MAX, out);
+		if (str_equal(buf_str(out), value->string))
+			summary->unmasked = value->string;
 	} else if (value->type == JSON_OBJECT || value->type == JSON_ARRAY ||
 		   json_canonical(value, summary->mem, out) != 0) {
 		return;
@@ -122,7 +125,11 @@ static void write_business_key(struct summary *summary, const struct action *act
 		if (is_secret_header(&action->unique.by[i]))
 			part = STR(APPROVAL_MASK);
 		buf_clear(&summary->value);
-		mask_value_beside(part, summary->shown_path, SUMMARY_KEY_PART_MAX, &summary->value);
+		if (str_equal(part, summary->unmasked))
+			buf_append_str(&summary->value, part);
+		else
+			mask_value_beside(part, summary->shown_path, SUMMARY_KEY_PART_MAX,
+					  &summary->value);
 		json_string(&summary->json, buf_str(&summary->value));
 	}
 	json_close_array(&summary->json);

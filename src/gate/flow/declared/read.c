@@ -11,6 +11,7 @@
 #include "gate/caller/random_key.h"
 #include "gate/caller/sigv4.h"
 #include "gate/flow/declared/earlier.h"
+#include "gate/known_keys.h"
 #include "gate/operations.h"
 
 enum { GENERATED_KEY_BYTES = 16, DIGESTS_SIZE_MAX = 64 * 1024 };
@@ -105,6 +106,7 @@ static struct named_target target_of(const struct request *request)
 	const struct settings_mcp_server *server =
 		action->tool.len ? settings_mcp_server(settings, action->server) : NULL;
 	struct named_target target = {.account = request->account, .tool = action->tool};
+	const struct action_keys *keys = known_keys_of(settings, action);
 	const struct settings_url *url;
 	char text[HOST_TEXT_SIZE];
 	struct host host;
@@ -118,9 +120,13 @@ static struct named_target target_of(const struct request *request)
 	}
 	url = upstream_first_url(
 		&settings->upstreams[server ? server->upstream : action->upstream]);
+	target.base_path = url->base_path;
+	if (keys) {
+		target.server = keys->own.server;
+		return target;
+	}
 	host = host_of_url(url);
 	target.server = arena_str(request->mem, str_from(host_write(&host, 0, text)));
-	target.base_path = url->base_path;
 	return target;
 }
 
