@@ -1,5 +1,8 @@
 """Gateways with different definitions of a business key send nothing twice."""
+import psycopg
+
 from harness.changes import result_of
+from harness.waiting import eventually
 
 
 def file(*by, version=2):
@@ -31,10 +34,26 @@ def test_definition_without_keys_ends_when_a_part_is_removed(cluster, upstream):
     assert result_of(upstream, lambda: pay(older, 'A')) == 'replayed' and pay(older, 'B') == 201
 
 
+def test_load_counts_a_claim_that_commits_during_it(cluster, background):
+    older = cluster.start(**file('invoice', 'part'))
+    cluster.sql("""CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0
+        AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NEW; END';
+        CREATE TRIGGER hold BEFORE INSERT ON counterfoil.term FOR EACH ROW EXECUTE FUNCTION hold()""")
+    waiting = 'SELECT 1 FROM pg_locks WHERE objid = %s AND NOT granted'
+    with psycopg.connect(cluster.url) as db:
+        db.execute('SELECT pg_advisory_xact_lock(1)')
+        payment = background(pay, older, 'A')
+        eventually(lambda: db.execute(waiting, [1]).fetchone())
+        refusal = background(lambda: cluster.refusal(**file('invoice')))
+        eventually(lambda: db.execute(waiting, [4]).fetchone())
+    assert payment.result() == 201 and 'free 1 live key' in refusal.result()
+
+
 def test_version_2_does_not_load_beside_an_older_release(cluster):
-    cluster.start(**file('invoice', version=1))
+    running = cluster.start(**file('invoice', version=1))
     cluster.sql('SET counterfoil.schema = 6; INSERT INTO counterfoil.gateway '
                 "SELECT 'old', 'host, pid 7', '', 0, 1e9, counterfoil.clock_ms() + 1e6")
+    running.wait_log('older-gateway')
     assert 'release 0.6.0' in cluster.refusal(**file('invoice'))
     cluster.sql("DELETE FROM counterfoil.gateway WHERE instance = 'old'")
     cluster.start(**file('invoice'))

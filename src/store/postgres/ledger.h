@@ -7,6 +7,9 @@
 #include "store/postgres/owner.h"
 #include "store/postgres/tables.h"
 
+/* Claims share it, so those that read an index of definitions have ended once it is replaced. */
+#define PG_DEFINITIONS_LOCK "hashtext('counterfoil'), 4"
+
 enum { PG_BUCKET_BITS = 11, PG_RANDOMS = 64 };
 
 /* Keys that are collected for one statement. */

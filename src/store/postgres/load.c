@@ -195,15 +195,18 @@ static int read_definitions(void *context, const PGresult *rows)
 	return definitions_cache(context, stored) == 0 ? 0 : FAIL_STORE;
 }
 
-/* A claim needs an index that was read after its keys were locked. It takes no lock itself. */
+/* A claim needs an index that was read after its keys were locked. */
 static void send_select_definitions(struct pg_ledger *pg)
 {
 	pg->base.has_definitions = false;
-	if (pg->cache.wants_definitions)
-		pg_send_read(&pg->writer.db,
-			     "SELECT value, is_sealed FROM counterfoil.document"
-			     " WHERE kind = $1 AND name = '" DEFINITION_INDEX "'",
-			     PG_VALUES(PG_NUM(DOCUMENT_DEFINITION)), read_definitions, &pg->base);
+	if (!pg->cache.wants_definitions)
+		return;
+	pg_send(&pg->writer.db, "SELECT pg_advisory_xact_lock_shared(" PG_DEFINITIONS_LOCK ")",
+		NULL);
+	pg_send_read(&pg->writer.db,
+		     "SELECT value, is_sealed FROM counterfoil.document"
+		     " WHERE kind = $1 AND name = '" DEFINITION_INDEX "'",
+		     PG_VALUES(PG_NUM(DOCUMENT_DEFINITION)), read_definitions, &pg->base);
 }
 
 int pg_load(struct pg_ledger *pg)

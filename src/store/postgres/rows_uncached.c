@@ -191,6 +191,9 @@ static int document_get(struct ledger *ledger, const struct store_document *docu
 static int document_put(struct ledger *ledger, const struct store_document *document,
 			struct stored_text value)
 {
+	if (document->kind == DOCUMENT_DEFINITION)
+		pg_send(&pg_of(ledger)->writer.db,
+			"SELECT pg_advisory_xact_lock(" PG_DEFINITIONS_LOCK ")", NULL);
 	return pg_write(ledger,
 			"INSERT INTO counterfoil.document VALUES ($1, $2, $3, $4, $5)"
 			" ON CONFLICT (kind, name) DO UPDATE"

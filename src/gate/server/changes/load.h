@@ -5,8 +5,7 @@
 #include "gate/known_keys.h"
 #include "gate/server/changes/changes.h"
 
-/* Why lookups cannot protect a write. The numbers are stored as flags of an entry that accepts it.
- */
+/* Why lookups cannot protect a write. An entry stores the accepted ones in its flags. */
 enum risk {
 	RISK_NONE = 0,
 	RISK_PART = 4,
@@ -14,6 +13,7 @@ enum risk {
 	RISK_ADDRESS = 16,
 	RISK_TASK = 32,
 	RISK_ACCOUNT = 64,
+	RISK_DEFAULT = 128,
 };
 
 enum { RISKS_COUNTED = 100000 };

@@ -117,6 +117,10 @@ static void explain(struct load *load, const struct store_operation *write, enum
 	} else if (risk == RISK_ACCOUNT) {
 		cause = "has keys under credentials that its clients may no longer send";
 		load->remedy = STR("Store the upstream's credential after those keys expire");
+	} else if (risk == RISK_DEFAULT) {
+		cause = "may have had another default, which version 1 did not store, for ";
+		load->remedy = STR("If that default is unchanged, the keys hold and accepting is "
+				   "safe. Otherwise restore it");
 	}
 	load->cause = arena_printf(&load->mem, "%.*s %s%.*s", STR_ARG(str_cut(name, 64)), cause,
 				   STR_ARG(str_cut(detail, 96)));
@@ -138,7 +142,10 @@ static bool check_key(void *context, const struct live_key *key, struct arena *m
 	struct str detail = STR("");
 	enum risk risk = RISK_NO_KEY;
 
-	if (now && now->own.id) {
+	/* The store does not show which operation a write had, so this action may miss it. */
+	if (now && now->own.operation.len && !it->old.operation.len && it->is_own) {
+		detail = STR(" unless they are of its one operation");
+	} else if (now && now->own.id) {
 		detail = key_definition_removed_part(&it->old, &now->own);
 		if (str_equal(detail, STR(DEFINITION_ACCOUNTS)) &&
 		    str_equal(key->write->account, STR(ACCOUNT_LOCAL)))
@@ -211,7 +218,10 @@ static void check_definition(struct load *load, struct definition_entry stored)
 	}
 	if (own) {
 		own->flags |= it.risks;
-		own->checked = load->shape;
+		/* Until its end is stored, it can take keys that the next pass must count. */
+		own->checked = may_free && !it.is_current && own->ends_ms != ENDED && !it.risks
+				       ? 0
+				       : load->shape;
 	}
 	if (it.is_current)
 		return;
