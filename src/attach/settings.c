@@ -12,6 +12,7 @@
 #include "base/shell_word.h"
 #include "config/mcp.h"
 #include "config/named.h"
+#include "config/project.h"
 #include "gate/project.h"
 #include "gate/server/former_accounts.h"
 #include "gate/server/key_changes.h"
@@ -108,6 +109,10 @@ static void add_notices(struct gate *gate, const struct attach_guest *guest,
 	if (guest->hello.purpose == ATTACH_RUN) {
 		realms_announce(gate, settings, reply->text, sizeof(reply->text));
 		former_accounts_warn(settings, &lines);
+		for (const struct settings_warning *it = settings->warnings; it; it = it->next) {
+			if (strcmp(it->message.mend, FORMER_URL_ADVICE) == 0)
+				buf_printf(&lines, "%s; %s\n", it->message.what, it->message.mend);
+		}
 	}
 	if (guest->hello.protocol >= ATTACH_PROTOCOL_4)
 		key_changes_announce(gate, settings, &lines);

@@ -12,6 +12,9 @@
 
 #include "config/settings.h"
 
+/* The fix of the one warning about a file that a run shows too. */
+#define FORMER_URL_ADVICE "point every program at the new URL, then set `hosts`"
+
 /* How well settings fit a stored upstream. Sending needs settings_upstream() to find it. */
 enum project_fit {
 	PROJECT_FOREIGN,

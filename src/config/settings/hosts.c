@@ -2,6 +2,7 @@
 #include "config/hosts.h"
 
 #include "base/err.h"
+#include "config/project.h"
 #include "config/settings/table.h"
 #include "config/settings/values.h"
 
@@ -121,11 +122,36 @@ bool settings_tunnels(const struct settings *settings, const struct host *host)
 	return false;
 }
 
+static bool has_former_host(const struct settings_upstream *upstream)
+{
+	return upstream->has_default_host && upstream->moved_from.text.len;
+}
+
+/* Does a request for the URL in moved_from still reach this upstream's routes? */
+static bool gets_former_url(const struct settings *settings, const struct settings_upstream *own)
+{
+	const struct host former = host_of_url(&own->moved_from);
+
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *other = &settings->upstreams[i];
+		const struct host host = host_of_url(&other->url);
+
+		if (other != own &&
+		    (host_equal(&host, &former)
+			     ? str_equal(other->url.base_path, own->moved_from.base_path)
+			     : !has_former_host(other) && upstream_lists_host(other, &former)))
+			return false;
+	}
+	return str_equal(own->url.base_path, own->moved_from.base_path);
+}
+
 /* An upstream before `index` that lists one of these hosts; NULL if there is none. */
 static const char *listed_earlier(const struct settings *settings, size_t index,
 				  const struct host *hosts, size_t count)
 {
 	for (size_t i = 0; i < index; i++) {
+		if (has_former_host(&settings->upstreams[i]))
+			continue;
 		for (size_t j = 0; j < count; j++) {
 			if (upstream_lists_host(&settings->upstreams[i], &hosts[j]))
 				return settings->upstreams[i].name.at;
@@ -164,6 +190,13 @@ void check_hosts(struct reading *reading)
 				: NULL;
 		size_t entry = 0;
 
+		if (has_former_host(upstream) && !gets_former_url(reading->settings, upstream))
+			reading_warn(reading, node_key(upstreams, upstream->name)->place,
+				     FORMER_URL_ADVICE,
+				     "a program that still calls the moved_from URL of %s bypasses "
+				     "its keys, because that URL has another path or leads to "
+				     "another upstream",
+				     upstream->name.at);
 		if (!list || list->is_refused)
 			continue;
 		for (const struct node *item = list->first; item && entry < upstream->hosts.count;

@@ -38,16 +38,6 @@ static int add_former_host(struct settings *settings, struct settings_upstream *
 
 	if (host_equal(&hosts[0], &hosts[1]))
 		return 0;
-	for (size_t i = 0; i < settings->upstream_count; i++) {
-		const struct settings_upstream *other = &settings->upstreams[i];
-		const struct host own =
-			other->url.text.len ? host_of_url(&other->url) : (struct host){0};
-
-		for (size_t n = 0; other != upstream && n < 2; n++) {
-			if (host_equal(&own, &hosts[n]) || upstream_lists_host(other, &hosts[n]))
-				return 0;
-		}
-	}
 	texts = arena_alloc(&settings->mem, 2 * sizeof(*texts));
 	for (size_t n = 0; texts && n < 2; n++)
 		texts[n] = arena_str(&settings->mem, str_from(host_write(&hosts[n], 0, text)));

@@ -37,7 +37,12 @@ static size_t fit(const struct settings_upstream *upstream, const struct destina
 		  struct str path)
 {
 	bool is_listed = upstream_lists_host(upstream, &destination->host);
+	struct str former_base = upstream->moved_from.base_path;
 
+	/* Upstreams share the host in moved_from by their base paths, as they did before. */
+	if (is_listed && upstream->has_default_host && upstream->moved_from.text.len &&
+	    !destination_is_url(destination, upstream))
+		return is_below(path, former_base) ? 2 + 2 * former_base.len : 1;
 	if (!destination_is_url(destination, upstream))
 		return is_listed ? SIZE_MAX : 0;
 	if ((!is_listed && upstream->url.is_tls != destination->is_https) ||
