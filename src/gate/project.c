@@ -1,8 +1,13 @@
 /* Finds the settings of an operation among those of the projects (see project.h). */
 #include "gate/project.h"
 
+#include "config/mcp.h"
 #include "config/project.h"
+#include "core/path.h"
 #include "gate/adoption.h"
+#include "gate/known_keys.h"
+
+enum { PATH_MEMORY = 1024 * 1024 };
 
 const struct settings *gate_settings_of(const struct gate *gate,
 					const struct store_operation *operation)
@@ -25,6 +30,61 @@ const struct settings *gate_settings_of(const struct gate *gate,
 	    adoption_upstream(gate, gate_settings(gate), operation->upstream))
 		return gate_settings(gate);
 	return best_fit == PROJECT_FOREIGN ? gate->no_settings : best;
+}
+
+static bool had_name(const struct action_keys *keys, struct str name)
+{
+	for (const struct earlier_definition *it = keys ? keys->earlier : NULL; it; it = it->next) {
+		if (str_equal(it->definition.name, name) &&
+		    str_equal(it->definition.operation, keys->own.operation))
+			return true;
+	}
+	return false;
+}
+
+/* Where operations share a route, only a stored key definition tells their actions apart. */
+static const struct action *find_by_route(const struct settings *settings,
+					  const struct store_operation *operation, struct str path)
+{
+	const struct settings_upstream *upstream =
+		settings_upstream(settings, upstream_plain_name(operation->upstream));
+	const struct action *best = NULL;
+	bool is_shared = false;
+
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct action *action = &settings->actions[i];
+		bool has_operation = action->mutation.len || action->operation.len;
+
+		if (&settings->upstreams[action->upstream] != upstream ||
+		    !str_equal(action->method, operation->method) ||
+		    !route_values(&action->route, path, NULL))
+			continue;
+		if (str_equal(action->name, operation->action) ||
+		    (has_operation && had_name(known_keys_of(settings, action), operation->action)))
+			return action;
+		is_shared |= has_operation;
+		if (!best || route_compare(&action->route, &best->route) < 0)
+			best = action;
+	}
+	return is_shared ? NULL : best;
+}
+
+const struct action *operation_action(const struct settings *settings,
+				      const struct store_operation *operation)
+{
+	const struct action *found = NULL;
+	struct str path = operation->path;
+	struct fingerprint_error unused;
+	struct arena mem;
+
+	if (settings_is_version_2(settings) && operation->action.len &&
+	    !settings_is_approve_action(operation->action)) {
+		arena_init(&mem, PATH_MEMORY);
+		(void)path_normalise_unrouted(path, &mem, &path, &unused);
+		found = find_by_route(settings, operation, path);
+		arena_fini(&mem);
+	}
+	return found ? found : settings_action(settings, operation->action);
 }
 
 const struct settings *gate_next_settings(const struct gate *gate, const struct settings *previous)

@@ -44,7 +44,7 @@ struct declared_lookup {
 
 	/* only for version 1's keys */
 	bool is_guard;			/* see store_named.guard */
-	bool is_case_folded;		/* by an ignore_case that its file may not have had */
+	bool is_unconfirmed;		/* its file may not have had this key */
 	bool is_attached, is_same_task; /* out */
 	struct named_caller first;	/* out */
 };

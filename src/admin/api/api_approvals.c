@@ -376,8 +376,8 @@ static void considered(struct store_command *command)
 	if (seen.operation.state != STATE_AWAITING_APPROVAL)
 		answer_over(call);
 	else if (!may_answer(call,
-			     settings_action(gate_settings_of(call->admin->gate, &seen.operation),
-					     seen.operation.action)))
+			     operation_action(gate_settings_of(call->admin->gate, &seen.operation),
+					      &seen.operation)))
 		api_problem(call, PROBLEM_FORBIDDEN, "You are not one of this action's approvers.");
 	else
 		judge(call, &seen);

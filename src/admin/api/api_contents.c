@@ -12,7 +12,7 @@ static struct str preview_stored_request(struct api_call *call)
 {
 	const struct store_command *found = &call->command;
 	const struct settings *settings = gate_settings_of(call->admin->gate, &found->operation);
-	const struct action *action = settings_action(settings, found->operation.action);
+	const struct action *action = operation_action(settings, &found->operation);
 	struct str preview = {0};
 	struct buf out;
 
@@ -109,7 +109,7 @@ static void response_found(struct store_command *command)
 		api_problem(call, PROBLEM_NOT_FOUND, "This operation has no stored response.");
 		return;
 	}
-	action = settings_action(settings, command->operation.action);
+	action = operation_action(settings, &command->operation);
 	api_audit_operation(call, "response_viewed", STR(""));
 	api_json_begin(&json, &body);
 	preview_response(settings, action, response, &body);

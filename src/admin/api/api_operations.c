@@ -191,7 +191,7 @@ static void considered(struct store_command *command)
 	settings = gate_settings_of(gate, &seen.operation);
 	if (decision->response)
 		wrong = decision_read_response(decision,
-					       settings_action(settings, seen.operation.action),
+					       operation_action(settings, &seen.operation),
 					       &seen.operation, &call->exchange->mem);
 	if (decision->response && !wrong)
 		wrong = decision_compare_response(decision, settings, &seen,

@@ -73,7 +73,7 @@ static void examine(struct response_search *search, const struct gate *gate,
 		    const struct store_operation *operation)
 {
 	const struct action *action =
-		settings_action(gate_settings_of(gate, operation), operation->action);
+		operation_action(gate_settings_of(gate, operation), operation);
 	enum preview_match match =
 		preview_search(action, &operation->answer, search->value, &search->read_bytes);
 

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "core/rules/response.h"
 #include "gate/policy.h"
+#include "gate/project.h"
 
 enum { TEXT_MAX = 2000 }; /* bytes of a reason, and of a reference */
 
@@ -113,7 +114,7 @@ static enum operation_event event_of(const struct decision *decision)
 static bool has_opened_budget(const struct settings *settings,
 			      const struct store_operation *operation)
 {
-	const struct action *action = settings_action(settings, operation->action);
+	const struct action *action = operation_action(settings, operation);
 	struct response_facts facts;
 	struct arena mem;
 
@@ -146,7 +147,7 @@ static void name_budget(const struct settings *settings, const struct store_comm
 static void keep(const struct settings *settings, const struct store_command *found, int64_t now_ms,
 		 struct store_command *command)
 {
-	const struct action *action = settings_action(settings, found->operation.action);
+	const struct action *action = operation_action(settings, &found->operation);
 	const struct policy policy = policy_of(settings, action);
 	int64_t taken_ms = found->view.has_unique ? found->view.unique_until_ms - now_ms : 0;
 

@@ -7,7 +7,9 @@
 
 #include "core/command/action.h"
 
-#define DEFINITION_ACCOUNTS "its accounts.from" /* as a removed part */
+#define DEFINITION_ACCOUNTS                                                                        \
+	"its accounts (accounts.from and its settings)" /* as a removed part                       \
+							 */
 
 enum { DEFINITION_MALFORMED = 1 };
 
@@ -21,13 +23,14 @@ enum key_format {
 struct key_definition {
 	int64_t id; /* a digest of its text; 0: the action has no business key */
 	enum key_format format;
+	bool has_assumed_parts;	      /* version 1 stored only how many there were */
 	struct str name, realm;	      /* of the action; only version 1's keys contain them */
 	struct str server, base_path; /* host and port, or the name of a local MCP server */
 	struct str method;
 	struct str operation; /* the tool, mutation or operation; or empty */
 	struct route route;   /* "/" for a tool */
 	struct rule_unique unique;
-	int accounts;		  /* accounts.from, unless the key is global */
+	int accounts; /* accounts.from with a digest of its settings, unless the key is global */
 	struct action_field body; /* its `fields` give the parts their types and defaults */
 	struct str *tenant_headers;
 	size_t tenant_header_count;

@@ -6,6 +6,7 @@
 #include "core/rules/approval.h"
 #include "gate/caller/tenant.h"
 #include "gate/policy.h"
+#include "gate/project.h"
 #include "gate/view/approval_json.h"
 #include "http/http.h"
 
@@ -255,9 +256,10 @@ int question_judge(const struct settings *settings, struct callers *callers,
 		   const struct store_approval *approval, struct arena *mem,
 		   struct store_approval *out_again)
 {
-	const struct action *action = settings_action(settings, operation->action);
+	const struct action *action = operation_action(settings, operation);
 	const struct question_request sent = {.target = request->target, .lines = request->headers};
 	struct fingerprint_command reading = {0};
+	struct action as_asked;
 	int r;
 
 	if (!action)
@@ -267,6 +269,13 @@ int question_judge(const struct settings *settings, struct callers *callers,
 	if (!request->method.len)
 		return QUESTION_UNREADABLE;
 	r = read_again(settings, action, operation, request, mem, &reading);
+	if (r == 0 && !str_equal(action->name, operation->action) &&
+	    !settings_is_approve_action(operation->action)) { /* a new name is no new rule */
+		as_asked = *action;
+		as_asked.name = operation->action;
+		action = &as_asked;
+		r = approval_policy(action, mem, &as_asked.approval.policy);
+	}
 	if (r != 0)
 		return r;
 	*out_again = (struct store_approval){.alike = approval->alike};

@@ -22,6 +22,7 @@
 #include "gate/background/background_internal.h"
 #include "gate/background/errand.h"
 #include "gate/peers_status.h"
+#include "gate/project.h"
 
 #include <stdlib.h>
 
@@ -350,8 +351,7 @@ static void dispatch_begin(struct haul *haul, struct dispatch *dispatch,
 	struct lane *lane = haul->lane;
 	struct background *background = lane->background;
 	struct generation *generation = lane->generation;
-	const struct action *action =
-		settings_action(generation->settings, taken->operation.action);
+	const struct action *action = operation_action(generation->settings, &taken->operation);
 	struct errand *errand = &dispatch->errand;
 
 	lane->sending++;

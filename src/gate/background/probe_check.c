@@ -11,6 +11,7 @@
 #include "gate/adoption.h"
 #include "gate/background/background_internal.h"
 #include "gate/background/late_probe.h"
+#include "gate/project.h"
 
 #include <stdlib.h>
 
@@ -132,7 +133,7 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 {
 	const struct settings *settings = check->generation->settings;
 	const struct store_operation *operation = &check->found.operation;
-	const struct action *action = settings_action(settings, operation->action);
+	const struct action *action = operation_action(settings, operation);
 	const struct settings_upstream *upstream =
 		adoption_upstream(check->background->gate, settings, operation->upstream);
 	struct recovery_record recovery;

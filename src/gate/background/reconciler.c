@@ -22,6 +22,7 @@
 #include "core/rules/template.h"
 #include "gate/adoption.h"
 #include "gate/background/late_probe.h"
+#include "gate/project.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -180,7 +181,7 @@ static void begin(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
 	const struct settings *settings = trial->lane->generation->settings;
-	const struct action *action = settings_action(settings, operation->action);
+	const struct action *action = operation_action(settings, operation);
 	const struct settings_upstream *upstream =
 		adoption_upstream(trial->background->gate, settings, operation->upstream);
 	struct plan_facts facts;

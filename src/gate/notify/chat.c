@@ -11,6 +11,7 @@
 #include "core/rules/mask.h"
 #include "core/rules/tool_call.h"
 #include "gate/notify/triage.h"
+#include "gate/project.h"
 #include "gate/view/approval_json.h"
 #include "http/http.h"
 
@@ -152,7 +153,7 @@ static void append_operation(struct chat *chat, struct str summary)
 	struct str agent = found->find.attempt_count ? found->find.attempts[0].agent : STR("");
 	char id[OPERATION_ID_TEXT + 1];
 
-	chat->action = settings_action(chat->message->settings, found->operation.action);
+	chat->action = operation_action(chat->message->settings, &found->operation);
 	buf_printf(&chat->details, chat->message->count > 1 ? "The first: " : "Request: ");
 	append_request(chat, summary);
 	if (found->operation.action.len) {

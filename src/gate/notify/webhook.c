@@ -9,6 +9,7 @@
 #include "core/rules/mask.h"
 #include "core/webhook.h"
 #include "gate/notify/triage.h"
+#include "gate/project.h"
 #include "gate/view/approval_json.h"
 #include "gate/view/operation_json.h"
 #include "http/http.h"
@@ -66,7 +67,7 @@ static void write_summary(struct json_writer *json, const struct notify_message 
 			  struct str summary)
 {
 	const struct action *action =
-		settings_action(message->settings, message->found->operation.action);
+		operation_action(message->settings, &message->found->operation);
 	struct masked_path room;
 	struct buf masked;
 
@@ -109,8 +110,8 @@ static void write_unknown(struct json_writer *json, const struct notify_message 
 	struct buf path;
 
 	buf_init(&path, (size_t)2 * PATH_SHOWN);
-	mask_target(settings_action(message->settings, operation->action), operation->path,
-		    PATH_SHOWN, &path);
+	mask_target(operation_action(message->settings, operation), operation->path, PATH_SHOWN,
+		    &path);
 	json_pair(json, "method", operation->method);
 	json_pair(json, "path", buf_str(&path));
 	json_pair(json, "upstream", upstream_plain_name(operation->upstream));

@@ -99,8 +99,7 @@ static struct str shown_target(struct str path, struct str target, struct arena 
 static struct str path_ids(const struct telling *telling, struct masked_path *room)
 {
 	return operation_path_ids(telling->operation,
-				  settings_action(telling->settings, telling->operation->action),
-				  room);
+				  operation_action(telling->settings, telling->operation), room);
 }
 
 /* The stored text is what approvers agreed to, so only this copy is masked. False: no memory. */
@@ -306,8 +305,7 @@ static void write_amounts_in(struct json_writer *json, const struct action_field
 /* The money fields of `command` as people read them, by JSON pointer: {"/amount": "31.50 EUR"}. */
 static void write_amounts(struct json_writer *json, const struct telling *telling)
 {
-	const struct action *action =
-		settings_action(telling->settings, telling->operation->action);
+	const struct action *action = operation_action(telling->settings, telling->operation);
 	const struct json_value *command = approval_part(telling->shown, "command");
 
 	json_name(json, "amounts");

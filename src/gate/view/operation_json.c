@@ -575,7 +575,7 @@ void operation_json(struct json_writer *json, const struct store_operation *oper
 static bool has_downstream_key(const struct store_operation *operation,
 			       const struct settings *settings)
 {
-	const struct action *action = settings_action(settings, operation->action);
+	const struct action *action = operation_action(settings, operation);
 	const struct settings_upstream *upstream =
 		settings_upstream(settings, upstream_plain_name(operation->upstream));
 	struct policy policy;
@@ -599,7 +599,7 @@ static bool is_natural(const struct store_command *find, const struct settings *
 {
 	const struct settings_upstream *upstream =
 		settings_upstream(settings, upstream_plain_name(find->operation.upstream));
-	const struct action *action = settings_action(settings, find->operation.action);
+	const struct action *action = operation_action(settings, &find->operation);
 
 	return upstream && action && action->is_natural &&
 	       downstream_key_is_for(store_found(find)->request.key_place, upstream->service);
@@ -660,7 +660,7 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 		.attempts = store_found(find)->attempts ? store_found(find)->attempts : &none,
 		.attempt_count = store_found(find)->attempt_count,
 		.find = find,
-		.action = settings_action(settings, find->operation.action),
+		.action = operation_action(settings, &find->operation),
 		.has_downstream_key = has_downstream_key(&find->operation, settings),
 		.reference_warning =
 			is_for_caller ? NULL : operation_reference_warning(find, settings),
@@ -684,8 +684,8 @@ static void write_list(struct json_writer *json, const struct store_command *lis
 		const struct store_operation *operation = &list->list.found[i];
 		const struct telling telling = {
 			.operation = operation,
-			.action = gate ? settings_action(gate_settings_of(gate, operation),
-							 operation->action)
+			.action = gate ? operation_action(gate_settings_of(gate, operation),
+							  operation)
 				       : NULL,
 			.host = gate ? host_of(gate_settings_of(gate, operation), operation, host)
 				     : NULL,

@@ -59,10 +59,10 @@ enum without_token mcp_route_mode(const struct policy *policy, const struct exch
 						       : keyless_mode(policy, exchange->keyless);
 }
 
-int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchange)
+static int64_t digest_url(const struct settings *settings, struct exchange *exchange,
+			  struct str host, const struct settings_url *url)
 {
 	struct str path = exchange->request.parts.path, query = exchange->request.parts.query;
-	const struct settings_url *url = &settings->upstreams[exchange->upstream].url;
 	struct caller caller = {0};
 	struct hasher hasher;
 
@@ -70,12 +70,33 @@ int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchang
 	    caller.evidence.is_in_query)
 		query = caller.evidence.query;
 	hasher_init(&hasher);
-	hasher_add_part(&hasher, exchange->keyless->host);
+	hasher_add_part(&hasher, host);
 	hasher_add_part(&hasher, url->authority);
 	hasher_add_part(&hasher, query);
 	hasher_add(&hasher, url->base_path.at, url->base_path.len);
 	hasher_add(&hasher, path.at, path.len - str_ends_with(path, STR("/")));
 	return hasher_end_number(&hasher);
+}
+
+int64_t mcp_url_digest(const struct settings *settings, struct exchange *exchange)
+{
+	return digest_url(settings, exchange, exchange->keyless->host,
+			  &settings->upstreams[exchange->upstream].url);
+}
+
+static int64_t digest_first_url(const struct mcp_session *session, struct exchange *exchange)
+{
+	const struct settings *settings = mcp_settings(session);
+	const struct settings_upstream *upstream = &settings->upstreams[exchange->upstream];
+	struct host host = interception_of(exchange)->destination.host;
+	char text[HOST_TEXT_SIZE];
+
+	if (!settings_is_version_2(settings) || !upstream->moved_from.text.len)
+		return session->url;
+	if (destination_is_url(&interception_of(exchange)->destination, upstream))
+		host = host_of_url(&upstream->moved_from);
+	return digest_url(settings, exchange, str_from(host_write(&host, 0, text)),
+			  &upstream->moved_from);
 }
 
 static void read_named(struct mcp_envelope *envelope, const struct header_request *subject,
@@ -138,7 +159,9 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	tenant_identify(settings, &settings->upstreams[exchange->upstream], &exchange->request,
 			&caller);
 	envelope->is_signed = caller.evidence.signer != 0;
-	envelope->tenant = (int64_t)((caller.evidence.tenant + (uint64_t)session->url) >> 1 | 1);
+	envelope->first_url = digest_first_url(session, exchange);
+	envelope->tenant =
+		(int64_t)((caller.evidence.tenant + (uint64_t)envelope->first_url) >> 1 | 1);
 	hasher_init(&hasher);
 	hasher_add_number(&hasher, (uint64_t)(session->url ^ caller.tenant));
 	hasher_add_number(&hasher, caller.evidence.signer);

@@ -24,6 +24,7 @@ struct mcp_envelope {
 	struct str session_id; /* the client's; or empty */
 	struct task_attempt job;
 	int64_t scope;	    /* digest of its credential and other compared headers */
+	int64_t first_url;  /* digest of its URL; in version 2, as it was before moved_from */
 	int64_t tenant;	    /* digest of its URL and tenant headers */
 	int64_t arrived_ms; /* Unix time */
 	bool is_guarded;    /* its route matches a --guard pattern */

@@ -49,6 +49,8 @@ static void identify(struct mcp_call *call, struct request_input *input)
 	input->named.target.tool = call->tool;
 	if (call->envelope) {
 		input->named.target.server = digest_text(call, session->url);
+		if (call->envelope->first_url != session->url)
+			input->named.former_server = digest_text(call, call->envelope->first_url);
 		input->named.target.tenant = call->envelope->named.tenant;
 		input->named.guessed_tenant = call->envelope->named.guessed_tenant;
 		input->named.credential = call->envelope->named.credential;

@@ -349,6 +349,9 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 		r = ledger_begin_rules(ledger, command, &plan);
 	if (r == 0)
 		r = probed_keys_add(ledger, command);
+	if (r == 0 && command->claim.definitions.has_scoped_key)
+		r = alias_write(ledger, alias_replayed_key(&command->claim.definitions.scoped_key,
+							   &(int64_t){id_op(&record->id)}));
 	if (r == 0)
 		r = begin_attempt(ledger, command, record);
 	if (r == 0)

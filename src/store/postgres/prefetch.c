@@ -105,6 +105,8 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 		want_declared(pg, command->claim.declared);
 		return;
 	}
+	if (command->claim.definitions.has_scoped_key)
+		want_alias(pg, command->claim.definitions.scoped_key);
 	if (command->claim.legacy_rules)
 		want_rules(pg, command->claim.legacy_rules);
 	for (enum alias_kind kind = 0; kind < ALIAS_KINDS; kind++) {

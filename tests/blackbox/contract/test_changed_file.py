@@ -7,6 +7,7 @@ from harness.changes import accept, reload, result_of
 from harness.gate import command
 from harness.mcp import outcome
 from harness.run import Shell
+from harness.upstream import answer, drop
 from harness.waiting import eventually
 
 FIRST = {'invoice': 'A', 'part': 1, 'due': '2030-01-01T01:00:00+01:00'}
@@ -84,10 +85,114 @@ def test_keys_hold_back_and_forth(start_gate, upstream, files):
         assert [pay(gate, upstream, **write), pay(gate, upstream, **write, amount=5)] == ['replayed', 422]
 
 
+RENAMED = {'name': 'charges', 'route': 'POST /v1/shops/{store}/pay'}
+SCOPED = {'token': {'header': 'X-Key', 'scope': 'action'}}
+TENANT = {'accounts': {'tenant_headers': ['X-Shop']}}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('old, new', [({}, RENAMED | TENANT), (TENANT, {}), (SCOPED, SCOPED | RENAMED),
+                                      ({'version': 1} | TENANT, RENAMED)])
+def test_idempotency_key_survives_an_edit(start_gate, upstream, old, new):
+    gate = start_gate(config=file(upstream, unique=None, **old))
+    key = {'X-Key' if 'token' in old else 'Idempotency-Key': 'k1'}
+    assert pay(gate, upstream, headers=key) == 'sent'
+    assert not reload(gate, file(upstream, unique=None, **new))
+    assert [pay(gate, upstream, headers=key), pay(gate, upstream, headers=key, part=2)] == ['replayed', 422]
+    assert pay(gate, upstream, headers=key | {'X-Shop': 'two'}) == (409 if 'token' in old else 422)
+
+
+def test_reused_idempotency_key_is_noticed_after_a_rename(start_gate, upstream):
+    gate, keys = start_gate(config=file(upstream)), [{'Idempotency-Key': key} for key in ('k1', 'k2')]
+    assert [pay(gate, upstream, headers=key) for key in keys] == ['sent', 'replayed']
+    assert not reload(gate, file(upstream, **RENAMED))
+    assert [pay(gate, upstream, '/v1/shops/2/pay', key) for key in keys] == [422] * 2
+    assert [pay(gate, upstream, headers=key) for key in keys] == ['replayed'] * 2
+
+
+def test_renamed_action_sends_its_approved_write(start_gate, upstream):
+    old, new = (file(upstream, name, approval={'when': 'always'}) | {'tokens': {'max_wait': '1ms'}} for name in 'ab')
+    gate = start_gate(config=old)
+    assert pay(gate, upstream) == 503 and not reload(gate, new)
+    [write] = gate.operator('/api/operations').json()['operations']
+    assert command('approve', write['id'], '--yes', '--fingerprint', write['fingerprint'],
+                   '--data', gate.data).returncode == 0
+    eventually(lambda: pay(gate, upstream) == 'replayed')
+
+
+def test_renamed_action_probes_and_resends_its_unknown_write(start_gate, upstream):
+    rules = {'downstream_key': {'header': 'X-Key', 'for': '1d'}, 'probe': {
+        'get': '/found?invoice={invoice}', 'found': {'status': 200}, 'absent': {'status': 404},
+        'settle': '1ms', 'every': '100ms'}}
+    old, new = (file(upstream, name, **rules) | {'tokens': {'max_wait': '1ms'}} for name in 'ab')
+    path, gate = '/v1/shops/lost/pay', start_gate(config=old)
+    upstream.always('/found', answer(500, works=False))
+    upstream.always(path, drop(works=False))
+    assert pay(gate, upstream, path) == 504 and not reload(gate, new)
+    upstream.always('/found', answer(404, works=False))
+    upstream.always(path, answer())
+    eventually(lambda: pay(gate, upstream, path) == 'replayed')
+    assert upstream.effects(path) == 1
+
+
+def typed(**due):
+    return {'unique': BY_DUE, 'fields': {'due': due}, 'unknown_fields': 'keep'}
+
+
+# The version 1 file, the version 2 file, and what a request with another field gets.
+UNSTORED = {
+    'ignore_case': ({'unique': BY_INVOICE | {'ignore_case': ['invoice']}}, {}, 422),
+    'typed ignore_case': (typed(type='string') | {'unique': BY_DUE | {'ignore_case': ['due']}}, typed(type='string'), 422),
+    'field': ({}, {'unique': BY_DUE}, 422),
+    'tenant': ({'accounts': {'tenant_headers': ['X-Zone']}}, {}, 'replayed'),
+    'type removed': (TIMESTAMP, {'unique': BY_DUE}, 'replayed'),
+    'type added': (typed(type='string'), TIMESTAMP, 'replayed'),
+    'credential removed': ({'accounts': {'credential_headers': ['X-Zone']}}, {}, 'replayed'),
+    'credential added': ({}, {'accounts': {'credential_headers': ['X-Zone']}}, 'replayed'),
+}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('old, new, differing', UNSTORED.values(), ids=UNSTORED)
+def test_version_1_key_survives_an_edit_in_the_move(start_gate, upstream, old, new, differing):
+    settings = file(upstream, version=1, **old) | ({'undeclared': 'deny'} if 'fields' in old else {})
+    gate, headers = start_gate(config=settings), {'X-Zone': 'eu', 'Authorization': 'Bearer a'}
+    assert pay(gate, upstream, headers=headers | {'Idempotency-Key': 'k1'}) == 'sent'
+    assert not reload(gate, file(upstream, **new))
+    other = {'invoice': 'B', 'due': '2031-01-01T00:00:00Z'}
+    assert [pay(gate, upstream, headers=headers, **each) for each in ({}, {'memo': 1}, other)] == [
+        'replayed', differing, 'sent']
+
+
+def test_version_1_key_without_a_tenant_is_no_key_of_a_tenant(start_gate, upstream):
+    accounts = {'tenant_headers': ['X-Zone']}
+    gate = start_gate(config=file(upstream, version=1, accounts=accounts))
+    assert pay(gate, upstream, headers={'Idempotency-Key': 'k1'}) == 'sent'
+    assert not reload(gate, file(upstream, accounts=accounts))
+    assert [pay(gate, upstream), pay(gate, upstream, headers={'X-Zone': 'eu'})] == ['replayed', 'sent']
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('old, new, cause', [
+    (*EQUIVALENT['default'], 'another default'),
+    ({'unique': BY_PART, 'fields': {'part': {'type': 'money', 'currency': 'EUR', 'unit': 'minor'}},
+      'unknown_fields': 'keep'}, {'unique': BY_PART}, 'the type money of part'),
+    ({'accounts': {'from': 'key'}}, {}, 'accounts.from')])
+def test_other_edits_in_the_move_are_refused(start_gate, upstream, old, new, cause):
+    gate = start_gate(config=file(upstream, version=1, **old))
+    headers = {'Counterfoil-Key': gate.key('shop', 'a')['key']} if 'accounts' in old else {}
+    assert pay(gate, upstream, headers=headers | {'Idempotency-Key': 'k1'}) == 'sent'
+    assert cause in reload(gate, file(upstream, **new))
+    assert not reload(gate, file(upstream, **old)) and pay(gate, upstream, headers=headers) == 'replayed'
+
+
 FREEING = {
     'unique': ({'unique': None}, 'no `unique`'),
     'route': ({'route': 'POST /v2/pay'}, 'no `unique`'),
     'narrower route': ({'route': 'POST /v1/shops/2/pay'}, 'no `unique`'),
+    'operation': ({'unique': BY_INVOICE | {'scope': 'account'}, 'operation': 'pay'}, 'no `unique`'),
+    'credentials': ({'unique': BY_INVOICE | {'scope': 'account'}, 'accounts': {'credential_headers': ['X-Shop']}},
+                    'accounts.from'),
     'scope': ({}, 'scope: account'),
     'accounts': ({'unique': BY_INVOICE | {'scope': 'account'}, 'accounts': {'from': 'key'}}, 'accounts.from'),
     'address': ({'default': {'url': 'http://localhost:{port}'}}, 'Another environment needs its own data'),
@@ -172,6 +277,21 @@ def test_old_address_stays_protected_after_a_move(shell, upstream):
     for each, expected in zip(EQUIVALENT['address'], ('sent', 'replayed')):
         run = shell.open(*shell.configure(**file(upstream, **each)))
         assert pay_in(run, upstream) == expected and run.end()
+
+
+def test_upstreams_share_their_old_host(shell, upstream):
+    def settings(**urls):
+        return {'version': 2,
+                'upstreams': {name: {key: f'{url}/{name}' for key, url in urls.items()} for name in ('default', 'b')},
+                'actions': {name: {'route': 'POST /pay', 'upstream': name, 'unique': BY_INVOICE}
+                            for name in ('default', 'b')}}
+
+    new = f'http://localhost:{upstream.port}'
+    for urls, expected in ({'url': upstream.url}, 'sent'), ({'url': new, 'moved_from': upstream.url}, 'replayed'):
+        run = shell.open(*shell.configure(**settings(**urls)))
+        assert [pay_in(run, upstream, path) for path in ('/default/pay', '/b/pay')] == [expected] * 2 and run.end()
+    options = shell.configure(**settings(url=new + '/v2', moved_from=upstream.url))
+    assert 'bypasses its keys' in shell.under(options, ['true']).stderr
 
 
 def test_wrapped_server_keeps_its_keys_and_its_name(shell):

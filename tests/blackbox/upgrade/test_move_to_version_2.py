@@ -154,14 +154,14 @@ def site(tmp_path, name):
 
 
 def moved(*by, name='charges'):
-    return {'version': 2, 'actions': {name: ROUTE | ({'unique': {'by': by}} if by else {})}}
+    return {'version': 2, 'actions': {name: {'route': 'POST /shops/{store}/pay'} | ({'unique': {'by': by}} if by else {})}}
 
 
 @pytest.mark.parametrize('name, with_other_token', [
     ('serve', 'sent'), ('serve-global', 403), ('serve-record', 'sent'), ('proxy', 'replayed'), ('run', 403),
     ('run-record', 403), ('run-only', 403)])
 def test_business_key_holds(site, with_other_token):
-    """The move also renames the action, reorders its key, drops its fields and changes the accounts."""
+    """The move also renames the action and its parameter, reorders its key, drops its fields and changes the accounts."""
     site.begin(site.file(moved('part', 'invoice')))
     assert [site.pay(), site.pay(key='k1'), site.pay(amount=490), site.pay(part=2)] == ['replayed'] * 3 + ['sent']
     site.begin(site.file(moved('part', 'invoice', 'amount') | {'accounts': {'tenant_headers': ['X-Zone']}}))
@@ -178,6 +178,13 @@ def test_key_of_a_tool_holds(site):
     else:
         site.begin(tool('part', 'invoice', 'amount') | REMOTE | {'version': 2})
         assert site.pay('second') == 403
+    assert [site.pay(), site.pay(part=2)] == ['replayed', 'sent']
+
+
+@pytest.mark.parametrize('name', ['remote'])
+def test_key_of_a_tool_holds_at_a_new_address(site):
+    api = {'url': f'http://localhost:{site.upstream.port}/mcp', 'moved_from': f'http://{ORIGIN}/mcp'}
+    site.begin(tool('invoice', 'part') | REMOTE | {'version': 2, 'upstreams': {'api': api}})
     assert [site.pay(), site.pay(part=2)] == ['replayed', 'sent']
 
 

@@ -89,6 +89,8 @@ struct str key_definition_write(struct key_definition *definition, struct arena 
 	json_writer_init(&json, &out);
 	json_open_array(&json);
 	json_integer(&json, it->format);
+	if (it->format == KEY_FORMAT_NAMED)
+		json_integer(&json, it->has_assumed_parts);
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		json_string(&json, texts[i]);
 	json_integer(&json, (int64_t)it->route.base_count);
@@ -194,7 +196,7 @@ static void read_fields(struct reader *from, struct action_field *parent)
 static void read_key(struct reader *from, struct key_definition *it)
 {
 	it->unique.is_global = read_number(from, 1);
-	it->accounts = (int)read_number(from, INT8_MAX);
+	it->accounts = (int)read_number(from, INT32_MAX);
 	it->unique.is_per_task = read_number(from, 1);
 	it->unique.without = read_number(from, UINT32_MAX);
 	it->unique.by = read_list(from, sizeof(*it->unique.by), &it->unique.count);
@@ -233,6 +235,7 @@ int key_definition_read(struct str text, struct arena *mem, struct key_definitio
 	from.items = root->array.items;
 	from.left = root->array.count;
 	it.format = (enum key_format)read_number(&from, KEY_FORMAT_NAMED);
+	it.has_assumed_parts = it.format == KEY_FORMAT_NAMED && read_number(&from, 1);
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		*texts[i] = read_text(&from);
 	read_route(&from, &it.route);

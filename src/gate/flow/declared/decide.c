@@ -12,6 +12,7 @@
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
+#include "gate/project.h"
 
 #include <sys/param.h>
 
@@ -171,7 +172,7 @@ static bool is_by_client_key(const struct declared_lookup *lookup)
 
 static bool is_of_action(const struct request *request, const struct store_operation *write)
 {
-	return str_equal(write->action, request->policy.action->name) ||
+	return operation_action(request->policy.settings, write) == request->policy.action ||
 	       (str_equal(write->method, request->input.method) &&
 		str_equal(write->path, request->input.parts.path) &&
 		str_equal(upstream_plain_name(write->upstream),
@@ -323,6 +324,15 @@ static void plan_send(struct request *request, const struct declared_match *matc
 		claim->replayed_key = &request->declared->replayed_key;
 }
 
+static bool has_client_key(const struct store_declared *claim, const struct store_operation *write)
+{
+	for (size_t i = 0; i < claim->count; i++) {
+		if (is_by_client_key(&claim->lookups[i]) && claim->lookups[i].hit.record == write)
+			return true;
+	}
+	return false;
+}
+
 /* Returns whether anything must be stored before the request is answered or waits. */
 static bool plan_notes(struct request *request, const struct declared_match *match)
 {
@@ -335,8 +345,7 @@ static bool plan_notes(struct request *request, const struct declared_match *mat
 	claim->target = write->id;
 	claim->known = write->state == STATE_COMPLETED && write->answer.is_kept ? write : NULL;
 	if ((is_result || verdict == CONTRACT_CONTINUE) && claim->token.len &&
-	    found_by(claim, LOOKUP_IDEMPOTENCY_KEY) != write &&
-	    found_by(claim, LOOKUP_REPLAYED_KEY) != write)
+	    !has_client_key(claim, write))
 		claim->replayed_key = &own->replayed_key;
 	if (claim->attempt && match->sender.is_other_attempt && !match->hit->first_content)
 		claim->first_content = own->content;

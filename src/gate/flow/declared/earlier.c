@@ -7,6 +7,7 @@
 #include "gate/flow/declared/earlier.h"
 
 #include "base/err.h"
+#include "config/project.h"
 #include "core/fingerprint/form_tree.h"
 #include "gate/caller/account.h"
 #include "gate/flow/recognise.h"
@@ -25,8 +26,10 @@ int earlier_add_lookup(struct request *request, struct declared_write *write,
 
 	for (size_t i = 0; i < claim->count; i++) {
 		if (claim->lookups[i].kind == lookup.kind &&
-		    hash_equal(&claim->lookups[i].hash, &lookup.hash))
+		    hash_equal(&claim->lookups[i].hash, &lookup.hash)) {
+			claim->lookups[i].is_unconfirmed &= lookup.is_unconfirmed;
 			return 0;
+		}
 	}
 	if (claim->count + OWN_LOOKUPS >= write->lookup_room) {
 		size_t room = 2 * claim->count + OWN_LOOKUPS;
@@ -101,6 +104,28 @@ static bool is_retyped(const struct rule_unique *own, const struct declared_key 
 	return false;
 }
 
+struct hash earlier_replayed_key(const struct request *request, const struct declared_write *write,
+				 struct str action)
+{
+	struct hasher hasher = hasher_of(STR("replayed key"));
+
+	hasher_add_part(&hasher, request->account);
+	hasher_add_part(&hasher, action);
+	hasher_add_part(&hasher, write->claim.token);
+	return hasher_result(&hasher);
+}
+
+/* A definition with the name of another action of this file is that action's. */
+static int look_under_name(struct request *request, struct declared_write *write, struct str name)
+{
+	if (!write->claim.token.len || settings_action(request->policy.settings, name))
+		return 0;
+	return earlier_add_lookup(
+		request, write,
+		(struct declared_lookup){LOOKUP_REPLAYED_KEY,
+					 earlier_replayed_key(request, write, name)});
+}
+
 static int look_under(struct request *request, struct declared_write *write,
 		      const struct key_definition *old)
 {
@@ -119,6 +144,8 @@ static int look_under(struct request *request, struct declared_write *write,
 	subject.named.route = target->tool.len ? NULL : &old->route;
 	if (old->format != KEY_FORMAT_DECLARED)
 		return version_1_add_lookups(request, write, old, subject.named);
+	if (look_under_name(request, write, old->name) != 0)
+		return FAIL_MEMORY;
 	subject.fields = old->body.fields;
 	subject.field_count = old->body.field_count;
 	subject.tenant_headers = old->tenant_headers;
@@ -152,12 +179,48 @@ static struct str former_account_of(const struct request *request)
 	return !account.len || former_account_read(request->account, &unused) ? STR("") : account;
 }
 
+/* With `token.scope: action`, the stored key starts with a name that may change. */
+static void add_scoped_key(const struct request *request, const struct key_definition *own,
+			   struct store_definition_check *check)
+{
+	const struct str parts[] = {request->account,
+				    own->server,
+				    own->base_path,
+				    own->method,
+				    own->operation,
+				    request->reading->path,
+				    str_from_index(request->token, own->name.len)};
+	struct hasher hasher = hasher_of(STR("scoped key"));
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		hasher_add_part(&hasher, parts[i]);
+	hasher_end(&hasher, &check->scoped_key);
+	check->has_scoped_key = str_starts_with(request->token, own->name);
+}
+
+static bool has_only_client_key(const struct request *request)
+{
+	return request->policy.action &&
+	       request->policy.action->contract == CONTRACT_IDEMPOTENCY_KEY;
+}
+
+static int add_client_key(struct request *request, const struct key_definition *own)
+{
+	struct store_command *command = &request->command;
+
+	if (request->policy.action->is_token_scoped)
+		add_scoped_key(request, own, &command->claim.definitions);
+	/* A replacement has the present name, so it must not keep an adopted fingerprint. */
+	if (operation_id_equal(&request->replaces, &(struct operation_id){0}))
+		return 0;
+	return recognise_with_body(request, request->input.body, &command->operation.fingerprint);
+}
+
 int earlier_add_to_claim(struct request *request)
 {
 	const struct action_keys *keys = keys_of(request);
 	struct store_claim *claim = &request->command.claim;
 	struct store_definition_check *check = &claim->definitions;
-	int64_t *terms;
 
 	if (!keys)
 		return 0;
@@ -172,16 +235,9 @@ int earlier_add_to_claim(struct request *request)
 		if (check->has_origin && version_1_origin(request, &check->origin) != 0)
 			return FAIL_MEMORY;
 	}
-	if (!check->id)
-		return 0;
-	terms = arena_alloc(request->mem, (claim->term_count + 1) * sizeof(*terms));
-	if (!terms)
-		return FAIL_MEMORY;
-	for (size_t i = 0; i < claim->term_count; i++)
-		terms[i] = claim->terms[i];
-	terms[claim->term_count++] = check->id;
-	claim->terms = terms;
-	return 0;
+	if (has_only_client_key(request))
+		return add_client_key(request, &keys->own);
+	return check->id ? search_terms_add(claim, &check->id, 1, request->mem) : 0;
 }
 
 static enum step claim_again(struct request *request, int r)
@@ -235,9 +291,44 @@ static bool has_sections(struct str digests)
 	return header_digests_flags(digests) & HEADERS_SECTIONS;
 }
 
+/* A fingerprint has its action's name in place of the method and the upstream. */
+static bool has_destination_of(const struct request *request, const struct store_operation *write)
+{
+	const struct settings *settings = request->policy.settings;
+	const struct settings_upstream *own = policy_upstream(&request->policy),
+				       *named = settings_upstream(
+					       settings, upstream_plain_name(write->upstream));
+
+	if (!str_equal(write->method, request->input.method))
+		return false;
+	if (settings_fit(settings, true, write->upstream) == PROJECT_FOREIGN)
+		return named == own && !own->realm.len;
+	return named == own || !named;
+}
+
+/* A retry takes over the digests that its write got under another file. False: there are none. */
+static bool adopt_digests(struct request *request, const struct store_operation *write)
+{
+	if (write->tenant && write->tenant != request->input.caller.tenant &&
+	    !header_digests_differ(write->header_digests, &request->headers, HEADERS_FOR_RETRY,
+				   NULL) &&
+	    earlier_has_tenant_of(request, write)) {
+		request->input.caller.tenant = write->tenant;
+		return true;
+	}
+	if (hash_equal(&request->fingerprint, &write->fingerprint) ||
+	    !has_destination_of(request, write) || !recognise_has_content_of(request, write))
+		return false;
+	request->fingerprint = write->fingerprint;
+	return true;
+}
+
 bool earlier_handle_result(struct request *request, enum step *out_step)
 {
 	const struct store_command *command = &request->command;
+	bool is_keyed_retry = command->result == STORE_EXISTS && !request->declared &&
+			      settings_is_version_2(request->policy.settings) &&
+			      !policy_is_inbox(&request->policy);
 
 	if (command->result == STORE_OUTDATED) {
 		*out_step = learn_newer(request);
@@ -249,10 +340,14 @@ bool earlier_handle_result(struct request *request, enum step *out_step)
 		request->input.caller.evidence.legacy_account = STR("");
 		*out_step = claim_again(request, recognise_with_body(request, request->input.body,
 								     &request->fingerprint));
-	} else if (command->result == STORE_EXISTS && !request->declared &&
-		   has_sections(request->headers.digests) &&
+	} else if (command->result == STORE_REUSED && command->claim.definitions.has_scoped_key) {
+		request->token = command->operation.token;
+		*out_step = claim_again(request, 0);
+	} else if (is_keyed_retry && has_sections(request->headers.digests) &&
 		   !has_sections(command->operation.header_digests)) {
 		*out_step = claim_again(request, version_1_adapt_retry(request));
+	} else if (is_keyed_retry && adopt_digests(request, &command->operation)) {
+		*out_step = claim_again(request, 0);
 	} else {
 		return false;
 	}

@@ -15,6 +15,10 @@ int earlier_add_lookups(struct request *request, struct declared_write *write);
 int earlier_add_lookup(struct request *request, struct declared_write *write,
 		       struct declared_lookup lookup);
 
+/* Names the client's idempotency key within the action of this name. */
+struct hash earlier_replayed_key(const struct request *request, const struct declared_write *write,
+				 struct str action);
+
 /* For every claim, of any version. */
 int earlier_add_to_claim(struct request *request);
 
@@ -36,6 +40,9 @@ int version_1_origin(struct request *request, struct hash *out);
 
 /* After version_1_origin(): does same_user make its credential a renewal of that write's? */
 bool version_1_is_renewal(const struct request *request, const struct store_operation *write);
+
+/* Would the request have the write's tenant digest under some list of tenant headers? */
+bool earlier_has_tenant_of(struct request *request, const struct store_operation *write);
 
 /* Makes the request look as the version 1 write that its idempotency key has met expects it. */
 int version_1_adapt_retry(struct request *request);

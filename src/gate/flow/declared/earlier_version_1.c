@@ -3,17 +3,67 @@
  *
  * A key depended on the entrance and the mode that made it, so each form that it can have is tried.
  * It also keeps its answers: the key alone decides, whatever the other fields are.
+ *
+ * The move may also have edited settings that version 1 did not store. So the request is tried with
+ * other tenant headers, credential headers, ignore_case and fields, one kind of edit at a time.
  */
 #include "gate/flow/declared/earlier.h"
 
 #include "base/err.h"
+#include "core/query.h"
+#include "core/text.h"
 #include "gate/caller/account.h"
 #include "gate/caller/former_caller.h"
+#include "gate/caller/header_roles.h"
+#include "gate/caller/names.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/recognise.h"
 
 #include <endian.h>
+
+enum {
+	COMBINED = 4, /* headers or parts that are tried in every combination; the rest singly */
+	HEADERS_MAX = 24,
+	FIELDS_MAX = 64,
+};
+
+/* The sets of `count` things to try, as bits, from the empty one. False: there are no more. */
+static bool set_at(unsigned index, size_t count, uint32_t *out_set)
+{
+	*out_set = index < 1 << COMBINED ? index : 1u << (index - (1 << COMBINED) + COMBINED);
+	return *out_set >> count == 0;
+}
+
+/* The lists of a request's headers that a setting may have had, from the present one. */
+struct header_lists {
+	const struct former_caller *former;
+	struct text_list present, list;
+	unsigned index;
+	struct str names[HEADERS_MAX];
+};
+
+static bool next_list(struct header_lists *it)
+{
+	const struct http_request *head = &it->former->head;
+	size_t count = 0;
+	uint32_t changed;
+
+	(void)set_at(it->index++, 0, &changed);
+	it->list = (struct text_list){it->names, 0};
+	for (size_t i = 0; i < 2 * head->field_count && count < HEADERS_MAX; i++) {
+		const struct header_name name = {HEADER_PLAIN,
+						 head->fields[i % head->field_count].name};
+		bool is_listed = name_is_listed(name.text, &it->present);
+
+		if (is_listed != (i < head->field_count) || /* the listed ones come first */
+		    (!is_listed && header_role_of(&it->former->settings, name) < HEADER_UNKNOWN))
+			continue;
+		if (is_listed != (changed >> count++ & 1))
+			it->names[it->list.count++] = name.text;
+	}
+	return changed >> count == 0;
+}
 
 /* NULL without memory. */
 static struct former_caller *former_of(struct request *request)
@@ -26,26 +76,46 @@ static struct former_caller *former_of(struct request *request)
 		.fields = (struct http_field *)(is_tool ? input->sender.headers : input->fields),
 		.field_count = is_tool ? input->sender.header_count : input->field_count};
 
-	if (request->former)
-		return request->former;
-	request->former = former_caller_of(request->policy.settings, &head, request->mem);
-	if (request->former) {
-		/* The headers that name such an account were never a tenant's. */
-		request->former->settings.accounts.from = request->policy.settings->accounts.from;
-		tenant_identify(&request->former->settings, policy_upstream(&request->policy),
-				&request->former->head, &request->former->caller);
-		request->former->settings.accounts.from = SETTINGS_ACCOUNTS_CREDENTIAL;
-	}
+	if (!request->former)
+		request->former = former_caller_of(request->policy.settings, &head, request->mem);
 	return request->former;
 }
 
-static struct tenant_digests tenant_under(const struct request *request, struct text_list headers)
+static int add_other_accounts(struct request *request, struct former_caller *former)
+{
+	struct settings settings = *request->policy.settings;
+	struct header_lists lists = {former, settings.accounts.credential_headers, .index = 1};
+
+	if (former->next || settings.known_keys->credential_until_ms < 2)
+		return 0;
+	for (; next_list(&lists); former = former->next) {
+		struct str *names = arena_alloc(request->mem, sizeof(lists.names));
+
+		if (!names)
+			return FAIL_MEMORY;
+		settings.accounts.credential_headers = (struct text_list){
+			memcpy(names, lists.names, sizeof(lists.names)), lists.list.count};
+		former->next = former_caller_of(&settings, &former->head, request->mem);
+		if (!former->next)
+			return FAIL_MEMORY;
+	}
+	return 0;
+}
+
+static struct tenant_digests tenant_under(const struct request *request, uint32_t version,
+					  struct text_list headers)
 {
 	struct settings settings = *request->policy.settings;
 
-	settings.version = 1;
+	settings.version = version;
 	settings.accounts.tenant_headers = headers;
 	return tenant_digests_of(&settings, &request->former->head);
+}
+
+/* What the headers add to the request's own tenant digest. */
+static uint64_t own_tenant(const struct request *request)
+{
+	return tenant_under(request, 2, request->policy.settings->accounts.tenant_headers).plain;
 }
 
 /* Lookups */
@@ -54,15 +124,25 @@ struct search {
 	struct request *request;
 	struct declared_write *write;
 	const struct key_definition *old;
+	struct named_request subject;
+
+	/* the key that is being tried */
+	struct rule_unique unique;
+	struct tenant_digests tenant;
 	struct str accounts[4];
-	bool is_guard;
+	size_t account_count;
+	bool is_guard, is_unconfirmed;
+
+	size_t field_count; /* tried so far */
 	int failure;
 };
 
 static void add(struct search *it, enum lookup_kind kind, const struct hash *key)
 {
-	if (earlier_add_lookup(it->request, it->write,
-			       (struct declared_lookup){kind, *key, .is_guard = it->is_guard}) != 0)
+	const struct declared_lookup lookup = {kind, *key, .is_guard = it->is_guard,
+					       .is_unconfirmed = it->is_unconfirmed};
+
+	if (earlier_add_lookup(it->request, it->write, lookup) != 0)
 		it->failure = FAIL_MEMORY;
 }
 
@@ -85,19 +165,19 @@ static void find_plain(struct search *it, const struct named_request *subject)
 	char account[2 * HASH_SIZE + 1];
 	struct str unused;
 
-	for (; key.count < it->old->unique.count; key.count++) {
-		const struct rule_part *part = &it->old->unique.by[key.count];
+	for (; key.count < it->unique.count; key.count++) {
+		const struct rule_part *part = &it->unique.by[key.count];
 		int r = named_key_part(part, subject, it->request->mem, &unused,
 				       &key.parts[key.count]);
 
-		it->failure = r < 0 ? r : 0;
+		it->failure = r < 0 ? r : it->failure;
 		if (r != 0)
 			return;
 		key.ignores_case[key.count] = part->ignores_case;
 	}
-	for (size_t i = 0; i < 4 && it->accounts[i].len; i++)
+	for (size_t i = 0; i < it->account_count && it->accounts[i].len; i++)
 		add_plain(it, LOOKUP_PLAIN_KEY, &key, it->accounts[i]);
-	for (size_t i = 0; i < settings->named.former_count; i++) {
+	for (size_t i = 0; it->account_count > 1 && i < settings->named.former_count; i++) {
 		hex_write(settings->named.former[i].account.bytes, HASH_SIZE, account);
 		if (settings->named.former[i].action == action &&
 		    str_equal(it->request->account, STR(ACCOUNT_LOCAL)))
@@ -107,29 +187,25 @@ static void find_plain(struct search *it, const struct named_request *subject)
 	add_plain(it, LOOKUP_PLAIN_KEY, &key, it->accounts[0]);
 }
 
-/* With and without the types and ignore_case of an action. */
 static void add_named(struct search *it, struct named_request subject)
 {
-	for (int form = 0; form < 2; form++, subject.command = NULL, subject.is_plain = true) {
-		for (size_t i = 0; i < 3; i++) {
-			struct str unused;
-			struct hash key;
-			int r;
+	for (size_t i = 0; i < it->account_count && it->accounts[i].len; i++) {
+		struct str unused;
+		struct hash key;
+		int r;
 
-			subject.target.account = it->accounts[i];
-			r = named_key_of(&it->old->unique, &subject, it->request->mem, &key,
-					 &unused);
-			if (r == 0)
-				add(it, LOOKUP_NAMED_KEY, &key);
-			else if (r < 0)
-				it->failure = r;
-		}
+		subject.target.account = it->accounts[i];
+		r = named_key_of(&it->unique, &subject, it->request->mem, &key, &unused);
+		if (r == 0)
+			add(it, LOOKUP_NAMED_KEY, &key);
+		else if (r < 0)
+			it->failure = r;
 	}
 }
 
-static void find_named(struct search *it, struct named_request subject,
-		       struct tenant_digests tenant)
+static void find_named(struct search *it, struct named_request subject)
 {
+	const struct tenant_digests tenant = it->tenant;
 	const struct request *request = it->request;
 	const struct str servers[] = {request->input.named.target.server,
 				      request->input.named.former_server};
@@ -148,10 +224,11 @@ static void find_named(struct search *it, struct named_request subject,
 	if (policy_upstream(&request->policy)->preserve_host) { /* in a run, and on a listener */
 		subject.target.tenant += (uint64_t)hash_to_int(request->input.sender.host);
 		add_named(it, subject);
-		subject.target.tenant = request->former->caller.evidence.tenant;
+		subject.target.tenant =
+			request->input.caller.evidence.tenant - own_tenant(request) + tenant.plain;
 		add_named(it, subject);
 	}
-	if (!it->old->name.len)
+	if (!it->old->name.len || it->is_unconfirmed)
 		return;
 	/* The proxy listener's wider key, without what the file did not declare. */
 	payload.operations.text = it->old->name;
@@ -163,38 +240,135 @@ static void find_named(struct search *it, struct named_request subject,
 	it->is_guard = false;
 }
 
+/* With and without the types and ignore_case of the present action. */
+static void find(struct search *it)
+{
+	struct named_request subject = it->subject;
+
+	for (int form = 0; form < 2; form++, subject.command = NULL, subject.is_plain = true) {
+		if (it->old->format == KEY_FORMAT_PLAIN)
+			find_plain(it, &subject);
+		else
+			find_named(it, subject);
+	}
+}
+
+static void try_ignore_case(struct search *it)
+{
+	uint32_t set;
+
+	for (unsigned n = 1; set_at(n, it->unique.count, &set); n++) {
+		for (size_t i = 0; i < it->unique.count; i++)
+			it->unique.by[i].ignores_case ^= set >> i & 1;
+		find(it);
+		memcpy(it->unique.by, it->old->unique.by,
+		       it->unique.count * sizeof(*it->unique.by));
+	}
+}
+
+/* Tries a field, or each one within it, in place of each part. `value` may be NULL. */
+static void try_field(struct search *it, struct str pointer, const struct json_value *value)
+{
+	if (!pointer.at) {
+		it->failure = FAIL_MEMORY;
+	} else if (value && value->type == JSON_OBJECT) {
+		for (size_t i = 0; i < value->object.count && it->field_count++ < FIELDS_MAX; i++) {
+			const struct json_member *member = &value->object.members[i];
+
+			try_field(it,
+				  arena_printf(it->request->mem, "%.*s/%.*s", STR_ARG(pointer),
+					       STR_ARG(member->name)),
+				  member->value);
+		}
+	} else if (pointer.len && !(value && value->type == JSON_ARRAY)) {
+		for (size_t i = 0; i < it->unique.count; i++) {
+			it->unique.by[i] = (struct rule_part){pointer, pointer};
+			find_named(it, it->subject);
+			it->unique.by[i] = it->old->unique.by[i];
+		}
+	}
+}
+
+static void try_fields(struct search *it, const struct payload *payload)
+{
+	struct str query = payload->query, form = payload->is_form ? payload->body : STR("");
+	struct query_pair pair;
+
+	try_field(it, STR(""), payload->arguments ? payload->arguments : payload->json);
+	while (it->field_count++ < FIELDS_MAX &&
+	       (query_pair_next(&query, &pair) || query_pair_next(&form, &pair))) {
+		if (text_unescape_all(pair.name, it->request->mem, &pair.name) != 0)
+			it->failure = FAIL_MEMORY;
+		else if (pair.name.len)
+			try_field(it, payload_pointer(pair.name, it->request->mem), NULL);
+	}
+}
+
 int version_1_add_lookups(struct request *request, struct declared_write *write,
 			  const struct key_definition *old, struct named_request subject)
 {
-	const struct former_caller *former = former_of(request);
-	struct search it = {request, write, old, {request->account, STR(""), STR(ACCOUNT_LOCAL)}};
+	struct former_caller *former = former_of(request);
+	struct header_lists tenants = {former, {old->tenant_headers, old->tenant_header_count}};
+	struct search it = {request, write, old, subject, old->unique};
 	struct payload payload = write->payload;
+	struct rule_part parts[RULE_PARTS_MAX];
 
-	if (!former)
+	if (!former || add_other_accounts(request, former) != 0)
 		return FAIL_MEMORY;
-	it.accounts[1] = former->caller.account;
-	it.accounts[3] = former->caller.evidence.legacy_account;
 	payload.spells_numbers = false;
-	subject.payload = &payload;
-	if (old->format == KEY_FORMAT_PLAIN)
-		find_plain(&it, &subject);
-	/* The move may have added tenant headers to the list. */
-	for (size_t i = 0; old->format == KEY_FORMAT_NAMED && i <= old->tenant_header_count; i++)
-		find_named(&it, subject,
-			   tenant_under(request, (struct text_list){old->tenant_headers,
-								    old->tenant_header_count - i}));
+	it.subject.payload = &payload;
+	it.unique.by = parts;
+	for (size_t i = 0; i < old->unique.count; i++)
+		parts[i] = old->unique.by[i];
+	it.accounts[0] = request->account;
+	it.accounts[1] = former->caller.account;
+	it.accounts[2] = STR(ACCOUNT_LOCAL);
+	it.accounts[3] = former->caller.evidence.legacy_account;
+	it.account_count = old->format == KEY_FORMAT_PLAIN ? 4 : 3;
+	while ((old->format == KEY_FORMAT_NAMED || !tenants.index) && next_list(&tenants)) {
+		it.tenant = tenant_under(request, 1, tenants.list);
+		find(&it);
+		it.is_unconfirmed = request->policy.transport != NULL; /* it stored no headers */
+	}
+	it.tenant = tenant_under(request, 1, tenants.present);
+	it.account_count = 2;
+	it.is_unconfirmed = true;
+	try_ignore_case(&it);
+	if (old->has_assumed_parts)
+		try_fields(&it, &payload);
+	it.account_count = 1;
+	it.is_unconfirmed = false;
+	while ((former = former->next)) {
+		it.accounts[0] = former->caller.account;
+		find(&it);
+	}
 	return it.failure;
 }
 
 /* Callers */
 
-static bool has_tenant_of(const struct request *request, const struct store_operation *write)
+/*
+ * A tenant digest is a sum over headers, halved and made odd, so a difference is exact only to
+ * within 3. A match under another list needs the header digests to show that no tenant differs.
+ */
+bool earlier_has_tenant_of(struct request *request, const struct store_operation *write)
 {
-	const struct tenant_digests undeclared = tenant_under(request, (struct text_list){0});
+	unsigned flags = header_digests_flags(write->header_digests);
+	struct header_lists lists = {former_of(request),
+				     request->policy.settings->accounts.tenant_headers};
+	uint64_t difference = 2 * (uint64_t)(write->tenant - request->input.caller.tenant);
 
-	return !write->tenant || write->tenant == request->input.caller.tenant ||
-	       write->tenant == request->former->caller.tenant ||
-	       write->tenant == (int64_t)((undeclared.plain + undeclared.secret) >> 1 | 1);
+	if (!write->tenant || !difference)
+		return true;
+	while (lists.former && (flags & HEADERS_RECORDED || !lists.index) && next_list(&lists)) {
+		const struct tenant_digests tenant =
+			tenant_under(request, flags & HEADERS_SECTIONS ? 2 : 1, lists.list);
+		uint64_t sum = tenant.plain + (request->policy.transport ? 0 : tenant.secret);
+
+		if (difference - (sum - own_tenant(request)) + 3 <= 6)
+			return true;
+	}
+	return false;
 }
 
 static bool is_in_account(const struct request *request, const struct store_operation *write)
@@ -279,16 +453,15 @@ static enum sender_relation relate_plain(const struct request *request,
 		       : SENDER_OTHER_CREDENTIAL;
 }
 
-int version_1_compare(struct request *request, const struct declared_lookup *lookup,
-		      struct declared_match *match)
+static int compare_callers(struct request *request, const struct declared_lookup *lookup,
+			   struct declared_match *match)
 {
 	const struct store_operation *write = lookup->hit.record;
 	bool is_by_client_key = lookup->kind < LOOKUP_PLAIN_KEY, differs;
 	struct header_difference difference = {{HEADER_FACT, STR("")}, HEADER_CREDENTIAL};
 	struct header_check check;
 
-	if (!former_of(request) ||
-	    former_caller_headers(request->former, request_header_subject(request), write->account,
+	if (former_caller_headers(request->former, request_header_subject(request), write->account,
 				  request->mem, &check) != 0)
 		return FAIL_MEMORY;
 	differs = header_digests_differ(write->header_digests, &check,
@@ -302,8 +475,13 @@ int version_1_compare(struct request *request, const struct declared_lookup *loo
 	if (lookup->is_attached && lookup->kind != LOOKUP_NAMED_KEY)
 		match->has_other_key =
 			lookup->kind == LOOKUP_FORMER_KEY || is_in_account(request, write);
+	/* A declared tenant header was a part of a named key, or is a new part. */
+	match->has_other_key |= lookup->kind == LOOKUP_NAMED_KEY && differs &&
+				!header_is_transport(difference.name) &&
+				name_is_listed(difference.name.text,
+					       &request->policy.settings->accounts.tenant_headers);
 	if (lookup->is_attached && lookup->kind == LOOKUP_NAMED_KEY &&
-	    (difference.role != HEADER_TENANT || has_tenant_of(request, write)) &&
+	    (difference.role != HEADER_TENANT || earlier_has_tenant_of(request, write)) &&
 	    !lookup->is_guard) {
 		match->sender.relation = relate_attached(request, lookup, !differs);
 		return 0;
@@ -313,16 +491,42 @@ int version_1_compare(struct request *request, const struct declared_lookup *loo
 		return 0;
 	if (differs && difference.role != HEADER_CREDENTIAL)
 		differences_add(&match->sender.headers, difference.name.text);
-	else if (differs || lookup->is_guard || !has_tenant_of(request, write))
+	else if (differs || lookup->is_guard || !earlier_has_tenant_of(request, write))
 		match->sender.relation = SENDER_OTHER_USER;
 	return 0;
+}
+
+/* Under a key that its file may not have had, only the same request is certainly a retry. */
+static bool is_confirmed(struct request *request, const struct declared_lookup *lookup)
+{
+	return !lookup->is_unconfirmed ||
+	       (recognise_has_content_of(request, lookup->hit.record) &&
+		(!request->policy.transport || lookup->kind != LOOKUP_NAMED_KEY ||
+		 !lookup->is_attached ||
+		 lookup->first.credential == (request->input.named.credential | 1)));
+}
+
+int version_1_compare(struct request *request, const struct declared_lookup *lookup,
+		      struct declared_match *match)
+{
+	struct former_caller *first = former_of(request), *owner = first;
+	int r;
+
+	while (owner && !str_equal(owner->caller.account, lookup->hit.record->account))
+		owner = owner->next;
+	request->former = owner ? owner : first;
+	r = first ? compare_callers(request, lookup, match) : FAIL_MEMORY;
+	request->former = first;
+	if (!is_confirmed(request, lookup))
+		differences_add(&match->fields.changed, STR(""));
+	return r;
 }
 
 /* Idempotency keys */
 
 int version_1_origin(struct request *request, struct hash *out)
 {
-	const struct former_caller *former = former_of(request);
+	struct former_caller *former = former_of(request);
 	const struct caller_evidence *evidence = former ? &former->caller.evidence : NULL;
 	struct hasher hasher;
 
@@ -331,6 +535,8 @@ int version_1_origin(struct request *request, struct hash *out)
 		    request, evidence->is_in_query ? evidence->query : request->input.parts.query,
 		    out) < 0)
 		return FAIL_MEMORY;
+	tenant_identify(&former->settings, policy_upstream(&request->policy), &former->head,
+			&former->caller);
 	hasher_init(&hasher);
 	hasher_add(&hasher, out, HASH_SIZE);
 	hasher_add(&hasher, &(uint64_t){htobe64(evidence->tenant)}, sizeof(uint64_t));
@@ -346,8 +552,6 @@ int version_1_adapt_retry(struct request *request)
 
 	if (!former_of(request))
 		return FAIL_MEMORY;
-	if (write->tenant && has_tenant_of(request, write))
-		request->input.caller.tenant = write->tenant;
 	subject.flags =
 		header_digests_flags(request->headers.digests) & ~(unsigned)HEADERS_SECTIONS;
 	return former_caller_headers(request->former, subject, write->account, request->mem,

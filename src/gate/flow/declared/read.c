@@ -190,7 +190,6 @@ static int read_lookups(struct request *request, struct declared_write *write)
 {
 	enum { OWN_LOOKUPS = 3 };
 	struct store_declared *claim = &write->claim;
-	struct hasher hasher;
 
 	claim->lookups = arena_alloc(request->mem, OWN_LOOKUPS * sizeof(*claim->lookups));
 	if (!claim->lookups)
@@ -203,11 +202,7 @@ static int read_lookups(struct request *request, struct declared_write *write)
 		claim->attempt = hash_to_int(request->input.sender.attempt);
 	if (!claim->token.len)
 		return 0;
-	hasher = hasher_of(STR("replayed key"));
-	hasher_add_part(&hasher, request->account);
-	hasher_add_part(&hasher, request->policy.action->name);
-	hasher_add_part(&hasher, claim->token);
-	hasher_end(&hasher, &write->replayed_key);
+	write->replayed_key = earlier_replayed_key(request, write, request->policy.action->name);
 	claim->lookups[claim->count++] = (struct declared_lookup){LOOKUP_IDEMPOTENCY_KEY};
 	claim->lookups[claim->count++] =
 		(struct declared_lookup){LOOKUP_REPLAYED_KEY, write->replayed_key};

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "config/hosts.h"
 #include "config/mcp.h"
+#include "gate/caller/names.h"
 #include "gate/peers_status.h"
 #include "gate/server/former_accounts.h"
 
@@ -27,6 +28,26 @@ static struct str server_of(const struct settings_url *url, struct arena *mem)
 	return arena_str(mem, str_from(host_write(&host, 0, text)));
 }
 
+/* What gives a key its account. Keys per task span the accounts of credentials. */
+static int accounts_of(const struct settings *settings, const struct rule_unique *unique)
+{
+	const struct text_list *names = &settings->accounts.credential_headers;
+	int from = settings->accounts.from;
+	uint64_t sum = from == SETTINGS_ACCOUNTS_JWT
+			       ? (uint64_t)hash_to_int(settings->accounts.jwt.account_claim)
+			       : 0;
+
+	for (size_t i = 0;
+	     from == SETTINGS_ACCOUNTS_CREDENTIAL && !unique->is_per_task && i < names->count;
+	     i++) {
+		struct hasher hasher = hasher_of(STR(""));
+
+		name_hash(&hasher, names->texts[i]);
+		sum += (uint64_t)hasher_end_number(&hasher);
+	}
+	return from + (int)(sum << 8 & INT32_MAX);
+}
+
 static bool describe_action(struct settings *settings, const struct action *action,
 			    struct action_keys *out)
 {
@@ -42,7 +63,7 @@ static bool describe_action(struct settings *settings, const struct action *acti
 		.operation = action->mutation.len ? action->mutation : action->operation,
 		.route = action->route,
 		.unique = action->unique,
-		.accounts = settings->accounts.from,
+		.accounts = accounts_of(settings, &action->unique),
 		.body = {.fields = action->fields, .field_count = action->field_count},
 	};
 	if (action->tool.len) {
@@ -228,14 +249,11 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 	int r = FAIL_MEMORY;
 
 	if (settings_is_version_2(settings) && peers_status(gate).older) {
-		snprintf(
-			why, why_size,
-			"version 2 does not load beside a live gateway of release 0.6.0 or "
-			"earlier, "
-			"which would not find its keys; upgrade every gateway on this database "
-			"with "
-			"the version 1 file first (the table counterfoil.gateway lists them, and a "
-			"killed one counts for 8 seconds)");
+		snprintf(why, why_size,
+			 "version 2 does not load beside a live gateway of release 0.6.0 or "
+			 "earlier, which would not find its keys; upgrade every gateway on this "
+			 "database with the version 1 file first (the table counterfoil.gateway "
+			 "lists them, and a killed one counts for 8 seconds)");
 		return SETTINGS_WRONG;
 	}
 	load = calloc(1, sizeof(*load));

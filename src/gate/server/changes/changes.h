@@ -12,9 +12,10 @@ enum { CHANGES_CODE_DIGITS = 16, CHANGES_ACCEPTANCE_MAX = 1024 };
 /*
  * Records the file's key definitions, and sets settings->known_keys. Call it last, once nothing
  * else can refuse the settings. Control thread; waits for the store. A background gateway's own
- * settings pass no `file`: they record nothing, and each claim learns the stored definitions. 0
- * they may be used SETTINGS_WRONG  they would free live keys, or an older release is running; see
- * `why` < 0             `why` says what failed
+ * settings pass no `file`: they record nothing, and each claim learns the stored definitions.
+ *
+ * Returns 0, or else sets `why`: SETTINGS_WRONG if the settings would free live keys or an older
+ * release is running, or a failure.
  */
 int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
 		 size_t why_size);

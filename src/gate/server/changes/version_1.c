@@ -2,13 +2,16 @@
  * Recovers the definitions of version 1's live keys, which that version did not store.
  *
  * A run recorded its address and `by` (key_changes.h). Any other write has only its summary, with
- * the values of its key and of the fields that they came from. Types and ignore_case are taken from
- * the action that gets the write now. A key that cannot be recovered counts as freed.
+ * the values of its key and of the fields that they came from. The rest is taken from the action
+ * that gets the write now, and each request also tries what may have been edited since (see
+ * earlier_version_1.c). A key that cannot be found either way counts as freed.
  */
 #include "gate/server/changes/load.h"
 
 #include "config/hosts.h"
 #include "config/project.h"
+#include "core/command/reference.h"
+#include "core/command/timestamp.h"
 #include "core/path.h"
 #include "core/payload.h"
 #include "core/rules/approval.h"
@@ -28,7 +31,8 @@ enum {
 	OVERLAP_MS = 60 * 1000, /* for claims that commit late, and other gateways' clocks */
 	SHORT_SURVEY_PAGES = 2, /* it is repeated, to spare the start a commit */
 	SHOWN_PREFIX = 32,	/* a summary cuts values, but not below this */
-	CHOICES_MAX = 12,	/* parts from which a key may have been made */
+	SOURCE_SAMPLE = 64, /* accounts.from is read for that many keys, then for one in as many */
+	CHOICES_MAX = 12,   /* parts from which a key may have been made */
 };
 
 struct survey_state {
@@ -38,6 +42,8 @@ struct survey_state {
 	const struct recorded_key *recorded; /* the declaration of the visited write; or NULL */
 	struct definition_entry last;	     /* this project's last survey */
 	unsigned risks;
+	size_t named_count; /* keys in accounts that have a name */
+	int source;	    /* accounts.from of the last one that was read */
 };
 
 /* One write, and the definition that is being recovered from it. */
@@ -49,6 +55,7 @@ struct recovery {
 	struct rule_part parts[RULE_PARTS_MAX];
 	struct business_key values; /* as its summary shows them */
 	const struct json_value *fields;
+	struct str lost_type, other_default; /* of a part; or empty */
 	struct arena *mem;
 };
 
@@ -156,18 +163,55 @@ static void add_part(struct recovery *it, struct rule_part part)
 		it->old.unique.without &= ~(UINT64_C(1) << part.parameter);
 }
 
-static void recover_from_names(struct recovery *it, struct str names)
+/* The proxy listener's writes have the term of a declaration that was never recorded. */
+static bool has_declaration_term(const struct load *load, const struct recovery *it)
+{
+	const struct settings_upstream *upstream = &load->settings->upstreams[it->action->upstream];
+	struct action old = *it->action;
+	int64_t term;
+
+	old.name = it->old.name;
+	old.unique = it->old.unique;
+	term = key_declaration_term(
+		&(struct key_declaration){NULL, &old, old.tool.len ? NULL : upstream});
+	for (size_t i = 0; i < it->key->term_count; i++) {
+		if (it->key->terms[i] == term)
+			return true;
+	}
+	return false;
+}
+
+/* Names that are no field of the present key stand for the route parameters in `renamed`. */
+static void add_names(struct recovery *it, struct str names, unsigned renamed)
 {
 	struct str name;
 
 	while (it->old.unique.count < RULE_PARTS_MAX && str_split(&names, ',', &name)) {
-		struct rule_part part = {.name = name};
+		struct rule_part part = {name, payload_pointer(name, it->mem)};
 
-		if (!it->key->write->action.len ||
-		    !route_parameter(&it->old.route, name, &part.parameter))
-			part.pointer = payload_pointer(name, it->mem);
+		if (renamed && !find_part(&it->action->unique, part)) {
+			part = (struct rule_part){name,
+						  .parameter = (size_t)__builtin_ctz(renamed)};
+			renamed &= renamed - 1;
+		} else if (it->old.name.len &&
+			   route_parameter(&it->old.route, name, &part.parameter)) {
+			part.pointer = STR("");
+		}
 		add_part(it, part);
 	}
+}
+
+static void recover_from_names(const struct load *load, struct recovery *it, struct str names)
+{
+	const struct rule_unique empty = it->old.unique;
+
+	for (unsigned set = 0; set < 1u << MIN(it->old.route.parameter_count, CHOICES_MAX); set++) {
+		add_names(it, names, set);
+		if (has_declaration_term(load, it))
+			return;
+		it->old.unique = empty;
+	}
+	add_names(it, names, 0);
 }
 
 /* 2: the summary shows that the part had this value. 1: it cannot show that. 0: it had another. */
@@ -285,24 +329,6 @@ static bool has_searchable(const struct action_field *fields, size_t count)
 	return false;
 }
 
-/* The proxy listener's writes have the term of a declaration that was never recorded. */
-static bool has_declaration_term(const struct load *load, const struct recovery *it)
-{
-	const struct settings_upstream *upstream = &load->settings->upstreams[it->action->upstream];
-	struct action old = *it->action;
-	int64_t term;
-
-	old.name = it->old.name;
-	old.unique = it->old.unique;
-	term = key_declaration_term(
-		&(struct key_declaration){NULL, &old, old.tool.len ? NULL : upstream});
-	for (size_t i = 0; i < it->key->term_count; i++) {
-		if (it->key->terms[i] == term)
-			return true;
-	}
-	return false;
-}
-
 /*
  * Without a summary, only its search terms are left: one for a named key, and one for each of
  * several parts. Such a key contains the parts' names, so a wrong choice of that many finds
@@ -335,8 +361,14 @@ static struct str recover_from_count(const struct survey_state *survey, struct r
 			if (set >> i & 1)
 				add_part(it, choices[i]);
 		}
-		if (size + 1 == wanted && has_declaration_term(survey->load, it))
-			wanted = size;
+		if (it->key->is_named && has_declaration_term(survey->load, it)) {
+			it->old.has_assumed_parts = false;
+			keep(survey->load, it, KEY_FORMAT_NAMED);
+			return STR("");
+		}
+		/* One of the terms may be the declaration of another key. */
+		it->old.has_assumed_parts =
+			size == wanted || (size + 1 == wanted && set == (1u << listed) - 1);
 		if (size == wanted || size == count || set == (1u << listed) - 1)
 			keep(survey->load, it,
 			     it->key->is_named ? KEY_FORMAT_NAMED : KEY_FORMAT_PLAIN);
@@ -345,6 +377,65 @@ static struct str recover_from_count(const struct survey_state *survey, struct r
 			  !has_searchable(it->action->fields, it->action->field_count))
 		       ? STR(UNNAMED_PART)
 		       : STR("");
+}
+
+/* Gives `parent` its own copy of the field at `pointer`, or a new one. NULL within an array. */
+static struct action_field *copy_field(struct action_field *parent, struct str pointer,
+				       struct arena *mem)
+{
+	struct str name = str_from_index(pointer, 1),
+		   rest = str_from_index(name, str_find(name, '/'));
+	const struct action_field *known =
+		action_field_enter(parent->fields, parent->field_count, &pointer);
+	size_t count = parent->field_count, at = known ? (size_t)(known - parent->fields) : count;
+	struct action_field *fields = arena_alloc(mem, (count + 1) * sizeof(*fields));
+
+	if (!fields || parent->type == FIELD_ARRAY)
+		return NULL;
+	for (size_t i = 0; i < count; i++)
+		fields[i] = parent->fields[i];
+	fields[count] = (struct action_field){str_cut(name, name.len - rest.len),
+					      rest.len ? FIELD_OBJECT : FIELD_ANY};
+	parent->fields = fields;
+	parent->field_count += !known;
+	return rest.len ? copy_field(&fields[at], rest, mem) : &fields[at];
+}
+
+/* The type whose canonical form this is; or FIELD_ANY. */
+static enum field_type type_of(struct str value, struct arena *mem)
+{
+	struct str canonical;
+
+	if (timestamp_read(value, mem, &canonical) == 0 && str_equal(canonical, value))
+		return FIELD_TIMESTAMP;
+	if (reference_read(value, mem, &canonical) == 0 && str_equal(canonical, value))
+		return FIELD_REFERENCE;
+	return str_starts_with(value, STR("{\"currency\":")) &&
+			       str_contains(value, STR("\"minor_units\":"))
+		       ? FIELD_MONEY
+		       : FIELD_ANY;
+}
+
+/* Requests are also looked up without types, so a type that a part did not have does no harm. */
+static void recover_type(struct recovery *it, const struct rule_part *part, struct str value)
+{
+	struct action_field body = it->old.body, *field = copy_field(&body, part->pointer, it->mem);
+	enum field_type type = type_of(value, it->mem);
+	struct str fallback;
+
+	if (!field)
+		return;
+	if (payload_value_text(&(struct payload){0}, field->default_value, it->mem, &fallback) ==
+		    0 &&
+	    !str_equal(fallback, value))
+		it->other_default = part->name;
+	if (type == FIELD_MONEY && field->type != type) {
+		it->lost_type =
+			arena_printf(it->mem, "the type money of %.*s", STR_ARG(part->name));
+	} else if (type != FIELD_ANY) {
+		field->type = type;
+		it->old.body = body;
+	}
 }
 
 /* Returns the name of a part that the present key lacks; or empty. */
@@ -360,16 +451,22 @@ static struct str recover(const struct survey_state *survey, struct recovery *it
 	if (it->values.count && !(recorded && it->key->is_named))
 		recover_from_values(it);
 	else if (recorded && !recorded->is_cut)
-		recover_from_names(it, recorded->by);
+		recover_from_names(survey->load, it, recorded->by);
 	else
 		return recover_from_count(survey, it);
 	if (recorded && !is_tool_call(it->key->write))
 		recover_realm(survey->load, it);
+	for (size_t i = 0; it->old.name.len && i < MIN(it->values.count, it->old.unique.count);
+	     i++) {
+		if (it->parts[i].pointer.len)
+			recover_type(it, &it->parts[i], it->values.parts[i]);
+	}
 	if (it->key->is_named)
 		keep(survey->load, it, KEY_FORMAT_NAMED);
 	if (it->old.name.len && (it->values.count || !it->key->is_named))
 		keep(survey->load, it, KEY_FORMAT_PLAIN);
-	return key_definition_removed_part(&it->old, &it->now->own);
+	return it->lost_type.len ? it->lost_type
+				 : key_definition_removed_part(&it->old, &it->now->own);
 }
 
 /* Only the request's credential leads to such an account, and a client needs none any more. */
@@ -386,8 +483,45 @@ static bool loses_account(const struct load *load, struct recovery *it)
 	       !confirm(it, it->old.realm, true);
 }
 
-static enum risk assess(const struct survey_state *survey, struct recovery *it,
-			struct str *out_detail)
+/* The first attempt's credential shows where its account came from. */
+static int read_source(struct load *load, const struct recovery *it)
+{
+	struct store_command find = {.kind = STORE_FIND,
+				     .mem = it->mem,
+				     .find.by_id = true,
+				     .operation.id = it->key->write->id};
+	struct str credential;
+
+	gate_ask_now(load->gate->store, &find);
+	load->failure = MIN(load->failure, find.result);
+	credential = find.result == 0 && find.find.attempt_count ? find.find.attempts[0].credential
+								 : STR("");
+	if (str_starts_with(credential, STR("jwt:")))
+		return SETTINGS_ACCOUNTS_JWT;
+	if (str_starts_with(credential, STR("header:")))
+		return SETTINGS_ACCOUNTS_HEADER;
+	return str_starts_with(credential, STR("key_")) ? SETTINGS_ACCOUNTS_KEY
+							: load->settings->accounts.from;
+}
+
+/* Under any version 2 file, a run has the account of its API key or the local one. */
+static bool has_other_source(struct survey_state *survey, struct recovery *it)
+{
+	const struct store_operation *write = it->key->write;
+	int from = survey->load->settings->accounts.from;
+	struct hash unused;
+
+	if (former_account_read(write->account, &unused) ||
+	    str_equal(write->account, STR(ACCOUNT_LOCAL)) || confirm(it, it->old.realm, true))
+		return false;
+	if (survey->named_count++ < SOURCE_SAMPLE || survey->named_count % SOURCE_SAMPLE == 0)
+		survey->source = read_source(survey->load, it);
+	return survey->source != (upstream_plain_name(write->upstream).len == write->upstream.len
+					  ? from
+					  : SETTINGS_ACCOUNTS_KEY);
+}
+
+static enum risk assess(struct survey_state *survey, struct recovery *it, struct str *out_detail)
 {
 	const struct store_operation *write = it->key->write;
 	const struct action *namesake = settings_action(survey->load->settings, write->action);
@@ -401,9 +535,14 @@ static enum risk assess(const struct survey_state *survey, struct recovery *it,
 	if (it->now && it->now->own.id) {
 		read_summary(it);
 		*out_detail = recover(survey, it);
-		if (!out_detail->len)
-			return loses_account(survey->load, it) ? RISK_ACCOUNT : RISK_NONE;
-		return RISK_PART;
+		if (!out_detail->len && has_other_source(survey, it))
+			*out_detail = STR(DEFINITION_ACCOUNTS);
+		if (out_detail->len)
+			return RISK_PART;
+		if (loses_account(survey->load, it))
+			return RISK_ACCOUNT;
+		*out_detail = it->other_default.len ? it->other_default : STR("");
+		return out_detail->len ? RISK_DEFAULT : RISK_NONE;
 	}
 	if (!it->now && survey->recorded && namesake &&
 	    (is_tool_call(write) ? str_equal(path_last_segment(write->path),

@@ -67,6 +67,8 @@ int definitions_check(struct ledger *ledger, struct store_command *command)
 	if (!check->server)
 		return 0;
 	r = check->has_origin ? earlier_keys_check_origin(ledger, command) : 0;
+	if (r == 0 && check->has_scoped_key)
+		r = earlier_keys_check_scoped(ledger, command);
 	if (r == 0 && !ledger->has_definitions)
 		r = read_index(ledger);
 	check->has_ended = check->id != 0;
@@ -128,7 +130,7 @@ static int read_key(struct ledger *ledger, struct store_command *command, int64_
 static int read_terms(struct ledger *ledger, struct store_live_keys *page, struct arena *mem)
 {
 	struct row_hit hits[LIVE_KEYS_PAGE];
-	int count = 0, at = 0;
+	int count = 0, at = 0, first;
 
 	for (struct live_key *key = page->keys; key < page->keys + page->count; key++) {
 		int64_t op = id_op(&key->write->id);
@@ -139,13 +141,15 @@ static int read_terms(struct ledger *ledger, struct store_live_keys *page, struc
 						   hits, LIVE_KEYS_PAGE);
 			at = 0;
 		}
-		for (; at < count && hits[at].key <= op; at++)
-			key->term_count += hits[at].key == op;
-		key->terms = arena_alloc(mem, (key->term_count + 1) * sizeof(*key->terms));
+		for (first = at; at < count && hits[at].key <= op; at++)
+			first += hits[at].key < op;
+		key->terms = arena_alloc(mem, (size_t)(at - first + 1) * sizeof(*key->terms));
 		if (count < 0 || !key->terms)
 			return count < 0 ? count : FAIL_MEMORY;
-		for (size_t i = 0; i < key->term_count; i++)
-			key->terms[i] = hits[(size_t)at - 1 - i].value;
+		for (; first < at; first++) {
+			if (hits[first].value != STORE_TERM_DUPLICATE) /* no claim made it */
+				key->terms[key->term_count++] = hits[first].value;
+		}
 	}
 	return 0;
 }

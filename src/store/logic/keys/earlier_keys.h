@@ -1,4 +1,4 @@
-/* Finds version 1's writes for a version 2 claim. */
+/* Finds the writes of earlier files for a version 2 claim. */
 #ifndef STORE_LOGIC_KEYS_EARLIER_KEYS_H
 #define STORE_LOGIC_KEYS_EARLIER_KEYS_H
 
@@ -10,5 +10,8 @@ int earlier_keys_find(struct ledger *ledger, const struct store_command *claim,
 
 /* 0; STORE_CREDENTIAL_CHANGED with the write that has definitions.origin; a failure. */
 int earlier_keys_check_origin(struct ledger *ledger, struct store_command *claim);
+
+/* 0; STORE_REUSED with the write that has definitions.scoped_key under another name; a failure. */
+int earlier_keys_check_scoped(struct ledger *ledger, struct store_command *claim);
 
 #endif
