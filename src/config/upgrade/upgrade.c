@@ -213,7 +213,8 @@ static void convert_action(struct conversion *it, const struct action *action,
 	}
 	buf_printf(&it->out->changes,
 		   "%s: a request gets 422 if it lacks a field of the key, or has the key of a "
-		   "different request. List the fields that a retry may change in may_differ.\n",
+		   "different request. List the fields that a retry may change in may_differ. "
+		   "A key from version 1 keeps its old answers until it expires.\n",
 		   action->name.at);
 	if (unique && unique->last) {
 		convert_path(it, action, unique->last);

@@ -39,6 +39,15 @@ enum step step_identify(struct request *request)
 	if (policy_has_business_key(&request->policy) && !input->token.len &&
 	    (!input->token_problem || input->token_problem == PROBLEM_KEY_MISSING))
 		return STEP_RECOGNISE;
+	if (input->token_problem == PROBLEM_KEY_MISSING && !input->is_tool_call &&
+	    policy_is_declared_write(&request->policy))
+		return request_problem(
+			request, PROBLEM_KEY_MISSING,
+			arena_printf(request->mem,
+				     "%s If the client cannot, give the action `unique`.",
+				     input->token_detail ? input->token_detail
+							 : "Send an idempotency key.")
+				.at);
 	if (input->token_problem)
 		return request_problem(request, input->token_problem, input->token_detail);
 	request->token = input->token;

@@ -183,3 +183,11 @@ def test_renewed_token_sends_a_keyed_write_after_401(gate, key, upstream):
     statuses = [gate.post('/keyed/renewed', 'renewed', account=f'Bearer {token}', headers=key).status
                 for token in ('old', 'new', 'new', 'old')]
     assert (statuses, len(upstream.seen('/keyed/renewed'))) == ([401, 201, 201, 403], 2)
+
+
+def test_advice_fits_an_unchanged_client(gate, key):
+    """Such a client cannot add an idempotency key, and a file cannot be part of `by`."""
+    assert 'give the action `unique`' in gate.post('/keyed/advice', headers=key, json={}).json()['detail']
+    for _, headers, body in multipart(ref=1, f=b'1'), multipart(ref=1, f=b'2'):
+        response = gate.post('/pay/advice', headers={**key, **headers}, body=body)
+    assert 'not a file' in response.json()['detail']

@@ -112,8 +112,12 @@ enum step declared_refuse_caller(struct request *request, const struct sender_co
 {
 	static const char *const causes[] = {
 		[SENDER_OTHER_USER] = "by another user. Retry as that user.",
-		[SENDER_OTHER_DESTINATION] = "while this server had another destination. Give each "
-					     "destination its own server name or --data directory.",
+		[SENDER_OTHER_DESTINATION] =
+			"while this server had another destination: a variable or argument such "
+			"as API_URL differs. If this is a retry, restore that value. Keep one that "
+			"changes with each job from the server, as with `env -u CI_JOB_URL`. Only "
+			"another environment needs its own server name or --data directory, where "
+			"the write is sent again.",
 		[SENDER_OTHER_TASK] = "outside the task that this API key is bound to. Ask an "
 				      "operator for its outcome.",
 		[SENDER_OTHER_ACCOUNT] = "by another account. Ask an operator for its outcome.",
@@ -218,7 +222,10 @@ static void explain_difference(const struct request *request, const struct decla
 		buf_printf(out, ", reference %.*s", STR_ARG(write->reference));
 	buf_printf(out, ").");
 	if (has_name(&fields->changed) || is_second)
-		buf_printf(out, " Add the field to `by` if these are two writes.");
+		buf_printf(out, " Add the field to `by` if these are two writes%s.",
+			   request->declared->payload.files.len
+				   ? "; it must be a text field, not a file"
+				   : "");
 	if (has_name(&fields->changed) || has_name(&fields->one_sided))
 		advise_may_differ(request, fields, out);
 	if (is_second)
