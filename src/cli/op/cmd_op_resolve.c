@@ -331,7 +331,8 @@ static int send_targets(struct bulk *bulk, const struct buf *targets, bool is_dr
 	struct buf body;
 	int r = EXIT_DONE;
 
-	for (size_t from = 0, done = 1; r == EXIT_DONE && done && from < count; from += done) {
+	for (size_t from = 0, done = IDS_PER_CALL; r == EXIT_DONE && done && from < count;
+	     from += done) {
 		begin_body(bulk->call, bulk->is_probing, &json, &body);
 		json_name(&json, "operations");
 		json_open_array(&json);
@@ -339,8 +340,8 @@ static int send_targets(struct bulk *bulk, const struct buf *targets, bool is_dr
 			write_target(&json, targets, i);
 		json_close_array(&json);
 		r = send_body(bulk, &json, is_dry_run);
-		done = op_count(
-			op_member(bulk->client.json, "results")); /* fewer if probes are slow */
+		if (bulk->is_probing) /* slow probes end a call early */
+			done = op_count(op_member(bulk->client.json, "results"));
 	}
 	return r;
 }

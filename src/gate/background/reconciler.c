@@ -253,7 +253,7 @@ static void asked(struct ask *ask)
 
 	trial->throttled_ms = retry_after_end_ms(&trial->policy, ask->retry_after_s,
 						 background_wall_ms(trial->background));
-	if (ask->status == 429)
+	if (ask->status == 429 || trial->resolution)
 		throttle(trial, trial->throttled_ms);
 	background_asked(trial->background, ask);
 	if (ask_was_broken_off(ask))

@@ -2,8 +2,10 @@
 import json
 import os
 import pathlib
+import pty
 import re
 import subprocess
+import termios
 
 import pytest
 
@@ -11,7 +13,8 @@ from contract.table.bank import LOST
 from contract.table.entrances import ENTRANCES
 from contract.table.job import Job
 from harness.clock import RealClock, stored_seconds
-from harness.gate import BINARY, command
+from harness.gate import BINARY, command, config
+from harness.upstream import answer
 from harness.waiting import eventually
 from run.conftest import one_system_root  # noqa: F401
 
@@ -180,6 +183,55 @@ def test_hit_that_another_account_may_have_made(start):
         assert 'another operation' in probe(job, *options)['PAID']
     ran = resolve(job, '--business-key', 'PAID', '--happened', '--reference', 'pay_1', '--why', 'seen')
     assert '2 unknown operations' in ran.stderr and len(listed(job)) == 2
+
+
+@pytest.mark.parametrize('status', [429, 503])
+def test_probes_stop_at_retry_after(start, status):
+    # The rest of the backlog is not searched for.
+    job, searches = start(), []
+    lose(job, 'ONE', 'TWO')
+    declare(job, probe=PROBE)
+    job.bank.default = lambda exchange: searches.append(1) or exchange.answer(status, [('Retry-After', '120')], b'')
+    assert 'rate limit' in probe(job)['ONE'] and len(searches) == 1
+
+
+@pytest.mark.parametrize(('rules', 'name', 'write'), [
+    ({}, 'invoice', {'body': 'invoice=PAID', 'headers': {'Content-Type': 'application/x-www-form-urlencoded'}}),
+    ({}, 'invoice', {'body': {'amount': 49}, 'suffix': '?invoice=PAID'}),
+    ({'route': 'POST /pay/{invoice}'}, 'invoice', {'body': '', 'suffix': '/PAID'}),
+    ({'unique': {'by': ['header:X-Invoice']}}, 'header:X-Invoice', {'headers': {'X-Invoice': 'PAID'}}),
+    ({'unique': None}, 'token', {'key': 'PAID'})])
+def test_late_probe_by_a_value_outside_json(start, rules, name, write):
+    # Wherever the request had its key, the probe finds it.
+    job = start(**rules)
+    lose(job, 'PAID', **write)
+    job.bank.found.update(PAID=[payment('PAID')])
+    declare(job, probe=PROBE | {'get': f'/find?invoice={{{name}}}'})
+    assert '1 found' in resolve(job, '--probe', listed(job)[0]['id']).stdout
+    assert job.request(0, invoice='PAID', **write).body == payment('PAID')
+
+
+def test_list_in_a_narrow_terminal(start):
+    # The key, status and time fit into 80 columns.
+    job = start()
+    lose(job, 'INV-2027-000123')
+    screen, terminal = pty.openpty()
+    termios.tcsetwinsize(terminal, (24, 80))
+    subprocess.run([BINARY, 'op', 'list', '--data', job.entrance.data], stdout=terminal, check=True, timeout=60)
+    with open(screen) as lines, open(terminal):
+        assert re.search(r'INV-2027-000123 +502 +20.*Z', next(lines) + next(lines))
+
+
+def test_version_1_compares_a_response_only_by_business_key(start_gate, upstream, tmp_path):
+    # By ID, it accepts any response, as released.
+    pay = {'route': 'POST /pay', 'fields': FIELDS, 'unique': {'by': ['invoice']}}
+    gate = start_gate(None, config(upstream, actions={'pay': pay}))
+    upstream.plan('/pay', answer(502))
+    id = gate.post('/pay', 'first', json={'invoice': 'PAID'}).operation
+    (tmp_path / 'response').write_text(json.dumps(payment('OTHER')))
+    line = 'op', 'resolve', '--happened', '--response', tmp_path / 'response', '--why', 'seen', '--data', gate.data
+    assert 'contradicts' in command(*line, '--business-key', 'PAID').stderr
+    assert command(*line, id).returncode == 0
 
 
 def test_probe_does_not_resend(start, clock):
