@@ -42,8 +42,8 @@ ACTIONS = {name: {'route': f'POST /{name}/{{case}}', **rules} for name, rules in
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
-    return json.dumps(config(upstream, version=2, actions=ACTIONS, limits={'max_response': '64KiB'},
-                             tokens={'max_wait': '1s'}))
+    return json.dumps(config({'url': upstream.url, 'pause': False}, version=2, actions=ACTIONS,
+                             limits={'max_response': '64KiB'}, tokens={'max_wait': '1s'}))
 
 
 def document(status, works=True, **fields):

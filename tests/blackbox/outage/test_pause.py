@@ -242,7 +242,7 @@ def test_webhook_is_retried(shop, tmp_path):
 @pytest.mark.parametrize('name', [name for name, entrance in ENTRANCES.items() if 'headers' in entrance.features])
 def test_every_entrance_pauses(name, tmp_path, clock, request):
     """The refusal is an error in the client's protocol, and a run reports it."""
-    entrance = ENTRANCES[name](tmp_path, clock, {'pay': BY_INVOICE}, upstream={'health': '/health'})
+    entrance = ENTRANCES[name](tmp_path, clock, {'pay': BY_INVOICE}, upstream={'pause': True, 'health': '/health'})
     request.addfinalizer(entrance.stop)
     entrance.start()
     job = Job(entrance, 'pay', '')

@@ -22,6 +22,7 @@ from harness.run import Shell
 from .bank import Bank
 
 SERVERS = ('default', 'other')
+NO_PAUSE = {'pause': False}  # the faults of consecutive rows would add up to an outage
 CONDITIONS = ('succeeded_when', 'failed_when', 'unknown_when')
 
 
@@ -79,7 +80,7 @@ class Entrance:
                 'actions': {name: self.action(name, **rules) for name, rules in self.actions.items()}}
 
     def servers(self, settings):
-        return {'upstreams': {name: {'url': bank.url, **settings} for name, bank in self.banks.items()}}
+        return {'upstreams': {name: {'url': bank.url, **NO_PAUSE, **settings} for name, bank in self.banks.items()}}
 
     def action(self, name, **rules):
         return {'route': f'POST /{name}', **rules}
@@ -242,7 +243,7 @@ class RemoteServer(Tools):
     ids = itertools.count(1000)
 
     def servers(self, settings):
-        return {'upstreams': {name: {'url': bank.url + '/mcp', **settings} for name, bank in self.banks.items()},
+        return {'upstreams': {name: {'url': bank.url + '/mcp', **NO_PAUSE, **settings} for name, bank in self.banks.items()},
                 'mcp_servers': {name: {'upstream': name} for name in self.banks}}
 
     def begin(self, sender, write):
