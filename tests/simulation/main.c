@@ -22,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { JOBS_MAX = 64, BATCH = 2000, HANG_S = 300 };
+enum { JOBS_MAX = 64, BATCH = 20000, HANG_S = 300 };
 
 static const char usage[] =
 	"usage: simulate [OPTION...]\n"

@@ -4,9 +4,10 @@ simulated_symbols = [
   'malloc', 'calloc', 'realloc', 'free', 'mmap64', 'munmap',
   'read', 'write', 'recv', 'send', 'recvmsg', 'sendmsg', 'close', 'poll', 'getsockopt', 'ioctl',
   'fcntl64', 'server_listen', 'connect_start', 'janitor_start',
-  'committer_start', 'store_submit', 'gate_ask_now', 'store_open_sqlite', 'store_owner_confirm',
+  'committer_start', 'store_submit', 'gate_ask_now', 'store_open_sqlite',
   'sqlite3_open_v2', 'sqlite3_exec', 'sqlite3_prepare_v2', 'sqlite3_prepare_v3',
-  'sqlite3_finalize', 'settings_load', 'settings_free', 'index_write',
+  'sqlite3_finalize', 'settings_load', 'settings_free', 'index_write', 'ledger_is_in_place',
+  'store_lock_directory', 'store_owner_permit', 'store_owner_take',
 ]
 
 simulate = executable('simulate',

@@ -7,6 +7,7 @@
  */
 #include "machine.h"
 
+#include "store/directory.h"
 #include "store/owner.h"
 #include "store/postgres/postgres.h"
 #include "store/sqlite/ledger.h"
@@ -90,9 +91,30 @@ int __wrap_store_open_sqlite(const char *path, const struct store_options *optio
 }
 
 /* No other process can take the directory over, and each check would be a system call. */
-WRAPPED(store_owner_confirm);
-void __wrap_store_owner_confirm(const struct store_owner *owner)
+WRAPPED(store_lock_directory);
+int __wrap_store_lock_directory(const char *path, int *out_fd, char *why, size_t why_size)
 {
+	*out_fd = -1;
+	return 0;
+}
+
+WRAPPED(store_owner_take);
+int __wrap_store_owner_take(const char *path, struct store_owner **out, char *why, size_t why_size)
+{
+	*out = NULL;
+	return 0;
+}
+
+WRAPPED(store_owner_permit);
+struct permit __wrap_store_owner_permit(const struct store_owner *owner)
+{
+	return (struct permit){0};
+}
+
+WRAPPED(ledger_is_in_place);
+bool __wrap_ledger_is_in_place(const struct sqlite_ledger *ledger)
+{
+	return true;
 }
 
 static size_t index_entries;
@@ -120,14 +142,22 @@ static void add_restoring(struct str sql)
 		SQLITE_OK);
 }
 
+static int refill_table(void *name, int count, char **row, char **columns)
+{
+	add_restoring(
+		text_of("INSERT INTO main.%s SELECT * FROM saved.%s", (char *)name, (char *)name));
+	return 0;
+}
+
+/* With a condition, DELETE leaves the pages of an empty table alone. */
 static int save_table(void *unused, int count, char **row, char **columns)
 {
 	struct str copy = text_of("CREATE TABLE saved.%s AS SELECT * FROM main.%s", row[0], row[0]);
 
 	require(sqlite3_exec(database, copy.at, NULL, NULL, NULL) == SQLITE_OK);
-	add_restoring(text_of("DELETE FROM main.%s", row[0]));
-	add_restoring(text_of("INSERT INTO main.%s SELECT * FROM saved.%s", row[0], row[0]));
-	return 0;
+	add_restoring(text_of("DELETE FROM main.%s WHERE 1", row[0]));
+	return sqlite3_exec(database, text_of("SELECT 1 FROM saved.%s LIMIT 1", row[0]).at,
+			    refill_table, row[0], NULL);
 }
 
 void database_save(void)

@@ -11,7 +11,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-enum { BLOCKS_MAX = 65536, SPARSE_MIN = 128 * 1024 };
+enum { BLOCKS_MAX = 65536, SPARSE_MIN = 384 * 1024 };
 
 static struct block {
 	void *start;

@@ -9,14 +9,15 @@
 
 #include <errno.h>
 
-enum { CACHED_MAX = 8192 };
+enum { CACHED_MAX = 32768 };
 
 static struct cached {
 	struct settings *settings;
 	size_t variant;
 	struct snapshot *snapshot;
-	bool is_used;
+	size_t user; /* the last gateway that loaded it */
 } cache[CACHED_MAX];
+static size_t cached_count, gateway_number;
 static const char *file_text;
 static size_t file_digest;
 
@@ -39,14 +40,14 @@ int __wrap_settings_load(const char *file, const struct settings_override *overr
 			 struct settings **out, struct settings_report *report)
 {
 	size_t variant = file ? file_digest + overrides->run_upstream_count : 0;
-	struct cached *entry = cache;
+	struct cached *entry = &cache[variant % CACHED_MAX];
 
-	while (entry->settings && (entry->is_used || entry->variant != variant))
-		entry++;
-	require(entry < &cache[CACHED_MAX - 1]);
+	while (entry->settings && (entry->user == gateway_number || entry->variant != variant))
+		entry = &cache[(entry - cache + 1) % CACHED_MAX];
 	if (!entry->settings) {
 		size_t mark = heap_mark();
 
+		require(++cached_count < CACHED_MAX);
 		if (file)
 			write_file(file);
 		if (__real_settings_load(file, overrides, &entry->settings, report) != 0) {
@@ -59,7 +60,7 @@ int __wrap_settings_load(const char *file, const struct settings_override *overr
 		settings_report_init(report);
 	}
 	heap_restore(entry->snapshot);
-	entry->is_used = true;
+	entry->user = gateway_number;
 	*out = entry->settings;
 	return 0;
 }
@@ -71,6 +72,5 @@ void __wrap_settings_free(struct settings *settings)
 
 void settings_crash(void)
 {
-	for (struct cached *entry = cache; entry->settings; entry++)
-		entry->is_used = false;
+	gateway_number++;
 }
