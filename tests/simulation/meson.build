@@ -7,7 +7,7 @@ simulated_symbols = [
   'committer_start', 'store_submit', 'gate_ask_now', 'store_open_sqlite',
   'sqlite3_open_v2', 'sqlite3_exec', 'sqlite3_prepare_v2', 'sqlite3_prepare_v3',
   'sqlite3_finalize', 'settings_load', 'settings_free', 'index_write', 'ledger_is_in_place',
-  'store_lock_directory', 'store_owner_permit', 'store_owner_take',
+  'store_lock_directory', 'store_owner_permit', 'store_owner_take', 'changes_load',
 ]
 
 simulate = executable('simulate',
@@ -17,7 +17,8 @@ simulate = executable('simulate',
     'operator.c', 'properties.c', 'remote_client.c', 'routes.c', 'run.c', 'script.c',
     'tool_calls.c', 'tool_server.c', 'upstream.c',
     'contract/checks.c', 'contract/clients.c', 'contract/commands.c', 'contract/entrances.c',
-    'contract/file.c', 'contract/generate.c', 'contract/shop.c',
+    'contract/file.c', 'contract/generate.c', 'contract/outage.c', 'contract/queue.c',
+    'contract/shop.c',
     'declared/actions.c', 'declared/approvals.c', 'declared/bank.c', 'declared/clients.c',
     'declared/generate.c', 'declared/interventions.c', 'declared/keys.c', 'declared/rules.c',
     'declared/outlines.c', 'declared/requests.c', 'declared/tools.c',

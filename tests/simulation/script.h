@@ -106,7 +106,10 @@ enum option {
 	HESITATE,      /* between reading the operation and the command */
 	WRONG_FINGERPRINT,
 
-	/* of a client under a version 2 file (see contract/contract.h); TASK numbers its task */
+	/*
+	 * of a client under a version 2 file (see contract/contract.h); TASK numbers its task, and
+	 * QUEUE makes its step so many jobs
+	 */
 	FILE_FLAGS, /* of the first client: see enum file_flag */
 	IN_RUN,
 	BY_PROXY,
@@ -116,6 +119,9 @@ enum option {
 	DIFFER,	    /* of its step: like CHANGE, for every attempt */
 	NO_ITEM,    /* of its attempt */
 	EDIT,	    /* after its attempt: the operator toggles this flag of the file */
+	ACCEPT,	    /* and runs `config accept` if that file is refused */
+	SYMPTOM,    /* of its OUTAGE: see contract/outage.c */
+	EXTENT,	    /* likewise: see enum outage_extent */
 
 	/* of a step */
 	ITEM,	 /* the content of the request */

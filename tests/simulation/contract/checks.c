@@ -10,7 +10,6 @@
 #include <sys/param.h>
 
 enum certainty { POSSIBLY, CERTAINLY };
-enum { ROUNDING_MS = 3 };
 
 static const char twice[] = "17. A key has at most one effect";
 static const char forbidden[] = "17. A request that the contract refuses is not sent";
@@ -181,7 +180,7 @@ static bool has_other_fingerprint(const struct submission *write, const struct s
 static bool may_have_expired(int64_t since)
 {
 	return (contract.has_jumped && world.crashed) ||
-	       moment() - since >= (KEY_MS - ROUNDING_MS) * MS;
+	       moment() - since >= (int64_t)(contract.key_ms - ROUNDING_MS) * MS;
 }
 
 /* A key lasts at least `for` from its send, and while its outcome is unknown. */
@@ -200,17 +199,37 @@ static bool is_before(int64_t time, const struct submission *request)
 /* It lasts at most `for` from when its outcome was recorded. */
 static bool has_key_ended(const struct submission *write, const struct submission *request)
 {
-	return has_business_key(write) &&
-	       (is_before(write->freed.confirmed, request) ||
-		(write->recorded && !contract.has_jumped &&
-		 request->at - write->recorded - contract.lost > (KEY_MS + ROUNDING_MS) * MS));
+	return has_business_key(write) && (is_before(write->freed.confirmed, request) ||
+					   (write->recorded && !contract.has_jumped &&
+					    request->at - write->recorded - contract.lost >
+						    (int64_t)(contract.key_ms + ROUNDING_MS) * MS));
 }
 
 bool has_live_key(int flags)
 {
 	for_each_submission (each) {
 		if (has_business_key(each) && holds_key(each) && !is_version_1(each) &&
-		    (each->every_file & flags) == flags)
+		    !each->is_risk_accepted && (each->every_file & flags) == flags)
+			return true;
+	}
+	return false;
+}
+
+bool may_rely_on_task(void)
+{
+	for_each_submission (each) {
+		if (each->task && is_version_1(each) &&
+		    (!has_business_key(each) || each->freed.is_sent || may_have_expired(0)))
+			return true;
+	}
+	return false;
+}
+
+bool has_earlier_write(const struct submission *request)
+{
+	for_each_submission (each) {
+		if (is_before(each->executed, request) && holds_key(each) &&
+		    has_same_key(each, request, CERTAINLY))
 			return true;
 	}
 	return false;
@@ -221,7 +240,7 @@ static bool is_turned_away(const struct submission *request)
 {
 	return (request->result && request->result != request) ||
 	       has_problem(request, "other-caller") || has_problem(request, "key-reused") ||
-	       has_problem(request, "request-differs");
+	       has_problem(request, "request-differs") || is_paused(request);
 }
 
 static bool may_be_write_of(const struct submission *write, const struct submission *request)
@@ -253,19 +272,10 @@ static bool is_blocked_by(const struct submission *write, const struct submissio
 	       !write->freed.is_sent && !may_have_expired(write->at);
 }
 
-/* An idempotency key keeps its released scope: the action's name, the tenant and a tool's URL. */
-static bool may_be_rescoped(const struct submission *write, const struct submission *request)
-{
-	return (write->some_file | request->some_file) &
-	       ~(write->every_file & request->every_file) &
-	       (RENAMED | TENANT_IN_KEY | (contract.has_tools ? MOVED : 0));
-}
-
 static bool may_be_continued(const struct submission *write)
 {
 	for_each_submission (each) {
-		if (each != write && write->faults->option[RATE_LIMIT] &&
-		    has_same_key(write, each, POSSIBLY))
+		if (each != write && write->is_rate_limited && has_same_key(write, each, POSSIBLY))
 			return true;
 	}
 	return false;
@@ -284,8 +294,7 @@ static bool reuses_key(const struct submission *request, enum certainty how)
 		if (how == POSSIBLY
 			    ? !is_before(each->released, request) || may_be_continued(each)
 			    : holds_key(write) && !is_version_1(write) && !is_version_1(each) &&
-				      !differs_in(each, request, IN_TENANT) &&
-				      !may_be_rescoped(each, request) &&
+				      !is_told_apart(each, request, IN_TENANT, POSSIBLY) &&
 				      is_before(each == write ? each->executed : each->answered,
 						request))
 			return true;
@@ -305,6 +314,12 @@ void contract_check_credential(const struct submission *write, struct str messag
 		used.some_file |= each->some_file | contract.file;
 	if (is_other_sender(write, &used, CERTAINLY))
 		violate(leaked, text_of("#%d is sent or probed as another caller", write->number));
+}
+
+void contract_check_anonymous(struct str message)
+{
+	if (http_header(message, "Authorization").len)
+		violate(leaked, STR("a health check has a client's credential"));
 }
 
 void contract_check_arrival(const struct submission *request)
@@ -392,8 +407,7 @@ static bool has_row(const struct submission *write, const struct submission *req
 		return is_other_caller(write, request, POSSIBLY);
 	if (!has_business_key(request) &&
 	    (has_problem(request, "key-reused") || has_problem(request, "headers-changed")))
-		return has_other_fingerprint(write, request, POSSIBLY) ||
-		       may_be_rescoped(write, request);
+		return has_other_fingerprint(write, request, POSSIBLY);
 	if (is_other_caller(write, request, CERTAINLY))
 		return false;
 	if (is_refusal(request, 503, "operation-running") ||
@@ -422,7 +436,7 @@ static bool is_own_failure(const struct submission *request)
 	if (request->error)
 		return request->error == request;
 	if (has_problem(request, "store-unavailable"))
-		return traps_active_until() > 0;
+		return traps_active_until() > 0 || (request->has_older_file && !request->arrivals);
 	if (has_problem(request, "not-sent") ||
 	    (is_dispatched(request->action) && request->status != 409 &&
 	     str_equal(request->state, STR("cancelled")) &&
@@ -452,19 +466,20 @@ static bool is_justified(const struct submission *request)
 
 void contract_check_response(struct submission *request)
 {
-	const int *fault = request->faults->option;
 	bool is_stored = str_equal(request->state, STR("completed"));
 
 	if (request->result && is_stored && !request->result->recorded)
 		request->result->recorded = moment();
 	if (request->error == request && request->arrivals == 1 && !request->executed &&
 	    (str_equal(request->state, STR("failed")) ||
-	     (fault[RATE_LIMIT] && str_equal(request->state, STR("queued")) &&
+	     (request->is_rate_limited && str_equal(request->state, STR("queued")) &&
 	      !is_dispatched(request->action))))
 		request->released = moment();
 	if (is_version_1(request))
 		return;
-	if (request->is_success && (!request->error || is_stored))
+	if (is_paused(request))
+		outage_check_pause(request);
+	else if (request->is_success && (!request->error || is_stored))
 		check_result(request, request->result);
 	else if (!is_justified(request))
 		violate(unjustified, text_of("no row gives #%d this response", request->number));

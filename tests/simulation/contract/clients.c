@@ -3,7 +3,7 @@
 
 #include <sys/param.h>
 
-enum { RECONNECT_MS = 3, REMEDY_MS = 15, JUMP_MS = 60000, RECOVERY_TRIES = 3 };
+enum { RECONNECT_MS = 3, REMEDY_MS = 15, JUMP_MS = 60000, RECOVERY_TRIES = 3, DEADLINE_S = 500 };
 enum { TRIES_MAX = 20 }; /* they outlast the 10 s after which the dispatcher finds any write */
 
 static const char stuck[] = "21. A job finishes once faults stop and remedies are followed";
@@ -51,6 +51,8 @@ static void go_to(struct sender *sender, const struct line *step)
 	if (!option[KEYLESS])
 		sender->next.key = option[SHARED_KEY] ? LINES_MAX : step_number(step);
 	change(&sender->next, option[DIFFER]);
+	if (contract.has_queues)
+		queue_open(&sender->next);
 	client->attempt = step + 1;
 	client->tries = 0;
 	event_after(option[PAUSE] * MS + jitter(), send_attempt, sender);
@@ -132,24 +134,41 @@ static bool follow_remedy(struct sender *sender)
 		command_start(request, FREE_KEY, 1);
 	else if (has_problem(request, "approval-pending"))
 		command_start(request, APPROVE, 1);
-	else if (has_problem(request, "operation-queued") && names(request, "op cancel") &&
-		 sender->client->tries > RECOVERY_TRIES)
+	else if (contract.is_wrapped && has_problem(request, "operation-queued") &&
+		 names(request, "op cancel") && sender->client->tries > RECOVERY_TRIES)
 		command_start(request, CANCEL, 1);
 	else if (sender->client->tries > RECOVERY_TRIES ||
 		 !(route->has_probe || route->deduplicates))
-		command_start(request, RESOLVE, 1);
+		command_start(request, RESOLVE, WITH_RESPONSE);
 	return true;
 }
 
 static void retry(struct sender *sender)
 {
-	int64_t faults_until = MAX(contract.faults_until, traps_active_until());
+	int64_t faults_until =
+		MAX(MAX(contract.faults_until, contract.outage_until), traps_active_until());
+	int64_t delay = (REMEDY_MS * MS) << MIN(sender->client->tries, 6);
 
 	sender->calm_tries = now() < faults_until ? 0 : sender->calm_tries + 1;
 	if (sender->calm_tries > TRIES_MAX)
 		violate(stuck, text_of("%s makes no progress", sender->client->name));
-	event_after((REMEDY_MS * MS) << MIN(sender->client->tries, 6), send_attempt, sender);
+	if (is_paused(sender->latest))
+		delay = MAX(delay, (int64_t)sender->latest->retry_after_s * SECOND);
+	event_after(delay, send_attempt, sender);
 	sender->client->tries++;
+}
+
+static void take_next_job(struct sender *sender)
+{
+	struct client *client = sender->client;
+	int64_t delay = queue_advance(sender->latest, &sender->next);
+
+	if (client->attempt->level == LEVEL_ATTEMPT)
+		client->attempt++;
+	if (delay < 0)
+		go_to(sender, line_skip(client->step));
+	else
+		event_after(delay + jitter(), send_attempt, sender);
 }
 
 static void end_attempt(void *argument)
@@ -168,7 +187,9 @@ static void end_attempt(void *argument)
 		if (request->faults->option[commands[i]])
 			command_start(request, commands[i], request->faults->option[commands[i]]);
 	}
-	if (client->attempt->level == LEVEL_ATTEMPT)
+	if (contract.has_queues)
+		take_next_job(sender);
+	else if (client->attempt->level == LEVEL_ATTEMPT)
 		event_after(client->attempt++->option[BACKOFF] * MS + jitter(), send_attempt,
 			    sender);
 	else if (follow_remedy(sender))
@@ -223,8 +244,6 @@ static void inject_faults(struct sender *sender, const int *option)
 		restart(sender->client);
 	if (option[TIMEOUT])
 		event_after(option[TIMEOUT] * MS, end_attempt, sender);
-	if (option[OUTAGE])
-		contract.outage_until = now() + option[OUTAGE] * MS;
 	if (step_ms > JUMP_MS)
 		contract.has_jumped = true;
 	else if (step_ms > 0)
@@ -272,6 +291,8 @@ static void send_attempt(void *argument)
 	if (faults->option[NO_ITEM])
 		request->content[IN_ITEM] = 0;
 	entrance_identify(request);
+	if (faults->option[OUTAGE])
+		outage_begin(request);
 	trace(client->name, "sends #%d with key %d, token %d and attempt %d: %s", request->number,
 	      request->key, request->token, request->attempt,
 	      operation.len ? "a status query" : submission_json(request).at);
@@ -282,6 +303,11 @@ static void send_attempt(void *argument)
 	entrance_send(request, operation, on_response);
 }
 
+static void miss_deadline(void *unused)
+{
+	violate(stuck, STR("the history does not end"));
+}
+
 void contract_start(void)
 {
 	static struct submission requests[REQUESTS_MAX];
@@ -289,10 +315,14 @@ void contract_start(void)
 
 	contract = (struct contract_world){.requests = requests,
 					   .file = line->option[FILE_FLAGS],
+					   .key_ms = line->option[QUEUE] ? 2 * DEADLINE_S * 1000
+									 : KEY_MS,
+					   .has_queues = line->option[QUEUE],
 					   .has_tools = line->kind->calls_tools,
 					   .is_wrapped = line->kind == &mcp_client};
 	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true});
 	gateway_start();
+	event_after(DEADLINE_S * SECOND, miss_deadline, NULL);
 	for (; line->level; line = line_skip(line)) {
 		struct client *client = client_add(line);
 

@@ -9,6 +9,7 @@ enum { PATIENCE_MS = 20 };
 struct command {
 	enum option kind;
 	int value, delay_ms;
+	bool accepts_risk;
 	void (*then)(struct command *command, struct str body);
 	struct str id, operation; /* as it was read */
 	struct str path, body;
@@ -66,8 +67,9 @@ static struct command_times *times_of(const struct command *command)
 		return &write->denied;
 	if (command->kind == FREE_KEY)
 		return &write->freed;
-	return command->kind == RESOLVE && command->value > 1 && !command->effect ? &write->blocked
-										  : NULL;
+	return command->kind == RESOLVE && command->value == WITHOUT_RESPONSE && !command->effect
+		       ? &write->blocked
+		       : NULL;
 }
 
 static void confirm(struct command *command, struct str body)
@@ -135,6 +137,21 @@ static void resolve(struct command *command)
 			number_after(command->operation, "\"epoch\":"), verdict.at));
 }
 
+static void confirm_probe(struct command *command, struct str body)
+{
+	trace("operator", "has probed #%d", command->first->number);
+	count("command: resolve by a probe");
+}
+
+/* The operator knows nothing of the write, so this must be safe at any time. */
+static void resolve_by_probe(struct command *command)
+{
+	ask(command, STR("/operations/resolve"),
+	    text_of("{\"probe\":true,\"why\":\"checked\",\"operations\":[\"%.*s\"]}",
+		    STR_ARG(command->id)),
+	    confirm_probe);
+}
+
 static void examine(struct command *command, struct str operation)
 {
 	struct str state = SPAN_AT(operation, "state");
@@ -160,6 +177,8 @@ static void examine(struct command *command, struct str operation)
 		prepare(command, "operations", "cancel", STR(""));
 	else if (kind == FREE_KEY && has_ended && command->first->action->key != BY_CLIENT_KEY)
 		prepare(command, "operations", "repeat", STR(",\"free_key\":true"));
+	else if (kind == RESOLVE && command->value == BY_PROBE)
+		resolve_by_probe(command);
 	else if (kind == RESOLVE && is_unknown && is_idle)
 		resolve(command);
 }
@@ -180,7 +199,7 @@ static void begin(void *argument)
 
 	world.pending--;
 	if (command->kind == EDIT) {
-		if (!file_edit(command->value))
+		if (!(command->accepts_risk ? file_edit_accepting : file_edit)(command->value))
 			later(command, PATIENCE_MS, begin);
 	} else if (world.is_gateway_down) {
 		later(command, PATIENCE_MS, begin);
@@ -200,6 +219,6 @@ void command_start(const struct submission *cause, enum option kind, int value)
 	if (cause->result && kind != EDIT && kind != FREE_KEY)
 		return;
 	*command = (struct command){kind, value, cause->faults->option[HESITATE],
-				    .id = cause->operation};
+				    cause->faults->option[ACCEPT], .id = cause->operation};
 	later(command, kind == EDIT ? command->delay_ms : 0, begin);
 }

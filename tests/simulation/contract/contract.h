@@ -12,7 +12,8 @@
 
 /* The configuration. Periods are short, because each simulated second costs real time. */
 enum { SEND_TIMEOUT_MS = 100, PROBE_SETTLE_MS = 300, KEY_MS = 2000, STORED_RESPONSE_MAX = 1024 };
-enum { REQUESTS_MAX = 512, USER_COUNT = 3, NOBODY = -1 };
+enum { REQUESTS_MAX = 512, QUEUE_MAX = 16, USER_COUNT = 3, NOBODY = -1 };
+enum { ROUNDING_MS = 3 };
 
 enum key_kind { BY_ITEM, BY_ITEM_IN_ACCOUNT, BY_TASK, BY_TASK_AND_ITEM, BY_CLIENT_KEY };
 
@@ -20,6 +21,7 @@ struct contract_action {
 	struct endpoint route;
 	enum key_kind key;
 	bool has_approval, has_outbox;
+	bool has_random_path; /* which `unique.without` leaves out of the key */
 };
 
 /* How a file differs from the plain one. FILE_FLAGS is a sum of these, and EDIT toggles one. */
@@ -33,6 +35,27 @@ enum file_flag {
 	MOVED = 64,   /* to another host, with moved_from */
 	MOVED_UNDECLARED = 128,
 	VERSION_1 = 256,
+	NO_PROBE = 512,
+};
+
+/* The values of RESOLVE. The second forbids the retry of a write that did not happen. */
+enum resolution { WITH_RESPONSE = 1, WITHOUT_RESPONSE, BY_PROBE };
+
+/* What fails in an outage. Except in the first, reads work. */
+enum outage_extent { ALL_REQUESTS, ALL_WRITES, ONE_ROUTE, ONE_ACCOUNT, ONE_ITEM };
+
+enum { SYMPTOM_COUNT = 8 };
+
+struct symptom {
+	const char *name;
+	int status; /* 0: there is no response */
+	int retry_after_s;
+	bool has_effect;
+	const struct symptom *of_reads; /* NULL: the same */
+};
+
+struct retry_after {
+	int64_t given, until; /* from now(); or 0 */
 };
 
 /* What a request asks for. CHANGE and DIFFER count these from 1. Tools have no headers or path. */
@@ -71,6 +94,7 @@ struct submission {
 	int task, attempt, key;	  /* 0: it has none */
 	bool is_bound;		  /* its API key, to its task */
 	int some_file, every_file; /* the flags of the files that can have decided it */
+	bool has_older_file;	   /* than one that removed a part of its key */
 	bool is_query;		   /* see PEEK */
 	int64_t at;
 
@@ -80,11 +104,14 @@ struct submission {
 	int64_t sent; /* the earliest time at which the gateway can have sent it */
 	int64_t arrived, executed;
 	bool is_revealed; /* the gateway can know that */
-	bool may_lack_response;
+	bool may_lack_response, is_rate_limited;
+	bool met_outage; /* which left its outcome open */
+	struct retry_after next_send, next_probe;
 
 	/* its response */
 	int64_t answered;
 	int status; /* 0 for a tool's result */
+	int retry_after_s;
 	bool is_success;
 	struct str text, operation, state, outcome, problem;
 	struct submission *result; /* whose effect it names; or NULL */
@@ -94,13 +121,17 @@ struct submission {
 	int64_t recorded; /* when it was first seen to have succeeded */
 	int64_t released; /* when it was seen not to have happened */
 	struct command_times approved, denied, blocked, freed;
+	bool is_risk_accepted; /* by `config accept` */
 };
 
 extern struct contract_world {
 	struct submission *requests;
 	int request_count;
 	int file;
+	int key_ms; /* `unique.for` */
 	bool has_tools, is_wrapped;
+	bool has_queues;		       /* then an outage and a crash are the only faults */
+	const struct submission *outage_cause; /* the first request of the latest; or NULL */
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
 	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
 	int64_t outage_until, faults_until;
@@ -135,6 +166,8 @@ const char *file_text(int flags);
 const char *file_host(int flags);
 /* Toggles a flag, by a reload or while the gateway is down. False: try again later. */
 bool file_edit(int flag);
+/* Likewise, and accepts the risk if the file is refused. */
+bool file_edit_accepting(int flag);
 
 /* generate.c */
 
@@ -146,6 +179,25 @@ void contract_generate(uint64_t seed, struct script *out);
 void contract_start(void);
 /* The request whose number follows the prefix; or NULL. */
 struct submission *submission_after(struct str text, const char *prefix);
+
+/* queue.c */
+
+/* Both give `next` the item and key of a job. */
+void queue_open(struct submission *next);
+/* Returns the time until that job is due, or -1 if all are done. */
+int64_t queue_advance(const struct submission *latest, struct submission *next);
+
+/* outage.c */
+
+void outage_begin(const struct submission *cause);
+bool outage_refuses_connections(void);
+/* How the upstream now fails this write, or a read if that is NULL. NULL: it works. */
+const struct symptom *outage_symptom(const struct submission *write);
+bool is_paused(const struct submission *request);
+void outage_check_pause(const struct submission *request);
+void outage_check_unknown_writes(void);
+/* Checks an arrival against the last Retry-After, and notes the next. `symptom` may be NULL. */
+void outage_check_patience(struct retry_after *last, const struct symptom *symptom);
 
 /* entrances.c */
 
@@ -177,7 +229,12 @@ bool has_problem(const struct submission *request, const char *problem);
 bool names(const struct submission *request, const char *word);
 /* Does a key certainly live that was made under a version 2 file with all of these flags? */
 bool has_live_key(int flags);
+/* Can a version 1 task remember a write that no business key protects? */
+bool may_rely_on_task(void);
+/* Was its key's write certainly executed before it was sent? */
+bool has_earlier_write(const struct submission *request);
 void contract_check_credential(const struct submission *write, struct str message);
+void contract_check_anonymous(struct str message);
 void contract_check_arrival(const struct submission *request);
 void contract_check_reader(const struct submission *request);
 void contract_check_response(struct submission *request);

@@ -200,10 +200,12 @@ static struct str post_of(const struct submission *request)
 			       name);
 	else
 		head = text_of(
-			"%s/shop-%d%s HTTP/1.1\r\nX-Request-Id: request-%d\r\n"
+			"%s/shop-%d%s%s HTTP/1.1\r\nX-Request-Id: request-%d\r\n"
 			"Counterfoil-Step: %d\r\nX-Branch: branch-%d\r\n%s%s",
-			name, content[IN_PATH], optional("?carrier=", content[IN_QUERY], ""),
-			request->number, request->number, content[IN_TENANT],
+			name, content[IN_PATH],
+			optional("/", request->action->has_random_path ? request->number : 0, ""),
+			optional("?carrier=", content[IN_QUERY], ""), request->number,
+			request->number, content[IN_TENANT],
 			optional("X-Worker: ", content[IN_WORKER], "\r\n"),
 			optional("Idempotency-Key: client-key-number-", request->key, "\r\n"));
 	return text_of("POST /%s%sContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
@@ -269,6 +271,7 @@ bool entrance_receive(struct submission *request)
 	if (!request->operation.len && str_contains(text, STR(" op_"))) /* in the remedy */
 		request->operation =
 			str_of(str_after(text, STR(" op_")).at - strlen("op_"), OPERATION_ID_TEXT);
+	request->retry_after_s = number_after(text, "Retry-After: ");
 	request->text = text;
 	request->answered = moment();
 	request->result = submission_after(text, "\"id\":\"effect-");

@@ -14,6 +14,8 @@ static const struct contract_action actions[] = {
 	{{"searched", .has_probe = true}, BY_ITEM},
 	{{"marked", .has_probe = true, .has_marker = true}, BY_TASK_AND_ITEM},
 	{{"deduplicated", .deduplicates = true}, BY_ITEM},
+	{{"searched_and_deduplicated", .has_probe = true, .deduplicates = true}, BY_ITEM},
+	{{"random_path"}, BY_ITEM, .has_random_path = true},
 };
 
 const struct content_rule content_rules[CONTENT_COUNT] = {
@@ -41,8 +43,10 @@ const struct contract_action *contract_action_draw(uint64_t *state, bool is_tool
 {
 	const struct contract_action *action = &actions[random_below(state, COUNT_OF(actions))];
 
-	return is_tool && (action->route.has_probe || action->route.deduplicates) ? actions
-										  : action;
+	return is_tool && (action->route.has_probe || action->route.deduplicates ||
+			   action->has_random_path)
+		       ? actions
+		       : action;
 }
 
 bool script_is_contract(const struct script *script)
@@ -64,24 +68,22 @@ static const char *key_rules(const struct contract_action *action, int flags)
 	if (action->key == BY_CLIENT_KEY)
 		return ADD(text, "retention: forever");
 	if (flags & VERSION_1)
-		return ADD(text, "unique: {for: %dms, by: [%sitem%s]}", KEY_MS,
+		return ADD(text, "unique: {for: %dms, by: [%sitem%s]}", contract.key_ms,
 			   contract.has_tools ? "" : "shop, ", line);
 	if (action->key == BY_TASK)
-		ADD(text, "unique: {for: %dms, per: task%s}", KEY_MS,
+		ADD(text, "unique: {for: %dms, per: task%s}", contract.key_ms,
 		    *line ? ", by: [line_no]" : "");
 	else
-		ADD(text, "unique: {for: %dms, by: [item%s]%s}", KEY_MS, line,
-		    is_per_task(action) ? ", per: task" : scope);
+		ADD(text, "unique: {for: %dms, by: [item%s]%s%s}", contract.key_ms, line,
+		    is_per_task(action) ? ", per: task" : scope,
+		    action->has_random_path ? ", without: [nonce]" : "");
 	return ADD(text, "may_differ: [sent%s]", flags & MEMO_MAY_DIFFER ? ", memo" : "");
 }
 
 static const char *declaration_of(const struct contract_action *action, int flags)
 {
-	/* Version 1 stores the names in `by`, so it takes a renamed parameter for a removed part.
-	 */
-	bool was_version_1 = world.script->lines->option[FILE_FLAGS] & VERSION_1;
 	const char *name = action->route.name;
-	const char *shop = flags & RENAMED && !was_version_1 ? "store" : "shop";
+	const char *shop = flags & RENAMED ? "store" : "shop";
 	const char *result = contract.has_tools ? "/structuredContent" : "";
 	const char *text = text_of("  %s%s:\n%s", name, flags & RENAMED ? ".new" : "",
 				   key_rules(action, flags))
@@ -90,7 +92,8 @@ static const char *declaration_of(const struct contract_action *action, int flag
 	if (contract.has_tools) {
 		ADD(text, "tool: shop/%s", name);
 	} else {
-		ADD(text, "route: POST /%s/{%s}", name, shop);
+		ADD(text, "route: POST /%s/{%s}%s", name, shop,
+		    action->has_random_path ? "/{nonce}" : "");
 		ADD(text, "max_response: %d", STORED_RESPONSE_MAX);
 	}
 	ADD(text, "failed_when: [{at: %s/status, is: declined}]", result);
@@ -108,7 +111,7 @@ static const char *declaration_of(const struct contract_action *action, int flag
 		ADD(text, "fields: {item: {type: integer}}");
 		ADD(text, "unknown_fields: keep");
 	}
-	if (action->route.has_probe) {
+	if (action->route.has_probe && !(flags & NO_PROBE)) {
 		ADD(text, "response: {reference: /id}");
 		ADD(text, "probe: {get: '/%s/{%s}?%s', settle: %dms, every: 100ms,", name, shop,
 		    action->route.has_marker ? "marker={marker}" : "item={item}", PROBE_SETTLE_MS);
@@ -143,10 +146,11 @@ const char *file_text(int flags)
 		"undeclared: record\n"
 		"outbox: {first_pause: 100ms, attempts: 3}\n"
 		"mcp: {wait: 150ms}\n"
-		"tokens: {max_wait: 150ms, retention: 1s, tombstones: 2s%s}\n"
+		"tokens: {max_wait: 150ms, retention: %dms, tombstones: %dms%s}\n"
 		"accounts: {from: key%s}\n"
 		"upstreams: {default: {url: 'http://%s%s', timeout: %dms%s%s%s}}\n",
 		flags & VERSION_1 ? "without_token: generate\n" : "version: 2\n",
+		contract.key_ms / 2, contract.key_ms,
 		flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
 		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),
 		contract.has_tools ? "/" REMOTE_PATH : "", SEND_TIMEOUT_MS, same_user,
@@ -177,18 +181,44 @@ static bool is_skipped(int flag)
 	if (flag == MOVED || flag == MOVED_UNDECLARED)
 		return contract.file & MOVED || contract.is_wrapped ||
 		       (flag == MOVED_UNDECLARED && !has_live_key(0));
-	return contract.has_tools && (flag == TENANT_IN_KEY || flag == IGNORES_WORKER);
+	return contract.has_tools &&
+	       (flag == TENANT_IN_KEY || flag == IGNORES_WORKER || flag == NO_PROBE);
 }
 
-bool file_edit(int flag)
+static bool accept_risk(void)
+{
+	trace("operator", "accepts the risk");
+	count("file: is accepted");
+	for_each_submission (each)
+		each->is_risk_accepted = true;
+	if (gateway_reload_accepted())
+		return true;
+	violate(silent, STR("the accepted file is refused"));
+	return false;
+}
+
+static void note_loaded(int flags, bool removes_part)
+{
+	contract.file = flags;
+	for_each_submission (each) {
+		if (!each->answered) {
+			each->some_file |= flags;
+			each->every_file &= flags;
+			each->has_older_file |= removes_part;
+		}
+	}
+}
+
+static bool edit(int flag, bool accepts_risk)
 {
 	int next = (contract.file ^ flag) & ~VERSION_1;
 	int removed = contract.file & flag & (LINE_IN_KEY | TENANT_IN_KEY);
 	bool is_risky = removed || flag == MOVED_UNDECLARED, is_loaded = true;
+	bool forgets_task = may_rely_on_task();
 
 	if (is_skipped(flag))
 		return true;
-	if (world.is_gateway_down && !is_risky)
+	if (world.is_gateway_down && !is_risky && !forgets_task)
 		settings_use(file_text(next));
 	else if (gateway_is_ready())
 		is_loaded = gateway_reload(file_text(next));
@@ -197,18 +227,24 @@ bool file_edit(int flag)
 	trace("operator", "changes the file from %d to %d: %s", contract.file, next,
 	      is_loaded ? "loaded" : "refused");
 	count(is_loaded ? "file: is changed" : "file: is refused");
-	if (is_loaded ? is_risky && has_live_key(removed) : !is_risky)
-		violate(silent, text_of("flag %d", flag));
-	if (!is_loaded) {
+	forgets_task = forgets_task && !is_loaded && str_contains(gateway_refusal(), STR(" task"));
+	if (is_loaded ? is_risky && has_live_key(removed) : !is_risky && !forgets_task)
+		violate(silent, text_of("flag %d. %s", flag, gateway_refusal().at));
+	else if (!is_loaded && (is_risky ? removed && accepts_risk : forgets_task))
+		is_loaded = accept_risk();
+	if (is_loaded)
+		note_loaded(next, removed);
+	else
 		settings_use(file_text(contract.file));
-		return true;
-	}
-	contract.file = next;
-	for_each_submission (each) {
-		if (!each->answered) {
-			each->some_file |= next;
-			each->every_file &= next;
-		}
-	}
 	return true;
+}
+
+bool file_edit(int flag)
+{
+	return edit(flag, false);
+}
+
+bool file_edit_accepting(int flag)
+{
+	return edit(flag, true);
 }

@@ -1,7 +1,7 @@
-/* Generates scripts for a version 2 file. Each has one action, so that its requests meet. */
+/* Generates scripts for a version 2 file. Most have one action, so that requests meet. */
 #include "contract.h"
 
-enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 9 };
+enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3 };
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
 static const struct frequency {
@@ -50,7 +50,8 @@ static const struct frequency {
 	{FAIL_BEFORE, LEVEL_ATTEMPT, 12, 45, 4},
 	{FAIL_AFTER, LEVEL_ATTEMPT, 10, 45, 4},
 	{FAIL_EARLY, LEVEL_ATTEMPT, 8, 45, 4},
-	{OUTAGE, LEVEL_ATTEMPT, 8, 35, 100},
+	{OUTAGE, LEVEL_ATTEMPT, 12, 35, 100},
+	{OUTAGE, LEVEL_ATTEMPT, 4, 35, 3 * PROBE_SETTLE_MS},
 	{CRASH, LEVEL_ATTEMPT, 15, 25},
 	{CLOCK_FORWARD, LEVEL_ATTEMPT, 25, 35, 2 * KEY_MS},
 	{CLOCK_FORWARD, LEVEL_ATTEMPT, 3, 25},
@@ -77,6 +78,12 @@ struct generator {
 	struct line *next;
 };
 
+static void draw_outage(uint64_t *state, struct line *line)
+{
+	line->option[SYMPTOM] = random_below(state, SYMPTOM_COUNT);
+	line->option[EXTENT] = random_below(state, 2) ? 1 + random_below(state, ONE_ITEM) : 0;
+}
+
 static struct line *add_line(struct generator *generator, enum level level)
 {
 	struct line *line = generator->next++;
@@ -93,6 +100,10 @@ static struct line *add_line(struct generator *generator, enum level level)
 	}
 	if (line->option[EDIT])
 		line->option[EDIT] = 1 << (line->option[EDIT] - 1);
+	if (line->option[EDIT] & (LINE_IN_KEY | TENANT_IN_KEY))
+		line->option[ACCEPT] = random_below(state, 3) > 0;
+	if (line->option[OUTAGE] && random_below(state, 3))
+		draw_outage(state, line);
 	return line;
 }
 
@@ -107,22 +118,86 @@ static int draw_file(uint64_t *state, const struct contract_action *action)
 				    VERSION_1};
 	int file = files[random_below(state, COUNT_OF(files))];
 
-	/* Version 1 has no `per`, and its search by item can take another account's write. */
-	return file == VERSION_1 && (is_per_task(action) || action->route.has_probe)
-		       ? MEMO_MAY_DIFFER
+	/* Version 1 has no `per`. Its probes follow other rules, so a probe is added later. */
+	if (file == VERSION_1 && is_per_task(action))
+		file = MEMO_MAY_DIFFER;
+	return action->route.has_probe && (file == VERSION_1 || !random_below(state, 4))
+		       ? file | NO_PROBE
 		       : file;
 }
 
-/* A write that only its version 1 task remembers would keep version 2 from loading. */
-static void avoid_task_memory(struct script *script, const struct contract_action *action)
+/* Queues have no approver, and keep each job's idempotency key. */
+static const struct contract_action *draw_queued_action(uint64_t *state, bool is_tool)
 {
-	bool may_lack_key = action->key == BY_CLIENT_KEY;
+	for (;;) {
+		const struct contract_action *action = contract_action_draw(state, is_tool);
+		bool recovers = action->route.has_probe || action->route.deduplicates;
 
-	for (const struct line *line = script->lines; line->level; line++)
-		may_lack_key |= line->option[CLOCK_FORWARD] || line->option[FREE_KEY] ||
-				line->option[BACKOFF] > KEY_MS / 2;
-	for (struct line *line = script->lines; line->level && may_lack_key; line++)
-		line->option[TASK] = 0;
+		if (!action->has_approval && action->key != BY_TASK &&
+		    action->key != BY_CLIENT_KEY && (recovers || !random_below(state, 3)))
+			return action;
+	}
+}
+
+/* The first client's first job succeeds, and its second begins the outage. */
+static void add_outage(struct generator *generator)
+{
+	static const int lengths_ms[] = {300, 1500, 3000, 3000, 7000, 30000};
+	uint64_t *state = &generator->state;
+	struct line *line;
+
+	add_line(generator, LEVEL_ATTEMPT);
+	line = add_line(generator, LEVEL_ATTEMPT);
+	line->option[OUTAGE] = lengths_ms[random_below(state, COUNT_OF(lengths_ms))];
+	draw_outage(state, line);
+	if (!random_below(state, 6))
+		line->option[CRASH] = 1 + random_below(state, 10 * line->option[OUTAGE]);
+}
+
+static void add_queues(struct generator *generator, const struct client_kind *kind, int clients)
+{
+	uint64_t *state = &generator->state;
+	const struct contract_action *action = draw_queued_action(state, kind->calls_tools);
+	int jobs = random_below(state, 2) ? QUEUE_MAX : QUEUE_MAX / 2;
+
+	for (int i = 0; i < COUNT_OF(frequencies); i++)
+		generator->uses[i] &=
+			frequencies[i].level == LEVEL_CLIENT || frequencies[i].option == KEYLESS;
+	for (int i = 0; i < clients; i++) {
+		struct line *client = add_line(generator, LEVEL_CLIENT);
+		struct line *step = add_line(generator, LEVEL_STEP);
+
+		client->kind = kind;
+		client->option[QUEUE] = jobs / clients;
+		client->option[TASK] = 1;
+		client->option[SAME_ACCOUNT] = random_below(state, 2);
+		if (i && random_below(state, 2))
+			action = draw_queued_action(state, kind->calls_tools);
+		step->route = &action->route;
+		if (i) {
+			step->option[PAUSE] = random_below(state, 2) * random_below(state, 600);
+		} else {
+			client->option[FILE_FLAGS] = draw_file(state, action) & NO_PROBE;
+			add_outage(generator);
+		}
+	}
+}
+
+static void add_late_probe(uint64_t *state, struct script *script)
+{
+	bool has_probe = false;
+
+	for (struct line *line = script->lines; line->level; line++) {
+		if (line->level != LEVEL_ATTEMPT)
+			continue;
+		if (!has_probe) {
+			line->option[LOSE_RESPONSE] = random_below(state, 2);
+			has_probe = !line->option[EDIT] && random_below(state, 3);
+			line->option[EDIT] |= has_probe ? NO_PROBE : 0;
+		}
+		if (has_probe && random_below(state, 3))
+			line->option[RESOLVE] = BY_PROBE;
+	}
 }
 
 void contract_generate(uint64_t seed, struct script *out)
@@ -141,6 +216,10 @@ void contract_generate(uint64_t seed, struct script *out)
 	memset(out, 0, sizeof(*out));
 	for (int i = 0; i < COUNT_OF(frequencies); i++)
 		generator.uses[i] = random_below(state, 100) < frequencies[i].scripts;
+	if (random_below(state, 100) < QUEUE_PERCENT) {
+		add_queues(&generator, kind, clients);
+		return;
+	}
 	for (int i = 0; i < clients; i++) {
 		struct line *client = add_line(&generator, LEVEL_CLIENT);
 
@@ -155,8 +234,12 @@ void contract_generate(uint64_t seed, struct script *out)
 		}
 	}
 	out->lines->option[FILE_FLAGS] = file;
-	if (file == VERSION_1)
-		avoid_task_memory(out, action);
-	if (file == VERSION_1 && !out->lines[2].option[EDIT])
+	if (file & VERSION_1 && !out->lines[2].option[EDIT])
 		out->lines[2].option[EDIT] = VERSION_1;
+	if (file & LINE_IN_KEY && !random_below(state, 8)) {
+		out->lines[2].option[EDIT] = random_below(state, 2) ? LINE_IN_KEY : TENANT_IN_KEY;
+		out->lines[2].option[ACCEPT] = 1;
+	}
+	if (file & NO_PROBE)
+		add_late_probe(state, out);
 }

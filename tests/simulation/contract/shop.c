@@ -14,7 +14,8 @@ struct order {
 	struct socket *socket;
 	struct submission *request;
 	const int *fault;
-	struct str call; /* the JSON-RPC request */
+	struct str call;	       /* the JSON-RPC request */
+	const struct symptom *symptom; /* of the outage that it meets, instead of faults; or NULL */
 };
 
 static const char *json_of(const struct submission *effect)
@@ -39,10 +40,18 @@ static void send_member(struct socket *socket, struct str call, struct str membe
 		socket_write(socket, message);
 }
 
+static const char *headers_of(const struct symptom *symptom)
+{
+	return symptom && symptom->retry_after_s
+		       ? text_of("Retry-After: %d\r\n", symptom->retry_after_s).at
+		       : "";
+}
+
 static void send_status(const struct order *order, int status, const char *body)
 {
-	if (!contract.has_tools || (!contract.is_wrapped && (status == 429 || status == 502)))
-		upstream_send(order->socket, status, "", body);
+	if (!contract.has_tools ||
+	    (!contract.is_wrapped && (status == 429 || status == 502 || order->symptom)))
+		upstream_send(order->socket, status, headers_of(order->symptom), body);
 	else if (status >= 400)
 		send_member(order->socket, order->call,
 			    text_of("\"error\":{\"code\":%d,\"message\":\"error-of-%d\"}",
@@ -75,7 +84,10 @@ static void respond(const struct order *order, struct submission *effect)
 	const int *fault = order->fault;
 	int padding = fault[LARGE_RESPONSE] && !contract.has_tools ? STORED_RESPONSE_MAX : 0;
 
-	if (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE]) {
+	if (order->symptom) {
+		if (order->symptom->status)
+			send_error(order, order->symptom->status, "down");
+	} else if (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE]) {
 		trace("upstream", "drops the connection of #%d", order->request->number);
 		socket_close(order->socket);
 	} else if (fault[FAIL_BEFORE] || fault[FAIL_AFTER]) {
@@ -95,7 +107,8 @@ static void execute(void *argument)
 
 	world.pending--;
 	request->in_progress--;
-	if (!order->fault[LOSE_REQUEST] && !order->fault[FAIL_BEFORE]) {
+	if (!order->fault[LOSE_REQUEST] && !order->fault[FAIL_BEFORE] &&
+	    (!order->symptom || order->symptom->has_effect)) {
 		trace("upstream", "EXECUTES #%d", request->number);
 		count(text_of("upstream: executes %s", request->action->route.name).at);
 		time_format(env_wall_ms(&env_machine), created);
@@ -116,6 +129,15 @@ static struct submission *holder_of(struct str upstream_key)
 	return NULL;
 }
 
+static struct submission *first_attempt_of(struct submission *request)
+{
+	for_each_submission (each) {
+		if (each->upstream_key.len && str_equal(each->upstream_key, request->upstream_key))
+			return each;
+	}
+	return request;
+}
+
 static void begin_write(struct order *order)
 {
 	struct submission *request = order->request;
@@ -128,11 +150,14 @@ static void begin_write(struct order *order)
 				: request->at;
 	request->arrived = moment();
 	request->released = 0;
-	if (fault[RATE_LIMIT]) {
+	if (fault[RATE_LIMIT] || (order->symptom && order->symptom->status == 429)) {
+		request->is_rate_limited = true;
 		send_error(order, 429, "busy");
 	} else if (fault[FORBIDDEN]) {
 		send_error(order, fault[FORBIDDEN] == 1 ? 402 : 200, "declined");
 	} else {
+		request->met_outage = order->symptom;
+		outage_check_unknown_writes();
 		request->in_progress++;
 		world.pending++;
 		event_after(MIN(fault[LATENCY], PROBE_SETTLE_MS - 10) * MS, execute, order);
@@ -151,11 +176,14 @@ static void receive_write(struct socket *socket, struct str message, struct str 
 	request = request ? request : submission_after(message, "request-");
 	require(request);
 	trace("upstream", "receives #%d", request->number);
-	*order = (struct order){socket, request,
-				(request->arrivals++ ? &no_faults : request->faults)->option, body};
+	*order = (struct order){socket, request, no_faults.option, body, outage_symptom(request)};
+	if (!request->arrivals++ && !order->symptom)
+		order->fault = request->faults->option;
 	contract_check_credential(request, message);
 	holder = holder_of(http_header(message, "Upstream-Key"));
 	request->upstream_key = http_header(message, "Upstream-Key");
+	if (!contract.is_wrapped)
+		outage_check_patience(&first_attempt_of(request)->next_send, order->symptom);
 	request->marker = str_after(unquoted(SPAN_AT(body, "text")), STR("Note "));
 	if (!holder)
 		begin_write(order);
@@ -165,9 +193,27 @@ static void receive_write(struct socket *socket, struct str message, struct str 
 		respond(order, holder);
 }
 
+static void fail_read(struct socket *socket, const struct symptom *symptom)
+{
+	trace("upstream", "fails a read");
+	if (symptom->status)
+		upstream_send(socket, symptom->status, headers_of(symptom), "{}");
+}
+
+static void answer_health_check(struct socket *socket, struct str message)
+{
+	count("pause: tests the upstream");
+	contract_check_anonymous(message);
+	if (outage_symptom(NULL))
+		fail_read(socket, outage_symptom(NULL));
+	else
+		upstream_send(socket, 404, "", "{}");
+}
+
 /* A search by item returns the newest effect, which can be that of an earlier operation. */
 static void search(struct socket *socket, struct str message)
 {
+	const struct symptom *symptom = outage_symptom(NULL);
 	struct submission *found = NULL;
 
 	for_each_submission (each) {
@@ -183,8 +229,13 @@ static void search(struct socket *socket, struct str message)
 		else if (str_contains(message, STR("branch-")) &&
 			 number_after(message, "branch-") != each->content[IN_TENANT])
 			continue;
+		outage_check_patience(&each->next_probe, symptom);
 		if (each->executed > (found ? found->executed : 0))
 			found = each;
+	}
+	if (symptom) {
+		fail_read(socket, symptom);
+		return;
 	}
 	trace("upstream", "answers a probe: %s",
 	      found ? text_of("#%d", found->number).at : "absent");
@@ -196,7 +247,9 @@ static void search(struct socket *socket, struct str message)
 
 static void receive(struct socket *socket, struct str message, struct str body)
 {
-	if (str_starts_with(message, STR("GET ")))
+	if (str_starts_with(message, STR("GET ")) && !str_contains(message, STR("/shop-")))
+		answer_health_check(socket, message);
+	else if (str_starts_with(message, STR("GET ")))
 		search(socket, message);
 	else if (!contract.has_tools || span_is(SPAN_AT(body, "method"), "tools/call"))
 		receive_write(socket, message, body);
@@ -231,7 +284,7 @@ static void on_request(void *socket)
 bool shop_accept(struct socket *socket)
 {
 	socket->on_ready = on_request;
-	if (now() >= contract.outage_until)
+	if (!outage_refuses_connections())
 		return true;
 	trace("upstream", "refuses a connection");
 	socket_close(socket);

@@ -2,6 +2,7 @@
  */
 #include "machine.h"
 
+#include "gate/server/changes/changes.h"
 #include "mcp/service.h"
 #include "net/client_channel_internal.h"
 #include "proxy/central/central.h"
@@ -21,6 +22,7 @@ static struct {
 	struct central central;
 } * process; /* NULL while it is down */
 static struct gateway_setup current;
+static struct str refusal_text;
 static struct api_key {
 	struct api_key *next;
 	struct key_record record;
@@ -83,7 +85,38 @@ void gateway_set_up(const struct gateway_setup *setup)
 bool gateway_reload(const char *configuration)
 {
 	settings_use(configuration);
+	refusal_text = STR("");
 	return gate_reload(&process->gate);
+}
+
+WRAPPED(changes_load);
+int __wrap_changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
+			size_t why_size)
+{
+	int r = __real_changes_load(gate, settings, file, why, why_size);
+
+	if (r != 0)
+		refusal_text = text_of("%s", why);
+	return r;
+}
+
+struct str gateway_refusal(void)
+{
+	return refusal_text;
+}
+
+bool gateway_reload_accepted(void)
+{
+	struct str code = str_after(refusal_text, STR("config accept "));
+	struct str path =
+		text_of("data/" CHANGES_ACCEPTED_PREFIX "%.*s", (int)str_find(code, ' '), code.at);
+	FILE *file = fopen(path.at, "w");
+	bool is_loaded;
+
+	require(file && fputs("operator\nchecked", file) >= 0 && fclose(file) == 0);
+	is_loaded = gate_reload(&process->gate);
+	remove(path.at);
+	return is_loaded;
 }
 
 void gateway_install(const char *configuration)

@@ -177,6 +177,10 @@ void gateway_crash(void);
 bool gateway_is_ready(void);
 /* False: the gateway refuses the file. */
 bool gateway_reload(const char *configuration);
+/* Why the last file would have freed keys; or empty. */
+struct str gateway_refusal(void);
+/* Runs the `config accept` command that this refusal names, and reloads. */
+bool gateway_reload_accepted(void);
 void gateway_accept(struct socket *socket);
 void gateway_accept_admin(struct socket *socket);
 /* As the proxy listener does after a CONNECT request with these header lines. */

@@ -1,0 +1,123 @@
+/* An outage of the upstream, and what the gateway may send and refuse because of one. */
+#include "contract.h"
+
+enum { UNKNOWN_MAX = 10, RETRY_AFTER_S = 2 };
+
+static const char needless[] = "23. A pause refuses only new writes to what is failing";
+static const char unbounded[] = "24. An outage leaves at most ten unknown writes";
+static const char impatient[] = "25. Probes and resends obey Retry-After";
+
+static const struct symptom rate_limit = {.status = 429, .retry_after_s = RETRY_AFTER_S};
+static const struct symptom symptoms[SYMPTOM_COUNT] = {
+	{"refused connections"},
+	{"502 before the effect", 502},
+	{"500 after the effect", 500, .has_effect = true},
+	{"hangs before the effect"},
+	{"hangs after the effect", .has_effect = true},
+	{"429 with Retry-After", 429, RETRY_AFTER_S},
+	{"503 with Retry-After", 503, RETRY_AFTER_S},
+	{"504, and 429 for reads", 504, .has_effect = true, .of_reads = &rate_limit},
+};
+
+static const struct symptom *current_symptom(void)
+{
+	if (now() >= contract.outage_until)
+		return NULL;
+	return &symptoms[contract.outage_cause->faults->option[SYMPTOM] % SYMPTOM_COUNT];
+}
+
+void outage_begin(const struct submission *cause)
+{
+	contract.outage_cause = cause;
+	contract.outage_until = now() + (int64_t)cause->faults->option[OUTAGE] * MS;
+	trace("upstream", "begins an outage: %s", current_symptom()->name);
+	count(text_of("outage: %s", current_symptom()->name).at);
+}
+
+bool outage_refuses_connections(void)
+{
+	return current_symptom() == symptoms;
+}
+
+static enum outage_extent extent(void)
+{
+	const int *option = contract.outage_cause->faults->option;
+
+	return option[SYMPTOM] ? (enum outage_extent)option[EXTENT] : ALL_REQUESTS;
+}
+
+static bool is_affected(const struct submission *write)
+{
+	const struct submission *cause = contract.outage_cause;
+
+	switch (extent()) {
+	case ONE_ROUTE:
+		return write->action == cause->action;
+	case ONE_ACCOUNT:
+		return write->account == cause->account;
+	case ONE_ITEM:
+		return write->content[IN_ITEM] == cause->content[IN_ITEM];
+	default:
+		return true;
+	}
+}
+
+const struct symptom *outage_symptom(const struct submission *write)
+{
+	if (!current_symptom() || outage_refuses_connections())
+		return NULL;
+	if (!write && current_symptom()->of_reads)
+		return current_symptom()->of_reads;
+	return (write ? is_affected(write) : extent() == ALL_REQUESTS) ? current_symptom() : NULL;
+}
+
+bool is_paused(const struct submission *request)
+{
+	return has_problem(request, "not-sent") && names(request, "paused");
+}
+
+void outage_check_pause(const struct submission *request)
+{
+	count("pause: refuses a write");
+	if (request->arrivals || has_earlier_write(request))
+		violate(needless, STR("its write was sent"));
+	else if (request->status && (request->status != 503 || !request->retry_after_s))
+		violate(needless, STR("the response is no 503 with Retry-After"));
+	else if (contract.has_queues && (!contract.outage_cause || !is_affected(request)))
+		violate(needless, STR("its route, account and item have not failed"));
+}
+
+/* A restarted gateway has forgotten its pauses, and a local server has none. */
+void outage_check_unknown_writes(void)
+{
+	bool is_unknown[1 + CLIENTS_MAX * QUEUE_MAX] = {0};
+	int total = 0;
+
+	if (!contract.has_queues || contract.is_wrapped || world.crashed)
+		return;
+	for_each_submission (each) {
+		if (each->arrivals)
+			is_unknown[each->content[IN_ITEM]] = each->met_outage && !each->is_revealed;
+	}
+	for (int i = 0; i < COUNT_OF(is_unknown); i++)
+		total += is_unknown[i];
+	if (total > UNKNOWN_MAX)
+		violate(unbounded, text_of("%d writes were sent into it", total));
+}
+
+/* A crash can lose the response. In other histories, so can a stall, and the clock steps. */
+void outage_check_patience(struct retry_after *last, const struct symptom *symptom)
+{
+	if (!contract.has_queues)
+		return;
+	if (last->until && world.crashed < last->given) {
+		count("outage: a request follows Retry-After");
+		if (now() + ROUNDING_MS * MS < last->until)
+			violate(impatient,
+				text_of("%d ms early", (int)((last->until - now()) / MS)));
+	}
+	*last = (struct retry_after){0};
+	if (symptom && symptom->retry_after_s && !world.is_gateway_down)
+		*last = (struct retry_after){now(),
+					     now() + (int64_t)symptom->retry_after_s * SECOND};
+}
