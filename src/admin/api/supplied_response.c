@@ -8,6 +8,7 @@
 #include "core/rules/response.h"
 #include "core/rules/tool_call.h"
 #include "gate/headers.h"
+#include "gate/project.h"
 #include "gate/upstream/ask.h"
 #include "gate/upstream/key_values.h"
 #include "http/answer.h"
@@ -182,7 +183,7 @@ const char *decision_compare_response(const struct decision *decision,
 				      const struct store_command *found, struct str business_key)
 {
 	static const struct rule_inquiry no_probe;
-	const struct action *action = settings_action(settings, found->operation.action);
+	const struct action *action = operation_action(settings, &found->operation);
 	const struct policy policy = policy_of(settings, action);
 	struct match_input input = {
 		.action = action, .inquiry = &no_probe, .is_create = true, .is_identified = true};

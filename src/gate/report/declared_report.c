@@ -6,6 +6,7 @@
 #include "gate/report/declared_report.h"
 
 #include "gate/report/rejection.h"
+#include "gate/view/attempt_note.h"
 
 enum { NAMES_MAX = 72 };
 
@@ -56,10 +57,13 @@ static void add_replay(const struct request *request, struct report_item item,
 	if (!request->decided.tolerated.len)
 		return;
 	item.kind = REPORT_TOLERATED;
-	report_place_set_note(&item.place,
-			      str_from(differs_in(request, request->decided.tolerated,
-						  "If these are two writes, move the field from "
-						  "`may_differ` to `by`")));
+	report_place_set_note(
+		&item.place,
+		str_from(differs_in(request, request->decided.tolerated,
+				    str_equal(request->decided.tolerated, STR(VERSION_1_FIELDS))
+					    ? "If these are two writes, use `op repeat --free-key`"
+					    : "If these are two writes, move the field from "
+					      "`may_differ` to `by`")));
 	run_report_add(report, &item);
 }
 

@@ -164,6 +164,15 @@ def test_version_1_key_survives_an_edit_in_the_move(start_gate, upstream, old, n
         'replayed', differing, 'sent']
 
 
+@pytest.mark.slow
+def test_wide_request_is_looked_up_under_version_1(start_gate, upstream):
+    fields, headers = ({f'x-f{n}': f'V{n}' for n in range(count)} for count in (200, 40))
+    by, gate = list(fields)[:6], start_gate(config=file(upstream, version=1, unique={'by': list(fields)[:3]}))
+    assert pay(gate, upstream, headers=headers | {'Idempotency-Key': 'k1'}, **fields) == 'sent'
+    assert not reload(gate, file(upstream, unique={'by': by}))
+    assert [pay(gate, upstream, headers=headers, **fields | each) for each in ({}, {by[0]: 0})] == ['replayed', 'sent']
+
+
 def test_version_1_key_without_a_tenant_is_no_key_of_a_tenant(start_gate, upstream):
     accounts = {'tenant_headers': ['X-Zone']}
     gate = start_gate(config=file(upstream, version=1, accounts=accounts))
@@ -176,7 +185,7 @@ def test_version_1_key_without_a_tenant_is_no_key_of_a_tenant(start_gate, upstre
 @pytest.mark.parametrize('old, new, cause', [
     (*EQUIVALENT['default'], 'another default'),
     ({'unique': BY_PART, 'fields': {'part': {'type': 'money', 'currency': 'EUR', 'unit': 'minor'}},
-      'unknown_fields': 'keep'}, {'unique': BY_PART}, 'the type money of part'),
+      'unknown_fields': 'keep'}, {'unique': BY_PART}, 'currency of part'),
     ({'accounts': {'from': 'key'}}, {}, 'accounts.from')])
 def test_other_edits_in_the_move_are_refused(start_gate, upstream, old, new, cause):
     gate = start_gate(config=file(upstream, version=1, **old))

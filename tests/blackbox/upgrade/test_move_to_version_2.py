@@ -104,7 +104,7 @@ class Site(Shell):
             if file.get('accounts', {}).get('from', 'key' if 'version' in file else '') == 'key':
                 self.variables['COUNTERFOIL_KEY'] = self.headers['Counterfoil-Key'] = self.gate.key('shop', 'a')['key']
         if self.entrance != 'serve':
-            run = self.open(*(('--gateway', f'http://{proxy}') if self.gate else self.configure(**file)), *options)
+            run = self.last_run = self.open(*(('--gateway', f'http://{proxy}') if self.gate else self.configure(**file)), *options)
             self.port, self.origin = run.port, f'http://{ORIGIN}'
             self.headers |= {'Host': ORIGIN, 'Proxy-Authorization': run.authorization}
             self.client = RemoteClient(run, types.SimpleNamespace(host=ORIGIN, tls=None), MODERN)
@@ -179,6 +179,13 @@ def test_key_of_a_tool_holds(site):
         site.begin(tool('part', 'invoice', 'amount') | REMOTE | {'version': 2})
         assert site.pay('second') == 403
     assert [site.pay(), site.pay(part=2)] == ['replayed', 'sent']
+
+
+@pytest.mark.parametrize('name', ['run-record'])
+def test_replay_for_other_fields_is_reported(site):
+    site.begin(site.file(moved('part', 'invoice')))
+    assert site.pay(amount=490) == 'replayed'
+    assert site.last_run.end() and 'fields that its version 1 key ignores' in str(site.last_run.report)
 
 
 @pytest.mark.parametrize('name', ['remote'])

@@ -19,6 +19,7 @@
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
 #include "gate/flow/recognise.h"
+#include "gate/view/attempt_note.h"
 
 #include <endian.h>
 
@@ -26,6 +27,7 @@ enum {
 	COMBINED = 4, /* headers or parts that are tried in every combination; the rest singly */
 	HEADERS_MAX = 24,
 	FIELDS_MAX = 64,
+	LOOKUPS_MAX = 256, /* then no more edits are tried, since each lookup takes a lock */
 };
 
 /* The sets of `count` things to try, as bits, from the empty one. False: there are no more. */
@@ -131,11 +133,16 @@ struct search {
 	struct tenant_digests tenant;
 	struct str accounts[4];
 	size_t account_count;
-	bool is_guard, is_unconfirmed;
+	bool is_guard, is_edit, is_unconfirmed;
 
 	size_t field_count; /* tried so far */
 	int failure;
 };
+
+static bool has_room(const struct search *it)
+{
+	return !it->is_edit || it->write->claim.count < LOOKUPS_MAX;
+}
 
 static void add(struct search *it, enum lookup_kind kind, const struct hash *key)
 {
@@ -245,7 +252,8 @@ static void find(struct search *it)
 {
 	struct named_request subject = it->subject;
 
-	for (int form = 0; form < 2; form++, subject.command = NULL, subject.is_plain = true) {
+	for (int form = 0; form < 2 && has_room(it);
+	     form++, subject.command = NULL, subject.is_plain = true) {
 		if (it->old->format == KEY_FORMAT_PLAIN)
 			find_plain(it, &subject);
 		else
@@ -281,7 +289,7 @@ static void try_field(struct search *it, struct str pointer, const struct json_v
 				  member->value);
 		}
 	} else if (pointer.len && !(value && value->type == JSON_ARRAY)) {
-		for (size_t i = 0; i < it->unique.count; i++) {
+		for (size_t i = 0; i < it->unique.count && has_room(it); i++) {
 			it->unique.by[i] = (struct rule_part){pointer, pointer};
 			find_named(it, it->subject);
 			it->unique.by[i] = it->old->unique.by[i];
@@ -328,6 +336,7 @@ int version_1_add_lookups(struct request *request, struct declared_write *write,
 	while ((old->format == KEY_FORMAT_NAMED || !tenants.index) && next_list(&tenants)) {
 		it.tenant = tenant_under(request, 1, tenants.list);
 		find(&it);
+		it.is_edit = true;
 		it.is_unconfirmed = request->policy.transport != NULL; /* it stored no headers */
 	}
 	it.tenant = tenant_under(request, 1, tenants.present);
@@ -496,20 +505,19 @@ static int compare_callers(struct request *request, const struct declared_lookup
 	return 0;
 }
 
-/* Under a key that its file may not have had, only the same request is certainly a retry. */
-static bool is_confirmed(struct request *request, const struct declared_lookup *lookup)
+/* A tool call's headers were stored only as a part of its caller. */
+static bool has_headers_of(const struct request *request, const struct declared_lookup *lookup)
 {
-	return !lookup->is_unconfirmed ||
-	       (recognise_has_content_of(request, lookup->hit.record) &&
-		(!request->policy.transport || lookup->kind != LOOKUP_NAMED_KEY ||
-		 !lookup->is_attached ||
-		 lookup->first.credential == (request->input.named.credential | 1)));
+	return !request->policy.transport || lookup->kind != LOOKUP_NAMED_KEY ||
+	       !lookup->is_attached ||
+	       lookup->first.credential == (request->input.named.credential | 1);
 }
 
 int version_1_compare(struct request *request, const struct declared_lookup *lookup,
 		      struct declared_match *match)
 {
 	struct former_caller *first = former_of(request), *owner = first;
+	bool is_same = recognise_has_content_of(request, lookup->hit.record);
 	int r;
 
 	while (owner && !str_equal(owner->caller.account, lookup->hit.record->account))
@@ -517,8 +525,12 @@ int version_1_compare(struct request *request, const struct declared_lookup *loo
 	request->former = owner ? owner : first;
 	r = first ? compare_callers(request, lookup, match) : FAIL_MEMORY;
 	request->former = first;
-	if (!is_confirmed(request, lookup))
+	/* Under a key that its file may not have had, only the same request is certainly a retry.
+	 */
+	if (lookup->is_unconfirmed && !(is_same && has_headers_of(request, lookup)))
 		differences_add(&match->fields.changed, STR(""));
+	else if (!is_same)
+		differences_add(&match->fields.tolerated, STR(VERSION_1_FIELDS));
 	return r;
 }
 

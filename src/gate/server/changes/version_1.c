@@ -429,9 +429,11 @@ static void recover_type(struct recovery *it, const struct rule_part *part, stru
 		    0 &&
 	    !str_equal(fallback, value))
 		it->other_default = part->name;
-	if (type == FIELD_MONEY && field->type != type) {
-		it->lost_type =
-			arena_printf(it->mem, "the type money of %.*s", STR_ARG(part->name));
+	if (type == FIELD_MONEY &&
+	    (field->type != type ||
+	     (field->currency.len && !str_contains(value, field->currency)))) {
+		it->lost_type = arena_printf(it->mem, "the money type or currency of %.*s",
+					     STR_ARG(part->name));
 	} else if (type != FIELD_ANY) {
 		field->type = type;
 		it->old.body = body;
