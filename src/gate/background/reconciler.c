@@ -561,7 +561,7 @@ void trial_postpone(struct trial *trial, int64_t next_ms)
 	command->postpone.next_ms = trial->throttled_ms && trial->is_wished
 					    ? trial->throttled_ms
 					    : MAX(next_ms, trial->throttled_ms);
-	if (trial->throttled_ms)
+	if (trial->throttled_ms || (trial->outcome && policy_is_declared_write(&trial->policy)))
 		command->operation.reason = retry_after_write(
 			trial->found.operation.reason,
 			(struct retry_after){trial->throttled_ms, true}, &trial->move_mem);
