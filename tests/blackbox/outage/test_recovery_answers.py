@@ -22,6 +22,8 @@ ACTIONS = {name: {'route': f'POST /{name}/{{case}}', **rules} for name, rules in
     'quick': {'unique': BY_INVOICE, 'probe': {**PROBE, 'settle': '2s'}},
     'quick-keyed': {'fields': FIELDS, 'probe': {**PROBE, 'settle': '2s'}},
     'hasty': {'unique': BY_INVOICE, 'probe': {**PROBE, 'timeout': '100ms'}},
+    'graphql': {'unique': BY_INVOICE, 'mutation': 'pay', 'probe': {
+        **PROBE, 'found': {**PROBE['found'], 'body': {'data': {'pay': {'id': '{result/id}'}}}}}},
     'limited': {'unique': BY_INVOICE, 'probe': PROBE},
     'both': {'unique': BY_INVOICE, 'probe': PROBE, 'downstream_key': KEY},
     'strict': {'unique': BY_INVOICE, 'succeeded_when': [{'status': 201}], 'downstream_key': KEY},
@@ -65,6 +67,13 @@ def test_sender_gets_what_the_probe_finds(write, token, action, fault):
     first = write.send(token=token)
     assert (first.status, first.json(), first.outcome, first.state) == (200, hit(write), 'created', 'completed')
     assert (write.send(token=token).body, write.count, probes(write)) == (first.body, 1, 1)
+
+
+def test_mutation_gets_what_the_probe_finds(write):
+    # The result has its alias.
+    write.plan('graphql', drop()).find(hit(write))
+    first = write.send(json={'query': 'mutation { paid: pay(invoice: "INV-7") { id } }'})
+    assert first.json() == {'data': {'paid': {'id': hit(write)['id']}}}
 
 
 def test_hanging_probe_does_not_keep_the_sender(write):

@@ -8,6 +8,9 @@
 
 enum { DETAIL_MAX = 64 * 1024, NAME_SHOWN_MAX = 120 };
 
+#define RESOLVE                                                                                    \
+	"An operator must check the upstream, and add --did-not or --happened --response FILE to " \
+	"this command: counterfoil op resolve"
 #define FREE_KEY ": counterfoil op repeat %s --free-key"
 
 static void explain_difference(const struct request *request, const struct declared_match *match,
@@ -57,10 +60,10 @@ void declared_name_remedy(struct request *request)
 	static const char *const remedies[PROBLEM_COUNT][2] = {
 		[PROBLEM_OUTCOME_UNKNOWN] =
 			{"This request was not sent, because the write with its business key may "
-			 "have executed. The gateway cannot find out, so an "
-			 "operator checks the upstream and records --happened or --did-not: "
-			 "counterfoil op resolve",
-			 " --happened|--did-not --why TEXT"},
+			 "have executed. " RESOLVE,
+			 " --why TEXT"},
+		[PROBLEM_OUTCOME_UNKNOWN_NOW] = {"The write may have executed. " RESOLVE,
+						 " --why TEXT"},
 		[PROBLEM_APPROVAL_PENDING] = {"The write is sent once it is approved. Retry later "
 					      "for its result. To approve it: counterfoil approve",
 					      ""},
@@ -72,6 +75,7 @@ void declared_name_remedy(struct request *request)
 			 " --happened --response FILE --why TEXT"},
 	};
 	struct problem_facts *problem = &request->result.problem;
+	struct str cause = str_from(problem->detail);
 	const char *const *remedy = remedies[problem->problem];
 	char id[OPERATION_ID_TEXT + 1];
 
@@ -85,13 +89,14 @@ void declared_name_remedy(struct request *request)
 					     : "This request was not sent. The write with its key",
 				     problem_retry_after(problem))
 				.at;
-	if (request->recovers_itself || !remedy[0] || !request->result.has_operation)
+	if (request->recovers_itself || !remedy[0] || !request->result.has_operation ||
+	    request->must_settle)
 		return;
 	operation_id_write(&request->result.id, id);
-	problem->detail =
-		arena_printf(request->mem, "%s%s%s %s%s", problem->detail ? problem->detail : "",
-			     problem->detail ? " " : "", remedy[0], id, remedy[1])
-			.at;
+	cause.len -= str_ends_with(cause, STR("."));
+	problem->detail = arena_printf(request->mem, "%.*s%s%s %s%s", STR_ARG(cause),
+				       cause.len ? ". " : "", remedy[0], id, remedy[1])
+				  .at;
 }
 
 static void explain_credential(struct request *request, struct header_name name, struct buf *out)
