@@ -163,7 +163,7 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	envelope->tenant =
 		(int64_t)((caller.evidence.tenant + (uint64_t)envelope->first_url) >> 1 | 1);
 	hasher_init(&hasher);
-	hasher_add_number(&hasher, (uint64_t)(session->url ^ caller.tenant));
+	hasher_add_number(&hasher, (uint64_t)(envelope->first_url ^ caller.tenant));
 	hasher_add_number(&hasher, caller.evidence.signer);
 	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
 	header_digests_hash(&headers, 0, &hasher);

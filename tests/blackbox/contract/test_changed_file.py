@@ -142,7 +142,8 @@ def typed(**due):
 # The version 1 file, the version 2 file, and what a request with another field gets.
 UNSTORED = {
     'ignore_case': ({'unique': BY_INVOICE | {'ignore_case': ['invoice']}}, {}, 422),
-    'typed ignore_case': (typed(type='string') | {'unique': BY_DUE | {'ignore_case': ['due']}}, typed(type='string'), 422),
+    'typed ignore_case': (typed(type='string') | {'unique': BY_DUE | {'ignore_case': ['due']}},
+                          typed(type='string'), 422),
     'field': ({}, {'unique': BY_DUE}, 422),
     'tenant': ({'accounts': {'tenant_headers': ['X-Zone']}}, {}, 'replayed'),
     'type removed': (TIMESTAMP, {'unique': BY_DUE}, 'replayed'),

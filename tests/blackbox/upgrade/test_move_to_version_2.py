@@ -104,8 +104,8 @@ class Site(Shell):
             if file.get('accounts', {}).get('from', 'key' if 'version' in file else '') == 'key':
                 self.variables['COUNTERFOIL_KEY'] = self.headers['Counterfoil-Key'] = self.gate.key('shop', 'a')['key']
         if self.entrance != 'serve':
-            run = self.last_run = self.open(*(('--gateway', f'http://{proxy}') if self.gate else self.configure(**file)), *options)
-            self.port, self.origin = run.port, f'http://{ORIGIN}'
+            run = self.open(*(('--gateway', f'http://{proxy}') if self.gate else self.configure(**file)), *options)
+            self.last_run, self.port, self.origin = run, run.port, f'http://{ORIGIN}'
             self.headers |= {'Host': ORIGIN, 'Proxy-Authorization': run.authorization}
             self.client = RemoteClient(run, types.SimpleNamespace(host=ORIGIN, tls=None), MODERN)
 
@@ -154,14 +154,15 @@ def site(tmp_path, name):
 
 
 def moved(*by, name='charges'):
-    return {'version': 2, 'actions': {name: {'route': 'POST /shops/{store}/pay'} | ({'unique': {'by': by}} if by else {})}}
+    return {'version': 2,
+            'actions': {name: {'route': 'POST /shops/{store}/pay'} | ({'unique': {'by': by}} if by else {})}}
 
 
 @pytest.mark.parametrize('name, with_other_token', [
     ('serve', 'sent'), ('serve-global', 403), ('serve-record', 'sent'), ('proxy', 'replayed'), ('run', 403),
     ('run-record', 403), ('run-only', 403)])
 def test_business_key_holds(site, with_other_token):
-    """The move also renames the action and its parameter, reorders its key, drops its fields and changes the accounts."""
+    """It also renames the action and its parameter, reorders its key, drops its fields and changes the accounts."""
     site.begin(site.file(moved('part', 'invoice')))
     assert [site.pay(), site.pay(key='k1'), site.pay(amount=490), site.pay(part=2)] == ['replayed'] * 3 + ['sent']
     site.begin(site.file(moved('part', 'invoice', 'amount') | {'accounts': {'tenant_headers': ['X-Zone']}}))

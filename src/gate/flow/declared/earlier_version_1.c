@@ -54,8 +54,9 @@ static bool next_list(struct header_lists *it)
 	(void)set_at(it->index++, 0, &changed);
 	it->list = (struct text_list){it->names, 0};
 	for (size_t i = 0; i < 2 * head->field_count && count < HEADERS_MAX; i++) {
-		const struct header_name name = {HEADER_PLAIN,
-						 head->fields[i % head->field_count].name};
+		const struct header_name name = {
+			HEADER_PLAIN,
+			head->fields[i < head->field_count ? i : i - head->field_count].name};
 		bool is_listed = name_is_listed(name.text, &it->present);
 
 		if (is_listed != (i < head->field_count) || /* the listed ones come first */
