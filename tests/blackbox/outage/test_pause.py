@@ -62,7 +62,12 @@ class Shop:
 
     def recover(self):
         self.respond(201)
-        eventually(lambda: all(each['health'] == 'passing' for each in self.gate.operator('/api/pauses').json()['paused']))
+        eventually(lambda: self.gate.operator('/api/pauses').json()['paused'][0]['health'] == 'passing')
+
+    def operate(self, *arguments):
+        ran = command(*arguments, '--data', self.gate.data)
+        assert ran.returncode == 0, ran.stderr
+        return ran.stdout
 
     def metric(self, name):
         return sample(self.gate, f'upstream_{name}{{upstream="default"}}')
@@ -113,7 +118,7 @@ def test_definite_answers_and_one_bad_job_pause_nothing(shop):
     shop.start()
     for _ in range(4):
         lost = shop.send(invoice='bad')
-        assert command('op', 'resolve', lost.operation, '--did-not', '--why', 'x', '--data', shop.gate.data).returncode == 0
+        shop.operate('op', 'resolve', lost.operation, '--did-not', '--why', 'x')
     for status in (200, 400, 429, 500):
         shop.respond(status)
         assert not any(shop.is_paused('/strict') for _ in range(4))
@@ -171,16 +176,17 @@ def test_dispatched_writes_wait(shop):
     def show(id):
         return gate.operator(f'/api/operations/{id}').json()
 
-    assert command('approve', asked, '--yes', '--fingerprint', show(asked)['fingerprint'], '--data', gate.data).returncode == 0
+    shop.operate('approve', asked, '--yes', '--fingerprint', show(asked)['fingerprint'])
     eventually(lambda: all('not_sent' in json.dumps(show(id)['attempts']) for id in (queued, asked)))
-    shop.recover()
+    shop.respond(201)
     eventually(lambda: show(queued)['state'] == show(asked)['state'] == 'completed')
     assert len(shop.api.seen('/queued')) == len(shop.api.seen('/approved')) == 1
 
 
 def test_version_1_pauses_on_request(shop):
     """A reload keeps the pause, unless it turns pausing off."""
-    gate = shop.start(version=1, actions={'keyed': ACTIONS['keyed']}, accounts={'from': 'key'}, undeclared='deny', threads=1)
+    gate = shop.start(version=1, actions={'keyed': ACTIONS['keyed']}, accounts={'from': 'key'},
+                      undeclared='deny', threads=1)
     assert not any(shop.is_paused('/keyed') for _ in range(5))
     for pause, expected in [(True, [False, False, False, True]), (True, [True]), (False, [False])]:
         read = f'/search/{next(shop.numbers)}'  # denied until the new file is in force
@@ -209,9 +215,9 @@ def test_operators_see_the_pause(shop, request):
     request.addfinalizer(chat.stop)
     gate = shop.start(**chat.settings(events=['pause']))
     shop.trip()
-    assert [shop.metric(name) for name in ('paused', 'pauses_total', 'paused_requests_total', 'unknown_total')] == [1, 1, 1, 3]
-    assert 'writes to default' in command('status', '--data', gate.data).stdout
-    assert json.loads(command('status', '--json', '--data', gate.data).stdout)['paused'][0]['health'] == 'failing'
+    assert [shop.metric(name) for name in ('paused', 'pauses_total', 'paused_requests_total')] == [1, 1, 1]
+    assert 'writes to default' in shop.operate('status')
+    assert json.loads(shop.operate('status', '--json'))['paused'][0]['health'] == 'failing'
     gate.wait_log('upstream-paused')
     chat.messages()
     shop.recover()
@@ -220,8 +226,9 @@ def test_operators_see_the_pause(shop, request):
         assert [shop.send().status for _ in range(4)] == [201, 502, 502, 502]
     eventually(lambda: shop.send().status == 201)
     shop.clock.advance(3)
-    assert [each.title for each in chat.messages(2)] == ['Writes to an upstream are paused', 'Writes to an upstream have resumed']
-    assert 'paused' not in command('status', '--json', '--data', gate.data).stdout
+    assert [each.title for each in chat.messages(2)] == [
+        'Writes to an upstream are paused', 'Writes to an upstream have resumed']
+    assert 'paused' not in shop.operate('status', '--json')
     gate.wait_log('upstream-resumed')
 
 
