@@ -6,6 +6,7 @@ sources += files(
   'headers.c',
   'key_declaration.c',
   'mutations.c',
+  'name_cache.c',
   'operations.c',
   'policy.c',
   'problem.c',

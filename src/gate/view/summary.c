@@ -7,7 +7,7 @@
 #include "core/rules/approval.h"
 #include "core/rules/mask.h"
 #include "core/rules/rule_facts.h"
-#include "gate/caller/names.h"
+#include "gate/name_cache.h"
 
 enum { SUMMARY_MAX = 64 * 1024 };
 
