@@ -7,9 +7,8 @@
 
 #include "core/command/action.h"
 
-#define DEFINITION_ACCOUNTS                                                                        \
-	"its accounts (accounts.from and its settings)" /* as a removed part                       \
-							 */
+/* As a removed part. */
+#define DEFINITION_ACCOUNTS "its accounts (accounts.from and its settings)"
 
 enum { DEFINITION_MALFORMED = 1 };
 

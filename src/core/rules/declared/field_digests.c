@@ -147,7 +147,7 @@ void differences_add(struct differences *list, struct str name)
 	list->count++;
 }
 
-/* The pointer with * for each index, which is no longer. */
+/* The pointer with * for each index. It is at most as long. */
 static struct str without_indexes(struct str pointer, char room[FIELD_NAME_MAX + 1])
 {
 	struct str segment;
