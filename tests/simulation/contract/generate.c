@@ -191,7 +191,10 @@ static void add_late_probe(uint64_t *state, struct script *script)
 		if (line->level != LEVEL_ATTEMPT)
 			continue;
 		if (!has_probe) {
-			line->option[LOSE_RESPONSE] = random_below(state, 2);
+			line->option[random_below(state, 2) ? LOSE_RESPONSE : FAIL_EARLY] =
+				random_below(state, 3) > 0;
+			line->option[LATENCY] =
+				random_below(state, 2) * random_below(state, PROBE_SETTLE_MS);
 			has_probe = !line->option[EDIT] && random_below(state, 3);
 			line->option[EDIT] |= has_probe ? NO_PROBE : 0;
 		}
