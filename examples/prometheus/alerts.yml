@@ -24,6 +24,18 @@ groups:
         expr: rate(counterfoil_requests_total{outcome="not_sent"}[5m]) > 0
         for: 10m
         annotations: {summary: "The upstream is unreachable or keeps rejecting requests"}
+      - alert: UpstreamPaused
+        # The counter shows a pause that began and ended between two scrapes.
+        expr: >-
+          max by (job, upstream) (counterfoil_upstream_paused + increase(counterfoil_upstream_pauses_total[5m])) > 0
+        annotations: {summary: "Writes to {{ $labels.upstream }} were paused in the last 5 minutes; run counterfoil status"}
+      - alert: UnknownOutcomeRateHigh
+        # A pause keeps unknown outcomes few, so the writes that it refused count towards the share.
+        expr: >-
+          sum by (job, upstream) (increase(counterfoil_upstream_unknown_total[5m])) >= 3 and
+          sum by (job, upstream) (rate(counterfoil_upstream_unknown_total[5m]) + rate(counterfoil_upstream_paused_requests_total[5m])) /
+          sum by (job, upstream) (rate(counterfoil_upstream_attempts_total[5m]) + rate(counterfoil_upstream_paused_requests_total[5m])) > 0.05
+        annotations: {summary: "Over 5% of writes to {{ $labels.upstream }} have an unknown outcome or are paused; check the upstream"}
       - alert: ApprovalOverdue
         expr: counterfoil_approval_oldest_age_seconds > 900
         annotations: {summary: "An approval request has been pending for over 15 minutes"}
