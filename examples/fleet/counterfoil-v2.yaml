@@ -11,6 +11,7 @@ upstreams:
 mcp_servers:
   tracker: {upstream: tracker}
 
+# Add each API's downstream_key or a probe, and retry jobs for longer than probe.settle. See docs/guide/outages.md.
 actions:
   payments.create:
     route: POST /payments
