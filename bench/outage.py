@@ -23,7 +23,7 @@ from outage_api import Payments
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 JOBS, STRANDED_MAX = 300, 10
-SETTLE_SECONDS, SCRAPE_SECONDS, STAGGER_SECONDS, CELL_SECONDS_MAX = 120, 15, 7, 1200
+SETTLE_SECONDS, SCRAPE_SECONDS, STAGGER_SECONDS, CELL_SECONDS_MAX = 120, 15, 10, 1200
 
 
 @dataclasses.dataclass(frozen=True)
