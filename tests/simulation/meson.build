@@ -1,7 +1,7 @@
 # The simulator links the product's library, and machine/ replaces these of its symbols.
 simulated_symbols = [
   'env_machine', 'pthread_create', 'pthread_cond_timedwait',
-  'malloc', 'calloc', 'realloc', 'free', 'mmap64', 'munmap',
+  'malloc', 'calloc', 'realloc', 'free', 'mmap64', 'munmap', 'sodium_malloc', 'sodium_free',
   'read', 'write', 'recv', 'send', 'recvmsg', 'sendmsg', 'close', 'poll', 'getsockopt', 'ioctl',
   'fcntl64', 'server_listen', 'connect_start', 'janitor_start',
   'committer_start', 'store_submit', 'gate_ask_now', 'store_open_sqlite',

@@ -7,6 +7,7 @@
 #include "machine.h"
 
 #include <malloc.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -28,7 +29,7 @@ struct snapshot {
 
 static void *remember(void *start, size_t mapped)
 {
-	require(start && block_count < BLOCKS_MAX);
+	require(start && start != MAP_FAILED && block_count < BLOCKS_MAX);
 	blocks[block_count++] = (struct block){start, mapped};
 	return start;
 }
@@ -91,6 +92,19 @@ void __wrap_free(void *start)
 		__real_munmap(start, block.mapped);
 	else
 		__real_free(start);
+}
+
+/* The real one's guard pages would outlive each crash, until the process has too many mappings. */
+WRAPPED(sodium_malloc);
+void *__wrap_sodium_malloc(size_t size)
+{
+	return __wrap_malloc(size);
+}
+
+WRAPPED(sodium_free);
+void __wrap_sodium_free(void *start)
+{
+	__wrap_free(start);
 }
 
 size_t heap_mark(void)
