@@ -80,6 +80,21 @@ static const char *read_tool_result(struct str *text, struct arena *mem)
 	       "{\"content\": [{\"type\": \"text\", \"text\": \"Created issue 7\"}]}.";
 }
 
+/* An export does not have the write's status, so only conditions on the body can rule it out. */
+static bool misses_success(const struct action *action, struct str body, struct arena *mem)
+{
+	struct response_facts facts = {0};
+
+	if (!action || !action->response.succeeded_when.count)
+		return false;
+	for (size_t i = 0; i < action->response.succeeded_when.count; i++) {
+		if (!action->response.succeeded_when.items[i].pointer.at)
+			return false;
+	}
+	response_read(action, STR(""), body, mem, &facts);
+	return !facts.confirms;
+}
+
 const char *decision_read_response(struct decision *decision, const struct action *action,
 				   const struct store_operation *operation, struct arena *mem)
 {
@@ -101,6 +116,8 @@ const char *decision_read_response(struct decision *decision, const struct actio
 	if (!decision->reference.len && !operation->reference.len)
 		decision->reference = facts.reference;
 	decision->budget_id = facts.budget_id;
+	if (!wrong && misses_success(action, answer->body, mem))
+		wrong = "The response does not match the action's succeeded_when.";
 	return response_shows_failure(&facts) ? "The action counts this response as a failure."
 					      : wrong;
 }

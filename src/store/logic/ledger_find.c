@@ -117,14 +117,17 @@ static int add_key_holder(struct ledger *ledger, struct store_command *command, 
 	return r < 0 ? r : 0;
 }
 
-/* The upstream's last error, for an operator's list. */
+/* The upstream's last error, for an operator's list. A tool call's status is the gateway's. */
 static int read_error_status(struct ledger *ledger, struct store_operation *record)
 {
 	struct store_answer answer = {0};
 	bool is_sealed;
 	int r = ledger->rows->answer_get(ledger, id_op(&record->id), &answer, &is_sealed);
 
-	record->answer.status = answer.status >= 400 ? answer.status : 0;
+	record->answer.status =
+		answer.status >= 400 && !str_equal(record->method, STR(TOOL_CALL_METHOD))
+			? answer.status
+			: 0;
 	return r < 0 ? r : 0;
 }
 

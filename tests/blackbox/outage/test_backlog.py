@@ -264,6 +264,16 @@ def test_response_by_business_key(start, entrance, tmp_path):
     assert [supply(payment(invoice), other).returncode for invoice in ('PAID', 'OTHER')] == [1, 0]
 
 
+def test_supplied_error_is_no_success(start, tmp_path):
+    # As when a script saves whatever the API says about each invoice.
+    job = start(succeeded_when=[{'status': 201, 'at': '/id'}])
+    lose(job, 'PAID')
+    for body, status in ({'error': 'not found'}, 1), (payment('PAID'), 0):
+        (tmp_path / 'response').write_text(json.dumps(body))
+        ran = resolve(job, '--business-key', 'PAID', '--happened', '--response', tmp_path / 'response', '--why', 'x')
+        assert ran.returncode == status and ('succeeded_when' in ran.stderr) == bool(status)
+
+
 @pytest.mark.every_case
 @pytest.mark.parametrize('example', [0, 1])
 def test_bulk_examples_of_the_guide(start, example, tmp_path):
