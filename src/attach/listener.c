@@ -11,6 +11,7 @@
 #include "auth/session.h"
 #include "base/err.h"
 #include "gate/peers/peers.h"
+#include "gate/upstream/pauses.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -106,6 +107,16 @@ static int64_t longest_idle_ms(const struct gate *gate)
 	return ms;
 }
 
+/* A pause is only in memory, and the next run needs it. */
+static bool has_pause(const struct gate *gate)
+{
+	const struct upstream_pause *pause = pauses_first(gate);
+
+	while (pause && !pause->counters[PAUSE_ACTIVE])
+		pause = pause->next;
+	return pause != NULL;
+}
+
 static void check_idle(struct attach_listener *listener, int64_t now_ms)
 {
 	struct gate *gate = listener->admin->gate;
@@ -113,7 +124,8 @@ static void check_idle(struct attach_listener *listener, int64_t now_ms)
 	if (!gate->overrides.is_background || listener->is_stopping ||
 	    atomic_load(&gate->is_draining))
 		return;
-	if (find_use(listener, false) || sessions_have_link(listener->admin->sessions))
+	if (find_use(listener, false) || sessions_have_link(listener->admin->sessions) ||
+	    has_pause(gate))
 		listener->active_ms = now_ms;
 	else if (now_ms - listener->active_ms >= longest_idle_ms(gate))
 		attach_idle_stop(listener, false);

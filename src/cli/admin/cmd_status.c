@@ -96,9 +96,11 @@ static int write_pauses(struct admin_client *client, struct buf *text, struct js
 			   since = op_member_text(paused->array.items[i], "since", mem),
 			   health = op_member_text(paused->array.items[i], "health", mem);
 
-		op_append_fact(text, "Paused",
-			       arena_printf(mem, "writes to %.*s, since %.*s (health check %.*s)",
-					    STR_ARG(upstream), STR_ARG(since), STR_ARG(health)));
+		op_append_fact(
+			text, "Paused",
+			arena_printf(mem,
+				     "some or all writes to %.*s, since %.*s (health check %.*s)",
+				     STR_ARG(upstream), STR_ARG(since), STR_ARG(health)));
 	}
 	if (op_count(paused) && json_canonical_str(paused, mem, &list) == 0) {
 		json_name(json, "paused");

@@ -52,6 +52,7 @@ static bool put_back_if_paused(struct errand *errand)
 		.gate = background_of(errand)->gate,
 		.policy = &errand->policy,
 		.account = errand->operation->account,
+		.path = errand->operation->path,
 		.header_digests = errand->operation->header_digests,
 		.key = errand->operation->token,
 	};

@@ -22,6 +22,7 @@ int step_admit_add_to_claim(struct request *request)
 	ticket->gate = request->worker->gate;
 	ticket->policy = &request->policy;
 	ticket->account = request->account;
+	ticket->path = request->input.parts.path;
 	ticket->header_digests = request->headers.digests;
 	ticket->key = request->rules.has_unique
 			      ? str_of((const char *)request->rules.unique.bytes, HASH_SIZE)

@@ -9,9 +9,20 @@ static bool covers(const struct breaker_scope *scope, int64_t route, int64_t cal
 	       (!scope->caller || scope->caller == caller);
 }
 
+/* A path may name an account, so failures at one path say nothing about the route's others. */
+static bool spares_path(const struct breaker_scope *scope, int64_t path)
+{
+	for (size_t i = 1; i < MIN(scope->failure_count, BREAKER_FAILURES_KEPT); i++) {
+		if (scope->failures[i].path != scope->failures[0].path)
+			return false;
+	}
+	return scope->route && path != scope->failures[0].path;
+}
+
 static bool pauses(const struct breaker_scope *scope, const struct breaker_write *write)
 {
-	return scope->is_paused && covers(scope, write->route, write->caller);
+	return scope->is_paused && covers(scope, write->route, write->caller) &&
+	       !spares_path(scope, write->path);
 }
 
 static bool has_failed(const struct breaker_scope *scope, const struct breaker_write *write)
@@ -41,9 +52,10 @@ static enum breaker_verdict verdict_of(const struct breaker_scope *scope,
 								     : BREAKER_REFUSE;
 	if (now_ms >= backoff->forced_ms)
 		return BREAKER_SEND;
-	if (now_ms < backoff->due_ms || health == HEALTH_FAILING)
+	if (now_ms + BREAKER_PENDING_MS <= backoff->due_ms || health == HEALTH_FAILING)
 		return BREAKER_REFUSE;
-	return health == HEALTH_PASSING ? BREAKER_SEND : BREAKER_PENDING;
+	return health == HEALTH_PASSING && now_ms >= backoff->due_ms ? BREAKER_SEND
+								     : BREAKER_PENDING;
 }
 
 enum breaker_verdict breaker_admit(struct breaker *breaker, struct breaker_write *write,
@@ -129,14 +141,16 @@ static void count_failure(struct breaker *breaker, struct breaker_scope *scope,
 {
 	bool is_known = has_failed(scope, write);
 	struct breaker_backoff *backoff = &scope->backoffs[is_known];
+	int64_t first_ms =
+		write->is_resendable ? BREAKER_WAIT_RESENDABLE_MS : BREAKER_WAIT_FIRST_MS;
 
 	scope->active_ms = now_ms;
 	if (!is_known)
 		scope->failures[scope->failure_count++ % BREAKER_FAILURES_KEPT] = *write;
 	if (write->trial && scope->trial == write->trial) {
 		if (breaker->health == HEALTH_PASSING)
-			backoff->wait_ms = MIN(MAX(2 * backoff->wait_ms, BREAKER_WAIT_FIRST_MS),
-					       BREAKER_WAIT_MAX_MS);
+			backoff->wait_ms =
+				MIN(MAX(2 * backoff->wait_ms, first_ms), BREAKER_WAIT_MAX_MS);
 		backoff->forced_ms = scope->trial_ms + BREAKER_WAIT_MAX_MS;
 		backoff->due_ms = MIN(now_ms + backoff->wait_ms, backoff->forced_ms);
 	} else if (!scope->is_paused && shows_outage(scope)) {
@@ -154,7 +168,8 @@ static void resume(struct breaker *breaker, const struct breaker_write *write)
 	for (size_t i = 0; i < breaker->count; i++) {
 		struct breaker_scope *scope = &breaker->scopes[i];
 
-		if (!covers(scope, write->route, write->caller))
+		if (!covers(scope, write->route, write->caller) ||
+		    (scope->is_paused && !pauses(scope, write)))
 			continue;
 		scope->active_ms = INT64_MIN;
 		for (size_t j = 0; scope->is_paused && j < breaker->count; j++) {

@@ -15,7 +15,8 @@ enum {
 	BREAKER_FAILURES = 3, /* of different jobs pause a scope */
 	BREAKER_FAILURES_KEPT = 8,
 	BREAKER_SCOPES_MAX = 128,
-	BREAKER_WAIT_FIRST_MS = 5000, /* leaves at most six trials in five minutes */
+	BREAKER_WAIT_FIRST_MS = 5000,	  /* leaves at most six trials in five minutes */
+	BREAKER_WAIT_RESENDABLE_MS = 250, /* instead, after a trial that needs no operator */
 	BREAKER_WAIT_MAX_MS = 5 * 60 * 1000,
 	BREAKER_FORGET_MS = 2 * BREAKER_WAIT_MAX_MS,
 	BREAKER_PENDING_MS = 2000, /* how long others wait for a trial or the first health check */
@@ -27,6 +28,8 @@ enum breaker_result { BREAKER_NO_EVIDENCE, BREAKER_ANSWERED, BREAKER_FAILED };
 
 struct breaker_write {
 	int64_t route, caller, job; /* digests, never 0 */
+	int64_t path;		    /* a digest too */
+	bool is_resendable;	    /* the upstream deduplicates it */
 	uint64_t trial;		    /* its number while it is a trial; or 0 */
 };
 

@@ -121,6 +121,8 @@ static bool lock_for(struct pause_ticket *ticket)
 	ticket->write.route = hash_to_int(policy->action->name);
 	ticket->write.caller = hasher_end_number(&caller);
 	ticket->write.job = hasher_end_number(&job);
+	ticket->write.path = hash_to_int(ticket->path);
+	ticket->write.is_resendable = policy_has_downstream_key(policy);
 	pthread_mutex_lock(&ticket->pause->lock);
 	return true;
 }

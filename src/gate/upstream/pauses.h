@@ -43,7 +43,7 @@ struct upstream_pause {
 struct pause_ticket {
 	struct gate *gate;
 	const struct policy *policy;
-	struct str account, header_digests;
+	struct str account, path, header_digests;
 	struct str key; /* any bytes that its retries share */
 
 	struct upstream_pause *pause;

@@ -19,6 +19,7 @@ ACTIONS = {name: {'route': f'POST /{name}', **rules} for name, rules in {
     'pay': BY_INVOICE,
     'mail': BY_INVOICE,
     'keyed': {},
+    'orders': {**BY_INVOICE, 'route': 'POST /shops/{shop}'},
     'strict': {**BY_INVOICE, 'succeeded_when': [{'status': 201}], 'statuses': {'failed': [500]}},
     'queued': {**BY_INVOICE, 'dispatch': 'outbox'},
     'approved': {**BY_INVOICE, 'approval': {'when': 'always'}},
@@ -111,6 +112,14 @@ def test_others_are_not_stopped(shop):
         shop.api.plan(path, answer(201))
         assert shop.send(path, headers=headers).status == 201
     assert shop.is_paused(headers={'X-Other': 'b'})
+
+
+def test_one_failing_path_stops_no_other(shop):
+    """A second failing path makes it the action's outage."""
+    shop.start()
+    shop.trip('/shops/1')
+    shop.api.plan('/shops/2', answer(201))
+    assert [shop.is_paused(f'/shops/{number}') for number in (2, 1, 3, 4)] == [False, True, False, True]
 
 
 def test_definite_answers_and_one_bad_job_pause_nothing(shop):
@@ -264,3 +273,20 @@ def test_every_entrance_pauses(name, tmp_path, clock, request):
     runs = list(entrance.runs.values())
     entrance.end_clients()
     assert all('paused' in str(run.report) for run in runs)
+
+
+def test_pause_outlasts_an_idle_minute(tmp_path, clock, request):
+    """Runs from cron share it, although their gateway would otherwise have exited."""
+    entrance = ENTRANCES['run'](tmp_path, clock, {'pay': BY_INVOICE}, upstream={'pause': True, 'health': '/health'})
+    request.addfinalizer(entrance.stop)
+    entrance.start()
+    job = Job(entrance, 'pay', '')
+    for number in range(3):
+        job.bank.will(LOST)
+        job.request(1, invoice=f'lost-{number}')
+    entrance.end_clients()
+    for _ in range(2):
+        clock.advance(70)
+        checks = len(job.bank.seen('/health'))
+        eventually(lambda checks=checks: len(job.bank.seen('/health')) > checks)
+    assert job.is_refused(None, 'paused').problem == 'not-sent'

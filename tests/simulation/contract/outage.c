@@ -87,7 +87,10 @@ void outage_check_pause(const struct submission *request)
 		violate(needless, STR("its route, account and item have not failed"));
 }
 
-/* A restarted gateway has forgotten its pauses, and a local server has none. */
+/*
+ * A restarted gateway has forgotten its pauses, and a local server has none. A write with an
+ * upstream key is resent, so it does not stay unknown.
+ */
 void outage_check_unknown_writes(void)
 {
 	bool is_unknown[1 + CLIENTS_MAX * QUEUE_MAX] = {0};
@@ -97,7 +100,8 @@ void outage_check_unknown_writes(void)
 		return;
 	for_each_submission (each) {
 		if (each->arrivals)
-			is_unknown[each->content[IN_ITEM]] = each->met_outage && !each->is_revealed;
+			is_unknown[each->content[IN_ITEM]] =
+				each->met_outage && !each->is_revealed && !each->upstream_key.len;
 	}
 	for (int i = 0; i < COUNT_OF(is_unknown); i++)
 		total += is_unknown[i];

@@ -156,6 +156,20 @@ static void bad_jobs_do_not_delay_the_next(void **state)
 	assert_true(is_sent(1, 1, 9, false));
 }
 
+static void a_resendable_trial_is_repeated_soon(void **state)
+{
+	trip(HEALTH_PASSING);
+	for (int i = 0; i < 6; i++, now_ms += retry_ms) {
+		struct breaker_write write = {1, 1, 10 + i, .is_resendable = true};
+
+		assert_int_equal(admit(&write), BREAKER_SEND);
+		breaker_record(&breaker, &write, BREAKER_FAILED, now_ms);
+		assert_int_equal(admit(&(struct breaker_write){1, 1, 99}),
+				 i < 3 ? BREAKER_PENDING : BREAKER_REFUSE);
+		assert_int_equal(retry_ms, 250 << i);
+	}
+}
+
 /* A write from before the pause neither ends the trial nor lengthens the wait. */
 static void one_trial_runs_at_a_time(void **state)
 {
@@ -190,6 +204,7 @@ int main(void)
 		cmocka_unit_test_setup(waits_double_up_to_five_minutes, reset),
 		cmocka_unit_test_setup(a_failing_check_allows_a_trial_every_five_minutes, reset),
 		cmocka_unit_test_setup(bad_jobs_do_not_delay_the_next, reset),
+		cmocka_unit_test_setup(a_resendable_trial_is_repeated_soon, reset),
 		cmocka_unit_test_setup(one_trial_runs_at_a_time, reset),
 		cmocka_unit_test_setup(a_full_table_keeps_the_pause_until_it_is_idle, reset),
 	};
