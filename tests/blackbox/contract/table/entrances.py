@@ -243,7 +243,8 @@ class RemoteServer(Tools):
     ids = itertools.count(1000)
 
     def servers(self, settings):
-        return {'upstreams': {name: {'url': bank.url + '/mcp', **NO_PAUSE, **settings} for name, bank in self.banks.items()},
+        return {'upstreams': {name: {'url': bank.url + '/mcp', **NO_PAUSE, **settings}
+                              for name, bank in self.banks.items()},
                 'mcp_servers': {name: {'upstream': name} for name in self.banks}}
 
     def begin(self, sender, write):
