@@ -97,6 +97,8 @@ static void send_command(void *argument)
 	      command->first->number);
 	if (times)
 		times->is_sent = true;
+	if (command->kind == RESOLVE) /* which tells the outbox to send it now */
+		command->first->next_send.until = 0;
 	if (command->kind == RESOLVE && command->effect) {
 		command->effect->is_revealed = true;
 		command->effect->may_lack_response |= command->value > 1;

@@ -227,6 +227,10 @@ void contract_generate(uint64_t seed, struct script *out)
 		struct line *client = add_line(&generator, LEVEL_CLIENT);
 
 		client->kind = kind;
+		/* Version 1 lets two accounts write one item, which no search by item tells apart.
+		 */
+		if (file & VERSION_1 && action->route.has_probe)
+			client->option[SAME_ACCOUNT] = 1;
 		if (is_per_task(action) && !client->option[TASK] && random_below(state, 20))
 			client->option[TASK] = 1;
 		for (int steps = clients > 1 ? 1 : 1 + random_below(state, 2); steps; steps--) {
