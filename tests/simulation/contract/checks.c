@@ -322,10 +322,22 @@ void contract_check_anonymous(struct str message)
 		violate(leaked, STR("a health check has a client's credential"));
 }
 
+/* Version 1 passes an expired key on, even if the outcome of its write is unknown. */
+static void pass_key_on(const struct submission *request)
+{
+	for_each_submission (each) {
+		if (each != request && has_business_key(each) && is_version_1(each) &&
+		    may_have_expired(0) && has_same_key(each, request, CERTAINLY))
+			each->freed.is_sent = true;
+	}
+}
+
 void contract_check_arrival(const struct submission *request)
 {
-	if (is_version_1(request))
+	if (is_version_1(request)) {
+		pass_key_on(request);
 		return;
+	}
 	if (lacks_key(request) || reuses_key(request, CERTAINLY) || is_turned_away(request))
 		violate(forbidden, STR("it lacks a key, reuses one, or was turned away"));
 	if (request->action->has_approval &&

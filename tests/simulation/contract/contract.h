@@ -195,7 +195,7 @@ bool outage_refuses_connections(void);
 const struct symptom *outage_symptom(const struct submission *write);
 bool is_paused(const struct submission *request);
 void outage_check_pause(const struct submission *request);
-void outage_check_unknown_writes(void);
+void outage_check_unknown_writes(const struct submission *write);
 /* Checks an arrival against the last Retry-After, and notes the next. `symptom` may be NULL. */
 void outage_check_patience(struct retry_after *last, const struct symptom *symptom);
 

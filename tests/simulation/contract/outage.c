@@ -91,15 +91,17 @@ void outage_check_pause(const struct submission *request)
  * A restarted gateway has forgotten its pauses, and a local server has none. A write with an
  * upstream key is resent, so it does not stay unknown.
  */
-void outage_check_unknown_writes(void)
+void outage_check_unknown_writes(const struct submission *write)
 {
 	bool is_unknown[1 + CLIENTS_MAX * QUEUE_MAX] = {0};
 	int total = 0;
 
-	if (!contract.has_queues || contract.is_wrapped || world.crashed)
+	if (!contract.has_queues || contract.is_wrapped || world.crashed ||
+	    write->action->route.deduplicates)
 		return;
 	for_each_submission (each) {
-		if (each->arrivals)
+		if (each->arrivals && each->action == write->action &&
+		    each->account == write->account)
 			is_unknown[each->content[IN_ITEM]] =
 				each->met_outage && !each->is_revealed && !each->upstream_key.len;
 	}

@@ -157,7 +157,7 @@ static void begin_write(struct order *order)
 		send_error(order, fault[FORBIDDEN] == 1 ? 402 : 200, "declined");
 	} else {
 		request->met_outage = order->symptom;
-		outage_check_unknown_writes();
+		outage_check_unknown_writes(request);
 		request->in_progress++;
 		world.pending++;
 		event_after(MIN(fault[LATENCY], PROBE_SETTLE_MS - 10) * MS, execute, order);
