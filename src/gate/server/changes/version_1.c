@@ -42,8 +42,9 @@ struct survey_state {
 	const struct recorded_key *recorded; /* the declaration of the visited write; or NULL */
 	struct definition_entry last;	     /* this project's last survey */
 	unsigned risks;
-	size_t named_count; /* keys in accounts that have a name */
-	int source;	    /* accounts.from of the last one that was read */
+	size_t named_count;	/* keys in accounts that have a name */
+	int source;		/* accounts.from of the last one that was read */
+	int64_t newest_risk_ms; /* which is after now if the clock was set back */
 };
 
 /* One write, and the definition that is being recovered from it. */
@@ -583,6 +584,7 @@ static bool visit(void *context, const struct live_key *key, struct arena *mem)
 	if (risk &&
 	    !(risk & survey->last.flags && key->write->created_ms <= survey->last.accepted_ms)) {
 		survey->risks |= risk;
+		survey->newest_risk_ms = MAX(survey->newest_risk_ms, key->write->created_ms);
 		load_add_risk(survey->load, key->write, risk, detail);
 	}
 	return true;
@@ -616,5 +618,5 @@ void load_survey_version_1(struct load *load)
 	entry->surveyed_ms = load->now_ms - OVERLAP_MS;
 	entry->credential_until_ms = load->keys->credential_until_ms;
 	if (survey.risks)
-		entry->accepted_ms = env_wall_ms(load->gate->env);
+		entry->accepted_ms = MAX(env_wall_ms(load->gate->env), survey.newest_risk_ms);
 }
