@@ -96,8 +96,7 @@ void outage_check_unknown_writes(const struct submission *write)
 	bool is_unknown[1 + CLIENTS_MAX * QUEUE_MAX] = {0};
 	int total = 0;
 
-	if (!contract.has_queues || contract.is_wrapped || world.crashed ||
-	    write->action->route.deduplicates)
+	if (!contract.has_queues || contract.is_wrapped || world.crashed)
 		return;
 	for_each_submission (each) {
 		if (each->arrivals && each->action == write->action &&
