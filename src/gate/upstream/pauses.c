@@ -49,10 +49,11 @@ static const struct settings_upstream *upstream_of(const struct policy *policy)
 	const struct settings_upstream *entry =
 		policy->transport ? settings_upstream(settings, policy->server)
 				  : policy_upstream(policy);
-	const struct settings_upstream *servers = settings->upstreams + settings->upstream_count;
-	const struct settings_mcp_server *server =
-		entry && entry >= servers ? &settings->mcp.servers[entry - servers] : NULL;
+	const struct settings_mcp_server *server = NULL;
 
+	if (entry && entry >= settings->upstreams + settings->upstream_count)
+		server = &settings->mcp.servers[(size_t)(entry - settings->upstreams) -
+						settings->upstream_count];
 	return server && server->is_remote ? &settings->upstreams[server->upstream] : entry;
 }
 
