@@ -416,6 +416,16 @@ static int keep_key_place(struct ledger *ledger, struct store_command *command,
 	return r;
 }
 
+/* An unsent version 1 write that version 2 sends relies on its key, so no load may count it. */
+static int leave_task(struct ledger *ledger, const struct store_command *command,
+		      struct store_operation *record)
+{
+	if (!command->claim.is_version_2 || !(record->origin.flags & ORIGIN_TASK))
+		return 0;
+	record->origin.flags &= ~(uint64_t)(ORIGIN_TASK | ORIGIN_TASK_KEPT);
+	return ledger->rows->origin_flags_put(ledger, id_op(&record->id), record->origin.flags);
+}
+
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 			 struct store_operation *record, int64_t now_ms)
 {
@@ -444,6 +454,8 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 	record_send(record, ledger->engine.doubts, now_ms);
 	ledger_own(ledger, record);
 	r = ledger_update(ledger, record);
+	if (r == 0 && before == STATE_QUEUED)
+		r = leave_task(ledger, command, record);
 	if (r == 0 && lock.key)
 		r = ledger_take_lock(ledger, &lock, op, now_ms, &command->fence);
 	if (r == 0)
