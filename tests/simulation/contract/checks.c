@@ -289,7 +289,8 @@ static bool reuses_key(const struct submission *request, enum certainty how)
 		if (each == request || lacks_key(each) || !request->key ||
 		    each->key != request->key || each->account != request->account ||
 		    each->action != request->action ||
-		    (has_same_key(each, request, opposite(how)) && !is_version_1(each)))
+		    (has_same_key(each, request, opposite(how)) && !is_version_1(each) &&
+		     (how == CERTAINLY || has_same_key(write, request, CERTAINLY))))
 			continue;
 		if (how == POSSIBLY
 			    ? !is_before(each->released, request) || may_be_continued(each)

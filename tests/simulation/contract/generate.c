@@ -1,6 +1,8 @@
 /* Generates scripts for a version 2 file. Most have one action, so that requests meet. */
 #include "contract.h"
 
+#include "gate/background/steps.h"
+
 enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3 };
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
@@ -203,6 +205,17 @@ static void add_late_probe(uint64_t *state, struct script *script)
 	}
 }
 
+/* The gateway takes a smaller step for jitter, which matters only with this short a `settle`. */
+static void drop_small_steps(struct script *script)
+{
+	for (struct line *line = script->lines; line->level; line++) {
+		int step_ms = line->option[CLOCK_FORWARD] - line->option[CLOCK_BACK];
+
+		if (step_ms > 0 && step_ms < STEPS_LEAST_MS + ROUNDING_MS)
+			line->option[CLOCK_FORWARD] = line->option[CLOCK_BACK];
+	}
+}
+
 void contract_generate(uint64_t seed, struct script *out)
 {
 	static const struct client_kind *const kinds[] = {&http_client,	  &http_client,
@@ -241,6 +254,8 @@ void contract_generate(uint64_t seed, struct script *out)
 		}
 	}
 	out->lines->option[FILE_FLAGS] = file;
+	if (action->route.has_probe)
+		drop_small_steps(out);
 	if (file & VERSION_1 && !out->lines[2].option[EDIT])
 		out->lines[2].option[EDIT] = VERSION_1;
 	if (file & LINE_IN_KEY && !random_below(state, 8)) {
