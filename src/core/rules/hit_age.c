@@ -155,6 +155,9 @@ static void note_field(struct dating *dating, struct str parent, const struct js
 	if (!read_instant(&name, member->value, dating->mem, &at) ||
 	    evidence_contains(input->request, member->value, dating->mem))
 		return;
+	/* Only its date rules out the result of a forgotten write. */
+	if (input->retention_ms && input->retention_ms / 2 < skew_ms)
+		skew_ms = input->retention_ms / 2;
 	dating->has_creation |= is_creation;
 	if (at.latest_ms + skew_ms < input->sent_ms + input->clock_offset_ms) {
 		struct str *before = is_creation ? &dating->created_before : &dating->other_before;

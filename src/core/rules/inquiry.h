@@ -30,6 +30,7 @@ struct inquiry_input {
 	const struct operation_id *id;	  /* its operation; or NULL */
 	struct str reference;		  /* that the upstream already gave it; or empty */
 	int64_t sent_ms, now_ms;	  /* Unix time; sent_ms, of the first attempt, may be 0 */
+	int64_t retention_ms;		  /* after which an earlier write is forgotten; or 0 */
 	int64_t clock_offset_ms;	  /* the upstream's clock minus ours; 0 if unknown */
 	bool has_clock_offset;
 	const struct request_marker *marker; /* of a probe's operation; or NULL */

@@ -197,6 +197,8 @@ static struct inquiry_input input_of(const struct ask *ask, struct str headers, 
 		.id = operation ? &operation->id : NULL,
 		.reference = operation ? operation->reference : STR(""),
 		.sent_ms = sent_ms_of(ask),
+		.retention_ms =
+			policy_has_business_key(ask->policy) ? ask->policy->retention_ms : 0,
 		.landed_ms = operation ? operation->updated_ms + ask->inquiry->settle_ms : 0,
 		.earliest_ms = ask->earliest_ms,
 		.query =
