@@ -139,7 +139,9 @@ static bool is_second_request(const struct submission *write, const struct submi
 	for_each_submission (each) {
 		bool is_identical = !memcmp(each->content, request->content, sizeof(each->content));
 
-		if (each->attempt != request->attempt || !has_same_key(each, request, POSSIBLY))
+		if (each->attempt != request->attempt ||
+		    !(has_same_key(each, request, POSSIBLY) ||
+		      (how == POSSIBLY && has_same_key(write, each, POSSIBLY))))
 			continue;
 		if (how == POSSIBLY && !is_identical)
 			return true;
@@ -243,13 +245,15 @@ static bool is_turned_away(const struct submission *request)
 	       has_problem(request, "request-differs") || is_paused(request);
 }
 
+/* After a part of a key was removed, the key can have a completed write and an open one. */
 static bool may_be_write_of(const struct submission *write, const struct submission *request)
 {
 	if (!has_same_key(write, request, POSSIBLY) || has_key_ended(write, request))
 		return false;
 	for_each_submission (each) {
 		if (!write->executed && is_before(each->recorded, request) && holds_key(each) &&
-		    !is_version_1(each) && has_same_key(each, request, CERTAINLY))
+		    !is_version_1(each) && has_same_key(each, request, CERTAINLY) &&
+		    has_same_key(each, write, CERTAINLY))
 			return false;
 	}
 	return write->arrivals || write->denied.is_sent || write->blocked.is_sent ||
@@ -488,6 +492,8 @@ void contract_check_response(struct submission *request)
 	     (request->is_rate_limited && str_equal(request->state, STR("queued")) &&
 	      !is_dispatched(request->action))))
 		request->released = moment();
+	if (is_version_1(request) && has_problem(request, "not-sent"))
+		pass_key_on(request);
 	if (is_version_1(request))
 		return;
 	if (is_paused(request))
