@@ -128,6 +128,7 @@ static bool follow_remedy(struct sender *sender)
 		settle_difference(request);
 	else if (has_problem(request, "key-reused") || has_problem(request, "key-missing") ||
 		 has_problem(request, "forbidden") || has_problem(request, "headers-changed") ||
+		 has_problem(request, "credential-changed") ||
 		 (has_failed && request->action->key == BY_CLIENT_KEY))
 		draw_key(sender);
 	else if (has_problem(request, "write-blocked") || has_problem(request, "approval-denied"))
