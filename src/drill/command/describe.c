@@ -248,6 +248,15 @@ void describe_body(struct trace *trace, const struct tapped_call *tapped, struct
 		request->payload.body = trace_copy(trace, body);
 }
 
+void describe_response(struct trace *trace, struct str headers, struct str body,
+		       struct traced_request *request, struct arena *mem)
+{
+	(void)forward_decode(headers, body, TRACE_BODY_MAX, mem, &body);
+	request->response_type = trace_copy(trace, http_line_value(headers, STR("Content-Type")));
+	if (trace->text_len + body.len < TRACE_TEXT_SIZE / 2)
+		request->response = trace_copy(trace, body);
+}
+
 static bool shows_failure(const struct action *action, const struct json_value *response,
 			  struct arena *mem)
 {

@@ -15,6 +15,10 @@ void describe_keep(struct trace *trace, struct traced_request *request);
 void describe_body(struct trace *trace, const struct tapped_call *tapped, struct str body,
 		   struct traced_request *request, struct arena *mem);
 
+/* Keeps the response, unless that would crowd the trace. */
+void describe_response(struct trace *trace, struct str headers, struct str body,
+		       struct traced_request *request, struct arena *mem);
+
 /* For a whole response, and for a tool's JSON-RPC response. */
 bool describe_is_accepted(const struct tapped_call *tapped, const struct buf *response,
 			  struct arena *mem);

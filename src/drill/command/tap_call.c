@@ -198,9 +198,11 @@ static void on_message(void *owner, struct str text)
 	struct tapped_write *write = owner;
 	struct mcp_message message;
 
-	if (!write->has_result && mcp_message_split(text, &message) && !message.method.len)
-		set_result(write,
-			   describe_is_tool_success(&write->tapped, message.result, &write->mem));
+	if (write->has_result || !mcp_message_split(text, &message) || message.method.len)
+		return;
+	describe_response(write->tap->trace, STR(""), message.result, &write->event->request,
+			  &write->mem);
+	set_result(write, describe_is_tool_success(&write->tapped, message.result, &write->mem));
 }
 
 static void on_head(struct call *call)
@@ -249,6 +251,9 @@ static void on_done(struct call *call, enum sending sending)
 	if (request->kind == TRACED_TOOL && write->response.len &&
 	    !sse_is_stream(buf_str(&call->answer.fields)))
 		on_message(write, mcp_flatten(write->response.at, write->response.len));
+	if (!write->has_result && call->answer.is_whole)
+		describe_response(write->tap->trace, buf_str(&call->answer.fields),
+				  buf_str(&write->response), request, &write->mem);
 	if (!write->has_result)
 		set_result(write, call->answer.is_whole
 					  ? describe_is_accepted(&write->tapped, &write->response,

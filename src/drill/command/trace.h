@@ -44,7 +44,10 @@ struct traced_request {
 	struct str profile;		     /* of its upstream; or empty */
 	struct str key_field; /* a pointer to the last field of its business key; or empty */
 	enum marking marking;
-	int status; /* of its response; or 0 */
+	int status;	     /* of its response; or 0 */
+	struct str response; /* the upstream's decoded body, or a tool's result; empty if large */
+	struct str response_type; /* its Content-Type */
+	bool is_local; /* a tool of the wrapped server named `server`; it has no host or path */
 	bool is_https, looks_like_read, has_client_key;
 	bool is_resend; /* by the gateway, so no pattern has marked it */
 	bool is_version_2, has_business_key, has_probe, can_prove_absence;
