@@ -6,6 +6,7 @@ cli_sources += files(
   'drill_setup.c',
   'init_choices.c',
   'init_file.c',
+  'init_search.c',
   'trial.c',
   'trial_gateway.c',
 )

@@ -39,7 +39,8 @@ struct traced_request {
 	struct str host;	 /* empty for a tool call that was not sent */
 	struct str name;	 /* of its operation or tool */
 	struct str method, path; /* as they were sent */
-	size_t base_len;	 /* of the upstream's base path, with which `path` starts */
+	struct str headers; /* with its credential; only for `init`, which searches with them */
+	size_t base_len;    /* of the upstream's base path, with which `path` starts */
 	struct str upstream, server, action; /* their names in the file; or empty */
 	struct str profile;		     /* of its upstream; or empty */
 	struct str key_field; /* a pointer to the last field of its business key; or empty */

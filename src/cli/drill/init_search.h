@@ -1,0 +1,40 @@
+/* Turns the search that a user gives to `counterfoil init` into a probe, by running it. */
+#ifndef CLI_DRILL_INIT_SEARCH_H
+#define CLI_DRILL_INIT_SEARCH_H
+
+#include "drill/command/trace.h"
+
+struct init_search {
+	struct str settings; /* the probe's request, as lines of YAML; empty: there is no search */
+	bool is_command;
+};
+
+enum search_proof { SEARCH_PROVED_NOTHING, SEARCH_PROVED_FOUND, SEARCH_PROVED_BOTH };
+
+/*
+ * Reads `GET PATH`, `POST PATH JSON` or `tool:NAME JSON`, or else a command line, whose words are
+ * split and unquoted as in a shell. Returns NULL, or a phrase that says what is wrong and how to
+ * fix it. Results live in `mem`.
+ */
+const char *init_search_read(struct str text, bool is_command, struct arena *mem,
+			     struct init_search *out);
+
+struct searched_writes {
+	const struct trace *trace;
+	const struct traced_request *const *requests; /* the action's accepted ones, in order */
+	size_t count;
+	struct str action;
+	const char *file_name; /* it need not exist yet */
+	struct str file;       /* a valid version 2 file that ends with the lines of that action */
+};
+
+/*
+ * Runs the search once the trial has ended, and prints what it proved, or why not. *out_lines
+ * continue the action with `probe` and what that needs; they live in `mem`, and are empty if
+ * nothing was proved. It may be called again with another search.
+ */
+enum search_proof init_search_run(const struct init_search *search,
+				  const struct searched_writes *writes, struct arena *mem,
+				  struct str *out_lines);
+
+#endif
