@@ -33,6 +33,7 @@ struct settings_mcp_server {
 	struct str target;	  /* after its base path: "/" or "", as its URL was written */
 	struct text_list command; /* empty: the gateway does not start it */
 	struct settings_environment env;
+	struct account_list accounts; /* a remote server's upstream has a list too */
 	struct text_list read, repeatable, guard, idempotent; /* globs */
 	int annotations;				      /* enum settings_annotations */
 	int64_t timeout_ms, repeat_window_ms;		      /* its own, or those of `mcp` */

@@ -105,6 +105,7 @@ enum settings_client_auth { SETTINGS_CLIENT_BASIC, SETTINGS_CLIENT_POST };
 /* How the gate speaks to a service in its own name. */
 struct settings_credential {
 	struct str secret; /* the secret's name; empty: callers' own credentials go through */
+	struct str file;   /* holds the value, and `secret` is derived from its path; or empty */
 	int as;		   /* enum settings_credential_as */
 	struct str header; /* with AS_HEADER: which */
 	bool allow_unauthenticated; /* lending it to unauthenticated callers is intended */
@@ -134,6 +135,13 @@ struct route_list {
 	size_t count;
 };
 
+/* Who may use an upstream or MCP server; see config/access.h. */
+struct account_list {
+	bool is_given;	    /* as a list or as `all` */
+	bool is_restricted; /* to `names`, which may be empty */
+	struct text_list names;
+};
+
 /* A service behind the gate. */
 struct settings_upstream {
 	struct str name;	    /* its key under `upstreams` */
@@ -147,6 +155,7 @@ struct settings_upstream {
 	int64_t downstream_key_ms;  /* how long it remembers one */
 	bool has_profile_key;	    /* downstream_key comes from its profile */
 	struct settings_credential credential;
+	struct account_list accounts;
 	struct str service; /* who is there: the URL, and the name of the credential it is shown; no
 			       blanks. Two that differ do not know each other's effects */
 	struct str auth_check;	       /* the path of its own for auth.check; empty: auth.check.get;

@@ -200,9 +200,10 @@ struct gate {
 	struct janitor janitor;
 	struct survey survey;
 	struct key_uses key_uses;
-	struct key_purge *key_purge; /* in progress; or NULL */
-	struct settings_hold *hold;  /* the newest */
-	const char *config_file;     /* NULL: none */
+	struct loop_sweeper credential_files; /* see credential/file.h */
+	struct key_purge *key_purge;	      /* in progress; or NULL */
+	struct settings_hold *hold;	      /* the newest */
+	const char *config_file;	      /* NULL: none */
 	struct settings_override overrides;
 	unsigned started_workers;
 	char listen_text[64];		/* the data listener's address as bound */

@@ -60,6 +60,7 @@ enum setting_kind {
 	KIND_STRINGS,		/* struct text_list; may be empty or repeat an item */
 	KIND_ENVIRONMENT,	/* struct settings_environment */
 	KIND_EDITS,		/* struct route_list, with mutations and exceptions */
+	KIND_ACCOUNTS,		/* struct account_list */
 	KIND_COUNT_OF,
 };
 

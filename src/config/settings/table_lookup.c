@@ -52,6 +52,7 @@ static const char *const type_names[KIND_COUNT_OF] = {
 	[KIND_DIGITS] = "a mapping of currency codes",
 	[KIND_POINTERS] = "a JSON pointer or a list of them",
 	[KIND_SELECTION] = "true, false or a list of fields",
+	[KIND_ACCOUNTS] = "a list of accounts, or all",
 	[KIND_STRINGS] = "a list of strings",
 	[KIND_ENVIRONMENT] = "a mapping of variables",
 };
