@@ -182,6 +182,7 @@ struct gate {
 	atomic_bool is_draining;
 	atomic_uint drained_workers;
 	struct background *background; /* see background.h */
+	unsigned probe_commands;       /* that are running; counted by the background thread */
 	struct issuer *issuer;	       /* see issuer.h */
 	atomic_bool is_background_drained;
 	struct mcp_hub *mcp;

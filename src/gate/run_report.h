@@ -125,6 +125,8 @@ enum report_kind {
 	REPORT_TOLERATED,
 	REPORT_REFUSED, /* and for each problem */
 
+	REPORT_RESENT, /* after a probe found nothing; one item for each operation */
+
 	REPORT_KINDS,
 };
 

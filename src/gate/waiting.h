@@ -48,11 +48,12 @@ struct waiter {
 	struct loop_post post;
 	struct loop_timer timer;
 	struct loop_task soon;
-	bool is_inside;	 /* in the room; under its lock */
-	bool is_posted;	 /* a call is on its way to its loop */
-	bool is_sitting; /* its owner waits for `woken` */
-	bool was_called; /* the operation has moved since it entered */
-	bool is_leaving; /* its owner waits for `left` */
+	int64_t environment; /* of its request's probe command; or 0 */
+	bool is_inside;	     /* in the room; under its lock */
+	bool is_posted;	     /* a call is on its way to its loop */
+	bool is_sitting;     /* its owner waits for `woken` */
+	bool was_called;     /* the operation has moved since it entered */
+	bool is_leaving;     /* its owner waits for `left` */
 };
 
 void waiting_room_init(struct waiting_room *room);

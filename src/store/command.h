@@ -258,6 +258,7 @@ struct store_move {
 	bool checks_all_accounts; /* with that: on the same path, any account and action count */
 	bool checks_search;	  /* move: STORE_REUSED as in logic/keys/probed_keys.h */
 	int64_t key_term;	  /* with that, for a late probe: see probed_keys.h; or 0 */
+	bool checks_all_tenants;  /* with key_term */
 	bool is_dry_run;	  /* move: return its result, but store nothing */
 	struct str preview; /* settle: of the request, stored if it ends unknown and has none */
 	/* move: only give `answer` or operation.reference to a completed operation that lacks it,

@@ -180,6 +180,7 @@ struct rules_draft {
 	struct text_list unique_without, may_differ;
 	struct selection unique_ignore_case;
 	struct text_list probe_incomplete, lookup_incomplete, probe_ignore, lookup_ignore;
+	struct text_list probe_command;
 	struct value_list job_completed, job_failed, job_cancelled;
 	struct str lock_version;
 	int lock_held; /* enum draft_held */
@@ -386,6 +387,9 @@ int check_mutation(struct reading *reading, struct action_draft *draft);
 
 /* Its probe or its look-up, `name`, which the file gives. */
 void check_inquiry(struct reading *reading, struct action_draft *draft, const char *name);
+
+/* Its probe.command, if it has one; derives probe.get. 0 or FAIL_MEMORY. */
+int check_probe_command(struct reading *reading, struct action_draft *draft);
 
 /* Its marker and its probe's scan. 0 or FAIL_MEMORY. */
 int check_marker(struct reading *reading, struct action_draft *draft);

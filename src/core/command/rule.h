@@ -154,6 +154,13 @@ struct rule_scan {
 	bool is_consistent; /* a miss can prove absence */
 };
 
+/* The user's program that serves as a probe. */
+struct rule_command {
+	char **words, **variables; /* for execve() */
+	const char *directory;
+	int64_t environment; /* digest of the variables of a run or wrapper; 0 for those of serve */
+};
+
 /* A question to the service: is it there? Of `probe` and of `lookup`. */
 struct rule_inquiry {
 	struct str get; /* path and query with {names}, see core/template.h; empty: no such rule */
@@ -183,6 +190,8 @@ struct rule_inquiry {
 	struct str call, post;
 	const struct json_value *with;
 	const struct json_value *query; /* a string with a GraphQL document; or NULL */
+
+	const struct rule_command *command; /* or NULL; `get` is then derived from it */
 };
 
 /* How to follow work that the upstream accepts now and finishes later. */

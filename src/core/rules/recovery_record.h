@@ -14,13 +14,18 @@ enum recovery_key {
 	RECOVERY_KEY_DERIVED, /* from this operation; or `key`, from the one that it retries */
 };
 
+/* In the question of a command probe, and in no other. What it searches for follows. */
+#define RECOVERY_COMMAND "? command&"
+
 /* No part but `key` contains a line break. Each may be empty. */
 struct recovery_record {
 	struct str question; /* of its probe, inquiry_mark()ed */
 	struct str marker;   /* request_marker_write() */
 	struct str unmarked; /* why the request could not be marked */
 	struct str profile;  /* action.profile_digest */
-	struct str gateway;  /* with a scan: the ID of the process whose clock dated the claim */
+	/* With a scan: the ID of the process whose clock dated the claim. With a command: its
+	 * rule_command.environment in decimal. */
+	struct str gateway;
 	enum recovery_key key_source;
 	struct str key; /* the upstream idempotency key, unless it is derived from this operation */
 };

@@ -108,6 +108,7 @@ struct request {
 	uint32_t attempt_number;      /* of ours, which its settlement ends; 0: none */
 	bool did_pick_up;	      /* the claim: an earlier request made it */
 	struct operation_id replaces; /* see client_key_starts_anew(); zero: none */
+	bool follows_absence;	      /* it takes the place of a write that a probe did not find */
 	bool has_same_token;	      /* see client_key_has_same_token() */
 	bool resends;		      /* it claims, or has claimed, that unknown operation */
 

@@ -39,6 +39,7 @@ static const struct {
 	[REPORT_REPLAYED] = {true},
 	[REPORT_TOLERATED] = {true},
 	[REPORT_REFUSED] = {true},
+	[REPORT_RESENT] = {true},
 };
 
 bool remote_report_is_final(enum report_kind kind)

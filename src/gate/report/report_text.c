@@ -226,6 +226,7 @@ static const struct {
 	[REPORT_TOLERATED] = {"may_differ",
 			      "replayed, although it differed from the first request"},
 	[REPORT_REFUSED] = {"rejected", "was rejected"},
+	[REPORT_RESENT] = {"resent", "was sent again, because its probe found nothing"},
 	[REPORT_OTHER_FIELDS] =
 		{"first_result",
 		 "got the first result of its business key, although other fields differed",
