@@ -10,6 +10,8 @@
 #include "gate/gate.h"
 #include "gate/policy.h"
 
+struct mcp_message;
+struct mcp_rpc;
 struct mcp_session;
 struct request;
 
@@ -28,6 +30,9 @@ struct tapped_call {
 struct gate_tap {
 	void (*before_call)(struct gate_tap *tap, const struct tapped_call *tapped); /* any loop */
 	void (*before_step)(struct gate_tap *tap, struct request *request);
+	/* A request to a server on pipes, and its response. False: the tap finishes the request. */
+	bool (*before_tool)(struct mcp_rpc *rpc, struct str line);
+	bool (*after_tool)(struct mcp_rpc *rpc, const struct mcp_message *response);
 };
 
 #endif

@@ -251,6 +251,9 @@ static bool run_baselines(struct plan *plan)
 			STR("some requests were rejected, or went to other hosts"),
 			trace->uncovered)
 			->verdict = DRILL_NOT_APPLICABLE;
+	if (trace->has_uncovered_tools)
+		command_message("warning: a local MCP server's tools without an action make real "
+				"writes too, but are drilled only with a version 2 file");
 	return !flaw.len;
 }
 
@@ -322,7 +325,9 @@ static void run_cases(struct plan *plan)
 		if (!is_chosen(plan, route->name, route->request->action) ||
 		    !count_faults(plan, route))
 			continue;
-		add_scenario(plan, route->name, route->request->host);
+		add_scenario(plan, route->name,
+			     route->request->is_local ? route->request->server
+						      : route->request->host);
 		if (route_needs_approval(&route->expected)) {
 			add_row(plan, "approval",
 				STR("not judged: it needs approval, which nobody gives in a drill"),

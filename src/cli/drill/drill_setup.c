@@ -7,6 +7,7 @@
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/unrelated_file.h"
 #include "cli/serve/version_options.h"
+#include "config/mcp.h"
 #include "config/named.h"
 #include "config/settings/values.h"
 
@@ -148,6 +149,21 @@ static void add_host(struct drill_setup *setup, struct host host)
 				    setup->hosts.len ? ", " : "", text);
 }
 
+/* Nothing shows where such a server writes, so a terminal's user is asked. */
+static void add_local_servers(struct drill_setup *setup, const struct settings *settings)
+{
+	for (size_t i = 0; i < settings->mcp.server_count; i++) {
+		const struct settings_mcp_server *server = &settings->mcp.servers[i];
+
+		if (server->is_remote || (!server->has_actions && !settings_is_version_2(settings)))
+			continue;
+		setup->has_remote_host |= isatty(STDIN_FILENO);
+		setup->hosts =
+			arena_printf(setup->mem, "%.*s%sthe MCP server %.*s", STR_ARG(setup->hosts),
+				     setup->hosts.len ? ", " : "", STR_ARG(server->name));
+	}
+}
+
 int drill_setup_read(struct drill_setup *setup)
 {
 	const struct command *command = setup->call->command;
@@ -172,11 +188,14 @@ int drill_setup_read(struct drill_setup *setup)
 		if (upstream_has_hosts(&setup->settings->upstreams[i]))
 			add_host(setup, host_of_url(&setup->settings->upstreams[i].url));
 	}
+	if (setup->settings)
+		add_local_servers(setup, setup->settings);
 	return setup->hosts.len
 		       ? EXIT_DONE
 		       : command_misused(command,
 					 "no host is intercepted; pass --host NAME, or --config "
-					 "with a file whose upstreams have `hosts`");
+					 "with a file whose upstreams have `hosts`, or that has a "
+					 "local MCP server");
 }
 
 void drill_setup_fini(struct drill_setup *setup)

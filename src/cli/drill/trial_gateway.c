@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "cli/drill/trial.h"
 #include "cli/serve/cmd_serve.h"
+#include "config/version.h"
 #include "drill/command/tap.h"
 #include "gate/caller/keys.h"
 #include "gate/credential/credential.h"
@@ -78,6 +79,8 @@ static int prepare(void *owner, struct gate *gate, char *why, size_t why_size)
 	if (!drill_tap_install(&own->tap, gate, own->trace))
 		return FAIL_MEMORY;
 	own->tap.supplies_keys = own->trial->kind != TRIAL_CASE;
+	own->tap.covers_all_tools = own->trial->kind == TRIAL_DISCOVERY ||
+				    (own->trial->file && file_is_version_2(own->trial->file, NULL));
 	return own->trial->credentials
 		       ? add_credentials(gate, own->trial->credentials, why, why_size)
 		       : 0;

@@ -17,6 +17,7 @@
 #include "config/settings/values.h"
 #include "config/version.h"
 #include "mcp/install/rewrite.h"
+#include "mcp/process/launch.h"
 #include "mcp/process/tool_list.h"
 #include "mcp/process/wrapper.h"
 #include "mcp/protocol/message.h"
@@ -296,6 +297,8 @@ static int run(const struct command_call *call)
 	if (attach.hello.only_patterns[0])
 		attach_require(&attach, ATTACH_PROTOCOL_4, "--only");
 	mcp_wrap_prepare(&attach, proxy.command ? call->program : NULL);
+	if (proxy.command && getenv(ATTACH_DRILL_VARIABLE))
+		mcp_launch_save(getenv(ATTACH_DRILL_VARIABLE), attach.hello.scope, proxy.command);
 	attach.data = proxy.data;
 	status = mcp_config_prepare(call->command, proxy.config, NULL, &attach, configured);
 	if (status == EXIT_DONE && container_detect(&proxy.run.container, attach.data))

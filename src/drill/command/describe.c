@@ -178,7 +178,7 @@ static void describe_rules(const struct policy *policy, struct traced_request *o
 	if (!action)
 		return;
 	out->action = action->name;
-	if (!out->upstream.len && str_starts_with(action->name, upstream))
+	if (!out->upstream.len && !out->is_local && str_starts_with(action->name, upstream))
 		out->action = str_from_index(action->name, upstream.len + 1);
 	out->has_probe = action->probe.get.len > 0;
 	out->can_prove_absence = action->probe.scan.is_consistent;
@@ -212,12 +212,29 @@ struct traced_request describe_request(struct tapped_call *tapped, struct arena 
 	return out;
 }
 
+struct traced_request describe_local_tool(struct tapped_call *tapped, struct str name,
+					  struct str arguments, struct arena *mem)
+{
+	struct traced_request out = {
+		.kind = TRACED_TOOL,
+		.route = arena_printf(mem, PATTERN_TOOL "%.*s", STR_ARG(name)),
+		.name = name,
+		.server = str_from(tapped->session->hello.name),
+		.is_local = true,
+		.payload.body = arguments,
+	};
+
+	describe_tool(tapped, tapped->session, &out);
+	describe_rules(&tapped->policy, &out);
+	return out;
+}
+
 void describe_keep(struct trace *trace, struct traced_request *request)
 {
-	struct str *texts[] = {&request->route,	   &request->host,   &request->name,
-			       &request->method,   &request->path,   &request->upstream,
-			       &request->server,   &request->action, &request->profile,
-			       &request->key_field};
+	struct str *texts[] = {&request->route,	    &request->host,   &request->name,
+			       &request->method,    &request->path,   &request->upstream,
+			       &request->server,    &request->action, &request->profile,
+			       &request->key_field, &request->launch};
 
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		*texts[i] = trace_copy(trace, *texts[i]);

@@ -7,6 +7,8 @@
 
 /* Its texts are in `mem` or the request. A tool's action becomes that of tapped->policy. */
 struct traced_request describe_request(struct tapped_call *tapped, struct arena *mem);
+struct traced_request describe_local_tool(struct tapped_call *tapped, struct str name,
+					  struct str arguments, struct arena *mem);
 
 /* Moves its texts into the trace. */
 void describe_keep(struct trace *trace, struct traced_request *request);

@@ -6,6 +6,7 @@ sources += files(
   'snippet.c',
   'tap.c',
   'tap_call.c',
+  'tap_tool.c',
   'trace.c',
   'verdict.c',
 )

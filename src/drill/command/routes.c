@@ -8,6 +8,9 @@ static bool matches(const struct written_route *route, const struct traced_reque
 {
 	struct str host = route->request->host;
 
+	if ((route->request->is_local || request->is_local) &&
+	    !str_equal(route->request->server, request->server))
+		return false;
 	return (!host.len || !request->host.len || str_equal(host, request->host)) &&
 	       shape_matches(route->name, request->route, is_loose);
 }

@@ -71,13 +71,14 @@ static struct traced_request describe_withheld(const struct request *request, st
 	struct call call = {.method = input->method, .target = input->target, .body = input->body};
 	struct tapped_call tapped = {
 		.call = &call, .policy = request->policy, .access = ACCESS_WRITE};
-	struct str tool = str_after(str_from_index(input->target, 1), STR("/"));
+	struct str path = str_from_index(input->target, 1), tool = str_after(path, STR("/"));
 	struct buf lines;
 
 	if (str_equal(input->method, STR(TOOL_CALL_METHOD))) {
 		(void)text_unescape_all(tool, mem, &tool);
 		return (struct traced_request){
 			.kind = TRACED_TOOL,
+			.server = str_cut(path, str_find(path, '/')),
 			.route = arena_printf(mem, PATTERN_TOOL "%.*s", STR_ARG(tool)),
 			.is_version_2 = settings_is_version_2(request->policy.settings),
 			.action = policy_action_name(&request->policy)};
@@ -152,6 +153,8 @@ bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *t
 
 	*tap = (struct drill_tap){
 		.hooks = {drill_tap_call, before_step}, .gate = gate, .trace = trace};
+	tap->hooks.before_tool = drill_tap_before_tool;
+	tap->hooks.after_tool = drill_tap_after_tool;
 	pthread_mutex_init(&tap->lock, NULL);
 	gate->tap = &tap->hooks;
 	errno = pthread_create(&thread, NULL, report_quiet, tap);

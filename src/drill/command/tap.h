@@ -4,7 +4,7 @@
 
 #include "drill/command/describe.h"
 
-enum { TAP_WATCHED_MAX = 1024, TAP_POLL_MS = 5 };
+enum { TAP_WATCHED_MAX = 1024, TAP_POLL_MS = 5, TAP_CLIENT_WAIT_MS = 3000 };
 
 struct drill_tap {
 	struct gate_tap hooks;
@@ -12,10 +12,13 @@ struct drill_tap {
 	struct trace *trace;
 	bool supplies_keys; /* to version 2 writes without an idempotency key, so that each is sent
 			     */
+	bool covers_all_tools; /* of local servers, and not only those with an action */
 
 	atomic_int open_calls;
-	atomic_int route_writes; /* on the fault's route, less those that were refused */
-	atomic_bool is_armed;	 /* a call has the fault */
+	atomic_int route_writes;	/* on the fault's route, less those that were refused */
+	atomic_bool is_armed;		/* a call has the fault */
+	struct trace_event *armed_tool; /* the call of a local tool that has it; or NULL */
+	int64_t until_ms;		/* when its client is disconnected */
 
 	/* The operations that the gateway may still send or resolve by itself. */
 	pthread_mutex_t lock;
@@ -31,5 +34,15 @@ bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *t
 
 /* tap_call.c */
 void drill_tap_call(struct gate_tap *hooks, const struct tapped_call *tapped);
+/* Traces a request that is about to be sent. NULL: it is a read, or the trace is full. */
+struct trace_event *drill_tap_note_sent(struct drill_tap *tap, const struct tapped_call *tapped,
+					const struct traced_request *request, struct arena *mem);
+bool drill_tap_is_on_route(const struct drill_tap *tap, const struct traced_request *request);
+/* Counts a write. True: it gets the fault. */
+bool drill_tap_arm(struct drill_tap *tap, struct trace_event *event);
+
+/* tap_tool.c */
+bool drill_tap_before_tool(struct mcp_rpc *rpc, struct str line);
+bool drill_tap_after_tool(struct mcp_rpc *rpc, const struct mcp_message *response);
 
 #endif

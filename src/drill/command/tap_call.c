@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { CLIENT_WAIT_MS = 3000, DELIVERY_MS = 10000, RESPONSE_MAX = 64 * 1024 * 1024 };
+enum { DELIVERY_MS = 10000, RESPONSE_MAX = 64 * 1024 * 1024 };
 
 #define ERROR_BODY                                                                                 \
 	"{\"error\":{\"message\":\"Service unavailable (injected by counterfoil drill)\"}}"
@@ -155,7 +155,7 @@ static void inject(struct tapped_write *write)
 {
 	struct trace *trace = write->tap->trace;
 
-	write->until_ms = write->tapped.loop->now_ms + CLIENT_WAIT_MS;
+	write->until_ms = write->tapped.loop->now_ms + TAP_CLIENT_WAIT_MS;
 	if (write->event->is_refused && write->fault != FAULT_ERROR_BEFORE) {
 		write->tap->is_armed = false;
 		continue_with(write, deliver);
@@ -265,6 +265,21 @@ static void on_done(struct call *call, enum sending sending)
 		finish(write);
 }
 
+bool drill_tap_is_on_route(const struct drill_tap *tap, const struct traced_request *request)
+{
+	return tap->trace->fault && routes_find(tap->trace->routes, request) == tap->trace->route;
+}
+
+bool drill_tap_arm(struct drill_tap *tap, struct trace_event *event)
+{
+	if (!drill_tap_is_on_route(tap, &event->request) ||
+	    ++tap->route_writes < tap->trace->ordinal || atomic_exchange(&tap->is_armed, true))
+		return false;
+	if (tap->trace->fault == FAULT_ERROR_BEFORE)
+		event->move = DRILL_LOST_TO_SERVER;
+	return true;
+}
+
 static void choose_fault(struct tapped_write *write, const struct traced_request *request)
 {
 	struct drill_tap *tap = write->tap;
@@ -272,41 +287,46 @@ static void choose_fault(struct tapped_write *write, const struct traced_request
 	const struct exchange *exchange = write->tapped.exchange;
 	int fd;
 
-	write->is_on_route = trace->fault && routes_find(trace->routes, request) == trace->route;
-	if (!write->is_on_route || ++tap->route_writes < trace->ordinal ||
-	    atomic_exchange(&tap->is_armed, true))
+	write->is_on_route = drill_tap_is_on_route(tap, request);
+	if (!drill_tap_arm(tap, write->event))
 		return;
 	write->fault = trace->fault;
-	if (write->fault == FAULT_ERROR_BEFORE) {
+	if (write->fault == FAULT_ERROR_BEFORE)
 		write->tapped.call->is_spoiled = true;
-		write->event->move = DRILL_LOST_TO_SERVER;
-	}
 	if (write->fault == FAULT_TIMEOUT && exchange && exchange->connection &&
 	    uv_fileno((uv_handle_t *)&exchange->connection->tcp, &fd) == 0)
 		write->client_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+}
+
+struct trace_event *drill_tap_note_sent(struct drill_tap *tap, const struct tapped_call *tapped,
+					const struct traced_request *request, struct arena *mem)
+{
+	struct trace *trace = tap->trace;
+	struct trace_event *event = NULL;
+
+	if (request->marking != MARKED_READ || trace->lists_reads)
+		event = trace_note(trace, DRILL_CLIENT_TO_SERVER, "%.*s", STR_ARG(request->route));
+	if (!event)
+		return NULL;
+	event->request = *request;
+	describe_keep(trace, &event->request);
+	describe_body(trace, tapped, request->payload.body, &event->request, mem);
+	event->kind = TRACE_SENT;
+	return request->marking == MARKED_READ ? NULL : event;
 }
 
 /* False: it is a read, or the trace is full. */
 static bool begin(struct tapped_write *write)
 {
 	struct tapped_call *tapped = &write->tapped;
-	struct trace *trace = write->tap->trace;
 	struct traced_request request;
 
 	tapped->headers = arena_str(&write->mem, tapped->headers);
 	if (tapped->request && tapped->request->input.intercepted)
 		tapped->exchange = tapped->request->owner;
 	request = describe_request(tapped, &write->mem);
-	if (request.marking != MARKED_READ || trace->lists_reads)
-		write->event =
-			trace_note(trace, DRILL_CLIENT_TO_SERVER, "%.*s", STR_ARG(request.route));
-	if (!write->event)
-		return false;
-	write->event->request = request;
-	describe_keep(trace, &write->event->request);
-	describe_body(trace, tapped, request.payload.body, &write->event->request, &write->mem);
-	write->event->kind = TRACE_SENT;
-	return request.marking != MARKED_READ;
+	write->event = drill_tap_note_sent(write->tap, tapped, &request, &write->mem);
+	return write->event != NULL;
 }
 
 void drill_tap_call(struct gate_tap *hooks, const struct tapped_call *tapped)

@@ -48,6 +48,7 @@ struct traced_request {
 	int status;	     /* of its response; or 0 */
 	struct str response; /* the upstream's decoded body, or a tool's result; empty if large */
 	struct str response_type; /* its Content-Type */
+	struct str launch;	  /* of a local server, for `init`; see mcp/process/launch.h */
 	bool is_local; /* a tool of the wrapped server named `server`; it has no host or path */
 	bool is_https, looks_like_read, has_client_key;
 	bool is_resend; /* by the gateway, so no pattern has marked it */
@@ -90,6 +91,7 @@ struct trace {
 
 	int64_t began_us, duration_us;
 	atomic_bool is_incomplete;
+	bool has_uncovered_tools; /* local ones wrote, and version 1 has no action for them */
 	atomic_size_t count, text_len;
 	struct trace_event events[TRACE_EVENTS_MAX];
 	char text[TRACE_TEXT_SIZE];

@@ -1,5 +1,6 @@
 sources += files(
   'channel.c',
+  'launch.c',
   'scope.c',
   'supervisor.c',
   'tool_list.c',

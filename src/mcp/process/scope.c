@@ -99,8 +99,7 @@ static struct str cut_own_directory(struct str path)
 	return str_of(path.at, (size_t)(last - path.at));
 }
 
-/* Appends the variable as it was before any run changed it; nothing if a run added it. */
-static void undo_run(const char *variable, struct buf *out)
+void mcp_scope_undo_run(const char *variable, struct buf *out)
 {
 	struct str text = str_from(variable), name = str_cut(text, str_find(text, '='));
 	struct str value = str_from_index(text, name.len + 1), own = value;
@@ -190,7 +189,7 @@ static void add_environment(uint64_t *scope, uint64_t *server, struct attach_ser
 
 		if (is_in_run) {
 			buf_clear(&users);
-			undo_run(*variable, &users);
+			mcp_scope_undo_run(*variable, &users);
 			text = buf_str(&users);
 		}
 		if (!text.len || is_session_variable(text))

@@ -7,6 +7,7 @@
 #define MCP_PROCESS_SCOPE_H
 
 #include "attach/control.h"
+#include "base/buf.h"
 
 /* The scope of the gateway's own tools, and of the servers that it starts or connects to. */
 enum { MCP_SCOPE_GATEWAY = 1 };
@@ -16,6 +17,9 @@ enum { MCP_SCOPE_GATEWAY = 1 };
 
 /* Sets the digests in `hello` for a server that this process starts with `command`. */
 void mcp_scope_identify(char *const *command, struct attach_hello *hello);
+
+/* Appends the variable as it was before any run changed it; nothing if a run added it. */
+void mcp_scope_undo_run(const char *variable, struct buf *out);
 
 /* Add a variable, or the argument after `previous`, if it has a secret or names a destination. */
 void mcp_identity_add_variable(struct attach_server *identity, struct str name, struct str value);

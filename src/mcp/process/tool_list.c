@@ -1,7 +1,8 @@
-/* A minimal MCP client: the handshake and tools/list (see tool_list.h). It calls no tool. */
+/* A minimal MCP client: the handshake, tools/list and tools/call (see tool_list.h). */
 #include "mcp/process/tool_list.h"
 
 #include "base/env.h"
+#include "mcp/process/launch.h"
 #include "mcp/process/wrapper.h"
 #include "mcp/protocol/message.h"
 
@@ -23,7 +24,9 @@ static const char modern_params[] =
 	"\":" CLIENT_INFO ",\"" MCP_META_CAPABILITIES "\":{}}}";
 
 struct client {
-	int to_server, from_server;
+	pid_t pid;
+	int to_server, from_server, control;
+	bool is_calling;
 	int64_t until_ms;
 	struct editor editor;
 	struct mcp_framer framer;
@@ -62,24 +65,36 @@ static const char *request(struct client *client, const char *method, struct str
 		ssize_t len;
 
 		if (left_ms <= 0 || !attach_await(client->from_server, (int)left_ms))
-			return "the server did not list its tools within 2 minutes";
+			return client->is_calling
+				       ? "the server did not respond within 2 minutes"
+				       : "the server did not list its tools within 2 minutes";
 		len = read(client->from_server, bytes, sizeof(bytes));
 		if (len <= 0)
-			return "the server exited before it listed its tools; check its command";
+			return client->is_calling ? "the server exited before it responded"
+						  : "the server exited before it listed its tools; "
+						    "check its command";
 		mcp_framer_feed(&client->framer, str_of(bytes, (size_t)len));
 	}
 	return client->editor.has_failed ? "the server's responses are too large" : NULL;
 }
 
 /* A server that rejects the handshake is taken to be a modern one. */
-static const char *list(struct client *client, struct buf *out)
+static const char *initialize(struct client *client, struct str *out_params)
 {
 	const char *why = request(client, "initialize", str_from(handshake));
-	struct str params = client->response.error.len ? str_from(modern_params) : STR("{}");
 
+	*out_params = client->response.error.len ? str_from(modern_params) : STR("{}");
 	if (!client->response.error.len)
 		dprintf(client->to_server,
 			"{\"jsonrpc\":\"2.0\",\"method\":\"notifications/initialized\"}\n");
+	return why;
+}
+
+static const char *list(struct client *client, struct buf *out)
+{
+	struct str params;
+	const char *why = initialize(client, &params);
+
 	for (unsigned page = 0; !why && page < PAGES_MAX; page++) {
 		struct span_cursor tool = {0};
 		struct str cursor;
@@ -98,33 +113,82 @@ static const char *list(struct client *client, struct buf *out)
 	return why ? why : "the server's list of tools has more than 256 pages";
 }
 
-const char *mcp_tool_list(char *const *command, struct buf *out)
+static const char *call(struct client *client, struct str params)
 {
-	struct client client = {.until_ms = env_monotonic_ms(&env_machine) + LIST_MS};
+	struct str common;
+	const char *why = initialize(client, &common);
+
+	if (SPAN_AT(common, "_meta").len)
+		params = span_put(&client->editor, params, SPAN_PATH("_meta"),
+				  SPAN_AT(common, "_meta"));
+	return why ? why : request(client, "tools/call", params);
+}
+
+/* Without a `command`, it starts that of `launch`. */
+static const char *start(struct client *client, char *const *command, struct str launch)
+{
 	int input[2], output[2], control[2];
-	const char *why;
-	pid_t pid;
 
 	if (pipe2(input, O_CLOEXEC) != 0 || pipe2(output, O_CLOEXEC) != 0 ||
-	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) != 0 || (pid = fork()) < 0)
+	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control) != 0 ||
+	    (client->pid = fork()) < 0)
 		return "cannot start the server: too many processes or open files";
-	if (pid == 0)
+	editor_init(&client->editor);
+	if (client->pid == 0) {
+		command = command ? command : mcp_launch_enter(launch, &client->editor.mem);
+		if (!command)
+			_exit(1);
 		mcp_supervise(command, input[0], output[1], control[0], NULL);
+	}
 	signal(SIGPIPE, SIG_IGN);
 	close(input[0]);
 	close(output[1]);
 	close(control[0]);
-	client.to_server = input[1];
-	client.from_server = output[0];
-	client.framer = (struct mcp_framer){.on_line = on_line, .owner = &client};
-	buf_init(&client.framer.line, MCP_MESSAGE_MAX);
-	editor_init(&client.editor);
+	client->until_ms = env_monotonic_ms(&env_machine) + LIST_MS;
+	client->to_server = input[1];
+	client->from_server = output[0];
+	client->control = control[1];
+	client->framer = (struct mcp_framer){.on_line = on_line, .owner = client};
+	buf_init(&client->framer.line, MCP_MESSAGE_MAX);
+	return NULL;
+}
+
+static void stop(struct client *client)
+{
+	editor_fini(&client->editor);
+	buf_fini(&client->framer.line);
+	close(client->to_server);
+	close(client->from_server);
+	close(client->control);
+	waitpid(client->pid, NULL, 0);
+}
+
+const char *mcp_tool_list(char *const *command, struct buf *out)
+{
+	struct client client = {0};
+	const char *why = start(&client, command, STR(""));
+
+	if (why)
+		return why;
 	why = list(&client, out);
-	editor_fini(&client.editor);
-	buf_fini(&client.framer.line);
-	close(input[1]);
-	close(output[0]);
-	close(control[1]);
-	waitpid(pid, NULL, 0);
+	stop(&client);
+	return why;
+}
+
+const char *mcp_tool_call(struct str launch, struct str params, struct arena *mem,
+			  struct str *out_result)
+{
+	struct client client = {.is_calling = true};
+	const char *why = launch.len ? start(&client, NULL, launch)
+				     : "the server's command could not be recorded";
+
+	if (why)
+		return why;
+	why = call(&client, params);
+	if (!why && client.response.error.len)
+		why = "the server returned an error; check the tool's name and arguments";
+	if (!why)
+		*out_result = arena_str(mem, client.response.result);
+	stop(&client);
 	return why;
 }

@@ -1,10 +1,16 @@
-/* Starts a stdio server to list its tools, without a gateway. Blocking, and single-threaded. */
+/* Starts a stdio server to list or call its tools, without a gateway. Blocking, and
+ * single-threaded. */
 #ifndef MCP_PROCESS_TOOL_LIST_H
 #define MCP_PROCESS_TOOL_LIST_H
 
+#include "base/arena.h"
 #include "base/buf.h"
 
 /* Appends each definition to `out` as one line, and stops the server. NULL, or what went wrong. */
 const char *mcp_tool_list(char *const *command, struct buf *out);
+
+/* The same for one tools/call, of the server in a record of launch.h. The result is in `mem`. */
+const char *mcp_tool_call(struct str launch, struct str params, struct arena *mem,
+			  struct str *out_result);
 
 #endif

@@ -1,4 +1,5 @@
 /* Tracks the requests that a session has sent to its server (see server.h). */
+#include "gate/tap.h"
 #include "mcp/session/intercepted.h"
 
 static void on_timeout(struct loop_timer *timer)
@@ -86,6 +87,7 @@ static struct str note_progress_token(struct mcp_rpc *rpc, struct editor *editor
 void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 {
 	struct mcp_session *session = rpc->session;
+	const struct gate_tap *tap = session->hub->worker->gate->tap;
 	struct editor editor;
 
 	editor_init(&editor);
@@ -95,6 +97,8 @@ void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 	if (!editor.has_failed && permit_is_valid(rpc->permit)) {
 		if (session->kind == MCP_SERVER_REMOTE)
 			rpc->ticket.has_left = mcp_remote_post(session, line, rpc, NULL);
+		else if (tap && !tap->before_tool(rpc, line))
+			rpc->ticket.has_left = true;
 		else
 			mcp_server_send(session, line, &rpc->ticket);
 	}
@@ -154,7 +158,7 @@ static const char *why_unsent(const struct mcp_rpc *rpc)
 
 void mcp_rpc_review(struct mcp_session *session, struct mcp_rpc *rpc)
 {
-	if (rpc->fetch || rpc->ticket.queued)
+	if (rpc->fetch || rpc->ticket.queued || rpc->is_delayed)
 		return;
 	if (rpc->held.len && !rpc->is_stopped && mcp_server_is_up(session) && !session->is_ended)
 		mcp_hub_call_review(rpc);

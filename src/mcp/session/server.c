@@ -1,4 +1,5 @@
 /* Opens, reads, pauses and closes the connection to a session's server (see server.h). */
+#include "gate/tap.h"
 #include "mcp/session/http.h"
 
 #include <unistd.h>
@@ -128,7 +129,7 @@ static void on_line(void *owner, struct str line, bool is_cut)
 		session->is_silent = false;
 		rpc = mcp_rpc_find(session, &editor, message.id);
 	}
-	if (rpc)
+	if (rpc && (!rpc->tapped || session->hub->worker->gate->tap->after_tool(rpc, &message)))
 		mcp_rpc_finish(rpc, SENDING_ANSWERED, &message);
 	editor_fini(&editor);
 	loop_soon(session->loop, &session->review);

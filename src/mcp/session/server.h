@@ -63,6 +63,8 @@ struct mcp_rpc {
 	bool is_stopped;	    /* by the user */
 	struct mcp_consent consent;
 	struct call_trace *trace; /* the owner's; or NULL */
+	void *tapped;		  /* set by a drill's tap, which then gets the response */
+	bool is_delayed;	  /* that tap has taken over `timeout` and `held` */
 };
 
 /* rpc.c. `done` runs once, and never inside these calls. A timeout of 0 means none. */

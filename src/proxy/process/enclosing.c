@@ -6,6 +6,7 @@
  */
 #include "proxy/process/enclosing.h"
 
+#include "attach/client.h"
 #include "config/version.h"
 #include "proxy/process/procfs.h"
 #include "proxy/process/roots.h"
@@ -73,6 +74,12 @@ static bool is_set(const char *name)
 	return value && value[0];
 }
 
+static void offer_own(const char *name, struct buf *out)
+{
+	if (is_set(name))
+		buf_printf(out, "%s=%s%c", name, getenv(name), '\0');
+}
+
 static void describe(const struct environment *environment, struct buf *out)
 {
 	for (char **variable = environment->variables; *variable; variable++) {
@@ -85,8 +92,8 @@ static void describe(const struct environment *environment, struct buf *out)
 		buf_printf(out, "PYTHONPATH=%s", environment->hooks.python);
 		buf_append_byte(out, '\0');
 	}
-	if (is_set(RUN_CONFIG_VARIABLE))
-		buf_printf(out, RUN_CONFIG_VARIABLE "=%s%c", getenv(RUN_CONFIG_VARIABLE), '\0');
+	offer_own(RUN_CONFIG_VARIABLE, out);
+	offer_own(ATTACH_DRILL_VARIABLE, out);
 	if (is_set(KEY))
 		buf_append(out, KEY "=", sizeof(KEY "="));
 	buf_append_byte(out, '\0');
