@@ -45,6 +45,11 @@ static inline bool upstream_has_hosts(const struct settings_upstream *upstream)
 	       (upstream->hosts.count || upstream->profile.len || upstream->has_default_host);
 }
 
+static inline bool upstream_lends_credential(const struct settings_upstream *upstream)
+{
+	return upstream->credential.secret.len || upstream->client_certificate.len;
+}
+
 /* The path that the URL of `inner` adds to that of `outer`; or empty. */
 static inline struct str upstream_below(const struct settings_upstream *inner,
 					const struct settings_upstream *outer)
@@ -59,6 +64,9 @@ static inline struct str upstream_below(const struct settings_upstream *inner,
 
 /* Whether its `hosts` include this name and port. */
 bool upstream_lists_host(const struct settings_upstream *upstream, const struct host *host);
+
+/* Whether this is one of its own hosts, listed or by default. */
+bool upstream_intercepts(const struct settings_upstream *upstream, const struct host *host);
 
 /* Whether the proxy listener intercepts this name and port, and whether it tunnels them. */
 bool settings_intercepts(const struct settings *settings, const struct host *host);

@@ -156,11 +156,6 @@ bool upstream_shares_host(const struct settings_upstream *upstream,
 /* Whether a declared MCP server is there, also through another upstream's alias. */
 bool destination_has_mcp(const struct settings *settings, const struct destination *destination);
 
-static inline bool upstream_lends_credential(const struct settings_upstream *upstream)
-{
-	return upstream->credential.secret.len || upstream->client_certificate.len;
-}
-
 /* For call.target. Unlike the request's target, it adds no slash to the base path itself. */
 static inline struct str interception_exact_target(const struct exchange *exchange,
 						   const struct settings_upstream *upstream)

@@ -91,14 +91,18 @@ bool upstream_lists_host(const struct settings_upstream *upstream, const struct 
 	return false;
 }
 
+bool upstream_intercepts(const struct settings_upstream *upstream, const struct host *host)
+{
+	const struct host own = host_of_url(&upstream->url);
+
+	return upstream->hosts.count ? upstream_lists_host(upstream, host)
+				     : upstream_has_hosts(upstream) && host_equal(&own, host);
+}
+
 bool settings_intercepts(const struct settings *settings, const struct host *host)
 {
 	for (size_t i = 0; i < settings->upstream_count; i++) {
-		const struct settings_upstream *upstream = &settings->upstreams[i];
-		const struct host own = host_of_url(&upstream->url);
-
-		if (upstream->hosts.count ? upstream_lists_host(upstream, host)
-					  : upstream_has_hosts(upstream) && host_equal(&own, host))
+		if (upstream_intercepts(&settings->upstreams[i], host))
 			return true;
 	}
 	return false;
