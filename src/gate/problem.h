@@ -122,6 +122,7 @@ struct problem_facts {
 	enum client_mode client_mode; /* how problem_answer() presents it */
 	bool is_for_sdk;	      /* the client shows its user only a message field */
 	bool is_graphql;	      /* the client expects `errors` */
+	bool needs_plain_json;	      /* whatever format the client would otherwise get */
 	struct str rpc_id;	      /* of the JSON-RPC call that it answers, as JSON; or empty */
 };
 

@@ -120,16 +120,22 @@ enum report_kind {
 	REPORT_UNAPPROVED, /* this and the next: one item for each operation of a remote run */
 	REPORT_DECIDED,
 
-	/* Version 2; one item for each action and note. See gate/report/declared_report.h. */
+	/* One item for each action and note. See gate/report/declared_report.h. */
 	REPORT_REPLAYED, /* needs no attention */
 	REPORT_TOLERATED,
 	REPORT_REFUSED, /* and for each problem */
 
 	REPORT_RESENT, /* after a probe found nothing; one item for each operation */
 
+	/* One item for each route and later write; see gate/report/later_writes.h. */
+	REPORT_UNDONE, /* counts only once the run has ended */
+	REPORT_OVERTAKEN,
+	REPORT_DELETED,
+
 	REPORT_KINDS,
 };
 
+#define PER_TASK_ADVICE	    "an action with `unique: {per: task}` in a version 2 file, and --task"
 #define TASK_ATTEMPT_ADVICE "If it is an identical retry, the task's next attempt gets the result"
 #define TASK_EXACT_ADVICE   "For a script, or an agent that resumes, add --exact to the run"
 
@@ -240,6 +246,10 @@ void report_place_set_operation(struct report_place *place, struct str name);
 #define REPORT_ANY_OPERATION "+"
 bool report_place_is_shared(const struct report_place *place);
 
+/* Whether its request has no field that `by` could name. Set it after the method. */
+bool report_place_lacks_fields(const struct report_place *place);
+void report_place_set_lacks_fields(struct report_place *place, bool lacks_fields);
+
 /* Of a path's segment. A version such as v2 is none. */
 bool report_may_be_id(struct str segment);
 
@@ -322,6 +332,9 @@ void report_end_command(const char *data, struct buf *out);
 
 /* How to supply an operation's response, as the end of a sentence. */
 void report_advise_response(const char *id, const char *data, struct buf *out);
+
+/* Appends how to send a replayed write after all, if the line is about a named one. */
+void report_advise_free_key(const struct report_item *line, const char *data, struct buf *out);
 
 /* What to do. */
 void report_write_next(const struct report_item *line, struct str run, const char *data,

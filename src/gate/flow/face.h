@@ -119,6 +119,8 @@ struct face {
 	void (*repeat_facts)(const struct request *request, struct repeat_facts *it);
 	/* Optional. The request now waits for an open operation. */
 	void (*on_wait)(struct request *request);
+	/* Optional, before a replay. True: it will call flow_wake(), and is then called again. */
+	bool (*review)(struct request *request);
 	/* Presents the result. flow_delivered() follows, even if the client has gone. */
 	void (*answer)(struct request *request);
 	/* NULL: a response over max_response is reported as not retained. */

@@ -180,6 +180,7 @@ struct request {
 	enum { RECOVER_BEGINS, RECOVER_PROBES, RECOVER_READS } recover_phase;
 
 	/* step_80_answer */
+	struct review *review;	 /* see face.review; or NULL */
 	bool recovers_itself;	 /* its version 2 write is unknown, but needs no operator */
 	char detail[256];	 /* for the problem */
 	bool relays_own_attempt; /* the response is the error that `forward` received */

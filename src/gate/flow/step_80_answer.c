@@ -47,6 +47,11 @@ static enum delivery expected_delivery(const struct request *request)
 									    : DELIVERY_DONE;
 }
 
+enum step step_review(struct request *request)
+{
+	return request->face->review(request) ? FLOW_WAITS : STEP_ANSWER;
+}
+
 enum step step_answer_start(struct request *request)
 {
 	if (request->is_answered)
