@@ -181,6 +181,10 @@ static int put_choices(struct reading *reading, const struct node *map,
 	if (draft->contains.len && (in || node_key(map, STR("is"))))
 		report_add(reading->report, node_at(map, "contains")->place, "write two conditions",
 			   "`contains` cannot be combined with `is` or `in`");
+	if (draft->tool_error.len && (map->count > 2 || !node_key(map, STR("at"))))
+		report_add(reading->report, map->place,
+			   "give it only `at`, such as /content/0/text",
+			   "`tool_error` needs `at`, and cannot be combined with another test");
 	if (draft->is) {
 		draft->in.values =
 			arena_alloc(&reading->settings->mem, sizeof(const struct json_value *));
@@ -196,7 +200,8 @@ static int put_choices(struct reading *reading, const struct node *map,
 	if (values_resolve(reading, node_at(map, draft->is ? "is" : "in"), NULL, &draft->in) != 0)
 		return FAIL_MEMORY;
 	condition->pointer = draft->at;
-	condition->contains = draft->contains;
+	condition->is_tool_error = draft->tool_error.len > 0;
+	condition->contains = condition->is_tool_error ? draft->tool_error : draft->contains;
 	condition->choices = draft->in.values;
 	condition->choice_count = draft->in.count;
 	return 0;

@@ -132,6 +132,13 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_CONDITION(contains),
 	 .example = "already exists",
 	 .help = "Match if the response has a string that contains this text, in any letter case."},
+	{.name = CONDITION_PREFIX "tool_error",
+	 .kind = KIND_TEXT,
+	 .at = IN_CONDITION(tool_error),
+	 .example = "\"Unknown recipient*\"",
+	 .help = "Match if an MCP tool's result has isError, and the first 1 KiB of its text "
+		 "at `at` fits this glob. Unlike `contains`, it never matches a success that "
+		 "quotes the text."},
 };
 const size_t setting_matching_row_count =
 	sizeof(setting_matching_rows) / sizeof(setting_matching_rows[0]);

@@ -35,6 +35,7 @@ struct rule_condition {
 	const struct json_value **choices; /* true where the value is one of these; */
 	size_t choice_count;		   /* 0: true where there is a value that is not null */
 	struct str contains; /* instead: true where a string contains this; or empty */
+	bool is_tool_error;  /* `contains` is a glob for that string, in a result with isError */
 
 	/* only in not_sent_when */
 	struct str header;	  /* look at this response header instead of the body; or empty */

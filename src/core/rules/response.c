@@ -17,7 +17,11 @@
 #include "core/fingerprint/media_type.h"
 #include "core/text.h"
 
+#include <fnmatch.h>
+#include <stdio.h>
 #include <sys/param.h>
+
+enum { TOOL_ERROR_MAX = 1024 };
 
 static bool has_conditions(const struct rule_response *response)
 {
@@ -204,6 +208,8 @@ bool condition_is_undecidable(const struct rule_condition *condition,
 {
 	const struct json_value *found = json_at(value, condition->pointer);
 
+	if (condition->is_tool_error)
+		return json_is_uncertain_at(value, STR("/isError"));
 	/* An error message is present, whatever its encoding. */
 	if (condition->contains.len && !is_repaired_text(found))
 		return json_is_uncertain_at(value, condition->pointer);
@@ -310,12 +316,24 @@ bool response_is_set(const struct json_value *value)
 	}
 }
 
+static bool is_tool_error(const struct json_value *result, struct str text, const char *glob)
+{
+	const struct json_value *flag = json_member(result, STR("isError"));
+	char start[TOOL_ERROR_MAX + 1];
+
+	snprintf(start, sizeof(start), "%.*s", STR_ARG(str_cut(text, TOOL_ERROR_MAX)));
+	return flag && flag->type == JSON_TRUE && fnmatch(glob, start, 0) == 0;
+}
+
 bool condition_holds(const struct rule_condition *condition, const struct json_value *value)
 {
 	const struct json_value *found = value ? json_at(value, condition->pointer) : NULL;
 
 	if (!found)
 		return false;
+	if (condition->is_tool_error)
+		return found->type == JSON_STRING &&
+		       is_tool_error(value, found->string, condition->contains.at);
 	if (condition->contains.len)
 		return found->type == JSON_STRING &&
 		       text_contains_nocase(found->string, condition->contains);

@@ -271,6 +271,8 @@ void describe_response(struct trace *trace, struct str headers, struct str body,
 		       struct traced_request *request, struct arena *mem)
 {
 	(void)forward_decode(headers, body, TRACE_BODY_MAX, mem, &body);
+	request->has_zero_length =
+		str_equal(http_line_value(headers, STR("Content-Length")), STR("0"));
 	request->response_type = trace_copy(trace, http_line_value(headers, STR("Content-Type")));
 	if (trace->text_len + body.len < TRACE_TEXT_SIZE / 2)
 		request->response = trace_copy(trace, body);
