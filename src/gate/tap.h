@@ -24,7 +24,8 @@ struct tapped_call {
 	enum access access;
 	struct exchange *exchange; /* of its client, unless `request` has that; or NULL */
 	struct request *request;   /* of a protected HTTP write that a client waits for; or NULL */
-	struct mcp_session *session; /* of a protected tool call; or NULL */
+	struct mcp_session *session;   /* of a protected tool call; or NULL */
+	struct operation_id operation; /* of a protected write; or zero */
 };
 
 struct gate_tap {
@@ -33,6 +34,19 @@ struct gate_tap {
 	/* A request to a server on pipes, and its response. False: the tap finishes the request. */
 	bool (*before_tool)(struct mcp_rpc *rpc, struct str line);
 	bool (*after_tool)(struct mcp_rpc *rpc, const struct mcp_message *response);
+	/* Whether no attempt of the operation can have reached its upstream. Any loop. */
+	bool (*never_left)(struct gate_tap *tap, const struct operation_id *id);
 };
+
+enum { TAP_SETTLE_MS = 1000 };
+
+/* The part of probe.settle that a drill skips for a write that never left; otherwise 0. */
+static inline int64_t tap_skipped_ms(struct gate_tap *tap, const struct action *action,
+				     const struct operation_id *id)
+{
+	if (!tap || !action || !action->probe.get.len || action->probe.settle_ms <= TAP_SETTLE_MS)
+		return 0;
+	return tap->never_left(tap, id) ? action->probe.settle_ms - TAP_SETTLE_MS : 0;
+}
 
 #endif

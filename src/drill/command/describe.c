@@ -191,6 +191,7 @@ struct traced_request describe_request(struct tapped_call *tapped, struct arena 
 	const struct settings_upstream *upstream = policy_upstream(&tapped->policy);
 	struct str target = tapped->call->target;
 	struct traced_request out = {
+		.operation = tapped->operation,
 		.host = upstream->url.authority,
 		.is_https = upstream->url.is_tls,
 		.method = tapped->call->method,
@@ -220,6 +221,7 @@ struct traced_request describe_local_tool(struct tapped_call *tapped, struct str
 		.route = arena_printf(mem, PATTERN_TOOL "%.*s", STR_ARG(name)),
 		.name = name,
 		.server = str_from(tapped->session->hello.name),
+		.operation = tapped->operation,
 		.is_local = true,
 		.payload.body = arguments,
 	};

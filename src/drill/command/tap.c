@@ -12,36 +12,38 @@
 
 enum { AFTER_SETTLE_MS = 2000, HEADERS_MAX = 1024 * 1024 };
 
-/* With a `wait_ms` of 0, it is no longer watched. */
-static void watch(struct drill_tap *tap, const struct operation_id *id, int64_t wait_ms)
+/* With a negative `settle_ms`, it is no longer watched. */
+static void watch(struct drill_tap *tap, const struct operation_id *id, int64_t settle_ms)
 {
 	size_t i = 0;
 
 	pthread_mutex_lock(&tap->lock);
 	while (i < tap->watched_count && !operation_id_equal(&tap->watched[i].id, id))
 		i++;
-	if (!wait_ms && i < tap->watched_count) {
+	if (settle_ms < 0 && i < tap->watched_count) {
 		tap->watched[i] = tap->watched[--tap->watched_count];
-	} else if (wait_ms && i < TAP_WATCHED_MAX) {
+	} else if (settle_ms >= 0 && i < TAP_WATCHED_MAX) {
 		tap->watched[i] =
-			(struct watched_operation){*id, env_monotonic_ms(&env_machine) + wait_ms};
+			(struct watched_operation){*id, env_monotonic_ms(&env_machine), settle_ms};
 		tap->watched_count += i == tap->watched_count;
 	}
 	pthread_mutex_unlock(&tap->lock);
 }
 
-static bool is_pending(struct gate *gate, const struct watched_operation *watched)
+static bool is_pending(struct drill_tap *tap, const struct watched_operation *watched)
 {
 	struct store_command find = {
 		.kind = STORE_FIND, .find.by_id = true, .operation.id = watched->id};
 	const struct store_operation *operation = &find.operation;
+	int64_t settle_ms = tap->hooks.never_left(&tap->hooks, &watched->id) ? TAP_SETTLE_MS
+									     : watched->settle_ms;
 	struct arena mem;
 
-	if (env_monotonic_ms(&env_machine) > watched->until_ms)
+	if (env_monotonic_ms(&env_machine) > watched->since_ms + settle_ms + AFTER_SETTLE_MS)
 		return false;
 	arena_init(&mem, TRACE_PARSE_MEMORY);
 	find.mem = &mem;
-	gate_ask_now(gate->store, &find);
+	gate_ask_now(tap->gate->store, &find);
 	arena_fini(&mem);
 	return find.result == 0 && (operation->state == STATE_RUNNING ||
 				    (operation->due_ms && operation->due_ms != INT64_MAX &&
@@ -57,7 +59,7 @@ static void *report_quiet(void *owner)
 
 		pthread_mutex_lock(&tap->lock);
 		for (size_t i = 0; is_quiet && i < tap->watched_count; i++)
-			is_quiet = !is_pending(tap->gate, &tap->watched[i]);
+			is_quiet = !is_pending(tap, &tap->watched[i]);
 		pthread_mutex_unlock(&tap->lock);
 		if (is_quiet && !tap->open_calls)
 			tap->trace->awaits_quiet = false;
@@ -136,15 +138,31 @@ static void before_step(struct gate_tap *hooks, struct request *request)
 	if (tap->supplies_keys && request->step == STEP_IDENTIFY)
 		supply_key(request);
 	if (result->has_operation && result->state >= STATE_COMPLETED)
-		watch(tap, &result->id, 0);
+		watch(tap, &result->id, -1);
 	else if (result->has_operation && is_own && request->step != STEP_FINISH)
-		watch(tap, &result->id, settle_ms + AFTER_SETTLE_MS);
+		watch(tap, &result->id, settle_ms);
 	if (result->outcome == OUTCOME_AWAITING_APPROVAL && request->step != STEP_FINISH)
 		note_withheld(tap->trace, request, PROBLEM_APPROVAL_PENDING);
 	else if (request->step == STEP_ANSWER && !request->forward.transport && !request->is_maker)
 		note_withheld(tap->trace, request,
 			      result->state == STATE_UNKNOWN ? PROBLEM_OUTCOME_UNKNOWN
 							     : result->problem.problem);
+}
+
+static bool never_left(struct gate_tap *hooks, const struct operation_id *id)
+{
+	const struct trace *trace = list_entry(hooks, struct drill_tap, hooks)->trace;
+
+	if (trace->fault != FAULT_ERROR_BEFORE || !trace->has_fired)
+		return false;
+	for (size_t i = 0; i < trace_count(trace); i++) {
+		const struct trace_event *event = &trace->events[i];
+
+		if (event->kind == TRACE_SENT && i != trace->fault_event &&
+		    operation_id_equal(&event->request.operation, id))
+			return false;
+	}
+	return operation_id_equal(&trace->events[trace->fault_event].request.operation, id);
 }
 
 bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *trace)
@@ -155,6 +173,7 @@ bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *t
 		.hooks = {drill_tap_call, before_step}, .gate = gate, .trace = trace};
 	tap->hooks.before_tool = drill_tap_before_tool;
 	tap->hooks.after_tool = drill_tap_after_tool;
+	tap->hooks.never_left = never_left;
 	pthread_mutex_init(&tap->lock, NULL);
 	gate->tap = &tap->hooks;
 	errno = pthread_create(&thread, NULL, report_quiet, tap);

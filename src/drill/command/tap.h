@@ -24,7 +24,8 @@ struct drill_tap {
 	pthread_mutex_t lock;
 	struct watched_operation {
 		struct operation_id id;
-		int64_t until_ms; /* monotonic */
+		int64_t since_ms; /* monotonic */
+		int64_t settle_ms;
 	} watched[TAP_WATCHED_MAX];
 	size_t watched_count;
 };

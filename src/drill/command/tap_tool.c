@@ -95,6 +95,7 @@ static struct tapped_call tapped_of(const struct mcp_rpc *rpc, struct call *call
 	return (struct tapped_call){.call = call,
 				    .headers = STR(""),
 				    .policy = policy_of(mcp_settings(rpc->session), NULL),
+				    .operation = rpc->operation,
 				    .session = rpc->session};
 }
 

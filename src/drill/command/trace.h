@@ -44,6 +44,7 @@ struct traced_request {
 	struct str upstream, server, action; /* their names in the file; or empty */
 	struct str profile;		     /* of its upstream; or empty */
 	struct str key_field; /* a pointer to the last field of its business key; or empty */
+	struct operation_id operation; /* zero unless it is protected */
 	enum marking marking;
 	int status;	     /* of its response; or 0 */
 	struct str response; /* the upstream's decoded body, or a tool's result; empty if large */

@@ -13,6 +13,7 @@
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
 #include "gate/profile_key.h"
+#include "gate/tap.h"
 
 #include <sys/param.h>
 
@@ -242,6 +243,9 @@ static void lost_sight(struct errand *errand, const char *why)
 		errand->next_ms = INT64_MAX;
 	else if (errand->is_resend)
 		errand->next_ms = plan_next_ms(&facts, background_random(background_of(errand)));
+	else if (tap_skipped_ms(background_of(errand)->gate->tap, errand->policy.action,
+				&errand->operation->id))
+		errand->next_ms = facts.now_ms + TAP_SETTLE_MS;
 	else
 		errand->next_ms = plan_first_look_ms(&errand->policy, facts.now_ms);
 	if (errand->wait.until_ms && errand->next_ms && errand->next_ms != INT64_MAX)

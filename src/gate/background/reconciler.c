@@ -23,6 +23,7 @@
 #include "gate/adoption.h"
 #include "gate/background/late_probe.h"
 #include "gate/project.h"
+#include "gate/tap.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -142,6 +143,8 @@ static struct plan_facts facts_of(const struct trial *trial)
 	static const struct store_request nothing_to_resend;
 	const struct store_operation *operation = &trial->found.operation;
 	struct background *background = trial->background;
+	int64_t skipped_ms =
+		tap_skipped_ms(background->gate->tap, trial->policy.action, &trial->id);
 
 	background_see_clock(background);
 	return (struct plan_facts){
@@ -149,8 +152,8 @@ static struct plan_facts facts_of(const struct trial *trial)
 		.operation = operation,
 		.request = trial->resolution ? &nothing_to_resend : &trial->found.find.request,
 		.now_ms = background_wall_ms(background),
-		.gained_ms = steps_since(&background->steps, operation->updated_ms),
-		.trusted_ms = background->steps.trusted_ms,
+		.gained_ms = steps_since(&background->steps, operation->updated_ms) - skipped_ms,
+		.trusted_ms = background->steps.trusted_ms - skipped_ms,
 		.lost_ms = steps_lost_since(&background->steps, operation->sent_ms),
 		.is_wished = trial->is_wished,
 		.is_edit = trial->is_edit,

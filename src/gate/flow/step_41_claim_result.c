@@ -28,6 +28,7 @@
 #include "gate/flow/repeat/task.h"
 #include "gate/profile_key.h"
 #include "gate/restore_hold.h"
+#include "gate/tap.h"
 #include "store/logic/rules.h"
 #include "store/outage.h"
 
@@ -200,8 +201,12 @@ static enum step await_recovery(struct request *request, enum problem problem)
 {
 	const struct store_operation *write = &request->command.operation;
 	int64_t now_ms = env_wall_ms(request->loop->env);
-	int64_t left_ms = plan_time_left_ms(&request->policy, write, now_ms);
+	struct store_operation aged = *write;
+	int64_t left_ms;
 
+	aged.updated_ms -=
+		tap_skipped_ms(request->worker->gate->tap, request->policy.action, &write->id);
+	left_ms = plan_time_left_ms(&request->policy, &aged, now_ms);
 	if (step_wait_is_wished(request) && write->due_ms &&
 	    write->due_ms - now_ms < request->wait_until_ms - request->loop->now_ms)
 		return STEP_WAIT;

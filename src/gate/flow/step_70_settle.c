@@ -14,6 +14,7 @@
 #include "gate/background/plan.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/repeat/task.h"
+#include "gate/tap.h"
 #include "http/response_reader.h"
 
 static enum outcome outcome_of(const struct request *request)
@@ -67,7 +68,10 @@ static int64_t next_ms(const struct request *request)
 	    asked_wait(request).until_ms)
 		return asked_wait(request).until_ms;
 	if (request->event == EVENT_LOST_SIGHT)
-		return plan_first_look_ms(&request->policy, now_ms);
+		return tap_skipped_ms(request->worker->gate->tap, request->policy.action,
+				      &request->result.id)
+			       ? now_ms + TAP_SETTLE_MS
+			       : plan_first_look_ms(&request->policy, now_ms);
 	if (request->event == EVENT_ACCEPTED)
 		return plan_first_poll_ms(&request->policy, request->forward.retry_after_s, now_ms);
 	if (request->event != EVENT_NOT_SENT || !request->is_dispatched)

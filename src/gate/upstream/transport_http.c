@@ -397,6 +397,7 @@ static void start(struct generation *generation, struct forward *forward)
 				     .loop = generation->home->loop,
 				     .policy = *forward->policy,
 				     .access = ACCESS_WRITE,
+				     .operation = forward->id,
 				     .request = forward->client_connection ? forward->owner : NULL,
 			     });
 	credential_start(&forward->credential, generation, forward->policy->upstream,

@@ -353,6 +353,7 @@ static void tap_write(struct mcp_fetch *fetch, struct gate_tap *tap)
 		.policy = policy_of(fetch->generation->settings, NULL),
 		.exchange = own_post(fetch) ? own_post(fetch)->exchange : NULL,
 		.session = fetch->session,
+		.operation = fetch->rpc->operation,
 	};
 
 	policy_use_upstream(&tapped.policy, fetch->upstream);
