@@ -36,6 +36,7 @@ struct waiter {
 	struct operation_id id;
 	struct str credential; /* by which its caller was let in; set before it enters */
 	uint64_t account;      /* fair_account(); set before it enters */
+	int64_t environment;   /* of its action's probe command, or 0; set before it enters */
 	void (*woken)(struct waiter *waiter); /* moved, or the time is up; on its own loop */
 	void (*left)(struct waiter *waiter);  /* after waiting_leave(): its memory is free to go */
 	/* Set before it sits, to be woken by other gateways' changes too. */
@@ -48,12 +49,11 @@ struct waiter {
 	struct loop_post post;
 	struct loop_timer timer;
 	struct loop_task soon;
-	int64_t environment; /* of its request's probe command; or 0 */
-	bool is_inside;	     /* in the room; under its lock */
-	bool is_posted;	     /* a call is on its way to its loop */
-	bool is_sitting;     /* its owner waits for `woken` */
-	bool was_called;     /* the operation has moved since it entered */
-	bool is_leaving;     /* its owner waits for `left` */
+	bool is_inside;	 /* in the room; under its lock */
+	bool is_posted;	 /* a call is on its way to its loop */
+	bool is_sitting; /* its owner waits for `woken` */
+	bool was_called; /* the operation has moved since it entered */
+	bool is_leaving; /* its owner waits for `left` */
 };
 
 void waiting_room_init(struct waiting_room *room);
