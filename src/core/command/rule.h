@@ -159,7 +159,7 @@ struct rule_scan {
 struct rule_command {
 	char **words, **variables; /* for execve() */
 	const char *directory;
-	int64_t environment; /* digest of the variables of a run or wrapper; 0 for those of serve */
+	int64_t environment; /* positive: a digest of the variables, or a constant for serve */
 };
 
 /* A question to the service: is it there? Of `probe` and of `lookup`. */
