@@ -43,7 +43,7 @@ struct declared_lookup {
 	} hit;
 
 	/* only for version 1's keys */
-	bool is_guard;			/* see store_named.guard */
+	bool is_guard;			/* see NAMED_KEY_GUARD */
 	bool is_unconfirmed;		/* its file may not have had this key */
 	bool is_attached, is_same_task; /* out */
 	struct named_caller first;	/* out */

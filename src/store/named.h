@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 
-enum { STORE_NAMED_KEYS_MAX = 6 };
+enum { STORE_NAMED_KEYS_MAX = 24 };
 
 /* Who makes a write. All are digests. */
 struct named_caller {
@@ -34,13 +34,29 @@ struct store_former {
 	bool is_in_task;
 };
 
+/* What it means that another write has one of a claim's keys. They are looked up in this order. */
+enum named_key_kind {
+	NAMED_KEY_OWN,	  /* it is the same write */
+	NAMED_KEY_WIDE,	  /* a guessed header differs, so the claim is sent and reported */
+	NAMED_KEY_GUARD,  /* something undeclared differs, so the claim is refused */
+	NAMED_KEY_LOCAL,  /* a run without an API key made it, so the claim is refused */
+	NAMED_KEY_GLOBAL, /* the claim is refused if another account made it */
+};
+
+/* Only a guessed header kept the claim's write from having the key of another. */
+struct named_split {
+	bool is_found;
+	struct str header; /* empty for a tool call, which stores no headers */
+};
+
 struct store_named {
 	const struct store_former *former; /* NULL: no other account's ordinary key applies */
 	struct hash keys[STORE_NAMED_KEYS_MAX];
+	uint8_t kinds[STORE_NAMED_KEYS_MAX];  /* enum named_key_kind */
+	bool is_stored[STORE_NAMED_KEYS_MAX]; /* the others are only looked up */
 	size_t count;
-	size_t stored_count; /* the others only find writes that were declared differently */
-	size_t guard;	     /* index of a wider key, whose holder only causes a refusal; or 0 */
-	size_t local;	     /* likewise, of the key that a run without an API key would have */
+	struct named_split *split; /* out, if the claim succeeds; or NULL */
+	bool ignores_guesses;	   /* it has guessed tenant headers, and all of them are ignored */
 	struct named_caller caller;
 	bool is_attached;   /* from a run or wrapper, so the keys hold across credentials */
 	bool is_one_caller; /* accounts.from: project */
@@ -54,8 +70,8 @@ enum named_relation {
 	NAMED_NEW_CREDENTIAL,	/* in the same run, task or project, so it gets the result too */
 	NAMED_OTHER_CREDENTIAL, /* anywhere else */
 	NAMED_OTHER_USER,
-	NAMED_OTHER_SCOPE, /* only store_named.guard is the same */
-	NAMED_LOCAL_RUN,   /* only store_named.local is */
+	NAMED_OTHER_SCOPE, /* only NAMED_KEY_GUARD is the same */
+	NAMED_LOCAL_RUN,   /* only NAMED_KEY_LOCAL is */
 };
 
 #endif

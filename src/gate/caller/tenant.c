@@ -2,11 +2,12 @@
  * Recognise headers that select a tenant or the upstream's operation.
  *
  * Their digest is stored beside the fingerprint, not in it, so that fingerprints stored by earlier
- * releases still match. A header taken for one by mistake can only cause a conflict, and only if
- * its value changes between retries.
+ * releases still match. It is also a part of a named write's business key, so a header taken for
+ * one by mistake can cause a second write. tokens.ignore_headers corrects that.
  */
 #include "gate/caller/tenant.h"
 
+#include "gate/caller/header_roles.h"
 #include "gate/caller/names.h"
 
 /* Stripe-Account, OpenAI-Organization, Xero-Tenant-Id, X-Goog-User-Project, X-Scope-OrgID. */
@@ -130,10 +131,22 @@ static struct str without_port(struct str host)
 	return str_of(host.at, str_find(host, str_starts_with(host, STR("[")) ? ']' : ':'));
 }
 
+/* Ignoring X-Amz-* must not merge the operations that X-Amz-Target selects. */
+static bool is_ignored(const struct settings *settings, struct str text)
+{
+	const struct header_name name = {HEADER_PLAIN, text};
+
+	if (tenant_selects_operation(settings, text))
+		return name_is_listed(text, &settings->tokens.ignore_headers);
+	return !name_is_listed(text, &settings->accounts.tenant_headers) &&
+	       (header_is_ignored(settings, name) ||
+		header_role_as_stored(settings, name) == HEADER_IGNORED);
+}
+
 struct tenant_digests tenant_digests_of(const struct settings *settings,
 					const struct http_request *request)
 {
-	uint64_t sum = 0, secrets = 0, declared = 0;
+	uint64_t sum = 0, secrets = 0, declared = 0, ignored = 0;
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
@@ -154,8 +167,10 @@ struct tenant_digests tenant_digests_of(const struct settings *settings,
 		if (name_is_listed(field->name, &settings->accounts.tenant_headers) &&
 		    !http_is_hop_by_hop(request->fields, request->field_count, field->name))
 			declared += digest;
+		if (!is_secret(settings, field->name) && is_ignored(settings, field->name))
+			ignored += digest;
 	}
-	return (struct tenant_digests){sum, secrets, sum - declared};
+	return (struct tenant_digests){sum, secrets, sum - declared, ignored};
 }
 
 void tenant_identify(const struct settings *settings, const struct settings_upstream *upstream,

@@ -29,6 +29,7 @@ void tenant_identify(const struct settings *settings, const struct settings_upst
 struct tenant_digests {
 	uint64_t plain, secret;
 	uint64_t guessed; /* the part of `plain` that is undeclared, or is not forwarded */
+	uint64_t ignored; /* the part of `guessed` that does not separate business keys */
 };
 
 struct tenant_digests tenant_digests_of(const struct settings *settings,

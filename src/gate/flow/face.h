@@ -63,6 +63,8 @@ struct request_input {
 	struct {
 		struct named_target target; /* for HTTP, only its account and tenant */
 		uint64_t guessed_tenant;    /* see tenant_digests.guessed */
+		uint64_t ignored_tenant;    /* see tenant_digests.ignored */
+		uint64_t moved_tenant;	    /* added, it gives the tenant before moved_from; or 0 */
 		struct str former_server;   /* whose keys also hold; or empty */
 		int64_t credential,
 			user;	  /* see named_caller; a credential of 0 means the account */

@@ -4,6 +4,8 @@
 #include "gate/flow/keys/named.h"
 #include "store/outage.h"
 
+enum { HEADER_SHOWN_MAX = 64 };
+
 void rejection_report(const struct problem_facts *problem, const struct report_place *place,
 		      struct run_report *report)
 {
@@ -50,6 +52,26 @@ bool rejection_is_result(const struct request *request)
 	}
 }
 
+static void report_split_key(const struct request *request, const struct report_place *place,
+			     struct run_report *report)
+{
+	struct report_item item = {
+		.kind = REPORT_SPLIT_KEY, .id = request->result.id, .place = *place};
+	struct str header = request->named->split->header;
+	char note[HOST_TEXT_SIZE];
+
+	if (request->result.state == STATE_FAILED || request->result.state == STATE_CANCELLED ||
+	    !(request->is_maker || (request->is_claimed && request->result.state != STATE_QUEUED)))
+		return;
+	header = header.len ? str_cut(header, HEADER_SHOWN_MAX) : STR("the header");
+	snprintf(note, sizeof(note),
+		 "List %.*s in tokens.ignore_headers if this is one write, or in "
+		 "accounts.tenant_headers if it selects a tenant",
+		 STR_ARG(header));
+	report_place_set_note(&item.place, str_from(note));
+	run_report_add(report, &item);
+}
+
 void rejection_report_result(struct request *request, const struct report_place *place,
 			     struct run_report *report)
 {
@@ -66,6 +88,8 @@ void rejection_report_result(struct request *request, const struct report_place 
 		if (differences & NAMED_DIFFERS_IN_CREDENTIAL)
 			run_report_add(report, &item);
 	}
+	if (request->named && request->named->split->is_found)
+		report_split_key(request, place, report);
 	/* The error's own text is too long for an item. */
 	if (problem.problem == PROBLEM_BUSINESS_KEY_TAKEN && request->named &&
 	    !settings_has_proxy(request->policy.settings) &&

@@ -237,6 +237,10 @@ static const struct {
 		 NEXT_SHOW, "See", "credential"},
 	[REPORT_UNNAMED] = {"repeated", "possible duplicate: sent again, because it is not named",
 			    NEXT_TEXT, "To stop it, add", "unnamed"},
+	[REPORT_SPLIT_KEY] = {"repeated",
+			      "possible duplicate: sent again with the same business key, because "
+			      "a header differed",
+			      .reason = "header"},
 	[REPORT_UNRECORDED] =
 		{"unrecorded", "was sent, but the store could not record it", NEXT_TEXT,
 		 "Check the gateway's log for a failing store or a pause after a restore"},
@@ -601,7 +605,7 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		advise_only(line, line->detail != 0, out);
 	else if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
 		buf_append_str(out, report_place_note(&line->place));
-	else if (line->kind >= REPORT_REPLAYED ||
+	else if (line->kind >= REPORT_REPLAYED || line->kind == REPORT_SPLIT_KEY ||
 		 (line->kind == REPORT_UNKNOWN && report_place_note(&line->place).len))
 		advise_by_note(line, data, out);
 	else

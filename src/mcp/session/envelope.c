@@ -91,7 +91,7 @@ static int64_t digest_first_url(const struct mcp_session *session, struct exchan
 	struct host host = interception_of(exchange)->destination.host;
 	char text[HOST_TEXT_SIZE];
 
-	if (!settings_is_version_2(settings) || !upstream->moved_from.text.len)
+	if (!upstream->moved_from.text.len)
 		return session->url;
 	if (destination_is_url(&interception_of(exchange)->destination, upstream))
 		host = host_of_url(&upstream->moved_from);
@@ -112,6 +112,7 @@ static void read_named(struct mcp_envelope *envelope, const struct header_reques
 	header_digests_hash(headers, 0, &hasher);
 	envelope->named.credential = hasher_end_number(&hasher);
 	envelope->named.guessed_tenant = tenant.guessed;
+	envelope->named.ignored_tenant = tenant.ignored;
 	envelope->named.tenant = tenant.plain;
 }
 
@@ -159,7 +160,9 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	tenant_identify(settings, &settings->upstreams[exchange->upstream], &exchange->request,
 			&caller);
 	envelope->is_signed = caller.evidence.signer != 0;
-	envelope->first_url = digest_first_url(session, exchange);
+	envelope->named.first_url = digest_first_url(session, exchange);
+	envelope->first_url =
+		settings_is_version_2(settings) ? envelope->named.first_url : session->url;
 	envelope->tenant =
 		(int64_t)((caller.evidence.tenant + (uint64_t)envelope->first_url) >> 1 | 1);
 	hasher_init(&hasher);

@@ -34,7 +34,8 @@ struct mcp_envelope {
 	bool is_signed;	      /* so it is valid for no other body */
 	struct list link;     /* in session->deletes */
 	struct {
-		uint64_t tenant, guessed_tenant;
+		uint64_t tenant, guessed_tenant, ignored_tenant;
+		int64_t first_url; /* digest of its URL before moved_from */
 		int64_t credential, user;
 	} named; /* see request_input; the same whether or not the server is declared */
 };

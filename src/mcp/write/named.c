@@ -42,6 +42,7 @@ static void identify(struct mcp_call *call, struct request_input *input)
 			tenant_digests_of(mcp_settings(session), &call->own->head);
 
 		input->named.guessed_tenant = tenant.guessed;
+		input->named.ignored_tenant = tenant.ignored;
 		input->named.target.tenant =
 			input->named.is_attached ? tenant.plain : input->caller.evidence.tenant;
 		return;
@@ -49,10 +50,12 @@ static void identify(struct mcp_call *call, struct request_input *input)
 	input->named.target.tool = call->tool;
 	if (call->envelope) {
 		input->named.target.server = digest_text(call, session->url);
-		if (call->envelope->first_url != session->url)
-			input->named.former_server = digest_text(call, call->envelope->first_url);
+		if (call->envelope->named.first_url != session->url)
+			input->named.former_server =
+				digest_text(call, call->envelope->named.first_url);
 		input->named.target.tenant = call->envelope->named.tenant;
 		input->named.guessed_tenant = call->envelope->named.guessed_tenant;
+		input->named.ignored_tenant = call->envelope->named.ignored_tenant;
 		input->named.credential = call->envelope->named.credential;
 		input->named.user = call->envelope->named.user;
 	} else if (input->named.is_attached) {

@@ -211,7 +211,7 @@ static void a_named_key_that_was_freed(void **state)
 	};
 	const struct store_named named = {.keys = {{{7}}, {{8}}},
 					  .count = 2,
-					  .stored_count = 1,
+					  .is_stored = {true},
 					  .caller = {.work = 31, .credential = 33, .user = 35}};
 	struct store_command *first, *permit;
 

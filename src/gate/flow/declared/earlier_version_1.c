@@ -195,57 +195,77 @@ static void find_plain(struct search *it, const struct named_request *subject)
 	add_plain(it, LOOKUP_PLAIN_KEY, &key, it->accounts[0]);
 }
 
+static void add_in_account(struct search *it, struct named_request subject, struct str account)
+{
+	struct str unused;
+	struct hash key;
+	int r;
+
+	subject.target.account = account;
+	r = named_key_of(&it->unique, &subject, it->request->mem, &key, &unused);
+	if (r == 0)
+		add(it, LOOKUP_NAMED_KEY, &key);
+	else if (r < 0)
+		it->failure = r;
+}
+
 static void add_named(struct search *it, struct named_request subject)
 {
-	for (size_t i = 0; i < it->account_count && it->accounts[i].len; i++) {
-		struct str unused;
-		struct hash key;
-		int r;
+	struct named_request without_ignored = subject;
 
-		subject.target.account = it->accounts[i];
-		r = named_key_of(&it->unique, &subject, it->request->mem, &key, &unused);
-		if (r == 0)
-			add(it, LOOKUP_NAMED_KEY, &key);
-		else if (r < 0)
-			it->failure = r;
+	without_ignored.target.tenant -= it->tenant.ignored;
+	for (size_t i = 0; i < it->account_count && it->accounts[i].len; i++) {
+		add_in_account(it, subject, it->accounts[i]);
+		if (it->tenant.ignored && !it->is_guard)
+			add_in_account(it, without_ignored, it->accounts[i]);
 	}
+}
+
+/* The wider keys of the proxy listener and of scope: global, without what was not declared. */
+static void add_guards(struct search *it, struct named_request subject)
+{
+	struct payload payload = *subject.payload;
+
+	payload.operations.text = it->old->name;
+	subject.payload = &payload;
+	subject.method = STR("guard");
+	subject.target.tenant -= it->tenant.guessed;
+	it->is_guard = true;
+	add_named(it, subject);
+	if (!it->is_edit)
+		add_in_account(it, subject, STR(""));
+	it->is_guard = false;
 }
 
 static void find_named(struct search *it, struct named_request subject)
 {
-	const struct tenant_digests tenant = it->tenant;
 	const struct request *request = it->request;
 	const struct str servers[] = {request->input.named.target.server,
 				      request->input.named.former_server};
-	struct payload payload = *subject.payload;
+	/* What preserve_host added in a run, and on a listener. */
+	const uint64_t hosts[] = {0, (uint64_t)hash_to_int(request->input.sender.host),
+				  request->input.caller.evidence.tenant - own_tenant(request)};
+	size_t host_count = policy_upstream(&request->policy)->preserve_host ? 3 : 1;
 
 	if (!it->old->name.len) /* a pattern counts the whole path */
 		subject.route = NULL;
-	subject.target.tenant = tenant.plain;
+	subject.target.tenant = it->tenant.plain;
 	for (size_t i = 0; i < 2; i++) {
 		subject.target.server = servers[i];
 		if (servers[i].len)
 			add_named(it, subject);
 	}
 	subject.target.server = subject.target.tool.len ? request->policy.server : it->old->server;
-	add_named(it, subject);
-	if (policy_upstream(&request->policy)->preserve_host) { /* in a run, and on a listener */
-		subject.target.tenant += (uint64_t)hash_to_int(request->input.sender.host);
-		add_named(it, subject);
-		subject.target.tenant =
-			request->input.caller.evidence.tenant - own_tenant(request) + tenant.plain;
+	for (size_t i = 0; i < host_count; i++) {
+		subject.target.tenant = it->tenant.plain + hosts[i];
 		add_named(it, subject);
 	}
 	if (!it->old->name.len || it->is_unconfirmed)
 		return;
-	/* The proxy listener's wider key, without what the file did not declare. */
-	payload.operations.text = it->old->name;
-	subject.payload = &payload;
-	subject.method = STR("guard");
-	subject.target.tenant = tenant.plain - tenant.guessed;
-	it->is_guard = true;
-	add_named(it, subject);
-	it->is_guard = false;
+	for (size_t i = 0; i < (it->is_edit ? 1 : host_count); i++) {
+		subject.target.tenant = it->tenant.plain + hosts[i];
+		add_guards(it, subject);
+	}
 }
 
 /* With and without the types and ignore_case of the present action. */
@@ -463,6 +483,13 @@ static enum sender_relation relate_plain(const struct request *request,
 		       : SENDER_OTHER_CREDENTIAL;
 }
 
+/* As in named_keys.c: the tenant's digest also includes ignored headers. */
+static bool key_covers_tenant(const struct declared_lookup *lookup)
+{
+	return lookup->kind == LOOKUP_NAMED_KEY &&
+	       header_digests_flags(lookup->hit.record->header_digests) & HEADERS_RECORDED;
+}
+
 static int compare_callers(struct request *request, const struct declared_lookup *lookup,
 			   struct declared_match *match)
 {
@@ -501,7 +528,8 @@ static int compare_callers(struct request *request, const struct declared_lookup
 		return 0;
 	if (differs && difference.role != HEADER_CREDENTIAL)
 		differences_add(&match->sender.headers, difference.name.text);
-	else if (differs || lookup->is_guard || !earlier_has_tenant_of(request, write))
+	else if (differs || lookup->is_guard ||
+		 !(key_covers_tenant(lookup) || earlier_has_tenant_of(request, write)))
 		match->sender.relation = SENDER_OTHER_USER;
 	return 0;
 }

@@ -15,7 +15,6 @@
 static int describe(struct request *request, struct arena *mem, struct named_request *out);
 static int add_keys(struct request *request, struct named_request *subject, struct arena *mem,
 		    struct str *out_missing);
-static int add_former_key(struct request *request, struct named_request subject, struct arena *mem);
 static void add_rule(struct request *request);
 static enum step refuse(struct request *request, const struct payload *payload, struct str missing);
 
@@ -41,8 +40,6 @@ enum step named_read_keys(struct request *request)
 						     : describe(request, &mem, &subject);
 	if (r == 0)
 		r = add_keys(request, &subject, &mem, &missing);
-	if (r == 0 && input->named.former_server.len)
-		r = add_former_key(request, subject, &mem);
 	if (r == 0 && payload.is_rpc)
 		request->rpc_id = arena_str(request->mem, payload_rpc_id(&payload));
 	arena_fini(&mem);
@@ -83,18 +80,72 @@ static int describe(struct request *request, struct arena *mem, struct named_req
 	return 0;
 }
 
-static int add_key(struct store_named *named, const struct rule_unique *unique,
-		   const struct named_request *subject, struct arena *mem, struct str *out_missing)
-{
-	struct hash *key = &named->keys[named->count];
-	int r = named_key_of(unique, subject, mem, key, out_missing);
+/* Collects a request's keys, and keeps the first error. */
+struct key_list {
+	struct request *request;
+	const struct rule_unique *unique;
+	struct arena *mem;
+	struct str missing;
+	int result;
+};
 
-	for (size_t i = 0; r == 0 && i < named->count; i++) {
-		if (hash_equal(&named->keys[i], key))
-			return 0;
+enum key_use { KEY_LOOKED_UP, KEY_STORED };
+
+/* A key that is only looked up need not exist for this request. */
+static void add_key(struct key_list *list, const struct named_request *subject,
+		    enum named_key_kind kind, enum key_use use)
+{
+	struct store_named *named = list->request->named;
+	struct hash key;
+	int r;
+
+	if (list->result != 0)
+		return;
+	r = named_key_of(list->unique, subject, list->mem, &key, &list->missing);
+	if (r != 0) {
+		list->result = use == KEY_STORED ? r : MIN(r, 0);
+		return;
 	}
-	named->count += r == 0;
-	return r;
+	for (size_t i = 0; i < named->count; i++) {
+		if (hash_equal(&named->keys[i], &key))
+			return;
+	}
+	require(named->count < STORE_NAMED_KEYS_MAX);
+	named->keys[named->count] = key;
+	named->kinds[named->count] = (uint8_t)kind;
+	named->is_stored[named->count++] = use == KEY_STORED;
+}
+
+/* The key here, and before moved_from or before its MCP server had a name. */
+static void add_at_each_address(struct key_list *list, struct named_request subject,
+				enum named_key_kind kind, enum key_use use)
+{
+	const struct request_input *input = &list->request->input;
+	bool is_by_name = kind == NAMED_KEY_GUARD || kind == NAMED_KEY_GLOBAL;
+
+	add_key(list, &subject, kind, use);
+	if (input->named.moved_tenant) {
+		subject.target.tenant += input->named.moved_tenant;
+		add_key(list, &subject, kind, use);
+	} else if (input->named.former_server.len && !is_by_name) {
+		/* Two wrapped servers with different names may have one command. */
+		bool has_moved = subject.target.server.at == input->named.target.server.at;
+
+		subject.target.server = input->named.former_server;
+		add_key(list, &subject, kind, has_moved ? use : KEY_LOOKED_UP);
+	}
+}
+
+/* Release 0.6.0 knows only the first form, which includes the ignored headers. */
+static void add_forms(struct key_list *list, struct named_request subject, enum named_key_kind kind,
+		      enum key_use use)
+{
+	uint64_t ignored = list->request->input.named.ignored_tenant;
+
+	add_at_each_address(list, subject, kind, use);
+	subject.target.tenant -= ignored;
+	if (ignored)
+		add_at_each_address(list, subject, kind, use);
 }
 
 static int add_terms(struct request *request, const struct rule_unique *unique,
@@ -111,33 +162,60 @@ static int add_terms(struct request *request, const struct rule_unique *unique,
 	return MIN(r, 0);
 }
 
-/*
- * Keys whose holder only causes a refusal. One leaves out what an agent can vary and the file does
- * not declare. The other finds the write of a local run, from before the move to API keys.
- */
-static int add_guards(struct request *request, const struct named_request *subject,
-		      struct arena *mem, struct str *out_missing)
+/* Writes with guessed headers share one more key. A write without any has only its own. */
+static void add_wide_keys(struct key_list *list, struct named_request subject)
 {
-	const struct action *action = request->policy.action;
-	struct named_request wide = *subject, local = *subject;
-	struct store_named *named = request->named;
-	struct payload payload = *subject->payload;
-	int r;
+	const struct request_input *input = &list->request->input;
+	bool has_guess = input->named.guessed_tenant != input->named.ignored_tenant;
 
-	payload.operations.text = action->name;
-	wide.payload = &payload;
-	wide.target.tenant -= request->input.named.guessed_tenant;
-	wide.method = STR("guard");
+	subject.target.tenant -= input->named.guessed_tenant;
+	if (has_guess && input->named.is_attached)
+		add_at_each_address(list, subject, NAMED_KEY_WIDE, KEY_LOOKED_UP);
+	subject.target.tenant++;
+	if (input->named.guessed_tenant || input->named.is_attached)
+		add_at_each_address(list, subject, NAMED_KEY_WIDE,
+				    has_guess ? KEY_STORED : KEY_LOOKED_UP);
+}
+
+/* Leaves out what an agent can vary and the file does not declare. */
+static void add_guard(struct key_list *list, struct named_request subject, enum named_key_kind kind)
+{
+	const struct request *request = list->request;
+	struct payload payload = *subject.payload;
+
+	payload.operations.text = request->policy.action->name;
+	subject.payload = &payload;
+	subject.target.tenant -= request->input.named.guessed_tenant;
+	subject.method = STR("guard");
 	if (request->policy.transport)
-		wide.target.server = request->policy.server;
-	named->guard = named->count;
-	r = add_key(named, &action->unique, &wide, mem, out_missing);
-	named->stored_count = named->count;
-	if (r != 0 || str_equal(subject->target.account, STR(ACCOUNT_LOCAL)))
-		return r;
-	local.target.account = STR(ACCOUNT_LOCAL);
-	named->local = named->count;
-	return add_key(named, &action->unique, &local, mem, out_missing);
+		subject.target.server = request->policy.server;
+	add_at_each_address(list, subject, kind, KEY_STORED);
+}
+
+static void add_action_keys(struct key_list *list, struct named_request subject)
+{
+	struct request_input *input = &list->request->input;
+	struct named_request plain = subject;
+
+	add_forms(list, subject, NAMED_KEY_OWN, KEY_STORED);
+
+	/* An earlier pattern knew neither the fields' types nor ignore_case. */
+	plain.command = NULL;
+	plain.is_plain = true;
+	add_forms(list, plain, NAMED_KEY_OWN, KEY_LOOKED_UP);
+	if (settings_has_proxy(list->request->policy.settings)) {
+		add_guard(list, subject, NAMED_KEY_GUARD);
+		subject.target.account = STR(ACCOUNT_LOCAL);
+		add_forms(list, subject, NAMED_KEY_LOCAL, KEY_LOOKED_UP);
+	} else {
+		add_wide_keys(list, subject);
+	}
+	subject.target.account = STR("");
+	if (list->unique->is_global)
+		add_guard(list, subject, NAMED_KEY_GLOBAL);
+	if (list->result == 0 && input->job.run && !input->named.is_attached)
+		list->result = named_key_of(list->unique, &subject, list->mem,
+					    &input->named.unscoped_key, &list->missing);
 }
 
 /* If both a pattern and its action give a key, each of them holds. */
@@ -145,57 +223,31 @@ static int add_keys(struct request *request, struct named_request *subject, stru
 		    struct str *out_missing)
 {
 	const struct action *action = request->policy.action;
-	struct store_named *named = arena_zalloc(request->mem, sizeof(*named));
+	struct key_list list = {request, request->policy.named_by, mem};
+	struct named_split *split = arena_zalloc(request->mem, sizeof(*split));
 	int r = 0;
 
 	request->key_terms = arena_zalloc(request->mem, sizeof(*request->key_terms));
-	if (!named || !request->key_terms)
+	if (split && request->key_terms)
+		request->named = arena_zalloc(request->mem, sizeof(*request->named));
+	if (!request->named)
 		return FAIL_MEMORY;
-	request->named = named;
-	if (request->policy.named_by)
-		r = add_key(named, request->policy.named_by, subject, mem, out_missing);
-	if (r == 0 && request->policy.named_by)
-		r = add_terms(request, request->policy.named_by, subject, mem);
-	named->stored_count = named->count;
-	if (r != 0 || !action || !action->unique.count)
-		return r;
-
-	subject->route = &action->route;
-	subject->command = request->reading->command;
-	r = add_key(named, &action->unique, subject, mem, out_missing);
-	named->stored_count = named->count;
-	if (r == 0 && settings_has_proxy(request->policy.settings))
-		r = add_guards(request, subject, mem, out_missing);
-	if (r == 0)
-		r = add_terms(request, &action->unique, subject, mem);
-	if (r == 0 && request->input.job.run && !request->input.named.is_attached) {
-		struct named_request anyone = *subject;
-
-		anyone.target.account = STR("");
-		r = named_key_of(&action->unique, &anyone, mem, &request->input.named.unscoped_key,
-				 out_missing);
+	request->named->split = split;
+	if (list.unique) {
+		add_forms(&list, *subject, NAMED_KEY_OWN, KEY_STORED);
+		r = list.result ? list.result : add_terms(request, list.unique, subject, mem);
 	}
-	if (r != 0)
-		return r;
-
-	/* An earlier pattern knew neither the fields' types nor ignore_case. */
-	subject->command = NULL;
-	subject->is_plain = true;
-	r = add_key(named, &action->unique, subject, mem, out_missing);
-	return MIN(r, 0);
-}
-
-/* An MCP server needs a name for an action, and may have had none under a pattern. */
-static int add_former_key(struct request *request, struct named_request subject, struct arena *mem)
-{
-	const struct policy *policy = &request->policy;
-	struct str unused;
-	int r;
-
-	subject.target.server = request->input.named.former_server;
-	r = add_key(request->named, policy->named_by ? policy->named_by : &policy->action->unique,
-		    &subject, mem, &unused);
-	return MIN(r, 0);
+	if (!action || !action->unique.count) {
+		add_wide_keys(&list, *subject);
+	} else if (r == 0) {
+		list.unique = &action->unique;
+		subject->route = &action->route;
+		subject->command = request->reading->command;
+		add_action_keys(&list, *subject);
+		r = list.result ? list.result : add_terms(request, list.unique, subject, mem);
+	}
+	*out_missing = list.missing;
+	return r ? r : list.result;
 }
 
 static void add_rule(struct request *request)
@@ -216,6 +268,8 @@ static void add_rule(struct request *request)
 		.user = input->named.user,
 	};
 	named->is_attached = input->named.is_attached;
+	named->ignores_guesses = input->named.ignored_tenant &&
+				 input->named.ignored_tenant == input->named.guessed_tenant;
 	named->is_one_caller = policy->settings->accounts.is_project;
 	named->only_adds =
 		!policy->named_by && !settings_names_action(policy->settings, policy->action);

@@ -4,6 +4,15 @@
 #include "store/logic/keys/former_keys.h"
 #include "store/logic/rules.h"
 
+#include <sys/param.h>
+
+static bool can_compare_headers(const struct store_command *claim,
+				const struct store_operation *record)
+{
+	return header_digests_flags(record->header_digests) &
+	       header_digests_flags(claim->caller.headers.digests) & HEADERS_RECORDED;
+}
+
 static enum named_relation relation_of(const struct store_command *claim,
 				       const struct named_caller *first,
 				       const struct store_operation *record)
@@ -11,8 +20,14 @@ static enum named_relation relation_of(const struct store_command *claim,
 	const struct store_named *named = claim->claim.named;
 	const struct named_caller *caller = &named->caller;
 
+	/* The key and the headers cover the tenant, whose digest also includes ignored headers. */
 	if (!named->is_attached)
-		return claim_may_reuse(claim, record) ? NAMED_SAME_CALLER : NAMED_UNRELATED;
+		return str_equal(record->account, claim->operation.account) &&
+				       (claim_has_tenant(claim, record) ||
+					can_compare_headers(claim, record)) &&
+				       claim_has_same_headers(claim, record)
+			       ? NAMED_SAME_CALLER
+			       : NAMED_UNRELATED;
 	if (caller->user && caller->user != first->user)
 		return NAMED_OTHER_USER;
 	if (caller->credential == first->credential && claim_has_same_headers(claim, record))
@@ -22,25 +37,78 @@ static enum named_relation relation_of(const struct store_command *claim,
 	return NAMED_OTHER_CREDENTIAL;
 }
 
+struct tenant_search {
+	const struct header_check *check;
+	struct str name;
+};
+
+static void note_tenant(void *context, struct header_name name, enum header_change change)
+{
+	struct tenant_search *search = context;
+	enum header_role role = search->check->role_of(search->check->context, name);
+
+	(void)change;
+	if (role == HEADER_TENANT || (role == HEADER_OPERATION && !search->name.len))
+		search->name = name.text;
+}
+
+/* A tenant or operation header that differs, and is not ignored; or empty. */
+static struct str other_tenant_header(const struct store_command *claim,
+				      const struct store_operation *record)
+{
+	struct tenant_search search = {&claim->caller.headers, STR("")};
+
+	if (can_compare_headers(claim, record))
+		header_digests_visit(record->header_digests, search.check->digests, note_tenant,
+				     &search);
+	return search.name;
+}
+
+/* Sets claim.relation. STORE_ABSENT: the holder of this kind of key is another write. */
+static int relate(struct ledger *ledger, struct store_command *command, enum named_key_kind kind,
+		  const struct named_caller *first, const struct store_operation *record)
+{
+	/* Its key may include a header that has been ignored since. */
+	bool has_same_tenant = command->claim.named->ignores_guesses &&
+			       can_compare_headers(command, record) &&
+			       !other_tenant_header(command, record).len;
+
+	if (kind == NAMED_KEY_GLOBAL)
+		return named_check_declared_owner(ledger, command, record);
+	if (kind == NAMED_KEY_WIDE && !has_same_tenant)
+		return STORE_ABSENT;
+	command->claim.relation =
+		kind == NAMED_KEY_LOCAL ? NAMED_LOCAL_RUN : relation_of(command, first, record);
+	if (kind == NAMED_KEY_GUARD &&
+	    !(has_same_tenant && hash_equal(&command->operation.fingerprint, &record->fingerprint)))
+		command->claim.relation = NAMED_OTHER_SCOPE;
+	return 0;
+}
+
+/* STORE_ABSENT: the key is free, although *out_holder may once have had it. */
+static int read_holder(struct ledger *ledger, const struct store_command *command, size_t index,
+		       struct named_holder *out_holder, struct store_operation **out_record)
+{
+	int r = alias_read(ledger, alias_named_key(&command->claim.named->keys[index], out_holder));
+
+	if (r != 0 || !out_holder->op)
+		return r < 0 ? r : STORE_ABSENT;
+	return ledger_read_owner(ledger, command, out_holder->op, NULL, out_record);
+}
+
 int named_find_owner(struct ledger *ledger, struct store_command *command,
 		     struct store_operation **out_record)
 {
 	const struct store_named *named = command->claim.named;
-	struct named_holder holder;
+	struct named_holder holder = {0};
 	int r = STORE_ABSENT;
 
 	for (size_t i = 0; r == STORE_ABSENT && named && i < named->count; i++) {
-		r = alias_read(ledger, alias_named_key(&named->keys[i], &holder));
+		if (named->kinds[i] == NAMED_KEY_WIDE && !named->ignores_guesses)
+			continue;
+		r = read_holder(ledger, command, i, &holder, out_record);
 		if (r == 0)
-			r = holder.op ? ledger_read_owner(ledger, command, holder.op, NULL,
-							  out_record)
-				      : STORE_ABSENT;
-		if (r == 0)
-			command->claim.relation = relation_of(command, &holder.caller, *out_record);
-		if (r == 0 && i && i == named->guard)
-			command->claim.relation = NAMED_OTHER_SCOPE;
-		if (r == 0 && i && i == named->local)
-			command->claim.relation = NAMED_LOCAL_RUN;
+			r = relate(ledger, command, named->kinds[i], &holder.caller, *out_record);
 	}
 	command->claim.has_named_owner = r == 0;
 	return r;
@@ -71,14 +139,35 @@ int named_check_declared_owner(struct ledger *ledger, struct store_command *comm
 	return r;
 }
 
-int named_take_keys(struct ledger *ledger, const struct store_command *command)
+/* Several writes can have a wide or global key. It stays with the first that may have executed. */
+static int take_key(struct ledger *ledger, const struct store_command *command, size_t index,
+		    int64_t op)
 {
 	const struct store_named *named = command->claim.named;
-	struct named_holder holder = {id_op(&command->record->id), named->caller};
+	struct store_operation *first = NULL;
+	struct named_holder holder = {0};
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < named->stored_count; i++)
-		r = alias_write(ledger, alias_named_key(&named->keys[i], &holder));
+	if (named->kinds[index] == NAMED_KEY_WIDE || named->kinds[index] == NAMED_KEY_GLOBAL)
+		r = read_holder(ledger, command, index, &holder, &first);
+	if (first && holder.op != op && !record_awaits_retry(first)) {
+		if (named->kinds[index] == NAMED_KEY_WIDE && named->split)
+			*named->split =
+				(struct named_split){true, other_tenant_header(command, first)};
+		return 0;
+	}
+	if (r < 0 || !named->is_stored[index])
+		return MIN(r, 0);
+	holder = (struct named_holder){op, named->caller};
+	return alias_write(ledger, alias_named_key(&named->keys[index], &holder));
+}
+
+int named_take_keys(struct ledger *ledger, const struct store_command *command)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < command->claim.named->count; i++)
+		r = take_key(ledger, command, i, id_op(&command->record->id));
 	return r;
 }
 
@@ -93,6 +182,8 @@ int named_take_over(struct ledger *ledger, const struct store_command *command, 
 		holder.caller = named->caller;
 		if (r == 0 && holder.op == op)
 			r = alias_write(ledger, alias_named_key(&named->keys[i], &holder));
+		else if (r == 0 && named->kinds[i] == NAMED_KEY_WIDE)
+			r = take_key(ledger, command, i, op);
 	}
 	return r;
 }
