@@ -198,8 +198,9 @@ struct store_claim {
 	/* A digest of the request, if its probe searches by the client's key; otherwise 0. */
 	int64_t probed_request;
 	struct store_one_user one_user;
-	bool is_version_2; /* so nothing in logic/repeat/ applies */
-	bool is_paused;	   /* STORE_PAUSED if its caller would send a new write now */
+	bool is_version_2;     /* so nothing in logic/repeat/ applies */
+	bool may_be_forbidden; /* it is in a task, and not merely observed */
+	bool is_paused;	       /* STORE_PAUSED if its caller would send a new write now */
 	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
 	bool resends;	  /* so does an unknown one, which the upstream deduplicates */

@@ -119,6 +119,8 @@ enum {
 	STORE_PAUSED = 30, /* claim with is_paused: nothing was recorded */
 
 	STORE_TASK_TAKEN = 26, /* claim: see store_task.exclusive; `operation` must not be shown */
+
+	STORE_FORBIDDEN = 35, /* claim: `operation`, of its task, was resolved with --no-retry */
 };
 
 /*

@@ -270,6 +270,7 @@ static enum step queued(struct request *request)
 	if (!request->is_reuse && !request->command.claim.may_pick_up)
 		return STEP_CLAIM;
 	if (!request->is_reuse || !hash_equal(&operation->fingerprint, &request->fingerprint) ||
+	    (request->named && operation->tenant != request->input.caller.tenant) ||
 	    headers_differ(request, HEADERS_FOR_REPEAT, NULL))
 		return named_may_replace(request)
 			       ? STEP_REPLACE
@@ -531,6 +532,22 @@ static enum step business_key_taken(struct request *request)
 	return STEP_ANSWER;
 }
 
+/* The operation may be another credential's, so only its ID is shown. */
+static enum step forbidden(struct request *request)
+{
+	char id[OPERATION_ID_TEXT + 1];
+
+	operation_id_write(&request->command.operation.id, id);
+	snprintf(
+		request->detail, sizeof(request->detail),
+		"This request was not sent, because its task's write was resolved with --no-retry. "
+		"An operator can allow it again with counterfoil op repeat %s --free-key.",
+		id);
+	blocked(request, OUTCOME_REFUSED, PROBLEM_WRITE_BLOCKED);
+	request->result.problem.detail = request->detail;
+	return STEP_ANSWER;
+}
+
 static enum step locked(struct request *request)
 {
 	const struct store_operation *holder = &request->command.operation;
@@ -595,6 +612,8 @@ static enum step not_claimed(struct request *request)
 		blocked(request, OUTCOME_CONFLICT, PROBLEM_CREDENTIAL_CHANGED);
 		request->result.problem.detail = TASK_TAKEN_DETAIL;
 		return STEP_ANSWER;
+	case STORE_FORBIDDEN:
+		return forbidden(request);
 	case STORE_FOREIGN:
 		return business_key_taken(request);
 	case STORE_SERVER_UNCLEAR:

@@ -50,6 +50,7 @@ sources += files(
   'repeat/task_delete.c',
   'repeat/task_delete_add.c',
   'repeat/task_describe.c',
+  'repeat/task_forbidden.c',
   'repeat/task_import.c',
   'repeat/task_list.c',
   'repeat/task_memory.c',

@@ -67,6 +67,14 @@ bool record_is_dormant(const struct store_operation *record)
 	return record_awaits_retry(record) && !record->was_uncertain;
 }
 
+/* Only an operator's verdict clears was_uncertain, and a response names nobody who decided. */
+bool record_is_forbidden(const struct store_operation *record)
+{
+	return record->state == STATE_FAILED && record->decided_by.len && !record->was_uncertain &&
+	       !str_equal(record->decided_by, STR("job")) &&
+	       !str_equal(record->decided_by, STR("gate"));
+}
+
 /* After a crash, an operation becomes unknown only when the next gateway starts. */
 int64_t record_once_end_ms(const struct store_operation *record, int64_t retention_ms)
 {

@@ -45,6 +45,9 @@ bool claim_changes_credential(const struct store_command *claim,
 /* Is it certain that the operation has not executed, and that only a retry would send it? */
 bool record_is_dormant(const struct store_operation *record);
 
+/* Did an operator resolve it with --no-retry? */
+bool record_is_forbidden(const struct store_operation *record);
+
 /* When a doubtful write stops blocking under --once, as its success would have. */
 int64_t record_once_end_ms(const struct store_operation *record, int64_t retention_ms);
 

@@ -53,6 +53,7 @@ void version_1_claim(const struct request *request, struct store_claim *claim)
 	claim->repeat.confirmed_ms = request->input.confirmed_ms;
 	if (!task || !task->runs[TASK_OF_RUN].run)
 		return;
+	claim->may_be_forbidden = !request->input.observes_repeats || claim->rules.has_unique;
 	claim->retention_ms = time_add(claim->retention_ms, claim->tombstone_ms);
 	if (task->may_create && !task->is_final_edit && claim->blocking.kind &&
 	    !request->input.observes_repeats)

@@ -76,14 +76,6 @@ static int find_operation(struct ledger *ledger, const struct store_command *cla
 	unreachable("a lookup is of one of its kinds");
 }
 
-/* Only an operator's verdict clears was_uncertain, and a response names nobody who decided. */
-static bool is_forbidden(const struct store_operation *record)
-{
-	return record->decided_by.len && !record->was_uncertain &&
-	       !str_equal(record->decided_by, STR("job")) &&
-	       !str_equal(record->decided_by, STR("gate"));
-}
-
 static enum contract_write write_of(const struct store_operation *record, enum approval_stand stand)
 {
 	switch (record->state) {
@@ -95,7 +87,7 @@ static enum contract_write write_of(const struct store_operation *record, enum a
 	case STATE_COMPLETED:
 		return WRITE_DONE;
 	case STATE_FAILED:
-		return is_forbidden(record) ? WRITE_FORBIDDEN : WRITE_FAILED;
+		return record_is_forbidden(record) ? WRITE_FORBIDDEN : WRITE_FAILED;
 	case STATE_CANCELLED:
 		return stand == APPROVAL_DENIED ? WRITE_DENIED : WRITE_FAILED;
 	default:

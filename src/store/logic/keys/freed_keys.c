@@ -15,7 +15,12 @@ int freed_keys_add(struct ledger *ledger, struct store_command *command)
 	command->record = record;
 	if (!operation_is_terminal(record->state))
 		return STORE_LOST;
-	r = command->permit ? 0 : ledger_read_owner(ledger, command, freed.op, NULL, &record);
+	/* It holds no business key in version 1, but stops its task. */
+	if (record_is_forbidden(record) && record->origin.flags & ORIGIN_TASK) {
+		command->permit = PERMIT_REPLACEMENT;
+		r = alias_write(ledger, alias_freed_key(freed.op, &freed));
+	}
+	r = command->permit ? r : ledger_read_owner(ledger, command, freed.op, NULL, &record);
 	if (r != 0)
 		return r < 0 ? r : STORE_EXISTS;
 	r = command->permit ? version_1_carry_out(ledger, command)

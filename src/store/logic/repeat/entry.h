@@ -18,7 +18,10 @@ int version_1_meet_key(struct ledger *ledger, struct store_command *command,
 int version_1_judge_origin(struct ledger *ledger, struct store_command *claim,
 			   struct store_operation *other, int64_t op);
 
-/* Before a claim makes or picks up an operation. STORE_TASK_TAKEN: see store_task.exclusive. */
+/*
+ * Before a claim makes or picks up an operation. STORE_TASK_TAKEN: see store_task.exclusive.
+ * Otherwise as task_check_forbidden().
+ */
 int version_1_check_exclusive(struct ledger *ledger, struct store_command *command);
 
 /* After a claim with this result: stores or reports what finds its repeats. */

@@ -348,12 +348,16 @@ int version_1_check_exclusive(struct ledger *ledger, struct store_command *comma
 {
 	const struct store_task *task = command->claim.repeat.task;
 	struct store_operation *record = NULL;
-	struct proof holder;
+	struct proof holder = {0};
 	int r = task && task->exclusive.credential
 			? read_exclusive(ledger, command, &holder, &record)
 			: 0;
 
-	if (!record || holder.value == task->exclusive.credential)
+	if (r == 0 && task && command->claim.may_be_forbidden)
+		r = task_check_forbidden(ledger, command,
+					 holder.value == task->exclusive.credential ? 0
+										    : holder.op);
+	if (r != 0 || !record || holder.value == task->exclusive.credential)
 		return r;
 	r = receipts_find_permit(ledger, command, &record->id);
 	if (r == 0)

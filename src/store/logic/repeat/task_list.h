@@ -143,4 +143,7 @@ int task_count_hold(struct ledger *ledger, const struct store_task *task, int64_
 int task_take_replay_permit(const struct task_walk *content, struct store_command *command,
 			    const struct store_operation *record, struct repeat_permit *permit);
 
+/* STORE_FORBIDDEN, or STORE_REUSED. `other` is the same write under another credential, or 0. */
+int task_check_forbidden(struct ledger *ledger, struct store_command *command, int64_t other);
+
 #endif

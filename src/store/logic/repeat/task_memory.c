@@ -75,7 +75,7 @@ int version_1_end(struct ledger *ledger, const struct store_command *command,
 	if (record->state == STATE_COMPLETED)
 		set_memory(&record->origin.flags, memory_at_end(command, record));
 	/* The tombstone of an error's key would refuse the restart. */
-	if (is_delete || task_remembers(TASK_OF_RUN, record) ||
+	if (is_delete || record_is_forbidden(record) || task_remembers(TASK_OF_RUN, record) ||
 	    (record->state == STATE_COMPLETED && record->origin.flags & ORIGIN_REUSABLE_KEY &&
 	     command->move.task_memory == TASK_FAILURE))
 		record->expires_ms =
