@@ -47,6 +47,7 @@ bool fair_join(struct fair_pool *pool, struct fair_ticket *ticket, uint64_t acco
 		list_init(&share->queue);
 		list_init(&share->turn);
 		*slot = share;
+		pool->share_count++;
 	}
 	share->tickets++;
 	*ticket = (struct fair_ticket){.share = share};
@@ -67,6 +68,7 @@ void fair_leave(struct fair_pool *pool, struct fair_ticket *ticket)
 	ticket->share = NULL;
 	if (--share->tickets == 0) {
 		*find_slot(pool, share->account) = share->next;
+		pool->share_count--;
 		free(share);
 	}
 }
@@ -79,6 +81,22 @@ static bool has_room(const struct fair_pool *pool, const struct fair_share *shar
 bool fair_may_take(const struct fair_pool *pool, const struct fair_ticket *ticket, size_t amount)
 {
 	return has_room(pool, ticket->share, amount);
+}
+
+bool fair_connect(struct fair_pool *pool, struct fair_ticket *ticket, uint64_t account,
+		  size_t limit)
+{
+	size_t used = pool->usage.used;
+
+	if (!fair_join(pool, ticket, account))
+		return false;
+	if (used >= limit && (ticket->share->held * pool->share_count >= limit ||
+			      used + ticket->share->held >= 2 * limit)) {
+		fair_leave(pool, ticket);
+		return false;
+	}
+	fair_hold(pool, ticket, 1);
+	return true;
 }
 
 void fair_hold(struct fair_pool *pool, struct fair_ticket *ticket, size_t amount)

@@ -43,6 +43,7 @@ struct fair_ticket {
 
 struct fair_pool {
 	struct fair_usage usage;
+	size_t share_count;
 	struct list turns;
 	struct fair_share *buckets[FAIR_BUCKETS];
 };
@@ -62,6 +63,15 @@ bool fair_join(struct fair_pool *pool, struct fair_ticket *ticket, uint64_t acco
 void fair_leave(struct fair_pool *pool, struct fair_ticket *ticket);
 
 bool fair_may_take(const struct fair_pool *pool, const struct fair_ticket *ticket, size_t amount);
+
+/*
+ * For connections, where one account may use the whole `limit`. While that is reached, another
+ * account still gets an equal share of it, up to twice the limit in all. A zeroed pool will do.
+ *
+ * True: the ticket has joined and holds one unit.
+ */
+bool fair_connect(struct fair_pool *pool, struct fair_ticket *ticket, uint64_t account,
+		  size_t limit);
 
 /* Sets what the ticket holds, without checking the limit. */
 void fair_hold(struct fair_pool *pool, struct fair_ticket *ticket, size_t amount);

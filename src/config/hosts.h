@@ -71,7 +71,13 @@ bool upstream_intercepts(const struct settings_upstream *upstream, const struct 
 /* Whether the proxy listener intercepts this name and port, and whether it tunnels them. */
 bool settings_intercepts(const struct settings *settings, const struct host *host);
 bool settings_tunnels(const struct settings *settings, const struct host *host);
+
+/* An entry of proxy.tunnel is a host, whose name may start with "*." to cover its subdomains. */
+bool tunnel_entry_read(struct str text, struct host *out);
 bool tunnel_entry_covers(const struct host *entry, const struct host *host);
+
+/* The upstream whose rules a tunnel to this host would bypass; or NULL. */
+const char *tunnel_bypassed_upstream(const struct settings *settings, const struct host *host);
 
 #define HOST_ADVICE                                                                                \
 	"write a name or an IP address with an optional port, such as api.example.com or "         \

@@ -239,17 +239,18 @@ struct settings_pattern {
 
 /* Accounts from tokens that somebody else issues (accounts.from: jwt). */
 struct settings_jwt {
-	struct str jwks;	   /* where the issuer's keys are: a file, or a URL */
-	struct settings_url url;   /* of it, without its path; text empty: it is a file */
-	struct str target;	   /* path and query of that URL */
-	struct str ca_file;	   /* PEM roots to trust for it; empty: the system's */
-	struct str issuer;	   /* what `iss` must be */
-	struct str audience;	   /* what `aud` must be, or have among others */
-	struct str audience_claim; /* the claim that holds the audience */
-	struct str account_claim;  /* which claim is the account */
-	struct str agent_claim;	   /* which is the agent */
-	int64_t tolerance_ms;	   /* of the issuer's clock */
-	int64_t refresh_ms;	   /* from one fetch of the keys to the next */
+	struct str jwks;		  /* where the issuer's keys are: a file, or a URL */
+	struct settings_url url;	  /* of it, without its path; text empty: it is a file */
+	struct str target;		  /* path and query of that URL */
+	struct str ca_file;		  /* PEM roots to trust for it; empty: the system's */
+	struct str issuer;		  /* what `iss` must be */
+	struct str audience;		  /* what `aud` must be, or have among others */
+	struct str audience_claim;	  /* the claim that holds the audience */
+	struct str account_claim;	  /* which claim is the account */
+	struct str agent_claim;		  /* which is the agent */
+	int64_t tolerance_ms;		  /* of the issuer's clock */
+	int64_t refresh_ms;		  /* from one fetch of the keys to the next */
+	struct jwt_requirement *required; /* a list, see auth/jwt.h; or NULL */
 };
 
 /* Accounts from headers that something in front of the gate sets (accounts.from: header). */

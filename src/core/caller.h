@@ -61,6 +61,7 @@ struct caller {
 	struct str *actions;   /* patterns of the actions it may call: "tickets.*"; */
 	size_t action_count;   /* 0: all, and what no action is */
 	int64_t expires_ms;    /* Unix time from which on it is nobody's; 0: not by its own word */
+	bool has_proxy_jwt;    /* its JWT is the proxy's password, so Authorization is unverified */
 
 	struct caller_evidence evidence;
 	int64_t tenant; /* of a write: digest of its tenant-selecting headers */

@@ -96,7 +96,7 @@ struct worker {
 	struct metrics metrics;
 	struct loop_sweeper sweeper; /* brings the metrics up to date */
 	struct parse_queue parsing;
-	size_t tunnels;		      /* WebSockets, including their handshakes */
+	struct fair_pool tunnels;     /* WebSockets, including their handshakes */
 	struct check_cache *checks;   /* credentials that hold; NULL: none is remembered */
 	struct replay_cache *replays; /* NULL until the first replay */
 	struct list receipts;	      /* see flow/repeat/delivery.h; zero until the first */

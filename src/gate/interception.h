@@ -55,7 +55,8 @@ struct interception {
 	struct task_run task_run;
 	struct task_attempt job;  /* of a remote client's requests without task headers */
 	struct task_scans *scans; /* NULL unless its task has a secret */
-	struct str key;		  /* the run's API key; or empty */
+	struct str key;		  /* the run's API key, or its JWT's credential ID; or empty */
+	struct str jwt;		  /* a remote client's password, if accounts come from JWTs */
 	struct str account;	  /* of that key, or of the local user */
 	const bool *has_ended;	  /* the run's command has exited */
 	const struct keyless_options *keyless;

@@ -69,11 +69,10 @@ const char *tunnel_refusal(const struct settings *settings,
 					       : NULL;
 }
 
-bool tunnel_has_room(const struct worker *worker, const struct generation *generation,
-		     const struct settings_upstream *upstream)
+size_t tunnel_limit(const struct generation *generation, const struct settings_upstream *upstream)
 {
 	const struct client *client =
 		generation->clients[upstream - generation->settings->upstreams];
 
-	return worker->tunnels < client_max_connections(client) / 2;
+	return client_max_connections(client) / 2;
 }

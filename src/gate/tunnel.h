@@ -20,8 +20,7 @@ const char *tunnel_refusal(const struct settings *settings,
 			   const struct settings_upstream *upstream, const struct caller *caller,
 			   struct str path);
 
-/* Whether one more tunnel leaves half of the pool for requests. In the worker's newest settings. */
-bool tunnel_has_room(const struct worker *worker, const struct generation *generation,
-		     const struct settings_upstream *upstream);
+/* The number of tunnels that leaves half of the pool for requests. */
+size_t tunnel_limit(const struct generation *generation, const struct settings_upstream *upstream);
 
 #endif

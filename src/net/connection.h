@@ -39,6 +39,9 @@ struct connection {
 	struct tls *tls;	   /* NULL: plain */
 	char peer[46];		   /* the client's address, text */
 
+	struct fair_ticket ticket; /* in server->shares */
+	struct list extra_link;	   /* in server->extras; or alone */
+
 	/* its place in the drawing */
 	enum connection_phase phase;
 	struct exchange *exchange; /* at work; NULL when idle */

@@ -23,6 +23,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/fair.h"
 #include "base/hash.h"
 #include "core/request_pattern.h"
 #include "core/task.h"
@@ -201,6 +202,7 @@ struct server_limits {
 	int64_t idle_timeout_ms; /* between requests */
 	int64_t body_timeout_ms; /* without a byte of a body that is being read, or of an answer
 				    that is being taken */
+	bool has_accounts; /* a connection over the limit waits for exchange_charge_connection() */
 };
 
 struct server_counters {
@@ -233,10 +235,19 @@ struct server {
 	bool is_inherited; /* its listener stays open during a restart */
 	bool owes_accept;  /* a connection was not taken: it is the next sweep's, or none ever is */
 	struct list connections;
+	struct fair_pool shares; /* of the connections whose account is known */
+	struct list extras;	 /* over the limit, with no account yet; oldest first */
+	size_t extra_count;
 	struct loop_sweeper sweeper;
 	int64_t full_logged_ms; /* when a refused connection was last in the log; monotonic */
 	char date[40];		/* a whole Date line, refreshed by the sweep */
 };
+
+/*
+ * Counts the exchange's connection for the account of its first request. False: that account has
+ * too many, and the connection ends after the response.
+ */
+bool exchange_charge_connection(struct exchange *exchange, struct str account);
 
 /* "host:port" or "[v6]:port" with a literal address or "localhost". False: it is none. */
 bool address_parse(struct str text, struct sockaddr_storage *out_address);

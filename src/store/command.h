@@ -442,6 +442,14 @@ struct store_kept {
 	enum document_kind kind;
 	struct store_document *documents; /* out: by name */
 	size_t document_count;
+	struct str after; /* for a page: the last name of the previous one */
+	int64_t limit;	  /* of a page; 0: all documents */
+	/*
+	 * PostgreSQL only. If set, lists the API keys and secrets that have changed since this
+	 * document revision, and advances it. A deleted one has no value. STORE_ABSENT: the changes
+	 * are not known.
+	 */
+	int64_t revision;
 };
 
 /* STORE_ROTATE and STORE_ERASE. operation.decided_by (empty: the gateway) and .reason are logged.

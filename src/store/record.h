@@ -326,6 +326,7 @@ enum document_kind {
 	DOCUMENT_SETTING = 3,	 /* what is set while the gate runs */
 	DOCUMENT_RUN = 4,	 /* an agent run */
 	DOCUMENT_DEFINITION = 5, /* see definitions.h */
+	DOCUMENT_CHANGE = 6,	 /* PostgreSQL: names an API key or secret that has just changed */
 };
 
 /* A small record with a name of its own. What is in it is its writer's. */

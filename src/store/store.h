@@ -61,7 +61,7 @@ enum {
 	STORE_NOTICE_UNKNOWN_BASE = 100,  /* plus the epoch: the number of a NOTICE_UNKNOWN */
 	STORE_NOTICES_MAX = 4096,	  /* notifications in one list */
 	STORE_NOTICES_COUNTED = 10000,	  /* of all that wait; what is more is not counted */
-	STORE_DOCUMENTS_MAX = 4096,	  /* of one kind but runs, and in one list */
+	STORE_DOCUMENTS_MAX = 4096,	  /* of one kind, except runs and API keys */
 	STORE_DOCUMENT_NAME_MAX = 255,	  /* bytes */
 	STORE_DOCUMENT_VALUE_MAX = 65536, /* bytes */
 	STORE_EPOCHS_MAX = 4096,	  /* of one audit log */

@@ -61,6 +61,7 @@ enum setting_kind {
 	KIND_ENVIRONMENT,	/* struct settings_environment */
 	KIND_EDITS,		/* struct route_list, with mutations and exceptions */
 	KIND_ACCOUNTS,		/* struct account_list */
+	KIND_CLAIMS,		/* struct jwt_requirement * */
 	KIND_COUNT_OF,
 };
 
@@ -452,6 +453,8 @@ void check_credential(struct reading *reading, const struct settings_upstream *u
 void check_credential_headers(struct reading *reading);
 /* `accounts` and `auth`; also takes apart where an issuer's keys are. 0 or FAIL_MEMORY. */
 int check_accounts(struct reading *reading);
+int read_required_claims(struct reading *reading, const struct setting *setting,
+			 struct jwt_requirement **member, const struct node *map);
 /* `audit`; also brings its URLs into one spelling. 0 or FAIL_MEMORY. */
 int check_audit(struct reading *reading);
 /* `notify`; also selects its events. The second reads its secret file: 0 or FAIL_MEMORY. */

@@ -55,6 +55,7 @@ static const char *const type_names[KIND_COUNT_OF] = {
 	[KIND_ACCOUNTS] = "a list of accounts, or all",
 	[KIND_STRINGS] = "a list of strings",
 	[KIND_ENVIRONMENT] = "a mapping of variables",
+	[KIND_CLAIMS] = "a mapping of claims to lists of values",
 };
 
 enum setting_owner setting_owner(const struct setting *setting)

@@ -82,7 +82,7 @@ static void end_if_over(struct pass *pass)
 	if (pass->delivery == DELIVERY_FAILED)
 		metrics_add(&metrics->passed_broken, 1);
 	log_pass(pass);
-	pass->worker->tunnels -= pass->wants_tunnel;
+	fair_leave(&pass->worker->tunnels, &pass->tunnel_ticket);
 	if (pass->filter)
 		pass->filter->release(pass->filter);
 	call_fini(&pass->call);

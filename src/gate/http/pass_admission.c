@@ -98,13 +98,14 @@ static bool admits_tunnel(struct pass *pass)
 	refusal = tunnel_refusal(pass->policy.settings, upstream, &pass->caller, pass->path);
 	if (refusal)
 		pass_answer_problem(pass, PROBLEM_UPGRADE_UNSUPPORTED, refusal);
-	else if (!tunnel_has_room(pass->worker, pass->generation, upstream))
+	else if (!fair_connect(&pass->worker->tunnels, &pass->tunnel_ticket,
+			       fair_account(pass->caller.account),
+			       tunnel_limit(pass->generation, upstream)))
 		pass_answer_problem(
 			pass, PROBLEM_OVERLOADED,
 			"WebSockets may use only half of the upstream's max_connections.");
 	else
 		pass->wants_tunnel = true;
-	pass->worker->tunnels += pass->wants_tunnel;
 	return pass->wants_tunnel;
 }
 

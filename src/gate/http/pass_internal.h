@@ -39,7 +39,8 @@ struct pass {
 	int64_t due_ms;		     /* monotonic: a stream's end, or a tunnel's next check */
 	const char *failure;	     /* why the response was rejected; or NULL */
 	bool wants_tunnel;	     /* it counts in worker->tunnels */
-	struct str path;	     /* of a tunnel; normalised, or empty if it cannot be */
+	struct fair_ticket tunnel_ticket;
+	struct str path; /* of a tunnel; normalised, or empty if it cannot be */
 	struct pass_report report;
 	bool is_checking_key;
 	struct pass_filter *filter; /* or NULL */
