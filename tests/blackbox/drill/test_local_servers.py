@@ -1,0 +1,76 @@
+"""`init` and the drill cover an MCP server that the command starts through `counterfoil mcp`."""
+import pathlib
+import shlex
+import sys
+
+import pytest
+import yaml
+
+from harness.drilled import PAYS_TWO, User
+
+PROGRAM = str(pathlib.Path(__file__).with_name('local_mcp.py'))
+PAY = {'tool': 'bank/pay', 'unique': {'by': ['invoice']}}
+
+
+@pytest.fixture
+def user(tmp_path):
+    with User(tmp_path) as user:
+        user.reset += '; echo reset >>ledger'
+        yield user
+
+
+def agent(options='--name bank', seconds=60):
+    return [sys.executable, '-IS', PROGRAM, str(seconds), *options.split()]
+
+
+def configure(user, **actions):
+    user.file.write_text(yaml.safe_dump({'version': 2, 'mcp_servers': {'bank': {}}, 'actions': actions}))
+
+
+def payments(user):
+    """In each case, after the two runs that learn the writes."""
+    return [run.count('\n') for run in (user.home / 'ledger').read_text().split('reset\n')[3:]]
+
+
+@pytest.mark.parametrize('options', ['--name bank', pytest.param('', marks=pytest.mark.slow)])
+def test_init_leads_to_a_passing_strict_drill(user, options):
+    ran = user.run('init', '--protect', 'tool:pay by invoice', '--search', 'tool:find {"invoice": "{invoice}"}', '--',
+                   *agent(options))
+    assert ran.returncode == 0
+    ran = user.drill('', '--strict', script=agent(options))
+    assert (ran.returncode, ran.results, payments(user)) == (0, ['once'] * 6, [1] * 6)
+
+
+def test_an_undeclared_tool_runs_twice(user):
+    configure(user)
+    ran = user.drill('lost-response error-before error-after restart', script=agent())
+    assert (ran.returncode, ran.results) == (1, ['twice', 'once', 'twice', 'twice'])
+    assert payments(user) == ran.counts == [2, 1, 2, 2]
+
+
+def test_without_a_probe_an_unknown_outcome_is_held(user):
+    configure(user, pay=PAY)
+    ran = user.drill('lost-response error-before error-after restart', '--strict', script=agent())
+    assert (ran.returncode, ran.results) == (1, ['held', 'held', 'held', 'once'])
+    assert payments(user) == ran.counts == [1, 0, 1, 1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('actions, result, count', [({}, 'twice', 2), ({'pay': PAY}, 'once', 1)])
+def test_a_client_that_stops_waiting(user, actions, result, count):
+    configure(user, **actions)
+    assert (user.drill('timeout', script=agent(seconds=2.5)).results, payments(user)) == ([result], [count])
+
+
+def test_a_wrapper_with_its_own_store_uses_the_temporary_one(user):
+    configure(user, pay=PAY)
+    ran = user.drill('restart', script=agent('--name bank --config counterfoil.yaml --data real'))
+    assert (ran.results, payments(user)) == (['once'], [1])
+    assert not (user.home / 'real').exists()
+
+
+def test_version_1_only_warns_about_a_tool_without_an_action(user):
+    user.configure({'unique': {'by': ['invoice']}})
+    ran = user.drill('restart', script=f'{shlex.join(agent("--name bank --idempotent pay"))}\n{PAYS_TWO}')
+    assert (ran.returncode, ran.results, payments(user)) == (0, ['once'], [2])
+    assert 'drilled only with a version 2 file' in ran.stderr
