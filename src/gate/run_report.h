@@ -120,11 +120,9 @@ enum report_kind {
 	REPORT_UNAPPROVED, /* this and the next: one item for each operation of a remote run */
 	REPORT_DECIDED,
 
-	/* One item for each action and note. See gate/report/declared_report.h. */
-
 	REPORT_SPLIT_KEY, /* see named_split; one item for each place */
 
-	/* Version 2; one item for each action and note. See gate/report/declared_report.h. */
+	/* One item for each action and note. See gate/report/declared_report.h. */
 	REPORT_REPLAYED, /* needs no attention */
 	REPORT_TOLERATED,
 	REPORT_REFUSED, /* and for each problem */
