@@ -6,7 +6,7 @@
  * let in is asked about again, by the key's id, before they are told anything later on. So a key
  * that is revoked is nobody's from that moment, also for who has been waiting.
  *
- * Bounded by the store, which keeps no more than STORE_DOCUMENTS_MAX keys.
+ * Bounded by callers_has_room(), which the admin API asks before it creates a key.
  */
 #ifndef AUTH_CALLERS_H
 #define AUTH_CALLERS_H
@@ -32,6 +32,9 @@ void callers_free(struct callers *callers);
  * by its id, and opens nothing. 0, FAIL_MEMORY (then it is as if it were revoked).
  */
 int callers_put(struct callers *callers, const struct key_record *record);
+
+/* Whether its account may have one more key of its kind: for one task, or not. */
+bool callers_has_room(struct callers *callers, const struct key_record *record);
 
 /* Forget one. */
 void callers_drop(struct callers *callers, struct str id);
@@ -63,9 +66,20 @@ int callers_record(struct callers *callers, struct str id, struct arena *mem,
 struct callers_use {
 	struct str id;
 	int64_t used_ms;
+	bool is_for_task;
+	uint64_t serial; /* its place in that order */
 };
 int callers_list(struct callers *callers, struct arena *mem, struct callers_use **out_uses,
 		 size_t *out_count);
+
+/*
+ * The same for a page of over CALLERS_PAGE keys, if there are that many, of one account or (empty)
+ * of all. Keys for one task fill the later pages. *cursor starts at 0, and is 0 again at the end.
+ * It means the same on every gateway.
+ */
+enum { CALLERS_PAGE = 4096 };
+int callers_page(struct callers *callers, struct str account, uint64_t *cursor, struct arena *mem,
+		 struct callers_use **out_uses, size_t *out_count);
 
 /* Copies up to `max` expired or revoked keys of tasks, while `mem` lasts. Returns their number. */
 size_t callers_list_purgeable(struct callers *callers, int64_t now_ms, size_t max,

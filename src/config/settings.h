@@ -492,6 +492,7 @@ struct settings_override {
 	const char *data;     /* --data */
 	const char *store;    /* --store */
 	bool is_background;   /* --background: no data listener, so no upstream is needed */
+	bool hides_link;      /* --no-sign-in-link */
 	const struct settings_run_upstream *run_upstreams;
 	size_t run_upstream_count;
 	struct str environment;	    /* NAME=value, each with a NUL; `at` NULL: this process's */

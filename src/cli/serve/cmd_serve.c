@@ -25,6 +25,7 @@ enum {
 	OPTION_PROFILE,
 	OPTION_DATA,
 	OPTION_STORE,
+	OPTION_NO_LINK,
 	OPTION_BACKGROUND,
 };
 
@@ -41,6 +42,7 @@ static const struct command_option options[] = {
 	 "data directory (default: the configuration's; without\n--config, COUNTERFOIL_DATA or "
 	 "./counterfoil-data)"},
 	{"--store", "URL", "sqlite (default) or postgresql://USER@HOST/DATABASE"},
+	{"--no-sign-in-link", NULL, "print no sign-in link, for output that goes to a log"},
 	{"--background", NULL, "used by mcp and run: no data listener, exit when idle"},
 };
 
@@ -70,11 +72,12 @@ static int load(const char *file, const struct settings_override *overrides,
 static void announce(const struct gate *gate, struct admin *admin, const struct central *proxy)
 {
 	const char *scheme = gate->hold->tls ? "https" : "http";
-	char link[ADMIN_LINK_SIZE];
+	char link[ADMIN_LINK_SIZE] = "";
 
-	admin_console_link(admin, link);
-	printf("counterfoil: gate on %s://%s, admin on %s, console (once) %s\n", scheme,
-	       gate->listen_text, admin->url, link);
+	if (!gate->overrides.hides_link)
+		admin_console_link(admin, link);
+	printf("counterfoil: gate on %s://%s, admin on %s%s%s\n", scheme, gate->listen_text,
+	       admin->url, link[0] ? ", console (once) " : "", link);
 	if (proxy->gate)
 		printf("counterfoil: proxy on http://%s\n", proxy->address);
 	fflush(stdout);
@@ -122,6 +125,7 @@ static int run(const struct command_call *call)
 		.profile = call->options[OPTION_PROFILE],
 		.data = call->options[OPTION_DATA],
 		.store = call->options[OPTION_STORE],
+		.hides_link = call->options[OPTION_NO_LINK] != NULL,
 		.is_background = call->options[OPTION_BACKGROUND] != NULL,
 	};
 	const char *problem = activation_take(&overrides.listen, &overrides.admin);
