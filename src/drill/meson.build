@@ -9,6 +9,7 @@ subdir('wire')
 subdir('cases')
 subdir('rehearsal')
 subdir('command')
+subdir('search')
 
 sources += files(
   'drill.c',

@@ -48,6 +48,7 @@ fuzz_targets = [
   'core/rpc',
   'core/scan',
   'core/task_marker',
+  'drill/search',
   'drill/shape',
   'gate/carriers',
   'gate/client_headers',

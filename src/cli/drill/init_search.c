@@ -1,17 +1,543 @@
-/* Derives a probe from a search (see init_search.h). */
+/*
+ * Derives a probe from a search (see init_search.h).
+ *
+ * Each proposal is loaded as a file and run by the gateway's own code. `found` is kept only if that
+ * finds a written key and no unused one. `absent` is kept only if it also finds every written key.
+ */
 #include "cli/drill/init_search.h"
+
+#include "cli/command.h"
+#include "core/rules/json_edit.h"
+#include "core/rules/reshape.h"
+#include "core/rules/signed_request.h"
+#include "core/rules/template.h"
+#include "core/text.h"
+#include "drill/search/search.h"
+#include "drill/search/search_runner.h"
+#include "gate/upstream/key_values.h"
+
+#include <poll.h>
+#include <sys/param.h>
+
+enum { FIRST_PAUSE_MS = 100, LAST_PAUSE_MS = 3200, EXTRAS_MAX = 24 };
+
+struct attempt {
+	const struct init_search *search;
+	const struct searched_writes *writes;
+	struct arena mem;
+	struct search_runner runner;
+	const struct action *action;
+	struct str why; /* the first reason to leave out a part */
+	int pause_ms;	/* the next wait for an index that lags */
+
+	struct search_sample samples[SEARCH_SAMPLES_MAX]; /* of the writes that were found */
+	struct store_request written[SEARCH_SAMPLES_MAX];
+	struct store_request unused[RULE_PARTS_MAX]; /* each differs from a write in one value */
+	size_t count, unused_count, chosen;
+	const struct json_value *unused_answer; /* to the chosen one, if it was a success */
+	int unused_status;
+
+	/* The proposal. Each entry of a list follows ", ". */
+	struct search_place place;
+	struct search_response response;
+	struct str fields, from, to, ignored, incomplete, lines;
+	bool has_absent, has_leftovers;
+};
 
 const char *init_search_read(struct str text, bool is_command, struct arena *mem,
 			     struct init_search *out)
 {
-	*out = (struct init_search){arena_str(mem, text), is_command};
+	*out = (struct init_search){.is_command = is_command};
+	return search_read(text, is_command, mem, &out->settings);
+}
+
+/* Returns false. */
+static bool give_up(struct attempt *it, const char *why)
+{
+	it->why = it->why.len ? it->why : str_from(why);
+	return false;
+}
+
+/* The same, with the last search and its answer. */
+static bool explain(struct attempt *it, const char *why)
+{
+	const struct ask *ask = &it->runner.ask;
+	struct str target = inquiry_show(ask->target, &it->mem);
+	struct str body = inquiry_show(buf_str(&ask->body), &it->mem);
+	struct str status = arena_printf(&it->mem, "%.0d%s", ask->status, ask->status ? " " : "");
+
+	return give_up(it, arena_printf(&it->mem, "%s\n  search: %.*s\n  answer: %.*s%.*s", why,
+					STR_ARG(target), STR_ARG(status), STR_ARG(body))
+				   .at);
+}
+
+static void put_pointer(struct attempt *it, struct buf *out, const char *name, struct str pointer)
+{
+	if (pointer.at)
+		buf_printf(out, "        %s: %s\n", name,
+			   pointer.len ? search_quote(pointer, &it->mem) : "response");
+}
+
+static void write_found(struct attempt *it, struct buf *out)
+{
+	const struct traced_request *write = it->runner.write;
+	bool is_http = write->kind != TRACED_TOOL;
+
+	if (is_http || it->place.at.at || it->response.body.len)
+		buf_printf(out, "      found:\n");
+	if (is_http && !it->search->is_command)
+		buf_printf(out, "        status: 200\n");
+	put_pointer(it, out, "at", it->place.at);
+	if (it->from.len)
+		buf_printf(out, "        rename: {%s: %s}\n", search_quote(it->from, &it->mem),
+			   search_quote(it->to, &it->mem));
+	if (it->response.body.len)
+		buf_printf(out, "        body: %s\n", it->response.body.at);
+	if (write->kind == TRACED_MUTATION && it->response.body.len)
+		buf_printf(out, "        selected: true\n");
+	if (is_http)
+		buf_printf(out, "        as: %d\n", write->status / 100 == 2 ? write->status : 200);
+}
+
+static void write_absent(struct attempt *it, struct buf *out)
+{
+	buf_printf(out, "      absent:\n");
+	if (!it->action->tool.len)
+		buf_printf(out, "        status: %d\n", it->unused_status);
+	put_pointer(it, out, "empty", it->place.empty);
+	if (it->ignored.len)
+		buf_printf(out, "        ignore: [%s]   # the same for every key\n",
+			   it->ignored.at + 2);
+	if (it->incomplete.len)
+		buf_printf(out, "        incomplete: [%s]   # must be zero or false\n",
+			   it->incomplete.at + 2);
+}
+
+static bool load_lines(struct attempt *it)
+{
+	const struct searched_writes *writes = it->writes;
+	const char *wrong = search_runner_load(
+		&it->runner,
+		arena_printf(&it->mem, "%.*s%.*s", STR_ARG(writes->file), STR_ARG(it->lines)),
+		writes->file_name, writes->action);
+
+	it->action = it->runner.policy.action;
+	return !wrong || give_up(it, wrong);
+}
+
+static bool propose(struct attempt *it)
+{
+	struct str reference = it->response.reference;
+	struct buf out;
+
+	buf_init(&out, SETTINGS_FILE_MAX);
+	if (it->fields.len)
+		buf_printf(&out, "    unknown_fields: keep\n    fields: {%s}\n", it->fields.at + 2);
+	if (reference.len && !str_equal_nocase(reference, STR("/id")) && !it->action->tool.len)
+		buf_printf(&out, "    response: {reference: \"%s\"}\n", reference.at);
+	buf_printf(&out, "    probe:\n%.*s", STR_ARG(it->search->settings));
+	write_found(it, &out);
+	if (it->has_absent && !it->search->is_command)
+		write_absent(it, &out);
+	if (it->has_absent)
+		buf_printf(&out, "      settle: 2m   # how long a write can take to appear\n");
+	it->lines = text_take(&out, &it->mem);
+	return it->lines.at && load_lines(it);
+}
+
+static void declare(struct attempt *it, struct str name, const char *more)
+{
+	const char *quoted = search_quote(name, &it->mem);
+
+	if (!str_contains(it->fields, str_from(quoted)))
+		it->fields = arena_printf(&it->mem, "%.*s, %s: {type: any%s}", STR_ARG(it->fields),
+					  quoted, more);
+}
+
+/* A tool's structured content, or else the JSON in its text. */
+static const struct json_value *content_of(const struct json_value *result, struct arena *mem)
+{
+	const struct json_value *content = json_member(result, STR("structuredContent"));
+
+	return content ? content
+		       : response_json(STR(""), json_str_at(result, STR("/content/0/text")), mem,
+				       NULL);
+}
+
+/* As the next sample, in the form in which the gateway would store it. */
+static void read_write(struct attempt *it, const struct traced_request *write)
+{
+	const struct json_value *response =
+		response_json(write->response_type, write->response, &it->mem, NULL);
+	struct store_request *request = &it->written[it->count];
+	struct str path =
+		str_from_index(write->path, policy_upstream(&it->runner.policy)->url.base_path.len);
+	struct str alias = search_child(json_member(response, STR("data")), 0).name;
+	struct fingerprint_command reading = {0};
+	struct payload payload = {0};
+
+	*request = (struct store_request){write->method,
+					  arena_printf(&it->mem, "%.*s%s%.*s", STR_ARG(path),
+						       write->payload.query.len ? "?" : "",
+						       STR_ARG(write->payload.query)),
+					  write->headers, write->payload.body, true};
+	if (write->kind == TRACED_TOOL) {
+		request->method = STR(TOOL_CALL_METHOD);
+		request->target = tool_call_path(it->action->server, write->name, &it->mem);
+		request->headers = STR("Content-Type: application/json\r\n");
+		response = content_of(response, &it->mem);
+	} else if (write->kind == TRACED_MUTATION) {
+		response = reshape_alias(response, alias, write->name, &it->mem);
+	}
+	key_values_read_payload(&it->runner.policy, request, &it->mem, &payload);
+	ask_read_request(&it->runner.policy, request, &it->mem, &reading);
+	it->samples[it->count] = (struct search_sample){
+		payload.arguments ? payload.arguments : reading.body, response};
+}
+
+static bool prepare(struct attempt *it)
+{
+	struct str rest = it->search->is_command ? STR("") : it->search->settings, literal, name;
+
+	if (it->action->probe.get.len)
+		return give_up(it, "its profile already has one");
+	if (it->action->unique.is_per_task || template_names_operation(rest))
+		return give_up(it,
+			       "only a search by a business key can be tested here. Write a probe "
+			       "for `per task` or an idempotency key by hand");
+	read_write(it, it->runner.write);
+	while (template_next(&rest, &literal, &name) && name.len) {
+		struct str pointer = payload_pointer(name, &it->mem);
+
+		if (pointer.len && template_key_part(it->action, name) == SIZE_MAX &&
+		    json_at(it->samples->request, pointer))
+			declare(it, json_pointer_take(&pointer, &it->mem), "");
+	}
+	it->place.at = str_from(it->search->is_command ? NULL : "");
+	return propose(it);
+}
+
+static bool is_not_found(int status)
+{
+	return status == 404 || status == 410 || status == 204;
+}
+
+/* A longer value is surely unused, but the API may reject it, as for a date. */
+static bool add_unused(struct attempt *it, const struct rule_part *part)
+{
+	struct store_request *request = &it->unused[it->unused_count];
+	const struct ask *ask = &it->runner.ask;
+	const struct json_value *answer;
+
+	for (int is_longer = 1; is_longer >= 0; is_longer--) {
+		*request = it->written[0];
+		if (!search_runner_vary(&it->runner, part, is_longer, request))
+			return true;
+		answer = search_runner_ask(&it->runner, request);
+		if (ask->status == 201 || ask->status == 202)
+			return explain(it, "the search seems to be a write, and may have created "
+					   "something. Give one that only reads");
+		if (ask->verdict == INQUIRY_ABSENT || is_not_found(ask->status) ||
+		    (ask->status == 200 && !json_member(answer, STR("errors"))))
+			break;
+	}
+	if (it->unused_status != 200) {
+		it->chosen = it->unused_count;
+		it->unused_status = ask->status;
+		it->unused_answer = ask->status == 200 ? answer : NULL;
+	}
+	it->unused_count++;
+	return true;
+}
+
+/* These come first, so that a search that writes does not repeat one of the user's writes. */
+static bool search_unused(struct attempt *it)
+{
+	const struct rule_unique *key = &it->action->unique;
+	struct str rest = it->action->probe.get, literal, name;
+
+	for (size_t i = 0; i < key->count; i++) {
+		if ((it->search->is_command || template_has(rest, key->by[i].name) ||
+		     template_has(rest, key->by[i].pointer)) &&
+		    !add_unused(it, &key->by[i]))
+			return false;
+	}
+	while (!it->unused_count && template_next(&rest, &literal, &name) && name.len) {
+		struct rule_part part = {name};
+
+		if (!route_parameter(&it->action->route, name, &part.parameter))
+			part.pointer = payload_pointer(name, &it->mem);
+		if (!add_unused(it, &part))
+			return false;
+	}
+	return it->unused_count || give_up(it, "no unused key could be made from the write's");
+}
+
+/* NULL, or why the answer does not show the write. */
+static const char *look(struct attempt *it, struct search_sample *sample)
+{
+	const struct ask *ask = &it->runner.ask;
+	struct search_place place;
+
+	sample->answer = search_runner_ask(&it->runner, &it->written[it->count]);
+	if (it->search->is_command) {
+		sample->hit = json_member(sample->answer, STR("response"));
+		if (ask->verdict == INQUIRY_ABSENT)
+			return "the command does not find a write that was just made";
+		return sample->hit ? NULL : ask->why;
+	}
+	if (!ask->status)
+		return ask->why;
+	if (ask->status != 200)
+		return "the search fails for a write that was just made. Check its path and syntax";
+	if (!sample->answer)
+		return "the answer is not JSON, or is larger than 1 MiB. Use --search-command";
+	place = search_locate(sample, it->unused_answer, &it->mem);
+	if (it->action->tool.len && !json_member(sample->answer, STR("structuredContent"))) {
+		place.at = STR("/content/0");
+		sample->hit = content_of(sample->answer, &it->mem);
+	}
+	if (!response_is_set(sample->hit))
+		return "the search does not find a write that was just made";
+	if (!search_hit_has_id(sample))
+		return "no result has the ID that the write returned";
+	it->place = it->count ? it->place : place;
 	return NULL;
+}
+
+static bool search_written(struct attempt *it)
+{
+	size_t total = it->writes->count, count = MIN(total, SEARCH_SAMPLES_MAX);
+	const struct ask *ask = &it->runner.ask;
+	const char *why;
+
+	for (size_t i = 0; i < count; i++) {
+		read_write(it, it->writes->requests[i ? i * (total - 1) / (count - 1) : 0]);
+		while ((why = look(it, &it->samples[it->count])) && it->pause_ms <= LAST_PAUSE_MS &&
+		       (ask->verdict == INQUIRY_ABSENT || ask->status == 200 ||
+			is_not_found(ask->status))) {
+			poll(NULL, 0, it->pause_ms);
+			it->pause_ms *= 2;
+		}
+		it->count += !why || explain(it, why);
+	}
+	/* A command's "absent" cannot be left out. */
+	return it->search->is_command ? it->count == count : it->count > 0;
+}
+
+/* server_assigned also hides a field from the fingerprint, so the user must have allowed that. */
+static void allow_rewritten_fields(struct attempt *it)
+{
+	for (size_t i = 0; i < it->action->may_differ.count * it->count; i++) {
+		struct str pointer = it->action->may_differ.pointers[i / it->count];
+		const struct json_value *sent =
+			json_at(it->samples[i % it->count].request, pointer);
+		const struct json_value *shown = json_at(it->samples[i % it->count].hit, pointer);
+		struct str name = json_pointer_take(&pointer, &it->mem);
+
+		if (!pointer.len && sent && shown && !search_is_equal(sent, shown))
+			declare(it, name, ", server_assigned: true");
+	}
+}
+
+/* Earlier runs without the gateway leave items with the same key. */
+static bool is_found_alone(struct attempt *it, const struct search_sample *sample)
+{
+	struct ask *ask = &it->runner.ask;
+	struct str list, hit, text;
+	struct json_slot slot;
+
+	if (!inquiry_hit_list(ask->inquiry, sample->answer, &list) || !it->place.empty.at ||
+	    ask->round != ASK_FIRST || json_canonical_str(sample->hit, &it->mem, &hit) != 0 ||
+	    json_canonical_str(sample->answer, &it->mem, &text) != 0 ||
+	    !json_slot_find(text, list, &it->mem, &slot) || slot.value->array.count < 2)
+		return false;
+	buf_clear(&ask->body);
+	buf_append_str(&ask->body,
+		       json_slot_fill(&slot, arena_printf(&it->mem, "[%s]", hit.at), &it->mem));
+	ask_judge(ask, 200, STR(""));
+	it->has_leftovers = true;
+	return ask->verdict == INQUIRY_FOUND;
+}
+
+static bool finds_written(struct attempt *it)
+{
+	const struct json_value *hit = it->samples->hit;
+
+	if (!str_equal(it->place.at, STR("/content/0")) || !it->action->tool.len)
+		it->response = search_derive_response(it->samples, it->count, it->unused_answer,
+						      it->from, it->to, &it->mem);
+	/* The command's author has chosen the response. */
+	if (it->search->is_command && (hit->type == JSON_STRING || json_at(hit, STR("/content/0"))))
+		it->response = (struct search_response){0};
+	if (it->search->is_command && it->response.missing.len)
+		it->response.body = it->response.reference = STR("");
+	it->has_leftovers = false;
+	if (!propose(it))
+		return false;
+	for (size_t i = 0; i < it->count; i++) {
+		search_runner_ask(&it->runner, &it->written[i]);
+		if (it->runner.ask.verdict != INQUIRY_FOUND && !is_found_alone(it, &it->samples[i]))
+			return false;
+	}
+	return true;
+}
+
+/* Does exactly one member of the hit show a part of the key, under another name? */
+static bool find_rename(struct attempt *it)
+{
+	const struct search_sample *last = &it->samples[it->count - 1];
+	struct json_member child;
+	int count = 0;
+
+	for (size_t i = 0; i < it->action->unique.count && !count; i++) {
+		struct str name = str_from_index(it->action->unique.by[i].pointer, 1);
+		const struct json_value *value = json_member(last->request, name);
+
+		for (size_t j = 0; value && (child = search_child(last->hit, j)).value; j++) {
+			if (json_member(last->hit, name) || !search_is_name(child.name, last) ||
+			    child.value->type >= JSON_ARRAY || !search_contains(child.value, value))
+				continue;
+			count++;
+			it->from = child.name;
+			it->to = name;
+		}
+	}
+	if (count != 1)
+		it->from = STR("");
+	return count == 1;
+}
+
+static bool prove_found(struct attempt *it)
+{
+	const struct ask *ask = &it->runner.ask;
+	bool is_found;
+
+	allow_rewritten_fields(it);
+	is_found = finds_written(it);
+	if ((!is_found || it->has_leftovers) && !it->search->is_command && find_rename(it))
+		is_found = finds_written(it);
+	if (!is_found && strstr(ask->why, "server_assigned"))
+		return explain(
+			it, arena_printf(&it->mem, "%s --may-differ does that here.", ask->why).at);
+	if (!is_found)
+		return explain(it, ask->why);
+	for (size_t i = 0; i < it->unused_count; i++) {
+		const struct json_value *answer = search_runner_ask(&it->runner, &it->unused[i]);
+
+		if (ask->verdict == INQUIRY_FOUND) {
+			it->why = STR("");
+			return explain(it, "the search also finds a key that was never written");
+		}
+		if (ask->status == 200 && response_is_set(json_at(answer, it->place.at)))
+			explain(it, "the result is not empty for an unused key. If the API ignores "
+				    "the filter, or answers in text, use --search-command");
+	}
+	return true;
+}
+
+static bool prove_absent(struct attempt *it)
+{
+	const struct ask *ask = &it->runner.ask;
+	bool can_be_absent =
+		it->search->is_command || it->place.empty.at || is_not_found(it->unused_status);
+
+	it->has_absent = can_be_absent;
+	for (int i = 0; i < EXTRAS_MAX && !it->why.len && propose(it); i++) {
+		const struct json_value *answer =
+			search_runner_ask(&it->runner, &it->unused[it->chosen]);
+		struct str field = ask->field, *list;
+		enum search_extra extra;
+
+		if (ask->verdict == INQUIRY_ABSENT)
+			return true;
+		if (!can_be_absent)
+			return explain(it, "an unused key gets neither an empty result nor a 404");
+		extra = search_explain(it->samples, it->place, answer, &field);
+		if (extra == EXTRA_UNEXPLAINED)
+			break;
+		list = extra == EXTRA_OFF ? &it->incomplete : &it->ignored;
+		*list = arena_printf(&it->mem, "%.*s, \"%.*s\"", STR_ARG(*list), STR_ARG(field));
+	}
+	return explain(it, ask->why);
+}
+
+static void warn(struct attempt *it)
+{
+	const struct traced_request *write = it->runner.write;
+	struct str embedded = search_embedded_placeholder(it->action->probe.get);
+
+	if (embedded.len)
+		command_message(
+			"warning: {%.*s} is inside a search language, and is not escaped for "
+			"it. A value with a quote or an operator can look absent, and is then "
+			"written twice. Prefer an exact filter, or --search-command",
+			STR_ARG(embedded));
+	if (it->response.missing.len)
+		command_message(
+			"warning: a recovered response will lack %s. Make the search return "
+			"that, or add it to found.body",
+			it->response.missing.at + 2);
+	if (it->has_leftovers)
+		command_message(
+			"warning: several results fit one key, as after an earlier run. The "
+			"probe is then inconclusive, so give the drill a --reset");
+	if (it->search->is_command || write->kind == TRACED_TOOL)
+		return;
+	if (write->status / 100 != 2 || (write->response.len && !it->samples->response))
+		command_message(
+			"warning: the write's response is a redirect or is not JSON, unlike a "
+			"recovered one");
+	if (signed_by_headers(write->headers, &it->mem))
+		command_message(
+			"warning: the probe repeats the write's signature, which a real API "
+			"would refuse. Use --search-command");
+}
+
+static enum search_proof prove(struct attempt *it)
+{
+	if (!it->writes->count)
+		give_up(it, "the API accepted none of its writes");
+	if (it->why.len || !load_lines(it) || !prepare(it) || !search_unused(it) ||
+	    !search_written(it) || !prove_found(it))
+		return SEARCH_PROVED_NOTHING;
+	it->has_absent = prove_absent(it);
+	if (!propose(it) || it->mem.has_hit_ceiling)
+		return SEARCH_PROVED_NOTHING;
+	warn(it);
+	return it->has_absent ? SEARCH_PROVED_BOTH : SEARCH_PROVED_FOUND;
 }
 
 enum search_proof init_search_run(const struct init_search *search,
 				  const struct searched_writes *writes, struct arena *mem,
 				  struct str *out_lines)
 {
-	*out_lines = STR("");
-	return SEARCH_PROVED_NOTHING;
+	static const char *const results[] = {
+		[SEARCH_PROVED_NOTHING] = "no probe was written: ",
+		[SEARCH_PROVED_FOUND] = "the probe proves \"found\" but not \"absent\", so a write "
+					"that never arrived needs an operator: ",
+		[SEARCH_PROVED_BOTH] = "the probe proves both \"found\" and \"absent\""};
+	struct attempt it = {search, writes, .pause_ms = FIRST_PAUSE_MS, .runner.mem = &it.mem};
+	int64_t now_ms = env_wall_ms(&env_machine);
+	enum search_proof proof;
+	struct str line = {0};
+
+	arena_init(&it.mem, TRACE_PARSE_MEMORY);
+	it.runner.write = writes->count ? writes->requests[0] : NULL;
+	it.runner.operation = (struct store_operation){
+		.state = STATE_UNKNOWN,
+		.sent_ms = now_ms - env_monotonic_ms(&env_machine) + writes->trace->began_us / 1000,
+		.updated_ms = now_ms};
+	env_random(&env_machine, &it.runner.operation.id, sizeof(it.runner.operation.id));
+	proof = search_runner_open(&it.runner) ? prove(&it) : SEARCH_PROVED_NOTHING;
+	if (!proof && (it.mem.has_hit_ceiling || !it.why.len))
+		it.why = STR("there is not enough memory");
+	str_split(&it.why, '\n', &line);
+	command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof], STR_ARG(line));
+	while (str_split(&it.why, '\n', &line))
+		command_message("%.*s", STR_ARG(line));
+	*out_lines = proof ? arena_str(mem, it.lines) : STR("");
+	search_runner_close(&it.runner);
+	arena_fini(&it.mem);
+	return proof;
 }

@@ -239,3 +239,19 @@ int drill_call_finish(struct drill_session *session, const struct drill_call *ca
 	editor_fini(&editor);
 	return is_ok ? 0 : fail(FAIL_MEMORY);
 }
+
+int drill_session_call(struct drill_session *session, struct str arguments, struct arena *mem,
+		       struct target_answer *out_response)
+{
+	struct target_request request;
+	struct drill_call call;
+	struct editor editor;
+	int r;
+
+	editor_init(&editor);
+	request = endpoint(session->scenario, &editor);
+	request.body = arguments;
+	r = drill_call_begin(session, &request, str_of(NULL, 0), &call);
+	editor_fini(&editor);
+	return r == 0 ? drill_call_finish(session, &call, mem, out_response) : r;
+}

@@ -36,6 +36,9 @@ int drill_call_begin(struct drill_session *session, const struct target_request 
 		     struct str key, struct drill_call *out_call);
 bool drill_call_wait_sent(const struct drill_call *call, int64_t timeout_ms);
 void drill_call_abandon(struct drill_call *call);
+/* Begins and finishes one call of the scenario's tool, without a key. */
+int drill_session_call(struct drill_session *session, struct str arguments, struct arena *mem,
+		       struct target_answer *out_response);
 int drill_call_finish(struct drill_session *session, const struct drill_call *call,
 		      struct arena *mem, struct target_answer *out_response);
 

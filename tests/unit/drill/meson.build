@@ -10,6 +10,7 @@ foreach file : [
     'report/test_report.c',
     'scenario/test_names.c',
     'scenario/test_scenario.c',
+    'search/test_search.c',
     'wire/test_proxy.c',
     'wire/test_shell.c',
   ]

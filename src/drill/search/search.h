@@ -1,0 +1,65 @@
+/*
+ * Reads a user's search, and derives a probe's settings from its answers by comparing values.
+ *
+ * Pure. The results are only proposals, which the gateway's own code then checks. They live in
+ * `mem`, and are incomplete if that ran out. Any JSON value may be NULL.
+ */
+#ifndef DRILL_SEARCH_SEARCH_H
+#define DRILL_SEARCH_SEARCH_H
+
+#include "json/json.h"
+
+enum { SEARCH_SAMPLES_MAX = 8, SEARCH_TEXT_MAX = 64 * 1024 };
+
+/* NULL and the probe's request as lines of YAML, or what is wrong. */
+const char *search_read(struct str text, bool is_command, struct arena *mem, struct str *out_lines);
+
+/* As a YAML string. */
+const char *search_quote(struct str text, struct arena *mem);
+
+/* A placeholder of a probe's target that stands among operators or quotes; or empty. */
+struct str search_embedded_placeholder(struct str target);
+
+/* One write, and what the search returned for its key. */
+struct search_sample {
+	const struct json_value *request, *response, *answer;
+	const struct json_value *hit; /* the part of `answer` that is most like the write */
+};
+
+struct search_place {
+	struct str at, empty; /* found.at, and absent.empty if its `at` is not NULL */
+	bool is_listed;
+};
+
+/* Sets sample->hit. `unused` is a successful answer for an unused key. */
+struct search_place search_locate(struct search_sample *sample, const struct json_value *unused,
+				  struct arena *mem);
+
+/* False if the response has an ID from the server, and the hit does not. */
+bool search_hit_has_id(const struct search_sample *sample);
+
+/* Is this field of the unused key's answer harmless? It may shorten *pointer to its list. */
+enum search_extra { EXTRA_UNEXPLAINED, EXTRA_IGNORED, EXTRA_OFF };
+enum search_extra search_explain(const struct search_sample *sample, struct search_place place,
+				 const struct json_value *unused, struct str *pointer);
+
+struct search_response {
+	struct str body;      /* found.body; empty if the hit will do */
+	struct str reference; /* where that has the hit's `id`; or empty */
+	struct str missing;   /* ", POINTER" for each member that has no source */
+};
+
+/* With found.rename, `from` is the hit's member that gets the name `to`. */
+struct search_response search_derive_response(const struct search_sample *samples, size_t count,
+					      const struct json_value *unused, struct str from,
+					      struct str to, struct arena *mem);
+
+/* The member or item at `index`; its value is NULL after the last. An item has no name. */
+struct json_member search_child(const struct json_value *value, size_t index);
+bool search_is_equal(const struct json_value *a, const struct json_value *b);
+bool search_contains(const struct json_value *document, const struct json_value *value);
+
+/* The keys of a map, such as IDs or addresses, are values, which stay out of the file. */
+bool search_is_name(struct str name, const struct search_sample *sample);
+
+#endif

@@ -1,0 +1,46 @@
+/*
+ * Fuzzes a search, and the derivation from four more lines: a request, its response, and the
+ * answers for a written and an unused key. No text adds a line to the file, and found.body is
+ * valid.
+ */
+#include "base/err.h"
+#include "core/rules/response.h"
+#include "drill/search/search.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
+
+static void read_search(struct str text, bool is_command, struct arena *mem)
+{
+	struct str lines, line;
+
+	if (search_read(text, is_command, mem, &lines))
+		return;
+	for (int count = 1; lines.len && str_split(&lines, '\n', &line); count++)
+		require(count <= 3 && str_span(line, " ") == 6);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+{
+	struct str rest = str_of((const char *)bytes, size), text, line, body;
+	const struct json_value *values[4] = {0};
+	struct search_sample sample;
+	struct search_place place;
+	struct arena mem;
+
+	if (!str_split(&rest, '\n', &text))
+		return 0;
+	arena_init(&mem, (size_t)256 * 1024 * 1024);
+	read_search(text, false, &mem);
+	read_search(text, true, &mem);
+	search_embedded_placeholder(text);
+	for (size_t i = 0; i < 4 && str_split(&rest, '\n', &line); i++)
+		values[i] = response_json(STR("application/json"), line, &mem, NULL);
+	sample = (struct search_sample){values[0], values[1], values[2]};
+	place = search_locate(&sample, values[3], &mem);
+	search_hit_has_id(&sample);
+	search_explain(&sample, place, values[3], &STR("/total"));
+	body = search_derive_response(&sample, 1, values[3], STR(""), STR(""), &mem).body;
+	require(!body.len || response_json(STR("application/json"), body, &mem, NULL));
+	arena_fini(&mem);
+	return 0;
+}
