@@ -90,6 +90,10 @@ upstreams:
     # upstream's url. A name without a port covers 443, 80 and the port of url. With a
     # profile or in version 2, the default is the host of url.
     # hosts: [api.example.com]
+    # Accounts that may use this upstream and read its stored results. Others get 403. The
+    # default is `all`, but version 2 requires this setting with a credential or
+    # client_certificate.
+    # accounts: [payroll]
     # Version 2 only. Declares that an account's different tokens for this upstream are
     # renewals, so a new token gets the result of an earlier write. Test and live tokens
     # then need separate data.
@@ -207,7 +211,10 @@ upstreams:
   # metered:
     # url: https://metered.example.com
     # credential:
-      # secret: metered_key
+      # File that holds the secret, in place of credential.secret. A change applies within a
+      # second. While the file is empty or missing, the gateway warns and keeps the last
+      # value.
+      # file: /run/secrets/metered_key
       # as: header
       # Header that carries the secret when credential.as is `header`.
       # header: X-Api-Key
@@ -1184,6 +1191,12 @@ mcp:
     # that the write may have happened. Defaults to unknown with unique, lock or budget,
     # else to final. One of: final | unknown.
     # errors: unknown
+    # failed_when:
+      # - at: /content/0/text
+        # Match if an MCP tool's result has isError, and the first 1 KiB of its text at `at`
+        # fits this glob. Unlike `contains`, it never matches a success that quotes the
+        # text.
+        # tool_error: Unknown recipient*
     # Overrides repeat_window and mcp.repeat_window for this action. Range: 0s to forever.
     # repeat_window: 1h
     # probe:
@@ -1214,6 +1227,9 @@ mcp:
     # Environment variables for command. A value is a string, or {secret: NAME} for a stored
     # secret.
     # env: {MAIL_KEY: {secret: mail_key}}
+    # Like an upstream's accounts, for a server without `upstream`. Version 2 requires it if
+    # env has a stored secret.
+    # accounts: [support]
     # Globs for tools that only read. Their calls are not recorded.
     # read: ["search_*"]
     # Globs for write tools that run again when an identical call got a response.

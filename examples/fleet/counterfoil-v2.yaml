@@ -6,8 +6,8 @@ version: 2
 undeclared: deny
 
 upstreams:
-  default: {url: "https://api.shop.example", credential: shop_token}
-  tracker: {url: "https://mcp.tracker.example/mcp", credential: tracker_token}
+  default: {url: "https://api.shop.example", credential: shop_token, accounts: all}
+  tracker: {url: "https://mcp.tracker.example/mcp", credential: tracker_token, accounts: all}
 mcp_servers:
   tracker: {upstream: tracker}
 

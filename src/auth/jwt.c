@@ -276,6 +276,30 @@ static int check_claims(const struct json_value *claims, const struct jwt_rules 
 	return 0;
 }
 
+bool jwt_is_in(struct str text, const struct jwt_rules *rules)
+{
+	struct str name = rules->audience_claim.len ? rules->audience_claim : STR("aud"), part;
+	bool is_in = false;
+
+	text = str_after(text, STR("."));
+	while (!is_in && str_split(&text, '.', &part) && text.len) {
+		const struct json_value *issuer;
+		struct json_value *claims;
+		struct arena mem;
+
+		if (part.len <= rules->issuer.len || part.len > JWT_BYTES_MAX)
+			continue;
+		arena_init(&mem, (size_t)64 * JWT_BYTES_MAX);
+		issuer = read_object(part, &mem, &claims) == 0 ? json_member(claims, STR("iss"))
+							       : NULL;
+		is_in = issuer && issuer->type == JSON_STRING &&
+			str_equal(issuer->string, rules->issuer) &&
+			audience_is_ours(find_claim(claims, name), rules->audience);
+		arena_fini(&mem);
+	}
+	return is_in;
+}
+
 int jwt_verify(const struct jwks *set, const struct jwt_rules *rules, struct str token,
 	       int64_t now_ms, struct arena *mem, struct jwt_claims *out_claims,
 	       const char **out_why)

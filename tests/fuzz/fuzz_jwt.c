@@ -61,6 +61,7 @@ static void check_token(struct str text)
 	r = jwt_verify(set, &rules, text, 0, &mem, &claims, &why);
 	require(r != 0);
 	require(r == FAIL_MEMORY || (why && *why));
+	(void)jwt_is_in(text, &rules);
 	arena_fini(&mem);
 	jwks_drop(set);
 }

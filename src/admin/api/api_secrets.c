@@ -84,7 +84,8 @@ static void missing_json(struct json_writer *json, const struct gate *gate)
 		for (size_t i = 0; i < settings->upstream_count; i++) {
 			struct str name = settings->upstreams[i].credential.secret;
 
-			if (name.len && secrets_version(gate->secrets, name) == 0 &&
+			if (secret_name_is_fine(name) &&
+			    secrets_version(gate->secrets, name) == 0 &&
 			    first_user(gate, name, STR("")) == &settings->upstreams[i])
 				secret_json(json, gate, name, NULL);
 		}

@@ -83,7 +83,8 @@ static bool needs_credentials(const struct settings *settings)
 					      settings->accounts.from == SETTINGS_ACCOUNTS_KEY);
 
 	for (size_t i = 0; settings && i < settings->upstream_count; i++)
-		needs |= settings->upstreams[i].credential.secret.len > 0;
+		needs |= settings->upstreams[i].credential.secret.len &&
+			 !settings->upstreams[i].credential.file.len;
 	return needs;
 }
 

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "cli/drill/trial.h"
 #include "cli/serve/cmd_serve.h"
+#include "config/mcp.h"
 #include "config/version.h"
 #include "drill/command/tap.h"
 #include "gate/caller/keys.h"
@@ -24,6 +25,15 @@ struct trial_gateway {
 	struct drill_tap tap;
 };
 
+/* A file is drilled before it is deployed, and so before its accounts exist. */
+static void allow_all_accounts(struct settings *settings)
+{
+	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++)
+		settings->upstreams[i].accounts.is_restricted = false;
+	for (size_t i = 0; i < settings->mcp.server_count; i++)
+		settings->mcp.servers[i].accounts.is_restricted = false;
+}
+
 static void isolate(struct settings *settings)
 {
 	settings->store = SETTINGS_STORE_SQLITE;
@@ -35,6 +45,8 @@ static void isolate(struct settings *settings)
 	settings->mcp.idle_ms = SETTINGS_FOREVER_MS;
 	for (size_t i = 0; i < settings->upstream_count; i++)
 		settings->upstreams[i].pause = false; /* injected faults are no outage */
+	if (!getenv("COUNTERFOIL_KEY"))
+		allow_all_accounts(settings);
 }
 
 static void isolate_without_keys(struct settings *settings)

@@ -8,6 +8,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
+#include "config/access.h"
 #include "config/hosts.h"
 
 #include <sys/stat.h>
@@ -344,6 +345,7 @@ int check_settings(struct reading *reading)
 	if (r != 0)
 		return r;
 	check_proxy(reading);
+	check_access_lists(reading);
 	check_credential_headers(reading);
 	r = name_services(reading->settings);
 	if (r != 0)

@@ -79,11 +79,14 @@ void check_credential(struct reading *reading, const struct settings_upstream *u
 
 	if (!section || section->is_refused || section->kind != NODE_MAP)
 		return;
-	if (!node_at(map, CREDENTIAL ".secret"))
-		report_at(
-			reading, map, CREDENTIAL,
-			"add secret: NAME, and store its value with `counterfoil secret set NAME`",
-			"credential has no secret");
+	if (node_at(map, CREDENTIAL ".secret") && node_at(map, CREDENTIAL ".file"))
+		report_at(reading, map, CREDENTIAL ".file", "remove one of them",
+			  "credential has both secret and file");
+	if (!node_at(map, CREDENTIAL ".secret") && !node_at(map, CREDENTIAL ".file"))
+		report_at(reading, map, CREDENTIAL,
+			  "add secret: NAME, and store its value with `counterfoil secret set "
+			  "NAME`, or add file: PATH",
+			  "credential has no secret");
 	check_header(reading, credential, map);
 	check_oauth2(reading, credential, map);
 }

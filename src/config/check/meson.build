@@ -1,5 +1,6 @@
 sources += files(
   'check.c',
+  'check_access.c',
   'check_accounts.c',
   'check_action.c',
   'check_approval.c',
@@ -19,4 +20,5 @@ sources += files(
   'check_rule.c',
   'check_store.c',
   'check_tool.c',
+  'credential_file.c',
   'warnings.c')

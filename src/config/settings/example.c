@@ -431,6 +431,7 @@ static const struct example_line server_lines[] = {
 	{1, "mail:", NULL},
 	{2, "command: [mail-server, --stdio]", "command"},
 	{2, "env: {MAIL_KEY: {secret: mail_key}}", "env"},
+	{2, "accounts: [support]", "accounts"},
 	{2, "read: [\"search_*\"]", "read"},
 	{2, "repeatable: [\"mark_*\"]", "repeatable"},
 	{2, "guard: [\"delete_*\"]", "guard"},
@@ -471,7 +472,7 @@ static const struct example_line credential_lines[] = {
 	{1, "metered:", NULL},
 	{2, "url: https://metered.example.com", NULL},
 	{2, "credential:", NULL},
-	{3, "secret: metered_key", NULL},
+	{3, "file: /run/secrets/metered_key", "file"},
 	{3, "as: header", NULL},
 	{3, "header: X-Api-Key", "header"},
 };

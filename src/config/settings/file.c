@@ -11,6 +11,7 @@
 #include "config/settings.h"
 
 #include "base/err.h"
+#include "config/credential_file.h"
 #include "config/profiles.h"
 #include "config/settings/empty_sections.h"
 #include "config/settings/table.h"
@@ -638,6 +639,8 @@ static int read_upstream(struct reading *reading, const struct node *map, struct
 		r = read_map(reading, "upstreams.*", upstream, key->value);
 	if (r == 0)
 		check_upstream(reading, upstream, key);
+	if (r == 0)
+		r = check_credential_file(reading, &upstream->credential, key->value);
 	return r;
 }
 

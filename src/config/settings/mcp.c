@@ -148,6 +148,10 @@ static void check_server(struct reading *reading, struct settings_mcp_server *se
 		 (!server->command.count || !server->command.texts[0].len))
 		report_add(reading->report, command->place, "list the program and its arguments",
 			   "command is empty");
+	if (upstream && server->accounts.is_given)
+		report_add(reading->report, node_at(map, "accounts")->place,
+			   "move `accounts` to that upstream",
+			   "the server %s has the accounts of its upstream", server->name.at);
 	if (env && !command)
 		report_add(reading->report, env->place,
 			   "add command, or set the variables in the host's configuration",
@@ -209,6 +213,8 @@ int append_mcp_upstreams(struct settings *settings)
 			return fail(FAIL_MEMORY);
 		entry->same_user =
 			server->same_user || (server->is_remote && all[server->upstream].same_user);
+		entry->accounts =
+			server->is_remote ? all[server->upstream].accounts : server->accounts;
 		entry->timeout_ms = server->timeout_ms;
 		entry->max_connections = SERVER_CALLS_MAX;
 	}

@@ -8,6 +8,7 @@
 #include "config/settings/table.h"
 
 #include "base/err.h"
+#include "config/access.h"
 #include "config/settings/values.h"
 #include "core/secret.h"
 
@@ -25,6 +26,7 @@ static int read_list(struct reading *reading, const struct setting *setting, voi
 static enum node_kind shape_of(const struct setting *setting, const struct node *node)
 {
 	switch (setting->kind) {
+	case KIND_ACCOUNTS:
 	case KIND_WHEN:
 	case KIND_POINTERS:
 	case KIND_SELECTION:
@@ -362,6 +364,8 @@ static int read_scalar(struct reading *reading, const struct setting *setting, v
 	case KIND_ENDPOINT:
 		return pass_on(reading, setting, node,
 			       value_endpoint(node->text, mem, member, &refusal), &refusal);
+	case KIND_ACCOUNTS:
+		return read_accounts(reading, setting, member, node);
 	case KIND_PROXY:
 		return read_checked(reading, setting, member, node, value_proxy);
 	case KIND_DIGITS:
@@ -532,6 +536,8 @@ static int read_list(struct reading *reading, const struct setting *setting, voi
 	case KIND_STATUS:
 		read_statuses(reading, setting, member, node);
 		return 0;
+	case KIND_ACCOUNTS:
+		return read_accounts(reading, setting, member, node);
 	case KIND_STRINGS:
 		return read_strings(reading, setting, member, node);
 	case KIND_NETWORKS:

@@ -191,6 +191,7 @@ static void write_type(struct json_writer *json, const struct setting *setting)
 	case KIND_STATUSES:
 		write_list(json, setting->name, "integer", setting->range);
 		return;
+	case KIND_ACCOUNTS:
 	case KIND_POINTERS:
 		write_types(json, setting->name, "string", "array");
 		return;

@@ -165,6 +165,12 @@ const struct setting setting_mcp_rows[] = {
 	 .example = "{MAIL_KEY: {secret: mail_key}}",
 	 .help = "Environment variables for command. A value is a string, or {secret: NAME} for a "
 		 "stored secret."},
+	{.name = SERVER_PREFIX "accounts",
+	 .kind = KIND_ACCOUNTS,
+	 .at = IN_SERVER(accounts),
+	 .example = "[payroll]",
+	 .help = "Like an upstream's accounts, for a server without `upstream`. Version 2 requires "
+		 "it if env has a stored secret."},
 	{.name = SERVER_PREFIX "same_user",
 	 .kind = KIND_BOOL,
 	 .at = IN_SERVER(same_user),

@@ -33,6 +33,13 @@ const struct setting setting_upstream_rows[] = {
 	 .help = "Hosts that `counterfoil run` and the proxy listener intercept and send to this "
 		 "upstream's url. A name without a port covers 443, 80 and the port of url. With a "
 		 "profile or in version 2, the default is the host of url."},
+	{.name = UPSTREAM_PREFIX "accounts",
+	 .kind = KIND_ACCOUNTS,
+	 .at = IN_UPSTREAM(accounts),
+	 .example = "[payroll]",
+	 .help = "Accounts that may use this upstream and read its stored results. Others get 403. "
+		 "The default is `all`, but version 2 requires this setting with a credential or "
+		 "client_certificate."},
 	{.name = UPSTREAM_PREFIX "same_user",
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(same_user),
@@ -219,10 +226,16 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_SECRET,
 	 .at = IN_UPSTREAM(credential.secret),
 	 .example = "service_key",
-	 .is_required = true,
 	 .help = "Name of the secret, stored with `counterfoil secret set`, that the gateway "
 		 "uses to authenticate to this upstream. The caller's Authorization header is "
 		 "then not forwarded."},
+	{.name = CREDENTIAL_PREFIX "file",
+	 .kind = KIND_PATH,
+	 .at = IN_UPSTREAM(credential.file),
+	 .example = "/run/secrets/token",
+	 .help = "File that holds the secret, in place of credential.secret. A change applies "
+		 "within a second. While the file is empty or missing, the gateway warns and keeps "
+		 "the last value."},
 	{.name = CREDENTIAL_PREFIX "as",
 	 .kind = KIND_CHOICE,
 	 .at = IN_UPSTREAM(credential.as),

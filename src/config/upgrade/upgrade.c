@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/text_file.h"
+#include "config/access.h"
 #include "config/settings/table.h"
 #include "config/upgrade/yaml_edit.h"
 #include "config/version.h"
@@ -96,6 +97,24 @@ static void convert_accounts(struct conversion *it)
 			   "unless it has `unique`. `serve --proxy` needs from: key.\n");
 	buf_printf(changes, "No header counts as a tenant or credential because of its name. List "
 			    "yours in accounts.tenant_headers and accounts.credential_headers.\n");
+}
+
+static void convert_credentials(struct conversion *it)
+{
+	for (size_t i = 0; i < it->old->upstream_count + it->old->mcp.server_count; i++) {
+		const struct node *key = credential_owner(it->old, it->root, i);
+
+		if (!key || it->old->upstreams[i].accounts.is_given)
+			continue;
+		yaml_edit_prepend(&it->editor, key->value, "accounts: all");
+		buf_printf(&it->out->changes,
+			   "%s: `accounts: all` keeps its stored credential open to every account. "
+			   "Replace it with those that need it.%s\n",
+			   key->text.at,
+			   i < it->old->upstream_count
+				   ? " The hosts of other upstreams no longer lead to it."
+				   : "");
+	}
 }
 
 static void convert_defaults(struct conversion *it)
@@ -202,6 +221,11 @@ static void convert_action(struct conversion *it, const struct action *action,
 {
 	const struct node *unique = node_at(map, "unique");
 
+	if (action->approval.when_count)
+		buf_printf(&it->out->changes,
+			   "%s: a request needs approval if it lacks the field of a condition, "
+			   "unless that field has a default.\n",
+			   action->name.at);
 	if (action->is_natural || action->inbox.is_declared)
 		return;
 	if (!action->unique.count) {
@@ -258,6 +282,7 @@ static int convert(struct conversion *it, struct str text, struct settings_repor
 	set(it, "version", "2");
 	convert_defaults(it);
 	convert_accounts(it);
+	convert_credentials(it);
 	for (size_t i = 0; i < it->old->action_count; i++) {
 		const struct action *action = &it->old->actions[i];
 		const struct node *key = node_key(node_at(it->root, "actions"), action->name);

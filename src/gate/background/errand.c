@@ -12,6 +12,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
+#include "gate/caller/access.h"
 #include "gate/profile_key.h"
 #include "gate/tap.h"
 
@@ -21,6 +22,7 @@ enum { PAUSED_MIN_MS = 1000, PAUSED_MAX_MS = 30 * 1000 };
 
 static void put_back(struct errand *errand, int64_t next_ms, const char *reason);
 static void conclude(struct errand *errand, enum operation_event event, const char *reason);
+static void lost_sight(struct errand *errand, const char *why);
 static void send_it(struct errand *errand);
 static void look_up(struct errand *errand);
 static bool has_lookup(const struct errand *errand);
@@ -66,10 +68,27 @@ static bool put_back_if_paused(struct errand *errand)
 	return true;
 }
 
+/* A reload may have removed the account since its write was accepted. */
+static bool stop_if_forbidden(struct errand *errand)
+{
+	static const char why[] = "the gateway stopped sending it, because its account is no "
+				  "longer in the upstream's `accounts`";
+	const struct store_operation *operation = errand->operation;
+
+	if (policy_is_inbox(&errand->policy) ||
+	    access_allows(errand->generation, operation->upstream, operation->account))
+		return false;
+	if (errand->is_resend || operation->was_uncertain)
+		lost_sight(errand, why);
+	else
+		conclude(errand, EVENT_REFUSED, why);
+	return true;
+}
+
 void errand_start(struct errand *errand)
 {
 	begin(errand);
-	if (put_back_if_paused(errand))
+	if (stop_if_forbidden(errand) || put_back_if_paused(errand))
 		return;
 	/* As it was claimed: its body was checked for that, and it is sent again by that alone. */
 	downstream_key_put_at(&errand->policy.downstream_key, errand->request->key_place);

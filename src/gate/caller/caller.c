@@ -47,18 +47,6 @@ struct str caller_key_shown(const struct http_request *request)
 	return key.len ? key : bearer_of(headers_value(request, STR("Authorization")));
 }
 
-bool caller_is_own_credential(const struct settings *settings, const struct http_field *field)
-{
-	if (settings->accounts.from != SETTINGS_ACCOUNTS_KEY && !settings_is_version_2(settings))
-		return false;
-	if (str_equal_nocase(field->name, STR(KEY_HEADER)))
-		return true;
-	if (settings_distrusts_clients(settings) && key_is_in(field->value))
-		return true; /* as the placeholder for a token, in any header */
-	return str_equal_nocase(field->name, STR("Authorization")) &&
-	       key_is_meant(bearer_of(field->value));
-}
-
 static enum problem refuse(struct problem_facts *facts, enum problem problem, const char *detail,
 			   int after_s)
 {

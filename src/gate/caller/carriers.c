@@ -18,6 +18,7 @@
 #include "gate/caller/caller.h"
 #include "gate/caller/caller_jwt.h"
 #include "gate/caller/names.h"
+#include "gate/caller/own_credential.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
 #include "gate/credential/credential.h"
@@ -309,7 +310,7 @@ struct str carriers_of(const struct settings *settings, const struct settings_up
 		const struct http_field *field = &request->fields[i];
 
 		if (!carrier_is_renewable(settings, field->name) ||
-		    caller_is_own_credential(settings, field) ||
+		    own_credential_is_withheld(exchange->loop, settings, field) ||
 		    (upstream && credential_replaces(upstream, field->name)) ||
 		    http_is_hop_by_hop(request->fields, request->field_count, field->name) ||
 		    caller_is_false_header(settings, exchange, field->name))

@@ -3,6 +3,7 @@
 
 #include "core/name_words.h"
 #include "gate/caller/caller_jwt.h"
+#include "gate/caller/own_credential.h"
 #include "gate/caller/session_binding.h"
 #include "gate/caller/signed_headers.h"
 #include "gate/credential/credential.h"
@@ -123,7 +124,7 @@ void headers_to_upstream(const struct exchange *exchange, const struct settings 
 		if ((is_changed && !is_kept_as_signed(request, upstream, field)) ||
 		    (!adoption_is_local(exchange->adoption) && is_forwarding(field->name)) ||
 		    is_unsigned_task_header(exchange, upstream, field->name) ||
-		    caller_is_own_credential(settings, field) ||
+		    own_credential_is_withheld(exchange->loop, settings, field) ||
 		    caller_is_false_header(settings, exchange, field->name) ||
 		    credential_replaces(upstream, field->name))
 			continue;

@@ -1,4 +1,5 @@
 sources += files(
+  'access.c',
   'account.c',
   'body_fields.c',
   'caller.c',
@@ -15,6 +16,7 @@ sources += files(
   'keys.c',
   'mesh_identity.c',
   'names.c',
+  'own_credential.c',
   'principal.c',
   'random_key.c',
   'sdk.c',

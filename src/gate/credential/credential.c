@@ -12,6 +12,7 @@
 #include "core/text.h"
 #include "gate/credential/confinement.h"
 #include "gate/credential/echo.h"
+#include "gate/credential/file.h"
 #include "http/http.h"
 
 #include <stdio.h>
@@ -42,7 +43,9 @@ int credentials_init(struct credential *credentials, const struct settings *sett
 			 "the gateway has no credential for this upstream; set it with: "
 			 "counterfoil secret set %.*s",
 			 STR_ARG(upstream->credential.secret));
-		if (upstream->credential.oauth2.token_url.text.len)
+		if (upstream->credential.file.len)
+			r = credential_file_open(credential);
+		if (r == 0 && upstream->credential.oauth2.token_url.text.len)
 			r = grant_new(upstream, secrets, &credential->grant);
 		if (r != 0)
 			return r;
@@ -52,8 +55,12 @@ int credentials_init(struct credential *credentials, const struct settings *sett
 
 void credentials_fini(struct credential *credentials, const struct settings *settings)
 {
-	for (size_t i = 0; i < settings->upstream_count; i++)
+	for (size_t i = 0; i < settings->upstream_count; i++) {
 		grant_free(credentials[i].grant);
+		if (credentials[i].holds_file)
+			secrets_drop(credentials[i].secrets,
+				     settings->upstreams[i].credential.secret);
+	}
 }
 
 void credentials_warn(const struct settings *settings, struct secrets *secrets, struct log *log)
@@ -62,7 +69,7 @@ void credentials_warn(const struct settings *settings, struct secrets *secrets, 
 		const struct settings_upstream *upstream = &settings->upstreams[i];
 		struct log_line line;
 
-		if (!has_credential(upstream) ||
+		if (!has_credential(upstream) || upstream->credential.file.len ||
 		    secrets_version(secrets, upstream->credential.secret) != 0)
 			continue;
 		log_begin(&line, log, LOG_WARNING, "secret-not-set");
@@ -249,7 +256,10 @@ static void log_refused(const struct credential_use *use)
 
 	log_begin(&line, use->log, LOG_WARNING, "credential-refused");
 	log_str(&line, "upstream", use->credential->upstream->name);
-	log_str(&line, "secret", use->credential->upstream->credential.secret);
+	if (use->credential->holds_file)
+		log_str(&line, "file", use->credential->upstream->credential.file);
+	else
+		log_str(&line, "secret", use->credential->upstream->credential.secret);
 	log_text(&line, "what",
 		 use->credential->grant
 			 ? "the upstream returned 401; a new access token will be fetched"

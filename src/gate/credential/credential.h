@@ -24,6 +24,8 @@ struct credential {
 	bool is_guarded;     /* agents must not obtain it: see echo.h and confinement.h */
 	struct grant *grant; /* NULL: the secret itself is sent, or there is none */
 	char unset[CREDENTIAL_WHY_MAX]; /* what is said while the secret is not set */
+	bool holds_file;		/* see file.h */
+	const char *file_warning;	/* the control thread's: the last one logged; or NULL */
 };
 
 /* `credentials` has room for one an upstream. Free: fine for zeroed ones. */

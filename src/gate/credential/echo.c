@@ -75,7 +75,7 @@ static void add_forms(struct redactor *redactor, const struct credential *creden
 void echo_add_secrets(struct redactor *redactor, const struct credential *credential)
 {
 	struct token *tokens[GRANT_RECENT] = {0};
-	struct buf secret;
+	struct buf secret, previous;
 	uint64_t version;
 
 	buf_init(&secret, SECRET_VALUE_MAX);
@@ -83,7 +83,13 @@ void echo_add_secrets(struct redactor *redactor, const struct credential *creden
 		     &version);
 	if (secret.len)
 		add_forms(redactor, credential, buf_str(&secret));
-	redactor->has_failed |= secret.is_spoiled;
+	buf_init(&previous, SECRET_VALUE_MAX);
+	secrets_read_previous(credential->secrets, credential->upstream->credential.secret,
+			      &previous);
+	if (previous.len)
+		add_forms(redactor, credential, buf_str(&previous));
+	redactor->has_failed |= secret.is_spoiled || previous.is_spoiled;
+	buf_fini_wiped(&previous);
 	buf_fini_wiped(&secret);
 	if (credential->grant)
 		grant_recent(credential->grant, tokens);

@@ -16,7 +16,10 @@ struct secret {
 	size_t name_len;
 	char *value; /* sodium_malloc()ed */
 	size_t len;
-	uint64_t version;
+	char *previous; /* likewise; or NULL */
+	size_t previous_len;
+	unsigned holders; /* of a file's secret; 0: it is a stored one */
+	uint64_t version; /* 0: a file has had no value yet */
 	int64_t updated_ms;
 };
 
@@ -42,8 +45,10 @@ void secrets_free(struct secrets *secrets)
 {
 	if (!secrets)
 		return;
-	for (size_t i = 0; i < secrets->count; i++)
+	for (size_t i = 0; i < secrets->count; i++) {
 		sodium_free(secrets->rows[i].value);
+		sodium_free(secrets->rows[i].previous);
+	}
 	free(secrets->rows);
 	pthread_mutex_destroy(&secrets->lock);
 	free(secrets);
@@ -99,7 +104,13 @@ static int put(struct secrets *secrets, struct str name, char *value, size_t len
 
 	if (r != 0)
 		return r;
-	sodium_free(row->value);
+	if (str_equal(str_of(row->value, row->len), str_of(value, len))) {
+		sodium_free(row->value);
+	} else {
+		sodium_free(row->previous);
+		row->previous = row->value;
+		row->previous_len = row->len;
+	}
 	row->value = value;
 	row->len = len;
 	row->version = ++secrets->last_version;
@@ -114,7 +125,7 @@ int secrets_put(struct secrets *secrets, struct str name, struct str value, int6
 	char *copy;
 	int r;
 
-	require(secret_name_is_fine(name));
+	require(name.len <= SECRET_NAME_MAX);
 	copy = sodium_malloc(value.len ? value.len : 1);
 	if (!copy)
 		return fail(FAIL_MEMORY);
@@ -128,14 +139,30 @@ int secrets_put(struct secrets *secrets, struct str name, struct str value, int6
 	return r;
 }
 
+int secrets_hold(struct secrets *secrets, struct str name)
+{
+	struct secret *row;
+	int r;
+
+	require(name.len <= SECRET_NAME_MAX);
+	pthread_mutex_lock(&secrets->lock);
+	row = find(secrets, name);
+	r = row ? 0 : add(secrets, name, &row);
+	if (r == 0)
+		row->holders++;
+	pthread_mutex_unlock(&secrets->lock);
+	return r;
+}
+
 void secrets_drop(struct secrets *secrets, struct str name)
 {
 	struct secret *row;
 
 	pthread_mutex_lock(&secrets->lock);
 	row = find(secrets, name);
-	if (row) {
+	if (row && (!row->holders || --row->holders == 0)) {
 		sodium_free(row->value);
+		sodium_free(row->previous);
 		*row = secrets->rows[--secrets->count];
 	}
 	pthread_mutex_unlock(&secrets->lock);
@@ -148,13 +175,24 @@ int secrets_read(struct secrets *secrets, struct str name, struct buf *out, uint
 
 	pthread_mutex_lock(&secrets->lock);
 	row = find(secrets, name);
-	if (row) {
+	if (row && row->version) {
 		buf_append(out, row->value, row->len);
 		*out_version = row->version;
 		r = 0;
 	}
 	pthread_mutex_unlock(&secrets->lock);
 	return r;
+}
+
+void secrets_read_previous(struct secrets *secrets, struct str name, struct buf *out)
+{
+	const struct secret *row;
+
+	pthread_mutex_lock(&secrets->lock);
+	row = find(secrets, name);
+	if (row && row->previous)
+		buf_append(out, row->previous, row->previous_len);
+	pthread_mutex_unlock(&secrets->lock);
 }
 
 uint64_t secrets_version(struct secrets *secrets, struct str name)
@@ -176,14 +214,17 @@ static int by_name(const void *a, const void *b)
 }
 
 /* With the lock held. */
-static int write_notes(const struct secrets *secrets, struct arena *mem, struct secret_note *notes)
+static int write_notes(const struct secrets *secrets, struct arena *mem, struct secret_note *notes,
+		       size_t *count)
 {
 	for (size_t i = 0; i < secrets->count; i++) {
 		const struct secret *row = &secrets->rows[i];
 
-		notes[i].name = arena_str(mem, str_of(row->name, row->name_len));
-		notes[i].updated_ms = row->updated_ms;
-		if (!notes[i].name.at)
+		if (row->holders)
+			continue;
+		notes[*count].name = arena_str(mem, str_of(row->name, row->name_len));
+		notes[*count].updated_ms = row->updated_ms;
+		if (!notes[(*count)++].name.at)
 			return FAIL_MEMORY;
 	}
 	return 0;
@@ -193,14 +234,13 @@ int secrets_list(struct secrets *secrets, struct arena *mem, struct secret_note 
 		 size_t *out_count)
 {
 	struct secret_note *notes;
-	size_t count;
+	size_t count = 0;
 	int r = FAIL_MEMORY;
 
 	pthread_mutex_lock(&secrets->lock);
-	count = secrets->count;
-	notes = arena_alloc(mem, (count + 1) * sizeof(*notes));
+	notes = arena_alloc(mem, (secrets->count + 1) * sizeof(*notes));
 	if (notes)
-		r = write_notes(secrets, mem, notes);
+		r = write_notes(secrets, mem, notes, &count);
 	pthread_mutex_unlock(&secrets->lock);
 	if (r != 0)
 		return r;

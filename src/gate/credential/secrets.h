@@ -29,6 +29,12 @@ void secrets_free(struct secrets *secrets); /* NULL is fine */
  */
 int secrets_put(struct secrets *secrets, struct str name, struct str value, int64_t updated_ms);
 
+/*
+ * Keeps the secret of a credential file, which secrets_list() leaves out, until secrets_drop() has
+ * been called as often. Any thread. 0, SECRETS_FULL, FAIL_MEMORY.
+ */
+int secrets_hold(struct secrets *secrets, struct str name);
+
 /* Forget it. Any thread; fine where there is none. */
 void secrets_drop(struct secrets *secrets, struct str name);
 
@@ -37,6 +43,9 @@ void secrets_drop(struct secrets *secrets, struct str name);
  * buffer shows in out->is_spoiled; make it one that is wiped.
  */
 int secrets_read(struct secrets *secrets, struct str name, struct buf *out, uint64_t *out_version);
+
+/* Appends the value that the current one replaced, if any. Any thread. */
+void secrets_read_previous(struct secrets *secrets, struct str name, struct buf *out);
 
 /* What is told of one: never its value. */
 struct secret_note {

@@ -11,6 +11,7 @@
 #include "gate/flow/inquiry.h"
 
 #include "gate/background/background.h"
+#include "gate/caller/access.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/header_check.h"
 #include "gate/restore_hold.h"
@@ -299,6 +300,31 @@ static void cancel(struct inquiry *inquiry)
 	ask(inquiry, cancelled);
 }
 
+/* Withholds the operations of upstreams that the account may not use. True: it was refused. */
+static bool withhold_forbidden(struct inquiry *inquiry)
+{
+	struct store_command *command = &inquiry->command;
+	bool is_list = command->kind == STORE_LIST;
+	struct store_operation *all = is_list ? command->list.found : &command->operation;
+	size_t count = is_list ? command->list.found_count : 1, kept = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (access_allows(inquiry->generation, all[i].upstream, inquiry->caller.account)) {
+			all[kept++] = all[i];
+		} else if (is_list && !command->list.filter_token.len) {
+			command->list.found_count--;
+			command->list.withheld_count++;
+		} else {
+			command->operation.state = 0;
+			inquiry->refuse(inquiry, PROBLEM_FORBIDDEN,
+					access_explain(all[i].upstream, inquiry->caller.account,
+						       inquiry->mem));
+			return true;
+		}
+	}
+	return false;
+}
+
 /* An empty result for a key would suggest that the write never arrived. */
 static void listed(struct store_command *command)
 {
@@ -320,7 +346,7 @@ static void listed(struct store_command *command)
 /* What was found is its caller's to see, as far as we know. */
 static void show(struct inquiry *inquiry)
 {
-	if (must_check(inquiry))
+	if (withhold_forbidden(inquiry) || must_check(inquiry))
 		return;
 	if (inquiry->is_cancel)
 		cancel(inquiry);

@@ -2,6 +2,7 @@
  * Identify: in whose name, under which token. Both come from the head, so that a request
  * which has neither is refused before its body is read; unless its action finds the token there.
  */
+#include "gate/caller/access.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller.h"
 #include "gate/flow/request.h"
@@ -22,6 +23,7 @@ enum step step_identify(struct request *request)
 {
 	const struct request_input *input = &request->input;
 	struct operation_id unused;
+	const char *refusal;
 
 	if (policy_is_inbox(&request->policy))
 		return identify_event(request);
@@ -29,6 +31,10 @@ enum step step_identify(struct request *request)
 	if (caller_permit(&input->caller, policy_action_name(&request->policy),
 			  &request->result.problem) != PROBLEM_NONE)
 		return STEP_ANSWER;
+	refusal = access_refusal(request->generation, &request->policy, request->account,
+				 input->parts.path, request->mem);
+	if (refusal)
+		return request_problem(request, PROBLEM_FORBIDDEN, refusal);
 	if (!input->request_id.len)
 		return request_problem(request, PROBLEM_OVERLOADED, NULL);
 	if (input->has_retry_of && !operation_id_read(input->retry_of, &unused))

@@ -12,6 +12,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
+#include "gate/caller/access.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/inbox.h"
@@ -245,20 +246,27 @@ void claim_add_once(struct request *request, const struct hash *content)
 }
 
 /* Revoked while its body came in, or while it waited: it is told nothing of any record. */
-static enum step no_longer_let_in(struct request *request)
+static enum step no_longer_let_in(struct request *request, enum problem problem, const char *detail)
 {
 	request->result.has_operation = false;
 	request->result.outcome = 0;
-	return request_problem(request, PROBLEM_UNAUTHENTICATED,
-			       "The credential has expired or was revoked.");
+	return request_problem(request, problem, detail);
 }
 
 enum step step_claim_start(struct request *request)
 {
 	const struct settings *settings = request->generation->settings;
+	const char *refusal = NULL;
 
+	if (request->generation->is_retired)
+		refusal = access_refusal(request->generation, &request->policy,
+					 request->input.caller.account, request->input.parts.path,
+					 request->mem);
+	if (refusal)
+		return no_longer_let_in(request, PROBLEM_FORBIDDEN, refusal);
 	if (!caller_holds(request->worker->gate, &request->input.caller))
-		return no_longer_let_in(request);
+		return no_longer_let_in(request, PROBLEM_UNAUTHENTICATED,
+					"The credential has expired or was revoked.");
 	if (request->input.repeat.match == MATCH_AGAIN && !request->repeat.has_key)
 		return step_repeat_set_key(request);
 	request->command = (struct store_command){

@@ -15,6 +15,7 @@
 
 #include "config/named.h"
 #include "core/token.h"
+#include "gate/caller/access.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/session_binding.h"
@@ -209,6 +210,12 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 	struct pass *pass = list_entry(sweeper, struct pass, sweeper);
 	bool is_tunnel = pass->exchange->is_switched;
 
+	if (pass->generation->is_retired && pass->call.answer.status && !pass->record &&
+	    !access_allows(pass->generation, policy_upstream(&pass->policy)->name,
+			   pass->caller.account)) {
+		call_cancel(&pass->call);
+		return;
+	}
 	if (now_ms < pass->due_ms && !(is_tunnel && pass->worker->is_draining))
 		return;
 	if (!pass->call.answer.status && !receipt_has_left(pass->exchange))

@@ -2,6 +2,7 @@
 #include "gate/http/pass_internal.h"
 
 #include "core/path.h"
+#include "gate/caller/access.h"
 #include "gate/caller/caller.h"
 #include "gate/headers.h"
 #include "gate/http/cors.h"
@@ -84,6 +85,18 @@ static bool reserve_memory(struct pass *pass, struct str account)
 	return false;
 }
 
+/* False: the request was rejected. */
+static bool admits_account(struct pass *pass)
+{
+	const char *refusal =
+		access_refusal(pass->generation, &pass->policy, pass->caller.account,
+			       pass->exchange->request.parts.path, &pass->exchange->mem);
+
+	if (refusal)
+		pass_answer_problem(pass, PROBLEM_FORBIDDEN, refusal);
+	return !refusal;
+}
+
 /* False: the request asks for a tunnel, and was rejected. */
 static bool admits_tunnel(struct pass *pass)
 {
@@ -125,7 +138,7 @@ bool pass_is_let_in(struct pass *pass, const struct action *action)
 	problem = caller_identify(pass->worker, pass->exchange, &caller, &refusal);
 	if (problem == PROBLEM_NONE)
 		pass->caller = caller;
-	if (problem == PROBLEM_NONE && !admits_tunnel(pass))
+	if (problem == PROBLEM_NONE && (!admits_account(pass) || !admits_tunnel(pass)))
 		return false;
 	if (problem == PROBLEM_NONE && is_read)
 		caller.action_count = 0;

@@ -20,6 +20,7 @@
 #include "gate/view/action_json.h"
 #include "gate/view/operation_json.h"
 
+#include "config/access.h"
 #include "core/fingerprint/fingerprint.h"
 #include "gate/interception.h"
 #include "gate/mutations.h"
@@ -253,6 +254,9 @@ static void actions(struct inquiry *inquiry)
 	json_open_array(&json);
 	for (size_t i = 0; i < settings->action_count; i++)
 		if (!settings->actions[i].tool.len &&
+		    account_list_allows(
+			    &settings->upstreams[settings->actions[i].upstream].accounts,
+			    inquiry->caller.account) &&
 		    caller_may_call(&inquiry->caller, settings->actions[i].name))
 			write_action(&json, settings, &settings->actions[i]);
 	json_close_array(&json);

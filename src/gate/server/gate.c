@@ -15,7 +15,7 @@
 #include "config/mcp.h"
 #include "config/project.h"
 #include "gate/adoption.h"
-#include "gate/credential/credential.h"
+#include "gate/credential/file.h"
 #include "gate/http/cors.h"
 #include "gate/peers/peers.h"
 #include "gate/project.h"
@@ -280,6 +280,7 @@ int gate_start(struct gate *gate, char *why, size_t why_size)
 	restore_hold_announce(gate);
 	janitor_start(gate);
 	survey_start(gate);
+	credential_files_watch(gate);
 	if (!gate->peers)
 		keys_start(gate);
 	take_signals(gate);

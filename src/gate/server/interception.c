@@ -63,7 +63,10 @@ static const struct settings_upstream *find(const struct settings *settings,
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		size_t its_fit = fit(&settings->upstreams[i], destination, path);
 
-		if (its_fit > best_fit) {
+		/* Of two with one URL, its host belongs to the one without other hosts. */
+		if (its_fit > best_fit ||
+		    (best && its_fit == best_fit && settings->upstreams[i].has_default_host &&
+		     !best->has_default_host && upstream_lends_credential(best))) {
 			best = &settings->upstreams[i];
 			best_fit = its_fit;
 		}

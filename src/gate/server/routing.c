@@ -4,6 +4,7 @@
 #include "config/mcp.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller_jwt.h"
+#include "gate/caller/own_credential.h"
 #include "gate/headers.h"
 #include "gate/http/declared_route.h"
 #include "gate/http/face.h"
@@ -39,6 +40,32 @@ static bool has_upstream(const struct settings *settings, const struct exchange 
 	return exchange->adoption || settings->has_default_upstream;
 }
 
+/* Would the upstream's credential go with a request for a host that only another upstream has? */
+static bool borrows_credential(const struct settings *settings, const struct exchange *exchange,
+			       const struct settings_upstream *upstream)
+{
+	const struct interception *run = interception_of(exchange);
+
+	return run && settings_is_version_2(settings) && upstream_lends_credential(upstream) &&
+	       !upstream_intercepts(upstream, &run->destination.host) &&
+	       settings_intercepts(settings, &run->destination.host);
+}
+
+/* Why no account may send this request to the upstream; or NULL. */
+static const char *check_target(struct worker *worker, struct exchange *exchange, size_t upstream)
+{
+	const struct settings *settings = exchange_generation(worker, exchange)->settings;
+	const char *why =
+		policy_check_nested(settings, upstream, &exchange->request, &exchange->mem);
+
+	if (borrows_credential(settings, exchange, reads_upstream(settings, upstream)))
+		return "This path belongs to another upstream, whose credential is used only "
+		       "through its own `hosts`. Use one of those, or ask an operator to give it "
+		       "one. Nothing was sent.";
+	return why ? why
+		   : own_credential_check_url(worker->gate, settings, exchange->request.target);
+}
+
 /* Only a request with an idempotency key can be tied to the redirect that it follows. */
 static bool serve_redirected(struct worker *worker, struct exchange *exchange, enum problem problem)
 {
@@ -49,7 +76,8 @@ static bool serve_redirected(struct worker *worker, struct exchange *exchange, e
 	    tunnel_is_requested(&exchange->request))
 		return false;
 	action = policy_find_redirected(settings, exchange);
-	if (!action || (!has_token(settings, &exchange->request) && !action->token_pointer.len))
+	if (!action || (!has_token(settings, &exchange->request) && !action->token_pointer.len) ||
+	    check_target(worker, exchange, action->upstream))
 		return false;
 	http_face_begin(worker, exchange, action);
 	return true;
@@ -71,6 +99,7 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	struct problem_facts refusal;
 	enum problem problem;
 	enum access access;
+	bool may_be_mcp;
 
 	if ((exchange->adoption && !interception_route(settings, exchange, &refusal)) ||
 	    !(settings_is_version_2(settings) ? task_headers_read_each(exchange, &refusal)
@@ -91,12 +120,14 @@ static void serve(struct worker *worker, struct exchange *exchange)
 	problem = policy_find(settings, exchange, &action, &access);
 	if (serve_redirected(worker, exchange, problem))
 		return;
+	may_be_mcp = problem == PROBLEM_UNDECLARED &&
+		     settings_remote_server(settings, exchange->upstream);
 	refusal = (struct problem_facts){.problem = PROBLEM_FORBIDDEN, .after_s = -1};
-	refusal.detail = policy_check_nested(
-		settings, action ? action->upstream : exchange->upstream, request, &exchange->mem);
-	if (!problem && (action || has_upstream(settings, exchange)) &&
+	refusal.detail =
+		check_target(worker, exchange, action ? action->upstream : exchange->upstream);
+	if ((!problem || may_be_mcp) && (action || has_upstream(settings, exchange)) &&
 	    (refusal.detail ||
-	     (!settings_is_version_2(settings) &&
+	     (!problem && !settings_is_version_2(settings) &&
 	      !version_1_enter_task(worker, exchange, action, access, &refusal)))) {
 		status_refuse_with(worker, exchange, &refusal);
 		return;

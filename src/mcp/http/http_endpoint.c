@@ -1,4 +1,5 @@
 /* Routes and validates MCP requests on the worker that accepted them (see http.h). */
+#include "gate/caller/access.h"
 #include "gate/headers.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/http.h"
@@ -208,6 +209,10 @@ static void route_server(struct mcp_http *http)
 		mcp_http_reject(http, 403, RPC_INVALID_REQUEST,
 				"Beyond loopback, a command server needs authenticated callers. "
 				"Set accounts.from to key, jwt or header.");
+	else if (!access_allows_server(http->generation, http->server, http->caller.account))
+		mcp_http_reject(
+			http, 403, RPC_INVALID_REQUEST,
+			access_explain(http->server, http->caller.account, &http->exchange->mem));
 	else
 		route_method(http);
 }

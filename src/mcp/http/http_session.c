@@ -1,7 +1,7 @@
 /* Finds or opens the session of an HTTP request, on the hub's loop. */
 #include "core/token.h"
-#include "gate/caller/caller.h"
 #include "gate/caller/carriers.h"
+#include "gate/caller/own_credential.h"
 #include "gate/headers.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
@@ -54,7 +54,9 @@ static struct str credential_lines(const struct mcp_http *http, struct editor *e
 		struct str name = request->fields[i].name;
 
 		if (carrier_is_header(settings, name) && !str_equal_nocase(name, STR("Cookie")) &&
-		    !str_starts_with_nocase(name, STR("Mcp-")))
+		    !str_starts_with_nocase(name, STR("Mcp-")) &&
+		    !own_credential_is_withheld(http->exchange->loop, settings,
+						&request->fields[i]))
 			http_write_field(&lines, name, request->fields[i].value);
 	}
 	return editor_take(editor, &lines);

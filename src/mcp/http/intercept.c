@@ -7,6 +7,7 @@
  */
 #include "core/fingerprint/coding.h"
 #include "core/text.h"
+#include "gate/caller/access.h"
 #include "gate/caller/session_binding.h"
 #include "gate/guess/keyless.h"
 #include "gate/headers.h"
@@ -217,11 +218,20 @@ static void read_route(const struct arrival *it, struct mcp_session *session)
 static bool join_session(struct arrival *it)
 {
 	struct mcp_call *call = &it->call;
+	const struct policy policy = policy_of_exchange(it->settings, it->exchange, NULL);
 	struct problem_facts refusal;
 
 	call->caller = (struct caller){.account = it->run->account, .role = ROLE_AGENT};
 	if (it->settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL &&
 	    mcp_identify(it->worker, it->exchange, &call->caller, &refusal) != PROBLEM_NONE) {
+		status_refuse_with(it->worker, it->exchange, &refusal);
+		return false;
+	}
+	refusal = (struct problem_facts){.problem = PROBLEM_FORBIDDEN, .after_s = -1};
+	refusal.detail = access_refusal(exchange_generation(it->worker, it->exchange), &policy,
+					call->caller.account, it->exchange->request.parts.path,
+					&it->exchange->mem);
+	if (refusal.detail) {
 		status_refuse_with(it->worker, it->exchange, &refusal);
 		return false;
 	}

@@ -5,6 +5,7 @@
  * An intercepted request shares that loop. Its response is written at once, because a client that
  * left before the next turn would count as having the result.
  */
+#include "gate/caller/access.h"
 #include "gate/caller/caller.h"
 #include "gate/http/request_line.h"
 #include "mcp/protocol/headers.h"
@@ -125,7 +126,8 @@ static void write_event(struct mcp_http *http, struct str line)
 	buf_append_str(&text, STR("\n\n"));
 	loop_timer_start(exchange->loop, &http->keep_alive, KEEP_ALIVE_MS);
 	if (text.is_spoiled || http->backlog > MCP_MESSAGE_MAX || !charge_output(http, text.len) ||
-	    !caller_holds(http->worker->gate, &http->caller))
+	    !caller_holds(http->worker->gate, &http->caller) ||
+	    !access_allows_server(http->generation, http->server, http->caller.account))
 		disconnect(http);
 	else
 		http->backlog =

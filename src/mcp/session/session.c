@@ -7,6 +7,7 @@
  */
 #include "mcp/session/session.h"
 
+#include "gate/caller/access.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/record.h"
@@ -24,6 +25,13 @@ enum {
 static bool has_client(const struct mcp_session *session)
 {
 	return session->client.out.is_open;
+}
+
+static bool is_allowed(const struct mcp_session *session)
+{
+	return session->kind == MCP_SERVER_OWN ||
+	       access_allows_server(mcp_generation(session), str_from(session->hello.name),
+				    session->caller.account);
 }
 
 /* A client that missed a message would wait for it forever, so it is disconnected. */
@@ -277,6 +285,10 @@ struct str mcp_session_request(struct mcp_session *session, struct editor *edito
 
 	if (error.len)
 		return error;
+	if (!is_allowed(session))
+		return mcp_error(editor, RPC_INVALID_REQUEST,
+				 access_explain(str_from(session->hello.name),
+						session->caller.account, &editor->mem));
 	if (find_open(session, mcp_id_key(editor, message->id)))
 		return mcp_error(editor, RPC_INVALID_REQUEST, "A pending request has this id.");
 	if (session->call_count < CALLS_MAX &&
@@ -357,7 +369,7 @@ void mcp_session_notify(struct mcp_session *session, struct editor *editor,
 		mcp_decline_note_response(session, editor, STR(""), message);
 	}
 	session->is_ready |= span_is(message->method, "notifications/initialized");
-	if (is_forwarded)
+	if (is_forwarded && is_allowed(session))
 		mcp_server_notify(session, message->text, http);
 	else if (http)
 		mcp_http_finish(http, 202, STR(""));
@@ -383,7 +395,7 @@ static void on_client_line(void *owner, struct str line, bool is_cut)
 	else
 		code = mcp_message_read(&editor, line, &message, &why);
 	if (code && !is_cut && (span_opens(line, '[') || span_is(message.method, "tools/call")) &&
-	    mcp_record_admits(session, line))
+	    is_allowed(session) && mcp_record_admits(session, line))
 		code = 0;
 	if (code ? session->client.framer.is_refused
 		 : message.method.len && message.id.len && !mcp_buffers_admit(session))
@@ -534,6 +546,8 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 	struct mcp_session *session = list_entry(sweeper, struct mcp_session, sweeper);
 
 	mcp_server_sweep(session);
+	if (session->is_pooled && !session->run && !is_allowed(session))
+		mcp_session_end(session, false);
 	if (session->is_pooled)
 		mcp_pool_sweep(session, now_ms);
 	loop_soon(session->loop, &session->review);

@@ -1,4 +1,5 @@
 /* Which of the gateway's own tools a caller is offered, and their definitions. */
+#include "config/access.h"
 #include "mcp/tools/tools.h"
 
 #define JSON(...) #__VA_ARGS__
@@ -177,10 +178,13 @@ static struct str request_definition(struct mcp_call *call)
 		tool = span_put(editor, tool, SPAN_PATH("description"),
 				STR("\"Sends an HTTP request to the API. " MCP_ONLY_NAMED "\""));
 	for (size_t i = 0; i < settings->upstream_count; i++) {
-		if (mcp_tools_may_request(call->session, settings->upstreams[i].name))
+		if (mcp_tools_may_request(call->session, settings->upstreams[i].name) &&
+		    account_list_allows(&settings->upstreams[i].accounts, call->caller.account))
 			names = span_push(editor, names,
 					  span_quote(editor, settings->upstreams[i].name));
 	}
+	if (!names.len)
+		return names;
 	if (!settings_is_version_2(settings))
 		tool = mcp_add_retry_arguments(editor, tool);
 	return span_put(editor, tool, SPAN_PATH("inputSchema", "properties", "upstream", "enum"),
@@ -190,6 +194,7 @@ static struct str request_definition(struct mcp_call *call)
 struct str mcp_tools_list(struct mcp_call *call)
 {
 	const struct settings *settings = mcp_settings(call->session);
+	struct str request = request_definition(call);
 	struct json_writer json;
 	struct buf out;
 
@@ -201,11 +206,14 @@ struct str mcp_tools_list(struct mcp_call *call)
 	json_name(&json, "tools");
 	json_open_array(&json);
 	for (size_t i = 0; i < settings->action_count; i++) {
-		if (is_offered(call, &settings->actions[i]))
+		if (is_offered(call, &settings->actions[i]) &&
+		    account_list_allows(
+			    &settings->upstreams[settings->actions[i].upstream].accounts,
+			    call->caller.account))
 			write_action(&json, &settings->actions[i]);
 	}
-	if (mcp_tools_has_request(call->session))
-		json_raw(&json, request_definition(call));
+	if (request.len)
+		json_raw(&json, request);
 	json_raw(&json, str_from(status_tool));
 	json_raw(&json, str_from(cancel_tool));
 	json_close_array(&json);

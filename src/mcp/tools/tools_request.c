@@ -5,8 +5,10 @@
 #include "config/settings/values.h"
 #include "core/rules/template.h"
 #include "core/text.h"
+#include "gate/caller/access.h"
 #include "gate/caller/carriers.h"
 #include "gate/caller/names.h"
+#include "gate/caller/own_credential.h"
 #include "gate/operations.h"
 #include "mcp/tools/tools.h"
 
@@ -398,6 +400,15 @@ bool mcp_request_build(struct mcp_call *call, const struct action *action)
 		buf_fini(&b.head);
 		problem = why ? PROBLEM_REQUEST_MALFORMED : route(&b, action, &why);
 	}
+	if (!problem) {
+		why = access_refusal(mcp_generation(call->session), &b.request->policy,
+				     call->caller.account, b.request->head.parts.path,
+				     &call->editor.mem);
+		if (!why)
+			why = own_credential_check_url(call->session->hub->worker->gate, b.settings,
+						       b.request->head.target);
+		problem = why ? PROBLEM_FORBIDDEN : PROBLEM_NONE;
+	}
 	if (call->editor.has_failed)
 		problem = PROBLEM_OVERLOADED;
 	if (problem)
@@ -410,7 +421,10 @@ void mcp_request_lines(const struct mcp_call *call, struct buf *out)
 	const struct http_request *head = &call->own->head;
 
 	for (size_t i = 0; i < head->field_count; i++) {
-		if (!credential_replaces(policy_upstream(&call->own->policy), head->fields[i].name))
+		if (!credential_replaces(policy_upstream(&call->own->policy),
+					 head->fields[i].name) &&
+		    !own_credential_is_withheld(call->session->loop, call->own->policy.settings,
+						&head->fields[i]))
 			http_write_field(out, head->fields[i].name, head->fields[i].value);
 	}
 	if (!http_field_find(head->fields, head->field_count, STR("User-Agent")))

@@ -219,7 +219,7 @@ def test_a_new_credential_does_not_repeat_a_keyed_write_in_a_new_account(enter):
 
 @at_every_entrance
 def test_a_stored_credential_is_masked_in_responses(enter, entrance, upstream):
-    send = enter(entrance, {'credential': {'secret': 'bank'}}, undeclared='pass')
+    send = enter(entrance, {'credential': {'secret': 'bank'}, 'accounts': 'all'}, undeclared='pass')
     send.operate('secret', 'set', 'bank', stdin='the-stored-credential')
     upstream.plan('/echo', answer(200, body=b'the-stored-credential'))
     assert send('/echo', key='order-1') == 'sent' and b'stored-credential' not in send.response.body

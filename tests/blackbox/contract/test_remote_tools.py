@@ -205,7 +205,7 @@ def test_status_tool_shows_a_result_only_to_its_caller(site, server):
 def test_stored_credential_counts_by_its_name(site):
     """A new value is a renewal, and another secret is another caller."""
     def settings(secret):
-        return {'version': 2, 'undeclared': 'deny', 'upstream': {'credential': {'secret': secret}},
+        return {'version': 2, 'undeclared': 'deny', 'upstream': {'credential': {'secret': secret}, 'accounts': 'all'},
                 'actions': {'send': {'tool': 'remote/write', **BY_REF}}}
 
     client = site.start(**settings('test')).client('remote', key=site.gate.key('shop', 'bot')['key'])

@@ -92,7 +92,7 @@ class Deployment:
         return [(proxy.port, proxy.port)]
 
     def start_gateways(self, store, version):
-        stored = {'credential': {'secret': 'api'}}
+        stored = {'credential': {'secret': 'api'}, 'accounts': 'all'}
         settings = {'upstreams': {'default': {'url': self.services.api.url, 'hosts': [HOST], **stored},
                                   'tracker': {'url': self.services.mcp.url + '/mcp', 'hosts': [MCP_HOST], **stored}},
                     'mcp_servers': {'tracker': {'upstream': 'tracker'}}, 'accounts': {'from': 'key'},

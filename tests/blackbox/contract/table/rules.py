@@ -23,7 +23,7 @@ FILES = {
     'same_user': {'upstream': {'same_user': True}, 'tokens': {'max_wait': '20ms'}},
     'patient': {},
     'moved_clock': {'tokens': {'max_wait': '20ms'}},  # here, a probe's response would look stale
-    'stored_credential': {'upstream': {'credential': {'secret': 'bank'}}},
+    'stored_credential': {'upstream': {'credential': {'secret': 'bank'}, 'accounts': 'all'}},
 }
 BY_INVOICE = {'by': ['invoice']}
 PER_TASK = {'per': 'task', 'by': ['invoice']}

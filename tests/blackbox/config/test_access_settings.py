@@ -1,0 +1,82 @@
+"""What `config check` and `config upgrade` say about accounts, credential files and optional approval fields."""
+import pytest
+import yaml
+
+from harness.gate import command
+
+OTHER = ', other: {url: "http://b.test", credential: b}'
+MAIL = 'mcp_servers: {mail: {command: [mail], env: {KEY: {secret: mail}}}}'
+
+
+def refund(field, when=''):
+    return (f'actions: {{refund: {{route: POST /refunds, fields: {{amount: {{type: integer, {field}}}}}, '
+            f'approval: {{when: [{{field: amount, over: 100}}, {when}]}}}}}}')
+
+
+def text(version, own='', others='', rest='', url='http://a.test'):
+    return (f'version: {version}\naccounts: {{from: key}}\nundeclared: deny\nclient_mode: native\n'
+            f'upstreams: {{default: {{url: "{url}", {own}}}{others}}}\n{rest}\n')
+
+
+def run(tmp_path, verb, content):
+    (tmp_path / 'gate.yaml').write_text(content)
+    return command('config', verb, tmp_path / 'gate.yaml')
+
+
+def test_errors(tmp_path):
+    # Shows that each mistake is refused with its cause.
+    for content, message in [
+            (text(2, 'credential: a'), 'needs `accounts`'),
+            (text(2, 'credential: {file: a}'), 'needs `accounts`'),
+            (text(2, 'client_certificate: a.pem'), 'needs `accounts`'),
+            (text(2, rest=MAIL), 'server mail has a stored credential'),
+            (text(1, 'accounts: payroll'), 'neither a list nor `all`'),
+            (text(1, 'accounts: null'), 'has no value'),
+            (text(1, 'accounts: {a: b}'), 'is a mapping'),
+            (text(1, 'accounts: [all]'), 'without brackets'),
+            (text(1, 'accounts: ["payroll:*"]'), 'exact names'),
+            (text(1, rest='mcp_servers: {a: {upstream: default, accounts: [a]}}'), 'move `accounts`'),
+            (text(1, 'credential: {secret: a, file: a}'), 'both secret and file')]:
+        done = run(tmp_path, 'check', content)
+        assert done.returncode != 0 and message in done.stderr, content
+
+
+def test_warnings(tmp_path):
+    # Shows that a risky file still loads, and that each remedy ends its warning.
+    for content, message in [
+            (text(1, 'credential: a'), ''),
+            (text(1, 'credential: a', OTHER), 'several stored credentials'),
+            (text(1, 'credential: a', rest=MAIL), 'several stored credentials'),
+            (text(1, 'credential: a, accounts: [a]', OTHER.replace('}', ', accounts: all}')), ''),
+            (text(1, 'hosts: [a.test]', OTHER.replace('b.test', 'a.test/b')), 'lends its credential'),
+            (text(2, 'accounts: [a]', ', twin: {url: "http://a.test"}'), 'through twin'),
+            (text(1, 'accounts: [a]').replace('from: key', 'from: credential'), 'digest'),
+            (text(1, 'credential: {file: /nonexistent}'), 'is missing'),
+            (text(1, rest=refund('')), 'without approval'),
+            (text(1, rest=refund('required: true, nullable: true')), 'without approval'),
+            (text(1, rest=refund('required: true')), ''),
+            (text(1, rest=refund('default: 0')), ''),
+            (text(1, rest=refund('', '{field: amount, is: null}')), ''),
+            (text(2, rest=refund('')), '')]:
+        done = run(tmp_path, 'check', content)
+        assert done.returncode == 0 and (message in done.stderr if message else not done.stderr), content
+
+
+def test_upgrade_keeps_access_as_it_was(tmp_path):
+    # Shows that only credentials without a list get `all`, and that the user is told.
+    done = run(tmp_path, 'upgrade', text(1, 'credential: a, accounts: [a]', OTHER, MAIL))
+    result = yaml.safe_load(done.stdout)
+    assert [it['accounts'] for it in (result['upstreams'] | result['mcp_servers']).values()] == [['a'], 'all', 'all']
+    assert 'accounts: all' in done.stderr and run(tmp_path, 'check', done.stdout).returncode == 0
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('version, field, statuses', [
+    (1, '', [201, 202, 201, 201]), (2, '', [201, 202, 202, 202]), (2, 'default: 0', [201, 202, 201, 202])])
+def test_approval_of_a_missing_field(start_gate, upstream, version, field, statuses):
+    # Shows that version 2 asks about an absent or null field, unless a default stands in for it.
+    gate = start_gate(config=text(version, rest=refund('nullable: true, ' + field), url=upstream.url))
+    key, before = 'Bearer ' + gate.key('shop', 'bot')['key'], upstream.mark()
+    assert [gate.post('/refunds', f'k{number}', account=key, json=body).status
+            for number, body in enumerate([{'amount': 5}, {'amount': 500}, {}, {'amount': None}])] == statuses
+    assert len(upstream.seen('/refunds', before)) == statuses.count(201)
