@@ -82,6 +82,19 @@ static const char *announce(const char *data)
 	return data;
 }
 
+void local_name_unused_file(const char *used)
+{
+	char path[PATH_MAX];
+
+	if (!getenv(ATTACH_DRILL_VARIABLE) && realpath(LOCAL_FILE, path) && strcmp(path, used) != 0)
+		command_message("not using ./" LOCAL_FILE "; to use it, add --config " LOCAL_FILE);
+}
+
+bool local_has_no_store(const char *data)
+{
+	return is_absent(data, "counterfoil.db");
+}
+
 static const char *find_directory(bool skips_local, const char **out_config)
 {
 	const char *user = local_user_directory(), *service, *config = NULL;
@@ -91,6 +104,7 @@ static const char *find_directory(bool skips_local, const char **out_config)
 		return local_named_directory();
 	if (!skips_local && !is_absent(LOCAL_DIRECTORY, "."))
 		return announce(LOCAL_DIRECTORY);
+	local_name_unused_file("");
 	if (user && is_absent(user, "."))
 		user = NULL;
 	service = service_directory(&config);

@@ -5,6 +5,9 @@
 #include "attach/client.h"
 
 #define LOCAL_DIRECTORY "./counterfoil-data"
+#define LOCAL_FILE	"counterfoil.yaml"
+/* Below the home directory: the parent of the data directories that `init` chooses. */
+#define LOCAL_PROJECTS	"/.local/state/counterfoil/projects/"
 
 /* The value of COUNTERFOIL_DATA; NULL if it is unset or empty. */
 const char *local_named_directory(void);
@@ -27,6 +30,13 @@ const char *local_hidden_directory(void);
 
 /* Whether a command finds `data` without --data or COUNTERFOIL_DATA, whichever gateways run. */
 bool local_is_only_default(const char *data);
+
+/* Says that the working directory has a LOCAL_FILE, unless that is `used`, an absolute path or "".
+ */
+void local_name_unused_file(const char *used);
+
+/* Does it lack a SQLite store? */
+bool local_has_no_store(const char *data);
 
 /* The functions below return an exit status, after printing any error. */
 

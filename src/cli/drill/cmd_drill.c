@@ -7,6 +7,7 @@
  */
 #include "cli/command.h"
 #include "cli/drill/command_drill.h"
+#include "cli/local_gateway.h"
 #include "cli/serve/run_options.h"
 #include "cli/suggest.h"
 
@@ -385,6 +386,9 @@ static int run(const struct command_call *given)
 	int status;
 
 	take_scenarios(&call);
+	if (!call.program && !call.options[OPTION_CONFIG] &&
+	    (given->program || !call.operand_count))
+		local_name_unused_file("");
 	status = run_drill(&call);
 	if (status == EXIT_USAGE && given->program && !call.program)
 		command_message("to drill a command, give --config FILE or --host NAME before --");

@@ -7,11 +7,21 @@
 
 #include <errno.h>
 #include <libgen.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { OPTION_HOST, OPTION_PROFILE, OPTION_ONLY, OPTION_IDEMPOTENT, OPTION_READ, OPTION_OUTPUT };
-enum { DRAFTS_MAX = 1000 };
+enum {
+	OPTION_HOST,
+	OPTION_PROFILE,
+	OPTION_PROTECT, /* then the others of enum init_part */
+	OPTION_SAME_USER = OPTION_PROTECT + INIT_COMMAND + 1,
+	OPTION_ONLY,
+	OPTION_IDEMPOTENT,
+	OPTION_READ,
+	OPTION_OUTPUT
+};
+enum { DRAFTS_MAX = 1000, VALUE_SHOWN_MAX = 200 };
 
 static const struct command_option options[] = {
 	{"--host", "NAME", "watch this host, on every port or as NAME:PORT", .is_list = true},
@@ -19,39 +29,106 @@ static const struct command_option options[] = {
 	 "watch an API and use its profile; give a self-hosted\n"
 	 "one as NAME=HOST",
 	 .is_list = true},
-	{"--only", "PATTERN",
-	 "these writes must not repeat, as in\n"
-	 "'POST /v1/payments by invoice_id'",
+	{"--protect", "RULE", "these writes must not repeat", .is_list = true},
+	{"--may-differ", "FIELDS", "a retry may change these fields", .is_list = true},
+	{"--downstream-key", "HEADER",
+	 "the API honours an idempotency key in this header\n"
+	 "or field:NAME, for 1h unless ' for DURATION' follows",
 	 .is_list = true},
+	{"--search", "REQUEST",
+	 "finds such a write: 'GET PATH', 'POST PATH JSON' or\n"
+	 "'tool:NAME JSON', with {FIELD} for its values",
+	 .is_list = true},
+	{"--search-command", "WORDS",
+	 "a program that finds it, with its arguments; it runs\n"
+	 "in the file's directory, without a shell",
+	 .is_list = true},
+	{"--same-user", NULL, "a new access token is a renewal, not another caller"},
+	{"--only", "PATTERN", "names a write as run does, in a version 1 file", .is_list = true},
 	{"--idempotent", "PATTERN", "repeating these writes is harmless", .is_list = true},
 	{"--read", "PATTERN", "these requests change nothing", .is_list = true},
 	{"--output", "FILE", "the file to write (default: counterfoil.yaml)", .alias = "--config"},
 };
 
+static const char *add_answer(struct init_choices *choices, size_t option, struct str text)
+{
+	struct init_answer *answer = &choices->answers[choices->answer_count++];
+	struct init_rule *rule = &answer->rule;
+	const char *wrong = option == OPTION_PROTECT
+				    ? init_rule_read(rule, INIT_PROTECT, text, choices->mem)
+				    : named_pattern_read(text, choices->mem, &rule->named);
+
+	if (wrong)
+		return wrong;
+	answer->marking = option == OPTION_READ		? MARKED_READ
+			  : option == OPTION_IDEMPOTENT ? MARKED_IDEMPOTENT
+							: MARKED_NAMED;
+	if (option != OPTION_PROTECT) {
+		rule->glob = str_from(pattern_glob(rule->named.pattern));
+		rule->duration = str_trim(str_after(text, STR(" for ")));
+	}
+	for (const struct init_answer *other = choices->answers;
+	     option == OPTION_PROTECT && other < answer; other++) {
+		if (strcmp(other->rule.named.pattern, rule->named.pattern) == 0 &&
+		    strcmp(pattern_glob(other->rule.named.pattern),
+			   pattern_glob(rule->named.pattern)) == 0)
+			return "an earlier option has this pattern; keep one of them";
+	}
+	return choices->has_hosts || strcmp(rule->named.pattern, PATTERN_TOOL) == 0
+		       ? NULL
+		       : "give --host for each host that the command writes to; `counterfoil run "
+			 "-- COMMAND` lists them";
+}
+
+/* False after a message. */
+static bool read_answers(const struct command_call *call, struct init_choices *choices)
+{
+	struct init_rule *last = NULL;
+
+	for (size_t i = 0; i < call->value_count; i++) {
+		size_t option = call->values[i].option;
+		struct str text = str_from(call->values[i].value);
+		const char *wrong = NULL;
+
+		if (option == OPTION_PROTECT)
+			last = &choices->answers[choices->answer_count].rule;
+		if (option == OPTION_PROTECT || option >= OPTION_ONLY)
+			wrong = add_answer(choices, option, text);
+		else if (option > OPTION_PROTECT)
+			wrong = last ? init_rule_read(last,
+						      (enum init_part)(option - OPTION_PROTECT),
+						      text, choices->mem)
+				     : "put it after the --protect that it belongs to";
+		if (wrong) {
+			command_misused(call->command, "%s `%.*s`: %s", options[option].name,
+					STR_ARG(str_cut(text, VALUE_SHOWN_MAX)), wrong);
+			return false;
+		}
+	}
+	choices->all.is_same_user = call->options[OPTION_SAME_USER] != NULL;
+	choices->all.is_version_2 =
+		last || choices->all.is_same_user ||
+		(!call->options[OPTION_ONLY] && (choices->all.may_ask || !choices->has_hosts));
+	return true;
+}
+
 /* The run gets only the hosts, with the profile of each known one. False after a message. */
 static bool read_options(const struct command_call *call, struct trial *trial,
 			 struct init_choices *choices)
 {
-	static const enum marking markings[] = {[OPTION_ONLY] = MARKED_NAMED,
-						[OPTION_IDEMPOTENT] = MARKED_IDEMPOTENT,
-						[OPTION_READ] = MARKED_READ};
 	const struct run_shared *run;
 	struct trial given = {0};
 
-	for (size_t i = 0; i < call->value_count; i++)
-		trial_add_option(&given, options[call->values[i].option].name,
-				 call->values[i].value);
+	for (size_t i = 0; i < call->value_count; i++) {
+		size_t option = call->values[i].option;
+
+		if (option < OPTION_PROTECT || option >= OPTION_ONLY)
+			trial_add_option(&given, options[option].name, call->values[i].value);
+	}
 	run = trial_check(&given, call);
 	if (!run)
 		return false;
-	for (size_t i = 0; i < call->value_count; i++) {
-		struct init_answer *answer = &choices->answers[choices->answer_count];
-
-		answer->marking = markings[call->values[i].option];
-		choices->answer_count +=
-			answer->marking && !named_pattern_read(str_from(call->values[i].value),
-							       choices->mem, &answer->named);
-	}
+	choices->has_hosts = run->target_count > 0;
 	for (size_t i = 0; i < run->target_count; i++) {
 		struct profile known = {.name = str_from(run->targets[i].profile)};
 		bool has_profile = known.name.len ||
@@ -122,35 +199,49 @@ static int save_draft(const char *file, const struct buf *text)
 	return EXIT_NOT_SO;
 }
 
-static void print_next_steps(const char *file, const char *folder, struct arena *mem)
+static void print_next_steps(const struct init_writes *all, struct arena *mem)
 {
 	const char *earlier = local_user_directory();
-	const char *own = arena_printf(mem, "%s/counterfoil-data", folder).at;
-	struct stat one, two;
+	bool needs_task = false;
 
-	printf("\nWrote %s. The gateway does not remember the writes of this run.\n",
-	       SHELL_WORD(file));
-	if (earlier && access(arena_printf(mem, "%s/counterfoil.db", earlier).at, F_OK) == 0 &&
-	    (stat(earlier, &one) != 0 || stat(own, &two) != 0 || one.st_ino != two.st_ino ||
-	     one.st_dev != two.st_dev))
-		printf("The file keeps its records in %s, so the writes of your earlier runs can "
-		       "be made again.\n"
+	for (size_t i = 0; i < all->count; i++)
+		needs_task |= all->writes[i].rule.named.unique.is_per_task;
+	printf("\nWrote %s. The gateway does not remember the writes of this run.\n"
+	       "Its records will be in ~%s, which every command finds with --config.\n",
+	       SHELL_WORD(all->file), all->data.at);
+	if (access(LOCAL_DIRECTORY, F_OK) == 0)
+		earlier = LOCAL_DIRECTORY;
+	if (earlier && access(arena_printf(mem, "%s/counterfoil.db", earlier).at, F_OK) == 0)
+		printf("So the writes of your earlier runs can be made again.\n"
 		       "To keep using their records, add --data %s to each run.\n",
-		       SHELL_WORD(own), SHELL_WORD(earlier));
-	printf("Next, in a test environment:\n  counterfoil drill --config %s -- COMMAND\n",
-	       SHELL_WORD(file));
+		       SHELL_WORD(earlier));
+	printf("Next, in a test environment:\n  counterfoil drill --config %s %s-- COMMAND\n",
+	       SHELL_WORD(all->file), needs_task ? "--task ID " : "");
+}
+
+/* The name is in the file, so its copies share the records, and no other file does. */
+static struct str name_data(struct arena *mem)
+{
+	unsigned long long random;
+
+	env_random(&env_machine, &random, sizeof(random));
+	return arena_printf(mem, LOCAL_PROJECTS "%016llx", random);
 }
 
 static int discover(const struct command_call *call, const char *file, struct trace *trace,
 		    struct arena *mem)
 {
 	struct trial trial = {.command = call->program, .kind = TRIAL_DISCOVERY};
-	struct init_choices choices = {.trace = trace, .mem = mem};
+	struct init_choices choices = {.mem = mem,
+				       .all = {.trace = trace,
+					       .file = file,
+					       .data = name_data(mem),
+					       .may_ask = isatty(STDIN_FILENO)}};
 	bool is_complete;
 	struct buf text;
 	int status;
 
-	if (!read_options(call, &trial, &choices))
+	if (!read_options(call, &trial, &choices) || !read_answers(call, &choices))
 		return EXIT_USAGE;
 	trace->lists_reads = true;
 	trial_run(&trial, trace);
@@ -160,22 +251,24 @@ static int discover(const struct command_call *call, const char *file, struct tr
 	if (trace->status)
 		command_message("the command %s, so it may have other writes too",
 				trace->ending.at);
-	if (trace->failure.len || !init_choices_list(&choices) || trace->status) {
+	if (trace->failure.len || !init_choices_list(&choices) ||
+	    (trace->status && !choices.all.is_version_2)) {
 		command_message("no file was written");
 		return EXIT_NOT_SO;
 	}
-	is_complete = init_choices_complete(&choices, isatty(STDIN_FILENO));
+	is_complete = init_choices_complete(&choices) && !trace->status;
 	buf_init(&text, SETTINGS_FILE_MAX);
 	init_file_write(&choices.all, mem, &text);
 	status = is_complete ? save(file, &text) : save_draft(file, &text);
 	buf_fini(&text);
+	if (status == EXIT_DONE)
+		print_next_steps(&choices.all, mem);
 	return status;
 }
 
 static int run(const struct command_call *call)
 {
-	const char *file = call->options[OPTION_OUTPUT] ? call->options[OPTION_OUTPUT]
-							: "counterfoil.yaml",
+	const char *file = call->options[OPTION_OUTPUT] ? call->options[OPTION_OUTPUT] : LOCAL_FILE,
 		   *folder;
 	int status = EXIT_NOT_SO;
 	struct trace *trace;
@@ -185,10 +278,14 @@ static int run(const struct command_call *call)
 
 	if (!call->program || !call->program[0])
 		return command_misused(call->command, "give the command to run after --");
-	if (!call->options[OPTION_HOST] && !call->options[OPTION_PROFILE])
+	if (call->options[OPTION_ONLY] &&
+	    (call->options[OPTION_PROTECT] || call->options[OPTION_SAME_USER]))
 		return command_misused(call->command,
-				       "give --host for each host that the command writes to; "
-				       "`counterfoil run -- COMMAND` lists them");
+				       "--only writes a version 1 file, so it cannot be used with "
+				       "--protect or --same-user; replace it with --protect");
+	if (!getenv("HOME"))
+		return command_misused(call->command,
+				       "set HOME, below which the file will keep its records");
 	if (lstat(file, &unused) == 0)
 		return command_misused(
 			call->command,
@@ -205,8 +302,6 @@ static int run(const struct command_call *call)
 		status = discover(call, file, trace, &mem);
 	else
 		command_message("out of memory");
-	if (status == EXIT_DONE)
-		print_next_steps(file, folder, &mem);
 	trace_free(trace);
 	arena_fini(&mem);
 	return status;
@@ -215,13 +310,21 @@ static int run(const struct command_call *call)
 const struct command command_init = {
 	.name = "init",
 	.summary = "runs a command once, and writes a file that names its writes",
-	.usage = "--host NAME... [OPTIONS] -- COMMAND [ARGUMENTS]",
+	.usage = "[--host NAME]... [OPTIONS] -- COMMAND [ARGUMENTS]",
 	.text = "Runs the command without protection, so its writes are real, and lists them by\n"
-		"route, operation or tool. On a terminal, it asks which must not repeat, which\n"
-		"fields identify each, and which are harmless. --only, --idempotent and --read\n"
-		"answer in advance, with the patterns of run. The file has no credential and no\n"
-		"value of a field. An existing file is never overwritten. Test the result with\n"
-		"counterfoil drill.\n"
+		"route, operation or tool. It sees the given hosts, and the MCP servers that the\n"
+		"command starts through counterfoil mcp. On a terminal, it asks for what the\n"
+		"options leave open.\n"
+		"\n"
+		"  counterfoil init --host api.test.example \\\n"
+		"    --protect 'POST /v1/payments by invoice_id' \\\n"
+		"    --search 'GET /v1/payments?invoice_id={invoice_id}' -- ./agent\n"
+		"\n"
+		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', and needs by or\n"
+		"per task. A PATTERN is as for run. --search, --search-command, --may-differ and\n"
+		"--downstream-key belong to the --protect before them.\n"
+		"The file has no credential and no value of a field. An existing file is never\n"
+		"overwritten. Test the result with counterfoil drill.\n"
 		"Exit status: 0 the file was written, 1 the command failed or does not fit the\n"
 		"answers, 2 invalid options (the command was not run).\n",
 	.options = options,

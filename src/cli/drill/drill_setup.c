@@ -131,6 +131,8 @@ static int read_file(struct drill_setup *setup, const struct run_shared *run)
 		if (mcp_config_load(setup->file, &hello, &setup->settings) != EXIT_DONE)
 			return EXIT_USAGE;
 	}
+	if (!file)
+		local_name_unused_file(setup->file ? setup->file : "");
 	return data && needs_credentials(setup->settings) ? read_credentials(setup, data)
 							  : EXIT_DONE;
 }

@@ -8,7 +8,7 @@
 
 #include <sys/param.h>
 
-enum { LINE_SIZE = 1024, ROUTE_MAX = 64 * 1024, COLUMNS = 4 };
+enum { ROUTE_MAX = 64 * 1024, COLUMNS = 4 };
 
 /* --only wins, as it does in `run`. NULL: none matches. */
 static const struct init_answer *find_answer(struct init_choices *choices,
@@ -24,19 +24,19 @@ static const struct init_answer *find_answer(struct init_choices *choices,
 	for (size_t i = 0; i < choices->answer_count; i++) {
 		struct init_answer *answer = &choices->answers[i];
 
-		if (pattern_fit(answer->named.pattern, &subject) != FIT_EXACT &&
+		if (pattern_fit(answer->rule.named.pattern, &subject) != FIT_EXACT &&
 		    (request->kind != TRACED_TOOL ||
-		     pattern_fit(answer->named.pattern, &tool) != FIT_EXACT))
+		     pattern_fit(answer->rule.named.pattern, &tool) != FIT_EXACT))
 			continue;
 		answer->has_matched = true;
 		if (!best || answer->marking < best->marking ||
-		    (answer->named.unique.count && !best->named.unique.count))
+		    (answer->rule.named.unique.count && !best->rule.named.unique.count))
 			best = answer;
 	}
 	return best;
 }
 
-/* Where the user's pattern has * for one segment, the route has a parameter. */
+/* Where the user's pattern has * or {name} for one segment, the route has a parameter. */
 static struct str apply_glob(struct str route, struct str glob, struct arena *mem)
 {
 	struct str rest = route, segment, part, wider;
@@ -47,7 +47,9 @@ static struct str apply_glob(struct str route, struct str glob, struct arena *me
 		bool is_name =
 			out.len && str_equal(part, STR("*")) && !str_starts_with(segment, STR("{"));
 
-		buf_append_str(&out, is_name ? STR(SHAPE_ANY) : segment);
+		buf_append_str(&out, out.len && str_starts_with(part, STR("{")) ? part
+				     : is_name					? STR(SHAPE_ANY)
+										: segment);
 		buf_append_str(&out, rest.at ? STR("/") : STR(""));
 	}
 	wider = text_take(&out, mem);
@@ -60,7 +62,7 @@ static bool covers(const struct init_write *known, const struct init_write *writ
 	const struct traced_request *one = known->request, *two = write->request;
 
 	return str_equal(one->host, two->host) && one->is_https == two->is_https &&
-	       str_equal(known->route, write->route) &&
+	       str_equal(one->server, two->server) && str_equal(known->route, write->route) &&
 	       (one->kind == TRACED_HTTP ||
 		str_equal(shape_of_path(one->path, mem), shape_of_path(two->path, mem)));
 }
@@ -76,11 +78,10 @@ static struct init_write *add_write(struct init_choices *choices,
 
 	if (answer) {
 		write.choice = answer->marking;
-		write.named = answer->named;
+		write.rule = answer->rule;
 	}
 	if (answer && request->kind == TRACED_HTTP && !request->action.len)
-		write.route = apply_glob(write.route, str_from(pattern_glob(write.named.pattern)),
-					 choices->mem);
+		write.route = apply_glob(write.route, write.rule.glob, choices->mem);
 	while (i < all->count && !covers(&all->writes[i], &write, choices->mem))
 		i++;
 	if (i == WRITTEN_ROUTES_MAX)
@@ -89,7 +90,7 @@ static struct init_write *add_write(struct init_choices *choices,
 		all->writes[all->count++] = write;
 	if (write.choice && (!all->writes[i].choice || write.choice < all->writes[i].choice)) {
 		all->writes[i].choice = write.choice;
-		all->writes[i].named = write.named;
+		all->writes[i].rule = write.rule;
 	}
 	all->writes[i].count++;
 	all->writes[i].largest_body = MAX(all->writes[i].largest_body, request->body_len);
@@ -108,7 +109,9 @@ static void print_writes(const struct init_choices *choices)
 	for (size_t i = 0; i < choices->all.count; i++) {
 		const struct init_write *write = &choices->all.writes[i];
 
-		table_add(&table, (struct str[]){write->route, write->request->host,
+		table_add(&table, (struct str[]){write->route,
+						 write->request->is_local ? write->request->server
+									  : write->request->host,
 						 arena_printf(choices->mem, "%d", write->count),
 						 write->fields});
 	}
@@ -121,16 +124,18 @@ static void print_writes(const struct init_choices *choices)
 
 bool init_choices_list(struct init_choices *choices)
 {
-	size_t count = trace_count(choices->trace);
+	size_t count = trace_count(choices->all.trace);
 
 	choices->write_of = arena_zalloc(choices->mem, (count + 1) * sizeof(struct init_write *));
 	for (size_t i = 0; choices->write_of && i < count; i++) {
-		const struct traced_request *request = &choices->trace->events[i].request;
+		const struct traced_request *request = &choices->all.trace->events[i].request;
 		const struct init_answer *answer;
 
-		if (choices->trace->events[i].kind != TRACE_SENT)
+		if (choices->all.trace->events[i].kind != TRACE_SENT)
 			continue;
 		answer = find_answer(choices, request);
+		if (request->is_local && !answer && !choices->all.is_version_2)
+			continue;
 		if (request->marking == MARKED_READ &&
 		    !(answer && answer->marking == MARKED_NAMED &&
 		      (request->kind == TRACED_TOOL || request_method_is_safe(request->method))))
@@ -146,26 +151,37 @@ bool init_choices_list(struct init_choices *choices)
 	if (choices->all.count)
 		print_writes(choices);
 	else
-		command_message("the command made no write to these hosts; check --host, and give "
-				"it some work");
+		command_message(
+			"the command made no write that init could see; give it some work, and "
+			"give --host for each host that `counterfoil run -- COMMAND` lists");
 	return choices->all.count > 0;
+}
+
+/* Version 2 also reads headers and the parts of a multipart body, which a trace does not list. */
+static bool has_untraced_part(const struct init_write *write, struct arena *mem, struct str name)
+{
+	return str_starts_with_nocase(name, STR("header:")) ||
+	       str_contains(write->request->payload.body,
+			    arena_printf(mem, "form-data; name=\"%.*s\"", STR_ARG(name)));
 }
 
 /* The digest of a request's key; 0 after a message. A part that names a parameter loses its
  * pointer. */
 static int64_t read_key(struct init_write *write, const struct traced_request *request,
-			struct arena *mem)
+			bool is_version_2, struct arena *mem)
 {
 	struct hasher hasher = hasher_of(request->path);
 	struct payload payload = request->payload;
 
 	payload_read(&payload, mem);
-	for (size_t i = 0; i < write->named.unique.count; i++) {
-		struct rule_part *part = &write->named.unique.by[i];
+	for (size_t i = 0; i < write->rule.named.unique.count; i++) {
+		struct rule_part *part = &write->rule.named.unique.by[i];
 		struct str value;
 
 		if (part->pointer.len && payload_field(&payload, part->pointer, mem, &value) == 0) {
 			hasher_add_part(&hasher, value);
+		} else if (is_version_2 && has_untraced_part(write, mem, part->name)) {
+			hasher_add_part(&hasher, arena_printf(mem, "%p", (const void *)request));
 		} else if (str_contains(write->route,
 					arena_printf(mem, "{%.*s}", STR_ARG(part->name)))) {
 			part->pointer = STR("");
@@ -188,16 +204,17 @@ static bool check_key(const struct init_choices *choices, struct init_write *wri
 	int64_t *keys = arena_alloc(choices->mem, (size_t)write->count * sizeof(*keys));
 	bool has_repeat = false;
 
-	for (size_t i = 0, count = 0;
-	     keys && write->named.unique.count && i < trace_count(choices->trace); i++) {
-		const struct trace_event *event = &choices->trace->events[i];
+	for (size_t i = 0, count = 0; keys && rule_has_unique(&write->rule.named.unique) &&
+				      i < trace_count(choices->all.trace);
+	     i++) {
+		const struct trace_event *event = &choices->all.trace->events[i];
 		struct arena mem;
 
 		if (choices->write_of[i] != write || event->is_refused ||
 		    event->request.payload.body.len != event->request.body_len)
 			continue;
 		arena_init(&mem, TRACE_PARSE_MEMORY);
-		keys[count] = read_key(write, &event->request, &mem);
+		keys[count] = read_key(write, &event->request, choices->all.is_version_2, &mem);
 		arena_fini(&mem);
 		if (!keys[count])
 			return false;
@@ -206,36 +223,43 @@ static bool check_key(const struct init_choices *choices, struct init_write *wri
 		count++;
 	}
 	if (has_repeat)
-		command_message("warning: two requests to %s had the same key. The file will drop "
-				"the second, so add a field if both were intended",
-				write->route.at);
+		command_message(
+			"warning: two requests to %s had the same key. The file will not send "
+			"the second, so add a field if both were intended",
+			write->route.at);
 	return true;
 }
 
-/* False at the end of the input. */
-static bool ask(const char *question, char out[LINE_SIZE])
+/* The pattern of such a rule only says whether it is a tool's. */
+static const char *read_typed_key(const struct init_choices *choices, struct init_write *write,
+				  struct str key)
 {
-	fprintf(stderr, "  %s ", question);
-	if (!fgets(out, LINE_SIZE, stdin))
-		return false;
-	out[strcspn(out, "\r\n")] = '\0';
-	return true;
+	bool needs_by = key.len && !str_starts_with(key, STR("per task")) &&
+			!str_starts_with(key, STR("by "));
+	struct str text = arena_printf(choices->mem, "%s %s%.*s",
+				       write->request->kind == TRACED_TOOL ? "tool:*" : "POST /",
+				       needs_by ? "by " : "", STR_ARG(key));
+
+	if (choices->all.is_version_2)
+		return key.len ? init_rule_read(&write->rule, INIT_PROTECT, text, choices->mem)
+			       : "give its fields, `per task` or both, as in: to per task for 7d";
+	write->rule.duration = str_trim(str_after(text, STR(" for ")));
+	return named_pattern_read(text, choices->mem, &write->rule.named);
 }
 
 static bool ask_key(const struct init_choices *choices, struct init_write *write)
 {
-	char line[LINE_SIZE];
+	char line[INIT_LINE_SIZE];
 
 	if (str_contains(write->route, STR("{")))
 		fputs("  Its path is part of the key. If that is enough, give the name in its "
 		      "braces.\n",
 		      stderr);
-	while (ask("Which fields identify it, and stay the same on a retry? (with commas; Enter "
-		   "for none)",
-		   line)) {
-		struct str text = arena_printf(choices->mem, "POST /%s%s",
-					       str_trim(str_from(line)).len ? " by " : "", line);
-		const char *wrong = named_pattern_read(text, choices->mem, &write->named);
+	fputs("  Which fields identify it, and stay the same on a retry?\n", stderr);
+	while (init_ask(choices->all.is_version_2 ? "(with commas; or `per task`)"
+						  : "(with commas; Enter for none)",
+			line)) {
+		const char *wrong = read_typed_key(choices, write, str_trim(str_from(line)));
 
 		if (wrong)
 			command_message("%s", wrong);
@@ -248,12 +272,13 @@ static bool ask_key(const struct init_choices *choices, struct init_write *write
 /* Only the user knows that "north" in /shops/north/orders is a value. */
 static bool ask_names(struct init_choices *choices, struct init_write *write)
 {
-	char line[LINE_SIZE];
+	char line[INIT_LINE_SIZE];
 
 	if (write->request->action.len || !shape_may_have_name(write->route))
 		return true;
-	if (!ask("If its path has a name that varies, type the path with * there. (Enter for none)",
-		 line))
+	if (!init_ask("If its path has a name that varies, type the path with * there. (Enter for "
+		      "none)",
+		      line))
 		return false;
 	write->route = apply_glob(write->route, str_trim(str_from(line)), choices->mem);
 	for (struct init_write *other = write + 1; other < choices->all.writes + choices->all.count;
@@ -261,10 +286,22 @@ static bool ask_names(struct init_choices *choices, struct init_write *write)
 		struct init_write widened = *other;
 
 		widened.route = apply_glob(other->route, str_trim(str_from(line)), choices->mem);
-		if (!other->choice && covers(write, &widened, choices->mem))
-			other->count = 0;
+		if (other->choice || !covers(write, &widened, choices->mem))
+			continue;
+		for (size_t i = 0; i < trace_count(choices->all.trace); i++)
+			choices->write_of[i] =
+				choices->write_of[i] == other ? write : choices->write_of[i];
+		write->count += other->count;
+		other->count = 0;
 	}
 	return true;
+}
+
+static void print_heading(const struct init_write *write)
+{
+	fputc('\n', stderr);
+	terminal_print(stderr, write->route);
+	fprintf(stderr, " (fields: %s)\n", write->fields.len ? write->fields.at : "none");
 }
 
 static bool ask_choice(struct init_choices *choices, struct init_write *write)
@@ -275,15 +312,14 @@ static bool ask_choice(struct init_choices *choices, struct init_write *write)
 				       [MARKED_READ] = 'r',
 				       0};
 	const char *letter = NULL;
-	char line[LINE_SIZE];
+	char line[INIT_LINE_SIZE];
 
-	fputc('\n', stderr);
-	terminal_print(stderr, write->route);
-	fprintf(stderr, " (fields: %s)\n", write->fields.len ? write->fields.at : "none");
+	print_heading(write);
 	while (!letter) {
-		if (!ask("Must it happen only (o)nce, is a repeat (h)armless, does it only (r)ead, "
-			 "or (s)kip it? [s]",
-			 line))
+		if (!init_ask("Must it happen only (o)nce, is a repeat (h)armless, does it only "
+			      "(r)ead, "
+			      "or (s)kip it? [s]",
+			      line))
 			return false;
 		letter = line[0] ? strchr(letters, ascii_lower(line[0])) : letters;
 	}
@@ -292,9 +328,37 @@ static bool ask_choice(struct init_choices *choices, struct init_write *write)
 				  (write->choice != MARKED_NAMED || ask_key(choices, write)));
 }
 
-bool init_choices_complete(struct init_choices *choices, bool may_ask)
+/* The search is asked for last, when there is a file to try it with. */
+static void ask_options(struct init_write *write, bool has_heading, struct arena *mem)
 {
-	bool is_complete = true;
+	if (!has_heading)
+		print_heading(write);
+	if (!write->rule.may_differ.len)
+		init_rule_ask(&write->rule, INIT_MAY_DIFFER, mem);
+	if (!write->rule.downstream_key.len && !write->request->key &&
+	    write->request->kind != TRACED_TOOL)
+		init_rule_ask(&write->rule, INIT_DOWNSTREAM_KEY, mem);
+}
+
+static void list_accepted(const struct init_choices *choices, struct init_write *write)
+{
+	write->accepted = arena_alloc(choices->mem, (size_t)write->count * sizeof(void *));
+	for (size_t i = 0; write->accepted && i < trace_count(choices->all.trace); i++) {
+		const struct trace_event *event = &choices->all.trace->events[i];
+		int status = event->request.status;
+
+		if (choices->write_of[i] == write &&
+		    (status == 302 || status == 303 ||
+		     (!event->is_refused && (status / 100 == 2 || (event->request.is_local &&
+								   event->request.response.len)))))
+			write->accepted[write->accepted_count++] = &event->request;
+	}
+}
+
+bool init_choices_complete(struct init_choices *choices)
+{
+	bool is_complete = true, may_ask = choices->all.may_ask, has_asked = false;
+	char line[INIT_LINE_SIZE];
 
 	for (size_t i = 0; i < choices->answer_count; i++) {
 		const struct init_answer *answer = &choices->answers[i];
@@ -302,7 +366,7 @@ bool init_choices_complete(struct init_choices *choices, bool may_ask)
 		if (answer->has_matched)
 			continue;
 		command_message("'%s' matches none of these writes; write * for an ID in a path",
-				answer->named.text.at);
+				answer->rule.named.text.at);
 		if (answer->marking == MARKED_NAMED && !may_ask)
 			is_complete = false;
 	}
@@ -316,13 +380,22 @@ bool init_choices_complete(struct init_choices *choices, bool may_ask)
 			is_complete = may_ask = false;
 		if (is_open && may_ask && !ask_choice(choices, write))
 			is_complete = may_ask = false;
+		list_accepted(choices, write);
+		if (may_ask && choices->all.is_version_2 && write->choice == MARKED_NAMED) {
+			ask_options(write, is_open, choices->mem);
+			has_asked = true;
+		}
 		if (write->choice > MARKED_NAMED && write->request->action.len) {
 			command_message("%s keeps the rules of its profile", write->route.at);
 			write->choice = MARKED_NOTHING;
 		}
-		if (!write->choice && !write->request->marking)
+		if (is_open && !write->choice &&
+		    (!write->request->marking || choices->all.is_version_2))
 			command_message("%s is not named, so a retry can repeat it",
 					write->route.at);
 	}
+	if (has_asked && !choices->all.is_same_user &&
+	    init_ask("\nIs every run the same user, even with a renewed token? [y/N]", line))
+		choices->all.is_same_user = ascii_lower(line[0]) == 'y';
 	return is_complete;
 }

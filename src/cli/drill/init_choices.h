@@ -7,14 +7,14 @@
 #include "cli/drill/init_file.h"
 
 struct init_choices {
-	const struct trace *trace;
 	struct arena *mem;
 	struct init_answer {
 		enum marking marking;
-		struct named_pattern named;
+		struct init_rule rule;
 		bool has_matched;
 	} answers[COMMAND_VALUES_MAX];
 	size_t answer_count;
+	bool has_hosts;
 
 	struct init_writes all;
 	struct init_write **write_of; /* for each event of the trace; or NULL */
@@ -22,6 +22,6 @@ struct init_choices {
 
 /* In this order. False after a message. Incomplete choices can still be written as a draft. */
 bool init_choices_list(struct init_choices *choices);
-bool init_choices_complete(struct init_choices *choices, bool may_ask);
+bool init_choices_complete(struct init_choices *choices);
 
 #endif

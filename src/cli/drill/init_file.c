@@ -6,6 +6,8 @@
  */
 #include "cli/drill/init_file.h"
 
+#include "cli/command.h"
+#include "config/mcp.h"
 #include "drill/command/shape.h"
 #include "drill/command/snippet.h"
 
@@ -14,8 +16,13 @@ enum { MEBIBYTE = 1024 * 1024 };
 #define HEAD                                                                                       \
 	"# The writes that must not repeat. Test them with: counterfoil drill --config FILE -- "   \
 	"COMMAND\n"                                                                                \
-	"undeclared: record   # every other write is sent as it would be without the gateway\n\n"  \
-	"# Every run is the same caller, whatever its access token. So give test and live "        \
+	"%s# The records outlive this directory. Give a copy for another project its own name "    \
+	"here.\n"                                                                                  \
+	"data: ${HOME}%s\n"                                                                        \
+	"undeclared: record   # every other write is sent as it would be without the gateway\n"
+#define SAME_USER "    same_user: true   # so give test and live tokens separate data (--data)\n"
+#define ONE_CALLER                                                                                 \
+	"\n# Every run is the same caller, whatever its access token. So give test and live "      \
 	"credentials\n"                                                                            \
 	"# separate data directories (--data), or a live run gets the result of a test write.\n"   \
 	"accounts: {from: project}\n"
@@ -28,6 +35,7 @@ struct entry {
 };
 
 struct draft {
+	const struct init_writes *all;
 	struct entry entries[WRITTEN_ROUTES_MAX], *end;
 	struct arena *mem;
 	struct buf *out;
@@ -44,10 +52,23 @@ static struct str url_of(const struct traced_request *request, struct arena *mem
 	struct str path =
 		request->kind == TRACED_TOOL ? shape_of_path(request->path, mem) : STR("");
 
+	if (request->is_local)
+		return request->server;
 	path.len = str_find(path, '{');
 	path.len -= str_ends_with(path, STR("/"));
 	return arena_printf(mem, "%s://%s%.*s", request->is_https ? "https" : "http",
 			    request->host.at, STR_ARG(path));
+}
+
+/* The first call of this local MCP server; or NULL. */
+static const struct traced_request *find_local(const struct trace *trace, struct str server)
+{
+	for (size_t i = 0; i < trace_count(trace); i++) {
+		if (trace->events[i].request.is_local &&
+		    str_equal(trace->events[i].request.server, server))
+			return &trace->events[i].request;
+	}
+	return NULL;
 }
 
 static void add_entry(struct draft *draft, const struct init_write *write)
@@ -59,16 +80,23 @@ static void add_entry(struct draft *draft, const struct init_write *write)
 
 	*entry = (struct entry){write, snippet_of(request, write->route, draft->mem, draft->out),
 				url_of(request, draft->mem), draft->entries};
+	own->all = write->accepted;
+	own->count = write->accepted_count;
+	own->is_version_2 = draft->all->is_version_2;
 	for (; !str_equal(entry->first->url, entry->url); entry->first++)
 		number += entry->first->first == entry->first &&
 			  is_tool(entry->first) == is_tool(entry);
 	if (entry->first != entry)
 		own->upstream = entry->first->snippet.upstream;
+	else if (request->is_local)
+		own->upstream = request->server;
 	else if (number == 1)
 		own->upstream = is_tool(entry) ? STR("tools") : STR("default");
 	else
 		own->upstream =
 			arena_printf(draft->mem, "%s%d", is_tool(entry) ? "tools" : "api", number);
+	while (is_tool(entry) && !request->is_local && find_local(draft->all->trace, own->upstream))
+		own->upstream = arena_printf(draft->mem, "remote-%s", own->upstream.at);
 	if (request->action.len && !str_equal(own->upstream, STR("default")))
 		own->action =
 			arena_printf(draft->mem, "%s.%s", own->upstream.at, request->action.at);
@@ -128,7 +156,8 @@ static void write_upstream(const struct draft *draft, const struct entry *upstre
 		buf_printf(draft->out, "    hosts: [\"%s\"]\n", request->host.at);
 	if (request->profile.len && !is_tool(upstream))
 		buf_printf(draft->out, "    profile: %s\n", request->profile.at);
-	buf_printf(draft->out, "    preserve_host: true\n");
+	buf_printf(draft->out, "    preserve_host: true\n%s",
+		   draft->all->is_same_user ? SAME_USER : "");
 	if (!request->profile.len)
 		buf_printf(draft->out, "    timeout: 10m\n");
 	write_list(draft, upstream, "graphql", "each mutation is a write of its own");
@@ -136,6 +165,22 @@ static void write_upstream(const struct draft *draft, const struct entry *upstre
 	write_list(draft, upstream, "edits", "a repeat is harmless");
 }
 
+static void write_local_server(const struct draft *draft, struct str name)
+{
+	uint8_t digest[SETTINGS_NAME_DIGEST_BYTES];
+
+	if (hex_read(name, digest, sizeof(digest)))
+		command_message("warning: the MCP server %s is known only by its command line; add "
+				"--name NAME "
+				"to its `counterfoil mcp`, and use that name in the file",
+				name.at);
+	name = snippet_scalar(name, draft->mem);
+	buf_printf(draft->out, "  %.*s:   # counterfoil mcp --name\n    annotations: trust\n%s",
+		   STR_ARG(name), draft->all->is_same_user ? SAME_USER : "");
+}
+
+/* A wrapper takes the run's file only if that lists it, so a server that only read is listed too.
+ */
 static void write_servers(const struct draft *draft)
 {
 	const char *heading = "\nmcp_servers:\n";
@@ -148,53 +193,111 @@ static void write_servers(const struct draft *draft)
 			tool++;
 		if (tool == draft->end)
 			continue;
-		buf_printf(draft->out, "%s  %s:\n    upstream: %s\n", heading, name, name);
-		write_list(draft, server, "read", "these change nothing");
+		buf_printf(draft->out, "%s", heading);
+		if (server->write->request->is_local)
+			write_local_server(draft, server->url);
+		else
+			buf_printf(draft->out, "  %s:\n    upstream: %s\n", name, name);
+		write_list(draft, server, "read", "these are always sent");
 		write_list(draft, server, "idempotent", "a repeat is harmless");
+		heading = "";
+	}
+	for (size_t i = 0; draft->all->is_version_2 && i < trace_count(draft->all->trace); i++) {
+		const struct traced_request *call = &draft->all->trace->events[i].request;
+		const struct entry *entry = draft->entries;
+
+		while (entry < draft->end && !str_equal(entry->url, call->server))
+			entry++;
+		if (!call->is_local || entry < draft->end ||
+		    find_local(draft->all->trace, call->server) != call)
+			continue;
+		buf_printf(draft->out, "%s", heading);
+		write_local_server(draft, call->server);
 		heading = "";
 	}
 }
 
-/* As with --only, the path is part of the key. A pointer keeps a field apart from a parameter. */
-static void write_key(const struct draft *draft, const struct entry *entry)
+static void write_probe(const struct draft *draft, const struct entry *entry)
 {
-	const struct named_pattern *named = &entry->write->named;
-	struct str parameters, path = snippet_path(&entry->snippet, &parameters);
-	struct str duration = str_trim(str_after(named->text, STR(" for ")));
+	const struct init_write *write = entry->write;
+	struct searched_writes writes = {draft->all->trace,	write->accepted,
+					 write->accepted_count, entry->snippet.action,
+					 draft->all->file,	buf_str(draft->out)};
+	struct init_rule rule = write->rule;
+	struct str lines = STR(""), route = write->route, unused;
 
-	buf_printf(draft->out, "    unique: {by: [%.*s", STR_ARG(parameters));
-	for (size_t i = 0; i < named->unique.count; i++) {
-		const struct rule_part *part = &named->unique.by[i];
-		bool needs_pointer =
-			str_contains(part->name, STR("[")) ||
-			str_contains(path, arena_printf(draft->mem, "{%.*s}", STR_ARG(part->name)));
-		struct str field =
-			snippet_scalar(needs_pointer ? part->pointer : part->name, draft->mem);
+	if (write->request->kind == TRACED_HTTP)
+		route = snippet_path(&entry->snippet, &unused);
+	do {
+		if (rule.search.settings.len && writes.count &&
+		    init_search_run(&rule.search, &writes, draft->mem, &lines) !=
+			    SEARCH_PROVED_NOTHING)
+			break;
+		if (write->request->has_probe || write->request->key || rule.downstream_key.len)
+			break;
+		command_message(
+			"%.*s has no probe, so after a lost response it waits for an operator%s",
+			STR_ARG(route),
+			draft->all->may_ask ? "" : "; see docs/reference/search.md");
+		rule.search = (struct init_search){0};
+	} while (draft->all->may_ask && writes.count &&
+		 init_rule_ask(&rule, INIT_SEARCH, draft->mem));
+	buf_append_str(draft->out, lines);
+}
 
-		if (part->pointer.len)
-			buf_printf(draft->out, "%.*s, ", STR_ARG(field));
+/* The path is part of the key. Version 1 needs its parameters in `by` for that. */
+static void write_rules(const struct draft *draft, const struct entry *entry)
+{
+	const struct init_write *write = entry->write;
+	const struct traced_request *request = write->request;
+	const struct rule_unique *key = &write->rule.named.unique;
+	struct str parameters = STR("");
+
+	if (!draft->all->is_version_2 || request->action.len)
+		snippet_path(&entry->snippet, &parameters);
+	if (rule_has_unique(key)) {
+		init_rule_write(&write->rule, parameters, draft->mem, draft->out);
+	} else {
+		buf_printf(draft->out, "    # Only an identical repeat is held. A key must differ "
+				       "for each intended write:\n");
+		snippet_unique(&entry->snippet, "  # ", write->fields);
 	}
-	draft->out->len -= strlen(", ");
-	buf_printf(draft->out, "], for: %s}\n", duration.len ? duration.at : "30d");
+	if (rule_has_unique(key) && write->fields.len)
+		buf_printf(draft->out, "    # Its fields: %s\n", write->fields.at);
+	if (request->has_client_key && !request->key && !write->rule.downstream_key.len)
+		buf_printf(draft->out, "  #   " SNIPPET_DOWNSTREAM_KEY "\n");
+	if (is_tool(entry) && rule_has_unique(key))
+		init_outcome_write_rejections(request->name, draft->out);
+	if (draft->all->is_version_2) {
+		init_outcome_write(write, draft->out);
+		write_probe(draft, entry);
+	} else if (!request->action.len && !request->key) {
+		snippet_probe(&entry->snippet, "  # ",
+			      key->count ? key->by[key->count - 1].pointer : STR(""));
+	}
 }
 
 static void write_action(const struct draft *draft, const struct entry *entry)
 {
 	const struct init_write *write = entry->write;
 	const struct traced_request *request = write->request;
-	const struct rule_unique *key = &write->named.unique;
+	bool has_key = rule_has_unique(&write->rule.named.unique);
 	const struct snippet *snippet = &entry->snippet;
 
-	if (!write->choice || (request->action.len && !key->count)) {
+	if (!write->choice ||
+	    (!has_key &&
+	     (request->action.len || (snippet->is_version_2 && write->choice == MARKED_NAMED)))) {
 		buf_printf(draft->out, "  # %s\n",
-			   request->action.len ? "The profile protects this write. A business key "
-						 "also covers a restart:"
-					       : "Not named, so a retry can repeat it:");
+			   request->action.len && !snippet->is_version_2
+				   ? "The profile protects this write. A business key "
+				     "also covers a restart:"
+				   : "Not named, so a retry can repeat it:");
 		snippet_action(snippet, "  # ");
 		snippet_unique(snippet, "  # ", write->fields);
 		return;
 	}
-	if (write->choice != MARKED_NAMED && request->kind == TRACED_MUTATION) {
+	if (write->choice != MARKED_NAMED && request->kind == TRACED_MUTATION &&
+	    !snippet->is_version_2) {
 		buf_printf(draft->out, "  # " SNIPPET_IDEMPOTENT_OPTION, write->route.at);
 		return;
 	}
@@ -207,32 +310,21 @@ static void write_action(const struct draft *draft, const struct entry *entry)
 		return;
 	}
 	if (!request->action.len && shape_may_have_name(write->route))
-		buf_printf(draft->out, "    # If a name in this path varies, write {name} for it, "
-				       "and add name to `by`.\n");
+		buf_printf(draft->out,
+			   "    # If a name in this path varies, write {name} for it%s.\n",
+			   snippet->is_version_2 ? "" : ", and add name to `by`");
 	if (request->status == 302 || request->status == 303)
 		buf_printf(draft->out,
 			   "    statuses: {completed: [%d]}   # remove it if a failure redirects "
 			   "too\n",
 			   request->status);
-	if (key->count) {
-		write_key(draft, entry);
-	} else {
-		buf_printf(draft->out, "    # Only an identical repeat is held. A key must differ "
-				       "for each intended write:\n");
-		snippet_unique(snippet, "  # ", write->fields);
-	}
-	if (key->count && write->fields.len)
-		buf_printf(draft->out, "    # Its fields: %s\n", write->fields.at);
-	if (request->has_client_key && !request->key)
-		buf_printf(draft->out, "  #   " SNIPPET_DOWNSTREAM_KEY "\n");
-	if (!request->action.len && !request->key)
-		snippet_probe(snippet, "  # ",
-			      key->count ? key->by[key->count - 1].pointer : STR(""));
+	write_rules(draft, entry);
 }
 
 void init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out)
 {
-	struct draft draft = {.end = draft.entries, .mem = mem, .out = out};
+	struct draft draft = {.all = all, .end = draft.entries, .mem = mem, .out = out};
+	const char *heading = "\nupstreams:\n";
 
 	for (int tools = 0; tools <= 1; tools++) {
 		for (size_t i = 0; i < all->count; i++) {
@@ -241,10 +333,14 @@ void init_file_write(const struct init_writes *all, struct arena *mem, struct bu
 				add_entry(&draft, &all->writes[i]);
 		}
 	}
-	buf_printf(out, HEAD "\nupstreams:\n");
+	buf_printf(out, HEAD "%s", all->is_version_2 ? "version: 2\n" : "", all->data.at,
+		   all->is_version_2 ? "" : ONE_CALLER);
 	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
-		if (entry->first == entry)
-			write_upstream(&draft, entry);
+		if (entry->first != entry || entry->write->request->is_local)
+			continue;
+		buf_printf(out, "%s", heading);
+		write_upstream(&draft, entry);
+		heading = "";
 	}
 	write_servers(&draft);
 	buf_printf(out, "\nactions:\n");

@@ -2,7 +2,7 @@
 #ifndef CLI_DRILL_INIT_FILE_H
 #define CLI_DRILL_INIT_FILE_H
 
-#include "config/named.h"
+#include "cli/drill/init_rule.h"
 #include "drill/command/routes.h"
 
 struct init_write {
@@ -11,14 +11,25 @@ struct init_write {
 	int count; /* 0: another route now covers it */
 	size_t largest_body;
 	enum marking choice;
-	struct named_pattern named; /* with MARKED_NAMED */
+	struct init_rule rule;
+	const struct traced_request **accepted; /* with MARKED_NAMED */
+	size_t accepted_count;
 };
 
 struct init_writes {
 	struct init_write writes[WRITTEN_ROUTES_MAX];
 	size_t count;
+	const struct trace *trace;
+	const char *file;
+	struct str data; /* the data directory, below the home directory */
+	bool is_version_2, is_same_user, may_ask;
 };
 
+/* Runs the searches too, since each needs the file so far, and may ask for them. */
 void init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out);
+
+/* init_outcome.c: an action's succeeded_when, and a tool's failed_when. */
+void init_outcome_write(const struct init_write *write, struct buf *out);
+void init_outcome_write_rejections(struct str tool, struct buf *out);
 
 #endif

@@ -6,6 +6,8 @@ cli_sources += files(
   'drill_setup.c',
   'init_choices.c',
   'init_file.c',
+  'init_outcome.c',
+  'init_rule.c',
   'init_search.c',
   'trial.c',
   'trial_gateway.c',

@@ -42,7 +42,9 @@ enum { PATTERN_SHOWN_MAX = 200 };
 
 static const struct command_option options[] = {
 	RUN_RULE_OPTIONS,
-	{"--config", "FILE", "configuration file (default: the directory's last one)"},
+	{"--config", "FILE",
+	 "configuration file (default: the last version 1 file\n"
+	 "of the data directory; never ./counterfoil.yaml)"},
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
@@ -339,7 +341,22 @@ static int prepare_local(struct supervision *run, const struct command_call *cal
 	if (status == EXIT_DONE)
 		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
 					    run->link.shared, &run->link.attach, configured);
+	if (status == EXIT_DONE && !call->options[OPTION_CONFIG])
+		local_name_unused_file(run->link.attach.hello.config);
 	return status == EXIT_DONE ? apply_version(run) : status;
+}
+
+/* Only the gateway shows whether the store is in this directory, or in PostgreSQL. */
+static int attach_and_announce(struct supervision *run)
+{
+	const char *data = run->link.attach.data;
+	bool is_new = !run->listener.remote && local_has_no_store(data);
+	int status = supervision_attach(run);
+	char path[PATH_MAX];
+
+	if (is_new && !local_has_no_store(data) && realpath(data, path))
+		command_message("created an empty store in %s, which knows no earlier write", path);
+	return status;
 }
 
 static int run(const struct command_call *call)
@@ -354,7 +371,7 @@ static int run(const struct command_call *call)
 	status = call->options[OPTION_GATEWAY] ? run_gateway_prepare(&run, call)
 					       : prepare_local(&run, call);
 	if (status == EXIT_DONE)
-		status = supervision_attach(&run);
+		status = attach_and_announce(&run);
 	if (status != EXIT_DONE)
 		return status;
 	if (!run.listener.remote)

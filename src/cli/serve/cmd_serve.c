@@ -66,6 +66,9 @@ static int load(const char *file, const struct settings_override *overrides,
 		settings_free(*out_settings);
 		return SETTINGS_WRONG;
 	}
+	/* Elsewhere, a missing parent may be a volume that is not mounted. */
+	if (r == 0 && str_contains((*out_settings)->data, STR(LOCAL_PROJECTS)))
+		(void)local_make_directory((*out_settings)->data.at);
 	return r;
 }
 

@@ -72,9 +72,8 @@ static void check_operation(struct reading *reading, struct action_draft *draft)
 
 int check_mutation(struct reading *reading, struct action_draft *draft)
 {
-	static const char *const excluded[] = {"tool",		"inbox",
-					       "natural",	"assume_natural",
-					       "token.pointer", "downstream_key.field"};
+	static const char *const excluded[] = {"tool", "inbox", "assume_natural", "token.pointer",
+					       "downstream_key.field"};
 	struct settings *settings = reading->settings;
 	struct action *action = &draft->action;
 	char shown[QUOTE_SIZE];
@@ -91,6 +90,8 @@ int check_mutation(struct reading *reading, struct action_draft *draft)
 			   quote(shown, action->mutation));
 	reject_settings(reading, draft, excluded, sizeof(excluded) / sizeof(excluded[0]),
 			"mutation");
+	if (!settings_is_version_2(settings)) /* which has `edits` for that */
+		reject_settings(reading, draft, (const char *const[]){"natural"}, 1, "mutation");
 	if (!action->method.len || action->upstream >= settings->upstream_count)
 		return 0;
 	if (!str_equal(action->method, STR("POST")))

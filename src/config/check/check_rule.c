@@ -39,7 +39,18 @@ static int take_parts(struct reading *reading, const struct action_draft *draft,
 			return r;
 		parts[i] = naming.part;
 		for (size_t j = 0; r == 0 && j < i; j++) {
-			if (is_same_part(&parts[j], &parts[i]))
+			size_t unused;
+
+			if (!is_same_part(&parts[j], &parts[i]))
+				continue;
+			if (parts[i].pointer.len &&
+			    route_parameter(&draft->action.route,
+					    str_from_index(parts[i].pointer, 1), &unused))
+				naming_complain(&naming,
+						"rename the parameter, in the route and here",
+						"which is a duplicate, because a field hides the "
+						"route parameter of its name");
+			else
 				naming_complain(&naming, "remove one of them",
 						"which is a duplicate");
 		}

@@ -80,8 +80,7 @@ struct json_value *response_json(struct str content_type, struct str body, struc
 	return json_read(body, &json_limits_lenient, mem, &value, &error) == 0 ? value : NULL;
 }
 
-/* Rules address the result by the mutation's name, whichever alias the client chose. */
-static void undo_alias(struct json_value *response, struct str mutation)
+void response_undo_alias(const struct json_value *response, struct str mutation)
 {
 	const struct json_value *data = json_member(response, STR("data"));
 
@@ -107,7 +106,7 @@ void response_read(const struct action *action, struct str content_type, struct 
 	arena_init(&trees, mem->ceiling - mem->used);
 	value = response_json(content_type, body, &trees, &is_declared);
 	if (value && action->mutation.len)
-		undo_alias(value, action->mutation);
+		response_undo_alias(value, action->mutation);
 	if (value)
 		response_read_value(action, value, mem, out_facts);
 	else if (is_declared && content_of(body).len)

@@ -79,4 +79,7 @@ enum response_error { RESPONSE_NO_ERROR, RESPONSE_ERROR, RESPONSE_REFUSAL };
 /* `response` is NULL unless the body is JSON. `function_error` is that header's value. */
 enum response_error response_error_of(const struct json_value *response, struct str function_error);
 
+/* Rules address the result by the mutation's name, whichever alias the client chose. */
+void response_undo_alias(const struct json_value *response, struct str mutation);
+
 #endif

@@ -115,7 +115,43 @@ struct str shape_widen(struct str route, struct str other, struct arena *mem)
 	return fits ? route : STR("");
 }
 
-struct str shape_declared(struct str route, struct buf *names, struct arena *mem)
+static bool has_field(const struct traced_request *const *requests, size_t count, struct str name)
+{
+	bool has = false;
+
+	for (size_t i = 0; i < count && !has; i++) {
+		struct payload payload = requests[i]->payload;
+		struct arena mem;
+		struct str unused;
+
+		arena_init(&mem, TRACE_PARSE_MEMORY);
+		payload_read(&payload, &mem);
+		has = json_member(payload.json, name) ||
+		      payload_field(&payload, payload_pointer(name, &mem), &mem, &unused) == 0;
+		arena_fini(&mem);
+	}
+	return has;
+}
+
+bool shape_is_member_name(struct str name, const struct traced_request *request)
+{
+	struct str rest = request->payload.body;
+
+	if (!name.len || name.len > FIELD_NAME_MAX || count_of(name, LOWER UPPER "_") < name.len)
+		return false;
+	for (size_t at; (at = str_index(rest, name)) < rest.len;
+	     rest = str_from_index(rest, at + name.len)) {
+		struct str after = str_from_index(rest, at + name.len);
+
+		if (at && rest.at[at - 1] == '"' && str_starts_with(after, STR("\"")) &&
+		    !str_starts_with(str_trim(str_from_index(after, 1)), STR(":")))
+			return false; /* the request has it as a value */
+	}
+	return true;
+}
+
+struct str shape_declared(struct str route, const struct traced_request *const *requests,
+			  size_t count, struct buf *names, struct arena *mem)
 {
 	struct str literal, name;
 	struct buf out;
@@ -125,8 +161,15 @@ struct str shape_declared(struct str route, struct buf *names, struct arena *mem
 		buf_append_str(&out, literal);
 		if (!str_split(&route, '}', &name))
 			break;
-		if (str_contains(buf_str(&out), arena_printf(mem, "{%.*s}", STR_ARG(name))))
-			name = arena_printf(mem, "%.*s%d", STR_ARG(name), number);
+		while (name.len) {
+			if (has_field(requests, count, name))
+				name = arena_printf(mem, "path_%.*s", STR_ARG(name));
+			else if (str_contains(buf_str(&out),
+					      arena_printf(mem, "{%.*s}", STR_ARG(name))))
+				name = arena_printf(mem, "%.*s%d", STR_ARG(name), number);
+			else
+				break;
+		}
 		buf_printf(&out, "{%.*s}", STR_ARG(name));
 		if (names)
 			buf_printf(names, "%.*s, ", STR_ARG(name));

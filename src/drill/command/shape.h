@@ -26,9 +26,15 @@ bool shape_matches(struct str route, struct str other, bool is_loose);
 /* The route for both, if they differ only in segments that may be names. Otherwise empty. */
 struct str shape_widen(struct str route, struct str other, struct arena *mem);
 
-/* Numbers a parameter that occurs again, as a file requires. Appends "NAME, " for each to `names`.
+/*
+ * Numbers a parameter that occurs again, as a file requires, and puts path_ before one that is a
+ * field of the `count` requests. Appends "NAME, " for each to `names`.
  */
-struct str shape_declared(struct str route, struct buf *names, struct arena *mem);
+struct str shape_declared(struct str route, const struct traced_request *const *requests,
+			  size_t count, struct buf *names, struct arena *mem);
+
+/* Is it a fixed name in the response to this request, rather than a key of a map? */
+bool shape_is_member_name(struct str name, const struct traced_request *request);
 
 /* Those that could identify the request, as `by` takes them: "amount, /order/id". */
 struct str shape_fields(const struct traced_request *request, struct arena *mem);

@@ -5,6 +5,8 @@
 #include "core/text.h"
 #include "drill/command/shape.h"
 
+#include <sys/param.h>
+
 enum { TEXT_MAX = 64 * 1024, ACTION_NAME_MAX = 48 };
 
 #define WORD "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
@@ -42,6 +44,7 @@ struct snippet snippet_of(const struct traced_request *request, struct str route
 		.route = route,
 		.upstream = upstream.len ? upstream : STR("NAME"),
 		.action = request->action.len ? request->action : name_action(request, route, mem),
+		.is_version_2 = request->is_version_2,
 		.mem = mem,
 		.out = out,
 	};
@@ -71,7 +74,9 @@ struct str snippet_path(const struct snippet *snippet, struct str *out_parameter
 			path = str_from_index(path, 1 + str_find(str_from_index(path, 1), '/'));
 	}
 	buf_init(&names, TEXT_MAX);
-	path = shape_declared(path.len && request->kind != TRACED_TOOL ? path : STR("/"), &names,
+	path = shape_declared(path.len && request->kind != TRACED_TOOL ? path : STR("/"),
+			      snippet->count ? snippet->all : &request,
+			      request->action.len ? 0 : MAX(snippet->count, 1), &names,
 			      snippet->mem);
 	*out_parameters = text_take(&names, snippet->mem);
 	return path;
@@ -88,7 +93,8 @@ static struct str route_of(const struct snippet *snippet)
 
 const char *snippet_list(const struct snippet *snippet, enum marking marking)
 {
-	if (snippet->request->is_version_2 && marking != MARKED_READ)
+	if (snippet->is_version_2 &&
+	    (marking != MARKED_READ || snippet->request->kind == TRACED_MUTATION))
 		return snippet->request->kind == TRACED_TOOL ? "read" : NULL;
 	if (snippet->request->kind == TRACED_TOOL)
 		return marking == MARKED_READ ? "read" : "idempotent";

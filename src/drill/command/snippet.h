@@ -14,8 +14,11 @@
 
 struct snippet {
 	const struct traced_request *request;
-	struct str route;	     /* see traced_request.route */
-	struct str upstream, action; /* their names; a tool's upstream is its server */
+	struct str route;			 /* see traced_request.route */
+	struct str upstream, action;		 /* their names; a tool's upstream is its server */
+	const struct traced_request *const *all; /* the route's requests, if they are known */
+	size_t count;
+	bool is_version_2;
 	struct arena *mem;
 	struct buf *out;
 };

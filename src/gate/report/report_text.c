@@ -541,6 +541,14 @@ static void advise(const struct report_item *line, struct str run, const char *d
 		advice = is_identical ? "To stop it, raise repeat_window"
 				      : "Check the upstream, and see";
 	}
+	if (line->kind == REPORT_DIRECT_NO_PROXY &&
+	    (str_starts_with(str_from(line->place.host), STR("127.")) ||
+	     str_starts_with(str_from(line->place.host), STR("localhost")) ||
+	     str_starts_with(str_from(line->place.host), STR("[::1]"))))
+		advice = "Go programs skip the proxy for this address, so use a name such as "
+			 "api.localhost in "
+			 "their URL and in --host. For other runtimes, see "
+			 "docs/reference/programs.md";
 	if (line->detail == DETAIL_NEEDS_TASK) {
 		step = NEXT_SHOW;
 		advice = "If a restart sent it, use --task next time. Check the upstream, and see";

@@ -5,33 +5,11 @@ import re
 import subprocess
 
 import pytest
-import yaml
 
 from harness.drilled import PAY, PAYS_TWO, command_of
+from harness.init_writes import WRITES, written
 from harness.rules import said
 from harness.upstream import behaviour, drop
-
-TOOL = '''tool() { post $1 '{"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "'$2'",
-    "arguments": {"to": "canary"}}}' -H 'MCP-Protocol-Version: 2025-06-18'; }\n'''
-WRITES = {
-    'route': ('''post /v1/orders/ord_1/lines/2 '{"id": "canary"}' ''', 'POST /v1/orders/*/lines/* by id'),
-    'glob': ('''post /shops/canary/orders '{"order": {"ref": "canary"}}' ''', 'POST /shops/*/orders by /order/ref'),
-    'form': ('curl -fs "$API/v1/charges/?api_key=canary" -d "meta[ref]=canary"', 'POST /v1/charges by meta[ref]'),
-    'redirect': ('curl -fs $API/form -d ref=canary', 'POST /form by ref'),
-    'job': ('curl -fs $API/v1/charges -d ref=canary -HCounterfoil-Task:t -HCounterfoil-Attempt:$$', 'POST /v1/charges'),
-    'mutation': ('''post /graphql '{"query": "mutation { pay(ref: \\"canary\\") { id } }"}' ''', 'op:pay by ref'),
-    'rpc': ('''post /rpc '{"jsonrpc": "2.0", "id": 1, "method": "pay", "params": ["canary"]}' ''', 'op:pay by /0'),
-    'aws': ('''post / '{"Body": "canary"}' -H 'X-Amz-Target: AmazonSQS.SendMessage' ''', 'op:SendMessage by Body'),
-    'tool': (TOOL + 'tool /mcp send', 'tool:send by to'),
-    'secret-url': (TOOL + 'tool /mcp/canary0123456789abcdef/sse send', 'tool:send by to'),
-}
-
-
-def written(user):
-    checked = user.run('config', 'check', user.file)
-    assert checked.returncode == 0 and 'warning' not in checked.stderr
-    assert 'canary' not in user.file.read_text()
-    return yaml.safe_load(user.file.read_text())
 
 
 @pytest.mark.parametrize('script, pattern', WRITES.values(), ids=WRITES)
@@ -68,7 +46,8 @@ def test_terminal_asks_again_after_a_wrong_answer(user):
     """The answers are typed ahead."""
     keyboard, terminal = pty.openpty()
     os.write(keyboard, b'?\no\ninvioce\ninvoice\nh\nr\n\n')
-    ran = user.init(script=PAYS_TWO + 'for path in mark search other; do post /v1/$path {}; done', stdin=terminal)
+    ran = user.init('--only', 'POST /unused', stdin=terminal,
+                    script=PAYS_TWO + 'for path in mark search other; do post /v1/$path {}; done')
     os.close(keyboard)
     os.close(terminal)
     assert 'no field `invioce`' in ran.stderr
@@ -82,7 +61,8 @@ def test_only_the_user_makes_a_word_a_parameter(user):
     """A guessed one could make a payment harmless."""
     keyboard, terminal = pty.openpty()
     os.write(keyboard, b'o\n/shops/*/open\nname\nh\n\ns\n')
-    user.init(script='for path in shops/canary/open shops/south/open api/drafts/make api/payments/make; do\n'
+    user.init('--only', 'POST /unused',
+              script='for path in shops/canary/open shops/south/open api/drafts/make api/payments/make; do\n'
                      'post /$path {}; done', stdin=terminal)
     os.close(keyboard)
     os.close(terminal)

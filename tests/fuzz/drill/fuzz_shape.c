@@ -22,7 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	wider = shape_widen(first, second, &mem);
 	require(!wider.len ||
 		(shape_matches(wider, first, false) && shape_matches(wider, second, false)));
-	shape_declared(first, NULL, &mem);
+	shape_declared(first, NULL, 0, NULL, &mem);
 	arena_fini(&mem);
 	return 0;
 }

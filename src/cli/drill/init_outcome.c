@@ -1,0 +1,225 @@
+/*
+ * Writes the conditions that tell a write's outcome from its response.
+ *
+ * succeeded_when names one member that every accepted response had, and never a value. It prefers
+ * the member that later successes are most likely to have, and errors to lack.
+ */
+#include "cli/command.h"
+#include "cli/drill/init_file.h"
+#include "core/rules/response.h"
+#include "core/text.h"
+#include "drill/command/shape.h"
+
+#include <ctype.h>
+
+enum { DEPTH_MAX = 3, MEMBERS_MAX = 256 };
+
+/* A count, a list or a copy of an optional field may be empty next time. */
+enum rank {
+	RANK_NONE,
+	RANK_MAY_BE_EMPTY,
+	RANK_SET,
+	RANK_KEY,
+	RANK_OTHER_ID,
+	RANK_ID,
+	RANK_VERDICT
+};
+
+struct choice {
+	const struct init_write *write;
+	const struct json_value **results; /* of each accepted request; any may be NULL */
+	struct arena *mem;
+	struct str pointer; /* the best so far */
+	int score;
+};
+
+/* The parsed response, and where its protocol puts the write's own result. */
+static const struct json_value *result_of(const struct traced_request *request, struct arena *mem,
+					  struct str *out_pointer)
+{
+	const struct json_value *body =
+		response_json(request->response_type, request->response, mem, NULL);
+
+	*out_pointer = STR("");
+	if (request->kind == TRACED_MUTATION) {
+		response_undo_alias(body, request->name);
+		*out_pointer = arena_printf(mem, "/data/%s", request->name.at);
+	} else if (request->kind == TRACED_TOOL) {
+		*out_pointer = STR("/structuredContent");
+	} else if (request->kind == TRACED_OPERATION && json_member(body, STR("id"))) {
+		*out_pointer = STR("/result");
+	}
+	return body;
+}
+
+static bool is_always_set(const struct choice *choice, struct str pointer)
+{
+	for (size_t i = 0; i < choice->write->accepted_count; i++) {
+		if (!condition_holds(&(struct rule_condition){.pointer = pointer},
+				     choice->results[i]))
+			return false;
+	}
+	return true;
+}
+
+/* A match overrides "ok": false, so an API that has such a member must be judged by it. */
+static enum rank rank_of(const struct choice *choice, struct str name,
+			 const struct json_value *value)
+{
+	const struct init_write *write = choice->write;
+	const struct rule_unique *key = &write->rule.named.unique;
+
+	if (value->type == JSON_TRUE &&
+	    (str_equal(name, STR("ok")) || str_equal(name, STR("success"))))
+		return RANK_VERDICT;
+	if (str_equal_nocase(name, STR("id")))
+		return RANK_ID;
+	for (size_t i = 0; i < key->count; i++) {
+		if (str_equal(name, key->by[i].name))
+			return RANK_KEY;
+	}
+	if (text_contains_nocase(name, STR("request")) || str_starts_with(name, STR("__")))
+		return RANK_NONE; /* an error has a request ID and a __typename too */
+	if (value->type == JSON_TRUE || value->type == JSON_ARRAY ||
+	    str_contains(write->request->payload.body,
+			 arena_printf(choice->mem, "\"%.*s\"", STR_ARG(name))))
+		return RANK_MAY_BE_EMPTY;
+	if (name.len > 2 && str_equal_nocase(str_from_index(name, name.len - 2), STR("id")))
+		return RANK_OTHER_ID;
+	return value->type == JSON_NUMBER ? RANK_MAY_BE_EMPTY : RANK_SET;
+}
+
+/* A deeper member is more likely to be optional, so each level costs more than one rank. */
+static void consider(struct choice *choice, struct str pointer, enum rank rank, int depth)
+{
+	int score = 4 * (int)rank + 5 * (DEPTH_MAX - depth);
+
+	if (rank && score > choice->score && is_always_set(choice, pointer)) {
+		choice->pointer = pointer;
+		choice->score = score;
+	}
+}
+
+static void consider_members(struct choice *choice, struct str parent, int depth)
+{
+	const struct json_value *value =
+		choice->results[0] ? json_at(choice->results[0], parent) : NULL;
+
+	if (value && value->type == JSON_ARRAY && !parent.len) {
+		consider(choice, STR("/0"), RANK_SET, depth);
+		consider_members(choice, STR("/0"), depth + 1);
+	}
+	for (size_t i = 0; value && value->type == JSON_OBJECT && i < value->object.count &&
+			   i < MEMBERS_MAX && depth < DEPTH_MAX;
+	     i++) {
+		const struct json_member *member = &value->object.members[i];
+		struct str pointer = arena_printf(choice->mem, "%.*s/%.*s", STR_ARG(parent),
+						  STR_ARG(member->name));
+
+		if (!pointer.at || !shape_is_member_name(member->name, choice->write->request))
+			continue;
+		consider(choice, pointer, rank_of(choice, member->name, member->value), depth);
+		consider_members(choice, pointer, depth + 1);
+	}
+}
+
+/* Empty if the responses share no member. */
+static struct str choose_member(const struct init_write *write, struct arena *mem,
+				struct str *out_root)
+{
+	struct choice choice = {write, arena_alloc(mem, write->accepted_count * sizeof(void *)),
+				mem};
+
+	if (!choice.results)
+		return STR("");
+	for (size_t i = 0; i < write->accepted_count; i++)
+		choice.results[i] = result_of(write->accepted[i], mem, out_root);
+	if (out_root->len)
+		consider(&choice, *out_root, RANK_SET, 0);
+	consider_members(&choice, *out_root, 0);
+	if (write->request->kind == TRACED_TOOL)
+		consider(&choice, STR("/content"), RANK_MAY_BE_EMPTY, DEPTH_MAX);
+	return choice.pointer;
+}
+
+/* Without a member, a header has to tell a 200 from a sign-in page. */
+static struct str test_of_head(const struct traced_request *request, struct arena *mem)
+{
+	struct str type = request->response_type;
+
+	type.len = str_span(type, "abcdefghijklmnopqrstuvwxyz/.+-");
+	if (request->status == 200 && request->has_zero_length)
+		return STR(", header: Content-Length, is: 0");
+	if (request->status == 200 && type.len && !str_contains(type, STR("html")))
+		return arena_printf(mem, ", header: Content-Type, contains: %.*s", STR_ARG(type));
+	return STR("");
+}
+
+static void write_success(const struct init_write *write, struct str member, struct arena *mem,
+			  struct buf *out)
+{
+	size_t start = out->len;
+	bool is_weak = false;
+
+	for (size_t i = 0; i < write->accepted_count; i++) {
+		int status = write->accepted[i]->status;
+		struct str test = member.len ? arena_printf(mem, ", at: %s", member.at)
+					     : test_of_head(write->accepted[i], mem);
+		struct str item = arena_printf(mem, "{status: %d%s}", status, test.at);
+
+		is_weak |= status >= 300 ||
+			   (status == 200 && !member.len && !write->accepted[i]->has_zero_length);
+		if (!str_contains(str_from_index(buf_str(out), start), item))
+			buf_printf(out, "%s%s", i ? ", " : "    succeeded_when: [", item.at);
+	}
+	buf_printf(out, "]   # any other response below 400 is unknown\n");
+	if (is_weak)
+		command_message(
+			"warning: the responses of %s have no JSON member that shows success, so "
+			"an error with the same status may count as one; check its succeeded_when",
+			write->route.at);
+}
+
+void init_outcome_write(const struct init_write *write, struct buf *out)
+{
+	struct str root = STR(""), member;
+	struct arena mem;
+
+	arena_init(&mem, TRACE_PARSE_MEMORY);
+	member = write->accepted_count ? choose_member(write, &mem, &root) : STR("");
+	if (!write->accepted_count)
+		command_message("warning: no request to %s succeeded, so it has no succeeded_when",
+				write->route.at);
+	else if (write->request->kind != TRACED_TOOL)
+		write_success(write, member, &mem, out);
+	else if (member.len)
+		buf_printf(out, "    succeeded_when: [{at: %s}]\n", member.at);
+	if (write->request->kind != TRACED_TOOL)
+		buf_printf(out,
+			   "    # If such a response can report a failure, or the work ends later, "
+			   "adapt these:\n"
+			   "    # failed_when: [{at: %s/status, is: declined}]\n"
+			   "    # job: {get: \"/jobs/{response%s/id}\", state: /status, completed: "
+			   "[done], failed: [failed]}\n",
+			   root.at, root.at);
+	arena_fini(&mem);
+}
+
+/* The texts are those of TypeScript's SDK 1, of its SDK 2 and Python's Server, and of FastMCP. */
+void init_outcome_write_rejections(struct str tool, struct buf *out)
+{
+	char name[INIT_LINE_SIZE] = "";
+
+	for (size_t i = 0; i < tool.len && i < sizeof(name) - 1; i++)
+		name[i] = isalnum((unsigned char)tool.at[i]) || tool.at[i] == '_' ? tool.at[i]
+										  : (char)'?';
+	buf_printf(out,
+		   "    failed_when:   # an MCP SDK rejected the arguments, so a corrected call is "
+		   "sent\n"
+		   "      - {at: /content/0/text, tool_error: \"MCP error -32602: Input validation "
+		   "error: Invalid arguments for tool %s:*\"}\n"
+		   "      - {at: /content/0/text, tool_error: \"Input validation error: *\"}\n"
+		   "      - {at: /content/0/text, tool_error: \"Error executing tool %s: [1-9]* "
+		   "validation error* for %sArguments*\"}\n",
+		   name, name, name);
+}

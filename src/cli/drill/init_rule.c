@@ -1,0 +1,222 @@
+/* Reads and checks a write's rules before any real write is made (see init_rule.h). */
+#include "cli/drill/init_rule.h"
+
+#include "cli/command.h"
+#include "core/text.h"
+#include "drill/command/snippet.h"
+
+#define NO_MEMORY "it is too long"
+
+/* Removes " for DURATION" from the end, and returns the duration. */
+static struct str take_duration(struct str *text)
+{
+	struct str duration = str_trim(str_after(*text, STR(" for ")));
+
+	*text = str_trim(str_of(text->at, str_index(*text, STR(" for "))));
+	return duration;
+}
+
+/* A segment such as {owner} matches as * does. */
+static struct str without_names(struct str pattern, struct arena *mem)
+{
+	struct str segment;
+	struct buf out;
+
+	buf_init(&out, REQUEST_PATTERNS_SIZE);
+	while (str_split(&pattern, '/', &segment)) {
+		bool is_name =
+			segment.len > 2 && segment.at[0] == '{' &&
+			str_ends_with(segment, STR("}")) &&
+			route_leading_name(str_from_index(segment, 1)).len + 2 == segment.len;
+
+		buf_append_str(&out, is_name ? STR("*") : segment);
+		buf_append_str(&out, pattern.at ? STR("/") : STR(""));
+	}
+	return text_take(&out, mem);
+}
+
+static const char *read_protect(struct init_rule *rule, struct str text, struct arena *mem)
+{
+	struct str rest = text, pattern, plain;
+	const char *wrong;
+	bool is_per_task;
+
+	rule->duration = take_duration(&rest);
+	is_per_task = str_ends_with(rest, STR(" per task"));
+	rest.len -= is_per_task ? strlen(" per task") : 0;
+	pattern = str_trim(str_of(rest.at, str_index(rest, STR(" by "))));
+	if (str_contains(rest, STR(" per ")) || (!is_per_task && pattern.len == rest.len))
+		return "it needs `by` or `per task`, in the order PATTERN [by FIELD,...] [per "
+		       "task] [for DURATION]";
+	plain = without_names(pattern, mem);
+	if (!plain.at)
+		return NO_MEMORY;
+	wrong = named_pattern_read(
+		arena_printf(mem, "%s%.*s", plain.at, STR_ARG(str_from_index(rest, pattern.len))),
+		mem, &rule->named);
+	rule->named.text = text;
+	rule->named.unique.is_per_task = is_per_task;
+	rule->glob = str_trim(str_after(pattern, STR(" ")));
+	return wrong;
+}
+
+static const char *read_may_differ(struct init_rule *rule, struct str text, struct arena *mem)
+{
+	struct str name;
+
+	while (str_split(&text, ',', &name)) {
+		name = str_trim(name);
+		if (!name.len || str_contains(name, STR(" ")))
+			return "list the fields with commas between them, as in memo,/lines/*/note";
+		name = snippet_scalar(name, mem);
+		rule->may_differ = arena_printf(mem, "%.*s%s%.*s", STR_ARG(rule->may_differ),
+						rule->may_differ.len ? ", " : "", STR_ARG(name));
+	}
+	return NULL;
+}
+
+static const char *read_downstream_key(struct init_rule *rule, struct str text, struct arena *mem)
+{
+	struct str duration = take_duration(&text), field = str_after(text, STR("field:"));
+
+	if (rule->downstream_key.len)
+		return "this write already has one; keep one of them";
+	text = snippet_scalar(field.len ? field : text, mem);
+	duration = duration.len ? snippet_scalar(duration, mem) : STR("1h");
+	rule->downstream_key =
+		arena_printf(mem, "%s: %.*s, for: %.*s", field.len ? "field" : "header",
+			     STR_ARG(text), STR_ARG(duration));
+	return NULL;
+}
+
+static bool is_tool(const struct init_rule *rule)
+{
+	return strcmp(rule->named.pattern, PATTERN_TOOL) == 0;
+}
+
+static const char *read_search(struct init_rule *rule, struct str text, bool is_command,
+			       struct arena *mem)
+{
+	if (rule->search.settings.len)
+		return "this write already has a search; keep one of them";
+	if (!is_command && is_tool(rule) != str_starts_with(text, STR(PATTERN_TOOL)))
+		return is_tool(rule)
+			       ? "search for a tool's write with tool:NAME JSON, or with a command"
+			       : "search for this write with GET PATH, POST PATH JSON or a command";
+	return init_search_read(text, is_command, mem, &rule->search);
+}
+
+/* Parses a file that has only this rule. */
+static const char *check(const struct init_rule *rule, struct arena *mem)
+{
+	struct settings *settings = NULL;
+	struct settings_report report;
+	const char *wrong = NULL;
+	struct buf text;
+
+	buf_init(&text, SETTINGS_FILE_MAX);
+	buf_printf(&text,
+		   "version: 2\nupstreams: {default: {url: \"http://127.0.0.1:1\"}}\n"
+		   "mcp_servers: {server: {}}\nactions:\n  write:\n    %s\n",
+		   is_tool(rule) ? "tool: server/write" : "route: POST /");
+	init_rule_write(rule, STR(""), mem, &text);
+	settings_report_init(&report);
+	if (settings_parse(buf_str(&text), "init", NULL, &settings, &report) != 0)
+		wrong = report.count ? arena_printf(mem, "%s; %s", report.errors[0].what,
+						    report.errors[0].mend)
+					       .at
+				     : NO_MEMORY;
+	settings_report_fini(&report);
+	settings_free(settings);
+	buf_fini(&text);
+	return wrong;
+}
+
+const char *init_rule_read(struct init_rule *rule, enum init_part part, struct str text,
+			   struct arena *mem)
+{
+	struct init_rule next = *rule;
+	const char *wrong;
+
+	text = arena_str(mem, str_trim(text));
+	if (!text.at || text.len >= REQUEST_PATTERNS_SIZE)
+		return NO_MEMORY;
+	if (part == INIT_PROTECT)
+		wrong = read_protect(&next, text, mem);
+	else if (part == INIT_MAY_DIFFER)
+		wrong = read_may_differ(&next, text, mem);
+	else if (part == INIT_DOWNSTREAM_KEY)
+		wrong = read_downstream_key(&next, text, mem);
+	else
+		wrong = read_search(&next, text, part == INIT_COMMAND, mem);
+	wrong = wrong ? wrong : check(&next, mem);
+	if (!wrong)
+		*rule = next;
+	return wrong;
+}
+
+/* In a profile's route, only a pointer keeps a field apart from a parameter of its name. */
+void init_rule_write(const struct init_rule *rule, struct str parameters, struct arena *mem,
+		     struct buf *out)
+{
+	const struct rule_unique *key = &rule->named.unique;
+	struct str duration = rule->duration.len ? snippet_scalar(rule->duration, mem) : STR("30d");
+	struct str listed = arena_printf(mem, " %.*s", STR_ARG(parameters)), by = parameters;
+
+	for (size_t i = 0; i < key->count; i++) {
+		const struct rule_part *part = &key->by[i];
+		bool is_listed =
+			str_contains(listed, arena_printf(mem, " %.*s,", STR_ARG(part->name)));
+		struct str field = snippet_scalar(is_listed || str_contains(part->name, STR("["))
+							  ? part->pointer
+							  : part->name,
+						  mem);
+
+		if (part->pointer.len || !is_listed)
+			by = arena_printf(mem, "%.*s%.*s, ", STR_ARG(by), STR_ARG(field));
+	}
+	buf_printf(out, "    unique: {%s", key->is_per_task ? "per: task, " : "");
+	if (key->count && by.len)
+		buf_printf(out, "by: [%.*s], ", (int)(by.len - strlen(", ")), by.at);
+	buf_printf(out, "for: %.*s}\n", STR_ARG(duration));
+	if (rule->may_differ.len)
+		buf_printf(out, "    may_differ: [%s]\n", rule->may_differ.at);
+	if (rule->downstream_key.len)
+		buf_printf(out, "    downstream_key: {%s}\n", rule->downstream_key.at);
+}
+
+bool init_rule_ask(struct init_rule *rule, enum init_part part, struct arena *mem)
+{
+	static const char *const questions[] = {
+		[INIT_MAY_DIFFER] = "Which fields may differ on a retry, such as a memo or a time? "
+				    "(with commas; Enter for none)",
+		[INIT_DOWNSTREAM_KEY] =
+			"In which header does the API honour an idempotency key? (Enter for none)",
+		[INIT_SEARCH] =
+			"Which search finds it? Type GET PATH, POST PATH JSON, tool:NAME JSON or "
+			"command:PROGRAM,\n  with {FIELD} for a value. (Enter for none)",
+	};
+	char line[INIT_LINE_SIZE];
+
+	while (init_ask(questions[part], line) && str_trim(str_from(line)).len) {
+		struct str text = str_trim(str_from(line));
+		const char *wrong =
+			part == INIT_SEARCH && str_starts_with(text, STR("command:"))
+				? init_rule_read(rule, INIT_COMMAND, str_after(text, STR(":")), mem)
+				: init_rule_read(rule, part, text, mem);
+
+		if (!wrong)
+			return true;
+		command_message("%s", wrong);
+	}
+	return false;
+}
+
+bool init_ask(const char *question, char out[INIT_LINE_SIZE])
+{
+	fprintf(stderr, "  %s ", question);
+	if (!fgets(out, INIT_LINE_SIZE, stdin))
+		return false;
+	out[strcspn(out, "\r\n")] = '\0';
+	return true;
+}

@@ -1,0 +1,37 @@
+/* What the user says of a write, in the options of `counterfoil init` or on the terminal. */
+#ifndef CLI_DRILL_INIT_RULE_H
+#define CLI_DRILL_INIT_RULE_H
+
+#include "cli/drill/init_search.h"
+#include "config/named.h"
+
+enum { INIT_LINE_SIZE = 4096 };
+
+struct init_rule {
+	struct named_pattern named;	       /* with MARKED_NAMED, it has the key */
+	struct str glob;		       /* of the pattern, with its {names} */
+	struct str duration;		       /* of the key; or empty */
+	struct str may_differ, downstream_key; /* the insides of their brackets; or empty */
+	struct init_search search;
+};
+
+enum init_part { INIT_PROTECT, INIT_MAY_DIFFER, INIT_DOWNSTREAM_KEY, INIT_SEARCH, INIT_COMMAND };
+
+/*
+ * Reads the value of --protect or of an option that belongs to it, and checks it as a file is
+ * checked. Returns NULL, or what is wrong and how to fix it; the rule is then unchanged.
+ */
+const char *init_rule_read(struct init_rule *rule, enum init_part part, struct str text,
+			   struct arena *mem);
+
+/* Appends the lines of an action, except its probe. `by` starts with `parameters`, as "a, b, ". */
+void init_rule_write(const struct init_rule *rule, struct str parameters, struct arena *mem,
+		     struct buf *out);
+
+/* Asks for an optional part until the answer is valid. False: the user gave none. */
+bool init_rule_ask(struct init_rule *rule, enum init_part part, struct arena *mem);
+
+/* False at the end of the input. */
+bool init_ask(const char *question, char out[INIT_LINE_SIZE]);
+
+#endif
