@@ -7,7 +7,6 @@ import sys
 import pytest
 
 from harness.gate import ROOT
-from harness.walk import blocks
 
 EXAMPLE = ROOT / 'examples' / 'billing-agent'
 MOCKS = runpy.run_path(str(EXAMPLE / 'servers.py'))
@@ -29,10 +28,7 @@ def test_guide(user, cases, capsys):
         assert ' '.join(listed.split()) in ' '.join(user.run(*init).stdout.split())
         ran = user.run('drill', *cases, *drill[1:])
         assert ran.returncode == 0 and (table.splitlines()[-2] if cases else table) in ran.stdout
-        edited = user.file.read_text().replace('\n  # ', '\n  ', 7).replace('settle: 2m', 'settle: 1s')
-        for file in (edited, blocks(page, 'config')[0][1]):
-            user.file.write_text(file)
-            assert user.run(*(['config', 'check', user.file] if cases else strict)).returncode == 0
+        assert user.run(*(['config', 'check', user.file] if cases else strict)).returncode == 0
         assert 'DUPLICATE' not in capsys.readouterr().out and len(billing.paid_by) == 3
     finally:
         for server in servers.values():

@@ -11,7 +11,8 @@ import subprocess
 BLOCK = re.compile(r'^```(\w+) (try|config)\n(.*?)^```$', re.MULTILINE | re.DOTALL)
 OPERATION = re.compile(r'op_[0-9A-HJKMNP-TV-Z]{26}')
 TIME = re.compile(r'\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z')
-EARLY_LINE = re.compile(r'counterfoil: during run_.*\n')  # of a run's report, on a slow machine
+# Only a run on a slow machine, or the first on its store, prints these.
+EARLY_LINE = re.compile(r'counterfoil: (?:during run_|created an empty store).*\n')
 
 
 def blocks(document, kind):
