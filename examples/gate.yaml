@@ -1267,6 +1267,14 @@ mcp:
     # one. The outcome of any other response below 400 is unknown, unless another condition
     # decides it.
     # succeeded_when: [{status: 201, at: /id}]
+  # payouts.create:
+    # route: POST /v1/payouts
+    # unique: {by: [invoice_id]}
+    # probe:
+      # A program and its arguments, in place of a request and its statuses. It runs in this
+      # file's directory, reads the write as JSON, and prints `{"found": false}` or
+      # `{"found": true, "response": BODY}`.
+      # command: [sh, find-payout.sh]
 # mcp_servers:
   # mail:
     # Version 2 only. Like an upstream's same_user, for this server's credentials.

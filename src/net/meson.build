@@ -16,6 +16,7 @@ sources += files(
   'exchange.c',
   'listener.c',
   'loop.c',
+  'process.c',
   'receipt.c',
   'tls.c',
   'x509.c')

@@ -161,11 +161,25 @@ static enum inquiry_verdict judge(struct str at, bool has_empty, bool is_absent_
 	return result.verdict;
 }
 
+static void check_command_output(struct str output, struct arena *mem)
+{
+	const struct rule_inquiry inquiry = {.command = &(struct rule_command){0}};
+	struct inquiry_result result =
+		inquiry_judge(&inquiry, &(struct inquiry_input){.body = output}, mem);
+
+	require(result.why && *result.why);
+	if (result.verdict == INQUIRY_FOUND)
+		check_canonical(result.body, mem);
+	if (result.verdict == INQUIRY_ABSENT)
+		require(str_contains(output, STR("false")) && !str_contains(output, STR(",")));
+}
+
 /* What is evidence of one is never evidence of the other, however it is declared. */
 static void check_inquiry(struct str body, struct arena *mem)
 {
 	static const struct str places[] = {{"/data/0", 7}, {"/data", 5}};
 
+	check_command_output(body, mem);
 	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
 		enum inquiry_verdict evident = judge(places[i], true, true, body, mem);
 		enum inquiry_verdict alone = judge(places[i], false, false, body, mem);

@@ -431,7 +431,8 @@ void check_inquiry(struct reading *reading, struct action_draft *draft, const ch
 			   "nothing and both be sent");
 	if (is_probe)
 		check_scan(reading, draft);
-	check_get(&asking, asking.inquiry->get);
+	if (!asking.inquiry->command)
+		check_get(&asking, asking.inquiry->get);
 	check_preferred(asking);
 	if (has(&asking, "absent.status"))
 		check_absent(&asking);

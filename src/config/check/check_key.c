@@ -246,7 +246,8 @@ void check_task_probe(struct reading *reading, const struct action_draft *draft)
 			   "lookup cannot be combined with per: task, because it would find "
 			   "another task's write");
 	if (get.len && !action->marker.at.len && !template_has(get, STR(TEMPLATE_OPERATION)) &&
-	    !template_has(get, STR(TEMPLATE_DOWNSTREAM_KEY)))
+	    !template_has(get, STR(TEMPLATE_DOWNSTREAM_KEY)) &&
+	    !(action->probe.command && action_may_resend(action)))
 		reading_warn(reading, draft_place(draft, "probe"),
 			     "add a marker, or search by one of these placeholders",
 			     "the probe of %s cannot confirm a write: under per: task, only a "

@@ -432,6 +432,8 @@ static void require_setting(struct reading *reading, const struct action_draft *
 		return;
 	if (str_equal(name, STR("unique.by")) && node_at(around->value, "per"))
 		return;
+	if (str_equal(rule, STR("probe")) && node_at(around->value, "command"))
+		return;
 	write_addition(setting, rest, section != NULL, mend);
 	report_add(reading->report, section ? section->value->place : around->value->place, mend,
 		   "%.*s has no %s", STR_ARG(rule), rest.at);
@@ -524,6 +526,8 @@ static int check_parts(struct reading *reading, struct action_draft *draft)
 		r = check_marker(reading, draft);
 	if (r == 0 && has_rule(draft, "probe"))
 		r = check_post(reading, draft, "probe", &draft->action.probe);
+	if (r == 0)
+		r = check_probe_command(reading, draft);
 	if (r == 0 && has_rule(draft, "lookup"))
 		r = check_post(reading, draft, "lookup", &draft->action.lookup);
 	return r;

@@ -166,7 +166,7 @@ static int resolve_inquiry(struct reading *reading, struct action_draft *draft, 
 	struct draft_set writes;
 	bool is_complete;
 
-	if (!map || map->kind != NODE_MAP)
+	if (!map || map->kind != NODE_MAP || node_at(map, "command"))
 		return 0;
 	is_complete = need(reading, draft, rule, "call", "add the name of a tool that only reads");
 	is_complete &= need(reading, draft, rule, "with",

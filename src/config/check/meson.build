@@ -9,6 +9,7 @@ sources += files(
   'check_credential.c',
   'check_field.c',
   'check_inbox.c',
+  'check_command.c',
   'check_inquiry.c',
   'check_key.c',
   'check_mutation.c',

@@ -519,6 +519,8 @@ static void prepare_override(const struct merge *merge, struct str name, struct 
 	if (!key->is_new)
 		keep_own_recovery(merge, name, own->value, key->value);
 	drop_unfit_list(own->value, key->value);
+	if (node_at(own->value, "probe.command") && node_at(key->value, "probe"))
+		remove_key(key->value, node_key(key->value, STR("probe")));
 	drop_idle_removals(own->value, key->value, ACTION_PREFIX);
 	marker = node_at(own->value, "marker");
 	if (marker && node_at(key->value, "marker"))

@@ -102,6 +102,14 @@ const struct setting setting_marker_rows[] = {
 	 .is_for_routes = true,
 	 .help = "Another list to scan, in place of probe.get, if the request has a value for each "
 		 "of its placeholders."},
+	{.name = ACTION_PREFIX "probe.command",
+	 .kind = KIND_STRINGS,
+	 .at = offsetof(struct action_draft, rules.probe_command),
+	 .example = "[./find-payment]",
+	 .needs_version_2 = true,
+	 .help = "A program and its arguments, in place of a request and its statuses. It runs in "
+		 "this file's directory, reads the write as JSON, and prints `{\"found\": false}` "
+		 "or `{\"found\": true, \"response\": BODY}`."},
 	{.name = ACTION_PREFIX "probe.post",
 	 .kind = KIND_QUESTION,
 	 .at = IN_ACTION(probe.post),

@@ -9,6 +9,7 @@
 
 #include <ctype.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { NAME_LENGTH_MAX = 128, REFERENCE_MAX = SETTINGS_TEXT_MAX };
 
@@ -53,8 +54,7 @@ static bool parse(struct str text, struct reference *out)
 	return !contains_reference(out->fallback);
 }
 
-/* `at` is NULL if the list lacks it. */
-static struct str find_value(struct str entries, struct str name)
+struct str variables_find(struct str entries, struct str name)
 {
 	struct str entry;
 
@@ -66,13 +66,25 @@ static struct str find_value(struct str entries, struct str name)
 	return str_of(NULL, 0);
 }
 
+struct str variables_copy(const struct surroundings *surroundings, struct arena *mem)
+{
+	struct buf all;
+
+	buf_init(&all, mem->ceiling);
+	buf_append_str(&all, surroundings->given);
+	for (char **entry = environ; !surroundings->given.at && *entry; entry++)
+		buf_append(&all, *entry, strlen(*entry) + 1);
+	return text_take(&all, mem);
+}
+
 static struct str read_variable(struct surroundings *variables, const char *name)
 {
 	struct str value = variables && variables->given.at
-				   ? find_value(variables->given, str_from(name))
+				   ? variables_find(variables->given, str_from(name))
 				   : str_from(getenv(name));
 
-	if (variables && value.at && !find_value(buf_str(&variables->used), str_from(name)).at) {
+	if (variables && value.at &&
+	    !variables_find(buf_str(&variables->used), str_from(name)).at) {
 		buf_printf(&variables->used, "%s=%.*s", name, STR_ARG(value));
 		buf_append_byte(&variables->used, '\0');
 	}

@@ -33,6 +33,10 @@ struct expansion {
  */
 int variables_expand(const struct expansion *expansion, struct node *node);
 
+/* All entries of the surroundings, and the value of one entry. `at` is NULL on failure. */
+struct str variables_copy(const struct surroundings *surroundings, struct arena *mem);
+struct str variables_find(struct str entries, struct str name);
+
 /* A relative path, moved to the surroundings' directory. `at` is NULL without memory. */
 struct str surroundings_path(const struct surroundings *surroundings, struct str path,
 			     struct arena *mem);

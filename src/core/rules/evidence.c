@@ -111,6 +111,8 @@ static bool shows_key(const struct weighing *weighing, struct str key)
 	const struct json_value value = text_value(key);
 	const struct needle needle = {.value = &value, .may_be_embedded = true};
 
+	if (weighing->inquiry->command && weighing->hit->type == JSON_STRING)
+		return str_contains(weighing->hit->string, key);
 	if (key.len >= EMBEDDED_LENGTH_MIN)
 		return find(&needle, STR(""), weighing->hit);
 	return key.len && shows(weighing, STR(TEMPLATE_TOKEN), &value);
@@ -486,7 +488,8 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 			   inquiry == &action->probe && !action->is_natural;
 	bool is_target = !is_listed && is_addressed(&weighing);
 	bool is_create = !is_target && !changes_existing(action->method);
-	bool has_key = !is_own && has_business_key(&weighing);
+	/* A command has searched by itself, and its response need not show the key. */
+	bool has_key = !is_own && (inquiry->command || has_business_key(&weighing));
 	const struct match_input compared = {
 		.action = action,
 		.inquiry = inquiry,
@@ -502,10 +505,10 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 
 	if (match == MATCH_CONTRADICTS)
 		return (struct evidence){EVIDENCE_CONTRADICTS, field};
-	if (!is_poll)
+	if (!is_poll && !inquiry->command)
 		field = non_resource_field(&weighing);
 	if (field.len || weighing.hit->type == JSON_FALSE ||
-	    (!is_poll && is_denial(weighing.hit, !inquiry->found_at.len)))
+	    (!is_poll && !inquiry->command && is_denial(weighing.hit, !inquiry->found_at.len)))
 		return (struct evidence){EVIDENCE_NO_RESOURCE, field};
 	if (must_be_new && action->unique.is_per_task)
 		return (struct evidence){.kind = EVIDENCE_ANY_TASK};

@@ -346,6 +346,34 @@ static enum inquiry_verdict weigh(struct judging *judging, enum sight found, enu
 	return INQUIRY_DOUBT;
 }
 
+/* The output of a command has exactly one of two forms. */
+static enum inquiry_verdict weigh_output(struct judging *judging)
+{
+	struct json_value *output = NULL, *found, *response;
+	struct json_error unused;
+
+	if (json_read(judging->input->body, &json_limits_default, judging->mem, &output, &unused))
+		output = NULL;
+	found = json_member(output, STR("found"));
+	response = json_member(output, STR("response"));
+	if (found && found->type == JSON_FALSE && output->object.count == 1)
+		return INQUIRY_ABSENT;
+	if (!found || found->type != JSON_TRUE || output->object.count != 2 || !response ||
+	    response->type == JSON_NULL) {
+		blurred(judging, "The command printed neither {\"found\": false} nor "
+				 "{\"found\": true, \"response\": BODY}.");
+		return INQUIRY_DOUBT;
+	}
+	if (response->type == JSON_STRING)
+		judging->value = response_json(STR(""), response->string, judging->mem, NULL);
+	if (!judging->value)
+		judging->value = response;
+	return weigh(judging,
+		     judging->inquiry->found_at.len ? look_for_it(judging)
+						    : choose(judging, judging->value, NULL),
+		     SIGHT_NOTHING);
+}
+
 static struct inquiry_result unlisted_status(int status, struct arena *mem)
 {
 	struct str why = arena_printf(
@@ -361,20 +389,22 @@ struct inquiry_result inquiry_judge(const struct rule_inquiry *inquiry,
 {
 	struct judging judging = {.inquiry = inquiry, .input = input, .mem = mem};
 	enum sight found = SIGHT_NOTHING, absent = SIGHT_NOTHING;
-	bool says_found = status_class_has(inquiry->found, input->status);
-	bool says_absent = status_class_has(inquiry->absent, input->status);
+	bool says_found = !inquiry->command && status_class_has(inquiry->found, input->status);
+	bool says_absent = !inquiry->command && status_class_has(inquiry->absent, input->status);
 	struct inquiry_result *result = &judging.result;
 
-	if (!says_found && !says_absent)
+	if (says_found || says_absent)
+		judging.value = response_json(input->content_type, input->body, mem, NULL);
+	else if (!inquiry->command)
 		return unlisted_status(input->status, mem);
-	judging.value = response_json(input->content_type, input->body, mem, NULL);
 	if (says_absent)
 		absent = look_for_absence(&judging);
 	if (says_found)
 		found = look_for_it(&judging);
 	if (found == SIGHT_NOTHING && judging.failures)
 		absent = SIGHT_CLEAR;
-	result->verdict = weigh(&judging, found, absent);
+	result->verdict =
+		inquiry->command ? weigh_output(&judging) : weigh(&judging, found, absent);
 	if (result->verdict == INQUIRY_ABSENT)
 		return (struct inquiry_result){.verdict = INQUIRY_ABSENT,
 					       .why = "The resource does not exist."};

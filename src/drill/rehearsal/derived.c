@@ -164,6 +164,8 @@ static void write_actions(const struct node *actions, struct buf *out)
 				continue; /* the cases speak the native protocol */
 			if (str_equal(key->text, STR("succeeded_when")))
 				continue; /* it describes the real upstream's responses */
+			if (str_equal(key->text, STR("probe")) && node_at(key->value, "command"))
+				continue; /* it would search the real upstream */
 			write_key(out, key, 2);
 			if (str_equal(key->text, STR("approval")) && key->value->kind == NODE_MAP)
 				write_approval(key->value, out);

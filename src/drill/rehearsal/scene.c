@@ -72,7 +72,7 @@ static void shape(const struct rule_inquiry *inquiry, struct standin_manner *man
 	struct str at = inquiry->found_at;
 	size_t end = at.len;
 
-	if (!inquiry->get.len)
+	if (!inquiry->get.len || inquiry->command)
 		return;
 	while (end > 0 && at.at[end - 1] >= '0' && at.at[end - 1] <= '9')
 		end--;
@@ -103,7 +103,7 @@ void scene_behave(struct scene *scene, const struct action *action, struct str i
 	if (template_has(action->probe.get, STR(TEMPLATE_TOKEN)))
 		manner.token_header = scene->settings->tokens.header;
 	shape(&action->probe, &manner);
-	if (!action->probe.get.len)
+	if (!action->probe.get.len || action->probe.command)
 		shape(&action->lookup, &manner);
 	standin_behave(scene->stage->standin, &manner);
 }
@@ -353,7 +353,8 @@ static bool is_open(const struct scene *scene, const struct target_answer *answe
 	}
 	if (str_equal(outcome, STR("unknown")) || answer->status == 504 || !answer->status ||
 	    (!outcome.len && judge_is_open(judge(answer))))
-		return took_ms < (action->probe.get.len || action_may_resend(action)
+		return took_ms < ((action->probe.get.len && !action->probe.command) ||
+						  action_may_resend(action)
 					  ? SCENE_FIND_OUT_MS
 					  : 2 * PAUSE_MS);
 	return false;

@@ -14,6 +14,7 @@
 #include "core/rules/recovery_record.h"
 #include "gate/adoption.h"
 #include "gate/caller/account.h"
+#include "gate/project.h"
 #include "gate/upstream/transport.h"
 
 #include <stdio.h>
@@ -150,6 +151,39 @@ struct generation *background_generation_of(struct background *background, struc
 	    adoption_upstream(background->gate, background->generation->settings, upstream))
 		return background->generation;
 	return best;
+}
+
+static void take_environment(void *context, const struct waiter *waiter)
+{
+	struct waiter *wanted = context;
+
+	if (waiter->environment && operation_id_equal(&waiter->id, &wanted->id))
+		wanted->environment = waiter->environment;
+}
+
+struct generation *background_probing_generation(struct background *background,
+						 struct generation *newest,
+						 const struct store_operation *operation)
+{
+	const struct action *action = operation_action(newest->settings, operation);
+	struct waiter wanted = {.id = operation->id};
+	uint64_t stored;
+
+	if (!action || !action->probe.command)
+		return newest;
+	if (str_to_u64(recovery_record_read(operation->probe).gateway, INT64_MAX, &stored))
+		wanted.environment = (int64_t)stored;
+	waiting_visit(&background->gate->waiting, take_environment, &wanted);
+	if (!wanted.environment || wanted.environment == action->probe.command->environment)
+		return newest;
+	list_for_each_entry (struct generation, other, &background->generations.list, link) {
+		action = other->is_retired ? NULL : operation_action(other->settings, operation);
+		if (action && action->probe.command &&
+		    action->probe.command->environment == wanted.environment &&
+		    adoption_upstream(background->gate, other->settings, operation->upstream))
+			return other;
+	}
+	return NULL;
 }
 
 static bool ensure_lane(struct background *background, struct str name)

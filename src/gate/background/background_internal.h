@@ -142,6 +142,15 @@ struct lane *lane_find(struct background *background, struct str name);
 /* The newest generation of the project that made an operation; NULL while there is none. */
 struct generation *background_generation_of(struct background *background, struct str upstream);
 
+/*
+ * Runs that share a file may have credentials for different accounts. So a probe's command gets the
+ * environment of a waiting retry, or else that of the write. Returns a generation with it, `newest`
+ * if the environment does not matter, and NULL if it is gone.
+ */
+struct generation *background_probing_generation(struct background *background,
+						 struct generation *newest,
+						 const struct store_operation *operation);
+
 /* Look again when the next one is due. */
 void lane_wait(struct lane *lane);
 

@@ -91,7 +91,7 @@ static void weigh_completed(struct probe_check *check)
 		ask_doubt(ask, "The probe finds another result than the operation's reference,",
 			  reference, ".");
 	} else if (ask->verdict != INQUIRY_FOUND && !check->headers.len &&
-		   !ask->inquiry->call.len &&
+		   !ask->inquiry->call.len && !ask->inquiry->command &&
 		   !policy_upstream(&check->policy)->credential.secret.len) {
 		why = arena_printf(
 			&check->mem,
@@ -179,9 +179,12 @@ static bool use_its_settings(struct probe_check *check)
 {
 	struct generation *own =
 		background_generation_of(check->background, check->found.operation.upstream);
+	struct generation *exact;
 
 	if (!own)
 		return false;
+	exact = background_probing_generation(check->background, own, &check->found.operation);
+	own = exact ? exact : own;
 	generation_hold(own);
 	generation_drop(check->generation);
 	check->generation = own;

@@ -180,19 +180,28 @@ static bool may_use_late_probe(const struct trial *trial)
 	       (operation->tries && !recovery_record_read(operation->probe).question.len);
 }
 
+static bool has_command(const struct trial *trial)
+{
+	return trial->policy.action && trial->policy.action->probe.command;
+}
+
 static void begin(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
-	const struct settings *settings = trial->lane->generation->settings;
+	struct generation *own = background_probing_generation(trial->background,
+							       trial->lane->generation, operation);
+	struct generation *generation = own ? own : trial->lane->generation;
+	const struct settings *settings = generation->settings;
 	const struct action *action = operation_action(settings, operation);
 	const struct settings_upstream *upstream =
 		adoption_upstream(trial->background->gate, settings, operation->upstream);
 	struct plan_facts facts;
 	int64_t until_ms;
 
-	generation_hold(trial->lane->generation);
+	generation_hold(generation);
 	generation_drop(trial->generation);
-	trial->generation = trial->lane->generation;
+	trial->generation = generation;
+	trial->has_other_environment = !own && !trial->resolution;
 	if (!upstream || (operation->action.len && !action && !operation->job.accepted_ms)) {
 		background_warn(trial->background, operation, "its action is no longer declared");
 		trial_postpone(trial, background_wall_ms(trial->background) + PLAN_STRANDED_MS);
@@ -294,6 +303,9 @@ void trial_probe(struct trial *trial)
 	struct str question, target;
 	const char *obstacle = plan_question(&trial->policy, &trial->found.operation, &question);
 
+	if (trial->has_other_environment)
+		obstacle = "its command needs the environment of the write's run, a retry or op "
+			   "resolve --probe";
 	if (obstacle) {
 		struct str why = arena_printf(&trial->ask_mem, "probe skipped: %s", obstacle);
 
@@ -377,7 +389,9 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 			.plain_retention_ms = trial->policy.plain_retention_ms,
 			.checks_reference = trial->is_hit_ambiguous,
 			.checks_all_accounts = policy_is_declared_write(&trial->policy),
-			.checks_search = trial->is_hit_new,
+			.checks_search =
+				has_command(trial) ? trial->is_hit_ambiguous : trial->is_hit_new,
+			.checks_all_tenants = has_command(trial),
 			.key_term = trial->is_hit_ambiguous ? trial->key_term : 0,
 		};
 	trial->move.operation.job = operation->job;
@@ -583,7 +597,7 @@ static void log_try(const struct trial *trial)
 	log_text(&line, "outcome", outcome_name(trial->outcome));
 	log_int(&line, "tries", (int64_t)trial->found.operation.tries + 1);
 	if (trial->why)
-		log_text(&line, "why", trial->why);
+		log_str(&line, "why", inquiry_public_reason(str_from(trial->why)));
 	if (trial->errand.upstream_us)
 		log_int(&line, "upstream_us", trial->errand.upstream_us);
 	if (call_error(&trial->ask.call))

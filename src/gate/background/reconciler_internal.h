@@ -28,6 +28,7 @@ struct trial {
 	struct probe_resolution *resolution; /* of the operator who asked for it; or NULL */
 	int64_t key_term;		     /* see late_probe_apply() */
 	struct rule_inquiry poll;	     /* how a job poll is read */
+	bool has_other_environment;	     /* see background_probing_generation() */
 	bool is_hit_new;       /* the operation is to take a result that only the probe has named */
 	bool is_hit_ambiguous; /* what the probe found may belong to another operation */
 	struct ask ask;

@@ -21,6 +21,7 @@
 #include "gate/flow/keys/key_history.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/flow/repeat/task_scan.h"
+#include "gate/upstream/ask_command.h"
 #include "gate/upstream/key_values.h"
 #include "gate/upstream/marking.h"
 #include "gate/view/search_terms.h"
@@ -117,6 +118,27 @@ static bool searches_by_client_key(const struct action *action, struct str quest
 	       !template_names_operation(question);
 }
 
+/* Any other operation with this question may have made what the command finds. */
+static int pin_command(struct request *request, struct recovery_record *pinned,
+		       struct str *out_question)
+{
+	const struct request_input *input = &request->input;
+	const struct store_request sent = {
+		.method = input->method, .target = input->target, .body = input->body};
+	const struct declared_write *declared = request->declared;
+
+	*out_question = command_question(&request->policy, &sent,
+					 declared ? declared->key.parts : NULL, request->mem);
+	pinned->gateway =
+		arena_printf(request->mem, "%lld",
+			     (long long)request->policy.action->probe.command->environment);
+	request->command.claim.probed_request =
+		(hash_to_int(declared ? declared->generated_token : request->token) ^
+		 hash_to_int(request->account)) |
+		1;
+	return out_question->at && pinned->gateway.at ? 0 : FAIL_MEMORY;
+}
+
 static int pin_probe(struct request *request, struct recovery_record *pinned)
 {
 	const struct action *action = request->policy.action;
@@ -125,7 +147,9 @@ static int pin_probe(struct request *request, struct recovery_record *pinned)
 
 	if (action->marker.at.len && !action->downstream_key.omits_marker)
 		r = plan_marker(request, pinned);
-	if (r == 0 && (pinned->marker.len || !template_needs_marker(action)))
+	if (r == 0 && action->probe.command)
+		r = pin_command(request, pinned, &probe);
+	else if (r == 0 && (pinned->marker.len || !template_needs_marker(action)))
 		r = fill_question(request, action->probe.get, &probe);
 	if (r == 0)
 		r = template_set_key(pinned->key, request->mem, &probe);

@@ -477,6 +477,8 @@ static enum step claimed(struct request *request)
 	}
 	request->attempt_number = request->command.attempt_number;
 	request->did_pick_up = request->command.claim.did_pick_up;
+	request->follows_absence |= request->did_pick_up && !request->resends &&
+				    request->command.operation.was_uncertain;
 	if (request->did_pick_up && profile_key_applies(&request->policy))
 		downstream_key_put_at(&request->policy.downstream_key,
 				      request->command.claim.request.key_place);

@@ -45,6 +45,10 @@ bool step_wait_is_wished(const struct request *request)
 
 bool step_wait_enter(struct request *request)
 {
+	const struct action *action = request->policy.action;
+
+	if (action && action->probe.command)
+		request->waiter.environment = action->probe.command->environment;
 	request->waiter.credential = request->input.caller.credential;
 	request->waiter.account = request->share;
 	request->waiter.woken = woken;

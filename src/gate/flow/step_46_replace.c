@@ -32,6 +32,7 @@ static enum step cancel(struct request *request)
 {
 	const struct store_operation there = request->command.operation;
 
+	request->follows_absence = there.was_uncertain;
 	request->command = (struct store_command){
 		.kind = STORE_MOVE,
 		.move.event = EVENT_CANCELLED,

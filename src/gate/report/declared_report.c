@@ -37,6 +37,30 @@ void declared_report(const struct request *request, const struct report_place *p
 	}
 }
 
+void resend_report(const struct request *request, const struct report_place *place,
+		   struct run_report *report)
+{
+	const struct store_operation *write = &request->command.operation;
+	const struct action *action = request->policy.action;
+	bool is_own = request->follows_absence && request->result.outcome != OUTCOME_NOT_SENT &&
+		      (request->is_claimed || (request->is_maker && write->sent_ms));
+	bool was_dispatched = write->is_dispatched && write->was_uncertain && write->epoch > 1 &&
+			      (request->is_maker || request->has_waited || request->has_looked) &&
+			      !policy_has_downstream_key(&request->policy);
+	struct report_item item;
+
+	if (!(is_own || was_dispatched) || !action || !action->probe.get.len ||
+	    !request->result.has_operation)
+		return;
+	item = (struct report_item){
+		.kind = REPORT_RESENT, .id = request->result.id, .place = *place};
+	item.action = hash_to_int(str_of((const char *)&item.id, sizeof(item.id))) | 1;
+	report_place_set_note(&item.place, STR("If the search missed it, this is a duplicate"));
+	if (was_dispatched) /* several requests may have waited for it */
+		run_report_retract(report, &item, UINT64_MAX);
+	run_report_add(report, &item);
+}
+
 static const char *differs_in(const struct request *request, struct str names, const char *advice)
 {
 	struct str text = arena_printf(request->mem, "It differs in %.*s%s. %s",

@@ -12,4 +12,8 @@
 void declared_report(const struct request *request, const struct report_place *place,
 		     struct run_report *report);
 
+/* Likewise, in both versions: names a write that was sent again because its probe found nothing. */
+void resend_report(const struct request *request, const struct report_place *place,
+		   struct run_report *report);
+
 #endif

@@ -684,6 +684,7 @@ void intercepted_answer(struct request *request)
 		report_repeats(request);
 	else
 		declared_report(request, &own->item.place, own->interception->report);
+	resend_report(request, &own->item.place, own->interception->report);
 	unreachable_report_host(request->owner, last_call(request),
 				last_call(request)->lacked_certificate);
 	if (request->result.problem.problem)

@@ -10,11 +10,13 @@
 #include "core/rules/resemblance.h"
 #include "core/rules/reshape.h"
 #include "gate/gate.h"
+#include "gate/upstream/ask_command.h"
 #include "gate/upstream/ask_page.h"
 #include "gate/upstream/default_reference.h"
 #include "gate/upstream/key_values.h"
 #include "gate/upstream/marking.h"
 #include "gate/upstream/transport.h"
+#include "json/scan.h"
 
 enum { PAGE_MEMORY = 128 * 1024 * 1024 }; /* to read one page of ASK_PAGE_MAX */
 
@@ -108,6 +110,19 @@ static void read_hit(struct ask *ask, const struct inquiry_result *result)
 			default_reference_of_hit(ask->request.target, result->body, ask->mem);
 }
 
+/* The Content-Type line of a response that a command gave as a string. */
+static struct str type_of_text(const struct ask *ask, struct str text)
+{
+	struct str sent = http_line_value(ask->request.headers, STR("Content-Type"));
+
+	sent = str_cut(sent, str_find(sent, ';'));
+	if (!str_starts_with(json_skip_space(text), STR("<")))
+		sent = STR("text/plain");
+	else if (!str_ends_with(sent, STR("xml")))
+		sent = STR("text/xml");
+	return arena_printf(ask->mem, "Content-Type: %.*s; charset=utf-8\r\n", STR_ARG(sent));
+}
+
 /* Prepare the response that replays will return. `document` is the client's mutation, or NULL. */
 static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *result,
 				 struct str alias, const struct json_value *document)
@@ -118,6 +133,11 @@ static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *r
 	ask->found_body = result->body;
 	if (!fit_to_mutation(ask, result->found, alias, document))
 		return doubt(ask, "the result is too large to store");
+	if (ask->inquiry->command && result->found->type == JSON_STRING && !action->tool.len &&
+	    lines.len) {
+		ask->found_body = arena_str(ask->mem, result->found->string);
+		lines = type_of_text(ask, ask->found_body);
+	}
 	ask->is_own = result->is_own;
 	read_hit(ask, result);
 	if (ask->facts.is_unclear)
@@ -130,16 +150,22 @@ static enum inquiry_verdict keep(struct ask *ask, const struct inquiry_result *r
 	if (is_location(ask->facts.resource))
 		lines = arena_printf(ask->mem, "%.*sLocation: %.*s\r\n", STR_ARG(lines),
 				     STR_ARG(ask->facts.resource));
-	if (!lines.at)
+	if (!lines.at || !ask->found_body.at)
 		return doubt(ask, "the result is too large to store");
 	ask->answer = answer_of(ask, lines);
+	if (!ask->inquiry->command || !action->tool.len)
+		return INQUIRY_FOUND;
+	if (response_is_set(json_member(result->found, STR("isError"))) && !ask->facts.has_failed)
+		return doubt(ask, "the result has isError, and does not match failed_when");
+	if (json_at(result->found, STR("/content/0/type")))
+		ask->answer.status = 200; /* a whole tool result is replayed as it is */
 	return INQUIRY_FOUND;
 }
 
 int ask_read_request(const struct policy *policy, const struct store_request *request,
 		     struct arena *mem, struct fingerprint_command *out_reading)
 {
-	const struct fingerprint_request facts = {
+	struct fingerprint_request facts = {
 		.method = policy->action->name,
 		.path = str_of(request->target.at, str_find(request->target, '?')),
 		.content_type = http_line_value(request->headers, STR("Content-Type")),
@@ -152,6 +178,11 @@ int ask_read_request(const struct policy *policy, const struct store_request *re
 	struct hash unused;
 	int r = fingerprint_of(&facts, mem, &unused, out_reading, &error);
 
+	/* A command reads more forms, such as one that repeats a name. */
+	if (r > 0 && r != FINGERPRINT_COMMAND && policy->action->probe.command) {
+		facts.body = facts.content_type = facts.content_encoding = STR("");
+		r = fingerprint_of(&facts, mem, &unused, out_reading, &error);
+	}
 	/* The body is still readable if a reload has made its fields invalid. */
 	return r == FINGERPRINT_COMMAND ? 0 : r;
 }
@@ -394,11 +425,14 @@ void ask_start(struct generation *generation, struct ask *ask)
 	ask->generation = generation;
 	ask->question = ask->target;
 	buf_init(&ask->body, ask->inquiry->scan.is_declared ? ASK_PAGE_MAX : ASK_ANSWER_MAX);
-	if (!recall_marker(ask) || !recall_key(ask) || !ask_rewind(ask)) {
+	if (!recall_marker(ask) || !recall_key(ask) ||
+	    !(ask->inquiry->command ? ask_command_start(ask) : ask_rewind(ask))) {
 		loop_task_init(&ask->unstarted, report_unsent);
 		loop_soon(generation->home->loop, &ask->unstarted);
 		return;
 	}
+	if (ask->inquiry->command)
+		return;
 	ask->transport = transport_of(generation, ask->policy->upstream);
 	ask->transport->ask(ask);
 }

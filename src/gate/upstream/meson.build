@@ -1,11 +1,13 @@
 sources += files(
   'ask.c',
+  'ask_command.c',
   'ask_http.c',
   'ask_now.c',
   'ask_page.c',
   'ask_scope.c',
   'backpressure.c',
   'breaker.c',
+  'command_input.c',
   'correctable.c',
   'default_reference.c',
   'error_classes.c',

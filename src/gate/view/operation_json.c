@@ -17,6 +17,7 @@
 
 #include "base/err.h"
 #include "core/path_mask.h"
+#include "core/rules/inquiry.h"
 #include "gate/view/attempt_note.h"
 #include "gate/view/summary.h"
 
@@ -120,7 +121,8 @@ static void write_attempt(struct json_writer *json, const struct store_attempt *
 		json_null(json);
 	else
 		json_boolean(json, attempt->delivered > 0);
-	json_put_text(json, "note", attempt->note);
+	json_put_text(json, "note",
+		      is_for_caller ? inquiry_public_reason(attempt->note) : attempt->note);
 	json_close_object(json);
 }
 

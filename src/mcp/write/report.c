@@ -174,6 +174,7 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 	item = call_item(call, REPORT_NONE);
 	coverage_add_route(run->coverage, &item.place);
 	rejection_report_result(call->request, &item.place, run->report);
+	resend_report(call->request, &item.place, run->report);
 	if (call->request->result.has_operation) {
 		report_outcome(call, is_delivered);
 		mcp_report_duplicate(call, &item.place, run->report);
@@ -201,6 +202,7 @@ void mcp_report_declared(struct mcp_call *call)
 		report_outcome(call, !call->is_closed || call->was_asked);
 	if (!call->has_continued && !call->was_asked) /* a round is no retry */
 		declared_report(call->request, &place, report);
+	resend_report(call->request, &place, report);
 	if (!call->envelope)
 		return;
 	coverage_add_route(call->session->run->coverage, &place);

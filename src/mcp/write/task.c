@@ -6,6 +6,7 @@
 #include "gate/caller/random_key.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/flow/repeat/task_scan.h"
+#include "gate/report/declared_report.h"
 #include "gate/report/rejection.h"
 #include "gate/report/replay_report.h"
 #include "mcp/session/intercepted.h"
@@ -112,6 +113,7 @@ void mcp_task_report(const struct mcp_call *call)
 		return;
 	place = mcp_report_place(call->session, call->tool);
 	rejection_report_result(call->request, &place, run->report);
+	resend_report(call->request, &place, run->report);
 	replay_report(call->request, &place, false, run->history);
 	if (request_has_other_runs_result(call->request))
 		task_report(call->request, &place, run->report);

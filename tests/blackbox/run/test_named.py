@@ -204,6 +204,8 @@ def test_probe_settles_a_reworded_retry_with_a_new_token(start, file, plain, wor
     agent = start(*options, token='Bearer new')
     eventually(lambda: agent.pay(memo='again') == ('found' if works else 'sent'), WAIT_SECONDS, lambda: agent.last)
     assert plain.effects('/pay') == 1
+    agent.run.end()
+    assert sum('its probe found nothing' in line for line in agent.run.report) == (not works)
 
 
 def test_key_lasts_for_its_duration(start, shell, plain, clock):

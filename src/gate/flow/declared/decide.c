@@ -317,8 +317,10 @@ static void plan_send(struct request *request, const struct declared_match *matc
 		return;
 	}
 	claim->step = DECLARED_SEND;
-	if (match->hit && match->hit->write == WRITE_UNSENT)
+	if (match->hit && match->hit->write == WRITE_UNSENT) {
 		claim->target = match->hit->record->id;
+		request->follows_absence = match->hit->record->was_uncertain;
+	}
 	/* Another action's write stays stored under the idempotency key. */
 	if (keyed && !is_of_action(request, keyed))
 		claim->replayed_key = &request->declared->replayed_key;

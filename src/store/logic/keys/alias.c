@@ -248,9 +248,13 @@ struct alias alias_place(int64_t op, struct store_place *record)
 struct alias alias_search(const struct store_operation *operation, struct search_link *record)
 {
 	struct hasher hasher = hasher_of(STR("search"));
+	struct str question = recovery_record_read(operation->probe).question;
+	struct str of_command =
+		str_from_index(question, str_index(question, STR(RECOVERY_COMMAND)));
 
-	hasher_add_part(&hasher, recovery_record_read(operation->probe).question);
-	hasher_add_number(&hasher, (uint64_t)operation->tenant);
+	/* A command has its own credential, and may not tell tenants apart. */
+	hasher_add_part(&hasher, of_command.len ? of_command : question);
+	hasher_add_number(&hasher, of_command.len ? 0 : (uint64_t)operation->tenant);
 	return (struct alias){
 		hasher_result(&hasher),
 		{&record->op, .scope = &record->request, .connection = &record->previous}};

@@ -57,7 +57,8 @@ static int check_key_term(struct ledger *ledger, const struct store_command *mov
 
 		r = ledger_read(ledger, hits[i].key, move->mem, &other);
 		if (r == 0 && hits[i].key != id_op(&record->id) &&
-		    other->tenant == record->tenant && str_equal(other->path, record->path) &&
+		    (move->move.checks_all_tenants || other->tenant == record->tenant) &&
+		    str_equal(other->path, record->path) &&
 		    may_have_made(other, move, record->action))
 			return STORE_REUSED;
 	}

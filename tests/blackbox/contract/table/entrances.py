@@ -195,7 +195,7 @@ class Tools(Entrance):
             rules['response'] = {'reference': '/structuredContent' + rules['response']['reference']}
         if 'opens_budget' in rules:
             rules['opens_budget'] = {**rules['opens_budget'], 'id': 'response/structuredContent/id'}
-        if 'probe' in rules:
+        if 'get' in rules.get('probe', ()):
             rules['probe'] = {'call': 'find', 'with': {'invoice': '{invoice}'},
                               'found': {'at': '/structuredContent/data/0'},
                               'absent': {'empty': '/structuredContent/data'},
