@@ -10,6 +10,7 @@
 #include "gate/gate.h"
 #include "gate/policy.h"
 
+struct ask;
 struct mcp_message;
 struct mcp_rpc;
 struct mcp_session;
@@ -36,6 +37,13 @@ struct gate_tap {
 	bool (*after_tool)(struct mcp_rpc *rpc, const struct mcp_message *response);
 	/* Whether no attempt of the operation can have reached its upstream. Any loop. */
 	bool (*never_left)(struct gate_tap *tap, const struct operation_id *id);
+	/* The reconciler is about to store its conclusion. `ask` is zero if the probe was skipped.
+	 */
+	void (*after_probe)(struct gate_tap *tap, const struct ask *ask,
+			    const struct store_command *conclusion);
+	/* A client gets this tool result in place of the server's. */
+	void (*on_found_result)(struct gate_tap *tap, const struct operation_id *id,
+				struct str result);
 };
 
 enum { TAP_SETTLE_MS = 1000 };

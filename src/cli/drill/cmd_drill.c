@@ -54,7 +54,9 @@ static const struct command_option options[] = {
 	{"--gate", "PROGRAM", "with --config: the counterfoil binary to test"},
 	{"--reset", "COMMAND", "restore the test environment before each case"},
 	{"--check", "COMMAND", "judge each case's final state, instead of the count"},
-	{"--strict", NULL, "fail a write that is held for an operator"},
+	{"--strict", NULL,
+	 "fail a write that is held for an operator or, in\n"
+	 "version 2, a recovered response that is incomplete"},
 	{"--yes", NULL, "write to hosts beyond loopback without asking"},
 	{"--timeout", "DURATION",
 	 "limit each start of the command (default: 5m, and\n"
@@ -307,11 +309,20 @@ static const char *option_of_command(const struct command_call *call)
 	return NULL;
 }
 
-/* Without an option that says which hosts a command writes to, -- only ends the options. */
+static bool is_scenario(const char *word)
+{
+	return str_ends_with(str_from(word), STR(".yaml")) ||
+	       str_ends_with(str_from(word), STR(".yml")) ||
+	       str_ends_with(str_from(word), STR(".json")) ||
+	       (access(word, F_OK) == 0 && access(word, X_OK) != 0);
+}
+
+/* Before a scenario, and without a command's options, -- only ends the options. */
 static void take_scenarios(struct command_call *call)
 {
 	if (!call->program ||
-	    (call->program[0] && (call->options[OPTION_CONFIG] || option_of_command(call))))
+	    (call->program[0] && (call->options[OPTION_CONFIG] || option_of_command(call) ||
+				  !is_scenario(call->program[0]))))
 		return;
 	for (; *call->program && call->operand_count < COMMAND_OPERANDS_MAX; call->program++)
 		call->operands[call->operand_count++] = *call->program;
@@ -420,9 +431,9 @@ const struct command command_drill = {
 	.text = "With a command, it takes the options of run, and needs --config or a host. Two\n"
 		"runs without deduplication establish the expected writes. The cases are no-fault\n"
 		"and, for each route, timeout, lost-response, error-before, error-after, restart\n"
-		"and early-restart. Each ends as once, twice, missing, stuck or held. These are\n"
-		"real writes, and some are made twice, so use a test environment. The options\n"
-		"from --reset on apply only to a command.\n"
+		"and early-restart. Each ends as once, held, twice, missing, stuck, wrong or\n"
+		"undone. These are real writes, and some are made twice, so use a test\n"
+		"environment. The options from --reset on apply only to a command.\n"
 		"A scenario is a YAML file that describes a write request, how to count its\n"
 		"effects and where the response has its ID. Verdicts come from effect counts and\n"
 		"the created resource, never from responses alone. Every case makes real writes.\n"

@@ -40,6 +40,15 @@ static void add_option(struct trial *trial, const struct command_option *option,
 	trial_add_option(trial, option->name, option->value ? value : NULL);
 }
 
+static bool needs_task(const struct drill_setup *setup)
+{
+	for (size_t i = 0; setup->settings && i < setup->settings->action_count; i++) {
+		if (setup->settings->actions[i].unique.is_per_task)
+			return !command_value(setup->call, "--task");
+	}
+	return false;
+}
+
 static void add_options(const struct drill_setup *setup, enum option_form form, struct trial *trial)
 {
 	const struct command_call *call = setup->call;
@@ -48,6 +57,8 @@ static void add_options(const struct drill_setup *setup, enum option_form form, 
 		const struct command_option *option = &command_run_agent.options[i];
 		const char *value = command_value(call, option->name);
 
+		if (strcmp(option->name, "--task") == 0 && needs_task(setup))
+			value = "task";
 		if (value && !option->is_list)
 			add_option(trial, option, value, form, setup->mem);
 		for (size_t j = 0; option->is_list && j < call->value_count; j++) {
@@ -185,6 +196,9 @@ int drill_setup_read(struct drill_setup *setup)
 	run = trial_check(&given, setup->call);
 	if (!run || read_file(setup, run) != EXIT_DONE)
 		return EXIT_USAGE;
+	if (needs_task(setup))
+		command_message("each case gets a task of its own; for `per: task`, a real run "
+				"needs --task ID or the Counterfoil-Task header");
 	for (size_t i = 0; i < run->target_count; i++)
 		add_host(setup, run->targets[i].host);
 	for (size_t i = 0; setup->settings && i < setup->settings->upstream_count; i++) {

@@ -210,7 +210,7 @@ static void start_once(struct supervisor *it)
 	struct trace *trace = it->trace;
 	bool was_running;
 
-	trace_note(trace, DRILL_AT_CLIENT, "the command starts");
+	trace_note(trace, DRILL_AT_CLIENT, "the command starts%s", trace->starts++ ? " again" : "");
 	it->run = fork();
 	if (it->run == 0)
 		exec_run(it);

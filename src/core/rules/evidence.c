@@ -19,6 +19,7 @@
 
 enum {
 	EMBEDDED_LENGTH_MIN = 16, /* of a key that counts inside a longer text */
+	OTHERS_MAX = 16,	  /* further contradictions that a message names */
 	NUMBER_DIGITS_MIN = 5,	  /* of a number that counts under any name */
 };
 
@@ -526,4 +527,44 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 	if (!is_listed && !is_target && match < MATCH_SEARCHED && is_fetched_by_field(&weighing))
 		match = MATCH_SEARCHED;
 	return weigh_fields(&weighing, match, is_target, is_create);
+}
+
+/* A copy without the member at `pointer`. NULL if there is no such member, or no memory. */
+static struct json_value *without(const struct json_value *object, struct str pointer,
+				  struct arena *mem)
+{
+	size_t count = object && object->type == JSON_OBJECT ? object->object.count : 0, i = 0;
+	struct json_member *members = arena_alloc(mem, (count + 1) * sizeof(*members));
+	struct json_value *copy = arena_alloc(mem, sizeof(*copy));
+	struct str rest = STR("");
+
+	while (i < count && !text_pointer_enters(pointer, object->object.members[i].name, &rest))
+		i++;
+	if (i == count || !members || !copy)
+		return NULL;
+	memcpy(members, object->object.members, count * sizeof(*members));
+	if (rest.len)
+		members[i].value = without(members[i].value, rest, mem);
+	if (!rest.len || !members[i].value)
+		memmove(members + i, members + i + 1, (--count - i) * sizeof(*members));
+	*copy = (struct json_value){.type = JSON_OBJECT, .object = {members, count}};
+	return copy;
+}
+
+struct str evidence_other_fields(const struct rule_inquiry *inquiry, struct inquiry_input input,
+				 const struct json_value *hit, bool is_listed, struct str first,
+				 struct arena *mem)
+{
+	struct evidence next = {.field = first};
+	struct str names = STR("");
+
+	for (int i = 0; i < OTHERS_MAX && (input.request = without(input.request, next.field, mem));
+	     i++) {
+		next = evidence_of(inquiry, &input, hit, is_listed, mem);
+		if (next.kind != EVIDENCE_CONTRADICTS || !json_at(input.request, next.field))
+			break;
+		next.field = inquiry_show(next.field, mem);
+		names = arena_printf(mem, "%.*s, `%.*s`", STR_ARG(names), STR_ARG(next.field));
+	}
+	return names;
 }

@@ -30,6 +30,11 @@ static inline bool evidence_is_positive(struct evidence evidence)
 struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inquiry_input *input,
 			    const struct json_value *hit, bool is_listed, struct arena *mem);
 
+/* The further fields of a hit that contradicts the request in `first`: ", `/b`, `/c`"; or empty. */
+struct str evidence_other_fields(const struct rule_inquiry *inquiry, struct inquiry_input input,
+				 const struct json_value *hit, bool is_listed, struct str first,
+				 struct arena *mem);
+
 /* Whether the scalar `value` appears anywhere in `document`, which may be NULL. */
 bool evidence_contains(const struct json_value *document, const struct json_value *value,
 		       struct arena *mem);

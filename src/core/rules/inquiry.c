@@ -66,6 +66,15 @@ static enum sight blurred_at(struct judging *judging, const char *before, struct
 	return blurred(judging, why.at ? why.at : "The response is too large to inspect.");
 }
 
+static void add_other_fields(struct judging *judging, struct str names)
+{
+	struct str why = arena_printf(judging->mem, "%s Also check%.*s.", judging->result.why,
+				      STR_ARG(str_from_index(names, 1)));
+
+	if (names.len && why.at)
+		judging->result.why = why.at;
+}
+
 static bool is_empty(const struct json_value *value)
 {
 	switch (value->type) {
@@ -175,6 +184,10 @@ static bool is_partial(struct judging *judging, size_t seen)
 		blurred(judging, "The result is partial: its status is 206.");
 	else if (kind != PARTIAL_NONE)
 		blurred_at(judging, "The result may be partial:", field, reasons[kind]);
+	if (kind != PARTIAL_NONE)
+		add_other_fields(judging,
+				 partial_other_fields(judging->inquiry, judging->input,
+						      judging->value, seen, field, judging->mem));
 	return kind != PARTIAL_NONE;
 }
 
@@ -281,9 +294,14 @@ static enum sight choose(struct judging *judging, const struct json_value *first
 		return SIGHT_BLURRED;
 	if (result->found)
 		return SIGHT_CLEAR;
-	if (judging->failures < count)
-		return rejected(judging, skipped);
-	return is_lookup(judging) ? SIGHT_NOTHING : several(judging);
+	if (judging->failures >= count)
+		return is_lookup(judging) ? SIGHT_NOTHING : several(judging);
+	rejected(judging, skipped);
+	if (skipped.kind == EVIDENCE_CONTRADICTS && count == 1)
+		add_other_fields(judging,
+				 evidence_other_fields(judging->inquiry, *judging->input, first,
+						       list != NULL, skipped.field, judging->mem));
+	return SIGHT_BLURRED;
 }
 
 static enum sight look_for_it(struct judging *judging)

@@ -12,7 +12,7 @@
 
 #include <stdio.h>
 
-enum { POINTER_MAX = 1024, INDEX_TEXT = 24 };
+enum { POINTER_MAX = 1024, INDEX_TEXT = 24, OTHERS_MAX = 32 };
 
 struct walk {
 	const struct rule_inquiry *inquiry;
@@ -228,4 +228,28 @@ enum partial_kind partial_result(const struct rule_inquiry *inquiry,
 	if (find_paging_header(inquiry, input, seen, mem, out_field))
 		return PARTIAL_PAGING;
 	return body ? check_body(inquiry, input, body, seen, mem, out_field) : PARTIAL_NONE;
+}
+
+struct str partial_other_fields(const struct rule_inquiry *inquiry,
+				const struct inquiry_input *input, const struct json_value *body,
+				size_t seen, struct str first, struct arena *mem)
+{
+	size_t count = inquiry->absent_ignore_count;
+	struct str names = STR(""), field = first;
+	struct rule_inquiry wider = *inquiry;
+
+	wider.absent_ignore = arena_alloc(mem, (count + OTHERS_MAX) * sizeof(field));
+	if (wider.absent_ignore && count)
+		memcpy(wider.absent_ignore, inquiry->absent_ignore, count * sizeof(field));
+	for (size_t i = 0; wider.absent_ignore && field.len && i < OTHERS_MAX; i++) {
+		struct str shown;
+
+		wider.absent_ignore[wider.absent_ignore_count++] = field;
+		if (!partial_result(&wider, input, body, seen, mem, &field) ||
+		    inquiry_ignores(&wider, field))
+			break;
+		shown = inquiry_show(field, mem);
+		names = arena_printf(mem, "%.*s, `%.*s`", STR_ARG(names), STR_ARG(shown));
+	}
+	return names;
 }

@@ -20,4 +20,9 @@ enum partial_kind partial_result(const struct rule_inquiry *inquiry,
 				 const struct inquiry_input *input, const struct json_value *body,
 				 size_t seen, struct arena *mem, struct str *out_field);
 
+/* The further fields after `first`, for a message: ", `/b`, `/c`". In `mem`; or empty. */
+struct str partial_other_fields(const struct rule_inquiry *inquiry,
+				const struct inquiry_input *input, const struct json_value *body,
+				size_t seen, struct str first, struct arena *mem);
+
 #endif

@@ -352,7 +352,7 @@ static void check_envelope(const struct page *page, size_t seen, bool is_last)
 	struct inquiry_input input = *page->input;
 	size_t count = inquiry.absent_ignore_count;
 	struct str *ignore = arena_alloc(page->scratch, (count + PAGING_FIELDS) * sizeof(*ignore));
-	struct str field = STR("");
+	struct str field = STR(""), rest = STR("");
 
 	for (size_t i = 0; ignore && i < count; i++)
 		ignore[i] = inquiry.absent_ignore[i];
@@ -366,10 +366,18 @@ static void check_envelope(const struct page *page, size_t seen, bool is_last)
 	inquiry.has_absent_empty = true;
 	if (!is_last)
 		input.headers = STR("");
-	if (!ignore || partial_result(&inquiry, &input, page->response.body,
-				      is_last ? seen : INT32_MAX, page->scratch, &field))
-		rule_out_absence(page->scan, "The list may be incomplete, according to", field,
-				 ". If that is harmless, list it in absent.ignore.");
+	seen = is_last ? seen : INT32_MAX;
+	if (page->scan->no_absence ||
+	    (ignore &&
+	     !partial_result(&inquiry, &input, page->response.body, seen, page->scratch, &field)))
+		return;
+	if (ignore)
+		rest = partial_other_fields(&inquiry, &input, page->response.body, seen, field,
+					    page->scratch);
+	rest = arena_printf(page->scratch, "%.*s. If that is harmless, list it in absent.ignore.",
+			    STR_ARG(rest));
+	rule_out_absence(page->scan, "The list may be incomplete, according to", field,
+			 rest.at ? rest.at : ".");
 }
 
 static struct inquiry_result found(const struct page *page)

@@ -1,4 +1,5 @@
 /* Says what to change in the file after a case that did not end as once. */
+#include "drill/command/recovered.h"
 #include "drill/command/shape.h"
 #include "drill/command/snippet.h"
 #include "drill/command/verdict.h"
@@ -72,7 +73,34 @@ static void advise_accounts(const struct snippet *snippet)
 
 static void advise_probe(const struct snippet *snippet, const char *sentence)
 {
-	put_action(snippet, sentence);
+	buf_printf(snippet->out, "%s %s.\n", snippet->route.at, sentence);
+}
+
+static void advise_held(const struct snippet *snippet)
+{
+	if (snippet->request->has_probe) {
+		advise_probe(snippet, "waits for an operator, because its probe cannot prove that "
+				      "a write is absent");
+		buf_printf(snippet->out, "Give it `absent` with a filtered search, or use a "
+					 "`command` as the probe.\n");
+		return;
+	}
+	if (snippet->request->is_version_2) {
+		advise_probe(
+			snippet,
+			"waits for an operator if its outcome is unknown, because it has no probe");
+		buf_printf(snippet->out,
+			   "`counterfoil init` writes one if you add --search '%s' after its "
+			   "--protect.\n"
+			   "If there is no such search, use --search-command, or add `probe: "
+			   "{command: [PROGRAM]}`.\n",
+			   snippet->request->kind == TRACED_TOOL   ? "tool:NAME JSON"
+			   : snippet->request->kind == TRACED_HTTP ? "GET /PATH?NAME={FIELD}"
+								   : "POST /PATH JSON");
+		return;
+	}
+	put_action(snippet,
+		   "waits for an operator if its outcome is unknown. To finish without one, add");
 	snippet_probe(snippet, MARGIN, snippet->request->key_field);
 	if (snippet->request->kind == TRACED_TOOL &&
 	    snippet->request->path.len > snippet->request->base_len + 1)
@@ -80,9 +108,9 @@ static void advise_probe(const struct snippet *snippet, const char *sentence)
 }
 
 static void advise_twice(const struct snippet *snippet, const struct route_count *count,
-			 bool was_probed)
+			 bool was_absent)
 {
-	if (was_probed && (count->identical || count->withheld))
+	if (was_absent)
 		advise_probe(snippet, "was made, but its probe found nothing. Correct the probe, "
 				      "or raise `settle`");
 	else if (!snippet->request->has_business_key)
@@ -93,9 +121,16 @@ static void advise_twice(const struct snippet *snippet, const struct route_count
 	else
 		advise_key(snippet, "has a business key that changes on a retry. Choose fields "
 				    "that stay the same");
-	if (was_probed && !count->identical && !count->withheld)
-		buf_printf(snippet->out, "If the timeout case passes, the key is right, and the "
-					 "probe fails to find the write.\n");
+}
+
+/* Leaves out the description of the earlier operation, whose store no longer exists. */
+static void put_remedy(const struct snippet *snippet, struct str remedy)
+{
+	size_t start = str_index(remedy, STR(" (operation "));
+
+	buf_printf(snippet->out, "%s: %.*s%s%.*s\n", snippet->route.at, (int)start, remedy.at,
+		   start < remedy.len ? ".\n" : "",
+		   STR_ARG(str_after(str_from_index(remedy, start), STR("). "))));
 }
 
 static void advise_stuck(const struct snippet *snippet, const struct trace_event *refusal)
@@ -108,7 +143,7 @@ static void advise_stuck(const struct snippet *snippet, const struct trace_event
 	else if (problem == PROBLEM_KEY_MISSING && snippet->request->is_version_2)
 		advise_key(snippet, "has neither an idempotency key nor a business key. Add");
 	else if (refusal->remedy.len)
-		buf_printf(snippet->out, "%s: %s\n", snippet->route.at, refusal->remedy.at);
+		put_remedy(snippet, refusal->remedy);
 	else if (problem == PROBLEM_BUSINESS_KEY_TAKEN || problem == PROBLEM_CREDENTIAL_CHANGED)
 		advise_accounts(snippet);
 	else if (problem == PROBLEM_BUSINESS_KEY_MISSING)
@@ -128,19 +163,24 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 	const struct traced_request *request = count->sent ? count->sent : route->request;
 	const struct snippet snippet = snippet_of(request, route->name, mem, out);
 	enum problem problem = count->withheld ? count->withheld->problem : PROBLEM_NONE;
-	bool was_probed = request->has_probe && route == trace->route &&
-			  trace->fault != FAULT_TIMEOUT && trace->fault < FAULT_RESTART;
+	const struct trace_event *probe =
+		route == trace->route && (!problem || problem == PROBLEM_OUTCOME_UNKNOWN)
+			? recovered_last_probe(trace)
+			: NULL;
+	bool is_false_hit =
+		probe && probe->finding == PROBE_FOUND && trace->fault == FAULT_ERROR_BEFORE;
 
 	if (ending == CASE_HELD)
-		advise_probe(&snippet, "waits for an operator if its outcome is unknown. To finish "
-				       "without one, add");
+		advise_held(&snippet);
 	else if (request->marking == MARKED_NOTHING && (ending == CASE_TWICE || count->withheld))
 		advise_naming(&snippet);
 	else if (ending == CASE_TWICE)
-		advise_twice(&snippet, count, was_probed);
-	else if (problem)
+		advise_twice(&snippet, count,
+			     probe && probe->finding == PROBE_ABSENT &&
+				     trace->fault != FAULT_ERROR_BEFORE);
+	else if (problem && !is_false_hit && !(probe && probe->finding >= PROBE_ABSENT))
 		advise_stuck(&snippet, count->withheld);
-	else if (count->withheld && was_probed && trace->has_fired)
+	else if (is_false_hit)
 		advise_probe(&snippet, "was not made, but its probe found something. Make it "
 				       "search for this write alone");
 	else if (count->withheld && (!trace->has_fired ||
@@ -153,7 +193,10 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 			   "it:\nthe command must retry or fail after an error, and a restart must "
 			   "finish what was left.\n",
 			   route->name.at);
-	if (was_probed && count->withheld && (ending == CASE_STUCK || ending == CASE_MISSING))
+	if (probe)
+		buf_printf(out, "  %s\n", probe->text.at);
+	if (is_false_hit ||
+	    (probe && problem && probe->finding == PROBE_INCONCLUSIVE && ending != CASE_HELD))
 		buf_printf(out,
 			   "A correct probe also fails if it finds the writes of earlier runs. "
 			   "Give --reset a command that\nremoves them, or makes new test data.\n");
@@ -161,4 +204,17 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 	    (ending == CASE_HELD || ending == CASE_TWICE))
 		buf_printf(out, "Its client sends an idempotency key. Use the API's profile, or "
 				"add to the action:\n" MARGIN "  " SNIPPET_DOWNSTREAM_KEY "\n");
+}
+
+void advice_write_recovered(const struct trace *trace, struct buf *out)
+{
+	bool is_tool = trace->route->request->kind == TRACED_TOOL;
+
+	buf_printf(out,
+		   "%s gets its response from its probe. Make that match the real one with\n%s, or "
+		   "in the output of the probe's command.\n  %s\n",
+		   trace->route->name.at,
+		   is_tool ? "`found.body: {structuredContent: ...}` in a version 2 file"
+			   : "`found.as` for the status and `found.body` for the members",
+		   recovered_last_probe(trace)->text.at);
 }

@@ -140,3 +140,24 @@ struct route_count routes_count(const struct written_routes *all, const struct w
 	}
 	return count;
 }
+
+const struct traced_request *routes_find_undoing(const struct trace *trace,
+						 const struct traced_request **out_replay)
+{
+	const struct trace_event *first = trace->events, *extra = first;
+
+	for (const struct trace_event *event = first; event < first + trace_count(trace); event++) {
+		if (is_accepted(event) && !routes_find(trace->routes, &event->request))
+			extra = event;
+		if (event->kind != TRACE_WITHHELD || event->problem)
+			continue;
+		for (const struct trace_event *write = first; write < extra; write++) {
+			if (is_accepted(write) && operation_id_equal(&write->request.operation,
+								     &event->request.operation)) {
+				*out_replay = &event->request;
+				return &extra->request;
+			}
+		}
+	}
+	return NULL;
+}

@@ -43,6 +43,10 @@ const struct written_route *routes_find(const struct written_routes *all,
 struct route_count routes_count(const struct written_routes *all, const struct written_route *route,
 				const struct trace *trace);
 
+/* An accepted write on none of the routes, between a write and *out_replay of it; or NULL. */
+const struct traced_request *routes_find_undoing(const struct trace *trace,
+						 const struct traced_request **out_replay);
+
 static inline bool route_needs_approval(const struct route_count *count)
 {
 	return count->withheld && count->withheld->problem == PROBLEM_APPROVAL_PENDING;

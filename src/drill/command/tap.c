@@ -5,12 +5,13 @@
 #include "drill/command/tap.h"
 
 #include "core/text.h"
+#include "drill/command/recovered.h"
 #include "gate/flow/request.h"
 
 #include <errno.h>
 #include <poll.h>
 
-enum { AFTER_SETTLE_MS = 2000, HEADERS_MAX = 1024 * 1024 };
+enum { AFTER_SETTLE_MS = 2000, HEADERS_MAX = 1024 * 1024, REQUEST_SHOWN = 1000 };
 
 /* With a negative `settle_ms`, it is no longer watched. */
 static void watch(struct drill_tap *tap, const struct operation_id *id, int64_t settle_ms)
@@ -107,7 +108,10 @@ static void note_withheld(struct trace *trace, const struct request *request, en
 		describe_keep(trace, &described);
 		event->request = described;
 		event->problem = problem;
-		if (described.is_version_2)
+		event->request.operation = request->result.id;
+		if (problem == PROBLEM_REQUEST_DIFFERS)
+			event->differing = trace_copy(trace, request->decided.differing);
+		if (described.is_version_2 || problem == PROBLEM_KEY_REUSED)
 			event->remedy = trace_copy(trace, str_from(request->result.problem.detail));
 		event->kind = TRACE_WITHHELD;
 	}
@@ -149,11 +153,17 @@ static void before_step(struct gate_tap *hooks, struct request *request)
 							     : result->problem.problem);
 }
 
+static bool met_fault(const struct trace *trace, const struct operation_id *id)
+{
+	return trace->has_fired &&
+	       operation_id_equal(&trace->events[trace->fault_event].request.operation, id);
+}
+
 static bool never_left(struct gate_tap *hooks, const struct operation_id *id)
 {
 	const struct trace *trace = list_entry(hooks, struct drill_tap, hooks)->trace;
 
-	if (trace->fault != FAULT_ERROR_BEFORE || !trace->has_fired)
+	if (trace->fault != FAULT_ERROR_BEFORE || !met_fault(trace, id))
 		return false;
 	for (size_t i = 0; i < trace_count(trace); i++) {
 		const struct trace_event *event = &trace->events[i];
@@ -162,7 +172,73 @@ static bool never_left(struct gate_tap *hooks, const struct operation_id *id)
 		    operation_id_equal(&event->request.operation, id))
 			return false;
 	}
-	return operation_id_equal(&trace->events[trace->fault_event].request.operation, id);
+	return true;
+}
+
+/* A command's further arguments and its input may hold secrets. */
+static struct trace_event *note_probe(struct trace *trace, const struct ask *ask, struct str why)
+{
+	const struct rule_inquiry *probe = ask->inquiry;
+	struct str target = str_cut(ask->target, REQUEST_SHOWN),
+		   body = str_cut(ask->arguments, REQUEST_SHOWN);
+	const char *method = probe->post.len ? "POST " : "GET ";
+	char status[sizeof(" (status -2147483648)")] = "";
+
+	if (probe->command) {
+		method = "command ";
+		body = str_from(probe->command->words[1]);
+	} else if (probe->call.len) {
+		method = PATTERN_TOOL;
+		target = probe->call;
+	} else if (ask->status) {
+		snprintf(status, sizeof(status), " (status %d)", ask->status);
+	}
+	return trace_note(trace, DRILL_WIRE_TO_SERVER, "probe %s%.*s%s%.*s%s: %.*s", method,
+			  STR_ARG(target), body.len ? " " : "", STR_ARG(body), status,
+			  STR_ARG(why));
+}
+
+static void after_probe(struct gate_tap *hooks, const struct ask *ask,
+			const struct store_command *conclusion)
+{
+	struct drill_tap *tap = list_entry(hooks, struct drill_tap, hooks);
+	const struct trace_event *last = recovered_last_probe(tap->trace);
+	const struct operation_id *id = &conclusion->operation.id;
+	bool is_move = conclusion->kind == STORE_MOVE;
+	struct trace *trace = tap->trace;
+	struct trace_event *event =
+		ask->inquiry ? note_probe(trace, ask, conclusion->attempt.note) : NULL;
+
+	if (!event || !met_fault(trace, id))
+		return;
+	/* A local server has ended with its client. Only a search that may lag is worth the wait.
+	 */
+	if (ask->had_no_turn && ask->inquiry->call.len && !never_left(hooks, id) &&
+	    !(last && last->finding == PROBE_TOO_EARLY))
+		watch(tap, id, -1);
+	if (ask->had_no_turn && last)
+		return;
+	if (is_move && conclusion->move.answer.status) {
+		event->finding = PROBE_FOUND;
+		event->request.status = conclusion->move.answer.status;
+		event->request.response = trace_copy(trace, conclusion->move.answer.body);
+	} else if (is_move && conclusion->move.event == EVENT_FOUND_NOT_DONE) {
+		event->finding = PROBE_ABSENT;
+		if (tap_skipped_ms(hooks, ask->policy->action, id))
+			trace->real_settle_ms = ask->inquiry->settle_ms;
+	} else if (ask->verdict == INQUIRY_ABSENT) {
+		event->finding = PROBE_TOO_EARLY;
+	}
+	trace->probe_event = (size_t)(event - trace->events);
+}
+
+static void on_found_result(struct gate_tap *hooks, const struct operation_id *id,
+			    struct str result)
+{
+	struct trace *trace = list_entry(hooks, struct drill_tap, hooks)->trace;
+
+	if (met_fault(trace, id))
+		trace->tool_result = trace_copy(trace, result);
 }
 
 bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *trace)
@@ -174,6 +250,8 @@ bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *t
 	tap->hooks.before_tool = drill_tap_before_tool;
 	tap->hooks.after_tool = drill_tap_after_tool;
 	tap->hooks.never_left = never_left;
+	tap->hooks.after_probe = after_probe;
+	tap->hooks.on_found_result = on_found_result;
 	pthread_mutex_init(&tap->lock, NULL);
 	gate->tap = &tap->hooks;
 	errno = pthread_create(&thread, NULL, report_quiet, tap);

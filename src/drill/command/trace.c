@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <sys/mman.h>
 
-enum { NOTE_SIZE = 512 };
+enum { NOTE_SIZE = 8192 };
 
 struct trace *trace_new(void)
 {

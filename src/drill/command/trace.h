@@ -69,6 +69,9 @@ struct trace_event {
 	bool is_refused;	       /* it was sent, and had no effect */
 	enum problem problem;	       /* why it was withheld; none for a replay */
 	struct str remedy;	       /* the detail of a version 2 refusal; or empty */
+	struct str differing; /* the fields and headers that caused that refusal; or empty */
+	/* Of a probe's note. If it found the write, `request` has the recovered response. */
+	enum { PROBE_INCONCLUSIVE, PROBE_TOO_EARLY, PROBE_ABSENT, PROBE_FOUND } finding;
 };
 
 struct trace {
@@ -85,7 +88,13 @@ struct trace {
 	atomic_bool has_no_client; /* the gateway sends that write in the background */
 	atomic_bool awaits_quiet;  /* cleared once no write is in flight or awaits its probe */
 
+	/* Of the write that met the fault. */
+	size_t probe_event;	/* the index of its last probe; or 0 */
+	int64_t real_settle_ms; /* which the drill shortened to prove it absent; or 0 */
+	struct str tool_result; /* that a client got from its probe; or empty */
+
 	/* Of the command's last start. */
+	int starts;		    /* its number */
 	int status;		    /* as a shell has it */
 	struct str ending;	    /* such as "exits with status 1: LAST LINE" */
 	struct str gaps, uncovered; /* see run_summary_save_gaps() */

@@ -7,6 +7,7 @@
 #include "drill/command/verdict.h"
 
 #include "core/text.h"
+#include "drill/command/recovered.h"
 
 enum { TEXT_MAX = 1024 * 1024 };
 
@@ -14,6 +15,8 @@ struct judgement {
 	const struct trace *trace;
 	struct route_count counts[WRITTEN_ROUTES_MAX], others;
 	bool has_twice, has_missing, has_withheld;
+	struct str mismatch;			       /* see recovered_compare() */
+	const struct traced_request *undoing, *undone; /* see routes_find_undoing() */
 };
 
 struct drill_case_result verdict_case(enum fault fault)
@@ -91,6 +94,43 @@ static enum case_ending decide(const struct judgement *it, const struct case_rul
 	return it->has_missing ? CASE_MISSING : CASE_WRONG;
 }
 
+/* Version 2 has two more reasons to fail a case. For other files they are warnings. */
+static enum case_ending tighten(const struct judgement *it, const struct case_rules *rules,
+				enum case_ending ending)
+{
+	if (ending != CASE_ONCE && ending != CASE_HELD)
+		return ending;
+	if (it->undoing && it->undone->is_version_2)
+		return CASE_UNDONE;
+	return it->mismatch.len && rules->is_strict && it->trace->route->request->is_version_2
+		       ? CASE_WRONG
+		       : ending;
+}
+
+static bool failed_after_recovery(const struct trace *trace)
+{
+	const struct trace_event *probe = recovered_last_probe(trace);
+
+	for (size_t i = trace->probe_event; i < trace_count(trace); i++) {
+		if (trace->events[i].problem)
+			return false;
+	}
+	return trace->status && probe && probe->finding == PROBE_FOUND;
+}
+
+/* A command may also ignore a refusal. One that only asks it to wait matters if it gets stuck. */
+static bool shows_refusal(const struct judgement *it, const struct route_count *count,
+			  enum case_ending ending)
+{
+	enum problem problem = count->withheld ? count->withheld->problem : PROBLEM_NONE;
+
+	if (problem == PROBLEM_REQUEST_DIFFERS || problem == PROBLEM_OTHER_CALLER ||
+	    problem == PROBLEM_KEY_REUSED)
+		return true;
+	return problem && ending == CASE_STUCK && !route_needs_approval(count) &&
+	       !failed_after_recovery(it->trace);
+}
+
 static bool is_cause(const struct judgement *it, size_t index, enum case_ending ending)
 {
 	const struct written_route *route = &it->trace->routes->routes[index];
@@ -98,8 +138,6 @@ static bool is_cause(const struct judgement *it, size_t index, enum case_ending 
 
 	if (ending == CASE_TWICE || ending == CASE_MISSING)
 		return compare(count, &route->expected) == ending;
-	if (ending == CASE_STUCK)
-		return count->withheld && count->withheld->problem && !route_needs_approval(count);
 	return ending == CASE_HELD && route == it->trace->route;
 }
 
@@ -122,12 +160,17 @@ static void write_causes(const struct judgement *it, enum case_ending ending, st
 		const struct written_route *route = &trace->routes->routes[i];
 		const struct route_count *count = &it->counts[i];
 
+		if (shows_refusal(it, count, ending)) {
+			buf_printf(seen, "; %s gets %s%s%.*s", route->name.at,
+				   problem_kind(count->withheld->problem)->slug,
+				   count->withheld->differing.len ? " in " : "",
+				   STR_ARG(count->withheld->differing));
+			if (ending != CASE_MISSING || !is_cause(it, i, ending))
+				advice_write(trace, route, count, CASE_STUCK, mem, advice);
+		}
 		if (!is_cause(it, i, ending))
 			continue;
-		if (ending == CASE_STUCK) {
-			buf_printf(seen, "; %s gets %s", route->name.at,
-				   problem_kind(count->withheld->problem)->slug);
-		} else if (ending == CASE_HELD) {
+		if (ending == CASE_HELD) {
 			buf_printf(seen, "; the retry waits for an operator");
 		} else if (route != trace->route) {
 			buf_printf(seen, "; %s: ", route->name.at);
@@ -138,15 +181,50 @@ static void write_causes(const struct judgement *it, enum case_ending ending, st
 	if (it->others.accepted)
 		buf_printf(seen, "; %d on other routes, such as %s", it->others.accepted,
 			   it->others.sent->route.at);
-	if (ending == CASE_TWICE && !advice->len)
+	if (ending == CASE_TWICE && it->others.sent && !advice->len)
 		advice_write(trace,
 			     &(struct written_route){it->others.sent->route, it->others.sent},
 			     &it->others, ending, mem, advice);
 	if (ending == CASE_NOT_JUDGED)
 		buf_printf(seen, trace->fault ? "; the fault never fired"
 					      : "; this run differs from the first two");
+}
+
+/* Adds what the counts do not show. */
+static void write_remarks(const struct judgement *it, enum case_ending ending, struct buf *seen,
+			  struct buf *advice)
+{
+	const char *lead = ending == CASE_ONCE || ending == CASE_HELD ? "; warning:" : ";";
+	const struct trace *trace = it->trace;
+
+	if (it->mismatch.len)
+		buf_printf(seen, "%s the recovered response %.*s", lead, STR_ARG(it->mismatch));
+	if (it->mismatch.len || (ending == CASE_STUCK && failed_after_recovery(trace)))
+		advice_write_recovered(trace, advice);
+	if (it->undoing) {
+		buf_printf(seen, "%s %s was replayed after %s, which may have undone it", lead,
+			   it->undone->route.at, it->undoing->route.at);
+		buf_printf(
+			advice,
+			"A retry of %s gets the old success, even after %s.\n"
+			"If that undoes the write, leave it out before a retry, or give the next "
+			"write a new business key.\n"
+			"An operator can also run `counterfoil op repeat ID --free-key`.\n"
+			"If it is harmless, give --check a command that tests the final state.\n",
+			it->undone->route.at, it->undoing->route.at);
+	}
+	if (trace->real_settle_ms) {
+		buf_printf(seen, "; a real run waits ");
+		buf_append_duration(seen, trace->real_settle_ms);
+		buf_printf(seen, " (settle)");
+	}
 	if (trace->status && ending != CASE_HELD)
-		buf_printf(seen, "; the command %.*s", STR_ARG(trace->ending));
+		buf_printf(seen, "; %s, the command %.*s",
+			   failed_after_recovery(trace) ? "after a recovered response"
+							: "at its second start",
+			   STR_ARG(trace->ending));
+	else if (!trace->status && trace->starts > 1)
+		buf_printf(seen, "; needed a second start");
 }
 
 static const struct {
@@ -166,6 +244,7 @@ static const struct {
 		{"wrong", DRILL_FAIL,
 		 "The counts are right, but --check fails. Name under `actions` any write that the "
 		 "file wrongly lists\nas harmless, and add to `upstreams` any host that it lacks."},
+	[CASE_UNDONE] = {"undone", DRILL_FAIL},
 	[CASE_NOT_JUDGED] = {"not judged", DRILL_ERROR, VERDICT_RESET_ADVICE},
 };
 
@@ -194,12 +273,16 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 		own = it.counts[trace->route - all->routes];
 		expected = trace->route->expected;
 	}
-	ending = decide(&it, rules);
+	it.mismatch = recovered_compare(trace, mem);
+	if (trace->has_fired && !rules->has_check)
+		it.undoing = routes_find_undoing(trace, &it.undone);
+	ending = tighten(&it, rules, decide(&it, rules));
 	buf_init(&seen, TEXT_MAX);
 	buf_init(&advice, TEXT_MAX);
 	buf_printf(&seen, "%s: ", endings[ending].name);
 	write_count(&own, &expected, &seen);
 	write_causes(&it, ending, mem, &seen, &advice);
+	write_remarks(&it, ending, &seen, &advice);
 	if (rules->has_check)
 		buf_printf(&seen, "; --check %s",
 			   rules->check_failure.len ? rules->check_failure.at : "passes");

@@ -15,6 +15,7 @@ enum case_ending {
 	CASE_MISSING,
 	CASE_STUCK,
 	CASE_WRONG,
+	CASE_UNDONE,
 	CASE_NOT_JUDGED
 };
 
@@ -38,5 +39,8 @@ void verdict_add_events(const struct trace *trace, struct arena *mem,
 void advice_write(const struct trace *trace, const struct written_route *route,
 		  const struct route_count *count, enum case_ending ending, struct arena *mem,
 		  struct buf *out);
+
+/* The same for the response that a probe recovered. */
+void advice_write_recovered(const struct trace *trace, struct buf *out);
 
 #endif

@@ -41,6 +41,8 @@ static void put_story(const struct drill_case_result *result, struct buf *out)
 		report_escape(out, event->text);
 		buf_append_byte(out, '\n');
 	}
+	if (result->result)
+		report_escape_lines(out, result->seen);
 	report_escape_lines(out, result->advice);
 	buf_append_str(out, STR("</system-out>\n"));
 }

@@ -10,7 +10,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { EVENT_TEXT_MAX = 1024 };
+enum { EVENT_TEXT_MAX = 8192 };
 
 struct drill_way drill_way(enum drill_move move)
 {

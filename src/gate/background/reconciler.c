@@ -406,6 +406,10 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 
 void trial_submit(struct trial *trial)
 {
+	struct gate_tap *tap = trial->background->gate->tap;
+
+	if (tap && !trial->found.operation.job.accepted_ms)
+		tap->after_probe(tap, &trial->ask, &trial->move);
 	if (trial->resolution)
 		trial_submit_resolution(trial);
 	else

@@ -3,6 +3,7 @@
  * content, so the text always says whether anything ran and what to do next.
  */
 #include "base/shell_word.h"
+#include "gate/tap.h"
 #include "mcp/protocol/schema.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/tools/tools.h"
@@ -436,8 +437,11 @@ static bool needs_sign_in(const struct mcp_call *call, const struct request_resu
 static bool send_with_metadata(struct mcp_call *call, const struct request_result *result,
 			       struct str body)
 {
+	struct gate_tap *tap = call->session->hub->worker->gate->tap;
 	char id[OPERATION_ID_TEXT + 1];
 
+	if (tap && result->status == TOOL_CALL_FOUND && !result->problem.problem)
+		tap->on_found_result(tap, &result->id, body);
 	operation_id_write(&result->id, id);
 	return mcp_result_respond(call, span_put(&call->editor, body,
 						 SPAN_PATH("_meta", "io.counterfoil/operation"),
@@ -464,6 +468,16 @@ static struct str structured_finding(struct mcp_call *call, struct str found)
 		found = STR("");
 	editor_fini(&scratch);
 	return found;
+}
+
+/* Without an outputSchema, only found.body can say that the tool returns structured content. */
+static struct str plain_success(struct mcp_call *call, struct str found)
+{
+	struct str content = SPAN_AT(found, "structuredContent");
+
+	if (!mcp_call_is_version_2(call) || !str_starts_with(content, STR("{")))
+		return STR("{}");
+	return mcp_result_of(&call->editor, content, false);
 }
 
 bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
@@ -493,7 +507,8 @@ bool mcp_result_send(struct mcp_call *call, const struct request_result *result)
 	    mcp_call_is_version_2(call))
 		body = mcp_result_of(editor, response_of(call, result), true);
 	else if (is_text)
-		body = is_plain_success(call, result) ? STR("{}") : STR("{\"isError\":true}");
+		body = is_plain_success(call, result) ? plain_success(call, body)
+						      : STR("{\"isError\":true}");
 	else if (call->own)
 		body = mcp_result_of(editor, response_of(call, result),
 				     result->state != STATE_COMPLETED &&
