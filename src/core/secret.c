@@ -22,6 +22,17 @@ bool secret_name_is_fine(struct str name)
 	return true;
 }
 
+struct str secret_join_lines(struct str name, struct str value)
+{
+	if (!str_equal(name, STR(SECRET_PROXY_CA)))
+		return value;
+	for (size_t i = 0; i < value.len; i++) {
+		if (value.at[i] == '\n' || value.at[i] == '\r' || value.at[i] == '\t')
+			((char *)value.at)[i] = ' ';
+	}
+	return str_trim(value);
+}
+
 const char *secret_value_fault(struct str value)
 {
 	if (value.len == 0)

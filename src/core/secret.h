@@ -21,6 +21,9 @@ enum {
 /* 1 to 64 letters, digits, '.', '-' or '_', the first a letter or a digit. */
 bool secret_name_is_fine(struct str name);
 
+/* Makes one line of the proxy's CA, in place. Any other secret is returned unchanged. */
+struct str secret_join_lines(struct str name, struct str value);
+
 /* NULL: it may be kept. Else why not: a constant sentence, which shows nothing of it. */
 const char *secret_value_fault(struct str value);
 

@@ -127,8 +127,8 @@ struct tls_context *tls_context_of(const struct x509_pair *pair)
 {
 	struct tls_context *context = context_new();
 
-	if (context &&
-	    SSL_CTX_use_cert_and_key(context->openssl, pair->certificate, pair->key, NULL, 1) == 1)
+	if (context && SSL_CTX_use_cert_and_key(context->openssl, pair->certificate, pair->key,
+						pair->chain, 1) == 1)
 		return context;
 	tls_context_free(context);
 	return NULL;

@@ -6,12 +6,14 @@
  */
 #include "net/x509.h"
 
+#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <sodium.h>
 
-enum { DAY_S = 24 * 60 * 60, SERIAL_BITS = 127, DER_MAX = 12 * 1024 };
+enum { DAY_S = 24 * 60 * 60, SERIAL_BITS = 127, DER_MAX = 12 * 1024, NAME_SIZE = 272 };
+enum { CLIENT_SECURITY_LEVEL = 2 }; /* of Python and of Debian's OpenSSL */
 
 struct extension {
 	int nid;
@@ -76,6 +78,7 @@ bool x509_make_ca(struct x509_subject subject, long days, const char *constraint
 	};
 
 	out->key = EVP_EC_gen("P-256");
+	out->chain = NULL;
 	out->certificate = draft(out->key, "CN", subject, days);
 	return out->certificate && sign(out->certificate, extensions, out->certificate, out->key);
 }
@@ -94,12 +97,25 @@ bool x509_make_leaf(const struct x509_pair *ca, struct x509_subject subject, con
 	};
 
 	out->key = EVP_EC_gen("P-256");
+	out->chain = ca->chain ? X509_chain_up_ref(ca->chain) : NULL;
 	out->certificate = draft(out->key, "OU", subject, X509_LEAF_DAYS);
 	return out->certificate && sign(out->certificate, extensions, ca->certificate, ca->key);
 }
 
+bool x509_make_host_leaf(const struct x509_pair *ca, struct x509_subject subject, const char *host,
+			 struct x509_pair *out)
+{
+	char names[NAME_SIZE];
+	struct in_addr unused;
+
+	snprintf(names, sizeof(names), "%s:%s",
+		 strchr(host, ':') || inet_pton(AF_INET, host, &unused) == 1 ? "IP" : "DNS", host);
+	return x509_make_leaf(ca, subject, names, out);
+}
+
 void x509_pair_fini(struct x509_pair *pair)
 {
+	sk_X509_pop_free(pair->chain, X509_free);
 	X509_free(pair->certificate);
 	EVP_PKEY_free(pair->key);
 	*pair = (struct x509_pair){0};
@@ -157,11 +173,12 @@ static const char *ca_fault(const struct x509_pair *ca)
 
 	if (!ca->certificate || !ca->key)
 		return "The CA must be a certificate and its unencrypted private key in PEM, "
-		       "without line breaks.";
+		       "as from `cat ca.pem ca.key`.";
 	if (X509_check_private_key(ca->certificate, ca->key) != 1)
 		return "The private key does not match the CA's certificate.";
-	if (X509_check_ca(ca->certificate) != 1 || X509_self_signed(ca->certificate, 1) != 1)
-		return "The CA's certificate must be self-signed, with CA:TRUE.";
+	if (X509_check_ca(ca->certificate) != 1)
+		return "The CA's certificate must be self-signed or an intermediate, with CA:TRUE "
+		       "and the key usage keyCertSign.";
 	if (X509_cmp_current_time(X509_get0_notAfter(ca->certificate)) <= 0)
 		return "The CA's certificate has expired.";
 	can_sign =
@@ -170,14 +187,98 @@ static const char *ca_fault(const struct x509_pair *ca)
 	return can_sign ? NULL : "The CA needs an RSA or ECDSA key, and a subject key identifier.";
 }
 
-const char *x509_read_ca(struct str text, struct x509_pair *out)
+/* The next certificate of *text; NULL if there is none. */
+static X509 *next_certificate(struct str *text)
 {
+	const struct str opening = STR(" CERTIFICATE-----");
 	unsigned char der[DER_MAX];
 	const unsigned char *at = der;
+	long len = decode_block(*text, opening, der);
 
-	out->certificate = d2i_X509(NULL, &at, decode_block(text, STR(" CERTIFICATE-----"), der));
-	at = der;
+	*text = str_after(str_after(*text, opening), opening);
+	return d2i_X509(NULL, &at, len);
+}
+
+/* Moves the CA's issuers from `others` to its chain, in order. */
+static bool take_chain(struct x509_pair *ca, STACK_OF(X509) * others)
+{
+	ca->chain = sk_X509_new_reserve(NULL, sk_X509_num(others) + 1);
+	if (!ca->chain || !X509_add_cert(ca->chain, ca->certificate, X509_ADD_FLAG_UP_REF))
+		return false;
+	for (int i = 0; i < sk_X509_num(others); i++) {
+		if (X509_check_issued(sk_X509_value(others, i), x509_anchor(ca)) == X509_V_OK) {
+			sk_X509_push(ca->chain, sk_X509_delete(others, i));
+			i = -1;
+		}
+	}
+	return true;
+}
+
+const char *x509_read_ca(struct str text, struct x509_pair *out)
+{
+	STACK_OF(X509) *all = sk_X509_new_null();
+	unsigned char der[DER_MAX];
+	const unsigned char *at = der;
+	const char *fault;
+	int own = 0;
+
+	*out = (struct x509_pair){0};
 	out->key = d2i_AutoPrivateKey(NULL, &at, decode_block(text, STR(" PRIVATE KEY-----"), der));
 	sodium_memzero(der, sizeof(der));
-	return ca_fault(out);
+	for (X509 *next; all && out->key && (next = next_certificate(&text)); X509_free(next))
+		X509_add_cert(all, next, X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP);
+	while (own + 1 < sk_X509_num(all) &&
+	       X509_check_private_key(sk_X509_value(all, own), out->key) != 1)
+		own++;
+	out->certificate = sk_X509_delete(all, own);
+	fault = ca_fault(out);
+	if (!fault && X509_self_signed(out->certificate, 1) != 1 &&
+	    (!take_chain(out, all) || sk_X509_num(all) || str_contains(text, STR("CERTIFICATE-"))))
+		fault = "The other certificates must be the CA's issuers, without a gap in the "
+			"chain.";
+	sk_X509_pop_free(all, X509_free);
+	ERR_clear_error();
+	return fault;
+}
+
+X509 *x509_anchor(const struct x509_pair *ca)
+{
+	return ca->chain ? sk_X509_value(ca->chain, sk_X509_num(ca->chain) - 1) : ca->certificate;
+}
+
+static const char *remedy_of(int error)
+{
+	if (error == X509_V_ERR_PERMITTED_VIOLATION || error == X509_V_ERR_EXCLUDED_VIOLATION)
+		return "Use a CA whose name constraints allow that host.";
+	if (error == X509_V_ERR_CA_CERT_MISSING_KEY_USAGE)
+		return "Create it with `-addext keyUsage=critical,keyCertSign`.";
+	return "Use a CA and issuers without that defect.";
+}
+
+bool x509_verify_ca(const struct x509_pair *ca, const char *host, char why[X509_WHY_SIZE])
+{
+	const struct x509_subject subject = {"trial", "trial"};
+	X509_STORE_CTX *context = X509_STORE_CTX_new();
+	X509_STORE *trusted = X509_STORE_new();
+	int error = X509_V_ERR_OUT_OF_MEM;
+	struct x509_pair leaf;
+	bool is_made = host ? x509_make_host_leaf(ca, subject, host, &leaf)
+			    : x509_make_leaf(ca, subject, "RID:1.2", &leaf);
+
+	if (is_made && context && trusted && X509_STORE_add_cert(trusted, x509_anchor(ca)) &&
+	    X509_STORE_CTX_init(context, trusted, leaf.certificate, leaf.chain)) {
+		X509_STORE_CTX_set_flags(context,
+					 X509_V_FLAG_X509_STRICT | X509_V_FLAG_PARTIAL_CHAIN);
+		X509_STORE_CTX_set_purpose(context, X509_PURPOSE_SSL_SERVER);
+		X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(context),
+						 CLIENT_SECURITY_LEVEL);
+		error = X509_verify_cert(context) == 1 ? X509_V_OK
+						       : X509_STORE_CTX_get_error(context);
+	}
+	snprintf(why, X509_WHY_SIZE, "Strict clients reject this CA's certificates for %s: %s. %s",
+		 host ? host : "any host", X509_verify_cert_error_string(error), remedy_of(error));
+	X509_STORE_CTX_free(context);
+	X509_STORE_free(trusted);
+	x509_pair_fini(&leaf);
+	return error == X509_V_OK;
 }

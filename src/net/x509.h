@@ -7,10 +7,12 @@
 #include <openssl/x509.h>
 
 enum { X509_LEAF_DAYS = 390 }; /* some clients reject more than 398 */
+enum { X509_WHY_SIZE = 1024 };
 
 struct x509_pair {
 	X509 *certificate;
 	EVP_PKEY *key;
+	STACK_OF(X509) * chain; /* of an intermediate CA and its leaves: that CA and its issuers */
 };
 
 struct x509_subject {
@@ -22,6 +24,9 @@ bool x509_make_ca(struct x509_subject subject, long days, const char *constraint
 		  struct x509_pair *out);
 bool x509_make_leaf(const struct x509_pair *ca, struct x509_subject subject, const char *names,
 		    struct x509_pair *out);
+/* A leaf for one name or IP address. */
+bool x509_make_host_leaf(const struct x509_pair *ca, struct x509_subject subject, const char *host,
+			 struct x509_pair *out);
 void x509_pair_fini(struct x509_pair *pair);
 
 /* Appends it in PEM. */
@@ -29,7 +34,14 @@ bool x509_write_certificate(X509 *certificate, struct buf *out);
 
 /* A CA as one line, which a secret can hold: both parts in PEM, without line breaks. */
 bool x509_write_ca(const struct x509_pair *ca, struct buf *out);
-/* Returns NULL, or a sentence that says why it cannot be used. */
+/* Also reads its issuers, in any order. Returns NULL, or a sentence that says why it cannot be
+ * used. */
 const char *x509_read_ca(struct str text, struct x509_pair *out);
+
+/* The last certificate of its chain, which clients must trust. */
+X509 *x509_anchor(const struct x509_pair *ca);
+
+/* Verifies a leaf for `host`, or for none if that is NULL, as a strict client does. */
+bool x509_verify_ca(const struct x509_pair *ca, const char *host, char why[X509_WHY_SIZE]);
 
 #endif

@@ -13,8 +13,8 @@
 #include "base/err.h"
 #include "core/secret.h"
 #include "gate/credential/credential.h"
+#include "gate/credential/proxy_ca.h"
 #include "gate/project.h"
-#include "net/x509.h"
 
 struct secret_change {
 	struct str name, value; /* an empty value: it goes */
@@ -300,13 +300,18 @@ void api_set_secret(struct api_call *call)
 		api_problem(call, PROBLEM_BODY_MALFORMED, "Send {\"value\": \"…\"}.");
 		return;
 	}
-	change->value = value->string;
+	change->value = secret_join_lines(change->name, value->string);
 	fault = secret_value_fault(change->value);
 	if (!fault && str_equal(change->name, STR(SECRET_PROXY_CA)) &&
 	    settings_distrusts_clients(gate_settings(call->admin->gate))) {
+		char why[X509_WHY_SIZE];
 		struct x509_pair ca;
 
 		fault = x509_read_ca(change->value, &ca);
+		if (!fault && !proxy_ca_verify(&ca, gate_settings(call->admin->gate), why)) {
+			fault = arena_str(&call->exchange->mem, str_from(why)).at;
+			fault = fault ? fault : "Strict clients reject this CA.";
+		}
 		x509_pair_fini(&ca);
 	}
 	if (fault) {

@@ -7,6 +7,7 @@
 #include "core/rules/match.h"
 #include "core/rules/response.h"
 #include "core/rules/tool_call.h"
+#include "core/text.h"
 #include "gate/headers.h"
 #include "gate/project.h"
 #include "gate/upstream/ask.h"
@@ -36,18 +37,31 @@ static const char *read_head(struct store_answer *answer, struct buf *kept, stru
 	return NULL;
 }
 
+/* Whether these headers promise content. A JSON type does, unless the length is 0. */
+static bool announces_body(struct str head)
+{
+	struct str length = http_line_value(head, STR("Content-Length"));
+
+	return length.len ? str_span(length, "0") < length.len
+			  : text_contains_nocase(http_line_value(head, STR("Content-Type")),
+						 STR("json"));
+}
+
 /* The last head counts: curl also prints those of a proxy and of redirects. */
 static const char *read_http(struct store_answer *answer, struct arena *mem)
 {
 	const char *wrong = NULL;
 	struct buf kept, dropped;
+	struct str head = STR("");
 	bool is_json;
 
 	buf_init(&kept, HTTP_ANSWER_HEAD_MAX);
 	buf_init(&dropped, HTTP_ANSWER_HEAD_MAX);
 	http_write_field(&kept, STR("Content-Type"), STR("application/json"));
-	while (!wrong && str_starts_with(answer->body, STR("HTTP/")))
+	while (!wrong && str_starts_with(answer->body, STR("HTTP/"))) {
+		head = str_after(answer->body, STR("\n"));
 		wrong = read_head(answer, &kept, &dropped);
+	}
 	answer->headers = arena_str(mem, buf_str(&kept));
 	if (kept.is_spoiled || !answer->headers.at)
 		wrong = "The response's headers are too large.";
@@ -55,6 +69,10 @@ static const char *read_http(struct store_answer *answer, struct arena *mem)
 	buf_fini(&dropped);
 	if (!wrong && answer->status / 100 != 2 && answer->status != 303)
 		return "The response must be a success, with a status of 2xx or 303.";
+	if (!wrong && answer->status != 204 &&
+	    str_span(answer->body, " \t\r\n") == answer->body.len && announces_body(head))
+		return "The response's headers announce a body, but it has none. Use curl -i, not "
+		       "-I. For an empty body, give Content-Length: 0.";
 	if (!wrong && answer->body.len &&
 	    !response_json(http_line_value(answer->headers, STR("Content-Type")), answer->body, mem,
 			   &is_json) &&

@@ -159,7 +159,8 @@ static int run_set(const struct command_call *call)
 	arena_init(&mem, ADMIN_MEMORY_MAX);
 	is_read = isatty(STDIN_FILENO) ? ask_terminal(call->operands[0], &input)
 				       : read_input(&input, false);
-	if (is_read && write_body(trimmed(&input), &mem, &body))
+	if (is_read && write_body(secret_join_lines(str_from(call->operands[0]), trimmed(&input)),
+				  &mem, &body))
 		r = admin_call(call, "PUT", str_from(target), buf_str(&body), print_set);
 	arena_fini(&mem);
 	buf_fini_wiped(&body);
@@ -174,6 +175,7 @@ static const struct command command_set = {
 	.text = "Replaces any secret with the same name from the next request on, without a "
 		"restart.\n"
 		"The value must be one line of at most 16 KiB; trailing white space is removed.\n"
+		"Only proxy-ca takes several lines: certificates and a private key in PEM.\n"
 		"An upstream whose credential setting names the secret receives it instead of the\n"
 		"caller's credential. No command displays a stored secret.\n",
 	.options = secret_options,

@@ -11,6 +11,8 @@
 #include "config/access.h"
 #include "config/hosts.h"
 
+#include <openssl/err.h>
+#include <openssl/pem.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -274,6 +276,43 @@ static void look_at(struct reading *reading, const char *path, struct str file)
 			   "%s is %s, which cannot be read", path, file.at);
 }
 
+/* Only the first certificate is decoded, since a whole bundle would delay every run. */
+static bool has_pem_certificates(BIO *file)
+{
+	X509 *first = PEM_read_bio_X509_AUX(file, NULL, NULL, (char[]){""});
+	bool is_valid = first != NULL;
+	unsigned char *der;
+	long len;
+
+	while (first &&
+	       PEM_bytes_read_bio(&der, &len, NULL, PEM_STRING_X509, file, NULL, (char[]){""}))
+		OPENSSL_free(der);
+	X509_free(first);
+	return is_valid && ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+}
+
+/* Version 1 only warns, because the rest of such a file has always worked. */
+static void look_at_roots(struct reading *reading, const char *path, struct str name)
+{
+	static const char what[] = "%s is %s, which is empty, damaged or not certificates in PEM";
+	static const char fix[] = "save the certificates as PEM in UTF-8; to convert DER, run "
+				  "openssl x509 -inform DER -in FILE";
+	struct stat status;
+	BIO *file = name.len && stat(name.at, &status) == 0 && S_ISREG(status.st_mode)
+			    ? BIO_new_file(name.at, "re")
+			    : NULL;
+	bool is_unusable = file && !has_pem_certificates(file);
+
+	BIO_free(file);
+	if (name.len)
+		ERR_clear_error();
+	look_at(reading, path, name);
+	if (is_unusable && settings_is_version_2(reading->settings))
+		report_add(reading->report, find_place(reading, path), fix, what, path, name.at);
+	else if (is_unusable)
+		reading_warn(reading, find_place(reading, path), fix, what, path, name.at);
+}
+
 static void check_files(struct reading *reading)
 {
 	const struct settings *settings = reading->settings;
@@ -283,13 +322,13 @@ static void check_files(struct reading *reading)
 	look_at(reading, "tls.key", settings->tls.key);
 	look_at(reading, "admin_tls.certificate", settings->admin_tls.certificate);
 	look_at(reading, "admin_tls.key", settings->admin_tls.key);
-	look_at(reading, "accounts.jwt.ca_file", settings->accounts.jwt.ca_file);
-	look_at(reading, "notify.ca_file", settings->notify.ca_file);
+	look_at_roots(reading, "accounts.jwt.ca_file", settings->accounts.jwt.ca_file);
+	look_at_roots(reading, "notify.ca_file", settings->notify.ca_file);
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
 
 		snprintf(path, sizeof(path), "upstreams.%s.ca_file", upstream->name.at);
-		look_at(reading, path, upstream->ca_file);
+		look_at_roots(reading, path, upstream->ca_file);
 		snprintf(path, sizeof(path), "upstreams.%s.client_certificate", upstream->name.at);
 		look_at(reading, path, upstream->client_certificate);
 		snprintf(path, sizeof(path), "upstreams.%s.client_key", upstream->name.at);
@@ -297,7 +336,7 @@ static void check_files(struct reading *reading)
 			look_at(reading, path, upstream->client_key);
 		snprintf(path, sizeof(path), "upstreams.%s.credential.oauth2.token_ca_file",
 			 upstream->name.at);
-		look_at(reading, path, upstream->credential.oauth2.token_ca_file);
+		look_at_roots(reading, path, upstream->credential.oauth2.token_ca_file);
 	}
 }
 

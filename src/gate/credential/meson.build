@@ -4,4 +4,5 @@ sources += files(
   'echo.c',
   'file.c',
   'grant.c',
+  'proxy_ca.c',
   'secrets.c')

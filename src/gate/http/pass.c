@@ -67,6 +67,8 @@ static void log_pass(const struct pass *pass)
 	request_line_begin(&line, gate, &pass->policy, pass->exchange);
 	log_bool(&line, "protected", false);
 	request_line_traffic(&line, gate, pass->exchange, pass->request_id);
+	if (call_error(&pass->call))
+		log_text(&line, "upstream_error", call_error(&pass->call));
 	log_bool(&line, "delivered", pass->delivery == DELIVERY_DONE);
 	log_end(&line);
 }

@@ -3,9 +3,9 @@
 
 #include "core/secret.h"
 #include "gate/credential/credential.h"
+#include "gate/credential/proxy_ca.h"
 #include "gate/peers/peers.h"
 
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -98,10 +98,21 @@ void authority_close(struct authority *authority)
 	x509_pair_fini(&authority->ca);
 }
 
+/* The CA stays in use, because other clients and hosts may work with it. */
+static void warn(const struct authority *authority, const char *why)
+{
+	struct log_line line;
+
+	log_begin(&line, authority->gate->log, LOG_WARNING, "proxy-ca-unverified");
+	log_text(&line, "what", why);
+	log_end(&line);
+}
+
 static void load(struct authority *authority)
 {
 	struct gate *gate = authority->gate;
 	const char *fault = NULL;
+	char why[X509_WHY_SIZE];
 	struct buf text;
 
 	authority_close(authority);
@@ -120,6 +131,12 @@ static void load(struct authority *authority)
 		log_text(&line, "mend",
 			 "`counterfoil secret rm " SECRET_PROXY_CA "` makes a new CA");
 		log_end(&line);
+	} else if (authority->ca.key &&
+		   !proxy_ca_verify(&authority->ca, gate_settings(gate), why)) {
+		warn(authority, why);
+	} else if (authority->ca.key && X509_self_signed(x509_anchor(&authority->ca), 0) != 1) {
+		warn(authority, "The secret lacks the CA's root. Add it, unless all clients trust "
+				"it already.");
 	}
 }
 
@@ -140,14 +157,13 @@ bool authority_refresh(struct authority *authority)
 static struct tls_context *issue(const struct authority *authority, const char *name)
 {
 	struct tls_context *context = NULL;
-	char names[HOST_TEXT_SIZE];
+	char why[X509_WHY_SIZE];
 	struct x509_pair pair;
-	struct in_addr unused;
 
-	snprintf(names, sizeof(names), "%s:%s",
-		 strchr(name, ':') || inet_pton(AF_INET, name, &unused) == 1 ? "IP" : "DNS", name);
-	if (x509_make_leaf(&authority->ca, (struct x509_subject){ORGANISATION, "proxy"}, names,
-			   &pair))
+	if (!x509_verify_ca(&authority->ca, name, why)) /* a reload may have added the host */
+		warn(authority, why);
+	if (x509_make_host_leaf(&authority->ca, (struct x509_subject){ORGANISATION, "proxy"}, name,
+				&pair))
 		context = tls_context_of(&pair);
 	x509_pair_fini(&pair);
 	return context;

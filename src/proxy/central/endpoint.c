@@ -29,7 +29,7 @@ void central_respond_json(struct exchange *exchange, const struct buf *body)
 static bool write_ca(struct central *central, struct buf *out)
 {
 	return authority_refresh(&central->authority) &&
-	       x509_write_certificate(central->authority.ca.certificate, out);
+	       x509_write_certificate(x509_anchor(&central->authority.ca), out);
 }
 
 static void respond_ca(struct central *central, struct exchange *exchange)
