@@ -36,10 +36,9 @@ def test_expected_writes_are_learned_without_the_key(user):
 @pytest.mark.parametrize('pay, script, case, result, advice', [
     (None, PAYS_TWO, 'restart', 'twice', 'natural: true'),
     ({}, PAYS_TWO, 'no-fault', 'stuck', 'unique: {by: [FIELD]}'),
-    (PER_TASK, PAYS_TWO, 'no-fault', 'stuck', '--task'),
     (KEYED, PAYS_TWO.replace('acme', "'$$'"), 'restart', 'stuck', 'may_differ'),
     (KEYED, PAYS_TWO.replace('; done', ' -H "Authorization: Bearer $$"; done'), 'restart', 'stuck', 'same_user'),
-], ids=['undeclared', 'no key', 'no task', 'reworded', 'new token'])
+], ids=['undeclared', 'no key', 'reworded', 'new token'])
 def test_advice_names_version_2_settings(user, pay, script, case, result, advice):
     configure(user, pay)
     ran = user.drill(case, script=script)

@@ -37,6 +37,7 @@ def retry(gate, token, account):
     (b'HTTP/1.1 201 Created\nContent-Type: text/xml\n\n<id>7</id>', (201, 'text/xml', b'<id>7</id>')),
     (b'HTTP/1.1 200 Connection established\r\n\r\nHTTP/2 201 \r\ncontent-type: application/json\r\nset-cookie: a=b\r\n'
      b'content-length: 99\r\ncontent-encoding: gzip\r\ntransfer-encoding: chunked\r\n\r\n{}', (201, JSON, b'{}')),
+    (b'HTTP/1.1 201\nContent-Type: application/json\nContent-Length: 0\n\n', (201, 'application/json', b'')),
     (b'HTTP/1.1 204', (204, None, b'')),
     (LARGE, (200, JSON, LARGE)),
 ], ids=['json', 'typed', 'curl', 'no body', 'large'])
@@ -52,6 +53,8 @@ def test_retry_gets_the_response(gate, upstream, token, account, supply, content
 def test_bad_input_names_its_fault_and_resolves_nothing(gate, token, account, supply):
     operation = lose(gate, token, account)
     for content, message in [
+        (b'HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n', 'not -I'),
+        (b'HTTP/2 200\ncontent-type: application/json\n\n\n', 'not -I'),
         (b' \n', 'is empty'), (b'{\n"id": ', 'not valid JSON'), (b'<id>7</id>', 'start with a status line'),
         ('{}'.encode('utf-16'), 'UTF-8'), (LARGE * 2, '256 KiB'), (b'HTTP/1.1 Created\n\n{}', 'status line must'),
         (b'HTTP/1.1 404 Not Found\n\n{}', 'must be a success'), (b'HTTP/1.1 201\n{"id": 7}', 'empty line'),
