@@ -17,6 +17,16 @@ static void advise_key(const struct snippet *snippet, const char *sentence)
 	struct str fields = shape_fields(snippet->request, snippet->mem);
 
 	put_action(snippet, sentence);
+	if (!fields.len && !snippet->request->has_business_key &&
+	    !str_contains(snippet->route, STR("{"))) {
+		buf_printf(snippet->out,
+			   snippet->request->is_version_2
+				   ? MARGIN "  unique: {per: task}   # it has no readable field; "
+					    "pass --task ID\n"
+				   : "It has no readable field, so pass --task ID. In a version 2 "
+				     "file, also add `unique: {per: task}`.\n");
+		return;
+	}
 	snippet_unique(snippet, MARGIN, fields);
 	if (snippet->request->is_version_2)
 		buf_printf(snippet->out,
@@ -28,9 +38,6 @@ static void advise_key(const struct snippet *snippet, const char *sentence)
 				   : "");
 	else if (str_contains(snippet->route, STR("{")))
 		buf_printf(snippet->out, "Leave out of `by` a parameter that the agent invents.\n");
-	else if (!fields.len)
-		buf_printf(snippet->out,
-			   "If no field identifies it, leave out `unique` and pass --task ID.\n");
 }
 
 static void advise_naming(const struct snippet *snippet)
@@ -214,7 +221,7 @@ void advice_write_recovered(const struct trace *trace, struct buf *out)
 		   "%s gets its response from its probe. Make that match the real one with\n%s, or "
 		   "in the output of the probe's command.\n  %s\n",
 		   trace->route->name.at,
-		   is_tool ? "`found.body: {structuredContent: ...}` in a version 2 file"
+		   is_tool ? "`found.body` in a version 2 file"
 			   : "`found.as` for the status and `found.body` for the members",
 		   recovered_last_probe(trace)->text.at);
 }

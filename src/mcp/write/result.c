@@ -470,11 +470,12 @@ static struct str structured_finding(struct mcp_call *call, struct str found)
 	return found;
 }
 
-/* Without an outputSchema, only found.body can say that the tool returns structured content. */
+/* A tool without an outputSchema may return structured content too, which programs read. */
 static struct str plain_success(struct mcp_call *call, struct str found)
 {
 	struct str content = SPAN_AT(found, "structuredContent");
 
+	content = content.len ? content : found;
 	if (!mcp_call_is_version_2(call) || !str_starts_with(content, STR("{")))
 		return STR("{}");
 	return mcp_result_of(&call->editor, content, false);

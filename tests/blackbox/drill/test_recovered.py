@@ -5,6 +5,7 @@ import pytest
 
 from harness.drilled import PAY, Handler
 
+from . import test_local_servers as local
 from .test_command import KEYED, probed
 
 PAYS = '''send /v1/payments '{"invoice": "INV-1", "customer": "acme", "order": {"city": "Oslo"}}' '''
@@ -132,3 +133,14 @@ def test_script_is_not_read_as_a_scenario(user):
     (user.home / 'agent.sh').write_text(PAYS)
     ran = user.run('drill', '--', 'sh', 'agent.sh')
     assert ran.returncode == 2 and '--host NAME' in ran.stderr and 'agent.sh:' not in ran.stderr
+
+
+@pytest.mark.parametrize('body, results', [('{result}', ['once'] * 2), ({'id': '{result/id}'}, ['once', 'wrong'])])
+def test_tool_result_is_compared(user, body, results):
+    user.reset += '; echo reset >>ledger'
+    probe = {'call': 'find', 'with': {'invoice': '{invoice}'}, 'absent': {'empty': '/structuredContent/payments'},
+             'found': {'at': '/structuredContent/payments/0', 'body': body}, 'settle': '1h'}
+    local.configure(user, pay={**local.PAY, 'probe': probe})
+    ran = user.drill('error-before error-after', '--strict', script=local.agent())
+    assert (ran.results, local.payments(user)) == (results, [1, 1])
+    assert ('lacks /invoice, /amount' in ran.stdout) == ('wrong' in results)

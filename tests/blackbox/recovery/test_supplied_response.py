@@ -37,10 +37,10 @@ def retry(gate, token, account):
     (b'HTTP/1.1 201 Created\nContent-Type: text/xml\n\n<id>7</id>', (201, 'text/xml', b'<id>7</id>')),
     (b'HTTP/1.1 200 Connection established\r\n\r\nHTTP/2 201 \r\ncontent-type: application/json\r\nset-cookie: a=b\r\n'
      b'content-length: 99\r\ncontent-encoding: gzip\r\ntransfer-encoding: chunked\r\n\r\n{}', (201, JSON, b'{}')),
-    (b'HTTP/1.1 201\nContent-Type: application/json\nContent-Length: 0\n\n', (201, 'application/json', b'')),
     (b'HTTP/1.1 204', (204, None, b'')),
     (LARGE, (200, JSON, LARGE)),
-], ids=['json', 'typed', 'curl', 'no body', 'large'])
+    (b'HTTP/1.1 201\nContent-Type: application/json\nContent-Length: 0\n\n', (201, 'application/json', b'')),
+], ids=['json', 'typed', 'curl', 'no body', 'large', 'length 0'])
 def test_retry_gets_the_response(gate, upstream, token, account, supply, content, expected):
     mark = upstream.mark()
     assert supply(lose(gate, token, account), content).returncode == 0
