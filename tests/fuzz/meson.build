@@ -48,6 +48,7 @@ fuzz_targets = [
   'core/rpc',
   'core/scan',
   'core/task_marker',
+  'drill/init_rule',
   'drill/search',
   'drill/shape',
   'gate/carriers',
@@ -79,7 +80,7 @@ foreach path : fuzz_targets
   target = fs.name(path)
   test('fuzz ' + target,
     executable('replay_' + target, fs.parent(path) / ('fuzz_' + target + '.c'),
-      link_whole: replay_main, dependencies: [counterfoil_dep, quick_build]),
+      link_whole: replay_main, dependencies: [cli_dep, quick_build]),
     args: [meson.current_source_dir() / 'corpus' / target],
     suite: 'fuzz')
 endforeach
@@ -89,7 +90,7 @@ if is_fuzzing
   foreach path : fuzz_targets
     target = fs.name(path)
     fuzzers += executable('fuzz_' + target, fs.parent(path) / ('fuzz_' + target + '.c'),
-      dependencies: [counterfoil_dep, quick_build],
+      dependencies: [cli_dep, quick_build],
       c_args: fuzz_coverage,
       link_args: '-fsanitize=fuzzer')
   endforeach

@@ -60,6 +60,7 @@ static const char *add_answer(struct init_choices *choices, size_t option, struc
 
 	if (wrong)
 		return wrong;
+	rule->file = choices->all.file;
 	answer->marking = option == OPTION_READ		? MARKED_READ
 			  : option == OPTION_IDEMPOTENT ? MARKED_IDEMPOTENT
 							: MARKED_NAMED;

@@ -10,7 +10,8 @@
 
 enum { ROUTE_MAX = 64 * 1024, COLUMNS = 4 };
 
-/* --only wins, as it does in `run`. NULL: none matches. */
+/* Protection wins, as it does in `run`, and then the longer pattern of --protect. NULL: none
+ * matches. */
 static const struct init_answer *find_answer(struct init_choices *choices,
 					     const struct traced_request *request)
 {
@@ -30,7 +31,11 @@ static const struct init_answer *find_answer(struct init_choices *choices,
 			continue;
 		answer->has_matched = true;
 		if (!best || answer->marking < best->marking ||
-		    (answer->rule.named.unique.count && !best->rule.named.unique.count))
+		    (choices->all.is_version_2
+			     ? answer->marking == best->marking &&
+				       strlen(pattern_glob(answer->rule.named.pattern)) >
+					       strlen(pattern_glob(best->rule.named.pattern))
+			     : answer->rule.named.unique.count && !best->rule.named.unique.count))
 			best = answer;
 	}
 	return best;

@@ -227,7 +227,9 @@ static void write_probe(const struct draft *draft, const struct entry *entry)
 	struct str lines = STR(""), route = write->route, unused;
 
 	if (write->request->kind == TRACED_HTTP)
-		route = snippet_path(&entry->snippet, &unused);
+		route = arena_printf(draft->mem, "%s %s", write->request->method.at,
+				     snippet_path(&entry->snippet, &unused).at);
+	rule.file = writes.file_name;
 	do {
 		if (rule.search.settings.len && writes.count &&
 		    init_search_run(&rule.search, &writes, draft->mem, &lines) !=

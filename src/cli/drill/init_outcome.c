@@ -135,7 +135,8 @@ static struct str choose_member(const struct init_write *write, struct arena *me
 	for (size_t i = 0; i < write->accepted_count; i++)
 		choice.results[i] = result_of(write->accepted[i], mem, out_root);
 	if (out_root->len)
-		consider(&choice, *out_root, RANK_SET, 0);
+		consider(&choice, *out_root,
+			 write->request->kind == TRACED_TOOL ? RANK_SET : RANK_MAY_BE_EMPTY, 0);
 	consider_members(&choice, *out_root, 0);
 	if (write->request->kind == TRACED_TOOL)
 		consider(&choice, STR("/content"), RANK_MAY_BE_EMPTY, DEPTH_MAX);

@@ -2,10 +2,13 @@
 #include "cli/drill/init_rule.h"
 
 #include "cli/command.h"
+#include "config/check/check_command.h"
 #include "core/text.h"
 #include "drill/command/snippet.h"
 
-#define NO_MEMORY "it is too long"
+#include <stdlib.h>
+
+#define TOO_LONG "it is too long"
 
 /* Removes " for DURATION" from the end, and returns the duration. */
 static struct str take_duration(struct str *text)
@@ -50,7 +53,7 @@ static const char *read_protect(struct init_rule *rule, struct str text, struct 
 		       "task] [for DURATION]";
 	plain = without_names(pattern, mem);
 	if (!plain.at)
-		return NO_MEMORY;
+		return TOO_LONG;
 	wrong = named_pattern_read(
 		arena_printf(mem, "%s%.*s", plain.at, STR_ARG(str_from_index(rest, pattern.len))),
 		mem, &rule->named);
@@ -120,12 +123,20 @@ static const char *check(const struct init_rule *rule, struct arena *mem)
 		   "mcp_servers: {server: {}}\nactions:\n  write:\n    %s\n",
 		   is_tool(rule) ? "tool: server/write" : "route: POST /");
 	init_rule_write(rule, STR(""), mem, &text);
+	if (rule->search.is_command)
+		buf_printf(&text, "    probe:\n%.*s", STR_ARG(rule->search.settings));
 	settings_report_init(&report);
-	if (settings_parse(buf_str(&text), "init", NULL, &settings, &report) != 0)
+	if (settings_parse(buf_str(&text), rule->file ? rule->file : "init", NULL, &settings,
+			   &report) != 0)
 		wrong = report.count ? arena_printf(mem, "%s; %s", report.errors[0].what,
 						    report.errors[0].mend)
 					       .at
-				     : NO_MEMORY;
+				     : TOO_LONG;
+	else if (rule->search.is_command &&
+		 !probe_command_is_installed(settings->actions[0].probe.command,
+					     str_from(getenv("PATH"))))
+		wrong = "its program is missing or not executable; give its path from the file's "
+			"directory, as in ./find";
 	settings_report_fini(&report);
 	settings_free(settings);
 	buf_fini(&text);
@@ -140,7 +151,7 @@ const char *init_rule_read(struct init_rule *rule, enum init_part part, struct s
 
 	text = arena_str(mem, str_trim(text));
 	if (!text.at || text.len >= REQUEST_PATTERNS_SIZE)
-		return NO_MEMORY;
+		return TOO_LONG;
 	if (part == INIT_PROTECT)
 		wrong = read_protect(&next, text, mem);
 	else if (part == INIT_MAY_DIFFER)

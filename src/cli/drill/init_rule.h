@@ -13,6 +13,7 @@ struct init_rule {
 	struct str duration;		       /* of the key; or empty */
 	struct str may_differ, downstream_key; /* the insides of their brackets; or empty */
 	struct init_search search;
+	const char *file; /* set it before a command is read, which is looked for beside it */
 };
 
 enum init_part { INIT_PROTECT, INIT_MAY_DIFFER, INIT_DOWNSTREAM_KEY, INIT_SEARCH, INIT_COMMAND };

@@ -4,6 +4,8 @@
  * The environment is the one that the file is read with. What an enclosing run added to it is
  * undone, so that the program reaches its API directly.
  */
+#include "config/check/check_command.h"
+
 #include "base/err.h"
 #include "config/settings/table.h"
 #include "config/yaml/variables.h"
@@ -85,7 +87,7 @@ static char **select_variables(struct reading *reading, struct str all, int64_t 
 	return kept;
 }
 
-static bool is_installed(const struct rule_command *command, struct str search_path)
+bool probe_command_is_installed(const struct rule_command *command, struct str search_path)
 {
 	const char *program = command->words[0];
 	struct str rest = search_path.at ? search_path : STR("/bin:/usr/bin"), folder;
@@ -165,7 +167,8 @@ int check_probe_command(struct reading *reading, struct action_draft *draft)
 	status_class_add(probe->absent, 200); /* it can prove absence */
 	if (!command->directory || !command->variables || !probe->get.at)
 		return fail(FAIL_MEMORY);
-	if (reading->may_look && !is_installed(command, variables_find(variables, STR("PATH"))))
+	if (reading->may_look &&
+	    !probe_command_is_installed(command, variables_find(variables, STR("PATH"))))
 		reading_warn(reading, place,
 			     "install it, or give its path from this file's directory, as in "
 			     "[./find, ARGUMENT]",

@@ -3,11 +3,13 @@ import json
 import os
 import pty
 import shutil
+import subprocess
 
 import pytest
 import yaml
 
 from harness.drilled import PAY, PAYS_TWO, command_of
+from harness.gate import BINARY
 from harness.init_writes import WRITES, written
 from harness.rules import said
 from harness.upstream import answer
@@ -56,7 +58,8 @@ def test_harmless_write_may_repeat_in_version_2(user, kind, option):
 
 def test_options_belong_to_the_rule_before_them(user):
     """Only --same-user is for the whole file."""
-    user.init(*PROTECT, '--may-differ', 'memo, /lines/*/note', '--may-differ', 'at', '--search', SEARCH, '--same-user',
+    user.init('--protect', 'POST /* per task',
+              *PROTECT, '--may-differ', 'memo, /lines/*/note', '--may-differ', 'at', '--search', SEARCH, '--same-user',
               '--protect', 'POST /mail by to per task for 7d', '--downstream-key', 'Dedup-Key for 24h',
               script=PAYS_TWO + 'post /mail \'{"to": "canary"}\'')
     file = written(user)
@@ -74,7 +77,8 @@ def test_wrong_option_is_rejected_before_the_command(user):
     rules = ['', ' by', ' for 1d', ' by a for', ' by a for ever', ' per run', ' per task by a', ' by /a/*', ' by a,a',
              ' by header:Authorization', ' per task for 1d}\nx: {']
     additions = [('--may-differ', 'invoice'), ('--may-differ', 'a,'), ('--downstream-key', 'A B'), PROTECT,
-                 ('--downstream-key', 'Key for x'), ('--search', 'tool:find {}'), ('--only', 'POST /other')]
+                 ('--downstream-key', 'Key for x'), ('--search', 'tool:find {}'), ('--only', 'POST /other'),
+                 ('--search', 'DELETE /x'), ('--search-command', './missing'), ('--search-command', 'sh "a')]
     for options in [*(['--protect', PAY + rule] for rule in rules), *([*PROTECT, *more] for more in additions),
                     ['--search', SEARCH, *PROTECT], ['--protect', 'tool:pay by ref', '--downstream-key', 'Key']]:
         assert user.init(*options).returncode == 2 and user.api.runs == [[]], options
@@ -95,6 +99,7 @@ def test_terminal_asks_for_every_option(user):
     assert ran.returncode == 0 and file['version'] == 2 and file['upstreams']['default']['same_user']
     action = file['actions']['payments']
     assert action['unique'] == {'by': ['invoice'], 'for': '9d'} and action['may_differ'] == ['memo']
+    assert 'absent' in action['probe']
 
 
 @pytest.mark.parametrize('responses, pointer', [
@@ -166,6 +171,22 @@ def test_store_survives_a_new_checkout(user, option):
     assert yaml.safe_load((user.home / 'other.yaml').read_text())['data'] != written(user)['data']
 
 
+def test_file_is_deployed_unchanged(user):
+    """`serve` creates its data directory in an empty home directory."""
+    user.init(*PROTECT)
+    listeners = [f'--{name}=127.0.0.1:0' for name in ('listen', 'admin', 'proxy')]
+    with subprocess.Popen([BINARY, 'serve', '--config', user.file, *listeners], env=user.variables,
+                          stdout=subprocess.PIPE, text=True) as gateway:
+        try:
+            url = next(line for line in gateway.stdout if 'proxy on' in line).split()[-1]
+            key = user.run('key', 'create', '--config', user.file, '--account', 'shop', '--agent', 'bot')
+            user.variables['COUNTERFOIL_KEY'] = key.stdout.strip()
+            assert user.run('run', '--gateway', url, '--', *command_of(PAYS_TWO * 2)).returncode == 0
+        finally:
+            gateway.terminate()
+    assert len(user.api.runs[0]) == 4
+
+
 def test_file_in_the_directory_is_named_but_not_loaded(user):
     """This one would not even load."""
     user.file.write_text('[')
@@ -174,6 +195,7 @@ def test_file_in_the_directory_is_named_but_not_loaded(user):
         assert ran.returncode == status and ran.stderr.count('add --config counterfoil.yaml') == 1
 
 
+@pytest.mark.slow
 def test_profile_gets_the_rule(user):
     """Its action supplies the route."""
     script = '''post /api/v1/repos/canary/canary/issues '{"title": "canary"}' '''

@@ -1,0 +1,30 @@
+/* Fuzzes --protect, --may-differ and --downstream-key, a line each. None adds a line to the file.
+ */
+#include "base/err.h"
+#include "cli/drill/init_rule.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+{
+	struct str rest = str_of((const char *)bytes, size), line;
+	struct init_rule rule = {0};
+	enum init_part part = INIT_PROTECT;
+	struct arena mem;
+	struct buf out;
+	size_t lines = 0;
+
+	arena_init(&mem, TRACE_PARSE_MEMORY);
+	buf_init(&out, SETTINGS_FILE_MAX);
+	while (part < INIT_SEARCH && str_split(&rest, '\n', &line) &&
+	       !init_rule_read(&rule, part, line, &mem))
+		part++;
+	if (part != INIT_PROTECT)
+		init_rule_write(&rule, STR(""), &mem, &out);
+	for (size_t i = 0; i < out.len; i++)
+		lines += out.at[i] == '\n' || out.at[i] == '\r';
+	require(lines == part);
+	buf_fini(&out);
+	arena_fini(&mem);
+	return 0;
+}
