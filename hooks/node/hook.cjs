@@ -125,6 +125,7 @@ function parseRun(text) {
     pid: Number(pid),
     pipe,
     hosts: new Set(hosts.split(',')),
+    suffixes: hosts.split(',').filter((each) => each.startsWith('*.')).map((each) => each.slice(1)),
     ca,
     trustedBy: new WeakSet(), // secure contexts
     knowsClients: text.includes(' client=1'),
@@ -186,7 +187,9 @@ function listenerAt(host, port) {
 
 // A host without a port also has databases, SSH and the like, so there the client must be known to speak HTTP.
 function runNaming(name, port, isHttp, among = runs) {
-  return among.find((run) => (run.hosts.has(`${name}:${port}`) || (isHttp && run.hosts.has(`${name}:0`))) && isLive(run));
+  const exact = `${name}:${port}`;
+  const names = (run) => run.hosts.has(exact) || (isHttp && run.hosts.has(`${name}:0`)) || run.suffixes.some((each) => exact.endsWith(each));
+  return among.find((run) => names(run) && isLive(run));
 }
 
 // Without `naming`, the line is a contact, for the innermost live run.

@@ -17,6 +17,8 @@
 #include "base/hash.h"
 #include "json/json.h"
 
+#include <stdio.h>
+
 enum {
 	DEPTH_MAX = 16,	      /* of header and claims */
 	VALUES_MAX = 4096,    /* in either */
@@ -255,6 +257,28 @@ static bool read_name(const struct json_value *claims, struct str claim, struct 
 	return out->at != NULL;
 }
 
+/* Booleans and integers compare by their text, so that `[true]` and `[42]` need no quotes. */
+static bool is_allowed(const struct json_value *value, const struct jwt_requirement *required)
+{
+	struct str text = STR("");
+	bool is_found = false;
+	char digits[24];
+	int64_t number;
+
+	for (size_t i = 0; value->type == JSON_ARRAY && i < value->array.count; i++)
+		is_found |= is_allowed(value->array.items[i], required);
+	if (value->type == JSON_STRING)
+		text = value->string;
+	else if (value->type == JSON_TRUE || value->type == JSON_FALSE)
+		text = value->type == JSON_TRUE ? STR("true") : STR("false");
+	else if (value->type == JSON_NUMBER && json_number_to_i64(&value->number, &number))
+		text = str_of(digits,
+			      (size_t)snprintf(digits, sizeof(digits), "%lld", (long long)number));
+	for (size_t i = 0; text.len && i < required->value_count; i++)
+		is_found |= str_equal(text, required->values[i]);
+	return is_found;
+}
+
 static int check_claims(const struct json_value *claims, const struct jwt_rules *rules,
 			int64_t now_ms, struct arena *mem, struct jwt_claims *out,
 			const char **out_why)
@@ -269,6 +293,12 @@ static int check_claims(const struct json_value *claims, const struct jwt_rules 
 		return refuse(out_why, "it is from another issuer");
 	if (!audience_is_ours(find_claim(claims, audience_claim), rules->audience))
 		return refuse(out_why, "it is meant for another audience");
+	for (const struct jwt_requirement *each = rules->required; each; each = each->next) {
+		const struct json_value *value = find_claim(claims, each->claim);
+
+		if (!value || !is_allowed(value, each))
+			return refuse(out_why, each->refusal);
+	}
 	if (!read_name(claims, rules->account_claim, mem, &out->account))
 		return refuse(out_why, "the account claim is missing or invalid");
 	if (!read_name(claims, rules->agent_claim, mem, &out->agent))

@@ -19,6 +19,15 @@ enum {
 	JWT_NAME_MAX = 255,	   /* bytes of an account's or agent's name, or of an issuer's */
 };
 
+/* A claim that must have one of these values. A claim that is a list must contain one. */
+struct jwt_requirement {
+	struct jwt_requirement *next;
+	struct str claim; /* a name, or a JSON pointer */
+	const struct str *values;
+	size_t value_count;
+	const char *refusal; /* lives as long as the rules, and lists no value */
+};
+
 struct jwt_rules {
 	struct str issuer;   /* `iss`, exactly */
 	struct str audience; /* what `aud` is, or has among others */
@@ -27,6 +36,7 @@ struct jwt_rules {
 	struct str agent_claim; /* which is the agent */
 	int64_t tolerance_ms;	/* of the issuer's clock */
 	struct str audience_claim; /* the claim that holds the audience; empty: `aud` */
+	const struct jwt_requirement *required; /* or NULL */
 };
 
 /* What the gate goes by. Texts live in the arena. */

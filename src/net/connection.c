@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { FULL_LOG_EVERY_MS = 1000 };
+enum { EXTRAS_MAX = 256, FULL_LOG_EVERY_MS = 1000 };
 
 static void on_close_delay(struct loop_timer *timer);
 
@@ -64,6 +64,7 @@ static struct connection *connection_new(struct server *server)
 	connection->server = server;
 	connection->loop = server->loop;
 	list_init(&connection->link);
+	list_init(&connection->extra_link);
 	loop_task_init(&connection->pump, connection_pump_now);
 	loop_timer_init(&connection->close_delay, on_close_delay);
 	loop_timer_init(&connection->ack_poll, receipt_poll_ack);
@@ -78,6 +79,50 @@ static struct connection *connection_new(struct server *server)
 	return connection;
 }
 
+/* Its account may still have room. The oldest gives way, so silent clients lock nobody out. */
+static bool add_extra(struct connection *connection)
+{
+	struct server *server = connection->server;
+
+	if (!server->limits.has_accounts || connection->adoption)
+		return false;
+	if (server->extra_count == EXTRAS_MAX) {
+		struct connection *oldest =
+			list_entry(server->extras.next, struct connection, extra_link);
+
+		log_full(oldest);
+		connection_close(oldest);
+	}
+	list_append(&server->extras, &connection->extra_link);
+	server->extra_count++;
+	return true;
+}
+
+static void remove_extra(struct connection *connection)
+{
+	connection->server->extra_count -= !list_is_empty(&connection->extra_link);
+	list_remove(&connection->extra_link);
+}
+
+bool exchange_charge_connection(struct exchange *exchange, struct str account)
+{
+	struct connection *connection = exchange->connection;
+	struct server *server;
+
+	if (!connection || connection->adoption || connection->ticket.share ||
+	    !connection->server->limits.has_accounts)
+		return true;
+	server = connection->server;
+	if (!fair_connect(&server->shares, &connection->ticket, fair_account(account),
+			  server->limits.connections)) {
+		log_full(connection);
+		exchange->request.is_persistent = false;
+		return false;
+	}
+	remove_extra(connection);
+	return true;
+}
+
 /* False: it cannot be served, or may not. */
 static bool take_socket(struct connection *connection, struct tls_context *tls)
 {
@@ -88,7 +133,8 @@ static bool take_socket(struct connection *connection, struct tls_context *tls)
 	if (uv_tcp_getpeername(&connection->tcp, (struct sockaddr *)&peer, &size) == 0)
 		uv_ip_name((struct sockaddr *)&peer, connection->peer, sizeof(connection->peer));
 	if (!adoption_is_remote(connection->adoption) &&
-	    server->counters.open - server->remote_count > server->limits.connections) {
+	    server->counters.open - server->remote_count > server->limits.connections &&
+	    !add_extra(connection)) {
 		log_full(connection);
 		return false;
 	}
@@ -162,6 +208,8 @@ static void end_connection(struct connection *connection, bool with_reset)
 	connection->phase = PHASE_CLOSED;
 	connection->exchange = NULL;
 	connection->server->counters.open--;
+	fair_leave(&connection->server->shares, &connection->ticket);
+	remove_extra(connection);
 	if (adoption_is_remote(connection->adoption))
 		connection->server->remote_count--;
 	loop_task_cancel(&connection->pump);

@@ -115,6 +115,7 @@ void server_open(struct server *server, struct loop *loop, struct service *servi
 {
 	*server = (struct server){.loop = loop, .service = service, .limits = *limits};
 	list_init(&server->connections);
+	list_init(&server->extras);
 	start_sweeping(server);
 }
 
@@ -128,6 +129,7 @@ int server_listen(struct server *server, struct loop *loop, struct service *serv
 
 	*server = (struct server){.loop = loop, .service = service, .limits = *limits, .tls = tls};
 	list_init(&server->connections);
+	list_init(&server->extras);
 	if (inherited < 0 && !reuse_port && !is_free((struct sockaddr *)address, size, why))
 		return FAIL_IO;
 	error = inherited < 0 ? bind_and_listen(server, address, true)

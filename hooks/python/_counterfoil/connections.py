@@ -114,7 +114,7 @@ def divert_unknown(sock: Any, host: Any, port: int, tls_name: Any) -> bool:
         return False
     if tls_name is not None:
         return divert_client(sock, host, origin)
-    if port in WEB_PORTS or (name, port) in run.hosts or not look_up(host):
+    if port in WEB_PORTS or run.lists(name, port) or not look_up(host):
         sys.audit('socket.connect', sock, (host, port))
         # Without an address, a slow check could not be left to a direct connection, and which proxy applies is unknown.
         checks_port = is_port_check(sock) and (sock.gettimeout() != 0 and not users_proxies or bool(look_up(host)))

@@ -23,6 +23,7 @@ class Run:
         self.port, self.pid = int(port), int(pid)
         self.hosts = {(each.rpartition(':')[0], int(each.rpartition(':')[2])) for each in hosts.split(',') if each}
         self.names = {name for name, _ in self.hosts}
+        self.suffixes = [(name[1:], number) for name, number in self.hosts if name.startswith('*.')]
         self.url = 'http://counterfoil:%s@%s:%s' % (self.secret, LOOPBACK, port)
         self.knows_clients = ' client=1' in entry
         self.flags = ''  # in a wrapped MCP server, its file
@@ -32,6 +33,9 @@ class Run:
             self.flags = '%s/mcp-flags-%s' % (data, server)
             if not posix.access(self.flags, os.W_OK):  # it could not report its other traffic
                 self.secret, self.flags = secret, ''
+
+    def lists(self, name: str, port: int) -> bool:
+        return (name, port) in self.hosts or any(name.endswith(suffix) and port == own for suffix, own in self.suffixes)
 
     def is_live(self, contact: str = '') -> bool:
         try:
@@ -75,13 +79,13 @@ def is_address(name: str) -> bool:
 
 
 def is_named(name: str) -> bool:
-    return any(name in run.names for run in runs)
+    return any(name in run.names or any(name.endswith(suffix) for suffix, _ in run.suffixes) for run in runs)
 
 
 def find_run(name: str, port: int, is_http: bool = False) -> Run | None:
     may_be_http = is_http or port not in OTHER_TLS_PORTS
     for run in runs:
-        if ((name, port) in run.hosts or may_be_http and (name, 0) in run.hosts) and run.is_live():
+        if (run.lists(name, port) or may_be_http and (name, 0) in run.hosts) and run.is_live():
             return run
     return None
 

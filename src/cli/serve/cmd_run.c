@@ -50,7 +50,8 @@ static const struct command_option options[] = {
 	 "else ~/.local/state/counterfoil/gate)"},
 	{"--gateway", "URL",
 	 "use the proxy listener of a central gateway,\n"
-	 "with the API key in COUNTERFOIL_KEY"},
+	 "with the API key or JWT in COUNTERFOIL_KEY, or in the\n"
+	 "file that COUNTERFOIL_KEY_FILE names"},
 };
 
 static const size_t pattern_options[PATTERN_NONE] = {

@@ -5,6 +5,7 @@
 #include "core/rules/task_marker.h"
 #include "proxy/process/enclosing.h"
 
+#include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
@@ -35,25 +36,40 @@ static int check_options(const struct supervision *run, const struct command_cal
 	return EXIT_DONE;
 }
 
-/* Removes every variable that holds it, also from /proc/PID/environ. */
-static bool take_key(char out[KEY_TEXT + 1])
+/* Removes every variable that holds it, also from /proc/PID/environ. Its file has precedence. */
+static int take_key(struct remote *remote, const struct command *command)
 {
-	struct str key = str_from(getenv("COUNTERFOIL_KEY"));
-	char **kept = environ;
+	struct str file = str_from(getenv("COUNTERFOIL_KEY_FILE"));
+	char **kept;
 
-	key.len -= str_ends_with(key, STR("\n")); /* as in a secret that was made from a file */
-	if (!key_is_whole(key))
-		return false;
+	pthread_mutex_init(&remote->key_lock, NULL);
+	snprintf(remote->key_file, sizeof(remote->key_file), "%.*s", STR_ARG(file));
+	errno = 0;
+	if (file.len && !remote_read_key_file(remote))
+		return command_misused(command,
+				       "cannot use %s: %s; COUNTERFOIL_KEY_FILE must name a file "
+				       "with an API key or a JWT",
+				       key_is_in(file) || str_starts_with(file, STR("eyJ"))
+					       ? "a secret as a path"
+					       : file.at,
+				       errno ? strerror(errno) : "it holds no key");
+	if (!file.len && !remote_set_key(remote, str_from(getenv("COUNTERFOIL_KEY"))))
+		return command_misused(
+			command, "--gateway needs an agent's API key in COUNTERFOIL_KEY, or a file "
+				 "with a key or JWT in COUNTERFOIL_KEY_FILE; the "
+				 "gateway's operator can make a key with `counterfoil key create`");
 	prctl(PR_SET_DUMPABLE, 0);
-	snprintf(out, KEY_TEXT + 1, "%.*s", STR_ARG(key));
+	unsetenv("COUNTERFOIL_KEY_FILE");
+	kept = environ;
 	for (char **variable = environ; *variable; variable++) {
-		if (strstr(*variable, out))
+		if (strstr(*variable, remote->key) ||
+		    str_starts_with(str_from(*variable), STR("COUNTERFOIL_KEY=")))
 			sodium_memzero(*variable, strlen(*variable));
 		else
 			*kept++ = *variable;
 	}
 	*kept = NULL;
-	return true;
+	return EXIT_DONE;
 }
 
 static int fetch_setup(struct remote *remote, struct run_shared *shared)
@@ -76,7 +92,6 @@ int run_gateway_prepare(struct supervision *run, const struct command_call *call
 {
 	struct remote *remote = &run->remote;
 	struct link *link = &run->link;
-	char key[KEY_TEXT + 1];
 	int status = check_options(run, call);
 
 	if (status != EXIT_DONE)
@@ -86,17 +101,15 @@ int run_gateway_prepare(struct supervision *run, const struct command_call *call
 			call->command,
 			"--gateway takes http://HOST:PORT or https://HOST:PORT, without "
 			"a path or credentials");
-	if (!take_key(key))
-		return command_misused(
-			call->command,
-			"--gateway needs an agent's API key in COUNTERFOIL_KEY; the "
-			"gateway's operator can make one with `counterfoil key create`");
-	status = supervision_read(run, call);
+	status = take_key(remote, call->command);
+	if (status == EXIT_DONE)
+		status = supervision_read(run, call);
 	if (status != EXIT_DONE)
 		return status;
 	run->listener.remote = remote;
 	remote->roots_path = link->roots_path;
-	remote_identify(remote, link->shared, link->attach.hello.task.id, key);
+	remote->run = link->shared;
+	remote->named_task = link->attach.hello.task.id;
 	status = fetch_setup(remote, link->shared);
 	if (status == EXIT_DONE && remote->task[0])
 		status =

@@ -289,7 +289,7 @@ static void print_remote_report(struct link *link, const struct json_value *repo
 void run_summary_print_remote(struct proxy_listener *listener)
 {
 	const struct run_shared *shared = listener->link->shared;
-	const struct remote *remote = listener->remote;
+	struct remote *remote = listener->remote;
 	char target[SUMMARY_MAX], why[REMOTE_WHY_SIZE];
 	struct json_value *report;
 	struct json_error unused;

@@ -4,6 +4,8 @@
  * What a way of telling accounts needs is asked for as a whole, and what belongs to another way is
  * refused: who names a trusted header and forgets accounts.from would believe that somebody looks.
  */
+#include "auth/jwt.h"
+#include "base/err.h"
 #include "config/settings/table.h"
 #include "config/settings/values.h"
 
@@ -165,6 +167,50 @@ static void check_asking(struct reading *reading)
 	}
 }
 
+static bool is_requirement(const struct node *key)
+{
+	bool is_valid = key->text.len && (key->text.at[0] != '/' || value_is_pointer(key->text)) &&
+			key->value->kind == NODE_LIST && key->value->count;
+
+	for (const struct node *item = key->value->first; is_valid && item; item = item->next)
+		is_valid = item->text.len && !str_ends_with(item->text, STR("*"));
+	return is_valid;
+}
+
+int read_required_claims(struct reading *reading, const struct setting *setting,
+			 struct jwt_requirement **member, const struct node *map)
+{
+	struct arena *mem = &reading->settings->mem;
+
+	for (const struct node *key = map->first; key; key = key->next) {
+		struct text_list values;
+		char shown[QUOTE_SIZE];
+
+		if (key->is_refused || read_is_duplicate(reading, map, key))
+			continue;
+		quote(shown, key->text);
+		if (!is_requirement(key)) {
+			value_report(reading, setting, key->place,
+				     "give a name or JSON pointer a list of exact values, such as "
+				     "repository_owner: [acme]",
+				     "has an invalid entry `%s`", shown);
+			continue;
+		}
+		*member = arena_alloc(mem, sizeof(**member));
+		if (!*member || read_strings(reading, setting, &values, key->value) != 0)
+			return fail(FAIL_MEMORY);
+		**member = (struct jwt_requirement){
+			NULL, arena_str(mem, key->text), values.texts, values.count,
+			arena_printf(mem, "its claim %s has no value in accounts.jwt.require",
+				     shown)
+				.at};
+		if (!(*member)->claim.at || !(*member)->refusal)
+			return fail(FAIL_MEMORY);
+		member = &(*member)->next;
+	}
+	return 0;
+}
+
 int check_accounts(struct reading *reading)
 {
 	static const char *const of_jwt[] = {"accounts.jwt.jwks", "accounts.jwt.issuer",
@@ -178,6 +224,9 @@ int check_accounts(struct reading *reading)
 	check_way(reading, SETTINGS_ACCOUNTS_JWT, of_jwt, sizeof(of_jwt) / sizeof(of_jwt[0]));
 	check_way(reading, SETTINGS_ACCOUNTS_HEADER, of_header,
 		  sizeof(of_header) / sizeof(of_header[0]));
+	if (reading->settings->accounts.jwt.required)
+		check_way(reading, SETTINGS_ACCOUNTS_JWT, (const char *[]){"accounts.jwt.require"},
+			  1);
 	check_header(reading);
 	if (reading->settings->accounts.credential_headers.count &&
 	    !settings_is_version_2(reading->settings) &&

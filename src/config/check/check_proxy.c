@@ -1,10 +1,28 @@
 /* The `proxy` section: agents must not get around the rules, or to the other listeners. */
+#include "auth/jwt.h"
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "config/settings/table.h"
 #include "config/settings/values.h"
 #include "core/name_words.h"
 #include "core/secret.h"
+
+/* Every token that is otherwise valid has the issuer and the audience, so those pin nothing. */
+static void check_required_claims(struct reading *reading)
+{
+	const struct settings_jwt *jwt = &reading->settings->accounts.jwt;
+
+	for (const struct jwt_requirement *each = jwt->required; each; each = each->next) {
+		if (!name_is_among(each->claim, "iss /iss aud /aud"))
+			return;
+	}
+	if (!check_is_refused(reading, "accounts.jwt.require"))
+		report_add(reading->report, check_place(reading, "accounts.jwt.require"),
+			   "pin a claim other than iss and aud, such as `require: "
+			   "{/kubernetes.io/namespace: [agents]}`",
+			   "proxy.listen needs accounts.jwt.require, because any workload of the "
+			   "issuer can get a token for this audience");
+}
 
 static void check_listener(struct reading *reading)
 {
@@ -19,10 +37,13 @@ static void check_listener(struct reading *reading)
 		report_add(reading->report, place,
 			   "list the names that agents use, such as `hosts: [api.example.com]`",
 			   "proxy.listen is set, but no upstream has hosts");
-	if (settings->accounts.from != SETTINGS_ACCOUNTS_KEY)
-		report_add(
-			reading->report, place, "set `accounts: {from: key}`",
-			"the proxy's password is an API key, but accounts do not come from keys");
+	if (settings->accounts.from == SETTINGS_ACCOUNTS_JWT)
+		check_required_claims(reading);
+	else if (settings->accounts.from != SETTINGS_ACCOUNTS_KEY)
+		report_add(reading->report, place,
+			   "set `accounts: {from: key}`, or use JWT accounts",
+			   "the proxy's password is an API key or a JWT, but accounts come from "
+			   "neither");
 	if (addresses_collide(own, &settings->listen) || addresses_collide(own, &settings->admin))
 		report_add(reading->report, place,
 			   "use a different address or port for each listener",
@@ -85,24 +106,6 @@ static void check_upstream_use(struct reading *reading, const struct settings_up
 			     upstream->name.at);
 }
 
-/* NULL if a tunnel to this host would bypass no upstream's rules. */
-static const char *bypassed_upstream(const struct settings *settings, const struct host *entry)
-{
-	for (size_t i = 0; i < settings->upstream_count; i++) {
-		const struct settings_upstream *upstream = &settings->upstreams[i];
-		struct host hosts[UPSTREAM_HOSTS_PER_ENTRY] = {host_of_url(&upstream->url)};
-
-		for (size_t at = 0, count = 1; count;
-		     count = upstream_hosts_at(upstream, at++, hosts)) {
-			while (count--) {
-				if (tunnel_entry_covers(entry, &hosts[count]))
-					return upstream->name.at;
-			}
-		}
-	}
-	return NULL;
-}
-
 static void check_tunnel(struct reading *reading, struct str text)
 {
 	const struct settings *settings = reading->settings;
@@ -111,14 +114,16 @@ static void check_tunnel(struct reading *reading, struct str text)
 	struct host host;
 
 	quote(shown, text);
-	if (!host_read(text, &host))
-		report_add(reading->report, place, HOST_ADVICE,
+	if (!tunnel_entry_read(text, &host))
+		report_add(reading->report, place,
+			   "write a name or an IP address with an optional port, such as "
+			   "api.example.com or \"*.example.com:8443\", without a scheme",
 			   "proxy.tunnel lists `%s`, which is not a host", shown);
-	else if (bypassed_upstream(settings, &host))
+	else if (host.name[0] != '*' && tunnel_bypassed_upstream(settings, &host))
 		report_add(
 			reading->report, place, "remove it, or list it in that upstream's hosts",
 			"proxy.tunnel lists `%s`, which would bypass the rules of the upstream %s",
-			shown, bypassed_upstream(settings, &host));
+			shown, tunnel_bypassed_upstream(settings, &host));
 }
 
 static void check_reach(struct reading *reading, const struct action *action)

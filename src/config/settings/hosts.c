@@ -108,10 +108,52 @@ bool settings_intercepts(const struct settings *settings, const struct host *hos
 	return false;
 }
 
+bool tunnel_entry_read(struct str text, struct host *out)
+{
+	const char *last_label;
+	struct host domain;
+
+	if (!str_starts_with(text, STR("*.")))
+		return host_read(text, out);
+	if (!host_read(str_from_index(text, 2), &domain) || strchr(domain.name, ':'))
+		return false;
+	out->port = domain.port;
+	if (snprintf(out->name, sizeof(out->name), "*.%s", domain.name) >= HOST_NAME_SIZE)
+		return false;
+	last_label = strrchr(out->name, '.') + 1;
+	return *last_label >= 'a' && *last_label <= 'z'; /* or it could cover IP addresses */
+}
+
 bool tunnel_entry_covers(const struct host *entry, const struct host *host)
 {
-	return strcmp(entry->name, host->name) == 0 &&
+	return (entry->name[0] == '*'
+			? str_ends_with(str_from(host->name), str_from(entry->name + 1))
+			: strcmp(entry->name, host->name) == 0) &&
 	       (entry->port ? entry->port == host->port : host->port == 443 || host->port == 80);
+}
+
+/* With `is_any_port`, the name alone decides. */
+static const char *upstream_at(const struct settings *settings, struct host entry, bool is_any_port)
+{
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		const struct settings_upstream *upstream = &settings->upstreams[i];
+		struct host hosts[UPSTREAM_HOSTS_PER_ENTRY] = {host_of_url(&upstream->url)};
+
+		for (size_t at = 0, count = 1; count;
+		     count = upstream_hosts_at(upstream, at++, hosts)) {
+			while (count--) {
+				entry.port = is_any_port ? hosts[count].port : entry.port;
+				if (tunnel_entry_covers(&entry, &hosts[count]))
+					return upstream->name.at;
+			}
+		}
+	}
+	return NULL;
+}
+
+const char *tunnel_bypassed_upstream(const struct settings *settings, const struct host *host)
+{
+	return upstream_at(settings, *host, false);
 }
 
 bool settings_tunnels(const struct settings *settings, const struct host *host)
@@ -119,8 +161,9 @@ bool settings_tunnels(const struct settings *settings, const struct host *host)
 	struct host entry;
 
 	for (size_t i = 0; i < settings->proxy.tunnel.count; i++) {
-		if (host_read(settings->proxy.tunnel.texts[i], &entry) &&
-		    tunnel_entry_covers(&entry, host))
+		if (tunnel_entry_read(settings->proxy.tunnel.texts[i], &entry) &&
+		    tunnel_entry_covers(&entry, host) &&
+		    (entry.name[0] != '*' || !upstream_at(settings, *host, true)))
 			return true;
 	}
 	return false;

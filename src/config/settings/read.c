@@ -50,6 +50,7 @@ static enum node_kind shape_of(const struct setting *setting, const struct node 
 	case KIND_STRINGS:
 		return NODE_LIST;
 	case KIND_ENVIRONMENT:
+	case KIND_CLAIMS:
 	case KIND_DIGITS:
 	case KIND_FIELDS:
 	case KIND_ITEM:
@@ -92,6 +93,8 @@ static int read_node(struct reading *reading, const struct setting *setting, voi
 	}
 	if (expected == NODE_LIST)
 		return read_list(reading, setting, member, node);
+	if (setting->kind == KIND_CLAIMS)
+		return read_required_claims(reading, setting, member, node);
 	if (setting->kind == KIND_ENVIRONMENT)
 		return read_environment(reading, setting, member, node);
 	if (node->text.len > SETTINGS_TEXT_MAX) {

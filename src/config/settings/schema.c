@@ -202,6 +202,7 @@ static void write_type(struct json_writer *json, const struct setting *setting)
 		write_list(json, setting->name, NULL, NULL);
 		return;
 	case KIND_ENVIRONMENT:
+	case KIND_CLAIMS:
 	case KIND_DIGITS:
 		write_types(json, setting->name, "object", NULL);
 		return;

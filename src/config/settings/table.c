@@ -120,14 +120,15 @@ static const struct setting listener_rows[] = {
 	 .example = "127.0.0.1:8082",
 	 .needs_restart = true,
 	 .help = "Address of the proxy listener, which intercepts the upstreams' hosts for "
-		 "agents on other machines. It is plain HTTP, and needs accounts.from: key. In "
-		 "version 1, it makes every action a named write."},
+		 "agents on other machines. It is plain HTTP, and needs accounts.from: key or "
+		 "jwt. In version 1, it makes every action a named write."},
 	{.name = "proxy.tunnel",
 	 .kind = KIND_STRINGS,
 	 .at = IN(proxy.tunnel),
 	 .example = "[models.example.com]",
 	 .help = "Other hosts that agents may reach through the proxy listener, which neither "
-		 "decrypts nor protects them. A name without a port covers 443 and 80."},
+		 "decrypts nor protects them. A name without a port covers 443 and 80. "
+		 "\"*.example.com\" covers every subdomain that is not an upstream's host."},
 };
 
 static const struct setting general_rows[] = {
@@ -221,6 +222,13 @@ static const struct setting general_rows[] = {
 	 .default_value = "sub",
 	 .help = "Claim that identifies the agent within the account, as a name or a JSON "
 		 "pointer."},
+	{.name = "accounts.jwt.require",
+	 .kind = KIND_CLAIMS,
+	 .at = IN(accounts.jwt.required),
+	 .example = "{/kubernetes.io/namespace: [payroll, support]}",
+	 .help = "Claims that a JWT must have, each with its allowed values. A claim is a name or "
+		 "a JSON pointer, and values are compared exactly. The proxy listener needs at "
+		 "least one."},
 	{.name = "accounts.jwt.tolerance",
 	 .kind = KIND_DURATION,
 	 .at = IN(accounts.jwt.tolerance_ms),

@@ -214,6 +214,11 @@ enum problem caller_identify(struct worker *worker, struct exchange *exchange,
 	const struct settings *settings = exchange_generation(worker, exchange)->settings;
 	enum problem problem = identify(worker, exchange, out_caller, out_refusal);
 
+	if (problem == PROBLEM_NONE && !exchange_charge_connection(exchange, out_caller->account))
+		return refuse(out_refusal, PROBLEM_OVERLOADED,
+			      "This account has too many connections. Retry later, or raise "
+			      "limits.max_connections.",
+			      -1);
 	if (problem == PROBLEM_NONE && settings_is_version_2(settings) &&
 	    former_caller_add_account(settings, env_wall_ms(worker->gate->env), exchange,
 				      out_caller) != 0)

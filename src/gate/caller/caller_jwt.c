@@ -2,7 +2,7 @@
  * Tokens of callers.
  *
  * The token stands in Authorization, which goes on to the service: it is the caller's. What is kept
- * of it is who it names.
+ * of it is who it names. At the proxy listener it is the password, which goes no further.
  */
 #include "gate/caller/caller_jwt.h"
 
@@ -18,6 +18,7 @@
 
 enum {
 	DETAIL_MAX = 256,
+	CLOSE_AHEAD_MS = 1000,
 	TOKEN_MEMORY = 32 * JWT_BYTES_MAX + 64 * 1024, /* the most that reading one takes */
 	CREDENTIAL_DIGITS = 32, /* of a digest: enough to tell callers apart */
 };
@@ -28,6 +29,8 @@ static struct str token_of(const struct exchange *exchange)
 {
 	struct str value = headers_value(&exchange->request, STR("Authorization"));
 
+	if (adoption_is_remote(exchange->adoption))
+		return interception_of(exchange)->jwt;
 	return str_starts_with_nocase(value, STR(BEARER))
 		       ? str_trim(str_from_index(value, sizeof(BEARER) - 1))
 		       : STR("");
@@ -39,17 +42,17 @@ static enum problem refuse(struct problem_facts *facts, enum problem problem, co
 	return problem;
 }
 
-static enum problem refuse_token(struct worker *worker, struct exchange *exchange, const char *why,
+static enum problem refuse_token(const struct token_check *check, const char *why,
 				 struct problem_facts *out_refusal)
 {
-	char *detail = arena_alloc(&exchange->mem, DETAIL_MAX);
+	char *detail = arena_alloc(check->mem, DETAIL_MAX);
 	enum problem problem;
 	int after_s;
 
 	if (!detail)
 		return refuse(out_refusal, PROBLEM_OVERLOADED, NULL);
 	snprintf(detail, DETAIL_MAX, "The JWT was rejected: %s.", why);
-	problem = caller_failed(worker->gate, DOOR_DATA, exchange->peer, str_from(why), &after_s);
+	problem = caller_failed(check->gate, DOOR_DATA, check->peer, str_from(why), &after_s);
 	refuse(out_refusal, problem, detail);
 	out_refusal->after_s = after_s;
 	return problem;
@@ -64,6 +67,7 @@ static struct jwt_rules rules_of(const struct settings_jwt *settings)
 		.account_claim = settings->account_claim,
 		.agent_claim = settings->agent_claim,
 		.tolerance_ms = settings->tolerance_ms,
+		.required = settings->required,
 	};
 }
 
@@ -108,53 +112,71 @@ static enum problem no_keys(struct problem_facts *out_refusal)
 	return refuse(out_refusal, PROBLEM_KEYS_UNAVAILABLE, NULL);
 }
 
-static enum problem judge(struct worker *worker, struct exchange *exchange, const struct jwks *set,
-			  bool is_stale, struct arena *mem, struct caller *out_caller,
+static enum problem judge(const struct token_check *check, const struct jwks *set, bool is_stale,
+			  struct arena *mem, struct caller *out_caller,
 			  struct problem_facts *out_refusal)
 {
-	const struct settings_jwt *settings =
-		&exchange_generation(worker, exchange)->settings->accounts.jwt;
+	const struct settings_jwt *settings = check->settings;
 	struct jwt_rules rules = rules_of(settings);
-	int64_t now_ms = env_wall_ms(worker->gate->env);
+	int64_t now_ms = env_wall_ms(check->gate->env);
 	struct jwt_claims claims;
 	const char *why;
 
-	switch (jwt_verify(set, &rules, token_of(exchange), now_ms, mem, &claims, &why)) {
+	switch (jwt_verify(set, &rules, check->token, now_ms, mem, &claims, &why)) {
 	case 0:
 		if (!account_is_a_callers(claims.account))
-			return refuse_token(worker, exchange, "its account name is reserved",
-					    out_refusal);
-		return take(settings, &claims, &exchange->mem, out_caller, out_refusal);
+			return refuse_token(check, "its account name is reserved", out_refusal);
+		return take(settings, &claims, check->mem, out_caller, out_refusal);
 	case JWT_UNKNOWN_KEY:
 		if (is_stale)
 			return no_keys(out_refusal);
-		return refuse_token(worker, exchange, why, out_refusal);
+		return refuse_token(check, why, out_refusal);
 	case JWT_REFUSED:
-		return refuse_token(worker, exchange, why, out_refusal);
+		return refuse_token(check, why, out_refusal);
 	default:
 		return refuse(out_refusal, PROBLEM_OVERLOADED, NULL);
 	}
 }
 
-enum problem caller_by_token(struct worker *worker, struct exchange *exchange,
-			     struct caller *out_caller, struct problem_facts *out_refusal)
+enum problem caller_check_token(const struct token_check *check, struct caller *out_caller,
+				struct problem_facts *out_refusal)
 {
 	enum problem problem;
 	bool is_stale;
 	struct jwks *set;
 	struct arena mem;
 
-	if (!token_of(exchange).len)
-		return refuse(out_refusal, PROBLEM_UNAUTHENTICATED,
-			      "Send a JWT from the configured issuer in Authorization: Bearer.");
-	set = issuer_keys(worker->gate->issuer, &is_stale);
+	set = issuer_keys(check->gate->issuer, &is_stale);
 	if (!set)
 		return no_keys(out_refusal);
 	arena_init(&mem, TOKEN_MEMORY);
-	problem = judge(worker, exchange, set, is_stale, &mem, out_caller, out_refusal);
+	problem = judge(check, set, is_stale, &mem, out_caller, out_refusal);
 	arena_fini(&mem);
 	jwks_drop(set);
 	return problem;
+}
+
+enum problem caller_by_token(struct worker *worker, struct exchange *exchange,
+			     struct caller *out_caller, struct problem_facts *out_refusal)
+{
+	const struct settings_jwt *settings =
+		&exchange_generation(worker, exchange)->settings->accounts.jwt;
+	const struct token_check check = {worker->gate, settings, token_of(exchange),
+					  exchange->peer, &exchange->mem};
+	enum problem problem;
+
+	if (!check.token.len)
+		return refuse(out_refusal, PROBLEM_UNAUTHENTICATED,
+			      "Send a JWT from the configured issuer in Authorization: Bearer.");
+	problem = caller_check_token(&check, out_caller, out_refusal);
+	if (problem != PROBLEM_NONE || !adoption_is_remote(exchange->adoption))
+		return problem;
+	out_caller->has_proxy_jwt = true;
+	/* The client then reconnects with a new token, before the expiry can cut a request off. */
+	if (out_caller->expires_ms - env_wall_ms(worker->gate->env) <
+	    settings->tolerance_ms + CLOSE_AHEAD_MS)
+		exchange->request.is_persistent = false;
+	return PROBLEM_NONE;
 }
 
 /* Waiting. */
@@ -184,13 +206,13 @@ static void woken(struct issuer_waiter *waiter)
 		wait->then(wait->worker, wait->exchange);
 }
 
-static bool knows_key(struct worker *worker, struct str token)
+bool caller_knows_signing_key(struct gate *gate, struct str token)
 {
 	struct arena mem;
 	struct jwks *set;
 	bool is_stale, knows;
 
-	set = issuer_keys(worker->gate->issuer, &is_stale);
+	set = issuer_keys(gate->issuer, &is_stale);
 	if (!set)
 		return false;
 	arena_init(&mem, TOKEN_MEMORY);
@@ -208,7 +230,7 @@ bool caller_waits_for_keys(struct worker *worker, struct exchange *exchange,
 
 	if (exchange_generation(worker, exchange)->settings->accounts.from !=
 		    SETTINGS_ACCOUNTS_JWT ||
-	    !jwt_is_like(token) || knows_key(worker, token))
+	    !jwt_is_like(token) || caller_knows_signing_key(worker->gate, token))
 		return false;
 	wait = arena_zalloc(&exchange->mem, sizeof(*wait));
 	if (!wait)

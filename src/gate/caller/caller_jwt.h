@@ -14,7 +14,22 @@
 enum problem caller_by_token(struct worker *worker, struct exchange *exchange,
 			     struct caller *out_caller, struct problem_facts *out_refusal);
 
-/* The same for accounts.from: header. */
+struct token_check {
+	struct gate *gate;
+	const struct settings_jwt *settings;
+	struct str token;
+	const char *peer;  /* a failure counts against this address */
+	struct arena *mem; /* for the caller's strings or the refusal's detail */
+};
+
+/* The same without an exchange. Any thread. */
+enum problem caller_check_token(const struct token_check *check, struct caller *out_caller,
+				struct problem_facts *out_refusal);
+
+/* False: a newer JWKS may have the token's key. Any thread. */
+bool caller_knows_signing_key(struct gate *gate, struct str token);
+
+/* As caller_identify(), for accounts.from: header. */
 enum problem caller_by_headers(struct worker *worker, struct exchange *exchange,
 			       struct caller *out_caller, struct problem_facts *out_refusal);
 

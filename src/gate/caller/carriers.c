@@ -278,12 +278,13 @@ bool carrier_is_renewable(const struct settings *settings, struct str name)
 }
 
 /* A status request may lend its credential if that is unsigned and meant for the upstream. */
-static bool status_may_renew(const struct settings *settings, const struct http_request *request)
+static bool status_may_renew(const struct settings *settings, const struct exchange *exchange)
 {
-	struct str value = headers_value(request, STR("Authorization"));
+	struct str value = headers_value(&exchange->request, STR("Authorization"));
 
 	return (settings->upstream_count == 1 ||
-		settings->accounts.from == SETTINGS_ACCOUNTS_JWT) &&
+		(settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
+		 !adoption_is_remote(exchange->adoption))) &&
 	       (!value.len ||
 		name_is_among(str_of(value.at, str_find(value, ' ')), "Bearer Basic token"));
 }
@@ -293,7 +294,7 @@ struct str carriers_renewal(const struct settings *settings,
 {
 	if ((settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL &&
 	     !settings_is_version_2(settings)) ||
-	    (!upstream && !status_may_renew(settings, &exchange->request)))
+	    (!upstream && !status_may_renew(settings, exchange)))
 		return STR("");
 	return carriers_of(settings, upstream, exchange);
 }

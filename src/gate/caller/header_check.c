@@ -187,6 +187,7 @@ int header_check_add_sender(const struct header_request *request,
 		.settings = request->settings,
 		.action = request->action,
 		.has_verified_token = request->settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
+				      !request->caller->has_proxy_jwt &&
 				      !str_equal(request->caller->account, STR(ACCOUNT_LOCAL))};
 	struct header_sections sections = header_digests_split(check->digests);
 

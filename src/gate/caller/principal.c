@@ -11,6 +11,7 @@
 #include "gate/caller/header_roles.h"
 #include "gate/caller/names.h"
 #include "gate/caller/tenant.h"
+#include "net/server.h"
 #include "json/json.h"
 
 enum {
@@ -231,8 +232,6 @@ int64_t principal_request_user(const struct settings *settings, const struct htt
 {
 	uint64_t sum = tenant_digests_of(settings, http).secret;
 
-	if (settings->accounts.from == SETTINGS_ACCOUNTS_JWT) /* its subjects share an account */
-		return 0;
 	for (size_t i = 0; i < http->field_count; i++) {
 		const struct http_field *field = &http->fields[i];
 
@@ -244,4 +243,12 @@ int64_t principal_request_user(const struct settings *settings, const struct htt
 			sum += principal_user(field->value);
 	}
 	return (int64_t)sum;
+}
+
+int64_t principal_exchange_user(const struct settings *settings, const struct exchange *exchange)
+{
+	if (settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
+	    !adoption_is_remote(exchange->adoption))
+		return 0;
+	return principal_request_user(settings, &exchange->request);
 }

@@ -27,4 +27,8 @@ uint64_t principal_user(struct str credential);
 /* The same for all of its credentials and cookies, as named_caller.user. */
 int64_t principal_request_user(const struct settings *settings, const struct http_request *http);
 
+/* The same, but 0 if Authorization is a verified JWT, because its subjects share an account. */
+struct exchange;
+int64_t principal_exchange_user(const struct settings *settings, const struct exchange *exchange);
+
 #endif

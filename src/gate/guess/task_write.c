@@ -192,7 +192,7 @@ static int read_credential(const struct request *request, struct store_task *tas
 	hasher_add_part(&hasher, caller.evidence.signer ? STR("") : caller.account);
 	header_digests_hash(&request->headers, ~(1u << HEADER_CREDENTIAL), &hasher);
 	task->credential = hasher_end_number(&hasher) & INT64_MAX;
-	task->user = principal_request_user(request->policy.settings, &exchange->request);
+	task->user = principal_exchange_user(request->policy.settings, exchange);
 	return 0;
 }
 

@@ -71,6 +71,7 @@ static bool is_preflight(const struct http_request *request)
 bool cors_needs_no_credential(const struct policy *policy, const struct exchange *exchange)
 {
 	return policy->settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
+	       !adoption_is_remote(exchange->adoption) &&
 	       !policy_upstream(policy)->credential.secret.len &&
 	       is_preflight(&exchange->request) && !exchange_has_body(exchange) &&
 	       !headers_value(&exchange->request, STR("Upgrade")).len &&

@@ -42,6 +42,7 @@ static struct server_limits limits_of(const struct settings *settings, unsigned 
 		.head_timeout_ms = settings->limits.head_timeout_ms,
 		.idle_timeout_ms = settings->limits.idle_timeout_ms,
 		.body_timeout_ms = settings->limits.body_timeout_ms,
+		.has_accounts = settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL,
 	};
 
 	limits.head.head_bytes = settings->limits.max_head;

@@ -44,7 +44,8 @@ enum problem mcp_identify(struct worker *worker, struct exchange *exchange,
 	*out_refusal = (struct problem_facts){.problem = problem, .after_s = -1};
 	if (hide_headers(exchange, "Mcp-*"))
 		problem = caller_identify(worker, exchange, out_caller, out_refusal);
-	exchange->request = whole;
+	exchange->request.fields = whole.fields;
+	exchange->request.field_count = whole.field_count;
 	return problem;
 }
 
@@ -172,7 +173,7 @@ static bool read_scope(struct mcp_envelope *envelope, const struct mcp_session *
 	header_digests_hash(&headers, 0, &hasher);
 	envelope->scope = hasher_end_number(&hasher) & INT64_MAX;
 	if (settings->named.has_keys || session->run->task_run.run || exchange->job.task.len)
-		envelope->named.user = principal_request_user(settings, &exchange->request);
+		envelope->named.user = principal_exchange_user(settings, exchange);
 	if (settings->named.has_keys || exchange->job.task.len)
 		read_named(envelope, &subject, &exchange->request, &headers);
 	return !known_keys_have_version_1(settings) || read_former(envelope, subject, exchange);

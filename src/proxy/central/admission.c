@@ -6,7 +6,7 @@
  */
 #include "proxy/central/admission.h"
 
-#include "gate/caller/caller.h"
+#include "gate/caller/caller_jwt.h"
 #include "gate/peers_status.h"
 #include "proxy/central/central.h"
 
@@ -44,20 +44,56 @@ bool central_send_established(int fd)
 	return send(fd, head.at, head.len, MSG_NOSIGNAL) == (ssize_t)head.len;
 }
 
-static bool refuse_key(struct gate *gate, const char *peer, bool has_expired,
-		       struct central_refusal *out)
+static bool refuse_password(struct central_refusal *out, int after_s, const char *cause,
+			    const char *fix)
 {
-	int after_s;
-
-	caller_failed(gate, DOOR_DATA, peer,
-		      has_expired ? STR("expired API key") : STR("unknown API key"), &after_s);
-	central_refuse(out, after_s > 0 ? 429 : 407,
-		       "The API key %s. An operator can make one with `counterfoil key create`.",
-		       has_expired ? "has expired" : "is unknown or was revoked");
+	central_refuse(out, after_s > 0 ? 429 : 407, "%s %s", cause, fix);
 	if (after_s > 0)
 		snprintf(out->headers, sizeof(out->headers), PLAIN_TEXT "Retry-After: %d\r\n",
 			 after_s);
 	return false;
+}
+
+static bool check_key(const struct token_check *check, struct caller *out,
+		      struct central_refusal *refusal)
+{
+	struct gate *gate = check->gate;
+	int after_s, r;
+
+	if (!peers_cache_is_valid(gate))
+		return central_refuse(refusal, 503,
+				      "The gateway cannot reach its database. Retry later.");
+	r = callers_find(gate->callers, check->token, env_wall_ms(gate->env), check->mem, out);
+	if (r <= 0)
+		return r == 0 || central_refuse(refusal, 503, MEMORY_EXHAUSTED);
+	caller_failed(gate, DOOR_DATA, check->peer,
+		      r == CALLERS_EXPIRED ? STR("expired API key") : STR("unknown API key"),
+		      &after_s);
+	return refuse_password(refusal, after_s,
+			       r == CALLERS_EXPIRED ? "The API key has expired."
+						    : "The API key is unknown or was revoked.",
+			       "An operator can make one with `counterfoil key create`.");
+}
+
+static bool check_jwt(const struct token_check *check, struct caller *out,
+		      struct central_refusal *refusal)
+{
+	struct problem_facts facts;
+
+	switch (caller_check_token(check, out, &facts)) {
+	case PROBLEM_NONE:
+		return true;
+	case PROBLEM_OVERLOADED:
+		return central_refuse(refusal, 503, MEMORY_EXHAUSTED);
+	case PROBLEM_KEYS_UNAVAILABLE:
+		return central_refuse(refusal, 503,
+				      "The gateway cannot read the issuer's keys. Retry later, or "
+				      "check accounts.jwt.jwks.");
+	default:
+		return refuse_password(
+			refusal, facts.after_s, facts.detail,
+			"Use a current token that meets the gateway's accounts.jwt.");
+	}
 }
 
 static bool take_caller(const struct caller *caller, struct central_agent *agent,
@@ -79,33 +115,29 @@ static bool take_caller(const struct caller *caller, struct central_agent *agent
 	snprintf(agent->key_id, sizeof(agent->key_id), "%.*s", STR_ARG(caller->credential));
 	snprintf(agent->account, sizeof(agent->account), "%.*s", STR_ARG(caller->account));
 	snprintf(agent->name, sizeof(agent->name), "%.*s", STR_ARG(caller->agent));
+	agent->expires_ms = caller->expires_ms;
 	return true;
 }
 
 bool central_authenticate(struct central *central, struct str lines, const char *peer,
 			  struct central_agent *out, struct central_refusal *out_refusal)
 {
-	struct gate *gate = central->gate;
-	struct http_refusal wrong;
-	bool is_admitted = false;
-	struct caller caller;
+	const struct settings *settings = gate_settings(central->gate);
+	char pair[PROXY_PAIR_MAX];
 	struct arena mem;
-	int r;
+	const struct token_check check = {central->gate, &settings->accounts.jwt,
+					  proxy_password(lines, pair), peer, &mem};
+	struct http_refusal wrong;
+	struct caller caller = {0};
+	bool is_admitted;
 
 	if (!proxy_credentials_read(lines, &out->given, &wrong))
 		return central_refuse(out_refusal, wrong.status, "%s", wrong.detail);
-	if (!peers_cache_is_valid(gate))
-		return central_refuse(out_refusal, 503,
-				      "The gateway cannot reach its database. Retry later.");
 	arena_init(&mem, CALLER_MEMORY);
-	r = callers_find(gate->callers, str_from(out->given.key), env_wall_ms(gate->env), &mem,
-			 &caller);
-	if (r == 0)
-		is_admitted = take_caller(&caller, out, out_refusal);
-	else if (r < 0)
-		central_refuse(out_refusal, 503, MEMORY_EXHAUSTED);
-	else
-		refuse_key(gate, peer, r == CALLERS_EXPIRED, out_refusal);
+	is_admitted = settings->accounts.from == SETTINGS_ACCOUNTS_JWT
+			      ? check_jwt(&check, &caller, out_refusal)
+			      : check_key(&check, &caller, out_refusal);
+	is_admitted = is_admitted && take_caller(&caller, out, out_refusal);
 	arena_fini(&mem);
 	return is_admitted;
 }

@@ -4,15 +4,18 @@
 
 #include "config/hosts.h"
 #include "proxy/central/credentials.h"
+#include "proxy/central/slots.h"
 
 struct central;
 
 /* An authenticated client. It has no pointers, so any thread may take a copy. */
 struct central_agent {
-	struct proxy_credentials given; /* with the key's task, if that has one */
-	char key_id[KEY_ID_TEXT + 1];
-	char account[KEY_NAME_MAX + 1], name[KEY_NAME_MAX + 1];
+	struct proxy_credentials given;	      /* with the key's task, if that has one */
+	char key_id[CENTRAL_CREDENTIAL_SIZE]; /* for a JWT, an ID that its renewal keeps */
+	char account[JWT_NAME_MAX + 1], name[JWT_NAME_MAX + 1];
+	int64_t expires_ms; /* of a JWT; 0 for an API key */
 };
+_Static_assert((int)KEY_NAME_MAX <= JWT_NAME_MAX, "no account's name is cut short");
 
 struct central_refusal {
 	int status;

@@ -22,6 +22,7 @@ struct central {
 	char address[64];  /* as it is bound */
 	uint16_t admin_port;
 	struct central_listener listener;
+	struct central_slots slots; /* of the intercepted connections */
 	struct authority authority;
 	struct central_tunnels tunnels;
 	struct central_worker *workers; /* one for each of the gateway's */

@@ -6,9 +6,7 @@
 
 #define FORM                                                                                       \
 	"Use http://ATTEMPT:KEY@HOST:PORT as the proxy, with a new ID such as a UUID for each "    \
-	"start, and an agent's API key."
-
-enum { PAIR_MAX = 1024 };
+	"start, and an agent's API key or a JWT of up to 16 KiB."
 
 static bool refuse(struct http_refusal *out, int status, const char *detail)
 {
@@ -16,37 +14,48 @@ static bool refuse(struct http_refusal *out, int status, const char *detail)
 	return false;
 }
 
-/* A key has no colon, so an attempt may. An attempt is logged, so it must hold no key. */
-static bool read_pair(struct str pair, struct proxy_credentials *out, struct http_refusal *refusal)
+/* A password has no colon, so an attempt may. */
+static bool read_pair(struct str lines, char pair[PROXY_PAIR_MAX], struct str *out_attempt,
+		      struct str *out_password)
 {
-	const char *colon = memrchr(pair.at, ':', pair.len);
-	struct str attempt = str_of(pair.at, colon ? (size_t)(colon - pair.at) : 0);
-	struct str key = str_from_index(pair, attempt.len + 1);
+	struct str value = http_line_value(lines, STR("Proxy-Authorization"));
+	const char *colon;
+	size_t len;
 
-	if (task_id_fault(attempt) || key_is_in(attempt))
-		return refuse(refusal, 407, "The proxy's user name is missing or invalid. " FORM);
-	memcpy(out->attempt, attempt.at, attempt.len);
-	if (key_is_whole(key))
-		memcpy(out->key, key.at, key.len);
+	if (!str_starts_with_nocase(value, STR("Basic ")) ||
+	    !base64_read(str_trim(str_from_index(value, strlen("Basic "))), (uint8_t *)pair,
+			 PROXY_PAIR_MAX, &len))
+		return false;
+	colon = memrchr(pair, ':', len);
+	*out_attempt = str_of(pair, colon ? (size_t)(colon - pair) : 0);
+	*out_password = str_from_index(str_of(pair, len), out_attempt->len + 1);
 	return true;
+}
+
+struct str proxy_password(struct str lines, char pair[PROXY_PAIR_MAX])
+{
+	struct str attempt, password;
+
+	return read_pair(lines, pair, &attempt, &password) ? password : STR("");
 }
 
 bool proxy_credentials_read(struct str lines, struct proxy_credentials *out,
 			    struct http_refusal *out_refusal)
 {
-	struct str value = http_line_value(lines, STR("Proxy-Authorization"));
 	struct str client = str_cut(http_line_value(lines, STR(RUN_CLIENT_HEADER)), RUN_CLIENT_MAX);
+	struct str attempt, password;
+	char pair[PROXY_PAIR_MAX];
 	struct http_field task;
-	uint8_t pair[PAIR_MAX];
-	size_t len;
 
 	*out = (struct proxy_credentials){0};
-	if (!str_starts_with_nocase(value, STR("Basic ")) ||
-	    !base64_read(str_trim(str_from_index(value, strlen("Basic "))), pair, sizeof(pair),
-			 &len))
+	if (!read_pair(lines, pair, &attempt, &password))
 		return refuse(out_refusal, 407, "The request has no proxy credentials. " FORM);
-	if (!read_pair(str_of((const char *)pair, len), out, out_refusal))
-		return false;
+	/* An attempt is logged, so it must hold no secret. */
+	if (task_id_fault(attempt) || key_is_in(attempt) ||
+	    (jwt_is_like(password) && str_contains(attempt, password)))
+		return refuse(out_refusal, 407,
+			      "The proxy's user name is missing or invalid. " FORM);
+	memcpy(out->attempt, attempt.at, attempt.len);
 	if (!task_id_fault(client))
 		memcpy(out->client, client.at, client.len);
 	if (!http_line_find(lines, STR(RUN_TASK_HEADER), &task))

@@ -3,12 +3,14 @@
 #define PROXY_CENTRAL_CREDENTIALS_H
 
 #include "attach/record.h"
+#include "auth/jwt.h"
 #include "auth/key.h"
 #include "core/task.h"
 #include "http/http.h"
 
+enum { PROXY_PAIR_MAX = TASK_ID_MAX + 1 + JWT_BYTES_MAX };
+
 struct proxy_credentials {
-	char key[KEY_TEXT + 1]; /* empty if the password has another form */
 	char attempt[TASK_ID_MAX + 1];
 	char task[TASK_ID_MAX + 1];	 /* or empty */
 	char client[RUN_CLIENT_MAX + 1]; /* or empty */
@@ -17,5 +19,8 @@ struct proxy_credentials {
 /* Reads the header lines of a request. False: see `out_refusal`. */
 bool proxy_credentials_read(struct str lines, struct proxy_credentials *out,
 			    struct http_refusal *out_refusal);
+
+/* The API key or JWT in those lines, decoded into `pair`; or empty. */
+struct str proxy_password(struct str lines, char pair[PROXY_PAIR_MAX]);
 
 #endif

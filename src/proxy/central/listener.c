@@ -6,6 +6,7 @@
  */
 #include "proxy/central/central.h"
 
+#include "gate/caller/caller_jwt.h"
 #include "proxy/central/sessions.h"
 #include "proxy/process/tls_records.h"
 
@@ -18,7 +19,6 @@
 
 enum {
 	STRANGERS_MAX = 1024,
-	ADMITTED_MAX = 4096,
 	ACCEPTS_PER_TURN = 64, /* so each is read before a burst of others displaces it */
 	BACKOFF_MAX_MS = 2048, /* each look scans the whole head */
 	LINGER_MS = 2000,
@@ -35,6 +35,7 @@ struct arrival {
 	struct loop_timer backoff;
 	int64_t backoff_ms, deadline_ms;
 	size_t seen; /* bytes of the head at the last look */
+	bool awaits_jwks, has_awaited_jwks;
 	char peer[INET6_ADDRSTRLEN];
 	struct central_handover handover;
 };
@@ -59,6 +60,7 @@ static int release(struct arrival *it)
 
 static void end(struct arrival *it)
 {
+	central_slot_free(it->handover.slot);
 	close(release(it));
 }
 
@@ -128,21 +130,15 @@ static void on_first_byte(uv_poll_t *poll, int status, int events)
 }
 
 /* The limit is not divided among the workers, because one of them has all MCP connections. */
-static bool is_full(const struct central *central)
-{
-	size_t count = central->listener.admitted.count;
-
-	for (unsigned i = 0; i < central->gate->worker_count; i++)
-		count += central->gate->workers[i].server.remote_count;
-	return count >= gate_settings(central->gate)->limits.max_connections;
-}
-
 static bool intercept(struct arrival *it, const struct proxy_request *request,
 		      struct central_refusal *refusal)
 {
 	struct central *central = it->central;
 
-	if (is_full(central))
+	it->handover.slot = central_slot_take(&central->slots,
+					      gate_settings(central->gate)->limits.max_connections,
+					      &it->handover.agent, request->fields);
+	if (!it->handover.slot)
 		return central_refuse(refusal, 503,
 				      "The gateway has too many connections. Retry later, or raise "
 				      "limits.max_connections.");
@@ -155,7 +151,7 @@ static bool intercept(struct arrival *it, const struct proxy_request *request,
 	} else if (recv(it->fd, it->loop->read_buffer, request->head_len, 0) ==
 			   (ssize_t)request->head_len &&
 		   central_send_established(it->fd)) {
-		enqueue(it, &central->listener.admitted, ADMITTED_MAX);
+		enqueue(it, &central->listener.admitted, SIZE_MAX); /* their slots limit them */
 		await(it, on_first_byte, gate_settings(central->gate)->limits.idle_timeout_ms);
 	} else {
 		end(it);
@@ -174,12 +170,48 @@ static bool dispatch(struct arrival *it, const struct proxy_request *request,
 		return intercept(it, request, refusal);
 	if (!central_may_tunnel(central, &request->host, refusal))
 		return false;
-	if (central->tunnels.count == CENTRAL_TUNNELS_MAX)
+	it->handover.slot = central_slot_take(&central->tunnels.slots, CENTRAL_TUNNELS_MAX,
+					      &it->handover.agent, request->fields);
+	if (!it->handover.slot)
 		return central_refuse(refusal, 503,
 				      "The gateway has too many tunnels. Retry later.");
-	central_tunnels_serve(&central->tunnels, it->handover.agent.key_id, request->head_len,
-			      release(it));
+	central_tunnels_serve(&central->tunnels, it->handover.slot, request->head_len, release(it));
 	return true;
+}
+
+static void on_jwks(struct issuer_waiter *waiter)
+{
+	struct central_listener *listener =
+		list_entry(waiter, struct central_listener, jwks_waiter);
+
+	waiter->loop = NULL;
+	list_for_each_entry (struct arrival, it, &listener->strangers.list, link) {
+		if (it->awaits_jwks)
+			loop_timer_start(it->loop, &it->backoff, 0);
+		it->awaits_jwks = false;
+	}
+}
+
+/* A JWT with an unknown signing key waits once for a refresh, as on the data listener. */
+static bool waits_for_jwks(struct arrival *it, struct str head)
+{
+	struct issuer_waiter *waiter = &it->central->listener.jwks_waiter;
+	struct gate *gate = it->central->gate;
+	char pair[PROXY_PAIR_MAX];
+	struct str token;
+
+	if (it->has_awaited_jwks || gate_settings(gate)->accounts.from != SETTINGS_ACCOUNTS_JWT)
+		return false;
+	token = proxy_password(str_after(head, STR("\r\n")), pair);
+	if (!jwt_is_like(token) || caller_knows_signing_key(gate, token))
+		return false;
+	if (!waiter->loop) {
+		*waiter = (struct issuer_waiter){.loop = it->loop, .woken = on_jwks};
+		if (!issuer_wait(gate->issuer, waiter))
+			waiter->loop = NULL;
+	}
+	it->awaits_jwks = it->has_awaited_jwks = waiter->loop != NULL;
+	return it->awaits_jwks;
 }
 
 static void on_head(uv_poll_t *poll, int status, int events)
@@ -202,6 +234,9 @@ static void on_head(uv_poll_t *poll, int status, int events)
 		uv_poll_stop(poll);
 		it->backoff_ms = MIN(2 * it->backoff_ms + 1, BACKOFF_MAX_MS);
 		loop_timer_start(it->loop, &it->backoff, it->backoff_ms);
+	} else if (waits_for_jwks(it, bytes)) {
+		uv_poll_stop(poll);
+		it->seen = 0;
 	} else if (r == HTTP_REFUSED && str_starts_with(str_from_index(bytes, str_find(bytes, ' ')),
 							STR(" /.counterfoil/"))) {
 		central_endpoint_serve(it->central, release(it));
@@ -304,7 +339,7 @@ void central_listener_sweep(struct central_listener *listener, int64_t now_ms)
 	}
 	list_for_each_entry (struct arrival, it, &listener->admitted.list, link) {
 		if (now_ms >= it->deadline_ms ||
-		    !callers_holds(gate->callers, str_from(it->handover.agent.key_id), wall_ms))
+		    !central_slot_is_valid(it->handover.slot, gate, wall_ms))
 			end(it);
 	}
 }

@@ -2,7 +2,7 @@
 #ifndef PROXY_CENTRAL_LISTENER_H
 #define PROXY_CENTRAL_LISTENER_H
 
-#include "net/loop.h"
+#include "gate/caller/issuer.h"
 
 /* Oldest first. When it is full, the oldest gives way, so silent clients lock nobody out. */
 struct arrival_queue {
@@ -13,8 +13,9 @@ struct arrival_queue {
 struct central_listener {
 	int fd; /* -1: closed */
 	uv_poll_t poll;
-	struct arrival_queue strangers; /* without a valid key, so far or for good */
-	struct arrival_queue admitted;	/* after CONNECT, until their first byte */
+	struct arrival_queue strangers;	  /* without a valid key, so far or for good */
+	struct arrival_queue admitted;	  /* after CONNECT, until their first byte */
+	struct issuer_waiter jwks_waiter; /* for all strangers; its loop is NULL unless it waits */
 };
 
 /* It must be part of a `struct central`. Returns NULL, or why it failed. Close it either way. */

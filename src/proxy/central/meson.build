@@ -7,4 +7,5 @@ sources += files(
   'listener.c',
   'run_end.c',
   'sessions.c',
+  'slots.c',
   'tunnels.c')

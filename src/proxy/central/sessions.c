@@ -54,6 +54,7 @@ struct central_connection {
 	struct interception interception;
 	struct keyless_options keyless;
 	struct central_session *session;
+	struct central_slot *slot;
 	struct list link;
 	char host[HOST_TEXT_SIZE];
 };
@@ -175,6 +176,7 @@ static void connection_free(struct adoption *adoption)
 	}
 	list_remove(&connection->link);
 	session_drop(session);
+	central_slot_free(connection->slot);
 	free(connection);
 }
 
@@ -184,7 +186,9 @@ static void connection_init(struct central_connection *connection, struct centra
 	static const struct request_patterns no_patterns;
 	const struct destination *destination = &transfer->handover.destination;
 	const struct proxy_credentials *given = &session->agent.given;
+	struct central_slot *slot = transfer->handover.slot;
 
+	connection->slot = slot;
 	connection->session = session;
 	connection->keyless.host = str_from(host_write(&destination->host, 0, connection->host));
 	connection->interception = (struct interception){
@@ -198,7 +202,8 @@ static void connection_init(struct central_connection *connection, struct centra
 		.client = str_from(given->client),
 		.task = STR(""),
 		.job = {str_from(given->task), str_from(given->task[0] ? given->attempt : "")},
-		.key = str_from(given->key),
+		.key = str_from(slot->expires_ms ? slot->key_id : slot->password),
+		.jwt = str_from(slot->expires_ms ? slot->password : ""),
 		.account = str_from(session->agent.account),
 		.has_ended = &session->has_ended,
 		.keyless = &connection->keyless,
@@ -242,6 +247,7 @@ static void adopt(struct loop_post *post)
 		adoption_drop(&connection->interception.adoption);
 	} else {
 		free(connection);
+		central_slot_free(transfer->handover.slot);
 		close(transfer->fd);
 	}
 	transfer_free(transfer);
@@ -259,6 +265,7 @@ void central_sessions_serve(struct central *central, const struct central_handov
 
 	if (!transfer) {
 		tls_context_free(tls);
+		central_slot_free(handover->slot);
 		close(fd);
 		return;
 	}
@@ -324,13 +331,14 @@ static void review(struct central_session *session, int64_t now_ms, int64_t wall
 {
 	const struct worker *worker = session->home->worker;
 	const struct gate *gate = worker->gate;
-	bool has_key = callers_holds(gate->callers, str_from(session->agent.key_id), wall_ms);
+	bool has_key = session->agent.expires_ms || /* a session outlives its first JWT */
+		       callers_holds(gate->callers, str_from(session->agent.key_id), wall_ms);
 	bool is_crowded = session->home->count > gate_share(SESSIONS_KEPT, gate->worker_count);
 
 	list_for_each_entry (struct central_connection, each, &session->connections, link) {
 		struct connection *open = each->interception.adoption.connection;
 
-		if (open && has_key)
+		if (open && central_slot_is_valid(each->slot, gate, wall_ms))
 			session->used_ms = now_ms;
 		else if (open)
 			connection_reset(open);
@@ -365,6 +373,7 @@ bool central_sessions_start(struct central *central)
 {
 	struct gate *gate = central->gate;
 
+	pthread_mutex_init(&central->slots.lock, NULL);
 	central->workers = calloc(gate->worker_count, sizeof(*central->workers));
 	for (unsigned i = 0; central->workers && i < gate->worker_count; i++) {
 		central->workers[i].worker = &gate->workers[i];

@@ -13,14 +13,15 @@
 
 struct central_handover {
 	struct central_agent agent;
+	struct central_slot *slot;
 	struct destination destination;
 	bool is_tunnel; /* after CONNECT; otherwise a single request in absolute form */
 };
 
-/* Sets central->workers. False: out of memory. */
+/* Sets central->workers and central->slots. False: out of memory. */
 bool central_sessions_start(struct central *central);
 
-/* Takes the socket to a worker. */
+/* Takes the socket and its slot to a worker. */
 void central_sessions_serve(struct central *central, const struct central_handover *handover,
 			    int fd);
 

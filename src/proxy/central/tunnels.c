@@ -20,7 +20,7 @@ struct central_tunnel {
 	int client, server; /* -1 unless open */
 	bool is_cut;
 	int idle_ms;
-	char key_id[KEY_ID_TEXT + 1];
+	struct central_slot *slot;
 	struct proxy_request request;
 	char head[];
 };
@@ -87,26 +87,25 @@ static bool take_head(struct central_tunnel *it, size_t len)
 	return true;
 }
 
-void central_tunnels_serve(struct central_tunnels *tunnels, const char *key_id, size_t head_len,
-			   int fd)
+void central_tunnels_serve(struct central_tunnels *tunnels, struct central_slot *slot,
+			   size_t head_len, int fd)
 {
 	struct central_tunnel *it = malloc(sizeof(*it) + head_len);
 	int64_t idle_ms = gate_settings(tunnels->gate)->limits.websocket_idle_ms;
 
-	if (it) {
+	if (it)
 		*it = (struct central_tunnel){.all = tunnels,
 					      .client = fd,
 					      .server = -1,
-					      .idle_ms = (int)MIN(idle_ms, INT_MAX)};
-		snprintf(it->key_id, sizeof(it->key_id), "%s", key_id);
-	}
+					      .idle_ms = (int)MIN(idle_ms, INT_MAX),
+					      .slot = slot};
 	if (!it || !take_head(it, head_len) || proxy_start_thread(serve, it) != 0) {
 		free(it);
+		central_slot_free(slot);
 		close(fd);
 		return;
 	}
 	list_append(&tunnels->list, &it->link);
-	tunnels->count++;
 }
 
 static void review(struct central_tunnel *it, bool is_allowed)
@@ -124,7 +123,7 @@ static void review(struct central_tunnel *it, bool is_allowed)
 	pthread_mutex_unlock(&all->lock);
 	if (has_ended) {
 		list_remove(&it->link);
-		all->count--;
+		central_slot_free(it->slot);
 		free(it);
 	}
 }
@@ -135,7 +134,7 @@ void central_tunnels_sweep(struct central_tunnels *tunnels)
 	int64_t now_ms = env_wall_ms(gate->env);
 
 	list_for_each_entry (struct central_tunnel, it, &tunnels->list, link)
-		review(it, callers_holds(gate->callers, str_from(it->key_id), now_ms) &&
+		review(it, central_slot_is_valid(it->slot, gate, now_ms) &&
 				   settings_tunnels(gate_settings(gate), &it->request.host));
 }
 
@@ -144,13 +143,14 @@ void central_tunnels_init(struct central_tunnels *tunnels, struct gate *gate)
 	tunnels->gate = gate;
 	list_init(&tunnels->list);
 	pthread_mutex_init(&tunnels->lock, NULL);
+	pthread_mutex_init(&tunnels->slots.lock, NULL);
 	(void)egress_read(&tunnels->egress);
 }
 
 /* One that is still connecting is left to the end of the process. */
 void central_tunnels_close(struct central_tunnels *tunnels)
 {
-	for (int i = 0; tunnels->count && i < CLOSE_TRIES; i++) {
+	for (int i = 0; !list_is_empty(&tunnels->list) && i < CLOSE_TRIES; i++) {
 		// NOLINTNEXTLINE(clang-analyzer-unix.Malloc): review() unlinks what it frees
 		list_for_each_entry (struct central_tunnel, it, &tunnels->list, link)
 			review(it, false);

@@ -2,7 +2,7 @@
 #ifndef PROXY_CENTRAL_TUNNELS_H
 #define PROXY_CENTRAL_TUNNELS_H
 
-#include "gate/gate.h"
+#include "proxy/central/slots.h"
 #include "proxy/egress.h"
 #include "proxy/process/request.h"
 
@@ -12,16 +12,16 @@ struct central_tunnels {
 	struct gate *gate;
 	struct egress egress; /* the gateway's own proxy variables */
 	struct list list;
-	size_t count;
+	struct central_slots slots;
 	pthread_mutex_t lock; /* of each tunnel's sockets */
 };
 
 void central_tunnels_init(struct central_tunnels *tunnels, struct gate *gate);
 void central_tunnels_close(struct central_tunnels *tunnels);
 
-/* Takes a socket whose unread input starts with the head that was admitted. */
-void central_tunnels_serve(struct central_tunnels *tunnels, const char *key_id, size_t head_len,
-			   int fd);
+/* Takes the slot, and a socket whose unread input starts with the head that was admitted. */
+void central_tunnels_serve(struct central_tunnels *tunnels, struct central_slot *slot,
+			   size_t head_len, int fd);
 
 /* Ends those whose key or host is no longer allowed. */
 void central_tunnels_sweep(struct central_tunnels *tunnels);

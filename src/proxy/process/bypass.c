@@ -40,6 +40,8 @@ static bool next_host(struct proxy_listener *listener, const struct bypass_candi
 
 		*out = target->host;
 		out->port = candidate->port;
+		if (out->name[0] == '*') /* a wildcard has no address */
+			continue;
 		if (target == candidate->target || target->host.port == out->port ||
 		    (!target->host.port && (out->port == 80 || out->port == 443 ||
 					    was_intercepted(&listener->intercepted, out))))

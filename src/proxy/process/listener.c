@@ -289,6 +289,7 @@ static void relay_remote(struct client *client, const struct run_target *target)
 						    is_intercepted ? &remote->used_count : NULL};
 	char why[REMOTE_WHY_SIZE] =
 		"the run has ended; start the command under a new counterfoil run";
+	char lines[REMOTE_LINES_SIZE];
 	CURL *server;
 
 	if (request->checks_direct) {
@@ -304,8 +305,8 @@ static void relay_remote(struct client *client, const struct run_target *target)
 	}
 	listener->has_reported = false;
 	if (take_head(client))
-		relay_run(client->fd, server, request, request->is_https ? remote->lines : NULL,
-			  &notice);
+		relay_run(client->fd, server, request,
+			  request->is_https ? remote_lines(remote, lines) : NULL, &notice);
 	curl_easy_cleanup(server);
 }
 
@@ -315,6 +316,8 @@ static void dispatch(struct client *client)
 	const struct run_target *target =
 		run_target_find(shared->targets, shared->target_count, &client->request.host);
 
+	if (!target && client->listener->remote)
+		target = remote_find_wildcard(client->listener->remote, &client->request.host);
 	if (!has_secret(client))
 		refuse(client, 407, "Send the credentials that are in this run's HTTPS_PROXY.");
 	else if (target && client->listener->link->has_ended && !client->request.is_connect)

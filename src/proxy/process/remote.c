@@ -11,7 +11,10 @@
 #include "net/x509.h"
 #include "json/json.h"
 
+#include <ctype.h>
+#include <fcntl.h>
 #include <openssl/pem.h>
+#include <poll.h>
 #include <sodium.h>
 #include <unistd.h>
 
@@ -38,18 +41,56 @@ bool remote_set_url(struct remote *remote, struct str url)
 	return true;
 }
 
-void remote_identify(struct remote *remote, const struct run_shared *run, const char *task,
-		     const char *key)
+bool remote_set_key(struct remote *remote, struct str text)
 {
-	char pair[192], encoded[2 * sizeof(pair)];
+	while (text.len && isspace((unsigned char)text.at[text.len - 1]))
+		text.len--;
+	if (!key_is_whole(text) && !jwt_is_like(text))
+		return false;
+	snprintf(remote->key, sizeof(remote->key), "%.*s", STR_ARG(text));
+	return true;
+}
 
-	snprintf(pair, sizeof(pair), "%s:%s", run->id, key);
+bool remote_read_key_file(struct remote *remote)
+{
+	/* Only the first read may wait, as for a pipe. */
+	int fd = open(remote->key_file, O_RDONLY | O_CLOEXEC | (remote->key[0] ? O_NONBLOCK : 0));
+	char text[REMOTE_KEY_SIZE];
+	ssize_t len;
+
+	if (fd < 0)
+		return false;
+	len = read(fd, text, sizeof(text));
+	close(fd);
+	return len > 0 && remote_set_key(remote, str_of(text, (size_t)len));
+}
+
+const char *remote_lines(struct remote *remote, char out[REMOTE_LINES_SIZE])
+{
+	char pair[RUN_ID_SIZE + REMOTE_KEY_SIZE], encoded[sizeof(pair) * 3 / 2];
+	const char *client = remote->run->client, *task = remote->named_task;
+
+	pthread_mutex_lock(&remote->key_lock);
+	if (remote->key_file[0])
+		remote_read_key_file(remote);
+	snprintf(pair, sizeof(pair), "%s:%s", remote->run->id, remote->key);
+	pthread_mutex_unlock(&remote->key_lock);
 	sodium_bin2base64(encoded, sizeof(encoded), (const unsigned char *)pair, strlen(pair),
 			  sodium_base64_VARIANT_ORIGINAL);
-	snprintf(remote->lines, sizeof(remote->lines),
+	snprintf(out, REMOTE_LINES_SIZE,
 		 "Proxy-Authorization: Basic %s\r\n" RUN_CLIENT_HEADER ": %s%s%s\r\n", encoded,
-		 task_id_fault(str_from(run->client)) ? "" : run->client,
+		 task_id_fault(str_from(client)) ? "" : client,
 		 task[0] ? "\r\n" RUN_TASK_HEADER ": " : "", task);
+	return out;
+}
+
+const struct run_target *remote_find_wildcard(const struct remote *remote, const struct host *host)
+{
+	for (size_t i = remote->intercepted_count; i < remote->run->target_count; i++) {
+		if (tunnel_entry_covers(&remote->run->targets[i].host, host))
+			return &remote->run->targets[i];
+	}
+	return NULL;
 }
 
 static int64_t now_ms(void)
@@ -82,6 +123,23 @@ static CURL *connect_to(const struct remote *remote, char why[REMOTE_WHY_SIZE])
 				 : "check that it is running, with this address in proxy.listen");
 	curl_easy_cleanup(server);
 	return NULL;
+}
+
+/* A long JWT may exceed a TLS record or a new socket's buffer. */
+static bool send_all(CURL *server, struct str bytes)
+{
+	struct pollfd socket = {.events = POLLOUT};
+
+	curl_easy_getinfo(server, CURLINFO_ACTIVESOCKET, &socket.fd);
+	while (bytes.len) {
+		size_t n = 0;
+		CURLcode code = curl_easy_send(server, bytes.at, bytes.len, &n);
+
+		if (code == CURLE_AGAIN ? poll(&socket, 1, CALL_MS) == 0 : !n)
+			return false;
+		bytes = str_from_index(bytes, n);
+	}
+	return true;
 }
 
 /* Appends exactly `len` bytes, because any further ones belong to the tunnel. */
@@ -127,18 +185,17 @@ static int read_response(CURL *server, bool is_connect, struct buf *body)
 }
 
 /* Likewise. Also sets `why` after a 200, whose body the caller may reject. */
-static int ask(const struct remote *remote, CURL *server, const char *method, const char *target,
+static int ask(struct remote *remote, CURL *server, const char *method, const char *target,
 	       struct buf *body, char why[REMOTE_WHY_SIZE])
 {
 	bool is_connect = strcmp(method, "CONNECT") == 0;
-	char head[HEAD_SIZE];
-	size_t sent = 0;
+	char lines[REMOTE_LINES_SIZE], head[HEAD_SIZE + sizeof(lines)];
 	int status = 0;
 
 	snprintf(head, sizeof(head), "%s %s HTTP/1.1\r\nHost: %s\r\n%s\r\n", method, target,
-		 is_connect ? target : strrchr(remote->url, '/') + 1, remote->lines);
+		 is_connect ? target : strrchr(remote->url, '/') + 1, remote_lines(remote, lines));
 	buf_clear(body);
-	if (curl_easy_send(server, head, strlen(head), &sent) == CURLE_OK && sent == strlen(head))
+	if (send_all(server, str_from(head)))
 		status = read_response(server, is_connect, body);
 	if (!status)
 		snprintf(why, REMOTE_WHY_SIZE,
@@ -155,7 +212,7 @@ static int ask(const struct remote *remote, CURL *server, const char *method, co
 }
 
 /* Tries again while a gateway restarts, or a balancer picks a dead one. `method` may be NULL. */
-static CURL *open_with(const struct remote *remote, const char *method, const char *target,
+static CURL *open_with(struct remote *remote, const char *method, const char *target,
 		       struct buf *body, char why[REMOTE_WHY_SIZE])
 {
 	for (int64_t until_ms = now_ms() + RETRY_MS;; usleep(RETRY_PAUSE_US)) {
@@ -172,7 +229,7 @@ static CURL *open_with(const struct remote *remote, const char *method, const ch
 	}
 }
 
-bool remote_call(const struct remote *remote, const char *method, const char *target,
+bool remote_call(struct remote *remote, const char *method, const char *target,
 		 struct buf *out_body, char why[REMOTE_WHY_SIZE])
 {
 	CURL *server = open_with(remote, method, target, out_body, why);
@@ -183,7 +240,7 @@ bool remote_call(const struct remote *remote, const char *method, const char *ta
 	return true;
 }
 
-CURL *remote_open(const struct remote *remote, const struct proxy_request *request,
+CURL *remote_open(struct remote *remote, const struct proxy_request *request,
 		  char why[REMOTE_WHY_SIZE])
 {
 	char host[HOST_TEXT_SIZE];
@@ -204,7 +261,7 @@ static const char *read_hosts(const struct json_value *list, struct run_shared *
 	for (size_t i = 0; i < list->array.count; i++) {
 		struct host host;
 
-		if (!host_read(json_str_at(list->array.items[i], STR("")), &host))
+		if (!tunnel_entry_read(json_str_at(list->array.items[i], STR("")), &host))
 			return NOT_A_LISTENER;
 		if (run_target_find(run->targets, run->target_count, &host))
 			continue;
@@ -242,6 +299,8 @@ const char *remote_read_setup(struct str body, struct remote *remote, struct run
 	remote->intercepted_count = run->target_count;
 	if (!wrong)
 		wrong = read_hosts(json_member(setup, STR("tunnel")), run);
+	if (!wrong && json_member(setup, STR("tunnel_wildcards")))
+		wrong = read_hosts(json_member(setup, STR("tunnel_wildcards")), run);
 	if (!wrong && !read_ca(json_member_str(setup, "ca"), &remote->ca))
 		wrong = NOT_A_LISTENER;
 	if (!wrong && !task_id_fault(json_member_str(setup, "task")))

@@ -5,6 +5,7 @@
 #ifndef PROXY_PROCESS_REMOTE_H
 #define PROXY_PROCESS_REMOTE_H
 
+#include "auth/jwt.h"
 #include "proxy/process/request.h"
 #include "proxy/protocol.h"
 
@@ -14,11 +15,16 @@
 #define REMOTE_VARIABLE "COUNTERFOIL_RUN_GATEWAY"
 
 enum { REMOTE_BODY_MAX = 256 * 1024, REMOTE_WHY_SIZE = 1024 };
+enum { REMOTE_KEY_SIZE = JWT_BYTES_MAX + 3, REMOTE_LINES_SIZE = 2 * JWT_BYTES_MAX };
 
 struct remote {
 	char url[HOST_TEXT_SIZE + 8];
 	const char *roots_path; /* may be empty */
-	char lines[1024];	/* the headers of each request; they hold the key */
+	const struct run_shared *run;
+	const char *named_task;	 /* by --task; or empty */
+	char key_file[PATH_MAX]; /* or empty */
+	pthread_mutex_t key_lock;
+	char key[REMOTE_KEY_SIZE]; /* an API key or a JWT: the last one that was read */
 
 	/* from the gateway */
 	struct buf ca;
@@ -31,11 +37,19 @@ struct remote {
 
 /* False unless it is http[s]://HOST[:PORT]. */
 bool remote_set_url(struct remote *remote, struct str url);
-void remote_identify(struct remote *remote, const struct run_shared *run, const char *task,
-		     const char *key);
+
+/* These return false and keep the old key unless they find an API key or a JWT. */
+bool remote_set_key(struct remote *remote, struct str text);
+bool remote_read_key_file(struct remote *remote);
+
+/* Any thread. The headers for a new connection, with the key that is in its file now. */
+const char *remote_lines(struct remote *remote, char out[REMOTE_LINES_SIZE]);
+
+/* The wildcard among the run's targets that covers the host; or NULL. */
+const struct run_target *remote_find_wildcard(const struct remote *remote, const struct host *host);
 
 /* Requests one of the listener's own resources. False: see `why`, which is not escaped. */
-bool remote_call(const struct remote *remote, const char *method, const char *target,
+bool remote_call(struct remote *remote, const char *method, const char *target,
 		 struct buf *out_body, char why[REMOTE_WHY_SIZE]);
 
 /* Reads the body of GET /.counterfoil/run into both. Returns NULL, or what is wrong. No I/O. */
@@ -43,9 +57,9 @@ const char *remote_read_setup(struct str body, struct remote *remote, struct run
 
 /*
  * Any thread. Opens a tunnel for relay_run(). For a request with an https:// URL it only connects,
- * and the request must carry `lines`. NULL: see `why`.
+ * and the request must carry remote_lines(). NULL: see `why`.
  */
-CURL *remote_open(const struct remote *remote, const struct proxy_request *request,
+CURL *remote_open(struct remote *remote, const struct proxy_request *request,
 		  char why[REMOTE_WHY_SIZE]);
 
 #endif

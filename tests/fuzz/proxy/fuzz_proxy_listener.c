@@ -23,7 +23,7 @@ static void check_credentials(struct str lines)
 	require(!task_id_fault(str_from(given.attempt)));
 	require(!given.task[0] || !task_id_fault(str_from(given.task)));
 	require(!given.client[0] || !task_id_fault(str_from(given.client)));
-	require(!given.key[0] || key_is_whole(str_from(given.key)));
+	require(!str_contains(proxy_password(lines, (char[PROXY_PAIR_MAX]){0}), STR(":")));
 }
 
 /* Mutations rarely keep Base64 valid, so the input also stands for what it encodes. */

@@ -153,6 +153,9 @@ void gateway_accept_proxy(struct socket *socket, const char *host, struct str li
 	require(host_read(text_of("%s:80", host), &handover.destination.host));
 	if (!central_authenticate(&process->central, lines, "balancer", &handover.agent, &refusal))
 		die("the proxy listener refuses a client: %s", refusal.body);
+	handover.slot =
+		central_slot_take(&process->central.slots, SIZE_MAX, &handover.agent, lines);
+	require(handover.slot);
 	central_sessions_serve(&process->central, &handover, socket_give_to_gateway(socket));
 }
 

@@ -9,7 +9,7 @@ void request_task_scope(const struct request *request, struct str id, struct tas
 
 	if (!task->run || from == SETTINGS_ACCOUNTS_CREDENTIAL)
 		return;
-	if (from != SETTINGS_ACCOUNTS_KEY)
+	if (from != SETTINGS_ACCOUNTS_KEY && !request->input.caller.has_proxy_jwt)
 		id = str_of((const char *)task->task.bytes, HASH_SIZE);
 	task->task = task_run_of(TASK_OF_RUN, request->input.caller.account, id, STR("")).task;
 }

@@ -38,7 +38,7 @@ void named_write_identify(struct request *request)
 	input->named.is_attached = true;
 	input->named.target.account = run->account;
 	input->named.credential = (int64_t)input->caller.evidence.signer;
-	input->named.user = principal_request_user(settings, &exchange->request);
+	input->named.user = principal_exchange_user(settings, exchange);
 }
 
 void named_write_before_claim(struct request *request)
