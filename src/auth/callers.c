@@ -9,31 +9,44 @@
 #include "auth/callers.h"
 
 #include "base/err.h"
-#include "base/list.h"
+#include "base/fair.h"
 
 #include <pthread.h>
 #include <sodium.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
-enum {
-	BUCKETS = 1024,
-	ENTRY_MEMORY = 64 * 1024, /* of one entry's texts */
-};
+enum { BUCKETS = 8192, TEXTS_MAX = 8 + CALLER_PATTERNS_MAX };
+
+/* Keys for one task are counted apart from the others. */
+enum key_kind { GENERAL, FOR_TASK, KINDS };
+static const struct {
+	size_t per_account, total;
+} limits[KINDS] = {{4096, 32768}, {131072, 524288}};
 
 struct entry {
 	struct list by_digest, by_id, in_order;
-	struct arena mem;
+	struct fair_ticket ticket;
+	uint64_t serial;
 	struct key_record record;
 	atomic_llong used_ms;
+	struct str actions[]; /* followed by the bytes of all its strings */
 };
 
 struct callers {
 	pthread_rwlock_t lock;
 	struct list digests[BUCKETS], ids[BUCKETS];
 	struct list order;
+	struct fair_pool counts[KINDS];
 	size_t count;
+	uint64_t serial;
+	atomic_size_t purge_bucket; /* where the last search for purgeable keys ended */
 };
+
+static enum key_kind kind_of(const struct key_record *record)
+{
+	return record->task.len ? FOR_TASK : GENERAL;
+}
 
 int callers_new(struct callers **out_callers)
 {
@@ -47,13 +60,15 @@ int callers_new(struct callers **out_callers)
 		list_init(&callers->ids[i]);
 	}
 	list_init(&callers->order);
+	for (size_t i = 0; i < KINDS; i++)
+		fair_init(&callers->counts[i], limits[i].total, limits[i].per_account);
 	*out_callers = callers;
 	return 0;
 }
 
-static void entry_free(struct entry *entry)
+static void entry_free(struct callers *callers, struct entry *entry)
 {
-	arena_fini(&entry->mem);
+	fair_leave(&callers->counts[kind_of(&entry->record)], &entry->ticket);
 	free(entry);
 }
 
@@ -64,7 +79,7 @@ void callers_free(struct callers *callers)
 	if (!callers)
 		return;
 	list_for_each (link, after, &callers->order)
-		entry_free(list_entry(link, struct entry, in_order));
+		entry_free(callers, list_entry(link, struct entry, in_order));
 	pthread_rwlock_destroy(&callers->lock);
 	free(callers);
 }
@@ -164,17 +179,34 @@ static bool copy_caller(struct arena *mem, const struct key_record *record, stru
 
 /* -- changing ---------------------------------------------------------------------- */
 
-static struct entry *entry_new(const struct key_record *record)
+/* One allocation of the exact size, since there may be hundreds of thousands. */
+static struct entry *entry_new(struct key_record record)
 {
-	struct entry *entry = calloc(1, sizeof(*entry));
+	struct str actions[CALLER_PATTERNS_MAX];
+	struct str *texts[TEXTS_MAX] = {&record.id,	    &record.account,	&record.agent,
+					&record.label,	    &record.task,	&record.created_by,
+					&record.revoked_by, &record.revoked_why};
+	size_t count = TEXTS_MAX - CALLER_PATTERNS_MAX,
+	       size = record.action_count * sizeof(*actions);
+	struct entry *entry;
+	char *next;
 
+	require(record.action_count <= CALLER_PATTERNS_MAX);
+	for (size_t i = 0; i < record.action_count; i++) {
+		actions[i] = record.actions[i];
+		texts[count++] = &actions[i];
+	}
+	for (size_t i = 0; i < count; i++)
+		size += texts[i]->len;
+	entry = calloc(1, sizeof(*entry) + size);
 	if (!entry)
 		return NULL;
-	arena_init(&entry->mem, ENTRY_MEMORY);
-	if (copy_record(&entry->mem, record, &entry->record))
-		return entry;
-	entry_free(entry);
-	return NULL;
+	next = (char *)&entry->actions[record.action_count];
+	for (size_t i = 0; i < count; next += texts[i++]->len)
+		texts[i]->at = texts[i]->len ? memcpy(next, texts[i]->at, texts[i]->len) : "";
+	record.actions = memcpy(entry->actions, actions, record.action_count * sizeof(*actions));
+	entry->record = record;
+	return entry;
 }
 
 /* Under the lock. */
@@ -189,17 +221,24 @@ static void take_out(struct callers *callers, struct str id, int64_t *out_used_m
 	list_remove(&entry->by_id);
 	list_remove(&entry->in_order);
 	callers->count--;
-	entry_free(entry);
+	entry_free(callers, entry);
 }
 
 int callers_put(struct callers *callers, const struct key_record *record)
 {
-	struct entry *entry = entry_new(record);
+	struct entry *entry = entry_new(*record);
+	struct fair_pool *counts = &callers->counts[kind_of(record)];
 	int64_t used_ms = 0;
 
 	require(pthread_rwlock_wrlock(&callers->lock) == 0);
 	take_out(callers, record->id, &used_ms);
+	if (entry && !fair_join(counts, &entry->ticket, fair_account(record->account))) {
+		free(entry);
+		entry = NULL;
+	}
 	if (entry) {
+		fair_hold(counts, &entry->ticket, 1);
+		entry->serial = callers->serial++;
 		atomic_init(&entry->used_ms, used_ms);
 		list_append(digest_bucket(callers, &record->digest), &entry->by_digest);
 		list_append(id_bucket(callers, record->id), &entry->by_id);
@@ -208,6 +247,21 @@ int callers_put(struct callers *callers, const struct key_record *record)
 	}
 	pthread_rwlock_unlock(&callers->lock);
 	return entry ? 0 : fail(FAIL_MEMORY);
+}
+
+bool callers_has_room(struct callers *callers, const struct key_record *record)
+{
+	struct fair_pool *counts = &callers->counts[kind_of(record)];
+	struct fair_ticket ticket = {0};
+	bool has_room;
+
+	require(pthread_rwlock_wrlock(&callers->lock) == 0);
+	has_room = fair_join(counts, &ticket, fair_account(record->account)) &&
+		   ticket.share->held < limits[kind_of(record)].per_account &&
+		   fair_may_take(counts, &ticket, 1);
+	fair_leave(counts, &ticket);
+	pthread_rwlock_unlock(&callers->lock);
+	return has_room;
 }
 
 void callers_drop(struct callers *callers, struct str id)
@@ -303,6 +357,13 @@ int callers_record(struct callers *callers, struct str id, struct arena *mem,
 	return r;
 }
 
+static bool copy_use(struct entry *entry, struct arena *mem, struct callers_use *out)
+{
+	*out = (struct callers_use){entry->record.id, atomic_load(&entry->used_ms),
+				    kind_of(&entry->record) == FOR_TASK, entry->serial};
+	return copy_text(mem, &out->id);
+}
+
 /* Under the lock. */
 static int copy_uses(struct callers *callers, struct arena *mem, struct callers_use *uses)
 {
@@ -312,9 +373,7 @@ static int copy_uses(struct callers *callers, struct arena *mem, struct callers_
 	list_for_each (link, after, &callers->order) {
 		struct entry *entry = list_entry(link, struct entry, in_order);
 
-		uses[count].id = entry->record.id;
-		uses[count].used_ms = atomic_load(&entry->used_ms);
-		if (!copy_text(mem, &uses[count++].id))
+		if (!copy_use(entry, mem, &uses[count++]))
 			return FAIL_MEMORY;
 	}
 	return 0;
@@ -338,15 +397,55 @@ int callers_list(struct callers *callers, struct arena *mem, struct callers_use 
 	return r;
 }
 
+static int compare_serials(const void *a, const void *b)
+{
+	const struct callers_use *first = a, *second = b;
+
+	return (first->serial > second->serial) - (first->serial < second->serial);
+}
+
+/* The cursor passes over the buckets once for each kind. */
+int callers_page(struct callers *callers, struct str account, uint64_t *cursor, struct arena *mem,
+		 struct callers_use **out_uses, size_t *out_count)
+{
+	enum { END = KINDS * BUCKETS, ROOM = CALLERS_PAGE + 1024 }; /* a bucket has far fewer */
+	struct callers_use *uses = arena_alloc(mem, ROOM * sizeof(*uses));
+	bool is_whole = uses != NULL;
+	size_t count = 0;
+
+	require(pthread_rwlock_rdlock(&callers->lock) == 0);
+	for (; *cursor < END && count <= CALLERS_PAGE; ++*cursor) {
+		list_for_each_entry (struct entry, entry, &callers->ids[*cursor % BUCKETS], by_id) {
+			if (is_whole && kind_of(&entry->record) == *cursor / BUCKETS &&
+			    (!account.len || str_equal(entry->record.account, account)))
+				is_whole = count < ROOM && copy_use(entry, mem, &uses[count++]);
+		}
+	}
+	pthread_rwlock_unlock(&callers->lock);
+	if (!is_whole)
+		return FAIL_MEMORY;
+	qsort(uses, count, sizeof(*uses), compare_serials);
+	*cursor = *cursor < END ? *cursor : 0;
+	*out_uses = uses;
+	*out_count = count;
+	return 0;
+}
+
 size_t callers_list_purgeable(struct callers *callers, int64_t now_ms, size_t max,
 			      struct arena *mem, struct key_record *out_records)
 {
 	size_t count = 0;
 
 	require(pthread_rwlock_rdlock(&callers->lock) == 0);
-	list_for_each_entry (struct entry, entry, &callers->order, in_order) {
-		if (count < max && entry->record.task.len && standing(&entry->record, now_ms) != 0)
-			count += copy_record(mem, &entry->record, &out_records[count]);
+	for (size_t i = 0; callers->counts[FOR_TASK].usage.used && i < BUCKETS && count < max;
+	     i++) {
+		struct list *bucket = &callers->ids[callers->purge_bucket++ % BUCKETS];
+
+		list_for_each_entry (struct entry, entry, bucket, by_id) {
+			if (count < max && entry->record.task.len &&
+			    standing(&entry->record, now_ms) != 0)
+				count += copy_record(mem, &entry->record, &out_records[count]);
+		}
 	}
 	pthread_rwlock_unlock(&callers->lock);
 	return count;

@@ -14,6 +14,7 @@
 
 #include "admin/access/key_wish.h"
 #include "auth/callers.h"
+#include "core/query.h"
 #include "gate/caller/keys.h"
 
 #include "base/err.h"
@@ -135,10 +136,19 @@ void api_list_keys(struct api_call *call)
 	struct json_writer json;
 	struct buf body;
 	size_t count = 0;
+	uint64_t cursor = 0;
+	struct str given;
+	char next[16];
 	bool is_whole;
 
-	is_whole =
-		callers_list(call->admin->gate->callers, &call->exchange->mem, &uses, &count) == 0;
+	if (query_find(call->exchange->request.parts.query, STR("cursor"), &given) &&
+	    !str_to_u64(given, UINT32_MAX, &cursor)) {
+		api_problem(call, PROBLEM_QUERY_MALFORMED,
+			    "cursor must be the `next` value of an earlier page.");
+		return;
+	}
+	is_whole = callers_page(call->admin->gate->callers, api_scope(call), &cursor,
+				&call->exchange->mem, &uses, &count) == 0;
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	json_name(&json, "keys");
@@ -146,6 +156,10 @@ void api_list_keys(struct api_call *call)
 	for (size_t i = 0; is_whole && i < count; i++)
 		is_whole = list_key(call, &json, uses[i].id);
 	json_close_array(&json);
+	if (cursor)
+		json_pair(
+			&json, "next",
+			str_of(next, (size_t)snprintf(next, sizeof(next), "%u", (unsigned)cursor)));
 	json_close_object(&json);
 	if (is_whole) {
 		api_json_end(call, 200, &body);
@@ -206,11 +220,7 @@ static void created(struct store_command *command)
 	struct change *change = call->state;
 
 	buf_fini(&change->value);
-	if (command->result == STORE_FULL) {
-		api_problem(call, PROBLEM_OVERLOADED,
-			    "The API key limit is reached. Delete revoked or expired keys with "
-			    "counterfoil key rm.");
-	} else if (command->result != 0) {
+	if (command->result != 0) {
 		api_problem(call, PROBLEM_STORE_UNAVAILABLE, NULL);
 	} else if (keys_take(call->admin->gate, &change->record) != 0) {
 		api_problem(call, PROBLEM_OVERLOADED, NULL);
@@ -233,6 +243,16 @@ void api_create_key(struct api_call *call)
 			      &change->record, &is_beyond);
 	if (wrong) {
 		api_problem(call, is_beyond ? PROBLEM_FORBIDDEN : PROBLEM_BODY_MALFORMED, wrong);
+		return;
+	}
+	if (!callers_has_room(call->admin->gate->callers, &change->record)) {
+		api_problem(call, PROBLEM_OVERLOADED,
+			    change->record.task.len
+				    ? "This account's limit of API keys for one task is reached. "
+				      "Revoke those of finished tasks, or create them with a "
+				      "shorter --expires."
+				    : "The API key limit is reached for this account. Delete "
+				      "revoked or expired keys with counterfoil key rm.");
 		return;
 	}
 	key_make(call->admin->gate->env, change->text, change->id);

@@ -389,7 +389,7 @@ static const struct api_endpoint endpoints[] = {
 		.path = "/api/keys",
 		.power = POWER_ADMINISTER,
 		.handler = api_list_keys,
-		.summary = "list API keys, without their secrets",
+		.summary = "list API keys, without their secrets, a page at a time",
 	},
 	{
 		.method = "POST",

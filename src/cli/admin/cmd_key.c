@@ -4,6 +4,7 @@
  * A key is shown once, as it is made: alone on standard output, so that it can be written straight
  * into a file; all that is said about it goes to standard error.
  */
+#include "base/terminal.h"
 #include "cli/admin/admin_call.h"
 #include "cli/command.h"
 #include "cli/view/op_view.h"
@@ -160,23 +161,67 @@ static void add_row(const struct json_value *key, struct arena *mem, struct tabl
 	table_add(table, texts);
 }
 
-static void print_list(const struct command_call *call, struct admin_client *client)
+static void print_page(struct admin_client *client, bool is_first, bool is_last)
 {
 	static const struct table_column columns[COLUMNS] = {
 		{"KEY", 20},	 {"STATE", 8},	    {"ACCOUNT", 24}, {"AGENT", 24}, {"ROLE", 10},
 		{"EXPIRES", 24}, {"LAST USED", 24}, {"LABEL", 40},   {"TASK", 40}};
 	const struct json_value *keys = op_member(client->json, "keys");
-	bool has_task = false; /* otherwise the label ends the line, as scripts may expect */
+	/* Without tasks the label ends the line, as scripts may expect. */
+	bool has_task = !is_first || !is_last;
+	struct buf table;
 
 	for (size_t i = 0; keys && keys->type == JSON_ARRAY && i < keys->array.count; i++)
 		has_task |= json_member_str(keys->array.items[i], "task").len > 0;
-	admin_print_table(client, "keys", columns, has_task ? COLUMNS : COLUMNS - 1, add_row,
-			  "no API keys; create one with counterfoil key create");
+	buf_init(&table, ADMIN_ANSWER_MAX);
+	if (op_list_table(keys, columns, has_task ? COLUMNS : COLUMNS - 1, add_row, &client->mem,
+			  &table))
+		printf("%.*s",
+		       STR_ARG(is_first ? buf_str(&table) : str_after(buf_str(&table), STR("\n"))));
+	else if (is_first)
+		command_message("no API keys; create one with counterfoil key create");
+	buf_fini(&table);
+}
+
+/* The pages join into one {"keys": […]}. */
+static void print_json_page(struct admin_client *client, bool is_first, bool is_last)
+{
+	struct str items = str_after(buf_str(&client->text), STR("["));
+	struct buf out;
+
+	while (items.len && items.at[--items.len] != ']')
+		continue;
+	buf_init(&out, 2 * (size_t)ADMIN_ANSWER_MAX);
+	if (is_first || items.len)
+		buf_printf(&out, is_first ? "{\"keys\":[" : ",");
+	terminal_append_json(&out, items);
+	buf_printf(&out, "%s", is_last ? "]}\n" : "");
+	admin_print_buf(&out);
 }
 
 static int run_list(const struct command_call *call)
 {
-	return admin_call(call, "GET", STR("/api/keys"), STR(""), print_list);
+	char target[TARGET_MAX] = "/api/keys";
+	struct admin_client client;
+	int r = admin_client_open(&client, call);
+	const struct arena lasting = client.mem; /* each page gets its own */
+
+	for (bool is_first = true, is_last = false; r == EXIT_DONE && !is_last; is_first = false) {
+		struct str next;
+
+		arena_init(&client.mem, ADMIN_MEMORY_MAX);
+		r = admin_ask(&client, "GET", str_from(target), STR(""));
+		next = r == EXIT_DONE ? json_member_str(client.json, "next") : STR("");
+		is_last = !next.len;
+		snprintf(target, sizeof(target), "/api/keys?cursor=%.*s", STR_ARG(next));
+		if (r == EXIT_DONE)
+			(admin_wants_json(call) ? print_json_page : print_page)(&client, is_first,
+										is_last);
+		arena_fini(&client.mem);
+	}
+	client.mem = lasting;
+	admin_client_close(&client);
+	return r;
 }
 
 static const struct command command_list = {
@@ -275,9 +320,9 @@ static const struct command command_remove = {
 	.name = "key rm",
 	.summary = "deletes a revoked or expired API key",
 	.usage = "KEY [--json]",
-	.text = "The gateway stores at most 4096 keys, including revoked and expired ones. A "
-		"deleted\n"
-		"key's ID remains in operation histories and the audit log.\n",
+	.text = "An account has at most 4096 keys, including revoked and expired ones. Keys for\n"
+		"one task are counted separately. A deleted key's ID remains in operation\n"
+		"histories and the audit log.\n",
 	.options = list_options,
 	.option_count = sizeof(list_options) / sizeof(list_options[0]),
 	.operands_min = 1,

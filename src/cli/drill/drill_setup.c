@@ -99,13 +99,25 @@ static bool needs_credentials(const struct settings *settings)
 	return needs;
 }
 
+/* A fleet's keys for single tasks are too many to copy into every trial. */
+static bool needs_key(const struct store_document *key, struct arena *scratch)
+{
+	struct key_record record;
+	struct hash own;
+
+	key_digest(str_from(getenv("COUNTERFOIL_KEY")), &own);
+	return key_record_read(key->name, key->value, scratch, &record) != 0 || !record.task.len ||
+	       hash_equal(&record.digest, &own);
+}
+
 static int read_credentials(struct drill_setup *setup, const char *data)
 {
 	struct stored_credentials *credentials = &setup->credentials;
 	struct data_place place = {.data = data, .settings = setup->settings};
 	int status;
 
-	*credentials = (struct stored_credentials){.directory = data, .mem = setup->mem};
+	*credentials = (struct stored_credentials){
+		.directory = data, .mem = setup->mem, .needs_key = needs_key};
 	snprintf(place.keys, sizeof(place.keys), "%.4000s/keys", data);
 	if (setup->settings)
 		place.master = setup->settings->master_key;

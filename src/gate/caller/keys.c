@@ -14,7 +14,9 @@
 
 enum {
 	USES_EVERY_MS = 60 * 1000,
-	LOAD_MEMORY = 256 * 1024 * 1024, /* of all keys at the start */
+	LOAD_MEMORY = 256 * 1024 * 1024, /* of one page */
+	LOAD_PAGE = 1024,
+	SUBJECT_SIZE = 64,
 	USES_MEMORY = 2 * 1024 * 1024,
 	USES_TEXT_MAX = STORE_DOCUMENT_VALUE_MAX - 128, /* where the last key may begin */
 };
@@ -23,48 +25,42 @@ enum {
 
 /* -- at the start ------------------------------------------------------------------ */
 
-static int ask_for(struct gate *gate, enum document_kind kind, struct arena *mem,
-		   struct store_command *command)
+int keys_visit(struct gate *gate, keys_visitor *visit, void *context)
 {
-	*command = (struct store_command){
-		.kind = STORE_KEPT,
-		.kept.kind = kind,
-		.mem = mem,
-	};
-	gate_ask_now(gate->store, command);
-	return command->result;
+	char after[STORE_DOCUMENT_NAME_MAX + 1] = "";
+	int r = 0;
+
+	for (size_t count = LOAD_PAGE; r == 0 && count == LOAD_PAGE;) {
+		struct arena mem;
+		struct store_command page = {.kind = STORE_KEPT,
+					     .mem = &mem,
+					     .kept = {.kind = DOCUMENT_KEY,
+						      .after = str_from(after),
+						      .limit = LOAD_PAGE}};
+
+		arena_init(&mem, LOAD_MEMORY);
+		gate_ask_now(gate->store, &page);
+		r = page.result;
+		count = page.kept.document_count;
+		for (size_t i = 0; r == 0 && i < count; i++)
+			r = visit(gate, &page.kept.documents[i], &mem, context);
+		if (r == 0 && count)
+			snprintf(after, sizeof(after), "%.*s",
+				 STR_ARG(page.kept.documents[count - 1].name));
+		arena_fini(&mem);
+	}
+	return r;
 }
 
 static int take_document(struct gate *gate, const struct store_document *document,
-			 struct arena *mem)
+			 struct arena *mem, void *out_subject)
 {
 	struct key_record record;
 	int r = key_record_read(document->name, document->value, mem, &record);
 
+	if (r != 0)
+		snprintf(out_subject, SUBJECT_SIZE, "API key %.*s", STR_ARG(document->name));
 	return r == 0 ? callers_put(gate->callers, &record) : r;
-}
-
-static int load_keys(struct gate *gate, struct arena *mem, char *why, size_t why_size)
-{
-	struct store_command command;
-	int r = ask_for(gate, DOCUMENT_KEY, mem, &command);
-
-	if (r != 0) {
-		snprintf(why, why_size, "cannot read the API keys from the store: %s",
-			 fail_text(r));
-		return r;
-	}
-	for (size_t i = 0; i < command.kept.document_count; i++) {
-		const struct store_document *document = &command.kept.documents[i];
-
-		r = take_document(gate, document, mem);
-		if (r == 0)
-			continue;
-		snprintf(why, why_size, "cannot read API key %.*s from the store: %s",
-			 STR_ARG(document->name), fail_text(r));
-		return r;
-	}
-	return 0;
 }
 
 static void take_uses(struct gate *gate, struct str text, struct arena *mem)
@@ -88,9 +84,11 @@ static void take_uses(struct gate *gate, struct str text, struct arena *mem)
 /* When they were used last is a courtesy: without it the gate serves all the same. */
 static void load_uses(struct gate *gate, struct arena *mem)
 {
-	struct store_command command;
+	struct store_command command = {
+		.kind = STORE_KEPT, .kept.kind = DOCUMENT_SETTING, .mem = mem};
 
-	if (ask_for(gate, DOCUMENT_SETTING, mem, &command) != 0)
+	gate_ask_now(gate->store, &command);
+	if (command.result != 0)
 		return;
 	for (size_t i = 0; i < command.kept.document_count; i++) {
 		if (str_equal(command.kept.documents[i].name, STR(USES_DOCUMENT)))
@@ -101,12 +99,14 @@ static void load_uses(struct gate *gate, struct arena *mem)
 int keys_load(struct gate *gate, char *why, size_t why_size)
 {
 	struct arena mem;
-	int r;
+	char subject[SUBJECT_SIZE] = "the API keys";
+	int r = keys_visit(gate, take_document, subject);
 
 	arena_init(&mem, LOAD_MEMORY);
-	r = load_keys(gate, &mem, why, why_size);
 	if (r == 0)
 		load_uses(gate, &mem);
+	else
+		snprintf(why, why_size, "cannot read %s from the store: %s", subject, fail_text(r));
 	arena_fini(&mem);
 	return r;
 }
@@ -146,14 +146,15 @@ static bool write_uses(struct gate *gate)
 	int64_t newest_ms = 0;
 	size_t count;
 
-	if (callers_list(gate->callers, &state->mem, &uses, &count) != 0)
+	if (callers_page(gate->callers, STR(""), &(uint64_t){0}, &state->mem, &uses, &count) != 0)
 		return false;
 	json_writer_init(&json, &state->text);
 	json_open_object(&json);
-	while (count-- > 0 && state->text.len < USES_TEXT_MAX) { /* the newest keys first */
-		const struct callers_use *use = &uses[count];
+	/* The newest keys first, and those for one task in a second pass. */
+	for (size_t i = 2 * count; i-- > 0 && state->text.len < USES_TEXT_MAX;) {
+		const struct callers_use *use = &uses[i % count];
 
-		if (!use->used_ms)
+		if (!use->used_ms || use->is_for_task != (i < count))
 			continue;
 		json_name_str(&json, use->id);
 		json_integer(&json, use->used_ms / 1000 * 1000);

@@ -14,6 +14,11 @@
  */
 int keys_load(struct gate *gate, char *why, size_t why_size);
 
+/* Reads the stored keys by ID, a page at a time. Blocks. Stops at the first failure. */
+typedef int keys_visitor(struct gate *gate, const struct store_document *document,
+			 struct arena *mem, void *context);
+int keys_visit(struct gate *gate, keys_visitor *visit, void *context);
+
 /*
  * The store has committed a record: it is in force from now on. Where it revokes a key, everybody
  * who waits by it is called, and told so. On the control thread.

@@ -2,11 +2,13 @@
 #include "gate/peers/internal.h"
 
 #include "core/secret.h"
+#include "gate/caller/keys.h"
 #include "gate/credential/secrets.h"
 
 #include <stdlib.h>
 
 enum { LOAD_MEMORY = 256 * 1024 * 1024 };
+enum { USES_OVERLAP_MS = 2 * 60 * 1000 }; /* for a late gateway, or one with a slow clock */
 
 static int compare_name(const void *name, const void *document)
 {
@@ -40,21 +42,44 @@ static int update_key(struct gate *gate, const struct store_document *document, 
 	return r;
 }
 
-static int update_keys(struct gate *gate, const struct store_command *list)
+/* It may have been revoked and purged between two polls. */
+static void drop_key(struct gate *gate, struct str id)
 {
-	struct callers_use *cached = NULL;
-	size_t count = 0;
-	int r = callers_list(gate->callers, list->mem, &cached, &count);
+	callers_drop(gate->callers, id);
+	waiting_call_credential(&gate->waiting, id);
+}
 
-	for (size_t i = 0; i < count; i++) {
-		if (find(list, cached[i].id))
-			continue;
-		callers_drop(gate->callers, cached[i].id);
-		/* It may have been revoked and purged between two polls. */
-		waiting_call_credential(&gate->waiting, cached[i].id);
+static int compare_ids(const void *a, const void *b)
+{
+	return str_compare(((const struct callers_use *)a)->id,
+			   ((const struct callers_use *)b)->id);
+}
+
+/* `context` points into the cached keys, which are sorted too and end with an empty ID. */
+static int merge_key(struct gate *gate, const struct store_document *stored, struct arena *mem,
+		     void *context)
+{
+	struct callers_use **cached = context;
+
+	for (; (*cached)->id.len && str_compare((*cached)->id, stored->name) <= 0; ++*cached) {
+		if (!str_equal((*cached)->id, stored->name))
+			drop_key(gate, (*cached)->id);
 	}
-	for (size_t i = 0; r == 0 && i < list->kept.document_count; i++)
-		r = update_key(gate, &list->kept.documents[i], list->mem);
+	return update_key(gate, stored, mem);
+}
+
+static int load_keys(struct gate *gate, struct arena *mem)
+{
+	struct callers_use *cached;
+	size_t count;
+	int r = callers_list(gate->callers, mem, &cached, &count);
+
+	if (r != 0)
+		return r;
+	qsort(cached, count, sizeof(*cached), compare_ids);
+	r = keys_visit(gate, merge_key, &cached);
+	for (; r == 0 && cached->id.len; cached++)
+		drop_key(gate, cached->id);
 	return r;
 }
 
@@ -99,25 +124,52 @@ static int update_secrets(struct gate *gate, const struct store_command *list)
 	return r;
 }
 
-static int load(struct gate *gate, enum document_kind kind,
-		int (*update)(struct gate *gate, const struct store_command *list))
+static int load_secrets(struct gate *gate, struct arena *mem)
 {
-	struct arena mem;
-	struct store_command list = {.kind = STORE_KEPT, .kept.kind = kind, .mem = &mem};
+	struct store_command list = {.kind = STORE_KEPT, .kept.kind = DOCUMENT_SECRET, .mem = mem};
+
+	gate_ask_now(gate->store, &list);
+	return list.result == 0 ? update_secrets(gate, &list) : list.result;
+}
+
+/* Advances *revision. STORE_ABSENT: the changes since then are not known. */
+static int load_changed_keys(struct gate *gate, int64_t *revision, struct arena *mem)
+{
+	struct store_command changes = {.kind = STORE_KEPT, .kept.revision = *revision, .mem = mem};
 	int r;
 
-	arena_init(&mem, LOAD_MEMORY);
-	gate_ask_now(gate->store, &list);
-	r = list.result == 0 ? update(gate, &list) : list.result;
-	arena_fini(&mem);
+	gate_ask_now(gate->store, &changes);
+	r = changes.result;
+	for (size_t i = 0; r == 0 && i < changes.kept.document_count; i++) {
+		const struct store_document *changed = &changes.kept.documents[i];
+
+		if (changed->kind == DOCUMENT_KEY && changed->value.len)
+			r = update_key(gate, changed, mem);
+		else if (changed->kind == DOCUMENT_KEY)
+			drop_key(gate, changed->name);
+		else if (changed->value.len)
+			explicit_bzero((char *)changed->value.at, changed->value.len);
+	}
+	*revision = changes.kept.revision;
 	return r;
 }
 
-int peers_load_documents(struct gate *gate)
+int peers_load_documents(struct peers *peers, int64_t *revision)
 {
-	int r = load(gate, DOCUMENT_KEY, update_keys);
+	int64_t loaded = peers->must_reload ? 0 : peers->view.document_revision;
+	struct arena mem;
+	int r;
 
-	return r == 0 ? load(gate, DOCUMENT_SECRET, update_secrets) : r;
+	arena_init(&mem, LOAD_MEMORY);
+	r = loaded ? load_changed_keys(peers->gate, &loaded, &mem) : STORE_ABSENT;
+	if (r == 0)
+		*revision = loaded;
+	if (r == STORE_ABSENT)
+		r = load_keys(peers->gate, &mem);
+	if (r == 0)
+		r = load_secrets(peers->gate, &mem);
+	arena_fini(&mem);
+	return r;
 }
 
 static void set_use(void *callers, struct str id, int64_t used_ms)
@@ -138,11 +190,14 @@ void peers_merge_key_uses(struct peers *peers)
 	pg_array_reset(&times, PG_INT64);
 	(void)callers_list(callers, &mem, &uses, &count);
 	for (size_t i = 0; i < count; i++) {
+		if (uses[i].used_ms <= peers->uses_since_ms)
+			continue;
 		pg_array_add(&ids, &uses[i].id);
 		pg_array_add(&times, &uses[i].used_ms);
 	}
-	if (count)
-		(void)member_merge_uses(&peers->db, &ids, &times, set_use, callers);
+	if (member_merge_uses(&peers->db, &ids, &times, peers->uses_since_ms, set_use, callers) ==
+	    0)
+		peers->uses_since_ms = env_wall_ms(peers->gate->env) - USES_OVERLAP_MS;
 	buf_fini(&ids.bytes);
 	buf_fini(&times.bytes);
 	arena_fini(&mem);

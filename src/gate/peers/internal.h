@@ -29,6 +29,7 @@ struct peers {
 	struct intake intake;
 	char name[HOST_NAME_MAX + 32 + sizeof(MEMBER_NAME_SUFFIX)];
 	int64_t renewed_ms, poked_ms, merged_ms;
+	int64_t uses_since_ms;	 /* earlier uses of API keys have been merged */
 	bool must_reload;	 /* after a failover, the same revision may mean other rows */
 	struct list unconfirmed; /* jobs that wait for the other gateways */
 };
@@ -57,8 +58,8 @@ struct peers_job *peers_job_new(struct gate *gate, struct store_command *command
 int peers_poll(struct poller *poller);
 int peers_sync(struct peers *peers);
 
-/* documents.c */
-int peers_load_documents(struct gate *gate);
+/* documents.c: loads at least *revision, and raises it if it has loaded a later one. */
+int peers_load_documents(struct peers *peers, int64_t *revision);
 void peers_merge_key_uses(struct peers *peers);
 
 /* sessions.c */

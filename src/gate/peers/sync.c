@@ -65,7 +65,7 @@ int peers_sync(struct peers *peers)
 		r = member_poll(&peers->db, &peers->member, &view);
 	if (r == 0 &&
 	    (peers->must_reload || view.document_revision != peers->view.document_revision))
-		r = peers_load_documents(peers->gate);
+		r = peers_load_documents(peers, &view.document_revision);
 	if (r == 0 && (peers->must_reload || view.sign_in_revision != peers->view.sign_in_revision))
 		r = peers_load_sessions(peers);
 	peers->must_reload = r != 0;

@@ -3,7 +3,7 @@
 
 #include "base/err.h"
 
-enum { FORGET_MS = 3600 * 1000 };
+enum { FORGET_MS = 3600 * 1000, CHANGES_KEPT_MS = 60 * 1000 };
 
 int member_renew(struct pg_connection *db, const struct member *member)
 {
@@ -87,7 +87,7 @@ int member_find_moved(struct pg_connection *db, const struct pg_array *keys,
 }
 
 int member_merge_uses(struct pg_connection *db, const struct pg_array *ids,
-		      const struct pg_array *times,
+		      const struct pg_array *times, int64_t since_ms,
 		      void (*visit)(void *context, struct str id, int64_t used_ms), void *context)
 {
 	int count;
@@ -103,9 +103,15 @@ int member_merge_uses(struct pg_connection *db, const struct pg_array *ids,
 		"DELETE FROM counterfoil.key_use WHERE NOT EXISTS"
 		" (SELECT FROM counterfoil.document WHERE kind = $1 AND name = id)",
 		PG_VALUES(PG_NUM(DOCUMENT_KEY)));
+	pg_send(db,
+		"DELETE FROM counterfoil.document"
+		" WHERE kind = $1 AND updated_ms < counterfoil.clock_ms() - $2",
+		PG_VALUES(PG_NUM(DOCUMENT_CHANGE), PG_NUM(CHANGES_KEPT_MS)));
 	count = pg_commit(db);
 	if (count == 0)
-		count = pg_query(db, "SELECT id, used_ms FROM counterfoil.key_use", NULL);
+		count = pg_query(db,
+				 "SELECT id, used_ms FROM counterfoil.key_use WHERE used_ms > $1",
+				 PG_VALUES(PG(since_ms)));
 	for (int i = 0; i < count; i++) {
 		struct str id = {0};
 		int64_t used_ms = 0;

@@ -41,9 +41,12 @@ int member_find_moved(struct pg_connection *db, const struct pg_array *keys,
 		      const struct pg_array *states,
 		      void (*visit)(void *context, const struct operation_id *id), void *context);
 
-/* Merge the last use of these API keys with the other gateways', and visit the result. */
+/*
+ * Merge the last use of these API keys with the other gateways', and visit the uses after
+ * `since_ms`. Also deletes old DOCUMENT_CHANGE rows.
+ */
 int member_merge_uses(struct pg_connection *db, const struct pg_array *ids,
-		      const struct pg_array *times,
+		      const struct pg_array *times, int64_t since_ms,
 		      void (*visit)(void *context, struct str id, int64_t used_ms), void *context);
 
 #endif

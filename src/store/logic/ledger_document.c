@@ -22,6 +22,8 @@ static int judge(struct ledger *ledger, const struct store_command *command)
 		return command->keep.must_be_new ? STORE_EXISTS : 0;
 	if (command->keep.document.kind == DOCUMENT_RUN) /* frequent, and pruned by their writer */
 		return 0;
+	if (command->keep.document.kind == DOCUMENT_KEY) /* limited by account, which is sealed */
+		return 0;
 	r = ledger->rows->document_count(ledger, command->keep.document.kind, STR(""), &all);
 	if (r < 0)
 		return r;

@@ -10,7 +10,7 @@
 #include <sqlite3.h>
 #include <unistd.h>
 
-enum { CREDENTIALS_MAX = 2 * STORE_DOCUMENTS_MAX };
+enum { CREDENTIALS_MAX = 10 * STORE_DOCUMENTS_MAX };
 
 #define OF_CREDENTIALS " WHERE kind IN (1, 2)"
 _Static_assert(DOCUMENT_KEY == 1 && DOCUMENT_SECRET == 2, "the queries have these numbers");
@@ -18,17 +18,27 @@ _Static_assert(DOCUMENT_KEY == 1 && DOCUMENT_SECRET == 2, "the queries have thes
 static int add(struct stored_credentials *credentials, struct store_document document,
 	       bool is_sealed)
 {
-	document.name = arena_str(credentials->mem, document.name);
-	document.value = arena_str(credentials->mem, document.value);
-	if (credentials->count == CREDENTIALS_MAX || !document.name.at || !document.value.at)
-		return FAIL_LIMIT;
+	struct arena scratch;
+	int r = 0;
+
+	arena_init(&scratch, credentials->mem->ceiling);
 	if (is_sealed && vault_unseal(credentials->vault, document_place(&document), document.value,
-				      credentials->mem, &document.value) != 0)
-		return FAIL_CONFIG;
-	if (is_sealed) /* ledger_seal_text() puts the length first */
+				      &scratch, &document.value) != 0)
+		r = FAIL_CONFIG;
+	else if (is_sealed) /* ledger_seal_text() puts the length first */
 		document.value = str_from_index(document.value, sizeof(uint32_t));
-	credentials->documents[credentials->count++] = document;
-	return 0;
+	if (r == 0 && (document.kind != DOCUMENT_KEY || credentials->count < STORE_DOCUMENTS_MAX ||
+		       credentials->needs_key(&document, &scratch))) {
+		document.name = arena_str(credentials->mem, document.name);
+		document.value = arena_str(credentials->mem, document.value);
+		if (credentials->count == CREDENTIALS_MAX || !document.name.at ||
+		    !document.value.at)
+			r = FAIL_LIMIT;
+		else
+			credentials->documents[credentials->count++] = document;
+	}
+	arena_fini(&scratch);
+	return r;
 }
 
 static struct str text_at(sqlite3_stmt *row, int column)
@@ -107,7 +117,7 @@ static int read_postgres(struct stored_credentials *credentials)
 		struct store_document document = {0};
 		bool is_sealed = false;
 
-		r = pg_read(db.rows, i, credentials->mem,
+		r = pg_read(db.rows, i, NULL,
 			    PG_VALUES(PG(document.kind), PG(document.name), PG(document.value),
 				      PG(is_sealed)));
 		if (r == 0)

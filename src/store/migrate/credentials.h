@@ -11,6 +11,8 @@ struct stored_credentials {
 	const char *url; /* of PostgreSQL; NULL for SQLite */
 	struct vault *vault;
 	struct arena *mem;
+	/* Past the first STORE_DOCUMENTS_MAX documents, it selects the API keys to return. */
+	bool (*needs_key)(const struct store_document *key, struct arena *scratch);
 
 	struct store_document *documents;
 	size_t count;

@@ -316,14 +316,44 @@ static int list_notices(struct pg_ledger *pg, struct store_command *command)
 		PG_VALUES(PG(notices->notices_waiting), PG(notices->due_ms)));
 }
 
+/*
+ * A DOCUMENT_CHANGE row is named after a revision from before its commit, and each change adds 1 to
+ * the revision. So the rows are complete if their number is the difference. Otherwise some were
+ * pruned, or their writer was an older release. The one statement sees both in one snapshot.
+ */
+static int query_changes(struct pg_connection *db, int64_t revision)
+{
+	return pg_query(
+		db,
+		"WITH c AS (SELECT get_byte(name, 8)::bigint kind, substr(name, 10) AS name"
+		" FROM counterfoil.document WHERE kind = $1 AND name >= int8send($2) LIMIT $3)"
+		" SELECT coalesce(value, ''), coalesce(is_sealed, 0), c.kind,"
+		" coalesce(updated_ms, 0), c.name FROM c LEFT JOIN LATERAL (SELECT *"
+		"  FROM counterfoil.document WHERE kind = c.kind AND name = c.name LIMIT 1) d ON "
+		"true"
+		" WHERE (SELECT count(*) FROM c) ="
+		"  (SELECT document_revision - $2 FROM counterfoil.cluster)",
+		PG_VALUES(PG_NUM(DOCUMENT_CHANGE), PG(revision), PG_NUM(STORE_DOCUMENTS_MAX)));
+}
+
+static int query_page(struct pg_connection *db, const struct store_kept *page)
+{
+	struct str after = page->after.len ? page->after : STR("");
+
+	return pg_query(db,
+			"SELECT value, is_sealed, kind, updated_ms, name FROM counterfoil.document"
+			" WHERE kind = $1 AND name > $2 ORDER BY name LIMIT nullif($3, 0)",
+			PG_VALUES(PG(page->kind), PG(after), PG(page->limit)));
+}
+
 static int list_documents(struct pg_ledger *pg, struct store_command *command)
 {
 	struct pg_connection *db = &pg->writer.db;
-	int r = 0, count = pg_query(db,
-				    "SELECT value, is_sealed, kind, updated_ms, name"
-				    " FROM counterfoil.document WHERE kind = $1 ORDER BY name",
-				    PG_VALUES(PG(command->kept.kind)));
+	int64_t revision = command->kept.revision;
+	int r = 0, count = revision ? query_changes(db, revision) : query_page(db, &command->kept);
 
+	if (revision && !count)
+		return STORE_ABSENT;
 	command->kept.document_count = 0;
 	if (count < 0)
 		return count;
@@ -341,10 +371,13 @@ static int list_documents(struct pg_ledger *pg, struct store_command *command)
 		out->name = arena_str(command->mem, out->name);
 		if (!out->name.at)
 			return FAIL_MEMORY;
-		r = ledger_unseal_text(&pg->base, document_place(out), value, command->mem,
-				       &out->value);
+		if (!revision || value.bytes.len)
+			r = ledger_unseal_text(&pg->base, document_place(out), value, command->mem,
+					       &out->value);
 		command->kept.document_count += r == 0;
 	}
+	if (r == 0 && revision)
+		command->kept.revision += count;
 	return r;
 }
 

@@ -188,9 +188,21 @@ static int document_get(struct ledger *ledger, const struct store_document *docu
 		PG_VALUES(PG(out_value->bytes), PG(out_value->is_sealed)));
 }
 
+/* Spares the other gateways a reload of every API key: see query_changes() in list.c. */
+static void note_change(struct ledger *ledger, const struct store_document *document)
+{
+	if (document->kind <= DOCUMENT_SECRET)
+		pg_send(&pg_of(ledger)->writer.db,
+			"INSERT INTO counterfoil.document SELECT $1, int8send(document_revision)"
+			" || substr(int8send($2), 8) || $3, '', 0, counterfoil.clock_ms()"
+			" FROM counterfoil.cluster ON CONFLICT DO NOTHING",
+			PG_VALUES(PG_NUM(DOCUMENT_CHANGE), PG(document->kind), PG(document->name)));
+}
+
 static int document_put(struct ledger *ledger, const struct store_document *document,
 			struct stored_text value)
 {
+	note_change(ledger, document);
 	if (document->kind == DOCUMENT_DEFINITION)
 		pg_send(&pg_of(ledger)->writer.db,
 			"SELECT pg_advisory_xact_lock(" PG_DEFINITIONS_LOCK ")", NULL);
@@ -209,6 +221,7 @@ static int document_delete(struct ledger *ledger, const struct store_document *d
 
 	if (r < 0 || !count)
 		return r < 0 ? r : STORE_ABSENT;
+	note_change(ledger, document);
 	return pg_write(ledger, "DELETE FROM counterfoil.document WHERE kind = $1 AND name = $2",
 			PG_VALUES(PG(document->kind), PG(document->name)));
 }

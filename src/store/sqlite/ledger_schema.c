@@ -461,7 +461,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_DOCUMENT_PUT] = "INSERT OR REPLACE INTO document VALUES(?1, ?2, ?3, ?4)",
 	[SQL_DOCUMENT_DELETE] = "DELETE FROM document WHERE kind = ?1 AND name = ?2",
 	[SQL_DOCUMENT_LIST] = "SELECT name, value, updated_ms FROM document WHERE kind = ?1"
-			      " ORDER BY name LIMIT ?2",
+			      " AND name > ?3 ORDER BY name LIMIT ?2",
 	[SQL_AUDIT_FROM] = "SELECT seq, entry FROM audit WHERE seq >= "
 			   "coalesce((SELECT max(seq) FROM audit WHERE seq <= ?1), ?1)"
 			   " ORDER BY seq",

@@ -271,8 +271,8 @@ static int ledger_list(struct ledger *ledger, struct store_command *command)
 static int ledger_kept(struct ledger *ledger, struct store_command *command)
 {
 	sqlite3_stmt *list;
-	int64_t all = 0;
-	int r = ledger->rows->document_count(ledger, command->kept.kind, STR(""), &all);
+	int64_t all = command->kept.limit;
+	int r = all ? 0 : ledger->rows->document_count(ledger, command->kept.kind, STR(""), &all);
 
 	command->kept.document_count = 0;
 	if (r < 0)
@@ -281,7 +281,8 @@ static int ledger_kept(struct ledger *ledger, struct store_command *command)
 		arena_zalloc(command->mem, ((size_t)all + 1) * sizeof(*command->kept.documents));
 	if (!command->kept.documents)
 		return FAIL_MEMORY;
-	list = sql_bind(ledger, SQL_DOCUMENT_LIST, CELLS(COL(command->kept.kind), COL(all)));
+	list = sql_bind(ledger, SQL_DOCUMENT_LIST,
+			CELLS(COL(command->kept.kind), COL(all), COL(command->kept.after)));
 	while (r == 0 && (r = ledger_step(ledger, list)) > 0) {
 		struct store_document *out = &command->kept.documents[command->kept.document_count];
 		struct stored_text value;
