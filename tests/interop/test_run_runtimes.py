@@ -11,6 +11,8 @@ from line_client import CLIENTS, SECONDS, LineClient, in_parallel
 from servers import installed
 
 NAME = 'api.localhost'  # Go and Java never send localhost itself to a proxy
+JARS = ['okhttp', 'okio', 'httpclient', 'httpcore', 'commons-codec', 'commons-logging']
+JAVA_LIBRARIES = ['HttpURLConnection', 'HttpClient', 'OkHttp', 'Apache']
 
 
 def go(home):
@@ -21,7 +23,8 @@ def go(home):
 
 
 def java(home):
-    return [installed('java'), '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', CLIENTS / 'Writer.java']
+    jars = ':'.join(f'/usr/share/java/{name}.jar' for name in JARS)
+    return [installed('java'), '-cp', jars, '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', CLIENTS / 'Writer.java']
 
 
 def php(home):
@@ -29,7 +32,7 @@ def php(home):
 
 
 @pytest.mark.parametrize('runtime, libraries', [
-    (go, ['Transport']), (java, ['HttpURLConnection', 'HttpClient']), (php, ['curl', 'streams']),
+    (go, ['Transport']), (java, JAVA_LIBRARIES), (php, ['curl', 'streams']),
 ], ids=['go', 'java', 'php'])
 def test_retry_makes_one_effect(request, tmp_path, runtime, libraries):
     """A direct run makes two. The client's credentials arrive, and the run's secret reaches no host."""
@@ -49,3 +52,11 @@ def test_retry_makes_one_effect(request, tmp_path, runtime, libraries):
     assert {(seen.get('Authorization'), seen.get('Proxy-Authorization')) for seen in api.seen()} == {
         ('Bearer test', None)}
     assert protected.end() >= len(libraries)
+
+
+def test_java_sends_plain_http_through_the_run(request, tmp_path, upstream):
+    shell = Shell(tmp_path)
+    request.addfinalizer(shell.stop)
+    client = LineClient(shell, java(tmp_path), ('--host', NAME))
+    for library in JAVA_LIBRARIES:
+        assert client.time_out_and_retry(library, upstream, f'http://{NAME}:{upstream.port}', f'/{library}') == 1

@@ -1,4 +1,4 @@
-// Writes with HttpURLConnection or with HttpClient. See line_client.py.
+// Writes with HttpURLConnection, HttpClient, OkHttp or Apache HttpClient. See line_client.py.
 import java.io.*;
 import java.net.*;
 import java.net.http.*;
@@ -12,11 +12,14 @@ import javax.net.ssl.*;
 class Writer {
     static final String BODY = "{\"amount\":1}";
     static URI proxy;
+    static X509TrustManager trustManager;
 
     static void useProxy() throws Exception {
         proxy = URI.create(System.getenv("HTTPS_PROXY"));
-        System.setProperty("https.proxyHost", proxy.getHost());
-        System.setProperty("https.proxyPort", "" + proxy.getPort());
+        for (var scheme : List.of("http", "https")) {
+            System.setProperty(scheme + ".proxyHost", proxy.getHost());
+            System.setProperty(scheme + ".proxyPort", "" + proxy.getPort());
+        }
         System.setProperty("jdk.http.auth.tunneling.disabledSchemes", "");
         Authenticator.setDefault(new Authenticator() {
             protected PasswordAuthentication getPasswordAuthentication() {
@@ -35,6 +38,7 @@ class Writer {
             roots.setCertificateEntry("root" + roots.size(), root);
         var trust = TrustManagerFactory.getInstance("PKIX");
         trust.init(roots);
+        trustManager = (X509TrustManager) trust.getTrustManagers()[0];
         var tls = SSLContext.getInstance("TLS");
         tls.init(null, trust.getTrustManagers(), null);
         SSLContext.setDefault(tls);
@@ -69,6 +73,27 @@ class Writer {
         }
     }
 
+    static String withOkHttp(URI url, int millis) throws Exception {
+        var builder = new okhttp3.OkHttpClient.Builder()
+            .sslSocketFactory(SSLContext.getDefault().getSocketFactory(), trustManager)
+            .proxyAuthenticator((route, response) -> response.request().newBuilder()
+                .header("Proxy-Authorization", "Basic " + Base64.getEncoder().encodeToString(proxy.getUserInfo().getBytes()))
+                .build());
+        var request = new okhttp3.Request.Builder().url(url.toURL()).header("Authorization", "Bearer test")
+            .post(okhttp3.RequestBody.create(okhttp3.MediaType.get("application/json"), BODY)).build();
+        return builder.readTimeout(Duration.ofMillis(millis)).build().newCall(request).execute().body().string();
+    }
+
+    static String withApache(URI url, int millis) throws Exception {
+        var request = new org.apache.http.client.methods.HttpPost(url);
+        request.setConfig(org.apache.http.client.config.RequestConfig.custom().setSocketTimeout(millis).build());
+        request.setHeader("Authorization", "Bearer test");
+        request.setEntity(new org.apache.http.entity.StringEntity(BODY, org.apache.http.entity.ContentType.APPLICATION_JSON));
+        try (var client = org.apache.http.impl.client.HttpClients.createSystem()) {
+            return new String(client.execute(request).getEntity().getContent().readAllBytes());
+        }
+    }
+
     static Set<String> connections() {
         var sockets = new HashSet<String>();
         for (var descriptor : new File("/proc/self/fd").listFiles()) {
@@ -91,7 +116,12 @@ class Writer {
             var url = URI.create(input.next());
             var millis = (int) (1000 * Double.parseDouble(input.next()));
             try {
-                System.out.println(name.equals("HttpClient") ? withClient(url, millis) : withConnection(url, millis));
+                System.out.println(switch (name) {
+                    case "HttpClient" -> withClient(url, millis);
+                    case "OkHttp" -> withOkHttp(url, millis);
+                    case "Apache" -> withApache(url, millis);
+                    default -> withConnection(url, millis);
+                });
             } catch (IOException error) {
                 System.out.println("failed: " + error);
             }
