@@ -13,7 +13,8 @@ jobs:
     runs-on: ubuntu-latest
     container:
       image: debian:12
-      options: --init --shm-size=1g
+      # The interoperability tests, such as those of a fleet, create network namespaces.
+      options: --init --shm-size=1g --privileged
     timeout-minutes: 60
     steps:
       - name: Install what the actions need
