@@ -65,11 +65,12 @@ trusted_proxies: []
 
 # proxy:
   # Address of the proxy listener, which intercepts the upstreams' hosts for agents on other
-  # machines. It is plain HTTP, and needs accounts.from: key. In version 1, it makes every
-  # action a named write. Changing it requires a restart.
+  # machines. It is plain HTTP, and needs accounts.from: key or jwt. In version 1, it makes
+  # every action a named write. Changing it requires a restart.
   # listen: 127.0.0.1:8082
   # Other hosts that agents may reach through the proxy listener, which neither decrypts nor
-  # protects them. A name without a port covers 443 and 80.
+  # protects them. A name without a port covers 443 and 80. "*.example.com" covers every
+  # subdomain that is not an upstream's host.
   # tunnel: [models.example.com]
 
 # The upstream APIs, by name. `default` receives all requests except those of actions
@@ -266,6 +267,9 @@ accounts:
     # account_claim: org_id
     # Claim that identifies the agent within the account, as a name or a JSON pointer.
     agent_claim: sub
+    # Claims that a JWT must have, each with its allowed values. A claim is a name or a JSON
+    # pointer, and values are compared exactly. The proxy listener needs at least one.
+    # require: {/kubernetes.io/namespace: [payroll, support]}
     # Allowed clock skew between the issuer and the gateway. Range: 0s to 5m.
     tolerance: 30s
 

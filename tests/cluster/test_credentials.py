@@ -156,3 +156,19 @@ def test_vault_rotation_and_a_new_master_key(pair, cluster, upstream, tmp_path):
     cli(a, 'vault', 'rewrap', '--to-file', new := write_key(tmp_path / 'new.key'))
     assert 'master key does not open' in cluster.refusal()
     assert_shared(b, cluster.start(master_key={'file': new}), upstream, 'rewrapped')
+
+
+def test_only_changed_keys_are_loaded(cluster, pair):
+    # Shows that a change reads no other key, and that one without a change row, as by release 0.6.0, still arrives.
+    a, b = pair(accounts=KEYS)
+    kept, unreadable, removed = (a.key('acme', 'agent')['id'] for _ in range(3))
+    cluster.sql('ALTER TABLE counterfoil.document DISABLE TRIGGER revision; '
+                f"UPDATE counterfoil.document SET value = 'x' WHERE name = '{unreadable}'; "
+                'ALTER TABLE counterfoil.document ENABLE TRIGGER revision')
+    added = a.key('acme', 'agent', task='t')['id']
+    a.revoke(removed)
+    assert a.operator(f'/api/keys/{removed}', 'DELETE').status == 200
+    assert set(listed(b)) == {kept, unreadable, added}
+    cluster.sql(f"DELETE FROM counterfoil.document WHERE name = '{unreadable}'")
+    last = a.key('acme', 'agent')['id']
+    assert set(listed(b)) == {kept, added, last}

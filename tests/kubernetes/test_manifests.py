@@ -74,7 +74,8 @@ def stop_during_a_write(gateway, agent, api):
         hold.release()
         response = connection.read_response()
     assert response.status == 201
-    assert 'config-warning' not in gateway.output()
+    output = gateway.output()
+    assert 'config-warning' not in output and 'console (once)' not in output
     return response.json()['id']
 
 
@@ -100,7 +101,7 @@ def test_a_task_survives_new_gateway_and_agent_pods(cluster, node, pods, api):
 
 def test_policies_and_services_match_the_gateway(cluster):
     # Shows that Pod Security is enforced, and that the selectors, ports and image tag are the gateway's.
-    cluster.shell('kubectl apply -k sqlite; kubectl apply -k agents; kubectl create -f agents/job.yaml')
+    cluster.shell('kubectl apply -k sqlite; kubectl apply -k agents; kubectl create -f agents/job-with-token.yaml')
     for namespace in 'agents', 'counterfoil':
         [pod] = cluster.pods(namespace, 1)
         refusal = cluster.run(f'kubectl -n {namespace} run unrestricted --image=localhost/counterfoil').stderr
