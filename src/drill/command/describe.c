@@ -106,7 +106,7 @@ static bool is_read(const struct tapped_call *tapped, const struct payload *payl
 	return request_kind_pattern(exchange) == PATTERN_READ ||
 	       reads_is_graphql_query(settings, exchange) ||
 	       (payload_field(payload, STR("/grant_type"), mem, &unused) == 0 &&
-		tapped->access != ACCESS_WRITE) ||
+		(tapped->access != ACCESS_WRITE || settings_is_version_2(settings))) ||
 	       (request_kind_may_be_inference(exchange) &&
 		request_kind_is_inference(settings, exchange)) ||
 	       request_kind_is_git_read(&exchange->request);

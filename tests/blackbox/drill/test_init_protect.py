@@ -59,7 +59,7 @@ def test_harmless_write_may_repeat_in_version_2(user, kind, option):
 def test_options_belong_to_the_rule_before_them(user):
     """Only --same-user is for the whole file."""
     user.init('--protect', 'POST /* per task',
-              *PROTECT, '--may-differ', 'memo, /lines/*/note', '--may-differ', 'at', '--search', SEARCH, '--same-user',
+              *PROTECT, '--may-differ', 'memo, /lines/*/note', '--may-differ', 'at', '--same-user',
               '--protect', 'POST /mail by to per task for 7d', '--downstream-key', 'Dedup-Key for 24h',
               script=PAYS_TWO + 'post /mail \'{"to": "canary"}\'')
     file = written(user)
@@ -94,12 +94,16 @@ def test_failed_command_leaves_a_draft(user):
 
 def test_terminal_asks_for_every_option(user):
     """It asks again after each wrong answer."""
-    ran = typed(user, ['o', '', 'invioce', 'invoice for 9d', 'invoice', 'memo', 'A B', '', 'y', 'find it', SEARCH])
+    (user.home / 'find.sh').write_text('''n=$(sed -n 's/.*"INV-\\([12]\\)".*/\\1/p')
+        [ $n ] && echo '{"found": true, "response": {"id": '$n', "data": {"made": true}}}' || echo '{"found": false}'
+        ''')
+    ran = typed(user, ['o', '', 'invioce', 'invoice for 9d', 'invoice', 'memo', 'A B', '', 'y', 'find it',
+                       'command:false', 'command:sh find.sh'])
     file = written(user)
     assert ran.returncode == 0 and file['version'] == 2 and file['upstreams']['default']['same_user']
     action = file['actions']['payments']
     assert action['unique'] == {'by': ['invoice'], 'for': '9d'} and action['may_differ'] == ['memo']
-    assert 'absent' in action['probe']
+    assert action['probe']['command'] == ['sh', 'find.sh']
 
 
 @pytest.mark.parametrize('responses, pointer', [
