@@ -169,7 +169,7 @@ static void describe_rules(const struct policy *policy, struct traced_request *o
 	const struct action *action = policy->action;
 	const struct rule_unique *key =
 		action && rule_has_unique(&action->unique) ? &action->unique : policy->named_by;
-	struct str upstream = policy_upstream(policy)->name;
+	struct str upstream = out->is_local ? STR("") : policy_upstream(policy)->name;
 
 	out->has_business_key = key != NULL;
 	out->is_version_2 = settings_is_version_2(policy->settings);
