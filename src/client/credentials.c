@@ -13,8 +13,8 @@
 #include "core/name_table.h"
 #include "core/query.h"
 
+#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { PIN_LENGTH_MIN = 4 }; /* of a personal identification number */
 
@@ -141,9 +141,9 @@ static bool may_select_account(struct str name)
 }
 
 /* Authorization is salted with the key alone, so marks in existing journals stay valid. */
-static uint16_t header_mark(struct str key, struct str name, struct str value)
+static uint64_t header_digest(struct str key, struct str name, struct str value)
 {
-	char salt[512], mark[CREDENTIAL_MARK + 1];
+	char salt[512];
 	size_t len = key.len;
 
 	require(len < sizeof(salt));
@@ -151,14 +151,15 @@ static uint16_t header_mark(struct str key, struct str name, struct str value)
 	if (!str_equal_nocase(name, STR("Authorization")))
 		for (size_t i = 0; i < name.len && len < sizeof(salt); i++)
 			salt[len++] = ascii_lower(name.at[i]);
-	credential_mark(str_of(salt, len), value, mark);
-	return (uint16_t)strtoul(mark, NULL, 16);
+	return credential_digest(str_of(salt, len), value);
 }
 
 void credentials_mark(struct str key, struct str headers, struct str query,
 		      char out[CREDENTIALS_MARK_SIZE])
 {
-	uint16_t sum = 0; /* a sum, so the order of the headers does not matter */
+	char of_headers[CREDENTIAL_MARK + 1] = "", of_query[CREDENTIAL_MARK + 1] = "";
+	uint64_t sum = 0, digest; /* a sum, so the order of the headers does not matter */
+	uint16_t short_sum = 0;
 	struct str line, name;
 
 	out[0] = '\0';
@@ -168,21 +169,34 @@ void credentials_mark(struct str key, struct str headers, struct str query,
 		name = str_of(line.at, str_find(line, ':'));
 		if (name.len == line.len || !may_select_account(name))
 			continue;
-		sum = (uint16_t)(sum + header_mark(key, name,
-						   str_trim(str_from_index(line, name.len + 1))));
-		snprintf(out, CREDENTIALS_MARK_SIZE, "%04x", sum);
+		digest = header_digest(key, name, str_trim(str_from_index(line, name.len + 1)));
+		sum += digest;
+		short_sum = (uint16_t)(short_sum + (digest >> 48));
+		snprintf(of_headers, sizeof(of_headers), "%04x", short_sum);
 	}
-	if (query.len) {
-		out += strlen(out);
-		*out = '?';
-		credential_mark(key, query, out + 1);
-	}
+	if (query.len)
+		credential_mark(key, query, of_query);
+	if (query.len || of_headers[0])
+		snprintf(out, CREDENTIALS_MARK_SIZE, "%016" PRIx64 "%016" PRIx64 ":%s%s%s", sum,
+			 query.len ? credential_digest(key, query) : 0, of_headers,
+			 query.len ? "?" : "", of_query);
 }
 
+bool credentials_match(struct str stored, const char *now)
+{
+	return str_equal(stored, str_from(now)) ||
+	       str_equal(stored, str_from_index(str_from(now), CREDENTIALS_PREFIX));
+}
+
+/* The short form of a query's digest is its start. */
 bool credentials_url_changed(struct str before, struct str now)
 {
 	size_t at = str_find(before, '?');
+	struct str digest = before.len > CREDENTIALS_PREFIX
+				    ? str_of(before.at + CREDENTIAL_DIGITS, CREDENTIAL_DIGITS)
+				    : str_from_index(before, at + 1);
 
 	return at < before.len &&
-	       !str_equal(str_from_index(before, at), str_from_index(now, str_find(now, '?')));
+	       (str_find(now, '?') == now.len ||
+		!str_starts_with(str_from_index(now, CREDENTIAL_DIGITS), digest));
 }

@@ -5,7 +5,11 @@
 #include "base/arena.h"
 #include "client/payload.h"
 
-enum { CREDENTIALS_MARK_SIZE = 2 * CREDENTIAL_MARK + 2 };
+enum {
+	CREDENTIAL_DIGITS = 16,
+	CREDENTIALS_PREFIX = 2 * CREDENTIAL_DIGITS + 1,
+	CREDENTIALS_MARK_SIZE = CREDENTIALS_PREFIX + 2 * CREDENTIAL_MARK + 2,
+};
 
 /* Stored when the gateway reports an attempt under some other credential. It matches no mark. */
 #define CREDENTIALS_MARK_FOREIGN "-"
@@ -31,11 +35,14 @@ struct str credentials_to_mark(struct str query, struct str stored_url, struct a
 bool credentials_differ_from_stored(struct str url, struct str stored_url);
 
 /*
- * A short digest of everything that may select the account: "hhhh" for the header lines, then
- * "?qqqq" for the query's credentials. Each part is left out if there is nothing to digest.
+ * A digest of everything that may select the account; or empty. It has 16 digits for the header
+ * lines, 16 for the query's credentials, a colon, and the short mark of releases up to 0.6.0.
  */
 void credentials_mark(struct str key, struct str headers, struct str query,
 		      char out[CREDENTIALS_MARK_SIZE]);
+
+/* Is `stored` the mark `now`, or its short form? */
+bool credentials_match(struct str stored, const char *now);
 
 /* Did the request marked `before` have credentials in its URL that differ from those of `now`? */
 bool credentials_url_changed(struct str before, struct str now);

@@ -165,7 +165,7 @@ static int claim(struct delivery *delivery)
 	delivery->entry.retry_of = retry_of;
 	if (r == 0 && delivery->entry.state == ENTRY_NEW) {
 		delivery->entry.attempts++; /* it was read as it was before */
-		if (!str_equal(delivery->entry.credential, str_from(delivery->mark)))
+		if (!credentials_match(delivery->entry.credential, delivery->mark))
 			delivery->entry.operation = STR(""); /* it may be another account's */
 	}
 	return r;

@@ -226,7 +226,7 @@ static const char other_account[] =
 static bool may_be_other_account(const struct delivery *delivery)
 {
 	return !delivery->request->same_account &&
-	       !str_equal(delivery->entry.credential, str_from(delivery->mark));
+	       !credentials_match(delivery->entry.credential, delivery->mark);
 }
 
 static int learn_no_gate(struct delivery *delivery)
@@ -392,7 +392,7 @@ static int learn_operation(struct delivery *delivery, const struct json_value *o
 	if (delivery->may_send &&
 	    (str_equal(state, STR("queued")) || str_equal(state, STR("awaiting_approval"))) &&
 	    delivery->entry.operation.len &&
-	    !str_equal(delivery->entry.credential, str_from(delivery->mark))) {
+	    !credentials_match(delivery->entry.credential, delivery->mark)) {
 		delivery->move = MOVE_SEND;
 		return 0;
 	}

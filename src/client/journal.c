@@ -216,7 +216,7 @@ static int take(struct journal *journal, const struct journal_entry *entry,
 		is_sending
 			? "UPDATE entry SET owner = ?2, changed_ms = ?3, state = 'sending', "
 			  "attempts = attempts + 1, payload = ?4, members = ?5, credential = ?6, "
-			  "operation = iif(credential IS ?6, operation, NULL) "
+			  "operation = iif(?7, operation, NULL) "
 			  "WHERE id = ?1"
 			: "UPDATE entry SET owner = ?2, changed_ms = ?3 WHERE id = ?1");
 	int r;
@@ -228,6 +228,7 @@ static int take(struct journal *journal, const struct journal_entry *entry,
 		journal_bind_text(statement, 4, str_from(payload->hex));
 		journal_bind_text(statement, 5, payload->members);
 		journal_bind_text(statement, 6, str_from(mark));
+		sqlite3_bind_int(statement, 7, credentials_match(entry->credential, mark));
 	}
 	r = journal_run(journal, statement, err);
 	journal_hold(journal, entry->id); /* also where committing fails: it may be ours then */

@@ -257,7 +257,14 @@ static void name_those(struct difference *difference, const char *what, const st
 
 void credential_mark(struct str token, struct str authorization, char out[CREDENTIAL_MARK + 1])
 {
+	snprintf(out, CREDENTIAL_MARK + 1, "%04x",
+		 (unsigned)(credential_digest(token, authorization) >> 48));
+}
+
+uint64_t credential_digest(struct str token, struct str authorization)
+{
 	static const char tag[] = "counterfoil/credential/1"; /* hashed with its NUL */
+	uint64_t digest = 0;
 	struct hasher hasher;
 	struct hash hash;
 
@@ -266,6 +273,7 @@ void credential_mark(struct str token, struct str authorization, char out[CREDEN
 	hasher_add_part(&hasher, token);
 	hasher_add_part(&hasher, authorization);
 	hasher_end(&hasher, &hash);
-	hex_write(hash.bytes, CREDENTIAL_MARK / 2, out);
-	out[CREDENTIAL_MARK] = '\0';
+	for (size_t i = 0; i < sizeof(digest); i++)
+		digest = digest << 8 | hash.bytes[i];
+	return digest;
 }

@@ -41,4 +41,7 @@ struct str payload_difference(struct str before, struct str after, struct arena 
  */
 void credential_mark(struct str token, struct str authorization, char out[CREDENTIAL_MARK + 1]);
 
+/* The 64-bit digest that starts with that mark. */
+uint64_t credential_digest(struct str token, struct str authorization);
+
 #endif

@@ -14,7 +14,7 @@ import {dirname, resolve as absolute} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 
 import {expired, finding, isOfStep, isWithheld, ofKept, ofLook, ofSending} from './answers.js';
-import {FOREIGN_MARK, differsFromStored, queryCredentials, requestMark, urlChanged} from './credentials.js';
+import {FOREIGN_MARK, differsFromStored, marksMatch, queryCredentials, requestMark, urlChanged} from './credentials.js';
 import {Refused, originOf} from './identity.js';
 import {payloadOf} from './payload.js';
 import {headerLines, told} from './result.js';
@@ -110,7 +110,7 @@ class Call {
 	}
 
 	mayBeOtherAccount() {
-		return this.sentMark !== this.mark && !this.request.sameAccount;
+		return !marksMatch(this.sentMark, this.mark) && !this.request.sameAccount;
 	}
 
 	/* {verdict, differs}; while somebody else is at it we look again. */
@@ -127,7 +127,7 @@ class Call {
 	async run() {
 		const {entry} = this, isOpen = entry.state === 'open';
 		this.isFirst = this.isSure = entry.state === 'new';
-		if (this.isFirst && entry.credential !== this.mark)
+		if (this.isFirst && !marksMatch(entry.credential, this.mark))
 			entry.operation = null; // it may be another account's
 		this.isPastGate = entry.advice === 'human' && !entry.is_gate;
 		this.sentMark = this.isFirst ? this.mark : entry.credential;
@@ -232,7 +232,7 @@ class Call {
 			return {...stopped, isGate: true, reason: OTHER_ACCOUNT};
 		// The same account has a new credential: a retry hands it to the waiting operation.
 		const isWaiting = ['queued', 'awaiting_approval'].includes(operation?.state);
-		if (this.maySend && isWaiting && known.operation && this.sentMark !== this.mark)
+		if (this.maySend && isWaiting && known.operation && !marksMatch(this.sentMark, this.mark))
 			return {...found, next: 'send', isAtOnce: true};
 		// The gateway refused this request as a retry. Only it can tell whether it is one now.
 		if (this.maySend && verdict === 'operation' && this.sentMark === FOREIGN_MARK)

@@ -44,19 +44,30 @@ export function queryCredentials(url, storedUrl = '') {
 		.filter((pair) => MAY_BE_CREDENTIAL.test(nameOf(pair)) || (isSecret(pair) && !stored.includes(pair))).join('&');
 }
 
-/** A short digest of everything that may select the account: "hhhh" for headers, then "?qqqq" for the query. */
+/**
+ * A digest of everything that may select the account. It has 16 digits for the headers, 16 for the query, a colon,
+ * and the short mark of releases up to 0.6.0.
+ */
 export function requestMark(key, headers, url, storedUrl = '') {
 	const marks = headers.map(([name, value]) => [name.toLowerCase(), String(value)])
 		.filter(([name]) => !NEUTRAL_PREFIXES.some((prefix) => name.startsWith(prefix)))
 		.map(([name, value]) => headerMark(key, name, value));
-	const mark = marks.length ? (marks.reduce((a, b) => a + b) & 0xffff).toString(16).padStart(4, '0') : '';
 	const query = queryCredentials(url, storedUrl);
-	return query ? `${mark}?${credentialMark(key, query)}` : mark || null;
+	const ofQuery = query ? credentialMark(key, query, 8) : '0'.repeat(16);
+	const short = (marks.length ? sumOf(marks, 4) : '') + (query ? `?${ofQuery.slice(0, 4)}` : '');
+	return short ? `${sumOf(marks, 16)}${ofQuery}:${short}` : null;
+}
+
+/** Is `stored` the mark `now`, or its short form? */
+export function marksMatch(stored, now) {
+	return stored === now || stored === now?.split(':')[1];
 }
 
 /** Did the request marked `before` have credentials in its URL that differ from those of `now`? */
 export function urlChanged(before, now) {
-	return !['', queryOf(now ?? '')].includes(queryOf(before ?? ''));
+	if (!before?.includes('?'))
+		return false;
+	return !now?.includes('?') || !now.startsWith(before.includes(':') ? before.slice(16, 32) : queryOf(before), 16);
 }
 
 /** Does `url` have another value for a secret that an older client left out of its mark? */
@@ -97,5 +108,11 @@ function isSecret(pair) {
 
 function headerMark(key, name, value) {
 	const salt = name === 'authorization' ? key : key + name;
-	return parseInt(credentialMark(salt, value.replace(/^[ \t]+|[ \t]+$/g, '')), 16);
+	return credentialMark(salt, value.replace(/^[ \t]+|[ \t]+$/g, ''), 8);
+}
+
+/** Adds the first `digits` of each mark, and keeps as many. */
+function sumOf(marks, digits) {
+	const sum = marks.reduce((total, mark) => total + BigInt(`0x${mark.slice(0, digits)}`), 0n);
+	return sum.toString(16).padStart(digits, '0').slice(-digits);
 }

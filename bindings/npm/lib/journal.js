@@ -15,7 +15,7 @@
 import {chmodSync, closeSync, existsSync, mkdirSync, openSync, statSync} from 'node:fs';
 import {dirname, isAbsolute, join} from 'node:path';
 
-import {redactedUrl} from './credentials.js';
+import {marksMatch, redactedUrl} from './credentials.js';
 import {Refused, deriveToken, drawToken} from './identity.js';
 import {isAlive, ownerOfSelf} from './owner.js';
 import {difference} from './payload.js';
@@ -150,7 +150,7 @@ export class Store {
 			if (isFirst)
 				Object.assign(columns, {state: 'sending', payload: payload.digest, members: payload.members,
 					credential: mark, attempts: entry.attempts + 1,
-					operation: entry.credential === mark ? entry.operation : null});
+					operation: marksMatch(entry.credential, mark) ? entry.operation : null});
 			if (this.take(entry, columns, isFirst ? 'sent' : 'taken_over'))
 				return {verdict: 'ours', entry};
 		}

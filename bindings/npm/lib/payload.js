@@ -61,11 +61,11 @@ export function difference(before, after) {
 	return texts.join('; ') || 'the media type differs';
 }
 
-/** Enough to notice that a credential is another one, too little to guess it from. */
-export function credentialMark(token, authorization) {
+/** The first `size` bytes of a credential's salted digest, in hexadecimal. */
+export function credentialMark(token, authorization, size = 2) {
 	if (authorization === undefined)
 		return null;
-	return partsDigest('counterfoil/credential/1', token, Buffer.from(authorization, 'latin1')).toString('hex', 0, 2);
+	return partsDigest('counterfoil/credential/1', token, Buffer.from(authorization, 'latin1')).toString('hex', 0, size);
 }
 
 function membersOf(tree, token) {

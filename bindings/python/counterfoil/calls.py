@@ -20,7 +20,7 @@ from typing import Any, Dict, NamedTuple, Optional
 from urllib.parse import quote
 
 from .answers import Finding, Stand, expired, is_of_step, is_withheld, of_kept, of_look, of_sending
-from .credentials import FOREIGN_MARK, differs_from_stored, query_credentials, request_mark, url_changed
+from .credentials import FOREIGN_MARK, differs_from_stored, marks_match, query_credentials, request_mark, url_changed
 from .identity import Refused, Step
 from .journal import BODY_BYTES_MAX, Entry, Store
 from .payload import payload_of
@@ -128,7 +128,7 @@ class _Call:
             url_changed(self.entry.credential, self.mark) or differs_from_stored(self.request.step.url, self.entry.url))
 
     def _may_be_other_account(self) -> bool:
-        return self.sent_mark != self.mark and not self.request.same_account
+        return not marks_match(self.sent_mark, self.mark) and not self.request.same_account
 
     def claim(self, payload: Any) -> Any:
         """(verdict, what differs); while somebody else is at it we look again."""
@@ -143,7 +143,7 @@ class _Call:
     def run(self) -> Result:
         entry = self.entry
         self.is_first = self.is_sure = entry.state == 'new'
-        if self.is_first and entry.credential != self.mark:
+        if self.is_first and not marks_match(entry.credential, self.mark):
             entry = entry._replace(operation=None)  # it may be another account's
         self.is_past_gate = entry.advice == 'human' and not entry.is_gate
         self.sent_mark = self.mark if self.is_first else entry.credential
@@ -252,7 +252,7 @@ class _Call:
             return stopped._replace(is_gate=True, reason=OTHER_ACCOUNT)
         # The same account has a new credential: a retry hands it to the waiting operation.
         is_waiting = operation.get('state') in ('queued', 'awaiting_approval')
-        if self.may_send and is_waiting and known.operation and self.sent_mark != self.mark:
+        if self.may_send and is_waiting and known.operation and not marks_match(self.sent_mark, self.mark):
             return found._replace(next='send', is_at_once=True)
         # The gateway refused this request as a retry. Only it can tell whether it is one now.
         if self.may_send and verdict == 'operation' and self.sent_mark == FOREIGN_MARK:

@@ -54,17 +54,29 @@ def query_credentials(url: str, stored_url: str = '') -> str:
 
 
 def request_mark(key: str, headers: Iterable[Tuple[str, str]], url: str, stored_url: str = '') -> Optional[str]:
-    """A short digest of everything that may select the account: "hhhh" for headers, then "?qqqq" for the query."""
+    """A digest of everything that may select the account.
+
+    It has 16 digits for the headers, 16 for the query, a colon, and the short mark of releases up to 0.6.0.
+    """
     marks = [_header_mark(key, name.lower(), value) for name, value in headers
              if not name.lower().startswith(_NEUTRAL_PREFIXES)]
-    mark = f'{sum(marks) & 0xffff:04x}' if marks else ''
+    short = f'{sum(mark >> 48 for mark in marks) & 0xffff:04x}' if marks else ''
     query = query_credentials(url, stored_url)
-    return f'{mark}?{credential_mark(key, query)}' if query else mark or None
+    of_query = str(credential_mark(key, query, 8)) if query else '0' * 16
+    short += f'?{of_query[:4]}' if query else ''
+    return f'{sum(marks) % 2**64:016x}{of_query}:{short}' if short else None
+
+
+def marks_match(stored: Optional[str], now: Optional[str]) -> bool:
+    """Is `stored` the mark `now`, or its short form?"""
+    return stored in (now, now and now.partition(':')[2])
 
 
 def url_changed(before: Optional[str], now: Optional[str]) -> bool:
     """Did the request marked `before` have credentials in its URL that differ from those of `now`?"""
-    return (before or '').partition('?')[2] not in ('', (now or '').partition('?')[2])
+    before, now = before or '', now or ''
+    digest = before[16:32] if ':' in before else before.partition('?')[2]
+    return '?' in before and not ('?' in now and now.startswith(digest, 16))
 
 
 def differs_from_stored(url: str, stored_url: str) -> bool:
@@ -101,4 +113,4 @@ def _is_secret(pair: str) -> bool:
 
 def _header_mark(key: str, name: str, value: str) -> int:
     salt = key if name == 'authorization' else key + name
-    return int(str(credential_mark(salt, value.strip(' \t'))), 16)
+    return int(str(credential_mark(salt, value.strip(' \t'), 8)), 16)

@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Set, Tuple, Union
 
 from . import identity, owner
-from .credentials import redacted_url
+from .credentials import marks_match, redacted_url
 from .identity import Refused, Step
 from .payload import Payload, difference
 
@@ -217,7 +217,8 @@ class Store:
             return
         self._change(entry.id, 'sent', '', owner=owner.owner_of_self(), state='sending',
                      payload=payload.digest, members=payload.members, credential=mark,
-                     attempts=entry.attempts + 1, operation=entry.operation if entry.credential == mark else None)
+                     attempts=entry.attempts + 1,
+                     operation=entry.operation if marks_match(entry.credential, mark) else None)
 
     def send_again(self, entry_id: int, mark: Optional[str], note: str) -> None:
         """A claimed entry is about to be sent once more: committed before its first byte."""

@@ -62,11 +62,11 @@ def difference(before: Optional[str], after: Optional[str]) -> str:
     return '; '.join(texts) or 'the media type differs'
 
 
-def credential_mark(token: str, authorization: Optional[str]) -> Optional[str]:
-    """Enough to notice that a credential is another one, too little to guess it from."""
+def credential_mark(token: str, authorization: Optional[str], size: int = 2) -> Optional[str]:
+    """The first `size` bytes of a credential's salted digest, in hexadecimal."""
     if authorization is None:
         return None
-    return parts_digest(b'counterfoil/credential/1', token.encode(), authorization.encode('latin-1'))[:2].hex()
+    return parts_digest(b'counterfoil/credential/1', token.encode(), authorization.encode('latin-1'))[:size].hex()
 
 
 def _members(tree: object, token: str) -> Optional[str]:
