@@ -2,6 +2,8 @@
 #include "gate/http/problem_protocol.h"
 
 #include "core/graphql_response.h"
+#include "core/path.h"
+#include "core/query.h"
 #include "gate/operations.h"
 
 void problem_detect_protocol(const struct settings *settings, struct exchange *exchange,
@@ -9,15 +11,21 @@ void problem_detect_protocol(const struct settings *settings, struct exchange *e
 {
 	struct payload payload;
 	struct arena mem;
+	struct str unused;
 
-	if (!settings_is_version_2(settings) || !str_equal(exchange->request.method, STR("POST")))
+	if (!str_equal(exchange->request.method, STR("POST")) &&
+	    !query_find(exchange->request.parts.query, STR("query"), &unused))
 		return;
 	arena_init(&mem, settings->limits.request_memory);
 	payload = operations_read(settings, exchange->upstream, &exchange->request,
 				  exchange->body_text, &mem);
 	facts->is_graphql =
-		payload.is_graphql || (payload.json && graphql_is_request(payload.json));
-	if (payload.is_rpc) {
+		payload.is_graphql ||
+		str_equal_nocase(path_last_segment(exchange->request.parts.path), STR("graphql")) ||
+		(payload.json && graphql_is_request(payload.json));
+	facts->needs_plain_json =
+		settings_is_version_2(settings) && (facts->is_graphql || payload.is_rpc);
+	if (payload.is_rpc && facts->needs_plain_json) {
 		struct str id = arena_str(&exchange->mem, payload_rpc_id(&payload));
 
 		facts->rpc_id = id.len ? id : STR("null");

@@ -157,7 +157,7 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 		if (problem_status(facts) < 400)
 			shown.status = 409;
 	}
-	if (facts->is_graphql || facts->rpc_id.len)
+	if (facts->needs_plain_json)
 		format = &protocol_error;
 	shown.is_for_sdk = facts->summary && shows_only_message(&exchange->request);
 	write_headers(&headers, &shown, format);
