@@ -5,6 +5,7 @@
  * wait, its end. Whoever made it is told how it was made, however fast the dispatcher is meanwhile;
  * others how it stands, and where it has ended by the time we look, that end.
  */
+#include "gate/flow/keys/named.h"
 #include "gate/flow/request.h"
 #include "gate/view/operation_json.h"
 
@@ -66,11 +67,16 @@ static void show_as_made(struct request *request)
 /* False: there is no memory for it. */
 static bool write_report(struct request *request)
 {
+	const char *detail = named_explain_pending(request);
 	struct json_writer json;
 
 	buf_init(&request->report, REPORT_MAX);
 	json_writer_init(&json, &request->report);
 	operation_found_json(&json, &request->command, request->generation->settings, true);
+	if (detail && !request->report.is_spoiled) { /* as a last member; it needs no escapes */
+		request->report.len--;
+		buf_printf(&request->report, ",\"detail\":\"%s\"}", detail);
+	}
 	request->result.body = buf_str(&request->report);
 	return !request->report.is_spoiled;
 }

@@ -7,6 +7,7 @@
  */
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/inbox.h"
+#include "gate/flow/keys/named.h"
 #include "gate/flow/request.h"
 
 enum { SOCKET_BUFFER = 16384 };
@@ -63,6 +64,8 @@ enum step step_answer_start(struct request *request)
 	relay_upstream_error(request);
 	if (request->declared || request->recovers_itself)
 		declared_name_remedy(request);
+	else if (!request->result.problem.detail)
+		request->result.problem.detail = named_explain_pending(request);
 	inbox_acknowledge(request);
 	if (request->is_claimed || request->relays_own_attempt)
 		request->result.first_headers = buf_str(&request->forward.first_headers);

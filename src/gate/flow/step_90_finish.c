@@ -101,6 +101,8 @@ void request_note(struct request *request, enum delivery delivery)
 	attempt->delivered = delivery;
 	if (policy_is_declared_write(&request->policy))
 		note_verdict(request, attempt);
+	else if (named_is_discarded(request))
+		attempt->note = STR(NOTE_OTHER_FIELDS);
 	if (is_held)
 		attempt->note = arena_printf(request->mem, ATTEMPT_HELD_NOTE "%s",
 					     step_repeat_reason(request));

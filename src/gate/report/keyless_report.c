@@ -10,6 +10,7 @@
 #include "core/fingerprint/coding.h"
 #include "gate/caller/account.h"
 #include "gate/edits.h"
+#include "gate/flow/keys/named.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/flow/secret_path.h"
 #include "gate/guess/request_kind.h"
@@ -378,9 +379,10 @@ static void explain(struct request *request, const char *id, struct buf *out)
 			out,
 			"The write has not run yet. The gateway has stored it (operation %s) and "
 			"will send it%s. Send the identical request again later to get its "
-			"result; a changed one would be a second write.",
+			"result; a changed one would %s.",
 			id,
-			problem->problem == PROBLEM_APPROVAL_PENDING ? " once it is approved" : "");
+			problem->problem == PROBLEM_APPROVAL_PENDING ? " once it is approved" : "",
+			request->rules.has_unique ? "not replace it" : "be a second write");
 		break;
 	case PROBLEM_HEADERS_CHANGED:
 		buf_printf(out, "%s", problem->detail ? problem->detail : "");
@@ -456,6 +458,8 @@ void keyless_explain(struct request *request)
 	if (!request_has_other_runs_result(request) && !keyless_suggests_idempotent(request) &&
 	    (!request->input.keyless ||
 	     !(request->input.repeat.match || request->repeat.decision.verdict == REPEAT_HOLD)))
+		return;
+	if (named_explain_pending(request))
 		return;
 	/* The stored error alone would suggest that this request was sent too. */
 	if (result->outcome == OUTCOME_UNKNOWN && !result->problem.problem &&

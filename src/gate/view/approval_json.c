@@ -426,14 +426,16 @@ static void write_different_request(struct json_writer *json, const struct store
 {
 	for (size_t i = found->attempt_count; i-- > 0;) {
 		const struct store_attempt *attempt = &found->attempts[i];
+		struct str note = str_equal(attempt->note, STR(NOTE_OTHER_FIELDS))
+					  ? STR(NOTE_DIFFERS "fields outside its business key")
+					  : attempt->note;
 
-		if (attempt->by != ACTOR_CALLER ||
-		    !str_starts_with(attempt->note, STR(NOTE_DIFFERS)))
+		if (attempt->by != ACTOR_CALLER || !str_starts_with(note, STR(NOTE_DIFFERS)))
 			continue;
 		json_name(json, "different_request");
 		json_open_object(json);
 		json_put_time(json, "at", attempt->at_ms);
-		json_pair(json, "differs_in", str_from_index(attempt->note, strlen(NOTE_DIFFERS)));
+		json_pair(json, "differs_in", str_from_index(note, strlen(NOTE_DIFFERS)));
 		json_close_object(json);
 		return;
 	}

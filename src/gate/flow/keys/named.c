@@ -355,3 +355,37 @@ unsigned named_differences(struct request *request)
 		differences |= NAMED_DIFFERS_IN_FIELDS;
 	return differences;
 }
+
+bool named_is_discarded(struct request *request)
+{
+	return request->is_reuse && request->rules.has_unique && !request->declared &&
+	       request->result.has_operation && !policy_is_inbox(&request->policy) &&
+	       request->command.operation.state &&
+	       !recognise_has_content_of(request, &request->command.operation);
+}
+
+const char *named_explain_pending(struct request *request)
+{
+	enum outcome outcome = request->result.outcome;
+	char id[OPERATION_ID_TEXT + 1];
+
+	if ((outcome != OUTCOME_AWAITING_APPROVAL && outcome != OUTCOME_QUEUED &&
+	     outcome != OUTCOME_RUNNING) ||
+	    !named_is_discarded(request))
+		return NULL;
+	if (outcome == OUTCOME_RUNNING)
+		return "This request was not sent. An earlier one with the same business key and "
+		       "different fields is in progress. If that succeeds, a retry gets its "
+		       "result.";
+	operation_id_write(&request->result.id, id);
+	return arena_printf(request->mem,
+			    "This request was not stored, and will not be sent. An earlier one "
+			    "with the same business key and different fields %s. To send this one "
+			    "instead, repeat it after an operator has cancelled the earlier one: "
+			    "counterfoil op cancel %s --why TEXT",
+			    outcome == OUTCOME_QUEUED
+				    ? "is queued, and will be sent"
+				    : "awaits approval, and approving sends only that one",
+			    id)
+		.at;
+}

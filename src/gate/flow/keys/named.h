@@ -22,4 +22,10 @@ enum { NAMED_DIFFERS_IN_CREDENTIAL = 1, NAMED_DIFFERS_IN_FIELDS = 2 };
 /* Once it has its result: how it differs from the write whose result it got by its key; or 0. */
 unsigned named_differences(struct request *request);
 
+/* Has its version 1 business key led it to a write with other fields? */
+bool named_is_discarded(struct request *request);
+
+/* If that write is pending: what this means for the request, and the way out. Otherwise NULL. */
+const char *named_explain_pending(struct request *request);
+
 #endif
