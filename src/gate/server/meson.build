@@ -1,5 +1,6 @@
 sources += files(
   'changes/changes.c',
+  'changes/freed.c',
   'changes/index.c',
   'changes/risks.c',
   'changes/version_1.c',
