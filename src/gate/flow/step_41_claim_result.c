@@ -79,6 +79,11 @@ static enum step replay(struct request *request)
 	request->result.status = answer->status;
 	request->result.headers = answer->headers;
 	request->result.body = answer->body;
+	if (request->face->review && request->result.is_replay && !request->has_waited &&
+	    request->result.state != STATE_FAILED &&
+	    (request->rules.has_unique || request->policy.is_named ||
+	     policy_is_declared_write(&request->policy)))
+		return STEP_REVIEW;
 	return STEP_ANSWER;
 }
 

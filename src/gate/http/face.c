@@ -195,6 +195,7 @@ const struct face http_face = {
 	.collect = collect,
 	.write_lines = write_lines,
 	.check = start_check,
+	.review = intercepted_review,
 	.answer = http_face_answer,
 	.stream = &http_face_stream,
 	.log_begin = log_head,

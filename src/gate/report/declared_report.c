@@ -5,13 +5,13 @@
  */
 #include "gate/report/declared_report.h"
 
+#include "core/rules/tool_call.h"
+#include "gate/report/later_writes.h"
 #include "gate/report/rejection.h"
 #include "gate/view/attempt_note.h"
 
-enum { NAMES_MAX = 72 };
+enum { NAMES_MAX = 72, ERROR_QUOTE_MAX = 40 };
 
-static void add_replay(const struct request *request, struct report_item item,
-		       struct run_report *report);
 static const char *way_out(const struct request *request);
 
 void declared_report(const struct request *request, const struct report_place *place,
@@ -20,11 +20,13 @@ void declared_report(const struct request *request, const struct report_place *p
 	const struct request_result *result = &request->result;
 	const struct action *action = request->policy.action;
 	struct report_item item = {.kind = REPORT_REFUSED, .place = *place};
+	const struct store_operation subject = request_subject(request);
 	const char *note = way_out(request);
 
 	item.action = hash_to_int(action ? action->name : STR("")) | 1;
 	if (result->has_operation)
 		item.id = result->id;
+	later_writes_withdraw(report, &subject);
 	if (note) {
 		snprintf(item.problem, sizeof(item.problem), "%s",
 			 problem_kind(result->problem.problem)->slug);
@@ -33,7 +35,7 @@ void declared_report(const struct request *request, const struct report_place *p
 	} else if (rejection_is_result(request)) {
 		rejection_report(&result->problem, place, report);
 	} else if (result->is_replay && !request->is_claimed) {
-		add_replay(request, item, report);
+		declared_report_replay(request, item, report);
 	}
 }
 
@@ -70,13 +72,19 @@ static const char *differs_in(const struct request *request, struct str names, c
 	return names.len && text.at ? text.at : advice;
 }
 
-static void add_replay(const struct request *request, struct report_item item,
-		       struct run_report *report)
+void declared_report_replay(const struct request *request, struct report_item item,
+			    struct run_report *report)
 {
-	int64_t age_ms = env_wall_ms(request->loop->env) - request->command.operation.created_ms;
+	const struct action *action = request->policy.action;
 
 	item.kind = REPORT_REPLAYED;
-	item.age_ms = age_ms > 0 ? age_ms : 0;
+	item.action = hash_to_int(action ? action->name : report_place_operation(&item.place));
+	if (!action)
+		item.action ^=
+			hash_to_int(str_from(item.place.host)) ^
+			declared_route_digest(request->input.method, request->input.parts.path);
+	item.action |= 1;
+	declared_describe_replay(request, &item);
 	run_report_add(report, &item);
 	if (!request->decided.tolerated.len)
 		return;
@@ -137,4 +145,49 @@ static const char *way_out(const struct request *request)
 	default:
 		return NULL;
 	}
+}
+
+void declared_describe_replay(const struct request *request, struct report_item *item)
+{
+	int64_t age_ms = env_wall_ms(request->loop->env) - request->command.operation.created_ms;
+
+	item->age_ms = age_ms > 0 ? age_ms : 0;
+	if (request->rules.has_unique)
+		report_place_set_note(&item->place, STR("If that response was a failure, declare "
+							"it in an action's `failed_when`"));
+}
+
+int64_t declared_route_digest(struct str method, struct str path)
+{
+	struct hasher hasher = hasher_of(method);
+	bool is_tool = str_equal(method, STR(TOOL_CALL_METHOD));
+	struct str segment;
+
+	while (str_split(&path, '/', &segment))
+		hasher_add_part(&hasher, !is_tool && report_may_be_id(segment) ? STR("") : segment);
+	return hasher_end_number(&hasher) | 1;
+}
+
+/* It quotes only the error's first words, and none that YAML or a terminal would interpret. */
+struct str declared_error_advice(struct str result, struct arena *mem)
+{
+	struct json_error unused;
+	struct json_value *json;
+	struct str text;
+	size_t len;
+
+	if (json_read(result, &json_limits_default, mem, &json, &unused) != 0 ||
+	    !json_at(json, STR("/isError")) || json_at(json, STR("/isError"))->type != JSON_TRUE)
+		return STR("");
+	text = json_str_at(json, STR("/content/0/text"));
+	len = str_span(str_cut(text, ERROR_QUOTE_MAX),
+		       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 :_-");
+	while (len && len < text.len && !strchr(" :,.\n", text.at[len]))
+		len--;
+	text = len ? str_cut(text, len) : STR("TEXT");
+	return arena_printf(mem,
+			    "Check the server, and use op resolve. Only if this error proves that "
+			    "nothing happened, give the tool an action with `failed_when: [{at: "
+			    "/content/0/text, contains: \"%.*s\"}]`",
+			    STR_ARG(text));
 }

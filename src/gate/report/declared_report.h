@@ -16,4 +16,19 @@ void declared_report(const struct request *request, const struct report_place *p
 void resend_report(const struct request *request, const struct report_place *place,
 		   struct run_report *report);
 
+/* Version 1 shares the rest. */
+
+/* `item` has the place and the operation. */
+void declared_report_replay(const struct request *request, struct report_item item,
+			    struct run_report *report);
+
+/* Gives the item of a replay its age and, if it has a business key, its note. */
+void declared_describe_replay(const struct request *request, struct report_item *item);
+
+/* Odd, and equal for paths that differ only in IDs. */
+int64_t declared_route_digest(struct str method, struct str path);
+
+/* The note of a write that this tool result left unknown. Empty unless it has `isError`. */
+struct str declared_error_advice(struct str result, struct arena *mem);
+
 #endif

@@ -5,6 +5,7 @@
 #include "core/path.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
+#include "core/text.h"
 #include "gate/caller/random_key.h"
 #include "gate/edits.h"
 #include "gate/flow/repeat/task.h"
@@ -15,6 +16,7 @@
 #include "gate/guess/request_key.h"
 #include "gate/guess/request_kind.h"
 #include "gate/guess/task_exception.h"
+#include "gate/headers.h"
 #include "gate/operations.h"
 #include "gate/profile_key.h"
 #include "gate/report/coverage.h"
@@ -108,6 +110,20 @@ void intercepted_describe_place(struct exchange *exchange, const struct action *
 	intercepted_name_operation(exchange, exchange->body_text, out);
 }
 
+/* Version 1 reads JSON under any media type, a URL-encoded form, or else the query. */
+static bool lacks_fields(const struct http_request *http, struct str body)
+{
+	struct str type = headers_value(http, STR("Content-Type"));
+
+	body = str_trim(body);
+	if (!body.len && http->framing != HTTP_CHUNKED && !http->length)
+		return !http->parts.query.len;
+	return str_starts_with(body, STR("<")) ||
+	       (type.len && !str_span(body, "{[") && !text_contains_nocase(type, STR("json")) &&
+		!text_contains_nocase(type, STR("urlencoded")) &&
+		!text_contains_nocase(type, STR("graphql")));
+}
+
 /* Most bodies name none, and are not parsed for it. */
 void intercepted_name_operation(const struct exchange *exchange, struct str body,
 				struct report_place *place)
@@ -116,6 +132,7 @@ void intercepted_name_operation(const struct exchange *exchange, struct str body
 	struct operation_names names = exchange->operations;
 	struct arena mem;
 
+	report_place_set_lacks_fields(place, lacks_fields(&exchange->request, body));
 	if (!generation || !str_equal(exchange->request.method, STR("POST")))
 		return;
 	if (!body.len ||
@@ -657,6 +674,27 @@ static void report_repeats(struct request *request)
 		recent_remove(&own->interception->recent->keyed, &own->item.id);
 	if (own->duplicate)
 		report_duplicate(request);
+}
+
+/* Of the proxy listener's clients, only `run --gateway` names itself and fetches a report. */
+struct reviewer intercepted_reviewer(const struct interception *run)
+{
+	return (struct reviewer){
+		run->adoption.is_remote && !run->client.len ? NULL : &run->history->later,
+		run->report, .is_operator = !run->adoption.is_remote && !run->key.len};
+}
+
+bool intercepted_review(struct request *request)
+{
+	const struct intercepted *own = request->input.intercepted;
+	struct reviewer reviewer;
+
+	if (!own)
+		return false;
+	describe(request);
+	reviewer = intercepted_reviewer(own->interception);
+	reviewer.place = own->item.place;
+	return later_writes_review(request, reviewer);
 }
 
 void intercepted_answer(struct request *request)

@@ -56,4 +56,10 @@ void intercepted_report_hold(const struct request *request, const struct report_
 void intercepted_retract_hold(const struct request *request, const struct report_place *place,
 			      struct run_report *report);
 
+/* For face.review. */
+bool intercepted_review(struct request *request);
+
+/* Its place is left to the caller. */
+struct reviewer intercepted_reviewer(const struct interception *run);
+
 #endif

@@ -3,6 +3,7 @@ sources += files(
   'declared_report.c',
   'intercepted.c',
   'keyless_report.c',
+  'later_writes.c',
   'pass_report.c',
   'recorder.c',
   'rejection.c',

@@ -267,6 +267,9 @@ struct recording *recording_begin(struct worker *worker, const struct recorded_w
 		recording->run->counters->writes++;
 		coverage_add_route(recording->run->coverage, &write->place);
 	}
+	if (write->run || write->enclosing)
+		later_writes_withdraw(write->run ? write->run->report : write->enclosing,
+				      &recording->operation);
 	recording->is_claiming = true;
 	submit(recording, on_claimed);
 	return recording;

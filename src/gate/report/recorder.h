@@ -31,6 +31,7 @@ struct recorded_write {
 	bool is_idempotent; /* by a pattern, so its repeats are not reported */
 
 	const struct interception *run; /* counts and reports it; or NULL */
+	struct run_report *enclosing;	/* otherwise that of a wrapper's run; or NULL */
 	struct report_place place;
 };
 

@@ -39,6 +39,9 @@ static const struct {
 	[REPORT_REPLAYED] = {true},
 	[REPORT_TOLERATED] = {true},
 	[REPORT_REFUSED] = {true},
+	[REPORT_DELETED] = {true},
+	[REPORT_UNDONE] = {true},
+	[REPORT_OVERTAKEN] = {true},
 	[REPORT_RESENT] = {true},
 };
 
@@ -59,14 +62,19 @@ static void advise(const struct report_item *line, struct buf *out)
 	} else if (line->kind == REPORT_TASK_HELD && line->detail == DETAIL_NEEDS_ATTEMPT) {
 		buf_printf(out, TASK_ATTEMPT_ADVICE ". ");
 	}
-	if ((line->kind == REPORT_REJECTED || line->kind >= REPORT_REPLAYED) &&
+	if ((line->kind == REPORT_REJECTED || line->kind == REPORT_UNKNOWN ||
+	     line->kind >= REPORT_REPLAYED) &&
 	    report_place_note(&line->place).len)
 		buf_append_str(out, report_place_note(&line->place));
+	else if (report_place_lacks_fields(&line->place) &&
+		 str_equal(str_from(kinds[line->kind].advice), STR(DECLARE)))
+		buf_printf(out, "To stop it, use " PER_TASK_ADVICE);
 	else
 		buf_append_str(out, str_from(kinds[line->kind].advice));
 	if (!operation_id_equal(&line->id, &(struct operation_id){0}))
 		buf_printf(out, "%sOn the gateway, see `counterfoil op show %s`",
 			   out->len ? ". " : "", id);
+	report_advise_free_key(line, NULL, out);
 	if (!out->len)
 		buf_printf(out, "Ask the gateway's operator");
 }

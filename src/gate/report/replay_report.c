@@ -8,6 +8,7 @@
 
 #include "gate/caller/random_key.h"
 #include "gate/flow/repeat/task.h"
+#include "gate/report/declared_report.h"
 #include "store/call_writes.h"
 #include "store/logic/repeat/task.h"
 
@@ -271,12 +272,14 @@ void replay_report(const struct request *request, const struct report_place *pla
 	struct run_report *report = history->report;
 	bool is_replay =
 		result->is_replay && (!result->problem.problem || result->state == STATE_COMPLETED);
+	const struct store_operation subject = request_subject(request);
 	bool was_replayed;
 	size_t position;
 
 	if (!result->has_operation || (request_has_other_runs_result(request) &&
 				       request->repeat.facts.task.obstacle == TASK_DIFFERS))
 		return;
+	later_writes_withdraw(report, &subject);
 	history = history->outer ? history->outer : history;
 	position = position_of(history, &result->id);
 	was_replayed = position < history->count && history->writes[position].is_repeated;
@@ -312,11 +315,15 @@ void replay_report(const struct request *request, const struct report_place *pla
 		    (request->repeat.task.kind == TASK_OF_RUN || is_replayed_by_key(request)))
 			report_task_replay(request, item, history, position);
 		item.kind = REPORT_TASK_REPLAYED;
+		declared_describe_replay(request, &item);
 		task_report_name_run(request, request->repeat.task.run, &item);
 		report->replays[REPORT_REPLAYS_MAX - 1].count += !run_report_add(report, &item);
 	} else if (is_replay && was_resent_with_other_credential(request)) {
 		warn(history->report, REPORT_TASK_OTHER_CREDENTIAL, item);
 	}
+	if (is_replay && request->rules.has_unique && item.kind != REPORT_TASK_REPLAYED &&
+	    !request->is_claimed && result->state != STATE_FAILED)
+		declared_report_replay(request, item, report);
 	if (position < history->count)
 		note_met(history, position);
 	withdraw_warnings(history);

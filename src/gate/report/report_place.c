@@ -67,6 +67,18 @@ void report_place_set_note(struct report_place *place, struct str sentences)
 	}
 }
 
+bool report_place_lacks_fields(const struct report_place *place)
+{
+	return second_text(place->method, sizeof(place->method)).len ||
+	       report_place_is_shared(place);
+}
+
+void report_place_set_lacks_fields(struct report_place *place, bool lacks_fields)
+{
+	(void)set_second_text(place->method, sizeof(place->method),
+			      lacks_fields ? STR("-") : STR(""));
+}
+
 bool report_may_be_id(struct str segment)
 {
 	for (size_t i = 0; i < segment.len; i++) {

@@ -9,8 +9,11 @@
 #include "core/text.h"
 #include "json/json.h"
 
-#define ONLY_COST "other writes then lose their protection"
-#define NOT_SENT  "warning: not sent, "
+#define ONLY_COST    "other writes then lose their protection"
+#define NOT_SENT     "warning: not sent, "
+#define UNDONE	     NOT_SENT "and may have been undone by "
+#define UNDONE_LATER UNDONE "a later write that this run did not repeat"
+#define UNDONE_FIRST UNDONE "a write that this run sent first"
 
 enum next_step {
 	NEXT_SHOW,
@@ -138,14 +141,8 @@ static const struct {
 		 "credential"},
 	[REPORT_TASK_REPLAYED] = {"task_replayed", "replayed", NEXT_SHOW, "See"},
 	[REPORT_TASK_SENT] = {"task_sent", "sent again", NEXT_SHOW, "See"},
-	[REPORT_TASK_UNDONE] =
-		{"task_doubtful",
-		 NOT_SENT "and may have been undone by a later write that this run did not repeat",
-		 NEXT_SHOW, "See", "undone"},
-	[REPORT_TASK_OVERTAKEN] = {"task_doubtful",
-				   NOT_SENT
-				   "and may have been undone by a write that this run sent first",
-				   NEXT_SHOW, "See", "overtaken"},
+	[REPORT_TASK_UNDONE] = {"task_doubtful", UNDONE_LATER, NEXT_SHOW, "See", "undone"},
+	[REPORT_TASK_OVERTAKEN] = {"task_doubtful", UNDONE_FIRST, NEXT_SHOW, "See", "overtaken"},
 	[REPORT_TASK_OTHER_CREDENTIAL] =
 		{"task_doubtful", NOT_SENT "and got the result of another credential", NEXT_REPEAT,
 		 "If that was another user, send it under its own --task, or after",
@@ -227,10 +224,15 @@ static const struct {
 			      "replayed, although it differed from the first request"},
 	[REPORT_REFUSED] = {"rejected", "was rejected"},
 	[REPORT_RESENT] = {"resent", "was sent again, because its probe found nothing"},
+	[REPORT_UNDONE] = {"task_doubtful", UNDONE_LATER, .reason = "undone"},
+	[REPORT_OVERTAKEN] = {"task_doubtful", UNDONE_FIRST, .reason = "overtaken"},
+	[REPORT_DELETED] = {"task_doubtful", UNDONE "a DELETE of its item", .reason = "deleted"},
 	[REPORT_OTHER_FIELDS] =
 		{"first_result",
 		 "got the first result of its business key, although other fields differed",
-		 NEXT_SHOW, "If it is another write, add a field to that key. See", "fields"},
+		 NEXT_SHOW,
+		 "If it is another write, add a field to that key, if every request has it. See",
+		 "fields"},
 	[REPORT_OTHER_CREDENTIAL] =
 		{"first_result",
 		 "got the first result of its business key, although its credential differed",
@@ -413,6 +415,11 @@ static void write_option(const char *option, const struct report_place *place, s
 
 static void advise_only(const struct report_item *line, bool needs_field, struct buf *out)
 {
+	if (needs_field && report_place_lacks_fields(&line->place)) {
+		buf_printf(out, "It has no JSON or form field for a business key. To stop it, "
+				"use " PER_TASK_ADVICE);
+		return;
+	}
 	buf_printf(out, "To stop it, %s --only ",
 		   needs_field ? "choose a field that identifies the write, and use" : "add");
 	report_write_pattern(&line->place, needs_field ? " by FIELD" : "", out);
@@ -603,6 +610,25 @@ static void advise_by_note(const struct report_item *line, const char *data, str
 	report_end_command(data, out);
 }
 
+void report_advise_free_key(const struct report_item *line, const char *data, struct buf *out)
+{
+	bool is_replay = line->kind == REPORT_REPLAYED || line->kind == REPORT_TASK_REPLAYED;
+	char id[OPERATION_ID_TEXT + 1];
+
+	if (is_replay ? !report_place_note(&line->place).len
+		      : line->kind < REPORT_UNDONE || line->kind > REPORT_DELETED)
+		return;
+	if (line->kind == REPORT_TASK_REPLAYED) {
+		buf_printf(out, ". Its result is");
+		write_age(line, out);
+		buf_printf(out, ". %.*s", STR_ARG(report_place_note(&line->place)));
+	}
+	operation_id_write(&line->id, id);
+	buf_printf(out, ". If %s must run again, use `counterfoil op repeat %s --free-key",
+		   line->count > 1 ? "the last of them" : "it", id);
+	report_end_command(data, out);
+}
+
 void report_write_next(const struct report_item *line, struct str run, const char *data,
 		       struct buf *out)
 {
@@ -618,6 +644,7 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		advise_by_note(line, data, out);
 	else
 		advise(line, run, data, out);
+	report_advise_free_key(line, data, out);
 }
 
 enum { TEXT_MAX = 2048 };
@@ -637,7 +664,8 @@ void report_write_json(struct json_writer *json, const struct report_item *line,
 	json_pair(json, "host", str_from(line->place.host));
 	json_put_text(json, "path", str_from(line->place.path));
 	json_put_text(json, "operation", str_from(id));
-	if (line->kind == REPORT_REPLAYED) {
+	if (line->kind == REPORT_REPLAYED ||
+	    (line->kind == REPORT_TASK_REPLAYED && report_place_note(&line->place).len)) {
 		json_name(json, "age_ms");
 		json_integer(json, line->age_ms);
 	}

@@ -40,12 +40,19 @@ static bool is_about_replays(enum report_kind kind)
 	       (kind >= REPORT_TASK_SENT && kind <= REPORT_WITHHELD);
 }
 
+static bool is_suspicion(enum report_kind kind)
+{
+	return kind >= REPORT_UNDONE && kind <= REPORT_DELETED;
+}
+
 bool report_is_same_line(const struct report_item *a, const struct report_item *b)
 {
 	bool is_held = a->kind == REPORT_TASK_HELD || a->kind == REPORT_HELD ||
 		       a->kind == REPORT_UNAPPROVED || a->kind == REPORT_DECIDED;
 	bool is_conflict = a->kind == REPORT_KEY_REUSED || a->kind == REPORT_CREDENTIAL_CHANGED;
 
+	if (is_suspicion(a->kind))
+		return a->kind == b->kind && a->action == b->action && a->content == b->content;
 	if (a->kind >= REPORT_REPLAYED)
 		return a->kind == b->kind && a->action == b->action &&
 		       strncmp(a->problem, b->problem, sizeof(a->problem)) == 0 &&
@@ -102,7 +109,7 @@ struct report_item *run_report_add(struct run_report *report, const struct repor
 		report->dropped += item->kind != REPORT_IN_FLIGHT && item->place.method[0] &&
 				   item->kind != REPORT_TASK_REPLAYED &&
 				   item->kind != REPORT_TASK_SENT &&
-				   item->kind != REPORT_TASK_UNDONE;
+				   item->kind != REPORT_TASK_UNDONE && !is_suspicion(item->kind);
 		return NULL;
 	}
 	if (!is_of_operation(item->kind) && report->items[slot].kind)
@@ -113,7 +120,7 @@ struct report_item *run_report_add(struct run_report *report, const struct repor
 		(void)report_place_widen(&line.place, &report->items[slot].place);
 		line.detail |= report->items[slot].detail;
 	}
-	if (item->kind >= REPORT_REPLAYED && count > 1) {
+	if ((item->kind >= REPORT_REPLAYED || item->kind == REPORT_TASK_REPLAYED) && count > 1) {
 		report_place_merge(&line.place, &report->items[slot].place);
 		if (line.age_ms < report->items[slot].age_ms)
 			line.age_ms = report->items[slot].age_ms;
@@ -348,11 +355,18 @@ static void group(struct report_item *items, size_t count, bool has_ended, bool 
 		bool may_be_spare = item->kind == REPORT_NO_REQUEST || item->kind == REPORT_UNUSED;
 
 		if ((unsigned)item->kind >= REPORT_KINDS || (may_be_spare && !may_have_failed) ||
-		    ((item->kind == REPORT_IN_FLIGHT || item->kind == REPORT_TASK_UNDONE) &&
+		    ((item->kind == REPORT_IN_FLIGHT || item->kind == REPORT_TASK_UNDONE ||
+		      item->kind == REPORT_UNDONE) &&
 		     !has_ended))
 			item->kind = REPORT_NONE;
 		for (size_t later = i + 1; item->kind && later < count; later++) {
-			if (report_is_same_line(item, &items[later])) {
+			if (is_suspicion(item->kind) && is_suspicion(items[later].kind) &&
+			    item->action == items[later].action) {
+				if (items[later].kind ==
+				    REPORT_DELETED) /* one line for each route */
+					*item = items[later];
+				items[later].kind = REPORT_NONE;
+			} else if (report_is_same_line(item, &items[later])) {
 				item->count += items[later].count;
 				items[later].kind = REPORT_NONE;
 			}

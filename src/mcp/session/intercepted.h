@@ -115,6 +115,10 @@ void mcp_report_claim(struct mcp_call *call);
 void mcp_report_result(struct mcp_call *call, bool is_delivered);
 /* The same for version 2, also for a wrapper in a run. */
 void mcp_report_declared(struct mcp_call *call);
+/* For face.review. */
+bool mcp_report_review(struct request *request);
+/* See declared_error_advice(). */
+struct str mcp_result_error_advice(const struct mcp_call *call);
 /* Lists the call if it ran although it repeats an earlier one. Also for a wrapper in a task. */
 void mcp_report_duplicate(const struct mcp_call *call, const struct report_place *place,
 			  struct run_report *report);

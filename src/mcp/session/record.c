@@ -67,12 +67,14 @@ struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write 
 {
 	const struct mcp_session *session = call->session;
 	const struct interception *run = session->run;
+	const struct hub_report *enclosing = mcp_task_find_run(session);
 	struct str task = run ? run->task : str_from(session->hello.task.id);
 	struct str meta = SPAN_AT(call->message.params, "_meta");
 	struct editor *editor = &call->editor;
 
 	write->caller = &call->caller;
 	write->run = run;
+	write->enclosing = enclosing ? enclosing->report : NULL;
 	write->place = mcp_report_place(session, call->tool);
 	write->task = run ? run->task_run : attach_task_run(&session->hello, call->caller.account);
 	write->attempt = (struct store_attempt){

@@ -59,6 +59,8 @@ static void add(const struct mcp_call *call, enum report_kind kind, int64_t deta
 	item.detail = detail;
 	if (kind == REPORT_UNKNOWN && call->request->recovers_itself)
 		report_place_set_note(&item.place, STR(RETRY_ADVICE));
+	else if (kind == REPORT_UNKNOWN)
+		report_place_set_note(&item.place, mcp_result_error_advice(call));
 	run_report_add(report_of(call->session), &item);
 }
 
@@ -169,6 +171,9 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 	const struct interception *run = call->session->run;
 	struct report_item item;
 
+	if (!call->envelope && call->request->rules.has_unique &&
+	    call->request->result.has_operation && report_of(call->session))
+		report_outcome(call, is_delivered);
 	if (!call->envelope)
 		return;
 	item = call_item(call, REPORT_NONE);
@@ -189,6 +194,20 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 		task_scan_end(call->request, run->scans, &item.place);
 	}
 	count(call);
+}
+
+bool mcp_report_review(struct request *request)
+{
+	const struct mcp_call *call = request->owner;
+	const struct hub_report *enclosing = mcp_task_find_run(call->session);
+	struct reviewer reviewer = {0};
+
+	if (call->session->run)
+		reviewer = intercepted_reviewer(call->session->run);
+	else if (enclosing)
+		reviewer = (struct reviewer){&enclosing->history->later, enclosing->report};
+	reviewer.place = mcp_report_place(call->session, call->tool);
+	return later_writes_review(request, reviewer);
 }
 
 void mcp_report_declared(struct mcp_call *call)

@@ -3,6 +3,8 @@
  * content, so the text always says whether anything ran and what to do next.
  */
 #include "base/shell_word.h"
+#include "gate/flow/keys/named.h"
+#include "gate/report/declared_report.h"
 #include "gate/tap.h"
 #include "mcp/protocol/schema.h"
 #include "mcp/session/intercepted.h"
@@ -90,6 +92,13 @@ static struct store_answer last_error(const struct mcp_call *call)
 			.is_kept = !forward->is_over,
 		};
 	return answer;
+}
+
+struct str mcp_result_error_advice(const struct mcp_call *call)
+{
+	return call->own || !call->request->rules.has_unique
+		       ? STR("")
+		       : declared_error_advice(last_error(call).body, call->request->mem);
 }
 
 static void write_last_error(struct buf *out, struct mcp_call *call)
@@ -248,6 +257,7 @@ static void describe_unknown(struct buf *out, struct mcp_call *call,
 	write_data_option(out, call);
 	if (call->request->input.tasks[TASK_OF_RUN].run)
 		buf_printf(out, "\nIf it happened, the task needs its result in --response FILE.");
+	write_detail(out, "For that person", mcp_result_error_advice(call));
 	write_detail(out, "Reason", call->request->command.operation.reason);
 	write_last_error(out, call);
 }
@@ -281,6 +291,12 @@ static void write_resend(struct buf *out, const struct mcp_call *call)
 static void describe_open(struct buf *out, struct mcp_call *call, enum outcome outcome,
 			  const char *id)
 {
+	if (named_is_discarded(call->request) && call->request->result.problem.detail) {
+		buf_printf(out, "%s", call->request->result.problem.detail);
+		if (problem_ends_with_command(&call->request->result.problem))
+			write_data_option(out, call);
+		return;
+	}
 	if (outcome == OUTCOME_AWAITING_APPROVAL)
 		describe_approval(out, call, id);
 	else if (outcome == OUTCOME_QUEUED)

@@ -10,6 +10,7 @@
 #include "core/path_mask.h"
 #include "gate/flow/request.h"
 #include "gate/query.h"
+#include "gate/report/declared_report.h"
 #include "gate/report/remote_report.h"
 #include "proxy/central/central.h"
 #include "proxy/central/sessions.h"
@@ -134,6 +135,10 @@ static void describe_next(struct store_command *command)
 		    command->operation.action.len && command->operation.state == STATE_COMPLETED)
 			line->detail = command->operation.answer.is_kept ? DETAIL_NEEDS_ATTEMPT
 									 : DETAIL_NEEDS_RESPONSE;
+		if (command->result == 0 && line->kind == REPORT_UNKNOWN)
+			report_place_set_note(
+				&line->place,
+				declared_error_advice(command->operation.answer.body, &it->mem));
 		run_report_add(&it->tally.report, line);
 	}
 	if (it->described < it->stored_count) {

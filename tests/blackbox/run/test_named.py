@@ -160,8 +160,8 @@ def test_report_blames_neither_a_fetched_result_nor_a_token_request(start, plain
     assert agent.pay(memo='again') == 'obj_1'
     assert [agent.result('/oauth/token', {'grant_type': 'client_credentials'}) for _ in 'ab'] == ['obj_2', 'obj_3']
     agent.run.end()
-    [line] = agent.run.report
-    assert 'other fields differed' in line
+    replay, line = agent.run.report
+    assert 'replayed from' in replay and 'other fields differed' in line
 
 
 def test_key_of_a_replaced_write_gets_the_result_of_its_replacement(start, plain):
@@ -234,7 +234,7 @@ def test_key_survives_other_declarations(start, file, plain):
 def test_move_to_a_file_is_no_difference_in_fields(start, file):
     start(*BY_INVOICE, token='Bearer ann').pay()
     agent = start(*file({**PAY, **INVOICE}), token='Bearer ann')
-    assert agent.pay() == 'obj_1' and agent.run.end().endswith('1 replayed') and agent.run.report == []
+    assert agent.pay() == 'obj_1' and agent.run.end().endswith('1 replayed') and agent.run.report[1:] == []
 
 
 def test_action_with_a_wrong_route_is_reported(start, file):

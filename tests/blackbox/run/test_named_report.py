@@ -62,7 +62,7 @@ def test_different_refused_and_harmless_writes_are_no_repeats(start, plain):
         agent.result('/x', {}, headers={'Idempotency-Key': f'order-{number}'})
         for path in ('/first', '/second', '/set', '/pay?invoice=1'):
             agent.result(path, {})
-    assert lines(agent, '') == []
+    assert lines(agent, '') == lines(agent, '/pay: replayed')
 
 
 @without_key

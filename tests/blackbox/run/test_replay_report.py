@@ -221,10 +221,10 @@ def test_old_answer_has_a_remedy_without_a_warning(job, plain):
     assert (plain.effects('/lease'), plain.effects('/charges')) == (2, 1)
 
 
-def test_guarded_write_needs_a_permit_and_a_named_one_no_warning(job, plain, shared):
+def test_guarded_write_needs_a_permit_and_a_named_one_its_key_freed(job, plain, shared):
     guard = ('--guard', 'POST /value')
     job([SET, ('/undo', {})], *guard)
-    assert not warnings(job([SET], '--only', 'POST /value'))
+    assert '--free-key' in warnings(job([SET], '--only', 'POST /value'))[0]
     [line] = warnings(job([SET], *guard))
     permit(shared, line)
     job([SET], *guard)
