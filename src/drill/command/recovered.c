@@ -95,14 +95,15 @@ static void compare_tool(struct comparison *it, struct str real, struct str foun
 			 struct str delivered, struct arena *mem)
 {
 	const struct json_value *wanted = content_of(response_json(STR(""), real, mem, NULL), mem);
-	const struct json_value *got = response_json(STR(""), found, mem, NULL);
+	bool is_structured = SPAN_AT(delivered, "structuredContent").len > 0;
+	const struct json_value *got =
+		response_json(STR(""), is_structured ? delivered : found, mem, NULL);
 	const struct json_value *content = content_of(got, mem);
 
 	if (str_equal(SPAN_AT(delivered, "isError"), STR("true")))
 		buf_printf(&it->out, "is an error (isError), since it is not known to fit the "
 				     "tool's outputSchema");
-	else if (delivered.len && SPAN_AT(real, "structuredContent").len &&
-		 !SPAN_AT(delivered, "structuredContent").len)
+	else if (delivered.len && SPAN_AT(real, "structuredContent").len && !is_structured)
 		add_missing(it, STR("structuredContent"));
 	if (wanted)
 		compare_members(it, wanted, content ? content : got);

@@ -144,3 +144,13 @@ def test_tool_result_is_compared(user, body, results):
     ran = user.drill('error-before error-after', '--strict', script=local.agent())
     assert (ran.results, local.payments(user)) == (results, [1, 1])
     assert ('lacks /invoice, /amount' in ran.stdout) == ('wrong' in results)
+
+
+def test_mutation_with_a_command_probe(user):
+    (user.home / 'find.sh').write_text('''echo '{"found": true, "response": {"id": 1, "data": {"made": null}}}' ''')
+    action = {'route': 'POST /graphql', 'mutation': 'made', **KEYED, 'probe': {'command': ['sh', 'find.sh', 'hidden']}}
+    user.configure(upstream={'graphql': ['/graphql']}, version=2, accounts={}, actions={'made': action})
+    ran = user.drill('error-after', '--strict',
+                     script='''send /graphql '{"query": "mutation { made(invoice: 7) }"}' ''')
+    assert (ran.results, user.api.counts('/graphql')) == (['wrong'], [1] * 3)
+    assert 'lacks /data/made' in ran.stdout and 'probe command sh find.sh: ' in ran.stdout
