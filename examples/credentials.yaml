@@ -9,16 +9,18 @@ accounts: {from: key}
 
 upstreams:
   # Sent as a bearer token.
-  default: {url: http://127.0.0.1:9000, credential: service_key}
+  default: {url: http://127.0.0.1:9000, accounts: all, credential: service_key}
 
   # Sent in a custom header.
   metered:
     url: http://127.0.0.1:9000
+    accounts: [acme]
     credential: {secret: metered_key, as: header, header: X-Api-Key}
 
   # OAuth 2.0 client credentials. The secret is the client secret.
   pay:
     url: http://127.0.0.1:9000
+    accounts: [acme]
     credential:
       secret: pay_client
       oauth2:

@@ -7,7 +7,7 @@ import ssl
 import pytest
 
 from harness import tokens
-from harness.fleet import HOST
+from harness.fleet import HOST, Agent
 from harness.gate import config
 from harness.mcp import outcome
 from harness.mcp_http import LEGACY, MODERN, HttpClient, Site
@@ -184,7 +184,8 @@ def test_mcp_through_the_proxy(start, api, version):
     for method in ('initialize', 'tools/list', 'resources/list', 'tools/call'):
         body = {'jsonrpc': '2.0', 'id': 1, 'method': method, 'params': {'name': 'pay', 'arguments': {'id': 'a'}}}
         with agent.connect() as connection:
-            response = connection.request('POST', '/', [('Content-Type', 'application/json')], json.dumps(body).encode())
+            response = connection.request('POST', '/', [('Content-Type', 'application/json')],
+                                          json.dumps(body).encode())
         assert response.status == 403, response
     assert agent.send('/', method='GET') == 'forbidden' and not api.seen()
 
@@ -252,3 +253,25 @@ def test_an_api_key_never_reaches_the_upstream(start_gate, api, version, source)
     assert gate.get('/staff?key=' + key, headers=[own]).status == 403
     gate.get('/staff', headers=[own], account=basic('ann:password'))
     assert api.seen()[-1].get('Authorization') == basic('ann:password')
+
+
+@both_versions
+def test_a_workloads_token_never_reaches_the_upstream(start, api, issuer, version):
+    # Shows that any token for the gateway is dropped on both listeners, while one for another audience passes.
+    proxy = start(version=version, default={'accounts': ['acme']},
+                  accounts=tokens.accounts(str(issuer.file), require={'sub': ['bot']}))
+    agent, renewed = Agent(proxy, {'key': issuer.token()}), issuer.token(jti='renewed')
+    for name, value in placeholders(renewed):
+        agent.send('/staff', {name: value}, 'GET')
+        assert agent.last.status < 300 and api.last('/staff').get(name) is None, value
+    proxy.gate.get('/direct', account='Bearer ' + renewed)
+    assert api.last('/direct').get('Authorization') is None
+    assert agent.send('/staff?token=' + renewed, method='GET') == 'forbidden'
+    created = agent.send('/bill', {'Authorization': bearer(agent)})
+    assert agent.restart().send('/bill', {'Authorization': 'Bearer ' + renewed}) == created
+    assert [seen.get('Authorization') for seen in api.seen('/bill')] == [None]
+    foreign = issuer.bearer(aud='the-api')
+    agent.send('/staff', {'Authorization': foreign}, 'GET')
+    assert api.last('/staff').get('Authorization') == foreign
+    preflight = {'Origin': 'https://app.test', 'Access-Control-Request-Method': 'GET'}
+    assert Agent(proxy, {'key': issuer.token(org='other')}).send('/staff', preflight, 'OPTIONS') == 'forbidden'

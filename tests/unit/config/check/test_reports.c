@@ -147,7 +147,7 @@ static void assert_warning(struct parts parts, const char *fix)
 		       "upstreams: {default: {" UPSTREAM ", %s}}\naccounts: {%s}\n"
 		       "actions: {pay: {route: \"POST %s\", fields: {"
 		       "sum: {type: money, currency: EUR, required: true}, "
-		       "env: {type: string}}, %s}}\n",
+		       "env: {type: string, default: dev}}, %s}}\n",
 		       parts.upstream ? parts.upstream : "", parts.accounts ? parts.accounts : "",
 		       parts.route ? parts.route : "/a/{id}", parts.rules ? parts.rules : "");
 	settings_report_init(&report);
