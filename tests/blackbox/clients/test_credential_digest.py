@@ -22,8 +22,8 @@ def journal(tmp_path):
 @pytest.fixture
 def send(journal, bare):
     def run(client, bearer=0, token=0, **options):
-        return client.ask('send', journal=str(journal), method='POST', url=f'{bare}?token={token}', key='key-1', json={},
-                          headers={'Authorization': f'Bearer {bearer}'}, **{'wait': 0, **options})['outcome']
+        return client.ask('send', journal=str(journal), method='POST', url=f'{bare}?token={token}', key='key-1',
+                          json={}, headers={'Authorization': f'Bearer {bearer}'}, **{'wait': 0, **options})['outcome']
     return run
 
 

@@ -99,7 +99,8 @@ def tools(request, shell, remote):
     def connect():
         if request.param != 'wrapped':
             bank = Remote(shell, remote)
-            bank.start(*(BY if request.param == 'remote' else bank.file({**ACTION, 'unknown_fields': 'keep'}, version=2)))
+            action = {**ACTION, 'unknown_fields': 'keep'}
+            bank.start(*(BY if request.param == 'remote' else bank.file(action, version=2)))
             return bank.run, bank.call
         run = shell.open('--task', 'order', '--host', '127.0.0.1:1')
         client = Client([shell.binary, 'mcp', *BY, '--wrap', '--', sys.executable, '-IS', SERVER, shell.home],

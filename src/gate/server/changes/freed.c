@@ -19,7 +19,7 @@ struct served {
 	struct declaration {
 		char name[72], operation[72], server[112], base_path[112];
 		int64_t route, fields, ordered_fields, accounts, tenants; /* digests */
-		int64_t is_named, is_global, folded_count;
+		int64_t is_named, is_global, folded_count, has_alias, preserves_host;
 	} key;
 	int64_t from_ms, to_ms; /* 0: open */
 	int64_t checked;	/* a digest of the last file that it was compared with */
@@ -30,6 +30,7 @@ static struct declaration describe(const struct load *load, size_t index)
 	const struct settings *settings = load->settings;
 	const struct action *action = &settings->actions[index];
 	const struct key_definition *own = &load->keys->actions[index].own;
+	const struct settings_upstream *upstream = &settings->upstreams[action->upstream];
 	struct hasher ordered = hasher_of(STR(""));
 	struct declaration it = {
 		.route = hash_to_int(action->route.pattern) ^ hash_to_int(action->method),
@@ -38,6 +39,7 @@ static struct declaration describe(const struct load *load, size_t index)
 		.accounts = own->accounts,
 		.is_named = settings_names_action(settings, action),
 		.is_global = action->unique.is_global,
+		.preserves_host = upstream->preserve_host,
 	};
 
 	snprintf(it.name, sizeof(it.name), "%.*s", STR_ARG(own->name));
@@ -51,6 +53,8 @@ static struct declaration describe(const struct load *load, size_t index)
 	it.ordered_fields = hasher_end_number(&ordered);
 	for (size_t i = 0; i < own->tenant_header_count; i++)
 		it.tenants ^= hash_to_int(own->tenant_headers[i]);
+	for (size_t i = 0; settings_has_proxy(settings) && i < upstream->hosts.count; i++)
+		it.has_alias |= !str_starts_with(own->server, upstream->hosts.texts[i]);
 	return it;
 }
 
@@ -84,6 +88,8 @@ static const char *find_change(const struct load *load, const struct declaration
 		return "`by` or a parameter of the route has changed";
 	if (!has_address && strcmp(now.name, old->name) != 0)
 		return "the action has another name";
+	if (has_address && old->has_alias && now.preserves_host != old->preserves_host)
+		return "`preserve_host` has changed";
 	if (now.is_global < old->is_global || now.folded_count < old->folded_count)
 		return "`scope` or `ignore_case` has changed";
 	if (!old->is_global &&
