@@ -36,6 +36,7 @@ struct attempt {
 	size_t count, unused_count, chosen;
 	const struct json_value *unused_answer; /* to the chosen one, if it was a success */
 	int unused_status;
+	bool is_parent_unused; /* the chosen one differs in a route parameter */
 
 	/* The proposal. Each entry of a list follows ", ". */
 	struct search_place place;
@@ -243,6 +244,7 @@ static bool add_unused(struct attempt *it, const struct rule_part *part)
 	}
 	if (it->unused_status != 200) {
 		it->chosen = it->unused_count;
+		it->is_parent_unused = !part->pointer.len && !part->header.len;
 		it->unused_status = ask->status;
 		it->unused_answer = ask->status == 200 ? answer : NULL;
 	}
@@ -408,11 +410,25 @@ static bool find_rename(struct attempt *it)
 	return count == 1;
 }
 
+/* As GET /orders/7 does for POST /orders/7/ship. A PUT may create what it names. */
+static bool fetches_existing(struct attempt *it)
+{
+	const struct ask *ask = &it->runner.ask;
+	struct str rest = str_from_index(ask->request.target, ask->target.len);
+
+	return !it->place.is_listed && !ask->inquiry->with && !it->search->is_command &&
+	       str_starts_with(ask->request.target, ask->target) &&
+	       (rest.len ? rest.at[0] == '/' : str_equal(ask->request.method, STR("PATCH")));
+}
+
 static bool prove_found(struct attempt *it)
 {
 	const struct ask *ask = &it->runner.ask;
 	bool is_found;
 
+	if (fetches_existing(it))
+		return explain(it, "this resource was there before the write. Search for what the "
+				   "write creates, or use --search-command");
 	allow_rewritten_fields(it);
 	is_found = finds_written(it);
 	if ((!is_found || it->has_leftovers) && !it->search->is_command && find_rename(it))
@@ -442,6 +458,9 @@ static bool prove_absent(struct attempt *it)
 	bool can_be_absent =
 		it->search->is_command || it->place.empty.at || is_not_found(it->unused_status);
 
+	if (it->place.is_listed && !it->place.empty.at && it->is_parent_unused)
+		return give_up(it, "an unused key names a parent that does not exist, so no empty "
+				   "list was seen. Add absent.empty by hand");
 	it->has_absent = can_be_absent;
 	for (int i = 0; i < EXTRAS_MAX && !it->why.len && propose(it); i++) {
 		const struct json_value *answer =

@@ -96,7 +96,8 @@ static int grade(const struct derivation *it, size_t index, struct str pointer)
 		is_distinct |= !is_common(wanted) ||
 			       (wanted->type > JSON_TRUE && !search_is_equal(wanted, first));
 	}
-	if (is_hit && first->type == JSON_OBJECT && equal)
+	if (is_hit && first->type == JSON_OBJECT &&
+	    (equal || (!index && !pointer.len && !it->unused)))
 		return 4;
 	if (is_equal && (naming || is_distinct))
 		return 2 + naming;

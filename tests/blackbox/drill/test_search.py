@@ -81,7 +81,6 @@ def test_derived_probe_recovers_and_resends(user, answer, search):
     assert (ran.returncode, [len(run) for run in user.api.runs]) == (0, [2, 1, 1, 1, 1])
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize('beside', [{'next': 'abc'}, {'total': 40}, {'total_pages': 3, 'count': None},
                                     {'zz': 'abc', 'count': None}, {'is_last': False}], ids=str)
 def test_page_proves_no_absence(user, beside):
@@ -169,3 +168,35 @@ def test_command_must_tell_keys_apart(user, condition, is_kept):
                                            else echo '{{"found": false}}'; fi''')
     probe, _ = init(user, None, 'sh "find it"', response=lambda item: {'id': item['id']})
     assert probe == ({'command': ['sh', 'find it'], 'found': {'as': 201}, 'settle': '2m'} if is_kept else None)
+
+
+@pytest.mark.parametrize('key, arguments', [('invoice', '$API/v1/payments -d invoice=canary%201'),
+                                            ('invoice', '$API/v1/payments?invoice=canary%201 --json {}'),
+                                            ('header:X-Invoice', '$API/v1/payments --json {} -H "X-Invoice: canary 1"')])
+def test_key_outside_a_json_body(user, key, arguments):
+    """In a form, the query or a header."""
+    class Fixed(Payments):
+        def do_POST(self):
+            self.rfile.read(int(self.headers['Content-Length']))
+            self.items().append({'id': 'p1', 'invoice': 'canary 1'})
+            self.respond(201, {'id': 'p1'})
+
+    user.api.RequestHandlerClass, user.api.answer, user.api.searched = Fixed, listed, []
+    ran = user.init('--protect', f'{PAY} by {key}', '--search', f'GET /v1/payments?invoice={{{key}}}',
+                    script=f'curl -fs {arguments} -H "Authorization: Bearer canary"')
+    assert 'proves both' in ran.stderr
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('search, reason', [('GET /orders/{id}', 'no probe was written: this resource was there'),
+                                            ('GET /orders/{id}/refunds', 'names a parent that does not exist')])
+def test_missing_parent_is_no_missing_write(user, search, reason):
+    """The order exists with or without its refund."""
+    class Orders(Handler):
+        def do_GET(self):
+            answer = {'/orders/1': {'id': 1}, '/orders/1/refunds': [{'id': 1}]}.get(self.path)
+            self.respond(200 if answer else 404, answer)
+
+    user.api.RequestHandlerClass = Orders
+    ran = user.init('--protect', 'POST /orders/*/refunds by id', '--search', search, script='post /orders/1/refunds {}')
+    assert reason in ran.stderr
