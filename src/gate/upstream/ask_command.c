@@ -41,6 +41,11 @@ static void finish(struct command_run *run)
 		ask_judge(ask, 0, STR(""));
 		why = str_from(ask->why);
 	}
+	if (ask->verdict == INQUIRY_ABSENT && command_input_is_partial(ask)) {
+		ask->verdict = INQUIRY_DOUBT;
+		why = STR("The command found nothing, but the write did not carry the action's "
+			  "marker or downstream key. Resolve the operation.");
+	}
 	if (ask->verdict == INQUIRY_DOUBT && why.at && run->process.line[0])
 		why = arena_printf(ask->mem, "%s" INQUIRY_STDERR "%s", why.at, run->process.line);
 	ask->why = why.at ? why.at : ask->why;

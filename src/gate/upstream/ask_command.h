@@ -13,6 +13,9 @@ bool ask_command_start(struct ask *ask);
 /* The program's input, in ask->mem. `at` is NULL if it cannot show the write faithfully. */
 struct str command_input(const struct ask *ask);
 
+/* Whether the write lacked its action's marker or downstream key, which the program may seek. */
+bool command_input_is_partial(const struct ask *ask);
+
 /*
  * What an operation stores of its search. Writes that the program could confuse have the same
  * question, whatever their account, task and headers. `parts` are the values of `by`, or NULL

@@ -130,6 +130,22 @@ static struct str name_of(const struct action *action)
 				      : action->operation;
 }
 
+static bool lacks_key(const struct ask *ask)
+{
+	return policy_has_downstream_key(ask->policy) && ask->operation->state != STATE_COMPLETED &&
+	       !downstream_key_is_at(&ask->policy->downstream_key, policy_service(ask->policy),
+				     ask->request.key_place);
+}
+
+bool command_input_is_partial(const struct ask *ask)
+{
+	const struct action *action = ask->policy->action;
+
+	return (ask->request.key_place.len && lacks_key(ask)) ||
+	       (action->marker.at.len && !action->downstream_key.omits_marker &&
+		!ask->marker.value.len);
+}
+
 struct str command_input(const struct ask *ask)
 {
 	const struct policy *policy = ask->policy;
@@ -155,10 +171,7 @@ struct str command_input(const struct ask *ask)
 		json_pair(&json, "account", operation->account);
 	if (ask->marker.value.len)
 		json_pair(&json, "marker", ask->marker.value);
-	if (policy_has_downstream_key(policy) &&
-	    (operation->state == STATE_COMPLETED ||
-	     downstream_key_is_at(&policy->downstream_key, policy_service(policy),
-				  ask->request.key_place)))
+	if (policy_has_downstream_key(policy) && !lacks_key(ask))
 		json_pair(&json, "downstream_key",
 			  downstream_key_of(&operation->id, operation->probe, key));
 	json_close_object(&json);

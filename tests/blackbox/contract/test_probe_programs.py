@@ -115,8 +115,8 @@ def test_a_failure_is_recognised(bench):
 
 def test_errors_are_for_operators(bench):
     # Only the last line is kept, and the client sees none of it.
-    lost = bench.lose('seq 100000 >&2; printf "token \\033expired\\n\\n" >&2; exit 1')
-    assert bench.ask('show', lost)['attempts'][-1]['note'].endswith('status 1. Its last error line: token  expired')
+    lost = bench.lose('seq 100000 >&2; printf "\\377token \\033expired\\n\\n" >&2; exit 1')
+    assert bench.ask('show', lost)['attempts'][-1]['note'].endswith('last error line: \ufffdtoken  expired')
     status = bench.gate.request('GET', f'/.counterfoil/operations/{lost.operation}',
                                 headers={'Counterfoil-Key': bench.keys['shop']})
     assert b'status 1.' in status.body and b' expired' not in status.body + lost.body

@@ -3,6 +3,7 @@ import json
 
 import pytest
 from harness.clock import RealClock
+from harness.gate import command
 from harness.waiting import eventually
 
 from .bank import LOST
@@ -110,6 +111,29 @@ def test_a_late_command(start, name, by):
         job.operate('op', 'resolve', lost.operation, '--probe')
         assert job.show(lost)['state'] == 'completed'
     assert job.request(0).body == FOUND['response']
+
+
+@pytest.mark.parametrize('rule', [{'downstream_key': 'X-Key'}, {'marker': {'at': '/note'}}], ids=['key', 'marker'])
+def test_a_value_that_was_never_sent(start, rule):
+    # The command may search for it, so its miss proves nothing.
+    job = start('data', has_probe=False)
+    lost = lose(job)
+    job.says({'found': False})
+    job.entrance.actions['pay'].update(rule, probe=job.probe)
+    job.entrance.restart()
+    ran = command('op', 'probe', lost.operation, '--data', job.entrance.data)
+    assert 'inconclusive' in ran.stdout and 'did not carry' in ran.stdout
+
+
+def test_an_operator_needs_no_run(start):
+    # The run and its gateway have ended.
+    job = start('run')
+    lost = lose(job)
+    job.entrance.end_clients()
+    job.entrance.shell.stop_gateway()
+    job.says(FOUND)
+    job.operate('op', 'resolve', lost.operation, '--probe')
+    assert job.show(lost)['state'] == 'completed'
 
 
 def test_each_run_has_its_own_environment(start):
