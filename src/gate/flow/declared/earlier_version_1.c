@@ -484,10 +484,16 @@ static enum sender_relation relate_plain(const struct request *request,
 }
 
 /* As in named_keys.c: the tenant's digest also includes ignored headers. */
-static bool key_covers_tenant(const struct declared_lookup *lookup)
+static bool key_covers_tenant(const struct request *request, const struct store_operation *write)
 {
-	return lookup->kind == LOOKUP_NAMED_KEY &&
-	       header_digests_flags(lookup->hit.record->header_digests) & HEADERS_RECORDED;
+	for (size_t i = 0; request->declared && i < request->declared->claim.count; i++) {
+		const struct declared_lookup *each = &request->declared->claim.lookups[i];
+
+		if (each->kind == LOOKUP_NAMED_KEY && !each->is_guard && each->hit.record &&
+		    operation_id_equal(&each->hit.record->id, &write->id))
+			return header_digests_flags(write->header_digests) & HEADERS_RECORDED;
+	}
+	return false;
 }
 
 static int compare_callers(struct request *request, const struct declared_lookup *lookup,
@@ -529,7 +535,7 @@ static int compare_callers(struct request *request, const struct declared_lookup
 	if (differs && difference.role != HEADER_CREDENTIAL)
 		differences_add(&match->sender.headers, difference.name.text);
 	else if (differs || lookup->is_guard ||
-		 !(key_covers_tenant(lookup) || earlier_has_tenant_of(request, write)))
+		 !(key_covers_tenant(request, write) || earlier_has_tenant_of(request, write)))
 		match->sender.relation = SENDER_OTHER_USER;
 	return 0;
 }

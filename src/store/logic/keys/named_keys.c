@@ -188,6 +188,22 @@ int named_take_over(struct ledger *ledger, const struct store_command *command, 
 	return r;
 }
 
+int named_adopt_tenant(struct ledger *ledger, struct store_command *command,
+		       const struct store_operation *record)
+{
+	struct store_operation *owner;
+	int r;
+
+	if (!command->claim.named || !record_awaits_retry(record) ||
+	    claim_has_tenant(command, record))
+		return 0;
+	r = named_find_owner(ledger, command, &owner);
+	if (r == 0 && command->claim.relation == NAMED_SAME_CALLER &&
+	    operation_id_equal(&owner->id, &record->id))
+		command->operation.tenant = record->tenant;
+	return MIN(r, 0);
+}
+
 int named_keys_decide(struct ledger *ledger, const struct store_command *command, int64_t op)
 {
 	struct ledger_rule rule = {0};

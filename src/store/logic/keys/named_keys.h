@@ -25,6 +25,13 @@ int named_take_keys(struct ledger *ledger, const struct store_command *command);
  */
 int named_take_over(struct ledger *ledger, const struct store_command *command, int64_t op);
 
+/*
+ * `record` has the claim's idempotency key. If it is unsent and has its business key too, an
+ * ignored header or a move must not stop the retry, so the claim gets its tenant. 0, or a failure.
+ */
+int named_adopt_tenant(struct ledger *ledger, struct store_command *command,
+		       const struct store_operation *record);
+
 /* 1: the claim is named, and only business keys relate it to `op`. 0, or a failure. */
 int named_keys_decide(struct ledger *ledger, const struct store_command *command, int64_t op);
 
