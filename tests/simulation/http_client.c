@@ -91,6 +91,9 @@ struct str http_head(const struct client *client, const char *method, const char
 	int subject = client->line->option[FLEET] ? 0 : client->account;
 
 	headers = text_of("%s%s", run_task_headers(client), headers).at;
+	if (client->line->option[IGNORED_HEADER] && client->write && client->write->route->is_named)
+		headers =
+			text_of("X-Project-Run-Id: %d\r\n%s", client->write->attempts, headers).at;
 	if (client->line->option[CLIENT_TOKENS])
 		return text_of("%s /%s HTTP/1.1\r\nHost: " UPSTREAM_HOST "\r\n"
 			       "Authorization: AWS4-HMAC-SHA256 Credential=account-%d-token-%d/"

@@ -43,6 +43,7 @@ void named_generate(uint64_t seed, struct script *out)
 	for (struct line *line = out->lines; line->level; line++) {
 		if (line->level == LEVEL_CLIENT) {
 			line->kind = is_remote ? &remote_client : &run_client;
+			line->option[IGNORED_HEADER] = seed % 3 == 0;
 		} else if (line->level == LEVEL_STEP) {
 			line->route = random_below(&state, 3) ? named : unnamed;
 			line->option[ITEM] = random_below(&state, 2);

@@ -44,7 +44,7 @@ const char gateway_configuration[] =
 	"without_token: generate\n"
 	"log: {level: warning}\n"
 	"audit: {checkpoint_interval: 1h}\n"
-	"tokens: {max_wait: 2s}\n"
+	"tokens: {max_wait: 2s, ignore_headers: [X-Project-Run-Id]}\n"
 	"mcp: {wait: 800ms, timeout: 1s}\n"
 	"outbox: {first_pause: 100ms}\n"
 	"upstreams:\n"

@@ -29,6 +29,7 @@ static const struct {
 	[STREAMS] = {"streams", LEVEL_CLIENT, 100, .only_for = &remote_client},
 	[NEW_KEYS] = {"new_keys", LEVEL_CLIENT},
 	[ONLY] = {"only", LEVEL_CLIENT},
+	[IGNORED_HEADER] = {"ignored_header", LEVEL_CLIENT},
 	[JOB] = {"job", LEVEL_CLIENT},
 	[WORKER] = {"worker", LEVEL_CLIENT},
 	[FLEET] = {"fleet", LEVEL_CLIENT, 0, {1, 50, 3000, 3000}},

@@ -24,13 +24,14 @@ enum option {
 	TASK,	      /* its runs have a task ID */
 	EXACT,	      /* and --exact */
 	KEEP_ALIVE,
-	LATE_RECEIPTS, /* of the first client: every receipt of the history waits for a lock */
-	PATIENT,       /* it waits as long as advised, and not just a part of that */
-	MODERN,	       /* a remote client uses revision 2026-07-28, without handshake or session */
-	SESSIONS,      /* of the first client: the remote server has sessions */
-	STREAMS,       /* likewise: it responds with SSE */
-	NEW_KEYS,      /* each attempt of a tool call has a new key in its arguments */
-	ONLY,	       /* likewise: every run names some writes with --only (see named.c) */
+	LATE_RECEIPTS,	/* of the first client: every receipt of the history waits for a lock */
+	PATIENT,	/* it waits as long as advised, and not just a part of that */
+	MODERN,		/* a remote client uses revision 2026-07-28, without handshake or session */
+	SESSIONS,	/* of the first client: the remote server has sessions */
+	STREAMS,	/* likewise: it responds with SSE */
+	NEW_KEYS,	/* each attempt of a tool call has a new key in its arguments */
+	ONLY,		/* likewise: every run names some writes with --only (see named.c) */
+	IGNORED_HEADER, /* under ONLY: each request has another value in a guessed tenant header */
 
 	/* of a job, which is the only client of its script (see jobs/job.h) */
 	JOB,

@@ -10,7 +10,7 @@ static const struct declared_action actions[] = {
 	{{"charge", GUARDED, "POST", .deduplicates = true}, .opens_budget = true},
 	{{"order", GUARDED, "POST", .has_probe = true}, .unique_ms = 6000},
 	{{"bill", GUARDED, "POST", .deduplicates = true}, .unique_ms = 6000},
-	{{"ship", GUARDED, "POST"}, .unique_ms = 2000, .is_global = true},
+	{{"ship", GUARDED, "POST"}, .unique_ms = 2000, .is_global = true, .omits_fields = true},
 	{{"enrol", GUARDED, "POST"}, .unique_ms = 9000, .new_unique_ms = 1000},
 	{{"admit", GUARDED, "POST"}, .unique_ms = 9000, .new_unique_ms = 1000, .has_outbox = true},
 	{{"clear", GUARDED, "POST"}, .unique_ms = 6000, .opens_budget = true, .is_job = true},
@@ -104,6 +104,16 @@ static const char *approval_change(enum approval_condition approval)
 /* A queued call loses its trace ID, so an argument outside the fingerprint numbers it. */
 #define TOOL_FIELDS "shop: {type: string}, sent: {type: integer, server_assigned: true}"
 
+static const char *with_fields(const char *text, const struct declared_action *action)
+{
+	ADD(text, "unknown_fields: keep");
+	ADD(text, "fields: {amount: {type: money, currency: currency, required: true},");
+	ADD(text, "  currency: {type: string, required: true}, item: {type: integer},");
+	ADD(text, "  version: {type: integer}, payment: {type: string, required: true}%s}",
+	    is_tool(action) ? ", " TOOL_FIELDS : "");
+	return text;
+}
+
 static const char *interface_of(const struct declared_action *action)
 {
 	const char *name = action->route.name, *text = text_of("  %s:\n", name).at;
@@ -115,11 +125,8 @@ static const char *interface_of(const struct declared_action *action)
 		ADD(text, "route: POST /%s/{shop}", name);
 		ADD(text, "headers: [X-Region]");
 	}
-	ADD(text, "unknown_fields: keep");
-	ADD(text, "fields: {amount: {type: money, currency: currency, required: true},");
-	ADD(text, "  currency: {type: string, required: true}, item: {type: integer},");
-	ADD(text, "  version: {type: integer}, payment: {type: string, required: true}%s}",
-	    is_tool(action) ? ", " TOOL_FIELDS : "");
+	if (!action->omits_fields || !declared.records || is_tool(action))
+		text = with_fields(text, action);
 	ADD(text, "failed_when: [{at: %s/error, is: declined}]", result);
 	if (!is_tool(action))
 		ADD(text, "unknown_when: [{at: /error, is: internal}]");
@@ -186,12 +193,14 @@ const char *declared_configuration(void)
 		"audit: {checkpoint_interval: 1h}\n"
 		"outbox: {first_pause: 100ms, attempts: 4}\n"
 		"tokens: {max_wait: 1s, retention: %dms, tombstones: %dms}\n"
-		"upstreams: {default: {url: 'http://" UPSTREAM_HOST "%s', timeout: %dms}}\n"
+		"upstreams: {default: {url: 'http://" UPSTREAM_HOST "%s', timeout: %dms%s}}\n"
 		"accounts: {from: %s}\n%s%s"
 		"actions:\n",
 		RETENTION_MS, TOMBSTONE_MS,
 		declared.reload == OTHER_URL ? ":81', moved_from: 'http://" UPSTREAM_HOST : "",
-		ACTION_TIMEOUT_MS, declared.has_api_keys ? "key" : accounts,
+		ACTION_TIMEOUT_MS,
+		declared.is_project ? ", preserve_host: true, hosts: [" UPSTREAM_HOST "]" : "",
+		declared.has_api_keys ? "key" : accounts,
 		declared.records ? "undeclared: record\n" : "",
 		declared.has_tools ? "mcp_servers: {bank: {upstream: default}}\n"
 				     "mcp: {wait: 400ms, timeout: 300ms}\n"

@@ -44,6 +44,7 @@ struct declared_action {
 	bool is_job;	   /* the upstream returns 202, and the gateway polls */
 	int unique_ms;	   /* of the business key, which is the shop and the item; 0: it has none */
 	bool is_global;	   /* its business key or lock */
+	bool omits_fields; /* under `undeclared: record` */
 	int new_unique_ms; /* after NEW_POLICY, which also makes it global; or 0 */
 	bool opens_budget, spends_budget, allows_unknown_budget;
 	bool reopens_budget; /* its response has the ID of an earlier payment */
@@ -98,6 +99,7 @@ struct sent {
 	int64_t acknowledged;	   /* when a client first got its effect */
 	int64_t seen_wall;	   /* on the wall clock, when its operation was first seen */
 	int64_t cancelled;	   /* or denied */
+	int64_t forbidden;	   /* when it was resolved with --no-retry */
 	bool is_to_be_undone;
 	bool has_freed_key, has_freed_lock; /* by an operator */
 };

@@ -59,6 +59,9 @@ static void finish(struct intervention *intervention, int status, struct str bod
 	count(text_of("command: %s %s", option_name(kind), status == 200 ? "succeeds" : "fails")
 		      .at);
 	intervention->vote.is_void |= status / 100 == 4;
+	if (status == 200 && kind == RESOLVE && !intervention->effect &&
+	    intervention->cause->attempt->option[RESOLVE] != 1)
+		intervention->first->forbidden = now();
 	if (status != 200 || (kind != CANCEL && kind != DENY))
 		return;
 	intervention->first->cancelled = now();
@@ -273,6 +276,19 @@ static void begin(void *argument)
 		look_at(intervention, STR("/operations?limit=1"), choose_newest);
 }
 
+/* A run keeps only business keys after a move. */
+static bool runs_may_move(void)
+{
+	for (const struct line *line = world.script->lines; line->level; line++) {
+		const struct declared_action *action = (const struct declared_action *)line->route;
+
+		if (line->level == LEVEL_STEP &&
+		    (!action->unique_ms || action->approval || !line->option[KEYLESS]))
+			return false;
+	}
+	return true;
+}
+
 static bool applies(enum option kind, const struct sent *cause)
 {
 	switch (kind) {
@@ -286,9 +302,10 @@ static bool applies(enum option kind, const struct sent *cause)
 	case UNDO:
 	case PEEK:
 		return cause->result;
-	case NEW_POLICY: /* a run keeps its settings */
-		return !declared.is_project &&
-		       (cause->action->approval || cause->action->new_unique_ms);
+	case NEW_POLICY: /* a run keeps its settings, so the next one's rules must not differ */
+		if (declared.is_project)
+			return cause->attempt->option[NEW_POLICY] == OTHER_URL && runs_may_move();
+		return cause->action->approval || cause->action->new_unique_ms;
 	default:
 		return cause->action->approval && !cause->result;
 	}

@@ -9,6 +9,7 @@ static const char twice[] = "15. An idempotency key has at most one effect";
 static const char unguarded[] = "15. A write without a key runs once while it is retained";
 static const char changed[] = "15. A changed key never executes or gets a success";
 static const char expired[] = "15. An expired key never gets a success";
+static const char unwanted[] = "15. A task never sends its write again after --no-retry";
 static const char altered[] = "15. A request arrives as it was sent";
 static const char false_success[] = "16. A client that is told of a success has its effect";
 static const char false_failure[] = "16. A write that is reported as not executed has no effect";
@@ -116,6 +117,16 @@ static bool is_intact(const struct sent *request, struct str message)
 	       number_after(message, "Bearer account-") == request->client->account;
 }
 
+static void check_not_forbidden(const struct sent *request)
+{
+	for_each_sent (each) {
+		if (each->forbidden && each->forbidden < request->at && request->client->has_task &&
+		    each->client == request->client && has_same_content(each, request) &&
+		    !may_have_passed(each->at, RETENTION_MS + TOMBSTONE_MS))
+			violate(unwanted, text_of("#%d was resolved so", each->number));
+	}
+}
+
 void check_key_arrival(const struct sent *request, struct str message)
 {
 	if (!is_intact(request, message))
@@ -124,6 +135,7 @@ void check_key_arrival(const struct sent *request, struct str message)
 	    (request->arrivals ||
 	     (!is_tool(request->action) && !str_equal(request->upstream_key, request->key))))
 		violate(not_direct, STR("it is resent, or has another key"));
+	check_not_forbidden(request);
 	check_unchanged(request, request->at);
 }
 

@@ -146,6 +146,13 @@ static const struct {
 	{"client http; step wire|withdraw|export amount=25|60; "
 	 "attempt approve rate_limit|lose_request|forbidden new_policy=0|1 backoff=150; "
 	 "attempt resolve=0|1 reword=0|1 retry_of backoff=0|2500"},
+	/* A task restarts after its write was resolved with --no-retry. */
+	{"client run task; step send|pay|ship keyless=0|1; "
+	 "attempt lose_request resolve=2 backoff=200|3500; attempt new_run new_key; attempt "
+	 "new_run"},
+	/* The upstream moves between two runs. */
+	{"client run; step pay|ship keyless; "
+	 "attempt latency|lose_response|rate_limit new_policy=2 backoff=100; attempt new_run"},
 };
 
 void outline_draw(uint64_t *state, struct script *out)

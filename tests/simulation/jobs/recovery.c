@@ -62,8 +62,6 @@ static struct str response_of(const struct effect *effect)
 static struct str verdict_on(struct str operation)
 {
 	struct span_cursor attempts = {.rest = SPAN_AT(operation, "attempts")};
-	bool keeps_key = !job_option(RANDOM_KEYS) &&
-			 !str_contains(SPAN_AT(operation, "token"), STR("generated-"));
 
 	while (span_next(&attempts)) {
 		int label = number_after(attempts.value, "\"step\":\"");
@@ -76,7 +74,7 @@ static struct str verdict_on(struct str operation)
 					       response_of(&world.effects[i]).at);
 		}
 	}
-	return keeps_key || jitter() % 2 ? STR("false,\"retry\":true") : STR("false");
+	return STR("false,\"retry\":true");
 }
 
 static void resolve(struct str operation)
