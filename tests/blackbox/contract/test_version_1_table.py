@@ -21,7 +21,7 @@ API_KEYS = {'accounts': {'from': 'key'}}
 PAYMENTS = {'route': 'POST /payments', 'fields': {'invoice_id': {'type': 'string', 'required': True}},
             'unique': {'by': ['invoice_id']}}
 # The header that changes in each column's retry. In the last column, the first response is 200 {"ok": false}.
-COLUMNS = ('Authorization', 'X-Worker', 'X-Merchant-Request-Id', None)
+COLUMNS = ('Authorization', 'X-Worker', 'X-Merchant-Id', None)
 
 
 @dataclasses.dataclass

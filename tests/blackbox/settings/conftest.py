@@ -1,0 +1,1 @@
+from run.conftest import one_system_root  # noqa: F401
