@@ -336,7 +336,9 @@ int task_write_before_claim(struct request *request)
 	if (request->input.repeat.task_use == TASK_JOINS && !request->has_waited)
 		request->command.caller.credentials = carriers_of(
 			request->policy.settings, policy_upstream(&request->policy), exchange);
-	if (!request_has_task(request) || request->input.repeat.task)
+	/* An inbox event is known by its ID, and has no digests of its headers. */
+	if (!request_has_task(request) || request->input.repeat.task ||
+	    policy_is_inbox(&request->policy))
 		return 0;
 	may_create = request_kind_of(request) != REPEAT_IDEMPOTENT;
 	if (may_create ? task_exception_runs_again(request)

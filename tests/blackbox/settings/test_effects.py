@@ -18,6 +18,7 @@ from . import action_rows, recovery_rows, upstream_rows  # noqa: F401
 from .steps import ROWS
 
 COLUMNS = ('run', 'serve', 'plain-task', 'serve-task', 'proxy')
+QUICK = {(ACTION + 'inbox.id', 'plain-task')}
 QUICK_EVERY = 97  # of the cells, so that `make test` has some of each column
 
 
@@ -48,7 +49,8 @@ CELLS = [(row, column) for row in ROWS for column in COLUMNS if column not in ro
 
 @pytest.mark.parametrize('row, column', [
     pytest.param(row, column, id=f'{row.setting.replace(".pay", "").replace(".default", "")}-{column}',
-                 marks=pytest.mark.slow if number % QUICK_EVERY else pytest.mark.every_case)
+                 marks=pytest.mark.every_case if number % QUICK_EVERY == 0 or (row.setting, column) in QUICK
+                 else pytest.mark.slow)
     for number, (row, column) in enumerate(CELLS)])
 def test_setting(row, column, tmp_path, clock, certs):
     for is_control, value in (False, row.value), (True, row.other):
