@@ -172,7 +172,7 @@ def test_command_must_tell_keys_apart(user, condition, is_kept):
 
 @pytest.mark.parametrize('key, arguments', [('invoice', '$API/v1/payments -d invoice=canary%201'),
                                             ('invoice', '$API/v1/payments?invoice=canary%201 --json {}'),
-                                            ('header:X-Invoice', '$API/v1/payments --json {} -H "X-Invoice: canary 1"')])
+                                            ('header:X-Invoice', '$API/v1/payments --json {} -H"X-Invoice: canary 1"')])
 def test_key_outside_a_json_body(user, key, arguments):
     """In a form, the query or a header."""
     class Fixed(Payments):
