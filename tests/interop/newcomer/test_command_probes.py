@@ -25,10 +25,12 @@ def test_apprise_with_ntfy(user):
 def test_aws_cli_with_moto(user):
     """The write is a signed form, and its response XML. Moto makes a second VPC with the same block."""
     shutil.copy(ROOT / 'examples/probes/aws-vpc.sh', user.home)
+    tools = ROOT / 'build-interop/tools/bin'
+    assert (tools / 'aws').exists()  # an older CLI ignores AWS_ENDPOINT_URL
     with Moto() as moto:
         host = f'127.0.0.1:{moto.port}'
         user.variables.update(
-            PATH=f'{user.variables["PATH"]}:{ROOT}/build-interop/tools/bin', AWS_ENDPOINT_URL=f'http://{host}',
+            PATH=f'{tools}:{user.variables["PATH"]}', AWS_ENDPOINT_URL=f'http://{host}',
             AWS_REGION='us-east-1', AWS_ACCESS_KEY_ID='FAKEACCESSKEYID', AWS_SECRET_ACCESS_KEY='fake-secret',
             AWS_EC2_METADATA_DISABLED='true', AWS_CLI_SESSION_ID_DISABLED='true')
         (user.home / 'net').write_text('1')
