@@ -19,6 +19,8 @@
 #define SERVICE_CONFIG	  "/etc/counterfoil/gate.yaml"
 #define SERVICE_DIRECTORY "/var/lib/counterfoil"
 
+enum { HEAD_LINES_MAX = 1000 };
+
 static char resumed[PATH_MAX];
 
 const char *local_named_directory(void)
@@ -95,6 +97,23 @@ bool local_has_no_store(const char *data)
 	return is_absent(data, "counterfoil.db");
 }
 
+/* The directory that `init` chose for LOCAL_FILE, if it exists. No other setting is read. */
+static const char *project_directory(void)
+{
+	static char path[PATH_MAX];
+	const char *home = getenv("HOME");
+	FILE *in = home ? fopen(LOCAL_FILE, "re") : NULL;
+	char line[PATH_MAX], name[NAME_MAX + 1] = "";
+
+	if (!in)
+		return NULL;
+	for (int i = 0; i < HEAD_LINES_MAX && !name[0] && fgets(line, sizeof(line), in); i++)
+		(void)sscanf(line, "data: ${HOME}" LOCAL_PROJECTS "%255s", name);
+	fclose(in);
+	snprintf(path, sizeof(path), "%s" LOCAL_PROJECTS "%s", home, name);
+	return name[0] && !strchr(name, '/') && !is_absent(path, ".") ? path : NULL;
+}
+
 static const char *find_directory(bool skips_local, const char **out_config)
 {
 	const char *user = local_user_directory(), *service, *config = NULL;
@@ -104,7 +123,8 @@ static const char *find_directory(bool skips_local, const char **out_config)
 		return local_named_directory();
 	if (!skips_local && !is_absent(LOCAL_DIRECTORY, "."))
 		return announce(LOCAL_DIRECTORY);
-	local_name_unused_file("");
+	if (project_directory())
+		return announce(project_directory());
 	if (user && is_absent(user, "."))
 		user = NULL;
 	service = service_directory(&config);
@@ -151,7 +171,7 @@ bool local_is_only_default(const char *data)
 	const char *user = local_named_directory() ? NULL : local_user_directory();
 
 	return user && strcmp(data, user) == 0 && is_absent(LOCAL_DIRECTORY, ".") &&
-	       access(SERVICE_CONFIG, F_OK) != 0;
+	       !project_directory() && access(SERVICE_CONFIG, F_OK) != 0;
 }
 
 /* The canonical form of a path whose last parts may be missing. */

@@ -17,8 +17,9 @@ const char *local_user_directory(void);
 
 /*
  * The data directory of a command that was given none: the named one, or else the first in use of
- * LOCAL_DIRECTORY, the packaged service's and the per-user one, which is then named on stderr. NULL
- * if none is. *out_config is the packaged service's configuration if it applies, or NULL.
+ * LOCAL_DIRECTORY, LOCAL_FILE's below LOCAL_PROJECTS, the packaged service's and the per-user one,
+ * which is then named on stderr. NULL if none is. *out_config is the packaged service's
+ * configuration if it applies, or NULL.
  */
 const char *local_default_directory(const char **out_config);
 

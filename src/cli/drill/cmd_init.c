@@ -208,7 +208,7 @@ static void print_next_steps(const struct init_writes *all, struct arena *mem)
 	for (size_t i = 0; i < all->count; i++)
 		needs_task |= all->writes[i].rule.named.unique.is_per_task;
 	printf("\nWrote %s. The gateway does not remember the writes of this run.\n"
-	       "Its records will be in ~%s, which every command finds with --config.\n",
+	       "Its records will be in ~%s.\n",
 	       SHELL_WORD(all->file), all->data.at);
 	if (access(LOCAL_DIRECTORY, F_OK) == 0)
 		earlier = LOCAL_DIRECTORY;

@@ -322,8 +322,7 @@ static bool ask_choice(struct init_choices *choices, struct init_write *write)
 	print_heading(write);
 	while (!letter) {
 		if (!init_ask("Must it happen only (o)nce, is a repeat (h)armless, does it only "
-			      "(r)ead, "
-			      "or (s)kip it? [s]",
+			      "(r)ead, or (s)kip it? [s]",
 			      line))
 			return false;
 		letter = line[0] ? strchr(letters, ascii_lower(line[0])) : letters;
@@ -345,18 +344,19 @@ static void ask_options(struct init_write *write, bool has_heading, struct arena
 		init_rule_ask(&write->rule, INIT_DOWNSTREAM_KEY, mem);
 }
 
-static void list_accepted(const struct init_choices *choices, struct init_write *write)
+static void list_accepted(const struct init_choices *choices, struct init_write *write,
+			  bool takes_redirects)
 {
 	write->accepted = arena_alloc(choices->mem, (size_t)write->count * sizeof(void *));
 	for (size_t i = 0; write->accepted && i < trace_count(choices->all.trace); i++) {
 		const struct trace_event *event = &choices->all.trace->events[i];
-		int status = event->request.status;
+		const struct traced_request *sent = &event->request;
+		bool is_success = !event->is_refused && (sent->is_local ? sent->response.len > 0
+									: sent->status / 100 == 2);
 
 		if (choices->write_of[i] == write &&
-		    (status == 302 || status == 303 ||
-		     (!event->is_refused && (status / 100 == 2 || (event->request.is_local &&
-								   event->request.response.len)))))
-			write->accepted[write->accepted_count++] = &event->request;
+		    (takes_redirects ? sent->status == 302 || sent->status == 303 : is_success))
+			write->accepted[write->accepted_count++] = sent;
 	}
 }
 
@@ -385,7 +385,9 @@ bool init_choices_complete(struct init_choices *choices)
 			is_complete = may_ask = false;
 		if (is_open && may_ask && !ask_choice(choices, write))
 			is_complete = may_ask = false;
-		list_accepted(choices, write);
+		list_accepted(choices, write, false);
+		if (!write->accepted_count) /* beside a 2xx, a redirect may lead to a sign-in */
+			list_accepted(choices, write, true);
 		if (may_ask && choices->all.is_version_2 && write->choice == MARKED_NAMED) {
 			ask_options(write, is_open, choices->mem);
 			has_asked = true;

@@ -315,11 +315,11 @@ static void write_action(const struct draft *draft, const struct entry *entry)
 		buf_printf(draft->out,
 			   "    # If a name in this path varies, write {name} for it%s.\n",
 			   snippet->is_version_2 ? "" : ", and add name to `by`");
-	if (request->status == 302 || request->status == 303)
+	if (write->accepted_count && write->accepted[0]->status >= 300)
 		buf_printf(draft->out,
 			   "    statuses: {completed: [%d]}   # remove it if a failure redirects "
 			   "too\n",
-			   request->status);
+			   write->accepted[0]->status);
 	write_rules(draft, entry);
 }
 

@@ -128,6 +128,15 @@ def test_success_is_what_every_response_had(user, upstream, responses, pointer):
     assert again.returncode != 0 and '1 replayed' in again.stderr and upstream.effects() == before + 4
 
 
+def test_redirect_beside_a_success_is_none(user, upstream):
+    """It may lead to a sign-in."""
+    user.api.host, user.variables['API'] = f'127.0.0.1:{upstream.port}', upstream.url
+    upstream.plan('/v1/payments', answer(302, [('Location', '/login')]), answer(201))
+    user.init(*PROTECT)
+    action = written(user)['actions']['payments']
+    assert action['succeeded_when'] == [{'status': 201, 'at': '/id'}] and 'statuses' not in action
+
+
 @pytest.mark.parametrize('result, effects', [
     ({'isError': True, 'text': 'Input validation error: amount'}, 2),
     ({'isError': True, 'text': 'Sent, but then: Input validation error: amount'}, 1),
@@ -170,7 +179,7 @@ def test_store_survives_a_new_checkout(user, option):
         assert ran.returncode == 0 and len(user.api.runs[0]) == 4
         assert (f'empty store in {data}' in ran.stderr.split('started')[0]) == (name == 'first')
         shutil.rmtree(user.home / name)
-    assert len(json.loads(user.run('op', 'list', '--config', user.file, '--json').stdout)['operations']) == 2
+    assert len(json.loads(user.run('op', 'list', '--json').stdout)['operations']) == 2
     user.init(*PROTECT, '--output', 'other.yaml')
     assert yaml.safe_load((user.home / 'other.yaml').read_text())['data'] != written(user)['data']
 
