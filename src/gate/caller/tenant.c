@@ -131,6 +131,19 @@ static struct str without_port(struct str host)
 	return str_of(host.at, str_find(host, str_starts_with(host, STR("[")) ? ']' : ':'));
 }
 
+/* X-Project-* is meant for such a header. X-* is not, and must not merge two tenants. */
+static bool has_own_pattern(const struct text_list *patterns, struct str name)
+{
+	for (size_t i = 0; i < patterns->count; i++) {
+		struct str prefix = str_cut(patterns->texts[i], str_find(patterns->texts[i], '*'));
+
+		if (prefix.len < patterns->texts[i].len && str_starts_with_nocase(name, prefix) &&
+		    traits_of(prefix) & (NAMES_TENANT | NAMES_USER))
+			return true;
+	}
+	return name_is_listed(name, patterns);
+}
+
 /* Ignoring X-Amz-* must not merge the operations that X-Amz-Target selects. */
 static bool is_ignored(const struct settings *settings, struct str text)
 {
@@ -139,7 +152,7 @@ static bool is_ignored(const struct settings *settings, struct str text)
 	if (tenant_selects_operation(settings, text))
 		return name_is_listed(text, &settings->tokens.ignore_headers);
 	return !name_is_listed(text, &settings->accounts.tenant_headers) &&
-	       (header_is_ignored(settings, name) ||
+	       (has_own_pattern(&settings->tokens.ignore_headers, text) ||
 		header_role_as_stored(settings, name) == HEADER_IGNORED);
 }
 

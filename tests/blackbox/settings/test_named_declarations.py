@@ -118,10 +118,11 @@ def test_rate_limited_write_is_sent_with_another_ignored_header(site, key):
 
 
 @pytest.mark.parametrize('header, edits', [
-    ('Stripe-Account', {}), ('X-Amz-Target', {}), ('X-Shop-Id', {'accounts.tenant_headers': ['X-Shop-Id']})])
+    ('Stripe-Account', {}), ('X-Amz-Target', {}), ('X-Tenant-Id', {}),
+    ('X-Shop-Id', {'accounts.tenant_headers': ['X-Shop-Id']})])
 @pytest.mark.parametrize('entrance', ['run', 'serve', 'run tool'])
 def test_other_tenant_headers_still_separate_keys(site, header, edits):
-    site.start({'tokens.ignore_headers': ['X-*'], **edits})
+    site.start({'tokens.ignore_headers': ['X-*', 'X-Workspace-Id', 'X-Shop-Id'], **edits})
     assert with_each(site, header, 'a', 'b', **{'X-Workspace-Id': '1'}) == ['sent'] * 2
     assert with_each(site, header, 'a', 'b', **{'X-Workspace-Id': '2'}) == ['replayed'] * 2
 
