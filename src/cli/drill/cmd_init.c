@@ -23,6 +23,10 @@ enum {
 };
 enum { DRAFTS_MAX = 1000, VALUE_SHOWN_MAX = 200 };
 
+#define GIVE_HOSTS                                                                                 \
+	"give --host for each host that the command writes to; `counterfoil run -- COMMAND` "      \
+	"lists them"
+
 static const struct command_option options[] = {
 	{"--host", "NAME", "watch this host, on every port or as NAME:PORT", .is_list = true},
 	{"--profile", "NAME",
@@ -75,10 +79,8 @@ static const char *add_answer(struct init_choices *choices, size_t option, struc
 			   pattern_glob(rule->named.pattern)) == 0)
 			return "an earlier option has this pattern; keep one of them";
 	}
-	return choices->has_hosts || strcmp(rule->named.pattern, PATTERN_TOOL) == 0
-		       ? NULL
-		       : "give --host for each host that the command writes to; `counterfoil run "
-			 "-- COMMAND` lists them";
+	return choices->has_hosts || strcmp(rule->named.pattern, PATTERN_TOOL) == 0 ? NULL
+										    : GIVE_HOSTS;
 }
 
 /* False after a message. */
@@ -200,50 +202,65 @@ static int save_draft(const char *file, const struct buf *text)
 	return EXIT_NOT_SO;
 }
 
-static void print_next_steps(const struct init_writes *all, struct arena *mem)
+static void print_next_steps(const struct init_writes *all, const char *folder, struct arena *mem)
 {
-	const char *earlier = local_user_directory();
+	const char *beside = arena_printf(mem, "%s/counterfoil-data", folder).at;
+	const char *own = all->is_version_2
+				  ? arena_printf(mem, "%s%s", getenv("HOME"), all->data.at).at
+				  : beside;
+	const char *earlier =
+		all->is_version_2 && !local_has_no_store(beside) ? beside : local_user_directory();
 	bool needs_task = false;
+	struct stat one, two;
 
 	for (size_t i = 0; i < all->count; i++)
 		needs_task |= all->writes[i].rule.named.unique.is_per_task;
 	printf("\nWrote %s. The gateway does not remember the writes of this run.\n"
-	       "Its records will be in ~%s.\n",
-	       SHELL_WORD(all->file), all->data.at);
-	if (access(LOCAL_DIRECTORY, F_OK) == 0)
-		earlier = LOCAL_DIRECTORY;
-	if (earlier && access(arena_printf(mem, "%s/counterfoil.db", earlier).at, F_OK) == 0)
-		printf("So the writes of your earlier runs can be made again.\n"
+	       "The file keeps its records in %s%s.\n",
+	       SHELL_WORD(all->file), SHELL_WORD(own),
+	       all->is_version_2 ? "" : ". Set its `data` to a place that survives a new checkout");
+	if (earlier && !local_has_no_store(earlier) &&
+	    (stat(earlier, &one) != 0 || stat(own, &two) != 0 || one.st_ino != two.st_ino ||
+	     one.st_dev != two.st_dev))
+		printf("The writes of your earlier runs can be made again.\n"
 		       "To keep using their records, add --data %s to each run.\n",
 		       SHELL_WORD(earlier));
 	printf("Next, in a test environment:\n  counterfoil drill --config %s %s-- COMMAND\n",
 	       SHELL_WORD(all->file), needs_task ? "--task ID " : "");
 }
 
-/* The name is in the file, so its copies share the records, and no other file does. */
-static struct str name_data(struct arena *mem)
+/* The name is in the file, so its copies share the records. So does a file that replaces it. */
+static struct str name_data(const struct init_writes *all, const char *folder, struct arena *mem)
 {
-	unsigned long long random;
+	const struct traced_request *first = all->writes->request;
+	char path[PATH_MAX];
+	struct hasher hasher = hasher_of(str_from(realpath(folder, path)));
 
-	env_random(&env_machine, &random, sizeof(random));
-	return arena_printf(mem, LOCAL_PROJECTS "%016llx", random);
+	hasher_add_part(&hasher, str_from(strrchr(all->file, '/') ? strrchr(all->file, '/') + 1
+								  : all->file));
+	hasher_add_part(&hasher, first->is_local ? first->server : first->host);
+	return arena_printf(mem, LOCAL_PROJECTS "%016llx",
+			    (unsigned long long)hasher_end_number(&hasher));
 }
 
-static int discover(const struct command_call *call, const char *file, struct trace *trace,
-		    struct arena *mem)
+static int discover(const struct command_call *call, const char *file, const char *folder,
+		    struct trace *trace, struct arena *mem)
 {
 	struct trial trial = {.command = call->program, .kind = TRIAL_DISCOVERY};
-	struct init_choices choices = {.mem = mem,
-				       .all = {.trace = trace,
-					       .file = file,
-					       .data = name_data(mem),
-					       .may_ask = isatty(STDIN_FILENO)}};
+	struct init_choices choices = {
+		.mem = mem, .all = {.trace = trace, .file = file, .may_ask = isatty(STDIN_FILENO)}};
 	bool is_complete;
 	struct buf text;
 	int status;
 
 	if (!read_options(call, &trial, &choices) || !read_answers(call, &choices))
 		return EXIT_USAGE;
+	if (!choices.has_hosts && !choices.answer_count && !choices.all.may_ask)
+		return command_misused(call->command,
+				       GIVE_HOSTS ". For a local MCP server, give --protect");
+	if (choices.all.is_version_2 && !getenv("HOME"))
+		return command_misused(call->command,
+				       "set HOME, below which the file will keep its records");
 	trace->lists_reads = true;
 	trial_run(&trial, trace);
 	print_lines(trace->failure);
@@ -257,13 +274,14 @@ static int discover(const struct command_call *call, const char *file, struct tr
 		command_message("no file was written");
 		return EXIT_NOT_SO;
 	}
+	choices.all.data = name_data(&choices.all, folder, mem);
 	is_complete = init_choices_complete(&choices) && !trace->status;
 	buf_init(&text, SETTINGS_FILE_MAX);
 	init_file_write(&choices.all, mem, &text);
 	status = is_complete ? save(file, &text) : save_draft(file, &text);
 	buf_fini(&text);
 	if (status == EXIT_DONE)
-		print_next_steps(&choices.all, mem);
+		print_next_steps(&choices.all, folder, mem);
 	return status;
 }
 
@@ -284,9 +302,6 @@ static int run(const struct command_call *call)
 		return command_misused(call->command,
 				       "--only writes a version 1 file, so it cannot be used with "
 				       "--protect or --same-user; replace it with --protect");
-	if (!getenv("HOME"))
-		return command_misused(call->command,
-				       "set HOME, below which the file will keep its records");
 	if (lstat(file, &unused) == 0)
 		return command_misused(
 			call->command,
@@ -300,7 +315,7 @@ static int run(const struct command_call *call)
 	arena_init(&mem, TRACE_PARSE_MEMORY);
 	trace = trace_new();
 	if (trace)
-		status = discover(call, file, trace, &mem);
+		status = discover(call, file, folder, trace, &mem);
 	else
 		command_message("out of memory");
 	trace_free(trace);

@@ -15,10 +15,13 @@ enum { MEBIBYTE = 1024 * 1024 };
 
 #define HEAD                                                                                       \
 	"# The writes that must not repeat. Test them with: counterfoil drill --config FILE -- "   \
-	"COMMAND\n"                                                                                \
-	"%s# The records outlive this directory. Give a copy for another project its own name "    \
+	"COMMAND\n"
+#define VERSION_2                                                                                  \
+	"version: 2\n"                                                                             \
+	"# The records outlive this directory. Give a copy for another project its own name "      \
 	"here.\n"                                                                                  \
-	"data: ${HOME}%s\n"                                                                        \
+	"data: ${HOME}%s\n"
+#define RECORD                                                                                     \
 	"undeclared: record   # every other write is sent as it would be without the gateway\n"
 #define SAME_USER "    same_user: true   # so give test and live tokens separate data (--data)\n"
 #define ONE_CALLER                                                                                 \
@@ -335,8 +338,10 @@ void init_file_write(const struct init_writes *all, struct arena *mem, struct bu
 				add_entry(&draft, &all->writes[i]);
 		}
 	}
-	buf_printf(out, HEAD "%s", all->is_version_2 ? "version: 2\n" : "", all->data.at,
-		   all->is_version_2 ? "" : ONE_CALLER);
+	if (all->is_version_2)
+		buf_printf(out, HEAD VERSION_2 RECORD, all->data.at);
+	else
+		buf_printf(out, HEAD RECORD ONE_CALLER);
 	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
 		if (entry->first != entry || entry->write->request->is_local)
 			continue;

@@ -21,7 +21,7 @@ struct init_writes {
 	size_t count;
 	const struct trace *trace;
 	const char *file;
-	struct str data; /* the data directory, below the home directory */
+	struct str data; /* of version 2: the data directory, below the home directory */
 	bool is_version_2, is_same_user, may_ask;
 };
 

@@ -168,10 +168,14 @@ def test_parameter_never_has_a_fields_name(user, option):
     assert 'rename the parameter' in user.run('config', 'check', user.file).stderr
 
 
-@pytest.mark.parametrize('option', ['--protect', '--only'])
-def test_store_survives_a_new_checkout(user, option):
+def test_version_1_keeps_its_store_beside_the_file(user):
+    assert 'survives a new checkout' in user.init('--only', f'{PAY} by invoice').stdout
+    assert f'empty store in {user.home}/counterfoil-data' in run(user, PAYS_TWO, user.file).stderr
+
+
+def test_store_survives_a_new_checkout(user):
     """Only the run that creates it says so, and another file has its own."""
-    user.init(option, f'{PAY} by invoice')
+    user.init(*PROTECT)
     data = written(user)['data'].replace('${HOME}', str(user.home))
     for name in 'first', 'second':
         (user.home / name).mkdir()
@@ -182,6 +186,9 @@ def test_store_survives_a_new_checkout(user, option):
     assert len(json.loads(user.run('op', 'list', '--json').stdout)['operations']) == 2
     user.init(*PROTECT, '--output', 'other.yaml')
     assert yaml.safe_load((user.home / 'other.yaml').read_text())['data'] != written(user)['data']
+    user.file.unlink()
+    user.init(*PROTECT)
+    assert '2 replayed' in run(user, PAYS_TWO, user.file).stderr
 
 
 def test_file_is_deployed_unchanged(user):
