@@ -563,8 +563,8 @@ mcp:
   # Upstreams to which agents may send any request with the counterfoil_request tool.
   request: []
   # request: [default]
-  # Maximum number of server processes that the gateway starts for HTTP clients. Range: 1 to
-  # 4096.
+  # Maximum number of server processes that the gateway starts for HTTP clients. While they
+  # are in use, other accounts share half as many again. Range: 1 to 4096.
   max_sessions: 64
   # How long an unused HTTP session and its server process are kept. Range: 1s to forever.
   session_idle: 30m

@@ -279,11 +279,24 @@ static bool is_allowed(const struct json_value *value, const struct jwt_requirem
 	return is_found;
 }
 
+/* The refusal of the first requirement that the claims do not meet; or NULL. */
+static const char *check_required(const struct json_value *claims, const struct jwt_rules *rules)
+{
+	for (const struct jwt_requirement *each = rules->required; each; each = each->next) {
+		const struct json_value *value = find_claim(claims, each->claim);
+
+		if (!value || !is_allowed(value, each))
+			return each->refusal;
+	}
+	return NULL;
+}
+
 static int check_claims(const struct json_value *claims, const struct jwt_rules *rules,
 			int64_t now_ms, struct arena *mem, struct jwt_claims *out,
 			const char **out_why)
 {
 	const struct json_value *issuer = json_member(claims, STR("iss"));
+	const char *unmet = check_required(claims, rules);
 	struct str audience_claim = rules->audience_claim.len ? rules->audience_claim : STR("aud");
 	int r = check_times(claims, rules, now_ms, out, out_why);
 
@@ -293,12 +306,8 @@ static int check_claims(const struct json_value *claims, const struct jwt_rules 
 		return refuse(out_why, "it is from another issuer");
 	if (!audience_is_ours(find_claim(claims, audience_claim), rules->audience))
 		return refuse(out_why, "it is meant for another audience");
-	for (const struct jwt_requirement *each = rules->required; each; each = each->next) {
-		const struct json_value *value = find_claim(claims, each->claim);
-
-		if (!value || !is_allowed(value, each))
-			return refuse(out_why, each->refusal);
-	}
+	if (unmet)
+		return refuse(out_why, unmet);
 	if (!read_name(claims, rules->account_claim, mem, &out->account))
 		return refuse(out_why, "the account claim is missing or invalid");
 	if (!read_name(claims, rules->agent_claim, mem, &out->agent))
@@ -324,7 +333,8 @@ bool jwt_is_in(struct str text, const struct jwt_rules *rules)
 							       : NULL;
 		is_in = issuer && issuer->type == JSON_STRING &&
 			str_equal(issuer->string, rules->issuer) &&
-			audience_is_ours(find_claim(claims, name), rules->audience);
+			audience_is_ours(find_claim(claims, name), rules->audience) &&
+			!check_required(claims, rules);
 		arena_fini(&mem);
 	}
 	return is_in;

@@ -63,7 +63,7 @@ int jwt_verify(const struct jwks *set, const struct jwt_rules *rules, struct str
  */
 bool jwt_key_is_known(const struct jwks *set, struct str token, struct arena *mem);
 
-/* Does the text contain a token that names this issuer and audience? Nothing is verified. */
+/* Does the text contain a token with this issuer, audience and required claims? Not verified. */
 bool jwt_is_in(struct str text, const struct jwt_rules *rules);
 
 /* Does that text look like one: three parts? Nothing is said of whether it is good. */

@@ -7,6 +7,7 @@
 #include "gate/headers.h"
 
 #include "auth/cookie.h"
+#include "auth/key.h"
 #include "auth/session.h"
 #include "core/text.h"
 #include "http/answer.h"
@@ -133,7 +134,7 @@ struct str headers_request_id(const struct exchange *exchange, const struct env 
 	uint8_t random[16];
 	char *text;
 
-	if (is_sane(given))
+	if (is_sane(given) && !key_is_in(given))
 		return given;
 	text = arena_alloc(mem, 2 * sizeof(random));
 	if (!text)

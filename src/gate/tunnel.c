@@ -68,11 +68,3 @@ const char *tunnel_refusal(const struct settings *settings,
 	return has_actions(settings, upstream) ? "The upstream has actions with rules." LIST_IT
 					       : NULL;
 }
-
-size_t tunnel_limit(const struct generation *generation, const struct settings_upstream *upstream)
-{
-	const struct client *client =
-		generation->clients[upstream - generation->settings->upstreams];
-
-	return client_max_connections(client) / 2;
-}

@@ -20,7 +20,4 @@ const char *tunnel_refusal(const struct settings *settings,
 			   const struct settings_upstream *upstream, const struct caller *caller,
 			   struct str path);
 
-/* The number of tunnels that leaves half of the pool for requests. */
-size_t tunnel_limit(const struct generation *generation, const struct settings_upstream *upstream);
-
 #endif

@@ -241,3 +241,14 @@ def test_enqueued_requests_follow_the_version_2_contract(version_2, cluster, con
 @pytest.fixture
 def version_2(cluster):
     return cluster.start(version=2, actions={'mail': {**ACTIONS['mail'], 'unique': {'per': 'task'}}})
+
+
+def test_enqueue_follows_the_upstreams_accounts(cluster, gateway, connect, upstream):
+    cluster.reload(gateway, upstreams={'default': {'url': upstream.url, 'accounts': ['acme']}})
+    db, mark = connect(), upstream.mark()
+    eventually(lambda: gateway.get('/ping').status == 403)
+    for account in 'globex', 'acme':
+        enqueue(db, 'key', '/plain', account=account)
+    assert '`accounts`' in wait_for(db, 'key', 'refused', 'globex')[1]['detail']
+    wait_for(db, 'key', 'completed')
+    assert len(upstream.seen('/plain', mark)) == 1

@@ -133,7 +133,8 @@ const struct setting setting_mcp_rows[] = {
 	 .at = IN(mcp.max_sessions),
 	 .default_value = "64",
 	 .range = "1 to 4096",
-	 .help = "Maximum number of server processes that the gateway starts for HTTP clients."},
+	 .help = "Maximum number of server processes that the gateway starts for HTTP clients. "
+		 "While they are in use, other accounts share half as many again."},
 	{.name = "mcp.session_idle",
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.session_idle_ms),

@@ -179,6 +179,21 @@ enum problem caller_by_token(struct worker *worker, struct exchange *exchange,
 	return PROBLEM_NONE;
 }
 
+bool caller_token_is_excluded(const struct settings *settings, struct str token)
+{
+	struct jwt_rules rules = rules_of(&settings->accounts.jwt);
+
+	return rules.required && !jwt_is_in(token, &rules);
+}
+
+bool caller_is_excluded(const struct worker *worker, const struct exchange *exchange,
+			const struct caller *caller)
+{
+	return caller->expires_ms &&
+	       caller_token_is_excluded(exchange_generation(worker, exchange)->settings,
+					token_of(exchange));
+}
+
 /* Waiting. */
 
 struct wait {

@@ -26,6 +26,13 @@ struct token_check {
 enum problem caller_check_token(const struct token_check *check, struct caller *out_caller,
 				struct problem_facts *out_refusal);
 
+/* For a token that was verified before a reload: does accounts.jwt.require reject it now? */
+bool caller_token_is_excluded(const struct settings *settings, struct str token);
+
+/* The same for the caller of an exchange, by the newest settings. False if it has no token. */
+bool caller_is_excluded(const struct worker *worker, const struct exchange *exchange,
+			const struct caller *caller);
+
 /* False: a newer JWKS may have the token's key. Any thread. */
 bool caller_knows_signing_key(struct gate *gate, struct str token);
 

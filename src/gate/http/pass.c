@@ -16,7 +16,7 @@
 #include "config/named.h"
 #include "core/token.h"
 #include "gate/caller/access.h"
-#include "gate/caller/caller.h"
+#include "gate/caller/caller_jwt.h"
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/session_binding.h"
 #include "gate/caller/sigv4.h"
@@ -85,7 +85,7 @@ static void end_if_over(struct pass *pass)
 	if (pass->delivery == DELIVERY_FAILED)
 		metrics_add(&metrics->passed_broken, 1);
 	log_pass(pass);
-	fair_leave(&pass->worker->tunnels, &pass->tunnel_ticket);
+	stream_share_release(&pass->worker->tunnels, &pass->tunnel_share);
 	if (pass->filter)
 		pass->filter->release(pass->filter);
 	call_fini(&pass->call);
@@ -213,8 +213,9 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 	bool is_tunnel = pass->exchange->is_switched;
 
 	if (pass->generation->is_retired && pass->call.answer.status && !pass->record &&
-	    !access_allows(pass->generation, policy_upstream(&pass->policy)->name,
-			   pass->caller.account)) {
+	    (!access_allows(pass->generation, policy_upstream(&pass->policy)->name,
+			    pass->caller.account) ||
+	     caller_is_excluded(pass->worker, pass->exchange, &pass->caller))) {
 		call_cancel(&pass->call);
 		return;
 	}

@@ -111,9 +111,9 @@ static bool admits_tunnel(struct pass *pass)
 	refusal = tunnel_refusal(pass->policy.settings, upstream, &pass->caller, pass->path);
 	if (refusal)
 		pass_answer_problem(pass, PROBLEM_UPGRADE_UNSUPPORTED, refusal);
-	else if (!fair_connect(&pass->worker->tunnels, &pass->tunnel_ticket,
-			       fair_account(pass->caller.account),
-			       tunnel_limit(pass->generation, upstream)))
+	else if (!stream_share_take(&pass->worker->tunnels, &pass->tunnel_share, pass->generation,
+				    (size_t)(upstream - pass->generation->settings->upstreams),
+				    pass->caller.account))
 		pass_answer_problem(
 			pass, PROBLEM_OVERLOADED,
 			"WebSockets may use only half of the upstream's max_connections.");

@@ -6,6 +6,7 @@
 #include "gate/http/pass.h"
 #include "gate/http/pass_record.h"
 #include "gate/report/pass_report.h"
+#include "gate/upstream/stream_share.h"
 
 enum {
 	PASS_UPLOAD_MAX = 256 * 1024,  /* bytes from the client that wait for the service */
@@ -39,7 +40,7 @@ struct pass {
 	int64_t due_ms;		     /* monotonic: a stream's end, or a tunnel's next check */
 	const char *failure;	     /* why the response was rejected; or NULL */
 	bool wants_tunnel;	     /* it counts in worker->tunnels */
-	struct fair_ticket tunnel_ticket;
+	struct stream_share tunnel_share;
 	struct str path; /* of a tunnel; normalised, or empty if it cannot be */
 	struct pass_report report;
 	bool is_checking_key;

@@ -20,6 +20,7 @@ sources += files(
   'pauses.c',
   'rpc.c',
   'stored_encoding.c',
+  'stream_share.c',
   'success.c',
   'transport.c',
   'transport_http.c',

@@ -16,6 +16,7 @@
 #include "gate/report/coverage.h"
 #include "gate/report/intercepted.h"
 #include "gate/tunnel.h"
+#include "gate/upstream/stream_share.h"
 #include "http/inflater.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/recognise.h"
@@ -169,6 +170,19 @@ static struct pass_filter *watch(struct arrival *it, enum mcp_list_use list)
 				   mcp_watch_response(&it->call, it->exchange, list));
 }
 
+/* mcp_watch_response() then takes that room. */
+static bool has_room_for_stream(const struct arrival *it)
+{
+	struct fair_pool *streams = &it->call.session->hub->remote_streams;
+	struct stream_share share = {0};
+	bool has_room =
+		stream_share_take(streams, &share, exchange_generation(it->worker, it->exchange),
+				  it->exchange->upstream, it->call.caller.account);
+
+	stream_share_release(streams, &share);
+	return has_room;
+}
+
 /* Looking like MCP must not widen what an API key may do. */
 static void pass(struct arrival *it, bool may_list_tools)
 {
@@ -176,11 +190,7 @@ static void pass(struct arrival *it, bool may_list_tools)
 	enum mcp_list_use list = offers_tool ? MCP_LIST_EXTENDED : MCP_LIST_LEARNED;
 
 	/* Idle streams must leave connections for calls. After a 405, clients go on without one. */
-	if (mcp_listens(&it->call, it->exchange) &&
-	    it->call.session->hub->remote_stream_count >=
-		    client_max_connections(
-			    it->worker->generation->clients[it->exchange->upstream]) /
-			    2)
+	if (mcp_listens(&it->call, it->exchange) && !has_room_for_stream(it))
 		respond(it, 405,
 			mcp_error(&it->call.editor, RPC_INTERNAL_ERROR,
 				  "Too many event streams are open. Raise the upstream's "

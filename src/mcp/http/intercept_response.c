@@ -5,6 +5,7 @@
  */
 #include "gate/flow/repeat/delivery.h"
 #include "gate/http/pass.h"
+#include "gate/upstream/stream_share.h"
 #include "mcp/protocol/events.h"
 #include "mcp/session/intercepted.h"
 
@@ -16,7 +17,8 @@ struct watch {
 	enum mcp_list_use list;
 	enum mcp_mask_scope scope;
 	int64_t handle; /* of the task that it polls; or 0 */
-	bool masks, listens, shows_transport, is_stream, has_failed;
+	struct stream_share share;
+	bool masks, shows_transport, is_stream, has_failed;
 	struct mcp_events events;
 	struct buf json;
 };
@@ -88,7 +90,7 @@ static void release(struct pass_filter *filter)
 	struct watch *watch = list_entry(filter, struct watch, filter);
 
 	watch->call.session->call_count--;
-	watch->call.session->hub->remote_stream_count -= watch->listens;
+	stream_share_release(&watch->call.session->hub->remote_streams, &watch->share);
 	mcp_events_fini(&watch->events);
 	buf_fini(&watch->json);
 	editor_fini(&watch->call.editor);
@@ -119,12 +121,13 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 		.upstream = exchange->upstream,
 		.list = list,
 		.masks = masks,
-		.listens = listens,
 		.shows_transport = learns && request->message.id.len,
 		.events = {.on_message = on_message, .owner = watch},
 	};
 	request->session->call_count++;
-	request->session->hub->remote_stream_count += listens;
+	if (listens)
+		(void)stream_share_take(&request->session->hub->remote_streams, &watch->share,
+					generation, exchange->upstream, request->caller.account);
 	editor_init(&watch->call.editor);
 	if (polls)
 		watch->handle = store_handle_of(

@@ -6,7 +6,7 @@
  * left before the next turn would count as having the result.
  */
 #include "gate/caller/access.h"
-#include "gate/caller/caller.h"
+#include "gate/caller/caller_jwt.h"
 #include "gate/http/request_line.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
@@ -127,6 +127,8 @@ static void write_event(struct mcp_http *http, struct str line)
 	loop_timer_start(exchange->loop, &http->keep_alive, KEEP_ALIVE_MS);
 	if (text.is_spoiled || http->backlog > MCP_MESSAGE_MAX || !charge_output(http, text.len) ||
 	    !caller_holds(http->worker->gate, &http->caller) ||
+	    (http->generation->is_retired &&
+	     caller_is_excluded(http->worker, exchange, &http->caller)) ||
 	    !access_allows_server(http->generation, http->server, http->caller.account))
 		disconnect(http);
 	else

@@ -117,11 +117,21 @@ void mcp_pool_sweep(struct mcp_session *session, int64_t now_ms)
 		mcp_session_end(session, false);
 }
 
-/* A displaced child takes a moment to stop, so up to twice the limit can exist. */
+static bool is_protected(const struct mcp_session *session)
+{
+	return session->kind != MCP_SERVER_OWN &&
+	       session->loop->now_ms - session->used_ms <= PROTECTED_MS;
+}
+
+/*
+ * Half of the limit again is a reserve for named accounts that hold less than is left of it. A
+ * displaced child takes a moment to stop, so up to twice the limit can exist.
+ */
 static bool make_room(struct mcp_hub *hub, bool is_child, struct str account)
 {
-	size_t count = 0, max = is_child ? hub->worker->generation->settings->mcp.max_sessions
-					 : PLAIN_SESSIONS_MAX;
+	const struct settings *settings = hub->worker->generation->settings;
+	size_t count = 0, held = 0,
+	       max = is_child ? settings->mcp.max_sessions : PLAIN_SESSIONS_MAX;
 	struct mcp_session *oldest = NULL;
 
 	if (is_child && hub->child_count >= 2 * max)
@@ -131,12 +141,14 @@ static bool make_room(struct mcp_hub *hub, bool is_child, struct str account)
 		    is_child != (session->kind == MCP_SERVER_CHILD))
 			continue;
 		count++;
+		held += str_equal(session->caller.account, account);
 		if (is_idle(session) && (!oldest || session->used_ms < oldest->used_ms) &&
-		    (str_equal(session->caller.account, account) ||
-		     session->kind == MCP_SERVER_OWN ||
-		     session->loop->now_ms - session->used_ms > PROTECTED_MS))
+		    (str_equal(session->caller.account, account) || !is_protected(session)))
 			oldest = session;
 	}
+	if (settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL &&
+	    (!oldest || is_protected(oldest)) && count + held < max + (max + 1) / 2)
+		return true;
 	if (count >= max && oldest)
 		mcp_session_end(oldest, false);
 	return count < max || oldest;

@@ -6,6 +6,7 @@
 #include "base/fair.h"
 #include "gate/report/unreachable.h"
 #include "gate/tap.h"
+#include "gate/upstream/stream_share.h"
 #include "mcp/protocol/events.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
@@ -42,7 +43,8 @@ struct mcp_fetch {
 	struct buf headers, body, response;
 	struct mcp_events events;
 	struct loop_timer timer; /* cancels a call that is open, and otherwise resumes */
-	bool is_open, is_event_stream, is_long_lived, is_too_large, lacks_memory, has_extended;
+	struct stream_share share;
+	bool is_open, is_event_stream, is_too_large, lacks_memory, has_extended;
 };
 
 static void free_fetch(struct mcp_fetch *fetch)
@@ -51,7 +53,7 @@ static void free_fetch(struct mcp_fetch *fetch)
 
 	if (session->remote_stream == fetch)
 		session->remote_stream = NULL;
-	session->hub->remote_stream_count -= fetch->is_long_lived;
+	stream_share_release(&session->hub->remote_streams, &fetch->share);
 	session->unacknowledged -= fetch->kind == FETCH_NOTIFY;
 	list_remove(&fetch->link);
 	loop_timer_cancel(&fetch->timer);
@@ -415,7 +417,7 @@ static void on_timer(struct loop_timer *timer)
 	}
 }
 
-/* Long-lived streams may take half of the connections, so that requests always get one. */
+/* Long-lived streams take only a share of the connections, so that requests always get one. */
 static struct mcp_fetch *new_fetch(struct mcp_session *session, struct mcp_envelope *envelope,
 				   enum fetch_kind kind, bool is_long_lived)
 {
@@ -431,9 +433,6 @@ static struct mcp_fetch *new_fetch(struct mcp_session *session, struct mcp_envel
 	    session->unacknowledged >= UNACKNOWLEDGED_MAX)
 		return NULL;
 	upstream = named ? (size_t)(named - settings->upstreams) : server->upstream;
-	if (is_long_lived && session->hub->remote_stream_count >=
-				     client_max_connections(generation->clients[upstream]) / 2)
-		return NULL;
 	fetch = malloc(sizeof(*fetch));
 	if (!fetch)
 		return NULL;
@@ -445,10 +444,14 @@ static struct mcp_fetch *new_fetch(struct mcp_session *session, struct mcp_envel
 		.target = named ? envelope->target : server->target,
 		.envelope = mcp_envelope_hold(envelope),
 		.events = {.on_message = on_message, .owner = fetch},
-		.is_long_lived = is_long_lived,
 	};
+	if (is_long_lived && !stream_share_take(&session->hub->remote_streams, &fetch->share,
+						generation, upstream, session->caller.account)) {
+		mcp_envelope_drop(fetch->envelope);
+		free(fetch);
+		return NULL;
+	}
 	generation_hold(generation);
-	session->hub->remote_stream_count += is_long_lived;
 	session->unacknowledged += kind == FETCH_NOTIFY;
 	list_append(&session->fetches, &fetch->link);
 	loop_timer_init(&fetch->timer, on_timer);

@@ -42,7 +42,7 @@ struct mcp_hub {
 	atomic_uint unacknowledged_count;
 	struct call_traces traces;
 	unsigned child_count; /* including those that are stopping */
-	unsigned remote_stream_count;
+	struct fair_pool remote_streams;
 	_Atomic(const char *) console, version; /* its URL, and the release; NULL during start-up */
 	atomic_bool has_given_up;		/* limits.drain_timeout has passed */
 };

@@ -1,6 +1,7 @@
 /* The control thread owns each tunnel's memory, and its own thread the sockets (see tunnels.h). */
 #include "proxy/central/tunnels.h"
 
+#include "gate/caller/caller_jwt.h"
 #include "proxy/central/admission.h"
 #include "proxy/process/listener.h"
 #include "proxy/process/relay.h"
@@ -11,7 +12,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-enum { CLOSE_TRIES = 100, CLOSE_PAUSE_US = 10000 };
+enum { CLOSE_TRIES = 100, CLOSE_PAUSE_US = 10000, CLAIMS_CHECK_MS = 2000 };
 enum { PIECE = 16 * 1024 }; /* each of thousands keeps two buffers of this size */
 
 struct central_tunnel {
@@ -20,6 +21,7 @@ struct central_tunnel {
 	int client, server; /* -1 unless open */
 	bool is_cut;
 	int idle_ms;
+	int64_t claims_due_ms;
 	struct central_slot *slot;
 	struct proxy_request request;
 	char head[];
@@ -128,6 +130,15 @@ static void review(struct central_tunnel *it, bool is_allowed)
 	}
 }
 
+/* A reload may have made accounts.jwt.require stricter. */
+static bool check_claims(struct central_tunnel *it, const struct gate *gate)
+{
+	if (!it->slot->expires_ms || gate->control.loop.now_ms < it->claims_due_ms)
+		return true;
+	it->claims_due_ms = gate->control.loop.now_ms + CLAIMS_CHECK_MS;
+	return !caller_token_is_excluded(gate_settings(gate), str_from(it->slot->password));
+}
+
 void central_tunnels_sweep(struct central_tunnels *tunnels)
 {
 	struct gate *gate = tunnels->gate;
@@ -135,6 +146,7 @@ void central_tunnels_sweep(struct central_tunnels *tunnels)
 
 	list_for_each_entry (struct central_tunnel, it, &tunnels->list, link)
 		review(it, central_slot_is_valid(it->slot, gate, now_ms) &&
+				   check_claims(it, gate) &&
 				   settings_tunnels(gate_settings(gate), &it->request.host));
 }
 

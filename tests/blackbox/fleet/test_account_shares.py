@@ -2,16 +2,20 @@
 import concurrent.futures
 import contextlib
 import json
+import resource
+import socket
 
 import pytest
 
 from harness.client import Connection
-from harness.fleet import Agent
+from harness.fleet import HOST, Agent
+from harness.mcp_http import LEGACY, HttpClient, Site
 from harness.people import cli, person
+from harness.upstream import raw
 from harness.waiting import eventually
 
 LIMIT = 4
-KEYS = 4096
+KEYS = TUNNELS = 4096
 
 
 def test_busy_account_leaves_a_share_of_the_proxy(start):
@@ -34,6 +38,51 @@ def test_busy_account_leaves_a_share_of_the_data_listener(start):
             assert slugs == [None] * count + ['overloaded']
             silent = [stack.enter_context(gate.connect()) for _ in range(300)]
             eventually(lambda: silent[0].is_closed_within(1))
+
+
+def test_websockets_are_shared_for_each_upstream(start, api, other):
+    # Shows that those of another upstream do not count, and that many accounts together leave room for requests.
+    proxy = start(threads=1, upstreams={
+        name: {'url': server.url, 'hosts': [host], 'websockets': ['/events'], 'max_connections': limit}
+        for name, server, host, limit in [('default', api, HOST, 8), ('large', other, 'large.test', 16)]})
+    for server in api, other:
+        server.always('/events', raw(b'HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n', False))
+    with contextlib.ExitStack() as stack:
+        for account, host, count in [('a', 'large.test', 8), ('a', HOST, 4), ('b', HOST, 1), ('c', HOST, 1),
+                                     ('d', HOST, 0)]:
+            agent = proxy.agent(account)
+            for status in [b'101'] * count + [b'503']:
+                connection = stack.enter_context(agent.connect(host))
+                connection.send_request('GET', '/events', [('Connection', 'Upgrade'), ('Upgrade', 'websocket')])
+                assert connection.sock.recv(4096).split()[1] == status
+        assert agent.send().startswith('obj_')
+
+
+@pytest.mark.long
+def test_busy_account_leaves_a_share_of_the_tunnels(start):
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    with socket.create_server(('127.0.0.1', 0)) as server, contextlib.ExitStack() as stack:
+        host = f'127.0.0.1:{server.getsockname()[1]}'
+        proxy = start(tunnel=[host])
+        busy = proxy.agent('busy')
+        for _ in range(TUNNELS):
+            stack.enter_context(busy.tunnel(host))
+            stack.enter_context(server.accept()[0])
+        assert busy.refusal(host).status == 503
+        stack.enter_context(proxy.agent('quiet').tunnel(host))
+
+
+def test_busy_account_leaves_a_share_of_the_mcp_sessions(request, tmp_path):
+    site = Site(tmp_path)
+    request.addfinalizer(site.stop)
+    gate = site.start(accounts={'from': 'key'}, mcp={'max_sessions': 2}).gate
+    with contextlib.ExitStack() as stack:
+        for account, count in ('busy', 2), ('quiet', 1):
+            key = gate.key(account, 'bot')['key']
+            for _ in range(count):
+                stream = stack.enter_context(contextlib.closing(site.client('child', LEGACY, key).send('GET')))
+                assert stream.status == 200
+            assert HttpClient(gate, 'child', LEGACY, key).initialize().status == 503
 
 
 def create_keys(gate, count, **fields):

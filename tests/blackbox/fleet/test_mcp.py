@@ -252,6 +252,20 @@ def test_event_streams_leave_connections_for_calls(start, remote):
     eventually(lambda: client.send(method='GET').status == 200)
 
 
+def test_busy_account_leaves_a_share_of_the_event_streams(start, remote):
+    fleet = start(threads=1, upstreams={
+        'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host], 'max_connections': 8}})
+    fleet.proxies = fleet.proxies[:1]
+    busy, quiet = (Client(fleet, account).connect() for account in ('busy', 'quiet'))
+    remote.on('GET', *[open_stream] * 5)
+    streams = []
+    for client, status in [(busy, 200)] * 4 + [(busy, 405), (quiet, 200), (quiet, 405)]:
+        streams.append(client.send(method='GET'))
+        assert streams[-1].status == status
+    assert text(quiet.call()) == 'result 1'
+    remote.hang_up_all()
+
+
 @pytest.mark.long
 def test_thousands_of_agents_fit_and_lock_no_account_out(start, remote):
     resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)

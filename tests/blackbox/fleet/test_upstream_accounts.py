@@ -232,6 +232,24 @@ def test_a_credential_stays_with_its_hosts(start, api, version, base):
     assert api.seen()[-1].get('Authorization') == 'Bearer the-payroll-token'
 
 
+@pytest.mark.parametrize('scope', ['global', 'account'])
+def test_two_upstreams_with_one_url_share_no_result(start, api, scope):
+    # Shows that a shared business key refuses the second team without the first one's result.
+    teams = 'payroll', 'support'
+    proxy = start(version=2,
+                  upstreams={name: {'url': api.url, 'hosts': [name + '.test'], 'accounts': [name]} for name in teams},
+                  actions={name: {'upstream': name, 'route': 'POST /bill', 'unique': {'by': ['id'], 'scope': scope}}
+                           for name in teams})
+
+    def bill(team):
+        with proxy.agent(team).connect(team + '.test') as connection:
+            return connection.request('POST', '/bill', [('Content-Type', 'application/json')], b'{"id": 1}')
+
+    first, second = map(bill, teams)
+    assert b'obj_1' in first.body and b'obj_1' not in second.body
+    assert (second.status == 201, api.effects()) == {'global': (False, 1), 'account': (True, 2)}[scope]
+
+
 def placeholders(secret):
     return [('Authorization', 'Bearer ' + secret), ('Authorization', 'token ' + secret), ('X-Api-Key', secret),
             ('Authorization', basic('git:' + secret)), ('Authorization', basic(secret + ':')),
@@ -251,6 +269,8 @@ def test_an_api_key_never_reaches_the_upstream(start_gate, api, version, source)
         gate.post('/pay', f'k{number}', headers=[own, header], json={'n': number})
         assert [seen.get(header[0]) or seen.get(own[0]) for seen in api.seen()[2 * number:]] == [None, None], header
     assert gate.get('/staff?key=' + key, headers=[own]).status == 403
+    gate.get('/staff', headers=[own, ('X-Request-Id', key)])
+    assert key not in repr(api.seen()[-1].headers)
     gate.get('/staff', headers=[own], account=basic('ann:password'))
     assert api.seen()[-1].get('Authorization') == basic('ann:password')
 

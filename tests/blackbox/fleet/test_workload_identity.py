@@ -10,7 +10,7 @@ from harness.gate import command
 from harness.ports import reserve
 from harness.remote_mcp import RemoteClient, RemoteServer
 from harness.tokens import NAME, Issuer, accounts
-from harness.upstream import Hold, answer, held
+from harness.upstream import Hold, answer, held, raw
 from harness.waiting import WAIT_SECONDS
 from harness.workloads import replace, share_a_gateway
 
@@ -150,6 +150,27 @@ def test_reload_applies_to_an_open_connection(start, api, issuer):
     proxy.gate.reload({**proxy.settings, 'accounts': trust(issuer, require={'org': ['other']})})
     assert job(proxy, issuer.token(org='other')).send() == 'obj_1'
     assert connection.request('GET', '/').status == 401 and len(api.seen()) == 1
+
+
+def test_stricter_claims_close_only_that_teams_streams(start, api, other, issuer):
+    # Shows it for a tunnel, and for an event stream on each listener.
+    tunnel = f'127.0.0.1:{other.port}'
+    proxy = start(accounts=trust(issuer, require={'org': ['acme', 'other']}), tunnel=[tunnel],
+                  default={'timeout': '10m'})
+    api.always('/events', raw(b'HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n', close=False))
+
+    def open_streams(token):
+        streams = [job(proxy, token).connect(), proxy.gate.connect()]
+        for each in streams:
+            each.send_request('GET', '/events', [('Authorization', 'Bearer ' + token)])
+            assert each.read_response('HEAD').status == 200
+        return [*streams, job(proxy, token).tunnel(tunnel)]
+
+    kept, ending = open_streams(issuer.token()), open_streams(issuer.token(org='other'))
+    proxy.gate.reload({**proxy.settings, 'accounts': trust(issuer)})
+    assert all(each.is_closed_within(WAIT_SECONDS) for each in ending)
+    assert not any(each.is_closed_within(0.05) for each in kept)
+    api.hang_up_all()
 
 
 @versions
