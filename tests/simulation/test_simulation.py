@@ -101,7 +101,8 @@ class Simulation(unittest.TestCase):
         for part in ('request-differs', 'other-caller', 'key-reused', 'outcome-unknown', 'approval-denied',
                      'probe: found', 'on may_differ', 'on same_user', 'is freed and', 'expires and',
                      'from version 1', 'file: is refused', 'fault: crash', 'kind mcp', 'kind remote',
-                     'file: is accepted', 'pause: refuses', 'delivered twice', 'resolve by a probe'):
+                     'file: is accepted', 'pause: refuses', 'delivered twice', 'resolve by a probe',
+                     'access: is denied', 'access: is restored'):
             self.assertIn(part, summary)
 
     def test_retry_with_a_new_key_finishes_a_probed_write(self):

@@ -79,6 +79,12 @@ static bool add_to_file(const struct submission *refused, int flag)
 	return !(refused->every_file & flag);
 }
 
+static void restore_account(void)
+{
+	if (contract.file & ACCOUNT_REMOVED)
+		file_edit(ACCOUNT_REMOVED);
+}
+
 /* Otherwise two clients could cancel or free each other's writes for ever. */
 static bool is_everyone_refused(void)
 {
@@ -120,7 +126,9 @@ static bool follow_remedy(struct sender *sender)
 	    has_problem(request, "business-key-missing") ||
 	    has_problem(request, "business-key-taken"))
 		return false;
-	if (request->some_file & VERSION_1)
+	if (is_denied_access(request))
+		restore_account();
+	else if (request->some_file & VERSION_1)
 		file_edit(VERSION_1);
 	else if (has_problem(request, "other-caller"))
 		return add_to_file(request, HAS_SAME_USER);
@@ -218,7 +226,8 @@ static void on_response(void *argument)
 		if (label.len)
 			count(text_of("response: %.*s", STR_ARG(label)).at);
 		contract_check_reader(request);
-		if (!request->is_query)
+		access_check_response(request);
+		if (!request->is_query && !is_denied_access(request))
 			contract_check_response(request);
 	}
 	if (request->answered || socket->has_eof)

@@ -36,6 +36,7 @@ enum file_flag {
 	MOVED_UNDECLARED = 128,
 	VERSION_1 = 256,
 	NO_PROBE = 512,
+	ACCOUNT_REMOVED = 1024, /* `accounts` lacks the first client's, and `local` */
 };
 
 /* The values of RESOLVE. The second forbids the retry of a write that did not happen. */
@@ -128,7 +129,8 @@ extern struct contract_world {
 	struct submission *requests;
 	int request_count;
 	int file;
-	int key_ms; /* `unique.for` */
+	int64_t removed; /* when a file last gained ACCOUNT_REMOVED; or 0 */
+	int key_ms;	 /* `unique.for` */
 	bool has_tools, is_wrapped;
 	bool has_queues;		       /* then an outage and a crash are the only faults */
 	const struct submission *outage_cause; /* the first request of the latest; or NULL */
@@ -198,6 +200,13 @@ void outage_check_pause(const struct submission *request);
 void outage_check_unknown_writes(const struct submission *write);
 /* Checks an arrival against the last Retry-After, and notes the next. `symptom` may be NULL. */
 void outage_check_patience(struct retry_after *last, const struct symptom *symptom);
+
+/* access.c */
+
+const char *access_setting(int flags);
+bool is_denied_access(const struct submission *request);
+void access_check_send(const struct submission *request);
+void access_check_response(const struct submission *request);
 
 /* entrances.c */
 

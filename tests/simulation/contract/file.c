@@ -137,7 +137,9 @@ const char *file_host(int flags)
 
 const char *file_text(int flags)
 {
-	const char *same_user = flags & HAS_SAME_USER ? ", same_user: true" : "";
+	const char *callers = text_of("%s%s", flags & HAS_SAME_USER ? ", same_user: true" : "",
+				      access_setting(flags))
+				      .at;
 	struct str text = text_of(
 		"%sthreads: 2\n"
 		"log: {level: warning}\n"
@@ -153,7 +155,7 @@ const char *file_text(int flags)
 		contract.key_ms / 2, contract.key_ms,
 		flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
 		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),
-		contract.has_tools ? "/" REMOTE_PATH : "", SEND_TIMEOUT_MS, same_user,
+		contract.has_tools ? "/" REMOTE_PATH : "", SEND_TIMEOUT_MS, callers,
 		flags & VERSION_1 ? ", hosts: [" UPSTREAM_HOST "]" : "",
 		flags & MOVED ? text_of(", hosts: [" UPSTREAM_HOST ", " SECOND_HOST
 					"], moved_from: 'http://" UPSTREAM_HOST "%s'",
@@ -164,7 +166,7 @@ const char *file_text(int flags)
 	if (contract.has_tools)
 		text = text_of("%smcp_servers: {shop: {timeout: %dms%s}}\n", text.at,
 			       SEND_TIMEOUT_MS,
-			       contract.is_wrapped ? same_user : ", upstream: default");
+			       contract.is_wrapped ? callers : ", upstream: default");
 	text = text_of("%sactions:\n", text.at);
 	for (int i = 0; i < COUNT_OF(actions); i++) {
 		if (is_used(&actions[i]))
@@ -199,6 +201,8 @@ static bool accept_risk(void)
 
 static void note_loaded(int flags, bool removes_part)
 {
+	if (flags & ~contract.file & ACCOUNT_REMOVED)
+		contract.removed = moment();
 	contract.file = flags;
 	for_each_submission (each) {
 		if (!each->answered) {

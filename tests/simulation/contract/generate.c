@@ -3,7 +3,7 @@
 
 #include "gate/background/steps.h"
 
-enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3 };
+enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3, REMOVAL_PERCENT = 10 };
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
 static const struct frequency {
@@ -205,6 +205,14 @@ static void add_late_probe(uint64_t *state, struct script *script)
 	}
 }
 
+/* The pause gives the dispatcher time to meet a write of that account. */
+static void remove_account(uint64_t *state, struct line *attempt)
+{
+	attempt->option[EDIT] = ACCOUNT_REMOVED;
+	if (random_below(state, 2))
+		attempt->option[BACKOFF] = 2 * PROBE_SETTLE_MS;
+}
+
 /* The gateway takes a smaller step for jitter, which matters only with this short a `settle`. */
 static void drop_small_steps(struct script *script)
 {
@@ -264,4 +272,6 @@ void contract_generate(uint64_t seed, struct script *out)
 	}
 	if (file & NO_PROBE)
 		add_late_probe(state, out);
+	if (!out->lines[2].option[EDIT] && random_below(state, 100) < REMOVAL_PERCENT)
+		remove_account(state, &out->lines[2]);
 }

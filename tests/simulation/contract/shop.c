@@ -179,6 +179,7 @@ static void receive_write(struct socket *socket, struct str message, struct str 
 	*order = (struct order){socket, request, no_faults.option, body, outage_symptom(request)};
 	if (!request->arrivals++ && !order->symptom)
 		order->fault = request->faults->option;
+	access_check_send(request);
 	contract_check_credential(request, message);
 	holder = holder_of(http_header(message, "Upstream-Key"));
 	request->upstream_key = http_header(message, "Upstream-Key");
