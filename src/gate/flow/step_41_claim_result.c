@@ -548,7 +548,7 @@ static enum step forbidden(struct request *request)
 	snprintf(
 		request->detail, sizeof(request->detail),
 		"This request was not sent, because its task's write was resolved with --no-retry. "
-		"An operator can allow it again with counterfoil op repeat %s --free-key.",
+		"An operator can allow it again: counterfoil op repeat %s --free-key",
 		id);
 	blocked(request, OUTCOME_REFUSED, PROBLEM_WRITE_BLOCKED);
 	request->result.problem.detail = request->detail;

@@ -45,6 +45,19 @@ def test_decline_is_listed_with_its_remedies(job, shell, plain):
     assert lines(send(job(), '/pay'), 'replayed') == [] and plain.effects() == 2
 
 
+def test_blocked_write_names_a_complete_command(start, file, shell, plain):
+    options = file(PAY)
+    plain.plan('/pay', json_answer(503, {}))
+    line, = lines(send(start(*options, task='order'), '/pay'), 'unknown')
+    operation = re.search(r'`counterfoil op show (.*?)`', line)[1].split()
+    assert shell.run('op', 'resolve', *operation, '--did-not', '--no-retry', '--why', 'checked').returncode == 0
+    agent = start(*options, task='order')
+    assert agent.pay() == 'write-blocked'
+    remedy = agent.last['detail'].partition(': counterfoil ')[2].split()
+    assert '--data' in remedy and shell.run(*remedy).returncode == 0
+    assert agent.pay() == agent.last['id']
+
+
 def check_refund(job, shell, plain):
     send(job(), '/cart', '/pay', '/activate', '/refunds').run.end()
     line, = lines(send(job(), '/cart', '/pay', '/activate'), UNDONE)
@@ -126,6 +139,16 @@ def test_key_blocked_by_a_tool_error(tools):
     assert advice in text(call('write', invoice='A'))
     run.end()
     assert advice in str(run.report)
+
+
+def test_corrected_call_is_not_said_to_be_stored(shell, remote):
+    bank = Remote(shell, remote)
+    bank.start(*bank.file({**ACTION, 'unknown_fields': 'keep', 'approval': {'when': 'always'}}, mcp={'wait': '10ms'}))
+    first, corrected = (text(bank.call('write', invoice='A', amount=amount)) for amount in (4900, 49))
+    assert 'not stored' in corrected and 'not stored' not in first
+    assert shell.run(*corrected.partition(': counterfoil ')[2].split()).returncode == 0
+    again = text(bank.call('write', invoice='A', amount=49))
+    assert 'awaiting_approval' in again and re.search(r'op_\w+', first)[0] not in again
 
 
 @pytest.mark.parametrize('options', [(), ('--only', 'POST /other'), ('--only', 'POST /*')], ids=str)
