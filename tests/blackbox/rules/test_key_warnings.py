@@ -57,6 +57,24 @@ def test_warns_exactly_if_a_change_pays_twice(start_gate, upstream, change, is_n
     assert count == upstream.effects() - 1
 
 
+MONEY = {'type': 'money', 'currency': 'EUR', 'unit': 'major'}
+
+
+@pytest.mark.parametrize('is_named', [True, False])
+@pytest.mark.parametrize('before, after, value', [
+    (MONEY, {}, '49.0'), ({}, MONEY, '49.0'), (MONEY, {**MONEY, 'unit': 'minor'}, 49),
+    ({'type': 'timestamp'}, {}, '2026-01-01T01:00:00+01:00'),
+    ({'type': 'integer'}, {}, 49), ({'type': 'string'}, {}, '49')])
+def test_warns_if_another_type_pays_twice(start_gate, upstream, before, after, value, is_named):
+    first, second = (file(upstream, is_named, fields={**FIELDS, 'amount': {'type': 'any', 'required': True, **each}},
+                          **CHANGES['by']) for each in (before, after))
+    upstream.forget()
+    gate = start_gate(config=first)
+    assert pay(gate, value).status == 201
+    count = warnings_after(gate, second)
+    assert pay(gate, value).status == 201 and count == upstream.effects() - 1
+
+
 def test_only_live_keys_count_and_undoing_restores_them(start_gate, upstream):
     first, second = file(upstream), file(upstream, **CHANGES['by'])
     gate = start_gate(config=second)

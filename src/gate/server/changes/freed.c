@@ -20,10 +20,43 @@ struct served {
 		char name[72], operation[72], server[112], base_path[112];
 		int64_t route, fields, ordered_fields, accounts, tenants; /* digests */
 		int64_t is_named, is_global, folded_count, has_alias, preserves_host;
+		uint32_t types[RULE_PARTS_MAX]; /* see type_digest() */
 	} key;
 	int64_t from_ms, to_ms; /* 0: open */
 	int64_t checked;	/* a digest of the last file that it was compared with */
 };
+
+/* 0: the field's type leaves its value as it was sent. */
+static uint32_t type_digest(const struct action *action, struct str pointer)
+{
+	const struct action_field body = {.fields = action->fields,
+					  .field_count = action->field_count};
+	const struct action_field *field = &body;
+	struct hasher hasher = hasher_of(pointer);
+
+	while (field && pointer.len)
+		field = action_field_enter(field->fields, field->field_count, &pointer);
+	if (!field || (field->type != FIELD_DECIMAL && field->type != FIELD_MONEY &&
+		       field->type != FIELD_REFERENCE && field->type != FIELD_TIMESTAMP))
+		return 0;
+	hasher_add_number(&hasher, field->type);
+	hasher_add_number(&hasher, field->is_major);
+	hasher_add_part(&hasher, field->currency);
+	return (uint32_t)hasher_end_number(&hasher) | 1;
+}
+
+static bool loses_type(const struct declaration *from, const struct declaration *to)
+{
+	for (size_t i = 0; i < RULE_PARTS_MAX; i++) {
+		bool is_kept = !from->types[i];
+
+		for (size_t j = 0; j < RULE_PARTS_MAX; j++)
+			is_kept |= to->types[j] == from->types[i];
+		if (!is_kept)
+			return true;
+	}
+	return false;
+}
 
 static struct declaration describe(const struct load *load, size_t index)
 {
@@ -49,6 +82,7 @@ static struct declaration describe(const struct load *load, size_t index)
 	for (size_t i = 0; i < action->unique.count; i++) {
 		hasher_add_part(&ordered, action->unique.by[i].pointer);
 		it.folded_count += action->unique.by[i].ignores_case;
+		it.types[i] = type_digest(action, action->unique.by[i].pointer);
 	}
 	it.ordered_fields = hasher_end_number(&ordered);
 	for (size_t i = 0; i < own->tenant_header_count; i++)
@@ -74,6 +108,7 @@ static const char *find_change(const struct load *load, const struct declaration
 		.base_path = has_address ? str_from(old->base_path) : keys->own.base_path,
 	};
 	const struct action_keys *found = load_find_action(load, &place, write->path, mem);
+	static const struct declaration untyped;
 	struct declaration now;
 
 	keys = found ? found : keys;
@@ -86,6 +121,10 @@ static const char *find_change(const struct load *load, const struct declaration
 	has_address = old->is_named && now.is_named;
 	if (has_address ? now.fields != old->fields : now.ordered_fields != old->ordered_fields)
 		return "`by` or a parameter of the route has changed";
+	/* A named key is also looked up without any type. */
+	if (loses_type(old, &now) ||
+	    (loses_type(&now, old) && (!has_address || loses_type(old, &untyped))))
+		return "the type of a field in `by` has changed";
 	if (!has_address && strcmp(now.name, old->name) != 0)
 		return "the action has another name";
 	if (has_address && old->has_alias && now.preserves_host != old->preserves_host)
