@@ -6,6 +6,11 @@
 #include "core/query.h"
 #include "gate/operations.h"
 
+#include <sys/param.h>
+
+/* A refusal must stay cheap, above all that of a body that is too large. */
+enum { DETECTION_MEMORY = 8 * 1024 * 1024 };
+
 void problem_detect_protocol(const struct settings *settings, struct exchange *exchange,
 			     struct problem_facts *facts)
 {
@@ -16,7 +21,7 @@ void problem_detect_protocol(const struct settings *settings, struct exchange *e
 	if (!str_equal(exchange->request.method, STR("POST")) &&
 	    !query_find(exchange->request.parts.query, STR("query"), &unused))
 		return;
-	arena_init(&mem, settings->limits.request_memory);
+	arena_init(&mem, MIN(settings->limits.request_memory, DETECTION_MEMORY));
 	payload = operations_read(settings, exchange->upstream, &exchange->request,
 				  exchange->body_text, &mem);
 	facts->is_graphql =
