@@ -13,6 +13,8 @@
 #include "core/text.h"
 #include "gate/headers.h"
 
+#include <sys/param.h>
+
 /* Elsewhere in a path, "graphql" may be the name of a repository or a project. */
 bool operations_is_graphql(const struct settings_upstream *upstream,
 			   const struct http_request *head)
@@ -46,8 +48,8 @@ static struct payload read_payload(const struct settings *settings, size_t upstr
 			  (!type.type.len || media_type_kind(&type) == BODY_FORM);
 	if (!coding.len)
 		payload.body = body;
-	else if (coding_decode(coding, body, settings->limits.max_arguments, &decoded,
-			       &payload.body, &unused) == 0)
+	else if (coding_decode(coding, body, MIN(settings->limits.max_arguments, mem->ceiling),
+			       &decoded, &payload.body, &unused) == 0)
 		payload.body = arena_str(mem, payload.body);
 	else
 		payload.body = str_of(NULL, 0);
