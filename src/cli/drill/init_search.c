@@ -22,7 +22,7 @@
 enum { FIRST_PAUSE_MS = 100, LAST_PAUSE_MS = 3200, EXTRAS_MAX = 24 };
 
 struct attempt {
-	const struct init_search *search;
+	struct init_search *search;
 	const struct searched_writes *writes;
 	struct arena mem;
 	struct search_runner runner;
@@ -196,6 +196,63 @@ static void read_write(struct attempt *it, const struct traced_request *write)
 		payload.arguments ? payload.arguments : reading.body, response};
 }
 
+/* Where the search's path starts as the write's does, it gets the route's parameters. */
+static void adopt_parameters(struct attempt *it, struct str path)
+{
+	struct str *text = &it->search->settings, pattern = it->action->route.pattern;
+	struct str rest = str_after(*text, STR("\"")), done = str_cut(*text, text->len - rest.len);
+	struct str part, segment;
+
+	while (str_split(&pattern, '/', &part) && str_split(&path, '/', &segment)) {
+		size_t len = str_starts_with(rest, part) ? part.len : segment.len;
+
+		if (!(str_starts_with(rest, part) || str_starts_with(rest, segment)) ||
+		    !str_span(str_from_index(rest, len), "/?\""))
+			break;
+		done = arena_printf(&it->mem, "%.*s%.*s%c", STR_ARG(done), STR_ARG(part),
+				    rest.at[len]);
+		rest = str_from_index(rest, len + 1);
+	}
+	*text = arena_printf(&it->mem, "%.*s%.*s", STR_ARG(done), STR_ARG(rest));
+}
+
+/* The text starts and ends with white space. A %22 is a quote of a search language. */
+static bool has_word(struct str text, struct str word)
+{
+	for (size_t i = 1; i + word.len < text.len; i++) {
+		if (str_starts_with(str_from_index(text, i), word) &&
+		    (!text_is_unreserved(text.at[i - 1]) || (i > 2 && text.at[i - 3] == '%')) &&
+		    !text_is_unreserved(text.at[i + word.len]))
+			return true;
+	}
+	return false;
+}
+
+/* A search that always looks in project 7 would report a write to project 8 as absent. */
+static bool follows_route(struct attempt *it)
+{
+	const struct route *route = &it->action->route;
+	struct str target = it->written->target, path = str_cut(target, str_find(target, '?'));
+	struct str values[ROUTE_SEGMENTS_MAX];
+
+	if (it->search->is_command || !route->parameter_count || !route_values(route, path, values))
+		return true;
+	adopt_parameters(it, path);
+	for (size_t i = 0; i < route->parameter_count; i++) {
+		struct str text = it->search->settings, name = route->parameters[i];
+
+		if (!template_has(text, name) && has_word(text, values[i]))
+			return give_up(it,
+				       arena_printf(&it->mem,
+						    "the search has `%.*s`, which varies in the "
+						    "route. Write {%.*s} for it; if it means "
+						    "something else, test with another value",
+						    STR_ARG(values[i]), STR_ARG(name))
+					       .at);
+	}
+	return true;
+}
+
 static bool prepare(struct attempt *it)
 {
 	struct str rest = it->search->is_command ? STR("") : it->search->settings, literal, name;
@@ -215,7 +272,7 @@ static bool prepare(struct attempt *it)
 			declare(it, json_pointer_take(&pointer, &it->mem), "");
 	}
 	it->place.at = str_from(it->search->is_command ? NULL : "");
-	return propose(it);
+	return follows_route(it) && propose(it);
 }
 
 static bool is_not_found(int status)
@@ -302,7 +359,8 @@ static const char *look(struct attempt *it, struct search_sample *sample)
 	if (!response_is_set(sample->hit))
 		return "the search does not find a write that was just made";
 	if (!search_hit_has_id(sample))
-		return "no result has the ID that the write returned";
+		return "no result has the ID that the write returned. Check the filter, and "
+		       "use keys that no earlier run wrote. Text needs --search-command";
 	it->place = it->count ? it->place : place;
 	return NULL;
 }
@@ -536,7 +594,8 @@ enum search_proof init_search_run(const struct init_search *search,
 		[SEARCH_PROVED_FOUND] = "the probe proves \"found\" but not \"absent\", so a write "
 					"that never arrived needs an operator: ",
 		[SEARCH_PROVED_BOTH] = "the probe proves both \"found\" and \"absent\""};
-	struct attempt it = {search, writes, .pause_ms = FIRST_PAUSE_MS, .runner.mem = &it.mem};
+	struct init_search own = *search;
+	struct attempt it = {&own, writes, .pause_ms = FIRST_PAUSE_MS, .runner.mem = &it.mem};
 	int64_t now_ms = env_wall_ms(&env_machine);
 	enum search_proof proof;
 	struct str line = {0};

@@ -200,3 +200,18 @@ def test_missing_parent_is_no_missing_write(user, search, reason):
     user.api.RequestHandlerClass = Orders
     ran = user.init('--protect', 'POST /orders/*/refunds by id', '--search', search, script='post /orders/1/refunds {}')
     assert reason in ran.stderr
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('search, written', [('/shops/7/payments?page=7&', '/shops/{id}/payments?page=7&'),
+                                             ('/shops/7?', '/shops/{id}?'), ('/shops/{id}/7?', '/shops/{id}/7?'),
+                                             ('/v7/all?limit=70&', '/v7/all?limit=70&'), ('/all?shop=7&', None)])
+def test_search_follows_the_route_parameter(user, search, written):
+    """Otherwise a payment in shop 8 would be sought in shop 7, and sent again."""
+    api = user.api
+    api.RequestHandlerClass, api.answer, api.response, api.searched = Payments, listed, dict, []
+    ran = user.init('--protect', 'POST /shops/7/payments by invoice', '--search', f'GET {search}invoice={{invoice}}',
+                    script=pays('canary-1').replace('/v1/', '/shops/7/'))
+    action, = yaml.safe_load(user.file.read_text())['actions'].values()
+    assert action.get('probe', {}).get('get') == (written and written + 'invoice={invoice}')
+    assert ('proves both' if written else 'Write {id} for it') in ran.stderr
