@@ -36,6 +36,7 @@ static bool is_pending(struct drill_tap *tap, const struct watched_operation *wa
 	struct store_command find = {
 		.kind = STORE_FIND, .find.by_id = true, .operation.id = watched->id};
 	const struct store_operation *operation = &find.operation;
+	const struct trace *trace = tap->trace;
 	int64_t settle_ms = tap->hooks.never_left(&tap->hooks, &watched->id) ? TAP_SETTLE_MS
 									     : watched->settle_ms;
 	struct arena mem;
@@ -46,6 +47,10 @@ static bool is_pending(struct drill_tap *tap, const struct watched_operation *wa
 	find.mem = &mem;
 	gate_ask_now(tap->gate->store, &find);
 	arena_fini(&mem);
+	/* A local server has ended with its client, so the first probe needs the next start. */
+	if (operation->state == STATE_UNKNOWN && !operation->tries && trace->has_fired &&
+	    trace->fault == FAULT_ERROR_AFTER && trace->events[trace->fault_event].request.is_local)
+		return false;
 	return find.result == 0 && (operation->state == STATE_RUNNING ||
 				    (operation->due_ms && operation->due_ms != INT64_MAX &&
 				     operation->state != STATE_AWAITING_APPROVAL));

@@ -55,7 +55,7 @@ def work(seconds, options):
     send('initialize', {'protocolVersion': '2025-06-18', 'capabilities': {}}, id=0)
     server.stdout.readline()
     send('notifications/initialized', {})
-    sys.exit(0 if pay(1) or pay(2) else 'not paid')
+    sys.exit(0 if pay(1) or ('NO_RETRY' not in os.environ and pay(2)) else 'not paid')
 
 
 if sys.argv[1] == 'serve':

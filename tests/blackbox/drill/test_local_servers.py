@@ -41,6 +41,14 @@ def test_init_leads_to_a_passing_strict_drill(user, options):
     assert (ran.returncode, ran.results, payments(user)) == (0, ['once'] * 6, [1] * 6)
 
 
+def test_a_command_probe_that_needs_the_client_is_not_awaited(user):
+    """The second start recovers the result, long before `settle` ends."""
+    find = """printf '{"found": true, "response": %s}' "$(tail -n 1 ledger)" """
+    configure(user, pay={**PAY, 'probe': {'command': ['sh', '-c', find], 'settle': '10m'}})
+    ran = user.drill('error-after', '--strict', script=['env', 'NO_RETRY=1', *agent()])
+    assert (ran.results, payments(user)) == (['once'], [1])
+
+
 def test_an_undeclared_tool_runs_twice(user):
     configure(user)
     ran = user.drill('lost-response error-before error-after restart', script=agent())
