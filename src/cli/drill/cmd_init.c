@@ -34,7 +34,8 @@ static const struct command_option options[] = {
 	 "one as NAME=HOST",
 	 .is_list = true},
 	{"--protect", "RULE", "these writes must not repeat", .is_list = true},
-	{"--may-differ", "FIELDS", "a retry may change these fields", .is_list = true},
+	{"--may-differ", "FIELDS", "a retry may change these fields, or header:NAME",
+	 .is_list = true},
 	{"--downstream-key", "HEADER",
 	 "the API honours an idempotency key in this header\n"
 	 "or field:NAME, for 1h unless ' for DURATION' follows",

@@ -311,23 +311,25 @@ static void print_heading(const struct init_write *write)
 
 static bool ask_choice(struct init_choices *choices, struct init_write *write)
 {
-	static const char letters[] = {[MARKED_NOTHING] = 's',
-				       [MARKED_NAMED] = 'o',
-				       [MARKED_IDEMPOTENT] = 'h',
-				       [MARKED_READ] = 'r',
-				       0};
-	const char *letter = NULL;
+	static const char *const words[] = {[MARKED_NOTHING] = "skip",
+					    [MARKED_NAMED] = "once",
+					    [MARKED_IDEMPOTENT] = "harmless",
+					    [MARKED_READ] = "read"};
+	size_t count = sizeof(words) / sizeof(words[0]), i = count;
 	char line[INIT_LINE_SIZE];
 
 	print_heading(write);
-	while (!letter) {
+	while (i == count) {
 		if (!init_ask("Must it happen only (o)nce, is a repeat (h)armless, does it only "
 			      "(r)ead, or (s)kip it? [s]",
 			      line))
 			return false;
-		letter = line[0] ? strchr(letters, ascii_lower(line[0])) : letters;
+		i = 0;
+		while (i < count &&
+		       !str_starts_with_nocase(str_from(words[i]), str_trim(str_from(line))))
+			i++;
 	}
-	write->choice = (enum marking)(letter - letters);
+	write->choice = (enum marking)i;
 	return !write->choice || (ask_names(choices, write) &&
 				  (write->choice != MARKED_NAMED || ask_key(choices, write)));
 }

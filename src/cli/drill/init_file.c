@@ -326,6 +326,25 @@ static void write_action(const struct draft *draft, const struct entry *entry)
 	write_rules(draft, entry);
 }
 
+static void write_ignored_headers(const struct draft *draft)
+{
+	struct str all = STR("");
+
+	for (const struct entry *entry = draft->entries; entry < draft->end; entry++) {
+		struct str names = entry->write->rule.ignored_headers, name;
+
+		while (names.len && str_split(&names, ',', &name)) {
+			name = arena_printf(draft->mem, "    - %.*s\n", STR_ARG(str_trim(name)));
+			if (!str_contains(all, name))
+				all = arena_printf(draft->mem, "%.*s%.*s", STR_ARG(all),
+						   STR_ARG(name));
+		}
+	}
+	if (all.len)
+		buf_printf(draft->out, "tokens:\n  ignore_headers:   # for every write\n%s",
+			   all.at);
+}
+
 void init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out)
 {
 	struct draft draft = {.all = all, .end = draft.entries, .mem = mem, .out = out};
@@ -342,6 +361,7 @@ void init_file_write(const struct init_writes *all, struct arena *mem, struct bu
 		buf_printf(out, HEAD VERSION_2 RECORD, all->data.at);
 	else
 		buf_printf(out, HEAD RECORD ONE_CALLER);
+	write_ignored_headers(&draft);
 	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
 		if (entry->first != entry || entry->write->request->is_local)
 			continue;

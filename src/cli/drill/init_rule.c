@@ -68,12 +68,18 @@ static const char *read_may_differ(struct init_rule *rule, struct str text, stru
 	struct str name;
 
 	while (str_split(&text, ',', &name)) {
+		struct str *list = &rule->may_differ;
+
 		name = str_trim(name);
+		if (str_starts_with_nocase(name, STR("header:"))) {
+			name = str_after(name, STR(":"));
+			list = &rule->ignored_headers;
+		}
 		if (!name.len || str_contains(name, STR(" ")))
 			return "list the fields with commas between them, as in memo,/lines/*/note";
 		name = snippet_scalar(name, mem);
-		rule->may_differ = arena_printf(mem, "%.*s%s%.*s", STR_ARG(rule->may_differ),
-						rule->may_differ.len ? ", " : "", STR_ARG(name));
+		*list = arena_printf(mem, "%.*s%s%.*s", STR_ARG(*list), list->len ? ", " : "",
+				     STR_ARG(name));
 	}
 	return NULL;
 }
@@ -125,6 +131,9 @@ static const char *check(const struct init_rule *rule, struct arena *mem)
 	init_rule_write(rule, STR(""), mem, &text);
 	if (rule->search.is_command)
 		buf_printf(&text, "    probe:\n%.*s", STR_ARG(rule->search.settings));
+	if (rule->ignored_headers.len)
+		buf_printf(&text, "tokens: {ignore_headers: [%.*s]}\n",
+			   STR_ARG(rule->ignored_headers));
 	settings_report_init(&report);
 	if (settings_parse(buf_str(&text), rule->file ? rule->file : "init", NULL, &settings,
 			   &report) != 0)

@@ -72,6 +72,14 @@ def test_options_belong_to_the_rule_before_them(user):
     assert {'failed_when', 'job'} < written(user)['actions']['mail'].keys()
 
 
+def test_header_may_differ_between_starts(user):
+    """Two rules may name the same one."""
+    script = ''.join(f'post {path} \'{{"invoice": "a"}}\' -H "Tool-Start: $$"\n' for path in ('/v1/payments', '/mail'))
+    option = ['--may-differ', 'memo,header:Tool-Start']
+    assert user.init(*PROTECT, *option, '--protect', 'POST /mail by invoice', *option, script=script).returncode == 0
+    assert user.drill('restart payments', '--strict', script=script).results == ['once'] and len(user.api.runs[-1]) == 2
+
+
 def test_wrong_option_is_rejected_before_the_command(user):
     """Its writes would be real."""
     rules = ['', ' by', ' for 1d', ' by a for', ' by a for ever', ' per run', ' per task by a', ' by /a/*', ' by a,a',
@@ -97,7 +105,7 @@ def test_terminal_asks_for_every_option(user):
     (user.home / 'find.sh').write_text('''n=$(sed -n 's/.*"INV-\\([12]\\)".*/\\1/p')
         [ $n ] && echo '{"found": true, "response": {"id": '$n', "data": {"made": true}}}' || echo '{"found": false}'
         ''')
-    ran = typed(user, ['o', '', 'invioce', 'invoice for 9d', 'invoice', 'memo', 'A B', '', 'y', 'find it',
+    ran = typed(user, ['repeat', 'Once', '', 'invioce', 'invoice for 9d', 'invoice', 'memo', 'A B', '', 'y', 'find it',
                        'command:false', 'command:sh find.sh'])
     file = written(user)
     assert ran.returncode == 0 and file['version'] == 2 and file['upstreams']['default']['same_user']
