@@ -166,7 +166,9 @@ static void add_host(struct drill_setup *setup, struct host host)
 	uint8_t address[4];
 
 	setup->has_remote_host |=
-		strcmp(host.name, "localhost") != 0 && strcmp(host.name, "::1") != 0 &&
+		strcmp(host.name, "localhost") != 0 &&
+		!str_ends_with(str_from(host.name), STR(".localhost")) &&
+		strcmp(host.name, "::1") != 0 &&
 		!(inet_pton(AF_INET, host.name, address) == 1 && address[0] == LOOPBACK_NET);
 	if (str_contains(arena_printf(setup->mem, " %.*s,", STR_ARG(setup->hosts)),
 			 arena_printf(setup->mem, " %s,", host_write(&host, 443, text))))

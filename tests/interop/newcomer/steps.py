@@ -13,6 +13,6 @@ class Newcomer(User):
         assert self.run('init', *options, '--', *command).returncode == 0
         print(self.file.read_text())
         self.reset = reset
-        ran = self.drill('', '--strict', '--yes', '--check', check, script=command)
+        ran = self.drill('', '--strict', '--check', check, script=command)
         assert (ran.returncode, set(ran.results)) == (0, {'once'})
         return len(ran.results)
