@@ -280,9 +280,12 @@ static int discover(const struct command_call *call, const char *file, const cha
 	buf_init(&text, SETTINGS_FILE_MAX);
 	init_file_write(&choices.all, mem, &text);
 	status = is_complete ? save(file, &text) : save_draft(file, &text);
-	buf_fini(&text);
 	if (status == EXIT_DONE)
 		print_next_steps(&choices.all, folder, mem);
+	if (status == EXIT_DONE && str_contains(buf_str(&text), STR("\n    probe:\n")))
+		puts("Add --strict, and a --reset command that removes a run's writes, or the "
+		     "probe finds those too.");
+	buf_fini(&text);
 	return status;
 }
 

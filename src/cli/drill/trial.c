@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "cli/serve/cmd_run.h"
 #include "cli/serve/run_summary.h"
+#include "drill/command/recovered.h"
 #include "drill/folder.h"
 #include "drill/wire/shell.h"
 #include "proxy/process/procfs.h"
@@ -185,6 +186,16 @@ static bool is_kill_due(const struct trace *trace)
 	return trace->fault >= FAULT_RESTART && trace->has_fired && !trace->is_killed;
 }
 
+/* The wait can take minutes, so a user whose probe is wrong may prefer to interrupt it. */
+static void announce_wait(const struct trace *trace)
+{
+	const struct trace_event *probe = recovered_last_probe(trace);
+
+	fputs("  waiting for a write in flight, or for its probe's `settle`\n", stderr);
+	if (probe)
+		command_message("so far: %.*s", STR_ARG(probe->text));
+}
+
 /* The gateway's timeouts and `settle` bound this wait. */
 static void await_quiet(struct supervisor *it)
 {
@@ -197,8 +208,7 @@ static void await_quiet(struct supervisor *it)
 			it->trace->is_killed = true;
 		}
 		if (now_ms() > announce_ms) {
-			fputs("  waiting for a write in flight, or for its probe's `settle`\n",
-			      stderr);
+			announce_wait(it->trace);
 			announce_ms = INT64_MAX;
 		}
 	}

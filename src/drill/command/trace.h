@@ -89,9 +89,9 @@ struct trace {
 	atomic_bool awaits_quiet;  /* cleared once no write is in flight or awaits its probe */
 
 	/* Of the write that met the fault. */
-	size_t probe_event;	/* the index of its last probe; or 0 */
-	int64_t real_settle_ms; /* which the drill shortened to prove it absent; or 0 */
-	struct str tool_result; /* that a client got from its probe; or empty */
+	atomic_size_t probe_event; /* the index of its last probe; or 0 */
+	int64_t real_settle_ms;	   /* which the drill shortened to prove it absent; or 0 */
+	struct str tool_result;	   /* that a client got from its probe; or empty */
 
 	/* Of the command's last start. */
 	int starts;		    /* its number */

@@ -36,7 +36,7 @@ def payments(user):
 def test_init_leads_to_a_passing_strict_drill(user, options):
     ran = user.run('init', '--protect', 'tool:pay by invoice', '--search', 'tool:find {"invoice": "{invoice}"}', '--',
                    *agent(options))
-    assert ran.returncode == 0
+    assert ran.returncode == 0 and '--reset' in ran.stdout
     ran = user.drill('', '--strict', script=agent(options))
     assert (ran.returncode, ran.results, payments(user)) == (0, ['once'] * 6, [1] * 6)
 
