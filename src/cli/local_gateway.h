@@ -32,8 +32,7 @@ const char *local_hidden_directory(void);
 /* Whether a command finds `data` without --data or COUNTERFOIL_DATA, whichever gateways run. */
 bool local_is_only_default(const char *data);
 
-/* Says that the working directory has a LOCAL_FILE, unless that is `used`, an absolute path or "".
- */
+/* Names the LOCAL_FILE of the working directory, unless its absolute path is `used`. */
 void local_name_unused_file(const char *used);
 
 /* Does it lack a SQLite store? */

@@ -37,8 +37,7 @@ struct gate_tap {
 	bool (*after_tool)(struct mcp_rpc *rpc, const struct mcp_message *response);
 	/* Whether no attempt of the operation can have reached its upstream. Any loop. */
 	bool (*never_left)(struct gate_tap *tap, const struct operation_id *id);
-	/* The reconciler is about to store its conclusion. `ask` is zero if the probe was skipped.
-	 */
+	/* Before the reconciler stores its conclusion. `ask` is zero if it skipped the probe. */
 	void (*after_probe)(struct gate_tap *tap, const struct ask *ask,
 			    const struct store_command *conclusion);
 	/* A client gets this tool result in place of the server's. */

@@ -182,8 +182,7 @@ static void write_local_server(const struct draft *draft, struct str name)
 		   STR_ARG(name), draft->all->is_same_user ? SAME_USER : "");
 }
 
-/* A wrapper takes the run's file only if that lists it, so a server that only read is listed too.
- */
+/* A wrapper takes the run's file only if that lists it, so read-only servers are listed too. */
 static void write_servers(const struct draft *draft)
 {
 	const char *heading = "\nmcp_servers:\n";

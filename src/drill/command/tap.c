@@ -216,8 +216,7 @@ static void after_probe(struct gate_tap *hooks, const struct ask *ask,
 
 	if (!event || !met_fault(trace, id))
 		return;
-	/* A local server has ended with its client. Only a search that may lag is worth the wait.
-	 */
+	/* A local server ends with its client. Only a search that may lag is worth the wait. */
 	if (ask->had_no_turn && ask->inquiry->call.len && !never_left(hooks, id) &&
 	    !(last && last->finding == PROBE_TOO_EARLY))
 		watch(tap, id, -1);

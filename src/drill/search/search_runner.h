@@ -37,7 +37,9 @@ const char *search_runner_load(struct search_runner *runner, struct str file, co
 const struct json_value *search_runner_ask(struct search_runner *runner,
 					   const struct store_request *request);
 
-/* Gives `part` a random value of the same shape, and `is_longer` if it is short. False: it can't.
+/*
+ * Gives `part` a random value of the same shape. With `is_longer`, a short value is lengthened.
+ * False: the value cannot be replaced.
  */
 bool search_runner_vary(struct search_runner *runner, const struct rule_part *part, bool is_longer,
 			struct store_request *request);

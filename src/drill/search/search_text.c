@@ -131,8 +131,7 @@ static const char *write_body(struct translation *it, struct str text, bool is_p
 	if (json_read(text, &json_limits_default, it->mem, &body, &unused) != 0 ||
 	    body->type != JSON_OBJECT)
 		return "it must end with a JSON object that has each placeholder in quotes, even "
-		       "for "
-		       "a number, as in {\"ref\": \"{ref}\"}";
+		       "for a number, as in {\"ref\": \"{ref}\"}";
 	if (graphql_list_mutations(body, it->mem, &mutation) == 0 && mutation)
 		return "a mutation is a write; give a query";
 	query = json_member_str(body, "query");
@@ -170,8 +169,8 @@ static const char *write_request(struct translation *it, struct str rest)
 	return wrong || it->has_placeholder
 		       ? wrong
 		       : "it has no placeholder such as {invoice_id}, and an unfiltered list "
-			 "cannot "
-			 "prove that a write is absent; add a filter, or use --search-command";
+			 "cannot prove that a write is absent; add a filter, or use "
+			 "--search-command";
 }
 
 static const char *write_command(struct translation *it, struct str text)
@@ -187,8 +186,7 @@ static const char *write_command(struct translation *it, struct str text)
 
 			if (!quote && strchr("|&;<>`$", c))
 				return "it runs without a shell; put the line in a script, or "
-				       "write "
-				       "sh -c '...'";
+				       "write sh -c '...'";
 			if (c == '\\' && i + 1 < text.len &&
 			    (!quote || (quote == '"' && strchr("\"\\$`", text.at[i + 1]))))
 				word[len++] = text.at[++i];

@@ -18,8 +18,7 @@ bool echo_start(struct credential_use *use, struct str sent);
 /* Frees the filter of a call that has one and is over. */
 void echo_end(struct call *call);
 
-/* Adds every form of the credential, its previous value and its recent access tokens. Any thread.
- */
+/* Adds every form of the credential, its previous value and recent access tokens. Any thread. */
 void echo_add_secrets(struct redactor *redactor, const struct credential *credential);
 
 #endif

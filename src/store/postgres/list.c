@@ -329,9 +329,8 @@ static int query_changes(struct pg_connection *db, int64_t revision)
 		" FROM counterfoil.document WHERE kind = $1 AND name >= int8send($2) LIMIT $3)"
 		" SELECT coalesce(value, ''), coalesce(is_sealed, 0), c.kind,"
 		" coalesce(updated_ms, 0), c.name FROM c LEFT JOIN LATERAL (SELECT *"
-		"  FROM counterfoil.document WHERE kind = c.kind AND name = c.name LIMIT 1) d ON "
-		"true"
-		" WHERE (SELECT count(*) FROM c) ="
+		"  FROM counterfoil.document WHERE kind = c.kind AND name = c.name LIMIT 1) d"
+		" ON true WHERE (SELECT count(*) FROM c) ="
 		"  (SELECT document_revision - $2 FROM counterfoil.cluster)",
 		PG_VALUES(PG_NUM(DOCUMENT_CHANGE), PG(revision), PG_NUM(STORE_DOCUMENTS_MAX)));
 }
