@@ -591,8 +591,9 @@ enum search_proof init_search_run(const struct init_search *search,
 {
 	static const char *const results[] = {
 		[SEARCH_PROVED_NOTHING] = "no probe was written: ",
-		[SEARCH_PROVED_FOUND] = "the probe proves \"found\" but not \"absent\", so a write "
-					"that never arrived needs an operator: ",
+		[SEARCH_PROVED_FOUND] =
+			("the probe proves \"found\" but not \"absent\", so a write "
+			 "that never arrived needs an operator: "),
 		[SEARCH_PROVED_BOTH] = "the probe proves both \"found\" and \"absent\""};
 	struct init_search own = *search;
 	struct attempt it = {&own, writes, .pause_ms = FIRST_PAUSE_MS, .runner.mem = &it.mem};
