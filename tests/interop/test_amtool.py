@@ -11,7 +11,7 @@ from harness.upstream import Hold, behaviour, held
 from harness.waiting import eventually
 from servers import Server, installed
 
-GUIDE = (ROOT / 'docs' / 'guide' / 'without-keys.md').read_text()
+GUIDE = (ROOT / 'docs' / 'version-1' / 'without-keys.md').read_text()
 [SERVER_ASSIGNED] = re.findall(r'^```yaml config\n(.*?)^```', GUIDE, re.DOTALL | re.MULTILINE)
 UNDECLARED = SERVER_ASSIGNED.partition('actions:')[0]
 BUSINESS_KEY = UNDECLARED + """

@@ -227,7 +227,7 @@ const struct endpoint *route_of_request(struct str request);
 const char *route_target(const struct endpoint *route);
 const char *route_host(const struct endpoint *route);
 int route_status(const struct endpoint *route);
-/* docs/guide/tasks.md, "What a task remembers". A restarted task asks for the others anew. */
+/* docs/version-1/tasks.md, "What a task remembers". A restarted task asks for the others anew. */
 bool route_is_creation(const struct endpoint *route);
 
 /* upstream.c */

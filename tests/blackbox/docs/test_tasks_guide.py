@@ -1,4 +1,4 @@
-"""docs/guide/tasks.md against the program."""
+"""docs/version-1/tasks.md against the program."""
 from harness.gate import BINARY, ROOT, command
 from harness.walk import walk
 
@@ -9,7 +9,7 @@ def test_the_commands(sandbox, tmp_path, monkeypatch):
     monkeypatch.setenv('HOME', str(tmp_path))
     for name in ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy'):
         monkeypatch.delenv(name, raising=False)
-    guide = (ROOT / 'docs' / 'guide' / 'tasks.md').read_text().replace(':9000', f':{sandbox.port}')
+    guide = (ROOT / 'docs' / 'version-1' / 'tasks.md').read_text().replace(':9000', f':{sandbox.port}')
     try:
         assert walk(guide, str, tmp_path) == 2
     finally:

@@ -1,6 +1,6 @@
 /*
- * The repeat rule, in the order of docs/internals/repeat-rule.md. The first row that applies
- * decides.
+ * The repeat rule, in the order of docs/version-1/internals/repeat-rule.md. The first row that
+ * applies decides.
  *
  * Always true, outside a task: a result is replayed only in its own scope, to an identical request,
  * and except under --once with no other write in between. Within the window, a write that may have

@@ -110,7 +110,7 @@ enum repeat_verdict {
 	REPEAT_CONFLICT, /* credential-changed or headers-changed */
 };
 
-/* The rows of docs/internals/repeat-rule.md. */
+/* The rows of docs/version-1/internals/repeat-rule.md. */
 #define REPEAT_REASONS(ROW)                                                                        \
 	ROW(REASON_WINDOW_PASSED, "window_passed")                                                 \
 	ROW(REASON_BUSINESS_KEY, "business_key")                                                   \
