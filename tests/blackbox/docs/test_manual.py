@@ -69,6 +69,7 @@ def test_the_index_has_every_page():
     index = DOCS / 'README.md'
     listed = {file for file, _ in links(index)}
     listed |= {file for file, _ in links(DOCS / 'internals/README.md') if file.parent.name == 'internals'}
+    listed |= {file for file, _ in links(DOCS / 'version-1/README.md') if 'version-1' in file.parts}
     assert {page for page in DOCS.rglob('*.md') if not is_pointer(page)} - listed == {index}
     assert (index, '') in links(ROOT / 'README.md')
 
