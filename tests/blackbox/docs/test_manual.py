@@ -97,7 +97,7 @@ def test_a_guide_has_one_complete_file():
     for page in set(DOCS.glob('guide/*.md')) - {DOCS / 'guide/fleet.md'}:
         shown = [yaml.safe_load(text) for _, text in blocks(page.read_text(), 'config')]
         served = set(re.findall(r'--config (examples/\S+)', page.read_text()))
-        assert len(shown) + len(served) <= 1, page.name
+        assert len(shown) + len(served) <= 1 or page.name == 'choose-a-key.md', page.name  # one for each recipe
         assert all({'upstreams', 'mcp_servers'} & file.keys() for file in shown), page.name
         assert not [file for file, _ in links(page) if 'internals' in file.parts], page.name
 

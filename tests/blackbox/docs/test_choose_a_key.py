@@ -1,0 +1,200 @@
+"""The recipes of docs/guide/choose-a-key.md, with the page's own files and code. Effects are counted at the upstream."""
+import contextlib
+import importlib
+import itertools
+import json
+import re
+import shlex
+import types
+
+import pytest
+import yaml
+
+from harness.gate import ROOT, command
+from harness.upstream import answer
+from harness.waiting import eventually
+from harness.walk import blocks, section
+
+GUIDE = (ROOT / 'docs/guide/choose-a-key.md').read_text()
+PAYMENT = 'A payment that can be declined or fail days later'
+
+
+def document(code, works=True, **fields):
+    return answer(code, [('Content-Type', 'application/json')], json.dumps(fields).encode(), works)
+
+
+class Recipe:
+    """A gateway with a section's file, and one client."""
+
+    def __init__(self, start_gate, upstream, heading, **overrides):
+        self.text, self.upstream = section(GUIDE, heading), upstream
+        [(_, file)] = blocks(self.text, 'config')
+        settings = yaml.safe_load(file.replace('every: 30s', 'every: 20ms'))
+        settings['upstreams']['default']['url'] = upstream.url
+        for action in settings['actions'].values():
+            action.update(overrides)
+        self.gate = start_gate(config=json.dumps(settings))
+        self.api_key = self.gate.key('shop', 'bot')['key']
+
+    def post(self, path, headers, fields):
+        return self.gate.post(path, json=fields, headers={'Counterfoil-Key': self.api_key, **headers})
+
+    def result(self, path, task=None, attempt='1', **fields):
+        """'sent' if the upstream got the request, 'stored' for a replay, or else the status of the refusal."""
+        before = len(self.upstream.seen(path))
+        self.last = self.post(path, {'Counterfoil-Task': task, 'Counterfoil-Attempt': attempt} if task else {}, fields)
+        if len(self.upstream.seen(path)) > before:
+            return 'sent'
+        return 'stored' if self.last.status < 300 else self.last.status
+
+    def wait_state(self, operation, state):
+        eventually(lambda: self.gate.operator(f'/api/operations/{operation}').json()['state'] == state, what=state)
+
+
+@pytest.fixture
+def recipe(start_gate, upstream):
+    upstream.forget()
+    return lambda heading, **overrides: Recipe(start_gate, upstream, heading, **overrides)
+
+
+def test_invoice_is_paid_once_after_declines_and_late_failures(recipe, upstream):
+    shop = recipe(PAYMENT)
+
+    def pay(*cards):
+        return [shop.result('/v1/payments', invoice_id=7, card=card) for card in cards]
+
+    upstream.plan('/v1/payments', *[document(200, works=False, id='p0', status='declined')] * 2)
+    assert pay('a', 'a') == ['sent', 'sent']
+    for payment, card, status, state in [('p1', 'b', 'failed', 'failed'), ('p2', 'b', 'failed', 'failed'),
+                                         ('p3', 'c', 'paid', 'completed')]:
+        upstream.plan('/v1/payments', document(200, works=status == 'paid', id=payment, status='processing'))
+        upstream.always(f'/v1/payments/{payment}', document(200, status='processing'))
+        assert pay(card, 'other', card) == ['sent', 422, 'stored'] and shop.last.json()['id'] == payment
+        shop.gate.kill9()  # days pass, and the gateway restarts
+        upstream.always(f'/v1/payments/{payment}', document(200, status=status))
+        shop.gate.restart()
+        shop.wait_state(shop.last.operation, state)
+    assert pay('c', 'other') == ['stored', 422]
+    assert upstream.effects('/v1/payments') == 1
+
+
+def test_invoice_is_collected_again_after_a_chargeback(recipe, upstream):
+    shop = recipe(PAYMENT)
+    upstream.always('/v1/payments', document(200, id='p1', status='paid'))
+    assert [shop.result('/v1/payments', invoice_id=number) for number in (7, 8, 7)] == ['sent', 'sent', 'stored']
+    arguments = re.search('`counterfoil (op repeat .*?)`', shop.text)[1].replace('OPERATION', shop.last.operation)
+    freed = command(*shlex.split(arguments), '--data', shop.gate.data)
+    assert freed.returncode == 0, freed.stderr
+    assert [shop.result('/v1/payments', invoice_id=7) for _ in range(2)] == ['sent', 'stored']
+
+
+def test_batch_never_gets_a_success_for_an_unsent_item(recipe, upstream):
+    shop = recipe('A batch')
+
+    def pay(batch, items):
+        return shop.result('/v1/payouts', batch_id=batch, items=[{'id': item} for item in items])
+
+    assert [pay(1, 'AB'), pay(1, 'AB'), pay(1, 'ABC'), pay(2, 'C')] == ['sent', 'stored', 422, 'sent']
+    assert [item['id'] for seen in upstream.seen() for item in seen.json()['items']] == ['A', 'B', 'C']
+    assert pay(3, 'BC') == 'sent', 'the limit that the page states'
+
+    upstream.plan('/v1/payouts', document(400, works=False, paid=[]), document(400, paid=['D']))
+    assert [pay(4, 'DE') for _ in range(3)] == ['sent', 'sent', 503]
+
+
+def test_reworded_pull_request_is_opened_once(recipe, upstream):
+    forge = recipe('A reworded pull request')
+
+    def pull(attempt, title, task='shop/12', repo='shop', base='main'):
+        return forge.result(f'/repos/acme/{repo}/pulls', task, attempt, title=title, body=title, head=title, base=base)
+
+    assert pull('1', 'Fix nil check') == 'sent'
+    first = forge.last.json()
+    assert pull('1', 'Update the docs') == 422
+    assert pull('2', 'Guard against nil') == 'stored' and forge.last.json() == first
+    assert pull('3', 'Fix nil check', base='stable') == 422
+    assert pull('4', 'Fix nil check', repo='site') == pull('1', 'Fix nil check', task='shop/13') == 'sent'
+    assert upstream.effects() == 3
+
+
+def test_each_release_branch_gets_its_pull_request(recipe):
+    forge = recipe('A reworded pull request', **yaml.safe_load(re.search(r'`(unique: .*\[base\]\})`', GUIDE)[1]))
+    assert [forge.result('/repos/acme/shop/pulls', 'shop/12', attempt, title=attempt, base=base)
+            for attempt in '12' for base in ('main', 'stable')] == ['sent', 'sent', 'stored', 'stored']
+
+
+def test_rollback_is_deployed(recipe, upstream):
+    site = recipe('A rollback')
+
+    def deploy(task, commit, attempt='1', environment='production'):
+        return site.result('/v1/deployments', task, attempt, environment=environment, commit=commit)
+
+    for task, commit in ('run-1', 'A'), ('run-2', 'B'), ('run-3', 'A'):
+        assert [deploy(task, commit, attempt) for attempt in '12'] == ['sent', 'stored']
+    assert deploy('run-1', 'A', '3') == 'stored'
+    assert [seen.json()['commit'] for seen in upstream.seen()] == ['A', 'B', 'A']
+    assert [deploy('run-4', 'C', environment='staging'), deploy('run-4', 'C'), deploy('run-4', 'A'),
+            deploy('run-4/rollback', 'A')] == ['sent', 'sent', 422, 'sent']
+
+
+class ApiError(Exception):
+    pass
+
+
+class Crash(BaseException):
+    pass
+
+
+@pytest.fixture
+def run_job(monkeypatch):
+    """Retries a recipe's function until it returns. It crashes once, after that number of requests and saves."""
+    monkeypatch.syspath_prepend(ROOT / 'bindings/python')
+    library = importlib.import_module('counterfoil')
+
+    def run(recipe, function, crash_after):
+        steps = itertools.count(1)
+
+        def end_step():
+            if next(steps) == crash_after:
+                raise Crash
+
+        def post(path, **fields):
+            response = recipe.post(path, library.headers(), fields)
+            end_step()
+            if response.status >= 400:
+                raise ApiError(response)
+            return response.json()
+
+        def save(**values):
+            vars(job).update(values)
+            end_step()
+
+        job = types.SimpleNamespace(id=f'job-{crash_after}', order_id=7, round=0, step=0, to_refund=None, save=save)
+        names = {'counterfoil': library, 'post': post, 'ApiError': ApiError}
+        exec(re.search(r'```python\n(.*?)```', recipe.text, re.S)[1], names)
+        for _ in range(4):
+            with contextlib.suppress(ApiError, Crash):
+                names[function](job)
+                assert next(steps) > crash_after, 'the job ended before its crash'
+                return
+        pytest.fail('the job did not finish')
+    return run
+
+
+def test_refunding_job_ends_with_one_payment_wherever_it_crashes(recipe, run_job, upstream):
+    shop = recipe('A job that refunds after a failure')
+    for crash_after in range(8):
+        mark = upstream.mark()
+        upstream.plan('/v1/activations', answer(503, works=False))
+        run_job(shop, 'subscribe', crash_after)
+        effects = [seen.path.removeprefix('/v1/') for seen in upstream.seen(since=mark) if seen.is_effect]
+        refunded = [] if crash_after == 2 else ['payments', 'refunds']  # it crashed before it saw the failure
+        assert effects == [*refunded, 'payments', *['activations'] * (2 if crash_after == 7 else 1)], crash_after
+
+
+def test_job_pays_three_instalments_wherever_it_crashes(recipe, run_job, upstream):
+    shop = recipe('A job that saves its progress')
+    for crash_after in range(7):
+        mark = upstream.mark()
+        run_job(shop, 'pay_instalments', crash_after)
+        assert upstream.effects('/v1/payments', mark) == 3, crash_after
