@@ -10,10 +10,10 @@ permissions:
 
 jobs:
   ci:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     container:
       image: debian:12
-      # The interoperability tests, such as those of a fleet, create network namespaces.
+      # The tests create namespaces and mount file systems in them.
       options: --init --shm-size=1g --privileged
     timeout-minutes: 60
     steps:
@@ -22,9 +22,13 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-          fetch-depth: 0 # the analyzer selects recently changed files
+          fetch-depth: 0 # the analyzer selects recently changed files, and upgrade tests build a release
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Allow user namespaces without root
+        run: |
+          setting=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+          [ ! -e "$setting" ] || echo 0 >"$setting"
       - run: .ci/run
