@@ -39,13 +39,14 @@ define build
 	ninja -C $(1) $(4)
 endef
 
-# SAMPLE=1 selects the part of a suite that CI runs, and SAMPLE=0 all of it.
+# SAMPLE=1 selects a part of a suite, and SAMPLE=0 all of it.
 #   $(call sampled,SAMPLE,EVERYTHING)
 sampled = $(if $(filter 1,$(SAMPLE)),$(1),$(2))
 $(if $(filter-out 0 1,$(SAMPLE)),$(error SAMPLE must be 0 or 1))
 test test-unit test-blackbox test-browser: SAMPLE ?= 1
-# The source tree's hash selects every sample. ROTATION=HASH repeats those of another run.
-override ROTATION := $(or $(shell tools/rotation '$(ROTATION)'),$(error ROTATION is not valid))
+# ROTATION selects every sample. It is fixed here, and .ci/run passes the source tree's hash.
+override ROTATION := $(or $(shell tools/rotation '$(or $(ROTATION),0)'), \
+	$(error ROTATION is not valid))
 # Every Nth word in a sample, and otherwise all of them.
 #   $(call one_in,N,WORDS)
 one_in = $(call sampled,$(shell printf '%s\n' $(2) | tools/rotation $(ROTATION) $(1)),$(2))
@@ -85,6 +86,7 @@ run-cluster: build ## start PostgreSQL and three gateways behind HAProxy
 
 # The black-box tests run alongside the others. Each part prints its output when it ends.
 test: build-tests ## test-unit, test-blackbox and test-browser; takes SAMPLE and ROTATION
+	@tools/setup test
 	@echo "Running the unit, black-box and browser tests. This takes a few minutes."
 	@$(call sampled,echo "Sweeps are sampled with ROTATION=$(ROTATION). SAMPLE=0 runs all.")
 	@$(MAKE) --no-print-directory --jobs=2 --keep-going --output-sync --old-file=build-tests \
@@ -92,7 +94,7 @@ test: build-tests ## test-unit, test-blackbox and test-browser; takes SAMPLE and
 		status=$$?; tools/skipped $(BUILD); exit $$status
 
 build-tests:
-	@tools/setup build test
+	@tools/setup build unit
 	$(call build,$(BUILD))
 
 test-unit: build-tests ## unit, store and tool tests, and the fuzz corpora
@@ -100,10 +102,12 @@ test-unit: build-tests ## unit, store and tool tests, and the fuzz corpora
 
 # Collecting first compiles the tests once. With loadfile, the tests of a file share one gateway.
 test-blackbox: build-tests ## tests of the built program; takes SAMPLE and ROTATION
+	@tools/setup test
 	@$(BLACKBOX) tests/blackbox --collect-only >/dev/null || true
 	$(BLACKBOX) tests/blackbox $(QUICK) $(call sampled,--cases=1)
 
 test-browser: build-tests ## the console and HTML reports in Chromium
+	@tools/setup test
 	$(CHROMIUM) -m 'not slow'
 
 # A sample has one of the most expensive parts: a store test with a large volume, or the upgrade
@@ -220,12 +224,12 @@ check-format: ## check C formatting
 	@clang-format --dry-run --Werror $(C_FILES)
 
 check-gcc: ## gcc, warnings are errors
-	@tools/setup build test
+	@tools/setup build unit
 	$(call build,build-gcc,CC=gcc,-Dwerror=true)
 	$(MESON_TEST) -C build-gcc
 
 check-clang: ## clang, warnings are errors
-	@tools/setup build test check
+	@tools/setup build unit check
 	$(call build,build-clang,CC=clang,-Dwerror=true)
 	$(MESON_TEST) -C build-clang --no-suite slow
 
@@ -272,7 +276,7 @@ VALGRIND = valgrind -q --error-exitcode=99 --leak-check=full --trace-children=no
 
 # The suite `pure` tests base, json, core and http; the rest is left to the sanitizers.
 check-valgrind: ## unit tests of the modules without I/O under valgrind
-	@tools/setup build test check
+	@tools/setup build unit check
 	$(call build,build-gcc,CC=gcc,-Dwerror=true)
 	$(MESON_TEST) -C build-gcc --suite pure --wrapper '$(VALGRIND)'
 
@@ -355,7 +359,7 @@ given = $(filter-out file,$(origin $(1)))
 FIRST_SEED = $(or $(SEED),$(if $(SEEDS),1,$(shell date +%s)000))
 IS_TIMED = $(if $(SEED)$(SEEDS),$(call given,SECONDS),yes)
 simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT and a kind, such as NAMED or CONTRACT
-	@tools/setup build test
+	@tools/setup build
 	$(call build,$(BUILD),,,$(SIMULATOR))
 	$(BUILD)/$(SIMULATOR) $(strip --seed '$(FIRST_SEED)' $(SEEDS:%=--count '%') \
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
@@ -389,7 +393,7 @@ check-new-seeds: build-tests ## SEEDS=50000 new seeds of each kind, 100 on Postg
 	$(call each_kind,tests/simulation/on-postgres $(BUILD) --seed '$(NEW_SEED)' --count 100)
 
 check-simulator: ## check that the fixed seeds find earlier races when their fixes are undone
-	@tools/setup build test
+	@tools/setup build unit
 	tests/simulation/find-undone-fixes $(FIXED_SEEDS)
 
 soak: JOBS = 3

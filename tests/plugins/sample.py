@@ -1,6 +1,7 @@
 """Selects a sample of the tests. Another --rotation selects another, and every test is in some.
 
 --cases keeps every test function, with at most N of its cases unless it is marked every_case.
+The cases' names decide, so adding a test changes no other function's sample.
 --one-in keeps every Nth test, so each sample takes the same share of each file and each function.
 """
 import argparse

@@ -56,6 +56,17 @@ class Hash(unittest.TestCase):
         self.assertEqual(self.hash_with('src/a.c'), tree[:12])
         self.assertEqual(run(self.tool, tree.upper()).stdout.strip(), tree[:12])
 
+    def test_only_ci_follows_the_tree(self):
+        shutil.copy(ROOT / 'Makefile', self.root)
+        shutil.copytree(ROOT / '.ci', self.root / '.ci')
+        plans = set()
+        for name in 'src/a.c', 'docs/a.md':
+            tree = self.hash_with(name)
+            self.assertIn(tree, run('.ci/run', cwd=self.root).stdout)  # it ends at the missing tools/setup
+            plans.add(run('make', '--dry-run', 'test-unit', 'test-blackbox', 'test-browser', cwd=self.root).stdout)
+        [plan] = plans
+        self.assertEqual(set(re.findall(r'(?i)rotation=\w*', plan)), {'ROTATION=0', 'rotation=0'})
+
     def test_bad_input_is_explained(self):
         for command, message in [('.ci/run main', "'main' is not a hash"), ('.ci/run --fast', 'usage:'),
                                  ('.ci/run ab cd', 'usage:'), ('make help ROTATION=main', "'main' is not a hash"),
@@ -109,6 +120,13 @@ class Pytest(unittest.TestCase):
             self.assertEqual(collections.Counter(name.partition('[')[0] for name in sample),
                              {'single': 1, 'sweep': 1, 'marked': 4})
         self.assertEqual(len(set().union(*samples)), 9)
+
+    def test_a_new_test_leaves_the_other_cases_in_the_sample(self):
+        before = self.sample('--cases=1', '0')
+        added = self.root / 'test_added.py'
+        added.write_text('def test_new(): pass')
+        self.addCleanup(added.unlink)
+        self.assertEqual(self.sample('--cases=1', '0'), ['new', *before])
 
     def test_a_sample_is_never_empty(self):
         self.assertEqual(len(self.sample('--one-in=1000', HASHES[0])), 1)

@@ -4,6 +4,7 @@ The package tools are stand-ins that write down how they were called: nothing is
 """
 import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
@@ -100,6 +101,21 @@ class Setup(unittest.TestCase):
         done = self.setup('build')
         self.assertEqual(done.returncode, 0)
         self.assertIn('  libsqlite3-dev\n', done.stderr)
+
+    def test_unit_tests_and_the_simulator_need_no_browser_or_server(self):
+        os.remove(self.folder / 'dpkg-query')
+
+        def packages(target):
+            plan = subprocess.check_output(['make', '--dry-run', target], cwd=SETUP.parents[1],
+                                           env={'PATH': os.defpath}, text=True, timeout=60)
+            groups = ' '.join(re.findall(r'^tools/setup (.*)', plan, re.M)).split()
+            return set(re.findall(r'^  (.*)', self.setup(*groups).stderr, re.M))
+
+        self.assertEqual(packages('simulate'), packages('build'))
+        self.assertEqual(packages('test-unit') - packages('build'),
+                         {'python3', 'python3-pytest', 'binutils', 'curl'})
+        self.assertIn('runsc', packages('test-blackbox'))
+        self.assertIn('chromium-driver', packages('test-browser'))
 
     def test_an_unknown_group_is_a_mistake(self):
         self.assertEqual(self.setup('everything').returncode, 2)

@@ -1,6 +1,6 @@
 /*
- * Samples of long sweeps. `make test` sets COUNTERFOIL_ROTATION to the source tree's hash. Without
- * that variable, every variant runs.
+ * Samples of long sweeps. `make test` sets COUNTERFOIL_ROTATION to select one. Without that
+ * variable, every variant runs.
  */
 #ifndef TESTS_SWEEP_H
 #define TESTS_SWEEP_H
