@@ -63,7 +63,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
-	bench-drill bench-fleet bench-workers bench-outage \
+	bench-drill bench-fleet bench-workers bench-outage bench-declared \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser test-workers test-fleet \
@@ -322,6 +322,11 @@ bench-task: build ## measure the restart of a task of 1,000 and of 10,000 writes
 bench-workers: build ## measure 100,000 tasks of three writes beside keyed writes
 	@tools/setup bench
 	$(PYTHON) bench/request_tasks.py --binary $(BUILD)/counterfoil --directory $(BUILD)
+
+bench-declared: build ## measure a declared write beside Squid; needs root; takes BASELINE, PARTS
+	@tools/setup bench interceptors postgres
+	$(PYTHON) bench/declared.py --binary $(BUILD)/counterfoil \
+		$(BASELINE:%=--baseline %) $(PARTS)
 
 bench-fleet: build ## measure the proxy listener beside mitmproxy and Squid; needs root
 	@tools/setup bench interceptors

@@ -1,12 +1,14 @@
 """Measures the proxy listener beside mitmproxy, Squid and the gateway's reverse proxy. Use `make bench-fleet`.
 
 Each decrypts the client's HTTPS and sends the write to nginx over verified HTTPS, which counts it. The peers neither
-authenticate, log nor store anything. The gateways have their default settings and an action for the write.
+authenticate, log nor store anything. The gateways sync, encrypt and log as by default.
+Other benchmarks of the proxy listener use the same servers and load.
 """
 import argparse
 import contextlib
 import dataclasses
 import json
+import os
 import pathlib
 import resource
 import signal
@@ -14,18 +16,15 @@ import statistics
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Sequence
 
 import services
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 CONNECTIONS, AGENTS = 64, 2000
-RULES = """
-accounts: {from: key}
-undeclared: record
-actions:
-  tickets.create: {route: POST /slow/tickets}
-"""
+UNLIMITED = 10**9
+DEFERRED_WORK_S = 0.15
+Sample = dict[str, float]
 # Two workers need /run/squid, and so root.
 SQUID = """
 http_port {address} ssl-bump tls-cert={ca}
@@ -48,21 +47,47 @@ workers 2
 """
 
 
+@dataclasses.dataclass(frozen=True)
+class Workload:
+    """The defaults are a declared write: a random business key, in a task of its own, through the proxy listener."""
+    action: str = 'route: POST /payments, unique: {by: [invoice_id], for: 30d}'
+    version: int = 2
+    is_proxy: bool = True
+    is_task: bool = True
+    is_keyed: bool = False
+
+
+DECLARED = Workload()
+NAMED = Workload(version=1)
+KEYED = Workload('route: POST /payments', is_task=False, is_keyed=True)
+
+
 @dataclasses.dataclass
 class Subject:
     service: services.Service
-    address: str
     ca: pathlib.Path
     key: str = ''
-    is_proxy: bool = True
-    is_task: bool = False
+    workload: Workload = DECLARED
+
+    def counters(self) -> Sample:
+        if not isinstance(self.service, services.Gate):
+            return {'cpu': self.service.cpu_us()}
+        return {'cpu': self.service.cpu_us(), 'store_cpu': self.service.thread_cpu_us('store'),
+                'written': self.service.written_bytes()}
+
+    def command(self, *words: str) -> str:
+        return subprocess.run([self.service.command[0], *words, '--config', self.service.folder / 'gate.yaml'],
+                              text=True, check=True, capture_output=True).stdout.strip()
+
+
+def median(rounds: list[Sample], name: str) -> float:
+    return statistics.median(sample[name] for sample in rounds)
 
 
 class Bench:
     def __init__(self, binary: pathlib.Path, folder: pathlib.Path, stack: contextlib.ExitStack) -> None:
         self.binary, self.folder, self.stack = binary, folder, stack
-        # Only /slow/ reads the body first. After an earlier response, Squid would close its upstream connection.
-        self.upstream = services.Upstream(folder / 'upstream', slow_seconds=0)
+        self.upstream = services.Upstream(folder / 'upstream')
         self.certificate, self.key = self.upstream.certificate, folder / 'upstream/key.pem'
         self.target = self.upstream.tls_address.replace('127.0.0.1', 'localhost')
         stack.callback(self.upstream.stop)
@@ -73,29 +98,35 @@ class Bench:
         self.stack.callback(service.stop, signal.SIGINT)
         return service
 
-    def gateway(self, name: str, is_proxy: bool = True, is_task: bool = False, is_tunnel: bool = False) -> Subject:
-        service, admin = self.service(name), services.free_address()
-        file, ca = service.folder / 'gate.yaml', self.certificate
+    def gateway(self, name: str, workload: Workload = DECLARED, binary: pathlib.Path | None = None,
+                settings: str = '', folder: pathlib.Path | None = None, is_tunnel: bool = False) -> Subject:
+        folder = folder or pathlib.Path(tempfile.mkdtemp(dir=self.folder))
+        service = services.Gate(name, folder, self.upstream, (binary or self.binary).resolve())
+        self.stack.callback(service.stop, signal.SIGINT)
         host, tunnel = ('unused.invalid', f', tunnel: ["{self.target}"]') if is_tunnel else (self.target, '')
-        listeners = (f'listen: 127.0.0.1:0\nproxy: {{listen: "{service.address}"{tunnel}}}' if is_proxy else
+        listeners = (f'listen: 127.0.0.1:0\nproxy: {{listen: "{service.address}"{tunnel}}}' if workload.is_proxy else
                      f'listen: {service.address}\ntls: {{certificate: {self.certificate}, key: {self.key}}}')
-        file.write_text(f'{listeners}\nadmin: {admin}\ndata: {service.folder}/data{RULES}upstreams:\n  default: '
-                        f'{{url: "https://{self.upstream.tls_address}", ca_file: {ca}, hosts: ["{host}"]}}\n')
-        service.command = [self.binary, 'serve', '--config', file]
-        service.start(admin, '/readyz', 200)
-        key = subprocess.run([self.binary, 'key', 'create', '--config', file, '--account', 'bench', '--agent', 'bot'],
-                             text=True, check=True, capture_output=True).stdout.strip()
-        if is_proxy and not is_tunnel:
-            ca = service.folder / 'ca.pem'
-            ca.write_text(services.get(service.address, '/.counterfoil/ca.pem')[1])
-        return Subject(service, service.address, ca, key, is_proxy, is_task)
+        (folder / 'gate.yaml').write_text('\n'.join([
+            'version: 2' if workload.version == 2 else 'accounts: {from: key}\nundeclared: record',
+            listeners, f'admin: {service.admin}', f'data: {folder}/data', 'upstreams:',
+            f'  default: {{url: "https://{self.upstream.tls_address}", ca_file: {self.certificate},',
+            # Like Squid's, its upstream connections stay open between rounds, and outlast a stalled worker.
+            f'            hosts: ["{host}"], idle_timeout: 1m, connect_timeout: 30s}}',
+            f'actions: {{payments: {{{workload.action}}}}}', settings]))
+        service.start()
+        subject = Subject(service, self.certificate, workload=workload)
+        subject.key = subject.command('key', 'create', '--account', 'bench', '--agent', 'bot')
+        if workload.is_proxy and not is_tunnel:
+            subject.ca = folder / 'ca.pem'
+            subject.ca.write_text(services.get(service.address, '/.counterfoil/ca.pem')[1])
+        return subject
 
     def start_peer(self, service: services.Service, ca: pathlib.Path) -> Subject:
         service.start(service.address, f'http://{self.upstream.address}/', 201)
         time.sleep(1)  # for Squid's second worker
         assert service.process
         service.pids = services.family(service.process.pid)
-        return Subject(service, service.address, ca)
+        return Subject(service, ca)
 
     def mitmproxy(self) -> Subject:
         service = self.service('mitmproxy')
@@ -112,43 +143,64 @@ class Bench:
         file.write_text(SQUID.format(address=service.address, certificate=self.certificate, ca=ca))
         for path in self.folder, service.folder, ca:  # it gives up root
             path.chmod(0o755)
-        service.command = ['squid', '--foreground', '-n', 'counterfoilbench', '-f', file]
+        service.command = ['squid', '--foreground', '-n', f'counterfoilbench{os.getpid()}', '-f', file]
         return self.start_peer(service, ca)
 
-    @contextlib.contextmanager
-    def load(self, subject: Subject, connections: int, seconds: float) -> Iterator[tuple[float, float]]:
-        """Gives the writes per second and the CPU µs of each, while the connections are still open."""
-        options = {'port': int(subject.address.split(':')[1]), 'target': self.target, 'ca': str(subject.ca),
-                   'key': subject.key, 'connections': connections, 'seconds': seconds, 'isProxy': subject.is_proxy,
-                   'isTask': subject.is_task}
-        effects, cpu_us = self.upstream.count(), subject.service.cpu_us()
+    def drive(self, subject: Subject, connections: int, seconds: float, writes: int = UNLIMITED) -> Sample:
+        """Runs the client until either limit. The counters are per write, and leave out its handshakes."""
+        options = {'port': int(subject.service.address.split(':')[1]), 'target': self.target, 'ca': str(subject.ca),
+                   'key': subject.key, 'connections': connections, 'seconds': seconds, 'writes': writes,
+                   'isProxy': subject.workload.is_proxy, 'isTask': subject.workload.is_task,
+                   'isKeyed': subject.workload.is_keyed}
         with subprocess.Popen(['node', ROOT / 'bench/fleet_load.mjs', json.dumps(options)], stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE) as client:
+                              stdout=subprocess.PIPE, text=True) as client:
             assert client.stdout
+            client.stdout.readline()
+            before = subject.counters()
+            print('start', file=client.stdin, flush=True)
             result = json.loads(client.stdout.readline())
-            assert self.upstream.count() - effects == result['writes']
-            yield result['writes'] / result['seconds'], (subject.service.cpu_us() - cpu_us) / result['writes']
+            time.sleep(DEFERRED_WORK_S)
+            used = {name: (value - before[name]) / result['writes'] for name, value in subject.counters().items()}
+        return {**result, **used, 'rate': result['writes'] / result['seconds']}
+
+    def load(self, subject: Subject, connections: int = CONNECTIONS, seconds: float = UNLIMITED,
+             writes: int = UNLIMITED) -> Sample:
+        """As drive(), and checks that each write had one effect."""
+        effects = self.upstream.count()
+        sample = self.drive(subject, connections, seconds, writes)
+        assert self.upstream.count() - effects == sample['writes']
+        return sample
 
     def report_rates(self, rounds: int, seconds: float) -> None:
-        subjects = [self.mitmproxy(), self.squid(), self.gateway('reverse proxy, keyed', is_proxy=False),
-                    self.gateway('proxy, keyed'), self.gateway('proxy, keyless in tasks', is_task=True)]
-        samples: dict[str, list[tuple[float, float]]] = {subject.service.name: [] for subject in subjects}
-        for subject in subjects * rounds:
-            with self.load(subject, CONNECTIONS, seconds) as sample:
-                samples[subject.service.name].append(sample)
-        medians = {name: [statistics.median(column) for column in zip(*rows)] for name, rows in samples.items()}
-        for name, (rate, cpu_us) in medians.items():
-            print(f'{name}: {rate:.0f} writes/s, {cpu_us:.0f} µs of CPU each; {rate / medians["mitmproxy"][0]:.1f} of '
-                  f'mitmproxy, {rate / medians["reverse proxy, keyed"][0]:.2f} of the reverse proxy', flush=True)
-        for subject in subjects:
-            subject.service.stop(signal.SIGINT)
+        subjects = [self.mitmproxy(), self.squid(),
+                    self.gateway('reverse proxy, keyed', dataclasses.replace(KEYED, is_proxy=False)),
+                    self.gateway('proxy, keyed', KEYED), self.gateway('proxy, declared')]
+        for name, samples in take_turns(subjects, rounds, lambda each: self.load(each, seconds=seconds)).items():
+            print(f'{name}: {median(samples, "rate"):.0f} writes/s, {median(samples, "cpu"):.0f} µs of CPU each',
+                  flush=True)
+        stop(subjects)
 
     def report_memory(self) -> None:
-        for subject in (self.mitmproxy(), self.squid(), self.gateway('proxy', is_task=True),
+        for subject in (self.mitmproxy(), self.squid(), self.gateway('proxy'),
                         self.gateway('proxy.tunnel', is_tunnel=True)):
-            with self.load(subject, AGENTS, 0):
-                print(f'{subject.service.name}: {AGENTS} agents, all writing at once, in '
-                      f'{subject.service.peak_kib() / 1024:.0f} MiB', flush=True)
+            self.load(subject, AGENTS, 0)
+            print(f'{subject.service.name}: {AGENTS} agents, all writing at once, in '
+                  f'{subject.service.peak_kib() / 1024:.0f} MiB', flush=True)
+
+
+def take_turns(subjects: Sequence[Subject], rounds: int,
+               measure: Callable[[Subject], Sample]) -> dict[str, list[Sample]]:
+    """Every other round is in reverse, so that a drift in the host's speed favours no subject."""
+    samples: dict[str, list[Sample]] = {subject.service.name: [] for subject in subjects}
+    for number in range(rounds):
+        for subject in reversed(subjects) if number % 2 else subjects:
+            samples[subject.service.name].append(measure(subject))
+    return samples
+
+
+def stop(subjects: Sequence[Subject]) -> None:
+    for subject in subjects:
+        subject.service.stop(signal.SIGINT)
 
 
 def main() -> None:

@@ -6,18 +6,19 @@ import net from 'node:net';
 import tls from 'node:tls';
 
 /** @type {{port: number, target: string, ca: string, key: string, connections: number, seconds: number,
- *   isProxy: boolean, isTask: boolean}} With 0 seconds, each connection writes once and stays until stdin ends. */
+ *   writes: number, isProxy: boolean, isTask: boolean, isKeyed: boolean}} The load ends at either limit. */
 const options = JSON.parse(process.argv[2] ?? '');
 const secureContext = tls.createSecureContext({ ca: readFileSync(options.ca) });
-const STALL_MS = options.seconds ? 5000 : 60000;
-let writes = 0;
+const STALL_MS = 60000;
+/** @type {number[]} */
+const latencies = [];
+let sent = 0;
 
 /** @returns {Promise<tls.TLSSocket>} */
 async function connect() {
   const socket = net.connect({ host: '127.0.0.1', port: options.port, noDelay: true });
   if (options.isProxy) {
-    const task = options.isTask ? `Counterfoil-Run-Task: ${randomUUID()}\r\n` : '';
-    socket.write(`CONNECT ${options.target} HTTP/1.1\r\nHost: ${options.target}\r\n${task}` +
+    socket.write(`CONNECT ${options.target} HTTP/1.1\r\nHost: ${options.target}\r\n` +
       `Proxy-Authorization: Basic ${btoa(`${randomUUID()}:${options.key}`)}\r\n\r\n`);
     const head = String((await once(socket, 'data'))[0]);
     if (!head.startsWith('HTTP/1.1 200')) throw new Error(head);
@@ -29,10 +30,12 @@ async function connect() {
 
 /** @returns {string} */
 function request() {
-  const id = randomUUID();
-  const body = `{"project":"apollo","title":"Valve ${id} sticks"}`;
-  return `POST /slow/tickets HTTP/1.1\r\nHost: ${options.target}\r\nContent-Type: application/json\r\n` +
-    (options.isTask ? '' : `Idempotency-Key: ${id}\r\n`) +
+  const body = `{"invoice_id":"${randomUUID()}","amount":4900,"currency":"EUR","memo":"Valves for tank two"}`;
+  sent++;
+  return `POST /payments HTTP/1.1\r\nHost: ${options.target}\r\nContent-Type: application/json\r\n` +
+    'Authorization: Bearer bench\r\n' +
+    (options.isTask ? `Counterfoil-Task: ${randomUUID()}\r\nCounterfoil-Attempt: ${randomUUID()}\r\n` : '') +
+    (options.isKeyed ? `Idempotency-Key: ${randomUUID()}\r\n` : '') +
     (options.isProxy ? '' : `Counterfoil-Key: ${options.key}\r\n`) + `Content-Length: ${body.length}\r\n\r\n${body}`;
 }
 
@@ -43,6 +46,7 @@ function request() {
  */
 function writeUntil(socket, until) {
   let response = '';
+  let sentAt = performance.now();
   socket.on('close', () => { throw new Error(`closed after: ${response}`); });
   socket.setTimeout(STALL_MS, () => { throw new Error(`stalled after: ${response}`); });
   socket.write(request());
@@ -51,16 +55,21 @@ function writeUntil(socket, until) {
     if (!response.startsWith('HTTP/1.1 201')) throw new Error(response);
     if (!response.endsWith(response.includes(': chunked\r\n') ? '\r\n0\r\n\r\n' : '}')) return;
     response = '';
-    writes++;
-    if (performance.now() < until) socket.write(request());
+    latencies.push(performance.now() - sentAt);
+    sentAt = performance.now();
+    if (sentAt < until && sent < options.writes) socket.write(request());
     else resolve();
   }));
 }
 
 const sockets = [];
 while (sockets.length < options.connections) sockets.push(await connect());
+console.log('connected');
+await once(process.stdin, 'data');
 const began = performance.now();
 await Promise.all(sockets.map((socket) => writeUntil(socket, began + options.seconds * 1000)));
-console.log(JSON.stringify({ writes, seconds: (performance.now() - began) / 1000 }));
+const seconds = (performance.now() - began) / 1000;
+const p99 = latencies.sort((a, b) => a - b)[Math.floor(0.99 * sent)];
+console.log(JSON.stringify({ writes: sent, seconds, p99 }));
 await once(process.stdin.resume(), 'end');
 process.exit(0);

@@ -104,6 +104,15 @@ class Service:
             ticks += int(fields[11]) + int(fields[12])
         return ticks * 1e6 / TICKS
 
+    def thread_cpu_us(self, name: str) -> float:
+        threads = pathlib.Path(f'/proc/{self.pids[0]}/task').iterdir()
+        return sum(int((thread / 'schedstat').read_text().split()[0]) / 1000
+                   for thread in threads if (thread / 'comm').read_text().strip() == name)
+
+    def written_bytes(self) -> int:
+        """To files and sockets. The kernel's `write_bytes` would count a whole folio for each changed page."""
+        return int(pathlib.Path(f'/proc/{self.pids[0]}/io').read_text().split('wchar:')[1].split()[0])
+
     def peak_kib(self):
         """The most that was resident; for several processes, the sum of theirs."""
         total = 0
@@ -156,6 +165,13 @@ UPSTREAM = '''
             echo_read_request_body;
             echo_sleep {slow_seconds};
             echo -n '{answer}';
+        }}
+        location /payments {{
+            default_type application/json;
+            client_body_buffer_size 1m;
+            echo_status 201;
+            echo_read_request_body;  # after an earlier response, Squid would close its connection
+            echo -n '{{"id":"pay_$request_id","amount":4900,"currency":"EUR","status":"paid"}}';
         }}
         location = {status} {{ stub_status; }}
     }}

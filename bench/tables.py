@@ -1,0 +1,30 @@
+"""Prints the results of alternating rounds as a Markdown table."""
+import statistics
+from collections.abc import Iterable
+
+
+def print_row(name: str, cells: Iterable[str]) -> None:
+    print('|', ' | '.join([name, *cells]), '|')
+
+
+def figure(values: list[float]) -> str:
+    if not values:
+        return ''
+    value = statistics.median(values)
+    return f'{value:,.{2 if value < 10 else 0}f}'
+
+
+def print_rounds(columns: dict[str, str], rounds: dict[str, list[dict[str, float]]],
+                 pairs: list[tuple[str, str]] | None = None) -> None:
+    """The medians, then each pair's median ratio and its range. By default, the first row is paired with the rest."""
+    print_row('', columns.values())
+    print_row('---', ['---:'] * len(columns))
+    for name, samples in rounds.items():
+        print_row(name, (figure([each[column] for each in samples if column in each]) for column in columns))
+    first, *rest = rounds
+    for ours, theirs in [(first, other) for other in rest] if pairs is None else pairs:
+        ratios = [[a[column] / b[column] for a, b in zip(rounds[ours], rounds[theirs]) if b.get(column)]
+                  for column in columns]
+        print_row(f'{ours} ÷ {theirs}',
+                  (f'{figure(each)} ({min(each):.2f} to {max(each):.2f})' if each else '' for each in ratios))
+    print(flush=True)
