@@ -31,7 +31,8 @@ def project(tmp_path, monkeypatch):
     for name in PERSONAL:
         monkeypatch.delenv(name, raising=False)
     yield folder
-    command('stop', '--data', tmp_path / '.local/state/counterfoil/gate')
+    for token in tmp_path.rglob('admin-token'):
+        command('stop', '--data', token.parent)
 
 
 def read(page, sandbox):
@@ -59,23 +60,27 @@ def serving(arguments, project, listen):
     assert gateway.returncode == 0
 
 
-def test_the_readme_pays_once(sandbox, project):
-    # Shows that the file of `init` serves a central gateway, where two starts of a job make one payment.
+@pytest.mark.parametrize('drills', [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_the_readme_pays_once(sandbox, project, drills):
+    # Shows that the file of `init` passes a strict drill, serves a central gateway unchanged, and survives an outage.
     page = read(README, sandbox).replace(':8082', f':{reserve()}')
-    assert (walk(page.split('## 3. ')[0], in_terminal, project), sandbox.kinds()['payments']) == (2, 2)
-    deploy = section(page, '4. Deploy')
-    configure, serve = first_script(deploy).split('\ncounterfoil ')
-    shell(configure, project)
+
+    def follow(heading):
+        assert walk(section(page, heading), in_terminal, project, timeout=180) == 1
+        return sorted(payment['invoice_id'] for payment in sandbox.list('/v1/payments'))
+
+    assert follow('1. See a duplicate stopped') == []
+    assert follow('2. Declare your writes') == ['INV-1', 'INV-2']
+    file = (project / 'counterfoil.yaml').read_text()
+    if drills:
+        assert follow('3. Drill your agent') == ['INV-1', 'INV-2']
+    serve = first_script(section(page, '4. Deploy')).removeprefix('counterfoil ')
     with serving(serve, project, f'127.0.0.1:{reserve()}'):
-        assert (walk(deploy, in_terminal, project), sandbox.kinds()['payments']) == (2, 3)
-
-
-@pytest.mark.slow
-def test_the_readmes_drill_before_and_after(sandbox, project):
-    # Shows that both tables are real.
-    page = read(README, sandbox)
-    steps = section(page, '2. Name your writes') + section(page, '3. Drill your agent')
-    assert walk(steps, in_terminal, project, timeout=180) == 3
+        assert follow('4. Deploy') == ['INV-1', 'INV-2', 'INV-7']
+        assert follow('5. Get through an outage') == ['INV-1', 'INV-2', 'INV-7', 'INV-8', 'INV-9']
+        follow('Idempotency keys')
+    assert sandbox.kinds()['tickets'] == 1
+    assert (project / 'counterfoil.yaml').read_text() == file
 
 
 def test_the_readme_installs_as_the_guide_does():
