@@ -1,4 +1,4 @@
-"""The examples of docs/reference/run.md and background-gateway.md against the program."""
+"""The examples of docs/version-1/run.md against the program."""
 import pytest
 
 from harness.gate import BINARY, ROOT, command
@@ -29,7 +29,7 @@ def data(tmp_path, monkeypatch):
 def test_once(sandbox, tmp_path):
     # Shows that the loop prints what is shown, and makes one ticket.
     (tmp_path / 'counterfoil').symlink_to(BINARY.resolve())
-    page = (ROOT / 'docs/reference/run.md').read_text().replace(':9000', f':{sandbox.port}')
+    page = (ROOT / 'docs/version-1/run.md').read_text().replace(':9000', f':{sandbox.port}')
     assert walk(page, str, tmp_path) == 1
     assert sandbox.kinds()['tickets'] == 1
 

@@ -14,6 +14,7 @@ from harness.mcp_http import LEGACY, MODERN
 from harness.remote_mcp import JSON, SSE, RemoteClient, event, message, respond, returns, tool
 from harness.upstream import answer, drop
 from harness.waiting import eventually
+from harness.walk import blocks, section
 
 from .test_isolation import approve
 from .test_writes import states
@@ -144,11 +145,12 @@ def test_approved_call_runs_after_its_session_has_expired(declare, shell, remote
 
 def test_example_of_the_manual_asks_for_approval(shell, remote):
     """Only its host is changed."""
-    example = re.search(r'```yaml.*?\n(.*?)```', (ROOT / 'docs/reference/mcp.md').read_text(), re.DOTALL)[1]
-    example = example.replace('https://mcp.example.com', remote.url).replace('mcp.example.com', remote.host)
+    [(_, example)] = blocks(section((ROOT / 'docs/reference/mcp.md').read_text(), 'Remote servers'), 'config')
+    example = example.replace('https://mcp.example.com', remote.url)
     assert 'example' not in example
     client = RemoteClient(shell.open(*shell.configure(**yaml.safe_load(example))), remote).connect()
-    assert outcome(client.call('create_contact')) == 'awaiting_approval' and remote.calls() == 0
+    assert outcome(client.call('create_contact', {'email': 'a@shop.test'})) == 'awaiting_approval'
+    assert remote.calls() == 0
 
 
 @pytest.mark.parametrize('revision', [LEGACY, MODERN])
