@@ -323,10 +323,10 @@ bench-workers: build ## measure 100,000 tasks of three writes beside keyed write
 	@tools/setup bench
 	$(PYTHON) bench/request_tasks.py --binary $(BUILD)/counterfoil --directory $(BUILD)
 
-bench-declared: build ## measure a declared write beside Squid; needs root; takes BASELINE, PARTS
+bench-declared: build ## measure a declared write; needs root; takes BASELINE, PARTS, STORES
 	@tools/setup bench interceptors postgres
 	$(PYTHON) bench/declared.py --binary $(BUILD)/counterfoil \
-		$(BASELINE:%=--baseline %) $(PARTS)
+		$(BASELINE:%=--baseline %) $(STORES:%=--stores %) $(PARTS)
 
 bench-fleet: build ## measure the proxy listener beside mitmproxy and Squid; needs root
 	@tools/setup bench interceptors

@@ -12,19 +12,18 @@ import os
 import pathlib
 import resource
 import signal
-import statistics
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Sequence
 
 import services
+from rounds import Sample, print_rounds, take_turns
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 CONNECTIONS, AGENTS = 64, 2000
 UNLIMITED = 10**9
 DEFERRED_WORK_S = 0.15
-Sample = dict[str, float]
 # Two workers need /run/squid, and so root.
 SQUID = """
 http_port {address} ssl-bump tls-cert={ca}
@@ -68,26 +67,24 @@ class Subject:
     ca: pathlib.Path
     key: str = ''
     workload: Workload = DECLARED
+    more_counters: Callable[[], Sample] = dict
 
     def counters(self) -> Sample:
         if not isinstance(self.service, services.Gate):
             return {'cpu': self.service.cpu_us()}
         return {'cpu': self.service.cpu_us(), 'store_cpu': self.service.thread_cpu_us('store'),
-                'written': self.service.written_bytes()}
+                'written': self.service.written_bytes(), **self.more_counters()}
 
     def command(self, *words: str) -> str:
         return subprocess.run([self.service.command[0], *words, '--config', self.service.folder / 'gate.yaml'],
                               text=True, check=True, capture_output=True).stdout.strip()
 
 
-def median(rounds: list[Sample], name: str) -> float:
-    return statistics.median(sample[name] for sample in rounds)
-
-
 class Bench:
-    def __init__(self, binary: pathlib.Path, folder: pathlib.Path, stack: contextlib.ExitStack) -> None:
+    def __init__(self, binary: pathlib.Path, folder: pathlib.Path, stack: contextlib.ExitStack,
+                 upstream_address: str = '') -> None:
         self.binary, self.folder, self.stack = binary, folder, stack
-        self.upstream = services.Upstream(folder / 'upstream')
+        self.upstream = services.Upstream(folder / 'upstream', tls_address=upstream_address)
         self.certificate, self.key = self.upstream.certificate, folder / 'upstream/key.pem'
         self.target = self.upstream.tls_address.replace('127.0.0.1', 'localhost')
         stack.callback(self.upstream.stop)
@@ -175,9 +172,8 @@ class Bench:
         subjects = [self.mitmproxy(), self.squid(),
                     self.gateway('reverse proxy, keyed', dataclasses.replace(KEYED, is_proxy=False)),
                     self.gateway('proxy, keyed', KEYED), self.gateway('proxy, declared')]
-        for name, samples in take_turns(subjects, rounds, lambda each: self.load(each, seconds=seconds)).items():
-            print(f'{name}: {median(samples, "rate"):.0f} writes/s, {median(samples, "cpu"):.0f} µs of CPU each',
-                  flush=True)
+        print_rounds({'rate': 'Writes/s', 'cpu': 'CPU µs'},
+                     take_turns(by_name(subjects), rounds, lambda each: self.load(each, seconds=seconds)), [])
         stop(subjects)
 
     def report_memory(self) -> None:
@@ -188,14 +184,8 @@ class Bench:
                   f'{subject.service.peak_kib() / 1024:.0f} MiB', flush=True)
 
 
-def take_turns(subjects: Sequence[Subject], rounds: int,
-               measure: Callable[[Subject], Sample]) -> dict[str, list[Sample]]:
-    """Every other round is in reverse, so that a drift in the host's speed favours no subject."""
-    samples: dict[str, list[Sample]] = {subject.service.name: [] for subject in subjects}
-    for number in range(rounds):
-        for subject in reversed(subjects) if number % 2 else subjects:
-            samples[subject.service.name].append(measure(subject))
-    return samples
+def by_name(subjects: Sequence[Subject]) -> dict[str, Subject]:
+    return {subject.service.name: subject for subject in subjects}
 
 
 def stop(subjects: Sequence[Subject]) -> None:

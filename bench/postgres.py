@@ -1,9 +1,11 @@
-"""Measure first writes on PostgreSQL beside SQLite. See docs/reference/performance.md."""
+"""Measure keyed writes on PostgreSQL beside SQLite, then declared writes. See docs/reference/performance.md."""
 import argparse
+import collections
 import concurrent.futures
 import contextlib
 import dataclasses
 import os
+import re
 import secrets
 import signal
 import statistics
@@ -13,14 +15,19 @@ import tempfile
 import time
 from pathlib import Path
 
+import fleet
 import load
 import services
+from relay import Relay
+from rounds import Sample, print_rounds, take_turns
 
 ROOT = Path(__file__).resolve().parents[1]
 TOOL = ROOT / 'tools' / 'postgres'
 CONNECTIONS, BATCH = 64, 32
 WARM_UP_S = 2
 SERVER_SETTINGS = 'shared_buffers=1GB', 'max_wal_size=8GB'
+DISTANCE_S = 0.001
+LOG_LOCK_WAITS = 'log_lock_waits=on', 'deadlock_timeout=1ms'
 QUIET = 'log: {requests: false}\n'
 
 # Copies of one real operation, with random values in the indexed columns. Indexes are built afterwards.
@@ -47,10 +54,10 @@ def output(*command: str | Path, stdin: str = '') -> str:
 
 
 class Database:
-    def __init__(self, cleanup: contextlib.ExitStack) -> None:
+    def __init__(self, cleanup: contextlib.ExitStack, *settings: str) -> None:
         self.directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix='counterfoil-bench-')))
         cleanup.callback(output, TOOL, 'crash', self.directory)
-        self.url = output(TOOL, 'start', self.directory, *SERVER_SETTINGS)
+        self.url = output(TOOL, 'start', self.directory, *SERVER_SETTINGS, *settings)
         self.pid = int((self.directory / 'data' / 'postmaster.pid').read_text().split()[0])
         key = self.directory / 'master.key'
         key.touch(0o600)
@@ -79,6 +86,10 @@ class Database:
                 return dict(zip(('wal', 'disk'), map(float, row.split('|'))), database_cpu=self.cpu_us())
             time.sleep(0.3)
         raise RuntimeError('the database is still busy long after the load')
+
+    def lock_waits(self) -> list[str]:
+        """The lock of each wait that LOG_LOCK_WAITS has logged."""
+        return re.findall(r'still waiting for \w+ on (.*) after', (self.directory / 'log').read_text(errors='replace'))
 
     def purge_lag_ms(self) -> float:
         """How long ago the oldest stored operation expired. Purging that has caught up rests for a second."""
@@ -144,6 +155,63 @@ class Setup:
 
     def peak_mib(self) -> float:
         return float(max(gateway.peak_kib() for gateway in self.gateways) / 1024)
+
+
+class Cluster:
+    """Gateways with proxy listeners and one account, on a database of their own."""
+
+    def __init__(self, bench: fleet.Bench, workload: fleet.Workload, binary: Path | None = None, size: int = 1,
+                 is_distant: bool = False) -> None:
+        self.bench, self.relay = bench, None
+        self.database = Database(bench.stack, *(LOG_LOCK_WAITS if size > 1 else ()))
+        settings = self.database.settings
+        if is_distant:
+            port = int((self.database.directory / 'port').read_text())
+            self.relay = bench.stack.enter_context(Relay(port, DISTANCE_S))
+            bench.stack.callback(self.relay.shutdown)
+            settings = settings.replace(f':{port}/', f':{self.relay.server_address[1]}/')
+        self.gateways = [bench.gateway('gateway', workload, binary, settings) for _ in range(size)]
+        if self.relay:
+            self.gateways[0].more_counters = self.relay.counters
+        self.measure(1)
+
+    def measure(self, seconds: float) -> Sample:
+        before, effects, size = self.database.counters(), self.bench.upstream.count(), len(self.gateways)
+        earlier_waits = len(self.database.lock_waits())
+        with concurrent.futures.ThreadPoolExecutor(size) as pool:
+            runs = list(pool.map(lambda each: self.bench.drive(each, CONNECTIONS // size, seconds), self.gateways))
+        writes, waits = sum(run['writes'] for run in runs), self.database.lock_waits()[earlier_waits:]
+        assert self.bench.upstream.count() - effects == writes
+        used = {name: (value - before[name]) / writes for name, value in self.database.counters().items()}
+        return {**runs[0], **used, 'rate': sum(run['rate'] for run in runs), 'waits': len(waits),
+                'hottest': max(collections.Counter(waits).values(), default=0)}
+
+
+def distance(bench: fleet.Bench, options: argparse.Namespace) -> None:
+    far = {'Declared, 1 ms': Cluster(bench, fleet.DECLARED, is_distant=True),
+           'Keyed, 1 ms': Cluster(bench, fleet.KEYED, is_distant=True),
+           'Version 1, 1 ms': Cluster(bench, fleet.NAMED, is_distant=True)}
+    pairs = [('Declared, 1 ms', 'Keyed, 1 ms'), ('Version 1, 1 ms', 'Keyed, 1 ms')]
+    if options.baseline:
+        far['Baseline, 1 ms'] = Cluster(bench, fleet.NAMED, options.baseline, is_distant=True)
+        pairs.append(('Declared, 1 ms', 'Baseline, 1 ms'))
+    clusters = {'Declared, local': Cluster(bench, fleet.DECLARED), **far}
+    print_rounds({'rate': 'Writes/s', 'round_trips': 'Round trips', 'database_cpu': 'Database CPU µs',
+                  'disk': 'Database bytes', 'wal': 'WAL bytes'},
+                 take_turns(clusters, options.rounds, lambda each: each.measure(options.seconds)), pairs)
+
+
+def locks(bench: fleet.Bench, options: argparse.Namespace) -> None:
+    clusters = {'In a task': Cluster(bench, fleet.DECLARED, size=3),
+                'No task': Cluster(bench, fleet.Workload(is_task=False), size=3)}
+    if options.baseline:
+        clusters['Baseline, no task'] = Cluster(bench, fleet.Workload(version=1, is_task=False), options.baseline, 3)
+    print_rounds({'rate': 'Writes/s of three gateways', 'waits': 'Lock waits in a round', 'hottest': 'On one lock'},
+                 take_turns(clusters, options.rounds, lambda each: each.measure(options.seconds)), [])
+    for name, cluster in clusters.items():
+        for lock, count in collections.Counter(cluster.database.lock_waits()).most_common(3):
+            print(f'- {name}: {count} waits in all for {lock}')
+    print()
 
 
 def print_table(setups: list[Setup]) -> None:
@@ -243,6 +311,10 @@ def main() -> None:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with contextlib.ExitStack() as cleanup:
         run(cleanup, options)
+    print()
+    for part in distance, locks:
+        with tempfile.TemporaryDirectory(prefix='counterfoil-bench-') as folder, contextlib.ExitStack() as cleanup:
+            part(fleet.Bench(options.binary, Path(folder), cleanup), options)
 
 
 if __name__ == '__main__':

@@ -14,7 +14,7 @@ import socket
 import subprocess
 import time
 
-START_S = 60
+START_S = 300                   # the first start on a multiplied store builds its indexes
 STOP_S = 40                     # the gate finishes what runs, for at most 30 s
 TICKS = os.sysconf('SC_CLK_TCK')
 
@@ -233,9 +233,9 @@ class Nginx(Service):
 class Upstream(Nginx):
     """Answers every write at once with the same small JSON, over HTTP and HTTPS, and counts them."""
 
-    def __init__(self, folder, slow_seconds=0.05):
+    def __init__(self, folder, slow_seconds=0.05, tls_address=''):
         super().__init__('upstream', folder)
-        self.tls_address = free_address()
+        self.tls_address = tls_address or free_address()
         self.certificate, key = folder / 'certificate.pem', folder / 'key.pem'
         subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
                         '-nodes', '-subj', '/CN=localhost', '-addext', 'subjectAltName=DNS:localhost,IP:127.0.0.1',

@@ -1,6 +1,19 @@
-"""Prints the results of alternating rounds as a Markdown table."""
+"""Runs alternating rounds, and prints their results as a Markdown table."""
 import statistics
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from typing import TypeVar
+
+Sample = dict[str, float]
+T = TypeVar('T')
+
+
+def take_turns(subjects: dict[str, T], rounds: int, measure: Callable[[T], Sample]) -> dict[str, list[Sample]]:
+    """Every other round is in reverse, so that a drift in the host's speed favours no subject."""
+    samples: dict[str, list[Sample]] = {name: [] for name in subjects}
+    for number in range(rounds):
+        for name in reversed(subjects) if number % 2 else subjects:
+            samples[name].append(measure(subjects[name]))
+    return samples
 
 
 def print_row(name: str, cells: Iterable[str]) -> None:
@@ -14,7 +27,7 @@ def figure(values: list[float]) -> str:
     return f'{value:,.{2 if value < 10 else 0}f}'
 
 
-def print_rounds(columns: dict[str, str], rounds: dict[str, list[dict[str, float]]],
+def print_rounds(columns: dict[str, str], rounds: dict[str, list[Sample]],
                  pairs: list[tuple[str, str]] | None = None) -> None:
     """The medians, then each pair's median ratio and its range. By default, the first row is paired with the rest."""
     print_row('', columns.values())
