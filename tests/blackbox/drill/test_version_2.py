@@ -76,9 +76,10 @@ def test_configuration_passes(user, pay):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('example', ['billing-agent', 'fleet', 'workers'])
+@pytest.mark.parametrize('example', ['billing-agent/counterfoil-v2.yaml', 'fleet/counterfoil.yaml',
+                                     'workers/counterfoil-v2.yaml'])
 def test_example_configuration_passes(user, example):
-    settings = yaml.safe_load((EXAMPLE.with_name(example) / 'counterfoil-v2.yaml').read_text())
+    settings = yaml.safe_load((EXAMPLE.parent / example).read_text())
     for name, upstream in settings['upstreams'].items():
         upstream['url'] = f'{user.api.url}/{name}'
     user.file.write_text(yaml.safe_dump(settings))

@@ -98,7 +98,7 @@ class Deployment:
                     'mcp_servers': {'tracker': {'upstream': 'tracker'}}, 'accounts': {'from': 'key'},
                     'undeclared': 'deny', 'actions': ACTIONS, 'threads': 2}
         if version == 2:
-            example = yaml.safe_load((ROOT / 'examples/fleet/counterfoil-v2.yaml').read_text())
+            example = yaml.safe_load((ROOT / 'examples/fleet/counterfoil.yaml').read_text())
             settings = {**example, 'upstreams': settings['upstreams'], 'threads': 2}
         if store == 'postgresql':
             settings |= {'store': shared_server().create(), 'master_key': {'file': write_key(self.directory / 'key')}}

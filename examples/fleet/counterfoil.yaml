@@ -1,6 +1,6 @@
 # A central gateway for agents that have no credentials of their own. See docs/guide/fleet.md.
 #
-#   counterfoil serve --config counterfoil-v2.yaml --proxy 127.0.0.1:8082
+#   counterfoil serve --config counterfoil.yaml --proxy 127.0.0.1:8082
 version: 2
 
 undeclared: deny
