@@ -15,7 +15,8 @@ if (name === 'stripe') {
   const httpClient = fetch && Stripe.createFetchHttpClient(fetch);
   const stripe = new Stripe('sk_test_placeholder', { host: 'api.example.test', telemetry: false, httpClient });
   for (const description of titles) {
-    console.log((await stripe.paymentIntents.create({ amount: 4900, currency: 'eur', description })).id);
+    const metadata = { invoice_id: description };
+    console.log((await stripe.paymentIntents.create({ amount: 4900, currency: 'eur', description, metadata })).id);
   }
 } else {
   const { Client, StreamableHTTPClientTransport } = await import('@modelcontextprotocol/client');
