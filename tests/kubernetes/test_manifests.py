@@ -86,7 +86,8 @@ def test_a_task_survives_new_gateway_and_agent_pods(cluster, node, pods, api):
     [job] = cluster.pods('agents', 1)
     assert '"obj_1"' in node.start(job).output()
     proxy = Proxy(None, {'proxy': {'listen': f':{gateway.ports["proxy"]}'}})
-    agent, ca = Agent(proxy, {'key': node.secret('agents', 'ticket-49')['key'].decode()}), proxy.ca()
+    key = cluster.shell(shlex.join(gateway.enter) + ' counterfoil key create --account shop --task ticket-50')
+    agent, ca = Agent(proxy, {'key': key.strip()}), proxy.ca()
     created = stop_during_a_write(gateway, agent, api)
 
     gateway = start_gateway(node, pods[-1])
@@ -94,7 +95,7 @@ def test_a_task_survives_new_gateway_and_agent_pods(cluster, node, pods, api):
     assert (proxy.ca(), agent.restart().send('/tickets')) == (ca, created)
     assert len(api.seen()) == 2
     output = follow(cluster, 'Operate', gateway)
-    assert output.count('tickets.create') == 2 and 'http://127.0.0.1:8081/' in output, output
+    assert output.count('tickets.create') == 1 and 'http://127.0.0.1:8081/' in output, output
     os.kill(gateway.pid, signal.SIGTERM)
     gateway.output()
 

@@ -1,16 +1,18 @@
-# Replace this upstream and action with your own.
+# To upgrade a running gateway, keep its own file: see docs/guide/kubernetes.md#upgrade.
+version: 2
+
+# Replace these settings with those of the file that you drilled.
 upstreams:
   default:
     url: https://api.example.test
     hosts: [api.example.test]
 actions:
-  tickets.create: {route: POST /tickets}
-
-# Change this to `deny` when you add a stored credential or an approval.
+  tickets.create:
+    route: POST /tickets
+    unique: {per: task}   # one ticket for each job
+    may_differ: [title]   # a retried pod may reword it
+# Other writes are sent every time. Use `deny` when you add a stored credential or an approval.
 undeclared: record
-accounts: {from: key}
-# Headers that may differ between a job's pods. Any other makes its retry a new write.
-tokens: {ignore_headers: [Time-Zone]}
 
 # The rest must agree with deployment.yaml.
 proxy:
