@@ -4,6 +4,9 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/callers.yaml
 
+version: 2
+undeclared: deny
+
 upstreams:
   default: {url: http://127.0.0.1:9000}
 accounts: {from: key}
@@ -15,6 +18,8 @@ accounts: {from: key}
 #    issuer: https://id.example.com
 #    audience: counterfoil
 #    account_claim: org_id                                # or a JSON pointer such as /tenant/id
+
+# These actions have no `unique`, so each request needs an idempotency key.
 actions:
   tickets.create:
     route: POST /v1/tickets

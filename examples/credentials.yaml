@@ -4,12 +4,16 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/credentials.yaml
 
+version: 2
+# Otherwise a client can make any write that a credential allows.
+undeclared: deny
+
 # Authenticate clients. Otherwise anyone who reaches the gateway can use the credentials below.
 accounts: {from: key}
 
 upstreams:
   # Sent as a bearer token.
-  default: {url: http://127.0.0.1:9000, accounts: all, credential: service_key}
+  default: {url: http://127.0.0.1:9000, accounts: [acme], credential: service_key}
 
   # Sent in a custom header.
   metered:
@@ -28,6 +32,7 @@ upstreams:
         client_id: counterfoil
         scope: payments.write
 
+# The action has no `unique`, so each request needs an idempotency key.
 actions:
   tickets.create:
     route: POST /v1/tickets

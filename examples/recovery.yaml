@@ -4,12 +4,8 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/recovery.yaml
 
-# The tutorial uses no credentials, so `config check` warns that budgets are per account.
-# In production, use accounts that survive credential rotation:
-# accounts: {from: key}
-
-# SDKs get an error for a write that has not executed yet; other clients get 202.
-client_mode: auto
+version: 2
+undeclared: deny
 
 upstreams:
   default: {url: "http://127.0.0.1:9000", timeout: 30s}
@@ -25,7 +21,8 @@ actions:
       invoice_id: {type: string, required: true}
       customer_id: {type: string, required: true}
 
-    unique: {by: [invoice_id], for: forever, scope: global}
+    unique: {by: [invoice_id], for: forever}
+    succeeded_when: [{status: 201, at: /id}]
     # One payment per customer at a time.
     lock: {on: [customer_id], held: queue, scope: global}
     opens_budget: {id: response/id, amount: amount}
@@ -38,6 +35,7 @@ actions:
       absent: {status: 200, empty: /data}
       settle: 10m
 
+  # A payment can have several refunds, so each needs an idempotency key.
   refunds.create:
     route: POST /v1/refunds
     summary: "Refund {amount} of {payment_id}"

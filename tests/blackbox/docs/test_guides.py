@@ -43,7 +43,7 @@ def test_the_walk_through(start_gate, sandbox, tmp_path, name):
     example = (ROOT / 'examples' / f'{page(name).stem}.yaml').read_text()
     assert '127.0.0.1:9000' in example
     if name == 'credentials':
-        example = example.replace(':9000}', ':9000, credential: service_key}')
+        example = example.replace(':9000}', ':9000, credential: service_key, accounts: [acme]}')
     gate = start_gate(None, example.replace('127.0.0.1:9000', f'127.0.0.1:{sandbox.port}'),
                       data=folder / 'counterfoil-data')
 

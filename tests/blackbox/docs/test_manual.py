@@ -155,5 +155,5 @@ def test_an_auditor_key_scrapes_metrics(start_gate, upstream, tmp_path):
     # Shows that the monitoring guide's commands work.
     (tmp_path / 'counterfoil').symlink_to(BINARY)
     gate = start_gate(upstream, data=tmp_path / 'counterfoil-data')
-    guide = (DOCS / 'guide' / 'operating.md').read_text()
+    guide = (DOCS / 'guide' / 'operating.md').read_text().partition('\n## Monitoring')[2]
     assert walk(guide, lambda text: text.replace(':8081', f':{gate.admin_port}'), tmp_path) == 1

@@ -50,7 +50,7 @@ class Team:
     def write_until(self, run, stop):
         """Sends each write twice, and returns their number."""
         for count in range(1, WRITES_MAX):
-            body = json.dumps({'invoice_id': count, 'title': count})
+            body = json.dumps({'invoice_id': count, 'case_id': count})
             first, retry = (run.curl('--json', body, f'https://{self.host}{ROUTES[self.name]}') for _ in range(2))
             assert first[0] == 201 and retry == first, (first, retry)
             if stop.is_set():
@@ -91,7 +91,7 @@ def rotate_under_load(teams, runs, token_for):
 
 def check_isolation(proxy, own, other, token_for):
     agent, before = Agent(proxy, {'key': token_for(own.name)}), len(other.api.seen())
-    for method, body in ('GET', None), ('POST', b'{"invoice_id": 1, "title": 1}'):
+    for method, body in ('GET', None), ('POST', b'{"invoice_id": 1, "case_id": 1}'):
         with agent.connect(other.host) as connection:
             response = connection.request(method, ROUTES[other.name], [('Content-Type', 'application/json')], body)
         assert response.status == 403

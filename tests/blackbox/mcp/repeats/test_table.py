@@ -271,7 +271,7 @@ def test_adjusting_a_held_call_does_not_confirm_it(host, client):
 
 
 def test_business_key_catches_a_reworded_description(host):
-    """The rule for Playwright in docs/guide/mcp.md."""
+    """The rule for Playwright in docs/version-1/mcp.md."""
     click = {'tool': 'playwright/browser_click', 'fields': {'target': {'type': 'string', 'required': True}},
              'unique': {'by': ['target'], 'for': '2m'}}
     options = host.configure(mcp_servers={'playwright': {}}, actions={'browser.click': click})
