@@ -1,21 +1,20 @@
-undeclared: record          # every other write is sent as it would be without the gateway
-accounts: {from: project}   # every run is the same caller, whatever its access token
+version: 2
 
 upstreams:
   default:
     url: "http://127.0.0.1:9100"
-    hosts: ["127.0.0.1:9100"]
-    edits: ["POST /v1/invoices/{id}/paid"]   # a repeat is harmless
-  mail: {url: "http://127.0.0.1:9101/mcp", hosts: ["127.0.0.1:9101"]}
+    same_user: true         # each start gets a new access token
+    reads: [POST /oauth/token]
+  mail: {url: "http://127.0.0.1:9101/mcp", same_user: true}
 mcp_servers:
   mail: {upstream: mail}
 
 actions:
   payments.create:
     route: POST /v1/payments
-    fields: {invoice_id: {type: string, required: true}}
-    unknown_fields: keep
     unique: {by: [invoice_id], for: forever}
+    may_differ: [memo]      # a model words each attempt differently
+    succeeded_when: [{status: 201, at: /id}]
     probe:
       get: "/v1/payments?invoice_id={invoice_id}"
       found: {status: 200, at: /data/0, as: 201}
@@ -23,6 +22,8 @@ actions:
       settle: 1s            # how long a payment can take to appear; a real API needs minutes
   receipts.send:
     tool: mail/send_receipt
-    fields: {invoice_id: {type: string, required: true}}
-    unknown_fields: keep
     unique: {by: [invoice_id], for: forever}
+    may_differ: [text]
+  invoices.paid:
+    route: POST /v1/invoices/{id}/paid
+    natural: true           # a repeat is harmless

@@ -1,8 +1,11 @@
-# A job's task remembers the writes that are named here. See docs/guide/workers.md.
+# Each job makes one payment and one ticket. See docs/guide/workers.md.
+version: 2
+
+accounts: {from: credential}   # for a trial without API keys
 
 upstreams:
   default: {url: "http://127.0.0.1:9000"}
 
 actions:
-  payments.create: {route: POST /v1/payments}
-  tickets.create: {route: POST /v1/tickets}
+  payments.create: {route: POST /v1/payments, unique: {per: task}}
+  tickets.create: {route: POST /v1/tickets, unique: {per: task}}

@@ -49,7 +49,7 @@ def test_advice_names_version_2_settings(user, pay, script, case, result, advice
 def test_billing_agent_passes_its_drill(user):
     """A receipt has no probe, so an unknown one is held."""
     with Trial(None, 'direct', '') as trial:
-        (user.home / 'counterfoil-v2.yaml').write_text(trial.localize((EXAMPLE / 'counterfoil-v2.yaml').read_text()))
+        (user.home / 'counterfoil.yaml').write_text(trial.localize((EXAMPLE / 'counterfoil.yaml').read_text()))
         options, flags = re.search('^counterfoil (drill .*) -- python3 agent.py(.*)', README, re.M).groups()
         flags += ' --api http://127.0.0.1:9100 --mcp http://127.0.0.1:9101/mcp --timeout 60'
         ran = user.run(*shlex.split(trial.localize(options)), '--report', 'json', '--',
@@ -76,10 +76,9 @@ def test_configuration_passes(user, pay):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('example', ['billing-agent/counterfoil-v2.yaml', 'fleet/counterfoil.yaml',
-                                     'workers/counterfoil-v2.yaml'])
+@pytest.mark.parametrize('example', ['billing-agent', 'fleet', 'workers'])
 def test_example_configuration_passes(user, example):
-    settings = yaml.safe_load((EXAMPLE.parent / example).read_text())
+    settings = yaml.safe_load((EXAMPLE.with_name(example) / 'counterfoil.yaml').read_text())
     for name, upstream in settings['upstreams'].items():
         upstream['url'] = f'{user.api.url}/{name}'
     user.file.write_text(yaml.safe_dump(settings))

@@ -13,14 +13,20 @@ import yaml
 
 from harness.gate import ROOT
 from harness.waiting import WAIT_SECONDS
+from harness.walk import section
 
 EXAMPLE = ROOT / 'examples' / 'billing-agent'
 README = (EXAMPLE / 'README.md').read_text()
 MOCKS = runpy.run_path(str(EXAMPLE / 'servers.py'))
-SETUPS = ('direct', 'only', 'file')
-FILES = {'file': 'counterfoil.yaml', 'version 2': 'counterfoil-v2.yaml'}
-ROWS = [[cell.strip(' `') for cell in row.split('|')] for row in re.findall(r'^\|(.*)\|$', README, re.M)[2:]]
-ONLY, FILE = re.findall(r'^counterfoil run (.*) -- python3 agent.py$', README.replace('\\\n', ''), re.M)
+# By the table's column. `only` and `version-1` are the example's command and file in release 0.6.0.
+SETUPS = (['direct'], ['no-probe', 'only'], ['file', 'version-1'])
+FILES = {'file': EXAMPLE / 'counterfoil.yaml', 'no-probe': EXAMPLE / 'counterfoil.yaml',
+         'version-1': ROOT / 'tests/blackbox/run/billing_agent_version_1.yaml'}
+ONLY = ('--task billing --host 127.0.0.1:9100 --host 127.0.0.1:9101 '
+        '--only "POST /v1/payments by invoice_id" --only "tool:send_receipt by invoice_id"')
+ROWS = [[cell.strip(' `') for cell in row.split('|')]
+        for row in re.findall(r'^\|(.*)\|$', section(README, 'Try the other faults'), re.M)[2:]]
+[FILE] = re.findall(r'^counterfoil run (.*) -- python3 agent.py$', README, re.M)
 # The exit status, the payments and the receipts of each invoice, and the number of invoices that are marked paid.
 ENDINGS = {
     'Once': (0, [1, 1, 1], [1, 1, 1], 3),
@@ -41,7 +47,10 @@ class Trial(MOCKS['Billing']):
         self.servers = {port: MOCKS['Server'](0, self) for port in ('9100', '9101')}
         self.options = shlex.split(self.localize({'direct': '', 'only': ONLY}.get(setup, FILE)))
         if setup in FILES:
-            shell.configure(**yaml.safe_load(self.localize((EXAMPLE / FILES[setup]).read_text())))
+            settings = yaml.safe_load(self.localize(FILES[setup].read_text()))
+            if setup == 'no-probe':
+                del settings['actions']['payments.create']['probe']
+            shell.configure(**settings)
 
     def __enter__(self):
         return self
@@ -83,8 +92,8 @@ def test_table_promises_all_nine_faults_with_the_file():
 
 @pytest.mark.parametrize('setup, fault, flags, ending', [
     pytest.param(setup, fault, flags, ending, id=f'{setup}-{name.lower().replace(" ", "-")}',
-                 marks=[pytest.mark.every_case] if setup == 'only' else [])
-    for name, fault, flags, *endings in ROWS for setup, ending in zip(SETUPS, endings)])
+                 marks=[pytest.mark.every_case] if setup == 'file' else [])
+    for name, fault, flags, *endings in ROWS for setups, ending in zip(SETUPS, endings) for setup in setups])
 def test_agent_ends_as_the_table_says(shell, setup, fault, flags, ending):
     """Each start has its own access token."""
     with Trial(shell, setup, fault) as trial:
@@ -95,21 +104,18 @@ def test_agent_ends_as_the_table_says(shell, setup, fault, flags, ending):
         assert not (fault and trial.faults), 'no request met the fault'
 
 
-@pytest.mark.parametrize('fault, flags', [row[1:3] for row in ROWS])
-def test_version_2_file_makes_each_effect_once(shell, fault, flags):
-    test_agent_ends_as_the_table_says(shell, 'version 2', fault, flags, 'Once')
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize('fault', ['lost-response', 'payment-503'])
-def test_probe_also_decides_a_reworded_retry(shell, fault):
+@pytest.mark.parametrize('setup', SETUPS[2])
+def test_probe_also_decides_a_reworded_retry(shell, setup, fault):
     """A payment that the probe finds keeps its business key, and an absent one frees it."""
-    with Trial(shell, 'file', fault) as trial:
+    with Trial(shell, setup, fault) as trial:
         assert trial.run('--reword') == ENDINGS['Once']
 
 
 @pytest.mark.slow
-def test_restart_does_not_repeat_an_unknown_payment(shell):
+@pytest.mark.parametrize('setup', SETUPS[1])
+def test_restart_does_not_repeat_an_unknown_payment(shell, setup):
     """Without a probe, neither a new token nor new wording gets past the business key."""
-    with Trial(shell, 'only', 'lost-response') as trial:
+    with Trial(shell, setup, 'lost-response') as trial:
         assert [trial.run('--reword') for _ in range(2)] == [ENDINGS['Stops, paid']] * 2

@@ -21,9 +21,10 @@ from workers.programs import output, start
 JOBS = int(os.environ.get('COUNTERFOIL_WORKER_JOBS', '200'))
 CONCURRENCY = 20
 POINTS = 'before', 'payment', 'after', 'receipt'
+FILES = {2: 'examples/workers/counterfoil', 1: 'tests/interop/workers/version_1'}
 HOLD_SECONDS = 20  # below the gateway's upstream timeout
 
-with_and_without = pytest.mark.parametrize('protected', [True, False], ids=['gateway', 'directly'])
+with_and_without = pytest.mark.parametrize('version', [2, 1, None], ids=['gateway', 'version-1', 'directly'])
 
 
 class Billing(Upstream):
@@ -102,9 +103,9 @@ def temporal(shell):
     shell.variables['TEMPORAL_ADDRESS'] = f'127.0.0.1:{port}'
 
 
-@pytest.mark.parametrize('file', ['counterfoil', 'counterfoil-v2', None])
+@with_and_without
 @pytest.mark.parametrize('system', ['temporal', 'bullmq'])
-def test_queue(request, shell, start_example, system, file):
+def test_queue(request, shell, start_example, system, version):
     # Shows that every job finishes with its own payment and receipt, and that without a gateway some pay twice.
     request.getfixturevalue(system)
     program = installed('node'), f'{system}.mjs'
@@ -121,15 +122,15 @@ def test_queue(request, shell, start_example, system, file):
 
     api = Billing(replace_worker, CONCURRENCY)
     request.addfinalizer(api.stop)
-    target = start_example(file, api, 'examples/workers') if file else api
+    target = start_example(FILES[version], api, '.') if version else api
     shell.variables['API_URL'] = f'http://127.0.0.1:{target.port}'
     worker = start(shell, *program, 'work')
     results = output(shell, *program, 'submit', *invoices).splitlines()[-1]
-    api.check(invoices, json.loads(results), protected=bool(file))
+    api.check(invoices, json.loads(results), protected=bool(version))
 
 
 @with_and_without
-def test_langgraph(request, shell, protected):
+def test_langgraph(request, shell, version):
     # Shows that a resumed node pays once under `run` and twice without it, and that each step has its own payment.
     invoices = ['INV-1', 'before-1', 'payment-1', 'INV-1', 'after-1', 'INV-1']
 
@@ -141,10 +142,14 @@ def test_langgraph(request, shell, protected):
     request.addfinalizer(api.stop)
     shell.variables['API_URL'] = api.url
     command = installed('node'), 'langgraph.mjs', 'thread-1', *invoices
-    if protected:
+    if version == 2:
+        file = shell.home / 'counterfoil.yaml'
+        file.write_text(file.read_text().replace('http://127.0.0.1:9000', api.url))
+        command = shell.argv(('--config', file.name), command)
+    elif version == 1:
         named = '--only', 'POST /v1/payments', '--only', 'POST /v1/tickets'
         command = shell.argv(('--host', f'127.0.0.1:{api.port}', *named), command)
     for _ in range(3):
         graph = start(shell, *command, start_new_session=True)
         assert graph.wait(START_SECONDS) == -signal.SIGKILL
-    api.check(invoices, json.loads(output(shell, *command)), protected)
+    api.check(invoices, json.loads(output(shell, *command)), protected=bool(version))

@@ -48,7 +48,7 @@ def test_library(request, shell, upstream, runtime):
     assert other.seen() and not list(shell.home.rglob('*.db'))
 
 
-@pytest.mark.parametrize('mode', ['serve', 'run'])
+@pytest.mark.parametrize('mode', ['serve', 'version-1-serve', 'version-1-run'])
 @pytest.mark.parametrize('runtime', ['3.9', 'node'])
 def test_sdks(shell, upstream, start_gateway, runtime, mode):
     # Shows that a retried job gets its first results from Stripe's and GitHub's SDKs, and another job its own.
@@ -57,6 +57,12 @@ def test_sdks(shell, upstream, start_gateway, runtime, mode):
     refunds, issues = 'POST /v1/refunds', 'POST /repos/acme/web/issues'
     command, host = program(runtime, 'sdk_jobs'), f'127.0.0.1:{upstream.port}'
     if mode == 'serve':
+        gateway = start_gateway({
+            'version': 2, 'accounts': {'from': 'credential'}, 'upstreams': {'default': {'url': upstream.url}},
+            'actions': {'refund': {'route': refunds, 'unique': {'per': 'task', 'by': ['charge']}},
+                        'issue': {'route': issues, 'unique': {'per': 'task'}}}})
+        host = f'127.0.0.1:{gateway.port}'
+    elif mode == 'version-1-serve':
         gateway = start_gateway({'upstreams': {'default': {'url': upstream.url}},
                                  'actions': {'refund': {'route': refunds}, 'issue': {'route': issues}}})
         host = f'127.0.0.1:{gateway.port}'
