@@ -1,0 +1,18 @@
+"""The files and functions that the tours of the code name exist."""
+import re
+
+import pytest
+
+from harness.gate import ROOT
+
+SOURCE = ROOT / 'src'
+
+
+@pytest.mark.parametrize('page', ['ARCHITECTURE.md', 'version-1/internals/code.md'])
+def test_named_files_and_functions_exist(page):
+    text = (ROOT / 'docs' / page).read_text()
+    assert [file for file in re.findall(r'`(\w+/[\w/]+\.[ch])`', text) if not (SOURCE / file).exists()] == []
+    functions = re.findall(r'`(\w+)\(\)`\s+in\s+`([\w/]+\.c)`', text)
+    assert functions
+    for function, file in functions:
+        assert re.search(rf'^\w.*\b{function}\(', (SOURCE / file).read_text(), re.M), (function, file)
