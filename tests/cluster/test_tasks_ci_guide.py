@@ -7,11 +7,10 @@ import subprocess
 
 from harness.gate import BINARY, ROOT, command
 from harness.waiting import WAIT_SECONDS
-from harness.walk import section
 
 
 def test_second_runner_resumes_the_task(cluster, upstream, tmp_path):
-    guide = section((ROOT / 'docs' / 'internals' / 'cluster.md').read_text(), 'Runs that share the database')
+    guide = (ROOT / 'docs/version-1/internals/shared-database.md').read_text()
     settings, setup, job = re.findall(r'```\w+\n(.*?)```', guide, re.DOTALL)
     agent = f'curl -fsS {upstream.url}/orders -H "Authorization: Bearer $$" -d a=1'
     job = job.replace('github -- my-agent', f'github=127.0.0.1:{upstream.port} -- {agent}')
