@@ -11,10 +11,11 @@ import pytest
 from harness.gate import BINARY, ROOT, command
 from harness.mcp import Client, outcome
 from harness.ports import reserve
-from harness.walk import section, shell, walk
+from harness.walk import blocks, section, shell, walk
 
 README = ROOT / 'README.md'
 GUIDES = ROOT / 'docs' / 'guide'
+VERSION_1 = ROOT / 'docs' / 'version-1' / 'first-steps.md'
 POSTING_SERVER = ROOT / 'tests' / 'blackbox' / 'run' / 'posting_server.py'
 # These would lead to the developer's own gateway, proxy or MCP hosts.
 PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy',
@@ -94,15 +95,30 @@ def test_troubleshooting(sandbox, project):
     assert (walk(page, in_terminal, project), sandbox.kinds()['payments']) == (9, 4)
 
 
-def test_protect_your_agent(sandbox, project):
-    # Shows that only the run without a host pays again, and that the installed entry stops a retry and a repeat.
+def test_declare_your_writes(sandbox, project):
+    # Shows that three invoices are paid once each, despite a timeout and a changed amount.
+    assert (walk(read(GUIDES / 'run.md', sandbox), in_terminal, project), sandbox.kinds()['payments']) == (5, 3)
+
+
+def test_a_version_1_file_serves_a_central_gateway(sandbox, project):
+    # Shows that two starts of a job make one payment, after the page's edits to the file of `init --only`.
+    proxy = f':{reserve()}'
+    steps = read(README, sandbox).replace(':8082', proxy)
+    init = re.sub("--search '.*?'", '', section(steps, '2. Declare your writes')).replace('--protect', '--only')
+    walk(init, in_terminal, project)
+    configure, serve = first_script(VERSION_1.read_text()).replace(':8082', proxy).split('\ncounterfoil ')
+    shell(configure, project)
+    with serving(serve, project, f'127.0.0.1:{reserve()}'):
+        assert (walk(section(steps, '4. Deploy'), in_terminal, project), sandbox.kinds()['payments']) == (1, 3)
+
+
+def test_first_steps_with_version_1(sandbox, project):
+    # Shows that `--only` pays once, and that the installed entry stops a retry and a repeat.
     file = project.parent / '.cursor' / 'mcp.json'
     file.parent.mkdir()
     original = json.dumps({'mcpServers': {'tickets': {'command': sys.executable, 'args': [str(POSTING_SERVER)]}}})
     file.write_text(original)
-    protected, rest = read(GUIDES / 'run.md', sandbox).split('## Run your own agent')
-    assert (walk(protected, in_terminal, project), sandbox.kinds()['payments']) == (2, 1)
-    assert (walk(rest, in_terminal, project), sandbox.kinds()['payments']) == (3, 2)
+    assert (walk(read(VERSION_1, sandbox), in_terminal, project), sandbox.kinds()['payments']) == (3, 1)
 
     entry = json.loads(file.read_text())['mcpServers']['tickets']
     host = Client([entry['command'], *entry['args']], cwd=project)
@@ -124,6 +140,7 @@ def test_protect_your_api(sandbox, project):
     # Shows that the page's own `serve` command, on free ports, turns five requests into two tickets.
     listen = f'127.0.0.1:{reserve()}'
     page = read(GUIDES / 'quickstart.md', sandbox).replace('127.0.0.1:8080', listen)
+    (project / 'gate.yaml').write_text(blocks(page, 'config')[0][1])
     with serving(re.search(r'^counterfoil (serve .*) &$', page, re.M)[1], project, listen):
         assert walk(page, in_terminal, project) == 7
     assert sandbox.kinds()['tickets'] == 2

@@ -1,33 +1,54 @@
-"""Follows the rollout in docs/guide/quickstart.md on one gateway and counts upstream effects at every stage."""
-from harness.gate import ROOT, command
-from harness.walk import rollout_stages
+"""Follows the rollouts of guide/quickstart.md and version-1/first-steps.md, and counts effects at every stage."""
+import re
 
-STAGES = rollout_stages((ROOT / 'docs' / 'guide' / 'quickstart.md').read_text())
+import pytest
+
+from harness.gate import ROOT, command
+from harness.walk import blocks, rollout_stages
+
+
+def declared_stages(guide):
+    [(_, second)] = blocks(guide, 'config')
+    third = second + '    ' + re.search('add `(unique: .*?)`', guide)[1] + '\n'
+    return [second.partition('actions:')[0], second, third, third.replace('undeclared: record', 'undeclared: deny')]
+
+
+STAGES = {1: rollout_stages((ROOT / 'docs/version-1/first-steps.md').read_text()),
+          2: declared_stages((ROOT / 'docs/guide/quickstart.md').read_text())}
 
 # Path, the idempotency keys of two otherwise equal requests, and their effects at stages 1 to 4.
-TRAFFIC = [
+TRAFFIC = {1: [
     ('/v1/tickets', ('a', 'a'), [2, 1, 1, 1]),
     ('/v1/tickets', (None, None), [2, 2, 2, 0]),
     ('/v1/payments', ('b', 'b'), [2, 1, 1, 1]),
     ('/v1/payments', ('c', 'd'), [2, 2, 1, 1]),
     ('/v1/payments', (None, None), [2, 2, 0, 0]),
     ('/v1/search', (None, None), [2, 2, 2, 2]),
-]
+], 2: [
+    ('/v1/tickets', ('a', 'a'), [2, 1, 1, 1]),
+    ('/v1/tickets', (None, None), [2, 0, 0, 0]),
+    ('/v1/payments', ('b', 'b'), [2, 1, 1, 1]),
+    ('/v1/payments', ('c', 'd'), [2, 2, 1, 1]),
+    ('/v1/payments', (None, None), [2, 0, 1, 1]),
+    ('/v1/orders', (None, None), [2, 2, 2, 0]),
+    ('/v1/search', (None, None), [2, 2, 2, 2]),
+]}
+pytestmark = pytest.mark.parametrize('version', STAGES)
 
 
-def test_no_stage_has_warnings(tmp_path):
+def test_no_stage_has_warnings(tmp_path, version):
     # Shows that each stage meets the production checklist's rule about warnings.
     file = tmp_path / 'gate.yaml'
-    for configuration in STAGES:
+    for configuration in STAGES[version]:
         file.write_text(configuration)
         done = command('config', 'check', file)
         assert done.stdout + done.stderr == f'{file} is valid\n'
 
 
-def test_each_stage_adds_protection(start_gate, upstream):
+def test_each_stage_adds_protection(start_gate, upstream, version):
     # Shows that each stage protects what the guide says, and that keys from the previous stage stay used.
-    assert len(set(STAGES)) == 4
-    configurations = [text.replace('http://127.0.0.1:9000', upstream.url) for text in STAGES]
+    assert len(set(STAGES[version])) == 4
+    configurations = [text.replace('http://127.0.0.1:9000', upstream.url) for text in STAGES[version]]
     gate = start_gate(None, configurations[0])
 
     def effects_of(stage, path, keys):
@@ -42,7 +63,7 @@ def test_each_stage_adds_protection(start_gate, upstream):
             gate.stop()
             gate.write_config(configuration)
             gate.restart()
-        for path, keys, expected in TRAFFIC:
+        for path, keys, expected in TRAFFIC[version]:
             assert effects_of(stage, path, keys) == expected[stage], (stage + 1, path, keys)
             if stage > 1 and all(keys):
                 assert effects_of(stage - 1, path, keys) == 0, (stage + 1, path, keys)
