@@ -61,12 +61,13 @@ class Shop:
 
     def expect(self, cell, body=None, headers=(), suffix='', keyed=False):
         headers = {**self.headers, 'X-Shop': self.case, 'Idempotency-Key': keyed and self.case, **dict(headers)}
-        before = len(self.upstream.seen())
+        path = self.path + suffix.partition('?')[0]
+        before = len(self.upstream.seen(path))
         response = self.gate.post(self.path + suffix, body=(body or self.body).encode(),
                                   headers=[each for each in headers.items() if each[1]])
         result, problem = re.match(r'(\w+)(?: `([a-z-]+)`)?', cell).groups()
         context = cell, body, headers, response
-        assert len(self.upstream.seen()) - before == (result == 'Sent'), context
+        assert len(self.upstream.seen(path)) - before == (result == 'Sent'), context
         if result == 'Replayed':
             assert response.outcome in ('replayed', 'reused') and b'urn:counterfoil' not in response.body, context
         elif result != 'Sent':
@@ -79,15 +80,18 @@ class Shop:
         assert done.returncode == 0, done.stderr
 
 
+def configuration(upstream, same_user=False, pause=False, undeclared='record', **payments):
+    """The page's file. It does not pause unless asked, because a table's unknown writes would add up to an outage."""
+    [(_, text)] = blocks(PAGE, 'config')
+    file = yaml.safe_load(text) | {'tokens': {'max_wait': '20ms'}, 'undeclared': undeclared}
+    file['upstreams']['default'] = {'url': upstream.url, 'same_user': same_user, 'pause': pause}
+    file['actions']['payments'] |= payments
+    return json.dumps(file)
+
+
 @pytest.fixture
 def open_shop(start_gate, upstream):
-    def start(same_user=False, undeclared='record', **payments):
-        [(_, text)] = blocks(PAGE, 'config')
-        file = yaml.safe_load(text) | {'tokens': {'max_wait': '20ms'}, 'undeclared': undeclared}
-        file['upstreams']['default'] = {'url': upstream.url, 'same_user': same_user, 'pause': False}
-        file['actions']['payments'] |= payments
-        return Shop(start_gate(None, json.dumps(file)), upstream)
-    return start
+    return lambda **settings: Shop(start_gate(None, configuration(upstream, **settings)), upstream)
 
 
 def test_business_key_and_fingerprint(open_shop):
@@ -133,7 +137,7 @@ def test_outcomes(open_shop):
 
 @pytest.mark.parametrize('same_user', [False, True])
 def test_callers(open_shop, same_user):
-    shop = open_shop(same_user)
+    shop = open_shop(same_user=same_user)
 
     def users(second):
         return [(header('Authorization', kind('ann', 1)), header('Authorization', kind(second, 2)))
@@ -214,3 +218,27 @@ def test_approvals(open_shop):
             shop.begin('payments')
             decisions[case](shop.expect('503 `approval-pending`').operation)
             shop.expect(result, **fields(amount=amount))
+
+
+def test_outages(open_shop, upstream):
+    shop = open_shop(pause=True)
+    upstream.always('/', respond(503))
+    shop.begin('payments', respond(201, '{"id": 1}'), respond(500), respond(503), drop())
+    for invoice in 'paid', 'first', 'second', 'third':
+        shop.expect('Sent', **fields(invoice_id=invoice))
+    requests = fields(invoice_id='new'), fields(invoice_id='paid'), fields(invoice_id='first'), {'suffix': '/1/emails'}
+    for (_, result), request in zip(rows('During a pause'), requests, strict=True):
+        shop.expect(result, **request)
+
+
+@pytest.mark.parametrize('edit, result', [({'may_differ': ['memo', 'amount']}, 'Replayed'),
+                                          ({'unique': {'by': ['invoice_id', 'amount']}}, 'Sent')])
+def test_an_edit_applies_to_a_stored_write(open_shop, upstream, edit, result):
+    shop = open_shop()
+    shop.begin('payments')
+    shop.expect('Sent')
+    shop.gate.stop()
+    shop.gate.write_config(configuration(upstream, **edit))
+    shop.gate.restart()
+    shop.expect('Replayed')
+    shop.expect(result, **fields(amount=490))
