@@ -1,5 +1,6 @@
 """The recipes of docs/guide/choose-a-key.md, with the page's own files and code. Effects are counted at the upstream."""
 import contextlib
+import functools
 import importlib
 import itertools
 import json
@@ -26,14 +27,14 @@ def document(code, works=True, **fields):
 class Recipe:
     """A gateway with a section's file, and one client."""
 
-    def __init__(self, start_gate, upstream, heading, **overrides):
+    def __init__(self, start_gate, upstream, heading, env=None, **overrides):
         self.text, self.upstream = section(GUIDE, heading), upstream
         [(_, file)] = blocks(self.text, 'config')
         settings = yaml.safe_load(file.replace('every: 30s', 'every: 20ms'))
         settings['upstreams']['default']['url'] = upstream.url
         for action in settings['actions'].values():
             action.update(overrides)
-        self.gate = start_gate(config=json.dumps(settings))
+        self.gate = start_gate(config=json.dumps(settings), env=env)
         self.api_key = self.gate.key('shop', 'bot')['key']
 
     def post(self, path, headers, fields):
@@ -54,11 +55,11 @@ class Recipe:
 @pytest.fixture
 def recipe(start_gate, upstream):
     upstream.forget()
-    return lambda heading, **overrides: Recipe(start_gate, upstream, heading, **overrides)
+    return functools.partial(Recipe, start_gate, upstream)
 
 
-def test_invoice_is_paid_once_after_declines_and_late_failures(recipe, upstream):
-    shop = recipe(PAYMENT)
+def test_invoice_is_paid_once_after_declines_and_late_failures(recipe, upstream, clock):
+    shop = recipe(PAYMENT, clock.env)
 
     def pay(*cards):
         return [shop.result('/v1/payments', invoice_id=7, card=card) for card in cards]
@@ -70,7 +71,8 @@ def test_invoice_is_paid_once_after_declines_and_late_failures(recipe, upstream)
         upstream.plan('/v1/payments', document(200, works=status == 'paid', id=payment, status='processing'))
         upstream.always(f'/v1/payments/{payment}', document(200, status='processing'))
         assert pay(card, 'other', card) == ['sent', 422, 'stored'] and shop.last.json()['id'] == payment
-        shop.gate.kill9()  # days pass, and the gateway restarts
+        shop.gate.kill9()
+        clock.advance(5 * 24 * 3600)
         upstream.always(f'/v1/payments/{payment}', document(200, status=status))
         shop.gate.restart()
         shop.wait_state(shop.last.operation, state)
@@ -134,7 +136,7 @@ def test_rollback_is_deployed(recipe, upstream):
     assert deploy('run-1', 'A', '3') == 'stored'
     assert [seen.json()['commit'] for seen in upstream.seen()] == ['A', 'B', 'A']
     assert [deploy('run-4', 'C', environment='staging'), deploy('run-4', 'C'), deploy('run-4', 'A'),
-            deploy('run-4/rollback', 'A')] == ['sent', 'sent', 422, 'sent']
+            deploy('run-4/rollback', 'A'), deploy('run-4', 'C', '2')] == ['sent', 'sent', 422, 'sent', 'stored']
 
 
 class ApiError(Exception):
