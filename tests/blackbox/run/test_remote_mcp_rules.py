@@ -149,8 +149,9 @@ def test_example_of_the_manual_asks_for_approval(shell, remote):
     example = example.replace('https://mcp.example.com', remote.url)
     assert 'example' not in example
     client = RemoteClient(shell.open(*shell.configure(**yaml.safe_load(example))), remote).connect()
-    assert outcome(client.call('create_contact', {'email': 'a@shop.test'})) == 'awaiting_approval'
-    assert remote.calls() == 0
+    result = client.ask('tools/call', name='create_contact', arguments={'email': 'a@shop.test'},
+                        _meta={'io.counterfoil/wait': 0}).result()
+    assert outcome(result) == 'awaiting_approval' and remote.calls() == 0
 
 
 @pytest.mark.parametrize('revision', [LEGACY, MODERN])
