@@ -1,4 +1,4 @@
-"""The recipes of docs/guide/choose-a-key.md, with the page's own files and code. Effects are counted at the upstream."""
+"""The recipes of docs/guide/choose-a-key.md, with the page's files and code. Effects are counted at the upstream."""
 import contextlib
 import functools
 import importlib
