@@ -4,14 +4,21 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/actions.yaml
 
+version: 2
+
+# Lets you try this file without an API key. In production, use `from: key`, so that the
+# gateway authenticates clients and an account outlasts its access token.
+accounts: {from: credential}
+
+# Reject a write that matches no action. By default it would be sent on every retry.
+undeclared: deny
+
 upstreams:
   default: {url: "http://127.0.0.1:9000", timeout: 20s}
   # Payments are slower, and a timed-out write has an unknown outcome.
   pay: {url: "http://127.0.0.1:9000", timeout: 60s}
 
-# Other writes need only an idempotency key. Use `deny` once every write is declared.
-undeclared: protect
-
+# No action here has `unique`, so a write is sent once for each idempotency key.
 actions:
   tickets.create:
     route: POST /v1/tickets
@@ -60,5 +67,10 @@ actions:
   orders.put:
     route: PUT /v1/orders/{order_id}
     summary: "Replace order {order_id}"
-    # Inherently idempotent, so no key is required.
+    # Inherently idempotent, so it needs no idempotency key.
     natural: true
+
+  # The sandbox's other writes. Each POST is sent once for its idempotency key.
+  payment_intents.create: {route: POST /v1/payment_intents}
+  payment_intents.capture: {route: "POST /v1/payment_intents/{id}/capture"}
+  rollbacks.create: {route: POST /v1/rollbacks}

@@ -4,7 +4,17 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/approvals.yaml
 
-# SDKs get an error for a write that has not executed yet; other clients get 202.
+version: 2
+
+# Lets you try this file without an API key. In production, use `from: key`, so that the
+# gateway authenticates clients and an account outlasts its access token.
+accounts: {from: credential}
+
+# Reject other writes, because another route could bypass an approval.
+undeclared: deny
+
+# Clients such as curl get 202 for a refund or deployment that awaits approval, and known SDKs get an error.
+# Remove this line if a client could take that 202 for a success. A write with `unique` always gets 503.
 client_mode: auto
 
 upstreams:
@@ -19,7 +29,8 @@ actions:
       currency: {type: string, required: true}
       invoice_id: {type: string, required: true}
       description: {type: string, secret: true}
-    unique: {by: [invoice_id], for: forever, scope: global}
+    unique: {by: [invoice_id], for: forever}
+    may_differ: [description]
     approval:
       when:
         # Over 1000.00 EUR, or any amount in another currency.
@@ -62,6 +73,10 @@ actions:
       consequence: Replaces the running release; a rollback is a separate operation
       reversible: true
       class: deployment
+
+  # The sandbox's other writes. Each POST is sent once for its idempotency key.
+  tickets.create: {route: POST /v1/tickets}
+  orders.put: {route: "PUT /v1/orders/{id}", natural: true}
 
 #notify:
 #  format: ntfy

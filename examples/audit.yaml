@@ -4,8 +4,23 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/audit.yaml
 
+version: 2
+
+# Lets you try this file without an API key. In production, use `from: key`, so that the
+# gateway authenticates clients and an account outlasts its access token.
+accounts: {from: credential}
+
+# Reject a write that matches no action. By default it would be sent on every retry.
+undeclared: deny
+
 upstreams:
   default: {url: "http://127.0.0.1:9000", timeout: 10s}
+
+# Each POST needs an idempotency key, and is sent once for it.
+actions:
+  create: {route: "POST /v1/{collection}"}
+  command: {route: "POST /v1/{collection}/{id}/{command}"}
+  orders.put: {route: "PUT /v1/orders/{id}", natural: true}
 
 audit:
   # Appears in the verifier key and in every checkpoint. It cannot be changed later.

@@ -4,7 +4,17 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/deployments.yaml
 
-# SDKs get an error for a write that has not executed yet; other clients get 202.
+version: 2
+
+# Lets you try this file without an API key. In production, use `from: key`, so that the
+# gateway authenticates clients and an account outlasts its access token.
+accounts: {from: credential}
+
+# Reject other writes, because another route could bypass the lock.
+undeclared: deny
+
+# Clients such as curl get 202 for a write that has not executed yet, and known SDKs get an error.
+# Remove this line if a client could take that 202 for a success.
 client_mode: auto
 
 upstreams:
@@ -16,6 +26,8 @@ outbox:
   max_pause: 1m
   attempts: 20
 
+# There is no `unique`, because an artifact can be deployed again after a rollback.
+# The client sends one idempotency key for each deployment that it wants.
 actions:
   deployments.create:
     route: POST /v1/deployments
@@ -61,3 +73,11 @@ actions:
       consequence: Replaces the running release with an earlier one
       class: deployment
     response: {reference: /id}
+
+  # The sandbox's other writes. Each POST is sent once for its idempotency key.
+  tickets.create: {route: POST /v1/tickets}
+  payments.create: {route: POST /v1/payments}
+  refunds.create: {route: POST /v1/refunds}
+  payment_intents.create: {route: POST /v1/payment_intents}
+  payment_intents.capture: {route: "POST /v1/payment_intents/{id}/capture"}
+  orders.put: {route: "PUT /v1/orders/{id}", natural: true}

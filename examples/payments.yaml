@@ -4,9 +4,14 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/payments.yaml
 
-# The tutorial uses no credentials, so `config check` warns that budgets are per account.
-# In production, use accounts that survive credential rotation:
-# accounts: {from: key}
+version: 2
+
+# Lets you try this file without an API key. In production, use `from: key`, so that the
+# gateway authenticates clients and an account outlasts its access token.
+accounts: {from: credential}
+
+# Reject other writes, because another route could bypass the refund budget.
+undeclared: deny
 
 upstreams:
   default:
@@ -29,11 +34,14 @@ actions:
       invoice_id: {type: string, required: true, pattern: "^INV-[0-9]+$"}
       description: {type: string, secret: true, max_length: 500}
 
-    # A failed payment releases the invoice.
-    unique: {by: [invoice_id], for: forever, scope: global}
+    # One payment per invoice. A failed payment frees the invoice for another attempt.
+    unique: {by: [invoice_id], for: forever}
+    # A retry may reword the description. Another amount or currency gets 422.
+    may_differ: [description]
 
-    # This upstream reports a decline in a 200 response.
+    # This upstream reports a decline in a 200 response. Any other 2xx without an ID is unknown.
     failed_when: [{at: /status, is: failed}]
+    succeeded_when: [{at: /id}]
     response: {reference: /id}
 
     # The amount paid becomes the refund budget, under the payment ID.
@@ -48,6 +56,7 @@ actions:
       settle: 3s
       every: 1s
 
+  # A payment can have two equal refunds, so the idempotency key identifies a refund.
   refunds.create:
     route: POST /v1/refunds
     summary: "Refund {amount} of {payment_id}"
@@ -57,9 +66,11 @@ actions:
       amount: {type: money, currency: currency, unit: minor, required: true, minimum: 1}
       currency: {type: string, required: true}
     failed_when: [{at: /status, is: failed}]
+    succeeded_when: [{at: /id}]
     response: {reference: /id}
 
     # Pending and unknown refunds count too. Payments made outside the gateway have no budget.
+    # A budget belongs to the account that paid, so `config check` warns about `from: credential`.
     budget: {of: payment_id, amount: amount, if_unknown: refuse}
 
     probe:
@@ -77,8 +88,9 @@ actions:
       amount: {type: money, currency: currency, unit: minor, required: true, minimum: 1}
       currency: {type: string, required: true}
       order_id: {type: string, required: true}
-    unique: {by: [order_id], for: forever, scope: global}
+    unique: {by: [order_id], for: forever}
     failed_when: [{at: /status, is: failed}]
+    succeeded_when: [{at: /id}]
     response: {reference: /id}
 
   payment_intents.capture:
@@ -88,7 +100,14 @@ actions:
       amount: {type: money, currency: currency, unit: minor, required: true, minimum: 1}
       currency: {type: string, required: true}
     # One capture per intent. Only the captured amount is refundable.
-    unique: {by: [intent_id], for: forever, scope: global}
+    unique: {by: [intent_id], for: forever}
     opens_budget: {id: response/id, amount: amount}
     failed_when: [{at: /status, is: failed}]
+    succeeded_when: [{at: /id}]
     response: {reference: /id}
+
+  # The sandbox's other writes. Each POST is sent once for its idempotency key.
+  tickets.create: {route: POST /v1/tickets}
+  deployments.create: {route: POST /v1/deployments}
+  rollbacks.create: {route: POST /v1/rollbacks}
+  orders.put: {route: "PUT /v1/orders/{id}", natural: true}

@@ -4,6 +4,11 @@
 #
 # Callers send their own Stripe API key. docs/guide/sdks.md shows the SDK setup.
 
+version: 2
+
+# Each Stripe API key is an account. Use `from: key` if they are rotated.
+accounts: {from: credential}
+
 upstreams:
   # The profile recovers lost responses. `counterfoil config profiles stripe` prints it.
   default: {profile: stripe}
@@ -24,18 +29,20 @@ actions:
         unknown_fields: keep
         fields:
           invoice_id: {type: string, required: true, min_length: 1}
-    # Global, so that an invoice is paid once even if agents use different API keys.
-    unique: {by: [/metadata/invoice_id], scope: global, for: forever}
+    # One payment intent per invoice, even if agents use different Stripe API keys.
+    unique: {by: [/metadata/invoice_id], for: forever}
+    may_differ: [description]
     opens_budget: {id: response/id, amount: amount}
 
+  # A payment can have two equal refunds, so the idempotency key identifies a refund.
   refunds.create:
     fields:
       payment_intent: {type: string, required: true}
       # A refund request names no currency, so set yours here. The amount is required because
       # Stripe would otherwise refund the whole payment, without the approval below.
       amount: {type: money, currency: EUR, unit: minor, required: true, minimum: 1}
-    # A budget belongs to the API key that made the payment, as `config check` warns: a refund with
-    # another key is rejected. Use accounts.from: key, jwt or header to share it.
+    # A budget belongs to the account that made the payment, as `config check` warns.
+    # So a refund with another Stripe API key is rejected, unless accounts come from `key`.
     budget: {of: payment_intent, amount: amount}
     approval:
       when: [{field: amount, over: 50000}]

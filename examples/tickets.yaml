@@ -4,6 +4,15 @@
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/tickets.yaml
 
+version: 2
+
+# Lets you try this file without an API key. In production, use `from: key`, so that the
+# gateway authenticates clients and an account outlasts its access token.
+accounts: {from: credential}
+
+# Reject a write that matches no action. By default it would be sent on every retry.
+undeclared: deny
+
 upstreams:
   default: {url: "http://127.0.0.1:9000", timeout: 10s}
 
@@ -16,10 +25,13 @@ actions:
       title: {type: string, required: true, min_length: 1, max_length: 200}
       priority: {type: string, enum: [low, normal, high], default: normal}
       # The ID that the source system gave the alert or message.
-      source_event_id: {type: string, max_length: 100}
+      source_event_id: {type: string, required: true, max_length: 100}
 
-    # Requests without source_event_id are deduplicated by idempotency key only.
+    # One ticket per event in each account. With `from: credential`, a new token can open it again,
+    # as `config check` warns. Remove `scope` if all accounts share the same projects.
     unique: {by: [project, source_event_id], for: 30d, scope: account}
+    # Agents describe one event differently. The first agent's values are kept.
+    may_differ: [title, priority]
 
     # Record the ticket ID with the operation.
     response: {reference: /id}
@@ -38,3 +50,12 @@ actions:
       # Short for the sandbox. In production, exceed the upstream's processing time and search lag.
       settle: 3s
       every: 1s
+
+  # The sandbox's other writes. Each POST is sent once for its idempotency key.
+  payments.create: {route: POST /v1/payments}
+  refunds.create: {route: POST /v1/refunds}
+  payment_intents.create: {route: POST /v1/payment_intents}
+  payment_intents.capture: {route: "POST /v1/payment_intents/{id}/capture"}
+  deployments.create: {route: POST /v1/deployments}
+  rollbacks.create: {route: POST /v1/rollbacks}
+  orders.put: {route: "PUT /v1/orders/{id}", natural: true}

@@ -28,7 +28,7 @@ server:
   start: exec "${COUNTERFOIL:-counterfoil}" serve --config examples/drill/gate.yaml
   ready: {get: /v1/tickets?limit=1, within: 20s}
 
-# That gateway keeps keys for 5 s, then rejects them for an hour.
+# That gateway keeps idempotency keys for 5 s, then rejects them for an hour.
 expiry: {after: 5s, then: refused}
 
 # Headers that make the sandbox fail before executing, or respond slowly.

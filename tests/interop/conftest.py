@@ -49,9 +49,9 @@ def start_gateway(tmp_path_factory):
 
 @pytest.fixture
 def start_example(start_gateway):
-    """start_example(name, upstream) runs examples/NAME.yaml with only the upstream's URL changed."""
-    def start(name, upstream, directory='examples'):
+    """start_example(name, upstream) runs examples/NAME.yaml with the upstream's URL changed, and any `settings`."""
+    def start(name, upstream, directory='examples', **settings):
         config = yaml.safe_load((ROOT / directory / f'{name}.yaml').read_text())
         config['upstreams']['default']['url'] = upstream.url
-        return start_gateway(json.dumps(config, indent=1))
+        return start_gateway(json.dumps(config | settings, indent=1))
     return start

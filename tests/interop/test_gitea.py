@@ -46,7 +46,8 @@ def forward(gitea, instead=None):
 
 @pytest.fixture
 def gateway(request, start_example, relay):
-    return start_example('gitea', relay, getattr(request, 'param', 'examples'))
+    # By default, the retry of a lost request would wait for most of the profile's `settle`.
+    return start_example('gitea', relay, getattr(request, 'param', 'examples'), tokens={'max_wait': '10s'})
 
 
 class Repository:
@@ -142,7 +143,7 @@ def test_the_same_token_under_another_scheme(repository, gateway, gitea):
     repository.create('key').value()    # Octokit sends "token …"
     response = gateway.post(repository.path, 'key', account=f'Bearer {gitea.token}',
                             json={'title': 'Pump leaks', 'body': 'Seen at 09:00.'})
-    assert response.slug == 'credential-changed'
+    assert response.slug == 'other-caller'
     assert repository.titles() == ['Pump leaks']
 
 

@@ -80,10 +80,10 @@ def test_stripe_should_retry_is_not_replayed(stripe, pay, upstream, driver):
     assert (len(upstream.seen()), len(stripe.objects)) == (2, 1)
 
 
-@pytest.mark.parametrize('second_key, code', [('key', 'key-reused'), ('other', 'business-key-taken')])
-def test_a_connected_account_never_gets_anothers_payment(stripe, pay, second_key, code):
+@pytest.mark.parametrize('second_key', ['key', 'other'])
+def test_a_connected_account_never_gets_anothers_payment(stripe, pay, second_key):
     first = pay('key', 'acct_A').value()
-    assert pay(second_key, 'acct_B').error()['code'] == code
+    assert pay(second_key, 'acct_B').error()['code'] == 'request-differs'
     pay('own', 'acct_B', metadata={'invoice_id': 'INV-2'}).value()
     assert [each['account'] for each in stripe.objects.values()] == ['acct_A', 'acct_B']
     assert pay('key', 'acct_A').value() == first

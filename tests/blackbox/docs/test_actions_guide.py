@@ -1,4 +1,4 @@
-"""docs/guide/actions.md and examples/actions.yaml: what they show is what the gate does."""
+"""Both actions.md pages and examples/actions.yaml: what they show is what the gate does."""
 import json
 import re
 import subprocess
@@ -8,10 +8,11 @@ import pytest
 from harness.client import Connection, assert_problem
 from harness.gate import BINARY, ROOT
 from harness.waiting import eventually
+from harness.walk import blocks, walk
 
 GUIDE = (ROOT / 'docs' / 'guide' / 'actions.md').read_text()
 EXAMPLE = (ROOT / 'examples' / 'actions.yaml').read_text()
-BLOCKS = re.findall(r'^```yaml config\n(.*?)^```$', GUIDE, re.MULTILINE | re.DOTALL)
+[(_, VERSION_1)] = blocks((ROOT / 'docs' / 'version-1' / 'actions.md').read_text(), 'config')
 COMMIT = '4dd86a84c0ffee4dd86a84c0ffee4dd86a84c0ff'
 JSON = [('Content-Type', 'application/json')]
 
@@ -32,9 +33,18 @@ def effects(port):
         return connection.request('GET', '/effects').json()['kinds']
 
 
+def test_the_commands(start_gate, sandbox, tmp_path):
+    # Shows that the guide's commands print what is shown, and that only one payment and one refund execute.
+    (tmp_path / 'counterfoil').symlink_to(BINARY)
+    [(_, text)] = blocks(GUIDE, 'config')
+    gate = start_gate(None, text.replace(':9000', f':{sandbox}'), data=tmp_path / 'counterfoil-data')
+    assert walk(GUIDE, lambda command: command.replace(':8080', f':{gate.port}'), tmp_path) == 1
+    assert {kind: count for kind, count in effects(sandbox).items() if count} == {'payments': 1, 'refunds': 1}
+
+
 def test_what_the_guide_says_of_money(start_gate, upstream, token):
     # Shows that the amounts the guide names as refused are, and those it calls the same are.
-    text = next(b for b in BLOCKS if 'unit: major' in b).replace('https://pay.example.test', upstream.url)
+    text = VERSION_1.replace('https://pay.example.test', upstream.url)
     gate = start_gate(upstream, text.replace('accounts: {from: key}\n', ''))
     wrong = ['{"amount": "5.50", "currency": "JPY"}', '{"amount": "49.001", "currency": "USD"}',
              '{"amount": 0.30000000000000004, "currency": "USD"}', '{"amount": "1,000.00", "currency": "USD"}',
@@ -47,6 +57,8 @@ def test_what_the_guide_says_of_money(start_gate, upstream, token):
     first = gate.post('/v1/payments', token, json={'invoice_id': 'INV-1', 'amount': 49, 'currency': 'USD'})
     second = gate.post('/v1/payments', token, json={'invoice_id': 'INV-1', 'amount': '49.00', 'currency': 'usd'})
     assert (first.outcome, second.outcome) == ('created', 'replayed')
+    other = gate.post('/v1/payments', token + '2', json={'invoice_id': 'INV-1', 'amount': 490, 'currency': 'USD'})
+    assert (other.outcome, other.body) == ('reused', first.body)
     assert upstream.effects('/v1/payments') == 1
 
 
@@ -56,7 +68,8 @@ def test_the_example(start_gate, sandbox, token):
     assert text.count(f'127.0.0.1:{sandbox}') == 2
     gate = start_gate(None, text)
     names = {a['name'] for a in gate.get('/.counterfoil/actions').json()['actions']}
-    assert names == {'tickets.create', 'payments.create', 'refunds.create', 'deployments.create', 'orders.put'}
+    assert names == {'tickets.create', 'payments.create', 'refunds.create', 'deployments.create', 'orders.put',
+                     'payment_intents.create', 'payment_intents.capture', 'rollbacks.create'}
 
     def twice(target, first, second, key):
         answers = [gate.post(target, key, json=body) for body in (first, second)]

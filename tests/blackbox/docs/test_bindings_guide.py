@@ -11,7 +11,7 @@ from harness.walk import blocks, expected_pattern
 
 def test_the_examples(start_gate, sandbox, tmp_path):
     # Shows that each library example of docs/guide/clients.md works when installed, and prints what is shown.
-    gate = start_gate(sandbox)
+    gate = start_gate(None, (ROOT / 'examples' / 'actions.yaml').read_text().replace(':9000', f':{sandbox.port}'))
     (tmp_path / 'node_modules').mkdir()
     (tmp_path / 'node_modules' / 'counterfoil').symlink_to(ROOT / 'bindings' / 'npm')
     steps = blocks((ROOT / 'docs' / 'guide' / 'clients.md').read_text().partition('## From Python')[2], 'try')

@@ -43,9 +43,13 @@ def test_the_commands(serve, config, sandbox, tmp_path):
     assert sandbox.kinds()['payments'] == 4
 
 
-def test_without_an_action(serve, config, sandbox, tmp_path):
+@pytest.mark.parametrize('version', [1, 2])
+def test_without_a_declared_field(serve, config, sandbox, tmp_path, version):
     # Shows that invoice and payment IDs need no declaration, unless the response was lost.
-    del config['actions']
+    config['actions'] = {'payments.create': {'route': 'POST /v1/payments'}}
+    if version == 1:
+        del config['version'], config['actions']
+        config['accounts'] = {'from': 'key'}
     assert walk(PAYMENTS + section(GUIDE, 'Without a declared field'), serve(config), tmp_path) == 2
     assert found(tmp_path, 'key-a', 'INV-1', 'pay_1', 'INV-3') == ['key-a', 'INV-1', 'pay_1']
     assert 'INV-3' in shell("counterfoil op show $(counterfoil op list --state unknown | grep -o '^op_[0-9A-Z]*')",
@@ -66,5 +70,5 @@ def test_the_advised_business_key(serve, config, sandbox, tmp_path):
     # Shows that the line which the page advises prevents the duplicate.
     [advice] = [code for code in section(GUIDE, 'Yes, twice').split('`') if code.startswith('unique:')]
     config['actions']['payments.create'].update(yaml.safe_load(advice))
-    assert walk(PAYMENTS, serve(config), tmp_path) == 1
+    assert walk(PAYMENTS.replace('504 409', '504 503'), serve(config), tmp_path) == 1
     assert sandbox.effects()['keys'] == {'key-a': 1, 'key-b': 1, 'key-d': 1}

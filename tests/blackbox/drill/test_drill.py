@@ -335,7 +335,7 @@ def test_the_first_scenario_of_the_guide(sandbox, start_gate, tmp_path):
     # Shows that the scenario which is enough to begin is one.
     guide = (ROOT / 'docs' / 'guide' / 'drill.md').read_text()
     text = re.search(r'```yaml\n(.*?)```', guide, re.S)[1]
-    gate = start_gate(sandbox, config(sandbox.url))
+    gate = start_gate(None, (ROOT / 'examples' / 'actions.yaml').read_text().replace(':9000', f':{sandbox.port}'))
     text = text.replace('127.0.0.1:8080', f'127.0.0.1:{gate.port}').replace('127.0.0.1:9000',
                                                                           f'127.0.0.1:{sandbox.port}')
     drilled = drill(tmp_path, text, '--case', 'replay', '--case', 'answer-dropped', '--case', 'copies')
