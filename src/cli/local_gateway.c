@@ -116,15 +116,16 @@ static const char *project_directory(void)
 
 static const char *find_directory(bool skips_local, const char **out_config)
 {
-	const char *user = local_user_directory(), *service, *config = NULL;
+	const char *user = local_user_directory(), *project, *service, *config = NULL;
 
 	*out_config = NULL;
 	if (local_named_directory())
 		return local_named_directory();
 	if (!skips_local && !is_absent(LOCAL_DIRECTORY, "."))
 		return announce(LOCAL_DIRECTORY);
-	if (project_directory())
-		return announce(project_directory());
+	project = project_directory();
+	if (project)
+		return announce(project);
 	if (user && is_absent(user, "."))
 		user = NULL;
 	service = service_directory(&config);

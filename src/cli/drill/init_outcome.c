@@ -8,11 +8,14 @@
 #include "cli/drill/init_file.h"
 #include "core/rules/response.h"
 #include "core/text.h"
-#include "drill/command/shape.h"
+#include "drill/search/search.h"
 
 #include <ctype.h>
 
 enum { DEPTH_MAX = 3, MEMBERS_MAX = 256 };
+
+/* A name with any other character may be an ID that the next response lacks. */
+#define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
 
 /* A count, a list or a copy of an optional field may be empty next time. */
 enum rank {
@@ -29,7 +32,8 @@ struct choice {
 	const struct init_write *write;
 	const struct json_value **results; /* of each accepted request; any may be NULL */
 	struct arena *mem;
-	struct str pointer; /* the best so far */
+	struct search_sample sample; /* only its request is set */
+	struct str pointer;	     /* the best so far */
 	int score;
 };
 
@@ -116,7 +120,8 @@ static void consider_members(struct choice *choice, struct str parent, int depth
 		struct str pointer = arena_printf(choice->mem, "%.*s/%.*s", STR_ARG(parent),
 						  STR_ARG(member->name));
 
-		if (!pointer.at || !shape_is_member_name(member->name, choice->write->request))
+		if (!pointer.at || str_span(member->name, NAME_LETTERS) < member->name.len ||
+		    !search_is_name(member->name, &choice->sample))
 			continue;
 		consider(choice, pointer, rank_of(choice, member->name, member->value), depth);
 		consider_members(choice, pointer, depth + 1);
@@ -132,6 +137,7 @@ static struct str choose_member(const struct init_write *write, struct arena *me
 
 	if (!choice.results)
 		return STR("");
+	choice.sample.request = response_json(STR(""), write->request->payload.body, mem, NULL);
 	for (size_t i = 0; i < write->accepted_count; i++)
 		choice.results[i] = result_of(write->accepted[i], mem, out_root);
 	if (out_root->len)

@@ -12,6 +12,7 @@
 #include "core/rules/signed_request.h"
 #include "core/rules/template.h"
 #include "core/text.h"
+#include "drill/command/recovered.h"
 #include "drill/search/search.h"
 #include "drill/search/search_runner.h"
 #include "gate/upstream/key_values.h"
@@ -155,16 +156,6 @@ static void declare(struct attempt *it, struct str name, const char *more)
 					  quoted, more);
 }
 
-/* A tool's structured content, or else the JSON in its text. */
-static const struct json_value *content_of(const struct json_value *result, struct arena *mem)
-{
-	const struct json_value *content = json_member(result, STR("structuredContent"));
-
-	return content ? content
-		       : response_json(STR(""), json_str_at(result, STR("/content/0/text")), mem,
-				       NULL);
-}
-
 /* As the next sample, in the form in which the gateway would store it. */
 static void read_write(struct attempt *it, const struct traced_request *write)
 {
@@ -186,7 +177,7 @@ static void read_write(struct attempt *it, const struct traced_request *write)
 		request->method = STR(TOOL_CALL_METHOD);
 		request->target = tool_call_path(it->action->server, write->name, &it->mem);
 		request->headers = STR("Content-Type: application/json\r\n");
-		response = content_of(response, &it->mem);
+		response = recovered_tool_content(response, &it->mem);
 	} else if (write->kind == TRACED_MUTATION) {
 		response = reshape_alias(response, alias, write->name, &it->mem);
 	}
@@ -354,7 +345,7 @@ static const char *look(struct attempt *it, struct search_sample *sample)
 	place = search_locate(sample, it->unused_answer, &it->mem);
 	if (it->action->tool.len && !json_member(sample->answer, STR("structuredContent"))) {
 		place.at = STR("/content/0");
-		sample->hit = content_of(sample->answer, &it->mem);
+		sample->hit = recovered_tool_content(sample->answer, &it->mem);
 	}
 	if (!response_is_set(sample->hit))
 		return "the search does not find a write that was just made";

@@ -79,8 +79,7 @@ static void compare_http(struct comparison *it, const struct traced_request *rea
 		add_missing(it, STR("its XML body"));
 }
 
-/* A tool result's structured content, or else the JSON in its text; or NULL. */
-static const struct json_value *content_of(const struct json_value *result, struct arena *mem)
+const struct json_value *recovered_tool_content(const struct json_value *result, struct arena *mem)
 {
 	const struct json_value *content = json_member(result, STR("structuredContent"));
 
@@ -94,11 +93,12 @@ static const struct json_value *content_of(const struct json_value *result, stru
 static void compare_tool(struct comparison *it, struct str real, struct str found,
 			 struct str delivered, struct arena *mem)
 {
-	const struct json_value *wanted = content_of(response_json(STR(""), real, mem, NULL), mem);
+	const struct json_value *wanted =
+		recovered_tool_content(response_json(STR(""), real, mem, NULL), mem);
 	bool is_structured = SPAN_AT(delivered, "structuredContent").len > 0;
 	const struct json_value *got =
 		response_json(STR(""), is_structured ? delivered : found, mem, NULL);
-	const struct json_value *content = content_of(got, mem);
+	const struct json_value *content = recovered_tool_content(got, mem);
 
 	if (str_equal(SPAN_AT(delivered, "isError"), STR("true")))
 		buf_printf(&it->out, "is an error (isError), since it is not known to fit the "

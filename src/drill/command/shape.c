@@ -133,23 +133,6 @@ static bool has_field(const struct traced_request *const *requests, size_t count
 	return has;
 }
 
-bool shape_is_member_name(struct str name, const struct traced_request *request)
-{
-	struct str rest = request->payload.body;
-
-	if (!name.len || name.len > FIELD_NAME_MAX || count_of(name, LOWER UPPER "_") < name.len)
-		return false;
-	for (size_t at; (at = str_index(rest, name)) < rest.len;
-	     rest = str_from_index(rest, at + name.len)) {
-		struct str after = str_from_index(rest, at + name.len);
-
-		if (at && rest.at[at - 1] == '"' && str_starts_with(after, STR("\"")) &&
-		    !str_starts_with(str_trim(str_from_index(after, 1)), STR(":")))
-			return false; /* the request has it as a value */
-	}
-	return true;
-}
-
 struct str shape_declared(struct str route, const struct traced_request *const *requests,
 			  size_t count, struct buf *names, struct arena *mem)
 {

@@ -33,9 +33,6 @@ struct str shape_widen(struct str route, struct str other, struct arena *mem);
 struct str shape_declared(struct str route, const struct traced_request *const *requests,
 			  size_t count, struct buf *names, struct arena *mem);
 
-/* Is it a fixed name in the response to this request, rather than a key of a map? */
-bool shape_is_member_name(struct str name, const struct traced_request *request);
-
 /* Those that could identify the request, as `by` takes them: "amount, /order/id". */
 struct str shape_fields(const struct traced_request *request, struct arena *mem);
 
