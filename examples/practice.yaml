@@ -1,5 +1,6 @@
 # The configuration behind `make run`: payments over 1000.00 require approval.
-# See docs/guide/approvals.md.
+# It is a version 1 file, so that every write with an Idempotency-Key is protected without being
+# declared. For a version 2 file to copy, see approvals.yaml and docs/guide/approvals.md.
 #
 #   counterfoil sandbox &
 #   counterfoil serve --config examples/practice.yaml

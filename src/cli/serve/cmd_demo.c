@@ -25,8 +25,8 @@ const struct command command_demo = {
 	.name = "demo",
 	.summary = "shows a duplicate payment, first without and then with the gateway",
 	.usage = "",
-	.text = "Starts a sandbox API whose first response is late, and sends it one payment\n"
-		"with curl --retry: directly, and then under counterfoil run. It needs curl,\n"
-		"uses no account or network, and leaves nothing behind.\n",
+	.text = "Starts a sandbox API whose first response is late, and pays one invoice with\n"
+		"curl --retry: directly, and then under counterfoil run with a version 2 file.\n"
+		"It needs curl, uses no account or network, and deletes its file and store.\n",
 	.run = run,
 };

@@ -33,22 +33,45 @@ control() { # METHOD PATH [BODY]
 	curl -q -fsS -X "$1" "http://$host$2" -H 'Content-Type: application/json' ${3:+-d "$3"}
 }
 
+# The advice in a run's report concerns a store that is about to be deleted.
+drop_advice() {
+	while IFS= read -r line; do
+		case $line in '  '*) line=${line%%. *} ;; esac
+		printf '%s\n' "$line"
+	done
+}
+
 # pay [WRAPPER...]: send one payment, and count the payments at the API.
 pay() {
 	control DELETE /effects >/dev/null
 	control PUT /faults '{"fault": "delay=2500", "path": "/v1/payments"}' >/dev/null
 	"$@" curl -q -fsS --max-time 2 --retry 5 -o "$directory/response" \
 		"http://$host/v1/payments" -H 'Content-Type: application/json' \
-		-d '{"amount": 4900, "currency": "EUR"}' 2>&1
+		-d '{"amount": 4900, "currency": "EUR", "invoice_id": "INV-1"}' 2>&1 | drop_advice
+	rm "$directory/response" 2>/dev/null # ends the demo if curl got none
 	effects=$(control GET /effects)
 	payments=${effects##*\"total\":}
 	echo "Payments made: ${payments%%[!0-9]*}"
 }
 
-echo "curl sends one payment. The API responds too late, so curl retries."
+echo "curl pays invoice INV-1. The API responds too late, so curl retries."
 echo
 echo "Without the gateway:"
 pay
 echo
+echo "This file declares the payment, with invoice_id as its business key:"
+echo
+tee "$directory/counterfoil.yaml" <<END | sed 's/^/  /'
+version: 2
+upstreams:
+  default: {url: "http://$host"}
+actions:
+  payments:
+    route: POST /v1/payments
+    unique: {by: [invoice_id]}
+END
+set -- "$program" run --config "$directory/counterfoil.yaml" --data "$directory/data" --
+"$@" true 2>/dev/null || true # creates the store, which the next run would announce
+echo
 echo "Under counterfoil run:"
-pay "$program" run --data "$directory/data" --host "$host" --
+pay "$@"

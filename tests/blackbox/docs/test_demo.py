@@ -25,6 +25,7 @@ def test_the_retry_pays_twice_only_without_the_gateway(demo, tmp_path, upstream)
     output, _ = running.communicate(timeout=120)
     assert running.returncode == 0, output
     assert re.findall(r'Payments made: (\d+)', output) == ['2', '1'] and 'replayed' in output
+    assert '  version: 2\n' in output and 'empty store' not in output and str(tmp_path) not in output
     assert os.listdir(tmp_path) == ['.curlrc']
 
 

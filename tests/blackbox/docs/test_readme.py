@@ -98,6 +98,10 @@ def test_the_commands_that_make_run_prints(run):
     response = shell(payment)
     assert 'Operation-State: awaiting_approval' in response and 'Pay 2500.00 EUR' in response
     assert json.loads(shell(effects))['keys'] == {'pump-3': 1, 'valve-7': 1}
+    [invoice] = re.findall(r'^ +(\S+ run --config .*)', joined(''.join(run.stdout)), re.MULTILINE)
+    for _ in range(2):
+        assert 'INV-2' in shell(invoice)
+    assert json.loads(shell(effects))['total'] == 3
 
 
 def options_of(command):
