@@ -14,9 +14,9 @@ export const isAllowed = (operation, attempt) => operation.repeat_allowed?.at >=
 function heldRequests(requests, context) {
 	if (!requests.length) {
 		return h('p', {class: 'hint'}, context.may('operate') ?
-			'The request is not available: previews are turned off, it belongs to another account, or newer held requests have replaced it.' : 'Only operators can see the request.');
+			'The request is not available: previews are turned off, it belongs to another account, or newer requests have replaced it.' : 'Only operators can see the request.');
 	}
-	return requests.map(({at, run, request}) => [requestContents(request), h('p', {class: 'hint'}, 'Held ', when(at), run ? [' in ', runLink(run)] : null)]);
+	return requests.map(({at, run, request}) => [requestContents(request), h('p', {class: 'hint'}, 'Refused ', when(at), run ? [' in ', runLink(run)] : null)]);
 }
 
 function allowForm(operation, differs, done) {
@@ -60,9 +60,9 @@ export function heldCard(operation, context, response, done, run) {
 	if (!last)
 		return null;
 	return h('article', {class: 'card held-write', 'data-operation': operation.id},
-		h('header', {class: 'card-head'}, h('h2', {class: 'summary'}, 'Held as a possible repeat'), isAllowed(operation, last) ? badge('Allowed', 'good') : null),
+		h('header', {class: 'card-head'}, h('h2', {class: 'summary'}, 'Refused as a possible repeat'), isAllowed(operation, last) ? badge('Allowed', 'good') : null),
 		h('div', {class: 'columns'},
-			h('section', {class: 'contents'}, h('h3', null, 'Held request'), heldRequests(requests, context)),
+			h('section', {class: 'contents'}, h('h3', null, 'Refused request'), heldRequests(requests, context)),
 			h('div', {class: 'contents'}, storedResponse(operation, context, response, 'h3', 'Earlier result') ?? h('h3', null, 'Earlier write'),
 				h('p', {class: 'hint'}, state(operation.state), ' ', said(operation.reference), ' ', operationLink(operation.id)))),
 		h('div', {class: 'card-actions'}, decision(operation, last, requests[0]?.differs, context, done)));

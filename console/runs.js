@@ -60,7 +60,7 @@ function writeRow(write, operation) {
 		return h('tr', null, time, h('td', {class: 'quiet'}, 'Purged, or in another account'), h('td', null, outcomeName(write)), h('td'));
 	if (isPossibleRepeat(write)) {
 		return h('tr', null, time, requestCell({...operation, task: null, summary: null, reference: null, http_writes: null}, 'may repeat '),
-			h('td', null, h('b', null, 'held')), h('td', null, isAllowed(operation, write) ? badge('Allowed', 'good') : badge('Held', 'warn')));
+			h('td', null, h('b', null, 'possible repeat')), h('td', null, isAllowed(operation, write) ? badge('Allowed', 'good') : badge('Refused', 'warn')));
 	}
 	return h('tr', null, time, requestCell({...operation, task: null}), h('td', {class: 'updated'}, result(write, operation)),
 		h('td', null, stateOf(operation), duplicateMark(operation)));

@@ -206,14 +206,14 @@ export const unknown = {
 			const more = await countOf('unknown', filter) - total;
 
 			replace(others, more > 0 ? [h('a', {href: query('#/operations', {...filter, state: 'unknown'})}, count(more, 'other unknown write')),
-				more === 1 ? ' holds nothing and needs no action.' : ' hold nothing and need no action.'] : null);
+				more === 1 ? ' blocks nothing and needs no action.' : ' block nothing and need no action.'] : null);
 			const listed = page.items.map(({id, upstream_status: status}) => id + status).join();
 
 			if (listed !== drawn)
 				replace(rows, overview(page.items));
 			drawn = listed;
 			place(found.filter((operation) => operation.state === 'unknown'));
-			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. A write stays here until it is resolved or no longer holds anything.` : '';
+			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. A write stays here until it is resolved or no longer blocks anything.` : '';
 			pages.show(page.next);
 			showSelection();
 		}

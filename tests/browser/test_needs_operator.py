@@ -19,7 +19,7 @@ def test_an_idempotent_write_is_left_out_and_explained(page, gate, upstream):
     put, post = (Keyless(gate, upstream, 'Bearer agent', '/write').write(method=m).operation for m in ('PUT', 'POST'))
     page.use_link()
     page.open('unknown')
-    page.wait_text('1 other unknown write holds nothing')
+    page.wait_text('1 other unknown write blocks nothing')
     page.wait_text('The hold on identical requests ends')
     assert [card.get_attribute('data-operation') for card in page.all('article')] == [post]
     page.wait(lambda: page.text_of('#count-unknown').startswith('1'), 'the badge')

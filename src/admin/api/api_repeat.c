@@ -22,7 +22,7 @@ static bool has_http_client_key(const struct store_operation *operation)
 static const char *why_key_stays(const struct store_command *command)
 {
 	if (command->result == STORE_EXISTS)
-		return "The operation holds no business key: it had none, it failed, or its key "
+		return "The operation reserves no business key: it had none, it failed, or its key "
 		       "has expired or was already freed.";
 	if (command->operation.state == STATE_UNKNOWN)
 		return "The operation's outcome is unknown, so it keeps its business key. Check "
@@ -51,8 +51,8 @@ static void permitted(struct store_command *command)
 	}
 	if (command->result == STORE_EXISTS) {
 		api_problem(call, PROBLEM_NOT_REPEATABLE,
-			    "This operation no longer holds a different write. Send that write "
-			    "again, and allow it if it is held.");
+			    "This operation no longer blocks a different write. Send that write "
+			    "again, and allow it if it is refused.");
 		return;
 	}
 	api_json_begin(&json, &body);

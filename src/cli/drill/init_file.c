@@ -262,8 +262,8 @@ static void write_rules(const struct draft *draft, const struct entry *entry)
 	if (rule_has_unique(key)) {
 		init_rule_write(&write->rule, parameters, draft->mem, draft->out);
 	} else {
-		buf_printf(draft->out, "    # Only an identical repeat is held. A key must differ "
-				       "for each intended write:\n");
+		buf_printf(draft->out, "    # Only an identical repeat is refused. A business key "
+				       "must differ for each intended write:\n");
 		snippet_unique(&entry->snippet, "  # ", write->fields);
 	}
 	if (rule_has_unique(key) && write->fields.len)

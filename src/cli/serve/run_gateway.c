@@ -52,7 +52,7 @@ static int take_key(struct remote *remote, const struct command *command)
 				       key_is_in(file) || str_starts_with(file, STR("eyJ"))
 					       ? "a secret as a path"
 					       : file.at,
-				       errno ? strerror(errno) : "it holds no key");
+				       errno ? strerror(errno) : "it has no API key or JWT");
 	if (!file.len && !remote_set_key(remote, str_from(getenv("COUNTERFOIL_KEY"))))
 		return command_misused(
 			command, "--gateway needs an agent's API key in COUNTERFOIL_KEY, or a file "

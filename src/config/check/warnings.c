@@ -102,8 +102,7 @@ static void warn_of_named_write(struct reading *reading, const struct action *ac
 	    settings_names_action(settings, action))
 		reading_warn(reading, node_at(map, "base_paths")->place,
 			     "send a write and its retries to one base path",
-			     "%s is a named write, so each base path has its own business keys",
-			     action->name.at);
+			     "for %s, each base path has its own business keys", action->name.at);
 }
 
 static void warn_of_scope(struct reading *reading, const struct action_draft *draft,

@@ -210,10 +210,11 @@ static void convert_scope(struct conversion *it, const struct action *action,
 	}
 	if (scope)
 		yaml_edit_replace(&it->editor, scope, "global");
-	buf_printf(&it->out->changes,
-		   "%s: new keys hold across accounts, so another credential cannot send the write "
-		   "again. If callers have IDs of their own, set unique.scope: account.\n",
-		   action->name.at);
+	buf_printf(
+		&it->out->changes,
+		"%s: new business keys apply across accounts, so another credential cannot send "
+		"the write again. If callers have IDs of their own, set unique.scope: account.\n",
+		action->name.at);
 }
 
 static void convert_action(struct conversion *it, const struct action *action,

@@ -18,7 +18,7 @@ static const struct {
 	[REPORT_HELD] = {false, ALLOW},
 	[REPORT_TASK_HELD] = {false, ALLOW},
 	[REPORT_BLOCKED] = {false, ALLOW},
-	[REPORT_KEY_REUSED] = {false, "If it is a new write, give it a new key"},
+	[REPORT_KEY_REUSED] = {false, "If it is a new write, give it a new idempotency key"},
 	[REPORT_REPEATED] = {true, DECLARE},
 	[REPORT_LATE] = {true, DECLARE},
 	[REPORT_VARIANT] = {true,

@@ -36,12 +36,12 @@ static const struct {
 			      "For the outcome, see"},
 	[REPORT_UNSEEN] = {"unseen", "happened, but its client never saw the result", NEXT_RESPONSE,
 			   "See"},
-	[REPORT_TASK_HELD] = {"task_held", "held, because it may repeat a write", NEXT_REPEAT,
+	[REPORT_TASK_HELD] = {"task_held", "refused, because it may repeat a write", NEXT_REPEAT,
 			      "If it is a new write, allow it with"},
-	[REPORT_HELD] = {"held", "held, because it may repeat a write", NEXT_REPEAT,
+	[REPORT_HELD] = {"held", "refused, because it may repeat a write", NEXT_REPEAT,
 			 "If it is a new write, allow it with"},
 	[REPORT_REPEATED] = {"repeated", "possible duplicate: sent again unchanged", NEXT_GUARD,
-			     "To hold it and still protect other writes, add"},
+			     "To refuse it and still protect other writes, add"},
 	[REPORT_OBSERVED] = {"observed", "possible duplicate: sent again unchanged", NEXT_TEXT,
 			     "To stop it, run without --observe"},
 	[REPORT_OBSERVED_REWORDED] =
@@ -74,7 +74,8 @@ static const struct {
 	[REPORT_KEY_REUSED] =
 		{"key_reused",
 		 "was not sent, because a different request had used its idempotency key",
-		 NEXT_TEXT, "If it is a new write, give it a new key. A retry must be unchanged"},
+		 NEXT_TEXT,
+		 "If it is a new write, give it a new idempotency key. A retry must be unchanged"},
 	[REPORT_CREDENTIAL_CHANGED] = {"credential_changed",
 				       "was not sent, because it may have executed with the same "
 				       "idempotency key and another credential",

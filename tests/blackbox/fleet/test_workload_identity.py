@@ -125,7 +125,7 @@ def test_run_outlives_its_first_long_token(start, api, issuer, shell, clock, ver
 def test_key_file_takes_an_api_key_and_reports_mistakes(start, shell):
     proxy, file = start(), shell.home / 'key'
     key = proxy.agent().key['key']
-    for content, path, status, text in [('', 'absent', 2, 'No such file'), ('junk', file, 2, 'holds no key'),
+    for content, path, status, text in [('', 'absent', 2, 'No such file'), ('junk', file, 2, 'has no API key'),
                                         ('', key, 2, 'must name a file'), (key + '\r\n', file, 0, '')]:
         file.write_text(content)
         ran = shell.under(('--gateway', proxy.url), ('env',),

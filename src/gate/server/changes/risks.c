@@ -119,8 +119,8 @@ static void explain(struct load *load, const struct store_operation *write, enum
 		load->remedy = STR("Store the upstream's credential after those keys expire");
 	} else if (risk == RISK_DEFAULT) {
 		cause = "may have had another default, which version 1 did not store, for ";
-		load->remedy = STR("If that default is unchanged, the keys hold and accepting is "
-				   "safe. Otherwise restore it");
+		load->remedy = STR("If that default is unchanged, the business keys stay valid and "
+				   "accepting is safe. Otherwise restore it");
 	}
 	load->cause = arena_printf(&load->mem, "%.*s %s%.*s", STR_ARG(str_cut(name, 64)), cause,
 				   STR_ARG(str_cut(detail, 96)));
