@@ -1,15 +1,22 @@
-# For a short file to start from, run `counterfoil config example --starter`.
+# Every setting. `counterfoil config example --starter` prints a short file.
 #
-# Counterfoil configuration with every setting. Values are the defaults, except for the
-# upstream url; settings without a default are commented out. Durations are integers with
-# ms, s, m, h or d. Sizes are bytes, or integers with KiB, MiB, GiB, KB, MB or GB.
-# Values can use environment variables as ${NAME} or ${NAME:-default}; $${ is a literal ${.
+# Start a new file with version 2, as `counterfoil init` does:
+#
+#   version: 2
+#   upstreams:
+#     default: {url: "http://127.0.0.1:9000"}
+#   actions:
+#     tickets: {route: POST /v1/tickets}    # once per Idempotency-Key
+#     payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}
+#
+# The listing below declares no write, so it follows version 1, which protects
+# undeclared writes too. Its values are that version's defaults, except for the url.
+# Durations have a unit: ms, s, m, h or d. Sizes are bytes, or have a unit such as MiB.
+# ${NAME} and ${NAME:-default} insert environment variables; $${ is a literal ${.
 # Validate a file with `counterfoil config check FILE`.
 
-# The rules that this file follows. In version 2, a declared write has one key and one
-# fingerprint wherever it enters, and nothing is guessed. It changes three defaults:
-# accounts.from to key, client_mode to transparent and undeclared to record. `counterfoil
-# config upgrade` converts a file. Range: 1 to 2.
+# The rules that this file follows. Write `version: 2` in every new file. A file without it
+# follows version 1, and `counterfoil config upgrade` converts it. Range: 1 to 2.
 version: 1
 # Address of the data listener, which clients connect to. Port 0 picks a free port, printed
 # on the first line of output. Changing it requires a restart.
@@ -65,8 +72,8 @@ trusted_proxies: []
 
 # proxy:
   # Address of the proxy listener, which intercepts the upstreams' hosts for agents on other
-  # machines. It is plain HTTP, and needs accounts.from: key or jwt. In version 1, it makes
-  # every action a named write. Changing it requires a restart.
+  # machines. It is plain HTTP, and needs accounts.from: key or jwt. Changing it requires a
+  # restart.
   # listen: 127.0.0.1:8082
   # Other hosts that agents may reach through the proxy listener, which neither decrypts nor
   # protects them. A name without a port covers 443 and 80. "*.example.com" covers every
@@ -80,24 +87,25 @@ upstreams:
     # Base URL of the upstream. Its path, if any, is prefixed to each request's path. A
     # profile may supply it.
     url: http://127.0.0.1:9000
-    # Earlier `url` of the same API, whose business keys, locks and budgets a run or wrapper
-    # keeps. Nothing is sent to it.
+    # Set it to the first `url` when the API moves to a new address. Its business keys,
+    # locks and budgets then stay valid. Nothing is sent to it.
     # moved_from: https://old.example.com
     # API profile that supplies this upstream's settings and actions: a name from
     # `counterfoil config profiles`, or the path of a file. Your own settings override the
     # profile's, and null removes one.
     # profile: stripe
     # Hosts that `counterfoil run` and the proxy listener intercept and send to this
-    # upstream's url. A name without a port covers 443, 80 and the port of url. With a
-    # profile or in version 2, the default is the host of url.
+    # upstream's url. A name without a port covers 443, 80 and the port of url. The default
+    # is the host of url, which in version 1 needs a profile.
     # hosts: [api.example.com]
     # Accounts that may use this upstream and read its stored results. Others get 403. The
     # default is `all`, but version 2 requires this setting with a credential or
     # client_certificate.
     # accounts: [payroll]
-    # Version 2 only. Declares that an account's different tokens for this upstream are
-    # renewals, so a new token gets the result of an earlier write. Test and live tokens
-    # then need separate data.
+    # Declares that an account's access tokens for this upstream all belong to one user. A
+    # retry with a renewed token then gets the stored response instead of 403. Test and live
+    # tokens then need separate data directories.
+    # Version 2 only.
     # same_user: true
     # Answer new declared writes with 503 not-sent while this upstream gives no definite
     # answers. The default is true in version 2 and false in version 1.
@@ -121,14 +129,15 @@ upstreams:
     verify: true
     # Client certificate chain (PEM) for mutual TLS.
     # client_certificate: /etc/counterfoil/client.crt
-    # Private key (PEM) for client_certificate. By default the key is read from the
-    # certificate file.
+    # Private key (PEM) for client_certificate. By default it is read from the certificate
+    # file.
     # client_key: /etc/counterfoil/client.key
     # Egress proxy for this upstream: an http, https, socks5 or socks5h URL, optionally with
     # user:password@. The http_proxy and https_proxy environment variables are ignored.
     # proxy: http://proxy.example.com:3128
     # Overrides without_token for this upstream and its actions. One of: auto | generate |
     # observe | refuse.
+    # Version 1 only.
     # without_token: generate
     # Forward the caller's Host header instead of the host in url. Needed when requests are
     # signed over the host, as with AWS SigV4.
@@ -141,8 +150,8 @@ upstreams:
     # 1 to 65536.
     # max_connections: 256
     # Header in which this upstream accepts an idempotency key for every write. If only some
-    # endpoints deduplicate by key, set it on those actions instead. In a profile it covers
-    # only POST, and the client's own key is forwarded.
+    # endpoints honour it, set it on those actions instead. In a profile it covers only
+    # POST, and the client's own idempotency key is forwarded.
     # downstream_key: Idempotency-Key
     # How long the upstream remembers an idempotency key, counted from the first attempt.
     # Take it from the upstream's documentation. Range: 1s to forever.
@@ -160,13 +169,14 @@ upstreams:
     # retry runs, with or without an idempotency key, but the gateway never resends one
     # itself. `unless` names fields, at any depth, with which the request creates something.
     # commands:NAME counts only a text with a command such as /close.
+    # Version 1 only.
     # edits: ["PATCH /issues/{id} unless comment", mutation updateIssue]
-    # Undeclared writes that are not idempotent, although their method, such as PUT, or an
-    # entry in edits says so. With proxy.listen, a GET route marks paths where the upstream
-    # runs a GET like a POST, so that it cannot bypass an action or `undeclared: deny`.
+    # Undeclared routes where a repeat has a second effect, such as a PUT that appends. With
+    # proxy.listen, also list a GET route that the upstream runs like a POST. That GET then
+    # cannot bypass an action or `undeclared: deny`.
     # creates: [PUT /tickets/update_many]
-    # Paths below which the upstream also serves its API. Its actions, reads, edits and
-    # creates match there too, and a probe uses the base path of its write.
+    # Other prefixes of the same API. With [/api/v3], the route POST /issues also matches
+    # POST /api/v3/issues. A probe uses the prefix of its write.
     # base_paths: ["/tenants/{tenant}"]
     # Like an action's failed_when, for every write to this upstream. A GraphQL response
     # counts only if each of its errors matches and no mutation can have executed.
@@ -212,34 +222,31 @@ upstreams:
   # metered:
     # url: https://metered.example.com
     # credential:
-      # File that holds the secret, in place of credential.secret. A change applies within a
-      # second. While the file is empty or missing, the gateway warns and keeps the last
-      # value.
+      # File that contains the secret, in place of credential.secret. A change applies
+      # within a second. While the file is empty or missing, the gateway warns and keeps the
+      # last value.
       # file: /run/secrets/metered_key
       # as: header
       # Header that carries the secret when credential.as is `header`.
       # header: X-Api-Key
 
 accounts:
-  # How a request's account is determined. `credential` makes each distinct credential an
-  # account, without verifying it. `key` uses gateway API keys (counterfoil key create),
-  # sent as a bearer token or in Counterfoil-Key and never forwarded. `jwt` uses a claim of
-  # a verified JWT, so a renewed token keeps its account. `header` uses a header set by a
-  # trusted proxy. `project` is like `credential`, but the file's runs and wrappers are one
-  # caller: a new access token gets the first result of a business key. Test and live
-  # credentials then need separate data directories. One of: credential | key | jwt | header
-  # | project.
+  # Where a listener gets a request's account. `key` uses an API key from `counterfoil key
+  # create`, sent as a bearer token or in Counterfoil-Key. `jwt` uses a claim of a verified
+  # JWT. `header` uses a header that a trusted proxy sets. `credential` makes each distinct
+  # credential an account, without verifying it. `project` exists only in version 1. One of:
+  # credential | key | jwt | header | project.
+  # The default in version 2 is key.
   from: credential
-  # Headers that carry the caller's credential, in addition to Authorization, when
-  # accounts.from is `credential`. A request with none of them is identified by the usual
-  # API key and token headers, cookies and query tokens.
+  # Headers besides Authorization that carry the caller's credential, such as X-Api-Key. A
+  # request with another value is another caller's.
   # credential_headers: [X-Api-Key]
-  # Headers that select a tenant, in addition to built-in ones such as Stripe-Account. A
-  # response is never replayed across their values, and approvers see them.
+  # Headers that select a tenant, such as Stripe-Account. Each value has its own business
+  # keys and stored responses. Approvers see the value.
   # tenant_headers: [X-Workspace]
-  # How to handle an apparent retry under a new credential when the first request may have
-  # executed. `reject` returns 409 credential-changed. `allow` treats it as another
-  # account's request, which can execute the write twice. One of: reject | allow.
+  # With accounts.from: credential, how to handle a retry that has the same idempotency key
+  # and a new credential. `reject` returns 409 credential-changed. `allow` treats it as
+  # another account's request, which can execute the write twice. One of: reject | allow.
   credential_changed: reject
   # Whether the status API returns the response to a request without a recognised
   # credential. With `deny`, or if the request's body contains a credential, only repeating
@@ -253,8 +260,8 @@ accounts:
     # jwks: https://id.example.com/.well-known/jwks.json
     # CA certificates (PEM) to trust for the JWKS URL, replacing the system roots.
     # ca_file: /etc/counterfoil/issuer-ca.pem
-    # How often the JWKS URL is fetched. A JWT with an unknown key triggers an earlier fetch
-    # and waits for it. Range: 1s to 24h.
+    # How often the JWKS URL is fetched. A JWT with an unknown signing key triggers an
+    # earlier fetch and waits for it. Range: 1s to 24h.
     refresh: 10m
     # Required value of the iss claim, compared exactly.
     # issuer: https://id.example.com
@@ -296,12 +303,13 @@ auth:
     # Timeout for one credential check. Range: 10ms to 5m.
     timeout: 5s
     # What to do when the check is inconclusive. `refuse` returns 503, and the caller can
-    # retry with the same key. `allow` serves the request. One of: refuse | allow.
+    # retry. `allow` serves the request. One of: refuse | allow.
     if_unknown: refuse
 
 tokens:
   # Reject protected requests that have no idempotency key. If false, they are forwarded
-  # unprotected. Declared actions always require a key unless they are natural.
+  # unprotected. Declared actions always require one unless they are natural.
+  # Version 1 only.
   required: true
   # Request header that carries the idempotency key.
   header: Idempotency-Key
@@ -309,17 +317,16 @@ tokens:
   # to built-in ones such as request ids and dates. A final `*` matches any text. Never list
   # a header that identifies a caller.
   # ignore_headers: [X-Worker, X-Debug-*]
-  # Cookies that may differ in the same way, in addition to built-in routing and analytics
-  # cookies.
+  # Cookies that a retry may change, in addition to built-in routing and analytics cookies.
   # ignore_cookies: [lb_node]
-  # How long a finished operation is stored and replayed. Pending operations never expire,
-  # except an unknown write without a key, this long after it has stopped blocking retries,
-  # and a version 2 write that never executed and awaits its client's retry. Range: 100ms to
-  # forever.
+  # How long a finished operation is stored and replayed. A business key lasts for
+  # unique.for instead. A write with an unknown outcome keeps its business key or
+  # idempotency key until it is resolved. In version 2, a write that never executed also
+  # expires if its client does not retry. Range: 100ms to forever.
   retention: 24h
   # How long an idempotency key is still rejected after its retention ends, so that a late
-  # retry cannot execute again. With 0s the key is reusable as soon as its operation is
-  # purged. Range: 0s to forever.
+  # retry cannot execute again. With 0s it is reusable as soon as its operation is purged.
+  # Range: 0s to forever.
   tombstones: 30d
   # Maximum time that a request can wait for a result, as with `Prefer: wait=N`. Range: 0s
   # to 10m.
@@ -330,53 +337,57 @@ tokens:
 
 # Methods to protect when no action matches. PUT and DELETE requests are also protected if
 # they carry an idempotency key.
+# Version 1 only.
 protect: [POST, PATCH]
-# How to handle writes that match no action. `protect` deduplicates them, `pass` forwards
-# them without any protection, and `deny` rejects them. `record` forwards them unchanged and
-# records them, and makes the actions named writes. An upstream with a profile keeps its
-# protection under `record`. One of: protect | pass | deny | record.
+# How to handle writes that match no action. `record` sends and records each one, so a retry
+# executes again. `pass` only sends them, and `deny` rejects them. Version 2 requires this
+# setting with a stored credential or an approval. `protect`, which deduplicates them,
+# exists only in version 1. One of: protect | pass | deny | record.
+# The default in version 2 is record.
 undeclared: protect
-# Whether the business keys, locks and budgets that release 0.3.0 or earlier, or `serve`,
-# stored belong to this project's servers. `check` looks at where each write went, and
-# rejects a request if that is unclear. Only a background gateway reads this. One of: check
-# | own | ignore.
+# Business keys, locks and budgets from `serve`, or from release 0.3.0 or earlier, belong to
+# no project. With `own`, a background gateway counts them as this file's. With `ignore`, it
+# does not. With `check`, it looks at where each write went, and rejects a request if that
+# is unclear. One of: check | own | ignore.
 old_keys: check
 # How to handle an HTTP write without an idempotency key. `generate` assigns one and detects
 # retries by their content, `observe` assigns one and only reports them, and `refuse`
 # rejects the write. `auto` is generate under `counterfoil run`, and otherwise follows
 # tokens.required. One of: auto | generate | observe | refuse.
+# Version 1 only.
 without_token: auto
-# How long after an HTTP write an identical request without a key may be its retry.
-# tokens.retention limits it. Range: 0s to forever.
+# How long after an HTTP write an identical request without an idempotency key may be its
+# retry. tokens.retention limits it. Range: 0s to forever.
+# Version 1 only.
 repeat_window: 10m
-# Routes that only read although their method is protected. They are forwarded without an
-# idempotency key.
+# Routes that only read despite their method, such as POST /v1/search. They are always
+# forwarded.
 reads: []
 # reads: [POST /search]
 # Paths of GraphQL endpoints. Queries are forwarded as reads; mutations and ambiguous
-# requests are protected.
+# requests count as writes.
 graphql: []
 # graphql: [/graphql]
-# Paths at which WebSockets are tunnelled although their messages bypass rules. Needed if
-# the upstream has actions or a gateway credential, the API key is limited to some actions,
-# or undeclared is `deny`. With proxy.listen, an upstream with a gateway credential has no
-# WebSockets.
+# Paths at which WebSockets are allowed. No rule applies to their messages. A path must be
+# listed if there is a rule to bypass: an action, a stored credential, an API key's list of
+# actions or `undeclared: deny`. With proxy.listen, an upstream with a stored credential has
+# no WebSockets.
 websockets: []
 # websockets: [/events]
 # How the gateway responds to clients. `native` uses its own status codes and problem
 # documents. With `transparent`, a duplicate waits for the first result, an unsent request
 # never gets a 2xx, and upstream errors are relayed. `auto` is transparent for recognised
 # vendor SDKs and native otherwise. One of: auto | native | transparent.
+# The default in version 2 is transparent.
 client_mode: auto
 
 statuses:
-  # Upstream statuses that prove the request was not executed, so it can be retried with the
-  # same key. Add 503 only if no proxy or timeout handler can return it after the write. A
-  # status listed in one of these lists is removed from the defaults of the others. Range:
-  # 300 to 599.
+  # Upstream statuses that prove the request was not executed, so its retry is sent. Add 503
+  # only if no proxy or timeout handler can return it after the write. A status listed in
+  # one of these lists is removed from the defaults of the others. Range: 300 to 599.
   not_sent: [429]
-  # Upstream statuses after which the outcome is unknown. The request is resent only when a
-  # downstream key, a natural action or a probe makes that safe. Unregistered 5xx statuses,
+  # Upstream statuses after which the outcome is unknown. The request is resent only when
+  # downstream_key, a natural action or a probe makes that safe. Unregistered 5xx statuses,
   # such as 520 to 530, are treated like 500. 503 is unknown unless another list has it.
   # Range: 300 to 599.
   unknown: [408, 500, 502, 503, 504]
@@ -433,9 +444,9 @@ notify:
   # url: https://gate.example.com:8081
 
 preview:
-  # Show operators a request that was held, or whose outcome is unknown. The preview is
-  # bounded, has credential-like values masked, is encrypted at rest and is purged with the
-  # operation.
+  # Show operators the requests of unknown writes, held retries and possible repeats. Values
+  # that look like credentials are masked. A preview is limited in size, encrypted at rest
+  # and purged with its operation.
   requests: true
 
 limits:
@@ -477,7 +488,7 @@ limits:
   # File with the master key for encryption at rest (32 bytes or 64 hex digits), readable
   # only by its owner. If no master_key setting is given, the first start creates
   # keys/master.key in the data directory, so anyone with a copy of that directory can
-  # decrypt it. Back up the key separately.
+  # decrypt it. Back up the master key separately.
   # file: /etc/counterfoil/master.key
   # Name of a systemd credential (LoadCredentialEncrypted=) that contains the master key. An
   # alternative to master_key.file.
@@ -507,8 +518,8 @@ audit:
   # anchors: [/mnt/elsewhere/counterfoil, https://anchor.example.com/counterfoil]
   # Witnesses (c2sp.org/tlog-witness) that cosign each checkpoint after verifying that the
   # log is append-only. Each entry is the base URL for /add-checkpoint, a space and the
-  # witness's key. Unreachable witnesses are retried in the background. Changing it requires
-  # a restart.
+  # witness's public key. Unreachable witnesses are retried in the background. Changing it
+  # requires a restart.
   # witnesses: [https://witness.example.com witness.example.com+7e62d793+BHm1Vi6P5lT5QHixEuipi6eQH4U65pW+1+DjkQutBJZk]
   # How often the audit log starts a new key epoch and erases the old signing key. If only
   # `audit.keep` is set, the default is a quarter of it. Range: 1m to forever. Changing it
@@ -536,14 +547,17 @@ mcp:
   # How to handle an MCP write without an idempotency key. `generate` assigns one and
   # detects retries by their arguments; `refuse` rejects the call. One of: generate |
   # refuse.
+  # Version 1 only.
   without_token: generate
-  # How long after the result of an MCP write was delivered an identical call without a key
-  # is rejected as a possible repeat. tokens.retention limits it. Setting it, even to the
-  # default, makes every write tool guarded. Range: 0s to forever.
+  # How long after the result of an MCP write was delivered an identical call without an
+  # idempotency key is refused as a possible repeat. tokens.retention limits it. Setting it,
+  # even to the default, makes every write tool guarded. Range: 0s to forever.
+  # Version 1 only.
   # repeat_window: 10m
-  # How a model is told to confirm a held call. `tool` adds one tool to each wrapped server.
-  # `arguments` adds counterfoil_operation and counterfoil_retry to the schema of each write
-  # tool instead. Both arguments are always accepted. One of: tool | arguments.
+  # How a model is told to confirm a possible repeat. `tool` adds one tool to each wrapped
+  # server. `arguments` adds counterfoil_operation and counterfoil_retry to the schema of
+  # each write tool instead. Both arguments are always accepted. One of: tool | arguments.
+  # Version 1 only.
   confirm_with: tool
   # How long a tool call waits for its write before it returns `running`. Clients commonly
   # give up after 60s. Range: 0s to 10m.
@@ -554,8 +568,9 @@ mcp:
   # How long a background gateway keeps running without a client, pending work or a console
   # session. Range: 1s to forever.
   idle: 60s
-  # Keys of `_meta` in which a host identifies a tool call. An identical call with a known
+  # Fields of `_meta` in which a host identifies a tool call. An identical call with a known
   # id is a retry.
+  # Version 1 only.
   call_ids: [claudecode/toolUseId]
   # Browser origins that may call the MCP endpoints, besides loopback.
   origins: []
@@ -563,8 +578,8 @@ mcp:
   # Upstreams to which agents may send any request with the counterfoil_request tool.
   request: []
   # request: [default]
-  # Maximum number of server processes that the gateway starts for HTTP clients. While they
-  # are in use, other accounts share half as many again. Range: 1 to 4096.
+  # Maximum number of server processes that the gateway starts for HTTP clients. Other
+  # accounts share a reserve of half that number: 32 more by default. Range: 1 to 4096.
   max_sessions: 64
   # How long an unused HTTP session and its server process are kept. Range: 1s to forever.
   session_idle: 30m
@@ -577,7 +592,7 @@ mcp:
 # actions:
   # payments.create:
     # Method and path that the action matches. {name} matches one path segment, or part of
-    # one as in {id}.json; there are no wildcards. If two routes match, a literal segment
+    # one as in {id}.json. There are no wildcards. If two routes match, a literal segment
     # wins over a parameter.
     # route: POST /v1/payments
     # One-line description shown to operators. {name} inserts a field or a route parameter,
@@ -603,16 +618,18 @@ mcp:
       # from: body
       # JSON pointer to the idempotency key in the body, when token.from is `body`.
       # pointer: /request_id
-    # Request headers to include in the fingerprint because they affect the result. Reusing
-    # a key with a different value is a conflict.
+    # Headers that a retry must not change, even if they look like transport headers, such
+    # as X-Delivery-Date.
     # headers: [X-Tenant]
     # Overrides client_mode for this action. One of: auto | native | transparent.
     # client_mode: native
     # Overrides without_token for this action. One of: auto | generate | observe | refuse.
+    # Version 1 only.
     # without_token: generate
-    # Run an HTTP request without a key again if an identical one got a response, instead of
-    # rejecting it as a possible repeat. With proxy.listen, a profile cannot set it.
-    # Default: false.
+    # Run an HTTP request without an idempotency key again if an identical one got a
+    # response, instead of rejecting it as a possible repeat. With proxy.listen, a profile
+    # cannot set it. Default: false.
+    # Version 1 only.
     # repeatable: false
     # statuses:
       # Overrides statuses.not_sent for this action. Range: 300 to 599.
@@ -703,21 +720,21 @@ mcp:
         # item is accepted.
         # items: {type: string}
     # unique:
-      # The business key, as field names, JSON pointers or route parameters. The action
-      # executes at most once per business key, whatever the idempotency key. In version 1,
-      # the rule does not apply to a request that omits one of them. Version 2 rejects that
-      # request, needs no `fields`, and also takes header:NAME.
+      # The fields that form the business key. With [invoice_id], each invoice is paid once,
+      # whatever the idempotency key. Version 2 takes names, JSON pointers and header:NAME,
+      # and rejects a request that lacks one.
       # by: [invoice_id]
       # How long a business key stays reserved. After that it can execute again. Range: 1s
       # to forever. Default: 30d.
       # for: 30d
       # With `account`, each account has its own business keys. With `global`, all accounts
       # share them, and another account's duplicate is rejected without revealing the
-      # original. In version 2 the default is `global`, except with per: task. One of:
-      # account | global. Default: account.
+      # original. With per: task, the default is `account`. One of: account | global.
+      # Default: account.
+      # The default in version 2 is global.
       # scope: account
-      # Compare the business key case-insensitively. Use true for the whole key, or list
-      # entries of unique.by. Default: false.
+      # Compare the business key case-insensitively. Use true for all of it, or list entries
+      # of unique.by. Default: false.
       # ignore_case: false
     # opens_budget:
       # Open a budget when the action succeeds. This is the JSON pointer to the budget's ID
@@ -741,18 +758,20 @@ mcp:
     # Shorthand for downstream_key.header.
     # downstream_key:
       # Header in which the upstream accepts an idempotency key, which makes resending safe.
-      # The gateway derives the key from the operation, but where a profile sets this, it
-      # forwards the client's own key. Defaults to the upstream's downstream_key.
+      # The gateway generates the value. If a profile sets this, the client's own value is
+      # forwarded. Defaults to the upstream's downstream_key.
       # header: Idempotency-Key
-      # How long the upstream remembers the key, counted from the first attempt. After that
-      # the gateway no longer relies on it to resend. Range: 1s to forever. Default: 24h.
+      # How long the upstream remembers an idempotency key, counted from the first attempt.
+      # After that the gateway no longer relies on it to resend. Range: 1s to forever.
+      # Default: 24h.
       # for: 24h
       # Resends a write only when its client retries, never in the background.
       # only_on_retry: false
     # probe:
-      # Path and query of a GET request that reconciles an unknown outcome. Placeholders are
-      # {name} for a field or route parameter, {/json/pointer}, {token} for the idempotency
-      # key, {downstream_key} and {operation}.
+      # A GET that finds a write whose outcome is unknown, such as
+      # /payments?invoice={invoice_id}. Placeholders are {name} for a field or route
+      # parameter, {/json/pointer}, {token} for the idempotency key, {downstream_key} and
+      # {operation}.
       # get: "/v1/payments?reference={downstream_key}"
       # found:
         # Statuses of a probe response that can contain the resource. Range: 200 to 299.
@@ -761,11 +780,11 @@ mcp:
         # response. A pointer ending in /0 expects a single result; several are
         # inconclusive.
         # at: /data/0
-        # Maps fields of the resource, by name or JSON pointer, to their names in the
-        # request and the upstream's normal response. Applies before found.wrap.
+        # Renames fields of the found resource to match the write, as in {state: status}.
+        # Takes names or JSON pointers, and applies before found.wrap.
         # rename: {state: status}
-        # Wrap the resource in an object under this name, to restore the envelope of the
-        # upstream's normal response.
+        # Restores the envelope of the write's response. With `payment`, the client gets
+        # {"payment": RESOURCE}.
         # wrap: payment
         # Status returned to the caller, and in replays, when the probe finds the resource.
         # Range: 200 to 299. Default: 200.
@@ -780,13 +799,14 @@ mcp:
         # JSON pointers that mark a partial or paged result. An empty result is inconclusive
         # if one of them is set; false, zero and empty values are harmless.
         # incomplete: [/meta/more]
-        # What does not make an empty result inconclusive: JSON pointers into the response,
-        # in which * matches any one step; header names; query parameters of the write, as
-        # ?name, which the probe then leaves out; and dates in the write that cannot hide it
-        # from a scan, as request/pointer.
+        # Harmless things that would make an empty result inconclusive. /unread or /counts/*
+        # ignores a part of the response, and a bare name ignores a header. ?name leaves a
+        # query parameter of the write out of the probe. request/due_on declares that this
+        # date cannot hide the write from a scan.
         # ignore: [/unread]
-      # How long after an attempt an absent result starts to count. Allow for the upstream's
-      # longest processing time and search index lag. Range: 0s to 24h. Default: 2m.
+      # How long a write may take to appear. Until then, an empty result proves nothing.
+      # Allow for the upstream's longest processing time and search index lag. Range: 0s to
+      # 24h. Default: 2m.
       # settle: 2m
       # Initial interval between probes. It doubles up to 10 minutes. Range: 100ms to 1h.
       # Default: 5s.
@@ -1019,8 +1039,8 @@ mcp:
         # same: [/title]
         # JSON pointer to an item's unique ID. Default: /id.
         # id: /id
-        # JSON pointer to an item's creation time. It tells the original from a copy, and
-        # ends the scan of a newest_first list at the first attempt's time.
+        # JSON pointer to an item's creation time. It tells the original from a copy. The
+        # scan of a newest_first list stops at items older than the write.
         # created: /created_at
         # JSON pointer to the time of an item's last change. An edited item from the time of
         # the write may have lost its marker, so it makes absence inconclusive.
@@ -1086,8 +1106,8 @@ mcp:
         # cursor: /next_cursor
         # JSON pointer to a flag in the response that announces more pages.
         # more: /has_more
-        # Declares that the cursor or link names an item, not a position, so that it cannot
-        # skip items. Without it, only the first page of such a list can prove absence.
+        # Declares that the next page starts after an item, as with starting_after=ID, so no
+        # item is skipped. Without it, only the first page of such a list can prove absence.
         # Default: false.
         # keyset: true
   # cards.create:
@@ -1134,6 +1154,7 @@ mcp:
     # route: POST /v1/orders/search
     # Like natural, but --guard and --once override it, and a POST whose path names a read
     # counts as one. config import-openapi writes it.
+    # Version 1 only.
     # assume_natural: true
   # messages.send:
     # route: POST /
@@ -1148,24 +1169,24 @@ mcp:
     # beside another mutation or as a persisted query is rejected.
     # mutation: labelCreate
     # What to do with a request whose path, size or body the action cannot accept. `refuse`,
-    # the default, rejects it. `forward` handles it as an undeclared write, unless
-    # `undeclared` is `deny` or the action has unique, lock, budget, approval or another
-    # rule that the request would escape. One of: refuse | forward.
+    # the default, rejects it. `forward` handles it as an undeclared write. It is still
+    # rejected with `undeclared: deny`, or if it would escape a rule such as unique or
+    # approval. One of: refuse | forward.
     # if_invalid: refuse
     # token:
       # The API's own idempotency key header. It is used if the request has no
       # tokens.header.
       # header: Api-Request-Id
-      # Where a key from token.pointer or token.header must be unique. With `action`, other
-      # actions may use the same key, and it is stored as ACTION:KEY. Defaults to `account`.
-      # One of: account | action.
+      # Where an idempotency key from token.pointer or token.header must be unique. With
+      # `action`, other actions may use the same one, and it is stored as ACTION:KEY.
+      # Defaults to `account`. One of: account | action.
       # scope: account
     # Conditions like those of failed_when, under which the write may or may not have
     # executed. They override failed_when and the status.
     # unknown_when: [{at: /errors/0/type, is: internal}]
-    # Conditions like those of failed_when, under which the resource already exists. If the
-    # operation itself may have created it, the operation never fails and its probe fetches
-    # the result. Otherwise it fails.
+    # Conditions like those of failed_when that mean `already exists`. If an earlier attempt
+    # of this write may have created the resource, the probe fetches the result. Otherwise
+    # the write fails.
     # exists_when:
       # - at: /errors/0/message
         # Match if the response has a string that contains this text, in any letter case.
@@ -1180,10 +1201,10 @@ mcp:
         # Only in not_sent_when and succeeded_when: a response header to test instead of
         # `at`. Requires status.
         # header: Retry-After
-    # Declares that the upstream rejects a second write with the same marker, such as an ID,
-    # or the same request again. A write that its probe does not find is then resent. With
-    # same_request, only its client's retry does that. One of: never | same_marker |
-    # same_request.
+    # Declares that the upstream itself rejects a duplicate, so a write that its probe does
+    # not find can be resent. With `same_marker`, it rejects a marker that it has seen, such
+    # as an ID. With `same_request`, it rejects an identical request, and the gateway
+    # resends only when the client retries. One of: never | same_marker | same_request.
     # rejects_repeat: never
   # mail.send:
     # The MCP tool that the action matches, as SERVER/TOOL, in place of route. Its arguments
@@ -1202,6 +1223,7 @@ mcp:
         # text.
         # tool_error: Unknown recipient*
     # Overrides repeat_window and mcp.repeat_window for this action. Range: 0s to forever.
+    # Version 1 only.
     # repeat_window: 1h
     # probe:
       # For an action with tool: a read-only tool of the same server, in place of probe.get
@@ -1237,19 +1259,22 @@ mcp:
     # Globs for tools that only read. Their calls are not recorded.
     # read: ["search_*"]
     # Globs for write tools that run again when an identical call got a response.
+    # Version 1 only.
     # repeatable: ["mark_*"]
     # Globs for write tools whose identical calls need a confirmation. It overrides
     # `repeatable`.
+    # Version 1 only.
     # guard: ["delete_*"]
     # Globs for write tools that are harmless to run twice, as with --idempotent.
+    # Version 1 only.
     # idempotent: ["set_*"]
-    # With `trust`, a tool with readOnlyHint or a name that reads is a read. With `ignore`,
-    # only `read` decides, and idempotentHint and openWorldHint are ignored too. One of:
-    # trust | ignore. Default: trust.
+    # With `trust`, a tool with readOnlyHint is a read. With `ignore`, the server's hints do
+    # not count, and only `read` decides. One of: trust | ignore. Default: trust.
     # annotations: trust
     # Overrides mcp.timeout for this server. Range: 100ms to 24h.
     # timeout: 10m
     # Overrides mcp.repeat_window for this server. Range: 0s to forever.
+    # Version 1 only.
     # repeat_window: 10m
 
 # More settings of actions and servers, for a file with `version: 2`.
@@ -1257,19 +1282,22 @@ mcp:
   # reports.send:
     # route: PUT /v1/reports/{report_id}
     # unique:
-      # Version 2 only. Sends the write once for each task, or with unique.by once for each
-      # task and value. unique.by is then optional. One of: task.
+      # Sends the write once for each task, such as one pull request for `run --task
+      # issue-49`. With unique.by, it is sent once for each task and value. One of: task.
+      # Version 2 only.
       # per: task
-      # Version 2 only. Route parameters that the client generates, and that are therefore
-      # no part of the key. The rest of the path always is.
+      # Route parameters to leave out of the business key, which otherwise contains the
+      # whole path. List those that a retry generates anew, such as txn in PUT /send/{txn}.
+      # Version 2 only.
       # without: [report_id]
-    # Version 2 only. Body and query fields that a retry may change, as names or as JSON
-    # pointers in which * matches any one step. Such a retry gets the first result, and its
-    # own values are discarded. Requires unique.
+    # Body and query fields that a retry may change, such as memo or /items/*/note. That
+    # retry gets the first result, and its own values are discarded. Requires unique.
+    # Version 2 only.
     # may_differ: [memo, /lines/*/note]
-    # Version 2 only. Conditions like those of failed_when, of which a success must match
-    # one. The outcome of any other response below 400 is unknown, unless another condition
-    # decides it.
+    # What a success looks like, as in [{status: 201, at: /id}]. A response below 400 that
+    # matches no condition, such as a maintenance page, leaves the outcome unknown. The
+    # syntax is that of failed_when.
+    # Version 2 only.
     # succeeded_when: [{status: 201, at: /id}]
   # payouts.create:
     # route: POST /v1/payouts
@@ -1278,8 +1306,10 @@ mcp:
       # A program and its arguments, in place of a request and its statuses. It runs in this
       # file's directory, reads the write as JSON, and prints `{"found": false}` or
       # `{"found": true, "response": BODY}`.
+      # Version 2 only.
       # command: [sh, find-payout.sh]
 # mcp_servers:
   # mail:
-    # Version 2 only. Like an upstream's same_user, for this server's credentials.
+    # Like an upstream's same_user, for this server's credentials.
+    # Version 2 only.
     # same_user: true

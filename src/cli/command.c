@@ -23,7 +23,7 @@
 
 enum { LEADING_MAX = 16, TIME_MEMORY = 4096 };
 
-static void print_option(const struct command_option *option, FILE *out);
+static void print_options(const struct command *command, FILE *out);
 
 static const char *last_word(const char *name)
 {
@@ -126,8 +126,7 @@ static int no_such_option(const struct command *command, const char *word, size_
 				suggestion.best);
 	else
 		command_misused(command, "unknown option %s", name);
-	for (size_t i = 0; i < command->option_count; i++)
-		print_option(&command->options[i], stderr);
+	print_options(command, stderr);
 	return EXIT_USAGE;
 }
 
@@ -440,6 +439,38 @@ static void print_commands(const struct command *parent, FILE *out)
 	}
 }
 
+static bool is_in_section(const struct command *command, const char *option)
+{
+	for (const struct command_section *at = command->sections; at && at->title; at++) {
+		for (struct str rest = str_from(at->options), name; str_split(&rest, ' ', &name);) {
+			if (str_equal(name, str_from(option)))
+				return true;
+		}
+	}
+	return false;
+}
+
+static void print_options(const struct command *command, FILE *out)
+{
+	if (command->option_count)
+		fputs("\nOptions:\n", out);
+	for (size_t i = 0; i < command->option_count; i++) {
+		if (!is_in_section(command, command->options[i].name))
+			print_option(&command->options[i], out);
+	}
+	for (const struct command_section *at = command->sections; at && at->title; at++) {
+		fprintf(out, "\n%s:\n", at->title);
+		for (struct str rest = str_from(at->options), name; str_split(&rest, ' ', &name);) {
+			size_t i = find_named_option(command, name);
+
+			require(i < command->option_count);
+			print_option(&command->options[i], out);
+		}
+		if (at->text)
+			fprintf(out, "\n%s", at->text);
+	}
+}
+
 void command_help(const struct command *command, FILE *out)
 {
 	print_usage(command, out);
@@ -448,11 +479,7 @@ void command_help(const struct command *command, FILE *out)
 	if (command->text)
 		fprintf(out, "\n%s", command->text);
 	print_commands(command, out);
-	for (size_t i = 0; i < command->option_count; i++) {
-		if (i == 0)
-			fprintf(out, "\nOptions:\n");
-		print_option(&command->options[i], out);
-	}
+	print_options(command, out);
 }
 
 __attribute__((format(printf, 1, 0))) static void print_message(const char *format,

@@ -68,6 +68,13 @@ struct command_group {
 	const struct command *first;
 };
 
+/* A heading in a command's help, below the options that no section lists. */
+struct command_section {
+	const char *title;
+	const char *options; /* their names, separated by spaces */
+	const char *text;    /* paragraphs below them, ending in a newline; NULL: none */
+};
+
 struct command {
 	const char *name;    /* all its words: "op list" */
 	const char *summary; /* one line, no full stop */
@@ -75,6 +82,7 @@ struct command {
 	const char *text;    /* paragraphs for its help, ending in a newline; NULL: none */
 	const struct command_option *options;
 	size_t option_count;
+	const struct command_section *sections; /* ending with {0}; or NULL */
 	size_t operands_min, operands_max;
 	bool takes_program;
 	const struct command *const *commands; /* its own commands, NULL at the end; or NULL */

@@ -67,12 +67,16 @@ static const struct command root = {
 	.name = "",
 	.summary = "An idempotency gateway that makes HTTP writes and MCP tool calls safe to retry",
 	.usage = "COMMAND [OPTIONS]",
-	.text = "Examples:\n"
-		"  counterfoil demo                                    # see it stop a duplicate\n"
-		"  counterfoil run --profile github -- my-agent        # protect an agent\n"
-		"  counterfoil mcp install                             # protect its MCP servers\n"
-		"  counterfoil serve --upstream http://127.0.0.1:9000  # protect an API\n"
-		"  counterfoil op explain INV-77                       # was it charged twice?\n\n"
+	.text = "A version 2 file declares the writes that must not repeat. Each is sent once per\n"
+		"business key, such as an invoice ID, or once per Idempotency-Key header.\n\n"
+		"Examples:\n"
+		"  counterfoil demo\n"
+		"  counterfoil init --host api.test.example \\\n"
+		"    --protect 'POST /v1/payments by invoice_id' -- ./agent\n"
+		"  counterfoil drill --strict --config counterfoil.yaml -- ./agent\n"
+		"  counterfoil run --config counterfoil.yaml -- ./agent\n"
+		"  counterfoil serve --config counterfoil.yaml\n"
+		"  counterfoil op explain INV-77\n\n"
 		"`counterfoil help COMMAND` has details, and `counterfoil --version` the version.\n"
 		"Exit status: 0 success, 1 failure, 2 usage or configuration error.\n",
 	.commands = commands,

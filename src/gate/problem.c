@@ -19,8 +19,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_NONE] = {"none", 500, "No problem", ADVICE_STOP, 0, NULL},
 	[PROBLEM_KEY_MISSING] = {"key-missing", 400, "Idempotency key required", ADVICE_FIX, 0,
 				 "This write needs an idempotency key so that the gateway can "
-				 "recognise retries. Generate one key per logical operation, save "
-				 "it before sending, and reuse it for every retry."},
+				 "recognise retries. Generate one per logical operation, save it "
+				 "before sending, and reuse it for every retry."},
 	[PROBLEM_KEY_MALFORMED] =
 		{"key-malformed", 400, "Malformed idempotency key", ADVICE_FIX, 0,
 		 "Send one header with 1 to 255 visible ASCII characters, either bare or as a "
@@ -67,8 +67,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_KEY_REUSED] = {"key-reused", 422,
 				"Idempotency key already used for a different request", ADVICE_FIX,
 				0,
-				"To retry, send the original request unchanged. Use a new key only "
-				"for a separate operation."},
+				"To retry, send the original request unchanged. Use a new "
+				"idempotency key only for a separate operation."},
 	[PROBLEM_OPERATION_RUNNING] = {"operation-running", 409, "Operation in progress",
 				       ADVICE_WAIT, 1,
 				       "An earlier attempt is still in flight. Wait and retry with "
@@ -76,17 +76,17 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_OPERATION_QUEUED] =
 		{"operation-queued", 202, "Operation queued", ADVICE_WAIT, 2,
 		 "The gateway has stored the request and will send it in the background. For the "
-		 "result, retry with the same idempotency key or poll the status API. A new key "
-		 "would queue a second operation."},
+		 "result, retry with the same idempotency key or poll the status API. A new "
+		 "idempotency key would queue a second operation."},
 	[PROBLEM_APPROVAL_PENDING] =
 		{"approval-pending", 202, "Waiting for approval", ADVICE_WAIT, 10,
 		 "The gateway has stored the request and will send it once it is approved. For the "
-		 "result, retry with the same idempotency key or poll the status API. A new key "
-		 "would create a second approval request."},
-	[PROBLEM_APPROVAL_DENIED] = {"approval-denied", 403, "Approval denied", ADVICE_HUMAN, 0,
-				     "The request was not sent, and the denial is final for this "
-				     "idempotency key. The `detail` field gives the reason. Check "
-				     "with an approver before submitting it with a new key."},
+		 "result, retry with the same idempotency key or poll the status API. A new "
+		 "idempotency key would create a second approval request."},
+	[PROBLEM_APPROVAL_DENIED] =
+		{"approval-denied", 403, "Approval denied", ADVICE_HUMAN, 0,
+		 "The request was not sent, and its retries are denied too. The `detail` field "
+		 "gives the reason. Check with an approver before submitting it again."},
 	[PROBLEM_APPROVAL_EXPIRED] = {"approval-expired", 403, "Approval request expired",
 				      ADVICE_NEW_KEY, 0,
 				      "The request was not approved in time, so it was not sent. "
@@ -120,16 +120,16 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_OUTCOME_UNKNOWN] =
 		{"outcome-unknown", 409, "Outcome unknown", ADVICE_QUERY, 30,
 		 "The request may have executed, but no definitive response arrived. Poll the "
-		 "status API or retry with the same idempotency key. Never use a new key. The "
-		 "gateway resends only if a probe finds no result or the upstream supports "
-		 "idempotency keys. Otherwise an operator must resolve the operation."},
+		 "status API or retry with the same idempotency key. Never use a new idempotency "
+		 "key. The gateway resends only if a probe finds no result or the upstream "
+		 "supports idempotency keys. Otherwise an operator must resolve the operation."},
 	[PROBLEM_OUTCOME_UNKNOWN_NOW] = {"outcome-unknown", 504, "Outcome unknown", ADVICE_QUERY, 5,
 					 NULL},
 	[PROBLEM_KEY_EXPIRED] =
 		{"key-expired", 410, "Idempotency key expired", ADVICE_STOP, 0,
-		 "The original request with this key may have executed, but its result is no "
-		 "longer stored. The gateway will not repeat it. Check the upstream for the "
-		 "result, because a new key could execute the write twice."},
+		 "The original request with this idempotency key may have executed, but its result "
+		 "is no longer stored. The gateway will not repeat it. Check the upstream for the "
+		 "result, because a new idempotency key could execute the write twice."},
 	[PROBLEM_RESPONSE_NOT_RETAINED] =
 		{"response-not-retained", 410, "Operation finished, but its response is not stored",
 		 ADVICE_STOP, 0,
@@ -148,7 +148,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "The resource is not at the version that the request expects. The `version` "
 		 "field, if present, gives the current one. Read the resource again before "
 		 "retrying. This request was not sent. An unused idempotency key stays unused. An "
-		 "operation already queued under the key stays queued and can be cancelled."},
+		 "operation already queued under it stays queued and can be cancelled."},
 	[PROBLEM_BUDGET_EXCEEDED] =
 		{"budget-exceeded", 422, "Budget exceeded", ADVICE_FIX, 0,
 		 "The amount is more than the remaining budget, which the `budget` field gives in "
@@ -201,8 +201,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 				    "Only an operation with an unknown outcome can be resolved."},
 	[PROBLEM_NOT_REPEATABLE] =
 		{"not-repeatable", 409, "A repeat cannot be permitted", ADVICE_STOP, 0,
-		 "A repeat can be permitted only for an operation that has a generated idempotency "
-		 "key and no business key, and that is no longer in progress."},
+		 "The operation is still in progress, or has the client's idempotency key or a "
+		 "business key. To free a business key, use op repeat --free-key."},
 	[PROBLEM_NOT_RELEASABLE] = {"not-releasable", 409, "No lock to release", ADVICE_STOP, 0,
 				    "The operation does not own a lock."},
 	[PROBLEM_AUDIT_EPOCH] =
@@ -219,8 +219,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 			       "allow this request."},
 	[PROBLEM_KEYS_UNAVAILABLE] =
 		{"keys-unavailable", 503, "JWT signing keys unavailable", ADVICE_SAME_KEY, 5,
-		 "The gateway cannot load the issuer's keys to authenticate the caller. This "
-		 "request was not sent. Retry with the same idempotency key."},
+		 "The gateway cannot load the issuer's signing keys to authenticate the caller. "
+		 "This request was not sent. Retry with the same idempotency key."},
 	[PROBLEM_CREDENTIAL_UNCHECKED] =
 		{"credential-unchecked", 503, "Credential could not be verified", ADVICE_SAME_KEY,
 		 5,
@@ -248,13 +248,13 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "This request was already made with a different credential", ADVICE_HUMAN, 0,
 		 "The earlier request had the same idempotency key and may have executed, so this "
 		 "one was not sent. Retry with the original credential, or ask an operator for the "
-		 "outcome. Do not use a new key for the same write."},
+		 "outcome. Do not use a new idempotency key for the same write."},
 	[PROBLEM_HEADERS_CHANGED] =
 		{"headers-changed", 409, "This request was already made with different headers",
 		 ADVICE_HUMAN, 0,
 		 "The earlier request may have executed, so nothing was sent or disclosed. The "
 		 "`detail` field names the header. Retry with the original headers, or ask an "
-		 "operator for the outcome. Do not use a new key for the same write."},
+		 "operator for the outcome. Do not use a new idempotency key for the same write."},
 	[PROBLEM_RESPONSE_WITHHELD] =
 		{"response-withheld", 403, "The status API does not return this response",
 		 ADVICE_SAME_KEY, 1,
@@ -268,12 +268,13 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "business key or budget belongs to. This request was not sent."},
 	[PROBLEM_REQUEST_DIFFERS] =
 		{"request-differs", 422, "A different request has this business key", ADVICE_FIX, 0,
-		 "This request was not sent. The detail names what differs from the earlier write, "
-		 "and the setting that makes them two writes or one."},
+		 "This request was not sent. The `detail` field names what differs from the "
+		 "earlier write. If these are two writes, add that field to unique.by. If this is "
+		 "a retry, add it to may_differ."},
 	[PROBLEM_OTHER_CALLER] =
 		{"other-caller", 403, "Another caller has this business key", ADVICE_HUMAN, 0,
 		 "This request was not sent, and cannot get the result of another account, task or "
-		 "credential. If only a token was renewed, set same_user on the upstream."},
+		 "credential. If only an access token was renewed, set same_user on the upstream."},
 	[PROBLEM_WRITE_BLOCKED] = {"write-blocked", 403, "An operator has blocked this write",
 				   ADVICE_HUMAN, 0,
 				   "This request was not sent, because the write with its business "
@@ -282,8 +283,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_BUSINESS_KEY_MISSING] =
 		{"business-key-missing", 422, "A field of the business key is missing", ADVICE_FIX,
 		 0,
-		 "A named write must have each field of its business key in a JSON or URL-encoded "
-		 "form body, the query or a tool's arguments. This request was not sent."},
+		 "This request was not sent, because it lacks a field or the task that its "
+		 "business key needs. The `detail` field names what to add."},
 	[PROBLEM_OPERATION_AMBIGUOUS] =
 		{"operation-ambiguous", 400, "Request cannot be matched to one operation",
 		 ADVICE_FIX, 0,
@@ -303,11 +304,11 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "request was not sent."},
 	[PROBLEM_POSSIBLE_REPEAT] =
 		{"possible-repeat", 409, "An identical request was already made", ADVICE_STOP, 0,
-		 "The request or tool call has no idempotency key and may be a retry, so it was "
-		 "not "
-		 "sent. The response quotes the earlier result, unless that came from another "
-		 "directory or environment, and says how to repeat it on purpose. A restarted task "
-		 "also gets this for a write that differs, or has a new key."},
+		 "The request or tool call has no idempotency key, so version 1 refused it as a "
+		 "possible repeat. It was not sent. The response quotes the earlier result, unless "
+		 "that came from another directory or environment. It says how to repeat the write "
+		 "on purpose. A restarted task also gets this for a write that differs, or has a "
+		 "new idempotency key."},
 };
 
 const struct problem_kind *problem_kind(enum problem problem)

@@ -95,10 +95,10 @@ static void write_repeats(const struct gate *gate, struct buf *out)
 {
 	static const char *const names[] = {"repeats_stopped_total", "repeats_observed_total"};
 	static const char *const helps[] = {
-		"HTTP writes without a key that matched an earlier one and were not sent, by "
-		"result.",
-		"HTTP writes that were sent only because without_token is observe, by the result "
-		"they would have had."};
+		"Version 1: HTTP writes without an idempotency key that matched an earlier one and "
+		"were not sent. The result `held` counts possible repeats.",
+		"Version 1: HTTP writes that were sent only because without_token is observe, by "
+		"the result they would have had."};
 
 	for (int i = 0; i < 2; i++) {
 		describe(out, names[i], "counter", helps[i]);
@@ -107,11 +107,10 @@ static void write_repeats(const struct gate *gate, struct buf *out)
 				       keyless_result_name((enum keyless_result)result),
 				       SUM_OF(gate, repeats, i * METRICS_REPEAT_RESULTS + result));
 	}
-	write_number(
-		out, "repeats_sent_total", "counter",
-		"HTTP writes without a key that matched an earlier one and were allowed to run "
-		"again. Idempotent writes do not count.",
-		SUM(gate, repeats_sent));
+	write_number(out, "repeats_sent_total", "counter",
+		     "Version 1: HTTP writes without an idempotency key that matched an earlier "
+		     "one and were sent again. Idempotent writes do not count.",
+		     SUM(gate, repeats_sent));
 }
 
 static void write_passed(const struct gate *gate, struct buf *out)
@@ -142,7 +141,7 @@ static void write_background(const struct gate *gate, struct buf *out)
 		     "Operations that failed after exhausting outbox.attempts.",
 		     SUM(gate, gave_up));
 	describe(out, "questions_total", "counter",
-		 "Reconciliation probes and lookups, by result.");
+		 "Probes and lookups, by result. `doubt` means inconclusive.");
 	for (size_t i = 0; i < METRICS_VERDICTS; i++)
 		write_labelled(out, "questions_total", "verdict", verdicts[i],
 			       SUM_OF(gate, asked, i));
@@ -276,7 +275,7 @@ static void write_approvals(const struct gate *gate, const struct store_stats *s
 		     "Age of the oldest pending approval request, or 0 if there is none.",
 		     oldest_age_s(gate));
 	describe(out, "notice_tries_total", "counter",
-		 "Notification delivery attempts, by result.");
+		 "Notification delivery attempts. `taken` means a 2xx.");
 	write_labelled(out, "notice_tries_total", "result", "taken", SUM(gate, notices_taken));
 	write_labelled(out, "notice_tries_total", "result", "not_taken",
 		       SUM(gate, notices_not_taken));
@@ -396,7 +395,8 @@ static void write_store(const struct gate *gate, const struct store_stats *stats
 		     stats->queue_depth);
 	write_number(out, "operations_purged_total", "counter", "Operations purged.",
 		     stats->purged);
-	write_number(out, "tombstones_dropped_total", "counter", "Tombstones purged.",
+	write_number(out, "tombstones_dropped_total", "counter",
+		     "Expired idempotency keys that became usable again.",
 		     stats->tombstones_dropped);
 	describe(out, "operations_open", "gauge", "Pending operations by state.");
 	for (int i = STATE_AWAITING_APPROVAL; i <= STATE_UNKNOWN; i++)
@@ -459,7 +459,8 @@ void admin_metrics(const struct admin *admin, struct buf *out)
 	write_background(gate, out);
 	write_by_upstream(gate, out, PAUSE_ACTIVE, "upstream_paused",
 			  "1 while some or all new writes to the upstream are paused.");
-	write_by_upstream(gate, out, PAUSE_BEGUN, "upstream_pauses_total", "Pauses that began.");
+	write_by_upstream(gate, out, PAUSE_BEGUN, "upstream_pauses_total",
+			  "Times that an outage paused new writes.");
 	write_by_upstream(gate, out, PAUSE_REFUSED, "upstream_paused_requests_total",
 			  "Requests that were not sent because of a pause.");
 	write_by_upstream(gate, out, PAUSE_ATTEMPTS, "upstream_attempts_total",

@@ -32,8 +32,8 @@ enum {
 };
 
 static const struct command_option create_options[] = {
-	{"--account", "ACCOUNT", "account that the key belongs to"},
-	{"--agent", "NAME", "name of the program or user that uses the key"},
+	{"--account", "ACCOUNT", "account that the API key belongs to"},
+	{"--agent", "NAME", "name of the program or user that uses the API key"},
 	{"--role", "ROLE", "agent (default), approver, operator or auditor"},
 	{"--actions", "NAMES",
 	 "comma-separated actions that an agent may call;\n"
@@ -119,13 +119,12 @@ static const struct command command_create = {
 		 "           [--actions NAMES] [--expires DURATION] [--all-accounts] [--label "
 		 "TEXT]\n"
 		 "           [--task ID] [--json]",
-	.text = "Agent keys authenticate on the data listener (accounts.from: key). Keys of the "
-		"same\n"
+	.text = "An agent's API key works on the data and proxy listeners. API keys of the same\n"
 		"account share idempotency keys and operations; accounts are isolated. Other "
 		"roles\n"
 		"use the admin listener: an approver can view operations and decide approvals, an\n"
 		"auditor has read-only access including the audit log, and an operator has full\n"
-		"access. The gateway stores only a hash of the key.\n"
+		"access. The gateway stores only a hash of the API key.\n"
 		"    (umask 077; counterfoil key create --account acme --agent bot > bot.key)\n",
 	.options = create_options,
 	.option_count = sizeof(create_options) / sizeof(create_options[0]),
@@ -238,7 +237,7 @@ static const struct command command_list = {
 enum { REVOKE_WHY };
 
 static const struct command_option revoke_options[] = {
-	{"--why", "TEXT", "reason, stored with the key and in the audit log"},
+	{"--why", "TEXT", "reason, stored with the API key and in the audit log"},
 	ADMIN_OPTIONS,
 };
 
@@ -279,7 +278,7 @@ static const struct command command_revoke = {
 	.name = "key revoke",
 	.summary = "revokes an API key immediately",
 	.usage = "KEY [--why TEXT] [--json]",
-	.text = "KEY is the key's ID (key_…), not the secret. Requests with the key then get 401,\n"
+	.text = "KEY is the API key's ID (key_…), not the secret. Requests with it then get 401,\n"
 		"including replays and requests that are already waiting. Its operations "
 		"continue;\n"
 		"use op cancel for those that have not been sent.\n",
@@ -320,8 +319,8 @@ static const struct command command_remove = {
 	.name = "key rm",
 	.summary = "deletes a revoked or expired API key",
 	.usage = "KEY [--json]",
-	.text = "An account has at most 4096 keys, including revoked and expired ones. Keys for\n"
-		"one task are counted separately. A deleted key's ID remains in operation\n"
+	.text = "An account has at most 4096 API keys, including revoked and expired ones. Those\n"
+		"for one task are counted separately. A deleted one's ID remains in operation\n"
 		"histories and the audit log.\n",
 	.options = list_options,
 	.option_count = sizeof(list_options) / sizeof(list_options[0]),

@@ -16,7 +16,7 @@ const struct command_option call_options[CALL_OPTIONS] = {
 	[CALL_TASK] = {"--task", "TASK", "workflow name; must be the same on every run"},
 	[CALL_STEP] = {"--step", "STEP", "name of one action in the workflow"},
 	[CALL_KEY] = {"--key", "TOKEN", "explicit idempotency key, instead of --task and --step"},
-	[CALL_NEW] = {"--new", NULL, "start a new action for this step, with a new key"},
+	[CALL_NEW] = {"--new", NULL, "start a new action with a new idempotency key"},
 	[CALL_HEADER] = {"--header", "LINE",
 			 "request header, \"Name: value\"; @FILE reads one per line",
 			 .is_list = true, .letter = 'H'},

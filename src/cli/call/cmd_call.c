@@ -103,7 +103,7 @@ static const struct command_option token_options[] = {
 	{"--task", "TASK", "workflow name, up to 255 bytes; the same on every run"},
 	{"--step", "STEP", "name of one action in the workflow, up to 255 bytes"},
 	{"--new", NULL,
-	 "start a new action for this step, with a new key; if the\n"
+	 "start a new action with a new idempotency key; if the\n"
 	 "previous one failed, it is recorded as a retry of that one"},
 	{"--journal", "FILE", "journal file (default: see counterfoil help call)"},
 };
@@ -148,7 +148,7 @@ const struct command command_call_token = {
 	.name = "call token",
 	.summary = "prints a step's idempotency key without sending anything",
 	.usage = "METHOD URL --task TASK --step STEP [--new]",
-	.text = "The key is saved in the journal before it is printed. A later counterfoil call\n"
+	.text = "It is saved in the journal before it is printed. A later counterfoil call\n"
 		"with the same task, step, method and URL uses it.\n",
 	.options = token_options,
 	.option_count = sizeof(token_options) / sizeof(token_options[0]),
@@ -328,7 +328,7 @@ const struct command command_call = {
 		"  2   usage error\n"
 		"  10  running, queued or locked\n"
 		"  11  unknown or expired: the write may have executed\n"
-		"  12  conflict: the key was used for a different request\n"
+		"  12  conflict: the idempotency key was used for a different request\n"
 		"  13  awaiting approval\n"
 		"  14  failed, refused, denied or not sent\n\n"
 		"The journal is $COUNTERFOIL_JOURNAL, or else counterfoil/journal.db under\n"

@@ -248,7 +248,7 @@ static int run(const struct command_call *call)
 
 const struct command command_backup = {
 	.name = "backup",
-	.summary = "copies the store, keys and audit log into one file",
+	.summary = "copies the store, its vault and the audit log into one file",
 	.usage = "FILE [--data DIR | --config FILE] [--json]",
 	.text = "Run it on the gateway's host. A running gateway keeps accepting writes, and "
 		"needs\n"

@@ -288,7 +288,7 @@ const struct command command_restore = {
 		"physical PostgreSQL backup.\n\n"
 		"Writes made since the backup are forgotten, so their retries would execute "
 		"again.\n"
-		"The restored gateway therefore replays known keys, but rejects new ones and "
+		"The restored gateway therefore replays known writes, but rejects new ones and "
 		"sends\n"
 		"no queued operations until you reconcile that gap and run --acknowledge.\n",
 	.options = options,

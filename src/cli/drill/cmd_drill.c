@@ -40,23 +40,23 @@ enum {
 
 static const struct command_option options[] = {
 	{"--target", "URL", "override the scenario's target URL"},
-	{"--kill", "COMMAND", "override server.kill"},
-	{"--start", "COMMAND", "override server.start"},
-	{"--case", "NAME", "run only this case or, with a command, route (repeatable)", true},
-	{"--skip", "NAME", "skip this case, action or route (repeatable)", true},
+	{"--kill", "COMMAND", "shell command that kills the API, as server.kill"},
+	{"--start", "COMMAND", "shell command that starts the API, as server.start"},
+	{"--case", "NAME", "run only this case, or this route of a command", true},
+	{"--skip", "NAME", "skip this case, action or route", true},
 	{"--report", "FORM[=FILE]",
 	 "table (default), tap, junit, json or html, written to\n"
-	 "FILE or stdout (repeatable)",
+	 "FILE or stdout",
 	 true},
 	{"--output", "FILE", "default output file for reports"},
 	{"--json", NULL, "the same as --report json"},
 	{"--config", "FILE", "the command's configuration, or one to test by itself"},
-	{"--gate", "PROGRAM", "with --config: the counterfoil binary to test"},
+	{"--gate", "PROGRAM", "the counterfoil binary to test"},
 	{"--reset", "COMMAND", "restore the test environment before each case"},
 	{"--check", "COMMAND", "judge each case's final state, instead of the count"},
 	{"--strict", NULL,
-	 "fail a write that is held for an operator or, in\n"
-	 "version 2, a recovered response that is incomplete"},
+	 "also fail if a retry is held until an operator acts,\n"
+	 "or if a recovered response is incomplete"},
 	{"--yes", NULL, "write to hosts beyond loopback without asking"},
 	{"--timeout", "DURATION",
 	 "limit each start of the command (default: 5m, and\n"
@@ -289,6 +289,15 @@ static int drill_all(const struct command_call *call, const struct wish *wish, s
 	return conclude(&report, wish);
 }
 
+/* The program and its script. Reports are shared, and other arguments may contain secrets. */
+static struct str name_command(char *const *words, struct arena *mem)
+{
+	bool has_script = words[1] && access(words[1], F_OK) == 0;
+
+	return arena_printf(mem, "%s%s%s%s", words[0], has_script ? " " : "",
+			    has_script ? words[1] : "", words[1 + has_script] ? " …" : "");
+}
+
 static int drill_command(const struct command_call *call, const struct wish *wish,
 			 struct arena *mem)
 {
@@ -296,7 +305,10 @@ static int drill_command(const struct command_call *call, const struct wish *wis
 				      .began_ms = env_wall_ms(&env_machine)};
 	int status = command_drill_run(call, &wish->choice, mem, &report);
 
-	return status == EXIT_DONE ? conclude(&report, wish) : status;
+	if (status != EXIT_DONE)
+		return status;
+	report.command = name_command(call->program, mem);
+	return conclude(&report, wish);
 }
 
 /* The first that is given; or NULL. */
@@ -424,27 +436,35 @@ static const struct command command_cases = {
 
 static const struct command *const drill_commands[] = {&command_cases, &command_drill_init, NULL};
 
+static const struct command_section sections[] = {
+	{"Options for a command",
+	 "--strict --reset --check --task --timeout --yes --data --host --profile"},
+	{"Options for a scenario", "--target --kill --start"},
+	{"Options for a file alone", "--gate"},
+	{"Version 1 options", RUN_VERSION_1_OPTIONS},
+	{0},
+};
+
 const struct command command_drill = {
 	.name = "drill",
 	.summary = "tests an agent or an API by injecting faults and counting effects",
 	.usage = "[OPTIONS] -- COMMAND | SCENARIO... [OPTIONS] | --config FILE [OPTIONS]",
-	.text = "With a command, it takes the options of run, and needs --config or a host. Two\n"
-		"runs without deduplication establish the expected writes. The cases are no-fault\n"
-		"and, for each route, timeout, lost-response, error-before, error-after, restart\n"
-		"and early-restart. Each ends as once, held, twice, missing, stuck, wrong or\n"
-		"undone. These are real writes, and some are made twice, so use a test\n"
-		"environment. The options from --reset on apply only to a command.\n"
-		"A scenario is a YAML file that describes a write request, how to count its\n"
-		"effects and where the response has its ID. Verdicts come from effect counts and\n"
-		"the created resource, never from responses alone. Every case makes real writes.\n"
-		"The kill and start commands run under sh -c in their own process groups, and a\n"
-		"server that the drill started is stopped at the end. With --config, the actions "
-		"of\n"
-		"a gateway configuration are tested on a temporary gateway with a mock upstream.\n"
+	.text = "To test a command with its version 2 file:\n"
+		"  counterfoil drill --strict --config counterfoil.yaml -- ./agent\n"
+		"Two unprotected runs show which writes to expect. Each route then meets a\n"
+		"timeout, a lost response, errors and restarts. A case ends as once, held, twice,\n"
+		"missing, stuck, wrong or undone. Held means that a retry was not sent, because\n"
+		"the write's outcome is unknown.\n\n"
+		"To test an API with a scenario, which describes a write and how to count it:\n"
+		"  counterfoil drill scenario.yaml\n\n"
+		"Both make real writes, some of them twice, so use a test environment.\n\n"
+		"To test only a file's actions, against a mock upstream:\n"
+		"  counterfoil drill --config counterfoil.yaml\n\n"
 		"Exit status: 0 every case passed or did not apply, 1 a case failed, 2 invalid\n"
 		"scenario or configuration (nothing was sent), 3 a case could not be evaluated.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
+	.sections = sections,
 	.operands_max = DRILL_SCENARIOS_MAX,
 	.takes_program = true,
 	.commands = drill_commands,

@@ -33,7 +33,7 @@ static const struct command_option options[] = {
 	 "watch an API and use its profile; give a self-hosted\n"
 	 "one as NAME=HOST",
 	 .is_list = true},
-	{"--protect", "RULE", "these writes must not repeat", .is_list = true},
+	{"--protect", "RULE", "declare these writes in a version 2 file", .is_list = true},
 	{"--may-differ", "FIELDS", "a retry may change these fields, or header:NAME",
 	 .is_list = true},
 	{"--downstream-key", "HEADER",
@@ -49,7 +49,7 @@ static const struct command_option options[] = {
 	 "in the file's directory, without a shell",
 	 .is_list = true},
 	{"--same-user", NULL, "a new access token is a renewal, not another caller"},
-	{"--only", "PATTERN", "names a write as run does, in a version 1 file", .is_list = true},
+	{"--only", "PATTERN", "protect these writes in a version 1 file", .is_list = true},
 	{"--idempotent", "PATTERN", "repeating these writes is harmless", .is_list = true},
 	{"--read", "PATTERN", "these requests change nothing", .is_list = true},
 	{"--output", "FILE", "the file to write (default: counterfoil.yaml)", .alias = "--config"},
@@ -327,28 +327,36 @@ static int run(const struct command_call *call)
 	return status;
 }
 
+static const struct command_section sections[] = {
+	{"Options for the --protect before them",
+	 "--may-differ --downstream-key --search --search-command"},
+	{"Version 1 options", "--only",
+	 "A script that gives a host without --protect or --same-user also gets version 1.\n"},
+	{0},
+};
+
 const struct command command_init = {
 	.name = "init",
-	.summary = "runs a command once, and writes a file that names its writes",
+	.summary = "runs a command once, and writes a file that declares its writes",
 	.usage = "[--host NAME]... [OPTIONS] -- COMMAND [ARGUMENTS]",
 	.text = "Runs the command without protection, so its writes are real, and lists them by\n"
 		"route, operation or tool. It sees the given hosts, and the MCP servers that the\n"
 		"command starts through counterfoil mcp. On a terminal, it asks for what the\n"
-		"options leave open.\n"
-		"\n"
+		"options leave open.\n\n"
 		"  counterfoil init --host api.test.example \\\n"
 		"    --protect 'POST /v1/payments by invoice_id' \\\n"
-		"    --search 'GET /v1/payments?invoice_id={invoice_id}' -- ./agent\n"
-		"\n"
+		"    --search 'GET /v1/payments?invoice_id={invoice_id}' -- ./agent\n\n"
 		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', and needs by or\n"
-		"per task. A PATTERN is as for run. --search, --search-command, --may-differ and\n"
-		"--downstream-key belong to the --protect before them.\n"
+		"per task. These form the business key. A PATTERN is a route such as\n"
+		"'POST /orders/*/refunds', tool:NAME for an MCP tool, or op:NAME for a GraphQL,\n"
+		"AWS or JSON-RPC operation.\n\n"
 		"The file has no credential and no value of a field. An existing file is never\n"
-		"overwritten. Test the result with counterfoil drill.\n"
+		"overwritten. Test the result with counterfoil drill.\n\n"
 		"Exit status: 0 the file was written, 1 the command failed or does not fit the\n"
 		"answers, 2 invalid options (the command was not run).\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
+	.sections = sections,
 	.takes_program = true,
 	.run = run,
 };

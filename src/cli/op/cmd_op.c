@@ -73,7 +73,7 @@ static const struct command_option list_options[] = {
 	{"--limit", "N", "page size, up to 200"},
 	{"--cursor", "CURSOR", "continue from an earlier page"},
 	{"--needs-operator", NULL, "only unknown operations that still block something"},
-	{"--held", NULL, "only operations that held a request; op show displays it"},
+	{"--held", NULL, "only those with a held retry or a possible repeat"},
 	ADMIN_OPTIONS,
 };
 
@@ -349,16 +349,16 @@ static const struct command command_show = {
 	.name = "op show",
 	.summary = "shows one operation and its attempts",
 	.usage = "OP [--response] [--json]",
-	.text = "OP is an operation ID, or a key or reference that only one operation has.\n\n"
+	.text = "OP is an operation ID, or an idempotency key, business key or reference that\n"
+		"only one operation has.\n\n"
 		"Shows the request, state, response, business key, lock, budget and job, and a\n"
 		"timeline of client attempts, gateway activity and operator decisions. With "
 		"--json,\n"
 		"an attempt's `delivered` is false if the client disconnected before the "
 		"response,\n"
-		"and null if no delivery failure is known.\n"
-		"\n"
-		"Operators also see the requests that OP held and, if its outcome is or was\n"
-		"unknown, what it sent. There and in --response, credentials are masked.\n",
+		"and null if no delivery failure is known.\n\n"
+		"Operators also see held retries and possible repeats. If the outcome is or was\n"
+		"unknown, they see what OP sent. Credentials are masked, also in --response.\n",
 	.options = show_options,
 	.option_count = sizeof(show_options) / sizeof(show_options[0]),
 	.operands_min = 1,

@@ -22,7 +22,8 @@ static void print_permitted(const struct command_call *call, struct admin_client
 		       STR_ARG(id));
 	else if (op_member_text(client->json, "scope", &client->mem).len &&
 		 !str_equal(allows, STR("identical")))
-		printf("The next write that is held because of %.*s will run, as a new operation.\n"
+		printf("The next write that is refused because of %.*s will run, as a new "
+		       "operation.\n"
 		       "Its run may then send other writes to that route too.\n",
 		       STR_ARG(id));
 	else
@@ -30,7 +31,7 @@ static void print_permitted(const struct command_call *call, struct admin_client
 		       "operation.\n",
 		       STR_ARG(id));
 	if (json_member(client->json, STR("needs")))
-		printf("Unless it was held, it needs a new idempotency key, or --free-key.\n");
+		printf("Unless it was refused, it needs a new idempotency key, or --free-key.\n");
 	if (str_equal(allows, STR("different")) && str_equal(state, STR("unknown")))
 		printf("An identical write stays held until op resolve records the outcome.\n");
 	else if (str_equal(allows, STR("different")))
@@ -63,18 +64,17 @@ static int run_repeat(const struct command_call *call)
 
 const struct command command_op_repeat = {
 	.name = "op repeat",
-	.summary = "lets a write without an idempotency key run again",
+	.summary = "lets a write run again, as after a refund",
 	.usage = "OP [--free-key] [--why TEXT] [--json]",
-	.text = "Use it when the gateway took an intended repeat for a retry. It sends nothing. "
-		"The\n"
-		"next request that is identical to OP runs once, as a new operation. If the "
-		"outcome\n"
-		"of OP is unknown, check the upstream first, because both may take effect.\n"
-		"If a task held a write because of OP, that write runs instead, even if it "
-		"differs.\n\n"
-		"Use --free-key when the effect of OP was undone, as with a voided payment. The\n"
-		"next write with its business key then runs, and takes the key. If OP has none\n"
-		"and was made in a run, a run may use its idempotency key once more.\n",
+	.text = "Use --free-key when the effect of OP was undone, as with a voided payment. The\n"
+		"next write with its business key is then sent. The command itself sends "
+		"nothing.\n\n"
+		"Without --free-key, it corrects version 1's guess that a request was a retry.\n"
+		"The next request that is identical to OP runs once. If a task refused another\n"
+		"write because of OP, that write runs instead. If OP is unknown, check the\n"
+		"upstream first, because both may take effect.\n\n"
+		"For a version 1 run's write without a business key, --free-key lets a run use\n"
+		"its idempotency key once more.\n",
 	.options = repeat_options,
 	.option_count = sizeof(repeat_options) / sizeof(repeat_options[0]),
 	.operands_min = 1,

@@ -162,12 +162,13 @@ static const struct command command_check = {
 
 static const char starter[] =
 	"# A short configuration to start from. `counterfoil config example` lists every setting.\n"
-	"data: ./counterfoil-data\n"
-	"\n"
+	"# It follows version 1. For version 2, add `version: 2`, declare every write as an "
+	"action,\n"
+	"# and give clients an API key. An action with `unique` then needs no idempotency key.\n"
+	"data: ./counterfoil-data\n\n"
 	"upstreams:\n"
 	"  default:\n"
-	"    url: http://127.0.0.1:9000        # your API\n"
-	"\n"
+	"    url: http://127.0.0.1:9000        # your API\n\n"
 	"# Every write with an Idempotency-Key is protected. An action adds rules to one route.\n"
 	"actions:\n"
 	"  tickets.create:\n"
@@ -196,6 +197,8 @@ static const struct command command_example = {
 	.name = "config example",
 	.summary = "prints a commented configuration with every setting",
 	.usage = "[--starter]",
+	.text = "Both forms are version 1 files, which protect undeclared writes too. For a\n"
+		"version 2 file, use `counterfoil init` or the first comment of the long form.\n",
 	.options = example_options,
 	.option_count = 1,
 	.run = run_example,
@@ -272,6 +275,7 @@ static const struct command command_import = {
 		"DELETE\n"
 		"becomes an action with its route and its JSON or form fields. Comments mark what\n"
 		"to review, such as business keys. The output passes `config check`.\n"
+		"It is a version 1 file, which `config upgrade` converts.\n"
 		"Counts and omissions go to stderr. Exits with status 2 if nothing was imported.\n",
 	.options = import_options,
 	.option_count = sizeof(import_options) / sizeof(import_options[0]),

@@ -73,7 +73,7 @@ const struct command command_config_upgrade = {
 	.summary = "prints the version 2 form of a configuration",
 	.usage = "FILE",
 	.text = "Keeps the comments, variables and business keys of FILE, and does not change it.\n"
-		"Lists on stderr each behaviour that changes, and the writes that need a key.\n"
+		"Lists on stderr what changes, and the writes that need a business key.\n"
 		"The variables that FILE uses must be set. Exits 1 if the result needs a\n"
 		"correction, and 2 if FILE is invalid.\n",
 	.operands_min = 1,

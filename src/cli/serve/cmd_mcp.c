@@ -67,15 +67,15 @@ static const struct command_option options[] = {
 	 "always let tools that match this glob run again;\n"
 	 "only if running them twice is harmless",
 	 .is_list = true},
-	{"--guard", "PATTERN", "hold identical calls of tools that match this glob",
+	{"--guard", "PATTERN", "refuse identical calls of tools that match this glob",
 	 .is_list = true},
 	{"--approve", "PATTERN", "require approval for tools that match this glob",
 	 .is_list = true},
 	{"--repeat-window", "DURATION",
-	 "how long an identical call is held after its\n"
+	 "how long an identical call is refused after its\n"
 	 "result was delivered (default: mcp.repeat_window);\n"
 	 "giving it makes every write tool guarded"},
-	{"--config", "FILE", "configuration file (default: the directory's last one)"},
+	{"--config", "FILE", "the file that declares the writes"},
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
@@ -301,6 +301,8 @@ static int run(const struct command_call *call)
 		mcp_launch_save(getenv(ATTACH_DRILL_VARIABLE), attach.hello.scope, proxy.command);
 	attach.data = proxy.data;
 	status = mcp_config_prepare(call->command, proxy.config, NULL, &attach, configured);
+	if (status == EXIT_DONE && !proxy.config)
+		local_name_unused_file(attach.hello.config);
 	if (status == EXIT_DONE && container_detect(&proxy.run.container, attach.data))
 		status = fork_wrapper(&proxy);
 	if (status == EXIT_DONE && proxy.is_wanted)
@@ -418,14 +420,23 @@ static int run_tools(const struct command_call *call)
 	return status;
 }
 
+static const struct command_section sections[] = {
+	{"Version 1 options", "--only --read --repeatable --idempotent --guard --repeat-window",
+	 "A version 2 file rejects these. Without a file of its own or of its run, a\n"
+	 "wrapper follows version 1, which guesses retries from their arguments. It then\n"
+	 "uses the data directory's last version 1 file. See docs/version-1/README.md.\n"},
+	{0},
+};
+
 static const struct command command_mcp_tools = {
 	.name = "mcp tools",
-	.summary = "shows which tools of a server are repeatable or guarded",
+	.summary = "shows how each tool of a server is protected",
 	.usage = "[OPTIONS] [--wrap] -- COMMAND [ARGUMENTS]",
 	.text = "Starts the server, lists its tools and prints the kind of each, with the reason.\n"
 		"It calls no tool. Give it the options that the server is wrapped with.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
+	.sections = sections,
 	.takes_program = true,
 	.run = run_tools,
 };
@@ -437,25 +448,19 @@ const struct command command_mcp = {
 	.name = "mcp",
 	.summary = "wraps a stdio MCP server, or serves an API as tools",
 	.usage = "[OPTIONS] [--wrap -- COMMAND [ARGUMENTS]]",
-	.text = "Put this before a server's command in the host's configuration. Reads always "
-		"run.\n"
-		"Writes are recorded, and a retry of a lost one gets its result. Once a result "
-		"was\n"
-		"delivered, an identical call runs again if the tool is repeatable, and is held "
-		"if\n"
-		"it is guarded. counterfoil mcp tools shows the kind of each tool.\n"
-		"--only 'TOOL by FIELD[,FIELD...] [for DURATION]' runs one call for each value of\n"
-		"those arguments, and gives repeats its result. Other calls then run unchanged.\n"
-		"With --profile or --host, the server's HTTP requests go through the proxy of\n"
-		"counterfoil run, so the retry of a failed call can recover a lost response.\n"
-		"A PATTERN such as 'POST /issues' then applies to those requests.\n"
+	.text = "Put it before a server's command in the MCP host's configuration:\n"
+		"  counterfoil mcp --config /path/counterfoil.yaml --name shop --wrap -- "
+		"./server\n\n"
+		"The version 2 file declares each write, as in `tool: shop/pay_invoice`. That\n"
+		"tool runs once per business key or idempotency key. A retry gets the stored\n"
+		"result. By default, other writes are only recorded. Reads always run.\n\n"
 		"Without --wrap, it serves the gateway's own tools: one for each declared action,\n"
-		"counterfoil_request, counterfoil_status and counterfoil_cancel.\n"
-		"Servers with the same data directory share one gateway, which is started in the\n"
-		"background if needed. Exits 0 on SIGTERM, or on EOF once pending requests are\n"
-		"answered, and 1 if the server or the gateway stops.\n",
+		"counterfoil_request, counterfoil_status and counterfoil_cancel.\n\n"
+		"A background gateway is started if needed. The exit status is 0 after SIGTERM or\n"
+		"the end of the input, and 1 if the server or the gateway stops.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
+	.sections = sections,
 	.takes_program = true,
 	.commands = commands,
 	.run = run,

@@ -39,7 +39,9 @@ static const struct command_option options[] = {
 	{"--yes", NULL, "do not ask before changing the files that were found"},
 	{"--approve", "PATTERN", "require approval for tools that match this glob",
 	 .is_list = true},
-	{"--config", "FILE", "start every server with this configuration file"},
+	{"--config", "FILE",
+	 "start every server with this file, which declares\n"
+	 "the writes; without it, they follow version 1"},
 	{"--profile", "NAME",
 	 "intercept the servers' requests to an API and apply\n"
 	 "its profile; give a self-hosted one as NAME=HOST",

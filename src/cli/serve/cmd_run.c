@@ -43,15 +43,15 @@ enum { PATTERN_SHOWN_MAX = 200 };
 static const struct command_option options[] = {
 	RUN_RULE_OPTIONS,
 	{"--config", "FILE",
-	 "configuration file (default: the last version 1 file\n"
-	 "of the data directory; never ./counterfoil.yaml)"},
+	 "the file that declares the writes; always name it,\n"
+	 "even if it is ./counterfoil.yaml"},
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
 	{"--gateway", "URL",
-	 "use the proxy listener of a central gateway,\n"
-	 "with the API key or JWT in COUNTERFOIL_KEY, or in the\n"
-	 "file that COUNTERFOIL_KEY_FILE names"},
+	 "use a central gateway and its file; the only other\n"
+	 "option is then --task. Put the API key or JWT in\n"
+	 "COUNTERFOIL_KEY, or its path in COUNTERFOIL_KEY_FILE"},
 };
 
 static const size_t pattern_options[PATTERN_NONE] = {
@@ -385,37 +385,31 @@ static int run(const struct command_call *call)
 	child_follow(&child);
 }
 
+static const struct command_section sections[] = {
+	{"Version 1 options", RUN_VERSION_1_OPTIONS,
+	 "A version 2 file rejects these. Without --config, a local run follows version 1,\n"
+	 "which guesses retries from their content and can be wrong. It then uses the data\n"
+	 "directory's last version 1 file. Its tasks replay across credentials, so give\n"
+	 "test and live work different task IDs. See docs/version-1/README.md.\n"},
+	{0},
+};
+
 const struct command command_run_agent = {
 	.name = "run",
 	.summary = "runs a command and protects its HTTP writes through a proxy",
-	.usage = "[--host NAME]... [OPTIONS] -- COMMAND [ARGUMENTS]",
-	.text = "Sets the proxy and CA variables for the command, and start-up hooks for Node.js\n"
-		"and Python. Requests to the given hosts, and to those in upstreams.NAME.hosts,\n"
-		"go through the gateway, so a retried write does not run twice. All other traffic\n"
-		"passes unchanged. A program that pins certificates, or that has no hook and\n"
-		"ignores these variables, is not protected. Without a host, nothing is decrypted,\n"
-		"and the run lists the hosts that the command contacted.\n"
-		"--only 'PATTERN by FIELD[,FIELD...] [for DURATION]' sends one write for each\n"
-		"value of those fields, and gives repeats its result, for 30 days by default.\n"
-		"Without by, an identical repeat is held. Other writes are sent unchanged.\n"
-		"With --task, a write that already succeeded gets its first response again, even\n"
-		"with a new credential. A different write to a route where the task created\n"
-		"something may be held, unless you pass --exact. The ID must name the project\n"
-		"and the work, and differ between test and live credentials.\n"
-		"With COUNTERFOIL_TASK_SECRET (16 bytes or more), a task also finds what a\n"
-		"profile marked in its runs on other machines.\n"
-		"A PATTERN is a method or *, a space, and a glob for the path without its query.\n"
-		"For the tools of a remote MCP server, it is tool: and a glob for their names.\n"
-		"For a GraphQL mutation, AWS operation or JSON-RPC method, it is op: and a glob.\n"
-		"With --gateway, a central gateway sets the hosts and rules and keeps the\n"
-		"records, so --task is the only other option. The command does not get the key,\n"
-		"and does not start if the gateway is unreachable.\n"
-		"Runs and MCP servers with the same data directory share one gateway, which is\n"
-		"started in the background if needed. Prints a summary line to stderr, and below\n"
-		"it the writes that need attention. Exits as the command does: 126 if it cannot\n"
-		"be executed, and 127 if it is not found.\n",
+	.usage = "[--config FILE] [OPTIONS] -- COMMAND [ARGUMENTS]",
+	.text = "  counterfoil run --config counterfoil.yaml -- ./agent\n\n"
+		"Each write that the version 2 file declares is sent once per business key or\n"
+		"idempotency key. A retry gets the stored response. By default, other writes are\n"
+		"only recorded. `counterfoil init` writes such a file.\n\n"
+		"The command must obey HTTPS_PROXY, or run on Node.js or Python. It must not pin\n"
+		"certificates. Hosts that neither the file nor an option names are not "
+		"decrypted.\n\n"
+		"A report goes to stderr. The exit status is the command's, or 126 if it cannot\n"
+		"be executed and 127 if it is not found.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
+	.sections = sections,
 	.takes_program = true,
 	.run = run,
 };

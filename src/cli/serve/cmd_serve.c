@@ -30,14 +30,14 @@ enum {
 };
 
 static const struct command_option options[] = {
-	{"--config", "FILE", "configuration file (see counterfoil config example)"},
-	{"--listen", "ADDRESS", "data listener (default 127.0.0.1:8080; port 0 picks a free port)"},
+	{"--config", "FILE", "configuration file, such as the one that init wrote"},
+	{"--listen", "ADDRESS", "data listener (default 127.0.0.1:8080; port 0: any)"},
 	{"--admin", "ADDRESS", "admin listener (default 127.0.0.1:8081)"},
 	{"--proxy", "ADDRESS", "open the proxy listener, as proxy.listen does"},
-	{"--upstream", "URL", "URL of the default upstream; makes --config optional"},
+	{"--upstream", "URL", "URL of the default upstream"},
 	{"--profile", "PROFILE",
-	 "API profile of the default upstream, by name or path (see\n"
-	 "counterfoil config profiles); makes --config optional"},
+	 "API profile of the default upstream, by name or path\n"
+	 "(see counterfoil config profiles)"},
 	{"--data", "DIR",
 	 "data directory (default: the configuration's; without\n--config, COUNTERFOIL_DATA or "
 	 "./counterfoil-data)"},
@@ -135,6 +135,10 @@ static int run(const struct command_call *call)
 
 	if (!overrides.data && !call->options[OPTION_CONFIG])
 		overrides.data = local_named_directory();
+	/* In a log, the notice would be the only line that is not JSON. */
+	if (!call->options[OPTION_CONFIG] && !overrides.is_background &&
+	    (isatty(STDERR_FILENO) || !(overrides.upstream || overrides.profile)))
+		local_name_unused_file("");
 	if (problem) {
 		command_message("socket activation: %s", problem);
 		return EXIT_USAGE;
@@ -171,20 +175,28 @@ int serve_gateway(const char *file, const struct settings_override *overrides,
 	return r == 0 ? EXIT_DONE : EXIT_NOT_SO;
 }
 
+static const struct command_section sections[] = {
+	{"Version 1 options, unless --config names a version 2 file", "--upstream --profile",
+	 "Either one makes --config optional. The gateway then follows version 1. It needs\n"
+	 "no API key, and deduplicates writes by their Idempotency-Key header.\n"},
+	{0},
+};
+
 const struct command command_serve = {
 	.name = "serve",
 	.summary = "runs the gateway",
 	.usage = "[--config FILE] [--upstream URL] [--profile PROFILE] [OPTIONS]",
-	.text = "Prints both listener addresses and a single-use console sign-in link that is "
-		"valid\n"
-		"for one hour, then logs JSON lines to stderr. SIGTERM stops accepting "
-		"connections,\n"
-		"finishes in-flight requests and exits 0. SIGHUP reloads the configuration, "
-		"keeping\n"
-		"the old one if the new one is invalid. Options override the configuration file;\n"
-		"see counterfoil.yaml(5). Sockets passed by systemd override both.\n"
-		"If a balancer checks /readyz, SIGTERM first gives it time to move its traffic.\n",
+	.text = "  counterfoil serve --config counterfoil.yaml --proxy 127.0.0.1:8082\n\n"
+		"Each write that the version 2 file declares is sent once per business key or\n"
+		"idempotency key. By default, clients need an API key: see `counterfoil key`.\n"
+		"Options override the file, and sockets from systemd override both.\n\n"
+		"Prints the listeners' addresses and a console sign-in link, which works once\n"
+		"within an hour. Then it logs JSON lines to stderr.\n\n"
+		"SIGHUP reloads the file, unless it is invalid. SIGTERM finishes the requests in\n"
+		"flight and exits 0. A balancer that checks /readyz first gets time to move "
+		"away.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
+	.sections = sections,
 	.run = run,
 };

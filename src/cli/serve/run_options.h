@@ -15,8 +15,8 @@
 	 "as in 'POST /v1/payments by invoice_id'", \
 	 .is_list = true}, \
 	{"--task", "ID", \
-	 "name the work, such as issue-49: a later run with\n" \
-	 "this ID does not repeat what this one created"}, \
+	 "name the work, such as shop/issue-49: a `per: task`\n" \
+	 "write is sent once for all runs with this ID"}, \
 	{"--exact", NULL, \
 	 "in a task, replay identical writes and send all\n" \
 	 "others; for scripts and agents that resume"}, \
@@ -25,7 +25,7 @@
 	 "this glob the first response, also in later runs", \
 	 .is_list = true}, \
 	{"--guard", "PATTERN", \
-	 "hold identical repeats of requests that match\n" \
+	 "refuse identical repeats of requests that match\n" \
 	 "this glob, such as 'POST /repos/*/issues'", \
 	 .is_list = true}, \
 	{"--repeatable", "PATTERN", \
@@ -40,5 +40,8 @@
 	 .is_list = true}, \
 	{"--observe", NULL, "only report the repeats that would have been stopped"}
 /* clang-format on */
+
+#define RUN_VERSION_1_OPTIONS                                                                      \
+	"--only --exact --once --guard --repeatable --idempotent --read --observe"
 
 #endif

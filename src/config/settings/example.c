@@ -7,6 +7,7 @@
  */
 #include "config/settings/table.h"
 
+#include "config/settings/version.h"
 #include "config/version.h"
 
 enum { COMMENT_WIDTH = 92, COMMENT_MAX = 1024, INDENT = 2 };
@@ -87,6 +88,17 @@ static int write_heading(FILE *out, struct str section, struct str last)
 	return INDENT;
 }
 
+static void write_version_note(FILE *out, int indent, const struct setting *setting)
+{
+	const char *value = version_2_default(setting->name);
+
+	if (value)
+		fprintf(out, "%*s# The default in version 2 is %s.\n", indent, "", value);
+	else if (setting->needs_version_2 || version_replacement(setting->name))
+		fprintf(out, "%*s# Version %d only.\n", indent, "",
+			setting->needs_version_2 ? 2 : 1);
+}
+
 static void write_setting(FILE *out, const struct setting *setting, int indent)
 {
 	const char *dot = strrchr(setting->name, '.');
@@ -100,6 +112,7 @@ static void write_setting(FILE *out, const struct setting *setting, int indent)
 	snprintf(comment, sizeof(comment), "%s%s%s", setting->help, range,
 		 setting->needs_restart ? " Changing it requires a restart." : "");
 	write_comment(out, indent, comment);
+	write_version_note(out, indent, setting);
 	fprintf(out, "%*s%s%s: %s\n", indent, "", is_live ? "" : "# ",
 		dot ? dot + 1 : setting->name, value);
 	if (setting->default_value && setting->example)
@@ -501,6 +514,7 @@ static void write_line(FILE *out, const char *prefix, const struct example_line 
 			 setting->default_value ? setting->default_value : "",
 			 setting->default_value ? "." : "");
 		write_comment(out, line->level * INDENT, comment);
+		write_version_note(out, line->level * INDENT, setting);
 	}
 	fprintf(out, "%*s# %s\n", line->level * INDENT, "", line->text);
 }
@@ -542,14 +556,23 @@ void settings_write_example(FILE *out)
 	struct str section = STR("");
 	int indent = 0;
 
-	fputs("# For a short file to start from, run `counterfoil config example --starter`.\n#\n"
-	      "# Counterfoil configuration with every setting. Values are the defaults, except for "
-	      "the\n"
-	      "# upstream url; settings without a default are commented out. Durations are "
-	      "integers with\n"
-	      "# ms, s, m, h or d. Sizes are bytes, or integers with KiB, MiB, GiB, KB, MB or GB.\n"
-	      "# Values can use environment variables as ${NAME} or ${NAME:-default}; $${ is a "
-	      "literal ${.\n"
+	fputs("# Every setting. `counterfoil config example --starter` prints a short file.\n"
+	      "#\n"
+	      "# Start a new file with version 2, as `counterfoil init` does:\n"
+	      "#\n"
+	      "#   version: 2\n"
+	      "#   upstreams:\n"
+	      "#     default: {url: \"http://127.0.0.1:9000\"}\n"
+	      "#   actions:\n"
+	      "#     tickets: {route: POST /v1/tickets}    # once per Idempotency-Key\n"
+	      "#     payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}\n"
+	      "#\n"
+	      "# The listing below declares no write, so it follows version 1, which protects\n"
+	      "# undeclared writes too. Its values are that version's defaults, except for the "
+	      "url.\n"
+	      "# Durations have a unit: ms, s, m, h or d. Sizes are bytes, or have a unit such as "
+	      "MiB.\n"
+	      "# ${NAME} and ${NAME:-default} insert environment variables; $${ is a literal ${.\n"
 	      "# Validate a file with `counterfoil config check FILE`.\n\n",
 	      out);
 	for (size_t i = 0; (setting = setting_at(i)); i++) {
@@ -594,15 +617,18 @@ static void write_manual_row(FILE *out, const struct settings_row *row)
 	write_roff(out, row->name);
 	fputc('\n', out);
 	write_roff(out, row->help);
-	if (version_replacement(row->name))
-		fputs(" Version 1 only.", out);
+	if (setting_find(str_from(row->name))->needs_version_2)
+		fputs(" Needs version 2.", out);
 	fputs("\n.br\nTakes ", out);
 	write_roff(out, row->type);
 	if (row->range[0]) {
 		fputs(": ", out);
 		write_roff(out, row->range);
 	}
-	if (row->default_value) {
+	if (version_2_default(row->name)) {
+		fprintf(out, "; default %s (version 1: %s)", version_2_default(row->name),
+			row->default_value);
+	} else if (row->default_value) {
 		fputs("; default ", out);
 		write_roff(out, row->default_value);
 	}
@@ -613,6 +639,13 @@ void settings_write_manual(FILE *out)
 {
 	struct settings_row row;
 
-	for (size_t i = 0; settings_row_at(i, &row); i++)
-		write_manual_row(out, &row);
+	for (size_t i = 0; settings_row_at(i, &row); i++) {
+		if (!version_replacement(row.name))
+			write_manual_row(out, &row);
+	}
+	fputs(".SH VERSION 1 SETTINGS\n", out);
+	for (size_t i = 0; settings_row_at(i, &row); i++) {
+		if (version_replacement(row.name))
+			write_manual_row(out, &row);
+	}
 }

@@ -16,10 +16,8 @@ static const struct setting listener_rows[] = {
 	 .at = IN(version),
 	 .default_value = "1",
 	 .range = "1 to 2",
-	 .help = "The rules that this file follows. In version 2, a declared write has one key and "
-		 "one fingerprint wherever it enters, and nothing is guessed. It changes three "
-		 "defaults: accounts.from to key, client_mode to transparent and undeclared to "
-		 "record. `counterfoil config upgrade` converts a file."},
+	 .help = "The rules that this file follows. Write `version: 2` in every new file. A file "
+		 "without it follows version 1, and `counterfoil config upgrade` converts it."},
 	{.name = "listen",
 	 .kind = KIND_ADDRESS,
 	 .at = IN(listen),
@@ -119,9 +117,8 @@ static const struct setting listener_rows[] = {
 	 .at = IN(proxy.listen),
 	 .example = "127.0.0.1:8082",
 	 .needs_restart = true,
-	 .help = "Address of the proxy listener, which intercepts the upstreams' hosts for "
-		 "agents on other machines. It is plain HTTP, and needs accounts.from: key or "
-		 "jwt. In version 1, it makes every action a named write."},
+	 .help = "Address of the proxy listener, which intercepts the upstreams' hosts for agents "
+		 "on other machines. It is plain HTTP, and needs accounts.from: key or jwt."},
 	{.name = "proxy.tunnel",
 	 .kind = KIND_STRINGS,
 	 .at = IN(proxy.tunnel),
@@ -137,36 +134,32 @@ static const struct setting general_rows[] = {
 	 .at = IN(accounts.from),
 	 .default_value = "credential",
 	 .range = "credential | key | jwt | header | project",
-	 .help = "How a request's account is determined. `credential` makes each distinct "
-		 "credential an account, without verifying it. `key` uses gateway API keys "
-		 "(counterfoil key create), sent as a bearer token or in Counterfoil-Key and "
-		 "never forwarded. `jwt` uses a claim of a verified JWT, so a renewed token "
-		 "keeps its account. `header` uses a header set by a trusted proxy. "
-		 "`project` is like `credential`, but the file's runs and wrappers are one caller: "
-		 "a new access token gets the first result of a business key. Test and live "
-		 "credentials then need separate data directories."},
+	 .help = "Where a listener gets a request's account. `key` uses an API key from "
+		 "`counterfoil key create`, sent as a bearer token or in Counterfoil-Key. `jwt` "
+		 "uses a claim of a verified JWT. `header` uses a header that a trusted proxy "
+		 "sets. `credential` makes each distinct credential an account, without verifying "
+		 "it. `project` exists only in version 1."},
 	{.name = "accounts.credential_headers",
 	 .kind = KIND_HEADER_NAMES,
 	 .at = IN(accounts.credential_headers),
 	 .example = "[X-Api-Key]",
-	 .help = "Headers that carry the caller's credential, in addition to Authorization, when "
-		 "accounts.from is `credential`. A request with none of them is identified by "
-		 "the usual API key and token headers, cookies and query tokens."},
+	 .help = "Headers besides Authorization that carry the caller's credential, such as "
+		 "X-Api-Key. A request with another value is another caller's."},
 	{.name = "accounts.tenant_headers",
 	 .kind = KIND_HEADER_NAMES,
 	 .at = IN(accounts.tenant_headers),
 	 .example = "[X-Workspace]",
-	 .help = "Headers that select a tenant, in addition to built-in ones such as "
-		 "Stripe-Account. A response is never replayed across their values, and "
-		 "approvers see them."},
+	 .help = "Headers that select a tenant, such as Stripe-Account. Each value has its own "
+		 "business keys and stored responses. Approvers see the value."},
 	{.name = "accounts.credential_changed",
 	 .kind = KIND_CHOICE,
 	 .at = IN(accounts.credential_changed),
 	 .default_value = "reject",
 	 .range = "reject | allow",
-	 .help = "How to handle an apparent retry under a new credential when the first request "
-		 "may have executed. `reject` returns 409 credential-changed. `allow` treats it "
-		 "as another account's request, which can execute the write twice."},
+	 .help = "With accounts.from: credential, how to handle a retry that has the same "
+		 "idempotency key and a new credential. `reject` returns 409 credential-changed. "
+		 "`allow` treats it as another account's request, which can execute the write "
+		 "twice."},
 	{.name = "accounts.anonymous_responses",
 	 .kind = KIND_CHOICE,
 	 .at = IN(accounts.anonymous_responses),
@@ -192,7 +185,7 @@ static const struct setting general_rows[] = {
 	 .at = IN(accounts.jwt.refresh_ms),
 	 .default_value = "10m",
 	 .range = "1s to 24h",
-	 .help = "How often the JWKS URL is fetched. A JWT with an unknown key triggers an "
+	 .help = "How often the JWKS URL is fetched. A JWT with an unknown signing key triggers an "
 		 "earlier fetch and waits for it."},
 	{.name = "accounts.jwt.issuer",
 	 .kind = KIND_TEXT,
@@ -279,15 +272,15 @@ static const struct setting general_rows[] = {
 	 .at = IN(auth.check.if_unknown),
 	 .default_value = "refuse",
 	 .range = "refuse | allow",
-	 .help = "What to do when the check is inconclusive. `refuse` returns 503, and the "
-		 "caller can retry with the same key. `allow` serves the request."},
+	 .help = "What to do when the check is inconclusive. `refuse` returns 503, and the caller "
+		 "can retry. `allow` serves the request."},
 
 	{.name = "tokens.required",
 	 .kind = KIND_BOOL,
 	 .at = IN(tokens.required),
 	 .default_value = "true",
 	 .help = "Reject protected requests that have no idempotency key. If false, they are "
-		 "forwarded unprotected. Declared actions always require a key unless they are "
+		 "forwarded unprotected. Declared actions always require one unless they are "
 		 "natural."},
 	{.name = "tokens.header",
 	 .kind = KIND_HEADER,
@@ -305,25 +298,25 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_HEADER_NAMES,
 	 .at = IN(tokens.ignore_cookies),
 	 .example = "[lb_node]",
-	 .help = "Cookies that may differ in the same way, in addition to built-in routing and "
-		 "analytics cookies."},
+	 .help = "Cookies that a retry may change, in addition to built-in routing and analytics "
+		 "cookies."},
 	{.name = "tokens.retention",
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.retention_ms),
 	 .default_value = "24h",
 	 .range = "100ms to forever",
-	 .help = "How long a finished operation is stored and replayed. Pending operations never "
-		 "expire, except an unknown write without a key, this long after it has stopped "
-		 "blocking retries, and a version 2 write that never executed and awaits its "
-		 "client's retry."},
+	 .help = "How long a finished operation is stored and replayed. A business key lasts for "
+		 "unique.for instead. A write with an unknown outcome keeps its business key or "
+		 "idempotency key until it is resolved. In version 2, a write that never executed "
+		 "also expires if its client does not retry."},
 	{.name = "tokens.tombstones",
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.tombstones_ms),
 	 .default_value = "30d",
 	 .range = "0s to forever",
-	 .help = "How long an idempotency key is still rejected after its retention ends, so "
-		 "that a late retry cannot execute again. With 0s the key is reusable as soon as "
-		 "its operation is purged."},
+	 .help = "How long an idempotency key is still rejected after its retention ends, so that "
+		 "a late retry cannot execute again. With 0s it is reusable as soon as its "
+		 "operation is purged."},
 	{.name = "tokens.max_wait",
 	 .kind = KIND_DURATION,
 	 .at = IN(tokens.max_wait_ms),
@@ -349,19 +342,19 @@ static const struct setting general_rows[] = {
 	 .at = IN(undeclared),
 	 .default_value = "protect",
 	 .range = "protect | pass | deny | record",
-	 .help = "How to handle writes that match no action. `protect` deduplicates them, `pass` "
-		 "forwards them without any protection, and `deny` rejects them. "
-		 "`record` forwards them unchanged and records them, and makes the actions named "
-		 "writes. An upstream with a profile keeps its protection under `record`."},
+	 .help = "How to handle writes that match no action. `record` sends and records each one, "
+		 "so a retry executes again. `pass` only sends them, and `deny` rejects them. "
+		 "Version 2 requires this setting with a stored credential or an approval. "
+		 "`protect`, which deduplicates them, exists only in version 1."},
 	{.name = "old_keys",
 	 .kind = KIND_CHOICE,
 	 .at = IN(old_keys),
 	 .default_value = "check",
 	 .range = "check | own | ignore",
-	 .help = "Whether the business keys, locks and budgets that release 0.3.0 or earlier, or "
-		 "`serve`, stored belong to this project's servers. `check` looks at where each "
-		 "write went, and rejects a request if that is unclear. Only a background gateway "
-		 "reads this."},
+	 .help = "Business keys, locks and budgets from `serve`, or from release 0.3.0 or earlier, "
+		 "belong to no project. With `own`, a background gateway counts them as this "
+		 "file's. With `ignore`, it does not. With `check`, it looks at where each write "
+		 "went, and rejects a request if that is unclear."},
 	{.name = "without_token",
 	 .kind = KIND_CHOICE,
 	 .at = IN(without_token),
@@ -377,31 +370,31 @@ static const struct setting general_rows[] = {
 	 .at = IN(repeat_window_ms),
 	 .default_value = "10m",
 	 .range = "0s to forever",
-	 .help = "How long after an HTTP write an identical request without a key may be its "
-		 "retry. tokens.retention limits it."},
+	 .help = "How long after an HTTP write an identical request without an idempotency key may "
+		 "be its retry. tokens.retention limits it."},
 	{.name = "reads",
 	 .kind = KIND_ROUTES,
 	 .at = IN(reads),
 	 .default_value = "[]",
 	 .example = "[POST /search]",
-	 .help = "Routes that only read although their method is protected. They are forwarded "
-		 "without an idempotency key."},
+	 .help = "Routes that only read despite their method, such as POST /v1/search. They are "
+		 "always forwarded."},
 	{.name = "graphql",
 	 .kind = KIND_ROUTE_PATHS,
 	 .at = IN(graphql),
 	 .default_value = "[]",
 	 .example = "[/graphql]",
 	 .help = "Paths of GraphQL endpoints. Queries are forwarded as reads; mutations and "
-		 "ambiguous requests are protected."},
+		 "ambiguous requests count as writes."},
 	{.name = "websockets",
 	 .kind = KIND_ROUTE_PATHS,
 	 .at = IN(websockets),
 	 .default_value = "[]",
 	 .example = "[/events]",
-	 .help = "Paths at which WebSockets are tunnelled although their messages bypass rules. "
-		 "Needed if the upstream has actions or a gateway credential, the API key is "
-		 "limited to some actions, or undeclared is `deny`. With proxy.listen, an upstream "
-		 "with a gateway credential has no WebSockets."},
+	 .help = "Paths at which WebSockets are allowed. No rule applies to their messages. A path "
+		 "must be listed if there is a rule to bypass: an action, a stored credential, an "
+		 "API key's list of actions or `undeclared: deny`. With proxy.listen, an upstream "
+		 "with a stored credential has no WebSockets."},
 	{.name = "client_mode",
 	 .kind = KIND_CHOICE,
 	 .at = IN(client_mode),
@@ -416,19 +409,18 @@ static const struct setting general_rows[] = {
 	 .at = IN(statuses.not_sent),
 	 .default_value = "[429]",
 	 .range = "300 to 599",
-	 .help = "Upstream statuses that prove the request was not executed, so it can be "
-		 "retried with the same key. Add 503 only if no proxy or timeout handler can "
-		 "return it after the write. A status listed in one of these lists is removed "
-		 "from the defaults of the others."},
+	 .help = "Upstream statuses that prove the request was not executed, so its retry is sent. "
+		 "Add 503 only if no proxy or timeout handler can return it after the write. A "
+		 "status listed in one of these lists is removed from the defaults of the others."},
 	{.name = "statuses.unknown",
 	 .kind = KIND_STATUSES,
 	 .at = IN(statuses.unknown),
 	 .default_value = "[408, 500, 502, 503, 504]",
 	 .range = "300 to 599",
-	 .help = "Upstream statuses after which the outcome is unknown. The request is resent "
-		 "only when a downstream key, a natural action or a probe makes that safe. "
-		 "Unregistered 5xx statuses, such as 520 to 530, are treated like 500. 503 is "
-		 "unknown unless another list has it."},
+	 .help = "Upstream statuses after which the outcome is unknown. The request is resent only "
+		 "when downstream_key, a natural action or a probe makes that safe. Unregistered "
+		 "5xx statuses, such as 520 to 530, are treated like 500. 503 is unknown unless "
+		 "another list has it."},
 	{.name = "statuses.completed",
 	 .kind = KIND_STATUSES,
 	 .at = IN(statuses.completed),
@@ -541,9 +533,9 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN(preview.requests),
 	 .default_value = "true",
-	 .help = "Show operators a request that was held, or whose outcome is unknown. The preview "
-		 "is bounded, has credential-like values masked, is encrypted at rest and is "
-		 "purged with the operation."},
+	 .help = "Show operators the requests of unknown writes, held retries and possible "
+		 "repeats. Values that look like credentials are masked. A preview is limited in "
+		 "size, encrypted at rest and purged with its operation."},
 
 	{.name = "limits.max_body",
 	 .kind = KIND_SIZE,
@@ -633,7 +625,7 @@ static const struct setting general_rows[] = {
 	 .help = "File with the master key for encryption at rest (32 bytes or 64 hex digits), "
 		 "readable only by its owner. If no master_key setting is given, the first start "
 		 "creates keys/master.key in the data directory, so anyone with a copy of that "
-		 "directory can decrypt it. Back up the key separately."},
+		 "directory can decrypt it. Back up the master key separately."},
 	{.name = "master_key.credential",
 	 .kind = KIND_TEXT,
 	 .at = IN(master_key.credential),
@@ -691,7 +683,7 @@ static const struct setting general_rows[] = {
 	 .needs_restart = true,
 	 .help = "Witnesses (c2sp.org/tlog-witness) that cosign each checkpoint after verifying "
 		 "that the log is append-only. Each entry is the base URL for /add-checkpoint, a "
-		 "space and the witness's key. Unreachable witnesses are retried in the "
+		 "space and the witness's public key. Unreachable witnesses are retried in the "
 		 "background."},
 
 	{.name = "audit.rotate",

@@ -18,10 +18,9 @@ const struct setting setting_action_rows[] = {
 	 .example = "POST /v1/payments",
 	 .is_required = true,
 	 .is_for_routes = true,
-	 .help = "Method and path that the action matches. {name} matches one path segment, "
-		 "or part of one as in {id}.json; there are no wildcards. If two routes match, a "
-		 "literal segment wins over a "
-		 "parameter."},
+	 .help = "Method and path that the action matches. {name} matches one path segment, or "
+		 "part of one as in {id}.json. There are no wildcards. If two routes match, a "
+		 "literal segment wins over a parameter."},
 	{.name = ACTION_PREFIX "summary",
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(action.summary),
@@ -81,8 +80,8 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_HEADERS,
 	 .at = IN_ACTION(action),
 	 .example = "[X-Tenant]",
-	 .help = "Request headers to include in the fingerprint because they affect the result. "
-		 "Reusing a key with a different value is a conflict."},
+	 .help = "Headers that a retry must not change, even if they look like transport headers, "
+		 "such as X-Delivery-Date."},
 	{.name = ACTION_PREFIX "natural",
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.is_natural),
@@ -274,10 +273,9 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(rules.unique_by),
 	 .example = "[project, source_event_id]",
 	 .is_required = true,
-	 .help = "The business key, as field names, JSON pointers or route parameters. The "
-		 "action executes at most once per business key, whatever the idempotency key. "
-		 "In version 1, the rule does not apply to a request that omits one of them. "
-		 "Version 2 rejects that request, needs no `fields`, and also takes header:NAME."},
+	 .help = "The fields that form the business key. With [invoice_id], each invoice is paid "
+		 "once, whatever the idempotency key. Version 2 takes names, JSON pointers and "
+		 "header:NAME, and rejects a request that lacks one."},
 	{.name = ACTION_PREFIX "unique.for",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.unique.for_ms),
@@ -291,15 +289,14 @@ const struct setting setting_action_rows[] = {
 	 .range = "account | global",
 	 .help = "With `account`, each account has its own business keys. With `global`, all "
 		 "accounts share them, and another account's duplicate is rejected without "
-		 "revealing the original. In version 2 the default is `global`, except with per: "
-		 "task."},
+		 "revealing the original. With per: task, the default is `account`."},
 	{.name = ACTION_PREFIX "unique.ignore_case",
 	 .kind = KIND_SELECTION,
 	 .at = IN_ACTION(rules.unique_ignore_case),
 	 .default_value = "false",
 	 .example = "[email]",
-	 .help = "Compare the business key case-insensitively. Use true for the whole key, or "
-		 "list entries of unique.by."},
+	 .help = "Compare the business key case-insensitively. Use true for all of it, or list "
+		 "entries of unique.by."},
 
 	{.name = ACTION_PREFIX "lock.on",
 	 .kind = KIND_PARTS,
@@ -430,9 +427,8 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.downstream_key.header),
 	 .example = "Idempotency-Key",
 	 .help = "Header in which the upstream accepts an idempotency key, which makes resending "
-		 "safe. The gateway derives the key from the operation, but where a profile "
-		 "sets this, it forwards the client's own key. Defaults to the upstream's "
-		 "downstream_key."},
+		 "safe. The gateway generates the value. If a profile sets this, the client's own "
+		 "value is forwarded. Defaults to the upstream's downstream_key."},
 	{.name = ACTION_PREFIX "downstream_key.field",
 	 .kind = KIND_MEMBER,
 	 .at = IN_ACTION(action.downstream_key.field),
@@ -444,8 +440,8 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.downstream_key.for_ms),
 	 .default_value = "24h",
 	 .range = "1s to forever",
-	 .help = "How long the upstream remembers the key, counted from the first attempt. After "
-		 "that the gateway no longer relies on it to resend."},
+	 .help = "How long the upstream remembers an idempotency key, counted from the first "
+		 "attempt. After that the gateway no longer relies on it to resend."},
 
 	{.name = ACTION_PREFIX "probe.get",
 	 .kind = KIND_QUESTION,
@@ -453,9 +449,10 @@ const struct setting setting_action_rows[] = {
 	 .example = "\"/v1/payments?reference={downstream_key}\"",
 	 .is_required = true,
 	 .is_for_routes = true,
-	 .help = "Path and query of a GET request that reconciles an unknown outcome. "
-		 "Placeholders are {name} for a field or route parameter, {/json/pointer}, "
-		 "{token} for the idempotency key, {downstream_key} and {operation}."},
+	 .help = "A GET that finds a write whose outcome is unknown, such as "
+		 "/payments?invoice={invoice_id}. Placeholders are {name} for a field or route "
+		 "parameter, {/json/pointer}, {token} for the idempotency key, {downstream_key} "
+		 "and {operation}."},
 	{.name = ACTION_PREFIX "probe.found.status",
 	 .kind = KIND_STATUS,
 	 .at = IN_ACTION(action.probe.found),
@@ -475,14 +472,14 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_VALUE,
 	 .at = IN_ACTION(action.probe.found_rename),
 	 .example = "{state: status}",
-	 .help = "Maps fields of the resource, by name or JSON pointer, to their names in the "
-		 "request and the upstream's normal response. Applies before found.wrap."},
+	 .help = "Renames fields of the found resource to match the write, as in {state: status}. "
+		 "Takes names or JSON pointers, and applies before found.wrap."},
 	{.name = ACTION_PREFIX "probe.found.wrap",
 	 .kind = KIND_MEMBER,
 	 .at = IN_ACTION(action.probe.found_wrap),
 	 .example = "payment",
-	 .help = "Wrap the resource in an object under this name, to restore the envelope of the "
-		 "upstream's normal response."},
+	 .help = "Restores the envelope of the write's response. With `payment`, the client gets "
+		 "{\"payment\": RESOURCE}."},
 	{.name = ACTION_PREFIX "probe.found.as",
 	 .kind = KIND_COUNT,
 	 .at = IN_ACTION(rules.probe_as),
@@ -517,17 +514,17 @@ const struct setting setting_action_rows[] = {
 	 .kind = KIND_STRINGS,
 	 .at = IN_ACTION(rules.probe_ignore),
 	 .example = "[/unread]",
-	 .help = "What does not make an empty result inconclusive: JSON pointers into the "
-		 "response, in which * matches any one step; header names; query parameters "
-		 "of the write, as ?name, which the probe then leaves out; and dates in the write "
-		 "that cannot hide it from a scan, as request/pointer."},
+	 .help = "Harmless things that would make an empty result inconclusive. /unread or "
+		 "/counts/* ignores a part of the response, and a bare name ignores a header. "
+		 "?name leaves a query parameter of the write out of the probe. request/due_on "
+		 "declares that this date cannot hide the write from a scan."},
 	{.name = ACTION_PREFIX "probe.settle",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.probe.settle_ms),
 	 .default_value = "2m",
 	 .range = "0s to 24h",
-	 .help = "How long after an attempt an absent result starts to count. Allow for the "
-		 "upstream's longest processing time and search index lag."},
+	 .help = "How long a write may take to appear. Until then, an empty result proves nothing. "
+		 "Allow for the upstream's longest processing time and search index lag."},
 	{.name = ACTION_PREFIX "probe.every",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.probe.every_ms),

@@ -179,8 +179,8 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_POINTER,
 	 .at = IN_ACTION(probe.scan.created),
 	 .example = "/created_at",
-	 .help = "JSON pointer to an item's creation time. It tells the original from a copy, and "
-		 "ends the scan of a newest_first list at the first attempt's time."},
+	 .help = "JSON pointer to an item's creation time. It tells the original from a copy. The "
+		 "scan of a newest_first list stops at items older than the write."},
 	{.name = ACTION_PREFIX "probe.scan.updated",
 	 .kind = KIND_POINTER,
 	 .at = IN_ACTION(probe.scan.updated),
@@ -252,8 +252,8 @@ const struct setting setting_marker_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(probe.scan.is_keyset),
 	 .default_value = "false",
-	 .help = "Declares that the cursor or link names an item, not a position, so that it "
-		 "cannot skip items. Without it, only the first page of such a list can prove "
+	 .help = "Declares that the next page starts after an item, as with starting_after=ID, so "
+		 "no item is skipped. Without it, only the first page of such a list can prove "
 		 "absence."},
 	{.name = ACTION_PREFIX "probe.scan.consistent",
 	 .kind = KIND_BOOL,

@@ -33,9 +33,9 @@ const struct setting setting_matching_rows[] = {
 	 .range = "refuse | forward",
 	 .example = "refuse",
 	 .help = "What to do with a request whose path, size or body the action cannot accept. "
-		 "`refuse`, the default, rejects it. `forward` handles it as an undeclared write, "
-		 "unless `undeclared` is `deny` or the action has unique, lock, budget, approval "
-		 "or another rule that the request would escape."},
+		 "`refuse`, the default, rejects it. `forward` handles it as an undeclared write. "
+		 "It is still rejected with `undeclared: deny`, or if it would escape a rule such "
+		 "as unique or approval."},
 	{.name = ACTION_PREFIX "token.header",
 	 .kind = KIND_HEADER,
 	 .at = IN_ACTION(action.token_header),
@@ -47,40 +47,41 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(token_scope),
 	 .range = "account | action",
 	 .example = "account",
-	 .help = "Where a key from token.pointer or token.header must be unique. With `action`, "
-		 "other actions may use the same key, and it is stored as ACTION:KEY. Defaults to "
-		 "`account`."},
+	 .help = "Where an idempotency key from token.pointer or token.header must be unique. With "
+		 "`action`, other actions may use the same one, and it is stored as ACTION:KEY. "
+		 "Defaults to `account`."},
 	{.name = ACTION_PREFIX "unique.per",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(rules.unique_per),
 	 .range = "task",
 	 .example = "task",
 	 .needs_version_2 = true,
-	 .help = "Version 2 only. Sends the write once for each task, or with unique.by once for "
-		 "each task and value. unique.by is then optional."},
+	 .help = "Sends the write once for each task, such as one pull request for `run --task "
+		 "issue-49`. With unique.by, it is sent once for each task and value."},
 	{.name = ACTION_PREFIX "unique.without",
 	 .kind = KIND_PARTS,
 	 .at = IN_ACTION(rules.unique_without),
 	 .example = "[upload_id]",
 	 .needs_version_2 = true,
-	 .help = "Version 2 only. Route parameters that the client generates, and that are "
-		 "therefore no part of the key. The rest of the path always is."},
+	 .help = "Route parameters to leave out of the business key, which otherwise contains the "
+		 "whole path. List those that a retry generates anew, such as txn in PUT "
+		 "/send/{txn}."},
 	{.name = ACTION_PREFIX "may_differ",
 	 .kind = KIND_STRINGS,
 	 .at = IN_ACTION(rules.may_differ),
 	 .example = "[memo, /lines/*/note]",
 	 .needs_version_2 = true,
-	 .help = "Version 2 only. Body and query fields that a retry may change, as names or as "
-		 "JSON pointers in which * matches any one step. Such a retry gets the first "
-		 "result, and its own values are discarded. Requires unique."},
+	 .help = "Body and query fields that a retry may change, such as memo or /items/*/note. "
+		 "That retry gets the first result, and its own values are discarded. Requires "
+		 "unique."},
 	{.name = ACTION_PREFIX "succeeded_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.succeeded_when),
 	 .example = "[{status: 201, at: /id}]",
 	 .needs_version_2 = true,
-	 .help = "Version 2 only. Conditions like those of failed_when, of which a success must "
-		 "match one. The outcome of any other response below 400 is unknown, unless "
-		 "another condition decides it."},
+	 .help = "What a success looks like, as in [{status: 201, at: /id}]. A response below 400 "
+		 "that matches no condition, such as a maintenance page, leaves the outcome "
+		 "unknown. The syntax is that of failed_when."},
 	{.name = ACTION_PREFIX "unknown_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.unknown_when),
@@ -91,9 +92,9 @@ const struct setting setting_matching_rows[] = {
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.exists_when),
 	 .example = "[{at: /error, is: already_exists}]",
-	 .help = "Conditions like those of failed_when, under which the resource already exists. "
-		 "If the operation itself may have created it, the operation never fails and its "
-		 "probe fetches the result. Otherwise it fails."},
+	 .help = "Conditions like those of failed_when that mean `already exists`. If an earlier "
+		 "attempt of this write may have created the resource, the probe fetches the "
+		 "result. Otherwise the write fails."},
 	{.name = ACTION_PREFIX "not_sent_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.not_sent_when),
@@ -111,9 +112,10 @@ const struct setting setting_matching_rows[] = {
 	 .at = IN_ACTION(action.rejects_repeat),
 	 .range = "never | same_marker | same_request",
 	 .example = "never",
-	 .help = "Declares that the upstream rejects a second write with the same marker, such as "
-		 "an ID, or the same request again. A write that its probe does not find is then "
-		 "resent. With same_request, only its client's retry does that."},
+	 .help = "Declares that the upstream itself rejects a duplicate, so a write that its probe "
+		 "does not find can be resent. With `same_marker`, it rejects a marker that it has "
+		 "seen, such as an ID. With `same_request`, it rejects an identical request, and "
+		 "the gateway resends only when the client retries."},
 	{.name = CONDITION_PREFIX "status",
 	 .kind = KIND_STATUS,
 	 .at = IN_CONDITION(statuses),

@@ -38,9 +38,9 @@ const struct setting setting_mcp_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.is_repeatable),
 	 .default_value = "false",
-	 .help = "Run an HTTP request without a key again if an identical one got a response, "
-		 "instead of rejecting it as a possible repeat. With proxy.listen, a profile "
-		 "cannot set it."},
+	 .help = "Run an HTTP request without an idempotency key again if an identical one got a "
+		 "response, instead of rejecting it as a possible repeat. With proxy.listen, a "
+		 "profile cannot set it."},
 	{.name = ACTION_PREFIX "probe.call",
 	 .kind = KIND_TEXT,
 	 .at = IN_ACTION(action.probe.call),
@@ -79,16 +79,16 @@ const struct setting setting_mcp_rows[] = {
 	 .default_value = "10m",
 	 .range = "0s to forever",
 	 .help = "How long after the result of an MCP write was delivered an identical call "
-		 "without a key is rejected as a possible repeat. tokens.retention limits it. "
-		 "Setting it, even to the default, makes every write tool guarded."},
+		 "without an idempotency key is refused as a possible repeat. tokens.retention "
+		 "limits it. Setting it, even to the default, makes every write tool guarded."},
 	{.name = "mcp.confirm_with",
 	 .kind = KIND_CHOICE,
 	 .at = IN(mcp.confirm_with),
 	 .default_value = "tool",
 	 .range = "tool | arguments",
-	 .help = "How a model is told to confirm a held call. `tool` adds one tool to each wrapped "
-		 "server. `arguments` adds counterfoil_operation and counterfoil_retry to the "
-		 "schema of each write tool instead. Both arguments are always accepted."},
+	 .help = "How a model is told to confirm a possible repeat. `tool` adds one tool to each "
+		 "wrapped server. `arguments` adds counterfoil_operation and counterfoil_retry to "
+		 "the schema of each write tool instead. Both arguments are always accepted."},
 	{.name = "mcp.wait",
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.wait_ms),
@@ -113,8 +113,8 @@ const struct setting setting_mcp_rows[] = {
 	 .kind = KIND_STRINGS,
 	 .at = IN(mcp.call_ids),
 	 .default_value = "[claudecode/toolUseId]",
-	 .help = "Keys of `_meta` in which a host identifies a tool call. An identical call with a "
-		 "known id is a retry."},
+	 .help = "Fields of `_meta` in which a host identifies a tool call. An identical call with "
+		 "a known id is a retry."},
 	{.name = "mcp.origins",
 	 .kind = KIND_STRINGS,
 	 .at = IN(mcp.origins),
@@ -134,7 +134,7 @@ const struct setting setting_mcp_rows[] = {
 	 .default_value = "64",
 	 .range = "1 to 4096",
 	 .help = "Maximum number of server processes that the gateway starts for HTTP clients. "
-		 "While they are in use, other accounts share half as many again."},
+		 "Other accounts share a reserve of half that number: 32 more by default."},
 	{.name = "mcp.session_idle",
 	 .kind = KIND_DURATION,
 	 .at = IN(mcp.session_idle_ms),
@@ -177,7 +177,7 @@ const struct setting setting_mcp_rows[] = {
 	 .at = IN_SERVER(same_user),
 	 .example = "true",
 	 .needs_version_2 = true,
-	 .help = "Version 2 only. Like an upstream's same_user, for this server's credentials."},
+	 .help = "Like an upstream's same_user, for this server's credentials."},
 	{.name = SERVER_PREFIX "read",
 	 .kind = KIND_STRINGS,
 	 .at = IN_SERVER(read),
@@ -204,9 +204,8 @@ const struct setting setting_mcp_rows[] = {
 	 .at = IN_SERVER(annotations),
 	 .default_value = "trust",
 	 .range = "trust | ignore",
-	 .help = "With `trust`, a tool with readOnlyHint or a name that reads is a read. With "
-		 "`ignore`, only `read` "
-		 "decides, and idempotentHint and openWorldHint are ignored too."},
+	 .help = "With `trust`, a tool with readOnlyHint is a read. With `ignore`, the server's "
+		 "hints do not count, and only `read` decides."},
 	{.name = SERVER_PREFIX "timeout",
 	 .kind = KIND_DURATION,
 	 .at = IN_SERVER(timeout_ms),

@@ -17,8 +17,8 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_URL,
 	 .at = IN_UPSTREAM(moved_from),
 	 .example = "https://old.example.com",
-	 .help = "Earlier `url` of the same API, whose business keys, locks and budgets a run or "
-		 "wrapper keeps. Nothing is sent to it."},
+	 .help = "Set it to the first `url` when the API moves to a new address. Its business "
+		 "keys, locks and budgets then stay valid. Nothing is sent to it."},
 	{.name = UPSTREAM_PREFIX "profile",
 	 .kind = KIND_TEXT,
 	 .at = IN_UPSTREAM(profile),
@@ -31,8 +31,8 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(hosts),
 	 .example = "[api.example.com]",
 	 .help = "Hosts that `counterfoil run` and the proxy listener intercept and send to this "
-		 "upstream's url. A name without a port covers 443, 80 and the port of url. With a "
-		 "profile or in version 2, the default is the host of url."},
+		 "upstream's url. A name without a port covers 443, 80 and the port of url. The "
+		 "default is the host of url, which in version 1 needs a profile."},
 	{.name = UPSTREAM_PREFIX "accounts",
 	 .kind = KIND_ACCOUNTS,
 	 .at = IN_UPSTREAM(accounts),
@@ -45,9 +45,9 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(same_user),
 	 .example = "true",
 	 .needs_version_2 = true,
-	 .help = "Version 2 only. Declares that an account's different tokens for this upstream "
-		 "are renewals, so a new token gets the result of an earlier write. Test and "
-		 "live tokens then need separate data."},
+	 .help = "Declares that an account's access tokens for this upstream all belong to one "
+		 "user. A retry with a renewed token then gets the stored response instead of 403. "
+		 "Test and live tokens then need separate data directories."},
 	{.name = UPSTREAM_PREFIX "pause",
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(pause),
@@ -101,7 +101,7 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_PATH,
 	 .at = IN_UPSTREAM(client_key),
 	 .example = "/etc/counterfoil/client.key",
-	 .help = "Private key (PEM) for client_certificate. By default the key is read from the "
+	 .help = "Private key (PEM) for client_certificate. By default it is read from the "
 		 "certificate file."},
 	{.name = UPSTREAM_PREFIX "proxy",
 	 .kind = KIND_PROXY,
@@ -141,8 +141,8 @@ const struct setting setting_upstream_rows[] = {
 	 .at = IN_UPSTREAM(downstream_key),
 	 .example = "Idempotency-Key",
 	 .help = "Header in which this upstream accepts an idempotency key for every write. If "
-		 "only some endpoints deduplicate by key, set it on those actions instead. In a "
-		 "profile it covers only POST, and the client's own key is forwarded."},
+		 "only some endpoints honour it, set it on those actions instead. In a profile it "
+		 "covers only POST, and the client's own idempotency key is forwarded."},
 	{.name = UPSTREAM_PREFIX "downstream_key_for",
 	 .kind = KIND_DURATION,
 	 .at = IN_UPSTREAM(downstream_key_ms),
@@ -185,16 +185,15 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_ROUTES,
 	 .at = IN_UPSTREAM(creates),
 	 .example = "[PUT /tickets/update_many]",
-	 .help = "Undeclared writes that are not idempotent, although their method, such as PUT, "
-		 "or an entry in edits says so. With proxy.listen, a GET route marks paths where "
-		 "the upstream runs a GET like a POST, so that it cannot bypass an action or "
-		 "`undeclared: deny`."},
+	 .help = "Undeclared routes where a repeat has a second effect, such as a PUT that "
+		 "appends. With proxy.listen, also list a GET route that the upstream runs like a "
+		 "POST. That GET then cannot bypass an action or `undeclared: deny`."},
 	{.name = UPSTREAM_PREFIX "base_paths",
 	 .kind = KIND_ROUTE_PATHS,
 	 .at = IN_UPSTREAM(base_paths),
 	 .example = "[\"/tenants/{tenant}\"]",
-	 .help = "Paths below which the upstream also serves its API. Its actions, reads, edits "
-		 "and creates match there too, and a probe uses the base path of its write."},
+	 .help = "Other prefixes of the same API. With [/api/v3], the route POST /issues also "
+		 "matches POST /api/v3/issues. A probe uses the prefix of its write."},
 	{.name = UPSTREAM_PREFIX "failed_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_UPSTREAM(errors.failed_when),
@@ -233,7 +232,7 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_PATH,
 	 .at = IN_UPSTREAM(credential.file),
 	 .example = "/run/secrets/token",
-	 .help = "File that holds the secret, in place of credential.secret. A change applies "
+	 .help = "File that contains the secret, in place of credential.secret. A change applies "
 		 "within a second. While the file is empty or missing, the gateway warns and keeps "
 		 "the last value."},
 	{.name = CREDENTIAL_PREFIX "as",

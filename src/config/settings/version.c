@@ -9,7 +9,7 @@
 #include "config/version.h"
 
 #define USE_UNIQUE "give the write's action `unique: {by: [FIELD]}` or `unique: {per: task}`"
-#define USE_FOR	   "set how long a key lasts with the action's unique.for"
+#define USE_FOR	   "set how long a business key lasts with the action's unique.for"
 #define USE_UNDECLARED                                                                             \
 	"leave such writes to `undeclared: record`, which sends each of them, or declare a route " \
 	"with `natural: true`"
@@ -77,6 +77,22 @@ const char *version_replacement(const char *name)
 	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
 		if (!retired[i].value && strcmp(name, retired[i].name) == 0)
 			return retired[i].replacement;
+	}
+	return NULL;
+}
+
+const char *version_2_default(const char *name)
+{
+	static const char *const defaults[][2] = {
+		{"accounts.from", "key"},
+		{"client_mode", "transparent"},
+		{"undeclared", "record"},
+		{ACTION_PREFIX "unique.scope", "global"},
+	};
+
+	for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++) {
+		if (strcmp(name, defaults[i][0]) == 0)
+			return defaults[i][1];
 	}
 	return NULL;
 }

@@ -7,6 +7,9 @@
 /* Reads `version` before all other settings, and applies its defaults. */
 void version_read(struct reading *reading);
 
+/* For the manual: a setting's default in version 2. NULL: it is the one in its row. */
+const char *version_2_default(const char *name);
+
 /* Does the file's version have this setting? One that a profile supplies is skipped silently. */
 bool version_admits(struct reading *reading, const struct setting *setting, struct node *key);
 

@@ -97,6 +97,11 @@ static void put_paragraph(const char *title, struct str text, struct buf *out)
 	buf_append_str(out, STR("</p>\n"));
 }
 
+static const char *lane_name(enum drill_actor actor, bool has_gateway)
+{
+	return actor == DRILL_WIRE && has_gateway ? "gateway" : report_actor(actor);
+}
+
 static int middle_of(enum drill_actor actor)
 {
 	return (int)actor * LANE + LANE / 2;
@@ -123,28 +128,28 @@ static void put_arrow(const struct drill_way *way, struct buf *out)
 }
 
 /* What is drawn of an event, and the same in words. */
-static void put_drawing(const struct drill_way *way, struct buf *out)
+static void put_drawing(const struct drill_way *way, bool has_gateway, struct buf *out)
 {
 	buf_printf(out, "<svg viewBox=\"0 0 %d %d\" role=\"img\"%s aria-label=\"",
 		   DRILL_ACTORS * LANE, HEIGHT, way->is_lost ? " class=\"lost\"" : "");
 	if (way->from == way->to)
 		buf_printf(out, "%s\"><circle class=\"full\" cx=\"%d\" cy=\"%d\" r=\"%d\"/></svg>",
-			   report_actor(way->from), middle_of(way->from), MIDDLE, DOT);
+			   lane_name(way->from, has_gateway), middle_of(way->from), MIDDLE, DOT);
 	else {
-		buf_printf(out, "%s to %s%s\">", report_actor(way->from), report_actor(way->to),
-			   way->is_lost ? ", lost" : "");
+		buf_printf(out, "%s to %s%s\">", lane_name(way->from, has_gateway),
+			   lane_name(way->to, has_gateway), way->is_lost ? ", lost" : "");
 		put_arrow(way, out);
 		buf_append_str(out, STR("</svg>"));
 	}
 }
 
-static void put_event(const struct drill_event *event, struct buf *out)
+static void put_event(const struct drill_event *event, bool has_gateway, struct buf *out)
 {
 	struct drill_way way = drill_way(event->move);
 
 	buf_printf(out, "<tr><td>%.1f ms</td><td class=\"lanes\" colspan=\"%d\">",
 		   (double)event->at_us / 1000, DRILL_ACTORS);
-	put_drawing(&way, out);
+	put_drawing(&way, has_gateway, out);
 	buf_append_str(out, STR("</td><td>"));
 	report_escape(out, event->text);
 	if (event->lane > 0)
@@ -152,24 +157,24 @@ static void put_event(const struct drill_event *event, struct buf *out)
 	buf_append_str(out, STR("</td></tr>\n"));
 }
 
-static void put_time_line(const struct drill_case_result *result, struct buf *out)
+static void put_time_line(const struct drill_case_result *result, bool has_gateway, struct buf *out)
 {
 	if (!result->events)
 		return;
 	buf_append_str(out, STR("<table>\n<tr><th scope=\"col\">when</th>"));
 	for (int actor = 0; actor < DRILL_ACTORS; actor++)
 		buf_printf(out, "<th scope=\"col\" class=\"lane\">%s</th>",
-			   report_actor((enum drill_actor)actor));
+			   lane_name((enum drill_actor)actor, has_gateway));
 	buf_append_str(out, STR("<th scope=\"col\">event</th></tr>\n"));
 	for (const struct drill_event *event = result->events; event; event = event->next)
-		put_event(event, out);
+		put_event(event, has_gateway, out);
 	if (result->event_count == DRILL_EVENTS_MAX)
 		buf_append_str(out, STR("<tr><td></td><td colspan=\"5\">(more is left out)"
 					"</td></tr>\n"));
 	buf_append_str(out, STR("</table>\n"));
 }
 
-static void put_case(const struct drill_case_result *result, struct buf *out)
+static void put_case(const struct drill_case_result *result, bool has_gateway, struct buf *out)
 {
 	bool is_open = result->verdict == DRILL_FAIL || result->verdict == DRILL_ERROR;
 	struct buf effects;
@@ -189,12 +194,13 @@ static void put_case(const struct drill_case_result *result, struct buf *out)
 		report_escape_lines(out, result->advice);
 		buf_append_str(out, STR("</pre>\n"));
 	}
-	put_time_line(result, out);
+	put_time_line(result, has_gateway, out);
 	buf_append_str(out, STR("</div></details>\n"));
 	buf_fini(&effects);
 }
 
-static void put_scenario(const struct drill_scenario_result *scenario, struct buf *out)
+static void put_scenario(const struct drill_scenario_result *scenario, bool has_gateway,
+			 struct buf *out)
 {
 	buf_append_str(out, STR("<section>\n<h2>"));
 	report_escape(out, scenario->name);
@@ -205,7 +211,7 @@ static void put_scenario(const struct drill_scenario_result *scenario, struct bu
 	report_escape(out, scenario->file);
 	buf_append_str(out, STR("</p>\n"));
 	for (size_t i = 0; i < scenario->case_count; i++)
-		put_case(&scenario->cases[i], out);
+		put_case(&scenario->cases[i], has_gateway, out);
 	buf_append_str(out, STR("</section>\n"));
 }
 
@@ -225,7 +231,8 @@ void report_html(const struct drill_report *report, struct buf *out)
 		buf_append_str(out, STR("</span>"));
 	}
 	buf_append_str(out, STR("</p>\n"));
+	put_paragraph("Command:", report->command, out);
 	for (size_t i = 0; i < report->scenario_count; i++)
-		put_scenario(&report->scenarios[i], out);
+		put_scenario(&report->scenarios[i], report->command.len > 0, out);
 	buf_append_str(out, STR("</html>\n"));
 }

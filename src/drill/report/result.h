@@ -87,6 +87,7 @@ struct drill_report {
 	int64_t began_ms;
 	struct drill_scenario_result *scenarios;
 	size_t scenario_count;
+	struct str command; /* empty unless a command was drilled */
 };
 
 /*

@@ -1,11 +1,13 @@
 """The command line: usage, help, configuration files and what is wrong with them."""
 import socket
 import json
+import os
 import re
+import subprocess
 
 import pytest
 
-from harness.gate import command
+from harness.gate import BINARY, command
 
 
 def test_version():
@@ -60,6 +62,32 @@ def test_help_is_grouped_by_job():
         ('Examples', 'counterfoil'), ('Protect', 'run'), ('Inspect and decide', 'console'), ('Administer', 'config'),
         ('Test and learn', 'demo')]
     assert 'MCP' in text.splitlines()[2] and max(map(len, text.splitlines())) <= 80
+
+
+@pytest.mark.parametrize('name', ['run', 'mcp', 'drill'])
+def test_help_lists_the_options_that_version_2_rejects_last(name, tmp_path):
+    (tmp_path / 'file.yaml').write_text('version: 2\n')
+    current, old = command('help', name).stdout.split('\nVersion 1 options:\n')
+    options = re.findall(r'^  (--\S+)( [A-Z]+)?', old, re.M)
+    assert len(options) > 5
+    for option, value in options:
+        values = {'': [], ' DURATION': ['1m'], ' PATTERN': ['tool:pay']}[value]
+        done = command(name, '--config', tmp_path / 'file.yaml', option, *values,
+                       *['--wrap'] * (name == 'mcp'), '--', 'true')
+        assert 'is a version 2 file' in done.stderr and option not in current
+
+
+@pytest.mark.parametrize('words', ['serve', 'drill -- sh agent.sh', 'run --data data -- true',
+                                   'mcp --data data --wrap -- cat'])
+def test_a_file_that_is_not_given_is_named_and_not_read(words, tmp_path):
+    def run(*arguments):
+        return subprocess.run([BINARY, *arguments], cwd=tmp_path, env={**os.environ, 'HOME': str(tmp_path)},
+                              input='', capture_output=True, text=True, timeout=60).stderr
+
+    (tmp_path / 'counterfoil.yaml').write_text('[')
+    said = run(*words.split())
+    run('stop', '--data', 'data')
+    assert 'not using ./counterfoil.yaml' in said and 'YAML' not in said
 
 
 def test_repeatable_options_are_aligned():

@@ -43,3 +43,17 @@ def test_every_metric_and_problem_type_has_a_row(gate):
     text = gate.operator('/metrics').body.decode()
     assert rows('metrics.md') == set(re.findall(r'^# TYPE (\S+)', text, re.M))
     assert rows('errors.md') == set(re.findall(r'^counterfoil_problems_total\{\w+="(.*)"', text, re.M))
+
+
+def test_the_settings_of_version_1_come_last():
+    current, old = (DOCS / 'reference/configuration.md').read_text().split('\n## Version 1 settings\n')
+    assert '| `without_token` |' in old and 'without_token' not in current and '\n#' not in old
+    assert 'default record (version 1: protect)' in current
+
+
+@pytest.mark.parametrize('page, prefix', [
+    ('docs/reference/configuration.md', ''), ('docs/reference/cli.md', ''), ('examples/gate.yaml', '#   ')])
+def test_the_version_2_file_of_a_generated_page_is_valid(page, prefix, tmp_path):
+    shown = re.search(rf'^{prefix}version: 2\n({prefix}.*:.*\n)+', (ROOT / page).read_text(), re.M)[0]
+    (tmp_path / 'file.yaml').write_text(re.sub(f'(?m)^{prefix}', '', shown))
+    assert subprocess.check_output([BINARY, 'config', 'check', tmp_path / 'file.yaml']).endswith(b'is valid\n')

@@ -179,6 +179,7 @@ def test_reports_have_the_advice_and_keep_markup_as_text(user):
     html, tap = [(user.home / name).read_text() for name in ('r.html', 'r.tap')]
     junit = xml.etree.ElementTree.parse(user.home / 'r.xml')
     assert '<script>' not in html and '<script>' in junit.find('.//failure').get('message')
+    assert '<b>Command:</b> sh ' in html and '>gateway</th>' in html and 'wire' not in html
     assert all('unique: {by:' in text for text in (html, tap, junit.find('.//system-out').text))
 
 
