@@ -27,6 +27,13 @@ def test_version_1_gateway_leaves_new_writes_to_version_2(cluster, upstream):
     assert [pay(newer, 'A'), pay(newer, 'B'), pay(older, 'B'), upstream.effects()] == [201, 201, 503, 2]
 
 
+def test_version_1_gateway_does_not_call_a_retry_another_callers(cluster, upstream):
+    keyed = {'actions': {'payments': {'route': 'POST /pay'}}}
+    older, newer = cluster.start(**file(version=1) | keyed), cluster.start(**file() | keyed)
+    statuses = [gateway.post('/pay', 'one', account='Bearer shop').status for gateway in (newer, older, newer)]
+    assert (statuses, upstream.effects()) == ([201, 503, 201], 1)
+
+
 def test_definition_without_keys_ends_when_a_part_is_removed(cluster, upstream):
     older, newer = cluster.start(**file('invoice', 'part')), cluster.start(**file('invoice'))
     assert [pay(older, 'A'), pay(newer, 'A')] == [503, 201]

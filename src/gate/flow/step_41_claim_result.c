@@ -697,6 +697,13 @@ static enum step met_other_sender(struct request *request, const struct sender_c
 	if ((record_is_dormant(operation) || is_replaced) &&
 	    hash_equal(&operation->fingerprint, &request->fingerprint))
 		return start_anew(request);
+	/* Version 1 makes no digests of the sender, so this may well be the same one. */
+	if (!settings_is_version_2(request->policy.settings))
+		return request_problem(
+			request, PROBLEM_STORE_UNAVAILABLE,
+			"This request was not sent, because its idempotency key was stored under a "
+			"version 2 file. Retry it. If that does not help, reload this gateway or "
+			"restart this command with that file.");
 	request->decided = (struct declared_result){CONTRACT_OTHER_CALLER, operation->id,
 						    operation->created_ms};
 	return declared_refuse_caller(request, sender);
