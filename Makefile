@@ -167,12 +167,15 @@ test-postgres: build-tests ## store, multi-gateway and black-box tests on Postgr
 	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--cases=2 --one-in=4) \
 		$(POSTGRES_TESTS:%=tests/blackbox/%)
 
-test-failover: build ## short fault test on Patroni and etcd; takes SEED, KEYS and FAILOVERS
+# A sample tests one version of the configuration file.
+VERSIONS ?= $(call one_in,2,1 2)
+test-failover: build ## short fault test on Patroni and etcd; takes SEED, KEYS, FAILOVERS, VERSIONS
 	@tools/setup failover
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/failover --capture=no --tb=short \
-		$(SEED:%=--seed=%) $(KEYS:%=--keys=%) $(FAILOVERS:%=--failovers=%)
+		$(SEED:%=--seed=%) $(KEYS:%=--keys=%) $(FAILOVERS:%=--failovers=%) \
+		$(VERSIONS:%=--file-version=%)
 
-test-failover-full: ## the fault test with 100,000 keys and 20 failovers
+test-failover-full: ## the fault test with 100,000 keys and 20 failovers for each of VERSIONS
 	@$(MAKE) --no-print-directory test-failover KEYS=100000 FAILOVERS=20
 
 test-packages: deb ## install, use and remove the Debian, Python and npm packages; needs micromamba

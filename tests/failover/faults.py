@@ -2,6 +2,7 @@
 import asyncio
 import collections
 import contextlib
+import itertools
 import json
 import random
 import signal
@@ -13,7 +14,7 @@ from harness.gate import Gate
 from harness.ports import reserve
 from harness.postgres import write_key
 from relay import CUTS, Relay
-from workload import ACTIONS, Clients, Upstream, polls, until
+from workload import FILES, Clients, Upstream, polls, until
 
 
 def reports_lost_commits(gateway):
@@ -21,10 +22,11 @@ def reports_lost_commits(gateway):
 
 
 class Experiment:
-    def __init__(self, database, directory, seed):
+    def __init__(self, database, directory, seed, version):
         self.database, self.directory, self.rng = database, directory, random.Random(seed)
         self.upstream, self.relay = Upstream(), Relay()
-        self.clients = Clients(seed, [reserve() for _ in range(3)])
+        self.clients = Clients(seed, [reserve() for _ in range(3)], version)
+        self.interrupted = itertools.cycle(['hold'] if version == 1 else ['hold', 'hold_order'])
         self.gateways, self.counts, self.began = [], collections.Counter(), time.monotonic()
 
     @contextlib.asynccontextmanager
@@ -38,7 +40,8 @@ class Experiment:
             'store': self.url, 'store_lease': '4s', 'allow_async_replication': not is_synchronous,
             'master_key': {'file': write_key(self.directory / 'master.key')},
             'upstreams': {'default': {'url': f'http://127.0.0.1:{server.sockets[0].getsockname()[1]}'}},
-            'threads': 1, 'log': {'requests': False}, 'audit': {'checkpoint_interval': '1s'}, 'actions': ACTIONS}
+            'threads': 1, 'log': {'requests': False}, 'audit': {'checkpoint_interval': '1s'},
+            **FILES[self.clients.version]}
         try:
             for i, port in enumerate(self.clients.ports):
                 directory = self.directory / f'gateway{i}'
@@ -100,8 +103,9 @@ class Experiment:
     async def interrupt_write(self, how):
         """Signals a gateway during a write, and returns it once another reports that write as unknown."""
         victim, witness = self.rng.sample(self.gateways, 2)
+        kind = next(self.interrupted)
         async for _ in polls('a write to reach the upstream'):
-            write = self.clients.add('hold')
+            write = self.clients.add(kind)
             key, sending = write.request['key'], asyncio.create_task(self.clients.send(write, victim.port))
             await until(lambda: key in self.upstream.held or sending.done(), key)
             if key in self.upstream.held:

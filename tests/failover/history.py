@@ -28,12 +28,17 @@ class Reply:
 
     @property
     def is_transient(self):
-        return self.status == 0 or self.status >= 500 or self.state == 'running'
+        return self.status == 0 or (self.status >= 500 and not self.is_pending) or self.state == 'running'
+
+    @property
+    def is_pending(self):
+        """Version 2 reports the state of a business key's write with 503, which is not an outage."""
+        return self.status == 503 and self.body in (b'operation-queued', b'operation-running', b'outcome-unknown')
 
 
 @dataclasses.dataclass(slots=True)
 class Write:
-    """One idempotency key. The last reply is from after the last fault."""
+    """One request and its retries. The last reply is from after the last fault."""
     path: str
     request: dict
     replies: list = dataclasses.field(default_factory=list)
@@ -48,14 +53,14 @@ def grouped(effects, field):
 
 
 def duplicates(writes, effects):
-    for field in ('key', 'invoice'):
+    for field in ('key', 'invoice', 'receipt'):
         yield from (group for group in grouped(effects, field).values() if len(group) > 1)
 
 
 def lost_responses(writes, effects):
     """After a 201, retries get the same response or none. After a 202, they find the same operation."""
     def contradicts(first, later):
-        if later.start < first.end or later.status in (0, 503):
+        if later.start < first.end or (later.status in (0, 503) and not later.is_pending):
             return False
         return later.operation != first.operation or (
             first.status == 201 and (later.status, later.body) != (201, first.body))

@@ -22,6 +22,8 @@ def effect(key, fence=1, start=0, **request):
     (None, [], [effect('a', payment='p', amount=50), effect('b', payment='p', amount=50)]),
     ('duplicates', [], [effect('a'), effect('a')]),
     ('duplicates', [], [effect('a', invoice='i'), effect('b', invoice='i')]),
+    ('duplicates', [], [effect('a', receipt='r'), effect('b', receipt='r')]),
+    ('lost_responses', write(CREATED, (503, 'unknown', 'op1', b'outcome-unknown')), [effect('a')]),
     ('lost_responses', write(CREATED, UNKNOWN), [effect('a')]),
     ('lost_responses', write(CREATED, (409, 'running', 'op1'), CREATED), [effect('a')]),
     ('lost_responses', write((202, 'queued', 'op0'), CREATED), [effect('a')]),

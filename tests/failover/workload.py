@@ -27,6 +27,26 @@ ACTIONS = {name: {'route': f'POST /{name}', 'fields': {'key': TEXT, **fields}, *
 ]}
 MIX = {'plain': 91, 'outbox': 1, 'invoice': 3, 'lock': 2, 'queue': 1, 'refund': 2}
 
+# Each attempt of these has a new idempotency key or none, so only the business key stops a duplicate.
+BY_KEY = {'unique': {'by': ['key']}}
+BUSINESS_ACTIONS = {
+    'order': {'route': 'POST /order', **BY_KEY},
+    'hold_order': {'route': 'POST /hold_order', **BY_KEY},
+    'lock': ACTIONS['lock'] | BY_KEY,
+    'refund': ACTIONS['refund'] | BY_KEY,
+    # Several writes have one invoice or receipt. The later ones are replayed for an invoice, and refused for a receipt.
+    'invoice': ACTIONS['invoice'] | {'may_differ': ['key']},
+    'receipt': {'route': 'POST /receipt', 'unique': {'by': ['receipt']}},
+}
+FILES = {
+    1: {'actions': ACTIONS},
+    2: {'version': 2, 'undeclared': 'deny', 'accounts': {'from': 'credential'},
+        'tokens': {'max_wait': '3s'},  # a blocked write must be answered before its client gives up
+        'actions': ACTIONS | BUSINESS_ACTIONS | {name: {'route': f'POST /{name}'} for name in ('plain', 'hold')}},
+}
+MIXES = {1: MIX, 2: MIX | {'plain': 44, 'order': 44, 'receipt': 3}}
+REFUSALS = {1: {'lock-held', 'budget-exceeded'}, 2: {'lock-held', 'budget-exceeded', 'request-differs'}}
+
 
 async def polls(what):
     """Yields until the caller leaves the loop; fails at the deadline."""
@@ -72,8 +92,8 @@ class Upstream:
 
 
 class Clients:
-    def __init__(self, seed, ports):
-        self.seed, self.ports = seed, ports
+    def __init__(self, seed, ports, version):
+        self.seed, self.ports, self.version, self.mix = seed, ports, version, MIXES[version]
         self.writes, self.idle = [], collections.defaultdict(list)
         self.generated = 0
         self.quota = 0  # clients slow down once they have generated this many keys
@@ -87,15 +107,21 @@ class Clients:
         key = f'key-{self.generated}'
         generation, offset = divmod(self.generated, GENERATION)
         self.generated += 1
-        kind = rng.choices(list(MIX), MIX.values())[0] if offset else 'payment'
+        kind = rng.choices(list(self.mix), self.mix.values())[0] if offset else 'payment'
         name = f'{generation}-{rng.randrange(2)}'
         fields = {'invoice': {'invoice': name}, 'lock': {'lock': name}, 'queue': {'lock': name},
-                  'payment': {'amount': BUDGET},
+                  'receipt': {'receipt': name}, 'payment': {'amount': BUDGET},
                   'refund': {'payment': f'key-{max(generation - 3, 0) * GENERATION}', 'amount': rng.randint(20, 60)}}
         return self.add(kind, key=key, **fields.get(kind, {}))
 
+    def idempotency_header(self, write):
+        key, attempt = write.request['key'], len(write.replies)
+        if self.version == 1 or write.path[1:] not in BUSINESS_ACTIONS:
+            return {'Idempotency-Key': key}
+        return {'Idempotency-Key': f'{key}-{attempt}'} if (int(key[-1]) + attempt) % 2 else {}
+
     async def send(self, write, port):
-        headers = {'Idempotency-Key': write.request['key'], 'Content-Type': 'application/json'}
+        headers = {**self.idempotency_header(write), 'Content-Type': 'application/json'}
         reply, writer, idle = Reply(0, start=time.monotonic()), None, self.idle[port]
         while idle and idle[-1][0].at_eof():
             idle.pop()[1].close()
@@ -138,7 +164,7 @@ class Clients:
     def have_exercised_every_rule(self):
         seen = {write.path[1:] if reply.status in (201, 202) else reply.body.decode()
                 for write in self.writes for reply in write.replies}
-        return seen >= {*MIX, 'lock-held', 'budget-exceeded'}
+        return seen >= {*self.mix, *REFUSALS[self.version]}
 
     async def retry(self, writes):
         """Retries each write until it gets a definite reply."""
