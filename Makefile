@@ -405,10 +405,11 @@ check-simulator: ## check that the fixed seeds find earlier races when their fix
 	tests/simulation/find-undone-fixes $(FIXED_SEEDS)
 
 soak: JOBS = 3
-soak: ## run the long tests, such as repeated crash recovery
-	@tools/setup build test
+soak: ## run the long tests, such as repeated crash recovery and the upgrade from 0.6.0
+	@tools/setup build test postgres
 	$(call build,$(BUILD))
 	$(BLACKBOX) -n $(JOBS) tests/blackbox -m long
+	COUNTERFOIL_STORE=postgresql $(BLACKBOX) tests/blackbox/upgrade -m long -k both_releases
 
 install: build ## install into $(DESTDIR)$(prefix); prefix=/usr/local
 	@meson configure $(BUILD) -Dprefix=$(prefix) >/dev/null
