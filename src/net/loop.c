@@ -100,7 +100,7 @@ static void sweep(uv_timer_t *timer)
 	}
 }
 
-static void set_timer(struct loop *loop);
+static void set_timer(struct loop *loop, int64_t min_ms);
 
 int loop_init(struct loop *loop, const struct env *env, struct log *log)
 {
@@ -219,10 +219,10 @@ static void run_due_timers(uv_timer_t *handle)
 		list_remove(&timer->link);
 		timer->expired(timer);
 	}
-	set_timer(loop);
+	set_timer(loop, 1); /* with 0, libuv 1.44 would call this again without polling */
 }
 
-static void set_timer(struct loop *loop)
+static void set_timer(struct loop *loop, int64_t min_ms)
 {
 	int64_t wait_ms;
 
@@ -232,7 +232,8 @@ static void set_timer(struct loop *loop)
 	}
 	wait_ms = list_entry(loop->timers.next, struct loop_timer, link)->due_ms -
 		  env_monotonic_ms(loop->env);
-	uv_timer_start(&loop->due, run_due_timers, wait_ms > 0 ? (uint64_t)wait_ms : 0, 0);
+	uv_timer_start(&loop->due, run_due_timers, (uint64_t)(wait_ms > min_ms ? wait_ms : min_ms),
+		       0);
 }
 
 void loop_timer_init(struct loop_timer *timer, void (*expired)(struct loop_timer *timer))
@@ -255,7 +256,7 @@ void loop_timer_start(struct loop *loop, struct loop_timer *timer, int64_t ms)
 		place = place->previous;
 	list_append(place->next, &timer->link);
 	if (loop->timers.next == &timer->link)
-		set_timer(loop);
+		set_timer(loop, 0);
 }
 
 bool loop_timer_extend(struct loop *loop, struct loop_timer *timer)

@@ -8,6 +8,7 @@
 #include "gate/flow/request.h"
 
 #include "base/err.h"
+#include "gate/flow/parse.h"
 #include "gate/tap.h"
 #include "gate/upstream/pauses.h"
 #include "store/replay_cache.h"
@@ -148,12 +149,27 @@ void flow_begin(struct request *request)
 	run_from(request, flow[STEP_RECEIVE].start(request));
 }
 
+/* The keys and digests of a large body cost more than its parse, so they count towards the slice.
+ */
+static void recognise_in_slice(struct request *request)
+{
+	struct parse_queue *queue = &request->worker->parsing;
+	struct loop *loop = request->loop;
+	int64_t began_us = env_monotonic_us(loop->env);
+
+	run_from(request, step_recognise_finish(request)); /* may free the request */
+	parse_spend(queue, loop, env_monotonic_us(loop->env) - began_us);
+}
+
 void flow_wake(struct request *request)
 {
 	require(request->is_waiting);
 	loop_task_cancel(&request->soon);
 	request->is_waiting = false;
-	run_from(request, flow[request->step].finish(request));
+	if (request->step == STEP_RECOGNISE && parse_is_expensive(request))
+		recognise_in_slice(request);
+	else
+		run_from(request, flow[request->step].finish(request));
 }
 
 void flow_wake_soon(struct request *request)

@@ -3,16 +3,19 @@
  * other request frees it at once.
  *
  * Parsing blocks the worker, and a burst of large bodies could do so until other calls time out.
- * They are therefore parsed in time slices, with accounts taking turns.
+ * They are therefore parsed in time slices, with accounts taking turns. A small write needs several
+ * turns of the loop, so the pause after a slice grows with its length.
  */
 #include "gate/flow/parse.h"
 
 #include "base/err.h"
 
-enum { DEFLATE_RATIO_MAX = 1032, SMALL_BODY = 512 };
-enum { LARGE_BODY = 4096, SLICE_US = 5000, PAUSE_MS = 1 };
+#include <sys/param.h>
 
-static bool is_expensive(const struct request *request)
+enum { DEFLATE_RATIO_MAX = 1032, SMALL_BODY = 512 };
+enum { LARGE_BODY = 4096, SLICE_US = 5000, PAUSES_PER_SLICE = 4, PAUSE_MAX_MS = 25 };
+
+bool parse_is_expensive(const struct request *request)
 {
 	return request->input.body.len > LARGE_BODY ||
 	       request_header(request, STR("Content-Encoding")).len;
@@ -22,7 +25,7 @@ bool parse_must_wait(struct request *request)
 {
 	struct parse_queue *queue = &request->worker->parsing;
 
-	if (queue->spent_us < SLICE_US || !is_expensive(request) ||
+	if (queue->spent_us < SLICE_US || !parse_is_expensive(request) ||
 	    !fair_join(&queue->turns, &request->parse_turn, request->share))
 		return false;
 	fair_enqueue(&queue->turns, &request->parse_turn);
@@ -44,24 +47,23 @@ static void begin_slice(struct loop_timer *timer)
 	}
 }
 
-static void spend_time(struct request *request, int64_t began_us)
+void parse_spend(struct parse_queue *queue, struct loop *loop, int64_t us)
 {
-	struct parse_queue *queue = &request->worker->parsing;
-
 	if (!queue->pause.expired) {
 		fair_init(&queue->turns, 1, 0);
 		loop_timer_init(&queue->pause, begin_slice);
 	}
-	queue->spent_us += env_monotonic_us(request->loop->env) - began_us;
-	if (queue->spent_us >= SLICE_US)
-		loop_timer_start(request->loop, &queue->pause, PAUSE_MS);
+	queue->spent_us += us;
+	if (queue->spent_us >= SLICE_US && list_is_empty(&queue->pause.link))
+		loop_timer_start(loop, &queue->pause,
+				 MIN(queue->spent_us / PAUSES_PER_SLICE / 1000, PAUSE_MAX_MS));
 }
 
 /* Ends the slice: otherwise every waiting body is rejected before this one's memory is freed. */
 static int reject(struct request *request)
 {
-	if (is_expensive(request))
-		spend_time(request, env_monotonic_us(request->loop->env) - SLICE_US);
+	if (parse_is_expensive(request))
+		request->worker->parsing.spent_us += SLICE_US;
 	return FAIL_MEMORY;
 }
 
@@ -107,7 +109,6 @@ int parse_request(struct request *request, const struct fingerprint_request *fac
 {
 	size_t size = decoded_size_max(facts);
 	size_t buffers = 2 * size; /* the decompressed text and its canonical form */
-	int64_t began_us = size > LARGE_BODY ? env_monotonic_us(request->loop->env) : 0;
 	int r;
 
 	if (!memory_reserve(request->mem, buffers))
@@ -116,8 +117,6 @@ int parse_request(struct request *request, const struct fingerprint_request *fac
 		r = parse_in(request->mem, request, facts, error);
 	else
 		r = parse_and_discard(request, facts, error);
-	if (size > LARGE_BODY)
-		spend_time(request, began_us);
 	/* Inserting the upstream idempotency key will copy the body. */
 	memory_return(request->mem, request->policy.downstream_key.field.len ? size : buffers);
 	return r == FAIL_MEMORY ? reject(request) : r;

@@ -4,6 +4,11 @@
 
 #include "gate/flow/request.h"
 
+bool parse_is_expensive(const struct request *request);
+
+/* Counts the time that an expensive request took until it first had to wait. */
+void parse_spend(struct parse_queue *queue, struct loop *loop, int64_t us);
+
 /* True: the worker has other events to serve first, and will wake the request in its turn. */
 bool parse_must_wait(struct request *request);
 

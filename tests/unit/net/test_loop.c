@@ -251,6 +251,25 @@ static void a_timer_that_starts_itself_again_waits_its_turn(void **state)
 	assert_string_equal(world->told, "121");
 }
 
+static void overrun_own_pause(struct loop_timer *link)
+{
+	struct world_timer *timer = list_entry(link, struct world_timer, timer);
+
+	expire(link);
+	twin_pass(&timer->world->twin, 10);
+}
+
+static void the_loop_polls_between_timers_that_are_already_due(void **state)
+{
+	struct world *world = *state;
+
+	loop_timer_init(&world->timers[0].timer, overrun_own_pause);
+	world->timers[0].again_ms = 1;
+	start(world, 0, 0);
+	turn_until(&world->loop, world->told_count);
+	assert_string_equal(world->told, "1");
+}
+
 static void a_timer_may_cancel_one_that_is_due_with_it(void **state)
 {
 	struct world *world = *state;
@@ -405,6 +424,7 @@ int main(void)
 		TEST(a_timer_of_no_time_still_waits_for_the_loop),
 		TEST(a_timer_started_again_forgets_its_first_time),
 		TEST(a_timer_that_starts_itself_again_waits_its_turn),
+		TEST(the_loop_polls_between_timers_that_are_already_due),
 		TEST(a_timer_may_cancel_one_that_is_due_with_it),
 		TEST(sweepers_are_told_the_time_of_the_table),
 		TEST(posts_of_many_threads_all_arrive_in_each_ones_order),
