@@ -69,6 +69,15 @@ struct payload operations_read(const struct settings *settings, size_t upstream,
 	return read_payload(settings, upstream, head, body, NULL, mem);
 }
 
+bool operations_are_mentioned(struct str body)
+{
+	return body.len &&
+	       (str_contains(body, STR("Action=")) || str_contains(body, STR("mutation")) ||
+		str_contains(body, STR("persistedQuery")) ||
+		str_contains(body, STR("\"jsonrpc\"")) ||
+		(str_contains(body, STR("\"method\"")) && str_contains(body, STR("\"params\""))));
+}
+
 static int read_multipart(const struct media_type *type, struct arena *mem, struct payload *payload)
 {
 	struct buf fields, files;

@@ -127,6 +127,7 @@ static bool mentions_override(struct str body)
 /* Whether JSON text has an escape that could stand for a character of _method. */
 static bool may_escape_name(struct str text)
 {
+	text = str_from_index(text, str_find(text, '\\'));
 	return text_contains_nocase(text, STR("\\u005f")) ||
 	       text_contains_nocase(text, STR("\\u006")) ||
 	       text_contains_nocase(text, STR("\\u0074"));
@@ -159,13 +160,13 @@ static enum access classify_read(struct inspection *inspection)
 	if (kind == BODY_FORM)
 		return reads_form_has_override(inspection->body, &inspection->mem) ? ACCESS_OVERRIDE
 										   : ACCESS_READ;
+	if (!mentions_override(inspection->body) &&
+	    !(kind == BODY_JSON && may_escape_name(inspection->body)))
+		return ACCESS_READ;
 	json = kind == BODY_JSON ? parse_json(inspection->body, &inspection->mem) : NULL;
 	if (json)
 		return json_member(json, STR("_method")) ? ACCESS_OVERRIDE : ACCESS_READ;
-	/* JSON that did not parse, such as one value per line, could hide the name in escapes. */
-	if (kind == BODY_JSON && may_escape_name(inspection->body))
-		return ACCESS_BY_METHOD;
-	return mentions_override(inspection->body) ? ACCESS_BY_METHOD : ACCESS_READ;
+	return ACCESS_BY_METHOD; /* such as one JSON value per line */
 }
 
 static enum access confirm_within(const struct settings *settings,

@@ -4,6 +4,7 @@
 #include "core/graphql_response.h"
 #include "core/path.h"
 #include "core/query.h"
+#include "gate/headers.h"
 #include "gate/operations.h"
 
 #include <sys/param.h>
@@ -16,14 +17,16 @@ void problem_detect_protocol(const struct settings *settings, struct exchange *e
 {
 	struct payload payload;
 	struct arena mem;
-	struct str unused;
+	struct str body = exchange->body_text, unused;
 
 	if (!str_equal(exchange->request.method, STR("POST")) &&
 	    !query_find(exchange->request.parts.query, STR("query"), &unused))
 		return;
+	if (!headers_value(&exchange->request, STR("Content-Encoding")).len &&
+	    !operations_are_mentioned(body))
+		body = STR("");
 	arena_init(&mem, MIN(settings->limits.request_memory, DETECTION_MEMORY));
-	payload = operations_read(settings, exchange->upstream, &exchange->request,
-				  exchange->body_text, &mem);
+	payload = operations_read(settings, exchange->upstream, &exchange->request, body, &mem);
 	facts->is_graphql =
 		payload.is_graphql ||
 		str_equal_nocase(path_last_segment(exchange->request.parts.path), STR("graphql")) ||

@@ -135,9 +135,7 @@ void intercepted_name_operation(const struct exchange *exchange, struct str body
 	report_place_set_lacks_fields(place, lacks_fields(&exchange->request, body));
 	if (!generation || !str_equal(exchange->request.method, STR("POST")))
 		return;
-	if (!body.len ||
-	    !(str_contains(body, STR("Action=")) || str_contains(body, STR("mutation")) ||
-	      str_contains(body, STR("persistedQuery")) || str_contains(body, STR("\"method\""))))
+	if (!operations_are_mentioned(body))
 		body = STR("");
 	arena_init(&mem, generation->settings->limits.request_memory);
 	if (!names.kind)
