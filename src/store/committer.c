@@ -6,6 +6,7 @@
  * one transaction; while its fsync runs, the next batch gathers, so the batch grows with
  * the load by itself; see also plan_gathering(). Purges follow, each in a transaction of
  * its own, after the others have their answers, and at most PURGES_PER_BATCH in a row.
+ * A long search gets one slice between two batches.
  *
  * History that no client waits for joins the batches from deferred.c; stats.c counts them.
  *
@@ -60,6 +61,7 @@ int committer_start(struct engine *take_engine, const struct env *env, struct lo
 	chain_init(&store->refused);
 	chain_init(&store->busy);
 	chain_init(&store->purges);
+	chain_init(&store->searches);
 	take_engine->kind->count(take_engine, store->stats.open);
 	pthread_mutex_init(&store->lock, NULL);
 	pthread_condattr_init(&clock);
@@ -226,13 +228,29 @@ static void serve_busy(struct store *store)
 	store->engine->kind->tidy(store->engine);
 }
 
+static bool is_unfinished(const struct store_command *command)
+{
+	return command->kind == STORE_LIST && command->list.progress;
+}
+
+static void continue_search(struct store *store, struct store_command *search)
+{
+	require(store->engine->kind->look(store->engine, search));
+	if (is_unfinished(search))
+		chain_append(&store->searches, search);
+	else
+		answer(store, search);
+	wake_inboxes(store);
+}
+
 bool committer_step(struct store *store)
 {
 	struct chain batch, refused;
-	struct store_command *command;
+	struct store_command *command, *search;
 
 	if (!take(store, &batch, &refused))
 		return false;
+	search = chain_take(&store->searches);
 	while ((command = chain_take(&refused))) {
 		command->result = FAIL_LIMIT;
 		answer(store, command);
@@ -241,6 +259,8 @@ bool committer_step(struct store *store)
 	serve(store, &batch);
 	for (int i = 0; i < PURGES_PER_BATCH && store->purges.count; i++)
 		commit_alone(store, chain_take(&store->purges));
+	if (search)
+		continue_search(store, search);
 	store->engine->kind->tidy(store->engine);
 	if (busy_due_ms(store) == 0)
 		serve_busy(store);
@@ -265,7 +285,7 @@ int64_t committer_due_ms(const struct store *store)
 	int64_t tidy_ms;
 
 	if (store->queue.count || store->refused.count || store->new_notes.count ||
-	    store->purges.count)
+	    store->purges.count || store->searches.count)
 		return 0;
 	tidy_ms = store->engine->kind->tidy_due_ms(store->engine);
 	return sooner(sooner(deferred_due_ms(store), tidy_ms), busy_due_ms(store));
@@ -357,7 +377,7 @@ static bool take(struct store *store, struct chain *out_batch, struct chain *out
 	goes_on = out_batch->count || out_refused->count || store->busy.count || !store->is_closing;
 	pthread_mutex_unlock(&store->lock);
 	deferred_gather(store, &notes);
-	return goes_on || store->purges.count || deferred_has_work(store);
+	return goes_on || store->purges.count || store->searches.count || deferred_has_work(store);
 }
 
 static void prefetch(struct engine *engine, const struct chain *commands)
@@ -415,6 +435,8 @@ static void serve(struct store *store, struct chain *batch)
 			chain_append(&store->purges, command);
 		} else if (!store->engine->kind->look(store->engine, command)) {
 			chain_append(&changes, command);
+		} else if (is_unfinished(command)) {
+			chain_append(&store->searches, command);
 		} else if (store->engine->must_confirm) {
 			chain_append(&unconfirmed, command);
 		} else {

@@ -47,6 +47,7 @@ struct store {
 	int64_t busy_due_us;
 	int64_t gather_until_us;
 	struct chain purges;
+	struct chain searches;	   /* listings that have more to scan */
 	struct note_backlog notes; /* and amendments */
 	int64_t notes_since_us;
 	struct audit_gap gap;

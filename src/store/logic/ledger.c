@@ -32,8 +32,9 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 			r = definitions_list_keys(ledger, command);
 			break;
 		}
-		r = command->list.with_oldest ? ledger_read_oldest(ledger, &command->list.oldest_ms)
-					      : 0;
+		r = command->list.with_oldest && !command->list.progress
+			    ? ledger_read_oldest(ledger, &command->list.oldest_ms)
+			    : 0;
 		if (r == 0)
 			r = ledger->rows->list(ledger, command);
 		break;

@@ -137,6 +137,7 @@ enum ledger_statement {
 	SQL_SEARCH_ROWS,
 	SQL_SEARCH_LAST,
 	SQL_SEARCH_BLOCKS,
+	SQL_SEARCH_WINDOW,
 	SQL_SEARCH_BLOCK_OF,
 	SQL_SEARCH_PUT,
 	SQL_SEARCH_DELETE,
@@ -380,6 +381,8 @@ void index_undo(struct sqlite_ledger *ledger);
 
 /* list*.c: see row_ops.list */
 int sqlite_list(struct ledger *ledger, struct store_command *command);
+/* Frees the progress of a STORE_LIST, if it has any. */
+void sqlite_list_end(struct store_command *command);
 int sqlite_list_related(struct ledger *ledger, struct store_command *command,
 			const struct store_operation *record);
 int ledger_locks(struct ledger *ledger, struct store_command *command);

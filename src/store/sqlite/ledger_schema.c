@@ -366,9 +366,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_LIST_RUN] = "SELECT " CANDIDATE "FROM attempt a INDEXED BY attempt_run"
 			 " CROSS JOIN operation o ON o.op = a.op"
 			 " WHERE a.run = ?2 AND a.run <> '' AND a.op < ?1 ORDER BY a.op DESC",
-	[SQL_LIST_REFERENCE] =
-		"SELECT coalesce((" WITH_REFERENCE " BETWEEN " NEWEST_OF_ACTIONS " + 1 AND ?1 - 1"
-		" ORDER BY " REFERENCE_ORDER " DESC), " NEWEST_OF_ACTIONS ")",
+	[SQL_LIST_REFERENCE] = "SELECT coalesce((" WITH_REFERENCE
+			       " BETWEEN max(?3, " NEWEST_OF_ACTIONS " + 1) AND ?1 - 1"
+			       " ORDER BY " REFERENCE_ORDER " DESC), " NEWEST_OF_ACTIONS ")",
 	[SQL_LIST_TERM] = "SELECT op FROM term WHERE hash = ?2 AND op < ?1 ORDER BY op DESC",
 	[SQL_REQUESTS] = REQUESTS("", ""),
 	[SQL_REQUESTS_OF_RUN] = REQUESTS("INDEXED BY attempt_run",
@@ -386,6 +386,8 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_SEARCH_LAST] = "SELECT last FROM search_block ORDER BY first DESC LIMIT 1",
 	[SQL_SEARCH_BLOCKS] =
 		"SELECT first, last, tags FROM search_block WHERE first < ?1 ORDER BY first DESC",
+	[SQL_SEARCH_WINDOW] = "SELECT first FROM search_block WHERE first < ?1 ORDER BY first DESC "
+			      "LIMIT 1 OFFSET ?2",
 	[SQL_SEARCH_BLOCK_OF] =
 		"SELECT first, last, length(tags),"
 		" (SELECT count(*) FROM operation WHERE op BETWEEN b.first AND b.last)"

@@ -5,6 +5,11 @@
 #include "core/rules/downstream_key.h"
 #include "store/sqlite/search.h"
 
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum { SLICE_US = 3000 }; /* after which a search lets writes pass */
+
 struct listing {
 	struct ledger *ledger;
 	struct store_command *command;
@@ -12,7 +17,8 @@ struct listing {
 	size_t scanned;
 	struct str account; /* the filter, or the legacy account that has the idempotency key */
 	struct search text, business;
-	int64_t known; /* the one operation with that account and key, or that upstream key */
+	int64_t known;	/* the one operation with that account and key */
+	int64_t window; /* scans stop at this key */
 };
 
 static bool column_is(sqlite3_stmt *row, int column, struct str wanted)
@@ -186,8 +192,6 @@ static int begin_lookup(struct listing *listing)
 	} else if (command->list.filter_reference.len == DOWNSTREAM_KEY_TEXT) {
 		r = search_text(&listing->text, SEARCH_UPSTREAM_KEY,
 				command->list.filter_reference);
-		if (r == 0)
-			r = search_next(ledger, &listing->text, listing->before, &listing->known);
 	}
 	if (r >= 0 && command->list.filter_business)
 		r = search_business(ledger, &listing->business, command->list.filter_business,
@@ -195,48 +199,109 @@ static int begin_lookup(struct listing *listing)
 	return r < 0 ? r : 0;
 }
 
-/* The next candidate from the most selective index; 0 if there is none. */
-static int next_hit(const struct listing *listing, int64_t *out_op)
+static bool needs_scan(const struct listing *listing)
 {
-	const struct store_command *command = listing->command;
-	int64_t op = 0, named = 0;
-	int r = 0;
+	const struct store_list *list = &listing->command->list;
 
-	if (command->list.filter_token.len) {
-		if (!listing->account.len)
-			r = search_next(listing->ledger, &listing->text, listing->before, &op);
-	} else if (command->list.filter_reference.len) {
-		r = sql_get(listing->ledger, SQL_LIST_REFERENCE,
-			    CELLS(COL(listing->before), COL(command->list.filter_reference)), NULL,
-			    CELLS(COL(op)));
-	} else if (command->list.filter_term) {
-		r = next_with_term(listing, command->list.filter_term, listing->before, &op);
-	} else {
-		r = search_next(listing->ledger, &listing->business, listing->before, &op);
-		if (r >= 0)
-			r = next_with_term(listing, command->list.filter_business_term,
-					   listing->before, &named);
-		op = named > op ? named : op;
-	}
-	*out_op = listing->known < listing->before && listing->known > op ? listing->known : op;
-	return r < 0 ? r : 0;
+	if (list->filter_token.len)
+		return !listing->account.len;
+	return list->filter_reference.len || !list->filter_term;
 }
 
-static int take_hits(struct listing *listing)
+/* The next candidate from the most selective index. It is only certain within the window. */
+static int next_hit(const struct listing *listing, int64_t *out_op)
 {
-	int64_t op;
-	int r = begin_lookup(listing);
+	const struct store_list *list = &listing->command->list;
+	const struct search *search = &listing->text;
+	int64_t indexed = 0, scanned = 0;
+	int r = 0;
 
-	while (r >= 0 && (r = next_hit(listing, &op)) == 0 && advance(listing, op)) {
-		sqlite3_stmt *row = sql_bind(listing->ledger, SQL_LIST_ALL, CELLS(NUM(op + 1)));
-
-		r = ledger_step(listing->ledger, row);
-		if (r > 0 && sqlite3_column_int64(row, 0) == op)
-			r = take_candidate(listing, row);
-		sqlite3_reset(row);
+	if (list->filter_token.len) {
+		indexed = listing->known < listing->before ? listing->known : 0;
+	} else if (list->filter_reference.len) {
+		r = sql_get(listing->ledger, SQL_LIST_REFERENCE,
+			    CELLS(COL(listing->before), COL(list->filter_reference),
+				  COL(listing->window)),
+			    NULL, CELLS(COL(indexed)));
+	} else if (list->filter_term) {
+		r = next_with_term(listing, list->filter_term, listing->before, &indexed);
+	} else {
+		r = next_with_term(listing, list->filter_business_term, listing->before, &indexed);
+		search = &listing->business;
 	}
+	if (r >= 0 && search->count)
+		r = search_next(listing->ledger, search, MAX(listing->window, indexed),
+				listing->before, &scanned);
+	*out_op = MAX(indexed, scanned);
+	return MIN(r, 0);
+}
+
+/* Takes one candidate, or passes a window without any. STORE_MORE: the page is not complete. */
+static int take_hit(struct listing *listing)
+{
+	sqlite3_stmt *row;
+	int64_t op = 0;
+	int r = 0;
+
+	if (listing->before <= listing->window)
+		r = search_window(listing->ledger, listing->before, &listing->window);
+	if (r == 0)
+		r = next_hit(listing, &op);
+	if (r == 0 && op < listing->window && listing->from < listing->window) {
+		listing->before = listing->window;
+		return STORE_MORE;
+	}
+	if (r < 0 || !advance(listing, op))
+		return r;
+	row = sql_bind(listing->ledger, SQL_LIST_ALL, CELLS(NUM(op + 1)));
+	r = ledger_step(listing->ledger, row);
+	if (r > 0 && sqlite3_column_int64(row, 0) == op)
+		r = take_candidate(listing, row);
+	sqlite3_reset(row);
+	return r < 0 ? r : STORE_MORE;
+}
+
+void sqlite_list_end(struct store_command *command)
+{
+	struct listing *listing = command->list.progress;
+
+	if (!listing)
+		return;
 	search_fini(&listing->text);
 	search_fini(&listing->business);
+	free(listing);
+	command->list.progress = NULL;
+}
+
+/* The page continues downwards, so like a next page it ignores what is written in between. */
+static int take_slice(struct listing *listing)
+{
+	const struct env *env = listing->ledger->env;
+	int64_t until_us = env_monotonic_us(env) + SLICE_US;
+	int r;
+
+	do
+		r = take_hit(listing);
+	while (r == STORE_MORE && env_monotonic_us(env) < until_us);
+	if (r != STORE_MORE)
+		sqlite_list_end(listing->command);
+	return r;
+}
+
+static int take_hits(const struct listing *start)
+{
+	struct listing *listing = malloc(sizeof(*listing));
+	int r;
+
+	if (!listing)
+		return FAIL_MEMORY;
+	*listing = *start;
+	listing->command->list.progress = listing;
+	listing->window = needs_scan(listing) ? INT64_MAX : 0;
+	r = begin_lookup(listing);
+	if (r == 0)
+		return take_slice(listing);
+	sqlite_list_end(start->command);
 	return r;
 }
 
@@ -360,6 +425,7 @@ int sqlite_list(struct ledger *ledger, struct store_command *command)
 	case STORE_SURVEY:
 		return survey_unknown(ledger, &command->survey);
 	default:
-		return ledger_list(ledger, command);
+		return command->list.progress ? take_slice(command->list.progress)
+					      : ledger_list(ledger, command);
 	}
 }

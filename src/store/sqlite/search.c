@@ -12,6 +12,7 @@ enum {
 	ROW_TAGS = SEARCH_FIELDS * TAG_SIZE,
 	BLOCKS_PER_COMMIT = 2, /* more rows than a batch can insert */
 	BLOCKS_PER_CATCH_UP = 512,
+	BLOCKS_PER_WINDOW = 16,
 	SLOTS_MIN = 256,
 };
 
@@ -161,7 +162,18 @@ static bool may_match(const struct search *search, struct str tags)
 	return false;
 }
 
-int search_next(struct ledger *ledger, const struct search *search, int64_t before, int64_t *out_op)
+int search_window(struct ledger *ledger, int64_t before, int64_t *out_from)
+{
+	int r;
+
+	*out_from = 0;
+	r = sql_get(ledger, SQL_SEARCH_WINDOW, CELLS(COL(before), NUM(BLOCKS_PER_WINDOW - 1)), NULL,
+		    CELLS(COL(*out_from)));
+	return r < 0 ? r : 0;
+}
+
+int search_next(struct ledger *ledger, const struct search *search, int64_t from, int64_t before,
+		int64_t *out_op)
 {
 	sqlite3_stmt *blocks;
 	int64_t covered;
@@ -175,6 +187,8 @@ int search_next(struct ledger *ledger, const struct search *search, int64_t befo
 	while (r >= 0 && !*out_op && (r = ledger_step(ledger, blocks)) > 0) {
 		int64_t last = sqlite3_column_int64(blocks, 1);
 
+		if (last < from)
+			break;
 		if (may_match(search, column_bytes(blocks, 2)))
 			r = search_rows(ledger, search, sqlite3_column_int64(blocks, 0),
 					last < before ? last : before - 1, out_op);

@@ -30,8 +30,11 @@ void search_fini(struct search *search);
 
 bool search_has(const struct search *search, const struct hash *hash);
 
-/* The newest matching operation below `before`; 0 if there is none. */
-int search_next(struct ledger *ledger, const struct search *search, int64_t before,
+/* The start of a range below `before` that is quick to scan; 0 if the whole rest is. */
+int search_window(struct ledger *ledger, int64_t before, int64_t *out_from);
+
+/* The newest matching operation in such a range; 0 if there is none. */
+int search_next(struct ledger *ledger, const struct search *search, int64_t from, int64_t before,
 		int64_t *out_op);
 
 /* Before a commit: appends the blocks that are due, and shrinks those that a purge has emptied. */

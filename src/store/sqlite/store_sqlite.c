@@ -261,6 +261,8 @@ static bool engine_look(struct engine *engine, struct store_command *command)
 	bool is_answered;
 
 	if (command->kind != STORE_COUNT_STATES && !is_usable(ledger)) {
+		if (command->kind == STORE_LIST)
+			sqlite_list_end(command);
 		command->result = FAIL_STORE;
 		return true;
 	}

@@ -6,8 +6,9 @@
 #include <stdio.h>
 
 enum { BATCH = 100, OPERATIONS = 1000, ACCOUNTS = 200, KEPT_EVERY = 7 };
+enum { MANY = 11000 }; /* more than two windows of search blocks */
 
-static struct operation_id ids[OPERATIONS];
+static struct operation_id ids[MANY];
 
 static struct str name(struct world *world, const char *prefix, int n)
 {
@@ -36,7 +37,8 @@ static void fill_batch(struct world *world, int first)
 		assert_int_equal(business_key_hashes(&key, claims[i]->operation.account, hashes),
 				 0);
 		claims[i]->claim.rules.unique = hashes[0];
-		claims[i]->operation.action = key.action;
+		if (n < OPERATIONS || n % 3) /* references without an action are scanned */
+			claims[i]->operation.action = key.action;
 		world_submit(world, claims[i]);
 	}
 	world_wait(world, BATCH);
@@ -109,6 +111,45 @@ static void every_name_finds_its_operations(void **state)
 		expect_pair(world, pairs[i], pairs[i] % KEPT_EVERY == 0);
 }
 
+/* Every slice of a search is over after its first step. */
+static int64_t racing_clock_us(const struct env *env)
+{
+	static _Atomic int64_t ahead_us;
+
+	return env_monotonic_us(&env_machine) + (ahead_us += 5000);
+}
+
+static void count_after_write(struct store_command *list)
+{
+	assert_int_equal(((struct world *)list->owner)->answered++, 1);
+}
+
+static void a_long_search_lets_writes_pass_and_misses_nothing(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_command *list = world_command(world, STORE_LIST);
+
+	if (test_postgres_url())
+		skip(); /* it has indexes instead */
+	for (int first = 0; first < MANY; first += BATCH)
+		fill_batch(world, first);
+	world_hold(world);
+	world->env.monotonic_us = racing_clock_us;
+	list->page.limit = 10;
+	list->list.filter_token = STR("key-0");
+	list->done = count_after_write;
+	world_submit(world, list);
+	world_submit(world, world_claim(world, "acme", "meanwhile", 'f'));
+	world_release(world);
+	world_wait(world, 2);
+	assert_int_equal(list->list.found_count, 2);
+	assert_false(list->page.has_more);
+	for (int pair = 160; pair < MANY / 2; pair += 160) { /* both ends of each block */
+		expect_pair(world, pair - 1, true);
+		expect_pair(world, pair, true);
+	}
+}
+
 static void a_time_range_includes_its_start_only(void **state)
 {
 	struct world *world = world_of(state);
@@ -145,6 +186,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		WORLD_TEST(every_name_finds_its_operations),
+		WORLD_TEST(a_long_search_lets_writes_pass_and_misses_nothing),
 		WORLD_TEST(a_time_range_includes_its_start_only),
 		WORLD_TEST(a_read_sees_notes_and_their_corrections),
 	};
