@@ -31,7 +31,8 @@ struct store_task {
 			     */
 
 	bool is_job; /* its request names its task, whose every attempt starts from the beginning */
-	bool is_only_exact; /* in every run, so it needs no list for its route */
+	bool is_only_exact;    /* in every run, so it needs no list for its route */
+	bool has_unread_route; /* likewise, but permits still use that list's head and cursor */
 
 	/* Only one credential may make this write, although each has a task of its own. */
 	struct {

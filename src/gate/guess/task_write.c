@@ -357,6 +357,7 @@ int task_write_before_claim(struct request *request)
 		return FAIL_MEMORY;
 	if (!exchange->adoption && task->may_create)
 		describe_on_listener(request, task);
+	task->has_unread_route = adoption_is_remote(exchange->adoption);
 	return request->input.job.run ? 0 : prepare_scan(request, *task);
 }
 

@@ -78,6 +78,7 @@ struct ledger_budget {
 /* A row of `alias`. What a column holds depends on the kind of row (alias.c). */
 struct ledger_alias {
 	int64_t op, delivered_ms, scope, connection;
+	bool is_new; /* not stored: tells alias_put() that no row can have the name */
 };
 
 /* What a hash identifies. The numbers are part of stored hashes. */

@@ -95,8 +95,10 @@ void pg_name_delete(struct pg_ledger *pg, union pg_key name, int64_t op)
 static int alias_put(struct ledger *ledger, const struct hash *hash,
 		     const struct ledger_alias *alias)
 {
-	int r;
-	struct pg_alias *entry = reserve(pg_of(ledger), TABLE_ALIAS, (union pg_key){*hash}, &r);
+	const union pg_key key = {*hash};
+	int r = FAIL_STORE;
+	struct pg_alias *entry = alias->is_new ? pg_entry(pg_of(ledger), TABLE_ALIAS, key)
+					       : reserve(pg_of(ledger), TABLE_ALIAS, key, &r);
 
 	if (!entry)
 		return r;

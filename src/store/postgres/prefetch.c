@@ -58,10 +58,10 @@ static void want_digests(struct pg_ledger *pg, const struct store_digests *diges
 		want_alias(pg, digests->of_request[i].hash);
 }
 
-static void want_task(struct pg_ledger *pg, const struct store_task *task)
+static void want_task(struct pg_ledger *pg, const struct store_task *task, int64_t op)
 {
 	struct hash aliases[TASK_ALIASES_MAX];
-	size_t count = task ? version_1_aliases(task, aliases) : 0;
+	size_t count = task ? version_1_aliases(task, op, aliases) : 0;
 
 	for (size_t i = 0; i < count; i++)
 		want_alias(pg, aliases[i]);
@@ -101,6 +101,8 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	if (origin_is_set(&operation->origin))
 		want_origin(pg, &operation->origin.request);
 	want_rules(pg, &command->claim.rules);
+	if (command->claim.probed_request)
+		want_alias(pg, alias_search(operation, &(struct search_link){0}).name);
 	if (command->claim.declared) {
 		want_declared(pg, command->claim.declared);
 		return;
@@ -118,9 +120,7 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	if (command->claim.repeat.digests)
 		want_alias(pg, command->claim.repeat.digests->upstream);
 	want_digests(pg, command->claim.repeat.digests);
-	want_task(pg, command->claim.repeat.task);
-	if (command->claim.probed_request)
-		want_alias(pg, alias_search(operation, &(struct search_link){0}).name);
+	want_task(pg, command->claim.repeat.task, 0);
 	for (size_t i = 0; command->claim.named && i < command->claim.named->count; i++)
 		want_alias(pg, command->claim.named->keys[i]);
 	if (command->claim.named)
@@ -129,7 +129,7 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 
 static void want_receipt(struct pg_ledger *pg, const struct store_receipt *receipt, int64_t op)
 {
-	want_task(pg, receipt->task);
+	want_task(pg, receipt->task, op);
 	if (receipt->task && op)
 		pg_want(pg, TABLE_OPERATION, pg_number(op), true);
 	if (receipt->is_task_only)

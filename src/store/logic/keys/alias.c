@@ -31,6 +31,7 @@ int alias_write(struct ledger *ledger, struct alias alias)
 		.delivered_ms = alias.raw_row.delivered_ms ? *alias.raw_row.delivered_ms : 1,
 		.scope = alias.raw_row.scope ? *alias.raw_row.scope : 0,
 		.connection = alias.raw_row.connection ? *alias.raw_row.connection : 0,
+		.is_new = alias.is_new,
 	};
 
 	return ledger->rows->alias_put(ledger, &alias.name, &row);

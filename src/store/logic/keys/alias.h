@@ -15,7 +15,8 @@ struct alias {
 	struct hash name;
 	struct {
 		int64_t *op, *delivered_ms, *scope, *connection;
-	} raw_row; /* the record's field for each; private to alias.c */
+	} raw_row;   /* the record's field for each; private to alias.c */
+	bool is_new; /* it is named after an operation that this command creates */
 };
 
 /* All return 0 or a failure. Reading a missing row sets the record's stored fields to 0. */

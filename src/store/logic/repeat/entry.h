@@ -34,8 +34,9 @@ int version_1_end(struct ledger *ledger, const struct store_command *command,
 /* An import, a receipt, a permit, or the release of a task's idempotency key. */
 int version_1_carry_out(struct ledger *ledger, struct store_command *command);
 
-/* The aliases that a write of `task` always reads. Returns their number. */
-enum { TASK_ALIASES_MAX = 4 * TASK_KINDS + 1 };
-size_t version_1_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX]);
+/* The aliases that a new write of `task` uses, or else the receipt for `op`. Returns how many. */
+enum { TASK_ALIASES_MAX = 11 * TASK_KINDS + 2 };
+size_t version_1_aliases(const struct store_task *task, int64_t op,
+			 struct hash out[TASK_ALIASES_MAX]);
 
 #endif

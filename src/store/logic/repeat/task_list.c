@@ -47,41 +47,85 @@ static struct alias alias_exclusive(const struct store_task *task, struct proof 
 	return alias_proof(PROOF_EXCLUSIVE, &task->exclusive.write, 0, record);
 }
 
-size_t version_1_aliases(const struct store_task *task, struct hash out[TASK_ALIASES_MAX])
+/* It has only a head and cursors, and its users share it. */
+static bool is_unread(const struct store_task *task, enum task_kind of, enum task_list kind)
 {
-	size_t count = 0;
+	return kind == LIST_ROUTE && task->has_unread_route && task->runs[of].is_exact;
+}
+
+/* The name under which release 0.4.0 stored the write's list. False: it has no other. */
+static bool former_list_name(struct store_task task, enum task_kind of, enum task_list kind,
+			     struct hash *out)
+{
+	if (kind == LIST_ROUTE ? !task.target : hash_equal(&task.keyed_content, &(struct hash){0}))
+		return false;
+	task.content = task.keyed_content;
+	task.target = 0;
+	*out = alias_list_name(&task, of, kind);
+	return true;
+}
+
+static struct hash *add_list_aliases(const struct store_task *task, enum task_kind of,
+				     enum task_list kind, bool is_claim, struct hash *out)
+{
+	const struct hash list = alias_list_name(task, of, kind);
+	struct task_entry entry;
+	struct task_cursor cursor;
+	struct task_head head;
+	struct hash other;
+
+	*out++ = alias_task_head(&list, &head).name;
+	*out++ = alias_task_cursor(&list, task->runs[of].run ^ task->user, &cursor).name;
+	if (task->user && !is_unread(task, of, kind)) {
+		other = alias_proof(PROOF_USER, &list, task->user, &(struct proof){0}).name;
+		*out++ = alias_task_head(&other, &head).name;
+	}
+	if (!is_claim)
+		return out;
+	if (former_list_name(*task, of, kind, &other))
+		*out++ = alias_task_head(&other, &head).name;
+	if (kind == LIST_ROUTE)
+		return out;
+	*out++ = alias_task_entry(&list, 0, &entry).name;
+	if (task->key)
+		*out++ = alias_task_key(&list, task->key, &entry).name;
+	if (task->is_key_hex && !task->is_key_random)
+		*out++ = alias_task_key(&list, TASK_DIGEST_KEY, &entry).name;
+	return out;
+}
+
+size_t version_1_aliases(const struct store_task *task, int64_t op,
+			 struct hash out[TASK_ALIASES_MAX])
+{
+	struct hash *end = out;
 
 	if (task->exclusive.credential)
-		out[count++] = alias_exclusive(task, &(struct proof){0}).name;
+		*end++ = alias_exclusive(task, &(struct proof){0}).name;
+	if (op && task->user)
+		*end++ = alias_proof(PROOF_USER, NULL, op, &(struct proof){0}).name;
 	for (enum task_kind of = 0; of < TASK_KINDS; of++) {
-		for (enum task_list kind = 0;
-		     task_is_listed(task, of) && kind <= LIST_ROUTE && task_has_list(task, kind);
-		     kind++) {
-			const struct hash list = alias_list_name(task, of, kind);
-
-			out[count++] = alias_task_head(&list, &(struct task_head){0}).name;
-			out[count++] = alias_task_cursor(&list, task->runs[of].run,
-							 &(struct task_cursor){0})
-					       .name;
-		}
+		if (!task_is_listed(task, of))
+			continue;
+		if (op)
+			*end++ = alias_task_mark(task->runs[of].run, op, &(struct task_mark){0})
+					 .name;
+		for (enum task_list kind = 0; kind <= LIST_ROUTE && task_has_list(task, kind);
+		     kind++)
+			end = add_list_aliases(task, of, kind, !op, end);
 	}
-	return count;
+	return (size_t)(end - out);
 }
 
 /* Walking a list */
 
 /* Changes to the list under which release 0.4.0 stored the write, if that exists. */
-static int find_former_list(struct task_walk *walk, struct store_task task)
+static int find_former_list(struct task_walk *walk)
 {
 	struct hash list;
 	int r;
 
-	if (walk->kind == LIST_ROUTE ? !task.target
-				     : hash_equal(&task.keyed_content, &(struct hash){0}))
+	if (!former_list_name(*walk->task, walk->of, walk->kind, &list))
 		return 0;
-	task.content = task.keyed_content;
-	task.target = 0;
-	list = alias_list_name(&task, walk->of, walk->kind);
 	r = alias_read(walk->ledger, alias_task_head(&list, &walk->head));
 	walk->has_key = walk->head.op && walk->kind == LIST_CONTENT;
 	if (walk->head.op)
@@ -108,8 +152,8 @@ int task_walk_open(struct task_walk *walk, struct ledger *ledger, const struct s
 		return 0;
 	r = alias_read(ledger, alias_task_head(&walk->list, &walk->head));
 	if (r == 0 && !walk->head.op && kind != LIST_CREDENTIAL)
-		r = find_former_list(walk, *task);
-	if (r == 0 && task->user && kind != LIST_CREDENTIAL)
+		r = find_former_list(walk);
+	if (r == 0 && task->user && kind != LIST_CREDENTIAL && !is_unread(task, of, kind))
 		r = task_walk_choose_user(walk);
 	/* The first credential may skip the entries of others, who must not lose their place. */
 	walk->cursor_owner = walk->run ^ task->user;
@@ -313,6 +357,17 @@ static int append(struct task_walk *walk, const struct store_command *claim)
 	return r == 0 ? alias_write(walk->ledger, alias_task_head(&walk->list, head)) : r;
 }
 
+/* A list without entries still needs a head. Receipts move it to the newest success. */
+static int ensure_head(struct task_walk *walk, const struct store_command *claim)
+{
+	if (walk->head.op)
+		return 0;
+	walk->head =
+		(struct task_head){.op = id_op(&claim->record->id),
+				   .credential = MAX(walk->task->credential, TASK_NO_CREDENTIAL)};
+	return alias_write(walk->ledger, alias_task_head(&walk->list, &walk->head));
+}
+
 static int append_to_lists(struct ledger *ledger, const struct store_command *claim,
 			   enum task_kind of)
 {
@@ -324,7 +379,9 @@ static int append_to_lists(struct ledger *ledger, const struct store_command *cl
 		if (kind == LIST_CREDENTIAL && !task_has_own_list(&walks[LIST_CONTENT]))
 			break;
 		r = task_walk_begin(&walks[kind], ledger, claim, of, kind);
-		if (r == 0)
+		if (r == 0 && is_unread(walks[kind].task, of, kind))
+			r = ensure_head(&walks[kind], claim);
+		else if (r == 0)
 			r = append(&walks[kind], claim);
 	}
 	return r;
@@ -399,8 +456,12 @@ int task_add(struct ledger *ledger, const struct store_command *command)
 	}
 	if (r == 0 && task->exclusive.credential)
 		r = take_exclusive(ledger, command);
-	if (r == 0 && task->user)
-		r = alias_write(ledger, alias_proof(PROOF_USER, NULL, made.op, &made));
+	if (r == 0 && task->user) {
+		struct alias user = alias_proof(PROOF_USER, NULL, made.op, &made);
+
+		user.is_new = !command->claim.did_pick_up;
+		r = alias_write(ledger, user);
+	}
 	if (r == 0 && command->claim.marker.len)
 		r = alias_write(ledger, alias_task_marked(command->claim.marker, &marked));
 	if (r == 0 && str_equal(record->method, STR("PATCH")))
