@@ -28,11 +28,10 @@ actions:
     may_differ: [body]
 
   # Naming the profile's other actions allows them. Each needs an idempotency key.
-  # `repeatable: null` removes a setting of the profile that does not apply here.
-  comments.create: {repeatable: null}
+  comments.create: {}
   pulls.create: {}
-  reviews.create: {repeatable: null}
-  reviews.submit: {repeatable: null}
+  reviews.create: {}
+  reviews.submit: {}
   releases.create: {}
 
   # These edits only set values, so they are safe to repeat.

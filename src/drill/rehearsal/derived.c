@@ -9,6 +9,8 @@
  */
 #include "drill/rehearsal/derived.h"
 
+#include "config/settings/table.h"
+#include "config/version.h"
 #include "drill/rehearsal/standin.h"
 #include "json/json.h"
 
@@ -29,7 +31,7 @@ static const char *const kept_of_job[] = {"state", "completed", "failed", "cance
 
 static void write_node(struct buf *out, const struct node *node, int depth);
 static void write_upstreams(const struct node *upstreams, struct str url, struct buf *out);
-static void write_actions(const struct node *actions, struct buf *out);
+static void write_actions(const struct node *actions, bool is_version_2, struct buf *out);
 
 static bool is_one_of(struct str name, const char *const *names, size_t count)
 {
@@ -53,8 +55,9 @@ static void write_quoted(struct buf *out, struct str text)
 void derived_write(const struct node *root, const struct derived_places *places, struct buf *out)
 {
 	const struct node *version = node_at(root, "version");
+	bool is_version_2 = version && str_equal(version->text, STR("2"));
 
-	if (version && str_equal(version->text, STR("2")))
+	if (is_version_2)
 		buf_printf(out, "version: 2\naccounts: {from: credential}\nclient_mode: native\n");
 	buf_printf(out, "listen: 127.0.0.1:0\nadmin: 127.0.0.1:0\nthreads: 1\ndata: ");
 	write_quoted(out, places->data);
@@ -67,7 +70,7 @@ void derived_write(const struct node *root, const struct derived_places *places,
 		buf_append_byte(out, ':');
 		write_node(out, key->value, 1);
 	}
-	write_actions(node_at(root, "actions"), out);
+	write_actions(node_at(root, "actions"), is_version_2, out);
 }
 
 /* -- the two levels that are chosen from --------------------------------------------- */
@@ -147,7 +150,15 @@ static void write_search(const struct node *search, struct buf *out)
 	}
 }
 
-static void write_actions(const struct node *actions, struct buf *out)
+static bool is_of_version_1(struct str action_setting)
+{
+	char name[128];
+
+	snprintf(name, sizeof(name), ACTION_PREFIX "%.*s", STR_ARG(action_setting));
+	return version_replacement(name) != NULL;
+}
+
+static void write_actions(const struct node *actions, bool is_version_2, struct buf *out)
 {
 	bool has_any = false;
 
@@ -160,6 +171,8 @@ static void write_actions(const struct node *actions, struct buf *out)
 		write_key(out, name, 1);
 		buf_append_byte(out, '\n');
 		for (const struct node *key = name->value->first; key; key = key->next) {
+			if (is_version_2 && is_of_version_1(key->text))
+				continue; /* a profile supplied it, and the gateway ignores it */
 			if (str_equal(key->text, STR("client_mode")))
 				continue; /* the cases speak the native protocol */
 			if (str_equal(key->text, STR("succeeded_when")))
