@@ -25,9 +25,9 @@ listen: 127.0.0.1:8080
 # checks. A non-loopback address requires admin_tls or insecure. Changing it requires a
 # restart.
 admin: 127.0.0.1:8081
-# Directory for all stored data. Only one gateway can use it at a time. All relative paths
-# in the configuration are resolved from the working directory. Changing it requires a
-# restart.
+# Directory for all stored data. Only one gateway can use it at a time. `serve` resolves the
+# file's relative paths from its working directory. `run` and `mcp` resolve them from the
+# file's directory. Changing it requires a restart.
 data: ./counterfoil-data
 # Storage engine: `sqlite`, in the data directory, or a libpq URL such as
 # postgresql://USER@HOST/DATABASE. Several gateways can share a PostgreSQL database; each

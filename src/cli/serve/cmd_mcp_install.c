@@ -13,6 +13,7 @@
 #include "cli/serve/run_targets.h"
 #include "cli/serve/stable_program.h"
 #include "config/hosts.h"
+#include "config/version.h"
 #include "mcp/install/document.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
@@ -396,6 +397,8 @@ static int install(const struct command_call *call)
 		is_utf8 &= json_is_utf8(str_from(patterns[count++]));
 	if (!is_utf8)
 		return command_misused(call->command, "hosts need paths and patterns in UTF-8");
+	if (config && file_is_version_2(config, NULL))
+		command_message("only the tools that %s declares as actions are protected", config);
 	return handle_files(call, rewrite, config ? data : NULL);
 }
 

@@ -37,8 +37,9 @@ static const struct setting listener_rows[] = {
 	 .at = IN(data),
 	 .default_value = "./counterfoil-data",
 	 .needs_restart = true,
-	 .help = "Directory for all stored data. Only one gateway can use it at a time. All "
-		 "relative paths in the configuration are resolved from the working directory."},
+	 .help = "Directory for all stored data. Only one gateway can use it at a time. `serve` "
+		 "resolves the file's relative paths from its working directory. `run` and `mcp` "
+		 "resolve them from the file's directory."},
 	{.name = "store",
 	 .kind = KIND_TEXT,
 	 .at = IN(store_url),
