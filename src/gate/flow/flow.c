@@ -166,6 +166,7 @@ void flow_wake(struct request *request)
 	require(request->is_waiting);
 	loop_task_cancel(&request->soon);
 	request->is_waiting = false;
+	parse_extend_pause(request);
 	if (request->step == STEP_RECOGNISE && parse_is_expensive(request))
 		recognise_in_slice(request);
 	else

@@ -4,7 +4,7 @@
  *
  * Parsing blocks the worker, and a burst of large bodies could do so until other calls time out.
  * They are therefore parsed in time slices, with accounts taking turns. A small write needs several
- * turns of the loop, so the pause after a slice grows with its length.
+ * turns of the loop, so it extends the pause after a slice to half of that slice.
  */
 #include "gate/flow/parse.h"
 
@@ -13,7 +13,7 @@
 #include <sys/param.h>
 
 enum { DEFLATE_RATIO_MAX = 1032, SMALL_BODY = 512 };
-enum { LARGE_BODY = 4096, SLICE_US = 5000, PAUSES_PER_SLICE = 4, PAUSE_MAX_MS = 25 };
+enum { LARGE_BODY = 4096, SLICE_US = 5000, PAUSE_MAX_MS = 250 };
 
 bool parse_is_expensive(const struct request *request)
 {
@@ -47,16 +47,33 @@ static void begin_slice(struct loop_timer *timer)
 	}
 }
 
+static void start_pause(struct parse_queue *queue, struct loop *loop, int64_t us)
+{
+	loop_timer_start(loop, &queue->pause, MIN(us / 1000 + 1, PAUSE_MAX_MS));
+}
+
 void parse_spend(struct parse_queue *queue, struct loop *loop, int64_t us)
 {
 	if (!queue->pause.expired) {
 		fair_init(&queue->turns, 1, 0);
 		loop_timer_init(&queue->pause, begin_slice);
 	}
+	if (!list_is_empty(&queue->pause.link))
+		return; /* the request has only joined the queue */
 	queue->spent_us += us;
-	if (queue->spent_us >= SLICE_US && list_is_empty(&queue->pause.link))
-		loop_timer_start(loop, &queue->pause,
-				 MIN(queue->spent_us / PAUSES_PER_SLICE / 1000, PAUSE_MAX_MS));
+	if (queue->spent_us >= SLICE_US)
+		start_pause(queue, loop, queue->spent_us / 16); /* enough for a new connection */
+}
+
+void parse_extend_pause(struct request *request)
+{
+	struct parse_queue *queue = &request->worker->parsing;
+
+	if (queue->spent_us <= SLICE_US || !queue->pause.expired ||
+	    request->input.body.len > LARGE_BODY)
+		return;
+	start_pause(queue, request->loop, queue->spent_us / 2);
+	queue->spent_us = SLICE_US; /* only once */
 }
 
 /* Ends the slice: otherwise every waiting body is rejected before this one's memory is freed. */

@@ -9,6 +9,9 @@ bool parse_is_expensive(const struct request *request);
 /* Counts the time that an expensive request took until it first had to wait. */
 void parse_spend(struct parse_queue *queue, struct loop *loop, int64_t us);
 
+/* The request is making progress. If it is small, large ones wait a little longer. */
+void parse_extend_pause(struct request *request);
+
 /* True: the worker has other events to serve first, and will wake the request in its turn. */
 bool parse_must_wait(struct request *request);
 
