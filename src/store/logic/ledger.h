@@ -233,6 +233,9 @@ int ledger_has_business_key(struct ledger *ledger, const struct store_command *c
 /* After a claim: stores the aliases of command->record, or fills command->earlier. */
 int ledger_track(struct ledger *ledger, struct store_command *command, bool is_claimed);
 
+/* The claim's idempotency key as it is stored for a second server. */
+struct str ledger_server_token(const struct store_command *command, struct arena *mem);
+
 /* ledger_server.c. All return 0 or a failure, and do nothing for a claim without a server. */
 int ledger_put_server(struct ledger *ledger, const struct store_command *command);
 int ledger_read_server(struct ledger *ledger, const struct store_command *command, int64_t op,

@@ -28,12 +28,15 @@ int ledger_put_server(struct ledger *ledger, const struct store_command *command
 {
 	const struct store_repeat *repeat = &command->claim.repeat;
 	struct store_place place;
+	struct alias alias;
 
 	if (!repeat->server)
 		return 0;
 	place = (struct store_place){id_op(&command->record->id), repeat->server, repeat->scope,
 				     run_of(command)};
-	return alias_write(ledger, alias_place(place.op, &place));
+	alias = alias_place(place.op, &place);
+	alias.is_new = !command->claim.did_pick_up;
+	return alias_write(ledger, alias);
 }
 
 int ledger_read_server(struct ledger *ledger, const struct store_command *command, int64_t op,
@@ -43,12 +46,12 @@ int ledger_read_server(struct ledger *ledger, const struct store_command *comman
 	return command->claim.repeat.server ? alias_read(ledger, alias_place(op, out)) : 0;
 }
 
-static struct str server_token(const struct store_command *command)
+struct str ledger_server_token(const struct store_command *command, struct arena *mem)
 {
 	char prefix[sizeof("server-") + 2 * sizeof(int64_t)];
 
 	snprintf(prefix, sizeof(prefix), "server-%" PRIx64, (uint64_t)command->claim.repeat.server);
-	return token_scoped(str_from(prefix), command->operation.token, command->mem);
+	return token_scoped(str_from(prefix), command->operation.token, mem);
 }
 
 /*
@@ -90,7 +93,7 @@ int ledger_find_key(struct ledger *ledger, struct store_command *command, int64_
 	if (!command->claim.repeat.server || command->claim.repeat.match > MATCH_KEY)
 		return ledger->rows->find_token(ledger, operation->account, operation->token,
 						out_op);
-	own = server_token(command);
+	own = ledger_server_token(command, command->mem);
 	if (!own.at)
 		return FAIL_MEMORY;
 	r = ledger->rows->find_token(ledger, operation->account, own, out_op);

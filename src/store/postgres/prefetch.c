@@ -107,6 +107,11 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 		want_declared(pg, command->claim.declared);
 		return;
 	}
+	if (command->claim.repeat.server && command->claim.repeat.match <= MATCH_KEY) {
+		struct str token = ledger_server_token(command, &pg->cache.mem);
+
+		pg_want(pg, TABLE_NAME, pg_token_name(pg, operation->account, token), true);
+	}
 	if (command->claim.definitions.has_scoped_key)
 		want_alias(pg, command->claim.definitions.scoped_key);
 	if (command->claim.legacy_rules)

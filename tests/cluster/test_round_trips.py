@@ -1,0 +1,77 @@
+"""What first writes through the proxy listener ask of the database."""
+import base64
+import itertools
+import uuid
+
+import pytest
+
+from harness.fleet import Agent, Proxy, proxy_config
+from wire import Wire
+
+WRITES = 9
+PROBE = {'get': '/bills?invoice={invoice}', 'found': {'status': 200, 'at': '/data/0'}}
+BY = {'route': 'POST /bill', 'unique': {'by': ['invoice']}}
+FILES = {
+    'version 2': {'version': 2, 'actions': {'bill': BY}},
+    'version 2 with a probe': {'version': 2, 'actions': {'bill': {**BY, 'probe': PROBE}}},
+    'version 2 per task': {'version': 2, 'actions': {'bill': {**BY, 'unique': {'per': 'task', 'by': ['invoice']}}}},
+    'version 1': {'actions': {'bill': BY}},
+    'version 1 without by': {'actions': {'bill': {'route': 'POST /bill'}}},
+}
+CLIENTS = {
+    'token': lambda: {'Authorization': 'Bearer test-token'},
+    'SDK': lambda: {'Authorization': 'Bearer test-token', 'Idempotency-Key': str(uuid.uuid4())},
+    'user': lambda: {'Authorization': 'Basic ' + base64.b64encode(b'billing:password').decode()},
+}
+
+
+@pytest.fixture
+def wire(cluster):
+    with Wire(cluster.url) as relay:
+        yield relay
+        cluster.stop()
+
+
+def start(cluster, wire, upstream, file):
+    settings = proxy_config(upstream, store=wire.url, **file)
+    settings['actions'] = {**settings['actions'], 'pay': {'route': 'POST /pay'}}
+    return Proxy(cluster.start(**settings), settings)
+
+
+def write(wire, agent, path='/bill', headers=()):
+    """The transactions of one first write. Its receipt, if it has one, may be among those of the next write."""
+    first = len(wire.transactions)
+    agent.send(path, headers, invoice=str(uuid.uuid4()))
+    assert agent.last.status == 201, agent.last
+    return [each for each in wire.transactions[first:] if each.locks and each.has('counterfoil.operation')]
+
+
+def round_trips(writes):
+    """Of a write's costliest transaction, and of all. Periodic work joins some, so each is a lower quartile."""
+    return [sorted(total(each.round_trips for each in transactions) for transactions in writes)[WRITES // 4]
+            for total in (max, sum)]
+
+
+@pytest.mark.parametrize('file', FILES)
+def test_a_write_in_a_task_takes_at_most_half_as_many_round_trips_again(cluster, wire, upstream, file):
+    # Shows that no row is read on demand. So a transaction takes two round trips, which all of its writes share.
+    proxy = start(cluster, wire, upstream, FILES[file])
+    agent = proxy.agent()
+    costliest, keyed = round_trips([write(wire, agent, '/pay', CLIENTS['SDK']()) for _ in range(WRITES)])
+    assert costliest == 2
+    for client, headers in CLIENTS.items():
+        job = Agent(proxy, agent.key, task=client)
+        costliest, total = round_trips([write(wire, job, headers=headers()) for _ in range(WRITES)])
+        assert costliest == 2 and total <= 1.5 * min(keyed, 4), client
+    assert upstream.effects('/bill') == WRITES * len(CLIENTS)
+
+
+@pytest.mark.parametrize('file', ['version 2', 'version 2 with a probe'])
+def test_writes_with_different_business_keys_lock_no_common_row(cluster, wire, upstream, file):
+    # Shows that three gateways need not take turns for one account, even in one task.
+    proxies = [start(cluster, wire, upstream, FILES[file]) for _ in range(3)]
+    key = proxies[0].agent().key
+    locked = [set().union(*(each.locks for each in write(wire, Agent(proxy, key, task))))
+              for proxy in proxies for task in (None, 'month-end')]
+    assert all(locked) and upstream.effects('/bill') == 6
+    assert not any(first & second for first, second in itertools.combinations(locked, 2))
