@@ -109,6 +109,10 @@ def filled(bench: Bench, folder: Path, count: int) -> Subject:
         multiply(seed.service.folder / 'data/counterfoil.db', count)
         folder.parent.mkdir(parents=True, exist_ok=True)
         shutil.move(seed.service.folder, folder)
+    (folder / 'log').unlink(missing_ok=True)
+    with open(folder / 'data/counterfoil.db', 'rb') as file:  # into the page cache, which may have lost any part of it
+        while file.read(1 << 20):
+            pass
     return bench.gateway(f'{count:,} stored', folder=folder)
 
 
@@ -126,7 +130,7 @@ def explain(subject: Subject) -> Sample:
             times.append(time.monotonic())
             cpu_us.append(gateway.thread_cpu_us('store'))
     assert oldest['id'] in command.result()
-    return {'total': 1000 * (times[-1] - times[0]), 'wait': 1000 * max(b - a for a, b in pairwise(times)),
+    return {'wait': 1000 * max(b - a for a, b in pairwise(times)),
             'store_cpu': max(b - a for a, b in pairwise(cpu_us)) / 1000, 'memory': gateway.peak_kib() / 1024}
 
 
@@ -136,7 +140,7 @@ def growth(bench: Bench, options: argparse.Namespace) -> None:
     for subject in subjects.values():
         bench.load(subject, writes=options.writes)
     print_rounds(COST, take_turns(subjects, options.rounds, lambda each: bench.load(each, writes=options.writes)))
-    print_rounds({'total': 'op explain, ms', 'wait': 'Slowest read meanwhile, ms',
+    print_rounds({'wait': 'Slowest read beside op explain, ms',
                   'store_cpu': "Store thread's CPU ms during one read", 'memory': 'Peak MiB'},
                  take_turns(subjects, options.rounds, explain), [])
 
@@ -144,15 +148,15 @@ def growth(bench: Bench, options: argparse.Namespace) -> None:
 def disk(bench: Bench, options: argparse.Namespace) -> None:
     def space(workload: Workload) -> Sample:
         subject = bench.gateway('gateway', workload)
-        bench.load(subject, writes=STORED)
+        writes = bench.load(subject, writes=options.writes)['effects']
         subject.service.stop()
         data = subject.service.folder / 'data'
         with contextlib.closing(sqlite3.connect(data / 'counterfoil.db')) as db:
-            # `audit` only queues entries for the log.
-            [(size,)] = db.execute("SELECT sum(pgsize) FROM dbstat WHERE name <> 'audit'")
+            # `audit` only queues entries for the log. Tables that a write does not fill have one page.
+            [(size,)] = db.execute("SELECT sum(pgsize) FROM dbstat WHERE name <> 'audit' AND path <> '/'")
             [(days,)] = db.execute('SELECT avg(expires_ms - updated_ms) / 86400000 FROM operation')
         audit = sum(file.stat().st_size for file in data.glob('audit*/**/*') if file.is_file())
-        return {'database': size / STORED / 1000, 'audit': audit / STORED / 1000, 'days': days}
+        return {'database': size / writes / 1000, 'audit': audit / writes / 1000, 'days': days}
 
     workloads = {'Declared': Workload(is_task=False), 'Declared, in a task': fleet.DECLARED, 'Keyed': fleet.KEYED,
                  'Recorded': Workload('route: POST /other', is_task=False),

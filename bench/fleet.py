@@ -143,8 +143,9 @@ class Bench:
         service.command = ['squid', '--foreground', '-n', f'counterfoilbench{os.getpid()}', '-f', file]
         return self.start_peer(service, ca)
 
-    def drive(self, subject: Subject, connections: int, seconds: float, writes: int = UNLIMITED) -> Sample:
-        """Runs the client until either limit. The counters are per write, and leave out its handshakes."""
+    def drive(self, subject: Subject, connections: int, seconds: float, writes: int = UNLIMITED,
+              when_warm: Callable[[], object] = lambda: None) -> Sample:
+        """Runs the client until either limit. The counters are per write, and leave out each connection's first."""
         options = {'port': int(subject.service.address.split(':')[1]), 'target': self.target, 'ca': str(subject.ca),
                    'key': subject.key, 'connections': connections, 'seconds': seconds, 'writes': writes,
                    'isProxy': subject.workload.is_proxy, 'isTask': subject.workload.is_task,
@@ -153,6 +154,7 @@ class Bench:
                               stdout=subprocess.PIPE, text=True) as client:
             assert client.stdout
             client.stdout.readline()
+            when_warm()
             before = subject.counters()
             print('start', file=client.stdin, flush=True)
             result = json.loads(client.stdout.readline())
@@ -165,7 +167,7 @@ class Bench:
         """As drive(), and checks that each write had one effect."""
         effects = self.upstream.count()
         sample = self.drive(subject, connections, seconds, writes)
-        assert self.upstream.count() - effects == sample['writes']
+        assert self.upstream.count() - effects == sample['effects']
         return sample
 
     def report_rates(self, rounds: int, seconds: float) -> None:

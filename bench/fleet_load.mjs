@@ -9,7 +9,7 @@ import tls from 'node:tls';
  *   writes: number, isProxy: boolean, isTask: boolean, isKeyed: boolean}} The load ends at either limit. */
 const options = JSON.parse(process.argv[2] ?? '');
 const secureContext = tls.createSecureContext({ ca: readFileSync(options.ca) });
-const STALL_MS = 60000;
+const STALL_MS = 300000;
 /** @type {number[]} */
 const latencies = [];
 let sent = 0;
@@ -25,6 +25,8 @@ async function connect() {
   }
   const secure = tls.connect({ socket, secureContext, servername: 'localhost' });
   await once(secure, 'secureConnect');
+  secure.on('close', () => { throw new Error('closed by the proxy'); });
+  secure.setTimeout(STALL_MS, () => { throw new Error('stalled'); });
   return secure;
 }
 
@@ -47,8 +49,7 @@ function request() {
 function writeUntil(socket, until) {
   let response = '';
   let sentAt = performance.now();
-  socket.on('close', () => { throw new Error(`closed after: ${response}`); });
-  socket.setTimeout(STALL_MS, () => { throw new Error(`stalled after: ${response}`); });
+  socket.removeAllListeners('data');
   socket.write(request());
   return new Promise((resolve) => socket.on('data', (piece) => {
     response += piece;
@@ -64,12 +65,14 @@ function writeUntil(socket, until) {
 
 const sockets = [];
 while (sockets.length < options.connections) sockets.push(await connect());
-console.log('connected');
+await Promise.all(sockets.map((socket) => writeUntil(socket, 0)));
+sent = latencies.length = 0;
+console.log('warm');
 await once(process.stdin, 'data');
 const began = performance.now();
 await Promise.all(sockets.map((socket) => writeUntil(socket, began + options.seconds * 1000)));
 const seconds = (performance.now() - began) / 1000;
 const p99 = latencies.sort((a, b) => a - b)[Math.floor(0.99 * sent)];
-console.log(JSON.stringify({ writes: sent, seconds, p99 }));
+console.log(JSON.stringify({ writes: sent, effects: sent + sockets.length, seconds, p99 }));
 await once(process.stdin.resume(), 'end');
 process.exit(0);

@@ -1,14 +1,14 @@
 """Fills a stopped gateway's SQLite store with copies of its operations, far faster than requests would.
 
-Every row that belongs to an operation is copied, with new random values where it has a unique indexed one. The indexes
-stay in place, so their pages split as under real traffic. The next start builds the key index and the search blocks.
-Copies have no audit entries, and their responses cannot be decrypted.
+Every row that belongs to an operation is copied, with new random values where it has a unique searched one. The
+indexes stay in place, so their pages split as under real traffic. The next start builds the key index and the search
+blocks. Copies have no audit entries, and their responses cannot be decrypted.
 """
 import contextlib
 import sqlite3
 from pathlib import Path
 
-RANDOM_COLUMNS = {'random', 'hash', 'token', 'identity', 'reference', 'task', 'run'}
+RANDOM_COLUMNS = {'random', 'hash', 'token', 'fingerprint', 'identity', 'reference', 'task', 'run'}
 COUNTER_COMPLETED, COUNTER_LAST_OP = 5, 9
 HEX = 'lower(hex(randomblob(32)))'
 

@@ -12,6 +12,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from pathlib import Path
 
@@ -173,16 +174,21 @@ class Cluster:
         self.gateways = [bench.gateway('gateway', workload, binary, settings) for _ in range(size)]
         if self.relay:
             self.gateways[0].more_counters = self.relay.counters
-        self.measure(1)
+        self.waits: collections.Counter[str] = collections.Counter()
+
+    def begin_round(self) -> None:
+        self.before, self.earlier_waits = self.database.counters(), len(self.database.lock_waits())
 
     def measure(self, seconds: float) -> Sample:
-        before, effects, size = self.database.counters(), self.bench.upstream.count(), len(self.gateways)
-        earlier_waits = len(self.database.lock_waits())
+        effects, size = self.bench.upstream.count(), len(self.gateways)
+        barrier = threading.Barrier(size, self.begin_round, services.START_S)
         with concurrent.futures.ThreadPoolExecutor(size) as pool:
-            runs = list(pool.map(lambda each: self.bench.drive(each, CONNECTIONS // size, seconds), self.gateways))
-        writes, waits = sum(run['writes'] for run in runs), self.database.lock_waits()[earlier_waits:]
-        assert self.bench.upstream.count() - effects == writes
-        used = {name: (value - before[name]) / writes for name, value in self.database.counters().items()}
+            runs = list(pool.map(lambda each: self.bench.drive(each, CONNECTIONS // size, seconds,
+                                                               when_warm=barrier.wait), self.gateways))
+        assert self.bench.upstream.count() - effects == sum(run['effects'] for run in runs)
+        writes, waits = sum(run['writes'] for run in runs), self.database.lock_waits()[self.earlier_waits:]
+        self.waits.update(waits)
+        used = {name: (value - self.before[name]) / writes for name, value in self.database.counters().items()}
         return {**runs[0], **used, 'rate': sum(run['rate'] for run in runs), 'waits': len(waits),
                 'hottest': max(collections.Counter(waits).values(), default=0)}
 
@@ -209,7 +215,7 @@ def locks(bench: fleet.Bench, options: argparse.Namespace) -> None:
     print_rounds({'rate': 'Writes/s of three gateways', 'waits': 'Lock waits in a round', 'hottest': 'On one lock'},
                  take_turns(clusters, options.rounds, lambda each: each.measure(options.seconds)), [])
     for name, cluster in clusters.items():
-        for lock, count in collections.Counter(cluster.database.lock_waits()).most_common(3):
+        for lock, count in cluster.waits.most_common(3):
             print(f'- {name}: {count} waits in all for {lock}')
     print()
 
