@@ -12,7 +12,7 @@ PAGES = sorted([*ROOT.glob('*.md'), *DOCS.rglob('*.md'), *ROOT.glob('examples/*.
                 *ROOT.glob('bindings/*/README.md')])
 ALERTS = ROOT / 'examples' / 'prometheus' / 'alerts.yml'
 CONFIGURATIONS = {
-    **{f'{page.name}-{number}': text for page in PAGES
+    **{f'{page.relative_to(ROOT)}-{number}': text for page in PAGES
        for number, (_, text) in enumerate(blocks(page.read_text(), 'config'), 1)},
     **{file.name: file.read_text() for file in sorted(ROOT.glob('examples/*.yaml'))},
     # With the sections that their guides say to uncomment.
@@ -127,6 +127,12 @@ def test_configuration_is_valid(name, tmp_path, certs):
     settings = yaml.safe_load(text)
     if any('credential' in upstream for upstream in settings.get('upstreams', {}).values()):
         assert settings['accounts']['from'] in ('key', 'jwt', 'header')
+
+
+def test_configurations_are_version_2():
+    # Shows that only docs/version-1 teaches the older rules.
+    assert [name for name, text in CONFIGURATIONS.items()
+            if not name.startswith('docs/version-1/') and yaml.safe_load(text).get('version') != 2] == []
 
 
 def test_states_outcomes_and_advice_are_documented(gate):
