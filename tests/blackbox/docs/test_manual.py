@@ -130,9 +130,11 @@ def test_configuration_is_valid(name, tmp_path, certs):
 
 
 def test_configurations_are_version_2():
-    # Shows that only docs/version-1 teaches the older rules.
+    # Shows that only docs/version-1 teaches the older rules. The files of `config example` and `make run` keep
+    # them, because their released versions protect undeclared writes.
+    exempt = 'docs/version-1/', 'gate.yaml', 'practice.yaml'
     assert [name for name, text in CONFIGURATIONS.items()
-            if not name.startswith('docs/version-1/') and yaml.safe_load(text).get('version') != 2] == []
+            if not name.startswith(exempt) and yaml.safe_load(text).get('version') != 2] == []
 
 
 def test_states_outcomes_and_advice_are_documented(gate):
