@@ -17,8 +17,9 @@ struct listing {
 	size_t scanned;
 	struct str account; /* the filter, or the legacy account that has the idempotency key */
 	struct search text, business;
-	int64_t known;	/* the one operation with that account and key */
-	int64_t window; /* scans stop at this key */
+	int64_t known;	  /* the one operation with that account and key */
+	int64_t window;	  /* scans stop at this key */
+	int64_t until_us; /* the end of this slice */
 };
 
 static bool column_is(sqlite3_stmt *row, int column, struct str wanted)
@@ -154,12 +155,18 @@ static bool advance(struct listing *listing, int64_t op)
 	return !command->page.has_more;
 }
 
+static bool has_time(const struct listing *listing)
+{
+	return env_monotonic_us(listing->ledger->env) < listing->until_us;
+}
+
+/* STORE_MORE: the page is not complete. */
 static int take_page(struct listing *listing)
 {
 	sqlite3_stmt *list = candidates(listing->ledger, listing->command, listing->before);
 	int r = 0;
 
-	while (r >= 0 && (r = ledger_step(listing->ledger, list)) > 0) {
+	while (r >= 0 && r != STORE_MORE && (r = ledger_step(listing->ledger, list)) > 0) {
 		int64_t op = sqlite3_column_int64(list, 0);
 
 		if (op ==
@@ -168,9 +175,11 @@ static int take_page(struct listing *listing)
 		if (!advance(listing, op))
 			break;
 		r = take_candidate(listing, list);
+		if (r == 0 && listing->command->list.with_responses && !has_time(listing))
+			r = STORE_MORE;
 	}
 	sqlite3_reset(list);
-	return r < 0 ? r : 0;
+	return r == STORE_MORE ? r : MIN(r, 0);
 }
 
 static int begin_lookup(struct listing *listing)
@@ -276,19 +285,21 @@ void sqlite_list_end(struct store_command *command)
 /* The page continues downwards, so like a next page it ignores what is written in between. */
 static int take_slice(struct listing *listing)
 {
-	const struct env *env = listing->ledger->env;
-	int64_t until_us = env_monotonic_us(env) + SLICE_US;
+	const struct store_list *list = &listing->command->list;
+	bool is_lookup = list->filter_token.len || list->filter_reference.len ||
+			 list->filter_business || list->filter_term;
 	int r;
 
+	listing->until_us = env_monotonic_us(listing->ledger->env) + SLICE_US;
 	do
-		r = take_hit(listing);
-	while (r == STORE_MORE && env_monotonic_us(env) < until_us);
+		r = is_lookup ? take_hit(listing) : take_page(listing);
+	while (r == STORE_MORE && has_time(listing));
 	if (r != STORE_MORE)
 		sqlite_list_end(listing->command);
 	return r;
 }
 
-static int take_hits(const struct listing *start)
+static int take_first_slice(const struct listing *start)
 {
 	struct listing *listing = malloc(sizeof(*listing));
 	int r;
@@ -327,10 +338,7 @@ static int ledger_list(struct ledger *ledger, struct store_command *command)
 		arena_zalloc(command->mem, command->page.limit * sizeof(*command->list.approvals));
 	if (!command->list.found || !command->list.approvals)
 		return FAIL_MEMORY;
-	if (command->list.filter_token.len || command->list.filter_reference.len ||
-	    command->list.filter_business || command->list.filter_term)
-		return take_hits(&listing);
-	return take_page(&listing);
+	return take_first_slice(&listing);
 }
 
 static int ledger_kept(struct ledger *ledger, struct store_command *command)

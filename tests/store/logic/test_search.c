@@ -144,6 +144,13 @@ static void a_long_search_lets_writes_pass_and_misses_nothing(void **state)
 	world_wait(world, 2);
 	assert_int_equal(list->list.found_count, 2);
 	assert_false(list->page.has_more);
+	arena_fini(&world->results); /* a page of responses ends when this is full */
+	list = world_command(world, STORE_LIST);
+	list->page = (struct store_page){.before = ids[10], .limit = 10};
+	list->list.with_responses = true;
+	assert_int_equal(world_do(world, list), 0);
+	assert_int_equal(list->list.found_count, 10);
+	assert_same_id(&list->list.found[9].id, &ids[0]);
 	for (int pair = 160; pair < MANY / 2; pair += 160) { /* both ends of each block */
 		expect_pair(world, pair - 1, true);
 		expect_pair(world, pair, true);
