@@ -175,7 +175,7 @@ static int take_page(struct listing *listing)
 		if (!advance(listing, op))
 			break;
 		r = take_candidate(listing, list);
-		if (r == 0 && listing->command->list.with_responses && !has_time(listing))
+		if (r == 0 && !has_time(listing))
 			r = STORE_MORE;
 	}
 	sqlite3_reset(list);
