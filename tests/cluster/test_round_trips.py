@@ -38,12 +38,12 @@ def start(cluster, wire, upstream, file):
     return Proxy(cluster.start(**settings), settings)
 
 
-def write(wire, agent, path='/bill', headers=()):
+def write(wire, agent, path='/bill', headers=(), table='counterfoil.operation'):
     """The transactions of one first write. Its receipt, if it has one, may be among those of the next write."""
     first = len(wire.transactions)
     agent.send(path, headers, invoice=str(uuid.uuid4()))
     assert agent.last.status == 201, agent.last
-    return [each for each in wire.transactions[first:] if each.locks and each.has('counterfoil.operation')]
+    return [each for each in wire.transactions[first:] if each.locks and each.has(table)]
 
 
 def round_trips(writes):
@@ -75,3 +75,13 @@ def test_writes_with_different_business_keys_lock_no_common_row(cluster, wire, u
               for proxy in proxies for task in (None, 'month-end')]
     assert all(locked) and upstream.effects('/bill') == 6
     assert not any(first & second for first, second in itertools.combinations(locked, 2))
+
+
+def test_new_jobs_are_recorded_in_their_batch_and_share_no_lock(cluster, wire, upstream):
+    # Shows that jobs of one write each, which all have another proxy user name, are as cheap to batch.
+    proxy = start(cluster, wire, upstream, FILES['version 2'])
+    key = proxy.agent().key
+    jobs = [write(wire, Agent(proxy, key, f'job-{n}'), table='INSERT INTO counterfoil.document') for n in range(WRITES)]
+    assert round_trips(jobs) == [2, 2]
+    assert not set.intersection(*(transactions[0].locks for transactions in jobs))
+    assert len(proxy.gate.operator('/api/runs').json()['runs']) == WRITES

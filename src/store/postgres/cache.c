@@ -7,7 +7,7 @@ static const enum pg_type list_types[PG_LISTS] = {
 	[LOAD_LOCKS] = PG_INT64,     [LOAD_OPERATIONS_BY] = PG_NAME, [LOAD_RULES_BY] = PG_NAME,
 	[LOAD_SHARED_BY] = PG_NAME,  [LOAD_SHARED_OF] = PG_INT64,    [LOAD_REPEATS] = PG_HASH,
 	[DELETE_NAMES] = PG_NAME,    [DELETE_NAMES_OF] = PG_INT64,   [DELETE_REQUESTS] = PG_INT64,
-	[DELETE_ALIASES] = PG_INT64,
+	[DELETE_ALIASES] = PG_INT64, [LOAD_RUNS] = PG_BYTES,
 };
 
 int pg_cache_init(struct pg_ledger *pg)
@@ -38,7 +38,7 @@ void pg_cache_clear(struct pg_ledger *pg)
 	cache->is_purging = false;
 	cache->wants_definitions = pg->base.has_definitions = false;
 	memset(cache->buckets, 0, sizeof(cache->buckets));
-	for (int i = 0; i <= TABLE_COUNT; i++) {
+	for (int i = 0; i < CACHED_TABLES; i++) {
 		cache->tables[i].first = cache->tables[i].last = NULL;
 		cache->tables[i].has_wanted = cache->tables[i].has_dirty = false;
 	}

@@ -20,6 +20,7 @@ enum pg_list {
 	LOAD_SHARED_BY,	    /* names of locks and budgets */
 	LOAD_SHARED_OF,	    /* operations whose lock and budget will change */
 	LOAD_REPEATS,	    /* origins */
+	LOAD_RUNS,	    /* names of documents */
 	DELETE_NAMES,
 	DELETE_NAMES_OF, /* for each of those, the row that it must still lead to */
 	DELETE_REQUESTS,
@@ -41,7 +42,7 @@ struct pg_cache {
 	int lock_count;		/* asked for */
 	bool wants_definitions; /* a claim will check them */
 	struct pg_row *buckets[1 << PG_BUCKET_BITS];
-	struct pg_cached_table tables[TABLE_COUNT + 1];
+	struct pg_cached_table tables[CACHED_TABLES];
 	struct pg_array lists[PG_LISTS], arrays[PG_COLUMNS_MAX];
 };
 
@@ -118,6 +119,8 @@ int pg_load(struct pg_ledger *pg);
 void *pg_fetch(struct pg_ledger *pg, enum pg_table table, union pg_key key, int *r);
 /* The same, marked for writing. If the row is gone, NULL and *r is 0. */
 void *pg_change(struct ledger *ledger, enum pg_table table, int64_t key, int *r);
+/* Asks for the TABLE_RUN entry of this document, with its lock. Returns its key. */
+union pg_key pg_want_run(struct pg_ledger *pg, struct str name);
 /* Lock something that has no row. 0, FAIL_BUSY or another failure. */
 int pg_lock_topic(struct pg_ledger *pg, struct str kind, struct str name);
 

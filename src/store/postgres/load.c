@@ -92,6 +92,14 @@ static void mark_loaded(struct pg_ledger *pg, struct pg_row *row, bool exists)
 	row->exists = row->is_stored = exists;
 }
 
+/* Of the rows that are still wanted. */
+static void mark_absent(struct pg_ledger *pg, enum pg_table table)
+{
+	for (struct pg_row *row = pg->cache.tables[table].first; row; row = row->next_in_table)
+		if (row->is_wanted)
+			mark_loaded(pg, row, false);
+}
+
 static int read_row(const struct pg_cached_table *table, const PGresult *rows, int index)
 {
 	const struct pg_column *columns = pg_layouts[table->table].columns;
@@ -121,9 +129,7 @@ static int read_rows(void *context, const PGresult *rows)
 	for (int i = 0; i < PQntuples(rows); i++)
 		if (read_row(table, rows, i) < 0)
 			return FAIL_STORE;
-	for (struct pg_row *row = table->first; row; row = row->next_in_table)
-		if (row->is_wanted)
-			mark_loaded(table->pg, row, false);
+	mark_absent(table->pg, table->table);
 	return 0;
 }
 
@@ -136,6 +142,34 @@ static int read_repeats(void *context, const PGresult *rows)
 		pg_read(rows, i, NULL, PG_VALUES(PG(origin)));
 		name = pg_cached(context, TABLE_NAME, pg_hash_name(context, KIND_ORIGIN, &origin));
 		name->has_no_repeats = false;
+	}
+	return 0;
+}
+
+static union pg_key run_key(const struct pg_ledger *pg, struct str name)
+{
+	return pg_token_name(pg, STR("run document"), name);
+}
+
+union pg_key pg_want_run(struct pg_ledger *pg, struct str name)
+{
+	const union pg_key key = run_key(pg, name);
+
+	if (pg_want(pg, TABLE_RUN, key, true))
+		pg_collect(pg, LOAD_RUNS, &name);
+	return key;
+}
+
+static int read_runs(void *context, const PGresult *rows)
+{
+	struct pg_ledger *pg = context;
+
+	mark_absent(pg, TABLE_RUN);
+	for (int i = 0; i < PQntuples(rows); i++) {
+		struct str name;
+
+		pg_read(rows, i, NULL, PG_VALUES(PG(name)));
+		mark_loaded(pg, pg_cached(pg, TABLE_RUN, run_key(pg, name)), true);
 	}
 	return 0;
 }
@@ -238,6 +272,12 @@ int pg_load(struct pg_ledger *pg)
 			     "SELECT DISTINCT origin FROM counterfoil.operation"
 			     " WHERE origin_flags & 16 <> 0 AND origin = ANY($1)",
 			     PG_VALUES(PG(lists[LOAD_REPEATS])), read_repeats, pg);
+	if (lists[LOAD_RUNS].count)
+		pg_send_read(
+			db,
+			"SELECT name FROM counterfoil.document WHERE kind = $1 AND name = ANY($2)",
+			PG_VALUES(PG_NUM(DOCUMENT_RUN), PG(lists[LOAD_RUNS])), read_runs, pg);
+	is_needed |= lists[LOAD_RUNS].count > 0;
 	for (int i = 0; i < DELETE_NAMES; i++)
 		pg_array_reset(&lists[i], lists[i].type);
 	return is_needed ? pg_wait(db) : db->failure;

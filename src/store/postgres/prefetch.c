@@ -201,6 +201,11 @@ void pg_want_command(struct pg_ledger *pg, const struct store_command *command)
 		for (size_t i = 0; i < command->purge.unknown_count; i++)
 			pg_want_change(pg, command->purge.unknown[i]);
 		break;
+	case STORE_KEEP:
+	case STORE_DROP:
+		if (command->keep.document.kind == DOCUMENT_RUN)
+			pg_want_run(pg, command->keep.document.name);
+		break;
 	case STORE_DELIVERED:
 		want_receipt(pg, &command->receipt, op);
 		break;

@@ -162,8 +162,15 @@ static int document_count(struct ledger *ledger, enum document_kind kind, struct
 			  int64_t *out_count)
 {
 	const char topic = (char)kind;
-	int r = pg_lock_topic(pg_of(ledger), STR("document"), str_of(&topic, 1));
+	struct pg_ledger *pg = pg_of(ledger);
+	int r;
 
+	/* Each job has a run, and runs have no limit, so they need not take turns. */
+	if (kind == DOCUMENT_RUN && name.len) {
+		*out_count = pg_fetch(pg, TABLE_RUN, pg_want_run(pg, name), &r) != NULL;
+		return r < 0 ? r : 0;
+	}
+	r = pg_lock_topic(pg, STR("document"), str_of(&topic, 1));
 	if (r < 0)
 		return r;
 	return pg_get(db_of(ledger), name.len ? COUNT_DOCUMENTS " AND name = $2" : COUNT_DOCUMENTS,
@@ -199,10 +206,22 @@ static void note_change(struct ledger *ledger, const struct store_document *docu
 			PG_VALUES(PG_NUM(DOCUMENT_CHANGE), PG(document->kind), PG(document->name)));
 }
 
+/* After document_count(), which has loaded and locked the entry. */
+static void note_run(struct pg_ledger *pg, const struct store_document *document, bool exists)
+{
+	struct pg_row *row = document->kind == DOCUMENT_RUN
+				     ? pg_cached(pg, TABLE_RUN, pg_want_run(pg, document->name))
+				     : NULL;
+
+	if (row)
+		row->exists = exists;
+}
+
 static int document_put(struct ledger *ledger, const struct store_document *document,
 			struct stored_text value)
 {
 	note_change(ledger, document);
+	note_run(pg_of(ledger), document, true);
 	if (document->kind == DOCUMENT_DEFINITION)
 		pg_send(&pg_of(ledger)->writer.db,
 			"SELECT pg_advisory_xact_lock(" PG_DEFINITIONS_LOCK ")", NULL);
@@ -222,6 +241,7 @@ static int document_delete(struct ledger *ledger, const struct store_document *d
 	if (r < 0 || !count)
 		return r < 0 ? r : STORE_ABSENT;
 	note_change(ledger, document);
+	note_run(pg_of(ledger), document, false);
 	return pg_write(ledger, "DELETE FROM counterfoil.document WHERE kind = $1 AND name = $2",
 			PG_VALUES(PG(document->kind), PG(document->name)));
 }

@@ -152,7 +152,7 @@ static const struct pg_column tombstone_columns[] = {
 };
 #undef ROW
 
-const struct pg_layout pg_layouts[TABLE_COUNT + 1] = {
+const struct pg_layout pg_layouts[CACHED_TABLES] = {
 	[TABLE_NAME] = {"name", name_columns, sizeof(struct pg_name)},
 	[TABLE_ALIAS] = {"alias", alias_columns, sizeof(struct pg_alias)},
 	[TABLE_OPERATION] = {"operation", operation_columns, sizeof(struct pg_operation)},
@@ -161,6 +161,7 @@ const struct pg_layout pg_layouts[TABLE_COUNT + 1] = {
 	[TABLE_BUDGET] = {"budget", budget_columns, sizeof(struct pg_budget)},
 	[TABLE_TOMBSTONE] = {"tombstone", tombstone_columns, sizeof(struct pg_tombstone)},
 	[TABLE_ADVISORY] = {.size = sizeof(struct pg_row)},
+	[TABLE_RUN] = {.size = sizeof(struct pg_row)},
 };
 
 static void write_names(const struct pg_layout *layout, struct buf *out)

@@ -14,8 +14,10 @@ enum pg_table {
 	TABLE_BUDGET,
 	TABLE_TOMBSTONE,
 	TABLE_COUNT,
-	TABLE_ADVISORY =
-		TABLE_COUNT, /* only in the cache: locks asked for; they exist if granted */
+	/* Only in the cache: */
+	TABLE_ADVISORY = TABLE_COUNT, /* locks asked for; they exist if granted */
+	TABLE_RUN,		      /* whether a run has a document */
+	CACHED_TABLES,
 };
 
 enum { PG_COLUMNS_MAX = 64, PG_INLINE_RESPONSE_MAX = 4096 };
@@ -96,7 +98,7 @@ struct pg_layout {
 	size_t size;
 };
 
-extern const struct pg_layout pg_layouts[TABLE_COUNT + 1];
+extern const struct pg_layout pg_layouts[CACHED_TABLES];
 
 /*
  * Writes take one array per column. A select takes keys; for numbered rows also names that lead to
