@@ -201,7 +201,7 @@ static struct str other_key_part(const struct action *action, const struct store
 }
 
 static const struct json_value *request_of(const struct policy *policy,
-					   const struct store_command *found)
+					   const struct store_command *found, bool *out_is_rpc)
 {
 	const struct store_request *request = &found->find.request;
 	struct fingerprint_command reading = {0};
@@ -210,6 +210,7 @@ static const struct json_value *request_of(const struct policy *policy,
 	if (!request->method.len || ask_read_request(policy, request, found->mem, &reading) != 0 ||
 	    key_values_read_payload(policy, request, found->mem, &payload) != 0)
 		return NULL;
+	*out_is_rpc = payload.is_rpc;
 	return payload.arguments ? payload.arguments : reading.body;
 }
 
@@ -224,10 +225,16 @@ const char *decision_compare_response(const struct decision *decision,
 		.action = action, .inquiry = &no_probe, .is_create = true, .is_identified = true};
 	enum match match = MATCH_NO_EVIDENCE;
 	struct str field = STR(""), message;
+	bool is_rpc = false;
 
 	if (!action || (!settings_is_version_2(settings) && !business_key.len))
 		return NULL;
-	input.request = request_of(&policy, found);
+	input.request = request_of(&policy, found, &is_rpc);
+	if (is_rpc && !action->tool.len && decision->answer.body.len &&
+	    !json_member(response_json(STR(""), decision->answer.body, found->mem, NULL),
+			 STR("result")))
+		return "The response to a JSON-RPC call needs its envelope, such as "
+		       "{\"jsonrpc\": \"2.0\", \"id\": 1, \"result\": {…}}.";
 	input.hit = result_of(action, decision->answer.body, found->mem);
 	for (; input.hit && match == MATCH_NO_EVIDENCE; input.hit = unwrap(input.hit)) {
 		input.renamed = input.hit;

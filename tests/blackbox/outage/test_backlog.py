@@ -14,7 +14,7 @@ from contract.table.entrances import ENTRANCES
 from contract.table.job import Job
 from harness.clock import RealClock, stored_seconds
 from harness.gate import BINARY, command, config
-from harness.upstream import answer
+from harness.upstream import answer, drop
 from harness.waiting import eventually
 from run.conftest import one_system_root  # noqa: F401
 
@@ -305,3 +305,23 @@ def test_abandoned_write_expires(start, clock, unique):
     eventually(lambda: not listed(job, 'queued'))
     assert len(listed(job)) == 1 and not listed(job, 'cancelled')
     job.is_replayed(job.is_sent(key='second'), key='second')
+
+
+def test_response_to_a_json_rpc_call_needs_its_envelope(start_gate, upstream, tmp_path):
+    # Otherwise each retry would get no result, with its own ID in place of the payment's.
+    def call(number):
+        return gate.post('/rpc', json={'jsonrpc': '2.0', 'id': number, 'method': 'pay', 'params': {'invoice': 'A'}})
+
+    def supply(body):
+        (tmp_path / 'response').write_text(json.dumps(body))
+        return command('op', 'resolve', lost.operation, '--happened', '--response', tmp_path / 'response',
+                       '--why', 'export', '--data', gate.data)
+
+    gate = start_gate(config=json.dumps(config(
+        {'url': upstream.url}, version=2, accounts={'from': 'credential'},
+        actions={'pay': {'route': 'POST /rpc', 'unique': {'by': ['invoice']}}})))
+    upstream.plan('/rpc', drop())
+    lost = call(1)
+    assert 'needs its envelope' in supply({'id': 'pay_1'}).stderr
+    assert supply({'jsonrpc': '2.0', 'id': 1, 'result': {'id': 'pay_1'}}).returncode == 0
+    assert call(8).json() == {'jsonrpc': '2.0', 'id': 8, 'result': {'id': 'pay_1'}} and upstream.effects('/rpc') == 1
