@@ -85,6 +85,15 @@ static void advise_probe(const struct snippet *snippet, const char *sentence)
 
 static void advise_held(const struct snippet *snippet)
 {
+	if (snippet->request->is_per_task) {
+		advise_probe(snippet,
+			     "waits for an operator if its outcome is unknown. Under `per: task`, "
+			     "a search by its fields could find another task's write");
+		buf_printf(snippet->out,
+			   "Add `downstream_key` if the API deduplicates, or a `marker` and a "
+			   "probe that can prove it absent. See docs/guide/choose-a-key.md.\n");
+		return;
+	}
 	if (snippet->request->has_probe) {
 		advise_probe(snippet, "waits for an operator, because its probe cannot prove that "
 				      "a write is absent");

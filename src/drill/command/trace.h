@@ -54,7 +54,7 @@ struct traced_request {
 	bool is_local; /* a tool of the wrapped server named `server`; it has no host or path */
 	bool is_https, looks_like_read, has_client_key;
 	bool is_resend; /* by the gateway, so no pattern has marked it */
-	bool is_version_2, has_business_key, has_probe, can_prove_absence;
+	bool is_version_2, has_business_key, is_per_task, has_probe, can_prove_absence;
 	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
 	size_t body_len;
 	int64_t content, key; /* digests of it and of its declared downstream key; or 0 */

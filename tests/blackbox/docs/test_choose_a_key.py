@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from harness.gate import ROOT, command
-from harness.upstream import answer
+from harness.upstream import answer, behaviour, drop
 from harness.waiting import eventually
 from harness.walk import blocks, section
 
@@ -200,3 +200,20 @@ def test_job_pays_three_instalments_wherever_it_crashes(recipe, run_job, upstrea
         mark = upstream.mark()
         run_job(shop, 'pay_instalments', crash_after)
         assert upstream.effects('/v1/payments', mark) == 3, crash_after
+
+
+def test_lost_mail_is_found_by_its_marker_and_not_another_tasks(recipe, upstream):
+    def mails():
+        return [{'id': f'm{n}', **seen.json()} for n, seen in enumerate(upstream.seen()) if seen.method == 'POST']
+
+    def serve(exchange):
+        if exchange.request.method == 'POST':
+            return drop()(exchange)
+        return document(200, data=[mail for mail in mails() if mail['reference'] in exchange.request.target])(exchange)
+
+    shop = recipe('Recover a lost response under `per: task`')
+    upstream.always('/v1/mails', behaviour(serve))
+    for task, attempt in itertools.product('AB', '12'):
+        shop.result('/v1/mails', task, attempt, to='billing@example.com')
+        assert (shop.last.status, shop.last.json()['id']) == (201, mails()[-1]['id'])
+    assert len(mails()) == 2

@@ -25,6 +25,7 @@ def test_declared_write_passes(user, pay, options):
     ran = user.drill('no-fault lost-response restart', *options)
     assert (ran.returncode, ran.results) == (0, ['once', 'held' if options else 'once', 'once'])
     assert user.api.counts() == [2] * 5
+    assert not options or '`marker`' in ran.cases[1]['advice']
 
 
 def test_expected_writes_are_learned_without_the_key(user):
