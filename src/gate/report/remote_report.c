@@ -11,9 +11,9 @@ static const struct {
 	const char *advice; /* or NULL */
 } kinds[REPORT_KINDS] = {
 	[REPORT_UNKNOWN] = {false,
-			    "Have the gateway's operator check the upstream and resolve it. If "
-			    "it happened, op resolve --response gives a retry its result; "
-			    "otherwise --did-not lets it run"},
+			    "Retry later if its action has a probe. Otherwise the gateway's "
+			    "operator must check the upstream. If it happened, op resolve "
+			    "--response gives a retry its result; otherwise --did-not lets it run"},
 	[REPORT_UNAPPROVED] = {false, "Once it is approved, an identical request gets its result"},
 	[REPORT_HELD] = {false, ALLOW},
 	[REPORT_TASK_HELD] = {false, ALLOW},
