@@ -21,7 +21,7 @@ const COMPACT = new Intl.NumberFormat('en-US', {notation: 'compact', maximumSign
 /* The console's one word for how a request ended. */
 export function outcomeName({outcome, held}) {
 	if (held)
-		return 'held';
+		return outcome === 'unknown' ? 'held' : 'possible repeat';
 	return {refused: 'rejected', conflict: 'rejected', locked: 'rejected', reused: 'replayed'}[outcome] ?? String(outcome).replace('_', ' ');
 }
 

@@ -194,7 +194,7 @@ function published(status) {
 function eventName(name, entry) {
 	if (name !== 'refused')
 		return name;
-	return entry.note?.startsWith('held by the repeat rule') ? 'held' : 'rejected';
+	return entry.note?.startsWith('held by the repeat rule') ? 'possible repeat' : 'rejected';
 }
 
 function entryRow(entry) {

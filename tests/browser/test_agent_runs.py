@@ -38,7 +38,8 @@ def test_held_call_is_shown_with_its_reason(page, gate, tmp_path, request):
     page.use_link()
     page.open(f'operations/{operation(first)["id"]}')
     page.wait_text('held by the repeat rule: delivered')
-    assert not any(word in page.text.lower() for word in ('refused', 'blocked', 'rejected', 'stopped'))
+    assert 'Refused as a possible repeat' in page.text
+    assert not any(word in page.text.lower() for word in ('blocked', 'rejected', 'stopped'))
     page.press('Allow once')
     page.wait_text('Nothing was sent yet')
     assert outcome(client.call('create_issue')) == 'created'
