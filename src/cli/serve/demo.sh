@@ -45,7 +45,7 @@ drop_advice() {
 pay() {
 	control DELETE /effects >/dev/null
 	control PUT /faults '{"fault": "delay=2500", "path": "/v1/payments"}' >/dev/null
-	"$@" curl -q -fsS --max-time 2 --retry 5 -o "$directory/response" \
+	"$@" curl -q -fsS --max-time 2 --retry 5 --retry-max-time 20 -o "$directory/response" \
 		"http://$host/v1/payments" -H 'Content-Type: application/json' \
 		-d '{"amount": 4900, "currency": "EUR", "invoice_id": "INV-1"}' 2>&1 | drop_advice
 	rm "$directory/response" 2>/dev/null # ends the demo if curl got none
@@ -56,10 +56,7 @@ pay() {
 
 echo "curl pays invoice INV-1. The API responds too late, so curl retries."
 echo
-echo "Without the gateway:"
-pay
-echo
-echo "This file declares the payment, with invoice_id as its business key:"
+echo "The gateway's file declares the payment, with invoice_id as its business key:"
 echo
 tee "$directory/counterfoil.yaml" <<END | sed 's/^/  /'
 version: 2
@@ -70,6 +67,9 @@ actions:
     route: POST /v1/payments
     unique: {by: [invoice_id]}
 END
+echo
+echo "Without the gateway:"
+pay
 set -- "$program" run --config "$directory/counterfoil.yaml" --data "$directory/data" --
 "$@" true 2>/dev/null || true # creates the store, which the next run would announce
 echo

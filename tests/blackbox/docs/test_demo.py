@@ -14,7 +14,8 @@ def demo(tmp_path):
     def start(**variables):
         env = {**os.environ, 'HOME': str(tmp_path), 'TMPDIR': str(tmp_path), **variables}
         return subprocess.Popen([BINARY, 'demo'], env=env, cwd=tmp_path, text=True, start_new_session=True,
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
     return start
 
 
