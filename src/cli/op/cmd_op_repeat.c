@@ -22,7 +22,7 @@ static void print_permitted(const struct command_call *call, struct admin_client
 		       STR_ARG(id));
 	else if (op_member_text(client->json, "scope", &client->mem).len &&
 		 !str_equal(allows, STR("identical")))
-		printf("The next write that is refused because of %.*s will run, as a new "
+		printf("The next write that is held because of %.*s will run, as a new "
 		       "operation.\n"
 		       "Its run may then send other writes to that route too.\n",
 		       STR_ARG(id));
@@ -31,7 +31,7 @@ static void print_permitted(const struct command_call *call, struct admin_client
 		       "operation.\n",
 		       STR_ARG(id));
 	if (json_member(client->json, STR("needs")))
-		printf("Unless it was refused, it needs a new idempotency key, or --free-key.\n");
+		printf("Unless it was held, it needs a new idempotency key, or --free-key.\n");
 	if (str_equal(allows, STR("different")) && str_equal(state, STR("unknown")))
 		printf("An identical write stays held until op resolve records the outcome.\n");
 	else if (str_equal(allows, STR("different")))

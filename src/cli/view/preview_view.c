@@ -78,7 +78,7 @@ void preview_view_held(const struct json_value *operation, struct str options, s
 	struct str id = op_member_text(operation, "id", mem);
 
 	for (size_t i = op_count(requests); i-- > 0;) {
-		buf_append_str(out, STR("\nUnsent request of "));
+		buf_append_str(out, STR("\nHeld request of "));
 		terminal_append(out, op_member_text(requests->array.items[i], "at", mem));
 		buf_append_str(out, STR(" (credentials are masked)\n"));
 		append_request(op_member(requests->array.items[i], "request"), mem, out);
@@ -94,16 +94,17 @@ void preview_view_held(const struct json_value *operation, struct str options, s
 			STR_ARG(id), STR_ARG(options));
 	if (str_compare(op_member_text(allowed, "at", mem), held_at) < 0)
 		buf_printf(out,
-			   "\nTo compare the refused request with this operation's result, add "
+			   "\nTo compare the held request with this operation's result, add "
 			   "--response.\n"
-			   "If it is a new write, an operator can allow it once with `counterfoil "
-			   "op repeat %.*s%.*s`\n",
+			   "If it is a new write, an operator can allow it once with "
+			   "`counterfoil op repeat %.*s%.*s`\n",
 			   STR_ARG(id), STR_ARG(options));
 	else if (str_equal(op_member_text(allowed, "used", mem), STR("true")))
-		buf_printf(out, "\nThe refused write was allowed, and a request has used the "
-				"permission.\n");
+		buf_printf(
+			out,
+			"\nThe held write was allowed, and a request has used the permission.\n");
 	else
-		buf_printf(out, "\nThe refused write is allowed once. Send it again.\n");
+		buf_printf(out, "\nThe held write is allowed once. Send it again.\n");
 }
 
 void preview_view_response(const struct json_value *response, struct arena *mem, struct buf *out)

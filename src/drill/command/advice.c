@@ -165,7 +165,7 @@ static void advise_stuck(const struct snippet *snippet, const struct trace_event
 	else if (problem == PROBLEM_BUSINESS_KEY_MISSING)
 		advise_key(snippet, "lacks a field of its business key. Correct it");
 	else if (problem == PROBLEM_POSSIBLE_REPEAT)
-		advise_key(snippet, "is refused as a possible repeat. To give it the first result, "
+		advise_key(snippet, "is held as a possible repeat. To give it the first result, "
 				    "pass --task ID or add");
 	else
 		buf_printf(snippet->out, "%s: %s\n", snippet->route.at,

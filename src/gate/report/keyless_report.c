@@ -244,7 +244,7 @@ static void explain_hold(struct request *request, const char *id, struct buf *ou
 {
 	char when[25];
 
-	buf_printf(out, "This request was not sent. It is refused as a possible repeat. ");
+	buf_printf(out, "This request was not sent. It is held as a possible repeat. ");
 	if (request->repeat.decision.reason == REASON_DELIVERED ||
 	    request->repeat.facts.task.obstacle == TASK_REPLAYED)
 		advise_repeatable(request, out);
@@ -317,8 +317,9 @@ static void explain_unknown(struct request *request, const char *id, struct buf 
 			report_advise_response(id, exchange_shown_data(request->owner), out);
 		}
 		if (is_blocked_by_key(request)) {
-			buf_printf(out, " A retry with its idempotency key is held until that "
-					"operation is resolved.");
+			buf_printf(
+				out,
+				" A retry with its key is held until that operation is resolved.");
 			advise_idempotent(request, out);
 		} else {
 			explain_retry(request, out);
@@ -431,7 +432,7 @@ static void summarise(const struct request *request, const char *id, struct buf 
 		advise_command(request, "show", id, out);
 		buf_append_byte(out, '.');
 	} else if (is_hold && (has_ended || !is_of_task)) {
-		buf_printf(out, "Refused, not sent, because of an earlier write.");
+		buf_printf(out, "Held, not sent, because of an earlier write.");
 		if (hold_names_reference(request))
 			name_reference(request, out);
 		buf_printf(out, " %s", retry_advice(request));

@@ -48,7 +48,7 @@ def test_held_write_is_allowed_after_the_gateway_has_exited(shell, plain, named_
     *_, error = [post(run, plain) for _ in range(3)]
     run.end()
     [line] = run.report
-    assert '/x: refused, because it may repeat a write (2 times)' in line and plain.effects() == 1
+    assert '/x: held, because it may repeat a write (2 times)' in line and plain.effects() == 1
     [item] = eventually(lambda: shell.ask('op', 'runs', '--data', shell.data)['runs'][0]['attention'])['items']
     shell.stop_gateway()
     texts = {**error, 'report': line, 'api': item['next']}

@@ -688,7 +688,7 @@ def test_summary_counts_only_write_calls(connect):
     client.call()
     assert client.run.end().endswith(': 3 writes, 1 replayed, 1 held')
     [line] = client.run.report
-    assert ': refused, because' in line
+    assert ': held, because' in line
 
 
 def test_report_lists_a_result_that_no_client_got(connect):

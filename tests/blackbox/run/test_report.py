@@ -124,7 +124,7 @@ def test_repeats_are_grouped_logged_and_counted(shell, start_gate, plain):
                           "To stop it, add --only 'POST /x'; other writes then lose their protection. "
                           "To return the first response instead, add --once 'POST /x', "
                           "which also drops intended repeats for 24h. "
-                          "To refuse it and still protect other writes, add --guard 'POST /x'"]
+                          "To hold it and still protect other writes, add --guard 'POST /x'"]
     eventually(lambda: b'repeats_sent_total 2\n' in gate.operator('/metrics').body)
     gate.wait_log('repeat-sent')
 
@@ -173,7 +173,7 @@ def test_repeat_after_the_window_or_a_confirmation(shell, clock, api):
     assert shell.run('op', 'repeat', shell.ask('op', 'list')['operations'][0]['id']).returncode == 0
     assert run.curl(*REWORDED, api.url + '/x')[0] == 201
     _, late, confirmed, repeat = report_of(run)
-    assert ': refused, because' in repeat
+    assert ': held, because' in repeat
     assert 'after repeat_window' in late and 'as op repeat allowed' in confirmed
     assert late.endswith('To stop it, raise repeat_window')
 

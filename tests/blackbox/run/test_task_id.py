@@ -104,7 +104,7 @@ def test_report_names_replays_and_the_command_that_releases_a_hold(shell, plain)
     assert [line.partition('. If it must')[0] for line in lines] == [
         f'POST {host}/x: replayed from {first.id} (2 times). See `counterfoil op list --run {first.id}`',
         f'tools/call mail/write: replayed from {call["run"]}. See `counterfoil op show {call["id"]}`',
-        f'POST {host}/y: refused, because it may repeat a write from {first.id}. '
+        f'POST {host}/y: held, because it may repeat a write from {first.id}. '
         'For a script, or an agent that resumes, add --exact to the run. '
         f'If it is a new write, allow it with `counterfoil op repeat {held["id"]}`']
     [record] = eventually(lambda: [each for each in shell.ask('op', 'runs')['runs']
