@@ -23,4 +23,5 @@ def tried(function):
 
 def test_reference_has_every_row_in_order():
     declared = re.findall(r'ROW\(REASON_(\w+), "(\1)"', (MODULE / 'rule.h').read_text(), re.I)
-    assert documented('version-1/internals/repeat-rule.md') == list(tried('repeat_decide')) == [name for _, name in declared]
+    rows = documented('version-1/internals/repeat-rule.md')
+    assert rows == list(tried('repeat_decide')) == [name for _, name in declared]

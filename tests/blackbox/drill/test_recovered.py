@@ -126,7 +126,7 @@ def test_per_task_needs_no_option(user):
     configure(user, {'unique': {'per': 'task'}})
     ran = user.drill('error-after restart', script=PAYS)
     assert (ran.results, user.api.counts()) == (['held', 'once'], [1] * 4)
-    assert 'a real run needs --task' in ran.stderr and '--search-command' in ran.stdout
+    assert 'a real run needs --task' in ran.stderr and '`marker`' in ran.stdout
 
 
 def test_script_is_not_read_as_a_scenario(user):

@@ -7,7 +7,8 @@ curl -fsS -o /dev/null "$api/progress/$2/before"
 case $1 in
 curl)
 	for step in first second; do
-		curl -fsS --json "{\"invoice_id\":\"$2/$step\",\"title\":\"$2/$step\"}" "$api/payments"
+		curl -fsS --json "{\"invoice_id\":\"$2/$step\",\"title\":\"$2/$step\"}" \
+			"$api/payments"
 	done
 	;;
 gh)
