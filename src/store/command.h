@@ -330,8 +330,7 @@ struct store_list {
 	/* For operators: only id, state, action, upstream and answer are filled. The page ends
 	 * early after STORE_PAGE_BYTES, and a damaged response counts as not kept. */
 	bool with_responses;
-	void *progress; /* the engine's, while it serves other commands in between; otherwise NULL
-			 */
+	void *progress; /* the engine's, between two slices of a search; otherwise NULL */
 
 	/* out */
 	struct store_operation *found;	  /* without responses, unless they were asked for */
