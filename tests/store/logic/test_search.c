@@ -3,6 +3,7 @@
 
 #include "core/rules/downstream_key.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 
 enum { BATCH = 100, OPERATIONS = 1000, ACCOUNTS = 200, KEPT_EVERY = 7 };
@@ -116,7 +117,7 @@ static int64_t racing_clock_us(const struct env *env)
 {
 	static _Atomic int64_t ahead_us;
 
-	return env_monotonic_us(&env_machine) + (ahead_us += 5000);
+	return env_monotonic_us(&env_machine) + atomic_fetch_add(&ahead_us, 5000);
 }
 
 static void count_after_write(struct store_command *list)
