@@ -69,11 +69,21 @@ struct payload operations_read(const struct settings *settings, size_t upstream,
 	return read_payload(settings, upstream, head, body, NULL, mem);
 }
 
+/* JSON encoders escape other characters, but rarely those from U+0040 to U+007F. */
+static bool has_escaped_letter(struct str body)
+{
+	while ((body = str_after(body, STR("\\u00"))).len) {
+		if (body.at[0] >= '4' && body.at[0] <= '7')
+			return true;
+	}
+	return false;
+}
+
 bool operations_are_mentioned(struct str body)
 {
 	return body.len &&
 	       (str_contains(body, STR("Action=")) || str_contains(body, STR("mutation")) ||
-		str_contains(body, STR("persistedQuery")) ||
+		str_contains(body, STR("persistedQuery")) || has_escaped_letter(body) ||
 		str_contains(body, STR("\"jsonrpc\"")) ||
 		(str_contains(body, STR("\"method\"")) && str_contains(body, STR("\"params\""))));
 }

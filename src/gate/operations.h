@@ -28,7 +28,7 @@ int operations_read_fields(const struct policy *policy, const struct http_reques
 enum problem operations_route(const struct settings *settings, const struct routed_request *routed,
 			      struct str path, const struct action **action, enum access *access);
 
-/* For reports and errors, which need not parse most bodies. An escape can hide a name from it. */
+/* For reports and errors, which need not parse most bodies. It must not decide a route. */
 bool operations_are_mentioned(struct str body);
 
 #endif

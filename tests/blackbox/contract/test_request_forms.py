@@ -185,6 +185,17 @@ def test_renewed_token_sends_a_keyed_write_after_401(gate, key, upstream):
     assert (statuses, len(upstream.seen('/keyed/renewed'))) == ([401, 201, 201, 403], 2)
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('body, member', [
+    (r'{"id": "\u00e9", "\u006asonrpc": "2.0", "\u006Dethod": "pay", "params": {}}', 'error'),
+    (r'{"query": "m\u0075tation { pay }"}', 'errors')])
+def test_escaped_request_is_refused_in_its_protocol(gate, key, upstream, body, member):
+    plain, escaped = (gate.post('/pay/escaped', headers=key | raw(text)[1], body=text.encode())
+                      for text in (json.dumps(json.loads(body)), body))
+    assert (escaped.status, upstream.seen('/pay/escaped')) == (422, [])
+    assert member in plain.json() and escaped.json().keys() == plain.json().keys()
+
+
 def test_advice_fits_an_unchanged_client(gate, key):
     """Such a client cannot add an idempotency key, and a file cannot be part of `by`."""
     assert 'give the action `unique`' in gate.post('/keyed/advice', headers=key, json={}).json()['detail']
