@@ -144,14 +144,10 @@ const char *decision_read_response(struct decision *decision, const struct actio
 static const struct json_value *result_of(const struct action *action, struct str body,
 					  struct arena *mem)
 {
-	const struct json_value *result = response_json(STR(""), body, mem, NULL), *inner;
+	const struct json_value *result = response_json(STR(""), body, mem, NULL);
 
-	if (result && action->tool.len) {
-		inner = json_member(result, STR("structuredContent"));
-		return inner ? inner
-			     : response_json(STR(""), json_str_at(result, STR("/content/0/text")),
-					     mem, NULL);
-	}
+	if (action->tool.len)
+		return tool_call_content(result, mem);
 	return json_member(result, STR("jsonrpc")) ? json_member(result, STR("result")) : result;
 }
 

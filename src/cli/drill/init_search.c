@@ -11,8 +11,8 @@
 #include "core/rules/reshape.h"
 #include "core/rules/signed_request.h"
 #include "core/rules/template.h"
+#include "core/rules/tool_call.h"
 #include "core/text.h"
-#include "drill/command/recovered.h"
 #include "drill/search/search.h"
 #include "drill/search/search_runner.h"
 #include "gate/upstream/key_values.h"
@@ -177,7 +177,7 @@ static void read_write(struct attempt *it, const struct traced_request *write)
 		request->method = STR(TOOL_CALL_METHOD);
 		request->target = tool_call_path(it->action->server, write->name, &it->mem);
 		request->headers = STR("Content-Type: application/json\r\n");
-		response = recovered_tool_content(response, &it->mem);
+		response = tool_call_content(response, &it->mem);
 	} else if (write->kind == TRACED_MUTATION) {
 		response = reshape_alias(response, alias, write->name, &it->mem);
 	}
@@ -345,7 +345,7 @@ static const char *look(struct attempt *it, struct search_sample *sample)
 	place = search_locate(sample, it->unused_answer, &it->mem);
 	if (it->action->tool.len && !json_member(sample->answer, STR("structuredContent"))) {
 		place.at = STR("/content/0");
-		sample->hit = recovered_tool_content(sample->answer, &it->mem);
+		sample->hit = tool_call_content(sample->answer, &it->mem);
 	}
 	if (!response_is_set(sample->hit))
 		return "the search does not find a write that was just made";

@@ -2,6 +2,7 @@
 #include "core/rules/tool_call.h"
 
 #include "core/query.h"
+#include "core/rules/response.h"
 #include "core/rules/template.h"
 #include "core/text.h"
 
@@ -26,6 +27,15 @@ void tool_call_encode(struct buf *out, struct str text)
 					    ? str_of(text.at + i, 1)
 					    : str_of(escape, sizeof(escape)));
 	}
+}
+
+const struct json_value *tool_call_content(const struct json_value *result, struct arena *mem)
+{
+	const struct json_value *content = json_member(result, STR("structuredContent"));
+
+	if (content || !result)
+		return content;
+	return response_json(STR(""), json_str_at(result, STR("/content/0/text")), mem, NULL);
 }
 
 struct str tool_call_path(struct str server, struct str tool, struct arena *mem)

@@ -6,6 +6,7 @@
 #include "drill/command/recovered.h"
 
 #include "core/rules/response.h"
+#include "core/rules/tool_call.h"
 #include "core/text.h"
 #include "mcp/protocol/message.h"
 
@@ -79,26 +80,16 @@ static void compare_http(struct comparison *it, const struct traced_request *rea
 		add_missing(it, STR("its XML body"));
 }
 
-const struct json_value *recovered_tool_content(const struct json_value *result, struct arena *mem)
-{
-	const struct json_value *content = json_member(result, STR("structuredContent"));
-
-	return content || !result
-		       ? content
-		       : response_json(STR(""), json_str_at(result, STR("/content/0/text")), mem,
-				       NULL);
-}
-
 /* A probe finds a whole tool result or only its content. `delivered` is what a client got. */
 static void compare_tool(struct comparison *it, struct str real, struct str found,
 			 struct str delivered, struct arena *mem)
 {
 	const struct json_value *wanted =
-		recovered_tool_content(response_json(STR(""), real, mem, NULL), mem);
+		tool_call_content(response_json(STR(""), real, mem, NULL), mem);
 	bool is_structured = SPAN_AT(delivered, "structuredContent").len > 0;
 	const struct json_value *got =
 		response_json(STR(""), is_structured ? delivered : found, mem, NULL);
-	const struct json_value *content = recovered_tool_content(got, mem);
+	const struct json_value *content = tool_call_content(got, mem);
 
 	if (str_equal(SPAN_AT(delivered, "isError"), STR("true")))
 		buf_printf(&it->out, "is an error (isError), since it is not known to fit the "

@@ -13,7 +13,4 @@ const struct trace_event *recovered_last_probe(const struct trace *trace);
  */
 struct str recovered_compare(const struct trace *trace, struct arena *mem);
 
-/* A tool result's structured content, or else the JSON in its text; or NULL. */
-const struct json_value *recovered_tool_content(const struct json_value *result, struct arena *mem);
-
 #endif
