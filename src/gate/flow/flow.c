@@ -149,8 +149,7 @@ void flow_begin(struct request *request)
 	run_from(request, flow[STEP_RECEIVE].start(request));
 }
 
-/* The keys and digests of a large body cost more than its parse, so they count towards the slice.
- */
+/* A large body's digests cost more than its parse, so they count towards the slice. */
 static void recognise_in_slice(struct request *request)
 {
 	struct parse_queue *queue = &request->worker->parsing;

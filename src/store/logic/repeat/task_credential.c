@@ -36,9 +36,14 @@ int task_names_other_user(struct ledger *ledger, int64_t user, int64_t op)
 	return r < 0 ? r : made.op && made.value != user;
 }
 
+struct hash task_user_list(const struct hash *list, int64_t user)
+{
+	return alias_proof(PROOF_USER, list, user, &(struct proof){0}).name;
+}
+
 int task_walk_choose_user(struct task_walk *walk)
 {
-	struct hash own = alias_proof(PROOF_USER, &walk->list, walk->user, &(struct proof){0}).name;
+	struct hash own = task_user_list(&walk->list, walk->user);
 	struct task_head head;
 	int r = alias_read(walk->ledger, alias_task_head(&own, &head)), is_other_user = false;
 

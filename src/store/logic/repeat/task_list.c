@@ -77,7 +77,7 @@ static struct hash *add_list_aliases(const struct store_task *task, enum task_ki
 	*out++ = alias_task_head(&list, &head).name;
 	*out++ = alias_task_cursor(&list, task->runs[of].run ^ task->user, &cursor).name;
 	if (task->user && !is_unread(task, of, kind)) {
-		other = alias_proof(PROOF_USER, &list, task->user, &(struct proof){0}).name;
+		other = task_user_list(&list, task->user);
 		*out++ = alias_task_head(&other, &head).name;
 	}
 	if (!is_claim)

@@ -96,6 +96,9 @@ bool task_is_other_credential(const struct task_walk *walk, int64_t credential);
 /* Did the credential of `op` name another user? A `user` of 0 may be anybody. */
 int task_names_other_user(struct ledger *ledger, int64_t user, int64_t op);
 
+/* The name of the list that `user` gets when `list` is another user's. */
+struct hash task_user_list(const struct hash *list, int64_t user);
+
 /* Changes to the user's own list, unless the one whose head the walk has just read is theirs. */
 int task_walk_choose_user(struct task_walk *walk);
 
