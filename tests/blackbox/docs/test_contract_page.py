@@ -103,6 +103,7 @@ def test_business_key_and_fingerprint(open_shop):
         'A final slash in its path': [{'suffix': '/'}],
         'Invoice `INV-8`': [fields(invoice_id='INV-8')],
         'Invoice `inv-7`': [fields(invoice_id='inv-7')],
+        'Invoice `INV-7` in its body, and `INV-8` in its query': [{'suffix': '?invoice_id=INV-8'}],
         'An `invoice_id` that is missing, `null` or empty': [{'body': '{}'}, fields(invoice_id=None),
                                                              fields(invoice_id='')],
         "Invoice `INV-8` and the first payment's idempotency key": [fields(invoice_id='INV-8') | {'keyed': True}],
