@@ -11,9 +11,11 @@ DOCS = ROOT / 'docs'
 PAGES = sorted([*ROOT.glob('*.md'), *DOCS.rglob('*.md'), *ROOT.glob('examples/*.md'),
                 *ROOT.glob('bindings/*/README.md')])
 ALERTS = ROOT / 'examples' / 'prometheus' / 'alerts.yml'
+# Marked `config` or not. A drill scenario starts with `name`, and Prometheus's file with `scrape_configs`.
+SHOWN_CONFIGURATION = re.compile(r'^```yaml(?: config)?\n(?!name:|scrape_configs:)(.*?)^```$', re.M | re.S)
 CONFIGURATIONS = {
     **{f'{page.relative_to(ROOT)}-{number}': text for page in PAGES
-       for number, (_, text) in enumerate(blocks(page.read_text(), 'config'), 1)},
+       for number, text in enumerate(SHOWN_CONFIGURATION.findall(page.read_text()), 1)},
     **{file.name: file.read_text() for file in sorted(ROOT.glob('examples/*.yaml'))},
     # With the sections that their guides say to uncomment.
     **{f'{name}-uncommented': re.sub(comment, '', (ROOT / 'examples' / f'{name}.yaml').read_text(), flags=re.M)
@@ -119,6 +121,7 @@ def test_configuration_is_valid(name, tmp_path, certs):
     (tmp_path / 'ntfy.token').touch(0o600)
     (tmp_path / 'ntfy.token').write_text('tk_' + 'a' * 29 + '\n')
     text = CONFIGURATIONS[name].replace('/etc/counterfoil', str(tmp_path))
+    text = text.replace('${DATABASE_URL}', 'postgresql://127.0.0.1/counterfoil')
     if not {'upstreams', 'mcp_servers'} & yaml.safe_load(text).keys():
         text += 'upstreams: {default: {url: "http://127.0.0.1:9000"}}\n'
     (tmp_path / 'gate.yaml').write_text(text)
