@@ -27,9 +27,8 @@ actions:
       # The ID that the source system gave the alert or message.
       source_event_id: {type: string, required: true, max_length: 100}
 
-    # One ticket per event in each account. With `from: credential`, a new token can open it again,
-    # as `config check` warns. Remove `scope` if all accounts share the same projects.
-    unique: {by: [project, source_event_id], for: 30d, scope: account}
+    # One ticket per event in each project, across all accounts.
+    unique: {by: [project, source_event_id], for: 30d}
     # Agents describe one event differently. The first agent's values are kept.
     may_differ: [title, priority]
 
