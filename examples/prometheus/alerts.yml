@@ -61,4 +61,4 @@ groups:
         annotations: {summary: "The audit log failed verification; preserve the data directory and see audit_verified in the log"}
       - alert: RepeatedAuthenticationFailures
         expr: increase(counterfoil_authentication_put_off_total[10m]) > 0
-        annotations: {summary: "A client is guessing credentials or using a revoked key"}
+        annotations: {summary: "A client is guessing credentials or using a revoked API key"}
