@@ -115,7 +115,8 @@ struct request {
 	/* step_41_admit */
 	struct pause_ticket *ticket; /* from the first claim on */
 	int64_t admit_until_ms;	     /* monotonic; 0: it has not met a pause */
-	bool is_paused;		     /* a pause refused it */
+	bool is_paused;		     /* this step refused it */
+	bool left_while_waiting;     /* its client, during the wait for an earlier attempt */
 
 	/* step_42_repeat */
 	struct request_repeat repeat;

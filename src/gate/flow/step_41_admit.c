@@ -1,6 +1,9 @@
 /*
  * Admit: the claim would have sent a new write into a pause, and has stored nothing. The request
  * becomes the trial and claims again, waits briefly for another trial, or is refused.
+ *
+ * A retry whose client left while it waited is stopped in the same way. Its job may have rolled
+ * back since, and a late write would undo that.
  */
 #include "gate/flow/request.h"
 
@@ -10,6 +13,13 @@
 #include <sys/param.h>
 
 enum { POLL_MS = 20 };
+
+static bool left_while_waiting(const struct request *request)
+{
+	return (request->has_waited || request->has_looked) &&
+	       policy_is_declared_write(&request->policy) &&
+	       (request->is_gone || (request->face->has_left && request->face->has_left(request)));
+}
 
 int step_admit_add_to_claim(struct request *request)
 {
@@ -27,23 +37,29 @@ int step_admit_add_to_claim(struct request *request)
 	ticket->key = request->rules.has_unique
 			      ? str_of((const char *)request->rules.unique.bytes, HASH_SIZE)
 			      : request->token;
+	request->left_while_waiting = left_while_waiting(request);
 	request->command.claim.is_paused =
-		pause_applies(ticket) && !request->policy.action->is_outbox;
+		request->left_while_waiting ||
+		(pause_applies(ticket) && !request->policy.action->is_outbox);
 	return 0;
 }
 
-static enum step refuse(struct request *request, int64_t retry_ms)
+static enum step not_sent(struct request *request, const char *detail)
 {
-	request->ticket->pause->counters[PAUSE_REFUSED]++;
 	request->is_paused = true;
 	request->command.operation.answer = (struct store_answer){0}; /* of an earlier attempt */
 	request->result.has_operation = false;
 	request->result.state = 0;
 	request->result.outcome = OUTCOME_NOT_SENT;
-	request_problem(
-		request, PROBLEM_NOT_SENT,
-		"New writes are paused, because the upstream stopped giving definite answers. "
-		"This request was not sent. Retry it; the pause ends by itself.");
+	return request_problem(request, PROBLEM_NOT_SENT, detail);
+}
+
+static enum step refuse(struct request *request, int64_t retry_ms)
+{
+	request->ticket->pause->counters[PAUSE_REFUSED]++;
+	not_sent(request,
+		 "New writes are paused, because the upstream stopped giving definite answers. "
+		 "This request was not sent. Retry it; the pause ends by itself.");
 	if (retry_ms > 0)
 		request->result.problem.after_s = (int)((retry_ms + 999) / 1000);
 	return STEP_ANSWER;
@@ -56,6 +72,9 @@ static void poll_again(struct loop_timer *timer)
 
 enum step step_admit_start(struct request *request)
 {
+	if (request->left_while_waiting)
+		return not_sent(request, "The earlier attempt did not execute. This retry was not "
+					 "sent, because its client stopped waiting. Retry it.");
 	if (!request->admit_until_ms)
 		request->admit_until_ms =
 			request->loop->now_ms +

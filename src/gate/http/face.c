@@ -19,6 +19,7 @@
 #include "gate/http/version_1/entry.h"
 #include "gate/interception.h"
 #include "gate/report/intercepted.h"
+#include "net/receipt.h"
 
 #include <stdio.h>
 
@@ -189,12 +190,18 @@ static void release(struct request *request)
 	exchange_release(request->owner);
 }
 
+static bool has_left(const struct request *request)
+{
+	return receipt_poll_left(request->owner);
+}
+
 const struct face http_face = {
 	.before_step = before_step,
 	.before_claim = secret_path_before_claim,
 	.collect = collect,
 	.write_lines = write_lines,
 	.check = start_check,
+	.has_left = has_left,
 	.review = intercepted_review,
 	.answer = http_face_answer,
 	.stream = &http_face_stream,

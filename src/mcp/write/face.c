@@ -346,12 +346,18 @@ static const struct face face = {
 	.release = release,
 };
 
+static bool has_left(const struct request *request)
+{
+	return mcp_call_is_abandoned(request->owner);
+}
+
 static const struct face declared_face = {
 	.before_step = before_step,
 	.collect = flow_wake_soon,
 	.check = start_check,
 	.write_lines = write_lines,
 	.on_wait = on_wait,
+	.has_left = has_left,
 	.review = mcp_report_review,
 	.answer = answer_declared,
 	.log_begin = log_call,

@@ -14,7 +14,7 @@ from contract.table.entrances import ENTRANCES
 from contract.table.job import Job
 from harness.clock import RealClock, stored_seconds
 from harness.gate import BINARY, command, config
-from harness.upstream import answer, drop
+from harness.upstream import Hold, answer, drop
 from harness.waiting import eventually
 from run.conftest import one_system_root  # noqa: F401
 
@@ -325,3 +325,44 @@ def test_response_to_a_json_rpc_call_needs_its_envelope(start_gate, upstream, tm
     assert 'needs its envelope' in supply({'id': 'pay_1'}).stderr
     assert supply({'jsonrpc': '2.0', 'id': 1, 'result': {'id': 'pay_1'}}).returncode == 0
     assert call(8).json() == {'jsonrpc': '2.0', 'id': 8, 'result': {'id': 'pay_1'}} and upstream.effects('/rpc') == 1
+
+
+def delay_search(job, found):
+    def search(request, invoice):
+        hold.entered.set()
+        hold.released.wait(60)
+        return 200, {'data': found}
+
+    hold, job.bank.search = Hold(), search
+    return hold
+
+
+@pytest.mark.parametrize('rules', [{}, {'unique': None}], ids=['business key', 'idempotency key'])
+@pytest.mark.parametrize('entrance', ['run', 'data', 'proxy'])
+@pytest.mark.parametrize('was_made', [False, True])
+def test_held_retry_is_not_sent_after_its_client_gave_up(start, entrance, rules, was_made):
+    # Its job may have rolled back by then. A client that has only closed its own side still gets a result.
+    job = start(entrance, fields=FIELDS, probe=PROBE, **rules)
+    lose(job, 'A', key='first')
+    searching = delay_search(job, [payment('A')] * was_made)
+    read = job.begin(invoice='A', key='first')
+    read.args[0].half_close()
+    searching.wait_entered()
+    searching.release()
+    assert (read().outcome, job.writes()) == ('replayed' if was_made else 'not_sent', 1)
+    assert not job.request(not was_made, invoice='A', key='first').is_error
+
+
+def test_cancelled_retry_of_a_call_is_not_sent(start):
+    job = start('wrapped', fields=FIELDS, probe=PROBE)
+    job.bank.will(500)
+    assert job.request(1, invoice='A').is_error
+    searching = delay_search(job, [])
+    [client] = job.entrance.clients.values()
+    client.send(id='retry', method='tools/call', params={'name': 'pay', 'arguments': {'invoice': 'A', 'amount': 49}})
+    searching.wait_entered()
+    client.send(method='notifications/cancelled', params={'requestId': 'retry'})
+    searching.release()
+    eventually(lambda: '"not_sent"' in (job.entrance.data / 'gate.log').read_text() and listed(job, 'queued'))
+    assert job.writes() == 1
+    job.is_sent(invoice='A')

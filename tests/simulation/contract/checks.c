@@ -337,6 +337,16 @@ static void pass_key_on(const struct submission *request)
 	}
 }
 
+/* A stall or a pause can also delay a request, and the gateway sends some writes by itself. */
+static bool outlived_its_client(const struct submission *request)
+{
+	enum { NOTICE_MS = 20 };
+
+	return request->left && now() > request->left + NOTICE_MS * MS &&
+	       traps_active_until() < 0 && !contract.outage_cause &&
+	       !is_dispatched(request->action) && !request->action->route.deduplicates;
+}
+
 void contract_check_arrival(const struct submission *request)
 {
 	if (is_version_1(request)) {
@@ -345,6 +355,8 @@ void contract_check_arrival(const struct submission *request)
 	}
 	if (lacks_key(request) || reuses_key(request, CERTAINLY) || is_turned_away(request))
 		violate(forbidden, STR("it lacks a key, reuses one, or was turned away"));
+	if (outlived_its_client(request))
+		violate(forbidden, STR("its client has given up"));
 	if (request->action->has_approval &&
 	    (!request->approved.is_sent || request->denied.confirmed))
 		violate(forbidden, STR("it is not approved"));

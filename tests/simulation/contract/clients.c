@@ -185,10 +185,12 @@ static void end_attempt(void *argument)
 	static const enum option commands[] = {APPROVE, DENY, CANCEL, RESOLVE, FREE_KEY, EDIT};
 	struct sender *sender = argument;
 	struct client *client = sender->client;
-	const struct submission *request = sender->latest;
+	struct submission *request = sender->latest;
 
-	if (!request->answered)
+	if (!request->answered) {
 		trace(client->name, "gets no response to #%d", request->number);
+		request->left = now();
+	}
 	client->is_waiting = false;
 	event_cancel(end_attempt, sender);
 	entrance_leave(request);

@@ -111,7 +111,8 @@ struct submission {
 
 	/* its response */
 	int64_t answered;
-	int status; /* 0 for a tool's result */
+	int64_t left; /* when its client stopped waiting; from now() */
+	int status;   /* 0 for a tool's result */
 	int retry_after_s;
 	bool is_success;
 	struct str text, operation, state, outcome, problem;
