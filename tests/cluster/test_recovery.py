@@ -1,7 +1,7 @@
 """What a gateway does after it lost its lease or a commit."""
 from gateways import WAIT, assert_shared, paused
 from harness.rules import told
-from harness.upstream import Hold, held
+from harness.upstream import Hold, drop, held
 from harness.waiting import eventually
 
 
@@ -49,3 +49,13 @@ def test_a_crash_loop_does_not_lock_gateways_out(cluster, upstream):
     assert 'store_waiting_for_slot' in ''.join(gateway.log)
     assert_shared(gateway, gateway, upstream)
     eventually(lambda: cluster.sql('SELECT count(*) FROM counterfoil.owner') == '1')
+
+
+def test_retry_does_not_wait_for_a_write_that_nothing_can_recover(cluster, upstream):
+    # A crash makes such a write due. The gateway that then drops it wakes no other gateway's waiters.
+    gateway = cluster.start(version=2, accounts={'from': 'credential'}, actions={'pay': {'route': 'POST /pay'}})
+    upstream.plan('/pay', drop())
+    assert gateway.post('/pay', 'first').state == 'unknown'
+    cluster.sql('UPDATE counterfoil.operation SET due_ms = updated_ms + 50000')
+    assert gateway.post('/pay', 'first').slug == 'outcome-unknown' and upstream.effects() == 1
+    assert cluster.sql('SELECT due_ms - updated_ms FROM counterfoil.operation') == '50000'

@@ -201,6 +201,12 @@ static int64_t upstream_wait_ms(const struct request *request)
 	return retry_after_read(request->command.operation.reason, now_ms).until_ms - now_ms;
 }
 
+static bool can_find_out(const struct request *request)
+{
+	return policy_first_look_ms(&request->policy) > 0 ||
+	       request->command.operation.job.accepted_ms;
+}
+
 /* In version 2: waits for a probe or resend that is due in time, or else says how long to wait. */
 static enum step await_recovery(struct request *request, enum problem problem)
 {
@@ -212,7 +218,8 @@ static enum step await_recovery(struct request *request, enum problem problem)
 	aged.updated_ms -=
 		tap_skipped_ms(request->worker->gate->tap, request->policy.action, &write->id);
 	left_ms = plan_time_left_ms(&request->policy, &aged, now_ms);
-	if (step_wait_is_wished(request) && write->due_ms &&
+	/* After a crash, a write is due even if nothing can recover it. */
+	if (step_wait_is_wished(request) && can_find_out(request) && write->due_ms &&
 	    write->due_ms - now_ms < request->wait_until_ms - request->loop->now_ms)
 		return STEP_WAIT;
 	open_problem(request, OUTCOME_UNKNOWN,
@@ -245,8 +252,7 @@ static enum step unknown(struct request *request)
 		request->has_looked = false;
 		request->has_looked_twice = true;
 	}
-	if (!request->has_looked && (policy_first_look_ms(&request->policy) > 0 ||
-				     request->command.operation.job.accepted_ms))
+	if (!request->has_looked && can_find_out(request))
 		return STEP_FIND_OUT;
 	return is_declared ? await_recovery(request, problem)
 			   : open_problem(request, OUTCOME_UNKNOWN, problem);
