@@ -105,6 +105,8 @@ static enum operation_event event_of(const struct decision *decision)
 {
 	if (decision->kind == DECISION_CANCEL)
 		return EVENT_CANCELLED;
+	if (decision->job_state.len)
+		return EVENT_ACCEPTED;
 	if (decision->has_happened || decision->kind == DECISION_REFERENCE)
 		return EVENT_FOUND_DONE;
 	return decision->may_retry ? EVENT_FOUND_NOT_DONE : EVENT_FOUND_FAILED;
@@ -190,6 +192,7 @@ static struct store_command move_of(const struct decision *decision,
 				.epoch = decision->epoch,
 				.reason = decision->why,
 				.reference = decision->reference,
+				.job.state = decision->job_state,
 				.decided_by = decision->by,
 			},
 	};
@@ -211,6 +214,8 @@ static const char *deed_of(const struct decision *decision)
 		return "added the reference";
 	if (decision->kind == DECISION_RESPONSE)
 		return "added the response";
+	if (decision->job_state.len)
+		return "resolved: it started a job, which has not finished";
 	if (decision->has_happened)
 		return "resolved: it happened";
 	return decision->may_retry ? "resolved: it did not happen"
@@ -225,6 +230,8 @@ static enum outcome outcome_of(const struct decision *decision, enum operation_s
 	switch (event_of(decision)) {
 	case EVENT_FOUND_DONE:
 		return OUTCOME_CREATED;
+	case EVENT_ACCEPTED:
+		return OUTCOME_RUNNING;
 	case EVENT_FOUND_NOT_DONE:
 		return OUTCOME_NOT_SENT;
 	default:

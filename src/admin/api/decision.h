@@ -35,6 +35,7 @@ struct decision {
 	const struct json_value *response; /* resolve: a string; or NULL */
 	struct store_answer answer;	   /* read from it; status 0: none */
 	struct str budget_id;		   /* the one that `answer` names; or empty */
+	struct str job_state;		   /* of the unfinished job that `answer` shows; or empty */
 };
 
 /* Its verb: "cancel", "resolve", "release", "reference", "response". */

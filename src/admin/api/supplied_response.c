@@ -113,6 +113,21 @@ static bool misses_success(const struct action *action, struct str body, struct 
 	return !facts.confirms;
 }
 
+/* The job can still fail, so version 2 follows it instead of recording a success. */
+static const char *follow_job(struct decision *decision, const struct action *action,
+			      const struct store_operation *operation,
+			      const struct response_facts *facts)
+{
+	if (!facts->job_state.len || facts->job != JOB_PENDING ||
+	    action->contract == CONTRACT_VERSION_1 || operation->state != STATE_UNKNOWN)
+		return NULL;
+	decision->job_state = facts->job_state;
+	return operation->job.accepted_ms
+		       ? "The response shows a job that has not finished, and can still fail. "
+			 "Resolve it once the job has ended."
+		       : NULL;
+}
+
 const char *decision_read_response(struct decision *decision, const struct action *action,
 				   const struct store_operation *operation, struct arena *mem)
 {
@@ -136,6 +151,8 @@ const char *decision_read_response(struct decision *decision, const struct actio
 	decision->budget_id = facts.budget_id;
 	if (!wrong && misses_success(action, answer->body, mem))
 		wrong = "The response does not match the action's succeeded_when.";
+	if (!wrong && action)
+		wrong = follow_job(decision, action, operation, &facts);
 	return response_shows_failure(&facts) ? "The action counts this response as a failure."
 					      : wrong;
 }

@@ -48,6 +48,12 @@ class Recipe:
             return 'sent'
         return 'stored' if self.last.status < 300 else self.last.status
 
+    def resolve(self, **response):
+        file = self.gate.data.with_name('response.json')
+        file.write_text(json.dumps(response))
+        return command('op', 'resolve', self.last.operation, '--happened', '--response', file, '--why', 'found it',
+                       '--data', self.gate.data)
+
     def wait_state(self, operation, state):
         eventually(lambda: self.gate.operator(f'/api/operations/{operation}').json()['state'] == state, what=state)
 
@@ -78,6 +84,43 @@ def test_invoice_is_paid_once_after_declines_and_late_failures(recipe, upstream,
         shop.wait_state(shop.last.operation, state)
     assert pay('c', 'other') == ['stored', 422]
     assert upstream.effects('/v1/payments') == 1
+
+
+def test_restarted_job_that_tries_two_cards_gets_its_payment(recipe, upstream):
+    shop = recipe(PAYMENT, **yaml.safe_load(re.search(r'`(may_differ: \[card\])`', GUIDE)[1]))
+    upstream.plan('/v1/payments', document(200, works=False, status='declined'), document(200, id='p1', status='paid'))
+    assert [shop.result('/v1/payments', invoice_id=7, card=card) for card in 'aba'] == ['sent', 'sent', 'stored']
+    assert shop.last.json()['id'] == 'p1'
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('status, state, retry', [('failed', 'failed', 'sent'), ('paid', 'completed', 'stored')])
+def test_payment_that_an_operator_finds_processing_is_still_followed(recipe, upstream, status, state, retry):
+    shop = recipe(PAYMENT)
+    upstream.plan('/v1/payments', drop())
+    upstream.always('/v1/payments/p1', document(200, status='processing'))
+    assert shop.result('/v1/payments', invoice_id=7) == 'sent'
+    resolved = shop.resolve(id='p1', status='processing')
+    assert resolved.returncode == 0 and 'running' in resolved.stdout, resolved
+    assert shop.result('/v1/payments', invoice_id=7) == 'stored' and shop.last.json()['id'] == 'p1'
+    shop.gate.kill9()
+    upstream.always('/v1/payments/p1', document(200, status=status))
+    shop.gate.restart()
+    shop.wait_state(shop.last.operation, state)
+    assert shop.result('/v1/payments', invoice_id=7) == retry
+
+
+def test_overdue_payment_is_resolved_only_once_it_has_ended(recipe, upstream, clock):
+    shop = recipe(PAYMENT, clock.env)
+    for path in '/v1/payments', '/v1/payments/p1':
+        upstream.always(path, document(200, id='p1', status='processing'))
+    assert shop.result('/v1/payments', invoice_id=7) == 'sent'
+    shop.gate.stop()
+    clock.advance(15 * 24 * 3600)
+    shop.gate.restart()
+    shop.wait_state(shop.last.operation, 'unknown')
+    assert 'has not finished' in shop.resolve(id='p1', status='processing').stderr
+    assert 'completed' in shop.resolve(id='p1', status='paid').stdout
 
 
 def test_invoice_is_collected_again_after_a_chargeback(recipe, upstream):
@@ -143,6 +186,10 @@ class ApiError(Exception):
     pass
 
 
+class Rejected(ApiError):
+    pass
+
+
 class Crash(BaseException):
     pass
 
@@ -164,7 +211,7 @@ def run_job(monkeypatch):
             response = recipe.post(path, library.headers(), fields)
             end_step()
             if response.status >= 400:
-                raise ApiError(response)
+                raise (Rejected if response.status < 500 else ApiError)(response)
             return response.json()
 
         def save(**values):
@@ -172,7 +219,7 @@ def run_job(monkeypatch):
             end_step()
 
         job = types.SimpleNamespace(id=f'job-{crash_after}', order_id=7, round=0, step=0, to_refund=None, save=save)
-        names = {'counterfoil': library, 'post': post, 'ApiError': ApiError}
+        names = {'counterfoil': library, 'post': post, 'Rejected': Rejected}
         exec(re.search(r'```python\n(.*?)```', recipe.text, re.S)[1], names)
         for _ in range(4):
             with contextlib.suppress(ApiError, Crash):
@@ -187,11 +234,17 @@ def test_refunding_job_ends_with_one_payment_wherever_it_crashes(recipe, run_job
     shop = recipe('A job that refunds after a failure')
     for crash_after in range(8):
         mark = upstream.mark()
-        upstream.plan('/v1/activations', answer(503, works=False))
+        upstream.plan('/v1/activations', answer(402, works=False))
         run_job(shop, 'subscribe', crash_after)
         effects = [seen.path.removeprefix('/v1/') for seen in upstream.seen(since=mark) if seen.is_effect]
         refunded = [] if crash_after == 2 else ['payments', 'refunds']  # it crashed before it saw the failure
         assert effects == [*refunded, 'payments', *['activations'] * (2 if crash_after == 7 else 1)], crash_after
+
+
+def test_job_does_not_refund_a_subscription_that_may_be_active(recipe, run_job, upstream):
+    upstream.plan('/v1/activations', answer(503))
+    run_job(recipe('A job that refunds after a failure'), 'subscribe', 0)
+    assert [seen.path for seen in upstream.seen()] == ['/v1/payments', '/v1/activations', '/v1/activations']
 
 
 def test_job_pays_three_instalments_wherever_it_crashes(recipe, run_job, upstream):
@@ -211,7 +264,7 @@ def test_lost_mail_is_found_by_its_marker_and_not_another_tasks(recipe, upstream
             return drop()(exchange)
         return document(200, data=[mail for mail in mails() if mail['reference'] in exchange.request.target])(exchange)
 
-    shop = recipe('Recover a lost response under `per: task`')
+    shop = recipe('Recover a lost response')
     upstream.always('/v1/mails', behaviour(serve))
     for task, attempt in itertools.product('AB', '12'):
         shop.result('/v1/mails', task, attempt, to='billing@example.com')
