@@ -164,15 +164,21 @@ static void read_facts(const struct weighing *weighing, struct response_facts *o
 /* The upstream named the result when it accepted the job or completed the write. */
 static bool has_known_reference(const struct weighing *weighing)
 {
+	const struct inquiry_input *input = weighing->input;
 	const struct json_value *id = json_member(weighing->hit, STR("id"));
 	struct response_facts facts;
 
-	if (!weighing->input->reference.len)
-		return is_scalar(id) && weighing->input->response &&
-		       find(&(struct needle){.value = id, .name = STR("id"), .mem = weighing->mem},
-			    STR(""), weighing->input->response);
-	read_facts(weighing, &facts);
-	return str_equal(facts.reference, weighing->input->reference);
+	/* This only tests the probe, which would lack the reference after a lost response. */
+	if (input->is_completed && weighing->action->unique.is_per_task)
+		return false;
+	if (input->reference.len) {
+		read_facts(weighing, &facts);
+		if (facts.reference.len || weighing->action->response.reference.len)
+			return str_equal(facts.reference, input->reference);
+	}
+	return is_scalar(id) && input->response &&
+	       find(&(struct needle){.value = id, .name = STR("id"), .mem = weighing->mem}, STR(""),
+		    input->response);
 }
 
 static bool read_parameter(const struct weighing *weighing, size_t index, struct json_value *out)

@@ -5,8 +5,9 @@ import re
 import time
 
 import pytest
+import yaml
 
-from harness.gate import BINARY, ROOT
+from harness.gate import BINARY, ROOT, command
 from harness.people import Person
 from harness.rules import MEDIA, said
 from harness.upstream import Upstream, answer, behaviour, drop
@@ -106,6 +107,22 @@ def test_recovery_by_probe_and_scan(serve, upstream, token, path):
     response = post(path, token, invoice_id='INV-1')
     assert (response.status, response.json()['id']) == (201, 7)
     assert [seen.method for seen in upstream.seen(path)].count('POST') == 1
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('more, listed, verdict', [
+    ({}, 'pay_1', 'found'), ({}, 'pay_0', 'inconclusive'), ({'per': 'task'}, 'pay_1', 'inconclusive')])
+def test_a_probe_is_tested_on_a_completed_write(start_gate, upstream, more, listed, verdict):
+    # Shows that the response's ID is enough, except where this search could not recover a lost response.
+    [(_, text)] = blocks((GUIDES / 'reconciliation.md').read_text(), 'config')
+    settings = yaml.safe_load(text.replace('https://api.example.test', upstream.url))
+    settings['actions']['payments.create']['unique'] |= more
+    gate = start_gate(None, json.dumps(settings))
+    upstream.plan('/v1/payments', said({'id': 'pay_1'}), said({'data': [{'id': listed, 'invoice_id': 'INV-1'}]}))
+    paid = gate.post('/v1/payments', json={'invoice_id': 'INV-1'},
+                     headers={'Counterfoil-Key': gate.key(account='acme')['key'], 'Counterfoil-Task': 'A'})
+    probed = command('op', 'probe', paid.operation, '--json', '--data', gate.data)
+    assert (json.loads(probed.stdout)['verdict'], probed.returncode == 0) == (verdict, verdict == 'found')
 
 
 def pay(gate, amount):
