@@ -210,6 +210,13 @@ int declare_key_fields(struct reading *reading, struct action_draft *draft)
 	if (!settings_is_version_2(reading->settings) ||
 	    (action->has_fields && !action->keeps_unknown))
 		return 0;
+	if (action->downstream_key.field.len && !action->has_fields) {
+		/* An empty list, because NULL would mean that the fields are invalid. */
+		action->fields = arena_zalloc(&reading->settings->mem, sizeof(*action->fields));
+		if (!action->fields)
+			return fail(FAIL_MEMORY);
+		action->has_fields = action->keeps_unknown = true;
+	}
 	for (size_t i = 0; i < draft->rules.unique_by.count; i++) {
 		struct str name = draft->rules.unique_by.texts[i];
 		struct action_field *fields;

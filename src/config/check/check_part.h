@@ -41,7 +41,7 @@ void naming_complain(const struct naming *naming, const char *mend, const char *
 /* Sets an action's contract and the rest of its key, once unique.by is resolved. */
 int check_key(struct reading *reading, struct action_draft *draft);
 
-/* Declares the fields of a version 2 key that a summary or lock reads. 0 or FAIL_MEMORY. */
+/* Declares the fields that a version 2 summary, lock or downstream_key needs. 0, FAIL_MEMORY. */
 int declare_key_fields(struct reading *reading, struct action_draft *draft);
 
 /* Warns of a probe that cannot tell one task's write from another's. After check_inquiry(). */

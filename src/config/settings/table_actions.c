@@ -434,7 +434,8 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.downstream_key.field),
 	 .example = "reference",
 	 .help = "Top-level body field in which the upstream accepts an idempotency key, instead "
-		 "of a header. The gateway sets it. It can be the same field as token.pointer."},
+		 "of a header. The gateway sets it. If clients send that field too, point "
+		 "token.pointer at it."},
 	{.name = ACTION_PREFIX "downstream_key.for",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.downstream_key.for_ms),

@@ -6,7 +6,7 @@ import uuid
 
 import pytest
 
-from harness.upstream import answer
+from harness.upstream import answer, drop
 
 MONEY = {'ref': {'type': 'string'}, 'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'major'},
          'at': {'type': 'string', 'server_assigned': True}, 'memo': {'type': 'string'}}
@@ -15,6 +15,8 @@ ACTIONS = {
     'typed': {'route': 'POST /typed/{case}', 'unique': {'by': ['ref']}, 'fields': MONEY, 'may_differ': ['memo']},
     'soap': {'route': 'POST /soap/{case}', 'unique': {'by': ['header:X-Message']}},
     'keyed': {'route': 'POST /keyed/{case}'},
+    'resent': {'route': 'POST /resent/{case}', 'unique': {'by': ['ref']},
+               'downstream_key': {'field': 'request_id', 'for': '1h'}},
 }
 LONG = 10 ** 100 + 1
 
@@ -194,6 +196,18 @@ def test_escaped_request_is_refused_in_its_protocol(gate, key, upstream, body, m
                       for text in (json.dumps(json.loads(body)), body))
     assert (escaped.status, upstream.seen('/pay/escaped')) == (422, [])
     assert member in plain.json() and escaped.json().keys() == plain.json().keys()
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('write', [document(a=2), form('ref=1&a=2'), form('a=2', '?ref=1')],
+                         ids=['JSON', 'form', 'query'])
+def test_upstream_idempotency_key_in_the_body_needs_no_fields(gate, key, upstream, token, write):
+    path, (query, headers, body) = f'/resent/{token}', write
+    upstream.plan(path, drop())
+    statuses = [gate.post(path + query, headers=key | headers, body=body).status for _ in range(3)]
+    lost, resent = upstream.seen(path)
+    assert statuses[1:] == [201, 201] and lost.body == resent.body and b'request_id' in lost.body
+    assert gate.post(path, headers=key, json={'ref': 2}).status == 201 and len(upstream.seen(path)) == 3
 
 
 def test_advice_fits_an_unchanged_client(gate, key):

@@ -46,6 +46,12 @@ def test_protected_write_survives_a_restart(user, script, rule):
     assert [len(writes) for writes in user.api.runs] == [1] * 4
 
 
+def test_upstream_idempotency_key_can_be_a_field(user):
+    assert user.init(*PROTECT, '--downstream-key', 'field:request_id for 24h').returncode == 0
+    assert written(user)['actions']['payments']['downstream_key'] == {'field': 'request_id', 'for': '24h'}
+    assert user.drill('lost-response', '--strict').results == ['once']
+
+
 @pytest.mark.parametrize('option', ['--idempotent', '--read'])
 @pytest.mark.parametrize('kind', ['route', 'mutation', 'rpc', 'aws', 'tool'])
 def test_harmless_write_may_repeat_in_version_2(user, kind, option):
