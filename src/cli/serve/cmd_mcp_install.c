@@ -271,6 +271,24 @@ static bool is_file(const char *path)
 	return access(path, F_OK) == 0;
 }
 
+static void advise_on_remote(const struct installer *installer)
+{
+	const char *config = installer->rewrite.config;
+
+	printf("  %u remote: ", installer->servers[REWRITE_REMOTE]);
+	if (config && file_is_version_2(config, NULL)) {
+		printf("declare each as an upstream (docs/guide/mcp.md), and start the agent with\n"
+		       "    counterfoil run --config ");
+		terminal_print(stdout, str_from(SHELL_WORD(config)));
+		puts(" -- AGENT");
+	} else {
+		printf("start the agent with\n    counterfoil run %s-- AGENT\n",
+		       installer->run_options[0] ? installer->run_options : "--host HOST ");
+	}
+	puts("    For a desktop host or HTTP+SSE, use the mcp-remote entries above.\n"
+	     "    Copy each <VALUE> from the old entry, and run this command again.");
+}
+
 static void print_coverage(const struct installer *installer, bool is_dry_run)
 {
 	unsigned protected = installer->servers[REWRITE_PROTECTED];
@@ -281,10 +299,7 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 		puts("If the host allows only listed server commands, add the new command lines.");
 	printf("%u of %u servers %sprotected.\n", protected, all, is_dry_run ? "would be " : "");
 	if (remote)
-		printf("  %u remote: start the agent with\n    counterfoil run %s-- AGENT\n"
-		       "    For a desktop host or HTTP+SSE, use the mcp-remote entries above.\n"
-		       "    Copy each <VALUE> from the old entry, and run this command again.\n",
-		       remote, installer->run_options[0] ? installer->run_options : "--host HOST ");
+		advise_on_remote(installer);
 	if (remote && installer->rewrite.hosts && installer->rewrite.hosts[0])
 		puts("    This command's --profile and --host cannot apply to a remote server.");
 	if (other)

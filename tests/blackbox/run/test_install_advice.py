@@ -29,6 +29,15 @@ def test_run_command_can_be_pasted(shell: Shell, plain: Upstream) -> None:
     assert ': 1 write\n' in ran.stderr and plain.effects() == 1
 
 
+def test_run_command_keeps_a_version_2_file(shell: Shell, plain: Upstream) -> None:
+    """Without it, the agent would run without the file's actions and approvals."""
+    file, rules = shell.home / 'mcp.json', shell.home / 'my rules.yaml'
+    file.write_text(json.dumps({'mcpServers': {'mail': {'url': plain.url + '/mcp'}}}))
+    rules.write_text('version: 2\n')
+    said = shell.run('mcp', 'install', '--config', rules, file).stdout
+    assert f"counterfoil run --config '{rules.resolve()}' -- AGENT" in said and '--host' not in said
+
+
 def test_no_secret_is_printed(shell: Shell) -> None:
     """Neither from a header, nor from any part of a URL, even if it looks like a word."""
     urls = ['https://ann:a@swordfish@a.test/mcp', 'https://a.test/swordfish/mcp', 'https://a.test?key=swordfish',
