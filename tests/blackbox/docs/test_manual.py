@@ -71,7 +71,7 @@ def test_the_index_has_every_page():
     index = DOCS / 'README.md'
     listed = {file for file, _ in links(index)}
     listed |= {file for file, _ in links(DOCS / 'internals/README.md') if file.parent.name == 'internals'}
-    listed |= {file for file, _ in links(DOCS / 'version-1/README.md') if 'version-1' in file.parts}
+    listed |= {file for file, _ in links(DOCS / 'version-1/README.md') if DOCS / 'version-1' in file.parents}
     assert {page for page in DOCS.rglob('*.md') if not is_pointer(page)} - listed == {index}
     assert (index, '') in links(ROOT / 'README.md')
 
@@ -101,7 +101,7 @@ def test_a_guide_has_one_complete_file():
         served = set(re.findall(r'--config (examples/\S+)', page.read_text()))
         assert len(shown) + len(served) <= 1 or page.name == 'choose-a-key.md', page.name  # one for each recipe
         assert all({'upstreams', 'mcp_servers'} & file.keys() for file in shown), page.name
-        assert not [file for file, _ in links(page) if 'internals' in file.parts], page.name
+        assert not [file for file, _ in links(page) if file.parent.name == 'internals'], page.name
 
 
 def test_make_targets_exist():
