@@ -4,6 +4,7 @@
 #include "base/directory.h"
 #include "cli/command.h"
 #include "config/settings.h"
+#include "config/version.h"
 #include "store/cluster/cluster.h"
 #include "store/sqlite/look.h"
 #include "store/store.h"
@@ -18,8 +19,6 @@
 
 #define SERVICE_CONFIG	  "/etc/counterfoil/gate.yaml"
 #define SERVICE_DIRECTORY "/var/lib/counterfoil"
-
-enum { HEAD_LINES_MAX = 1000 };
 
 static char resumed[PATH_MAX];
 
@@ -97,21 +96,14 @@ bool local_has_no_store(const char *data)
 	return is_absent(data, "counterfoil.db");
 }
 
-/* The directory that `init` chose for LOCAL_FILE, if it exists. No other setting is read. */
+/* The data directory of a version 2 LOCAL_FILE, if it exists. The service's needs its own file. */
 static const char *project_directory(void)
 {
 	static char path[PATH_MAX];
-	const char *home = getenv("HOME");
-	FILE *in = home ? fopen(LOCAL_FILE, "re") : NULL;
-	char line[PATH_MAX], name[NAME_MAX + 1] = "";
+	bool is_own = file_version_2_data(LOCAL_FILE, path, sizeof(path)) &&
+		      (strcmp(path, SERVICE_DIRECTORY) != 0 || access(SERVICE_CONFIG, F_OK) != 0);
 
-	if (!in)
-		return NULL;
-	for (int i = 0; i < HEAD_LINES_MAX && !name[0] && fgets(line, sizeof(line), in); i++)
-		(void)sscanf(line, "data: ${HOME}" LOCAL_PROJECTS "%255s", name);
-	fclose(in);
-	snprintf(path, sizeof(path), "%s" LOCAL_PROJECTS "%s", home, name);
-	return name[0] && !strchr(name, '/') && !is_absent(path, ".") ? path : NULL;
+	return is_own && !is_absent(path, ".") ? path : NULL;
 }
 
 static const char *find_directory(bool skips_local, const char **out_config)

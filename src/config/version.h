@@ -16,4 +16,7 @@ const char *version_replacement(const char *name);
  */
 bool file_is_version_2(const char *file, const char *server);
 
+/* Likewise reads only the `data` of such a file, and expands only ${HOME}. False: it has none. */
+bool file_version_2_data(const char *file, char *out, size_t size);
+
 #endif

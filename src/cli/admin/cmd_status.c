@@ -175,7 +175,7 @@ const struct command command_status = {
 	.text = "Without --data or --config, commands use the directory in COUNTERFOIL_DATA.\n"
 		"Without that, they take the first of these that is in use, and name it on\n"
 		"standard error:\n\n"
-		"  1. ./counterfoil-data, or the one that init chose for ./counterfoil.yaml\n"
+		"  1. ./counterfoil-data, or the `data` of a version 2 ./counterfoil.yaml\n"
 		"  2. the system service's, from /etc/counterfoil/gate.yaml\n"
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
 		"If the service is stopped, 3 comes before 2. Some commands skip 1 if its serve\n"

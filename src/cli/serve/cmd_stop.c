@@ -18,6 +18,8 @@ static int run(const struct command_call *call)
 
 	if (config && mcp_config_read(config, &(struct attach_hello){0}, configured) != EXIT_DONE)
 		return EXIT_USAGE;
+	if (!attach.data && !config && !local_named_directory())
+		local_name_unused_file("");
 	if (!attach.data)
 		attach.data = config ? configured : local_user_directory();
 	if (!attach.data)

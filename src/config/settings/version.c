@@ -8,6 +8,8 @@
 
 #include "config/version.h"
 
+#include <stdlib.h>
+
 #define USE_UNIQUE "give the write's action `unique: {by: [FIELD]}` or `unique: {per: task}`"
 #define USE_FOR	   "set how long a business key lasts with the action's unique.for"
 #define USE_UNDECLARED                                                                             \
@@ -160,25 +162,52 @@ void version_check(struct reading *reading)
 			   "undeclared must be set, because the file has %s", privilege);
 }
 
-bool file_is_version_2(const char *file, const char *server)
+/* The file's YAML, if it has `version: 2`; or NULL. */
+static struct node *read_version_2(const char *file, struct arena *mem)
 {
 	struct settings_report unused;
 	struct node *root = NULL, *version = NULL;
-	struct arena mem;
 	struct buf text;
-	bool is_so;
 
 	settings_report_init(&unused);
-	arena_init(&mem, SETTINGS_MEMORY_MAX);
 	buf_init(&text, SETTINGS_FILE_MAX + 1);
 	if (file_read(file, SETTINGS_FILE_MAX, &text, &unused) == 0 &&
 	    str_contains(buf_str(&text), STR("version")) &&
-	    yaml_read(buf_str(&text), file, &mem, &unused, &root) == 0)
+	    yaml_read(buf_str(&text), file, mem, &unused, &root) == 0)
 		version = node_at(root, "version");
-	is_so = version && str_equal(version->text, STR("2")) &&
-		(!server || node_key(node_at(root, "mcp_servers"), str_from(server)));
 	buf_fini(&text);
-	arena_fini(&mem);
 	settings_report_fini(&unused);
+	return version && str_equal(version->text, STR("2")) ? root : NULL;
+}
+
+bool file_is_version_2(const char *file, const char *server)
+{
+	struct arena mem;
+	struct node *root;
+	bool is_so;
+
+	arena_init(&mem, SETTINGS_MEMORY_MAX);
+	root = read_version_2(file, &mem);
+	is_so = root && (!server || node_key(node_at(root, "mcp_servers"), str_from(server)));
+	arena_fini(&mem);
 	return is_so;
+}
+
+bool file_version_2_data(const char *file, char *out, size_t size)
+{
+	const struct str variable = STR("${HOME}");
+	const char *home = getenv("HOME");
+	struct node *root, *data;
+	struct arena mem;
+	int len = 0;
+
+	arena_init(&mem, SETTINGS_MEMORY_MAX);
+	root = read_version_2(file, &mem);
+	data = root ? node_at(root, "data") : NULL;
+	if (data && home && str_starts_with(data->text, variable))
+		len = snprintf(out, size, "%s%.*s", home, STR_ARG(str_after(data->text, variable)));
+	else if (data && data->text.len)
+		len = snprintf(out, size, "%.*s", STR_ARG(data->text));
+	arena_fini(&mem);
+	return len > 0 && (size_t)len < size;
 }

@@ -77,7 +77,7 @@ def test_help_lists_the_options_that_version_2_rejects_last(name, tmp_path):
         assert 'is a version 2 file' in done.stderr and option not in current
 
 
-@pytest.mark.parametrize('words', ['serve', 'drill -- sh agent.sh', 'run --data data -- true',
+@pytest.mark.parametrize('words', ['serve', 'stop', 'drill -- sh agent.sh', 'run --data data -- true',
                                    'mcp --data data --wrap -- cat'])
 def test_a_file_that_is_not_given_is_named_and_not_read(words, tmp_path):
     def run(*arguments):

@@ -31,6 +31,19 @@ def test_a_gateway_that_was_not_given_is_named(gate, tmp_path):
     assert command('op', 'list', '--json', '--data', gate.data, cwd=tmp_path).stderr == ''
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('data', ['live data', '{folder}/live data', '${{HOME}}/live data'])
+def test_a_version_2_file_leads_to_its_gateway(gate, tmp_path, data):
+    # Shows that the file's other variables need not be set, and that a version 1 file is still not read.
+    (tmp_path / 'live data').symlink_to(gate.data)
+    for version in 1, 2:
+        (tmp_path / 'counterfoil.yaml').write_text(json.dumps(
+            {'version': version, 'data': data.format(folder=tmp_path), 'store': '${UNSET}'}))
+        found = command('op', 'list', cwd=tmp_path, env={'HOME': str(tmp_path)})
+        assert (f'using the gateway in {gate.data.resolve()}' in found.stderr) == (version == 2)
+    assert found.returncode == 0
+
+
 def test_the_per_user_gateway_does_not_hide_that_it_is_another(gate, upstream, path, token, tmp_path):
     # Shows that an empty gateway started by `console` is named, and that COUNTERFOIL_DATA comes before it.
     upstream.always(path, drop())
