@@ -870,7 +870,8 @@ mcp:
           # currency: EUR
     # downstream_key:
       # Top-level body field in which the upstream accepts an idempotency key, instead of a
-      # header. The gateway sets it. It can be the same field as token.pointer.
+      # header. The gateway sets it. If clients send that field too, point token.pointer at
+      # it.
       # field: reference
     # failed_when:
       # JSON pointer into the response. Without `is` or `in`, the condition matches a value
