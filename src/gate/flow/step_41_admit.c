@@ -14,11 +14,10 @@
 
 enum { POLL_MS = 20 };
 
-static bool left_while_waiting(const struct request *request)
+/* Ask only after a wait, because a client that half-closes at once must still get through. */
+static bool has_left(const struct request *request)
 {
-	return (request->has_waited || request->has_looked) &&
-	       policy_is_declared_write(&request->policy) &&
-	       (request->is_gone || (request->face->has_left && request->face->has_left(request)));
+	return request->is_gone || (request->face->has_left && request->face->has_left(request));
 }
 
 int step_admit_add_to_claim(struct request *request)
@@ -37,7 +36,9 @@ int step_admit_add_to_claim(struct request *request)
 	ticket->key = request->rules.has_unique
 			      ? str_of((const char *)request->rules.unique.bytes, HASH_SIZE)
 			      : request->token;
-	request->left_while_waiting = left_while_waiting(request);
+	request->left_while_waiting = (request->has_waited || request->has_looked) &&
+				      policy_is_declared_write(&request->policy) &&
+				      has_left(request);
 	request->command.claim.is_paused =
 		request->left_while_waiting ||
 		(pause_applies(ticket) && !request->policy.action->is_outbox);
@@ -70,23 +71,11 @@ static void poll_again(struct loop_timer *timer)
 	flow_wake(list_entry(timer, struct request, pause));
 }
 
-enum step step_admit_start(struct request *request)
-{
-	if (request->left_while_waiting)
-		return not_sent(request, "The earlier attempt did not execute. This retry was not "
-					 "sent, because its client stopped waiting. Retry it.");
-	if (!request->admit_until_ms)
-		request->admit_until_ms =
-			request->loop->now_ms +
-			MIN(BREAKER_PENDING_MS, request->policy.settings->tokens.max_wait_ms);
-	return step_admit_finish(request);
-}
-
-enum step step_admit_finish(struct request *request)
+static enum step admit(struct request *request, bool is_gone)
 {
 	int64_t retry_ms = 0;
 	enum breaker_verdict verdict =
-		request->is_gone ? BREAKER_REFUSE : pause_admit(request->ticket, &retry_ms);
+		is_gone ? BREAKER_REFUSE : pause_admit(request->ticket, &retry_ms);
 
 	if (verdict == BREAKER_SEND)
 		return STEP_CLAIM;
@@ -95,4 +84,22 @@ enum step step_admit_finish(struct request *request)
 	loop_timer_init(&request->pause, poll_again);
 	loop_timer_start(request->loop, &request->pause, POLL_MS);
 	return FLOW_WAITS;
+}
+
+enum step step_admit_start(struct request *request)
+{
+	if (request->left_while_waiting)
+		return not_sent(request,
+				"This retry was not sent, because its client stopped waiting for "
+				"an earlier attempt. That does not stop a later retry.");
+	if (!request->admit_until_ms)
+		request->admit_until_ms =
+			request->loop->now_ms +
+			MIN(BREAKER_PENDING_MS, request->policy.settings->tokens.max_wait_ms);
+	return admit(request, request->is_gone);
+}
+
+enum step step_admit_finish(struct request *request)
+{
+	return admit(request, has_left(request));
 }

@@ -9,6 +9,7 @@ from contract.table.bank import LOST
 from contract.table.entrances import ENTRANCES
 from contract.table.job import Job
 from harness.chat import Chat
+from harness.client import Connection
 from harness.gate import command, config
 from harness.metrics import sample
 from harness.upstream import Hold, Upstream, answer, hang, held
@@ -149,6 +150,25 @@ def test_one_trial_at_a_time(shop):
         eventually(lambda: shop.metric('paused') == 0)
         shop.clock.advance(1)
     assert [each.result().status for each in responses] == [201] * 5
+
+
+def test_a_write_stops_waiting_for_the_trial_when_its_client_leaves(shop):
+    hold = Hold()
+    shop.start()
+    shop.trip()
+    shop.recover()
+    shop.api.plan('/pay', held(hold))
+    headers = {'Counterfoil-Key': shop.key, 'Authorization': 'Bearer live', 'Content-Type': 'application/json'}
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, Connection(shop.gate.port) as leaving:
+        with shop.clock.paused():
+            trial = pool.submit(shop.send)
+            hold.wait_entered()
+            leaving.send_request('POST', '/pay', headers, b'{"invoice": "left"}')
+            leaving.half_close()
+            assert shop.send('/mail').status == 201
+            hold.release()
+            assert trial.result().status == 201
+        assert leaving.read_response().outcome == 'not_sent' and len(shop.api.seen('/pay')) == 4
 
 
 def test_trials_while_writes_fail(shop):

@@ -337,14 +337,14 @@ static void pass_key_on(const struct submission *request)
 	}
 }
 
-/* A stall or a pause can also delay a request, and the gateway sends some writes by itself. */
+/* A stall can also delay a request, and the gateway sends some writes by itself. */
 static bool outlived_its_client(const struct submission *request)
 {
 	enum { NOTICE_MS = 20 };
 
 	return request->left && now() > request->left + NOTICE_MS * MS &&
-	       traps_active_until() < 0 && !contract.outage_cause &&
-	       !is_dispatched(request->action) && !request->action->route.deduplicates;
+	       traps_active_until() < 0 && !is_dispatched(request->action) &&
+	       !request->action->route.deduplicates;
 }
 
 void contract_check_arrival(const struct submission *request)
