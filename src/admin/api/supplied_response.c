@@ -11,6 +11,7 @@
 #include "gate/headers.h"
 #include "gate/project.h"
 #include "gate/upstream/ask.h"
+#include "gate/upstream/job.h"
 #include "gate/upstream/key_values.h"
 #include "http/answer.h"
 
@@ -118,14 +119,18 @@ static const char *follow_job(struct decision *decision, const struct action *ac
 			      const struct store_operation *operation,
 			      const struct response_facts *facts)
 {
+	bool can_poll = action->job.get.len || action->probe.get.len ||
+			job_location(decision->answer.headers).len;
+
 	if (!facts->job_state.len || facts->job != JOB_PENDING ||
-	    action->contract == CONTRACT_VERSION_1 || operation->state != STATE_UNKNOWN)
+	    action->contract == CONTRACT_VERSION_1)
 		return NULL;
+	if (!can_poll || operation->state != STATE_UNKNOWN || operation->job.accepted_ms)
+		return "The response shows a job that has not finished, and the gateway cannot "
+		       "follow it from here. It can still fail, so supply its response once it "
+		       "has succeeded.";
 	decision->job_state = facts->job_state;
-	return operation->job.accepted_ms
-		       ? "The response shows a job that has not finished, and can still fail. "
-			 "Resolve it once the job has ended."
-		       : NULL;
+	return NULL;
 }
 
 const char *decision_read_response(struct decision *decision, const struct action *action,

@@ -54,7 +54,7 @@ static struct str target_of(const struct policy *policy, struct str headers, CUR
 }
 
 /* Azure names the job in Operation-Location, and its future result in Location. */
-static struct str location_of(struct str headers)
+struct str job_location(struct str headers)
 {
 	struct str job = http_line_value(headers, STR("Operation-Location"));
 
@@ -81,7 +81,7 @@ struct str job_resolve(const struct policy *policy, struct str headers, struct s
 static struct str from_location(const struct job_source *source, struct arena *mem)
 {
 	return job_resolve(source->policy, source->request->headers, source->request->target,
-			   location_of(source->response->headers), mem);
+			   job_location(source->response->headers), mem);
 }
 
 static struct str from_template(const struct job_source *source, struct arena *mem)

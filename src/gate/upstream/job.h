@@ -13,6 +13,9 @@ struct job_source {
 	const struct store_answer *response;
 };
 
+/* The URL that a response's headers give for its job; or empty. */
+struct str job_location(struct str headers);
+
 /*
  * The path and query to poll on the operation's upstream, in `mem`: job.get if it is declared,
  * otherwise the response's Location. Empty if there is none, or if it leads anywhere else.

@@ -110,6 +110,21 @@ def test_payment_that_an_operator_finds_processing_is_still_followed(recipe, ups
     assert shop.result('/v1/payments', invoice_id=7) == retry
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('is_resolved', [False, True], ids=['nothing to poll', 'already completed'])
+def test_processing_payment_is_not_stored_unless_it_is_followed(recipe, upstream, is_resolved):
+    job = {'state': '/status', 'completed': ['paid'], 'failed': ['failed']}
+    shop = recipe(PAYMENT) if is_resolved else recipe(PAYMENT, job=job)
+    upstream.plan('/v1/payments', drop())
+    assert shop.result('/v1/payments', invoice_id=7) == 'sent'
+    if is_resolved:
+        command('op', 'resolve', shop.last.operation, '--happened', '--why', 'found it', '--data', shop.gate.data)
+    assert 'has not finished' in shop.resolve(id='p1', status='processing').stderr
+    assert shop.result('/v1/payments', invoice_id=7) == (410 if is_resolved else 503)
+    assert shop.resolve(id='p1', status='paid').returncode == 0
+    assert shop.result('/v1/payments', invoice_id=7) == 'stored'
+
+
 def test_overdue_payment_is_resolved_only_once_it_has_ended(recipe, upstream, clock):
     shop = recipe(PAYMENT, clock.env)
     for path in '/v1/payments', '/v1/payments/p1':
