@@ -90,6 +90,8 @@ static const char *read_downstream_key(struct init_rule *rule, struct str text, 
 
 	if (rule->downstream_key.len)
 		return "this write already has one; keep one of them";
+	if (field.len)
+		rule->key_pointer = snippet_scalar(payload_pointer(field, mem), mem);
 	text = snippet_scalar(field.len ? field : text, mem);
 	duration = duration.len ? snippet_scalar(duration, mem) : STR("1h");
 	rule->downstream_key =
@@ -203,6 +205,11 @@ void init_rule_write(const struct init_rule *rule, struct str parameters, struct
 		buf_printf(out, "    may_differ: [%s]\n", rule->may_differ.at);
 	if (rule->downstream_key.len)
 		buf_printf(out, "    downstream_key: {%s}\n", rule->downstream_key.at);
+	if (rule->key_pointer.len)
+		buf_printf(out,
+			   "    token: {from: body, pointer: %.*s}   # replaces a client's own "
+			   "value\n",
+			   STR_ARG(rule->key_pointer));
 }
 
 bool init_rule_ask(struct init_rule *rule, enum init_part part, struct arena *mem)

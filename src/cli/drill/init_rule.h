@@ -13,6 +13,7 @@ struct init_rule {
 	struct str duration;		       /* of the key; or empty */
 	struct str may_differ, downstream_key; /* the insides of their brackets; or empty */
 	struct str ignored_headers;	       /* the same, for the file's tokens.ignore_headers */
+	struct str key_pointer; /* of a downstream_key in the body, as YAML; or empty */
 	struct init_search search;
 	const char *file; /* set it before a command is read, which is looked for beside it */
 };

@@ -134,6 +134,7 @@ static void supply_key(struct request *request)
 	env_random(&env_machine, &random, sizeof(random));
 	input->token = arena_printf(request->mem, "drill-%016llx", random);
 	input->token_problem = PROBLEM_NONE;
+	input->has_fallback_token = true;
 }
 
 static void before_step(struct gate_tap *hooks, struct request *request)

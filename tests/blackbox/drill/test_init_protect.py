@@ -46,10 +46,12 @@ def test_protected_write_survives_a_restart(user, script, rule):
     assert [len(writes) for writes in user.api.runs] == [1] * 4
 
 
-def test_upstream_idempotency_key_can_be_a_field(user):
-    assert user.init(*PROTECT, '--downstream-key', 'field:request_id for 24h').returncode == 0
+@pytest.mark.parametrize('own', ['', """"request_id": "'$$-$n'", """], ids=['added', 'replaced'])
+def test_upstream_idempotency_key_can_be_a_field(user, own):
+    script = PAYS_TWO.replace('"customer"', own + '"customer"')
+    assert user.init(*PROTECT, '--downstream-key', 'field:request_id for 24h', script=script).returncode == 0
     assert written(user)['actions']['payments']['downstream_key'] == {'field': 'request_id', 'for': '24h'}
-    assert user.drill('lost-response', '--strict').results == ['once']
+    assert user.drill('lost-response restart', '--strict', script=script).results == ['once'] * 2
 
 
 @pytest.mark.parametrize('option', ['--idempotent', '--read'])
