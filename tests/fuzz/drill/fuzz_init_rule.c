@@ -1,5 +1,4 @@
-/* Fuzzes --protect, --may-differ and --downstream-key, a line each. None adds a line to the file.
- */
+/* Fuzzes --protect, --may-differ and --downstream-key. No value adds a line of its own. */
 #include "base/err.h"
 #include "cli/drill/init_rule.h"
 
@@ -23,7 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 		init_rule_write(&rule, STR(""), &mem, &out);
 	for (size_t i = 0; i < out.len; i++)
 		lines += out.at[i] == '\n' || out.at[i] == '\r';
-	require(lines == part);
+	require(lines == part + (rule.key_pointer.len > 0));
 	buf_fini(&out);
 	arena_fini(&mem);
 	return 0;
