@@ -553,9 +553,9 @@ static void advise(const struct report_item *line, struct str run, const char *d
 	    (str_starts_with(str_from(line->place.host), STR("127.")) ||
 	     str_starts_with(str_from(line->place.host), STR("localhost")) ||
 	     str_starts_with(str_from(line->place.host), STR("[::1]"))))
-		advice = "Go programs skip the proxy for this address, so use a name such as "
-			 "api.localhost in "
-			 "their URL and in --host. For other runtimes, see "
+		advice = "Go skips the proxy for this address, so use a name such as api.localhost "
+			 "in the URL and in --host. For Node.js and Python, append to NODE_OPTIONS "
+			 "and PYTHONPATH instead of replacing them. For other runtimes, see "
 			 "docs/reference/programs.md";
 	if (line->detail == DETAIL_NEEDS_TASK) {
 		step = NEXT_SHOW;

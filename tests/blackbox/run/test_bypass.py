@@ -84,7 +84,6 @@ connection.getresponse().read()""")
     assert ran.stdout.split() == ['sitecustomize', 'usercustomize'] * 2
 
 
-@pytest.mark.slow
 def test_hook_that_another_sitecustomize_hides_is_reported(shell, gate, ports):
     """Like a virtual environment, -s turns usercustomize off."""
     (shell.home / 'sitecustomize.py').touch()
