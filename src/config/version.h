@@ -3,6 +3,7 @@
 #define CONFIG_VERSION_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /* The version 2 file that a run names. It also applies to the run's MCP servers that it lists. */
 #define RUN_CONFIG_VARIABLE "COUNTERFOIL_RUN_CONFIG"
