@@ -29,7 +29,16 @@ struct store_blocking {
  */
 enum { BLOCKING_KIND_SHIFT = 32, BLOCKING_TIME_SHIFT = 35, BLOCKING_UNIT_MS = 100 };
 
+/* The kinds before BLOCKING_WINDOW have no time, and keep this mark in its lowest bit. */
+#define BLOCKING_STALLED (UINT64_C(1) << BLOCKING_TIME_SHIFT)
+
 struct store_blocking blocking_of(const struct store_operation *record);
+
+/*
+ * It is a queued write or a running job that may never end without an operator.
+ * Reads state, origin.flags and job.accepted_ms.
+ */
+bool record_is_stalled(const struct store_operation *record);
 
 /*
  * When it stops blocking; INT64_MAX if it is not unknown, or if only an operator or reconciliation

@@ -198,6 +198,11 @@ void blocking_start(struct store_operation *record, const struct store_claim *cl
 /* When an unknown operation may be purged; INT64_MAX: never. Also reads created_ms, expires_ms. */
 int64_t blocking_expiry_ms(const struct store_operation *record);
 bool ledger_blocks_nothing(const struct ledger *ledger, const struct store_operation *record);
+/*
+ * Sets or clears the mark of record_is_stalled(), in the stored row and in `record`, of which only
+ * the ID is read. The mark outlasts changes of state.
+ */
+int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bool is_stalled);
 /* A claim has used the STORE_PERMIT of `op`. */
 int ledger_mark_repeated(struct ledger *ledger, int64_t op);
 /* Counts the next unknown operation, of which the key and the fields above are set. False: the page

@@ -73,6 +73,28 @@ int ledger_mark_repeated(struct ledger *ledger, int64_t op)
 	return ledger->rows->origin_flags_put(ledger, op, record.origin.flags);
 }
 
+bool record_is_stalled(const struct store_operation *record)
+{
+	bool is_job = record->state == STATE_RUNNING && record->job.accepted_ms;
+
+	return (is_job || record->state == STATE_QUEUED) &&
+	       blocking_of(record).kind < BLOCKING_WINDOW &&
+	       record->origin.flags & BLOCKING_STALLED;
+}
+
+int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bool is_stalled)
+{
+	struct store_operation row = {0}; /* a recalled record lacks its flags */
+	int64_t op = id_op(&record->id);
+	int r = ledger->rows->operation_get(ledger, op, NULL, &row);
+
+	if (r != 0 || blocking_of(&row).kind >= BLOCKING_WINDOW ||
+	    is_stalled == ((row.origin.flags & BLOCKING_STALLED) != 0))
+		return r < 0 ? r : 0;
+	record->origin.flags = row.origin.flags ^ BLOCKING_STALLED;
+	return ledger->rows->origin_flags_put(ledger, op, record->origin.flags);
+}
+
 /* Until an operation ends, expires_ms is its creation time plus its retention. */
 int64_t blocking_expiry_ms(const struct store_operation *record)
 {
