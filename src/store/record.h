@@ -122,6 +122,8 @@ struct store_operation {
 	struct str refusal;	   /* failed, and a retry may correct it: see correctable.h */
 	bool is_corrected;	   /* a corrected retry has taken over its key; out: find */
 	bool blocks_nothing;	   /* it is unknown, but needs no operator; out: find, list */
+	bool is_version_2;	   /* it has rules, and a version 2 file claimed it; out */
+	const char *obstacle;	   /* why no gateway attends to it; the admin API's; or NULL */
 	struct store_job job;
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
 	struct permit permit; /* out, when an attempt starts: check it just before sending */
@@ -136,6 +138,12 @@ struct store_operation {
 static inline bool record_awaits_retry(const struct store_operation *record)
 {
 	return record->state == STATE_QUEUED && !record->is_dispatched;
+}
+
+/* It is running, but no request is in flight: the upstream accepted it as a job. */
+static inline bool record_is_running_job(const struct store_operation *record)
+{
+	return record->state == STATE_RUNNING && record->job.accepted_ms;
 }
 
 /* A stored format. An operation keeps this reason through resends, until its outcome is known. */

@@ -10,6 +10,7 @@
 #include "core/path_mask.h"
 #include "gate/caller/random_key.h"
 #include "gate/guess/keyless.h"
+#include "gate/project.h"
 
 enum { WHY_MAX = 2000 };
 
@@ -67,6 +68,12 @@ static void permitted(struct store_command *command)
 		json_pair(&json, "allows", STR("business_key"));
 	else if (command->operation.origin.flags & ORIGIN_TASK)
 		json_pair(&json, "scope", STR("task"));
+	if (command->frees_key && !command->permit &&
+	    (command->operation.is_version_2 ||
+	     settings_is_version_2(gate_settings_of(call->admin->gate, &command->operation)))) {
+		json_name(&json, "sends_retries");
+		json_boolean(&json, true);
+	}
 	if (command->permit)
 		json_pair(&json, "allows",
 			  command->permit == PERMIT_DIFFERENT ? STR("different")

@@ -18,8 +18,11 @@ static void print_permitted(const struct command_call *call, struct admin_client
 
 	if (str_equal(allows, STR("business_key")))
 		printf("The business key of %.*s is free. The next write with it will run once.\n"
-		       "A retry with that operation's idempotency key still gets its response.\n",
-		       STR_ARG(id));
+		       "A retry with that operation's idempotency key %s.\n",
+		       STR_ARG(id),
+		       op_member(client->json, "sends_retries")
+			       ? "counts as that next write, and is sent"
+			       : "still gets its response");
 	else if (op_member_text(client->json, "scope", &client->mem).len &&
 		 !str_equal(allows, STR("identical")))
 		printf("The next write that is held because of %.*s will run, as a new "

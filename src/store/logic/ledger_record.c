@@ -46,6 +46,7 @@ int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
 	if (r == 0) {
 		row.is_dispatched = rule.flags & RULE_DISPATCHED;
 		row.is_asked = rule.flags & RULE_APPROVAL;
+		row.is_version_2 = rule.flags & RULE_EXPIRES;
 		row.sent_ms = rule.sent_ms;
 		r = ledger_unseal_text(ledger, probe_place(op), rule.probe, mem, &row.probe);
 	}
