@@ -188,6 +188,8 @@ struct settings_upstream {
 	struct str rules; /* digest of the rules and the server, whatever the file's path */
 	struct str realm; /* NAME#DIGEST if another server had this name first; or empty */
 	struct settings_url moved_from; /* its text is empty if there is none */
+	struct str former_service;	/* `service` at moved_from; or empty */
+	struct text_list former_names;	/* see gate/server/renames.h */
 };
 
 /* The URL that its business keys, locks and budgets belong to. */

@@ -40,6 +40,16 @@ struct store_blocking blocking_of(const struct store_operation *record);
  */
 bool record_is_stalled(const struct store_operation *record);
 
+/* A running job of version 2 counts its consecutive failed polls in `tries`. */
+enum job_poll { POLL_SKIPPED, POLL_ANSWERED, POLL_FAILED };
+enum { STALLED_AFTER_POLLS = 3, OVERDUE_AFTER_MS = 2000 };
+
+/*
+ * It is a queued write or a running job of version 2 that no gateway took when it was due. Lists
+ * with filter_blocking include these, since only a gateway can tell a backlog from a dead end.
+ */
+bool record_is_overdue(const struct store_operation *record, int64_t now_ms);
+
 /*
  * When it stops blocking; INT64_MAX if it is not unknown, or if only an operator or reconciliation
  * can end that. Reads state, origin.flags, updated_ms, due_ms and job.accepted_ms.

@@ -322,7 +322,7 @@ struct store_list {
 	enum operation_state filter_state;
 	/* Only those that have a business key: one that was not freed, or one that is not named. */
 	enum { KEYS_ANY, KEYS_HELD, KEYS_UNNAMED } filter_keys;
-	bool filter_blocking; /* only unknown operations that need an operator */
+	bool filter_blocking; /* only those that may need an operator; see blocking.h */
 	bool filter_held;     /* only those that held a request; needs with_repeats */
 	bool with_oldest;
 	struct store_live_keys *live_keys; /* or NULL */
@@ -490,6 +490,7 @@ struct store_command {
 	bool frees_key; /* permit: free its business key instead. STORE_EXISTS: it holds none */
 	bool spans_accounts; /* STORE_LINK, with_repeats: a duplicate may be of another account */
 	bool with_repeats;   /* find, list: read operation.repeats */
+	enum job_poll poll;  /* postpone of a running job of version 2 */
 	bool makes_due;	     /* out: something has become due, so wake the background thread */
 
 	union {

@@ -129,6 +129,11 @@ static void answer_lost(struct api_call *call, const struct decision *decision)
 			 "The operation was sent again and its epoch is now %u. Check the outcome "
 			 "again.",
 			 (unsigned)operation->epoch);
+	else if (decision->kind <= DECISION_RESOLVE && operation->is_version_2 &&
+		 record_is_running_job(operation))
+		snprintf(detail, sizeof(detail),
+			 "The upstream has accepted it as a job. Check that job, and then use op "
+			 "resolve without an epoch.");
 	else
 		snprintf(detail, sizeof(detail), "The operation is %s; %s.",
 			 operation_state_name(operation->state), kinds[decision->kind].text);

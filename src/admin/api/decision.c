@@ -12,6 +12,7 @@
 #include "core/rules/response.h"
 #include "gate/policy.h"
 #include "gate/project.h"
+#include "gate/upstream/job.h"
 
 enum { TEXT_MAX = 2000 }; /* bytes of a reason, and of a reference */
 
@@ -105,7 +106,7 @@ static enum operation_event event_of(const struct decision *decision)
 {
 	if (decision->kind == DECISION_CANCEL)
 		return EVENT_CANCELLED;
-	if (decision->job_state.len)
+	if (decision->starts_job)
 		return EVENT_ACCEPTED;
 	if (decision->has_happened || decision->kind == DECISION_REFERENCE)
 		return EVENT_FOUND_DONE;
@@ -172,11 +173,24 @@ static struct store_command release_of(const struct decision *decision,
 	};
 }
 
+/* The client of a job knows the ID in its 202, so refunds will name that one. */
+static struct str budget_id_of(const struct decision *decision, const struct settings *settings,
+			       const struct store_command *found)
+{
+	const struct store_operation *operation = &found->operation;
+	const struct policy policy = policy_of(settings, operation_action(settings, operation));
+	struct str given = decision->budget_id.len ? decision->budget_id : decision->reference;
+
+	if (given.len || !operation->is_version_2 || !policy.action)
+		return given;
+	return job_read_acceptance(&policy, operation, found->mem).budget_id;
+}
+
 static struct store_command move_of(const struct decision *decision,
 				    const struct settings *settings,
 				    const struct store_command *found, int64_t now_ms)
 {
-	struct str budget_id = decision->budget_id.len ? decision->budget_id : decision->reference;
+	struct str budget_id = budget_id_of(decision, settings, found);
 	struct store_command command = {
 		.kind = STORE_MOVE,
 		.move.event = event_of(decision),
@@ -214,7 +228,7 @@ static const char *deed_of(const struct decision *decision)
 		return "added the reference";
 	if (decision->kind == DECISION_RESPONSE)
 		return "added the response";
-	if (decision->job_state.len)
+	if (decision->starts_job)
 		return "resolved: it started a job, which has not finished";
 	if (decision->has_happened)
 		return "resolved: it happened";

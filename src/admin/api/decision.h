@@ -15,7 +15,7 @@
 
 enum decision_kind {
 	DECISION_CANCEL,    /* one that has not been sent */
-	DECISION_RESOLVE,   /* one that is unknown */
+	DECISION_RESOLVE,   /* one that is unknown, or a running job */
 	DECISION_RELEASE,   /* the lock of one, whatever became of it */
 	DECISION_REFERENCE, /* for a completed one that has none */
 	DECISION_RESPONSE,  /* likewise */
@@ -35,7 +35,8 @@ struct decision {
 	const struct json_value *response; /* resolve: a string; or NULL */
 	struct store_answer answer;	   /* read from it; status 0: none */
 	struct str budget_id;		   /* the one that `answer` names; or empty */
-	struct str job_state;		   /* of the unfinished job that `answer` shows; or empty */
+	bool starts_job;		   /* `answer` shows a job without a final state */
+	struct str job_state;		   /* of that job; or empty */
 };
 
 /* Its verb: "cancel", "resolve", "release", "reference", "response". */

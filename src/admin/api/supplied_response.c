@@ -122,13 +122,15 @@ static const char *follow_job(struct decision *decision, const struct action *ac
 	bool can_poll = action->job.get.len || action->probe.get.len ||
 			job_location(decision->answer.headers).len;
 
-	if (!facts->job_state.len || facts->job != JOB_PENDING ||
-	    action->contract == CONTRACT_VERSION_1)
+	if (!action->job.is_declared || facts->job != JOB_PENDING ||
+	    action->contract == CONTRACT_VERSION_1 ||
+	    (operation->state == STATE_COMPLETED && !facts->job_state.len))
 		return NULL;
 	if (!can_poll || operation->state != STATE_UNKNOWN || operation->job.accepted_ms)
 		return "The response shows a job that has not finished, and the gateway cannot "
 		       "follow it from here. It can still fail, so supply its response once it "
-		       "has succeeded.";
+		       "has succeeded, with the final value at job.state.";
+	decision->starts_job = true;
 	decision->job_state = facts->job_state;
 	return NULL;
 }

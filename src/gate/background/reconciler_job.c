@@ -97,17 +97,7 @@ static void adopt_job(struct trial *trial)
 
 static struct response_facts read_acceptance(struct trial *trial)
 {
-	const struct store_answer *answer = &trial->found.operation.answer;
-	struct response_facts facts = {0};
-	struct str body;
-
-	if (trial->found.operation.job.accepted_ms &&
-	    forward_decode(answer->headers, answer->body, trial->policy.max_response,
-			   &trial->ask_mem, &body))
-		response_read(trial->policy.action,
-			      http_line_value(answer->headers, STR("Content-Type")), body,
-			      &trial->ask_mem, &facts);
-	return facts;
+	return job_read_acceptance(&trial->policy, &trial->found.operation, &trial->ask_mem);
 }
 
 /* The caller knows the ids in the 202, so they take precedence over those in a polled document. */

@@ -53,6 +53,21 @@ static struct str target_of(const struct policy *policy, struct str headers, CUR
 	return arena_printf(mem, "%.*s%s%.*s", STR_ARG(path), query.len ? "?" : "", STR_ARG(query));
 }
 
+struct response_facts job_read_acceptance(const struct policy *policy,
+					  const struct store_operation *operation,
+					  struct arena *mem)
+{
+	const struct store_answer *answer = &operation->answer;
+	struct response_facts facts = {0};
+	struct str body;
+
+	if (operation->job.accepted_ms &&
+	    forward_decode(answer->headers, answer->body, policy->max_response, mem, &body))
+		response_read(policy->action, http_line_value(answer->headers, STR("Content-Type")),
+			      body, mem, &facts);
+	return facts;
+}
+
 /* Azure names the job in Operation-Location, and its future result in Location. */
 struct str job_location(struct str headers)
 {

@@ -2,6 +2,7 @@
 #ifndef GATE_JOB_H
 #define GATE_JOB_H
 
+#include "core/rules/response.h"
 #include "gate/policy.h"
 #include "store/record.h"
 
@@ -12,6 +13,11 @@ struct job_source {
 	const struct store_request *request;
 	const struct store_answer *response;
 };
+
+/* What the stored response that accepted the job says. Empty without a job. */
+struct response_facts job_read_acceptance(const struct policy *policy,
+					  const struct store_operation *operation,
+					  struct arena *mem);
 
 /* The URL that a response's headers give for its job; or empty. */
 struct str job_location(struct str headers);

@@ -75,11 +75,22 @@ int ledger_mark_repeated(struct ledger *ledger, int64_t op)
 
 bool record_is_stalled(const struct store_operation *record)
 {
-	bool is_job = record->state == STATE_RUNNING && record->job.accepted_ms;
-
-	return (is_job || record->state == STATE_QUEUED) &&
+	return (record_is_running_job(record) || record->state == STATE_QUEUED) &&
 	       blocking_of(record).kind < BLOCKING_WINDOW &&
 	       record->origin.flags & BLOCKING_STALLED;
+}
+
+bool record_is_overdue(const struct store_operation *record, int64_t now_ms)
+{
+	return record->is_version_2 && record->state != STATE_UNKNOWN && record->due_ms &&
+	       record->due_ms <= now_ms - OVERDUE_AFTER_MS;
+}
+
+bool ledger_may_need_operator(const struct ledger *ledger, const struct store_operation *record)
+{
+	if (record->state == STATE_UNKNOWN)
+		return !ledger_blocks_nothing(ledger, record);
+	return record_is_stalled(record) || record_is_overdue(record, ledger->now_ms);
 }
 
 int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bool is_stalled)

@@ -303,6 +303,8 @@ int ledger_move(struct ledger *ledger, struct store_command *command)
 	step.next = record->state;
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
 	r = ledger_update(ledger, record);
+	if (r == 0 && record->origin.flags & BLOCKING_STALLED)
+		r = ledger_set_stalled(ledger, record, false);
 	if (r == 0)
 		r = take_again(ledger, command, &lock, &step, record->sent_ms);
 	if (r == 0)

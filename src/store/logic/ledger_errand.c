@@ -399,5 +399,7 @@ int ledger_postpone(struct ledger *ledger, struct store_command *command)
 		return STORE_LOST;
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
 	r = ledger_update(ledger, record);
+	if (r == 0 && command->poll && record_is_running_job(record))
+		r = ledger_set_stalled(ledger, record, record->tries >= STALLED_AFTER_POLLS);
 	return r < 0 ? r : ledger_record_attempt(ledger, record, &command->attempt);
 }

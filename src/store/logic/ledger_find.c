@@ -144,7 +144,7 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 		r = task_access_is_denied(ledger, command, record);
 		command->caller.met_other_task |= r > 0;
 	}
-	if (r == 0 && command->list.filter_blocking && record->blocks_nothing)
+	if (r == 0 && command->list.filter_blocking && !ledger_may_need_operator(ledger, record))
 		return 0;
 	if (r == 0)
 		r = read_call_writes(ledger, command->mem, record);

@@ -278,6 +278,17 @@ static bool conflicts_with_job(const struct store_operation *record, enum operat
 	       (event == EVENT_RESENT || event == EVENT_NOT_SENT || event == EVENT_ACCEPTED);
 }
 
+/*
+ * An operator resolves a running job like an unknown write. But a verdict on an attempt that was
+ * unknown must not end the job that a probe has found since, unless that job is stalled.
+ */
+static bool resolves_job(const struct store_operation *record, const struct store_command *command)
+{
+	return record->is_version_2 && record_is_running_job(record) &&
+	       command->attempt.by == ACTOR_OPERATOR &&
+	       (command->move.any_epoch || !record->was_uncertain || record_is_stalled(record));
+}
+
 static void move_job(struct store_job *job, const struct store_command *command, int64_t now_ms)
 {
 	if (command->move.event == EVENT_FOUND_NOT_DONE)
@@ -292,6 +303,7 @@ int record_move(struct store_operation *record, const struct store_command *comm
 {
 	const struct store_operation *given = &command->operation;
 	bool any_epoch = command->kind == STORE_MOVE && command->move.any_epoch;
+	enum operation_state from = resolves_job(record, command) ? STATE_UNKNOWN : record->state;
 	enum operation_state next;
 
 	if (!any_epoch && record->epoch != given->epoch)
@@ -301,9 +313,9 @@ int record_move(struct store_operation *record, const struct store_command *comm
 		return STORE_LOST;
 	if (command->kind == STORE_SETTLE && record->state != STATE_RUNNING)
 		return STORE_LOST;
-	if (operation_move(record->state, command->move.event, &next) != 0)
+	if (operation_move(from, command->move.event, &next) != 0)
 		return STORE_LOST;
-	if (record->state == STATE_UNKNOWN)
+	if (from == STATE_UNKNOWN)
 		record->was_uncertain = command->attempt.by != ACTOR_OPERATOR;
 	if (next == STATE_UNKNOWN)
 		record->was_uncertain = true;
@@ -361,7 +373,7 @@ int64_t attempt_time(const struct store_attempt *attempt, int64_t created_ms)
 int record_postpone(struct store_operation *record, const struct store_command *command,
 		    int64_t now_ms)
 {
-	bool is_job = record->state == STATE_RUNNING && record->job.accepted_ms;
+	bool is_job = record_is_running_job(record);
 
 	if ((record->state != STATE_UNKNOWN && !is_job) ||
 	    record->epoch != command->operation.epoch)
@@ -369,7 +381,12 @@ int record_postpone(struct store_operation *record, const struct store_command *
 	replace_if_given(&record->job.state, command->operation.job.state);
 	replace_if_given(&record->reason, command->operation.reason);
 	record->due_ms = command_next_ms(&command->postpone, record->updated_ms, now_ms);
-	record->tries++;
+	if (!is_job || !record->is_version_2 || command->poll == POLL_FAILED) {
+		record->tries++;
+	} else if (command->poll == POLL_ANSWERED && record->tries) {
+		record->tries = 0;
+		record->reason = STR("");
+	}
 	return 0;
 }
 
