@@ -9,7 +9,9 @@
 enum { MEMBER_LEASE_MS = 8000 };
 
 /* Ends the name of a gateway that checks key definitions, which 0.6.0 does not. */
-#define MEMBER_NAME_SUFFIX ", reads version 2"
+#define MEMBER_NAME_SUFFIX   ", reads version 2"
+/* Precedes that in the name of a gateway that is newer than 0.7.0. */
+#define MEMBER_NAME_REVISION ", contract revision 2"
 
 struct member {
 	struct hash instance, configuration;
@@ -22,6 +24,7 @@ struct member_view {
 	int64_t slowest_revision;   /* of the other live gateways; INT64_MAX if there are none */
 	int64_t others, mismatched; /* live gateways; those with another configuration */
 	int64_t older;		    /* live gateways without MEMBER_NAME_SUFFIX */
+	int64_t up_to_0_7;	    /* live gateways without MEMBER_NAME_REVISION */
 	bool is_outdated;	    /* another configuration was loaded more recently than ours */
 };
 
