@@ -110,6 +110,20 @@ void declared_keys_retain(struct store_operation *record, const struct ledger_ru
 		record->expires_ms = MAX(record->expires_ms, declared_keys_end_ms(record, rule));
 }
 
+/*
+ * Version 2 holds the retries of an open version 1 write beyond its key's end. They must then get
+ * its result, so that key lasts while the write is retained.
+ */
+static int64_t held_until_ms(const struct store_operation *record, const struct ledger_rule *rule)
+{
+	if (!rule->until_ms)
+		return record->expires_ms;
+	if (rule->flags & RULE_DECLARED || record->updated_ms < rule->until_ms)
+		return declared_keys_end_ms(record, rule);
+	return MIN(record->expires_ms,
+		   time_add(rule->until_ms, record->updated_ms - record->created_ms));
+}
+
 /* Without a business key, a write holds its idempotency key while it is retained. */
 static int read_standing(struct ledger *ledger, const struct store_operation *record,
 			 struct declared_hit *hit)
@@ -131,7 +145,7 @@ static int read_standing(struct ledger *ledger, const struct store_operation *re
 	hit->is_declared = rule.flags & RULE_DECLARED;
 	hit->key = rule.identity;
 	hit->holds_key = operation_is_open(record->state);
-	end_ms = rule.until_ms ? declared_keys_end_ms(record, &rule) : record->expires_ms;
+	end_ms = held_until_ms(record, &rule);
 	if (hit->holds_key || hit->write == WRITE_FAILED ||
 	    (!hit->is_declared && hit->write != WRITE_DONE) ||
 	    end_ms <= lapse_now(&ledger->lapse, ledger->env))
