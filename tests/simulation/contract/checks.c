@@ -252,8 +252,8 @@ static bool may_be_write_of(const struct submission *write, const struct submiss
 		return false;
 	for_each_submission (each) {
 		if (!write->executed && is_before(each->recorded, request) && holds_key(each) &&
-		    !is_version_1(each) && has_same_key(each, request, CERTAINLY) &&
-		    has_same_key(each, write, CERTAINLY))
+		    !is_version_1(write) && !is_version_1(each) &&
+		    has_same_key(each, request, CERTAINLY) && has_same_key(each, write, CERTAINLY))
 			return false;
 	}
 	return write->arrivals || write->denied.is_sent || write->blocked.is_sent ||
@@ -347,6 +347,16 @@ static bool outlived_its_client(const struct submission *request)
 	       !request->action->route.deduplicates;
 }
 
+/* A version 1 write that was unknown beyond its key's end keeps the key while it is retained. */
+static bool was_recovered_late(const struct submission *write)
+{
+	return write->recovered - write->arrived - contract.lost >
+		       (int64_t)(contract.key_ms + ROUNDING_MS) * MS &&
+	       (write->executed || write->in_progress) && !write->freed.is_sent &&
+	       !contract.has_jumped &&
+	       moment() - write->recovered < (int64_t)(contract.key_ms / 2 - ROUNDING_MS) * MS;
+}
+
 void contract_check_arrival(const struct submission *request)
 {
 	if (is_version_1(request)) {
@@ -365,7 +375,7 @@ void contract_check_arrival(const struct submission *request)
 			violate(forbidden, text_of("an operator has blocked #%d", each->number));
 		if (!has_same_key(each, request, CERTAINLY))
 			continue;
-		if (holds_key(each))
+		if (holds_key(each) || was_recovered_late(each))
 			violate(twice, text_of("#%d has its key", each->number));
 		else if (each->executed)
 			count(each->freed.is_sent ? "key: is freed and used again"
@@ -466,6 +476,9 @@ static bool is_own_failure(const struct submission *request)
 		return request->error == request;
 	if (has_problem(request, "store-unavailable"))
 		return traps_active_until() > 0 || (request->has_older_file && !request->arrivals);
+	if (has_problem(request, "operation-failed") && is_dispatched(request->action) &&
+	    contract.removed)
+		return !request->executed && !request->in_progress;
 	if (has_problem(request, "not-sent") ||
 	    (is_dispatched(request->action) && request->status != 409 &&
 	     str_equal(request->state, STR("cancelled")) &&

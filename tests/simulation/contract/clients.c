@@ -332,7 +332,8 @@ void contract_start(void)
 					   .has_queues = line->option[QUEUE],
 					   .has_tools = line->kind->calls_tools,
 					   .is_wrapped = line->kind == &mcp_client};
-	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true});
+	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true,
+					       file_accept_at_start});
 	gateway_start();
 	event_after(DEADLINE_S * SECOND, miss_deadline, NULL);
 	for (; line->level; line = line_skip(line)) {

@@ -100,7 +100,7 @@ static void send_command(void *argument)
 	if (command->kind == RESOLVE) /* which tells the outbox to send it now */
 		command->first->next_send.until = 0;
 	if (command->kind == RESOLVE && command->effect) {
-		command->effect->is_revealed = true;
+		shop_reveal(command->effect);
 		command->effect->may_lack_response |= command->value > 1;
 	}
 	ask(command, command->path, command->body, confirm);

@@ -104,7 +104,8 @@ struct submission {
 	struct str upstream_key, marker, created;
 	int64_t sent; /* the earliest time at which the gateway can have sent it */
 	int64_t arrived, executed;
-	bool is_revealed; /* the gateway can know that */
+	bool is_revealed;  /* the gateway can know that */
+	int64_t recovered; /* when a probe or an operator revealed it under version 2 */
 	bool may_lack_response, is_rate_limited;
 	bool met_outage; /* which left its outcome open */
 	struct retry_after next_send, next_probe;
@@ -172,6 +173,9 @@ bool file_edit(int flag);
 /* Likewise, and accepts the risk if the file is refused. */
 bool file_edit_accepting(int flag);
 
+/* The gateway has refused its file at a start. True: the operator accepts the risk. */
+bool file_accept_at_start(void);
+
 /* generate.c */
 
 void contract_generate(uint64_t seed, struct script *out);
@@ -224,6 +228,7 @@ void entrance_leave(const struct submission *request);
 
 /* shop.c, the upstream */
 
+void shop_reveal(struct submission *effect);
 bool shop_accept(struct socket *socket);
 void shop_serve_pipe(void *argument);
 

@@ -187,12 +187,26 @@ static bool is_skipped(int flag)
 	       (flag == TENANT_IN_KEY || flag == IGNORES_WORKER || flag == NO_PROBE);
 }
 
-static bool accept_risk(void)
+static void note_accepted(void)
 {
 	trace("operator", "accepts the risk");
 	count("file: is accepted");
 	for_each_submission (each)
 		each->is_risk_accepted = true;
+}
+
+/* A version 1 request that overlapped the reload can have been stored after it. */
+bool file_accept_at_start(void)
+{
+	if (!may_rely_on_task() || !str_contains(gateway_refusal(), STR(" task")))
+		return false;
+	note_accepted();
+	return true;
+}
+
+static bool accept_risk(void)
+{
+	note_accepted();
 	if (gateway_reload_accepted())
 		return true;
 	violate(silent, STR("the accepted file is refused"));

@@ -211,6 +211,27 @@ static void answer_health_check(struct socket *socket, struct str message)
 		upstream_send(socket, 404, "", "{}");
 }
 
+void shop_reveal(struct submission *effect)
+{
+	if (!effect->is_revealed && !(contract.file & VERSION_1))
+		effect->recovered = moment();
+	effect->is_revealed = true;
+}
+
+/* Version 1 can have left two open writes of one key, and either can be given the hit. */
+static void reveal_hit(const struct submission *found)
+{
+	for_each_submission (each) {
+		bool shares_hit = each->arrivals &&
+				  each->some_file & found->some_file & VERSION_1 &&
+				  each->content[IN_ITEM] == found->content[IN_ITEM] &&
+				  each->content[IN_PATH] == found->content[IN_PATH];
+
+		if (each == found || shares_hit)
+			shop_reveal(each);
+	}
+}
+
 /* A search by item returns the newest effect, which can be that of an earlier operation. */
 static void search(struct socket *socket, struct str message)
 {
@@ -242,7 +263,7 @@ static void search(struct socket *socket, struct str message)
 	      found ? text_of("#%d", found->number).at : "absent");
 	count(found ? "probe: found" : "probe: absent");
 	if (found)
-		found->is_revealed = true;
+		reveal_hit(found);
 	upstream_send(socket, 200, "", text_of("{\"data\":[%s]}", found ? json_of(found) : "").at);
 }
 

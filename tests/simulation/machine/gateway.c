@@ -20,6 +20,7 @@ static struct {
 	struct mcp_service mcp;
 	struct proxy_runs runs;
 	struct central central;
+	bool is_open;
 } * process; /* NULL while it is down */
 static struct gateway_setup current;
 static struct str refusal_text;
@@ -48,6 +49,7 @@ void gateway_start(void)
 	if (gate_open(&process->gate, CONFIGURATION_FILE, &overrides, settings, why, sizeof(why)) !=
 	    0)
 		die("cannot open the gateway: %s", why);
+	process->is_open = true;
 	attach_listener_init(&process->listener, &process->gate);
 	process->listener.has_tried = true; /* so it never looks for a real control socket */
 	mcp_service_init(&process->mcp, &process->listener);
@@ -89,6 +91,18 @@ bool gateway_reload(const char *configuration)
 	return gate_reload(&process->gate);
 }
 
+/* Does what `config accept` does for the last refusal, and returns the path of its file. */
+static const char *accept_refusal(void)
+{
+	struct str code = str_after(refusal_text, STR("config accept "));
+	struct str path =
+		text_of("data/" CHANGES_ACCEPTED_PREFIX "%.*s", (int)str_find(code, ' '), code.at);
+	FILE *file = fopen(path.at, "w");
+
+	require(file && fputs("operator\nchecked", file) >= 0 && fclose(file) == 0);
+	return path.at;
+}
+
 WRAPPED(changes_load);
 int __wrap_changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
 			size_t why_size)
@@ -97,6 +111,12 @@ int __wrap_changes_load(struct gate *gate, struct settings *settings, const char
 
 	if (r != 0)
 		refusal_text = text_of("%s", why);
+	if (r != 0 && !process->is_open && current.accepts_risk && current.accepts_risk()) {
+		const char *path = accept_refusal();
+
+		r = __real_changes_load(gate, settings, file, why, why_size);
+		remove(path);
+	}
 	return r;
 }
 
@@ -107,15 +127,10 @@ struct str gateway_refusal(void)
 
 bool gateway_reload_accepted(void)
 {
-	struct str code = str_after(refusal_text, STR("config accept "));
-	struct str path =
-		text_of("data/" CHANGES_ACCEPTED_PREFIX "%.*s", (int)str_find(code, ' '), code.at);
-	FILE *file = fopen(path.at, "w");
-	bool is_loaded;
+	const char *path = accept_refusal();
+	bool is_loaded = gate_reload(&process->gate);
 
-	require(file && fputs("operator\nchecked", file) >= 0 && fclose(file) == 0);
-	is_loaded = gate_reload(&process->gate);
-	remove(path.at);
+	remove(path);
 	return is_loaded;
 }
 

@@ -164,6 +164,7 @@ struct gateway_setup {
 	const char *configuration;
 	bool (*accept)(struct socket *socket); /* gets upstream connections */
 	bool purges;			       /* which costs a transaction each second */
+	bool (*accepts_risk)(void);	       /* of a file that is refused at a start; or NULL */
 };
 
 /* Creates the data directory below the working directory. */
