@@ -238,6 +238,9 @@ static void append_changes(const struct json_value *approval, struct arena *mem,
 	append_list_of_changes(changes, mem, out);
 	if (holds_masked(approval, mem))
 		buf_append_str(out, STR("  Secret fields may differ; they are not compared.\n"));
+	if (str_equal(json_of(op_member(approval, "command"), mem), STR("null")))
+		buf_append_str(out, STR("  The body may differ; it is compared only if the action "
+					"declares fields.\n"));
 }
 
 static void append_list_of_changes(const struct json_value *changes, struct arena *mem,

@@ -8,6 +8,7 @@
 #include "gate/view/approval_json.h"
 
 #include "base/err.h"
+#include "core/fingerprint/coding.h"
 #include "core/path_mask.h"
 #include "core/rules/approval.h"
 #include "core/rules/mask.h"
@@ -21,7 +22,9 @@
 enum { AMOUNT_TEXT_MAX = 128, AMOUNT_ITEMS_MAX = 100 };
 
 enum {
-	PREVIEW_MAX = 4096, /* bytes of a body whose command is not declared */
+	/* Of a body without declared fields. A byte can take seven of the response's 8 MiB. */
+	PREVIEW_MAX = 1024 * 1024,
+	PREVIEW_START = 4096, /* bytes shown of a longer one */
 	DEPTH_MORE = 8, /* what is shown stands around a command that is as deep as one may be */
 };
 
@@ -334,21 +337,33 @@ static void write_preview(struct json_writer *json, const struct telling *tellin
 {
 	const struct json_value *command = approval_part(telling->shown, "command");
 	struct str body = telling->find ? store_found(telling->find)->request.body : STR("");
-	struct buf visible;
+	struct fingerprint_error unused;
+	struct buf decoded, visible;
+	struct str coding;
+	bool is_truncated;
+	int r;
 
 	json_name(json, "body_preview");
 	if (!body.len || !command || command->type != JSON_NULL) {
 		json_null(json);
 		return;
 	}
-	buf_init(&visible, 16 * PREVIEW_MAX);
-	approval_visible(str_of(body.at, body.len < PREVIEW_MAX ? body.len : PREVIEW_MAX),
-			 &visible);
-	if (body.len > PREVIEW_MAX)
+	coding = http_line_value(store_found(telling->find)->request.headers,
+				 STR("Content-Encoding"));
+	buf_init(&decoded, (size_t)2 * PREVIEW_MAX);
+	/* A body that cannot be decoded is shown as it was sent. */
+	r = coding_decode(coding, body, PREVIEW_MAX, &decoded, &body, &unused);
+	buf_init(&visible, (size_t)8 * PREVIEW_MAX);
+	is_truncated = body.len > PREVIEW_MAX || r == FINGERPRINT_TOO_LARGE;
+	approval_visible(is_truncated ? str_cut(body, PREVIEW_START) : body, &visible);
+	if (is_truncated)
 		buf_printf(&visible, "… (%zu bytes in total)", body.len);
-	json->out->is_spoiled |= visible.is_spoiled;
+	json->out->is_spoiled |= r < 0 || visible.is_spoiled;
 	json_string(json, buf_str(&visible));
+	json_name(json, "body_truncated");
+	json_boolean(json, is_truncated);
 	buf_fini(&visible);
+	buf_fini(&decoded);
 }
 
 static void write_asker(struct json_writer *json, const struct telling *telling)
