@@ -7,9 +7,10 @@
  */
 import {Exact, h, replace, said, who, codeBlock, json, when, moment, count, badge, facts, fingerprint, emptyPlace, operationLink, field, span, state} from './dom.js';
 import {get, post} from './api.js';
+import {block} from './contents.js';
 import {countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
 
-const SOON_S = 120, SHOWN = 25;
+const SOON_S = 120, SHOWN = 25, INDENT_MAX = 16;
 
 let numbers = 0;
 
@@ -31,6 +32,10 @@ function destination(approval) {
 	const to = approval.destination ?? {};
 
 	return h('code', {class: 'destination'}, h('b', null, said(to.method)), ' ', said(to.url ?? to.path ?? to.upstream));
+}
+
+function businessKey({operation}) {
+	return operation.summary?.business_key?.map((part, i) => [i ? ', ' : null, h('code', null, said(part))]);
 }
 
 /* Those that the service acts on. */
@@ -65,9 +70,36 @@ function withAmounts(value, amounts, pointer = '') {
 	return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inner(name, item)]));
 }
 
+/* Changes only the white space of JSON, so that a repeated name or an exact number is shown as it was sent. */
+function indented(text) {
+	let depth = 0;
+	const newLine = (step) => '\n' + '  '.repeat(Math.min(depth += step, INDENT_MAX));
+
+	try {
+		JSON.parse(text);
+	} catch {
+		return text;
+	}
+	return text.replace(/("[^"\\]*(?:\\.[^"\\]*)*"|\{\}|\[\])|([{[])|([}\]])|[,:\s]/g, (token, kept, open, close) =>
+		kept ?? (open ? open + newLine(1) : close ? newLine(-1) + close : {',': ',' + newLine(0), ':': ': '}[token] ?? ''));
+}
+
+function payload(approval) {
+	if (approval.command !== null)
+		return codeBlock(withAmounts(approval.command, approval.amounts), 'Request payload');
+	if (approval.body_preview === null)
+		return h('p', {class: 'quiet'}, 'This request has no body.');
+	/* The gateway has written every invisible character as a code. Only line breaks and tabs are restored. */
+	const text = approval.body_preview.replace(/(\\u\{D\})?\\u\{A\}/g, '\n').replaceAll('\\u{9}', '\t');
+
+	return block('Request payload', indented(text));
+}
+
 /* Masks are equal, whatever is behind them. */
 function notCompared(approval) {
-	return JSON.stringify(approval.command ?? null).includes('••••') ? 'Secret fields may differ; they are not compared.' : null;
+	if (approval.command === null)
+		return 'The body may differ; it is compared only if the action declares fields.';
+	return JSON.stringify(approval.command).includes('••••') ? 'Secret fields may differ; they are not compared.' : null;
 }
 
 function changes(approval) {
@@ -76,7 +108,8 @@ function changes(approval) {
 	const changed = [...(approval.sent_changed ?? []), ...(approval.changed ?? [])];
 
 	if (!changed.length)
-		return h('p', null, 'Identical to the previous request, ', operationLink(approval.previous.operation), ' ', when(approval.previous.at), '. ', notCompared(approval));
+		return h('p', null, approval.command === null ? 'Same destination as the previous request, ' : 'Identical to the previous request, ',
+			operationLink(approval.previous.operation), ' ', when(approval.previous.at), '. ', notCompared(approval));
 	return [
 		h('div', {class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Changes'}, h('table', {class: 'changes'},
 			h('thead', null, h('tr', null, ['Field', 'Previous', 'Requested'].map((name) => h('th', {scope: 'col'}, name)))),
@@ -149,9 +182,10 @@ function form(card, verdict) {
 }
 
 class Card {
-	constructor(approval, context, onDecided) {
+	constructor(approval, context, onDecided, reload) {
 		this.context = context;
 		this.onDecided = onDecided;
+		this.reload = reload;
 		this.time = h('span', {class: 'countdown'});
 		this.actions = h('div', {class: 'card-actions'});
 		this.details = h('details');
@@ -180,7 +214,8 @@ class Card {
 
 		this.element.setAttribute('aria-labelledby', title);
 		replace(this.details,
-			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary)),
+			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary),
+				approval.summary === approval.action ? [' ', businessKey(approval)] : null),
 				approval.alike ? h('span', {class: 'chip'}, `+${approval.alike} identical`) : null,
 				h('span', {class: 'quiet'}, requester(approval)), reversibility(approval), this.time),
 			h('div', {class: 'chips'}, h('span', {class: 'chip'}, said(approval.action)),
@@ -188,19 +223,19 @@ class Card {
 			approval.consequence ? h('p', {class: 'consequence'}, said(approval.consequence)) : null,
 			differentRequest(approval),
 			facts([
+				['Business key', businessKey(approval)],
 				['Destination', destination(approval)],
 				['Path and query', approval.sent?.target?.includes('?') ? h('code', null, said(approval.sent.target)) : null],
 				['Headers', headers(approval)],
 				['Marker', approval.marker ? h('code', null, said(approval.marker.description)) : null],
 				['Requested by', [requester(approval), ', ', when(approval.asked?.at)]],
 				['Account', who(approval.asked?.account)],
+				['Task', approval.operation.task ? said(approval.operation.task) : null],
 				['Approvals', approval.needed > 1 ? `${approval.given} of ${approval.needed}` : null],
 				['Operation', operationLink(approval.operation.id)],
 			]),
 			answersSoFar(approval),
-			h('h3', null, 'Changes'), changes(approval),
-			h('h3', null, 'Request payload'),
-			codeBlock(withAmounts(approval.command ?? approval.body_preview ?? null, approval.amounts), 'Request payload'),
+			approval.loadError ? null : [h('h3', null, 'Changes'), changes(approval), h('h3', null, 'Request payload'), payload(approval)],
 			h('p', {class: 'fingerprint-line'}, h('span', {class: 'quiet'}, 'Fingerprint '), fingerprint(approval.fingerprint)),
 			equals(approval), this.actions);
 		this.close();
@@ -210,15 +245,28 @@ class Card {
 		const hadFocus = this.actions.contains(document.activeElement);
 
 		this.open = false;
-		if (!this.context.may('decide')) {
-			replace(this.actions, h('p', {class: 'quiet'}, 'Your role cannot approve or deny requests.'));
-			return;
-		}
-		this.approve = h('button', {type: 'button', class: 'primary', onclick: () => this.ask('approve')}, 'Approve…');
-		replace(this.actions, h('div', {class: 'buttons'}, this.approve,
-			h('button', {type: 'button', class: 'quiet-danger', onclick: () => this.ask('deny')}, 'Deny…')));
+		replace(this.actions, this.choices());
 		if (hadFocus)
-			this.approve.focus();
+			this.actions.querySelector('button')?.focus();
+	}
+
+	/* Approval is offered only for a request that the card shows in full. */
+	choices() {
+		const {loadError, body_truncated: isTruncated, operation} = this.approval;
+		const button = (text, style, onclick) => h('button', {type: 'button', class: style, onclick}, text);
+		const deny = this.context.may('decide') ? button('Deny…', 'quiet-danger', () => this.ask('deny')) : null;
+
+		if (loadError) {
+			return [h('p', {class: 'alert', role: 'alert'}, 'The request could not be loaded, so it cannot be approved yet. ', loadError),
+				h('div', {class: 'buttons'}, button('Try again', null, () => this.reload()), deny)];
+		}
+		if (!deny)
+			return h('p', {class: 'quiet'}, 'Your role cannot approve or deny requests.');
+		if (isTruncated) {
+			return [h('p', {class: 'alert', role: 'alert'}, 'The body is too long to show in full. Check it at its source, and then run ',
+				h('code', null, 'counterfoil approve ' + operation.id), '.'), h('div', {class: 'buttons'}, deny)];
+		}
+		return h('div', {class: 'buttons'}, button('Approve…', 'primary', () => this.ask('approve')), deny);
 	}
 
 	ask(verdict) {
@@ -269,10 +317,7 @@ class Card {
 
 /* -- the page ----------------------------------------------------------------------- */
 
-/*
- * What changed since the last of its kind is told of one question alone; it is asked again only
- * where the question is not the one that it was asked for.
- */
+/* The list has no bodies or changes, so each request is fetched, and fetched again when its entry changes. */
 async function whole(approval, known) {
 	const now = JSON.stringify(approval), was = known.get(approval.operation.id);
 
@@ -280,12 +325,14 @@ async function whole(approval, known) {
 		return was.whole;
 	try {
 		const found = await get('/api/approvals/' + encodeURIComponent(approval.operation.id), true);
-		const made = {...approval, operation: found.operation, previous: found.previous, changed: found.changed, sent_changed: found.sent_changed, command: found.command,
-			different_request: found.different_request};
+		const made = {...found, alike: approval.alike, alike_ids: approval.alike_ids};
+
+		if (!found)
+			throw new Error('The response was incomplete.');
 		known.set(approval.operation.id, {of: now, whole: made});
 		return made;
-	} catch {
-		return approval;
+	} catch (problem) {
+		return {...approval, loadError: problem.message};
 	}
 }
 
@@ -324,7 +371,7 @@ export const approvals = {
 		const alert = h('p', {class: 'alert', role: 'alert'});
 		const list = h('div', {class: 'cards'});
 		const history = h('div'), outdated = h('div');
-		const lead = h('p', {class: 'lead'});
+		const lead = h('p', {class: 'lead'}, 'Loading…');
 		const values = Object.fromEntries(context.search);
 		const {cursor, past: pastCursor, ...filter} = values;
 		const pages = pager('#/approvals', values), pastPages = pager('#/approvals', values, 'past');
@@ -344,6 +391,7 @@ export const approvals = {
 				if (!wanted.has(id) && !card.isBusy && !card.isOver) {
 					card.element.remove();
 					cards.delete(id);
+					known.delete(id);
 				}
 			}
 			for (const approval of waiting) {
@@ -351,8 +399,8 @@ export const approvals = {
 				if (cards.has(id))
 					cards.get(id).update(approval);
 				else {
-					const card = new Card(approval, context, () => context.refreshCounts());
-					card.details.open = waiting.length === 1 || id === context.id;
+					const card = new Card(approval, context, () => context.refreshCounts(), refresh);
+					card.details.open = context.id ? id === context.id : waiting.length === 1;
 					cards.set(id, card);
 					list.append(card.element);
 				}
@@ -367,7 +415,14 @@ export const approvals = {
 
 		/* A linked request comes first, whichever page it is on. */
 		async function linked() {
-			const found = context.id ? await get('/api/approvals/' + encodeURIComponent(context.id), true).catch(() => null) : null;
+			let found;
+
+			try {
+				found = context.id ? await get('/api/approvals/' + encodeURIComponent(context.id), true) : null;
+			} catch (problem) {
+				replace(outdated, h('p', {class: 'notice'}, 'The linked request could not be loaded. ', problem.message));
+				return [];
+			}
 			const isPending = found?.operation.state === 'awaiting_approval';
 
 			replace(outdated, found && !isPending && !cards.has(context.id) ? h('p', {class: 'notice'}, 'The linked request is no longer pending. ',
@@ -379,9 +434,10 @@ export const approvals = {
 			const [first, total, waiting, decided] = await Promise.all([linked(), countOf('awaiting_approval', filter),
 				fetchPage('/api/approvals', 'approvals', {...filter, cursor, state: 'waiting'}, SHOWN),
 				fetchPage('/api/approvals', 'approvals', {...filter, cursor: pastCursor, state: 'past'}, SHOWN)]);
-			const others = waiting.items.filter((approval) => approval.operation.id !== context.id).sort((a, b) => (a.expires_at < b.expires_at ? -1 : 1));
+			const others = waiting.items.filter((approval) => approval.operation.id !== first[0]?.operation.id).sort((a, b) => (a.expires_at < b.expires_at ? -1 : 1));
+			const loaded = await Promise.all(fold([...first, ...others]).map((approval) => whole(approval, known)));
 
-			place(await Promise.all(fold([...first, ...others]).map((approval) => whole(approval, known))));
+			place(loaded.filter((approval) => approval.operation.state === 'awaiting_approval'));
 			lead.textContent = total ? `${count(total, 'pending approval')}. Open a request to review it.` : '';
 			replace(history, past(decided.items));
 			pages.show(waiting.next);

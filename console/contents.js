@@ -6,7 +6,7 @@ function lines(text) {
 	return text.split(/\r?\n/).map((line, i) => [i ? '\n' : null, said(line.replaceAll('\t', '    '))]);
 }
 
-function block(label, content) {
+export function block(label, content) {
 	return h('pre', {class: 'code', tabindex: 0, role: 'group', 'aria-label': label}, content);
 }
 
