@@ -3,8 +3,8 @@
  *
  * The API deduplicates by this key whatever the gateway knows, so the client's own key is forwarded
  * and its retries are passed on. The claim stores the key (core/rules/recovery_record.h), and every
- * attempt sends that. A downstream_key that the user declares is always derived, and none of this
- * applies.
+ * attempt sends that. None of this applies to a downstream_key that the user declares; for its
+ * `from: client`, see store/logic/keys/forwarded_keys.h.
  */
 #ifndef GATE_PROFILE_KEY_H
 #define GATE_PROFILE_KEY_H

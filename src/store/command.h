@@ -149,6 +149,12 @@ struct store_key_sharing {
 	char derived[33]; /* the derived key that it is to be sent with; or empty */
 };
 
+/* The client's key that a new operation should send upstream. See logic/keys/forwarded_keys.h. */
+struct store_forwarded_key {
+	struct str value; /* empty: the operation's key is derived */
+	struct hash name; /* of that key at its server, for all accounts */
+};
+
 /*
  * For a claim whose user also owns the other accounts, as in a run. If it has the key and request
  * of a lost operation, it is a retry under any credential: STORE_CREDENTIAL_CHANGED.
@@ -210,6 +216,7 @@ struct store_claim {
 	struct operation_id replaces; /* or from this failed or cancelled one; zero: none */
 	bool is_edit;		      /* or, by --idempotent, from an identical unknown one */
 	struct store_key_sharing key_sharing;
+	struct store_forwarded_key forwarded_key;
 	struct store_definition_check definitions;
 	int64_t intake;	      /* the row of counterfoil.intake that it consumes; or 0 */
 	size_t waiting_max;   /* for queued and for unapproved operations, each; 0: no limit */
@@ -313,6 +320,9 @@ struct store_page {
  */
 struct store_list {
 	struct str filter_token, filter_task, filter_run, filter_action;
+	/* With filter_token and an account: that key's alias_replayed_key() for each action. */
+	const struct hash *replayed_keys;
+	size_t replayed_key_count;
 	struct str filter_reference;   /* upstream resource ID or upstream idempotency key */
 	struct str filter_fingerprint; /* its bytes; no index has it */
 	const struct business_key *filter_business; /* any key of this list */

@@ -155,6 +155,13 @@ static inline bool record_is_unconfirmed(const struct store_operation *record)
 	return str_starts_with(record->reason, STR(REASON_UNCONFIRMED));
 }
 
+/* What identifies the result of a write whose business key was freed. */
+struct freed_result {
+	struct freed_result *next;
+	struct str reference;	  /* or empty */
+	struct str headers, body; /* of its response, if it has no reference; or empty */
+};
+
 /* A request that is kept until its operation has ended. No method: none is. */
 struct store_request {
 	struct str method;
@@ -166,6 +173,7 @@ struct store_request {
 	struct str lookup;    /* the question of its look-up, inquiry_mark()ed; or empty */
 	struct str key_place; /* which service it is for, and where its downstream key goes there:
 				 downstream_key_place() */
+	struct freed_result *freed; /* out of a claim or take with `lookup`; not stored here */
 };
 
 /* Whose doing something was. The numbers are stored; they never change. */

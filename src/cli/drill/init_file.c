@@ -10,6 +10,7 @@
 #include "config/mcp.h"
 #include "drill/command/shape.h"
 #include "drill/command/snippet.h"
+#include "http/http.h"
 
 enum { MEBIBYTE = 1024 * 1024 };
 
@@ -249,6 +250,16 @@ static void write_probe(const struct draft *draft, const struct entry *entry)
 	buf_append_str(draft->out, lines);
 }
 
+static bool has_client_key(const struct init_write *write)
+{
+	struct str name = write->rule.key_header;
+	bool has_key = name.len && http_line_value(write->request->headers, name).len;
+
+	for (size_t i = 0; name.len && i < write->accepted_count; i++)
+		has_key |= http_line_value(write->accepted[i]->headers, name).len > 0;
+	return has_key;
+}
+
 /* The path is part of the key. Version 1 needs its parameters in `by` for that. */
 static void write_rules(const struct draft *draft, const struct entry *entry)
 {
@@ -260,7 +271,10 @@ static void write_rules(const struct draft *draft, const struct entry *entry)
 	if (!draft->all->is_version_2 || request->action.len)
 		snippet_path(&entry->snippet, &parameters);
 	if (rule_has_unique(key)) {
-		init_rule_write(&write->rule, parameters, draft->mem, draft->out);
+		struct init_rule rule = write->rule;
+
+		rule.has_client_key = has_client_key(write);
+		init_rule_write(&rule, parameters, draft->mem, draft->out);
 	} else {
 		buf_printf(draft->out, "    # Only an identical repeat is refused. A business key "
 				       "must differ for each intended write:\n");
@@ -269,7 +283,8 @@ static void write_rules(const struct draft *draft, const struct entry *entry)
 	if (rule_has_unique(key) && write->fields.len)
 		buf_printf(draft->out, "    # Its fields: %s\n", write->fields.at);
 	if (request->has_client_key && !request->key && !write->rule.downstream_key.len)
-		buf_printf(draft->out, "  #   " SNIPPET_DOWNSTREAM_KEY "\n");
+		buf_printf(draft->out, "  #   " SNIPPET_DOWNSTREAM_KEY "\n",
+			   draft->all->is_version_2 ? ", from: client" : "");
 	if (is_tool(entry) && rule_has_unique(key))
 		init_outcome_write_rejections(request->name, draft->out);
 	if (draft->all->is_version_2) {

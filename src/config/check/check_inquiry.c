@@ -168,14 +168,14 @@ static void check_pointer(const struct asking *asking, struct str pointer)
 }
 
 /* In version 2, these need not be in `fields`. */
-static bool is_key_part(const struct action *action, struct str name)
+static const struct rule_part *key_part(const struct action *action, struct str name)
 {
 	for (size_t i = 0; action->contract == CONTRACT_BUSINESS_KEY && i < action->unique.count;
 	     i++) {
 		if (str_equal(action->unique.by[i].name, name))
-			return true;
+			return &action->unique.by[i];
 	}
-	return false;
+	return NULL;
 }
 
 /* The gate's own words come first, so a field of such a name cannot be meant. */
@@ -183,9 +183,9 @@ static void check_name(const struct asking *asking, struct str name)
 {
 	const struct action *action = &asking->draft->action;
 	const struct action_field *field = action_field(action->fields, action->field_count, name);
+	const struct rule_part *part = key_part(action, name);
 	size_t unused;
-	bool is_declared = field || is_key_part(action, name) ||
-			   route_parameter(&action->route, name, &unused);
+	bool is_declared = field || part || route_parameter(&action->route, name, &unused);
 	char shown[QUOTE_SIZE];
 	bool is_of_marker = template_is_marker_name(action, name);
 
@@ -206,6 +206,11 @@ static void check_name(const struct asking *asking, struct str name)
 			 "uses {marker}, but the action has no marker");
 	else if (is_own_name(name))
 		check_own_name(asking, name);
+	else if (part && part->is_idempotency_key)
+		complain(asking, "get",
+			 "use {downstream_key} if the action has one, or else {token}",
+			 "uses {%s}, which the gateway may replace before it sends the write",
+			 quote(shown, name));
 	else if (field)
 		check_field_name(asking, field);
 	else if (value_is_pointer(name) && (action->has_fields || !is_declared))
@@ -224,7 +229,7 @@ static bool is_known_name(const struct asking *asking, struct str name)
 	const struct action *action = &asking->draft->action;
 	size_t unused;
 
-	return is_own_name(name) || is_key_part(action, name) ||
+	return is_own_name(name) || key_part(action, name) ||
 	       template_is_marker_name(action, name) ||
 	       action_field(action->fields, action->field_count, name) ||
 	       route_parameter(&action->route, name, &unused);

@@ -53,7 +53,7 @@ int check_key(struct reading *reading, struct action_draft *draft)
 	action->contract = CONTRACT_BUSINESS_KEY;
 	unique->is_per_task = draft_gives(draft, "unique.per");
 	if (!draft_gives(draft, "unique.scope"))
-		unique->is_global = !unique->is_per_task;
+		unique->is_global = !unique->is_per_task && !rule_is_by_idempotency_key(unique);
 	check_scope(reading, draft);
 	check_lists(reading, draft);
 	if (!draft_is_refused(draft, "route"))
@@ -88,6 +88,10 @@ static void check_scope(struct reading *reading, const struct action_draft *draf
 			reading->report, place, "remove one of them",
 			"scope: global cannot be combined with per: task, because a task belongs "
 			"to one account");
+	else if (action->unique.is_global && rule_is_by_idempotency_key(&action->unique))
+		report_add(reading->report, place, "remove scope",
+			   "scope: global cannot be combined with the idempotency key in `by`, "
+			   "because two accounts can choose the same one");
 	if (action->unique.is_global || action->unique.is_per_task ||
 	    settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL)
 		return;
@@ -291,6 +295,9 @@ int naming_take_header(struct naming *naming)
 
 	naming->part.header = header;
 	naming->part.parameter = SIZE_MAX; /* which no route has */
+	naming->part.is_idempotency_key =
+		str_equal_nocase(header, settings->tokens.header) ||
+		str_equal_nocase(header, naming->draft->action.token_header);
 	if (is_credential(settings, header))
 		naming_complain(
 			naming, fix,
@@ -300,11 +307,9 @@ int naming_take_header(struct naming *naming)
 				"which belongs to the gateway");
 	else if (value_header(header, &refusal) != 0)
 		naming_complain(naming, fix, "which %s", refusal.what);
-	else if (str_equal_nocase(header, settings->tokens.header) ||
-		 str_equal_nocase(header, naming->draft->action.token_header))
-		naming_complain(naming,
-				"remove unique to send the write once for each idempotency key",
-				"which is the idempotency key");
+	else if (naming->part.is_idempotency_key && naming->draft->action.token_pointer.len)
+		naming_complain(naming, "list that field in `by`, with scope: account",
+				"but token.pointer takes the idempotency key from the body");
 	else
 		return 0;
 	return PART_WRONG;

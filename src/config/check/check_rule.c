@@ -363,6 +363,22 @@ static void apply_profile_key(const struct reading *reading, struct action_draft
 		action->retention_ms = action->downstream_key.for_ms;
 }
 
+static void check_key_from(struct reading *reading, const struct action_draft *draft)
+{
+	const struct rule_downstream_key *key = &draft->action.downstream_key;
+	struct place place = draft_place(draft, "downstream_key.from");
+
+	if (key->is_profiles)
+		report_add(reading->report, place,
+			   "remove it, or add header: NAME to replace the profile's key",
+			   "downstream_key.from does not apply to a profile's key, which is "
+			   "forwarded already");
+	else if (key->from == KEY_FROM_CLIENT && (key->field.len || draft_gives(draft, "inbox")))
+		report_add(reading->report, place, "remove `from`",
+			   "from: client cannot be combined with %s",
+			   key->field.len ? "downstream_key.field" : "inbox");
+}
+
 /* Its own, or its upstream's. */
 static void check_downstream_key(struct reading *reading, struct action_draft *draft)
 {
@@ -374,8 +390,11 @@ static void check_downstream_key(struct reading *reading, struct action_draft *d
 		return;
 	}
 	note_key_source(draft);
+	if (draft_gives(draft, "downstream_key.from"))
+		check_key_from(reading, draft);
 	if (node->kind == NODE_MAP &&
 	    node->count == (size_t)(node_key(node, STR("for")) != NULL) +
+				   (node_key(node, STR("from")) != NULL) +
 				   (node_key(node, STR("only_on_retry")) != NULL))
 		report_add(reading->report, node->place,
 			   "add header: Idempotency-Key, or field: NAME",

@@ -427,8 +427,8 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.downstream_key.header),
 	 .example = "Idempotency-Key",
 	 .help = "Header in which the upstream accepts an idempotency key, which makes resending "
-		 "safe. The gateway generates the value. If a profile sets this, the client's own "
-		 "value is forwarded. Defaults to the upstream's downstream_key."},
+		 "safe. The gateway generates the value, unless a profile sets this or `from` is "
+		 "`client`. Defaults to the upstream's downstream_key."},
 	{.name = ACTION_PREFIX "downstream_key.field",
 	 .kind = KIND_MEMBER,
 	 .at = IN_ACTION(action.downstream_key.field),

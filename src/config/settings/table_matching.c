@@ -102,6 +102,18 @@ const struct setting setting_matching_rows[] = {
 	 .help = "Conditions like those of failed_when, under which the write did not execute and "
 		 "may be retried, as after a 429. The client gets the upstream's response, and "
 		 "its retry is sent. They override failed_when."},
+	{.name = ACTION_PREFIX "downstream_key.from",
+	 .kind = KIND_CHOICE,
+	 .at = IN_ACTION(action.downstream_key.from),
+	 .range = "gateway | client",
+	 .example = "client",
+	 .needs_version_2 = true,
+	 .help = "With `client`, the gateway forwards the client's own value of "
+		 "downstream_key.header, "
+		 "so the upstream also deduplicates a retry that reaches an empty store. It still "
+		 "generates one if the client sent none, or if an earlier stored write sent that "
+		 "value. "
+		 "Defaults to `gateway`."},
 	{.name = ACTION_PREFIX "downstream_key.only_on_retry",
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.downstream_key.is_retry_only),

@@ -27,6 +27,7 @@ struct rule_part {
 	size_t parameter;   /* which, counted along the route */
 	bool ignores_case;  /* unique.ignore_case applies to this part */
 	struct str header; /* of `header:NAME`, which has neither pointer nor parameter; or empty */
+	bool is_idempotency_key; /* `header` carries the idempotency key of the client */
 };
 
 /* Something that may be true of a JSON document. */
@@ -63,6 +64,15 @@ struct rule_unique {
 static inline bool rule_has_unique(const struct rule_unique *unique)
 {
 	return unique->count || unique->is_per_task;
+}
+
+static inline bool rule_is_by_idempotency_key(const struct rule_unique *unique)
+{
+	for (size_t i = 0; i < unique->count; i++) {
+		if (unique->by[i].is_idempotency_key)
+			return true;
+	}
+	return false;
 }
 
 /* One holder for each resource. */
@@ -104,11 +114,14 @@ struct rule_response {
 	struct rule_conditions succeeded_when; /* if there are any, nothing else is a success */
 };
 
+enum key_from { KEY_FROM_GATEWAY, KEY_FROM_CLIENT };
+
 /* A key that the service honours: the same one, the same effect. At most one of the two. */
 struct rule_downstream_key {
 	struct str header;  /* it goes in this header; or */
 	struct str field;   /* in this member of the JSON body; both empty: there is none */
 	int64_t for_ms;	    /* how long after the first sending the service still knows it */
+	int from;	    /* enum key_from */
 	bool is_retry_only; /* the write is resent only when its client retries */
 	bool is_profiles;   /* a profile declares it: see gate/profile_key.h */
 	bool omits_marker;  /* and the action's marker too, which is then not sent */

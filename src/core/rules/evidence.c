@@ -131,7 +131,7 @@ static bool has_operation_value(const struct weighing *weighing)
 	char id[OPERATION_ID_TEXT + 1], key[DOWNSTREAM_KEY_TEXT + 1];
 
 	if (template_has(path, STR(TEMPLATE_OPERATION)) ||
-	    template_has(path, STR(TEMPLATE_DOWNSTREAM_KEY)))
+	    (template_has(path, STR(TEMPLATE_DOWNSTREAM_KEY)) && !input->forwarded_key.len))
 		return true;
 	if (!input->id)
 		return false;
@@ -140,14 +140,21 @@ static bool has_operation_value(const struct weighing *weighing)
 	return shows_key(weighing, str_from(id)) || shows_key(weighing, str_from(key));
 }
 
-/* Clients choose their keys, so only the operator can say that one is unique upstream. */
-static bool has_client_key(const struct weighing *weighing)
+static bool is_found_by(const struct weighing *weighing, struct str placeholder, struct str key)
 {
 	struct str get = weighing->inquiry->get;
 
-	return template_has(path_of(get), STR(TEMPLATE_TOKEN)) ||
-	       (template_has(get, STR(TEMPLATE_TOKEN)) &&
-		shows_key(weighing, weighing->input->token));
+	return template_has(path_of(get), placeholder) ||
+	       (template_has(get, placeholder) && shows_key(weighing, key));
+}
+
+/* Clients choose their keys, so only the operator can say that one is unique upstream. */
+static bool has_client_key(const struct weighing *weighing)
+{
+	struct str forwarded = weighing->input->forwarded_key;
+
+	return is_found_by(weighing, STR(TEMPLATE_TOKEN), weighing->input->token) ||
+	       (forwarded.len && is_found_by(weighing, STR(TEMPLATE_DOWNSTREAM_KEY), forwarded));
 }
 
 /* What the action's response rules read from the hit; nothing if memory runs out. */
@@ -244,7 +251,7 @@ static struct str unshown_outside_body(const struct weighing *weighing)
 			part->header.len ||
 			(part->pointer.len && !(request && json_at(request, part->pointer)));
 
-		if (is_outside && !has_part(weighing, i))
+		if (is_outside && !part->is_idempotency_key && !has_part(weighing, i))
 			return part->name;
 	}
 	return STR("");

@@ -27,6 +27,7 @@ struct inquiry_input {
 	const struct json_value *request; /* the write's body; or NULL */
 	struct str path;		  /* the write's, normalised */
 	struct str token;		  /* its idempotency key; or empty */
+	struct str forwarded_key;	  /* that it was sent with under `from: client`; or empty */
 	const struct operation_id *id;	  /* its operation; or NULL */
 	struct str reference;		  /* that the upstream already gave it; or empty */
 	int64_t sent_ms, now_ms;	  /* Unix time; sent_ms, of the first attempt, may be 0 */

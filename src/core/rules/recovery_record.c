@@ -4,7 +4,7 @@
 struct str recovery_record_write(const struct recovery_record *recovery, struct arena *mem)
 {
 	if (!recovery->marker.len && !recovery->unmarked.len && !recovery->profile.len &&
-	    !recovery->gateway.len && !recovery->key_source)
+	    !recovery->gateway.len && !recovery->key_source && !recovery->key.len)
 		return recovery->question.len ? recovery->question : STR("");
 	return arena_printf(
 		mem, "%.*s\n%.*s\n%.*s\n%.*s\n%.*s\n%d\n%.*s", STR_ARG(recovery->question),

@@ -9,7 +9,7 @@
 
 /* The digits are stored; they never change. */
 enum recovery_key {
-	RECOVERY_KEY_NONE,    /* no profile declared a key, or an earlier release stored this */
+	RECOVERY_KEY_NONE,    /* no profile's key is recorded; `from: client` may set `key` */
 	RECOVERY_KEY_CLIENTS, /* `key` is the client's own */
 	RECOVERY_KEY_DERIVED, /* from this operation; or `key`, from the one that it retries */
 };

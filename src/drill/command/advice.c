@@ -218,8 +218,10 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 			   "Give --reset a command that\nremoves them, or makes new test data.\n");
 	if (request->has_client_key && !request->key &&
 	    (ending == CASE_HELD || ending == CASE_TWICE))
-		buf_printf(out, "Its client sends an idempotency key. Use the API's profile, or "
-				"add to the action:\n" MARGIN "  " SNIPPET_DOWNSTREAM_KEY "\n");
+		buf_printf(out,
+			   "Its client sends an idempotency key. Use the API's profile, or "
+			   "add to the action:\n" MARGIN "  " SNIPPET_DOWNSTREAM_KEY "\n",
+			   request->is_version_2 ? ", from: client" : "");
 }
 
 void advice_write_recovered(const struct trace *trace, struct buf *out)

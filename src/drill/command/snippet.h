@@ -4,8 +4,9 @@
 
 #include "drill/command/trace.h"
 
+/* A format; its argument is any further settings. */
 #define SNIPPET_DOWNSTREAM_KEY                                                                     \
-	"downstream_key: {header: Idempotency-Key, for: 1h}   # only if the API honours it"
+	"downstream_key: {header: Idempotency-Key, for: 1h%s}   # only if the API honours it"
 /* For a mutation under a profile, which can be neither listed nor `natural`. */
 #define SNIPPET_IDEMPOTENT_OPTION                                                                  \
 	"If a repeat is harmless, pass --idempotent '%s' to run and drill.\n"

@@ -180,6 +180,8 @@ static int pin_recovery(struct request *request, struct store_command *command)
 
 	client_key_record(request, &pinned, &command->claim);
 	r = request->policy.action ? pin_probe(request, &pinned) : 0;
+	if (r == 0)
+		r = client_key_forward(request, &command->claim.forwarded_key);
 	if (r != 0)
 		return r;
 	command->operation.probe = recovery_record_write(&pinned, request->mem);

@@ -216,6 +216,8 @@ static const struct json_value *stored_response(const struct ask *ask, struct ar
 static struct inquiry_input input_of(const struct ask *ask, struct str headers, int64_t now_ms)
 {
 	const struct store_operation *operation = ask->operation;
+	const struct recovery_record recovery =
+		recovery_record_read(operation ? operation->probe : STR(""));
 
 	return (struct inquiry_input){
 		.status = ask->status,
@@ -224,6 +226,7 @@ static struct inquiry_input input_of(const struct ask *ask, struct str headers, 
 		.action = ask->policy->action,
 		.target = ask->searched,
 		.token = ask->token,
+		.forwarded_key = recovery.key_source ? STR("") : recovery.key,
 		.key = ask->key,
 		.id = operation ? &operation->id : NULL,
 		.reference = operation ? operation->reference : STR(""),

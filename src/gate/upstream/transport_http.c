@@ -344,7 +344,9 @@ static void write_lines(struct forward *forward, const char *key)
 static bool write_body(struct forward *forward, const char *key, struct str *out_body)
 {
 	struct str field = forward->policy->downstream_key.field;
-	struct str stored_key = recovery_record_read(forward->pinned).key;
+	const struct recovery_record recovery = recovery_record_read(forward->pinned);
+	struct str stored_key =
+		recovery.key_source == RECOVERY_KEY_DERIVED ? recovery.key : STR("");
 	char adopted[DOWNSTREAM_KEY_TEXT + 1];
 
 	*out_body = forward->body;

@@ -14,6 +14,7 @@
 #include "core/rules/recovery_record.h"
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/definitions.h"
+#include "store/logic/keys/forwarded_keys.h"
 #include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/repeat/entry.h"
@@ -340,6 +341,8 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 	if (is_repeated)
 		record->origin.flags |= ORIGIN_REPEATED;
 	r = key_sharing_apply(command, record);
+	if (r == 0)
+		r = forwarded_keys_apply(ledger, command, record);
 	if (r == 0 && record->summary.len)
 		r = ledger_seal_text(ledger, summary_place(id_op(&record->id)), record->summary,
 				     &summary);

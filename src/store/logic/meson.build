@@ -7,6 +7,7 @@ sources += files(
   'keys/definitions.c',
   'keys/earlier_keys.c',
   'keys/former_keys.c',
+  'keys/forwarded_keys.c',
   'keys/freed_keys.c',
   'keys/named_keys.c',
   'keys/old_keys.c',

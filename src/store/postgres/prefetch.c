@@ -103,6 +103,8 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	want_rules(pg, &command->claim.rules);
 	if (command->claim.probed_request)
 		want_alias(pg, alias_search(operation, &(struct search_link){0}).name);
+	if (command->claim.forwarded_key.value.len)
+		want_alias(pg, command->claim.forwarded_key.name);
 	if (command->claim.declared) {
 		want_declared(pg, command->claim.declared);
 		return;

@@ -34,7 +34,12 @@ ERRORS = [
     ('', '', 'unique: {by: [/items/*/id]}', "batch's own ID"),
     ('', '', 'unique: {by: ["header:Authorization"]}', 'is a credential'),
     ('accounts: {credential_headers: [X-Key]}', '', 'unique: {by: ["header:x-key"]}', 'is a credential'),
-    ('', '', 'unique: {by: ["header:Idempotency-Key"]}', 'is the idempotency key'),
+    ('', '', 'unique: {by: ["header:Idempotency-Key"], scope: global}', 'two accounts can choose'),
+    ('', '', 'unique: {by: ["header:Idempotency-Key"]}, token: {from: body, pointer: /key}', 'from the body'),
+    ('', '', 'unique: {by: ["header:Idempotency-Key"]}, '
+             'probe: {get: "/find/{header:Idempotency-Key}", found: {status: 200}}', 'may replace'),
+    ('', '', 'downstream_key: {from: client}', 'neither header nor field'),
+    ('', '', 'downstream_key: {field: key, from: client}', 'cannot be combined with downstream_key.field'),
     ('', '', 'unique: {by: ["header:X-A", "header:x-a"]}', 'duplicate'),
     ('', '', 'unique: {by: ["header:"]}', 'unique.by refers to `header:`'),
     ('', '', 'unique: {per: task, scope: global}', 'cannot be combined'),

@@ -80,9 +80,9 @@ static int read_payload(struct request *request, struct declared_write *write)
 	return write->generated_token.at ? r : FAIL_MEMORY;
 }
 
-static struct str join_header(const void *context, struct str name, struct arena *mem)
+static struct str join_header(const struct request_sender *sender, struct str name,
+			      struct arena *mem)
 {
-	const struct request_sender *sender = context;
 	struct str joined = STR("");
 
 	if (sender->host.len && str_equal_nocase(name, STR("Host")))
@@ -96,6 +96,20 @@ static struct str join_header(const void *context, struct str name, struct arena
 					    : value;
 	}
 	return joined;
+}
+
+/* The idempotency key counts without its quotes, and a tool call can carry it without a header. */
+static struct str read_header(const void *context, struct str name, struct arena *mem)
+{
+	const struct request *request = context;
+	const struct action *action = request->policy.action;
+	struct str value = join_header(&request->input.sender, name, mem);
+
+	if (rule_is_by_idempotency_key(&action->unique) && request->input.token.len &&
+	    str_equal_nocase(name, request->policy.settings->tokens.header) &&
+	    !action->is_token_scoped)
+		return request->input.token;
+	return value;
 }
 
 /* An upstream is its first address, and a local MCP server its name. */
@@ -148,8 +162,8 @@ static int read_key(struct request *request, struct declared_write *write)
 		.task = request->input.sender.task,
 		.tenant_headers = tenant->texts,
 		.tenant_header_count = tenant->count,
-		.header = join_header,
-		.context = &request->input.sender,
+		.header = read_header,
+		.context = request,
 	};
 	if (!write->subject.named.target.server.at)
 		return FAIL_MEMORY;

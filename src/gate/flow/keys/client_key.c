@@ -12,8 +12,11 @@
  */
 #include "gate/flow/keys/client_key.h"
 
+#include "base/err.h"
 #include "core/rules/template.h"
+#include "core/token.h"
 #include "gate/caller/account.h"
+#include "gate/caller/random_key.h"
 #include "gate/flow/keys/action_intent.h"
 #include "gate/flow/recognise.h"
 #include "gate/profile_key.h"
@@ -58,6 +61,52 @@ void client_key_record(const struct request *request, struct recovery_record *re
 			     !template_has(policy->action->probe.get, STR(TEMPLATE_DOWNSTREAM_KEY)),
 		.is_header = policy->downstream_key.header.len > 0,
 	};
+}
+
+/* It needs no store, and must never change: the upstream compares it with earlier releases'. */
+static struct str key_in_account(struct str account, struct str key, struct arena *mem)
+{
+	struct hasher hasher = hasher_of(STR("counterfoil/client-key/1"));
+	char text[HASH_SIZE + 1];
+	struct hash digest;
+
+	hasher_add_part(&hasher, account);
+	hasher_add_part(&hasher, key);
+	hasher_end(&hasher, &digest);
+	hex_write(digest.bytes, HASH_SIZE / 2, text);
+	return arena_str(mem, str_of(text, HASH_SIZE));
+}
+
+int client_key_forward(const struct request *request, struct store_forwarded_key *out)
+{
+	const struct policy *policy = &request->policy;
+	const struct settings_url *url;
+	struct hasher hasher;
+	struct str key, bare;
+	const char *unused;
+
+	if (policy->downstream_key.from != KEY_FROM_CLIENT)
+		return 0;
+	key = request_header(request, policy->downstream_key.header);
+	/* A call of the gateway's own tools, or a row in SQL, has its key outside the headers. */
+	if (!key.len &&
+	    str_equal_nocase(policy->downstream_key.header, policy->settings->tokens.header))
+		key = request->input.token;
+	if (!key.len)
+		return 0;
+	if (token_read(key, request->mem, &bare, &unused) != 0)
+		bare = key;
+	/* An empty store cannot tell which account has used a key such as "order-1". */
+	if (bare.len > TOKEN_MAX || (has_stored_credential(request) && !key_has_random_uuid(bare)))
+		key = bare = key_in_account(request->account, bare, request->mem);
+	if (!key.at)
+		return FAIL_MEMORY;
+	url = upstream_first_url(policy_upstream(policy));
+	hasher = hasher_of(STR("forwarded key"));
+	hasher_add_part(&hasher, url->authority);
+	hasher_add_part(&hasher, bare);
+	*out = (struct store_forwarded_key){key, hasher_result(&hasher)};
+	return 0;
 }
 
 /* The client of an approved or queued write retries to fetch its result, and must get it. */

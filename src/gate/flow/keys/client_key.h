@@ -14,6 +14,9 @@ struct str client_key_of(const struct request *request);
 void client_key_record(const struct request *request, struct recovery_record *recovery,
 		       struct store_claim *claim);
 
+/* Under `from: client`, offers the client's key to the claim. 0, FAIL_MEMORY. */
+int client_key_forward(const struct request *request, struct store_forwarded_key *out);
+
 /*
  * Has the request met an operation of its key that did not execute, so that the API would judge the
  * request anew? It then becomes a new operation, which passes its own rules and approval.

@@ -213,6 +213,11 @@ struct alias alias_replayed_key(const struct hash *name, int64_t *op)
 	return (struct alias){*name, {.op = op}};
 }
 
+struct alias alias_forwarded_key(const struct hash *name, int64_t *op)
+{
+	return (struct alias){*name, {.op = op}};
+}
+
 struct alias alias_first_request(int64_t op, int64_t attempt, struct first_request *record)
 {
 	struct hasher hasher = hasher_of(STR("first request"));
