@@ -205,6 +205,9 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "business key. To free a business key, use op repeat --free-key."},
 	[PROBLEM_NOT_RELEASABLE] = {"not-releasable", 409, "No lock to release", ADVICE_STOP, 0,
 				    "The operation does not own a lock."},
+	[PROBLEM_NOT_SENDABLE] = {"not-sendable", 409, "Operation cannot be sent", ADVICE_STOP, 0,
+				  "An operator can send only a version 2 background write that has "
+				  "left its queue, and only within its budget."},
 	[PROBLEM_AUDIT_EPOCH] =
 		{"audit-epoch", 409, "Audit log key epoch cannot be changed now", ADVICE_STOP, 0,
 		 "Keys can be rotated only after the previous rotation is published. The data key "
@@ -275,11 +278,11 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		{"other-caller", 403, "Another caller has this business key", ADVICE_HUMAN, 0,
 		 "This request was not sent, and cannot get the result of another account, task or "
 		 "credential. If only an access token was renewed, set same_user on the upstream."},
-	[PROBLEM_WRITE_BLOCKED] = {"write-blocked", 403, "An operator has blocked this write",
-				   ADVICE_HUMAN, 0,
-				   "This request was not sent, because the write with its business "
-				   "key was resolved with --no-retry. An operator can allow it "
-				   "with counterfoil op repeat --free-key."},
+	[PROBLEM_WRITE_BLOCKED] =
+		{"write-blocked", 403, "An operator has blocked this write", ADVICE_HUMAN, 0,
+		 "This request was not sent, because the write with its business "
+		 "key was resolved or cancelled with --no-retry. An operator can allow it "
+		 "with counterfoil op repeat --free-key."},
 	[PROBLEM_BUSINESS_KEY_MISSING] =
 		{"business-key-missing", 422, "A field of the business key is missing", ADVICE_FIX,
 		 0,

@@ -206,6 +206,7 @@ struct store_claim {
 	struct store_one_user one_user;
 	bool is_version_2;     /* so nothing in logic/repeat/ applies */
 	bool may_be_forbidden; /* it is in a task, and not merely observed */
+	bool acknowledges;     /* its client gets a 2xx at once if the write has to wait */
 	bool is_paused;	       /* STORE_PAUSED if its caller would send a new write now */
 	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */
@@ -272,11 +273,20 @@ struct store_move {
 	/* move: only give `answer` or operation.reference to a completed operation that lacks it,
 	 * and open its budget. STORE_LOST if it is not such an operation. */
 	bool only_amends;
-	bool is_untried; /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
+	/* move: no event, but queue a suspended write again. See unsent_resume_by_operator(). */
+	bool resumes;
+	/* move by EVENT_CANCELLED: it keeps its business key. STORE_OTHER: it is not a version 2
+	 * write, or an older gateway would ignore that. */
+	bool blocks_retries;
+	bool is_unauthorized; /* settle: the upstream rejected the client's own credential */
+	bool is_untried;      /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
 	enum task_memory task_memory; /* settle: by the response of a task's write */
 	bool has_error, is_named;     /* settle: see TASK_ERROR and store_task */
 	int64_t handle;		      /* settle: the result is this store_handle_of(); or 0 */
 };
+
+/* What a client is about to learn of its background write; see logic/pending/reported.h. */
+enum client_report { REPORTS_NOTHING, REPORTS_ACCEPTANCE, REPORTS_FAILURE };
 
 /* STORE_FIND. Out: also all of `operation`, `approval` and `view`. */
 struct store_find {
@@ -284,6 +294,7 @@ struct store_find {
 		     */
 	bool leases_probe; /* reserve a pending operation until it changes; or STORE_LOCKED */
 	bool with_preview;
+	enum client_report report;
 
 	/* out */
 	struct str preview;	  /* with_preview: the request preview; or empty */

@@ -80,8 +80,9 @@ struct engine_log {
 struct engine {
 	const struct engine_kind *kind;
 	struct engine_log log;
-	size_t batch_max;	/* 0: STORE_BATCH_MAX */
-	atomic_bool is_offline; /* the database is unreachable, or the lease has expired */
+	size_t batch_max;	    /* 0: STORE_BATCH_MAX */
+	atomic_bool is_offline;	    /* the database is unreachable, or the lease has expired */
+	atomic_bool has_older_peer; /* see store_set_older_peer() */
 	bool is_shared;	   /* other gateways read this store, so notes are written without delay */
 	bool must_confirm; /* see confirm() */
 	bool is_closing;   /* nothing will be retried, so reconnect without a backoff */

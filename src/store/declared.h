@@ -35,7 +35,8 @@ struct declared_lookup {
 			*record;	   /* with its response, if it may be the key's write */
 		enum contract_write write; /* whether or not it still holds its key */
 		bool holds_key;
-		bool is_declared; /* it has a version 2 business key: `key` */
+		bool is_unreported; /* a recent background failure that no client has had */
+		bool is_declared;   /* it has a version 2 business key: `key` */
 		struct hash key;
 		bool is_other_task; /* than the one that the caller's API key is bound to */
 		enum approval_stand stand;
@@ -70,7 +71,13 @@ struct store_declared {
 	const struct store_operation
 		*known; /* completed; its response is not read again. Or NULL */
 
-	int64_t found; /* out: a digest of the hits; 0 if there is none */
+	/* The write that the request has met as its retry; or zero. Its failure or cancellation is
+	 * the request's result, even if a newer write has the business key by then. */
+	struct operation_id awaited;
+	bool has_left; /* its client, which therefore learns nothing */
+
+	struct store_operation *ended; /* out: `awaited` in that case, and nothing else is done */
+	int64_t found;		       /* out: a digest of the hits; 0 if there is none */
 };
 
 #endif

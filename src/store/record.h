@@ -124,6 +124,11 @@ struct store_operation {
 	bool blocks_nothing;	   /* it is unknown, but needs no operator; out: find, list */
 	bool is_version_2;	   /* it has rules, and a version 2 file claimed it; out */
 	const char *obstacle;	   /* why no gateway attends to it; the admin API's; or NULL */
+
+	/* Only in version 2; see enum rule_flag. */
+	bool is_suspended, is_unacknowledged, was_sent_in_background, is_reported;
+	bool is_withdrawn, blocks_retries;
+
 	struct store_job job;
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
 	struct permit permit; /* out, when an attempt starts: check it just before sending */
@@ -144,6 +149,27 @@ static inline bool record_awaits_retry(const struct store_operation *record)
 static inline bool record_is_running_job(const struct store_operation *record)
 {
 	return record->state == STATE_RUNNING && record->job.accepted_ms;
+}
+
+/* A background write that has left its queue. A retry resumes it; see logic/pending/unsent.h. */
+static inline bool record_is_suspended(const struct store_operation *record)
+{
+	return record->state == STATE_QUEUED && record->is_suspended;
+}
+
+/* It did not execute, so its client's retry may send or replace it. */
+static inline bool record_is_unsent(const struct store_operation *record)
+{
+	return record_awaits_retry(record) || record_is_suspended(record);
+}
+
+/* A stored format: how the reason begins if another request has taken an unsent write's place. */
+#define REASON_REPLACED "replaced by "
+
+static inline bool record_is_replaced(const struct store_operation *record)
+{
+	return record->state == STATE_CANCELLED && str_equal(record->decided_by, STR("gate")) &&
+	       str_starts_with(record->reason, STR(REASON_REPLACED));
 }
 
 /* A stored format. An operation keeps this reason through resends, until its outcome is known. */

@@ -275,6 +275,9 @@ bool store_is_healthy(struct store *store);
  */
 bool store_allows_cache(struct store *store);
 
+/* Whether a gateway of release 0.7.0 or earlier shares the store. Any thread. */
+void store_set_older_peer(struct store *store, bool has_one);
+
 void store_stats_read(struct store *store, struct store_stats *out_stats);
 
 /* Finish what waits, stop the thread, close. All answers have been put into their inboxes. */

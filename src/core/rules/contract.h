@@ -6,7 +6,7 @@
 
 enum contract_write {
 	WRITE_NONE,	 /* also one whose key has ended or was freed */
-	WRITE_FORBIDDEN, /* resolved with --no-retry */
+	WRITE_FORBIDDEN, /* resolved or cancelled with --no-retry */
 	WRITE_DENIED,
 	WRITE_FAILED, /* or cancelled */
 	WRITE_UNSENT, /* it awaits its client's retry, also after it was proved absent */
@@ -21,7 +21,8 @@ struct contract_facts {
 	bool reuses_idempotency_key; /* of a write with another business key that may happen */
 	bool is_other_caller;
 	bool has_other_fingerprint;
-	bool has_response; /* the write's response is stored */
+	bool is_unreported; /* it failed in the background, and no client has had that failure */
+	bool has_response;  /* the write's response is stored */
 };
 
 enum contract_verdict {
@@ -34,6 +35,7 @@ enum contract_verdict {
 	CONTRACT_DIFFERS,
 	CONTRACT_REPLAY,
 	CONTRACT_NO_RESPONSE,
+	CONTRACT_REPORT_END, /* it gets the write's failure or cancellation */
 };
 
 enum contract_verdict contract_decide(const struct contract_facts *facts);

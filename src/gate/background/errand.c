@@ -426,6 +426,10 @@ static void settled(struct store_command *command)
 	switch (command->result) {
 	case 0:
 		errand->is_settled = true;
+		if (command->operation.is_suspended)
+			background_warn(background_of(errand), errand->operation,
+					"the upstream rejected its client's credential (401); "
+					"the client must retry with a valid one");
 		end(errand, command->makes_due);
 		return;
 	case STORE_LOST:   /* an uncertain commit had been one after all, or the pick-up none */

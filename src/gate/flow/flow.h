@@ -159,6 +159,9 @@ bool step_check_is_due(const struct request *request);
 /* Does its caller wait, and for how much longer? */
 bool step_wait_is_wished(const struct request *request);
 
+/* The request has resumed its write. It waits briefly in any case, or it would never see a 401. */
+void step_wait_for_resumed(struct request *request);
+
 /* The operation is the dispatcher's to send: wait for its end where that is wished, or tell so. */
 enum step step_queued_or_wait(struct request *request);
 

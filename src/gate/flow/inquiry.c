@@ -15,6 +15,7 @@
 #include "gate/caller/caller.h"
 #include "gate/caller/header_check.h"
 #include "gate/restore_hold.h"
+#include "store/logic/rules.h"
 
 static void ask(struct inquiry *inquiry, store_done done)
 {
@@ -343,6 +344,42 @@ static void listed(struct store_command *command)
 		show(inquiry);
 }
 
+static void failure_reported(struct store_command *note)
+{
+	answer(note->owner);
+}
+
+/*
+ * A client that asks for its write learns of a background failure, so its next request is a new
+ * write. A list without a key does not count. True: the answer follows once that is stored.
+ */
+static bool report_failure(struct inquiry *inquiry)
+{
+	const struct store_command *found = &inquiry->command;
+	const struct store_operation *write = &found->operation;
+	struct store_command *note;
+
+	if (found->kind == STORE_LIST) {
+		if (!found->list.found_count ||
+		    !(found->list.filter_token.len || found->list.filter_business))
+			return false;
+		write = &found->list.found[0];
+	}
+	if (inquiry->is_gone || !record_has_unreported_failure(write))
+		return false;
+	note = arena_alloc(inquiry->mem, sizeof(*note));
+	if (!note)
+		return false;
+	*note = (struct store_command){.kind = STORE_FIND,
+				       .mem = inquiry->mem,
+				       .done = failure_reported,
+				       .owner = inquiry,
+				       .find = {.by_id = true, .report = REPORTS_FAILURE},
+				       .operation.id = write->id};
+	gate_ask(&inquiry->worker->station, note);
+	return true;
+}
+
 /* What was found is its caller's to see, as far as we know. */
 static void show(struct inquiry *inquiry)
 {
@@ -350,7 +387,7 @@ static void show(struct inquiry *inquiry)
 		return;
 	if (inquiry->is_cancel)
 		cancel(inquiry);
-	else
+	else if (!report_failure(inquiry))
 		answer(inquiry);
 }
 

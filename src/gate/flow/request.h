@@ -209,6 +209,15 @@ const struct buf *request_lines(struct request *request);
  * same in short. */
 enum step request_report(struct request *request, enum problem problem);
 
+/* Does its client get a 2xx, or a commit in SQL, for a write that is only queued? */
+bool request_is_acknowledged(const struct request *request);
+
+/* The request queued its write, which has since been suspended or replaced without executing. */
+enum step request_report_unsent(struct request *request);
+
+/* Answers with `problem`, after request_look() has failed. */
+enum step request_report_unread(struct request *request, enum problem problem);
+
 /* Replaces the request's problem with the upstream's error response, if the caller should get it.
  */
 void relay_upstream_error(struct request *request);

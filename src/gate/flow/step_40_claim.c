@@ -298,7 +298,9 @@ enum step step_claim_start(struct request *request)
 	request->command = (struct store_command){
 		.kind = STORE_CLAIM,
 		.claim.may_pick_up = request->input.repeat.match <= MATCH_KEY &&
-				     !request->repeat.match.is_foreign,
+				     !request->repeat.match.is_foreign && !request->is_maker,
+		.claim.acknowledges =
+			request_is_acknowledged(request) && !step_wait_is_wished(request),
 		.claim.repeat = request->input.repeat,
 		.claim.blocking = blocking_for(&request->input),
 		.claim.is_correction = request->correction.note.len > 0,

@@ -39,6 +39,9 @@ int step_admit_add_to_claim(struct request *request)
 	request->left_while_waiting = (request->has_waited || request->has_looked) &&
 				      policy_is_declared_write(&request->policy) &&
 				      has_left(request);
+	if (request->command.claim.declared)
+		request->command.claim.declared->has_left =
+			request->left_while_waiting || request->is_gone;
 	request->command.claim.is_paused =
 		request->left_while_waiting ||
 		(pause_applies(ticket) && !request->policy.action->is_outbox);

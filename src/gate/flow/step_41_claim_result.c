@@ -112,6 +112,9 @@ static enum step ended(struct request *request, enum problem problem)
 /* Nothing was sent: who asked, or an operator, took it back; or people did not agree. */
 static enum step cancelled(struct request *request)
 {
+	if (request->is_maker && request->declared &&
+	    record_is_replaced(&request->command.operation))
+		return request_report_unsent(request); /* its retry meets the new write */
 	switch (request->command.approval.stand) {
 	case APPROVAL_DENIED:
 		ended(request, PROBLEM_APPROVAL_DENIED);
@@ -277,6 +280,8 @@ static enum step queued(struct request *request)
 
 	if (operation->is_dispatched)
 		return step_queued_or_wait(request);
+	if (request->is_maker)
+		return request_report_unsent(request);
 	/* It was matched without its key, which the probe and the upstream must see again. */
 	if (!request->is_reuse && !request->command.claim.may_pick_up)
 		return STEP_CLAIM;
@@ -407,7 +412,8 @@ static bool renews_credential(const struct request *request)
 
 	return request->command.result > 0 && request->command.result != STORE_LOCKED &&
 	       queued->state == STATE_QUEUED && queued->answer.status == 401 &&
-	       queued->is_dispatched && !queued->was_uncertain && !request->policy.transport &&
+	       (queued->is_dispatched || queued->is_suspended) && !queued->was_uncertain &&
+	       !request->policy.transport &&
 	       request->policy.settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL &&
 	       !str_equal(queued->account, request->account) &&
 	       request->command.claim.relation != NAMED_OTHER_USER &&
@@ -500,6 +506,8 @@ static enum step claimed(struct request *request)
 	if (request->result.state == STATE_QUEUED) {
 		request->is_maker = true;
 		request->made = request->command.operation;
+		if (request->did_pick_up)
+			step_wait_for_resumed(request);
 		return step_queued_or_wait(request);
 	}
 	if (request->result.state == STATE_AWAITING_APPROVAL) {
@@ -697,10 +705,11 @@ static struct sender_comparison compare_senders(const struct request *request)
 static enum step met_other_sender(struct request *request, const struct sender_comparison *sender)
 {
 	const struct store_operation *operation = &request->command.operation;
-	bool is_replaced = operation->state == STATE_CANCELLED && !operation->is_dispatched &&
+	bool is_replaced = operation->state == STATE_CANCELLED &&
+			   (!operation->is_dispatched || operation->is_suspended) &&
 			   str_equal(operation->decided_by, STR("gate"));
 
-	if ((record_is_dormant(operation) || is_replaced) &&
+	if ((record_is_unsent(operation) || is_replaced) && !request->is_maker &&
 	    hash_equal(&operation->fingerprint, &request->fingerprint))
 		return start_anew(request);
 	/* Version 1 makes no digests of the sender, so this may well be the same one. */

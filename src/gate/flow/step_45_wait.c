@@ -9,6 +9,10 @@
  */
 #include "gate/flow/request.h"
 
+#include <sys/param.h>
+
+enum { RESUMED_WAIT_MS = 2000 };
+
 static void woken(struct waiter *waiter)
 {
 	flow_wake(list_entry(waiter, struct request, waiter));
@@ -41,6 +45,15 @@ static int64_t remaining_ms(const struct request *request)
 bool step_wait_is_wished(const struct request *request)
 {
 	return remaining_ms(request) > 0 && !request->is_gone;
+}
+
+void step_wait_for_resumed(struct request *request)
+{
+	int64_t wait_ms = MIN(RESUMED_WAIT_MS, request->generation->settings->tokens.max_wait_ms);
+
+	if (request->command.operation.due_ms != INT64_MAX && !request->input.intake)
+		request->wait_until_ms =
+			MAX(request->wait_until_ms, request->loop->now_ms + wait_ms);
 }
 
 bool step_wait_enter(struct request *request)

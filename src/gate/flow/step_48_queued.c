@@ -13,6 +13,29 @@
 
 enum { REPORT_MAX = 4 * 1024 * 1024 };
 
+bool request_is_acknowledged(const struct request *request)
+{
+	return request->input.intake || !(request->input.is_transparent || request->declared ||
+					  request->input.is_tool_call || request->is_gone);
+}
+
+enum step request_report_unsent(struct request *request)
+{
+	request->result.outcome = OUTCOME_NOT_SENT;
+	return request_problem(request, PROBLEM_NOT_SENT,
+			       "The write did not execute, and the gateway will not send it by "
+			       "itself. Retry it, with a valid credential.");
+}
+
+/* A 202 that the store has not recorded would promise background retries in vain. */
+enum step request_report_unread(struct request *request, enum problem problem)
+{
+	request_problem(request, problem, NULL);
+	if (request->command.find.report == REPORTS_ACCEPTANCE)
+		request->result.problem.status = 503;
+	return STEP_ANSWER;
+}
+
 enum step step_queued_or_wait(struct request *request)
 {
 	request->result.outcome = OUTCOME_QUEUED;
@@ -29,10 +52,13 @@ enum step request_look(struct request *request)
 		(request->named && request->is_reuse) || (request->declared && !request->is_maker)
 			? request->command.operation.account
 			: request->account;
+	bool acknowledges =
+		request->command.operation.is_unacknowledged && request_is_acknowledged(request);
 
 	request->command = (struct store_command){
 		.kind = STORE_FIND,
 		.find.by_id = true,
+		.find.report = acknowledges ? REPORTS_ACCEPTANCE : REPORTS_NOTHING,
 		.operation = {.id = request->result.id, .account = account},
 		.caller.task = request->input.caller.task,
 		.caller.headers = request->headers,
@@ -100,7 +126,9 @@ enum step step_queued_finish(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 
 	if (request->command.result != 0)
-		return request_problem(request, PROBLEM_OPERATION_QUEUED, NULL);
+		return request_report_unread(request, PROBLEM_OPERATION_QUEUED);
+	if (record_is_suspended(operation) && operation->is_unacknowledged)
+		return request_report_unsent(request);
 	if (request->made.state && !request->has_waited && !request->input.is_transparent)
 		show_as_made(request);
 	if (operation_is_terminal(operation->state) && !request->has_reported) {

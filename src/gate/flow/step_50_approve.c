@@ -54,7 +54,7 @@ enum step step_approve_finish(struct request *request)
 	const struct store_operation *operation = &request->command.operation;
 
 	if (request->command.result != 0)
-		return request_problem(request, PROBLEM_APPROVAL_PENDING, NULL);
+		return request_report_unread(request, PROBLEM_APPROVAL_PENDING);
 	if (operation->state != STATE_AWAITING_APPROVAL && !request->has_reported) {
 		request->has_reported = true;
 		return STEP_CLAIM;

@@ -154,7 +154,8 @@ static enum step not_sent(struct request *request)
 {
 	bool was_sent = request->forward.done != NULL;
 
-	if (request->is_dispatched && !request->forward.invites_retry && !request->is_piped) {
+	if (request->is_dispatched && !request->forward.invites_retry && !request->is_piped &&
+	    !request->command.operation.is_suspended) {
 		request->is_claimed = false;
 		request->is_maker = true;
 		return step_queued_or_wait(request);

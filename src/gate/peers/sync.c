@@ -81,6 +81,7 @@ int peers_sync(struct peers *peers)
 			 "a gateway of release 0.6.0 or earlier uses this database. It finds no "
 			 "key of a version 2 file and can repeat those writes; if you have such a "
 			 "file, upgrade that gateway and reload this one");
+	store_set_older_peer(peers->gate->store, view.up_to_0_7 > 0);
 	pthread_mutex_lock(&peers->lock);
 	peers->view = view;
 	pthread_mutex_unlock(&peers->lock);

@@ -6,6 +6,7 @@
  */
 #include "gate/upstream/transport.h"
 
+#include "config/mcp.h"
 #include "core/fingerprint/coding.h"
 #include "gate/upstream/correctable.h"
 #include "gate/upstream/default_reference.h"
@@ -361,6 +362,22 @@ static struct store_answer answer_of(const struct forward *forward)
 	return answer;
 }
 
+/* A client cannot renew a stored credential, and a webhook's sender has none. */
+static bool rejects_client_credential(const struct forward *forward)
+{
+	const struct policy *policy = forward->policy;
+	const struct settings_upstream *upstream = policy_upstream(policy);
+	const struct settings_mcp_server *server;
+
+	if (forward->event != EVENT_NOT_SENT || !policy->action || policy_is_inbox(policy) ||
+	    (policy->action->tool.len ? forward->http_status : forward->status) != 401)
+		return false;
+	server = settings_mcp_server(policy->settings, policy->action->server);
+	if (server && server->is_remote)
+		upstream = &policy->settings->upstreams[server->upstream];
+	return !upstream->credential.secret.len;
+}
+
 void forward_settlement(struct forward *forward, struct str account, struct store_command *command)
 {
 	const struct policy *policy = forward->policy;
@@ -368,6 +385,7 @@ void forward_settlement(struct forward *forward, struct str account, struct stor
 	command->kind = STORE_SETTLE;
 	command->move.event = forward->event;
 	command->move.answer = answer_of(forward);
+	command->move.is_unauthorized = rejects_client_credential(forward);
 	command->move.retention_ms = policy->retention_ms;
 	command->move.plain_retention_ms = policy->plain_retention_ms;
 	command->operation.id = forward->id;

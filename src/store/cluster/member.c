@@ -2,6 +2,7 @@
 #include "store/cluster/member.h"
 
 #include "base/err.h"
+#include "store/logic/rows.h"
 
 enum { FORGET_MS = 3600 * 1000, CHANGES_KEPT_MS = 60 * 1000 };
 
@@ -75,8 +76,11 @@ int member_find_moved(struct pg_connection *db, const struct pg_array *keys,
 	int count = pg_query(
 		db,
 		"SELECT op, random FROM (SELECT DISTINCT * FROM unnest($1, $2)) awaited(op, seen)"
-		" JOIN counterfoil.operation USING (op) WHERE state NOT IN (seen, $3)",
-		PG_VALUES(PG(*keys), PG(*states), PG_NUM(STATE_RUNNING)));
+		" JOIN counterfoil.operation o USING (op) WHERE state NOT IN (seen, $3)"
+		" OR (seen <> $3 AND state = $3 AND accepted_ms <> 0) OR (state = $4 AND"
+		" (SELECT flags & $5 <> 0 FROM counterfoil.rule WHERE op = o.op))",
+		PG_VALUES(PG(*keys), PG(*states), PG_NUM(STATE_RUNNING), PG_NUM(STATE_QUEUED),
+			  PG_NUM(RULE_SUSPENDED)));
 
 	for (int i = 0; i < count; i++) {
 		struct operation_id id = {0};

@@ -38,7 +38,7 @@ int member_list_owners(struct pg_connection *db, struct arena *mem, int64_t **ou
 
 /*
  * Of the operations with these row keys, visit those that have left the given state and are not
- * running.
+ * in flight, and those that are suspended.
  */
 int member_find_moved(struct pg_connection *db, const struct pg_array *keys,
 		      const struct pg_array *states,

@@ -143,7 +143,7 @@ int approval_answer(struct store_approval *approval, const struct store_command 
 
 int approval_judge_asking(const struct store_command *command, const struct store_operation *record)
 {
-	if (!record->is_asked)
+	if (!record->is_asked || record_is_suspended(record))
 		return STORE_LOST;
 	if (record->state == STATE_RUNNING && record->epoch != command->operation.epoch)
 		return STORE_LOST;

@@ -74,6 +74,9 @@ void id_make(int64_t op, int64_t random, struct operation_id *out_id);
  */
 int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
 		struct store_operation **out_record);
+/* Stores the flags and budget of a rule, and updates what `record` shows of them. */
+int ledger_put_rule(struct ledger *ledger, struct store_operation *record,
+		    const struct ledger_rule *rule);
 /* The whole id of a key, if it is of `account` (empty: any). 0, STORE_ABSENT. */
 int ledger_id_of(struct ledger *ledger, int64_t op, struct str account,
 		 struct operation_id *out_id);
@@ -141,6 +144,8 @@ int ledger_order_line(struct ledger *ledger, int64_t key, int64_t joined, int64_
 		      bool *out_makes_due);
 /* The first `limit` of a line, in their order. Returns how many. */
 int ledger_read_line(struct ledger *ledger, int64_t key, struct row_hit *out_hits, int limit);
+/* Puts a write with RULE_REQUEUED at the back of the queue, and updates record->due_ms. */
+int ledger_requeue(struct ledger *ledger, int64_t key, struct store_operation *record);
 int ledger_release(struct ledger *ledger, struct store_command *command);
 
 /* ledger_budget.c */
@@ -397,6 +402,8 @@ int ledger_say_moved(struct ledger *ledger, const struct store_command *command,
 int ledger_say_taken(struct ledger *ledger, const struct store_errand *errand,
 		     const struct store_attempt *attempt);
 int ledger_say_outdated(struct ledger *ledger, const struct store_operation *record);
+int ledger_say_resumed(struct ledger *ledger, const struct store_command *command,
+		       const struct store_operation *record);
 int ledger_say_released(struct ledger *ledger, const struct store_command *command,
 			const struct store_operation *record);
 int ledger_say_amended(struct ledger *ledger, const struct store_command *command,

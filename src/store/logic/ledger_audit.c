@@ -440,13 +440,15 @@ int ledger_say_outdated(struct ledger *ledger, const struct store_operation *rec
 	return ledger_say(ledger, &said);
 }
 
-int ledger_say_released(struct ledger *ledger, const struct store_command *command,
-			const struct store_operation *record)
+/* An operator's decision that leaves the state as it is. */
+static int say_intervention(struct ledger *ledger, const struct store_command *command,
+			    const struct store_operation *record, enum entry_type type,
+			    const char *event)
 {
 	struct store_operation operation = *record;
 	const struct ledger_said said = {
-		.type = ENTRY_LOCK,
-		.events = {"lock_forced"},
+		.type = type,
+		.events = {event},
 		.operation = &operation,
 		.has_end = true,
 		.attempt = &command->attempt,
@@ -457,6 +459,18 @@ int ledger_say_released(struct ledger *ledger, const struct store_command *comma
 	operation.reason = command->operation.reason;
 	operation.decided_by = command->operation.decided_by;
 	return ledger_say(ledger, &said);
+}
+
+int ledger_say_released(struct ledger *ledger, const struct store_command *command,
+			const struct store_operation *record)
+{
+	return say_intervention(ledger, command, record, ENTRY_LOCK, "lock_forced");
+}
+
+int ledger_say_resumed(struct ledger *ledger, const struct store_command *command,
+		       const struct store_operation *record)
+{
+	return say_intervention(ledger, command, record, ENTRY_RESOLUTION, "resumed");
 }
 
 int ledger_say_amended(struct ledger *ledger, const struct store_command *command,

@@ -10,6 +10,8 @@
 #include "store/logic/hold.h"
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/probed_keys.h"
+#include "store/logic/pending/reported.h"
+#include "store/logic/pending/unsent.h"
 #include "store/logic/repeat/entry.h"
 #include "store/logic/rules.h"
 
@@ -84,6 +86,8 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	if (r == 0 && rule.flags)
 		r = ledger_follow(ledger, &rule, &step, command);
 	if (r == 0)
+		r = unsent_follow(ledger, command, record, &rule);
+	if (r == 0)
 		r = ledger_put_preview(ledger, record, command->move.preview);
 	if (r == 0)
 		r = ledger_notify_unknown(ledger, record);
@@ -91,9 +95,11 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 		return r;
 	ledger->counts[step.before]--;
 	ledger->counts[step.next]++;
-	given->state = step.next; /* these four are outputs only */
+	given->state = step.next; /* these are outputs only */
 	given->updated_ms = step.now_ms;
 	given->job.accepted_ms = record->job.accepted_ms;
+	given->is_unacknowledged = rule.flags & RULE_UNACKNOWLEDGED;
+	given->is_suspended = rule.flags & RULE_SUSPENDED;
 	if (operation_is_terminal(step.next))
 		given->expires_ms = record->expires_ms;
 	return ledger_say_settled(ledger, command, record, step.before);
@@ -190,6 +196,9 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 
 	if (hold_forbids_move(ledger, command))
 		return STORE_HELD;
+	if (command->move.blocks_retries &&
+	    (!(rule->flags & RULE_EXPIRES) || ledger->engine.has_older_peer))
+		return STORE_OTHER;
 	if (command->move.event == EVENT_PICKED_UP && rule->flags & RULE_LOCK)
 		return STORE_LOST; /* by a claim or a take alone: nothing is sent past its lock */
 	if (is_sent && record->state == STATE_UNKNOWN && rule->flags & RULE_LOCK)
@@ -225,7 +234,7 @@ static int take_again(struct ledger *ledger, struct store_command *command,
 }
 
 static int follow_move(struct ledger *ledger, struct store_command *command,
-		       const struct ledger_rule *rule, const struct ledger_step *step,
+		       struct ledger_rule *rule, const struct ledger_step *step,
 		       struct store_operation *record)
 {
 	int r;
@@ -233,6 +242,8 @@ static int follow_move(struct ledger *ledger, struct store_command *command,
 	if (!rule->flags)
 		return 0;
 	r = ledger_follow(ledger, rule, step, command);
+	if (r == 0)
+		r = unsent_follow(ledger, command, record, rule);
 	if (r < 0)
 		return r;
 	return ledger_read_due(ledger, step->op, &record->due_ms);
@@ -295,9 +306,14 @@ int ledger_move(struct ledger *ledger, struct store_command *command)
 	r = ledger_read_rule(ledger, step.op, &rule);
 	if (r >= 0 && command->move.only_amends)
 		return amend(ledger, command, record, &rule);
+	if (r >= 0 && command->move.resumes)
+		return unsent_resume_by_operator(ledger, command, record, &rule);
 	if (r >= 0)
 		r = judge_move(ledger, command, record, &rule, &lock);
 	if (r != 0 || command->move.is_dry_run)
+		return r;
+	r = reported_note_cancellation(ledger, command, record, &rule);
+	if (r < 0)
 		return r;
 	declared_keys_retain(record, &rule, 0);
 	step.next = record->state;

@@ -17,8 +17,11 @@
 #include "store/logic/keys/forwarded_keys.h"
 #include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/probed_keys.h"
+#include "store/logic/pending/reported.h"
+#include "store/logic/pending/unsent.h"
 #include "store/logic/repeat/entry.h"
 #include "store/logic/rules.h"
+#include "store/logic/sharing.h"
 #include "store/logic/task_access.h"
 
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms);
@@ -102,7 +105,9 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 	int r;
 
 	*out_changes = false;
-	r = declared_keys_find(ledger, command);
+	r = reported_find_ended(ledger, command, only_look ? out_changes : NULL);
+	if (r == 0)
+		r = declared_keys_find(ledger, command);
 	if (r != 0)
 		return r;
 	target = declared_keys_target(command);
@@ -303,6 +308,9 @@ static void start(struct ledger *ledger, struct store_command *command,
 		record->state = STATE_QUEUED;
 	ledger->rows->new_id(ledger, claim_has_rule(command), &record->id);
 	record_start(record, now_ms, command->claim.retention_ms);
+	record->is_unacknowledged =
+		command->claim.is_version_2 && record->is_dispatched &&
+		(!command->claim.acknowledges || record->state == STATE_RUNNING);
 	record->origin.flags |= task_flags(&command->claim);
 	blocking_start(record, &command->claim);
 	ledger_own(ledger, record);
@@ -431,12 +439,59 @@ static int leave_task(struct ledger *ledger, const struct store_command *command
 	return ledger->rows->origin_flags_put(ledger, id_op(&record->id), record->origin.flags);
 }
 
+/* The retry of a suspended write queues it. An approved one keeps the request that was approved. */
+static int claim_resume(struct ledger *ledger, struct store_command *command,
+			struct store_operation *record, struct ledger_rule *rule)
+{
+	int r = 0;
+
+	if (command->claim.waiting_max && !record->is_dispatched)
+		r = sharing_admit(ledger, command, SCAN_ACCOUNT_QUEUED, ledger->waiting);
+	if (r == 0)
+		r = keep_key_place(ledger, command, record);
+	if (r != 0)
+		return r;
+	r = unsent_resume(ledger, command, record, rule);
+	if (r == 0)
+		r = record->is_asked || !command->claim.request.method.len
+			    ? ledger_renew_credentials(ledger, command, record, NULL)
+			    : ledger_put_request(ledger, id_op(&record->id),
+						 &command->claim.request);
+	if (r == 0)
+		r = begin_attempt(ledger, command, record);
+	if (r == 0)
+		r = ledger_say_claim(ledger, command, record, STATE_QUEUED);
+	command->record = record;
+	command->claim.did_pick_up = true;
+	return r;
+}
+
+/* 0, or what refuses it. *out_queues: the dispatcher is to send it, as it would a new write. */
+static int judge_retry(struct ledger *ledger, struct store_command *command,
+		       const struct store_operation *record, const struct ledger_rule *rule,
+		       struct ledger_lock *out_lock, bool *out_queues)
+{
+	bool is_suspended = record_is_suspended(record);
+	int r = 0;
+
+	*out_queues =
+		is_suspended && (record->is_asked || command->operation.state == STATE_QUEUED);
+	if (rule->flags & RULE_LOCK && !(is_suspended && record->is_asked))
+		r = judge_pick_up(ledger, command, record, rule, out_lock);
+	if (r == STORE_LOCKED && is_suspended && command->claim.rules.lock_queues) {
+		command->record = NULL;
+		*out_queues = true;
+		r = 0;
+	}
+	return r == 0 ? unsent_judge_budget(ledger, command, record, rule) : r;
+}
+
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 			 struct store_operation *record, int64_t now_ms)
 {
 	enum operation_state before = record->state, next;
 	struct ledger_lock lock = {0};
-	bool is_repeated;
+	bool is_repeated, queues = false;
 	struct ledger_rule rule;
 	int64_t op = id_op(&record->id);
 	int r;
@@ -450,17 +505,21 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)
 		r = ledger_check_origin(ledger, command, &is_repeated);
-	if (r == 0 && rule.flags & RULE_LOCK)
-		r = judge_pick_up(ledger, command, record, &rule, &lock);
+	if (r == 0)
+		r = judge_retry(ledger, command, record, &rule, &lock, &queues);
 	if (r != 0)
 		return r;
 	if (command->claim.is_paused && before != STATE_UNKNOWN)
 		return STORE_PAUSED;
+	if (queues)
+		return claim_resume(ledger, command, record, &rule);
 	record_send(record, ledger->engine.doubts, now_ms);
 	ledger_own(ledger, record);
 	r = ledger_update(ledger, record);
 	if (r == 0 && before == STATE_QUEUED)
 		r = leave_task(ledger, command, record);
+	if (r == 0 && before == STATE_QUEUED)
+		r = unsent_begin_attempt(ledger, record, &rule, ACTOR_CALLER);
 	if (r == 0 && lock.key)
 		r = ledger_take_lock(ledger, &lock, op, now_ms, &command->fence);
 	if (r == 0)

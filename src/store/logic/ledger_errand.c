@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "store/logic/approvals.h"
+#include "store/logic/pending/unsent.h"
 #include "store/logic/sharing.h"
 
 #include <stdio.h>
@@ -377,13 +378,17 @@ static int take_one(struct ledger *ledger, struct store_command *command, int64_
 			return r;
 	}
 	if (rule.flags & RULE_LOCK) {
-		r = has_turn(ledger, &rule, op, &lock);
+		r = rule.flags & RULE_SUSPENDED
+			    ? unsent_has_turn(ledger, command, &errand->operation, &rule, &lock)
+			    : has_turn(ledger, &rule, op, &lock);
 		if (r <= 0)
 			return r;
 	}
 	if (rule.flags & RULE_VERSION && !version_is(rule.version, lock.version))
 		return cancel_outdated(ledger, command, &errand->operation, &rule, &lock, now_ms);
 	r = begin_sending(ledger, command, &rule, &lock, now_ms, errand);
+	if (r == 0)
+		r = unsent_begin_attempt(ledger, &errand->operation, &rule, ACTOR_DISPATCHER);
 	return r < 0 ? r : 1;
 }
 

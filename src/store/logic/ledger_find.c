@@ -6,6 +6,7 @@
 #include "store/logic/keys/freed_keys.h"
 
 #include "base/err.h"
+#include "store/logic/pending/reported.h"
 #include "store/logic/task_access.h"
 
 static int find_by_token(struct ledger *ledger, struct store_command *command,
@@ -224,6 +225,8 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		task_access_hide_labels(command);
 	if (r == 0 && str_equal(command->find.attempts[0].agent, command->attempt.agent))
 		r = ledger_renew_credentials(ledger, command, record, out_changes);
+	if (r == 0)
+		r = reported_note(ledger, record, command->find.report, out_changes);
 	if (r == 0 && command->find.leases_probe && ledger->rows->probe_lease)
 		r = lease_probe(ledger, record, out_changes);
 	if (r == 0)

@@ -59,11 +59,72 @@ int ledger_free_lock(struct ledger *ledger, int64_t key, int64_t op, bool has_su
 	return ledger->rows->lock_put(ledger, &lock);
 }
 
+/* Sets hit->value to the write's place in its queue, which is never before its key. */
+static int read_place(struct ledger *ledger, struct row_hit *hit)
+{
+	struct queue_place place = {.position = hit->key};
+	struct ledger_rule rule;
+	int r = ledger_read_rule(ledger, hit->key, &rule);
+
+	if (r == 0 && rule.flags & RULE_REQUEUED)
+		r = alias_read(ledger, alias_queue_place(hit->key, &place));
+	hit->value = place.position;
+	return r < 0 ? r : 0;
+}
+
+/* Keeps the `limit` lowest values in order. Returns the new count. */
+static int insert_sorted(struct row_hit hit, struct row_hit *hits, int count, int limit)
+{
+	int at = count;
+
+	for (; at > 0 && hits[at - 1].value > hit.value; at--) {
+		if (at < limit)
+			hits[at] = hits[at - 1];
+	}
+	if (at < limit)
+		hits[at] = hit;
+	return count < limit ? count + 1 : limit;
+}
+
 int ledger_read_line(struct ledger *ledger, int64_t key, struct row_hit *out_hits, int limit)
 {
-	const struct row_scan scan = {.kind = SCAN_LINE, .to = INT64_MAX, .of = key};
+	struct row_scan scan = {.kind = SCAN_LINE, .to = INT64_MAX, .of = key};
+	struct row_hit page[STORE_WAITERS_LISTED + 1];
+	int count = 0, found;
 
-	return ledger->rows->scan(ledger, &scan, out_hits, limit);
+	require(limit <= STORE_WAITERS_LISTED);
+	do {
+		found = ledger->rows->scan(ledger, &scan, page, limit + 1);
+		for (int i = 0; i < found; i++) {
+			int r;
+
+			if (count == limit && out_hits[limit - 1].value < page[i].key)
+				return count;
+			r = count || found > 1 ? read_place(ledger, &page[i]) : 0;
+			if (r < 0)
+				return r;
+			count = insert_sorted(page[i], out_hits, count, limit);
+			scan.from = page[i].key + 1;
+		}
+	} while (found > limit);
+	return found < 0 ? found : count;
+}
+
+int ledger_requeue(struct ledger *ledger, int64_t key, struct store_operation *record)
+{
+	struct queue_place place = {.op = id_op(&record->id)};
+	struct operation_id newest;
+	bool unused;
+	int r;
+
+	ledger->rows->new_id(ledger, false, &newest);
+	place.position = id_op(&newest);
+	r = alias_write(ledger, alias_queue_place(place.op, &place));
+	if (r == 0)
+		r = ledger->rows->line_put(ledger, key, place.op, true);
+	if (r == 0)
+		r = ledger_order_line(ledger, key, place.op, ledger->now_ms, &unused);
+	return r == 0 ? ledger_read_due(ledger, place.op, &record->due_ms) : r;
 }
 
 static int wait_on(struct ledger *ledger, int64_t op)
@@ -144,6 +205,10 @@ int ledger_release(struct ledger *ledger, struct store_command *command)
 		return r;
 	op = id_op(&record->id);
 	r = ledger_free_lock(ledger, lock.key, op, false);
+	if (r == 0 && rule.flags & RULE_EXPIRES) {
+		rule.flags |= RULE_RELEASED;
+		r = ledger_put_rule(ledger, record, &rule);
+	}
 	if (r == 0)
 		r = ledger_order_line(ledger, lock.key, 0, ledger->now_ms, &command->makes_due);
 	if (r == 0)

@@ -30,6 +30,25 @@ void id_make(int64_t op, int64_t random, struct operation_id *out_id)
 	write_u64(out_id->bytes + 8, (uint64_t)random);
 }
 
+static void copy_flags(const struct ledger_rule *rule, struct store_operation *record)
+{
+	record->is_dispatched = rule->flags & RULE_DISPATCHED;
+	record->is_asked = rule->flags & RULE_APPROVAL;
+	record->is_suspended = rule->flags & RULE_SUSPENDED;
+	record->is_unacknowledged = rule->flags & RULE_UNACKNOWLEDGED;
+	record->was_sent_in_background = rule->flags & RULE_SENT_IN_BACKGROUND;
+	record->is_reported = rule->flags & RULE_REPORTED;
+	record->is_withdrawn = rule->flags & RULE_WITHDRAWN;
+	record->blocks_retries = rule->flags & RULE_BLOCKS_RETRIES;
+}
+
+int ledger_put_rule(struct ledger *ledger, struct store_operation *record,
+		    const struct ledger_rule *rule)
+{
+	copy_flags(rule, record);
+	return ledger->rows->rule_change(ledger, id_op(&record->id), rule->flags, rule->budget);
+}
+
 int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
 		struct store_operation **out_record)
 {
@@ -44,8 +63,7 @@ int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
 	row.sent_ms = row.created_ms; /* one without a rule begins with its sending */
 	r = ledger_read_rule(ledger, op, &rule);
 	if (r == 0) {
-		row.is_dispatched = rule.flags & RULE_DISPATCHED;
-		row.is_asked = rule.flags & RULE_APPROVAL;
+		copy_flags(&rule, &row);
 		row.is_version_2 = rule.flags & RULE_EXPIRES;
 		row.sent_ms = rule.sent_ms;
 		r = ledger_unseal_text(ledger, probe_place(op), rule.probe, mem, &row.probe);

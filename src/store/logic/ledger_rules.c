@@ -20,6 +20,7 @@
 #include "store/logic/keys/old_keys.h"
 #include "store/logic/sharing.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
 static int judge_lock(struct ledger *ledger, struct store_command *command,
@@ -400,6 +401,7 @@ static unsigned flags_of(const struct store_command *command)
 	       (rules->has_lock && rules->has_version ? RULE_VERSION : 0u) |
 	       (rules->has_budget ? RULE_BUDGET : 0u) | (rules->opens_budget ? RULE_OPENS : 0u) |
 	       (command->record->is_dispatched ? RULE_DISPATCHED : 0u) |
+	       (command->record->is_unacknowledged ? RULE_UNACKNOWLEDGED : 0u) |
 	       (command->claim.request.method.len ? RULE_REQUEST : 0u) |
 	       (command->record->is_asked ? RULE_APPROVAL : 0u);
 }
@@ -506,9 +508,14 @@ static bool has_lock_in(enum operation_state state)
 	return state == STATE_RUNNING || state == STATE_UNKNOWN;
 }
 
-static bool is_in_line(const struct ledger_rule *rule, enum operation_state state)
+static bool awaits_dispatch(const struct ledger_rule *rule, enum operation_state state)
 {
 	return state == STATE_QUEUED && rule->flags & RULE_DISPATCHED;
+}
+
+static bool is_in_line(const struct ledger_rule *rule, enum operation_state state)
+{
+	return awaits_dispatch(rule, state) && !(rule->flags & RULE_SUSPENDED);
 }
 
 static int follow_lock(struct ledger *ledger, const struct ledger_rule *rule,
@@ -535,7 +542,7 @@ static int follow_end(struct ledger *ledger, const struct ledger_rule *rule,
 
 	if (rule->flags & RULE_REQUEST)
 		r = ledger->rows->remove(ledger, ROW_REQUEST, step->op);
-	if (r == 0 && rule->budget && step->next != STATE_COMPLETED)
+	if (r == 0 && rule->budget > 0 && step->next != STATE_COMPLETED)
 		r = ledger->rows->budget_add(ledger, rule->budget, -rule->spends.minor_units);
 	if (r == 0 && rule->flags & RULE_OPENS && step->next == STATE_COMPLETED)
 		r = ledger_open_budget(ledger, &command->move.opens, rule, step);
@@ -547,8 +554,8 @@ int ledger_follow(struct ledger *ledger, const struct ledger_rule *rule,
 {
 	int r = 0;
 
-	ledger->waiting += is_in_line(rule, step->next);
-	ledger->waiting -= is_in_line(rule, step->before);
+	ledger->waiting += awaits_dispatch(rule, step->next);
+	ledger->waiting -= awaits_dispatch(rule, step->before);
 	if (operation_is_terminal(step->next))
 		r = follow_end(ledger, rule, step, command);
 	if (r == 0 && rule->flags & RULE_APPROVAL)
@@ -639,7 +646,8 @@ int ledger_view(struct ledger *ledger, const struct store_operation *record,
 			view->holder = record->id;
 	}
 	if (r >= 0 && view->has_budget) {
-		r = rule->budget ? ledger->rows->budget_get(ledger, rule->budget, &budget) : 0;
+		r = rule->budget ? ledger->rows->budget_get(ledger, llabs(rule->budget), &budget)
+				 : 0;
 		view_budget(&budget, &rule->spends, view);
 	}
 	return r < 0 ? r : 0;

@@ -37,6 +37,8 @@ sources += files(
   'ledger_server.c',
   'ledger_shared_key.c',
   'ledger_sweep.c',
+  'pending/reported.c',
+  'pending/unsent.c',
   'repeat/entry.c',
   'repeat/kept_keys.c',
   'repeat/match.c',

@@ -38,6 +38,16 @@ enum rule_flag {
 	RULE_DECLARED = 1024, /* its identity is a version 2 business key */
 	RULE_EXPIRES =
 		2048, /* it is purged after plain_ms if it did not execute and awaits a retry */
+
+	/* These change after the claim, as RULE_DISPATCHED does. See the headers in pending/. */
+	RULE_SUSPENDED = 1 << 12,
+	RULE_UNACKNOWLEDGED = 1 << 13, /* a background write whose client has had no 2xx */
+	RULE_RELEASED = 1 << 14,       /* an operator released its lock */
+	RULE_REQUEUED = 1 << 15,       /* alias_queue_place() has its place in its lock's queue */
+	RULE_SENT_IN_BACKGROUND = 1 << 16, /* with RULE_DECLARED: the dispatcher sent it last */
+	RULE_REPORTED = 1 << 17,	   /* a client has had the failure of that attempt */
+	RULE_WITHDRAWN = 1 << 18,	   /* an operator or a client cancelled it */
+	RULE_BLOCKS_RETRIES = 1 << 19,	   /* with --no-retry */
 };
 
 /* A row of `rule`. */
@@ -49,7 +59,7 @@ struct ledger_rule {
 	int64_t lock;	  /* key of the lock */
 	uint64_t fence;	  /* of its last sending */
 	int64_t version;  /* expected */
-	int64_t budget;	  /* key of the one it spends from; 0: none */
+	int64_t budget;	  /* key of the one it spends from; 0: none; negated while it is returned */
 	struct money spends, opens;
 	int64_t budget_ms;
 	int64_t sent_ms; /* first; 0: never */
@@ -233,6 +243,7 @@ struct row_ops {
 	int (*rule_insert)(struct ledger *ledger, int64_t op, const struct ledger_rule *rule);
 	int (*rule_get)(struct ledger *ledger, int64_t op, struct ledger_rule *out);
 	int (*rule_put)(struct ledger *ledger, int64_t op, uint64_t fence, int64_t sent_ms);
+	int (*rule_change)(struct ledger *ledger, int64_t op, unsigned flags, int64_t budget);
 	int (*lock_insert)(struct ledger *ledger, const struct ledger_lock *lock,
 			   const struct hash *hash, struct str account);
 	int (*lock_get)(struct ledger *ledger, int64_t key, struct ledger_lock *out);

@@ -20,6 +20,9 @@ enum claim_way claim_way(const struct store_command *claim, const struct store_o
 			claim, time_add(record->expires_ms, claim->claim.tombstone_ms), now_ms);
 	if (claim_may_retry(record) && operation_id_equal(&record->id, &claim->claim.replaces))
 		return CLAIM_IS_NEW;
+	if (record_is_suspended(record) && claim->claim.may_pick_up &&
+	    (record->is_asked || !must_be_asked(claim)) && claim_repeats(claim, record))
+		return CLAIM_PICKS_UP;
 	if ((record->state == STATE_UNKNOWN
 		     ? claim->claim.resends
 		     : record->state == STATE_QUEUED && claim->claim.may_pick_up) &&
@@ -64,7 +67,20 @@ bool claim_may_reuse(const struct store_command *claim, const struct store_opera
 
 bool record_is_dormant(const struct store_operation *record)
 {
-	return record_awaits_retry(record) && !record->was_uncertain;
+	return record_awaits_retry(record) && !record->was_uncertain &&
+	       (!record->is_suspended ||
+		record->is_unacknowledged); /* else an operator may send it */
+}
+
+bool record_failed_in_background(const struct store_operation *record)
+{
+	return record->state == STATE_FAILED && record->was_sent_in_background &&
+	       !record->job.accepted_ms && !record_is_forbidden(record);
+}
+
+bool record_has_unreported_failure(const struct store_operation *record)
+{
+	return record_failed_in_background(record) && !record->is_reported;
 }
 
 /* Only an operator's verdict clears was_uncertain, and a response names nobody who decided. */

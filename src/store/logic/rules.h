@@ -48,6 +48,12 @@ bool record_is_dormant(const struct store_operation *record);
 /* Did an operator resolve it with --no-retry? */
 bool record_is_forbidden(const struct store_operation *record);
 
+/* Did the dispatcher's attempt of a write with a version 2 business key fail, and free that key? */
+bool record_failed_in_background(const struct store_operation *record);
+
+/* The same, if no client has had that failure. */
+bool record_has_unreported_failure(const struct store_operation *record);
+
 /* When a doubtful write stops blocking under --once, as its success would have. */
 int64_t record_once_end_ms(const struct store_operation *record, int64_t retention_ms);
 

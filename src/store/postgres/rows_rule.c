@@ -46,6 +46,18 @@ static int rule_put(struct ledger *ledger, int64_t op, uint64_t fence, int64_t s
 	return r;
 }
 
+static int rule_change(struct ledger *ledger, int64_t op, unsigned flags, int64_t budget)
+{
+	int r;
+	struct pg_rule *row = pg_change(ledger, TABLE_RULE, op, &r);
+
+	if (row) {
+		row->rule.flags = flags;
+		row->rule.budget = budget;
+	}
+	return r;
+}
+
 static int lock_insert(struct ledger *ledger, const struct ledger_lock *lock,
 		       const struct hash *hash, struct str account)
 {
@@ -182,6 +194,7 @@ void pg_rule_rows(struct row_ops *rows)
 	rows->rule_insert = rule_insert;
 	rows->rule_get = rule_get;
 	rows->rule_put = rule_put;
+	rows->rule_change = rule_change;
 	rows->lock_insert = lock_insert;
 	rows->lock_get = lock_get;
 	rows->lock_put = lock_put;

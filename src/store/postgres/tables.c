@@ -96,14 +96,14 @@ static const struct pg_column operation_columns[] = {
 #define ROW struct pg_rule
 static const struct pg_column rule_columns[] = {
 	KEY("op", PG_INT64),
-	FIXED("flags", rule.flags),
+	MUTABLE("flags", rule.flags),
 	FIXED("plain_ms", rule.plain_ms),
 	FIXED("identity", rule.identity),
 	FIXED("until_ms", rule.until_ms),
 	FIXED("lock", rule.lock),
 	MUTABLE("fence", rule.fence),
 	FIXED("version", rule.version),
-	FIXED("budget", rule.budget),
+	MUTABLE("budget", rule.budget),
 	FIXED("spends", rule.spends.minor_units),
 	TYPED("currency", rule.spends.currency, PG_CURRENCY),
 	FIXED("opens", rule.opens.minor_units),

@@ -265,6 +265,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_RULES_PUT] = INSERT_RULES(EIGHT),
 	[SQL_RULE_GET] = "SELECT " RULE " FROM rule WHERE op = ?1",
 	[SQL_RULE_SENT] = "UPDATE rule SET fence = ?2, sent_ms = ?3 WHERE op = ?1",
+	[SQL_RULE_CHANGE] = "UPDATE rule SET flags = ?2, budget = ?3 WHERE op = ?1",
 	[SQL_RULE_DELETE] = "DELETE FROM rule WHERE op = ?1",
 	[SQL_RULE_IDENTITY] = "SELECT identity FROM rule WHERE op = ?1 AND length(identity) > 0",
 	[SQL_LOCK_PUT] = "UPDATE lock SET version = ?2, fence = ?3, holder = ?4, since_ms = ?5"

@@ -357,6 +357,15 @@ static int rule_put(struct ledger *ledger, int64_t op, uint64_t fence, int64_t s
 	return RUN(ledger, SQL_RULE_SENT, COL(op), COL(fence), COL(sent_ms));
 }
 
+static int rule_change(struct ledger *ledger, int64_t op, unsigned flags, int64_t budget)
+{
+	struct running *slot = running_slot(ledger, op, op);
+
+	if (slot)
+		slot->rule.flags = 0;
+	return RUN(ledger, SQL_RULE_CHANGE, COL(op), COL(flags), COL(budget));
+}
+
 static int lock_insert(struct ledger *ledger, const struct ledger_lock *lock,
 		       const struct hash *hash, struct str account)
 {
@@ -609,6 +618,7 @@ const struct row_ops sqlite_rows = {
 	.rule_insert = rule_insert,
 	.rule_get = rule_get,
 	.rule_put = rule_put,
+	.rule_change = rule_change,
 	.lock_insert = lock_insert,
 	.lock_get = lock_get,
 	.lock_put = lock_put,

@@ -4,12 +4,15 @@
 enum contract_verdict contract_decide(const struct contract_facts *facts)
 {
 	enum contract_write write = facts->write;
+	bool is_identical = !facts->is_other_caller && !facts->has_other_fingerprint;
 
 	if (facts->reuses_idempotency_key)
 		return CONTRACT_KEY_REUSED;
 	if (write == WRITE_FORBIDDEN || (write == WRITE_DENIED && !facts->has_other_fingerprint))
 		return CONTRACT_BLOCKED;
-	if (write == WRITE_UNSENT && !facts->is_other_caller && !facts->has_other_fingerprint)
+	if (facts->is_unreported && is_identical)
+		return CONTRACT_REPORT_END;
+	if (write == WRITE_UNSENT && is_identical)
 		return CONTRACT_CONTINUE;
 	if (!contract_may_happen(write))
 		return CONTRACT_SEND;

@@ -18,6 +18,7 @@
 
 static int find_match(struct request *request, struct declared_match *out, bool *out_reuses);
 static struct contract_facts facts_of(const struct declared_match *match, bool reuses);
+static bool is_retry_of(const struct declared_match *match);
 static void plan_send(struct request *request, const struct declared_match *match);
 static bool plan_notes(struct request *request, const struct declared_match *match);
 static void meet(struct request *request, const struct declared_hit *hit);
@@ -39,17 +40,32 @@ static bool carry_out(struct request *request, const struct declared_match *matc
 	}
 	if (verdict == CONTRACT_KEY_REUSED || match->sender.relation != SENDER_SAME)
 		return go_to(declared_refuse(request, match), out_step);
+	if ((verdict == CONTRACT_WAIT && is_retry_of(match)) || verdict == CONTRACT_REPORT_END)
+		request->declared->claim.awaited = request->decided.write;
 	if (request->has_waiter &&
 	    !operation_id_equal(&request->result.id, &request->decided.write))
 		return go_to(STEP_RECLAIM, out_step);
 	if (step_check_is_due(request))
 		return go_to(STEP_CHECK, out_step);
-	if (plan_notes(request, match))
+	if (verdict == CONTRACT_REPORT_END || plan_notes(request, match))
 		return go_to(STEP_CLAIM, out_step);
 	meet(request, match->hit);
 	if (verdict == CONTRACT_BLOCKED || verdict == CONTRACT_DIFFERS)
 		return go_to(declared_refuse(request, match), out_step);
 	return true;
+}
+
+/* The write that the request waited for has failed in the background, or was cancelled. */
+static bool meet_end(struct request *request, enum step *out_step)
+{
+	struct store_operation *write = request->declared->claim.ended;
+
+	if (!request->is_maker && step_check_is_due(request))
+		return go_to(STEP_CHECK, out_step);
+	request->decided =
+		(struct declared_result){CONTRACT_REPORT_END, write->id, write->created_ms};
+	meet(request, &(struct declared_hit){.record = write, .write = WRITE_FAILED});
+	return write->state == STATE_FAILED || go_to(declared_refuse_cancelled(request), out_step);
 }
 
 bool declared_decide(struct request *request, enum step *out_step)
@@ -60,6 +76,8 @@ bool declared_decide(struct request *request, enum step *out_step)
 	bool reuses = false;
 	int r;
 
+	if (claim->ended)
+		return meet_end(request, out_step);
 	if (request->is_maker && !claim->lookups[0].hit.record)
 		return go_to(request_problem(request, PROBLEM_KEY_EXPIRED, NULL), out_step);
 	if (request->is_maker) {
@@ -214,7 +232,7 @@ static int compare(struct request *request, const struct declared_lookup *lookup
 static int rank_of(const struct declared_hit *hit)
 {
 	if (!hit || !hit->holds_key)
-		return 0;
+		return hit && hit->is_unreported;
 	if (contract_may_happen(hit->write) || hit->write == WRITE_FORBIDDEN)
 		return 3;
 	return hit->write == WRITE_UNSENT ? 2 : 1;
@@ -249,7 +267,7 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		int r;
 
 		if (!write || (out->hit && out->hit->record == write) ||
-		    (!is_by_key && !match.hit->holds_key) ||
+		    (!is_by_key && !rank_of(match.hit)) ||
 		    (lookup->kind == LOOKUP_REPLAYED_KEY && !match.hit->is_declared &&
 		     !match.hit->holds_key) ||
 		    (lookup->kind == LOOKUP_IDEMPOTENCY_KEY && !is_of_action(request, write)))
@@ -257,6 +275,9 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		r = compare(request, lookup, &match);
 		if (r != 0)
 			return r;
+		/* A request from SQL gets no response, so a failure would only drop it. */
+		if (match.hit->is_unreported && (!is_retry_of(&match) || request->input.intake))
+			continue;
 		if (match.has_other_key)
 			*out_reuses |= is_by_key && contract_may_happen(match.hit->write);
 		else if (!(is_by_key && match.hit->is_declared) && is_better(&match, out))
@@ -276,6 +297,7 @@ static struct contract_facts facts_of(const struct declared_match *match, bool r
 		.has_other_fingerprint = fields->changed.count || fields->one_sided.count ||
 					 match->sender.headers.count ||
 					 (fields->tolerated.count && match->is_second_request),
+		.is_unreported = match->hit && match->hit->is_unreported,
 		.has_response = match->hit && match->hit->record->answer.is_kept,
 	};
 }
@@ -298,6 +320,8 @@ static bool fits_operation(const struct request *request, const struct declared_
 	const struct action *action = request->policy.action;
 	const struct store_approval *approval = &request->command.approval;
 
+	if (record_is_suspended(hit->record) && hit->record->is_asked)
+		return true; /* the stored request is sent */
 	return hash_equal(&hit->key, &request->declared->key.digest) &&
 	       hash_equal(&hit->record->fingerprint, &request->fingerprint) &&
 	       (!approval->needed || approval->unless_known) &&
@@ -314,6 +338,7 @@ static void plan_send(struct request *request, const struct declared_match *matc
 	if (request->decided.verdict == CONTRACT_CONTINUE && fits_operation(request, match->hit)) {
 		(void)plan_notes(request, match);
 		claim->step = DECLARED_CONTINUE;
+		request->declared->credentials = request->input.caller.credential_lines;
 		return;
 	}
 	claim->step = DECLARED_SEND;

@@ -60,6 +60,9 @@ bool declared_decide(struct request *request, enum step *out_step);
 /* Answers with the refusal for request->decided.verdict. */
 enum step declared_refuse(struct request *request, const struct declared_match *match);
 
+/* The request was waiting for request->command.operation, which has been cancelled. */
+enum step declared_refuse_cancelled(struct request *request);
+
 /* Also for an action without `unique`. The response shows nothing of the stored write. */
 enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender);
 

@@ -269,7 +269,8 @@ int declared_add_to_claim(struct request *request)
 						       .count = 1,
 						       .token = write->claim.token,
 						       .step = DECLARED_LOOK,
-						       .target = request->result.id};
+						       .target = request->result.id,
+						       .awaited = request->result.id};
 		write->claim.lookups[0].kind = LOOKUP_OWN;
 	}
 	if (write->claim.step == DECLARED_SEND && write->claim.replayed_key)

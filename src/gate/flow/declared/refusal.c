@@ -46,13 +46,38 @@ enum step declared_refuse(struct request *request, const struct declared_match *
 	default:
 		is_denied = match->hit->write == WRITE_DENIED;
 		buf_printf(&detail, "This request was not sent, because its write was %s",
-			   is_denied ? "denied" : "resolved with --no-retry");
+			   is_denied				? "denied"
+			   : match->hit->record->blocks_retries ? "cancelled with --no-retry"
+								: "resolved with --no-retry");
 		if (request->result.has_operation && match->hit->record->reason.len)
 			buf_printf(&detail, " (%.*s)", STR_ARG(match->hit->record->reason));
 		buf_printf(&detail, ". An operator can allow it again" FREE_KEY, id);
 		return refuse(request, is_denied ? OUTCOME_DENIED : OUTCOME_REFUSED,
 			      is_denied ? PROBLEM_APPROVAL_DENIED : PROBLEM_WRITE_BLOCKED, &detail);
 	}
+}
+
+enum step declared_refuse_cancelled(struct request *request)
+{
+	const struct store_operation *write = &request->command.operation;
+	char id[OPERATION_ID_TEXT + 1];
+	struct buf detail;
+
+	operation_id_write(&write->id, id);
+	buf_init(&detail, DETAIL_MAX);
+	buf_printf(&detail, "This write was cancelled before it was sent (%.*s). ",
+		   STR_ARG(write->reason));
+	if (write->blocks_retries)
+		buf_printf(&detail, "An operator can allow it again" FREE_KEY, id);
+	else
+		buf_printf(&detail, "Send it again only if it is still wanted.");
+	refuse(request, OUTCOME_REFUSED,
+	       write->blocks_retries ? PROBLEM_WRITE_BLOCKED : PROBLEM_OPERATION_CANCELLED,
+	       &detail);
+	request->result.problem.status = 403;
+	request->result.problem.has_advice = true;
+	request->result.problem.advice = ADVICE_HUMAN;
+	return STEP_ANSWER;
 }
 
 void declared_name_remedy(struct request *request)

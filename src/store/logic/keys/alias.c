@@ -244,6 +244,12 @@ struct alias alias_freed_key(int64_t op, struct freed_key *record)
 			      {&record->op, .scope = &record->at_ms}};
 }
 
+struct alias alias_queue_place(int64_t op, struct queue_place *record)
+{
+	return (struct alias){operation_name(STR("requeued"), op),
+			      {&record->op, .scope = &record->position}};
+}
+
 struct alias alias_place(int64_t op, struct store_place *record)
 {
 	return (struct alias){operation_name(STR("server"), op),

@@ -127,6 +127,12 @@ struct recorded_alias {
 };
 struct alias alias_recorded(const struct store_recorded *write, struct recorded_alias *record);
 
+/* A resumed write's place in its lock's queue: a row key from when it was resumed. */
+struct queue_place {
+	int64_t op, position;
+};
+struct alias alias_queue_place(int64_t op, struct queue_place *record);
+
 /* When an operator freed an operation's business key. */
 struct freed_key {
 	int64_t op, at_ms;

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "store/logic/keys/earlier_keys.h"
 #include "store/logic/keys/freed_keys.h"
+#include "store/logic/pending/reported.h"
 #include "store/logic/task_access.h"
 
 #include <sys/param.h>
@@ -81,7 +82,7 @@ static enum contract_write write_of(const struct store_operation *record, enum a
 	switch (record->state) {
 	case STATE_AWAITING_APPROVAL:
 	case STATE_QUEUED:
-		return record_awaits_retry(record) ? WRITE_UNSENT : WRITE_PENDING;
+		return record_is_unsent(record) ? WRITE_UNSENT : WRITE_PENDING;
 	case STATE_RUNNING:
 		return record->job.accepted_ms ? WRITE_DONE : WRITE_IN_FLIGHT;
 	case STATE_COMPLETED:
@@ -89,6 +90,8 @@ static enum contract_write write_of(const struct store_operation *record, enum a
 	case STATE_FAILED:
 		return record_is_forbidden(record) ? WRITE_FORBIDDEN : WRITE_FAILED;
 	case STATE_CANCELLED:
+		if (record->blocks_retries)
+			return WRITE_FORBIDDEN;
 		return stand == APPROVAL_DENIED ? WRITE_DENIED : WRITE_FAILED;
 	default:
 		return WRITE_UNKNOWN;
@@ -102,12 +105,19 @@ int64_t declared_keys_end_ms(const struct store_operation *record, const struct 
 	return time_add(rule->until_ms, MAX(record->updated_ms - record->created_ms, 0));
 }
 
+static int64_t unreported_end_ms(const struct store_operation *record)
+{
+	return time_add(record->updated_ms, UNREPORTED_FAILURE_MS);
+}
+
 void declared_keys_retain(struct store_operation *record, const struct ledger_rule *rule,
 			  enum approval_stand stand)
 {
 	if (rule->flags & RULE_DECLARED && operation_is_terminal(record->state) &&
 	    write_of(record, stand) != WRITE_FAILED)
 		record->expires_ms = MAX(record->expires_ms, declared_keys_end_ms(record, rule));
+	else if (rule->flags & RULE_SENT_IN_BACKGROUND && record->state == STATE_FAILED)
+		record->expires_ms = MAX(record->expires_ms, unreported_end_ms(record));
 }
 
 /*
@@ -144,6 +154,8 @@ static int read_standing(struct ledger *ledger, const struct store_operation *re
 	hit->write = write_of(record, approval.stand);
 	hit->is_declared = rule.flags & RULE_DECLARED;
 	hit->key = rule.identity;
+	hit->is_unreported =
+		record_has_unreported_failure(record) && ledger->now_ms < unreported_end_ms(record);
 	hit->holds_key = operation_is_open(record->state);
 	end_ms = held_until_ms(record, &rule);
 	if (hit->holds_key || hit->write == WRITE_FAILED ||
@@ -200,7 +212,7 @@ static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t 
 	r = ledger_read(ledger, op, claim->mem, &hit->record);
 	if (r == 0)
 		r = read_standing(ledger, hit->record, hit);
-	if (r != 0 || (lookup->kind != LOOKUP_OWN && !hit->holds_key))
+	if (r != 0 || (lookup->kind != LOOKUP_OWN && !hit->holds_key && !hit->is_unreported))
 		return r;
 	return read_details(ledger, claim, hit);
 }
@@ -250,7 +262,7 @@ int declared_keys_cancel(struct ledger *ledger, const struct store_command *clai
 	};
 	int r;
 
-	require(record_awaits_retry(unsent));
+	require(record_is_unsent(unsent));
 	arena_init(&mem, INT32_MAX);
 	r = ledger_move(ledger, &cancel);
 	arena_fini(&mem);

@@ -1,0 +1,58 @@
+/* Tracks what clients know of their background writes (see reported.h). */
+#include "store/logic/pending/reported.h"
+
+#include <sys/param.h>
+
+int reported_note(struct ledger *ledger, struct store_operation *record, enum client_report report,
+		  bool *out_changes)
+{
+	bool acknowledges = report == REPORTS_ACCEPTANCE && record->is_unacknowledged &&
+			    operation_is_open(record->state) && !record_is_suspended(record);
+	struct ledger_rule rule;
+	int r;
+
+	if (!acknowledges && !(report == REPORTS_FAILURE && record_has_unreported_failure(record)))
+		return 0;
+	if (out_changes) {
+		*out_changes = true;
+		return 0;
+	}
+	r = ledger_read_rule(ledger, id_op(&record->id), &rule);
+	if (r != 0)
+		return MIN(r, 0);
+	rule.flags ^= acknowledges ? RULE_UNACKNOWLEDGED : RULE_REPORTED;
+	return ledger_put_rule(ledger, record, &rule);
+}
+
+int reported_note_cancellation(struct ledger *ledger, const struct store_command *move,
+			       struct store_operation *record, struct ledger_rule *rule)
+{
+	if (move->move.event != EVENT_CANCELLED || !(rule->flags & RULE_DECLARED) ||
+	    str_equal(record->decided_by, STR("gate")))
+		return 0;
+	rule->flags |= RULE_WITHDRAWN | (move->move.blocks_retries ? RULE_BLOCKS_RETRIES : 0u);
+	return ledger_put_rule(ledger, record, rule);
+}
+
+int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool *out_changes)
+{
+	struct store_declared *declared = claim->claim.declared;
+	struct store_operation *record;
+	int r;
+
+	declared->ended = NULL;
+	if (!id_op(&declared->awaited))
+		return 0;
+	r = ledger_read_id(ledger, &declared->awaited, STR(""), claim->mem, &record);
+	if (r != 0 || !(record->is_withdrawn || record_failed_in_background(record)))
+		return MIN(r, 0);
+	r = ledger_read_answer(ledger, claim->mem, record);
+	if (r == 0)
+		r = ledger_count_attempts(ledger, record);
+	if (r == 0 && !declared->has_left)
+		r = reported_note(ledger, record, REPORTS_FAILURE, out_changes);
+	if (r < 0)
+		return r;
+	declared->ended = record;
+	return STORE_EXISTS;
+}

@@ -1,0 +1,47 @@
+/*
+ * Version 2 writes that did not execute, and what they may keep until they are sent again.
+ *
+ * A write that awaits its client's retry holds no budget, lock or place in a queue. A background
+ * write gets there by being *suspended*: after a 401 for its client's credential, or when a probe
+ * proves it absent after its lock was released. Its client's retry or an operator resumes it.
+ *
+ * The client of an acknowledged write may never retry. After a 401, such a write is suspended but
+ * stays the dispatcher's, with its budget, until another write has taken its lock.
+ *
+ * Release 0.7.0 knows none of this, so nothing is given up while such a gateway runs. All functions
+ * need a transaction, and return 0 or a failure unless they say otherwise.
+ */
+#ifndef STORE_LOGIC_UNSENT_H
+#define STORE_LOGIC_UNSENT_H
+
+#include "store/logic/ledger.h"
+
+/* After ledger_follow(), for the settlement or move `command`. */
+int unsent_follow(struct ledger *ledger, struct store_command *command,
+		  struct store_operation *record, struct ledger_rule *rule);
+
+/*
+ * The dispatcher is about to send a suspended write that has a lock. 1: it may take *out_lock.
+ * 0: another write has passed it, so it now awaits its client's retry.
+ */
+int unsent_has_turn(struct ledger *ledger, struct store_command *take,
+		    struct store_operation *record, struct ledger_rule *rule,
+		    struct ledger_lock *out_lock);
+
+/* Whether a returned budget can be had again. Otherwise its refusal, with command->view. */
+int unsent_judge_budget(struct ledger *ledger, struct store_command *command,
+			const struct store_operation *record, const struct ledger_rule *rule);
+
+/* An attempt of a queued write has begun. Takes a returned budget, and ends a suspension. */
+int unsent_begin_attempt(struct ledger *ledger, struct store_operation *record,
+			 struct ledger_rule *rule, enum store_actor by);
+
+/* Hands a suspended write to the dispatcher, at the back of its lock's queue. */
+int unsent_resume(struct ledger *ledger, struct store_command *command,
+		  struct store_operation *record, struct ledger_rule *rule);
+
+/* A move with `resumes`. STORE_LOST: the write is not suspended. Or as unsent_judge_budget(). */
+int unsent_resume_by_operator(struct ledger *ledger, struct store_command *move,
+			      struct store_operation *record, struct ledger_rule *rule);
+
+#endif
