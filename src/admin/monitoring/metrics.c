@@ -178,7 +178,10 @@ static void write_by_upstream(const struct gate *gate, struct buf *out, enum pau
 	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++)
 		write_upstream(gate, out, counter, name, settings->upstreams[i].name, NULL);
 	for (const struct upstream_pause *it = pauses_first(gate); it; it = it->next) {
-		if (!settings_upstream(settings, pause_name(it)))
+		const struct settings_upstream *listed =
+			settings_upstream(settings, pause_name(it));
+
+		if (!listed || !str_equal(listed->name, pause_name(it)))
 			write_upstream(gate, out, counter, name, pause_name(it), it);
 	}
 }

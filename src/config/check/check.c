@@ -350,7 +350,13 @@ static int name_services(struct settings *settings)
 		upstream->service =
 			arena_printf(&settings->mem, "%.*s%s%.*s", STR_ARG(upstream->url.text),
 				     secret.len ? "#" : "", STR_ARG(secret));
-		if (!upstream->service.at)
+		upstream->former_service =
+			upstream->moved_from.text.len
+				? arena_printf(&settings->mem, "%.*s%s%.*s",
+					       STR_ARG(upstream->moved_from.text),
+					       secret.len ? "#" : "", STR_ARG(secret))
+				: STR("");
+		if (!upstream->service.at || !upstream->former_service.at)
 			return fail(FAIL_MEMORY);
 	}
 	return 0;

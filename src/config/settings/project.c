@@ -27,7 +27,9 @@ enum project_fit settings_fit(const struct settings *settings, bool is_gateways,
 	bool is_plain = upstream_plain_name(stored).len == stored.len;
 	const struct settings_upstream *upstream = settings_upstream(settings, stored);
 
-	if (upstream && is_plain && !is_gateways && upstream->route)
+	/* A former name yields to any file that still has it. */
+	if (upstream && is_plain &&
+	    ((!is_gateways && upstream->route) || !str_equal(upstream->name, stored)))
 		return PROJECT_REROUTES;
 	if (upstream)
 		return is_plain == is_gateways ? PROJECT_OWNS : PROJECT_DECLARES;

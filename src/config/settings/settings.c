@@ -7,6 +7,7 @@
 #include "config/mcp.h"
 #include "config/project.h"
 #include "config/settings/table.h"
+#include "core/operation.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -41,11 +42,23 @@ void settings_free(struct settings *settings)
 	free(settings);
 }
 
+static bool had_name(const struct settings_upstream *upstream, struct str stored)
+{
+	struct str name = upstream_plain_name(stored), project = str_from_index(stored, name.len);
+
+	for (size_t i = 0; i < upstream->former_names.count; i++) {
+		if (str_equal(upstream->former_names.texts[i], name))
+			return !project.len || str_ends_with(upstream->qualified_name, project);
+	}
+	return false;
+}
+
 const struct settings_upstream *settings_upstream(const struct settings *settings, struct str name)
 {
 	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
 		if (str_equal(settings->upstreams[i].name, name) ||
-		    (name.len && str_equal(settings->upstreams[i].qualified_name, name)))
+		    (name.len && str_equal(settings->upstreams[i].qualified_name, name)) ||
+		    had_name(&settings->upstreams[i], name))
 			return &settings->upstreams[i];
 	}
 	return NULL;

@@ -259,6 +259,9 @@ int question_judge(const struct settings *settings, struct callers *callers,
 	const struct action *action = operation_action(settings, operation);
 	const struct question_request sent = {.target = request->target, .lines = request->headers};
 	struct fingerprint_command reading = {0};
+	struct str name = upstream_plain_name(operation->upstream);
+	const struct settings_upstream *upstream = settings_upstream(settings, name);
+	struct settings_upstream as_named;
 	struct action as_asked;
 	int r;
 
@@ -279,9 +282,11 @@ int question_judge(const struct settings *settings, struct callers *callers,
 	if (r != 0)
 		return r;
 	*out_again = (struct store_approval){.alike = approval->alike};
-	r = fill(settings, action,
-		 settings_upstream(settings, upstream_plain_name(operation->upstream)), &reading,
-		 &sent, mem, out_again);
+	if (upstream) { /* it may have been renamed too */
+		as_named = *upstream;
+		as_named.name = name;
+	}
+	r = fill(settings, action, upstream ? &as_named : NULL, &reading, &sent, mem, out_again);
 	if (r == 0 && !hash_equal(&out_again->policy, &approval->policy))
 		return QUESTION_CHANGED;
 	if (r == 0)

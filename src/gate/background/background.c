@@ -191,6 +191,23 @@ static bool ensure_lane(struct background *background, struct str name)
 	return lane_find(background, name) || lane_new(background, name);
 }
 
+static bool add_former_lanes(struct background *background,
+			     const struct settings_upstream *upstream)
+{
+	struct str project = str_from_index(upstream->qualified_name, upstream->name.len);
+	bool is_added = true;
+
+	for (size_t i = 0; is_added && i < upstream->former_names.count; i++) {
+		struct str name = upstream->former_names.texts[i];
+		char qualified[PATH_MAX];
+
+		snprintf(qualified, sizeof(qualified), "%.*s%.*s", STR_ARG(name), STR_ARG(project));
+		is_added = ensure_lane(background, name) &&
+			   ensure_lane(background, str_from(qualified));
+	}
+	return is_added;
+}
+
 /* One for each name that its operations may have. False: no memory; those there are go on. */
 static bool add_lanes(struct background *background, const struct settings *settings)
 {
@@ -206,6 +223,7 @@ static bool add_lanes(struct background *background, const struct settings *sett
 		const struct settings_upstream *upstream = &settings->upstreams[i];
 
 		if (!ensure_lane(background, upstream->name) ||
+		    !add_former_lanes(background, upstream) ||
 		    (upstream->qualified_name.len &&
 		     !ensure_lane(background, upstream->qualified_name)))
 			return false;

@@ -319,6 +319,22 @@ static bool is_for_another_server(const struct errand *errand)
 	       !downstream_key_is_for(errand->request->key_place, policy_service(&errand->policy));
 }
 
+/* After a rename, the stored name may lead to another address than the write was meant for. */
+static bool is_misrouted(const struct errand *errand, const struct action *action)
+{
+	const struct settings_upstream *upstream = policy_upstream(&errand->policy);
+	struct str place = errand->request->key_place;
+
+	if (!settings_is_version_2(errand->policy.settings) || !action ||
+	    errand->lane->index >= errand->policy.settings->upstream_count ||
+	    (action->upstream == errand->lane->index &&
+	     str_equal(upstream->name, upstream_plain_name(errand->operation->upstream))))
+		return false;
+	return !downstream_key_is_for(place, upstream->service) &&
+	       !(upstream->former_service.len &&
+		 downstream_key_is_for(place, upstream->former_service));
+}
+
 /* It is not to be sent, for reasons that are not its own. False: it is. */
 static bool send_back(struct dispatch *dispatch, const struct action *action)
 {
@@ -333,7 +349,7 @@ static bool send_back(struct dispatch *dispatch, const struct action *action)
 		missing = "its action is no longer declared";
 	else if (!errand->request->method.len)
 		missing = "its request was not stored";
-	else if (is_for_another_server(errand))
+	else if (is_for_another_server(errand) || is_misrouted(errand, action))
 		missing = "its upstream now names another server";
 	if (missing) {
 		background_warn(background, errand->operation, missing);

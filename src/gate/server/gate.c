@@ -23,6 +23,7 @@
 #include "gate/restore_hold.h"
 #include "gate/server/changes/changes.h"
 #include "gate/server/realms.h"
+#include "gate/server/renames.h"
 #include "gate/upstream/pauses.h"
 #include "store/postgres/postgres.h"
 
@@ -157,6 +158,8 @@ static int qualify_own(struct gate *gate, struct settings *settings)
 	bool is_serves = !gate->overrides.is_background;
 	int r = is_serves ? 0 : realms_assign(gate, settings, project, &(struct project_source){0});
 
+	if (is_serves)
+		renames_load(gate, settings, STR("serve"));
 	return r == 0 ? settings_qualify(settings, project, is_serves) : r;
 }
 

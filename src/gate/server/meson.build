@@ -12,5 +12,6 @@ sources += files(
   'key_changes.c',
   'projects.c',
   'realms.c',
+  'renames.c',
   'routing.c',
   'worker.c')

@@ -18,6 +18,7 @@
 #include "gate/server/former_accounts.h"
 #include "gate/server/key_changes.h"
 #include "gate/server/realms.h"
+#include "gate/server/renames.h"
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -174,6 +175,8 @@ static int check_keys(struct project *project, struct settings_hold *hold,
 				 PROJECT_WHY_SIZE);
 	if (r != 0)
 		settings_hold_drop(hold);
+	else
+		renames_load(project->gate, hold->settings, hold->settings->project.id);
 	return r;
 }
 
