@@ -52,8 +52,9 @@ struct lane {
 	unsigned trying;
 	bool is_looking, looks_again;
 	int64_t ask_ms;
-	struct list wishes; /* that wait for room */
-	unsigned backlog;   /* of those, how many have an account */
+	int64_t handed_over_ms; /* monotonic: until then, other gateways take what is due */
+	struct list wishes;	/* that wait for room */
+	unsigned backlog;	/* of those, how many have an account */
 	struct throttle {
 		uint64_t who; /* the account and action whose probe got a 429 */
 		int64_t until_ms;

@@ -22,6 +22,7 @@
 #include "core/rules/template.h"
 #include "gate/adoption.h"
 #include "gate/background/late_probe.h"
+#include "gate/peers_status.h"
 #include "gate/project.h"
 #include "gate/tap.h"
 
@@ -30,6 +31,7 @@
 
 /* Waiting for the probe of another gateway. */
 enum { LEASE_RETRY_MS = 200, LEASE_TRIES = 50 };
+enum { HAND_OVER_MS = 2000 }; /* long enough for every gateway to learn the due time */
 
 static void found(struct store_command *command);
 static void begin(struct trial *trial);
@@ -185,6 +187,25 @@ static bool has_command(const struct trial *trial)
 	return trial->policy.action && trial->policy.action->probe.command;
 }
 
+int64_t trial_hand_over_ms(struct trial *trial)
+{
+	if (!trial->is_wished)
+		trial->lane->handed_over_ms =
+			trial->background->station.loop.now_ms + HAND_OVER_MS + BACKGROUND_SOON_MS;
+	return background_wall_ms(trial->background) + HAND_OVER_MS;
+}
+
+bool trial_yield_to_newer_file(struct trial *trial)
+{
+	const struct store_operation *operation = &trial->found.operation;
+
+	if (!operation->is_version_2 || !operation->due_ms || operation->due_ms == INT64_MAX ||
+	    !peers_status(trial->background->gate).is_outdated)
+		return false;
+	trial_postpone(trial, trial_hand_over_ms(trial));
+	return true;
+}
+
 static void begin(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
@@ -203,6 +224,8 @@ static void begin(struct trial *trial)
 	trial->generation = generation;
 	trial->has_other_environment = !own && !trial->resolution;
 	if (!upstream || (operation->action.len && !action && !operation->job.accepted_ms)) {
+		if (trial_yield_to_newer_file(trial))
+			return;
 		background_warn(trial->background, operation, "its action is no longer declared");
 		trial_postpone(trial, background_wall_ms(trial->background) + PLAN_STRANDED_MS);
 		return;
@@ -237,7 +260,8 @@ static void begin(struct trial *trial)
 		trial_resend(trial);
 		return;
 	case PLAN_NOTHING:
-		trial_postpone(trial, INT64_MAX);
+		if (!trial_yield_to_newer_file(trial))
+			trial_postpone(trial, INT64_MAX);
 		return;
 	}
 	unreachable("a plan begins one of three ways");

@@ -67,6 +67,11 @@ void trial_follow_job(struct trial *trial);
 void trial_found_job(struct trial *trial); /* act on the job's state in trial->ask */
 void trial_await_job(struct trial *trial, const char *why); /* `why` the poll failed; or NULL */
 
+/* A due time at which the other gateways get the first turn. */
+int64_t trial_hand_over_ms(struct trial *trial);
+/* Postpones a scheduled operation of version 2 if another gateway has a newer file. */
+bool trial_yield_to_newer_file(struct trial *trial);
+
 /* The usual `done` of trial_command(). */
 void trial_moved(struct store_command *command);
 

@@ -4,11 +4,14 @@
  * The operation stays running, and keeps its lock, until a poll reports a final state. A failed
  * poll says nothing about the job and is repeated. At the deadline the operation becomes unknown;
  * from then on the job is only polled when a caller retries. A job is never sent again.
+ * In version 2, a job needs an operator while its polls keep failing.
  */
 #include "gate/background/reconciler_internal.h"
 
 #include "core/rules/downstream_key.h"
+#include "core/rules/inquiry.h"
 #include "core/rules/recovery_record.h"
+#include "gate/peers_status.h"
 #include "gate/upstream/job.h"
 
 static void lose_job(struct trial *trial, const char *why)
@@ -28,6 +31,40 @@ static void lose_job(struct trial *trial, const char *why)
 	trial_submit(trial);
 }
 
+/* `failure` is NULL if the poll showed the job's state. */
+static void poll_again(struct trial *trial, int64_t next_ms, const char *failure)
+{
+	const struct store_operation *operation = &trial->found.operation;
+	struct store_command *command = trial_command(trial, STORE_POSTPONE, trial_moved);
+
+	command->postpone.next_ms = next_ms;
+	if (operation->is_version_2 && record_is_running_job(operation)) {
+		command->poll = failure ? POLL_FAILED : POLL_ANSWERED;
+		command->operation.reason = inquiry_public_reason(str_from(failure));
+	}
+	trial_submit(trial);
+}
+
+/*
+ * This gateway's file cannot poll the job, but during a rolling edit another's may. A gateway
+ * learns of another's reload with a delay, so it also waits a few turns while the files seem to be
+ * equal.
+ */
+static void leave_job(struct trial *trial, const char *why)
+{
+	const struct store_operation *operation = &trial->found.operation;
+	const struct peers_status peers = peers_status(trial->background->gate);
+
+	if (trial_yield_to_newer_file(trial))
+		return;
+	if (operation->is_version_2 && record_is_running_job(operation) &&
+	    trial->background->gate->peers &&
+	    (peers.mismatched || operation->tries + 1 < STALLED_AFTER_POLLS))
+		poll_again(trial, trial_hand_over_ms(trial), why);
+	else
+		lose_job(trial, why);
+}
+
 void trial_await_job(struct trial *trial, const char *why)
 {
 	const struct store_operation *operation = &trial->found.operation;
@@ -43,12 +80,10 @@ void trial_await_job(struct trial *trial, const char *why)
 		return;
 	}
 	/* Routine polls stay out of the history. */
-	if (!why && !str_equal(state, operation->job.state))
-		why = "the job changed its state";
-	trial->outcome = why ? OUTCOME_RUNNING : 0;
-	trial->why = why;
-	trial_command(trial, STORE_POSTPONE, trial_moved)->postpone.next_ms = next_ms;
-	trial_submit(trial);
+	trial->why =
+		why || str_equal(state, operation->job.state) ? why : "the job changed its state";
+	trial->outcome = trial->why ? OUTCOME_RUNNING : 0;
+	poll_again(trial, next_ms, why);
 }
 
 static void end_job(struct trial *trial)
@@ -174,10 +209,10 @@ static void follow_without_target(struct trial *trial)
 		 recovery_record_read(trial->found.operation.probe).question.len)
 		trial_probe(trial);
 	else if (trial->policy.action->job.get.len)
-		lose_job(trial, "the job cannot be polled: a value that job.get needs is missing");
+		leave_job(trial, "the job cannot be polled: a value that job.get needs is missing");
 	else
-		lose_job(trial, "the job cannot be polled: the response has no Location on this "
-				"upstream; set job.get");
+		leave_job(trial, "the job cannot be polled: the response has no Location on this "
+				 "upstream; set job.get");
 }
 
 void trial_follow_job(struct trial *trial)
@@ -192,12 +227,13 @@ void trial_follow_job(struct trial *trial)
 	struct str target;
 
 	if (!action || !action->job.is_declared) {
-		lose_job(trial, "the job cannot be polled: its action or job setting was removed");
+		leave_job(trial, "the job cannot be polled: its action or job setting was removed");
 		return;
 	}
-	if (!downstream_key_is_for(source.request->key_place, policy_service(&trial->policy))) {
-		lose_job(trial,
-			 "the job cannot be polled: its upstream's URL or credential was changed");
+	if (!downstream_key_is_for(source.request->key_place, policy_service(&trial->policy)) &&
+	    !job_has_moved(&source)) {
+		leave_job(trial,
+			  "the job cannot be polled: its upstream's URL or credential was changed");
 		return;
 	}
 	target = job_target(&source, &trial->ask_mem);

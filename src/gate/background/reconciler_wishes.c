@@ -171,7 +171,8 @@ void reconciler_look(struct lane *lane)
 	grant_wishes(lane);
 	if (lane->is_looking)
 		lane->looks_again = true;
-	else if (takes_more(lane) && !lane_rests(lane) && lane_is_ready(lane))
+	else if (takes_more(lane) && !lane_rests(lane) && lane_is_ready(lane) &&
+		 lane->background->station.loop.now_ms >= lane->handed_over_ms)
 		look(lane);
 }
 

@@ -6,6 +6,7 @@
  */
 #include "gate/upstream/job.h"
 
+#include "core/rules/downstream_key.h"
 #include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/upstream/ask.h"
@@ -25,10 +26,9 @@ static struct str url_part(CURLU *url, CURLUPart which, struct arena *mem)
 }
 
 /* The target of an absolute URL, relative to the upstream's base path. */
-static struct str target_of(const struct policy *policy, struct str headers, CURLU *url,
+static struct str target_of(const struct settings_url *upstream, struct str headers, CURLU *url,
 			    struct arena *mem)
 {
-	const struct settings_url *upstream = &policy_upstream(policy)->url;
 	struct str base = upstream->base_path;
 	struct str host = url_part(url, CURLUPART_HOST, mem),
 		   port = url_part(url, CURLUPART_PORT, mem);
@@ -76,27 +76,43 @@ struct str job_location(struct str headers)
 	return job.len ? job : http_line_value(headers, STR("Location"));
 }
 
-struct str job_resolve(const struct policy *policy, struct str headers, struct str from,
-		       struct str reference, struct arena *mem)
+static struct str resolve_at(const struct settings_url *upstream, struct str headers,
+			     struct str from, struct str reference, struct arena *mem)
 {
 	struct str location = arena_str(mem, reference);
-	struct str base = arena_printf(mem, "%.*s%.*s", STR_ARG(policy_upstream(policy)->url.text),
-				       STR_ARG(from));
+	struct str base = arena_printf(mem, "%.*s%.*s", STR_ARG(upstream->text), STR_ARG(from));
 	struct str target = STR("");
 	CURLU *url = curl_url();
 
 	if (url && location.len && base.len &&
 	    curl_url_set(url, CURLUPART_URL, base.at, 0) == CURLUE_OK &&
 	    curl_url_set(url, CURLUPART_URL, location.at, 0) == CURLUE_OK)
-		target = target_of(policy, headers, url, mem);
+		target = target_of(upstream, headers, url, mem);
 	curl_url_cleanup(url);
 	return target;
 }
 
+struct str job_resolve(const struct policy *policy, struct str headers, struct str from,
+		       struct str reference, struct arena *mem)
+{
+	return resolve_at(&policy_upstream(policy)->url, headers, from, reference, mem);
+}
+
+bool job_has_moved(const struct job_source *source)
+{
+	struct str former = policy_upstream(source->policy)->former_service;
+
+	return former.len && settings_is_version_2(source->policy->settings) &&
+	       downstream_key_is_for(source->request->key_place, former);
+}
+
 static struct str from_location(const struct job_source *source, struct arena *mem)
 {
-	return job_resolve(source->policy, source->request->headers, source->request->target,
-			   job_location(source->response->headers), mem);
+	const struct settings_upstream *upstream = policy_upstream(source->policy);
+
+	return resolve_at(job_has_moved(source) ? &upstream->moved_from : &upstream->url,
+			  source->request->headers, source->request->target,
+			  job_location(source->response->headers), mem);
 }
 
 static struct str from_template(const struct job_source *source, struct arena *mem)
