@@ -266,11 +266,26 @@ function decisionForm(operation, verb, label, danger, done, extra) {
 	}}, extra?.element ?? null, field('Reason', why, danger), alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: 'danger'}, label)));
 }
 
+export function isResolvableJob(operation) {
+	return operation.state === 'running' && Boolean(operation.remedies?.includes('resolve'));
+}
+
+function pendingNotice(operation, context) {
+	const link = isResolvableJob(operation) && context.may('operate') ? h('a', {href: '#/unknown/' + operation.id}, 'Record the job’s outcome') : null;
+
+	if (operation.stalled_by)
+		return h('p', {class: 'notice'}, 'This write needs an operator: ', said(operation.stalled_by), '. ', link);
+	return link && h('p', {class: 'hint'}, link);
+}
+
 function decisions(operation, context, done) {
 	const made = [];
 
 	if (!context.may('operate'))
 		return null;
+	if (operation.remedies?.includes('send'))
+		made.push(h('details', {class: 'fold'}, h('summary', null, 'Send…'),
+			decisionForm(operation, 'send', 'Send now', 'The stored request is sent, even if later writes have changed the same resource.', done)));
 	if (operation.state === 'queued' || operation.state === 'awaiting_approval')
 		made.push(h('details', {class: 'fold'}, h('summary', null, 'Cancel…'),
 			decisionForm(operation, 'cancel', 'Cancel operation', 'The request will never be sent.', done)));
@@ -303,7 +318,7 @@ export const operation = {
 			const held = heldCard(found, context, response, () => refresh(false));
 
 			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), stateOf(found)),
-				found.summary?.text ? h('p', {class: 'summary'}, title(found)) : null, summaryFields(found), sentence(found), duplicateNotice(found),
+				found.summary?.text ? h('p', {class: 'summary'}, title(found)) : null, summaryFields(found), sentence(found), duplicateNotice(found), pendingNotice(found, context),
 				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', blocking(found), context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
 				found.state === 'awaiting_approval' ? h('p', {class: 'notice'}, 'This operation needs approval. ', h('a', {href: '#/approvals/' + found.id}, 'Review the request')) : null,
 				found.state === 'completed' && found.reference_warning ? h('p', {class: 'notice'}, found.reference_warning) : null,

@@ -6,7 +6,7 @@ import {get, post, query} from './api.js';
 import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
-import {allFacts, blocking, hostOf, responseInput, summaryFields, title} from './operations.js';
+import {allFacts, blocking, hostOf, isResolvableJob, responseInput, summaryFields, title} from './operations.js';
 
 const ROWS = 200, CARDS = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
@@ -15,6 +15,10 @@ function known(operation) {
 	const notes = (operation.attempts ?? []).filter((attempt) => attempt.note && attempt.outcome !== 'refused');
 	const last = notes[notes.length - 1];
 
+	if (isResolvableJob(operation)) {
+		return [h('p', null, 'The upstream accepted this write as a job ', when(operation.job.accepted), '. Check there how it ended. Recording its outcome stops the polls and releases its lock.'),
+			h('p', {class: 'consequence'}, said(operation.stalled_by ?? `Last reported state: ${operation.job.state ?? 'none'}`))];
+	}
 	return [
 		h('p', null, 'Sent ', hostOf(operation) ? ['to ', said(hostOf(operation)), ' '] : null, when(operation.created), '; no definitive response was received. ',
 			operation.due ? ['Next reconciliation attempt: ', when(operation.due), '.'] : 'No automatic reconciliation is scheduled.'),
@@ -34,6 +38,16 @@ function overview(operations) {
 		h('h2', null, rows.length > CARDS ? `The first ${CARDS} in detail` : 'In detail')] : null;
 }
 
+/* Running jobs and queued writes that need an operator. Their own pages have the buttons. */
+function stalledTable(operations, hasMore) {
+	const rows = operations.map((operation) => h('tr', null,
+		h('td', {class: 'request-title'}, h('a', {href: '#/operations/' + operation.id}, title(operation))),
+		h('td', null, state(operation.state)), h('td', {class: 'request-title'}, said(operation.stalled_by))));
+
+	return rows.length ? [h('h2', null, 'Stalled writes'), table('Stalled writes', ['Write', 'State', 'Cause'], rows),
+		hasMore ? h('p', {class: 'hint'}, h('code', null, 'counterfoil op list --needs-operator'), ' also lists the older ones.') : null] : null;
+}
+
 function resolveForm(operation, happened, card) {
 	const why = h('textarea', {rows: 2, name: 'why', required: true, maxlength: 2000});
 	const reference = h('input', {name: 'reference', autocomplete: 'off', spellcheck: 'false'});
@@ -51,7 +65,7 @@ function resolveForm(operation, happened, card) {
 		}
 		try {
 			await post(`/api/operations/${encodeURIComponent(operation.id)}/resolve`, {
-				happened, why: why.value.trim(), epoch: operation.epoch,
+				happened, why: why.value.trim(), ...(operation.needs_operator || !isResolvableJob(operation) ? {epoch: operation.epoch} : {}),
 				...(happened && reference.value.trim() ? {reference: reference.value.trim()} : {}),
 				...(happened ? response.values() : {retry: retry.checked}),
 			});
@@ -138,7 +152,7 @@ function showOne(root, context) {
 
 		if (card?.isDone || card?.open)
 			return;
-		if (operation.state === 'unknown') {
+		if (operation.state === 'unknown' || (isResolvableJob(operation) && card?.operation.state !== 'unknown')) {
 			card ??= new Card(operation, context);
 			card.update(operation);
 			if (!card.element.isConnected)
@@ -167,11 +181,11 @@ export const unknown = {
 		const pages = pager('#/unknown', values);
 		const refresh = refresher(alert, load);
 		const bulk = bulkResolver(selection, refresh), others = h('p', {class: 'hint'});
-		const rows = h('div');
-		let total = 0, drawn = '';
+		const rows = h('div'), stalled = h('div');
+		let total = 0, drawn = '', drawnStalled = '';
 
 		replace(root, h('h1', null, 'Unknown'), lead, foldedFilter(filter, filterForm('#/unknown', 'Unknown operations', context, FILTERS)),
-			alert, context.may('operate') ? bulk.element : null, rows, list, pages.element, others);
+			alert, stalled, context.may('operate') ? bulk.element : null, rows, list, pages.element, others);
 
 		function showSelection() {
 			bulk.show(total, [...cards.values()].filter((card) => card.box.checked).map((card) => card.operation));
@@ -195,10 +209,20 @@ export const unknown = {
 			}
 			list.querySelector('.empty')?.remove();
 			if (!cards.size)
-				list.append(emptyPlace('No unknown outcomes', Object.keys(values).length ? 'None match this filter or page.' : 'No operations need to be resolved.'));
+				list.append(emptyPlace('No unknown outcomes', Object.keys(values).length ? 'None match this filter or page.' : stalled.firstChild ? 'Only the stalled writes above need an operator.' : 'No operations need to be resolved.'));
+		}
+
+		async function loadStalled() {
+			const found = await Promise.all(['running', 'queued'].map((name) => fetchPage('/api/operations', 'operations', {...selection, state: name}, CARDS)));
+			const items = found.flatMap((page) => page.items), now = items.map((item) => item.id + item.stalled_by).join();
+
+			if (now !== drawnStalled)
+				replace(stalled, stalledTable(items, found.some((page) => page.next)));
+			drawnStalled = now;
 		}
 
 		async function load() {
+			await loadStalled();
 			const page = await fetchPage('/api/operations', 'operations', {...selection, cursor, state: 'unknown'}, ROWS);
 			const found = await Promise.all(page.items.slice(0, CARDS).map((operation) => get('/api/operations/' + operation.id, true)));
 

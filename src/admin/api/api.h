@@ -120,6 +120,12 @@ void api_ask_in(struct api_call *call, struct arena *mem, store_done done);
 /* Makes call->command the list that `query` asks for. False: an error has been answered. */
 bool api_read_filter(struct api_call *call, struct str query);
 
+/*
+ * Sets `obstacle` in the result of a find or list. A list of those that need an operator loses the
+ * ones that only wait for their turn, so its `approvals` no longer apply.
+ */
+void api_find_obstacles(struct api_call *call);
+
 /* Selects the operations whose business key is `text`. False without memory. */
 bool api_filter_business_key(const struct gate *gate, struct str text, struct arena *mem,
 			     struct store_list *list);

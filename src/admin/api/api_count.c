@@ -35,6 +35,7 @@ static void counted(struct store_command *command)
 	struct json_writer json;
 	struct buf body;
 
+	api_find_obstacles(call);
 	arena_fini(&counting->page);
 	if (api_operation_failed(call))
 		return;
@@ -76,7 +77,8 @@ void api_count_operations(struct api_call *call)
 
 	if (!api_state_new(call, sizeof(struct counting)) || !api_read_filter(call, query))
 		return;
-	if (!command->list.filter_state || !operation_is_open(command->list.filter_state)) {
+	if (!command->list.filter_blocking &&
+	    (!command->list.filter_state || !operation_is_open(command->list.filter_state))) {
 		api_problem(call, PROBLEM_QUERY_MALFORMED,
 			    "state must be awaiting_approval, queued, running or unknown.");
 		return;
@@ -84,7 +86,8 @@ void api_count_operations(struct api_call *call)
 	((struct counting *)call->state)->state = command->list.filter_state;
 	command->page.limit = STORE_LIST_MAX;
 	command->with_repeats = command->list.filter_held || command->list.filter_term;
-	if (!command->page.filter_account.len && has_only_state(query)) {
+	if (!command->page.filter_account.len && has_only_state(query) &&
+	    (!command->list.filter_blocking || command->list.filter_state == STATE_UNKNOWN)) {
 		command->kind = command->list.filter_blocking ? STORE_SURVEY : STORE_COUNT_STATES;
 		command->survey = (struct store_survey){0};
 	}

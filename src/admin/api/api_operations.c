@@ -52,6 +52,7 @@ static void listed(struct store_command *command)
 
 	if (api_operation_failed(call))
 		return;
+	api_find_obstacles(call);
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	operation_list_with_hosts_json(&json, command, call->admin->gate);
@@ -87,6 +88,7 @@ static void found(struct store_command *command)
 	if (api_operation_failed(call))
 		return;
 	api_complete_preview(call);
+	api_find_obstacles(call);
 	api_json_begin(&json, &body);
 	operation_found_json(&json, command,
 			     gate_settings_of(call->admin->gate, &command->operation), false);

@@ -2,8 +2,10 @@
 #include "admin/api/api.h"
 
 #include "core/query.h"
+#include "gate/adoption.h"
 #include "gate/project.h"
 #include "gate/query.h"
+#include "gate/upstream/transport.h"
 #include "gate/view/search_terms.h"
 
 /* Of several parts: their values in declared order, separated by commas or as a JSON array. */
@@ -100,11 +102,9 @@ static const char *read_needs_operator(struct str text, struct arena *mem, struc
 {
 	if (!query_unescape(text, true, mem, &text) || !str_equal(text, STR("true")))
 		return "needs_operator must be true, or left out.";
-	if (list->filter_state && list->filter_state != STATE_UNKNOWN)
-		return "needs_operator selects unknown operations, so state must be unknown or "
-		       "left "
-		       "out.";
-	list->filter_state = STATE_UNKNOWN;
+	if (list->filter_state && !operation_is_open(list->filter_state))
+		return "needs_operator selects pending operations, so state must be unknown, "
+		       "queued, running or left out.";
 	list->filter_blocking = true;
 	return NULL;
 }
@@ -150,4 +150,44 @@ bool api_read_filter(struct api_call *call, struct str query)
 	if (wrong)
 		api_problem(call, PROBLEM_QUERY_MALFORMED, wrong);
 	return !wrong && api_keep_to_scope(call);
+}
+
+/* NULL if the operation only waits for its turn. */
+static const char *obstacle_of(struct gate *gate, const struct store_operation *operation)
+{
+	const struct settings *settings = gate_settings_of(gate, operation);
+	const struct settings_upstream *upstream =
+		adoption_upstream(gate, settings, operation->upstream);
+
+	if (!record_is_overdue(operation, env_wall_ms(gate->env)))
+		return NULL;
+	if (record_awaits_retry(operation))
+		return record_is_stalled(operation)
+			       ? NULL
+			       : "a probe found nothing, and its client never retried it";
+	if (!upstream)
+		return "no loaded file declares its upstream or MCP server";
+	return transport_reaches(gate, settings, (size_t)(upstream - settings->upstreams))
+		       ? NULL
+		       : "its MCP server is not connected";
+}
+
+void api_find_obstacles(struct api_call *call)
+{
+	struct store_command *command = &call->command;
+	size_t kept = 0;
+
+	if (command->kind == STORE_FIND && command->result == 0)
+		command->operation.obstacle = obstacle_of(call->admin->gate, &command->operation);
+	if (command->kind != STORE_LIST || command->result != 0)
+		return;
+	for (size_t i = 0; i < command->list.found_count; i++) {
+		struct store_operation *operation = &command->list.found[i];
+
+		operation->obstacle = obstacle_of(call->admin->gate, operation);
+		if (!command->list.filter_blocking || operation->state == STATE_UNKNOWN ||
+		    operation->obstacle || record_is_stalled(operation))
+			command->list.found[kept++] = *operation;
+	}
+	command->list.found_count = kept;
 }

@@ -44,6 +44,27 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 	return EXIT_DONE;
 }
 
+/* Release 0.7.0 rejects these filters. */
+static int write_stalled(struct admin_client *client, struct buf *text, struct json_writer *json)
+{
+	long long queued = 0, jobs = 0;
+	int r;
+
+	client->quiet_status = 400;
+	r = ask_count(client, "queued&needs_operator=true", &queued);
+	if (r == EXIT_DONE)
+		r = ask_count(client, "running&needs_operator=true", &jobs);
+	client->quiet_status = 0;
+	if (queued + jobs) {
+		op_append_fact(text, "Stalled",
+			       arena_printf(&client->mem, "%lld (see op list --needs-operator)",
+					    queued + jobs));
+		json_name(json, "stalled");
+		json_integer(json, queued + jobs);
+	}
+	return client->status == 400 ? EXIT_DONE : r;
+}
+
 /* Looks at the newest queued operations only. */
 static int count_unsent(struct admin_client *client, long long *out_count)
 {
@@ -137,6 +158,8 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 		json_integer(json, count);
 		write_unsent(unsent, &client->mem, text, json);
 	}
+	if (r == EXIT_DONE)
+		r = write_stalled(client, text, json);
 	json_close_object(json);
 	return r;
 }
@@ -184,6 +207,7 @@ const struct command command_status = {
 		"An unknown write that blocks nothing needs no action. With --json, `unknown`\n"
 		"counts all unknown writes, and `unblocked` counts those that need no action.\n"
 		"`queued` includes `not_sent`, the writes that wait for their client's retry.\n"
+		"`stalled` counts the queued writes and running jobs that need an operator.\n"
 		"During an outage, `paused` lists the upstreams whose writes are not sent.\n\n"
 		"Exits 1 and names the problem if the gateway cannot take writes, as when its\n"
 		"disk is full.\n",

@@ -9,6 +9,7 @@
 #include "cli/suggest.h"
 #include "cli/view/lock_view.h"
 #include "cli/view/op_view.h"
+#include "cli/view/pending_view.h"
 #include "cli/view/unknown_view.h"
 
 #include "cli/view/preview_view.h"
@@ -72,7 +73,8 @@ static const struct command_option list_options[] = {
 	{"--until", "TIME", "only operations created before this time"},
 	{"--limit", "N", "page size, up to 200"},
 	{"--cursor", "CURSOR", "continue from an earlier page"},
-	{"--needs-operator", NULL, "only unknown operations that still block something"},
+	{"--needs-operator", NULL,
+	 "only unknown operations that still block something, and\nstalled jobs and queued writes"},
 	{"--held", NULL, "only those with a held retry or a possible repeat"},
 	ADMIN_OPTIONS,
 };
@@ -161,6 +163,19 @@ static void tell_unblocked(const struct json_value *operations, struct arena *me
 			count, count == 1 ? " needs" : "s need");
 }
 
+/* On standard error, because scripts read the table. */
+static void tell_remedies(const struct command_call *call, struct admin_client *client)
+{
+	struct buf out;
+
+	buf_init(&out, OUTPUT_MAX);
+	pending_view_list(op_member(client->json, "operations"),
+			  admin_gateway_options(call, &client->mem), &out);
+	fflush(stdout);
+	fprintf(stderr, "%.*s", STR_ARG(buf_str(&out)));
+	buf_fini(&out);
+}
+
 static void tell_next(struct admin_client *client)
 {
 	const struct json_value *next = json_member(client->json, STR("next"));
@@ -188,7 +203,9 @@ static void print_list(const struct command_call *call, struct admin_client *cli
 	for (struct str rest = buf_str(&out), line; str_split(&rest, '\n', &line) && line.len;)
 		command_message("%.*s", STR_ARG(line));
 	buf_fini(&out);
-	if (has_queued(operations, &client->mem))
+	if (call->options[LIST_NEEDS_OPERATOR])
+		tell_remedies(call, client);
+	else if (has_queued(operations, &client->mem))
 		command_message("run op show OP to see why an operation has not been sent");
 	tell_unblocked(operations, &client->mem);
 	tell_next(client);

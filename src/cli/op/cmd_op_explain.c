@@ -6,6 +6,7 @@
 #include "cli/admin/admin_call.h"
 #include "cli/op/explain_summary.h"
 #include "cli/op/explanation.h"
+#include "cli/view/pending_view.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -433,6 +434,8 @@ static int print_report(struct inquiry *inquiry, const struct buf *report)
 	for (size_t i = 0; i < op_count(operations); i++) {
 		buf_append_byte(&out, '\n');
 		explanation_view(operations->array.items[i], mem, &out);
+		pending_view(operations->array.items[i], admin_gateway_options(inquiry->call, mem),
+			     &out);
 	}
 	admin_print_buf(&out);
 	return EXIT_DONE;

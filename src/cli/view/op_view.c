@@ -6,6 +6,7 @@
 
 #include "attach/record.h"
 #include "base/terminal.h"
+#include "cli/view/pending_view.h"
 #include "cli/view/preview_view.h"
 #include "core/command/money.h"
 #include "core/operation.h"
@@ -786,5 +787,6 @@ void op_view_show(const struct json_value *operation, struct str options, struct
 	append_left_out(operation, out);
 	preview_view_held(operation, options, mem, out);
 	append_unknown_advice(operation, mem, out);
+	pending_view(operation, options, out);
 	append_reference_warning(operation, options, mem, out);
 }

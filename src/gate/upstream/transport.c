@@ -17,13 +17,17 @@ const struct transport *transport_of(const struct generation *generation, size_t
 
 bool transport_is_ready(const struct generation *generation, size_t upstream)
 {
-	const struct transport *transport = transport_of(generation, upstream);
-	const struct settings *settings = generation->settings;
+	return transport_reaches(generation_gate(generation), generation->settings, upstream);
+}
+
+bool transport_reaches(struct gate *gate, const struct settings *settings, size_t upstream)
+{
+	const struct transport *transport = atomic_load(&gate->tool_transport);
 	const struct settings_mcp_server *server;
 
 	if (upstream < settings->upstream_count)
 		return true;
 	server = &settings->mcp.servers[upstream - settings->upstream_count];
 	return transport && (server->is_remote || server->command.count ||
-			     transport->is_attached(generation_gate(generation), server->name));
+			     transport->is_attached(gate, server->name));
 }

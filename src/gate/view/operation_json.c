@@ -332,6 +332,45 @@ static void write_blocking(struct json_writer *json, const struct store_operatio
 	json_text(json, unblocked_by(operation));
 }
 
+/* The admin API's verbs that end it; NULL if it has ended or its request is in flight. */
+static const char *remedies_of(const struct store_operation *operation)
+{
+	if (operation->state == STATE_AWAITING_APPROVAL)
+		return "[\"approve\",\"deny\",\"cancel\"]";
+	if (operation->state == STATE_QUEUED)
+		return record_is_stalled(operation) && !operation->obstacle
+			       ? "[\"send\",\"cancel\"]"
+			       : "[\"cancel\"]";
+	return operation->state == STATE_UNKNOWN || record_is_running_job(operation)
+		       ? "[\"resolve\"]"
+		       : NULL;
+}
+
+/* An operation without rules does not record its version. */
+static bool is_of_version_2(const struct telling *telling)
+{
+	return telling->operation->is_version_2 ||
+	       (telling->action && telling->action->contract != CONTRACT_VERSION_1 &&
+		!record_is_running_job(telling->operation));
+}
+
+static void write_remedies(struct json_writer *json, const struct store_operation *operation)
+{
+	bool is_stalled = operation->obstacle || record_is_stalled(operation);
+	struct str cause = operation->obstacle ? str_from(operation->obstacle) : operation->reason;
+
+	if (!remedies_of(operation) || operation->blocks_nothing)
+		return;
+	json_name(json, "remedies");
+	json_raw(json, str_from(remedies_of(operation)));
+	if (!is_stalled)
+		return;
+	json_name(json, "needs_operator");
+	json_boolean(json, true);
+	cause.len -= str_ends_with(cause, STR("."));
+	json_pair(json, "stalled_by", cause.len ? cause : STR("the upstream has not executed it"));
+}
+
 static void write_lock(struct json_writer *json, const struct store_rule_view *view)
 {
 	static const struct operation_id nobody;
@@ -525,6 +564,8 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	write_identity(json, operation, ids, telling->is_for_caller);
 	write_state(json, operation, ids, telling->is_for_caller);
 	write_blocking(json, operation);
+	if (!telling->is_for_caller && is_of_version_2(telling))
+		write_remedies(json, operation);
 	if (!telling->is_for_caller)
 		write_task(json, telling);
 	if (!telling->is_for_caller) {

@@ -203,7 +203,7 @@ void blocking_start(struct store_operation *record, const struct store_claim *cl
 /* When an unknown operation may be purged; INT64_MAX: never. Also reads created_ms, expires_ms. */
 int64_t blocking_expiry_ms(const struct store_operation *record);
 bool ledger_blocks_nothing(const struct ledger *ledger, const struct store_operation *record);
-/* The condition of filter_blocking. Both engines narrow their candidates by it in SQL. */
+/* The condition of filter_blocking. store/postgres/search.c has it in SQL too. */
 bool ledger_may_need_operator(const struct ledger *ledger, const struct store_operation *record);
 /*
  * Sets or clears the mark of record_is_stalled(), in the stored row and in `record`, of which only

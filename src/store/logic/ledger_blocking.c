@@ -82,6 +82,10 @@ bool record_is_stalled(const struct store_operation *record)
 
 bool record_is_overdue(const struct store_operation *record, int64_t now_ms)
 {
+	/* Only one that was never unknown expires by itself. */
+	if (record_awaits_retry(record))
+		return record->is_version_2 && record->was_uncertain &&
+		       record->expires_ms <= now_ms;
 	return record->is_version_2 && record->state != STATE_UNKNOWN && record->due_ms &&
 	       record->due_ms <= now_ms - OVERDUE_AFTER_MS;
 }
@@ -96,6 +100,7 @@ bool ledger_may_need_operator(const struct ledger *ledger, const struct store_op
 int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bool is_stalled)
 {
 	struct store_operation row = {0}; /* a recalled record lacks its flags */
+	char id[OPERATION_ID_TEXT + 1];
 	int64_t op = id_op(&record->id);
 	int r = ledger->rows->operation_get(ledger, op, NULL, &row);
 
@@ -103,6 +108,9 @@ int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bo
 	    is_stalled == ((row.origin.flags & BLOCKING_STALLED) != 0))
 		return r < 0 ? r : 0;
 	record->origin.flags = row.origin.flags ^ BLOCKING_STALLED;
+	operation_id_write(&record->id, id);
+	if (is_stalled)
+		log_note(ledger->log, LOG_WARNING, "operation-needs-operator", "operation", id);
 	return ledger->rows->origin_flags_put(ledger, op, record->origin.flags);
 }
 

@@ -24,12 +24,17 @@
 	" AND (accepted_ms = 0 OR origin_flags >> 32 & 7 = 4)" \
 	" AND (origin_flags >> 32 & 7 <> 2 OR origin_flags >> 35 = 0" \
 	"  OR updated_ms + (origin_flags >> 35) * 100 <= $16))"
+/* At least those of record_is_stalled() and record_is_overdue(). */
+#define MAY_BE_STALLED \
+	"(state IN (2, 3) AND (origin_flags >> 35 = 1 OR due_ms BETWEEN 1 AND $16" \
+	" OR uncertain <> 0 AND expires_ms <= $16))"
 #define PAGE(candidates) \
 	"SELECT op, n FROM (SELECT op, row_number() OVER (ORDER BY op DESC ROWS CURRENT ROW) AS n" \
 	" FROM (" candidates ") c) c WHERE n > $3 OR (SELECT $5 IN ('', account)" \
 	" AND $6 IN ('', token) AND $7 IN (0, state) AND $8 IN ('', action)" \
 	" AND created_ms >= $9 AND ($10 = 0 OR created_ms < $10) AND $17 IN ('', fingerprint)" \
-	" AND $11 IN ('', reference, downstream) AND ($16 = 0 OR NOT " BLOCKS_NOTHING ")" \
+	" AND $11 IN ('', reference, downstream)" \
+	" AND ($16 = 0 OR state = 4 AND NOT " BLOCKS_NOTHING " OR " MAY_BE_STALLED ")" \
 	HAS_ATTEMPT("task", "$12") HAS_ATTEMPT("run", "$13") \
 	" AND (cardinality($14) = 0 AND $18 = 0" \
 	"  OR (SELECT true FROM counterfoil.term t WHERE hash = $18 AND t.op = o.op)" \
@@ -57,6 +62,10 @@ static const char *choose_query(const struct store_command *command)
 		return PAGE(IN_ANY_ATTEMPT("run = $13 AND run <> ''"));
 	if (command->list.filter_state && operation_is_open(command->list.filter_state))
 		return PAGE(NEWEST("operation", "state = $7 AND state < 5"));
+	if (command->list.filter_blocking)
+		return PAGE(NEWEST("operation", "state = 2") " UNION "
+			NEWEST("operation", "state = 3") " UNION "
+			NEWEST("operation", "state = 4"));
 	return PAGE(NEWEST("operation", "true"));
 }
 /* clang-format on */

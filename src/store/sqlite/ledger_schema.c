@@ -219,6 +219,9 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 #define CANDIDATE                                                                                  \
 	"o.op, o.account, o.token, o.state, o.reference, o.random, o.action, o.created_ms,"        \
 	" o.fingerprint "
+#define CANDIDATES_IN(state)                                                                       \
+	"SELECT " CANDIDATE "FROM operation o INDEXED BY operation_open"                           \
+	" WHERE o.state = " state " AND o.state < 5 AND o.op < ?1"
 
 /* Clients' attempts (ACTOR_CALLER) before operation ?1 and number ?2. */
 #define REQUESTS(index, filter)                                                                    \
@@ -359,8 +362,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_TOMBSTONES_FROM] = "SELECT op, hash, NULL FROM tombstone WHERE op >= ?1 ORDER BY op",
 	[SQL_TOMBSTONES_PURGE] = "DELETE FROM tombstone WHERE op BETWEEN ?1 AND ?2",
 	[SQL_LIST_ALL] = "SELECT " CANDIDATE "FROM operation o WHERE o.op < ?1 ORDER BY o.op DESC",
-	[SQL_LIST_OPEN] = "SELECT " CANDIDATE "FROM operation o INDEXED BY operation_open"
-			  " WHERE o.state = ?2 AND o.state < 5 AND o.op < ?1 ORDER BY o.op DESC",
+	[SQL_LIST_OPEN] = CANDIDATES_IN("?2") " ORDER BY o.op DESC",
+	[SQL_LIST_PENDING] = CANDIDATES_IN("2") " UNION ALL " CANDIDATES_IN(
+		"3") " UNION ALL " CANDIDATES_IN("4") " ORDER BY 1 DESC",
 	[SQL_LIST_TASK] = "SELECT " CANDIDATE "FROM attempt a INDEXED BY attempt_task"
 			  " CROSS JOIN operation o ON o.op = a.op"
 			  " WHERE a.task = ?2 AND a.task <> '' AND a.op < ?1 ORDER BY a.op DESC",

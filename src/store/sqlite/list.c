@@ -67,7 +67,8 @@ static sqlite3_stmt *candidates(struct ledger *ledger, const struct store_comman
 	if (command->list.filter_state && operation_is_open(command->list.filter_state))
 		return sql_bind(ledger, SQL_LIST_OPEN,
 				CELLS(COL(before), COL(command->list.filter_state)));
-	return sql_bind(ledger, SQL_LIST_ALL, CELLS(COL(before)));
+	return sql_bind(ledger, command->list.filter_blocking ? SQL_LIST_PENDING : SQL_LIST_ALL,
+			CELLS(COL(before)));
 }
 
 /* The newest operation below `before` that has the term; 0 if there is none. */
@@ -100,7 +101,7 @@ static int add_response(struct ledger *ledger, struct store_command *command, in
 	bool is_sealed = false;
 	int r = ledger->rows->operation_get(ledger, op, command->mem, &row);
 
-	if (r != 0 || (command->list.filter_blocking && ledger_blocks_nothing(ledger, &row)))
+	if (r != 0)
 		return r;
 	r = ledger->rows->answer_get(ledger, op, &row.answer, &is_sealed);
 	return r < 0 ? r : ledger_list_response(ledger, command, &row, is_sealed);
@@ -131,6 +132,13 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 	if (r == 0 && matches && command->list.filter_term) {
 		r = next_with_term(listing, command->list.filter_term, op + 1, &found);
 		matches = found == op;
+	}
+	if (r == 0 && matches && command->list.filter_blocking) {
+		struct store_operation bare = {.is_version_2 = true}; /* its rule is read later */
+
+		r = ledger->rows->operation_get(ledger, op, NULL, &bare);
+		bare.is_dispatched = bare.due_ms != 0;
+		matches = ledger_may_need_operator(ledger, &bare);
 	}
 	if (r == 0 && matches)
 		r = command->list.with_responses ? add_response(ledger, command, op)

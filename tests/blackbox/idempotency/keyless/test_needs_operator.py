@@ -132,6 +132,6 @@ def test_the_filter_keeps_to_the_account_and_rejects_other_values(start):
     gate, on = start()
     unknown(on('guarded'))
     assert person(gate, 'bob', 'operator').ask('/api/operations/count?needs_operator=true').json() == {'count': 0}
-    for query in ('needs_operator=false', 'needs_operator=true&state=queued'):
+    for query in ('needs_operator=false', 'needs_operator=true&state=completed'):
         response = gate.operator(f'/api/operations?{query}')
         assert response.status == 400 and 'needs_operator' in response.json()['detail']

@@ -1,0 +1,60 @@
+/* Turns an operation's `remedies` into commands that can be pasted (see pending_view.h). */
+#include "cli/view/pending_view.h"
+
+#include "base/terminal.h"
+
+static const struct {
+	const char *remedy, *purpose, *command, *arguments;
+} commands[] = {
+	{"approve", "To approve it:", "approve", ""},
+	{"deny", "To deny it:", "deny", " --why REASON"},
+	{"send", "To send it now:", "op send", " --why REASON"},
+	{"cancel", "To cancel it:", "op cancel", " --why REASON"},
+	{"resolve", "If it succeeded:", "op resolve", " --happened --why REASON"},
+	{"resolve", "If it ended without effect:", "op resolve", " --did-not --why REASON"},
+};
+
+static void append_commands(struct str remedy, struct str id, struct str options, struct buf *out)
+{
+	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+		if (!str_equal(remedy, str_from(commands[i].remedy)))
+			continue;
+		buf_printf(out, "  %s\n    counterfoil %s ", commands[i].purpose,
+			   commands[i].command);
+		terminal_append(out, id);
+		buf_printf(out, "%s%.*s\n", commands[i].arguments, STR_ARG(options));
+	}
+}
+
+void pending_view(const struct json_value *operation, struct str options, struct buf *out)
+{
+	const struct json_value *remedies = op_member(operation, "remedies");
+	struct str id = json_member_str(operation, "id");
+	struct str cause = json_member_str(operation, "stalled_by");
+
+	if (!op_count(remedies))
+		return;
+	buf_append_byte(out, '\n');
+	terminal_append(out, id);
+	buf_append_str(out, cause.len ? STR(" needs an operator: ") : STR(" is "));
+	terminal_append(out, cause.len ? cause : json_member_str(operation, "state"));
+	buf_append_str(out, op_member(operation, "job") ? STR(". Check its job at the upstream.\n")
+							: STR(".\n"));
+	for (size_t i = 0; i < op_count(remedies); i++) {
+		if (remedies->array.items[i]->type == JSON_STRING)
+			append_commands(remedies->array.items[i]->string, id, options, out);
+	}
+}
+
+void pending_view_list(const struct json_value *operations, struct str options, struct buf *out)
+{
+	size_t unknown = 0;
+
+	for (size_t i = 0; i < op_count(operations); i++) {
+		const struct json_value *operation = operations->array.items[i];
+
+		if (op_member(operation, "stalled_by") ||
+		    (op_member(operation, "remedies") && !unknown++))
+			pending_view(operation, options, out);
+	}
+}

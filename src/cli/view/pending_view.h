@@ -1,0 +1,13 @@
+/* The commands that end a pending operation. Each of them ends in `options`. */
+#ifndef CLI_PENDING_VIEW_H
+#define CLI_PENDING_VIEW_H
+
+#include "cli/view/op_view.h"
+
+/* Nothing for an operation that has ended, or that has a request in flight. */
+void pending_view(const struct json_value *operation, struct str options, struct buf *out);
+
+/* The same for a list, in which the first unknown operation stands for all of them. */
+void pending_view_list(const struct json_value *operations, struct str options, struct buf *out);
+
+#endif
