@@ -224,6 +224,7 @@ void api_count_operations(struct api_call *call);
 void api_probe(struct api_call *call);
 void api_permit_repeat(struct api_call *call);
 void api_release(struct api_call *call);
+void api_send(struct api_call *call);
 
 void api_list_locks(struct api_call *call);
 

@@ -122,6 +122,8 @@ static void answer_lost(struct api_call *call, const struct decision *decision)
 			 "only a completed one without a reference can be given one"},
 		[DECISION_RESPONSE] = {PROBLEM_NOT_RESOLVABLE,
 				       "its response and reference cannot be replaced"},
+		[DECISION_SEND] = {PROBLEM_NOT_SENDABLE,
+				   "only a background write that has left its queue can be sent"},
 	};
 	const struct store_operation *operation = &call->command.operation;
 	char detail[128];
@@ -163,11 +165,40 @@ void api_announce_decision(struct api_call *call, const struct decision *decisio
 		background_poke(gate);
 }
 
+/* Other writes have spent the budget that this one returned. */
+static void answer_over_budget(struct api_call *call)
+{
+	const struct store_rule_view *view = &call->command.view;
+	struct money asked = {.minor_units = view->spends};
+	char detail[256];
+
+	memcpy(asked.currency, view->currency, sizeof(asked.currency));
+	problem_budget_detail(PROBLEM_BUDGET_EXCEEDED, view, &asked, detail, sizeof(detail));
+	api_problem(call, PROBLEM_NOT_SENDABLE, detail);
+}
+
 static void decided(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
 	const struct deciding *deciding = call->state;
 
+	if (command->result == STORE_OVER_BUDGET) {
+		answer_over_budget(call);
+		return;
+	}
+	if (command->result == STORE_NO_BUDGET) {
+		api_problem(call, PROBLEM_NOT_SENDABLE,
+			    "Its budget has expired. Cancel it instead.");
+		return;
+	}
+	if (command->result == STORE_OTHER) {
+		api_problem(
+			call, PROBLEM_NOT_CANCELLABLE,
+			"Nothing was cancelled. --no-retry needs a write of a version 2 file, and "
+			"no running gateway of release 0.7.0 or earlier. Cancel it without that "
+			"option.");
+		return;
+	}
 	if (api_operation_failed(call))
 		return;
 	if (command->result == STORE_REUSED) {
@@ -238,6 +269,11 @@ static void decide(struct api_call *call, enum decision_kind kind)
 void api_cancel(struct api_call *call)
 {
 	decide(call, DECISION_CANCEL);
+}
+
+void api_send(struct api_call *call)
+{
+	decide(call, DECISION_SEND);
 }
 
 void api_resolve(struct api_call *call)

@@ -11,6 +11,7 @@
 #define APPROVAL  "/api/approvals/{operation}"
 
 static const struct api_member why[] = {{"why", true}, {0}};
+static const struct api_member cancel[] = {{"why", true}, {"no_retry", false}, {0}};
 static const struct api_member repeat[] = {
 	{"why", true}, {"allows", true}, {"free_key", false}, {0}};
 static const struct api_member snapshot[] = {{"step", true}, {0}};
@@ -181,9 +182,18 @@ static const struct api_endpoint endpoints[] = {
 		.path = OPERATION "/cancel",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,
-		.members = why,
+		.members = cancel,
 		.handler = api_cancel,
 		.summary = "cancel an unsent operation",
+	},
+	{
+		.method = "POST",
+		.path = OPERATION "/send",
+		.power = POWER_OPERATE,
+		.body = API_BODY_OBJECT,
+		.members = why,
+		.handler = api_send,
+		.summary = "send a background write that has left its queue",
 	},
 	{
 		.method = "POST",

@@ -19,7 +19,7 @@ enum { TEXT_MAX = 2000 }; /* bytes of a reason, and of a reference */
 static const char *const verbs[] = {
 	[DECISION_CANCEL] = "cancel",	  [DECISION_RESOLVE] = "resolve",
 	[DECISION_RELEASE] = "release",	  [DECISION_REFERENCE] = "reference",
-	[DECISION_RESPONSE] = "response",
+	[DECISION_RESPONSE] = "response", [DECISION_SEND] = "send",
 };
 
 const char *decision_kind_name(enum decision_kind kind)
@@ -79,6 +79,8 @@ const char *decision_read(enum decision_kind kind, const struct json_value *body
 		return "\"response\" requires \"happened\": true.";
 	if (!read_flag(body, "retry", false, &decision.may_retry)) /* unless said: never twice */
 		return "\"retry\" must be true or false: whether the client may retry.";
+	if (!read_flag(body, "no_retry", false, &decision.blocks_retries))
+		return "\"no_retry\" must be true or false: whether to block later retries.";
 	if (!read_epoch(body, &decision))
 		return "\"epoch\" must be the number of the upstream attempt to resolve.";
 	*out_decision = decision;
@@ -196,6 +198,8 @@ static struct store_command move_of(const struct decision *decision,
 		.move.event = event_of(decision),
 		.move.any_epoch = !decision->has_epoch,
 		.move.answer = decision->answer,
+		.move.resumes = decision->kind == DECISION_SEND,
+		.move.blocks_retries = decision->blocks_retries,
 		.move.only_amends =
 			decision->kind == DECISION_REFERENCE || decision->kind == DECISION_RESPONSE,
 		.move.schedule.next_ms =
@@ -223,7 +227,10 @@ static const char *deed_of(const struct decision *decision)
 	if (decision->kind == DECISION_RELEASE)
 		return "released its lock";
 	if (decision->kind == DECISION_CANCEL)
-		return "cancelled";
+		return decision->blocks_retries ? "cancelled, and is not to be sent again"
+						: "cancelled";
+	if (decision->kind == DECISION_SEND)
+		return "queued it again";
 	if (decision->kind == DECISION_REFERENCE)
 		return "added the reference";
 	if (decision->kind == DECISION_RESPONSE)
@@ -241,6 +248,8 @@ static enum outcome outcome_of(const struct decision *decision, enum operation_s
 {
 	if (decision->kind == DECISION_RELEASE)
 		return state == STATE_UNKNOWN ? OUTCOME_UNKNOWN : OUTCOME_RUNNING;
+	if (decision->kind == DECISION_SEND)
+		return OUTCOME_QUEUED;
 	switch (event_of(decision)) {
 	case EVENT_FOUND_DONE:
 		return OUTCOME_CREATED;

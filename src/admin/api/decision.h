@@ -20,13 +20,15 @@ enum decision_kind {
 	DECISION_REFERENCE, /* for a completed one that has none */
 	DECISION_RESPONSE,  /* likewise */
 	DECISION_PROBE,	    /* to let the probe of an unknown one decide; it is only read */
+	DECISION_SEND,	    /* a suspended one */
 };
 
 struct decision {
 	enum decision_kind kind;
-	bool has_happened; /* resolve: the service acted */
-	bool may_retry;	   /* resolve, if it did not: its caller may send it again */
-	bool has_epoch;	   /* it is about this sending; else about whichever was the last */
+	bool has_happened;   /* resolve: the service acted */
+	bool may_retry;	     /* resolve, if it did not: its caller may send it again */
+	bool blocks_retries; /* cancel: it keeps its business key */
+	bool has_epoch;	     /* it is about this sending; else about whichever was the last */
 	uint32_t epoch;
 	struct str why;
 	struct str reference;		   /* what the service calls the effect; or empty */
@@ -39,7 +41,7 @@ struct decision {
 	struct str job_state;		   /* of that job; or empty */
 };
 
-/* Its verb: "cancel", "resolve", "release", "reference", "response". */
+/* Its verb: "cancel", "resolve", "release", "reference", "response", "send". */
 const char *decision_kind_name(enum decision_kind kind);
 
 /*

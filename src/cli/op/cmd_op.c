@@ -385,10 +385,11 @@ static const struct command command_show = {
 
 /* -- cancel ------------------------------------------------------------------------ */
 
-enum { CANCEL_WHY };
+enum { CANCEL_WHY, CANCEL_NO_RETRY };
 
 static const struct command_option cancel_options[] = {
 	{"--why", "TEXT", "reason, stored with the operation"},
+	{"--no-retry", NULL, "also refuse later requests with its business key"},
 	ADMIN_OPTIONS,
 };
 
@@ -403,7 +404,8 @@ static int decide(const struct command_call *call, const char *after_id, struct 
 }
 
 /* A decision that is nothing but its reason. */
-static int decide_why(const struct command_call *call, const char *after_id, const char *why)
+static int decide_why(const struct command_call *call, const char *after_id, const char *why,
+		      bool blocks_retries)
 {
 	struct json_writer writer;
 	struct buf body;
@@ -413,6 +415,10 @@ static int decide_why(const struct command_call *call, const char *after_id, con
 	json_open_object(&writer);
 	json_name(&writer, "why");
 	json_text(&writer, why);
+	if (blocks_retries) {
+		json_name(&writer, "no_retry");
+		json_boolean(&writer, true);
+	}
 	json_close_object(&writer);
 	return decide(call, after_id, &body);
 }
@@ -422,20 +428,54 @@ static int run_cancel(const struct command_call *call)
 	if (!call->options[CANCEL_WHY])
 		return command_misused(call->command,
 				       "--why is required: give the reason for cancelling");
-	return decide_why(call, "/cancel", call->options[CANCEL_WHY]);
+	return decide_why(call, "/cancel", call->options[CANCEL_WHY],
+			  call->options[CANCEL_NO_RETRY] != NULL);
 }
 
 static const struct command command_cancel = {
 	.name = "op cancel",
 	.summary = "cancels an operation that has not been sent",
-	.usage = "OP --why TEXT [--json]",
+	.usage = "OP [--no-retry] --why TEXT [--json]",
 	.text = "Only an operation that is queued or awaiting approval can be cancelled. For an\n"
-		"unknown operation, check the outcome at the upstream and use op resolve.\n",
+		"unknown operation, check the outcome at the upstream and use op resolve.\n\n"
+		"With a version 2 business key, a retry that is waiting gets 403, and a later one\n"
+		"is a new write. --no-retry blocks those too, until op repeat --free-key.\n",
 	.options = cancel_options,
 	.option_count = sizeof(cancel_options) / sizeof(cancel_options[0]),
 	.operands_min = 1,
 	.operands_max = 1,
 	.run = run_cancel,
+};
+
+/* -- send -------------------------------------------------------------------------- */
+
+static const struct command_option send_options[] = {
+	{"--why", "TEXT", "why it is still wanted, stored with the operation"},
+	ADMIN_OPTIONS,
+};
+
+static int run_send(const struct command_call *call)
+{
+	if (!call->options[0])
+		return command_misused(call->command,
+				       "--why is required: say why the write is still wanted");
+	return decide_why(call, "/send", call->options[0], false);
+}
+
+static const struct command command_send = {
+	.name = "op send",
+	.summary = "sends a background write that has left its queue",
+	.usage = "OP --why TEXT [--json]",
+	.text = "A version 2 write leaves its queue after a 401, or if a probe proves it absent\n"
+		"after op release. This queues the stored request again, with its approval and\n"
+		"credential. Only its client's retry can bring a new credential.\n\n"
+		"Check first that the client has not made the write under another key, and that\n"
+		"it would not undo a later write.\n",
+	.options = send_options,
+	.option_count = sizeof(send_options) / sizeof(send_options[0]),
+	.operands_min = 1,
+	.operands_max = 1,
+	.run = run_send,
 };
 
 /* -- reference --------------------------------------------------------------------- */
@@ -605,7 +645,7 @@ static int run_release(const struct command_call *call)
 	if (!call->options[RELEASE_WHY])
 		return command_misused(call->command,
 				       "--why is required: explain why releasing the lock is safe");
-	return decide_why(call, "/release", call->options[RELEASE_WHY]);
+	return decide_why(call, "/release", call->options[RELEASE_WHY], false);
 }
 
 static const struct command command_release = {
@@ -625,15 +665,25 @@ static const struct command command_release = {
 };
 
 static const struct command *const op_commands[] = {
-	&command_list,	 &command_show,	      &command_op_explain, &command_op_probe,
-	&command_cancel, &command_op_resolve, &command_op_repeat,  &command_reference,
-	&command_locks,	 &command_release,    &command_runs,	   NULL,
+	&command_list,
+	&command_show,
+	&command_op_explain,
+	&command_op_probe,
+	&command_cancel,
+	&command_send,
+	&command_op_resolve,
+	&command_op_repeat,
+	&command_reference,
+	&command_locks,
+	&command_release,
+	&command_runs,
+	NULL,
 };
 
 const struct command command_op = {
 	.name = "op",
 	.summary = "inspects and manages operations and locks",
-	.usage = "list|show|explain|probe|cancel|resolve|repeat|reference|locks|release|runs "
+	.usage = "list|show|explain|probe|cancel|send|resolve|repeat|reference|locks|release|runs "
 		 "[OPTIONS]",
 	.commands = op_commands,
 };
