@@ -56,8 +56,8 @@ class Bank(RemoteServer):
             status, body = self.write(exchange.request)
         if status == LOST:
             return exchange.close()
-        if status == 429:
-            return exchange.answer(429, [('Content-Type', 'application/json')], json.dumps(body).encode())
+        if status in (401, 429):
+            return exchange.answer(status, [('Content-Type', 'application/json')], json.dumps(body).encode())
         result = {'content': [{'type': 'text', 'text': json.dumps(body)}], 'structuredContent': body}
         self.send(exchange, message(id=call['id'], result=result | ({'isError': True} if status >= 400 else {})))
 

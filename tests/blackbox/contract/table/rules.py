@@ -436,6 +436,34 @@ def cancellation_frees_the_key(job):
     assert job.is_refused('approval-pending').operation != first.operation
 
 
+@row(approval=ALWAYS)
+def cancellation_can_block_retries(job):
+    first = job.is_refused('approval-pending')
+    job.operate('op', 'cancel', first.operation, '--no-retry', '--why', 'a mistake')
+    job.is_refused('write-blocked', 'cancelled', '--free-key', attempt=2)
+    job.is_refused('write-blocked', amount=50)
+    job.free(first)
+    job.is_refused('approval-pending')
+
+
+@row(approval=ALWAYS, failed_when=IF_DECLINED)
+def background_failure_is_reported_once(job):
+    decline = job.bank.will(201, DECLINED)
+    job.approve(first := job.is_refused('approval-pending'))
+    eventually(lambda: job.show(first)['state'] == 'failed')
+    assert job.request(0).body == decline.body
+    assert job.is_refused('approval-pending').operation != first.operation
+
+
+@row('headers', approval=ALWAYS)
+def approval_outlasts_a_401(job):
+    job.bank.will(401)
+    job.approve(first := job.is_refused('approval-pending'))
+    eventually(lambda: not job.show(first)['dispatched'])
+    succeeds(job)
+    assert (job.writes(), job.show(first)['state']) == (2, 'completed')
+
+
 @row('headers')
 def rate_limited_write_is_sent_again(job):
     job.gets(429)
