@@ -4,8 +4,9 @@ import json
 
 import pytest
 
-from harness.gate import ON_POSTGRES, config
+from harness.gate import config
 from harness.people import Person
+from harness.postgres import ON_POSTGRES
 from harness.rules import op, said
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
