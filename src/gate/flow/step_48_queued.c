@@ -48,10 +48,9 @@ enum step step_queued_or_wait(struct request *request)
 enum step request_look(struct request *request)
 {
 	/* A named key may have led to the operation of another credential. */
-	struct str account =
-		(request->named && request->is_reuse) || (request->declared && !request->is_maker)
-			? request->command.operation.account
-			: request->account;
+	struct str account = (request->named && request->is_reuse) || request->declared
+				     ? request->command.operation.account
+				     : request->account;
 	bool acknowledges =
 		request->command.operation.is_unacknowledged && request_is_acknowledged(request);
 
