@@ -242,6 +242,18 @@ static int make_pass(struct load *load, char *why, size_t why_size)
 	return load->index.revision == revision ? give_definitions(load) : STORE_LOST;
 }
 
+/* A setting that release 0.7.0 does not have; or NULL. */
+static const char *find_setting_after_0_7(const struct settings *settings)
+{
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (rule_is_by_idempotency_key(&settings->actions[i].unique))
+			return "the idempotency key in unique.by";
+		if (settings->actions[i].downstream_key.from == KEY_FROM_CLIENT)
+			return "downstream_key.from: client";
+	}
+	return NULL;
+}
+
 int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
 		 size_t why_size)
 {
@@ -254,6 +266,16 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 			 "earlier, which would not find its keys; upgrade every gateway on this "
 			 "database with the version 1 file first (the table counterfoil.gateway "
 			 "lists them, and a killed one counts for 8 seconds)");
+		return SETTINGS_WRONG;
+	}
+	if (find_setting_after_0_7(settings) && peers_status(gate).up_to_0_7) {
+		snprintf(why, why_size,
+			 "a file with %s does not load beside a live gateway of release 0.7.0; "
+			 "upgrade every "
+			 "gateway on this database first (the table counterfoil.gateway lists "
+			 "them, and a "
+			 "killed one counts for 8 seconds)",
+			 find_setting_after_0_7(settings));
 		return SETTINGS_WRONG;
 	}
 	load = calloc(1, sizeof(*load));
