@@ -232,14 +232,22 @@ static bool has_match(const struct text_list *patterns, struct str name)
 	return false;
 }
 
+static uint8_t is_vendors_cookie(struct str name)
+{
+	return name_is_among(name, VENDOR_ROUTING_COOKIES) ||
+	       name_is_among(name, analytics_cookies);
+}
+
 bool header_is_ignored(const struct settings *settings, struct header_name name)
 {
+	static _Thread_local struct name_cache cache;
 	const struct text_list *headers = &settings->tokens.ignore_headers;
 
 	if (header_is_parameter(name))
 		return has_match(headers, str_from_index(name.text, 1));
 	if (name.kind == HEADER_COOKIE)
 		return has_match(headers, STR("Cookie")) ||
-		       has_match(&settings->tokens.ignore_cookies, name.text);
+		       has_match(&settings->tokens.ignore_cookies, name.text) ||
+		       name_cache_get(&cache, name.text, is_vendors_cookie);
 	return has_match(headers, name.kind == HEADER_PREFERENCE ? STR("Prefer") : name.text);
 }

@@ -19,7 +19,8 @@ bool header_is_transport(struct header_name name);
 /* Is it a second factor, such as X-TOTP, that needs a new value for each attempt? */
 bool header_is_single_use(const struct settings *settings, struct header_name name);
 
-/* Is it listed in tokens.ignore_headers or tokens.ignore_cookies? */
+/* Is it listed in tokens.ignore_headers or tokens.ignore_cookies, or is it a vendor's routing or
+ * analytics cookie? */
 bool header_is_ignored(const struct settings *settings, struct header_name name);
 
 /* Is it a credential from the query? Its name then starts with "?". */

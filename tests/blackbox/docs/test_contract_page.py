@@ -150,6 +150,7 @@ def test_callers(open_shop, same_user):
         'An API key that is bound to another task': [({}, shop.api_key('shop', task='another'))],
         'Another bearer token or session cookie': [({}, header('Authorization', 'Bearer second')),
                                                    ({}, header('Cookie', 'session=b'))],
+        'Another routing or analytics cookie': [({}, header('Cookie', 'session=a; AWSALB=1; _ga=2'))],
         'A new JWT or Basic password for the same user': users('ann'),
         'A JWT or Basic authentication for another user': users('bob'),
         'No credential, although the first had one': [({}, {'headers': {'Authorization': None, 'Cookie': None}})],
