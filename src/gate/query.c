@@ -1,6 +1,7 @@
 /* Paths and queries of the gate's own resources. */
 #include "gate/query.h"
 
+#include "config/settings.h"
 #include "core/command/timestamp.h"
 #include "core/query.h"
 
@@ -96,6 +97,26 @@ static const char *read_texts(struct str query, bool may_choose_account, struct 
 				    "account must be a percent-encoded account ID.",
 				    &command->page.filter_account);
 	return wrong;
+}
+
+struct str query_key_parameter(const struct settings *settings, struct str query)
+{
+	struct str unused;
+
+	return settings_is_version_2(settings) && query_find(query, STR("business_key"), &unused) &&
+			       !query_find(query, STR("token"), &unused)
+		       ? STR("business_key")
+		       : STR("token");
+}
+
+const char *query_business_key(const struct settings *settings, struct str query, struct arena *mem,
+			       struct str *out_key)
+{
+	if (str_equal(query_key_parameter(settings, query), STR("token")))
+		return NULL;
+	return read_filter(query, STR("business_key"), mem,
+			   "business_key must be the percent-encoded value of a business key.",
+			   out_key);
 }
 
 static const char *read_state(struct str query, struct arena *mem, struct store_command *command)

@@ -68,15 +68,6 @@ static bool add_keys(const struct settings *settings, struct str text,
 	return true;
 }
 
-static int64_t key_term(const struct vault *vault, struct str text, const struct json_value *array)
-{
-	struct business_key key = {.count = array ? array->array.count : 0};
-
-	if (key.count > 1 && key.count <= RULE_PARTS_MAX && split_parts(text, array, &key))
-		return search_key_term(vault, key.parts, key.count);
-	return search_key_term(vault, &text, 1);
-}
-
 bool api_filter_business_key(const struct gate *gate, struct str text, struct arena *mem,
 			     struct store_list *list)
 {
@@ -94,7 +85,7 @@ bool api_filter_business_key(const struct gate *gate, struct str text, struct ar
 			return false;
 	}
 	list->filter_business = keys ? keys : &matches_nothing;
-	list->filter_business_term = key_term(gate->vault, text, array);
+	list->filter_business_term = search_key_term_of_text(gate->vault, text, mem);
 	return true;
 }
 

@@ -23,6 +23,7 @@
 #include "gate/caller/tenant.h"
 #include "gate/credential/credential.h"
 #include "gate/headers.h"
+#include "gate/query.h"
 
 #include <stdlib.h>
 
@@ -142,7 +143,8 @@ static void add_headers(struct found *found, const struct settings *settings,
  * The parameter's name does not count. In the list of operations the first `token` is the
  * idempotency key, so a caller that writes with ?token= adds a second one there, or ?access_token=.
  */
-static int add_query(struct found *found, struct exchange *exchange)
+static int add_query(struct found *found, const struct settings *settings,
+		     struct exchange *exchange)
 {
 	bool expects_key = str_equal(exchange->request.parts.path, STR("/.counterfoil/operations"));
 	struct str rest = exchange->request.parts.query, name, value;
@@ -152,7 +154,8 @@ static int add_query(struct found *found, struct exchange *exchange)
 		if (text_unescape_all(pair.name, &exchange->mem, &name) != 0 ||
 		    text_unescape_all(pair.value, &exchange->mem, &value) != 0)
 			return FAIL_MEMORY;
-		if (expects_key && str_equal(name, STR("token")))
+		if (expects_key &&
+		    str_equal(name, query_key_parameter(settings, exchange->request.parts.query)))
 			expects_key = false;
 		else if (name_is_account_credential(name))
 			add(found, 'q', STR(""), value);
@@ -212,7 +215,7 @@ static int find_all(struct found *found, const struct settings *settings, struct
 		size_t before = found->count;
 
 		buf_init(&found->query, 2 * request->parts.query.len + 1);
-		r = add_query(found, exchange);
+		r = add_query(found, settings, exchange);
 		evidence->is_in_query = found->count > before || found->signatures;
 		if (found->signatures) /* signing again changes other parameters: a time, a nonce */
 			buf_clear(&found->query);

@@ -14,8 +14,11 @@
 #include "gate/caller/access.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/header_check.h"
+#include "gate/flow/declared/status.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
+
+enum { HOLDERS_MAX = 50 }; /* of one value, in any action, path and account */
 
 static void ask(struct inquiry *inquiry, store_done done)
 {
@@ -326,6 +329,48 @@ static bool withhold_forbidden(struct inquiry *inquiry)
 	return false;
 }
 
+static void holders_listed(struct store_command *holders)
+{
+	struct inquiry *inquiry = holders->owner;
+
+	inquiry->command.result = holders->result;
+	if (failed(inquiry))
+		return;
+	for (size_t i = 0; i < holders->list.found_count; i++) {
+		if (!declared_status_is_others(inquiry, &holders->list.found[i]))
+			continue;
+		inquiry->refuse(inquiry, PROBLEM_OTHER_CALLER,
+				"The write with this business key was made by another account, "
+				"task or credential, and "
+				"may have executed. Ask with its API key and credential, or ask an "
+				"operator for its outcome.");
+		return;
+	}
+	show(inquiry);
+}
+
+/* The caller has no write with its business key, but another caller may. */
+static void list_holders(struct inquiry *inquiry)
+{
+	struct store_command *holders = arena_alloc(inquiry->mem, sizeof(*holders));
+
+	if (!holders) {
+		inquiry->refuse(inquiry, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
+		return;
+	}
+	*holders = (struct store_command){
+		.kind = STORE_LIST,
+		.mem = inquiry->mem,
+		.done = holders_listed,
+		.owner = inquiry,
+		.page.limit = HOLDERS_MAX,
+		.list = {.filter_term = inquiry->command.list.filter_term,
+			 .filter_action = inquiry->command.list.filter_action,
+			 .filter_keys = KEYS_HELD},
+	};
+	gate_ask(&inquiry->worker->station, holders);
+}
+
 /* An empty result for a key would suggest that the write never arrived. */
 static void listed(struct store_command *command)
 {
@@ -340,7 +385,13 @@ static void listed(struct store_command *command)
 	}
 	if (command->result == 0 && command->list.filter_token.len && command->list.withheld_count)
 		command->result = STORE_WITHHELD;
-	if (!failed(inquiry))
+	if (failed(inquiry))
+		return;
+	if (inquiry->business_key.len && !declared_status_select(inquiry) &&
+	    !command->page.has_more &&
+	    operation_id_equal(&command->page.before, &(struct operation_id){0}))
+		list_holders(inquiry);
+	else
 		show(inquiry);
 }
 
@@ -425,8 +476,12 @@ void inquiry_list(struct inquiry *inquiry)
 	if (inquiry->caller.task.len && !inquiry->command.list.filter_token.len)
 		inquiry->command.list.filter_task = inquiry->caller.task; /* it has an index */
 	inquiry->command.page.filter_account = inquiry->caller.account;
-	if (admit(inquiry))
+	if (!admit(inquiry))
+		return;
+	if (declared_status_add_filters(inquiry) == 0)
 		ask(inquiry, listed);
+	else
+		inquiry->refuse(inquiry, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 }
 
 void inquiry_gone(struct inquiry *inquiry)

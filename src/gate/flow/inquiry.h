@@ -17,6 +17,7 @@ struct inquiry {
 	struct arena *mem;
 	struct caller caller;		 /* authenticated, with POWER_CALL */
 	struct operation_id id;		 /* to find or cancel */
+	struct str business_key;	 /* to list; see search_key_term_of_text(). Or empty */
 	const struct http_field *fields; /* the caller's headers, compared with each operation's */
 	size_t field_count;
 	struct str target; /* its query may hold a credential; may be empty */

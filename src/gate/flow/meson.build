@@ -4,6 +4,7 @@ sources += files(
   'declared/earlier_version_1.c',
   'declared/read.c',
   'declared/refusal.c',
+  'declared/status.c',
   'flow.c',
   'inbox.c',
   'inquiry.c',

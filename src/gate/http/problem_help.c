@@ -59,7 +59,12 @@ static void write_usage(struct buf *body, const struct settings *settings)
 		buf_append_str(body, STR("; after that, retries are rejected (410) for another "));
 		buf_append_duration(body, settings->tokens.tombstones_ms);
 	}
-	buf_append_str(body, STR(".\n\nStatus API\n\nGET /.counterfoil/operations?token=KEY\nGET "
+	buf_append_str(body, STR(".\n\nStatus API\n\n"));
+	if (settings_is_version_2(settings))
+		buf_append_str(
+			body,
+			STR("GET /.counterfoil/operations?business_key=VALUE[&action=NAME]\n"));
+	buf_append_str(body, STR("GET /.counterfoil/operations?token=KEY\nGET "
 				 "/.counterfoil/operations/{id}[?wait=N]\nGET "
 				 "/.counterfoil/operations/{id}/response\nPOST "
 				 "/.counterfoil/operations/{id}/cancel\n\nErrors, with HTTP status "

@@ -177,11 +177,14 @@ static void answer_list(struct inquiry *inquiry)
 
 static void list(struct inquiry *inquiry)
 {
+	struct str query = exchange_of(inquiry)->request.parts.query;
 	const char *wrong;
 
 	inquiry->command = (struct store_command){.kind = STORE_LIST};
-	wrong = query_list(exchange_of(inquiry)->request.parts.query, false, inquiry->mem,
-			   &inquiry->command);
+	wrong = query_list(query, false, inquiry->mem, &inquiry->command);
+	if (!wrong)
+		wrong = query_business_key(inquiry->generation->settings, query, inquiry->mem,
+					   &inquiry->business_key);
 	if (wrong) {
 		answer_problem(inquiry, PROBLEM_QUERY_MALFORMED, wrong);
 		return;

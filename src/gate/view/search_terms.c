@@ -51,6 +51,23 @@ int64_t search_key_term(const struct vault *vault, const struct str *parts, size
 	return (int64_t)(bytes_to_u64(hasher_result(&hasher).bytes) | 1);
 }
 
+int64_t search_key_term_of_text(const struct vault *vault, struct str text, struct arena *mem)
+{
+	struct str parts[RULE_PARTS_MAX];
+	struct json_error unused;
+	struct json_value *list;
+	bool is_list = json_read(text, &json_limits_default, mem, &list, &unused) == 0 &&
+		       list->type == JSON_ARRAY && list->array.count > 1 &&
+		       list->array.count <= RULE_PARTS_MAX;
+
+	for (size_t i = 0; is_list && i < list->array.count; i++) {
+		is_list = list->array.items[i]->type == JSON_STRING;
+		parts[i] = is_list ? list->array.items[i]->string : STR("");
+	}
+	return is_list ? search_key_term(vault, parts, list->array.count)
+		       : search_key_term(vault, &text, 1);
+}
+
 void search_key_add(const struct vault *vault, const struct action *action,
 		    const struct rule_unique *unique, const struct str *parts, struct key_terms *to)
 {

@@ -17,6 +17,9 @@ int64_t search_term(const struct vault *vault, struct str text);
 /* For a whole business key, whose parts are joined by commas. It is case-sensitive. Never 0. */
 int64_t search_key_term(const struct vault *vault, const struct str *parts, size_t count);
 
+/* The same for a query: the parts are separated by commas, or are a JSON array of strings. */
+int64_t search_key_term_of_text(const struct vault *vault, struct str text, struct arena *mem);
+
 /* The terms of a write's business keys: those of its pattern and of its action. */
 struct key_terms {
 	int64_t terms[2 * (RULE_PARTS_MAX + 1)];

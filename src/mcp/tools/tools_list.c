@@ -34,6 +34,10 @@ static const char status_tool[] = JSON({
 			"wait": {"type": "number", "description": "Seconds to wait for its end."}},
 		"additionalProperties": false}});
 
+static const char business_key_argument[] = JSON({
+	"type": "string",
+	"description": "Or its business key, such as an invoice ID. Join several parts by commas."});
+
 static const char cancel_tool[] = JSON({
 	"name": "counterfoil_cancel",
 	"description": "Cancels one of your writes that is queued or awaits approval.",
@@ -214,7 +218,11 @@ struct str mcp_tools_list(struct mcp_call *call)
 	}
 	if (request.len)
 		json_raw(&json, request);
-	json_raw(&json, str_from(status_tool));
+	json_raw(&json, mcp_call_is_version_2(call)
+				? span_put(&call->editor, str_from(status_tool),
+					   SPAN_PATH("inputSchema", "properties", "business_key"),
+					   str_from(business_key_argument))
+				: str_from(status_tool));
 	json_raw(&json, str_from(cancel_tool));
 	json_close_array(&json);
 	json_close_object(&json);

@@ -121,6 +121,16 @@ static void on_key_listed(struct inquiry *inquiry)
 	find(inquiry);
 }
 
+/* Several actions, paths or attempts can have one value, so only a single write is shown in full.
+ */
+static void on_business_key_listed(struct inquiry *inquiry)
+{
+	if (inquiry->command.list.found_count == 1)
+		on_key_listed(inquiry);
+	else
+		respond(inquiry);
+}
+
 static void start_check(const struct inquiry *inquiry, struct credential_check *check)
 {
 	mcp_request_check(inquiry->owner, check);
@@ -202,7 +212,10 @@ static void with_operation(struct inquiry *inquiry, void (*then)(struct inquiry 
 void mcp_status_begin(struct mcp_call *call)
 {
 	struct str key = argument(call, "token"), id = argument(call, "operation");
-	struct status *status = begin(call, SPAN_PATH("operation", "token", "wait"));
+	struct str business_key = argument(call, "business_key");
+	struct status *status =
+		begin(call, SPAN_PATH("operation", "token", "wait",
+				      mcp_call_is_version_2(call) ? "business_key" : NULL));
 	struct inquiry *inquiry;
 	int64_t wait_ms;
 
@@ -213,6 +226,11 @@ void mcp_status_begin(struct mcp_call *call)
 	    (key.len && (id.len || !span_opens(key, '"')))) {
 		refuse(inquiry, PROBLEM_REQUEST_MALFORMED,
 		       "Give either operation or token as a string, and wait in seconds.");
+		return;
+	}
+	if (business_key.len && (key.len || id.len || !span_opens(business_key, '"'))) {
+		refuse(inquiry, PROBLEM_REQUEST_MALFORMED,
+		       "Give business_key as a string, without operation or token.");
 		return;
 	}
 	if (wait_ms > inquiry->generation->settings->tokens.max_wait_ms)
@@ -226,7 +244,10 @@ void mcp_status_begin(struct mcp_call *call)
 		(struct store_command){.kind = STORE_LIST,
 				       .page.limit = NEWEST,
 				       .list.filter_token = span_text(&call->editor, key)};
-	inquiry->answer = key.len ? on_key_listed : respond;
+	inquiry->business_key = span_text(&call->editor, business_key);
+	inquiry->answer = key.len	     ? on_key_listed
+			  : business_key.len ? on_business_key_listed
+					     : respond;
 	inquiry_list(inquiry);
 }
 

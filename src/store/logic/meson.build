@@ -9,6 +9,7 @@ sources += files(
   'keys/former_keys.c',
   'keys/forwarded_keys.c',
   'keys/freed_keys.c',
+  'keys/listed_keys.c',
   'keys/named_keys.c',
   'keys/old_keys.c',
   'keys/origin.c',

@@ -1,6 +1,8 @@
 /* STORE_LIST: the most selective index yields candidates, and all filters are applied to each. */
 #include "store/postgres/ledger.h"
 
+#include "store/logic/keys/listed_keys.h"
+
 /*
  * $1, $2 key range; $3 candidates at most; $4 page size; $5 account; $6 idempotency key; $7 state;
  * $8 action; $9, $10 time range; $11 reference; $12 task; $13 run; $14 business key hashes;
@@ -72,7 +74,7 @@ static const char *choose_query(const struct store_command *command)
 
 struct search {
 	int64_t from, before;
-	struct str account;
+	struct str account, token;
 	struct pg_array hashes;
 };
 
@@ -108,29 +110,15 @@ static int hash_business_key(struct pg_connection *db, const struct business_key
 	return count < 0 ? count : 0;
 }
 
-/* STORE_ABSENT: nothing can match. */
-static int narrow(struct ledger *ledger, const struct store_command *command, struct search *search)
+static void narrow(const struct store_command *command, struct search *search)
 {
 	int64_t op = id_op(&command->page.before);
-	int r;
 
 	search->from = id_first_op_at(command->list.filter_from_ms);
 	search->before =
 		id_first_op_at(command->list.filter_to_ms ? command->list.filter_to_ms : INT64_MAX);
 	if (op && op < search->before)
 		search->before = op;
-	if (!command->list.filter_token.len || !search->account.len)
-		return 0;
-	r = ledger->rows->find_token(ledger, search->account, command->list.filter_token, &op);
-	if (r == STORE_ABSENT) {
-		r = ledger_find_legacy(ledger, command, command->list.filter_token, &op);
-		search->account = command->caller.legacy_account;
-	}
-	if (r != 0 || op >= search->before)
-		return r < 0 ? r : STORE_ABSENT;
-	search->from = op;
-	search->before = op + 1;
-	return 0;
 }
 
 static int add_operation(struct ledger *ledger, struct store_command *command, int64_t op)
@@ -195,12 +183,12 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 	int count = pg_query_hits(
 		pg, choose_query(command),
 		PG_VALUES(PG(search->from), PG(search->before), PG_NUM(STORE_SCAN_MAX),
-			  PG_NUM(command->page.limit), PG(search->account),
-			  PG(command->list.filter_token), PG(command->list.filter_state),
-			  PG(command->list.filter_action), PG(command->list.filter_from_ms),
-			  PG(command->list.filter_to_ms), PG(command->list.filter_reference),
-			  PG(command->list.filter_task), PG(command->list.filter_run),
-			  PG(search->hashes), PG(command->list.filter_term),
+			  PG_NUM(command->page.limit), PG(search->account), PG(search->token),
+			  PG(command->list.filter_state), PG(command->list.filter_action),
+			  PG(command->list.filter_from_ms), PG(command->list.filter_to_ms),
+			  PG(command->list.filter_reference), PG(command->list.filter_task),
+			  PG(command->list.filter_run), PG(search->hashes),
+			  PG(command->list.filter_term),
 			  PG_NUM(command->list.filter_blocking ? pg->base.now_ms : 0),
 			  PG(command->list.filter_fingerprint),
 			  PG(command->list.filter_business_term)),
@@ -225,17 +213,45 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 	return r;
 }
 
+/* Each of the key's few operations is a range of its own. */
+static int fill_page_of_key(struct pg_ledger *pg, struct store_command *command,
+			    struct search *search)
+{
+	struct listed_key key = {.op = search->before};
+	int r = 0;
+
+	for (size_t i = 0; i < command->list.replayed_key_count; i++)
+		pg_want(pg, TABLE_ALIAS, (union pg_key){command->list.replayed_keys[i]},
+			pg->is_writing);
+	if (command->list.replayed_key_count)
+		r = pg_load(pg);
+	while (r == 0 && (r = listed_keys_next(&pg->base, command, key.op, &key)) == 0 && key.op) {
+		command->page.has_more = command->list.found_count == command->page.limit;
+		if (command->page.has_more) {
+			id_make(key.op + 1, 0, &command->page.next_before);
+			break;
+		}
+		*search =
+			(struct search){key.op, key.op + 1, key.account, key.token, search->hashes};
+		r = fill_page(pg, command, search);
+	}
+	return r;
+}
+
 int pg_search(struct pg_ledger *pg, struct store_command *command)
 {
-	struct search search = {.account = command->page.filter_account};
-	int r = narrow(&pg->base, command, &search);
+	struct search search = {.account = command->page.filter_account,
+				.token = command->list.filter_token};
+	int r = 0;
 
+	narrow(command, &search);
 	pg_array_reset(&search.hashes, PG_HASH);
 	for (const struct business_key *key = command->list.filter_business; r == 0 && key;
 	     key = key->next)
 		r = hash_business_key(&pg->writer.db, key, &search);
 	if (r == 0)
-		r = fill_page(pg, command, &search);
+		r = search.token.len && search.account.len ? fill_page_of_key(pg, command, &search)
+							   : fill_page(pg, command, &search);
 	buf_fini(&search.hashes.bytes);
 	return r < 0 ? r : 0;
 }

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "core/rules/downstream_key.h"
+#include "store/logic/keys/listed_keys.h"
 #include "store/sqlite/search.h"
 
 #include <stdlib.h>
@@ -15,9 +16,8 @@ struct listing {
 	struct store_command *command;
 	int64_t from, before; /* the range of keys that is left */
 	size_t scanned;
-	struct str account; /* the filter, or the legacy account that has the idempotency key */
+	struct listed_key key; /* the filters; with both, as they apply to the next operation */
 	struct search text, business;
-	int64_t known;	  /* the one operation with that account and key */
 	int64_t window;	  /* scans stop at this key */
 	int64_t until_us; /* the end of this slice */
 };
@@ -43,8 +43,7 @@ static bool candidate_matches(sqlite3_stmt *row, const struct listing *listing)
 	const struct store_command *command = listing->command;
 	int64_t created_ms = sqlite3_column_int64(row, 7);
 
-	return column_is(row, 1, listing->account) &&
-	       column_is(row, 2, command->list.filter_token) &&
+	return column_is(row, 1, listing->key.account) && column_is(row, 2, listing->key.token) &&
 	       (!command->list.filter_state ||
 		sqlite3_column_int(row, 3) == (int)command->list.filter_state) &&
 	       column_is(row, 6, command->list.filter_action) &&
@@ -197,13 +196,8 @@ static int begin_lookup(struct listing *listing)
 	struct str token = command->list.filter_token;
 	int r = 0;
 
-	if (token.len && listing->account.len) {
-		r = ledger->rows->find_token(ledger, listing->account, token, &listing->known);
-		if (r == STORE_ABSENT) {
-			r = ledger_find_legacy(ledger, command, token, &listing->known);
-			listing->account =
-				r == 0 ? command->caller.legacy_account : listing->account;
-		}
+	if (token.len && listing->key.account.len) {
+		r = listed_keys_next(ledger, command, listing->before, &listing->key);
 	} else if (token.len) {
 		r = search_text(&listing->text, SEARCH_TOKEN, token);
 	} else if (command->list.filter_reference.len == DOWNSTREAM_KEY_TEXT) {
@@ -212,7 +206,7 @@ static int begin_lookup(struct listing *listing)
 	}
 	if (r >= 0 && command->list.filter_business)
 		r = search_business(ledger, &listing->business, command->list.filter_business,
-				    listing->account);
+				    listing->key.account);
 	return r < 0 ? r : 0;
 }
 
@@ -221,12 +215,12 @@ static bool needs_scan(const struct listing *listing)
 	const struct store_list *list = &listing->command->list;
 
 	if (list->filter_token.len)
-		return !listing->account.len;
+		return !listing->key.account.len;
 	return list->filter_reference.len || !list->filter_term;
 }
 
 /* The next candidate from the most selective index. It is only certain within the window. */
-static int next_hit(const struct listing *listing, int64_t *out_op)
+static int next_hit(struct listing *listing, int64_t *out_op)
 {
 	const struct store_list *list = &listing->command->list;
 	const struct search *search = &listing->text;
@@ -234,7 +228,10 @@ static int next_hit(const struct listing *listing, int64_t *out_op)
 	int r = 0;
 
 	if (list->filter_token.len) {
-		indexed = listing->known < listing->before ? listing->known : 0;
+		if (listing->key.op >= listing->before)
+			r = listed_keys_next(listing->ledger, listing->command, listing->before,
+					     &listing->key);
+		indexed = listing->key.op;
 	} else if (list->filter_reference.len) {
 		r = sql_get(listing->ledger, SQL_LIST_REFERENCE,
 			    CELLS(COL(listing->before), COL(list->filter_reference),
@@ -326,13 +323,13 @@ static int take_first_slice(const struct listing *start)
 
 static int ledger_list(struct ledger *ledger, struct store_command *command)
 {
-	struct listing listing = {.ledger = ledger,
-				  .command = command,
-				  .from = id_first_op_at(command->list.filter_from_ms),
-				  .before = command->list.filter_to_ms
-						    ? id_first_op_at(command->list.filter_to_ms)
-						    : INT64_MAX,
-				  .account = command->page.filter_account};
+	struct listing listing = {
+		.ledger = ledger,
+		.command = command,
+		.from = id_first_op_at(command->list.filter_from_ms),
+		.before = command->list.filter_to_ms ? id_first_op_at(command->list.filter_to_ms)
+						     : INT64_MAX,
+		.key = {0, command->page.filter_account, command->list.filter_token}};
 	int64_t cursor = id_op(&command->page.before);
 
 	require(command->page.limit >= 1 && command->page.limit <= STORE_LIST_MAX);

@@ -10,6 +10,7 @@
 #include "config/project.h"
 #include "core/fingerprint/form_tree.h"
 #include "gate/caller/account.h"
+#include "gate/flow/declared/status.h"
 #include "gate/flow/recognise.h"
 
 enum { OWN_LOOKUPS = 2 }; /* that read.c may add afterwards */
@@ -107,12 +108,7 @@ static bool is_retyped(const struct rule_unique *own, const struct declared_key 
 struct hash earlier_replayed_key(const struct request *request, const struct declared_write *write,
 				 struct str action)
 {
-	struct hasher hasher = hasher_of(STR("replayed key"));
-
-	hasher_add_part(&hasher, request->account);
-	hasher_add_part(&hasher, action);
-	hasher_add_part(&hasher, write->claim.token);
-	return hasher_result(&hasher);
+	return declared_replayed_key(request->account, action, write->claim.token);
 }
 
 /* A definition with the name of another action of this file is that action's. */

@@ -61,3 +61,62 @@ def resend_has_the_clients_key(job):
     job.bank.will(500)
     succeeds(job, key=job.invoice)
     assert sent_keys(job) == [job.invoice] * 2
+
+
+# Status queries
+
+def ask(job, query, **options):
+    """The IDs that the status API lists, or its problem."""
+    response = job.request(0, method='GET', name='.counterfoil/operations', suffix=f'?{query}', body='', **options)
+    return response.problem or [each['id'] for each in response.body['operations']]
+
+
+@row('http', second={'unique': {'by': ['invoice', 'amount']}})
+def status_api_finds_a_business_key(job):
+    query = f'business_key={job.invoice}'
+    assert ask(job, query) == []
+    declined, paid, pair = job.gets(402), job.is_sent(), job.is_sent(name=job.name + '_2')
+    assert ask(job, query) == [paid.operation, declined.operation]
+    assert ask(job, f'{query}&state=failed') == [declined.operation]
+    assert ask(job, f'{query},49') == ask(job, f'business_key=%5B%22{job.invoice}%22,%2249%22%5D') == [pair.operation]
+    assert ask(job, f'{query}&action={job.name}_2') == ask(job, query, headers={'X-Shop': 'north'}) == []
+    assert ask(job, 'business_key=') == 'query-malformed'
+
+
+@row('http', second={'unique': {'by': ['invoice'], 'scope': 'account'}})
+def status_api_refuses_another_callers_business_key(job):
+    query = f'business_key={job.invoice}'
+    job.gets(402, account='second')
+    job.is_sent(name=job.name + '_2', account='second')
+    assert ask(job, query) == []
+    paid = job.is_sent(account='second')
+    for other in {}, {'account': 'second', 'token': RENEWED}, {'account': 'second', 'bound_task': 'another', 'task': ''}:
+        assert ask(job, query, **other) == 'other-caller'
+    job.free(paid)
+    assert ask(job, query) == []
+
+
+@row('http')
+def status_api_finds_a_replayed_idempotency_key(job):
+    first, second, third = new_key(), new_key(), new_key()
+    declined, paid = job.gets(402, key=first), job.is_sent(key=second)
+    for key in first, third:
+        job.is_replayed(paid, 'reused', key=key)
+    assert ask(job, f'token={second}') == ask(job, f'token={third}') == [paid.operation]
+    assert ask(job, f'token={first}') == [paid.operation, declined.operation]
+    assert ask(job, f'token={first}&limit=1') == [paid.operation]
+    assert ask(job, f'token={first}&cursor={paid.operation}') == [declined.operation]
+    assert ask(job, f'token={third}&state=failed') == ask(job, f'token={third}', account='second') == []
+    assert ask(job, f'token={third}', token=RENEWED) == 'credential-changed'
+
+
+# Cookies
+
+@row('headers', second={'unique': None})
+def routing_and_analytics_cookies_are_not_credentials(job):
+    for write in {}, {'name': job.name + '_2', 'key': new_key()}:
+        first = job.is_sent(**write, headers={'Cookie': 'seat=ann; __cf_bm=1; _ga=GA1.1.1'})
+        for cookies in 'seat=ann', 'AWSALB=2; __cf_bm=2; seat=ann; _ga=GA1.2.2':
+            job.is_replayed(first, **write, headers={'Cookie': cookies})
+        for cookies in 'seat=bob; __cf_bm=1; _ga=GA1.1.1', '__cf_bm=1', 'seat=ann; route=2':
+            job.is_another_callers(first, **write, headers={'Cookie': cookies})
