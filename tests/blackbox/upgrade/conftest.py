@@ -9,7 +9,7 @@ from harness.gate import BINARY
 from harness.run import Shell
 from harness.upstream import Upstream
 
-RELEASE_0_3_0, RELEASE_0_6_0 = 'c59dc684', '22ca5815'
+RELEASE_0_3_0, RELEASE_0_6_0, RELEASE_0_7_0 = 'c59dc684', '22ca5815', '04e0c913'
 REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
 
 
@@ -21,6 +21,11 @@ def released():
 @pytest.fixture(scope='session')
 def release_0_6_0():
     return build_release(RELEASE_0_6_0, 'COUNTERFOIL_RELEASED_0_6_0')
+
+
+@pytest.fixture(scope='session')
+def release_0_7_0():
+    return build_release(RELEASE_0_7_0, 'COUNTERFOIL_RELEASED_0_7_0')
 
 
 def build_release(commit, variable):

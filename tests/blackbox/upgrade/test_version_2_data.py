@@ -1,0 +1,194 @@
+"""The business keys, digests, definitions and budget reservations that release 0.7.0 stored keep their meaning.
+
+To regenerate version-2-0.7.0.tar.xz, whose keys protect nothing else, run from the repository root:
+
+    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.test_version_2_data
+"""
+import contextlib
+import json
+import pathlib
+import subprocess
+import tarfile
+import tempfile
+
+import pytest
+
+from harness.gate import Gate, command
+from harness.postgres import ON_POSTGRES, store_settings
+from harness.upstream import answer
+from harness.waiting import eventually
+
+from .record import without_owner
+from .scenario import start_upstream
+
+FIXTURE = pathlib.Path(__file__).with_name('version-2-0.7.0.tar.xz')
+AMOUNT = {'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'minor', 'required': True}}
+COOKIES = 'session=ann; __cf_bm=first; _ga=GA1.1.1'
+ROTATED = 'session=ann; __cf_bm=second; AWSALB=new'
+WRITES = {
+    'plain': ('/payments', 'first', {}, {'invoice': 'A', 'amount': 100}),
+    'cookies': ('/payments', None, {'Cookie': COOKIES}, {'invoice': 'B', 'amount': 100}),
+    'tenant': ('/payments', None, {'X-Shop': 'north'}, {'invoice': 'A', 'amount': 5}),
+    'task': ('/pulls', None, {'Counterfoil-Task': 'job', 'X-Repository': 'site'}, {'title': 'Fix'}),
+    'keyed': ('/tickets', 'ticket', {'Cookie': COOKIES}, {'title': 'Leak'}),
+}
+
+
+def file(upstream, name='payments', by=('invoice',), tickets=(), **settings):
+    return json.dumps({
+        'version': 2, 'upstreams': {'default': {'url': upstream.url}}, 'accounts': {'tenant_headers': ['X-Shop']},
+        'tokens': {'retention': 'forever'}, **settings,
+        'actions': {
+            name: {'route': 'POST /payments', 'fields': AMOUNT, 'unknown_fields': 'keep', 'may_differ': ['memo'],
+                   'unique': {'by': by, 'for': 'forever'},
+                   'opens_budget': {'id': 'response/id', 'amount': 'amount', 'for': 'forever'}},
+            'refunds': {'route': 'POST /refunds', 'fields': AMOUNT | {'payment': {'type': 'string', 'required': True}},
+                        'budget': {'of': 'payment', 'amount': 'amount'}},
+            'pulls': {'route': 'POST /pulls', 'unique': {'per': 'task', 'by': ['header:X-Repository'], 'for': 'forever'}},
+            'tickets': {'route': 'POST /tickets', **dict(tickets)}}})
+
+
+class Shop:
+    def __init__(self, gate, upstream):
+        self.gate, self.upstream = gate, upstream
+        self.headers = {'Counterfoil-Key': gate.key('shop', 'bot')['key'], 'Authorization': 'Bearer a'}
+
+    def post(self, path, key, headers, body):
+        return self.gate.post(path, key, headers=list((self.headers | headers).items()), json=body)
+
+    def retry(self, name, key=None, headers=(), **fields):
+        path, own_key, own_headers, body = WRITES[name]
+        return self.post(path, key or own_key, own_headers | dict(headers), body | fields)
+
+    def refund(self, key, amount):
+        return self.post('/refunds', key, {}, {'payment': 'plain', 'amount': amount})
+
+    def find(self, query):
+        return self.gate.get(f'/.counterfoil/operations?{query}', headers=list(self.headers.items())).json()['operations']
+
+    def writes(self):
+        return [seen.json() for seen in self.upstream.seen() if seen.method == 'POST']
+
+    def record(self):
+        """Of the payment's 100, 10 are refunded and 30 are reserved."""
+        for name, write in WRITES.items():
+            self.upstream.plan(write[0], answer(201, [('Content-Type', 'application/json')], json.dumps({'id': name}).encode()))
+            assert self.post(*write).outcome == 'created'
+        assert self.retry('plain', 'second').outcome == 'reused'
+        self.upstream.plan('/payments', answer(500))
+        assert self.retry('plain', 'lost', invoice='C').state == 'unknown'
+        assert self.refund('done', 10).status == 201
+        self.upstream.plan('/refunds', answer(429))
+        assert self.refund('limited', 30).status == 429
+
+    def assert_replays(self):
+        assert [self.retry(name).json() for name in WRITES] == [{'id': name} for name in WRITES]
+        assert self.retry('plain', 'third', memo='May').json() == {'id': 'plain'}
+        assert self.retry('plain', 'second', invoice='D').slug == 'key-reused'
+        assert self.retry('plain', note='new').slug == 'request-differs'
+        assert self.retry('plain', 'lost', invoice='C').slug == 'outcome-unknown'
+        assert self.retry('cookies', headers={'Cookie': COOKIES.replace('ann', 'bob')}).slug == 'other-caller'
+
+    def assert_remaining(self, amount):
+        assert self.refund('too-much', amount + 1).slug == 'budget-exceeded'
+        assert self.refund('rest', amount).status == 201
+
+
+@contextlib.contextmanager
+def serving(home, **changes):
+    upstream = start_upstream()
+    gate = Gate(home, config=file(upstream, **changes))
+    try:
+        yield Shop(gate.start(), upstream)
+    finally:
+        gate.stop()
+        upstream.stop()
+
+
+@pytest.fixture
+def home(tmp_path):
+    (tmp_path / 'data').mkdir(0o700)
+    subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURE, '-C', tmp_path / 'data'], check=True)
+    return tmp_path
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('changes', [{}, {'name': 'renamed', 'by': ['invoice', 'amount'],
+                                          'tickets': {'unique': {'by': ['header:Idempotency-Key']}}}], ids=['same', 'edited'])
+def test_stored_writes_replay(home, changes):
+    """Also with new routing cookies, and in status queries. The edited file needs the stored definitions."""
+    with serving(home, **changes) as shop:
+        shop.assert_replays()
+        for name in 'cookies', 'keyed':
+            assert shop.retry(name, headers={'Cookie': ROTATED}).json() == {'id': name}
+        for query in 'token=second', 'business_key=A':
+            assert [each['token'] for each in shop.find(query)] == ['first']
+        assert not shop.writes()
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('refusals', [0, 2])
+@pytest.mark.parametrize('ending, refunds', [('retried', [30, 60]), ('cancelled', [90])])
+def test_stored_reservation_counts_once(home, refusals, ending, refunds):
+    """Even if the refund first gets further 429s."""
+    with serving(home) as shop:
+        for _ in range(refusals):
+            shop.upstream.plan('/refunds', answer(429))
+            assert shop.refund('limited', 30).status == 429
+        if ending == 'retried':
+            assert shop.refund('limited', 30).status == 201
+        else:
+            [refund] = shop.find('token=limited')
+            assert command('op', 'cancel', refund['id'], '--why', 'not wanted', '--data', shop.gate.data).returncode == 0
+        shop.assert_remaining(refunds[-1])
+        assert [each['amount'] for each in shop.writes()[refusals:]] == refunds
+
+
+@pytest.fixture
+def cluster(tmp_path, start_gate, api, request):
+    """A client of release 0.7.0, one of this release, and the settings of their database."""
+    if not ON_POSTGRES:
+        pytest.skip('only PostgreSQL has several gateways')
+    store = store_settings(tmp_path / 'shared')
+    old = start_gate(None, file(api, **store), env={'FAULT_PROGRAM': str(request.getfixturevalue('release_0_7_0'))})
+    return Shop(old, api), Shop(start_gate(None, file(api, **store)), api), store
+
+
+@pytest.mark.long  # it builds the release
+@pytest.mark.parametrize('writer', [0, 1], ids=['old', 'new'])
+def test_both_releases_replay_each_others_writes(cluster, writer):
+    """They also agree on the reservation."""
+    first, second = cluster[writer], cluster[1 - writer]
+    first.record()
+    before = len(first.writes())
+    second.assert_replays()
+    assert second.refund('limited', 30).status == 201
+    first.assert_remaining(60)
+    assert len(first.writes()) == before + 2
+
+
+@pytest.mark.long
+@pytest.mark.parametrize('rule', [{'unique': {'by': ['header:Idempotency-Key']}},
+                                  {'downstream_key': {'header': 'Idempotency-Key', 'for': '1h', 'from': 'client'}}])
+def test_new_setting_does_not_load_while_both_releases_run(cluster, api, rule):
+    """It loads once the old gateway has stopped."""
+    old, new, store = cluster
+    text = file(api, tickets=rule, **store)
+    new.gate.reload(text)
+    new.gate.wait_log('does not load beside a live gateway of release 0.7.0')
+    old.gate.stop()
+    eventually(lambda: new.gate.signal_reload() or '"reloaded"' in str(new.gate.log))
+
+
+def main():
+    assert ' 0.7.0' in command('--version').stdout
+    with tempfile.TemporaryDirectory() as directory, tarfile.open(FIXTURE, 'w:xz') as archive:
+        with serving(directory) as shop:
+            shop.record()
+            assert shop.refund('too-much', 61).slug == 'budget-exceeded'
+        for member in ('counterfoil.db', 'keys', 'audit'):
+            archive.add(shop.gate.data / member, member, filter=without_owner)
+
+
+if __name__ == '__main__':
+    main()
