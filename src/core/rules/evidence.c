@@ -7,7 +7,9 @@
  */
 #include "core/rules/evidence.h"
 
+#include "base/err.h"
 #include "core/name_words.h"
+#include "core/rules/declared/amounts.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/hit_age.h"
 #include "core/rules/match.h"
@@ -540,6 +542,23 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 	if (!is_listed && !is_target && match < MATCH_SEARCHED && is_fetched_by_field(&weighing))
 		match = MATCH_SEARCHED;
 	return weigh_fields(&weighing, match, is_target, is_create);
+}
+
+int evidence_other_amount(const struct rule_inquiry *inquiry, const struct inquiry_input *input,
+			  const struct json_value *hit, struct arena *mem, struct str *out_field)
+{
+	struct match_input compared = {.action = input->action,
+				       .inquiry = inquiry,
+				       .hit = content_of(input->action, hit, mem),
+				       .is_money = true};
+
+	compared.renamed = reshape_rename(inquiry, compared.hit, mem);
+	if (!compared.renamed ||
+	    amounts_select(input->action, input->request, mem, &compared.request) != 0)
+		return FAIL_MEMORY;
+	if (!compared.request || match_hit(&compared, mem, out_field) != MATCH_CONTRADICTS)
+		return 0;
+	return out_field->len ? 0 : FAIL_MEMORY;
 }
 
 /* A copy without the member at `pointer`. NULL if there is no such member, or no memory. */

@@ -26,7 +26,8 @@ struct judging {
 	const struct rule_inquiry *inquiry;
 	const struct inquiry_input *input;
 	struct arena *mem;
-	size_t failures;		/* hits skipped because they are earlier failures */
+	size_t failures; /* hits skipped because they are earlier failures, or freed */
+	size_t freed;
 	const struct json_value *value; /* NULL: it is not JSON, or cannot be read */
 	struct inquiry_result result;
 };
@@ -166,6 +167,22 @@ static bool is_earlier_failure(struct judging *judging, const struct json_value 
 	       is_failure(judging, hit);
 }
 
+/* Without IDs, a hit is taken for a freed write's result if there are no more hits than those. */
+static bool may_be_freed(struct judging *judging, const struct json_value *hit)
+{
+	const struct inquiry_input *input = judging->input;
+	struct str id =
+		input->freed_count ? input->id_of(input->action, hit, judging->mem) : STR("");
+
+	for (size_t i = 0; i < input->freed_count; i++) {
+		if (!id.len || !input->freed_ids[i].len || str_equal(id, input->freed_ids[i])) {
+			judging->freed++;
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Whether the response may show only part of the result. The reason is then set. */
 static bool is_partial(struct judging *judging, size_t seen)
 {
@@ -266,18 +283,18 @@ static enum sight choose(struct judging *judging, const struct json_value *first
 	struct evidence skipped = {0};
 
 	for (size_t i = 0; i < count; i++) {
-		const struct json_value *hit = list ? list->array.items[i] : first;
-		struct evidence evidence = evidence_for(judging, hit, list);
+		const struct json_value *item = list ? list->array.items[i] : first, *hit;
+		struct evidence evidence = evidence_for(judging, item, list);
 
 		if (evidence.kind == EVIDENCE_CONTRADICTS || evidence.kind == EVIDENCE_OLDER ||
 		    evidence.kind == EVIDENCE_UNMARKED || evidence.kind == EVIDENCE_ANY_TASK) {
 			skipped = skipped.kind ? skipped : evidence;
 			continue;
 		}
-		hit = reshape_hit(judging->inquiry, hit, judging->input->request, judging->mem);
+		hit = reshape_hit(judging->inquiry, item, judging->input->request, judging->mem);
 		if (!hit)
 			return blurred(judging, "The result is too large to store.");
-		if (is_earlier_failure(judging, hit, count)) {
+		if (is_earlier_failure(judging, hit, count) || may_be_freed(judging, hit)) {
 			judging->failures++;
 			continue;
 		}
@@ -287,7 +304,14 @@ static enum sight choose(struct judging *judging, const struct json_value *first
 			return several(judging);
 		result->found = hit;
 		result->is_own = evidence.kind == EVIDENCE_OPERATION;
+		if (is_lookup(judging) &&
+		    judging->input->action->contract == CONTRACT_BUSINESS_KEY &&
+		    evidence_other_amount(judging->inquiry, judging->input, item, judging->mem,
+					  &result->other_amount) != 0)
+			return blurred(judging, "The result is too large to compare.");
 	}
+	if (judging->freed > judging->input->freed_count)
+		return several(judging);
 	/* A failure on one page of a list does not rule out a success on the next. */
 	if (result->found && list && judging->input->action && is_failure(judging, result->found) &&
 	    is_partial(judging, count))

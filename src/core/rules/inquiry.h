@@ -42,6 +42,13 @@ struct inquiry_input {
 	bool is_completed;   /* so `request`, `query` and `marked_text` are no longer known */
 	const struct json_value *response;   /* of a completed write; or NULL */
 	const struct json_value *const *key; /* see template_values */
+
+	/* For a lookup: the IDs of the results of its key's freed writes. An unknown ID is empty.
+	 */
+	const struct str *freed_ids;
+	size_t freed_count;
+	struct str (*id_of)(const struct action *action, const struct json_value *hit,
+			    struct arena *mem);
 };
 
 /* Everything in it is constant or lives in the `mem` of inquiry_judge(). */
@@ -54,6 +61,7 @@ struct inquiry_result {
 	const struct json_value *found; /* after found.rename and found.wrap */
 	struct str body;		/* its canonical text */
 	bool is_own;			/* it has a value that only this operation has */
+	struct str other_amount; /* the money field that a version 2 lookup contradicts; or empty */
 };
 
 /*

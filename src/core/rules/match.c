@@ -263,7 +263,7 @@ static enum match compare_objects(struct comparison *comparison, const struct ac
 		enum match own;
 
 		comparison->work += got->object.count;
-		if (is_not_compared(comparison->action, &child))
+		if (!comparison->input->is_money && is_not_compared(comparison->action, &child))
 			continue;
 		own = compare(comparison, &child, member->value, counterpart(got, member->name));
 		if (own != MATCH_CONTRADICTS || !is_status(&child) ||
@@ -466,7 +466,7 @@ static enum match compare_nested(struct comparison *comparison, const struct act
 {
 	enum match match = compare_objects(comparison, field, sent, got);
 
-	if (match == MATCH_CONTRADICTS || got == comparison->root ||
+	if (match == MATCH_CONTRADICTS || got == comparison->root || comparison->input->is_money ||
 	    !are_unrelated(comparison, field, sent, got))
 		return match;
 	comparison->path = STR("");
@@ -591,7 +591,7 @@ static enum match compare_bodies(struct comparison *comparison, const struct rul
 	for (size_t i = 0; i < action->unique.count; i++)
 		match = stronger(
 			match, compare_at(comparison, action->unique.by[i].pointer, request, hit));
-	return inquiry == &action->lookup
+	return inquiry == &action->lookup && !comparison->input->is_money
 		       ? match
 		       : stronger(match,
 				  reported(comparison, STR(""),

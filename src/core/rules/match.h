@@ -22,8 +22,9 @@ struct match_input {
 	const struct json_value *request; /* or NULL */
 	const struct json_value *hit;	  /* as the upstream returned it */
 	const struct json_value *renamed; /* the same after found.rename */
-	bool is_create;			  /* an initial status may have advanced */
-	bool is_identified;		  /* any status may have advanced */
+	bool is_money;	    /* `request` is from amounts_select(), and all of it counts */
+	bool is_create;	    /* an initial status may have advanced */
+	bool is_identified; /* any status may have advanced */
 };
 
 /*

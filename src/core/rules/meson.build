@@ -1,5 +1,6 @@
 sources += files(
   'approval.c',
+  'declared/amounts.c',
   'declared/contract.c',
   'declared/definition.c',
   'declared/field_digests.c',

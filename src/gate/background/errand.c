@@ -189,7 +189,10 @@ static void looked_up(struct ask *ask)
 	}
 	switch (ask->verdict) {
 	case INQUIRY_FOUND:
-		found(errand);
+		if (ask->has_other_amount)
+			conclude(errand, EVENT_REFUSED, ask->why);
+		else
+			found(errand);
 		return;
 	case INQUIRY_ABSENT:
 		send_it(errand);

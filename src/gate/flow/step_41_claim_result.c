@@ -134,7 +134,12 @@ static enum step resolved(struct request *request)
 {
 	if (request->result.state == STATE_COMPLETED)
 		return not_retained(request);
-	return ended(request, PROBLEM_OPERATION_FAILED);
+	if (!str_starts_with(request->command.operation.reason, STR(ASK_OTHER_AMOUNT)))
+		return ended(request, PROBLEM_OPERATION_FAILED);
+	ended(request, PROBLEM_REQUEST_DIFFERS);
+	request->result.outcome = OUTCOME_CONFLICT;
+	request->result.is_replay = false;
+	return STEP_ANSWER;
 }
 
 static enum step open_problem(struct request *request, enum outcome outcome, enum problem problem)

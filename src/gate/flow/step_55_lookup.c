@@ -46,7 +46,8 @@ enum step step_lookup_start(struct request *request)
 		.target = target,
 		.request = {.target = request->input.target,
 			    .headers = buf_str(lines),
-			    .body = request->input.body},
+			    .body = request->input.body,
+			    .freed = request->command.claim.request.freed},
 		.token = request->token,
 		.mem = &request->ask_mem,
 		.account = request->share,
@@ -61,6 +62,12 @@ static enum step found(struct request *request)
 {
 	const struct ask *ask = request->ask;
 
+	if (ask->has_other_amount) {
+		request->event = EVENT_REFUSED;
+		request->has_given_up = true;
+		request->given_up = str_from(ask->why);
+		return STEP_SETTLE;
+	}
 	request->is_found = true;
 	request->event = EVENT_SUCCEEDED;
 	request->result.status = ask->answer.status;

@@ -179,8 +179,12 @@ static enum step tell_found(struct request *request)
 
 static enum step tell_given_up(struct request *request)
 {
-	request->result.outcome = OUTCOME_NOT_SENT;
-	return request_problem(request, PROBLEM_OPERATION_FAILED, request->given_up.at);
+	bool differs = str_starts_with(request->given_up, STR(ASK_OTHER_AMOUNT));
+
+	request->result.outcome = differs ? OUTCOME_CONFLICT : OUTCOME_NOT_SENT;
+	return request_problem(request,
+			       differs ? PROBLEM_REQUEST_DIFFERS : PROBLEM_OPERATION_FAILED,
+			       request->given_up.at);
 }
 
 /* NULL unless the upstream did respond. */

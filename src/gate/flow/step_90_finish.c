@@ -75,7 +75,7 @@ static void note_verdict(struct request *request, struct store_attempt *attempt)
 	if (relied_on_may_differ(request))
 		attempt->note = arena_printf(request->mem, NOTE_TOLERATED "%.*s",
 					     STR_ARG(str_cut(decided->tolerated, NAMES_MAX)));
-	else if (problem == PROBLEM_REQUEST_DIFFERS)
+	else if (problem == PROBLEM_REQUEST_DIFFERS && decided->verdict == CONTRACT_DIFFERS)
 		attempt->note = arena_printf(request->mem, NOTE_DIFFERS "%.*s",
 					     STR_ARG(str_cut(decided->differing, NAMES_MAX)));
 	else if (problem)

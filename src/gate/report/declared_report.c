@@ -117,6 +117,8 @@ static const char *way_out(const struct request *request)
 {
 	switch (request->is_claimed ? PROBLEM_NONE : request->result.problem.problem) {
 	case PROBLEM_REQUEST_DIFFERS:
+		if (request->decided.verdict != CONTRACT_DIFFERS) /* from what its lookup found */
+			return NULL;
 		return differs_in(request, request->decided.differing,
 				  way_out_of_difference(&request->decided));
 	case PROBLEM_KEY_REUSED:

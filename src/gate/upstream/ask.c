@@ -202,15 +202,67 @@ static bool is_completed(const struct ask *ask)
 	return ask->operation && ask->operation->state == STATE_COMPLETED;
 }
 
-static const struct json_value *stored_response(const struct ask *ask, struct arena *mem)
+static const struct json_value *stored_response(struct str headers, struct str body,
+						struct arena *mem)
 {
-	const struct store_answer *answer = &ask->operation->answer;
-	struct str body;
-
-	if (!forward_decode(answer->headers, answer->body, ASK_PAGE_MAX, mem, &body))
+	if (!forward_decode(headers, body, ASK_PAGE_MAX, mem, &body))
 		return NULL;
-	return response_json(http_line_value(answer->headers, STR("Content-Type")), body, mem,
-			     NULL);
+	return response_json(http_line_value(headers, STR("Content-Type")), body, mem, NULL);
+}
+
+/* Of a response or a hit, which may lack the response's envelope. Empty if it shows none. */
+static struct str result_id(const struct action *action, const struct json_value *result,
+			    struct arena *mem)
+{
+	struct str pointer = action->response.reference.len ? action->response.reference
+							    : action->opens_budget.id,
+		   text;
+	const struct json_value *id = json_at(result, pointer);
+
+	if (!id)
+		id = json_member(result, inquiry_last_step(pointer));
+	if (id && id->type == JSON_STRING)
+		text = id->string;
+	else if (!id || id->type == JSON_NULL || json_canonical_str(id, mem, &text) != 0)
+		return STR("");
+	return pointer.len ? text : default_reference_of_hit(STR(""), text, mem);
+}
+
+/* False without memory. */
+static bool list_freed(const struct ask *ask, struct inquiry_input *input)
+{
+	const struct freed_result *first = ask->request.freed;
+	struct str *ids;
+
+	if (!first || ask->inquiry != &input->action->lookup)
+		return true;
+	for (const struct freed_result *it = first; it; it = it->next)
+		input->freed_count++;
+	input->freed_ids = ids = arena_alloc(ask->mem, input->freed_count * sizeof(*ids));
+	input->id_of = result_id;
+	for (const struct freed_result *it = first; ids && it; it = it->next) {
+		const struct json_value *response =
+			stored_response(it->headers, it->body, ask->mem);
+
+		*ids++ = response ? result_id(input->action, response, ask->mem) : it->reference;
+	}
+	return ids != NULL;
+}
+
+static enum inquiry_verdict found_other_amount(struct ask *ask, struct str pointer)
+{
+	struct str field = inquiry_show(pointer, ask->mem);
+
+	ask->why = arena_printf(
+			   ask->mem,
+			   ASK_OTHER_AMOUNT
+			   "`%.*s`. Send the value that the upstream has, or add the field to `by` "
+			   "and to the lookup's search if these are two writes. If the upstream "
+			   "changes that field, mark it server_assigned.",
+			   STR_ARG(field))
+			   .at;
+	ask->has_other_amount = ask->why != NULL;
+	return ask->why ? INQUIRY_FOUND : doubt(ask, "the result has another amount");
 }
 
 static struct inquiry_input input_of(const struct ask *ask, struct str headers, int64_t now_ms)
@@ -269,7 +321,8 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		return doubt(ask,
 			     "the stored request cannot be parsed to compare it with the result");
 	if (input.is_completed && !is_scan)
-		input.response = stored_response(ask, scratch);
+		input.response = stored_response(ask->operation->answer.headers,
+						 ask->operation->answer.body, scratch);
 	if (ask->policy->action->mutation.len && !input.is_completed &&
 	    (!reading.body || graphql_find_mutation(reading.body, scratch, &mutation) != 0))
 		return doubt(ask, "the stored request is not the action's mutation");
@@ -278,6 +331,8 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		input.request = ask->call_arguments;
 	if (path_normalise(path, scratch, &input.path, &unused) != 0)
 		input.path = path;
+	if (!list_freed(ask, &input))
+		return doubt(ask, "out of memory");
 	if (is_scan)
 		ask->has_next_page = !scan_page(&ask->scan, &input, scratch, &result);
 	else
@@ -290,6 +345,8 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 				  "its response did not match succeeded_when");
 	if (result.verdict != INQUIRY_FOUND)
 		return result.verdict;
+	if (result.other_amount.len)
+		return found_other_amount(ask, result.other_amount);
 	return keep(ask, &result, mutation.alias,
 		    mutation.name.len ? json_member(reading.body, STR("query")) : NULL);
 }

@@ -15,6 +15,7 @@
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/definitions.h"
 #include "store/logic/keys/forwarded_keys.h"
+#include "store/logic/keys/freed_keys.h"
 #include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/pending/reported.h"
@@ -117,6 +118,8 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 	if (only_look && *out_changes)
 		return 0;
 	r = declared->step == DECLARED_LOOK ? 0 : definitions_check(ledger, command);
+	if (r == 0 && declared->step != DECLARED_LOOK)
+		r = freed_keys_pass_on(ledger, command);
 	if (r != 0)
 		return r;
 	switch (declared->step) {

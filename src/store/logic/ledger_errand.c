@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "store/logic/approvals.h"
+#include "store/logic/keys/freed_keys.h"
 #include "store/logic/pending/unsent.h"
 #include "store/logic/sharing.h"
 
@@ -164,6 +165,8 @@ static int fill_errand(struct ledger *ledger, struct store_command *command, int
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)
 		r = ledger_read_request(ledger, op, command->mem, &errand->request);
+	if (r == 0 && command->kind == STORE_TAKE && out_rule->flags & RULE_DECLARED)
+		r = freed_keys_list(ledger, &out_rule->identity, command->mem, &errand->request);
 	if (r != 0)
 		return r < 0 ? r : fail(FAIL_UNPLANNED);
 	errand->operation = *record;

@@ -107,6 +107,9 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 		want_alias(pg, command->claim.forwarded_key.name);
 	if (command->claim.declared) {
 		want_declared(pg, command->claim.declared);
+		if (command->claim.request.lookup.len)
+			want_alias(pg,
+				   alias_freed_write(&command->claim.rules.unique, 0, NULL).name);
 		return;
 	}
 	if (command->claim.repeat.server && command->claim.repeat.match <= MATCH_KEY) {

@@ -213,6 +213,15 @@ struct alias alias_replayed_key(const struct hash *name, int64_t *op)
 	return (struct alias){*name, {.op = op}};
 }
 
+struct alias alias_freed_write(const struct hash *key, int64_t before, int64_t *op)
+{
+	struct hasher hasher = hasher_of(STR("freed write"));
+
+	hasher_add(&hasher, key, HASH_SIZE);
+	hasher_add_number(&hasher, (uint64_t)before);
+	return (struct alias){hasher_result(&hasher), {.op = op}};
+}
+
 struct alias alias_forwarded_key(const struct hash *name, int64_t *op)
 {
 	return (struct alias){*name, {.op = op}};

@@ -111,6 +111,9 @@ struct alias alias_named_key(const struct hash *key, struct named_holder *record
 /* The version 2 write that an idempotency key got as its result, without being stored under it. */
 struct alias alias_replayed_key(const struct hash *name, int64_t *op);
 
+/* The newest freed write of a business key that is older than the freed write `before`; 0: any. */
+struct alias alias_freed_write(const struct hash *key, int64_t before, int64_t *op);
+
 /* The write that has a client's key as its upstream idempotency key. */
 struct alias alias_forwarded_key(const struct hash *name, int64_t *op);
 

@@ -200,6 +200,10 @@ class Tools(Entrance):
                               'found': {'at': '/structuredContent/data/0'},
                               'absent': {'empty': '/structuredContent/data'},
                               'settle': rules['probe']['settle'], 'every': rules['probe']['every']}
+        if 'lookup' in rules:
+            rules['lookup'] = {'call': 'find', 'with': {'invoice': '{invoice}'},
+                               'found': {'at': '/structuredContent/data/0'},
+                               'absent': {'empty': '/structuredContent/data'}}
         return {'tool': f'{upstream}/{route.removeprefix("POST /") if route else name}', **rules}
 
     def params(self, write):
@@ -235,6 +239,7 @@ class WrappedServer(Tools):
                 pathlib.Path(__file__).with_name('bridge.py'), str(self.banks[write.server].port)]
         with open(self.shell.wrapper_log, 'ab') as log:
             self.shell.clients.append(Client(argv, cwd=self.shell.home, env=variables, stderr=log))
+        self.shell.clients[-1].request('tools/list')  # a lookup needs a session that has begun
         return self.shell.clients[-1]
 
 

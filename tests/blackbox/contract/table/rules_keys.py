@@ -1,8 +1,16 @@
 """More rows of the table: clients' idempotency keys, lookups, status queries and cookies."""
-from .rules import PROBED, RENEWED, new_key, row, succeeds
+from harness.waiting import eventually
+
+from .rules import ALWAYS, PROBED, RENEWED, new_key, row, succeeds
 
 BY_KEY = {'by': ['header:Idempotency-Key']}
 FROM_CLIENT = {'header': 'Idempotency-Key', 'from': 'client', 'for': '1h'}
+MONEY = {'type': 'money', 'currency': 'currency', 'unit': 'minor'}
+FIELDS = {'invoice': {'type': 'string', 'required': True}, 'amount': MONEY | {'required': True},
+          'currency': {'type': 'string', 'default': 'EUR'}}
+LOOKED_UP = {'fields': FIELDS, 'unknown_fields': 'keep',
+             'lookup': {name: PROBED['probe'][name] for name in ('get', 'found', 'absent')}}
+OPENS = {'id': 'response/id', 'amount': 'amount'}
 
 
 def sent_keys(job):
@@ -61,6 +69,82 @@ def resend_has_the_clients_key(job):
     job.bank.will(500)
     succeeds(job, key=job.invoice)
     assert sent_keys(job) == [job.invoice] * 2
+
+
+# Lookups
+
+def exists(job, **fields):
+    """Adds a payment to what the search returns."""
+    job.bank.found.setdefault(job.invoice, []).append(record := {'id': new_key(), 'invoice': job.invoice, **fields})
+    return record
+
+
+def pays_and_frees(job, amount):
+    job.bank.found.setdefault(job.invoice, [])
+    paid = job.is_sent(amount=amount)
+    exists(job, **paid.body, amount=amount)
+    job.free(paid)
+
+
+@row(**LOOKED_UP, opens_budget=OPENS,
+     second={'lookup': None, 'opens_budget': None, 'budget': {'of': 'invoice', 'amount': 'amount'}})
+def lookup_refuses_another_amount(job):
+    record, key = exists(job, amount=10, currency='eur', memo='May'), new_key()
+    for _ in range(2):
+        assert record['id'] not in repr(job.is_refused('request-differs', '/amount', amount=100, key=key))
+    job.is_refused('request-differs', '/currency', amount=10, currency='USD')
+    assert job.is_refused(None, name=job.name + '_2', invoice=record['id']).problem == 'budget-unknown'
+    assert job.request(0, amount=10, memo='June', key=key).body == record
+
+
+@row(**LOOKED_UP | {'fields': FIELDS | {'tip': MONEY, 'fee': MONEY | {'server_assigned': True}, 'lines': {
+    'type': 'array', 'items': {'type': 'object', 'fields': {'price': MONEY | {'currency': 'EUR'}, 'note': {'type': 'string'}}}}}},
+     may_differ=['tip'])
+def lookup_compares_only_binding_amounts(job):
+    record = exists(job, amount='49', tip=1, fee=1, lines=[{'price': 40, 'note': 'a'}, {'price': 9}, {'note': 'b'}])
+    job.is_refused('request-differs', '/lines', lines=[{'price': 41}, {'price': 8}, {'note': 'b'}])
+    assert job.request(0, tip=2, fee=2, lines=[{'note': 'c'}, {'price': 9}, {'price': 40, 'note': 'd'}]).body == record
+
+
+@row(**LOOKED_UP, second={'opens_budget': OPENS})
+def lookup_skips_the_results_of_freed_writes(job):
+    for job.name in job.name, job.name + '_2':  # the second stores no reference
+        job.bank.found.clear()
+        pays_and_frees(job, 100)
+        pays_and_frees(job, 70)
+        pays_and_frees(job, 70)
+        record = exists(job, amount=10)
+        job.is_refused('request-differs', amount=70)
+        assert job.request(0, amount=10).body == record
+
+
+@row(**LOOKED_UP)
+def freed_write_without_an_id_accounts_for_one_hit(job):
+    job.bank.found[job.invoice] = []
+    for _ in range(2):
+        job.free(job.gets(201, {'paid': True}))
+        exists(job, amount=49)
+    exists(job, amount=49)
+    job.is_refused(None, 'more than one result')
+
+
+@row(file='patient', **LOOKED_UP, dispatch='outbox')
+def lookup_in_the_outbox_has_the_same_rules(job):
+    pays_and_frees(job, 100)
+    pays_and_frees(job, 70)
+    record = exists(job, amount=10)
+    job.is_refused('request-differs', '/amount', amount=70)
+    assert job.request(0, amount=10).body == record
+
+
+@row(**LOOKED_UP, approval=ALWAYS)
+def lookup_after_an_approval_refuses_another_amount(job):
+    record = exists(job, amount=10)
+    job.approve(asked := job.is_refused('approval-pending'))
+    eventually(lambda: job.show(asked)['state'] == 'failed')
+    job.is_refused('request-differs', '/amount')
+    job.approve(job.is_refused('approval-pending', amount=10))
+    assert succeeds(job, amount=10).body == record and not job.writes()
 
 
 # Status queries
