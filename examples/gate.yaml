@@ -758,8 +758,8 @@ mcp:
     # Shorthand for downstream_key.header.
     # downstream_key:
       # Header in which the upstream accepts an idempotency key, which makes resending safe.
-      # The gateway generates the value. If a profile sets this, the client's own value is
-      # forwarded. Defaults to the upstream's downstream_key.
+      # The gateway generates the value, unless a profile sets this or `from` is `client`.
+      # Defaults to the upstream's downstream_key.
       # header: Idempotency-Key
       # How long the upstream remembers an idempotency key, counted from the first attempt.
       # After that the gateway no longer relies on it to resend. Range: 1s to forever.
@@ -1300,6 +1300,15 @@ mcp:
     # syntax is that of failed_when.
     # Version 2 only.
     # succeeded_when: [{status: 201, at: /id}]
+    # downstream_key:
+      # header: Idempotency-Key
+      # for: 23h
+      # With `client`, the gateway forwards the client's own value of downstream_key.header,
+      # so the upstream also deduplicates a retry that reaches an empty store. It still
+      # generates one if the client sent none, or if an earlier stored write sent that
+      # value. Defaults to `gateway`. One of: gateway | client.
+      # Version 2 only.
+      # from: client
   # payouts.create:
     # route: POST /v1/payouts
     # unique: {by: [invoice_id]}

@@ -36,7 +36,7 @@ static const char status_tool[] = JSON({
 
 static const char business_key_argument[] = JSON({
 	"type": "string",
-	"description": "Or its business key, such as an invoice ID. Join several parts by commas."});
+	"description": "Or its business key, such as an invoice ID. Join parts by commas."});
 
 static const char cancel_tool[] = JSON({
 	"name": "counterfoil_cancel",

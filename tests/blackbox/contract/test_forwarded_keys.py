@@ -23,7 +23,8 @@ def api():
 
 def file(server, upstream=(), **rules):
     action = {'route': 'POST /pay', 'unique': {'by': ['invoice'], 'scope': 'account'}, 'downstream_key': FROM_CLIENT}
-    return json.dumps({'version': 2, 'undeclared': 'deny', 'upstreams': {'default': {'url': server.url, **dict(upstream)}},
+    return json.dumps({'version': 2, 'undeclared': 'deny',
+                       'upstreams': {'default': {'url': server.url, **dict(upstream)}},
                        'actions': {'pay': {name: rule for name, rule in (action | rules).items() if rule}}})
 
 
@@ -66,8 +67,8 @@ def test_key_that_was_sent_before_the_setting_is_not_sent_again(start_gate, api)
     gate = start_gate(None, file(api.server, downstream_key=None))
     first = pay(gate, 'order-7')
     gate.reload(file(api.server))
-    assert command('op', 'repeat', first.operation, '--free-key', '--why', 'refunded', '--data', gate.data).returncode == 0
-    assert pay(gate, 'order-7').json() == {'id': 'obj_2'} and len(api.effects) == 2
+    freed = command('op', 'repeat', first.operation, '--free-key', '--why', 'refunded', '--data', gate.data)
+    assert freed.returncode == 0 and pay(gate, 'order-7').json() == {'id': 'obj_2'} and len(api.effects) == 2
 
 
 def test_probe_searches_for_the_forwarded_key(start_gate, upstream):

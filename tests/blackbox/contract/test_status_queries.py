@@ -44,6 +44,7 @@ def test_parameter_is_no_credential(start_gate, upstream):
 def test_api_key_for_another_action_learns_nothing(start_gate, upstream):
     """Its own payment would be forbidden before rule 5 applied."""
     gate = start_gate(None, file(upstream))
-    assert gate.post('/pay', headers=[('Counterfoil-Key', gate.key('shop', 'bot')['key'])], json={'invoice': 7}).status == 201
+    own = [('Counterfoil-Key', gate.key('shop', 'bot')['key'])]
+    assert gate.post('/pay', headers=own, json={'invoice': 7}).status == 201
     limited = [('Counterfoil-Key', gate.key('other', 'bot', actions=['remind'])['key'])]
     assert gate.get('/.counterfoil/operations?business_key=7', headers=limited).json()['operations'] == []

@@ -44,7 +44,8 @@ def file(upstream, name='payments', by=('invoice',), tickets=(), **settings):
                    'opens_budget': {'id': 'response/id', 'amount': 'amount', 'for': 'forever'}},
             'refunds': {'route': 'POST /refunds', 'fields': AMOUNT | {'payment': {'type': 'string', 'required': True}},
                         'budget': {'of': 'payment', 'amount': 'amount'}},
-            'pulls': {'route': 'POST /pulls', 'unique': {'per': 'task', 'by': ['header:X-Repository'], 'for': 'forever'}},
+            'pulls': {'route': 'POST /pulls',
+                      'unique': {'per': 'task', 'by': ['header:X-Repository'], 'for': 'forever'}},
             'tickets': {'route': 'POST /tickets', **dict(tickets)}}})
 
 
@@ -64,7 +65,8 @@ class Shop:
         return self.post('/refunds', key, {}, {'payment': 'plain', 'amount': amount})
 
     def find(self, query):
-        return self.gate.get(f'/.counterfoil/operations?{query}', headers=list(self.headers.items())).json()['operations']
+        listed = self.gate.get(f'/.counterfoil/operations?{query}', headers=list(self.headers.items()))
+        return listed.json()['operations']
 
     def writes(self):
         return [seen.json() for seen in self.upstream.seen() if seen.method == 'POST']
@@ -72,7 +74,8 @@ class Shop:
     def record(self):
         """Of the payment's 100, 10 are refunded and 30 are reserved."""
         for name, write in WRITES.items():
-            self.upstream.plan(write[0], answer(201, [('Content-Type', 'application/json')], json.dumps({'id': name}).encode()))
+            body = json.dumps({'id': name}).encode()
+            self.upstream.plan(write[0], answer(201, [('Content-Type', 'application/json')], body))
             assert self.post(*write).outcome == 'created'
         assert self.retry('plain', 'second').outcome == 'reused'
         self.upstream.plan('/payments', answer(500))
@@ -114,7 +117,8 @@ def home(tmp_path):
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('changes', [{}, {'name': 'renamed', 'by': ['invoice', 'amount'],
-                                          'tickets': {'unique': {'by': ['header:Idempotency-Key']}}}], ids=['same', 'edited'])
+                                          'tickets': {'unique': {'by': ['header:Idempotency-Key']}}}],
+                         ids=['same', 'edited'])
 def test_stored_writes_replay(home, changes):
     """Also with new routing cookies, and in status queries. The edited file needs the stored definitions."""
     with serving(home, **changes) as shop:
@@ -139,7 +143,7 @@ def test_stored_reservation_counts_once(home, refusals, ending, refunds):
             assert shop.refund('limited', 30).status == 201
         else:
             [refund] = shop.find('token=limited')
-            assert command('op', 'cancel', refund['id'], '--why', 'not wanted', '--data', shop.gate.data).returncode == 0
+            assert command('op', 'cancel', refund['id'], '--why', 'unwanted', '--data', shop.gate.data).returncode == 0
         shop.assert_remaining(refunds[-1])
         assert [each['amount'] for each in shop.writes()[refusals:]] == refunds
 

@@ -98,7 +98,8 @@ def lookup_refuses_another_amount(job):
 
 
 @row(**LOOKED_UP | {'fields': FIELDS | {'tip': MONEY, 'fee': MONEY | {'server_assigned': True}, 'lines': {
-    'type': 'array', 'items': {'type': 'object', 'fields': {'price': MONEY | {'currency': 'EUR'}, 'note': {'type': 'string'}}}}}},
+    'type': 'array', 'items': {'type': 'object', 'fields': {'price': MONEY | {'currency': 'EUR'},
+                                                            'note': {'type': 'string'}}}}}},
      may_differ=['tip'])
 def lookup_compares_only_binding_amounts(job):
     record = exists(job, amount='49', tip=1, fee=1, lines=[{'price': 40, 'note': 'a'}, {'price': 9}, {'note': 'b'}])
@@ -174,8 +175,8 @@ def status_api_refuses_another_callers_business_key(job):
     job.is_sent(name=job.name + '_2', account='second')
     assert ask(job, query) == []
     paid = job.is_sent(account='second')
-    for other in {}, {'account': 'second', 'token': RENEWED}, {'account': 'second', 'bound_task': 'another', 'task': ''}:
-        assert ask(job, query, **other) == 'other-caller'
+    for other in {'account': ''}, {'token': RENEWED}, {'bound_task': 'another', 'task': ''}:
+        assert ask(job, query, **{'account': 'second'} | other) == 'other-caller'
     job.free(paid)
     assert ask(job, query) == []
 
