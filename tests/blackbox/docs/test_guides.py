@@ -10,10 +10,11 @@ pytestmark = pytest.mark.slow
 
 GUIDES = {'tickets': 7, 'payments': 17, 'deployments': 15, 'recovery': 18, 'audit': 3, 'callers': 3,
           'credentials': 3, 'approvals': 6}
+TUTORIALS, PRODUCTION = ('tickets', 'payments', 'deployments'), 'Settings for production'
 
 
 def page(name):
-    if name in ('tickets', 'payments', 'deployments'):
+    if name in TUTORIALS:
         return ROOT / 'examples' / f'{name}.md'
     return ROOT / 'docs' / 'guide' / ('callers.md' if name == 'credentials' else f'{name}.md')
 
@@ -24,7 +25,7 @@ def guide(name):
     if name in ('callers', 'credentials'):
         credentials = section(text, 'Storing a credential in the gateway')
         return credentials if name == 'credentials' else text.replace(credentials, '')
-    return section(text, 'Example') if name == 'approvals' else text
+    return section(text, 'Example') if name == 'approvals' else text.partition(f'\n## {PRODUCTION}\n')[0]
 
 
 @pytest.mark.parametrize('name', GUIDES)
@@ -53,6 +54,17 @@ def test_the_walk_through(start_gate, sandbox, tmp_path, name):
             .replace('127.0.0.1:8081', f'127.0.0.1:{gate.admin_port}') \
             .replace('127.0.0.1:9000', f'127.0.0.1:{sandbox.port}')
     assert walk(guide(name), localised, folder) >= GUIDES[name]
+
+
+@pytest.mark.parametrize('name', TUTORIALS)
+def test_settings_for_production(start_gate, sandbox, tmp_path, name):
+    # Shows that the commands at the end of a tutorial work with the file that it shows there.
+    text = section(page(name).read_text(), PRODUCTION).replace('127.0.0.1:9000', f'127.0.0.1:{sandbox.port}')
+    [(_, settings)] = blocks(text, 'config')
+    (tmp_path / 'counterfoil').symlink_to(BINARY)
+    gate = start_gate(None, settings, data=tmp_path / 'counterfoil-data')
+    assert walk(text, lambda line: line.replace('127.0.0.1:8080', f'127.0.0.1:{gate.port}'), tmp_path) == 1
+    assert sandbox.effects()['total'] == 1
 
 
 @pytest.mark.parametrize('name', GUIDES)
