@@ -259,10 +259,13 @@ static void ask_again(struct dispatch *dispatch, const struct store_approval *qu
 	gate_ask(&background->station, &dispatch->again);
 }
 
-/* While configurations differ, another gateway may be able to send it. */
-static int64_t stranded_ms(const struct background *background)
+/* This file cannot send it. While configurations differ, another gateway may be able to. */
+static void put_back_stranded(struct errand *errand, int64_t now_ms, const char *why)
 {
-	return peers_status(background->gate).mismatched ? HAND_OVER_MS : PLAN_STRANDED_MS;
+	const struct peers_status peers = peers_status(errand->lane->background->gate);
+
+	errand->is_stalled = !peers.is_outdated;
+	errand_put_back(errand, now_ms + (peers.mismatched ? HAND_OVER_MS : PLAN_STRANDED_MS), why);
 }
 
 /* Send it, where what was agreed to is what would be asked now. */
@@ -297,8 +300,8 @@ static void send_agreed(struct dispatch *dispatch, const struct store_approval *
 	case QUESTION_UNREADABLE:
 		background_warn(background, errand->operation,
 				"its action was changed and no longer accepts the stored request");
-		errand_put_back(errand, now_ms + stranded_ms(background),
-				"the action no longer accepts the approved request");
+		put_back_stranded(errand, now_ms,
+				  "the action no longer accepts the approved request");
 		break;
 	default:
 		errand_put_back(errand, now_ms + BACKGROUND_FAILED_MS,
@@ -353,7 +356,7 @@ static bool send_back(struct dispatch *dispatch, const struct action *action)
 		missing = "its upstream now names another server";
 	if (missing) {
 		background_warn(background, errand->operation, missing);
-		errand_put_back(errand, now_ms + stranded_ms(background), missing);
+		put_back_stranded(errand, now_ms, missing);
 		return true;
 	}
 	if (background->is_draining)

@@ -289,6 +289,7 @@ static void forwarded(struct forward *forward)
 
 		if (forward->lacks_server && background_of(errand)->gate->peers)
 			errand->lane->yielded_ms = due_ms;
+		errand->is_stalled = true;
 		put_back(errand, due_ms, forward->reason);
 		return;
 	}
@@ -305,6 +306,7 @@ static void forwarded(struct forward *forward)
 		conclude(errand, event, NULL);
 		return;
 	case EVENT_NOT_SENT:
+		errand->is_stalled = forward->status == 401;
 		/* Wait for a new credential without using up attempts, but not for ever. */
 		if (forward->status == 401 &&
 		    now_ms(errand) < time_add(errand->operation->created_ms,
@@ -479,6 +481,11 @@ static void settle(struct errand *errand)
 			record_is_unconfirmed(errand->operation) ? errand->operation->reason
 								 : command->operation.reason,
 			errand->wait, &errand->command_mem);
+	if (errand->is_stalled && errand->event == EVENT_NOT_SENT &&
+	    errand->operation->is_version_2) {
+		command->operation.reason = errand->reason;
+		command->operation.obstacle = errand->reason.at;
+	}
 	command->operation.epoch = errand->epoch;
 	command->move.is_untried = errand->is_untried;
 	gate_ask(&background_of(errand)->station, command);

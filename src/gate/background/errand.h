@@ -29,8 +29,9 @@ struct errand {
 	uint32_t epoch;
 	uint32_t attempt_number; /* of its attempt that is under way; 0: there is none */
 	uint64_t fence;
-	bool is_resend; /* the operation was unknown: a sending before this one may have acted */
-	bool is_wished; /* a resend that its client's retry asked for */
+	bool is_resend;	 /* the operation was unknown: a sending before this one may have acted */
+	bool is_wished;	 /* a resend that its client's retry asked for */
+	bool is_stalled; /* it is put back for a reason that only an operator can remove */
 	void *owner;
 	void (*ended)(struct errand *errand); /* once, never inside a call of the owner's */
 

@@ -58,15 +58,20 @@ bool plan_has_other_profile(const struct policy *policy, const struct store_oper
 const char *plan_question(const struct policy *policy, const struct store_operation *operation,
 			  struct str *out_question)
 {
+	const struct recovery_record recovery = recovery_record_read(operation->probe);
+
 	if (plan_has_other_profile(policy, operation))
 		return "the profile was changed after the request was sent";
+	if (settings_is_version_2(policy->settings) && !recovery.question.len &&
+	    recovery.unmarked.len)
+		return "the request could not carry the marker that the probe searches for";
 	/* A probe that follows a job proves no absence, so it may ask at the new address. */
 	if (operation->job.accepted_ms && settings_is_version_2(policy->settings) &&
 	    inquiry_unmark(&policy->action->probe, policy_upstream(policy)->former_service,
-			   recovery_record_read(operation->probe).question, out_question))
+			   recovery.question, out_question))
 		return NULL;
-	if (!inquiry_unmark(&policy->action->probe, policy_service(policy),
-			    recovery_record_read(operation->probe).question, out_question))
+	if (!inquiry_unmark(&policy->action->probe, policy_service(policy), recovery.question,
+			    out_question))
 		return "the probe or its upstream was changed after the request was sent";
 	return NULL;
 }

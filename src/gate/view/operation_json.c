@@ -338,7 +338,7 @@ static const char *remedies_of(const struct store_operation *operation)
 	if (operation->state == STATE_AWAITING_APPROVAL)
 		return "[\"approve\",\"deny\",\"cancel\"]";
 	if (operation->state == STATE_QUEUED)
-		return record_is_stalled(operation) && !operation->obstacle
+		return record_is_suspended(operation) && !operation->obstacle
 			       ? "[\"send\",\"cancel\"]"
 			       : "[\"cancel\"]";
 	return operation->state == STATE_UNKNOWN || record_is_running_job(operation)
@@ -354,10 +354,25 @@ static bool is_of_version_2(const struct telling *telling)
 		!record_is_running_job(telling->operation));
 }
 
+static struct str stall_cause(const struct store_operation *operation)
+{
+	if (operation->obstacle)
+		return str_from(operation->obstacle);
+	if (!record_is_suspended(operation))
+		return operation->reason.len ? operation->reason : STR("it has made no progress");
+	if (operation->is_dispatched)
+		return STR("the upstream rejects its client's credential (401)");
+	return str_equal(operation->decided_by, STR("probe"))
+		       ? STR("a probe found nothing after op release, and its client has not "
+			     "retried")
+		       : STR("another write took its lock after a 401, and its client has not "
+			     "retried");
+}
+
 static void write_remedies(struct json_writer *json, const struct store_operation *operation)
 {
 	bool is_stalled = operation->obstacle || record_is_stalled(operation);
-	struct str cause = operation->obstacle ? str_from(operation->obstacle) : operation->reason;
+	struct str cause = stall_cause(operation);
 
 	if (!remedies_of(operation) || operation->blocks_nothing)
 		return;
@@ -368,7 +383,7 @@ static void write_remedies(struct json_writer *json, const struct store_operatio
 	json_name(json, "needs_operator");
 	json_boolean(json, true);
 	cause.len -= str_ends_with(cause, STR("."));
-	json_pair(json, "stalled_by", cause.len ? cause : STR("the upstream has not executed it"));
+	json_pair(json, "stalled_by", cause);
 }
 
 static void write_lock(struct json_writer *json, const struct store_rule_view *view)

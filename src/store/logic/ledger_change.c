@@ -87,6 +87,9 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 		r = ledger_follow(ledger, &rule, &step, command);
 	if (r == 0)
 		r = unsent_follow(ledger, command, record, &rule);
+	if (r == 0 && !(rule.flags & RULE_SUSPENDED) &&
+	    (given->obstacle || record->origin.flags & BLOCKING_STALLED))
+		r = ledger_set_stalled(ledger, record, given->obstacle != NULL);
 	if (r == 0)
 		r = ledger_put_preview(ledger, record, command->move.preview);
 	if (r == 0)
