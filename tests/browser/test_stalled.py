@@ -1,0 +1,54 @@
+"""The console lists stalled jobs and queued writes, and ends them."""
+import pytest
+
+from harness.gate import Gate, config
+from harness.upstream import answer
+from harness.waiting import eventually
+
+ACTIONS = {'deploy': {'route': 'POST /deploy', 'job': {'state': '/status', 'completed': ['done'], 'every': '100ms'}},
+           'mail': {'route': 'POST /mail', 'dispatch': 'outbox', 'client_mode': 'native'}}
+
+
+@pytest.fixture
+def gate(upstream, tmp_path):
+    running = Gate(tmp_path / 'gate', None, config(upstream, version=2, actions=ACTIONS, accounts={'from': 'credential'},
+                                                   outbox={'first_pause': '10m', 'max_pause': '10m'})).start()
+    yield running
+    running.stop()
+
+
+def open_stalled(page, gate, path):
+    """Sends a write, and follows its link on the Unknown page. Returns a function that reads its state."""
+    id = gate.post(path, 'one', account='Bearer ci').operation
+    eventually(lambda: gate.operator(f'/api/operations/{id}').json().get('needs_operator'))
+    page.use_link()
+    page.open('unknown')
+    page.wait_text('Stalled writes')
+    page.shot('unknown-stalled')
+    page.wait_for(f'table a[href$="{id}"]').click()
+    page.wait_text('This write needs an operator')
+    return lambda: gate.operator(f'/api/operations/{id}').json()['state']
+
+
+def test_job_is_resolved(page, gate, upstream):
+    upstream.always('/deploy', answer(202, [('Location', '/job')]))
+    upstream.always('/job', answer(404, works=False))
+    state = open_stalled(page, gate, '/deploy')
+    page.click(lambda: page.wait_for('.notice a'), 'the link to the job')
+    page.press('Mark as executed…')
+    page.write('textarea[name=why]', 'it is live')
+    page.press('Mark as executed')
+    page.wait_text('Recorded as executed')
+    assert (state(), upstream.effects('/deploy')) == ('completed', 1)
+
+
+def test_queued_write_is_sent(page, gate, upstream):
+    upstream.plan('/mail', answer(401, works=False))
+    state = open_stalled(page, gate, '/mail')
+    send, cancel = page.all('.decisions summary')
+    assert (send.text, cancel.text) == ('Send…', 'Cancel…')
+    send.click()
+    page.write('.decisions input[name=why]', 'the token works again')
+    page.press('Send now')
+    eventually(lambda: state() == 'completed')
+    assert upstream.effects('/mail') == 1
