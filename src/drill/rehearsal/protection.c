@@ -138,7 +138,8 @@ static const char *list_key(const struct rule_unique *unique, char out[LIST_MAX_
 static bool needs_key(const struct saying *saying)
 {
 	if (saying->action->contract != CONTRACT_VERSION_1)
-		return saying->action->contract == CONTRACT_IDEMPOTENCY_KEY;
+		return saying->action->contract == CONTRACT_IDEMPOTENCY_KEY ||
+		       rule_is_by_idempotency_key(&saying->action->unique);
 	if (saying->action->tool.len)
 		return saying->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE;
 	return !keyless_generates(keyless_mode_of(saying->settings, saying->action));
@@ -151,7 +152,7 @@ static void say_token(struct saying *saying)
 	if (saying->action->is_natural)
 		holds(saying,
 		      "No idempotency key is needed: the request is inherently idempotent.");
-	else if (saying->action->contract == CONTRACT_BUSINESS_KEY)
+	else if (saying->action->contract == CONTRACT_BUSINESS_KEY && !needs_key(saying))
 		holds(saying, "No idempotency key is needed. A different request with the same "
 			      "business key is rejected.");
 	else if (!needs_key(saying) && mode != WITHOUT_TOKEN_OBSERVE)
@@ -170,7 +171,11 @@ static void say_unique(struct saying *saying)
 	const struct rule_unique *unique = &saying->action->unique;
 	char parts[LIST_MAX_BYTES];
 
-	if (rule_has_unique(unique))
+	if (rule_is_by_idempotency_key(unique))
+		lacks(saying,
+		      "Two agents with different idempotency keys would execute %.*s twice.",
+		      STR_ARG(saying->action->name));
+	else if (rule_has_unique(unique))
 		holds(saying, "One effect for each %s %s, whatever the caller or idempotency key.",
 		      list_key(unique, parts),
 		      unique->is_global ? "across all accounts" : "within an account");

@@ -88,7 +88,8 @@ static void run_key_missing(struct scene *scene)
 	if (!scene_act(scene, &act))
 		return;
 	act.token[0] = '\0';
-	if (scene->action->contract == CONTRACT_BUSINESS_KEY) {
+	if (scene->action->contract == CONTRACT_BUSINESS_KEY &&
+	    !rule_is_by_idempotency_key(&scene->action->unique)) {
 		if (scene_do(scene, &act, &answer) && scene_complete(scene, &act, &answer) &&
 		    scene_wants(scene, &act, 1, "sent twice without a key"))
 			scene_pass(scene, "sent twice without a key: 1 effect");
@@ -288,6 +289,12 @@ static void run_two_tokens(struct scene *scene)
 	if (!scene_act(scene, &act) || !scene_act_again(scene, act.number, "", &again) ||
 	    !scene_do(scene, &act, &first) || !scene_complete(scene, &again, &second))
 		return;
+	if (rule_is_by_idempotency_key(&action->unique)) {
+		if (scene_wants(scene, &act, 2, "one payload with two keys"))
+			scene_skip(scene,
+				   "the idempotency key is in `by`, so two keys are two writes");
+		return;
+	}
 	if (rule_has_unique(&action->unique) || action->is_natural) {
 		if (scene_wants(scene, &act, 1, "one payload with two keys"))
 			scene_pass(scene, "two agents, two keys: 1 effect, the second got %d%s%.*s",

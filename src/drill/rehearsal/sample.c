@@ -55,7 +55,7 @@ static void add_key_parts(const struct making *making, struct sample *sample)
 	for (size_t i = 0; i < unique->count; i++) {
 		const struct rule_part *part = &unique->by[i];
 
-		if (part->header.len)
+		if (part->header.len && !part->is_idempotency_key)
 			sample->headers =
 				arena_printf(mem, "%.*s%.*s: %.*s\n", STR_ARG(sample->headers),
 					     STR_ARG(part->header), STR_ARG(making->marker));

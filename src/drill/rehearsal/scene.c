@@ -230,11 +230,13 @@ bool scene_open(struct scene *scene, int64_t amount, struct str *out_id)
 
 struct target_request scene_request(struct scene *scene, const struct act *act)
 {
-	struct str token = STR("");
+	const struct rule_unique *unique = &act->action->unique;
+	struct str token = STR(""), header = scene->settings->tokens.header;
 
+	for (size_t i = 0; i < unique->count; i++)
+		header = unique->by[i].is_idempotency_key ? unique->by[i].header : header;
 	if (!act->action->token_pointer.len && !act->action->is_natural && act->token[0])
-		token = arena_printf(&scene->mem, "%.*s: %s\n",
-				     STR_ARG(scene->settings->tokens.header), act->token);
+		token = arena_printf(&scene->mem, "%.*s: %s\n", STR_ARG(header), act->token);
 	return (struct target_request){
 		.method = act->action->method,
 		.url = arena_printf(&scene->mem, "%.*s%.*s", STR_ARG(scene->stage->url),

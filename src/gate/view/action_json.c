@@ -92,7 +92,8 @@ void action_rules_json(struct json_writer *json, const struct settings *settings
 	member_text(json, "dispatch", action->is_outbox ? "outbox" : "sync");
 	member_boolean(json, "needs_token",
 		       !action->is_natural && !action->inbox.is_declared &&
-			       !policy_has_business_key(&policy));
+			       (!policy_has_business_key(&policy) ||
+				rule_is_by_idempotency_key(&action->unique)));
 	member_boolean(json, "inbox", action->inbox.is_declared);
 	member_boolean(json, "downstream_key", policy_has_downstream_key(&policy));
 	member_boolean(json, "probe", action->probe.get.len > 0);

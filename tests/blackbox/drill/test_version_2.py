@@ -62,6 +62,7 @@ def test_billing_agent_passes_its_drill(user):
 
 
 @pytest.mark.parametrize('pay', [
+    {'unique': {'by': ['header:Idempotency-Key']}, 'downstream_key': {'header': 'Idempotency-Key', 'from': 'client'}},
     {}, {'unique': {'per': 'task'}}, {**PER_TASK, 'approval': {'when': 'always'}},
     {'unique': {'by': ['/order/id', 'header:X-Shop']}, 'succeeded_when': [{'status': 200, 'at': '/receipt'}]},
     {**probed(), 'lock': {'on': ['invoice']}}, {**KEYED, 'probe': probed()['probe']}, {**KEYED, 'dispatch': 'outbox'},
@@ -73,7 +74,8 @@ def test_configuration_passes(user, pay):
     ran = user.run('drill', '--config', user.file, '--report', 'json')
     cases = {case['name']: case for case in json.loads(ran.stdout)['scenarios'][0]['cases']}
     assert ran.returncode == 0 and cases['replay']['verdict'] == cases['answer-dropped']['verdict'] == 'pass'
-    assert [cases[name]['effects']['after'] for name in ('key-missing', 'two-tokens')] == ([1, 1] if pay else [0, 2])
+    effects = [1, 1] if pay and 'header:Idempotency-Key' not in str(pay) else [0, 2]
+    assert [cases[name]['effects']['after'] for name in ('key-missing', 'two-tokens')] == effects
 
 
 @pytest.mark.slow
