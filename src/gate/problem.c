@@ -273,8 +273,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		{"request-differs", 422, "A different request has this business key", ADVICE_FIX, 0,
 		 "This request was not sent. The `detail` field names what differs from the "
 		 "earlier write, or from what the lookup found. If these are two writes, add that "
-		 "field to unique.by. If this is "
-		 "a retry, add it to may_differ."},
+		 "field to unique.by. If this is a retry, add it to may_differ."},
 	[PROBLEM_OTHER_CALLER] =
 		{"other-caller", 403, "Another caller has this business key", ADVICE_HUMAN, 0,
 		 "This request was not sent, and cannot get the result of another account, task or "

@@ -109,11 +109,9 @@ const struct setting setting_matching_rows[] = {
 	 .example = "client",
 	 .needs_version_2 = true,
 	 .help = "With `client`, the gateway forwards the client's own value of "
-		 "downstream_key.header, "
-		 "so the upstream also deduplicates a retry that reaches an empty store. It still "
-		 "generates one if the client sent none, or if an earlier stored write sent that "
-		 "value. "
-		 "Defaults to `gateway`."},
+		 "downstream_key.header, so the upstream also deduplicates a retry that reaches an "
+		 "empty store. It still generates one if the client sent none, or if an earlier "
+		 "stored write sent that value. Defaults to `gateway`."},
 	{.name = ACTION_PREFIX "downstream_key.only_on_retry",
 	 .kind = KIND_BOOL,
 	 .at = IN_ACTION(action.downstream_key.is_retry_only),

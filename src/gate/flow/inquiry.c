@@ -341,9 +341,8 @@ static void holders_listed(struct store_command *holders)
 			continue;
 		inquiry->refuse(inquiry, PROBLEM_OTHER_CALLER,
 				"The write with this business key was made by another account, "
-				"task or credential, and "
-				"may have executed. Ask with its API key and credential, or ask an "
-				"operator for its outcome.");
+				"task or credential, and may have executed. Ask with its API key "
+				"and credential, or ask an operator for its outcome.");
 		return;
 	}
 	show(inquiry);
@@ -375,15 +374,18 @@ static void list_holders(struct inquiry *inquiry)
 static void listed(struct store_command *command)
 {
 	struct inquiry *inquiry = command->owner;
+	/* The key may also have an earlier failure, under a credential that has since expired. */
+	bool lacks_result =
+		command->result == 0 && command->list.filter_token.len &&
+		!(command->list.found_count && command->list.found[0].state == STATE_COMPLETED);
 
-	if (command->result == 0 && command->list.filter_token.len && !command->list.found_count &&
-	    command->caller.met_other_task) {
+	if (lacks_result && command->caller.met_other_task) {
 		inquiry->refuse(inquiry, PROBLEM_FORBIDDEN,
 				"A write outside this API key's task has that idempotency key, and "
 				"may have executed. Ask an operator for its outcome.");
 		return;
 	}
-	if (command->result == 0 && command->list.filter_token.len && command->list.withheld_count)
+	if (lacks_result && command->list.withheld_count)
 		command->result = STORE_WITHHELD;
 	if (failed(inquiry))
 		return;
@@ -412,7 +414,7 @@ static bool report_failure(struct inquiry *inquiry)
 
 	if (found->kind == STORE_LIST) {
 		if (!found->list.found_count ||
-		    !(found->list.filter_token.len || found->list.filter_business))
+		    !(found->list.filter_token.len || inquiry->business_key.len))
 			return false;
 		write = &found->list.found[0];
 	}

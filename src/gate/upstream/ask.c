@@ -253,13 +253,12 @@ static enum inquiry_verdict found_other_amount(struct ask *ask, struct str point
 {
 	struct str field = inquiry_show(pointer, ask->mem);
 
-	ask->why = arena_printf(
-			   ask->mem,
-			   ASK_OTHER_AMOUNT
-			   "`%.*s`. Send the value that the upstream has, or add the field to `by` "
-			   "and to the lookup's search if these are two writes. If the upstream "
-			   "changes that field, mark it server_assigned.",
-			   STR_ARG(field))
+	ask->why = arena_printf(ask->mem,
+				ASK_OTHER_AMOUNT
+				"`%.*s`. Send the value that the upstream has, or add the field to "
+				"`by` and to the lookup's search if these are two writes. If the "
+				"upstream changes that field, mark it server_assigned.",
+				STR_ARG(field))
 			   .at;
 	ask->has_other_amount = ask->why != NULL;
 	return ask->why ? INQUIRY_FOUND : doubt(ask, "the result has another amount");

@@ -271,10 +271,8 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 	if (find_setting_after_0_7(settings) && peers_status(gate).up_to_0_7) {
 		snprintf(why, why_size,
 			 "a file with %s does not load beside a live gateway of release 0.7.0; "
-			 "upgrade every "
-			 "gateway on this database first (the table counterfoil.gateway lists "
-			 "them, and a "
-			 "killed one counts for 8 seconds)",
+			 "upgrade every gateway on this database first (the table "
+			 "counterfoil.gateway lists them, and a killed one counts for 8 seconds)",
 			 find_setting_after_0_7(settings));
 		return SETTINGS_WRONG;
 	}

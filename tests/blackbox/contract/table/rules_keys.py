@@ -1,7 +1,7 @@
 """More rows of the table: clients' idempotency keys, lookups, status queries and cookies."""
 from harness.waiting import eventually
 
-from .rules import ALWAYS, PROBED, RENEWED, new_key, row, succeeds
+from .rules import ALWAYS, FORM, PROBED, RENEWED, new_key, row, succeeds
 
 BY_KEY = {'by': ['header:Idempotency-Key']}
 FROM_CLIENT = {'header': 'Idempotency-Key', 'from': 'client', 'for': '1h'}
@@ -107,6 +107,13 @@ def lookup_compares_only_binding_amounts(job):
     assert job.request(0, tip=2, fee=2, lines=[{'note': 'c'}, {'price': 9}, {'price': 40, 'note': 'd'}]).body == record
 
 
+@row('http', **LOOKED_UP)
+def lookup_compares_a_forms_amount(job):
+    record = exists(job, amount=10)
+    job.is_refused('request-differs', '/amount', body=f'invoice={job.invoice}&amount=49', headers=FORM)
+    assert job.request(0, body=f'invoice={job.invoice}&amount=10', headers=FORM).body == record
+
+
 @row(**LOOKED_UP, second={'opens_budget': OPENS})
 def lookup_skips_the_results_of_freed_writes(job):
     for job.name in job.name, job.name + '_2':  # the second stores no reference
@@ -193,6 +200,23 @@ def status_api_finds_a_replayed_idempotency_key(job):
     assert ask(job, f'token={first}&cursor={paid.operation}') == [declined.operation]
     assert ask(job, f'token={third}&state=failed') == ask(job, f'token={third}', account='second') == []
     assert ask(job, f'token={third}', token=RENEWED) == 'credential-changed'
+
+
+@row('http')
+def replayed_key_is_found_despite_its_failure_under_an_old_token(job):
+    job.gets(402, key=(key := new_key()))
+    job.is_replayed(paid := job.is_sent(token=RENEWED), 'reused', key=key, token=RENEWED)
+    assert ask(job, f'token={key}', token=RENEWED) == [paid.operation]
+    assert ask(job, f'token={key}') == 'credential-changed'
+
+
+@row('http', approval=ALWAYS)
+def query_by_business_key_delivers_a_background_failure(job):
+    job.bank.will(402)
+    job.approve(asked := job.is_refused('approval-pending'))
+    eventually(lambda: job.show(asked)['state'] == 'failed')
+    assert ask(job, f'business_key={job.invoice}') == [asked.operation]
+    assert job.is_refused('approval-pending').operation != asked.operation
 
 
 # Cookies
