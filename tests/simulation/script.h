@@ -117,12 +117,16 @@ enum option {
 	NO_API_KEY, /* of its run or wrapper */
 	BOUND,	    /* its API key, to its task */
 	NO_ATTEMPT, /* in its headers */
+	COOKIES,    /* each request has new routing and analytics cookies */
 	DIFFER,	    /* of its step: like CHANGE, for every attempt */
+	OUTSIDE,    /* of its step: its item exists without the gateway; 2: with another amount */
 	NO_ITEM,    /* of its attempt */
 	EDIT,	    /* after its attempt: the operator toggles this flag of the file */
 	ACCEPT,	    /* and runs `config accept` if that file is refused */
 	SYMPTOM,    /* of its OUTAGE: see contract/outage.c */
 	EXTENT,	    /* likewise: see enum outage_extent */
+	BROKEN_JOB, /* it fails after its 202 */
+	SEND,	    /* after its attempt: `op send` */
 
 	/* of a step */
 	ITEM,	 /* the content of the request */

@@ -102,7 +102,9 @@ class Simulation(unittest.TestCase):
                      'probe: found', 'on may_differ', 'on same_user', 'is freed and', 'expires and',
                      'from version 1', 'file: is refused', 'fault: crash', 'kind mcp', 'kind remote',
                      'file: is accepted', 'pause: refuses', 'delivered twice', 'resolve by a probe',
-                     'access: is denied', 'access: is restored'):
+                     'access: is denied', 'access: is restored', 'budget-exceeded', 'lock-held', 'command: release',
+                     'job: has failed', 'cannot be polled', 'another amount', 'a freed write', 'gets the failure',
+                     'operation-cancelled', 'is acknowledged', 'is inconclusive', 'nothing is held'):
             self.assertIn(part, summary)
 
     def test_retry_with_a_new_key_finishes_a_probed_write(self):

@@ -15,7 +15,7 @@
 #define SECOND_HOST   "second.invalid"
 #define REMOTE_PATH   "agents"
 
-enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, COUNTERS_MAX = 128, SIDE_SOCKETS_MAX = 8 };
+enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, COUNTERS_MAX = 192, SIDE_SOCKETS_MAX = 8 };
 enum { REPEAT_WINDOW_MS = 600000, UPSTREAM_TIMEOUT_MS = 1000 }; /* as configured in routes.c */
 enum { DOWNTIME_MS = 30 };					/* after a crash */
 

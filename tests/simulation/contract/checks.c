@@ -9,8 +9,6 @@
 
 #include <sys/param.h>
 
-enum certainty { POSSIBLY, CERTAINLY };
-
 static const char twice[] = "17. A key has at most one effect";
 static const char forbidden[] = "17. A request that the contract refuses is not sent";
 static const char false_success[] = "18. A success is that of the same write";
@@ -37,11 +35,6 @@ static bool has_flag(const struct submission *request, int flag, enum certainty 
 	return (how == CERTAINLY ? request->every_file : request->some_file) & flag;
 }
 
-static bool has_business_key(const struct submission *request)
-{
-	return request->action->key != BY_CLIENT_KEY;
-}
-
 static bool is_version_1(const struct submission *request)
 {
 	return has_flag(request, VERSION_1, POSSIBLY);
@@ -51,7 +44,7 @@ static bool lacks_key(const struct submission *request)
 {
 	if (request->is_query)
 		return true;
-	if (!has_business_key(request))
+	if (!has_business_key(request) || request->action->key == BY_HEADER)
 		return !request->key;
 	return (is_per_task(request->action) && !request->task) ||
 	       (request->action->key != BY_TASK && !request->content[IN_ITEM]);
@@ -76,8 +69,8 @@ static bool is_told_apart(const struct submission *write, const struct submissio
 	       (has_flag(write, flag, how) || !is_version_1(write));
 }
 
-static bool has_same_key(const struct submission *write, const struct submission *request,
-			 enum certainty how)
+bool has_same_key(const struct submission *write, const struct submission *request,
+		  enum certainty how)
 {
 	enum key_kind key = request->action->key;
 	bool is_global = key == BY_ITEM && !has_flag(write, VERSION_1, opposite(how));
@@ -88,6 +81,8 @@ static bool has_same_key(const struct submission *write, const struct submission
 		return false;
 	if (key == BY_CLIENT_KEY)
 		return write->key == request->key;
+	if (key == BY_HEADER)
+		return write->key == request->key && !differs_in(write, request, IN_PATH);
 	return !differs_in(write, request, IN_PATH) &&
 	       !is_told_apart(write, request, IN_LINE, opposite(how)) &&
 	       (key == BY_TASK || !differs_in(write, request, IN_ITEM)) &&
@@ -114,8 +109,8 @@ static bool is_other_sender(const struct submission *write, const struct submiss
 }
 
 /* A write can have continued the unsent operation of an earlier request, which keeps its caller. */
-static bool is_other_caller(const struct submission *write, const struct submission *request,
-			    enum certainty how)
+bool is_other_caller(const struct submission *write, const struct submission *request,
+		     enum certainty how)
 {
 	for_each_submission (each) {
 		bool is_origin = each == write ||
@@ -169,8 +164,8 @@ static bool counts_as_different(const struct submission *write, const struct sub
 	return !has_flag(request, flag, opposite(how));
 }
 
-static bool has_other_fingerprint(const struct submission *write, const struct submission *request,
-				  enum certainty how)
+bool has_other_fingerprint(const struct submission *write, const struct submission *request,
+			   enum certainty how)
 {
 	for (int part = 0; part < CONTENT_COUNT; part++) {
 		if (counts_as_different(write, request, part, how))
@@ -191,11 +186,6 @@ static bool holds_key(const struct submission *write)
 	return (write->executed || write->in_progress) && !write->freed.is_sent &&
 	       !(has_business_key(write) && write->is_revealed &&
 		 may_have_expired(is_version_1(write) ? 0 : write->sent));
-}
-
-static bool is_before(int64_t time, const struct submission *request)
-{
-	return time && time < request->at;
 }
 
 /* It lasts at most `for` from when its outcome was recorded. */
@@ -237,12 +227,12 @@ bool has_earlier_write(const struct submission *request)
 	return false;
 }
 
-/* Was it refused or replayed, so that it never became a write? */
-static bool is_turned_away(const struct submission *request)
+bool is_turned_away(const struct submission *request)
 {
 	return (request->result && request->result != request) ||
 	       has_problem(request, "other-caller") || has_problem(request, "key-reused") ||
-	       has_problem(request, "request-differs") || is_paused(request);
+	       has_problem(request, "request-differs") || has_problem(request, "lock-held") ||
+	       has_problem(request, "budget-exceeded") || is_paused(request);
 }
 
 /* After a part of a key was removed, the key can have a completed write and an open one. */
@@ -251,8 +241,8 @@ static bool may_be_write_of(const struct submission *write, const struct submiss
 	if (!has_same_key(write, request, POSSIBLY) || has_key_ended(write, request))
 		return false;
 	for_each_submission (each) {
-		if (!write->executed && is_before(each->recorded, request) && holds_key(each) &&
-		    !is_version_1(write) && !is_version_1(each) &&
+		if (!write->executed && !write->has_hit && is_before(each->recorded, request) &&
+		    holds_key(each) && !is_version_1(write) && !is_version_1(each) &&
 		    has_same_key(each, request, CERTAINLY) && has_same_key(each, write, CERTAINLY))
 			return false;
 	}
@@ -367,9 +357,8 @@ void contract_check_arrival(const struct submission *request)
 		violate(forbidden, STR("it lacks a key, reuses one, or was turned away"));
 	if (outlived_its_client(request))
 		violate(forbidden, STR("its client has given up"));
-	if (request->action->has_approval &&
-	    (!request->approved.is_sent || request->denied.confirmed))
-		violate(forbidden, STR("it is not approved"));
+	background_check_arrival(request);
+	rules_check_arrival(request);
 	for_each_submission (each) {
 		if (is_blocked_by(each, request))
 			violate(forbidden, text_of("an operator has blocked #%d", each->number));
@@ -388,13 +377,19 @@ void contract_check_reader(const struct submission *request)
 {
 	const struct submission *write = submission_after(request->text, "effect-");
 
+	/* The upstream itself shows a record to the caller of a lookup. */
+	for_each_submission (each) {
+		if (write && each->hit == write && !is_other_caller(each, request, CERTAINLY))
+			return;
+	}
 	if (write && write != request && is_other_caller(write, request, CERTAINLY))
 		violate(leaked, text_of("#%d is another caller's", write->number));
 }
 
 static void check_result(const struct submission *request, const struct submission *write)
 {
-	if (!write || !write->executed)
+	if (!write || !(write->executed || write->has_hit ||
+			(write->is_accepted && has_state(request, "running"))))
 		violate(false_success, STR("the response names no effect"));
 	else if (!has_same_key(write, request, POSSIBLY) || reuses_key(request, CERTAINLY))
 		violate(false_success, STR("the keys do not match"));
@@ -422,7 +417,7 @@ static bool names_difference(const struct submission *write, const struct submis
 	return has_other_fingerprint(write, request, POSSIBLY);
 }
 
-static bool is_refusal(const struct submission *request, int status, const char *problem)
+bool is_refusal(const struct submission *request, int status, const char *problem)
 {
 	return has_problem(request, problem) &&
 	       (!request->status || !has_business_key(request) ||
@@ -439,7 +434,9 @@ static bool has_row(const struct submission *write, const struct submission *req
 		return write->blocked.is_sent;
 	if (is_refusal(request, 403, "approval-denied"))
 		return write->denied.is_sent && !has_other_fingerprint(write, request, CERTAINLY);
-	if (has_business_key(request) && is_before(write->released, request))
+	if (has_business_key(request) &&
+	    (is_before(write->released, request) ||
+	     (write != request && was_rejected_before(write, request))))
 		return false;
 	if (is_refusal(request, 403, "other-caller") ||
 	    (!has_business_key(request) && has_problem(request, "forbidden")))
@@ -449,12 +446,15 @@ static bool has_row(const struct submission *write, const struct submission *req
 		return has_other_fingerprint(write, request, POSSIBLY);
 	if (is_other_caller(write, request, CERTAINLY))
 		return false;
+	if (has_problem(request, "operation-running") && is_before(write->acknowledged, request))
+		return false;
 	if (is_refusal(request, 503, "operation-running") ||
 	    is_refusal(request, 503, "outcome-unknown"))
 		return is_open && (write != request || write->arrivals ||
 				   is_dispatched(write->action) || traps_active_until() > 0);
 	if (is_refusal(request, 422, "request-differs"))
-		return (write->executed || is_dispatched(write->action)) &&
+		return (write->executed || write->is_accepted || write->has_hit ||
+			is_dispatched(write->action)) &&
 		       names_difference(write, request);
 	if (has_other_fingerprint(write, request, CERTAINLY))
 		return false;
@@ -476,9 +476,7 @@ static bool is_own_failure(const struct submission *request)
 		return request->error == request;
 	if (has_problem(request, "store-unavailable"))
 		return traps_active_until() > 0 || (request->has_older_file && !request->arrivals);
-	if (has_problem(request, "operation-failed") && is_dispatched(request->action) &&
-	    contract.removed)
-		return !request->executed && !request->in_progress;
+
 	if (has_problem(request, "not-sent") ||
 	    (is_dispatched(request->action) && request->status != 409 &&
 	     str_equal(request->state, STR("cancelled")) &&
@@ -494,7 +492,7 @@ static bool is_justified(const struct submission *request)
 		return is_refusal(request, 422,
 				  has_business_key(request) ? "business-key-missing"
 							    : "key-missing");
-	if (is_own_failure(request) ||
+	if (is_own_failure(request) || rules_justify(request) || background_justifies(request) ||
 	    (is_refusal(request, 422, "key-reused") && reuses_key(request, POSSIBLY)))
 		return true;
 	for_each_submission (each) {
@@ -512,6 +510,8 @@ void contract_check_response(struct submission *request)
 
 	if (request->result && is_stored && !request->result->recorded)
 		request->result->recorded = moment();
+	if (request->result && request->result->is_accepted && !request->result->acknowledged)
+		request->result->acknowledged = moment();
 	if (request->error == request && request->arrivals == 1 && !request->executed &&
 	    (str_equal(request->state, STR("failed")) ||
 	     (request->is_rate_limited && str_equal(request->state, STR("queued")) &&
@@ -521,7 +521,12 @@ void contract_check_response(struct submission *request)
 		pass_key_on(request);
 	if (is_version_1(request))
 		return;
-	if (is_paused(request))
+	background_check_response(request);
+	if (has_problem(request, "operation-queued"))
+		rules_check_wait(request);
+	if (request->action->is_native && request->status == 202)
+		count("background: a write is acknowledged");
+	else if (is_paused(request))
 		outage_check_pause(request);
 	else if (request->is_success && (!request->error || is_stored))
 		check_result(request, request->result);

@@ -32,6 +32,15 @@ static void change(struct submission *request, int choice)
 		request->content[(choice - 1) % (contract.has_tools ? IN_WORKER : CONTENT_COUNT)]++;
 }
 
+static bool has_active_client(void)
+{
+	for (int i = 0; i < world.client_count; i++) {
+		if (world.clients[i].step)
+			return true;
+	}
+	return false;
+}
+
 static void go_to(struct sender *sender, const struct line *step)
 {
 	struct client *client = sender->client;
@@ -43,11 +52,15 @@ static void go_to(struct sender *sender, const struct line *step)
 	client->step = step->level == LEVEL_STEP ? step : NULL;
 	if (!client->step) {
 		world.pending--;
+		if (contract.has_rules && !has_active_client())
+			progress_check_end();
 		return;
 	}
 	sender->next = (struct submission){.client = client,
 					   .action = (const struct contract_action *)step->route,
 					   .content[IN_ITEM] = 1 + option[ITEM]};
+	if (contract.has_rules)
+		sender->next.content[IN_AMOUNT] = 1 + option[AMOUNT];
 	if (!option[KEYLESS])
 		sender->next.key = option[SHARED_KEY] ? LINES_MAX : step_number(step);
 	change(&sender->next, option[DIFFER]);
@@ -56,6 +69,32 @@ static void go_to(struct sender *sender, const struct line *step)
 	client->attempt = step + 1;
 	client->tries = 0;
 	event_after(option[PAUSE] * MS + jitter(), send_attempt, sender);
+}
+
+/* Before any fault, one client of each account opens its budget. Then all begin their steps. */
+static void deposit_from(int index)
+{
+	for (int i = index; i < world.client_count && deposit_action(); i++) {
+		struct client *client = &world.clients[i];
+		struct submission *next = &senders[i].next;
+		bool has_budget = false;
+
+		client->step = client->attempt = client->line;
+		*next = (struct submission){.client = client,
+					    .action = deposit_action(),
+					    .content = {[IN_ITEM] = 1, [IN_AMOUNT] = BUDGET_TOTAL}};
+		entrance_identify(next);
+		for_each_submission (each)
+			has_budget |= each->account == next->account;
+		if (!has_budget) {
+			event_after(jitter(), send_attempt, &senders[i]);
+			return;
+		}
+	}
+	for (int i = 0; i < world.client_count; i++)
+		world.clients[i].step = world.clients[i].line;
+	for (int i = 0; i < world.client_count; i++)
+		go_to(&senders[i], world.clients[i].line + 1);
 }
 
 static void draw_key(struct sender *sender)
@@ -103,13 +142,25 @@ static void settle_difference(const struct submission *refused)
 	     rule++) {
 		int flag = rule->ignored_by | rule->keyed_by;
 
-		if (flag && names(refused, rule->name) && add_to_file(refused, flag))
+		if (flag && !(contract.has_rules && rule->keyed_by) && names(refused, rule->name) &&
+		    add_to_file(refused, flag))
 			return;
 	}
 	if (names(refused, "new Counterfoil-Attempt") && refused->client->tries < RECOVERY_TRIES)
 		restart(refused->client);
 	else if (is_everyone_refused())
 		command_start(refused, names(refused, "op cancel") ? CANCEL : FREE_KEY, 1);
+}
+
+static bool is_final(const struct submission *request)
+{
+	if (has_problem(request, "request-differs") && request->action->has_lookup)
+		return rules_justify(request);
+	return (request->result && !(request->action->has_job && has_state(request, "running"))) ||
+	       has_problem(request, "response-not-retained") ||
+	       has_problem(request, "business-key-missing") ||
+	       has_problem(request, "business-key-taken") ||
+	       has_problem(request, "budget-exceeded");
 }
 
 /* False: the step has its result, or its write is rightly not this client's to make. */
@@ -122,10 +173,10 @@ static bool follow_remedy(struct sender *sender)
 			  (request->error && request->error != request &&
 			   !request->error->executed && contract.has_tools);
 
-	if (request->result || has_problem(request, "response-not-retained") ||
-	    has_problem(request, "business-key-missing") ||
-	    has_problem(request, "business-key-taken"))
+	if (is_final(request))
 		return false;
+	if (contract.has_rules)
+		progress_call_operator();
 	if (is_denied_access(request))
 		restore_account();
 	else if (request->some_file & VERSION_1)
@@ -146,8 +197,8 @@ static bool follow_remedy(struct sender *sender)
 	else if (contract.is_wrapped && has_problem(request, "operation-queued") &&
 		 names(request, "op cancel") && sender->client->tries > RECOVERY_TRIES)
 		command_start(request, CANCEL, 1);
-	else if (sender->client->tries > RECOVERY_TRIES ||
-		 !(route->has_probe || route->deduplicates))
+	else if (!contract.has_rules && (sender->client->tries > RECOVERY_TRIES ||
+					 !(route->has_probe || route->deduplicates)))
 		command_start(request, RESOLVE, WITH_RESPONSE);
 	return true;
 }
@@ -161,6 +212,10 @@ static void retry(struct sender *sender)
 	sender->calm_tries = now() < faults_until ? 0 : sender->calm_tries + 1;
 	if (sender->calm_tries > TRIES_MAX)
 		violate(stuck, text_of("%s makes no progress", sender->client->name));
+	/* A poll whose result was not stored is repeated only after its lease. */
+	if (sender->latest->action->has_job && !is_undisturbed() &&
+	    sender->calm_tries > TRIES_MAX / 2)
+		delay = 10 * SECOND;
 	if (is_paused(sender->latest))
 		delay = MAX(delay, (int64_t)sender->latest->retry_after_s * SECOND);
 	event_after(delay, send_attempt, sender);
@@ -182,7 +237,8 @@ static void take_next_job(struct sender *sender)
 
 static void end_attempt(void *argument)
 {
-	static const enum option commands[] = {APPROVE, DENY, CANCEL, RESOLVE, FREE_KEY, EDIT};
+	static const enum option commands[] = {APPROVE, DENY, CANCEL,	RESOLVE,
+					       RELEASE, SEND, FREE_KEY, EDIT};
 	struct sender *sender = argument;
 	struct client *client = sender->client;
 	struct submission *request = sender->latest;
@@ -192,14 +248,23 @@ static void end_attempt(void *argument)
 		request->left = now();
 	}
 	client->is_waiting = false;
+	request->ended = now();
+	if (!contract.is_wrapped &&
+	    (request->faults->option[EXPIRED_TOKEN] == FOR_GOOD ||
+	     (request->error && request->error->faults->option[EXPIRED_TOKEN] == FOR_GOOD)))
+		client->token++;
 	event_cancel(end_attempt, sender);
 	entrance_leave(request);
 	for (int i = 0; i < COUNT_OF(commands); i++) {
 		if (request->faults->option[commands[i]])
 			command_start(request, commands[i], request->faults->option[commands[i]]);
 	}
-	if (contract.has_queues)
+	if (client->step == client->line)
+		deposit_from(client->index + 1);
+	else if (contract.has_queues)
 		take_next_job(sender);
+	else if (client->step->option[GIVE_UP] && client->attempt + 1 >= line_skip(client->step))
+		go_to(sender, line_skip(client->step));
 	else if (client->attempt->level == LEVEL_ATTEMPT)
 		event_after(client->attempt++->option[BACKOFF] * MS + jitter(), send_attempt,
 			    sender);
@@ -299,6 +364,7 @@ static void send_attempt(void *argument)
 	request->faults = faults;
 	request->some_file = request->every_file = contract.file;
 	request->at = moment();
+	request->began = now();
 	change(request, faults->option[CHANGE]);
 	if (faults->option[NO_ITEM])
 		request->content[IN_ITEM] = 0;
@@ -327,11 +393,16 @@ void contract_start(void)
 
 	contract = (struct contract_world){.requests = requests,
 					   .file = line->option[FILE_FLAGS],
-					   .key_ms = line->option[QUEUE] ? 2 * DEADLINE_S * 1000
-									 : KEY_MS,
+
 					   .has_queues = line->option[QUEUE],
 					   .has_tools = line->kind->calls_tools,
 					   .is_wrapped = line->kind == &mcp_client};
+	for (const struct line *step = line; step->level; step++)
+		contract.has_rules |=
+			step->route && is_rule_action((const struct contract_action *)step->route);
+	contract.key_ms =
+		contract.has_queues || contract.has_rules ? 2 * DEADLINE_S * 1000 : KEY_MS;
+	outage_reset();
 	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true,
 					       file_accept_at_start});
 	gateway_start();
@@ -342,6 +413,6 @@ void contract_start(void)
 		senders[client->index] = (struct sender){client};
 		entrance_open(client);
 		world.pending++;
-		go_to(&senders[client->index], line + 1);
 	}
+	deposit_from(0);
 }

@@ -10,6 +10,7 @@ struct command {
 	enum option kind;
 	int value, delay_ms;
 	bool accepts_risk;
+	int64_t sent;
 	void (*then)(struct command *command, struct str body);
 	struct str id, operation; /* as it was read */
 	struct str path, body;
@@ -65,11 +66,20 @@ static struct command_times *times_of(const struct command *command)
 		return &write->approved;
 	if (command->kind == DENY)
 		return &write->denied;
+	if (command->kind == CANCEL)
+		return &write->cancelled;
+	if (command->kind == RELEASE)
+		return &write->unlocked;
 	if (command->kind == FREE_KEY)
 		return &write->freed;
 	return command->kind == RESOLVE && command->value == WITHOUT_RESPONSE && !command->effect
 		       ? &write->blocked
 		       : NULL;
+}
+
+static bool forbids_retry(const struct command *command)
+{
+	return command->kind == CANCEL && command->value == WITHOUT_RETRY;
 }
 
 static void confirm(struct command *command, struct str body)
@@ -79,6 +89,12 @@ static void confirm(struct command *command, struct str body)
 	trace("operator", "has done '%s' for #%d", option_name(command->kind),
 	      command->first->number);
 	count(text_of("command: %s", option_name(command->kind)).at);
+	if (command->kind == CANCEL && !times->confirmed)
+		command->first->cancelling = command->sent;
+	if (command->kind == RELEASE && span_is(SPAN_AT(body, "state"), "unknown"))
+		command->first->unlocking = command->sent;
+	if (forbids_retry(command))
+		command->first->blocked.confirmed = moment();
 	if (times && !times->confirmed)
 		times->confirmed = moment();
 	if (command->kind == RESOLVE && command->effect && !command->effect->recorded)
@@ -96,7 +112,11 @@ static void send_command(void *argument)
 	trace("operator", "sends '%s=%d' for #%d", option_name(command->kind), command->value,
 	      command->first->number);
 	if (times)
-		times->is_sent = true;
+		*times = (struct command_times){true, now(), times->confirmed};
+	command->sent = now();
+	command->first->blocked.is_sent |= forbids_retry(command);
+	command->first->is_requeued |=
+		command->kind == SEND || (command->kind == RESOLVE && command->value != BY_PROBE);
 	if (command->kind == RESOLVE) /* which tells the outbox to send it now */
 		command->first->next_send.until = 0;
 	if (command->kind == RESOLVE && command->effect) {
@@ -131,9 +151,11 @@ static void resolve(struct command *command)
 		verdict = text_of("true,\"reference\":\"effect-%d\"", command->effect->number);
 	if (command->effect && command->value == 1)
 		verdict = text_of(
-			"%s,\"response\":\"%s{\\\"id\\\":\\\"effect-%d\\\"}%s\"", verdict.at,
+			"%s,\"response\":\"%s{\\\"id\\\":\\\"effect-%d\\\"%s}%s\"", verdict.at,
 			contract.has_tools ? "{\\\"content\\\":[],\\\"structuredContent\\\":" : "",
-			command->effect->number, contract.has_tools ? "}" : "");
+			command->effect->number,
+			command->effect->action->has_job ? ",\\\"stage\\\":\\\"done\\\"" : "",
+			contract.has_tools ? "}" : "");
 	prepare(command, "operations", "resolve",
 		text_of(",\"epoch\":%d,\"happened\":%s",
 			number_after(command->operation, "\"epoch\":"), verdict.at));
@@ -157,26 +179,38 @@ static void resolve_by_probe(struct command *command)
 static void examine(struct command *command, struct str operation)
 {
 	struct str state = SPAN_AT(operation, "state");
-	bool is_unknown = span_is(state, "unknown"), is_done = span_is(state, "completed");
+	bool is_job = span_is(state, "running") && span_opens(SPAN_AT(operation, "job"), '{');
+	bool is_unknown = span_is(state, "unknown") || is_job,
+	     is_done = span_is(state, "completed");
 	bool has_ended = is_done || span_is(state, "failed") || span_is(state, "cancelled");
 	bool is_idle = traps_active_until() < now();
 	enum option kind = command->kind;
+	struct submission *hit = NULL;
 
 	command->operation = operation;
 	command->first = submission_after(operation, "\"step\":\"");
 	if (!command->first)
 		return;
+	command->first->examined = command->id;
 	for_each_submission (each) {
+		if (each->has_hit && !each->arrivals && is_done && is_listed(command, each))
+			hit = each;
 		if (!each->arrivals || !is_listed(command, each))
 			continue;
 		is_idle = is_idle && !each->in_progress;
 		if (each->executed && !command->effect && (is_unknown || is_done))
 			command->effect = each;
 	}
+	if (!command->effect)
+		command->effect = hit;
 	if ((kind == APPROVE || kind == DENY) && span_is(state, "awaiting_approval"))
 		ask(command, text_of("/approvals/%.*s", STR_ARG(command->id)), STR(""), decide);
 	else if (kind == CANCEL && !has_ended)
-		prepare(command, "operations", "cancel", STR(""));
+		prepare(command, "operations", "cancel",
+			forbids_retry(command) ? STR(",\"no_retry\":true") : STR(""));
+	else if ((kind == RELEASE && is_unknown && command->first->action->lock) ||
+		 (kind == SEND && span_is(state, "queued")))
+		prepare(command, "operations", option_name(kind), STR(""));
 	else if (kind == FREE_KEY && has_ended && command->first->action->key != BY_CLIENT_KEY)
 		prepare(command, "operations", "repeat", STR(",\"free_key\":true"));
 	else if (kind == RESOLVE && command->value == BY_PROBE)
@@ -212,15 +246,39 @@ static void begin(void *argument)
 	}
 }
 
+void command_start_for(struct str operation, enum option kind, int value)
+{
+	struct command *command = scratch(sizeof(*command));
+
+	*command = (struct command){kind, value, .id = operation};
+	later(command, 0, begin);
+}
+
+/* Another caller is not told which operation blocks it, but the operator knows. */
+static struct str operation_of(const struct submission *cause)
+{
+	bool is_blocked =
+		has_problem(cause, "write-blocked") || has_problem(cause, "approval-denied");
+	struct str operation = cause->operation;
+
+	for_each_submission (each) {
+		if (is_blocked && !cause->operation.len &&
+		    (each->blocked.is_sent || each->denied.is_sent) && contract.has_rules &&
+		    !each->freed.confirmed && has_same_key(each, cause, POSSIBLY))
+			operation = each->examined;
+	}
+	return operation;
+}
+
 void command_start(const struct submission *cause, enum option kind, int value)
 {
 	struct command *command = scratch(sizeof(*command));
 
 	if ((kind == APPROVE || kind == DENY) && !cause->action->has_approval)
 		return;
-	if (cause->result && kind != EDIT && kind != FREE_KEY)
+	if (cause->result && !has_state(cause, "running") && kind != EDIT && kind != FREE_KEY)
 		return;
 	*command = (struct command){kind, value, cause->faults->option[HESITATE],
-				    cause->faults->option[ACCEPT], .id = cause->operation};
+				    cause->faults->option[ACCEPT], .id = operation_of(cause)};
 	later(command, kind == EDIT ? command->delay_ms : 0, begin);
 }

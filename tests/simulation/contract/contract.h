@@ -12,16 +12,26 @@
 
 /* The configuration. Periods are short, because each simulated second costs real time. */
 enum { SEND_TIMEOUT_MS = 100, PROBE_SETTLE_MS = 300, KEY_MS = 2000, STORED_RESPONSE_MAX = 1024 };
+enum { OUTBOX_ATTEMPTS = 3, FAILURES_TO_PAUSE = 3 };
 enum { REQUESTS_MAX = 512, QUEUE_MAX = 16, USER_COUNT = 3, NOBODY = -1 };
-enum { ROUNDING_MS = 3 };
+enum { ROUNDING_MS = 3, BUDGET_TOTAL = 4, GIVE_UP_MS = 200 };
+enum { REACTION_MS = 15 }; /* within which an undisturbed gateway has acted on a message */
 
-enum key_kind { BY_ITEM, BY_ITEM_IN_ACCOUNT, BY_TASK, BY_TASK_AND_ITEM, BY_CLIENT_KEY };
+enum key_kind { BY_ITEM, BY_ITEM_IN_ACCOUNT, BY_TASK, BY_TASK_AND_ITEM, BY_HEADER, BY_CLIENT_KEY };
+enum lock_kind { NO_LOCK, LOCK_REFUSES, LOCK_QUEUES };
+enum certainty { POSSIBLY, CERTAINLY };
 
 struct contract_action {
 	struct endpoint route;
 	enum key_kind key;
 	bool has_approval, has_outbox;
-	bool has_random_path; /* which `unique.without` leaves out of the key */
+	bool has_random_path;		  /* which `unique.without` leaves out of the key */
+	enum lock_kind lock;		  /* on IN_LINE, across accounts */
+	bool opens_budget, spends_budget; /* each account has one */
+	bool has_job, gives_up;		  /* after GIVE_UP_MS */
+	bool has_lookup;
+	bool is_native;	   /* a write that waits is acknowledged with 202 */
+	bool forwards_key; /* `downstream_key.from: client` */
 };
 
 /* How a file differs from the plain one. FILE_FLAGS is a sum of these, and EDIT toggles one. */
@@ -41,6 +51,10 @@ enum file_flag {
 
 /* The values of RESOLVE. The second forbids the retry of a write that did not happen. */
 enum resolution { WITH_RESPONSE = 1, WITHOUT_RESPONSE, BY_PROBE };
+
+/* The values of CANCEL, and of EXPIRED_TOKEN. Otherwise a token is rejected only once. */
+enum { WITHOUT_RETRY = 2, FOR_GOOD = 2 };
+enum { BAD_SEARCH_COUNT = 8 };
 
 /* What fails in an outage. Except in the first, reads work. */
 enum outage_extent { ALL_REQUESTS, ALL_WRITES, ONE_ROUTE, ONE_ACCOUNT, ONE_ITEM };
@@ -81,6 +95,7 @@ extern const struct content_rule {
 /* An operator's command can take effect once it is sent, and has done so once it is confirmed. */
 struct command_times {
 	bool is_sent;
+	int64_t sent; /* the last time; from now() */
 	int64_t confirmed;
 };
 
@@ -97,7 +112,9 @@ struct submission {
 	int some_file, every_file; /* the flags of the files that can have decided it */
 	bool has_older_file;	   /* than one that removed a part of its key */
 	bool is_query;		   /* see PEEK */
+
 	int64_t at;
+	int64_t began, ended; /* from now(); its client waits in between */
 
 	/* at the upstream */
 	int arrivals, in_progress;
@@ -109,6 +126,16 @@ struct submission {
 	bool may_lack_response, is_rate_limited;
 	bool met_outage; /* which left its outcome open */
 	struct retry_after next_send, next_probe;
+	int fence;
+	bool was_unclear;		/* some arrival of it was not rejected at once */
+	bool is_accepted;		/* as a job */
+	int64_t acknowledged;		/* when a client first got that 202 */
+	int64_t declined, unauthorized; /* when its last arrival got that answer; from now() */
+
+	/* its lookups */
+	bool may_be_absent;		 /* by the last one */
+	bool has_hit, has_contradiction; /* a hit that may count, with its amount or another */
+	struct submission *hit;		 /* whose effect it was shown; or NULL */
 
 	/* its response */
 	int64_t answered;
@@ -123,8 +150,11 @@ struct submission {
 	/* its write */
 	int64_t recorded; /* when it was first seen to have succeeded */
 	int64_t released; /* when it was seen not to have happened */
-	struct command_times approved, denied, blocked, freed;
-	bool is_risk_accepted; /* by `config accept` */
+	struct command_times approved, denied, blocked, freed, cancelled, unlocked;
+	int64_t cancelling, unlocking; /* when the confirmed command was sent; from now() */
+	struct str examined;	       /* its operation, once the operator has read that */
+	bool is_requeued;	       /* an operator may have told the gateway to send it */
+	bool is_risk_accepted;	       /* by `config accept` */
 };
 
 extern struct contract_world {
@@ -135,10 +165,12 @@ extern struct contract_world {
 	int key_ms;	 /* `unique.for` */
 	bool has_tools, is_wrapped;
 	bool has_queues;		       /* then an outage and a crash are the only faults */
+	bool has_rules;			       /* then keys neither expire nor change */
 	const struct submission *outage_cause; /* the first request of the latest; or NULL */
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
 	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
 	int64_t outage_until, faults_until;
+	int stalled_writes; /* that the operator has sent or cancelled */
 } contract;
 
 #define for_each_submission(each)                                                                  \
@@ -158,13 +190,43 @@ static inline bool is_per_task(const struct contract_action *action)
 
 static inline bool is_dispatched(const struct contract_action *action)
 {
-	return action->has_approval || action->has_outbox;
+	return action->has_approval || action->has_outbox || action->lock == LOCK_QUEUES;
+}
+
+static inline const char *upstream_key_header(const struct contract_action *action)
+{
+	return action->forwards_key ? "Idempotency-Key" : "Upstream-Key";
+}
+
+static inline bool has_business_key(const struct submission *request)
+{
+	return request->action->key != BY_CLIENT_KEY;
+}
+
+static inline bool is_before(int64_t time, const struct submission *request)
+{
+	return time && time < request->at;
+}
+
+static inline bool has_state(const struct submission *request, const char *state)
+{
+	return str_equal(request->state, str_from(state));
+}
+
+/* No fault inside the gateway can have lost or delayed a message so far. */
+static inline bool is_undisturbed(void)
+{
+	return !world.crashed && traps_active_until() < 0;
 }
 
 /* file.c */
 
 const struct endpoint *contract_route_named(struct str name); /* or NULL */
 const struct contract_action *contract_action_draw(uint64_t *state, bool is_tool);
+const struct contract_action *rule_action_draw(uint64_t *state, bool is_tool);
+bool is_rule_action(const struct contract_action *action);
+/* It opens the budget that the script's actions spend; or NULL. */
+const struct contract_action *deposit_action(void);
 bool script_is_contract(const struct script *script);
 const char *file_text(int flags);
 const char *file_host(int flags);
@@ -179,6 +241,10 @@ bool file_accept_at_start(void);
 /* generate.c */
 
 void contract_generate(uint64_t seed, struct script *out);
+
+/* outlines.c */
+
+void contract_outline(uint64_t *state, struct script *out);
 
 /* clients.c */
 
@@ -202,6 +268,10 @@ bool outage_refuses_connections(void);
 const struct symptom *outage_symptom(const struct submission *write);
 bool is_paused(const struct submission *request);
 void outage_check_pause(const struct submission *request);
+void outage_reset(void);
+void outage_note_health(bool is_healthy);
+/* At each arrival of a write. `symptom` may be NULL. */
+void outage_check_trial(const struct submission *write, const struct symptom *symptom);
 void outage_check_unknown_writes(const struct submission *write);
 /* Checks an arrival against the last Retry-After, and notes the next. `symptom` may be NULL. */
 void outage_check_patience(struct retry_after *last, const struct symptom *symptom);
@@ -232,12 +302,62 @@ void shop_reveal(struct submission *effect);
 bool shop_accept(struct socket *socket);
 void shop_serve_pipe(void *argument);
 
+const char *shop_record(const struct submission *effect);
+/* `symptom` may be NULL. */
+const char *symptom_headers(const struct symptom *symptom);
+
+/* reads.c */
+
+/* Answers a health check, probe, lookup or poll. */
+void shop_read(struct socket *socket, struct str message);
+
+/* rules.c */
+
+/* What the account's writes have spent at the upstream, or are about to. */
+int rules_spent(int account);
+void rules_check_arrival(const struct submission *request);
+void rules_check_fence(struct submission *request, int fence);
+/* It was told that its write is queued. */
+void rules_check_wait(const struct submission *request);
+/* Does a lock, budget or lookup justify its response? */
+bool rules_justify(const struct submission *request);
+void rules_check_upstream_key(const struct submission *request);
+
+/* background.c */
+
+void background_check_arrival(const struct submission *request);
+void background_check_response(const struct submission *request);
+/* Is its response the failure or cancellation of a write that it may be told of? */
+bool background_justifies(const struct submission *request);
+/* Did the gateway know, before the request, that the upstream had turned the write down? */
+bool was_rejected_before(const struct submission *write, const struct submission *request);
+
+/* progress.c */
+
+/* The operator ends what `--needs-operator` lists. */
+void progress_call_operator(void);
+/* After the last client. */
+void progress_check_end(void);
+
 /* commands.c */
 
 /* Starts an operator's command from APPROVE to FREE_KEY, or EDIT, with that option's value. */
 void command_start(const struct submission *cause, enum option kind, int value);
 
+/* Likewise, at once and for an operation from a list.  */
+void command_start_for(struct str operation, enum option kind, int value);
+
 /* checks.c */
+
+bool has_same_key(const struct submission *write, const struct submission *request,
+		  enum certainty how);
+bool is_other_caller(const struct submission *write, const struct submission *request,
+		     enum certainty how);
+bool has_other_fingerprint(const struct submission *write, const struct submission *request,
+			   enum certainty how);
+/* Was it refused or replayed, so that it never became a write? */
+bool is_turned_away(const struct submission *request);
+bool is_refusal(const struct submission *request, int status, const char *problem);
 
 bool has_problem(const struct submission *request, const char *problem);
 /* Does its response contain the word, in any case? */

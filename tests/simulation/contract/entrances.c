@@ -91,11 +91,12 @@ struct str submission_json(const struct submission *request)
 	const int *content = request->content;
 	bool is_numbered = contract.has_tools && is_dispatched(request->action);
 
-	return text_of("{%s\"line_no\":%d,\"amount\":%d,\"memo\":\"wording-%d\"%s%s%s}",
+	return text_of("{%s\"line_no\":%d,\"amount\":%d,\"memo\":\"wording-%d\"%s%s%s%s}",
 		       optional("\"item\":", content[IN_ITEM], ","), content[IN_LINE],
 		       content[IN_AMOUNT], content[IN_MEMO],
 		       optional(",\"dry_run\":", content[IN_DRY_RUN], ""),
 		       optional(",\"sent\":", is_numbered ? request->number : 0, ""),
+		       request->action->spends_budget ? ",\"wallet\":\"main\"" : "",
 		       request->action->route.has_marker ? ",\"text\":\"Note\"" : "");
 }
 
@@ -178,6 +179,9 @@ static const char *caller_headers(const struct submission *request)
 			       request->user, request->token,
 			       world.script->lines->option[NAMED_USERS] ? claims[request->user]
 									: "");
+	if (client->line->option[COOKIES])
+		text = text_of("%sCookie: AWSALB=node%d; _ga=visit%d\r\n", text.at, request->number,
+			       request->number);
 	if (request->task && has_task_headers(client))
 		text = text_of("%s%s%s", text.at,
 			       optional("Counterfoil-Task: task-",
@@ -275,6 +279,8 @@ bool entrance_receive(struct submission *request)
 	request->text = text;
 	request->answered = moment();
 	request->result = submission_after(text, "\"id\":\"effect-");
+	if (str_contains(text, STR("hit-for-")))
+		request->result = submission_after(text, "hit-for-");
 	request->error = submission_after(text, "error-of-");
 	return true;
 }

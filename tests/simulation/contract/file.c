@@ -1,6 +1,8 @@
 /* The version 2 file, which declares the actions of the script, and its changes. */
 #include "contract.h"
 
+enum { FIRST_RULE_ACTION = 12 };
+
 static const char silent[] = "22. A file is refused only, and always, if it would free live keys";
 
 static const struct contract_action actions[] = {
@@ -16,6 +18,51 @@ static const struct contract_action actions[] = {
 	{{"deduplicated", .deduplicates = true}, BY_ITEM},
 	{{"searched_and_deduplicated", .has_probe = true, .deduplicates = true}, BY_ITEM},
 	{{"random_path"}, BY_ITEM, .has_random_path = true},
+	/* From FIRST_RULE_ACTION on */
+	{{"deposit"}, BY_ITEM_IN_ACCOUNT, .opens_budget = true},
+	{{"spent"}, BY_ITEM, .spends_budget = true},
+	{{"spent_by_key"}, BY_CLIENT_KEY, .spends_budget = true},
+	{{"spent_and_approved", .has_probe = true},
+	 BY_ITEM,
+	 .spends_budget = true,
+	 .has_approval = true},
+	{{"spent_and_queued"}, BY_ITEM, .spends_budget = true, .has_outbox = true},
+	{{"spent_and_locked", .has_probe = true},
+	 BY_ITEM,
+	 .spends_budget = true,
+	 .lock = LOCK_REFUSES},
+	{{"locked"}, BY_ITEM, .lock = LOCK_REFUSES},
+	{{"in_turn"}, BY_ITEM, .lock = LOCK_QUEUES},
+	{{"in_turn_and_searched", .has_probe = true}, BY_ITEM, .lock = LOCK_QUEUES},
+	{{"in_turn_and_approved"},
+	 BY_ITEM,
+	 .lock = LOCK_QUEUES,
+	 .has_approval = true,
+	 .spends_budget = true},
+	{{"in_turn_by_key"}, BY_CLIENT_KEY, .lock = LOCK_QUEUES},
+	{{"approved_by_key"}, BY_CLIENT_KEY, .has_approval = true, .spends_budget = true},
+	{{"acknowledged", .has_probe = true, .has_marker = true},
+	 BY_CLIENT_KEY,
+	 .lock = LOCK_QUEUES,
+	 .has_outbox = true,
+	 .spends_budget = true,
+	 .is_native = true},
+	{{"polled"}, BY_ITEM, .has_job = true, .lock = LOCK_REFUSES},
+	{{"polled_in_turn"},
+	 BY_ITEM,
+	 .has_job = true,
+	 .gives_up = true,
+	 .lock = LOCK_QUEUES,
+	 .spends_budget = true},
+	{{"polled_and_approved"}, BY_ITEM, .has_job = true, .has_approval = true},
+	{{"looked_up"}, BY_ITEM, .has_lookup = true, .opens_budget = true},
+	{{"looked_up_and_approved"},
+	 BY_ITEM,
+	 .has_lookup = true,
+	 .opens_budget = true,
+	 .has_approval = true},
+	{{"by_header"}, BY_HEADER, .lock = LOCK_QUEUES},
+	{{"forwarded_key", .deduplicates = true}, BY_ITEM, .forwards_key = true},
 };
 
 const struct content_rule content_rules[CONTENT_COUNT] = {
@@ -39,14 +86,45 @@ const struct endpoint *contract_route_named(struct str name)
 	return NULL;
 }
 
+static bool needs_http(const struct contract_action *action)
+{
+	return action->route.has_probe || action->route.deduplicates || action->has_random_path ||
+	       action->has_job || action->has_lookup || action->key == BY_HEADER;
+}
+
 const struct contract_action *contract_action_draw(uint64_t *state, bool is_tool)
 {
-	const struct contract_action *action = &actions[random_below(state, COUNT_OF(actions))];
+	const struct contract_action *action = &actions[random_below(state, FIRST_RULE_ACTION)];
 
-	return is_tool && (action->route.has_probe || action->route.deduplicates ||
-			   action->has_random_path)
-		       ? actions
-		       : action;
+	return is_tool && needs_http(action) ? actions : action;
+}
+
+/* A queued tool call is numbered by an argument, which needs `may_differ`. */
+const struct contract_action *rule_action_draw(uint64_t *state, bool is_tool)
+{
+	for (;;) {
+		const struct contract_action *action =
+			&actions[random_below(state, COUNT_OF(actions))];
+		bool is_unnumbered = action->key == BY_CLIENT_KEY && is_dispatched(action);
+
+		if (action > &actions[FIRST_RULE_ACTION] &&
+		    !(is_tool && (needs_http(action) || is_unnumbered)))
+			return action;
+	}
+}
+
+bool is_rule_action(const struct contract_action *action)
+{
+	return action >= &actions[FIRST_RULE_ACTION];
+}
+
+const struct contract_action *deposit_action(void)
+{
+	for (const struct line *line = world.script->lines; line->level; line++) {
+		if (line->route && ((const struct contract_action *)line->route)->spends_budget)
+			return &actions[FIRST_RULE_ACTION];
+	}
+	return NULL;
 }
 
 bool script_is_contract(const struct script *script)
@@ -70,7 +148,9 @@ static const char *key_rules(const struct contract_action *action, int flags)
 	if (flags & VERSION_1)
 		return ADD(text, "unique: {for: %dms, by: [%sitem%s]}", contract.key_ms,
 			   contract.has_tools ? "" : "shop, ", line);
-	if (action->key == BY_TASK)
+	if (action->key == BY_HEADER)
+		ADD(text, "unique: {for: %dms, by: ['header:Idempotency-Key']}", contract.key_ms);
+	else if (action->key == BY_TASK)
 		ADD(text, "unique: {for: %dms, per: task%s}", contract.key_ms,
 		    *line ? ", by: [line_no]" : "");
 	else
@@ -78,6 +158,41 @@ static const char *key_rules(const struct contract_action *action, int flags)
 		    is_per_task(action) ? ", per: task" : scope,
 		    action->has_random_path ? ", without: [nonce]" : "");
 	return ADD(text, "may_differ: [sent%s]", flags & MEMO_MAY_DIFFER ? ", memo" : "");
+}
+
+static const char *with_rules(const char *text, const struct contract_action *action,
+			      const char *shop, const char *result)
+{
+	ADD(text, "fields: {item: {type: integer}, line_no: {type: integer, required: true},");
+	if (action->spends_budget)
+		ADD(text, "  wallet: {type: string, required: true},");
+	if (action->route.has_marker)
+		ADD(text, "  text: {type: string},");
+	ADD(text, "  amount: {type: money, currency: EUR, required: true}}");
+	ADD(text, "unknown_fields: keep");
+	if (action->opens_budget)
+		ADD(text, "opens_budget: {id: response%s/%s, amount: amount}", result,
+		    action->has_lookup ? "id" : "wallet");
+	if (action->spends_budget)
+		ADD(text, "budget: {of: wallet, amount: amount}");
+	if (action->lock)
+		ADD(text, "lock: {on: [line_no], scope: global, held: %s%s}",
+		    action->lock == LOCK_QUEUES ? "queue" : "refuse",
+		    contract.has_tools ? "" : ", fencing: X-Fence");
+	if (action->is_native)
+		ADD(text, "client_mode: native");
+	if (action->has_job) {
+		ADD(text, "job: {state: /stage, completed: [done], failed: [broken],");
+		ADD(text, "  cancelled: [stopped], every: 30ms%s}",
+		    action->gives_up ? text_of(", give_up: %dms", GIVE_UP_MS).at : "");
+	}
+	if (action->has_lookup) {
+		ADD(text, "lookup: {get: '/lookup/{%s}?item={item}', timeout: %dms,", shop,
+		    SEND_TIMEOUT_MS);
+		ADD(text, "  found: {status: 200, at: /data/0},");
+		ADD(text, "  absent: {status: 200, empty: /data}}");
+	}
+	return text;
 }
 
 static const char *declaration_of(const struct contract_action *action, int flags)
@@ -104,10 +219,13 @@ static const char *declaration_of(const struct contract_action *action, int flag
 	if (action->has_outbox)
 		ADD(text, "dispatch: outbox");
 	if (action->route.deduplicates)
-		ADD(text, "downstream_key: {header: Upstream-Key, for: 23h}");
+		ADD(text, "downstream_key: {header: %s, for: 23h%s}", upstream_key_header(action),
+		    action->forwards_key ? ", from: client" : "");
 	if (action->route.has_marker)
 		ADD(text, "marker: {at: /text, append: ' {marker}'}");
-	if (action->route.has_probe && !action->route.has_marker) {
+	if (is_rule_action(action)) {
+		text = with_rules(text, action, shop, result);
+	} else if (action->route.has_probe && !action->route.has_marker) {
 		ADD(text, "fields: {item: {type: integer}}");
 		ADD(text, "unknown_fields: keep");
 	}
@@ -146,12 +264,12 @@ const char *file_text(int flags)
 		"audit: {checkpoint_interval: 1h}\n"
 		"proxy: {listen: '127.0.0.1:8082'}\n"
 		"undeclared: record\n"
-		"outbox: {first_pause: 100ms, attempts: 3}\n"
+		"outbox: {first_pause: 100ms, attempts: %d}\n"
 		"mcp: {wait: 150ms}\n"
 		"tokens: {max_wait: 150ms, retention: %dms, tombstones: %dms%s}\n"
 		"accounts: {from: key%s}\n"
 		"upstreams: {default: {url: 'http://%s%s', timeout: %dms%s%s%s}}\n",
-		flags & VERSION_1 ? "without_token: generate\n" : "version: 2\n",
+		flags & VERSION_1 ? "without_token: generate\n" : "version: 2\n", OUTBOX_ATTEMPTS,
 		contract.key_ms / 2, contract.key_ms,
 		flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
 		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),
@@ -169,7 +287,7 @@ const char *file_text(int flags)
 			       contract.is_wrapped ? callers : ", upstream: default");
 	text = text_of("%sactions:\n", text.at);
 	for (int i = 0; i < COUNT_OF(actions); i++) {
-		if (is_used(&actions[i]))
+		if (is_used(&actions[i]) || &actions[i] == deposit_action())
 			text = text_of("%s%s", text.at, declaration_of(&actions[i], flags));
 	}
 	return text.at;
@@ -178,6 +296,8 @@ const char *file_text(int flags)
 /* A file never returns to version 1 or to its old host, and never starts another environment. */
 static bool is_skipped(int flag)
 {
+	if (contract.has_rules && flag & (LINE_IN_KEY | TENANT_IN_KEY))
+		return true;
 	if (flag == VERSION_1)
 		return !(contract.file & VERSION_1);
 	if (flag == MOVED || flag == MOVED_UNDECLARED)

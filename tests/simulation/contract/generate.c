@@ -4,6 +4,7 @@
 #include "gate/background/steps.h"
 
 enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3, REMOVAL_PERCENT = 10 };
+enum { RULE_PERCENT = 35, OUTLINE_PERCENT = 25 };
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
 static const struct frequency {
@@ -11,6 +12,7 @@ static const struct frequency {
 	enum level level;
 	int scripts, lines;
 	int max; /* of its value; 0: as in other histories */
+	bool needs_rules;
 } frequencies[] = {
 	{SAME_ACCOUNT, LEVEL_CLIENT, 85, 90},
 	{IN_RUN, LEVEL_CLIENT, 30, 65},
@@ -67,11 +69,21 @@ static const struct frequency {
 	{FIRST_TRAP + TRAP_STALL_AFTER_WRITE, LEVEL_ATTEMPT, 10, 30},
 	{APPROVE, LEVEL_ATTEMPT, 70, 60},
 	{DENY, LEVEL_ATTEMPT, 40, 45},
-	{CANCEL, LEVEL_ATTEMPT, 12, 40},
+	{CANCEL, LEVEL_ATTEMPT, 18, 40, WITHOUT_RETRY},
 	{RESOLVE, LEVEL_ATTEMPT, 45, 60, 2},
 	{FREE_KEY, LEVEL_ATTEMPT, 15, 35},
 	{EDIT, LEVEL_ATTEMPT, 35, 40, EDIT_CHOICES},
 	{HESITATE, LEVEL_ATTEMPT, 30, 40, 60},
+	{COOKIES, LEVEL_CLIENT, 10, 70},
+	{EXPIRED_TOKEN, LEVEL_ATTEMPT, 15, 45, FOR_GOOD},
+	{BAD_SEARCH, LEVEL_ATTEMPT, 35, 70, BAD_SEARCH_COUNT},
+	{ITEM, LEVEL_STEP, 70, 70, 2, true},
+	{AMOUNT, LEVEL_STEP, 60, 70, BUDGET_TOTAL - 1, true},
+	{OUTSIDE, LEVEL_STEP, 40, 60, 2, true},
+	{GIVE_UP, LEVEL_STEP, 45, 60, 1, true},
+	{BROKEN_JOB, LEVEL_ATTEMPT, 40, 60, 2, true},
+	{RELEASE, LEVEL_ATTEMPT, 30, 60, 1, true},
+	{SEND, LEVEL_ATTEMPT, 10, 50, 1, true},
 };
 
 struct generator {
@@ -224,6 +236,55 @@ static void drop_small_steps(struct script *script)
 	}
 }
 
+/* Its keys neither expire nor change, so that the rules meet each other instead. */
+static void keep_keys(struct script *script)
+{
+	enum { HARMLESS = MEMO_MAY_DIFFER | IGNORES_WORKER | HAS_SAME_USER };
+
+	for (struct line *line = script->lines; line->level; line++) {
+		line->option[FILE_FLAGS] &= HARMLESS;
+		line->option[EDIT] &= HARMLESS;
+		line->option[CLOCK_FORWARD] %= 2 * KEY_MS;
+		line->option[ACCEPT] = 0;
+	}
+	drop_small_steps(script);
+}
+
+/* Half of them get the random faults of one attempt too. */
+static void add_outline(struct generator *generator, struct script *script)
+{
+	struct line faults = {0}, *line = script->lines;
+
+	contract_outline(&generator->state, script);
+	if (line->option[QUEUE] || random_below(&generator->state, 2))
+		return;
+	generator->next = &faults;
+	add_line(generator, LEVEL_ATTEMPT);
+	while (line->level && (line->level != LEVEL_ATTEMPT || !random_below(&generator->state, 3)))
+		line++;
+	for (int i = 0; line->level && i < OPTION_COUNT; i++)
+		line->option[i] = line->option[i] ? line->option[i] : faults.option[i];
+	keep_keys(script);
+}
+
+static void add_changes(uint64_t *state, const struct contract_action *action, struct script *out)
+{
+	int file = out->lines->option[FILE_FLAGS];
+
+	if (action->route.has_probe)
+		drop_small_steps(out);
+	if (file & VERSION_1 && !out->lines[2].option[EDIT])
+		out->lines[2].option[EDIT] = VERSION_1;
+	if (file & LINE_IN_KEY && !random_below(state, 8)) {
+		out->lines[2].option[EDIT] = random_below(state, 2) ? LINE_IN_KEY : TENANT_IN_KEY;
+		out->lines[2].option[ACCEPT] = 1;
+	}
+	if (file & NO_PROBE)
+		add_late_probe(state, out);
+	if (!out->lines[2].option[EDIT] && random_below(state, 100) < REMOVAL_PERCENT)
+		remove_account(state, &out->lines[2]);
+}
+
 void contract_generate(uint64_t seed, struct script *out)
 {
 	static const struct client_kind *const kinds[] = {&http_client,	  &http_client,
@@ -233,15 +294,22 @@ void contract_generate(uint64_t seed, struct script *out)
 	struct generator generator = {.state = seed, .next = out->lines};
 	uint64_t *state = &generator.state;
 	const struct client_kind *kind = kinds[random_below(state, COUNT_OF(kinds))];
-	const struct contract_action *action = contract_action_draw(state, kind->calls_tools);
+	bool has_rules = random_below(state, 100) < RULE_PERCENT;
+	const struct contract_action *action =
+		(has_rules ? rule_action_draw : contract_action_draw)(state, kind->calls_tools);
 	int clients = client_counts[random_below(state, COUNT_OF(client_counts))];
 	int file = draw_file(state, action);
 
 	memset(out, 0, sizeof(*out));
 	for (int i = 0; i < COUNT_OF(frequencies); i++)
-		generator.uses[i] = random_below(state, 100) < frequencies[i].scripts;
+		generator.uses[i] = random_below(state, 100) < frequencies[i].scripts &&
+				    (has_rules || !frequencies[i].needs_rules);
 	if (random_below(state, 100) < QUEUE_PERCENT) {
 		add_queues(&generator, kind, clients);
+		return;
+	}
+	if (random_below(state, 100) < OUTLINE_PERCENT) {
+		add_outline(&generator, out);
 		return;
 	}
 	for (int i = 0; i < clients; i++) {
@@ -262,16 +330,8 @@ void contract_generate(uint64_t seed, struct script *out)
 		}
 	}
 	out->lines->option[FILE_FLAGS] = file;
-	if (action->route.has_probe)
-		drop_small_steps(out);
-	if (file & VERSION_1 && !out->lines[2].option[EDIT])
-		out->lines[2].option[EDIT] = VERSION_1;
-	if (file & LINE_IN_KEY && !random_below(state, 8)) {
-		out->lines[2].option[EDIT] = random_below(state, 2) ? LINE_IN_KEY : TENANT_IN_KEY;
-		out->lines[2].option[ACCEPT] = 1;
-	}
-	if (file & NO_PROBE)
-		add_late_probe(state, out);
-	if (!out->lines[2].option[EDIT] && random_below(state, 100) < REMOVAL_PERCENT)
-		remove_account(state, &out->lines[2]);
+	if (has_rules)
+		keep_keys(out);
+	else
+		add_changes(state, action, out);
 }

@@ -19,6 +19,51 @@ static const struct symptom symptoms[SYMPTOM_COUNT] = {
 	{"504, and 429 for reads", 504, .has_effect = true, .of_reads = &rate_limit},
 };
 
+/* What the only client of a history with queues has met since its last definite answer. */
+static struct streak {
+	uint64_t items;	 /* one bit for each whose write has failed */
+	bool is_healthy; /* by some health check */
+} streak;
+
+void outage_reset(void)
+{
+	streak = (struct streak){0};
+}
+
+void outage_note_health(bool is_healthy)
+{
+	streak.is_healthy |= is_healthy;
+}
+
+/* The gateway sees the same streak only if each write ends before the next. */
+static bool is_streak_known(const struct submission *write)
+{
+	return contract.has_queues && world.client_count == 1 && !contract.is_wrapped &&
+	       !world.crashed && !is_dispatched(write->action) &&
+	       !write->action->route.deduplicates;
+}
+
+static bool is_pause_due(void)
+{
+	return __builtin_popcountll(streak.items) >= FAILURES_TO_PAUSE;
+}
+
+void outage_check_trial(const struct submission *write, const struct symptom *symptom)
+{
+	if (!is_streak_known(write))
+		return;
+	if (is_pause_due()) {
+		count("pause: sends a trial");
+		if (!streak.is_healthy)
+			violate(unbounded,
+				STR("three writes have failed, and no health check has passed"));
+	}
+	if (symptom && symptom->status != 429)
+		streak.items |= UINT64_C(1) << write->content[IN_ITEM];
+	else
+		outage_reset();
+}
+
 static const struct symptom *current_symptom(void)
 {
 	if (now() >= contract.outage_until)
@@ -83,8 +128,11 @@ void outage_check_pause(const struct submission *request)
 		violate(needless, STR("its write was sent"));
 	else if (request->status && (request->status != 503 || !request->retry_after_s))
 		violate(needless, STR("the response is no 503 with Retry-After"));
-	else if (contract.has_queues && (!contract.outage_cause || !is_affected(request)))
+	else if (contract.has_queues && !is_streak_known(request) &&
+		 (!contract.outage_cause || !is_affected(request)))
 		violate(needless, STR("its route, account and item have not failed"));
+	else if (is_streak_known(request) && !is_pause_due())
+		violate(needless, STR("fewer than three writes in a row have failed"));
 }
 
 /*

@@ -14,18 +14,32 @@ struct order {
 	struct socket *socket;
 	struct submission *request;
 	const int *fault;
-	struct str call;	       /* the JSON-RPC request */
+	struct str call; /* the JSON-RPC request */
+	bool is_unauthorized;
 	const struct symptom *symptom; /* of the outage that it meets, instead of faults; or NULL */
 };
 
-static const char *json_of(const struct submission *effect)
+static const char *extra_members(const struct submission *effect)
+{
+	const char *failure = effect->faults->option[BROKEN_JOB] > 1 ? "stopped" : "broken";
+
+	if (!effect->action->has_job)
+		return effect->action == deposit_action() ? ",\"wallet\":\"main\"" : "";
+	return text_of(",\"stage\":\"%s\"", effect->executed	  ? "done"
+					    : effect->in_progress ? "working"
+								  : failure)
+		.at;
+}
+
+const char *shop_record(const struct submission *effect)
 {
 	const int *content = effect->content;
 
-	return text_of("{\"id\":\"effect-%d\",\"created\":\"%s\",\"item\":%d,\"line_no\":%d,"
-		       "\"amount\":%d,\"memo\":\"wording-%d\",\"text\":\"Note %.*s\"}",
-		       effect->number, effect->created.at, content[IN_ITEM], content[IN_LINE],
-		       content[IN_AMOUNT], content[IN_MEMO], STR_ARG(effect->marker))
+	return text_of("{\"id\":\"effect-%d\",\"created\":\"%.*s\",\"item\":%d,\"line_no\":%d,"
+		       "\"amount\":%d,\"memo\":\"wording-%d\",\"text\":\"Note %.*s\"%s}",
+		       effect->number, STR_ARG(effect->created), content[IN_ITEM], content[IN_LINE],
+		       content[IN_AMOUNT], content[IN_MEMO], STR_ARG(effect->marker),
+		       extra_members(effect))
 		.at;
 }
 
@@ -40,7 +54,7 @@ static void send_member(struct socket *socket, struct str call, struct str membe
 		socket_write(socket, message);
 }
 
-static const char *headers_of(const struct symptom *symptom)
+const char *symptom_headers(const struct symptom *symptom)
 {
 	return symptom && symptom->retry_after_s
 		       ? text_of("Retry-After: %d\r\n", symptom->retry_after_s).at
@@ -49,9 +63,9 @@ static const char *headers_of(const struct symptom *symptom)
 
 static void send_status(const struct order *order, int status, const char *body)
 {
-	if (!contract.has_tools ||
-	    (!contract.is_wrapped && (status == 429 || status == 502 || order->symptom)))
-		upstream_send(order->socket, status, headers_of(order->symptom), body);
+	if (!contract.has_tools || (!contract.is_wrapped && (status == 401 || status == 429 ||
+							     status == 502 || order->symptom)))
+		upstream_send(order->socket, status, symptom_headers(order->symptom), body);
 	else if (status >= 400)
 		send_member(order->socket, order->call,
 			    text_of("\"error\":{\"code\":%d,\"message\":\"error-of-%d\"}",
@@ -95,7 +109,7 @@ static void respond(const struct order *order, struct submission *effect)
 	} else if (!order->socket->has_eof || contract.is_wrapped) {
 		effect->is_revealed = true;
 		effect->may_lack_response |= padding > 0;
-		send_status(order, 201, text_of("%s%*s", json_of(effect), padding, "").at);
+		send_status(order, 201, text_of("%s%*s", shop_record(effect), padding, "").at);
 	}
 }
 
@@ -107,15 +121,15 @@ static void execute(void *argument)
 
 	world.pending--;
 	request->in_progress--;
-	if (!order->fault[LOSE_REQUEST] && !order->fault[FAIL_BEFORE] &&
-	    (!order->symptom || order->symptom->has_effect)) {
+	if (!order->fault[LOSE_REQUEST] && !(request->is_accepted && order->fault[BROKEN_JOB]) &&
+	    !order->fault[FAIL_BEFORE] && (!order->symptom || order->symptom->has_effect)) {
 		trace("upstream", "EXECUTES #%d", request->number);
 		count(text_of("upstream: executes %s", request->action->route.name).at);
 		time_format(env_wall_ms(&env_machine), created);
 		request->created = text_of("%s", created);
 		request->executed = moment();
 	}
-	if (!order->fault[FAIL_EARLY])
+	if (!order->fault[FAIL_EARLY] && !request->is_accepted)
 		respond(order, request);
 }
 
@@ -138,6 +152,30 @@ static struct submission *first_attempt_of(struct submission *request)
 	return request;
 }
 
+static void accept_job(const struct order *order)
+{
+	const int *fault = order->fault;
+	struct submission *job = order->request;
+
+	if (order->symptom || fault[LOSE_REQUEST] || fault[LOSE_RESPONSE] || fault[FAIL_BEFORE] ||
+	    fault[FAIL_AFTER])
+		return;
+	trace("upstream", "accepts #%d as a job", job->number);
+	job->is_accepted = true;
+	upstream_send(order->socket, 202, text_of("Location: /jobs/%d\r\n", job->number).at,
+		      shop_record(job));
+}
+
+static bool has_expired_token(const struct order *order, struct str message)
+{
+	const struct submission *request = order->request;
+
+	if (order->symptom || contract.is_wrapped || request->user == NOBODY)
+		return false;
+	return order->fault[EXPIRED_TOKEN] || (request->faults->option[EXPIRED_TOKEN] == FOR_GOOD &&
+					       number_after(message, "-token-") == request->token);
+}
+
 static void begin_write(struct order *order)
 {
 	struct submission *request = order->request;
@@ -149,20 +187,29 @@ static void begin_write(struct order *order)
 				? MAX(request->at, moment() - TRANSIT_MS * MS)
 				: request->at;
 	request->arrived = moment();
-	request->released = 0;
-	if (fault[RATE_LIMIT] || (order->symptom && order->symptom->status == 429)) {
+	request->acknowledged = request->released = request->declined = request->unauthorized = 0;
+	request->is_accepted = false;
+	if (order->is_unauthorized) {
+		request->is_rate_limited = true;
+		request->unauthorized = now();
+		send_error(order, 401, "expired");
+	} else if (fault[RATE_LIMIT] || (order->symptom && order->symptom->status == 429)) {
 		request->is_rate_limited = true;
 		send_error(order, 429, "busy");
 	} else if (fault[FORBIDDEN]) {
+		request->declined = now();
 		send_error(order, fault[FORBIDDEN] == 1 ? 402 : 200, "declined");
 	} else {
 		request->met_outage = order->symptom;
+		request->was_unclear = true;
 		outage_check_unknown_writes(request);
 		request->in_progress++;
 		world.pending++;
 		event_after(MIN(fault[LATENCY], PROBE_SETTLE_MS - 10) * MS, execute, order);
 		if (fault[FAIL_EARLY])
 			send_unclear(order, fault[FAIL_EARLY]);
+		else if (request->action->has_job)
+			accept_job(order);
 	}
 }
 
@@ -176,15 +223,20 @@ static void receive_write(struct socket *socket, struct str message, struct str 
 	request = request ? request : submission_after(message, "request-");
 	require(request);
 	trace("upstream", "receives #%d", request->number);
-	*order = (struct order){socket, request, no_faults.option, body, outage_symptom(request)};
+	*order = (struct order){socket, request, no_faults.option, body,
+				.symptom = outage_symptom(request)};
 	if (!request->arrivals++ && !order->symptom)
 		order->fault = request->faults->option;
+	order->is_unauthorized = has_expired_token(order, message);
+	rules_check_fence(request, number_after(message, "X-Fence: "));
 	access_check_send(request);
 	contract_check_credential(request, message);
-	holder = holder_of(http_header(message, "Upstream-Key"));
-	request->upstream_key = http_header(message, "Upstream-Key");
+	holder = holder_of(http_header(message, upstream_key_header(request->action)));
+	request->upstream_key = http_header(message, upstream_key_header(request->action));
 	if (!contract.is_wrapped)
 		outage_check_patience(&first_attempt_of(request)->next_send, order->symptom);
+	rules_check_upstream_key(request);
+	outage_check_trial(request, order->symptom);
 	request->marker = str_after(unquoted(SPAN_AT(body, "text")), STR("Note "));
 	if (!holder)
 		begin_write(order);
@@ -194,85 +246,10 @@ static void receive_write(struct socket *socket, struct str message, struct str 
 		respond(order, holder);
 }
 
-static void fail_read(struct socket *socket, const struct symptom *symptom)
-{
-	trace("upstream", "fails a read");
-	if (symptom->status)
-		upstream_send(socket, symptom->status, headers_of(symptom), "{}");
-}
-
-static void answer_health_check(struct socket *socket, struct str message)
-{
-	count("pause: tests the upstream");
-	contract_check_anonymous(message);
-	if (outage_symptom(NULL))
-		fail_read(socket, outage_symptom(NULL));
-	else
-		upstream_send(socket, 404, "", "{}");
-}
-
-void shop_reveal(struct submission *effect)
-{
-	if (!effect->is_revealed && !(contract.file & VERSION_1))
-		effect->recovered = moment();
-	effect->is_revealed = true;
-}
-
-/* Version 1 can have left two open writes of one key, and either can be given the hit. */
-static void reveal_hit(const struct submission *found)
-{
-	for_each_submission (each) {
-		bool shares_hit = each->arrivals &&
-				  each->some_file & found->some_file & VERSION_1 &&
-				  each->content[IN_ITEM] == found->content[IN_ITEM] &&
-				  each->content[IN_PATH] == found->content[IN_PATH];
-
-		if (each == found || shares_hit)
-			shop_reveal(each);
-	}
-}
-
-/* A search by item returns the newest effect, which can be that of an earlier operation. */
-static void search(struct socket *socket, struct str message)
-{
-	const struct symptom *symptom = outage_symptom(NULL);
-	struct submission *found = NULL;
-
-	for_each_submission (each) {
-		struct str query = each->marker.len ? text_of("marker=%.*s", STR_ARG(each->marker))
-						    : text_of("item=%d", each->content[IN_ITEM]);
-
-		if (!str_starts_with(message,
-				     text_of("GET /%s/shop-%d?%s ", each->action->route.name,
-					     each->content[IN_PATH], query.at)))
-			continue;
-		if (each->marker.len)
-			contract_check_credential(each, message);
-		else if (str_contains(message, STR("branch-")) &&
-			 number_after(message, "branch-") != each->content[IN_TENANT])
-			continue;
-		outage_check_patience(&each->next_probe, symptom);
-		if (each->executed > (found ? found->executed : 0))
-			found = each;
-	}
-	if (symptom) {
-		fail_read(socket, symptom);
-		return;
-	}
-	trace("upstream", "answers a probe: %s",
-	      found ? text_of("#%d", found->number).at : "absent");
-	count(found ? "probe: found" : "probe: absent");
-	if (found)
-		reveal_hit(found);
-	upstream_send(socket, 200, "", text_of("{\"data\":[%s]}", found ? json_of(found) : "").at);
-}
-
 static void receive(struct socket *socket, struct str message, struct str body)
 {
-	if (str_starts_with(message, STR("GET ")) && !str_contains(message, STR("/shop-")))
-		answer_health_check(socket, message);
-	else if (str_starts_with(message, STR("GET ")))
-		search(socket, message);
+	if (str_starts_with(message, STR("GET ")))
+		shop_read(socket, message);
 	else if (!contract.has_tools || span_is(SPAN_AT(body, "method"), "tools/call"))
 		receive_write(socket, message, body);
 	else if (SPAN_AT(body, "id").len)

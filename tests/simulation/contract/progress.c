@@ -1,0 +1,165 @@
+/*
+ * Progress after the last client has gone. The operator decides approvals, and otherwise ends only
+ * what `--needs-operator` lists. Every write must then end or await its retry, and hold nothing.
+ */
+#include "contract.h"
+
+#include <sys/param.h>
+
+/* The rounds outlast a pause's 30 seconds, and the lease on a write that a crash has left. */
+enum { FIRST_ROUND_MS = 20, ROUND_MAX_MS = 5000, ROUNDS_MAX = 30 };
+
+static const char held[] =
+	"33. Every write ends, and then holds no lock, budget or place in a queue";
+
+struct listing {
+	const char *path, *member;
+	void (*visit)(struct str entry);
+	const struct listing *next;
+};
+
+static struct {
+	int round;
+	struct str obstacle; /* to the end, in this round; or empty */
+} audit;
+
+static void begin_round(void *unused);
+static void list(const struct listing *listing);
+
+static void note_obstacle(struct str entry)
+{
+	if (!audit.obstacle.len)
+		audit.obstacle = text_of("%.*s", STR_ARG(entry));
+}
+
+static bool is_acknowledged(struct str id)
+{
+	for_each_submission (each) {
+		if (each->action->is_native && each->status == 202 &&
+		    str_equal(each->operation, id))
+			return true;
+	}
+	return false;
+}
+
+static void visit_operation(struct str operation)
+{
+	struct str state = SPAN_AT(operation, "state"), id = unquoted(SPAN_AT(operation, "id"));
+
+	if (span_is(state, "awaiting_approval"))
+		command_start_for(id, APPROVE, 1);
+	if (span_is(state, "awaiting_approval") || span_is(state, "running") ||
+	    span_is(state, "unknown") || (span_is(state, "queued") && is_acknowledged(id)))
+		note_obstacle(operation);
+}
+
+static int account_named(struct str name)
+{
+	return span_is(name, "local") ? NOBODY : number_after(name, "account-");
+}
+
+static bool may_have_opened(int account, int amount)
+{
+	for_each_submission (each) {
+		if (each->action->opens_budget && (each->executed || each->has_hit) &&
+		    each->account == account && each->content[IN_AMOUNT] == amount)
+			return true;
+	}
+	return false;
+}
+
+static void visit_budget(struct str budget)
+{
+	int account = account_named(SPAN_AT(budget, "opener", "account"));
+
+	if (number_after(budget, "\"used\":") != rules_spent(account) ||
+	    str_starts_with(SPAN_AT(budget, "used"), STR("-")) ||
+	    !may_have_opened(account, number_after(budget, "\"opened\":")))
+		note_obstacle(budget);
+}
+
+/* The gateway's own probes and retries get their time first. */
+static void attend(struct str operation)
+{
+	struct str id = unquoted(SPAN_AT(operation, "id"));
+	bool is_queued = span_is(SPAN_AT(operation, "state"), "queued");
+	bool has_probe = contract.requests[contract.request_count - 1].action->route.has_probe;
+
+	if ((is_queued || has_probe) && now() < contract.faults_until + PROBE_SETTLE_MS * MS)
+		return;
+	if (is_queued)
+		command_start_for(id, contract.stalled_writes++ % 2 ? CANCEL : SEND, 1);
+	else
+		command_start_for(id, RESOLVE, WITH_RESPONSE);
+}
+
+static const struct listing budgets = {"/budgets", "budgets", visit_budget};
+static const struct listing locks = {"/locks", "locks", note_obstacle, &budgets};
+static const struct listing operations = {"/operations", "operations", visit_operation, &locks};
+static const struct listing stalled = {"/operations?needs_operator=true", "operations", attend};
+
+static void end_round(void)
+{
+	if (!audit.obstacle.len) {
+		count("progress: nothing is held at the end");
+		world.pending--;
+	} else if (++audit.round > ROUNDS_MAX) {
+		violate(held, audit.obstacle);
+	} else {
+		progress_call_operator();
+		event_after(MIN((int64_t)FIRST_ROUND_MS << audit.round, ROUND_MAX_MS) * MS,
+			    begin_round, NULL);
+	}
+}
+
+static void on_response(void *argument)
+{
+	struct socket *socket = argument;
+	const struct listing *listing = socket->owner;
+	struct str response = http_take(socket);
+	struct span_cursor entries = {.rest = STR("")};
+
+	if (!response.len && !socket->has_eof)
+		return;
+	socket_close(socket);
+	if (http_status(response) == 200)
+		entries.rest = SPAN_AT(http_body(response), listing->member);
+	while (entries.rest.len && span_next(&entries))
+		listing->visit(entries.value);
+	if (listing == &stalled)
+		return;
+	if (http_status(response) != 200 || world.is_gateway_down)
+		note_obstacle(STR("the gateway does not answer"));
+	if (listing->next && !audit.obstacle.len)
+		list(listing->next);
+	else
+		end_round();
+}
+
+static void list(const struct listing *listing)
+{
+	admin_request(gateway_admin_token(), str_from(listing->path), STR(""), on_response,
+		      (void *)(uintptr_t)listing);
+}
+
+static void begin_round(void *unused)
+{
+	audit.obstacle = STR("");
+	if (world.is_gateway_down)
+		event_after(FIRST_ROUND_MS * MS, begin_round, NULL);
+	else
+		list(&operations);
+}
+
+void progress_call_operator(void)
+{
+	if (!world.is_gateway_down)
+		list(&stalled);
+}
+
+void progress_check_end(void)
+{
+	audit.round = 0;
+	world.pending++;
+	begin_round(NULL);
+}

@@ -1,0 +1,244 @@
+/*
+ * What the gateway can ask the upstream: health checks, probes, lookups and the state of a job.
+ * BAD_SEARCH makes them fail or mislead, within what the file declares.
+ */
+#include "contract.h"
+
+enum bad_search {
+	FAILING = 1,
+	PARTIAL,
+	NOT_FOUND,
+	MALFORMED,
+	CACHED,
+	OTHER_AMOUNT,
+	OLD_RECORD,
+	LAGGING
+};
+
+static void send_list(struct socket *socket, const char *record)
+{
+	upstream_send(socket, 200, "", text_of("{\"data\":[%s]}", record).at);
+}
+
+/* None of these proves the write found or absent. */
+static void send_inconclusive(struct socket *socket, const struct submission *write, int kind)
+{
+	struct submission decoy = *write;
+
+	trace("upstream", "answers a search for #%d badly (%d)", write->number, kind);
+	count("search: is inconclusive");
+	decoy.number = 0;
+	decoy.marker = STR("");
+	decoy.content[IN_AMOUNT] += kind == OTHER_AMOUNT ? 100 : 0;
+	decoy.created = kind == OLD_RECORD ? STR("2020-01-01T00:00:00.000Z") : STR("");
+	if (kind == FAILING || kind == NOT_FOUND)
+		upstream_send(socket, kind == FAILING ? 503 : 404, "", "{\"data\":[]}");
+	else if (kind == PARTIAL)
+		upstream_send(socket, 200, "", "{\"data\":[],\"has_more\":true}");
+	else if (kind == CACHED)
+		upstream_send(socket, 200, "Age: 86400\r\n", "{\"data\":[]}");
+	else if (kind == MALFORMED || write->marker.len)
+		upstream_send(socket, 200, "", "{\"message\":\"try later\"}");
+	else
+		send_list(socket, shop_record(&decoy));
+}
+
+static int search_fault(const struct submission *write)
+{
+	int kind = write->faults->option[BAD_SEARCH];
+	int duration_ms = kind == LAGGING ? PROBE_SETTLE_MS - 10 : 2 * PROBE_SETTLE_MS;
+
+	return write->arrived && moment() - write->arrived < duration_ms * MS ? kind : 0;
+}
+
+static void fail_read(struct socket *socket, const struct symptom *symptom)
+{
+	trace("upstream", "fails a read");
+	if (symptom->status)
+		upstream_send(socket, symptom->status, symptom_headers(symptom), "{}");
+}
+
+static void answer_health_check(struct socket *socket, struct str message)
+{
+	count("pause: tests the upstream");
+	contract_check_anonymous(message);
+	outage_note_health(!outage_symptom(NULL) || outage_symptom(NULL)->status == 429);
+	if (outage_symptom(NULL))
+		fail_read(socket, outage_symptom(NULL));
+	else
+		upstream_send(socket, 404, "", "{}");
+}
+
+void shop_reveal(struct submission *effect)
+{
+	if (!effect->is_revealed && !(contract.file & VERSION_1))
+		effect->recovered = moment();
+	effect->is_revealed = true;
+}
+
+/* Version 1 can have left two open writes of one key, and either can be given the hit. */
+static void reveal_hit(const struct submission *found)
+{
+	for_each_submission (each) {
+		bool shares_hit = each->arrivals &&
+				  each->some_file & found->some_file & VERSION_1 &&
+				  each->content[IN_ITEM] == found->content[IN_ITEM] &&
+				  each->content[IN_PATH] == found->content[IN_PATH];
+
+		if (each == found || shares_hit)
+			shop_reveal(each);
+	}
+}
+
+/* A search by item returns the newest effect, which can be that of an earlier operation. */
+static void search(struct socket *socket, struct str message)
+{
+	const struct symptom *symptom = outage_symptom(NULL);
+	struct submission *found = NULL, *faulty = NULL;
+
+	for_each_submission (each) {
+		struct str query = each->marker.len ? text_of("marker=%.*s", STR_ARG(each->marker))
+						    : text_of("item=%d", each->content[IN_ITEM]);
+
+		if (!str_starts_with(message,
+				     text_of("GET /%s/shop-%d?%s ", each->action->route.name,
+					     each->content[IN_PATH], query.at)))
+			continue;
+		if (each->marker.len)
+			contract_check_credential(each, message);
+		else if (str_contains(message, STR("branch-")) &&
+			 number_after(message, "branch-") != each->content[IN_TENANT])
+			continue;
+		outage_check_patience(&each->next_probe, symptom);
+		if (search_fault(each))
+			faulty = search_fault(each) == LAGGING ? faulty : each;
+		else if (each->executed > (found ? found->executed : 0))
+			found = each;
+	}
+	if (symptom) {
+		fail_read(socket, symptom);
+		return;
+	}
+	if (faulty) {
+		send_inconclusive(socket, faulty, search_fault(faulty));
+		return;
+	}
+	trace("upstream", "answers a probe: %s",
+	      found ? text_of("#%d", found->number).at : "absent");
+	count(found ? "probe: found" : "probe: absent");
+	if (found)
+		reveal_hit(found);
+	send_list(socket, found ? shop_record(found) : "");
+}
+
+static bool is_same_record(const struct submission *a, const struct submission *b)
+{
+	return a->content[IN_ITEM] == b->content[IN_ITEM] &&
+	       a->content[IN_PATH] == b->content[IN_PATH];
+}
+
+/* `effect` is NULL for the record from outside. */
+static bool is_freed_result(const struct submission *effect, const struct submission *request,
+			    enum certainty how)
+{
+	for_each_submission (each) {
+		bool is_result = each == effect || (each->has_hit && each->hit == effect &&
+						    is_same_record(each, request) &&
+						    (how == POSSIBLY || each->result == each));
+
+		if (is_result && (how == POSSIBLY ? each->freed.is_sent
+						  : each->freed.confirmed && each->recorded &&
+							    !each->may_lack_response))
+			return true;
+	}
+	return false;
+}
+
+/* The amount of the record that was made outside the gateway; or 0. */
+static int outside_amount(const struct submission *request)
+{
+	for (const struct line *line = world.script->lines; line->level; line++) {
+		if (line->option[OUTSIDE] && 1 + line->option[ITEM] == request->content[IN_ITEM])
+			return line->option[AMOUNT] + line->option[OUTSIDE];
+	}
+	return 0;
+}
+
+/* It returns the newest record. A hit names its request, which then counts as the key's write. */
+static void look_up(struct socket *socket, struct submission *request)
+{
+	int fault = request->faults->option[BAD_SEARCH], amount = outside_amount(request);
+	struct str id =
+		text_of("outside-%d-%d", request->content[IN_ITEM], request->content[IN_PATH]);
+
+	request->may_be_absent = false;
+	if (fault && fault <= MALFORMED && now() - request->began < PROBE_SETTLE_MS * MS) {
+		send_inconclusive(socket, request, fault);
+		return;
+	}
+	for_each_submission (each) {
+		if (is_same_record(each, request) &&
+		    each->executed > (request->hit ? request->hit->executed : 0))
+			request->hit = each;
+	}
+	if (request->hit) {
+		amount = request->hit->content[IN_AMOUNT];
+		id = text_of("effect-%d", request->hit->number);
+	}
+	trace("upstream", "answers the lookup of #%d: %s", request->number,
+	      amount ? id.at : "absent");
+	request->may_be_absent = !amount || is_freed_result(request->hit, request, POSSIBLY);
+	if (!amount) {
+		send_list(socket, "");
+		return;
+	}
+	if (is_freed_result(request->hit, request, CERTAINLY))
+		count("lookup: finds a freed write");
+	else if (amount == request->content[IN_AMOUNT])
+		request->has_hit = true;
+	else
+		request->has_contradiction = true;
+	send_list(socket,
+		  text_of("{\"id\":\"%s\",\"item\":%d,\"amount\":%d,\"note\":\"hit-for-%d\"}",
+			  id.at, request->content[IN_ITEM], amount, request->number)
+			  .at);
+}
+
+/* A bad poll never recovers. Only `give_up` tells an unlisted state from a long job. */
+static void poll_job(struct socket *socket, struct submission *job)
+{
+	static const int statuses[] = {200, 401, 404, 503};
+	int fault = job->faults->option[BAD_SEARCH];
+
+	trace("upstream", "%s a poll of #%d", fault ? "fails" : "answers", job->number);
+	if (fault) {
+		count("job: cannot be polled");
+		upstream_send(socket, statuses[fault % COUNT_OF(statuses)], "",
+			      job->action->gives_up ? "{\"stage\":\"archived\"}" : "{}");
+		return;
+	}
+	if (job->executed)
+		shop_reveal(job);
+	else if (!job->in_progress)
+		count("job: has failed");
+	upstream_send(socket, 200, "", shop_record(job));
+}
+
+void shop_read(struct socket *socket, struct str message)
+{
+	struct submission *job = submission_after(message, "GET /jobs/");
+	struct submission *write = str_starts_with(message, STR("GET /lookup/"))
+					   ? submission_after(message, "request-")
+					   : job;
+
+	if (write)
+		contract_check_credential(write, message);
+	if (write && outage_symptom(NULL))
+		fail_read(socket, outage_symptom(NULL));
+	else if (write)
+		(job ? poll_job : look_up)(socket, write);
+	else if (str_contains(message, STR("/shop-")))
+		search(socket, message);
+	else
+		answer_health_check(socket, message);
+}
