@@ -11,8 +11,9 @@ ACTIONS = {'deploy': {'route': 'POST /deploy', 'job': {'state': '/status', 'comp
 
 @pytest.fixture
 def gate(upstream, tmp_path):
-    running = Gate(tmp_path / 'gate', None, config(upstream, version=2, actions=ACTIONS, accounts={'from': 'credential'},
-                                                   outbox={'first_pause': '10m', 'max_pause': '10m'})).start()
+    settings = config(upstream, version=2, actions=ACTIONS, accounts={'from': 'credential'},
+                      outbox={'first_pause': '10m', 'max_pause': '10m'})
+    running = Gate(tmp_path / 'gate', None, settings).start()
     yield running
     running.stop()
 

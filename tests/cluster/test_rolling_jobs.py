@@ -6,7 +6,7 @@ from harness.rules import said
 from harness.waiting import eventually
 
 PLAIN = {'route': 'POST /deploy', 'unique': {'by': ['release']}}
-FOLLOWED = PLAIN | {'job': {'get': '/job?id={response/id}', 'state': '/status', 'completed': ['done'], 'every': '100ms'}}
+FOLLOWED = PLAIN | {'job': {'get': '/job?id={id}', 'state': '/status', 'completed': ['done'], 'every': '100ms'}}
 VERSION_2 = {'version': 2, 'undeclared': 'record', 'accounts': {'from': 'credential'}}
 
 

@@ -129,6 +129,17 @@ def test_job_leaves_the_list_when_a_poll_works(start_gate, api):
     assert (deploy(gate).status, api.effects()) == (201, 2)
 
 
+def test_queued_job_that_did_not_happen_is_sent_again(start_gate, api):
+    gate = start_gate(config=file(api, **JOB, **LOCK, **OUTBOX))
+    api.always('/jobs/7', answer(404, works=False))
+    api.always('/jobs/8', FOUND)
+    api.plan('/deploy', accepted(), accepted('/jobs/8'))
+    id = deploy(gate).operation
+    paste(advice(gate, id), '--did-not')
+    wait_state(gate, id, 'completed')
+    assert (deploy(gate).outcome, api.effects()) == ('replayed', 2)
+
+
 def test_selections_of_unknown_writes_leave_out_stalled_ones(start_gate, api):
     gate = start_gate(config=file(api, **JOB))
     api.plan('/deploy', drop())
