@@ -246,8 +246,8 @@ static bool may_be_write_of(const struct submission *write, const struct submiss
 		    has_same_key(each, request, CERTAINLY) && has_same_key(each, write, CERTAINLY))
 			return false;
 	}
-	return write->arrivals || write->denied.is_sent || write->blocked.is_sent ||
-	       !is_turned_away(write);
+	return write->arrivals || write->has_contradiction || write->denied.is_sent ||
+	       write->blocked.is_sent || !is_turned_away(write);
 }
 
 /* A denial stops being the key's write when a different request is accepted. */
@@ -275,6 +275,19 @@ static bool may_be_continued(const struct submission *write)
 	return false;
 }
 
+/* A request without a result can have been replayed from a write with more parts in its key. */
+static bool may_have_met_other_key(const struct submission *earlier,
+				   const struct submission *request)
+{
+	for_each_submission (each) {
+		if ((earlier->result ? each == earlier->result : each->executed != 0) &&
+		    has_same_key(each, earlier, POSSIBLY) &&
+		    !has_same_key(each, request, CERTAINLY))
+			return true;
+	}
+	return false;
+}
+
 static bool reuses_key(const struct submission *request, enum certainty how)
 {
 	for_each_submission (each) {
@@ -284,7 +297,7 @@ static bool reuses_key(const struct submission *request, enum certainty how)
 		    each->key != request->key || each->account != request->account ||
 		    each->action != request->action ||
 		    (has_same_key(each, request, opposite(how)) && !is_version_1(each) &&
-		     (how == CERTAINLY || has_same_key(write, request, CERTAINLY))))
+		     (how == CERTAINLY || !may_have_met_other_key(each, request))))
 			continue;
 		if (how == POSSIBLY
 			    ? !is_before(each->released, request) || may_be_continued(each)
@@ -483,7 +496,8 @@ static bool is_own_failure(const struct submission *request)
 	     !has_problem(request, "approval-denied")))
 		return !request->executed && !request->in_progress;
 	return request->status == 504 &&
-	       (request->arrivals || (contract.outage_until && traps_active_until() > 0));
+	       (request->arrivals || ((contract.outage_until || request->action->has_lookup) &&
+				      traps_active_until() > 0));
 }
 
 static bool is_justified(const struct submission *request)

@@ -60,7 +60,9 @@ static const char *const outlines[] = {
 	"; attempt latency=50|280 broken_job=0|1|2 bad_search=0|0|0|1|2|4"
 	NEXT "item=0|1 pause=20",
 
-	/* A lookup finds a write that was freed. */
+	/* A lookup fails, or finds another amount or a write that was freed. */
+	FIRST "looked_up|looked_up|looked_up_and_approved outside=0|1|2"
+	"; attempt approve bad_search=0|0|1|2|3|4",
 	FIRST "looked_up|looked_up_and_approved outside=0|0|1"
 	"; attempt timeout=10 approve backoff=30; attempt free_key; step * amount=0|1 pause=30",
 

@@ -48,6 +48,11 @@ static int search_fault(const struct submission *write)
 	int kind = write->faults->option[BAD_SEARCH];
 	int duration_ms = kind == LAGGING ? PROBE_SETTLE_MS - 10 : 2 * PROBE_SETTLE_MS;
 
+	/* A 404 only for the search without a write's query would say that the query is a scope. */
+	for_each_submission (each) {
+		if (kind == NOT_FOUND && each->content[IN_QUERY])
+			kind = FAILING;
+	}
 	return write->arrived && moment() - write->arrived < duration_ms * MS ? kind : 0;
 }
 
