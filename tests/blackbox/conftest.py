@@ -28,6 +28,7 @@ How it is put together:
   log, and no sanitizer may have reported anything.
 
 Configuration files are written from `config(upstream, section={…})` of harness/gate.py. A test's first line says what it shows.
+Some folders run on both versions of that file (harness/versions.py).
 A test waits with `eventually` (harness/waiting.py), and reaches a deadline with `clock` (harness/clock.py).
 """
 import itertools
@@ -49,7 +50,9 @@ from harness.postgres import ON_POSTGRES, drop_databases
 from harness.sandbox import Sandbox
 from harness.sqlite_only import skip_reason
 from harness.upstream import Upstream
+from harness.versions import Attempts
 
+pytest_plugins = ['harness.version_plugin']
 numbers = itertools.count(1)
 # Workers take whole files in order. These directories have long files, which must not be left for the end.
 START_FIRST = ('approvals/', 'docs/', 'drill/', 'run/', 'upgrade/', 'upstreams/')
@@ -153,7 +156,8 @@ def certs(tmp_path_factory):
 
 
 @pytest.fixture(scope='module')
-def upstream():
+def upstream(file_version):
+    """A new one for each version, because some tests count effects at a fixed path."""
     server = Upstream()
     yield server
     server.stop()
@@ -184,14 +188,14 @@ def config_of_file():
 
 
 @pytest.fixture(scope='module')
-def gates_of_file(upstream, tmp_path_factory, config_of_file):
+def gates_of_file(upstream, tmp_path_factory, config_of_file, file_version):
     """The file's gate, and those that replaced it after a test had ended it."""
     gates = []
 
     def current():
         if not gates or not gates[-1].is_running:
             address = None if config_of_file else upstream
-            gates.append(Gate(tmp_path_factory.mktemp('gate'), address, config_of_file).start())
+            gates.append(Gate(tmp_path_factory.mktemp('gate'), address, config_of_file, version=file_version).start())
         return gates[-1]
 
     yield current
@@ -207,14 +211,14 @@ def gate(gates_of_file):
 
 
 @pytest.fixture
-def start_gate(tmp_path):
+def start_gate(tmp_path, file_version):
     """start_gate(upstream, config=None, …): a gate of this test alone, started."""
-    gates = []
+    gates, attempts = [], Attempts()
 
     def start(upstream=None, config=None, launch_only=False, **options):
         # With a file, the upstream stands in it.
         address = None if config is not None else upstream
-        one = Gate(tmp_path / f'gate{len(gates)}', address, config, **options)
+        one = Gate(tmp_path / f'gate{len(gates)}', address, config, version=file_version, attempts=attempts, **options)
         gates.append(one)
         return one.launch() if launch_only else one.start()
 

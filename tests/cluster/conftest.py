@@ -10,6 +10,8 @@ from harness.postgres import TOOL, Server, run, shared_server
 from harness.upstream import Upstream
 from harness.waiting import eventually
 
+pytest_plugins = ['harness.version_plugin']
+
 
 @pytest.fixture
 def upstream():
@@ -33,8 +35,8 @@ def own_server():
 
 
 @pytest.fixture
-def cluster(server, upstream, tmp_path):
-    cluster = Cluster(tmp_path, server.create(), upstream)
+def cluster(server, upstream, tmp_path, file_version):
+    cluster = Cluster(tmp_path, server.create(), upstream, file_version)
     yield cluster
     cluster.stop()
     server.drop(cluster.url)

@@ -7,14 +7,16 @@ import urllib.parse
 from harness.gate import Gate, command
 from harness.metrics import sample
 from harness.postgres import sql, write_key
+from harness.versions import Attempts, Version
 from harness.waiting import eventually
 
 WAIT = {'Prefer': 'wait=60'}  # longer than the client's timeout, so only a wake-up can end it
 
 
 class Cluster:
-    def __init__(self, directory, url, upstream, **settings):
+    def __init__(self, directory, url, upstream, file_version=Version.ONE, **settings):
         self.directory, self.url, self.gateways = directory, url, []
+        self.version, self.attempts = file_version, Attempts()
         self.settings = {'store': url, 'master_key': {'file': write_key(directory / 'master.key')}, 'threads': 1,
                          'upstreams': {'default': {'url': upstream.url}}, 'tokens': {'max_wait': '60s'},
                          'audit': {'checkpoint_interval': '100ms'}, **settings}
@@ -26,7 +28,8 @@ class Cluster:
     def add(self, data=None, options=(), **settings):
         directory = self.directory / f'gateway{len(self.gateways)}'
         data = data or directory / 'data'
-        self.gateways.append(Gate(directory, config=self.config(data, **settings), data=data, options=options))
+        self.gateways.append(Gate(directory, config=self.config(data, **settings), data=data, options=options,
+                                  version=self.version, attempts=self.attempts))
         self.gateways[-1].secrets.add(urllib.parse.urlsplit(self.url).password)
         return self.gateways[-1]
 

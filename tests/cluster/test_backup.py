@@ -45,7 +45,9 @@ def test_pg_restore(cluster, server, upstream, tmp_path):
     for gateway in (first, second.restart()):
         assert write(gateway, 'before').outcome == 'replayed'
         assert is_held(write(gateway, 'after'))
-        assert is_held(gateway.post('/unique', 'b', json={'name': 'a'}))  # a reused key is not stored
+        reused = gateway.post('/unique', 'b', json={'name': 'a'})  # version 1 does not store a reused key
+        assert reused.outcome == 'replayed' if gateway.has_business_keys else is_held(reused)
+    assert upstream.effects('/unique') == 1
     assert upstream.effects('/locked') == 2
     cli(first, 'restore', '--acknowledge')
     assert write(second, 'new').status == 201

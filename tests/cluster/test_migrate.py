@@ -76,7 +76,8 @@ def test_everything_moves(cluster, upstream, background):
     valid, revoked = old.key('acme', 'agent'), old.key('acme', 'former')
     old.revoke(revoked['id'])
     request = {'account': 'Bearer ' + valid['key'], 'json': {'name': 'a'}}
-    old.post('/brief', 'brief', **request)
+    brief = {'headers': {'Idempotency-Key': 'brief'}, **request}  # no business key has a tombstone
+    old.post('/brief', **brief)
     upstream.plan('/large', answer(body=bytes(range(256)) * 1000))
     stored = {path: old.post(path, path, **request) for path in ('/large', '/small')}
     cli(old, 'vault', 'rotate')
@@ -111,7 +112,7 @@ def test_everything_moves(cluster, upstream, background):
     assert [new.operator(page).json() for page in pages] == before
     for path, response in stored.items():
         assert new.post(path, path, **request).body == response.body
-    assert new.post('/brief', 'brief', **request).slug == 'key-expired'
+    assert new.post('/brief', **brief).slug == 'key-expired'
     assert new.post('/small', 'other', account='Bearer ' + revoked['key']).status == 401
     unknown = new.post('/deploy', 'running', **request)
     assert (unknown.outcome, upstream.effects()) == ('unknown', 5)
@@ -132,6 +133,7 @@ def test_a_restore_hold_continues(cluster, old, upstream):
     assert new.post('/write', 'second').status == 201
 
 
+@pytest.mark.version_1('repeats are detected by content')
 def test_mcp_repeats_are_still_detected(cluster, upstream):
     cluster.settings['actions'] = {'write': {'route': 'POST /write', **NAMED, 'repeat_window': '1h'}}
     old = cluster.start(store=None)
@@ -200,6 +202,7 @@ def test_the_audit_log_continues_across_pruned_epochs(cluster, upstream, tmp_pat
 
 
 @pytest.mark.parametrize('release', scenario.FIXTURES)
+@pytest.mark.version_1("runs the released version's own file")
 def test_a_directory_of_the_released_version(cluster, tmp_path, release):
     subprocess.run(['tar', '--no-same-owner', '-xpf', scenario.FIXTURES[release], '-C', tmp_path], check=True)
     recording, data = json.loads((tmp_path / 'recording.json').read_text()), tmp_path / 'data'

@@ -14,6 +14,8 @@ from harness.mcp import Host
 from harness.upstream import Upstream
 from sdks import Driver
 
+pytest_plugins = ['harness.version_plugin']
+
 
 @pytest.fixture(scope='session')
 def driver(tmp_path_factory):
@@ -37,11 +39,11 @@ def upstream():
 
 
 @pytest.fixture
-def start_gateway(tmp_path_factory):
+def start_gateway(tmp_path_factory, file_version):
     """start_gateway(config) starts a gateway that is stopped after the test."""
     with contextlib.ExitStack() as cleanup:
         def start(config):
-            gateway = Gate(tmp_path_factory.mktemp('gateway'), config=config)
+            gateway = Gate(tmp_path_factory.mktemp('gateway'), config=config, version=file_version)
             cleanup.callback(gateway.stop)
             return gateway.start()
         yield start

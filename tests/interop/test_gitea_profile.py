@@ -120,7 +120,7 @@ def everything(gitea, threads):
 
 
 @pytest.fixture(scope='module')
-def servers():
+def servers(file_version):
     upstream = Upstream()
     try:
         with Gitea(upstream.url) as gitea:
@@ -129,6 +129,7 @@ def servers():
         upstream.stop()
 
 
+@pytest.mark.idempotency_keys
 def test_200_writes_are_recovered_without_an_operator(start_gateway, servers):
     upstream, gitea = servers
     gitea.api('POST', '/user/repos', {'name': 'pumps'})
@@ -183,6 +184,7 @@ class Repository:
         upstream.default = behaviour(lambda exchange: self.relay(exchange))
         self.gateway = start_gateway(json.dumps({
             'upstreams': {'default': {'url': upstream.url, 'profile': 'gitea'}},
+            'tokens': {'max_wait': '5s'},  # in version 2, a held retry waits for the next probe
             'actions': {f'{kind}.create': {'probe': {'settle': '0s', 'every': '1h'}}
                         for kind in ('issues', 'comments', 'pulls', 'releases')}}))
 
@@ -236,7 +238,7 @@ class Repository:
 
 @pytest.fixture
 def repository(start_gateway, servers, request):
-    return Repository(start_gateway, *servers, request.node.name[:40])
+    return Repository(start_gateway, *servers, request.node.originalname[:40])
 
 
 def test_pull_requests_and_reviews_are_recovered(repository):
@@ -275,6 +277,7 @@ def test_only_a_truly_lost_issue_is_sent_again(repository):
     assert 'marker' in repository.reason(retry) and len(repository.api('GET', f'/issues/{number}/comments')) == 1
 
 
+@pytest.mark.version_1("only version 1 reads a profile's edits")
 def test_the_retry_of_an_edit_runs(repository):
     number = repository.api('POST', '/pulls', repository.branch('pump'))['number']
     label = repository.api('POST', '/labels', {'name': 'leak', 'color': '#ff0000'})['id']

@@ -3,6 +3,7 @@
 --cases keeps every test function, with at most N of its cases unless it is marked every_case.
 The cases' names decide, so adding a test changes no other function's sample.
 --one-in keeps every Nth test, so each sample takes the same share of each file and each function.
+A sample has one version of the configuration file: 2 if the rotation is even, as in `make test`, and otherwise 1.
 """
 import argparse
 import collections
@@ -29,13 +30,20 @@ def pytest_collection_modifyitems(config, items):
         return int.from_bytes(hashlib.sha256(f'{config.option.rotation} {name}'.encode()).digest(), 'big')
 
     functions = collections.defaultdict(list)
-    for item in sorted(items, key=lambda item: draw(item.nodeid)):
+    for item in sorted(of_one_version(items, config.option), key=lambda item: draw(item.nodeid)):
         functions[item.nodeid.partition('[')[0]].append(item)
     candidates = [item for name in sorted(functions) for item in first_cases(functions[name], config.option.cases)]
     step = min(config.option.one_in, len(candidates)) or 1  # pytest fails a run without tests
     kept = set(candidates[draw('offset') % step::step])
     config.hook.pytest_deselected(items=[item for item in items if item not in kept])
     items[:] = [item for item in items if item in kept]
+
+
+def of_one_version(items, option):
+    if option.one_in == 1 and not option.cases:
+        return items
+    other = 2 if int(option.rotation or '0', 16) % 2 else 1
+    return [item for item in items if not any(mark.args == (other,) for mark in item.iter_markers('on_version'))]
 
 
 def first_cases(cases, limit):

@@ -24,6 +24,12 @@ def test_sweep(number): pass
 @pytest.mark.parametrize('number', range(4))
 def test_marked(number): pass
 '''
+VERSIONS = '''
+import pytest
+@pytest.mark.every_case
+@pytest.mark.parametrize('version', [pytest.param(n, marks=pytest.mark.on_version(n)) for n in (1, 2)])
+def test_both(version): pass
+'''
 
 
 def run(*command, lines=(), cwd=ROOT):
@@ -97,7 +103,7 @@ class Pytest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case')
+        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case\n on_version')
         (cls.root / 'test_all.py').write_text(TESTS)
         sys.path.insert(0, str(ROOT))
         os.environ['PYTEST_DISABLE_PLUGIN_AUTOLOAD'] = '1'
@@ -127,6 +133,15 @@ class Pytest(unittest.TestCase):
         added.write_text('def test_new(): pass')
         self.addCleanup(added.unlink)
         self.assertEqual(self.sample('--cases=1', '0'), ['new', *before])
+
+    def test_a_sample_has_one_version(self):
+        added = self.root / 'test_versions.py'
+        added.write_text(VERSIONS)
+        self.addCleanup(added.unlink)
+        for option, rotation, cases in [('--cases=1', '0', ['both[2]']), ('--cases=1', 'ab', ['both[1]']),
+                                        ('--one-in=1', '0', ['both[1]', 'both[2]'])]:
+            self.assertEqual([name for name in self.sample(option, rotation) if 'both' in name], cases)
+        self.assertEqual(len(set().union(*(self.sample('--one-in=2', rotation) for rotation in HASHES))), 11)
 
     def test_a_sample_is_never_empty(self):
         self.assertEqual(len(self.sample('--one-in=1000', HASHES[0])), 1)

@@ -9,6 +9,7 @@ from harness.client import Closed, assert_problem
 from harness.people import Person, cli, on_terminal
 from harness.rules import needed, operations, ruled, text, told
 from harness.upstream import Upstream, answer
+from harness.versions import differs, pending, status_url
 from harness.waiting import eventually
 
 FIELDS = {
@@ -40,7 +41,7 @@ def actions(**changes):
 
 
 def settings(upstream, declared=None, **sections):
-    return ruled(upstream, actions() if declared is None else declared, outbox=QUICK, **sections)
+    return ruled(upstream, actions() if declared is None else declared, outbox=QUICK, undeclared='record', **sections)
 
 
 @pytest.fixture(scope='module')
@@ -67,11 +68,12 @@ def pay(gate, path, token, account, amount=4900, invoice='i-1', wait=None, **mor
 
 def assert_asked(response):
     assert (response.status, response.outcome, response.state) == (
-        202, 'awaiting_approval', 'awaiting_approval'), response
+        pending(response, 202), 'awaiting_approval', 'awaiting_approval'), response
     document = response.json()
-    assert document['id'] == response.operation and document['state'] == 'awaiting_approval'
+    operation = assert_problem(response, 503, 'approval-pending')['operation'] if response.status == 503 else document
+    assert operation['id'] == response.operation and operation['state'] == 'awaiting_approval'
     assert document['retry']['advice'] in ('wait', 'human'), document
-    assert response.one('Location').endswith(response.operation)
+    assert status_url(response).endswith(response.operation)
     assert int(response.one('Retry-After')) > 0
     return document
 
@@ -91,6 +93,8 @@ def test_asked_then_sent_once(gate, upstream, somebody, book, token, account):
     path = book('always')
     first = pay(gate, path, token, account)
     document = assert_asked(first)
+    if first.has_business_key:  # the response is a problem document
+        document = gate.operation(first.operation, account)
     approval = document['approval']
     assert (approval['needed'], approval['given'], approval['state']) == (1, 0, 'waiting')
     assert '4900' in approval['summary'] or '49' in approval['summary'], approval
@@ -149,7 +153,7 @@ def test_sent_byte_for_byte(gate, upstream, somebody, book, token, account):
 @pytest.mark.parametrize('name, asked, not_asked', [
     ('over', {'amount': 100001}, {'amount': 100000}),
     ('is', {'place': 'production'}, {'place': 'staging'}),
-    ('is', {'place': 'production'}, {}),
+    pytest.param('is', {'place': 'production'}, {}, marks=pytest.mark.version_1('a missing field does not ask')),
     ('in', {'place': 'us'}, {'place': 'uk'}),
     ('matches', {'invoice': 'x-17'}, {'invoice': 'y-17'}),
     ('matches', {'invoice': 'x-17'}, {'invoice': 'y-17', 'place': 'x-17'}),
@@ -189,7 +193,7 @@ def test_again_while_it_waits(gate, upstream, book, token, account):
     assert_asked(again)
     assert again.operation == first.operation
     other = pay(gate, path, token, account, amount=1)
-    assert_problem(other, 422, 'key-reused')
+    assert_problem(other, 422, differs(other))
     assert other.outcome == 'conflict'
     assert upstream.seen(path) == []
 
@@ -252,7 +256,8 @@ def test_reuse_of_what_waits(gate, upstream, somebody, book, token, account):
     path = book('unique')
     first = pay(gate, path, token, account, invoice=token)
     second = pay(gate, path, token + '-2', account, invoice=token)
-    assert (second.status, second.outcome, second.operation) == (202, 'awaiting_approval', first.operation)
+    assert_asked(second)
+    assert second.operation == first.operation
     somebody.approve(first.operation)
     gate.wait_state(first.operation, 'completed', account=account)
     third = pay(gate, path, token + '-3', account, invoice=token)
@@ -278,6 +283,7 @@ def test_denied(gate, upstream, somebody, book, token, account):
     assert upstream.seen(path) == []
 
 
+@pytest.mark.idempotency_keys
 def test_expired_though_nobody_asks(gate, upstream, somebody, book, token, account):
     # Shows that a question whose time is over ends by itself, and that an approval after that is refused.
     path = book('short')
@@ -303,7 +309,11 @@ def test_taken_back(gate, upstream, somebody, book, token, account):
     assert cancelled.status == 200 and cancelled.json()['state'] == 'cancelled', cancelled
     assert_problem(somebody.approve(first.operation, fingerprint), 409, 'approval-over', operation=False)
     assert somebody.see(first.operation)['state'] == 'withdrawn'
-    assert_problem(pay(gate, path, token, account), 409, 'operation-cancelled')
+    again = pay(gate, path, token, account)
+    if again.has_business_key:
+        assert assert_asked(again)['operation']['id'] != first.operation
+    else:
+        assert_problem(again, 409, 'operation-cancelled')
     assert first.operation not in [a['operation']['id'] for a in somebody.waiting()]
     assert upstream.seen(path) == []
 
@@ -407,7 +417,7 @@ def test_racing_copies(gate, upstream, somebody, book, token, account):
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
         told = list(pool.map(lambda _: pay(gate, path, token, account), range(24)))
     assert len({r.operation for r in told}) == 1
-    assert {r.status for r in told} == {202}
+    assert {(r.status, r.state) for r in told} == {(pending(told[0], 202), 'awaiting_approval')}
     somebody.approve(told[0].operation)
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
         after = list(pool.map(lambda _: pay(gate, path, token, account, wait=20), range(12)))
@@ -453,6 +463,7 @@ def test_killed_after_the_yes_before_it_is_sent(start_gate, clock, number, token
         service.stop()
 
 
+@pytest.mark.idempotency_keys
 def test_expired_while_the_gate_was_away(start_gate, clock, upstream, number, token, account):
     # Shows that what nobody agreed to in time has expired when the gate is back.
     gate = start_gate(upstream, settings(upstream), env=clock.env)
@@ -570,6 +581,7 @@ def test_nothing_is_asked_any_more(start_gate, upstream, number, token, account)
     assert upstream.effects(path) == 2
 
 
+@pytest.mark.idempotency_keys
 def test_its_action_is_gone(start_gate, upstream, number, token, account):
     # Shows that there is nothing to agree to where the action is gone, and that it can be refused.
     gate = start_gate(upstream, settings(upstream))

@@ -130,6 +130,7 @@ def test_size_hides_nobody(gate, upstream, number, account):
 # -- another declaration ------------------------------------------------------------
 
 
+@pytest.mark.idempotency_keys
 def test_another_address_is_another_question(start_gate, upstream, path, token, account):
     # Shows that what was agreed to for one service goes to no other: people are asked anew.
     first, other = Upstream(listening=False), Upstream()
@@ -152,6 +153,7 @@ def test_another_address_is_another_question(start_gate, upstream, path, token, 
         other.stop()
 
 
+@pytest.mark.idempotency_keys
 def test_another_address_while_it_waits(start_gate, upstream, path, token, account):
     # Shows that whoever looked at one address agrees to no other.
     other = Upstream()
@@ -197,6 +199,7 @@ def test_another_credential_is_another_question(start_gate, token, account, path
         service.stop()
 
 
+@pytest.mark.idempotency_keys
 def test_asked_anew_behind_ones_back(start_gate, upstream, path, token, account):
     # Shows that whoever looked before it was asked anew, for whatever reason, agrees to nothing.
     other = Upstream()
@@ -239,6 +242,7 @@ def test_another_reading_is_another_question(start_gate, upstream, path, token, 
     assert upstream.effects(path) == 1
 
 
+@pytest.mark.idempotency_keys
 def test_a_retry_under_a_stricter_rule(start_gate, upstream, path, token, account):
     # Shows that what could not be sent before people were to be asked is not sent by a retry without them.
     plain = actions()

@@ -7,6 +7,7 @@ they would happen.
 import pytest
 
 from harness.rules import ruled, text
+from harness.versions import pending
 
 pytestmark = pytest.mark.slow
 
@@ -44,7 +45,8 @@ def config_of_file(upstream):
 def asks_or_refuses(gate, upstream, token, account, target, value, method='POST'):
     before = len(upstream.seen())
     response = gate.request(method, target, token=token, account=account, json=value)
-    assert response.status in (202, 400, 422) and len(upstream.seen()) == before, (target, value, response)
+    is_asked = (response.status, response.state) == (pending(response, 202), 'awaiting_approval')
+    assert (is_asked or response.status in (400, 422)) and len(upstream.seen()) == before, (target, value, response)
 
 
 @pytest.mark.parametrize('target', ['always/', '/always', 'Always', 'always;a=b', ';x/always', 'always%2F', 'always%20', 'always.',
@@ -124,8 +126,11 @@ def test_a_field_that_is_matched_as_it_reads(gate, upstream, token, account):
 
 
 @pytest.mark.parametrize('target, value', [
-    ('any', {'place': 'staging'}), ('any', {}), ('list', {'place': 8}), ('list', {'place': None}),
-    ('text?p=production&laces=1', {'n': 1}), ('text', {'place': 'productions'}), ('kept', {'place': 'x', 'places': 'production'}),
+    ('any', {'place': 'staging'}), ('list', {'place': 8}),
+    *(pytest.param(*case, marks=pytest.mark.version_1('a missing field does not ask'))
+      for case in [('any', {}), ('list', {'place': None}), ('text?p=production&laces=1', {'n': 1})]),
+    ('text', {'place': 'productions'}),
+    ('kept', {'place': 'x', 'places': 'production', 'within': {'place': 'x'}}),
     ('over', {'amount': 100}), ('over', {'amount': 0}), ('route/staging', {}), ('below/x', None), ('alway', {}),
 ])
 def test_what_is_something_else(gate, upstream, token, account, target, value):

@@ -107,9 +107,10 @@ def test_a_summary_that_would_show_a_credential_is_left_out(start, chat, upstrea
 
 
 @both_formats
-def test_long_text_is_cut(start, chat, upstream):
+def test_long_text_is_cut(start, chat, upstream, file_version):
     lose(start(), upstream, '/v1/' + '%3C%26.a%C3%A9' * 300)
-    assert '…\nOperation: op_' in chat.messages()[0].text
+    action = 'Action: other.two\n' if file_version.number == 2 else ''
+    assert f'…\n{action}Operation: op_' in chat.messages()[0].text
 
 
 def test_a_burst_becomes_one_summary(start, chat, upstream):

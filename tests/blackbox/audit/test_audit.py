@@ -11,6 +11,7 @@ from harness.metrics import sample
 from harness.postgres import databases, sql
 from harness.rules import needed, op, ruled
 from harness.upstream import answer, drop
+from harness.versions import first_replay
 from harness.waiting import eventually
 from durability.test_crash import Crowd
 
@@ -83,7 +84,7 @@ def test_four_questions(audited, upstream, path, token):
     audited.post(path, token)
     audited.post(path, token, json={'n': 2})
     close(audited)
-    assert events(audited, '--token', token) == ['attempted+sent', 'completed', 'replayed', 'conflict']
+    assert events(audited, '--token', token) == ['attempted+sent', 'completed', first_replay(audited), 'conflict']
     sent, outcome = shown(audited, '--op', made.operation)[:2]
     assert (sent['task'], sent['step'], sent['by']) == ('nightly', 'pay', 'caller')
     assert sent['token'] == token and len(sent['fingerprint']) == 64
@@ -120,7 +121,7 @@ def test_filters_that_find_nothing(audited, path, token):
     assert wrong.returncode == 2 and 'invalid operation ID' in wrong.stderr
     none = command('audit', 'show', audited.data, '--event', 'complete')
     assert (none.returncode, none.stdout) == (0, '')
-    assert 'has no event "complete"; it contains attempted, sent, completed, replayed' in none.stderr
+    assert f'has no event "complete"; it contains attempted, sent, completed, {first_replay(audited)}' in none.stderr
     found = command('audit', 'show', audited.data, '--event', 'completed', '--until', '2001-01-01T00:00:00Z')
     assert 'has no event' not in found.stderr
 

@@ -5,6 +5,7 @@ import threading
 import pytest
 
 from harness.gate import command, config
+from harness.versions import first_replay
 from harness.waiting import eventually
 from audit.test_audit import SOON, close, events, shown, verify, vkey
 from durability.test_crash import Crowd
@@ -156,7 +157,7 @@ def test_prune(gate, upstream, number):
     assert (bundles / '003').exists(), 'the end of the epoch stays'
     assert verify(gate) == ('ok', 0)
     assert report(gate)['pruned'] == 768
-    assert events(gate, '--event', 'replayed').count('replayed') == 400
+    assert events(gate, '--event', first_replay(gate)).count(first_replay(gate)) == 400
     (bundles / '003').unlink()
     assert verify(gate) == ('tampered', 1)
 

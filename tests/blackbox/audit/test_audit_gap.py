@@ -8,7 +8,7 @@ from harness.gate import command
 from harness.metrics import sample
 from harness.waiting import eventually
 
-pytestmark = needs_machine
+pytestmark = [needs_machine, pytest.mark.idempotency_keys]
 
 
 @pytest.fixture

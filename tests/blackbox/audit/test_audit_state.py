@@ -7,6 +7,7 @@ import pytest
 
 from harness.rules import op, ruled, said
 from harness.upstream import drop
+from harness.versions import first_replay
 from harness.waiting import eventually
 from audit.test_audit import SOON, close
 from audit.test_audit_crash import live_gap
@@ -109,7 +110,7 @@ def test_what_cannot_be_read_is_not_blamed(gate, make, number):
     rotate(gate)
     wait_erased(gate, 'audit.key')
     assert gate.post(f'/things/{number}-a', f'state-{number}-a', json={'n': 1}).outcome == 'replayed'
-    eventually(lambda: gate.operator(f'/api/audit?operation={made}&event=replayed').json()['entries'])
+    eventually(lambda: gate.operator(f'/api/audit?operation={made}&event={first_replay(gate)}').json()['entries'])
     erase(gate, 0)
     close(gate)
     done = state(gate)

@@ -48,6 +48,7 @@ def test_another_spelling_of_the_path(gate, closed, number):
 
 
 @pytest.mark.parametrize('kind, tokens', [('make', ('action', 'action')), ('once', ('mine', 'yours'))])
+@pytest.mark.idempotency_keys
 def test_another_spelling_in_an_action(gate, closed, number, kind, tokens):
     # Shows the same of a command whose action is declared; and that who sends another's command, met by its
     # identity, ends it under that one's token.

@@ -44,6 +44,7 @@ def ask(gateway, *arguments):
     return ran.stdout
 
 
+@pytest.mark.idempotency_keys
 def test_every_copy_is_masked_and_the_original_is_matched(gateway, upstream):
     upstream.plan(HOOK, answer(201, headers=[('Location', HOOK + '/1')], body=b'{}'))
     first, again = (gateway.post(HOOK, 'k', json=BODY) for _ in range(2))
@@ -148,8 +149,9 @@ def test_an_earlier_release_has_the_same_stored_path(gateway, start_gate, upstre
 
 def test_a_route_does_not_reveal_a_secret(gateway):
     paths = {f'/in/{SECRET}/{ORDER}': f'/in/••••/{ORDER}', f'/any/hooks/{SECRET}': '/any/hooks/••••',
-             f'/any/{ORDER}/{TOKEN}': f'/any/{ORDER}/••••', f'/any/bot1:{SECRET}/send': '/any/••••/send',
-             f'/undeclared/{SECRET}?': '/undeclared/••••'}
+             f'/any/{ORDER}/{TOKEN}': f'/any/{ORDER}/••••', f'/any/bot1:{SECRET}/send': '/any/••••/send'}
+    if gateway.version.number == 1:  # in version 2, an undeclared write has no operation
+        paths[f'/undeclared/{SECRET}?'] = '/undeclared/••••'
     for number, (path, shown) in enumerate(paths.items()):
         operation = gateway.post(path, f'k{number}', json={}).operation
         assert gateway.get(f'/.counterfoil/operations/{operation}').json()['path'] == shown

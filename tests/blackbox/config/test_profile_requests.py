@@ -55,11 +55,11 @@ def routes_of(name):
 
 
 @pytest.fixture
-def serve(tmp_path, upstream):
+def serve(tmp_path, upstream, file_version):
     gates = []
 
     def start(name):
-        gates.append(Gate(tmp_path, upstream, options=['--profile', name]).start())
+        gates.append(Gate(tmp_path, upstream, options=['--profile', name], version=file_version).start())
         return gates[-1]
     upstream.forget()
     yield start
@@ -68,6 +68,7 @@ def serve(tmp_path, upstream):
 
 
 @pytest.mark.parametrize('name', sorted(file.stem for file in (ROOT / 'profiles').glob('*.yaml')))
+@pytest.mark.idempotency_keys
 def test_every_request_reaches_the_api(serve, upstream, name):
     gate, rejected = serve(name), []
     for path in routes_of(name)[:4]:
@@ -75,12 +76,14 @@ def test_every_request_reaches_the_api(serve, upstream, name):
             ('', {'Content-Type': JSON}, json.dumps(document).encode()) for document in DOCUMENTS]
         for number, (suffix, headers, body) in enumerate(variants):
             mark = upstream.mark()
-            response = gate.post(path + suffix, account=f'Bearer {number}', headers=headers, body=body)
+            key = f'key-{mark}' if gate.version.number == 2 else None  # without one, it would be undeclared
+            response = gate.post(path + suffix, key, account=f'Bearer {number}', headers=headers, body=body)
             if (response.status, upstream.effects(since=mark)) != (201, 1):
                 rejected.append((path + suffix, headers, body[:60], response.status, response.body[:200]))
     assert rejected == []
 
 
+@pytest.mark.idempotency_keys
 def test_a_paypal_request_id_identifies_retries_of_one_kind_of_call(serve, upstream):
     gate = serve('paypal')
 
@@ -95,6 +98,7 @@ def test_a_paypal_request_id_identifies_retries_of_one_kind_of_call(serve, upstr
     assert [request.get('PayPal-Request-Id') for request in upstream.seen()] == ['order 1'] * 3 + ['order-2']
 
 
+@pytest.mark.idempotency_keys
 def test_a_square_key_identifies_retries_of_one_kind_of_call(serve, upstream):
     gate = serve('square')
     body = {'idempotency_key': 'sale-1'}
@@ -103,12 +107,15 @@ def test_a_square_key_identifies_retries_of_one_kind_of_call(serve, upstream):
     assert [request.json() for request in upstream.seen()] == [body] * 2
 
 
+@pytest.mark.idempotency_keys
 def test_a_key_in_the_header_serves_where_the_body_has_none(serve, upstream, token):
     gate = serve('square')
     assert [gate.post('/v2/orders', token).outcome for _ in range(2)] == ['created', 'replayed']
 
 
-@pytest.mark.parametrize('path', ['/v1/refunds', '/v1/customers'])
+@pytest.mark.parametrize('path', [
+    '/v1/refunds', pytest.param('/v1/customers', marks=pytest.mark.version_1('the write is undeclared'))])
+@pytest.mark.idempotency_keys
 def test_any_key_that_the_api_accepts_identifies_retries(serve, upstream, path):
     gate = serve('stripe')
     keys = ['order 1, café', 'order 1, café', 'order 2, café', 'k' * 256]
@@ -116,6 +123,7 @@ def test_any_key_that_the_api_accepts_identifies_retries(serve, upstream, path):
     assert upstream.effects() == 3
 
 
+@pytest.mark.idempotency_keys
 def test_a_forwarded_request_is_still_deduplicated(serve, upstream, token):
     gate = serve('stripe')
     upstream.plan('/v1/payment_intents', drop())
@@ -138,6 +146,7 @@ def test_a_linear_validation_error_reaches_the_client(serve, upstream):
     assert (response.state, response.json()) == ('failed', refusal)
 
 
+@pytest.mark.idempotency_keys
 def test_a_rule_on_one_zendesk_path_closes_the_other(start_gate, upstream, token):
     gate = start_gate(config=json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': 'zendesk'}},
                                          'actions': {'tickets.create': {'approval': {'when': 'always'}}}}))
@@ -147,9 +156,10 @@ def test_a_rule_on_one_zendesk_path_closes_the_other(start_gate, upstream, token
 @pytest.mark.parametrize('is_chunked', [False, True])
 @pytest.mark.parametrize('name, path', [
     ('github', '/repos/o/r/issues'), ('github', '/graphql'), ('github', '/markdown'), ('linear', '/graphql')])
+@pytest.mark.idempotency_keys
 def test_a_large_body_without_a_key_reaches_the_api(serve, upstream, name, path, is_chunked):
     gate = serve(name)
-    for size, outcome in ((1 << 20, None), (1, None if path == '/markdown' else 'created')):
+    for size, outcome in ((1 << 20, None), (1, None if path == '/markdown' or gate.version.number == 2 else 'created')):
         body = json.dumps({'query': f'mutation {{ {CREATE} }}', 'text': 'x' * size}).encode()
         headers = {'Content-Type': JSON, **({'Transfer-Encoding': 'chunked'} if is_chunked else {})}
         response = gate.post(path, headers=headers, body=chunked(body[:9], body[9:]) if is_chunked else body)
@@ -166,6 +176,7 @@ def test_a_large_body_cannot_avoid_a_rule_on_a_mutation(start_gate, upstream):
     assert upstream.effects() == 0
 
 
+@pytest.mark.idempotency_keys
 def test_a_rule_on_the_graphql_endpoint_covers_the_mutations_of_a_profile(start_gate, upstream, token):
     upstream.forget()
     gate = start_gate(config=json.dumps({
@@ -176,6 +187,7 @@ def test_a_rule_on_the_graphql_endpoint_covers_the_mutations_of_a_profile(start_
 
 
 @pytest.mark.parametrize('mutation, is_marked', [('issueDelete', True), ('issueCreate', False)])
+@pytest.mark.idempotency_keys
 def test_an_action_replaces_only_the_same_mutation_of_a_profile(start_gate, upstream, token, mutation, is_marked):
     upstream.forget()
     gate = start_gate(config=json.dumps({'upstreams': {'default': {'url': upstream.url, 'profile': 'linear'}},

@@ -7,6 +7,8 @@ from harness.gate import ROOT, command
 from harness.upstream import answer, drop
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.idempotency_keys
+
 NAMES = sorted(file.stem for file in (ROOT / 'profiles').glob('*.yaml'))
 OWN = '''\
 upstreams:
@@ -44,7 +46,7 @@ def check(tmp_path, text):
 
 
 def action_of(gate, response):
-    return gate.operation(response.operation).get('action') or None
+    return response.operation and gate.operation(response.operation).get('action') or None
 
 
 def test_every_profile_is_listed_and_documented():
@@ -72,6 +74,7 @@ def test_config_check_accepts_a_profile_without_a_url(tmp_path):
     assert 'no url' in check(tmp_path, 'upstreams: {default: {timeout: 5s}}\n')['errors'][0]['what']
 
 
+@pytest.mark.version_1('a command without a file follows version 1')
 def test_serve_needs_no_file(start_gate, upstream):
     gate = start_gate(upstream, options=['--profile', 'resend'])
     upstream.plan('/emails', drop())
@@ -115,6 +118,7 @@ def test_overriding_a_key_header_without_its_lifetime_warns(tmp_path):
     assert [(warning['line'], '24h' in warning['what']) for warning in result['warnings']] == [(2, True)]
 
 
+@pytest.mark.version_1('uses without_token')
 def test_a_profile_brings_repeat_detection_and_transparent_mode(serve, upstream, token):
     gate, mark = serve(client_mode='auto', without_token='auto'), upstream.mark()
     assert [gate.post('/notes').status for _ in range(2)] == [201, 201]
@@ -126,6 +130,7 @@ def test_a_profile_brings_repeat_detection_and_transparent_mode(serve, upstream,
     assert gate.post('/other', token).body == b'from the upstream'
 
 
+@pytest.mark.version_1('uses without_token')
 def test_the_users_settings_win_and_null_removes(serve, upstream, token):
     gate = serve({'downstream_key': 'X-Mine', 'reads': None}, client_mode='native', without_token='refuse',
                  actions={'notes.create': None, 'orders.create': {'response': False}})
@@ -143,7 +148,7 @@ def test_the_users_settings_win_and_null_removes(serve, upstream, token):
 ])
 def test_a_rule_of_the_users_makes_the_action_strict(serve, upstream, token, override):
     gate, mark = serve(actions={'orders.create': override}), upstream.mark()
-    assert gate.post('/orders/', token).status == 400
+    assert gate.post({1: '/orders/', 2: '/Orders'}[gate.version.number], token).status == 400
     assert gate.post('/orders?item=1', token).status == 400
     assert gate.post('/orders', token, body=b'item').status == 415
     assert upstream.seen(since=mark) == []

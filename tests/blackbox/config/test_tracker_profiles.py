@@ -5,7 +5,7 @@ import pytest
 
 from harness.gate import ROOT, Gate, command
 from harness.rules import ruled, said
-from harness.upstream import drop
+from harness.upstream import answer, behaviour, drop
 from harness.waiting import eventually
 
 from .trackers import LOST_REQUEST, LOST_RESPONSE, JiraComments, LinearIssues, linear_error
@@ -16,8 +16,8 @@ MERGE_REQUESTS = '/api/v4/projects/1/merge_requests'  # its action is not in the
 
 def serve_profile(name):
     @pytest.fixture(scope='module')
-    def serve(tmp_path_factory, upstream):
-        gate = Gate(tmp_path_factory.mktemp(name), upstream, options=['--profile', name]).start()
+    def serve(tmp_path_factory, upstream, file_version):
+        gate = Gate(tmp_path_factory.mktemp(name), upstream, options=['--profile', name], version=file_version).start()
         yield gate
         gate.stop()
     return serve
@@ -31,6 +31,8 @@ def test_a_jira_comment_is_found_among_later_ones(jira, upstream, number, base, 
     """The client's text and its own property reach Jira unchanged."""
     path, own = f'{base}/issue/OPS-{number}/comment', {'key': 'sd.public.comment', 'value': {'internal': True}}
     api = JiraComments(upstream, path, LOST_RESPONSE)
+    if jira.version.number == 2:  # it probes once before it answers
+        upstream.plan(path, behaviour(lambda exchange: api.serve(exchange)), answer(500, works=False))
     assert jira.post(path, json={'body': body, 'properties': [own]}).status == 504
     for _ in range(120):
         api.add(body=body)
@@ -41,6 +43,7 @@ def test_a_jira_comment_is_found_among_later_ones(jira, upstream, number, base, 
 
 @pytest.mark.parametrize('update, attempts', [({'labels': [{'add': 'x'}]}, 2), ({'comment': [{'add': {}}]}, 1)])
 @pytest.mark.parametrize('method, suffix', [('PUT', ''), ('POST', '/transitions')])
+@pytest.mark.version_1("only version 1 reads a profile's edits")
 def test_a_jira_edit_runs_again_unless_it_adds_a_comment(jira, upstream, number, method, suffix, update, attempts):
     path = f'/rest/api/3/issue/OPS-{number}{suffix}'
     upstream.plan(path, drop())
@@ -50,7 +53,8 @@ def test_a_jira_edit_runs_again_unless_it_adds_a_comment(jira, upstream, number,
 
 
 def create_issue(gate, title, token=None):
-    return gate.post('/graphql', token, account=f'Bearer {title}',
+    wait = {'Prefer': 'wait=1'} if gate.version.number == 2 else {}  # a held retry would wait out the backoff
+    return gate.post('/graphql', token, account=f'Bearer {title}', headers=wait,
                      json={'query': CREATE, 'variables': {'input': {'title': str(title)}}})
 
 
@@ -85,6 +89,7 @@ def test_a_linear_issue_is_resent_without_its_client(linear, upstream, number):
     (200, linear_error('No', 'forbidden', 'FORBIDDEN'), 'failed'),
     (400, linear_error('Oops', 'internal error', 'INTERNAL_SERVER_ERROR'), 'unknown'),
 ])
+@pytest.mark.version_1('the write is undeclared')
 def test_linear_errors_on_an_undeclared_mutation(linear, upstream, token, status, refusal, state):
     upstream.plan('/graphql', said(refusal, status))
     response = linear.post('/graphql', token, json={'query': 'mutation { projectCreate(input: {}) { success } }'})
@@ -97,18 +102,22 @@ def configure(start_gate, upstream):
         config=ruled({'url': upstream.url, 'profile': profile}, actions, **more))
 
 
+@pytest.mark.idempotency_keys
 def test_additions_do_not_extend_an_allow_list(configure, upstream):
     """Base paths, reads and edits that 0.3.0 lacked stay denied, even if the file names no action."""
     gate, mark = configure('jira', undeclared='deny'), upstream.mark()
     routes = ['POST /rest/api/3/issue', 'POST /rest/api/3/search/jql', 'POST /ex/jira/c/rest/api/3/issue',
               'POST /rest/api/3/issue/watching', 'PUT /rest/api/3/issue/OPS-1']
-    assert [gate.request(*route.split(), json={}).status for route in routes] == [201, 201, 403, 403, 403]
+    statuses = [gate.request(*route.split(), token=f'key-{n}', json={}).status for n, route in enumerate(routes)]
+    assert statuses == [201, 201, 403, 403, 403]
     assert upstream.effects(since=mark) == 2
 
 
 @pytest.mark.parametrize('actions, status', [({}, 403), ({'merge_requests.create': {}}, 201)])
+@pytest.mark.idempotency_keys
 def test_a_new_action_is_denied_until_it_is_named(configure, actions, status):
-    assert configure('gitlab', actions, undeclared='deny').post(MERGE_REQUESTS, json={'title': 'x'}).status == status
+    gate = configure('gitlab', actions, undeclared='deny')
+    assert gate.post(MERGE_REQUESTS, 'key', json={'title': 'x'}).status == status
 
 
 @pytest.mark.parametrize('actions, more, name', [
@@ -117,6 +126,7 @@ def test_a_new_action_is_denied_until_it_is_named(configure, actions, status):
     ({'merge_requests.create': {'route': 'POST /api/v4/projects/{id}/merge_requests'}}, {}, 'merge_requests.create'),
     ({}, {'reads': ['POST /api/v4/projects/{project}/merge_requests']}, None),
 ])
+@pytest.mark.idempotency_keys
 def test_a_new_action_yields_to_the_users_file(configure, upstream, token, actions, more, name):
     """An action that only shares its name gets nothing from the profile."""
     gate = configure('gitlab', actions, **more)

@@ -25,10 +25,10 @@ class Activated(Gate):
 
 
 @pytest.fixture
-def activated(tmp_path, upstream):
+def activated(tmp_path, upstream, file_version):
     with contextlib.ExitStack() as stack:
         def make(*sockets, **env):
-            gate = Activated(tmp_path, upstream, env=env)
+            gate = Activated(tmp_path, upstream, env=env, version=file_version)
             gate.sockets = [stack.enter_context(each) for each in sockets]
             stack.callback(gate.stop)
             return gate

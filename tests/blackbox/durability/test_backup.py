@@ -24,6 +24,7 @@ from harness.witness import Anchor
 
 ACTIONS = {
     'locked': {'route': 'POST /locked', 'fields': {'env': needed()}, 'lock': {'on': ['env'], 'fencing': 'X-Fence'}},
+    'tool': {'route': 'POST /tool', 'fields': {'env': needed()}, 'unique': {'by': ['env']}},
     'keyed': {'route': 'POST /keyed', 'downstream_key': 'Idempotency-Key'},
     'approved': {'route': 'POST /approved', 'fields': {'n': {'type': 'integer'}}, 'approval': {'when': 'always'}},
 }
@@ -71,8 +72,8 @@ def verify(data):
 
 
 @pytest.fixture(scope='module')
-def sample(upstream, tmp_path_factory):
-    gateway = Gate(tmp_path_factory.mktemp('sample'), upstream).start()
+def sample(upstream, tmp_path_factory, file_version):
+    gateway = Gate(tmp_path_factory.mktemp('sample'), upstream, version=file_version).start()
     try:
         gateway.post('/sample', 'sample')
         return back_up(gateway)
@@ -119,7 +120,7 @@ def test_pending_operations_and_tools_are_held(start_gate, upstream, path):
     upstream.always('/keyed', drop())
     gateway.post(path, 'unsent')
     gateway.post('/keyed', 'unknown')
-    waiting = gateway.post('/approved', 'waiting').json()['id']
+    waiting = gateway.post('/approved', 'waiting').operation
     lose_and_restore(gateway, back_up(gateway))
     upstream.always('/keyed', answer(201))
     attempts = len(upstream.seen('/approved') + upstream.seen(path))
@@ -129,7 +130,7 @@ def test_pending_operations_and_tools_are_held(start_gate, upstream, path):
     assert_held(gateway.post(path, 'unsent'))
     assert_held(gateway.post(f'/.counterfoil/operations/{waiting}/cancel'))
     assert gateway.post('/keyed', 'unknown').outcome == 'unknown'
-    assert outcome(HttpClient(gateway, '', MODERN).call('locked', env='mcp')) == 'restore-hold'
+    assert outcome(HttpClient(gateway, '', MODERN).call('tool', env='mcp')) == 'restore-hold'
     gateway.stop()
     assert gateway.restart().operation(waiting)['state'] == 'queued'
     assert len(upstream.seen('/approved') + upstream.seen(path)) == attempts
@@ -144,7 +145,7 @@ def test_pending_operations_and_tools_are_held(start_gate, upstream, path):
 @pytest.mark.slow
 def test_operator_cancels_what_executed_in_the_gap(start_gate, upstream):
     gateway = start_gate(config=ruled(upstream, ACTIONS))
-    waiting = gateway.post('/approved', 'waiting').json()['id']
+    waiting = gateway.post('/approved', 'waiting').operation
     lose_and_restore(gateway, back_up(gateway))
     succeed('op', 'cancel', waiting, '--why', 'already executed', '--data', gateway.data)
     assert gateway.operation(waiting)['state'] == 'cancelled'

@@ -6,6 +6,7 @@ import pytest
 
 from harness.client import Closed
 from harness.upstream import Hold, Upstream, answer, created, delayed, held
+from harness.versions import pending
 from harness.waiting import eventually
 
 CLIENTS = 6
@@ -142,7 +143,7 @@ def test_killed_while_it_runs(start_gate, upstream, path, token):
     gate.restart()
     for _ in range(2):
         again = gate.post(path, token)
-        assert again.slug == 'outcome-unknown' and again.status == 409
+        assert again.slug == 'outcome-unknown' and again.status == pending(again, 409)
     assert upstream.effects(path) == 1
 
 

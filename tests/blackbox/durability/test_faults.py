@@ -15,6 +15,7 @@ import pytest
 from harness.client import Closed
 from harness.fault import FOREVER, Machine, needs_machine
 from harness.upstream import Hold, answer, created, drop, held
+from harness.versions import pending
 from harness.waiting import WAIT_SECONDS, eventually
 
 pytestmark = needs_machine
@@ -75,7 +76,7 @@ class Story:
         self.begin('plain')
         self.begin('queued', answer(429, works=False), answer(429, works=False), created())
         self.begin('dropped', drop())
-        self.begin('refused', answer(404, body=b'no such thing'))
+        self.begin('refused', answer(404, body=b'no such thing', works=not self.gate.has_business_keys))
         self.begin('again')
         for key in ('plain', 'plain', 'queued', 'dropped', 'queued', 'refused', 'dropped', 'queued'):
             self.post(key)
@@ -115,10 +116,14 @@ class Story:
         now = self.gate.post(self.path(key), f'{self.name}-token-{key}')
         after = self.upstream.effects(self.path(key))
         finals = [r for r in told if r.outcome in FINAL]
+        if now.has_business_key and key == 'refused' and finals:  # a failure frees the business key
+            assert self.gate.operation(finals[0].operation)['state'] == 'failed'
+            assert (now.status, now.outcome, after) == (201, 'created', 1), f'{key}: {now} {told}'
+            return
         for response in finals:
             assert (now.status, now.body) == (response.status, response.body), f'{key}: {now} {told}'
             assert now.operation == response.operation and now.outcome == 'replayed', f'{key}: {now}'
-        if now.outcome == 'replayed' or now.slug == 'outcome-unknown' and now.status == 409:
+        if now.outcome == 'replayed' or now.slug == 'outcome-unknown' and now.status == pending(now, 409):
             assert after == before, f'{key}: sent again; {now} {told}'
             assert before == 1 or now.outcome == 'unknown', f'{key}: a replay of nothing; {now} {told}'
         else:

@@ -14,6 +14,7 @@ import pytest
 from harness.gate import command, files_of
 from harness.rules import needed, ruled, text
 from harness.upstream import Hold, answer, drop, held
+from harness.versions import pending
 from harness.waiting import eventually
 
 PARTS = ('authorization', 'cookie', 'field', 'query', 'answerhead', 'answerbody', 'secretvalue', 'refused', 'asked')
@@ -67,11 +68,12 @@ def told(start_gate, upstream, number, hold):
     assert (made.status, made.outcome) == (201, 'created')
     again = post(gate, paths['notes'], 'note-1')
     assert (again.outcome, again.body) == ('replayed', made.body)
-    assert post(gate, paths['jobs'], 'job-1').status == 202
+    job = post(gate, paths['jobs'], 'job-1')
+    assert (job.status, job.outcome) == (pending(job, 202), 'queued')
     eventually(lambda: upstream.effects(paths['jobs']), what='the sending of the job')
     assert post(gate, paths['asked'], 'asked-1').status == 504
     waiting = post(gate, paths['paid'], 'paid-1')
-    assert (waiting.status, waiting.outcome) == (202, 'awaiting_approval')
+    assert (waiting.status, waiting.outcome) == (pending(waiting, 202), 'awaiting_approval')
     refused = post(gate, paths['notes'], 'note-2', size=MARK['refused'])
     assert refused.status == 422 and MARK['refused'].encode() not in refused.body
     set_up = command('secret', 'set', 'pay_key', '--data', gate.data, stdin=MARK['secretvalue'])

@@ -104,7 +104,7 @@ def test_term_finishes_what_nobody_waits_for(start_gate, upstream, path, token):
     hold = Hold()
     upstream.plan(path, held(hold))
     connection = gate.connect()
-    connection.send(build('POST', path, head_lines(token, None, json=1), b'{"n": 1}'))
+    connection.send(build('POST', path, head_lines(headers=gate.write_lines(token), json=1), b'{"n": 1}'))
     hold.wait_entered()
     connection.abort()
     gate.terminate()
@@ -131,7 +131,7 @@ def test_term_does_not_wait_for_a_probe(start_gate, upstream, token):
     upstream.forget()
     action = {'route': 'POST /v1/asked', 'fields': {'n': needed()},
               'probe': {**QUESTION, 'settle': '100ms', 'every': '60s'}}
-    gate = start_gate(config=ruled(upstream, {'asked.create': action}))
+    gate = start_gate(config=ruled(upstream, {'asked.create': action}, tokens={'max_wait': '100ms'}))
     upstream.plan('/v1/asked', drop())
     upstream.always('/v1/find', hang())
     lost = gate.post('/v1/asked', token, json={'n': 'n'})
@@ -218,7 +218,8 @@ def test_hup_to_a_file_that_is_gone(start_gate, upstream, path, token):
     before = len(gate.log)
     gate.signal_reload()
     gate.wait_log('counterfoil.yaml', since=before)
-    gate.reload('upstreams: {default: {url: [')
+    gate.config_file.write_text('upstreams: {default: {url: [')
+    gate.signal_reload()
     time.sleep(0.3)
     assert gate.post(path, token).outcome == 'created'
 

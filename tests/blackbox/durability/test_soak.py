@@ -206,6 +206,7 @@ def settings(service, **sections):
 
 
 @pytest.mark.long
+@pytest.mark.idempotency_keys
 def test_a_soak(start_gate):
     # Shows that under all of it at once no token has two effects, memory and the write-ahead log
     # stay within bounds, and that idle again the gate has no request, no file and no leak.

@@ -148,6 +148,7 @@ def test_new_tokens_after_a_restart_in_the_past(start, machine, upstream, path, 
 
 
 @pytest.mark.parametrize('tombstones', ['0s', '1s'])
+@pytest.mark.idempotency_keys
 def test_retries_at_the_moment_of_expiry(start_gate, upstream, path, token, tombstones):
     # Shows that retries and replays racing with expiry and purge make one effect for each time
     # that the token was free, never two.
@@ -169,6 +170,7 @@ def test_retries_at_the_moment_of_expiry(start_gate, upstream, path, token, tomb
     assert set(told(answers)) <= {'created', 'replayed', 'running', 'expired'}, told(answers)
 
 
+@pytest.mark.idempotency_keys
 def test_cancel_against_retries(start_gate, upstream, path, token):
     # Shows that a queued operation is either cancelled or sent: who was told that it is cancelled
     # can rely on it.

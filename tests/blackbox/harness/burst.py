@@ -22,8 +22,9 @@ class Burst:
         self.keys = [key or f'{account}-{n}' for n in range(count)]
         self.connections = []
         for each in self.keys:
+            lines = head_lines(None, account, [*JSON, *headers, *gate.write_lines(each)])
             self.connections.append(gate.connect(**options))
-            self.connections[-1].send_request('POST', path, head_lines(each, account, [*JSON, *headers]), body)
+            self.connections[-1].send_request('POST', path, lines, body)
 
     def answered(self):
         poll = select.poll()

@@ -32,6 +32,7 @@ class Response:
         self.status, self.reason = status, reason
         self.headers, self.body, self.head = headers, body, head
         self.interim, self.sent_chunked = interim, sent_chunked
+        self.has_business_key = self.has_changing_key = False  # about its request; see Gate.request()
 
     def all(self, name):
         return [v for n, v in self.headers if n.lower() == name.lower()]
@@ -51,7 +52,9 @@ class Response:
 
     @property
     def outcome(self):
-        return self.get('Operation-Outcome')
+        """The gateway calls a replay `reused` if the harness changes the idempotency key between attempts."""
+        outcome = self.get('Operation-Outcome')
+        return 'replayed' if outcome == 'reused' and self.has_changing_key else outcome
 
     @property
     def state(self):

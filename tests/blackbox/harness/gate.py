@@ -11,10 +11,12 @@ import re
 import signal
 import subprocess
 import threading
+import zlib
 
 from .client import Connection
 from .ports import reserve
 from .postgres import ON_POSTGRES, with_config, with_store
+from .versions import KEY_HEADER, Attempts, Version, idempotency_key, parsed, upgraded
 from .waiting import WAIT_SECONDS, eventually
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -33,20 +35,28 @@ def program(env=None):
 class Gate:
     """
     `config` is a mapping (or YAML text) for a file, without it options do. `data` is kept
-    over restarts. `preexec` runs in the child before the binary.
+    over restarts. `preexec` runs in the child before the binary. For `version`, see versions.py.
+    Gateways that serve the same clients share `attempts`.
     """
 
     def __init__(self, directory, upstream=None, config=None, options=(), tls=None, preexec=None,
-                 env=None, data=None):
+                 env=None, data=None, version=Version.ONE, attempts=None):
         self.directory = pathlib.Path(directory)
         self.directory.mkdir(parents=True, exist_ok=True)
         self.data = pathlib.Path(data or self.directory / 'data')
         self.upstream = getattr(upstream, 'url', upstream)
         self.config_file = self.directory / 'counterfoil.yaml'
+        self.options, self.tls, self.preexec, self.env = list(options), tls, preexec, env or {}
+        self.version, self.attempts = version, attempts or Attempts()
+        self.has_business_keys = self.is_transparent = False
+        if version.number == 2 and config is None:
+            default = {'url': self.upstream}
+            if self.options[:1] == ['--profile']:
+                _, default['profile'], *self.options = self.options
+            config, self.upstream = {'upstreams': {'default': default}}, None
         if ON_POSTGRES and config is None:
             config = {}
         self.has_config = config is not None
-        self.options, self.tls, self.preexec, self.env = list(options), tls, preexec, env or {}
         self.port = self.admin_port = 0
         self.process, self.log, self.stdout, self.secrets = None, [], [], set()
         if self.has_config:
@@ -142,6 +152,11 @@ class Gate:
 
     def write_config(self, config):
         text = config if isinstance(config, str) else yaml(config)
+        if self.version.number == 2 and 'version' not in (settings := parsed(text)):
+            settings = upgraded(settings, self.version)
+            self.has_business_keys = self.version is Version.TWO
+            self.is_transparent = settings.get('client_mode', 'transparent') == 'transparent'
+            text = json_module.dumps(settings, indent=1)
         self.config_file.write_text(with_store(text, self.data))
 
     def signal_reload(self):
@@ -170,6 +185,7 @@ class Gate:
         text = '\n'.join(self.log)
         for word in SANITIZERS:
             assert word not in text, text[-6000:]
+        assert not (self.has_business_keys and 'business-key-missing' in text), 'a write lacked Gate.write_lines()'
         # A long test has a large log and many keys with one prefix, so search for the prefixes first.
         found = {prefix for prefix in {secret[:12] for secret in self.secrets} if prefix in text}
         for secret in self.secrets:
@@ -186,16 +202,25 @@ class Gate:
 
         `account` is the Authorization value, `json` a value that is written as the body.
         """
-        lines = head_lines(token, account, headers, json)
         self.secrets |= {s for s in (token, account) if s and len(s) >= 12 and s not in target}
         if json is not None:
             body = json_module.dumps(json).encode()
         elif body is None and method in ('POST', 'PATCH', 'PUT'):
             body = b''
-        if connection:
-            return connection.request(method, target, lines, body)
-        with self.connect(timeout=timeout) as own:
-            return own.request(method, target, lines, body)
+        key, lines, write = token, head_lines(headers=headers), (target, token, account)
+        if has_business_key := self.has_business_keys and method != 'GET':
+            key = token and idempotency_key(token, self.attempts.begin(write))
+            lines.append((KEY_HEADER, token or f'body-{zlib.crc32(body or b"")}'))
+            if not self.is_transparent and 'Prefer' not in dict(lines):
+                lines.append(('Prefer', 'wait=0'))  # with a business key, even a native client would wait
+        with contextlib.nullcontext(connection) if connection else self.connect(timeout=timeout) as used:
+            response = used.request(method, target, head_lines(key, account, lines, json), body)
+        response.has_business_key, response.has_changing_key = has_business_key, self.attempts.counts[write] > 1
+        return response
+
+    def write_lines(self, token):
+        """The header lines that name a write, for tests that build their own requests."""
+        return [('Idempotency-Key', token), *([(KEY_HEADER, token)] if self.has_business_keys else [])]
 
     def post(self, target, token=None, **options):
         """A POST; its body is {"n": 1} unless another is given."""

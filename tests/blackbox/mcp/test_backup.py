@@ -1,4 +1,6 @@
 """Backup and restore of the background gateway."""
+import copy
+
 import pytest
 
 from harness.mcp import outcome, text
@@ -14,9 +16,18 @@ def succeed(host, *arguments):
 
 
 @pytest.fixture
-def lost(host):
+def options(host, file_version):
+    rules = copy.deepcopy(RULES)
+    if file_version.number == 2:
+        rules['actions']['mail.send']['may_differ'] = ['note']
+        rules['version'] = 2
+    return host.configure(**rules)
+
+
+@pytest.fixture
+def lost(host, options):
     """One write is in the backup and one is not. Returns the directory, which was moved aside."""
-    client = host.connect('--name', 'mail', *host.configure(**RULES))
+    client = host.connect('--name', 'mail', *options)
     assert outcome(client.call(ref='before')) == 'created'
     succeed(host, 'backup', 'backup')
     assert outcome(client.call(ref='gap')) == 'created'
@@ -24,19 +35,19 @@ def lost(host):
     return host.data.rename(host.home / 'aside')
 
 
-def test_restored_gateway_keeps_its_rules_and_holds_retries(host, lost):
+def test_restored_gateway_keeps_its_rules_and_holds_retries(host, lost, options, file_version):
     refused = host.run('restore', 'backup')
     assert refused.returncode == 2 and '--data' in refused.stderr
     assert not (host.home / 'counterfoil-data').exists()
 
     succeed(host, 'restore', 'backup', '--data', host.data)
     succeed(host, 'op', 'list', '--state', 'unknown')
-    client = host.connect('--name', 'mail')
+    client = host.connect('--name', 'mail', *(options if file_version.number == 2 else ()))  # version 1 remembers it
     held = client.call(ref='gap')
     assert outcome(held) == 'restore-hold'
     assert 'do not retry' in text(held) and 'safe to send' not in text(held)
     succeed(host, 'restore', '--acknowledge')
-    assert outcome(client.call(ref='before', note='reworded')) == 'reused'
+    assert outcome(client.call(ref='before', note='reworded')) == {1: 'reused', 2: 'replayed'}[file_version.number]
     assert host.effects() == 2
 
 

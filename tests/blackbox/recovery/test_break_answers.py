@@ -9,6 +9,7 @@ import pytest
 from harness.client import Closed, Connection, assert_problem, build
 from harness.gate import config
 from harness.upstream import Hold, answer, chunks, half, held, raw, stream
+from harness.versions import KEY_HEADER
 from harness.waiting import WAIT_SECONDS
 
 pytestmark = pytest.mark.slow
@@ -29,7 +30,7 @@ def test_a_limit_of_next_to_nothing(start_gate, upstream, path, token, limit, si
 
 
 def old_request(path, token=None):
-    lines = f'Idempotency-Key: {token}\r\nContent-Length: 0\r\n' if token else ''
+    lines = f'Idempotency-Key: {token}\r\n{KEY_HEADER}: {token}\r\nContent-Length: 0\r\n' if token else ''
     method = 'POST' if token else 'GET'
     return f'{method} {path} HTTP/1.0\r\nHost: gate.test\r\n{lines}\r\n'.encode()
 
@@ -75,7 +76,7 @@ def test_half_closed_in_the_middle_of_the_answer(gate, upstream, path, token, li
     upstream.plan(path, stream(size))
     with gate.connect(receive_buffer=16384) as connection:
         if is_protected:
-            lines = [*lines, ('Idempotency-Key', token)]
+            lines = [*lines, *gate.write_lines(token)]
         connection.send(build('POST' if is_protected else 'GET', path, lines,
                               b'' if is_protected else None))
         connection.read_head()
@@ -141,7 +142,7 @@ def test_a_tls_client_that_says_all_at_once(start_gate, upstream, certs, path, t
             except ssl.SSLWantReadError:
                 connection.sock.sendall(outgoing.read())
                 incoming.write(connection.sock.recv(65536))
-        tls.write(build('POST', path, [('Idempotency-Key', token)], b'{}'))
+        tls.write(build('POST', path, gate.write_lines(token), b'{}'))
         with pytest.raises(ssl.SSLWantReadError):
             tls.unwrap()
         connection.sock.sendall(outgoing.read())
@@ -156,7 +157,7 @@ def test_a_slow_reader_decides_nothing(start_gate, upstream, path, token):
     gate = start_gate(upstream, config({'url': upstream.url, 'timeout': '2s'}))
     upstream.plan(path, stream(size, status=201))
     with gate.connect(receive_buffer=65536) as connection:
-        connection.send(build('POST', path, [('Idempotency-Key', token)], b''))
+        connection.send(build('POST', path, gate.write_lines(token), b''))
         status, headers = connection.read_head()
         id = dict(headers)['Operation-Id']
         for _ in range(4):
@@ -183,7 +184,7 @@ def test_a_service_that_stops_in_a_long_answer(start_gate, upstream, path, token
     upstream.plan(path, act)
     with gate.connect() as connection:
         began = time.monotonic()
-        connection.send(build('POST', path, [('Idempotency-Key', token)], b''))
+        connection.send(build('POST', path, gate.write_lines(token), b''))
         _, headers = connection.read_head()
         assert connection.is_closed_within(15)    # its speed is a mean over five seconds
         assert time.monotonic() - began > 0.5

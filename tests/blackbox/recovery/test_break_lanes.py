@@ -24,7 +24,8 @@ def settings(upstream, connections, timeout='30s'):
     return ruled(service, {
         'pays.create': {'route': 'POST /v1/pays', 'fields': NAME, 'probe': PROBE},
         'jobs.create': {'route': 'POST /v1/jobs', 'fields': NAME, 'dispatch': 'outbox', 'timeout': timeout},
-    }, outbox={'first_pause': '50ms', 'max_pause': '100ms', 'attempts': 2}, threads=1)
+    }, outbox={'first_pause': '50ms', 'max_pause': '100ms', 'attempts': 2}, threads=1,
+        tokens={'max_wait': '100ms'})  # version 2 waits that long for a probe before it answers
 
 
 @pytest.mark.parametrize('connections', [8, 1])

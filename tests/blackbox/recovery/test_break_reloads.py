@@ -81,6 +81,7 @@ def test_a_key_whose_place_a_reload_changed(start_gate, upstream, token, account
 
 
 @pytest.mark.parametrize('how', [{'downstream_key': 'Idempotency-Key'}, {'probe': PROBE}, NATURAL])
+@pytest.mark.idempotency_keys
 def test_a_service_that_a_reload_changed(start_gate, upstream, token, account, how):
     # Shows that whoever is at another URL by now is neither sent nor asked what the first service was
     # sent: it has never seen the key, what it does not have says nothing, and what it does is another effect.
@@ -105,6 +106,7 @@ def test_a_service_that_a_reload_changed(start_gate, upstream, token, account, h
 
 @pytest.mark.parametrize('how', [{'downstream_key': 'Idempotency-Key'}, {'probe': PROBE}, NATURAL])
 @pytest.mark.parametrize('before, after', [('pay_test', 'pay_live'), (None, 'pay_live'), ('pay_test', None)])
+@pytest.mark.idempotency_keys
 def test_a_name_that_a_reload_changed(start_gate, upstream, token, account, how, before, after):
     # Shows the same of a service that is another one for another credential, as a practice side is: it has not
     # seen the key of what was sent in the first name, and does not show that name's effects.
@@ -118,11 +120,13 @@ def test_a_name_that_a_reload_changed(start_gate, upstream, token, account, how,
     first = post(gate, token, account)
     assert first.slug == 'outcome-unknown'
     reload(gate, named(after))
-    wait_idle(gate, token, account)
+    refusal = {1: 'outcome-unknown', 2: 'other-caller'}[gate.version.number]
+    eventually(lambda: post(gate, token, account).slug == refusal)
+    gate.wait_state(first.operation, 'unknown', account=account)
     upstream.always(PATH, answer(201))
     upstream.always(FIND, said({'data': []}, works=False))
     sent, asked = len(upstream.seen(PATH)), len(upstream.seen(FIND))
-    assert post(gate, token, account).slug == 'outcome-unknown'
+    assert post(gate, token, account).slug == refusal
     stays_at(upstream, sent)
     stays_at(upstream, asked, FIND, 0.1)
     assert len({seen.get('Authorization') for seen in upstream.seen()}) == 1
@@ -176,6 +180,7 @@ def test_a_later_write_is_not_undone(start_gate, upstream, token, account):
     assert [seen.json()['v'] for seen in upstream.seen(path)][-1] == 2
 
 
+@pytest.mark.idempotency_keys
 def test_a_natural_write_of_which_nobody_knows(start_gate, upstream, token, account):
     # Shows that its caller is told to send it again, and that this brings its end.
     gate = start_gate(config=ruled(upstream, {'orders.put': {'route': 'PUT /v1/orders/{id}', 'natural': True}}))
@@ -207,6 +212,7 @@ def test_a_key_and_a_number_of_the_callers(start_gate, upstream, token, account)
     assert list(sent) == ['x-other']
 
 
+@pytest.mark.version_1('version 2 finds a renamed action by its route')
 def test_what_was_put_back_was_not_tried(start_gate, upstream, token, account):
     # Shows that being taken up without its declaration is none of an operation's tries: only what was
     # sent and did not arrive is.

@@ -139,11 +139,17 @@ class Storm:
             self.heed(kind, name, self.post(kind, name, suffix, wait))
             time.sleep(self.dice.random() * 0.2)
 
+    def name_of(self, operation):
+        """A retry without an idempotency key may have made the operation."""
+        if self.gate.has_business_keys:
+            return self.gate.operator('/api/operations/' + operation['id']).json()['summary']['fields']['name']
+        return operation['token'].split('~')[1]
+
     def person(self, *words):
         """Looks for longer than anything can still happen, then says what is true."""
         while time.monotonic() < self.stop_at:
             for one in operations(self.gate, self.account, state='unknown'):
-                name = one['token'].split('~')[1]
+                name = self.name_of(one)
                 time.sleep(LATEST + LAG)
                 shown = self.gate.operation(one['id'], self.account)
                 if (shown['state'], shown['epoch']) != ('unknown', one['epoch']):
@@ -233,6 +239,7 @@ class Agent:
 
 
 @pytest.mark.slow
+@pytest.mark.version_1("with a business key, version 2 relays the upstream's errors without advice")
 def test_agents_that_follow_advice(start_gate, upstream, token, account):
     # Shows that agents which do what `retry.advice` says and nothing else, new tokens included, have one
     # effect each, while a person closes some of what is unknown for good.

@@ -12,6 +12,8 @@ from harness.rules import at_once, op_json, said
 from harness.upstream import drop
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.idempotency_keys
+
 HOUR_MS = 3600 * 1000
 REFUND = '/v2/payments/captures/1/refund'
 PAYPAL = ('/v1/payments/', '/v2/payments/', '/v2/checkout/')
@@ -19,11 +21,17 @@ ROUTES = [('stripe', '/v1/refunds'), ('stripe', '/v1/customers'), ('paypal', REF
           ('paypal', '/v1/payments/payouts'), ('square', '/v2/refunds'), ('adyen', '/v71/payments'),
           ('resend', '/emails'), ('zendesk', '/api/v2/tickets')]
 SOME = ROUTES[1:4]
+# Routes without an action in the profile, which only version 1 protects by itself.
+UNDECLARED = {'stripe': ['POST /v1/customers', 'POST /v1/coupons', 'POST /v1/prices', 'DELETE /v1/coupons/{id}'],
+              'adyen': ['POST /v71/payments/details']}
+EDIT = pytest.mark.version_1("only version 1 reads a profile's edits")
 OLD, NEW = 'Bearer old', 'Bearer new'
 
 
 def settings(api, profile, upstream=(), **sections):
     return json.dumps({'upstreams': {'default': {'url': api.server.url, 'profile': profile, **dict(upstream)}},
+                       'x-version-2-actions': {f'own{n}': {'route': route}
+                                               for n, route in enumerate(UNDECLARED.get(profile, ()))},
                        **sections})
 
 
@@ -37,20 +45,21 @@ def write(gate, path, key, account=OLD, n=1, headers=()):
 
 
 @pytest.fixture(scope='module')
-def api():
+def api(file_version):
     api = KeyedApi()
     yield api
     api.server.stop()
 
 
 @pytest.fixture(scope='module')
-def shared(api, tmp_path_factory):
+def shared(api, tmp_path_factory, file_version):
     """shared(profile): the module's gateway with that profile."""
     gates = {}
 
     def get(profile):
         if profile not in gates:
-            gates[profile] = Gate(tmp_path_factory.mktemp(profile), config=settings(api, profile)).start()
+            gates[profile] = Gate(tmp_path_factory.mktemp(profile), config=settings(api, profile),
+                                  version=file_version).start()
         return gates[profile]
     yield get
     for gate in gates.values():
@@ -90,8 +99,9 @@ def test_any_key_and_body_arrive_unchanged(shared, api, key, profile, path):
 @pytest.mark.parametrize('profile, path', SOME)
 def test_a_resend_that_fails_is_reported_as_the_api_did(shared, api, key, profile, path):
     api.fail(key, LOSE_RESPONSE, 429, LOSE_REQUEST, 409)
-    statuses = []
-    eventually(lambda: statuses.append(write(shared(profile), path, key).status) or statuses[-1] == 200)
+    gate, statuses = shared(profile), []
+    wait = {'Prefer': 'wait=4'} if gate.version.number == 2 else {}  # a held retry would wait out the backoff
+    eventually(lambda: statuses.append(write(gate, path, key, headers=wait).status) or statuses[-1] == 200)
     assert set(statuses) <= {504, 429, 409, 200} and statuses.count(409) <= 1 and api.count(key) == 1
 
 
@@ -123,6 +133,7 @@ def test_concurrent_retries_of_a_refusal_make_one_operation(shared, api, key):
     assert (len(api.seen(key)), api.count(key)) == (2, 1)
 
 
+@pytest.mark.version_1('protects a write without any key')
 def test_a_key_is_derived_for_a_client_without_one(shared, api):
     gate = shared('paypal')
     response = gate.post('/v2/checkout/orders')
@@ -140,6 +151,7 @@ def test_only_a_post_has_the_upstreams_key(shared, api, key):
 
 
 @pytest.mark.parametrize('profile, path', [('stripe', '/v1/customers/cus_2'), ('adyen', '/v71/storedPaymentMethods/1')])
+@EDIT
 def test_the_retry_of_a_delete_gets_the_apis_response(shared, api, key, profile, path):
     api.fail(key, LOSE_RESPONSE, 404)
     responses = [shared(profile).request('DELETE', path, token=key) for _ in range(2)]
@@ -149,7 +161,8 @@ def test_the_retry_of_a_delete_gets_the_apis_response(shared, api, key, profile,
 
 @pytest.mark.parametrize('profile, method, path, body', [
     ('square', 'POST', '/v2/refunds', True), ('stripe', 'DELETE', '/v2/core/event_destinations/1', False),
-    ('stripe', 'POST', '/v1/customers/cus_1', False), ('stripe', 'DELETE', '/v1/subscriptions/sub_1', False)])
+    pytest.param('stripe', 'POST', '/v1/customers/cus_1', False, marks=EDIT),
+    pytest.param('stripe', 'DELETE', '/v1/subscriptions/sub_1', False, marks=EDIT)])
 def test_some_writes_are_resent_only_for_their_client(shared, api, key, profile, method, path, body):
     gate = shared(profile)
     request = {'json': {'idempotency_key': key}} if body else {'token': key}
@@ -182,6 +195,7 @@ def test_an_error_reaches_the_client_and_is_recorded_for_what_it_is(shared, api,
 
 
 @pytest.mark.parametrize('ticket, effects', [({'status': 'solved'}, 2), ({'comment': {'body': 'Hello'}}, 1)])
+@EDIT
 def test_a_zendesk_update_is_repeated_only_without_a_comment(shared, api, key, ticket, effects):
     path = f'/api/v2/tickets/{key}.json'
     api.server.plan(path, drop())
@@ -229,7 +243,7 @@ def test_rules_count_a_retry_once(start_gate, api, key):
                          json={'payment_intent': payment['id'], 'amount': amount, 'currency': 'EUR'})
     api.fail(key, 400, LOSE_RESPONSE)
     assert [refund(key, 60).status for _ in range(3)] == [400, 504, 200]
-    assert refund(key, 60, NEW).slug == 'business-key-taken'
+    assert refund(key, 60, NEW).slug == {1: 'business-key-taken', 2: 'other-caller'}[gate.version.number]
     assert (refund(key + '2', 41).slug, refund(key + '3', 40).status) == ('budget-exceeded', 200)
     assert api.count(key) == 1
 

@@ -116,7 +116,8 @@ def test_it_is_sent_again_by_itself(gate, upstream, keyed, token, account, fault
     service.faults = [fault]
     upstream.always(keyed, service.behaviour)
     first = post(gate, keyed, token, account)
-    assert first.slug == 'outcome-unknown'
+    is_relayed = first.has_business_key and first.status == 500
+    assert (first.state, first.slug) == ('unknown', None if is_relayed else 'outcome-unknown')
     document = gate.wait_state(first.operation, 'completed', account=account)
     assert len(service.made) == 1
     assert len({seen.get('Idempotency-Key') for seen in upstream.seen(keyed)}) == 1
@@ -137,6 +138,7 @@ def test_a_retry_sends_it_again_at_once(gate, upstream, keyed, token, account):
     assert (len(service.made), service.resent) == (1, 1)
 
 
+@pytest.mark.idempotency_keys
 def test_a_failure_that_is_learned_late(gate, upstream, keyed, token, account):
     # Shows that the answer to the second sending counts when it is marked as a replay.
     upstream.plan(keyed, drop(works=False), answer(422, [('Idempotent-Replayed', 'true')], body=b'no', works=False))
@@ -194,6 +196,7 @@ def test_not_once_the_service_has_forgotten(start_gate, upstream, number, token,
     thread.join(20)
 
 
+@pytest.mark.idempotency_keys
 def test_what_is_natural_is_put_again(gate, upstream, number, token, account):
     # Shows that a write whose own id makes it idempotent is sent again without any key, when it is retried.
     path = f'/v1/orders/{number}'

@@ -12,12 +12,15 @@ from harness.rules import MEDIA, needed, ruled, said
 from harness.speakers import ALL
 from harness.upstream import answer, drop
 
+pytestmark = pytest.mark.idempotency_keys
+
 MUTATION = {'query': 'mutation { pay(invoice: "1") { id } }'}
 ERROR = {'message': 'no'}
 GRPC = 'application/grpc-web+proto'
 MESSAGE = b'\0\0\0\0\x02\x08\x01'
 REGISTERED = {*range(400, 418), *range(421, 427), 428, 429, 431, 451}
 KNOWN_REFUSALS = {418, 419, 420, 440}
+UNIQUE = ('/unique/', '/declared/', '/read/', '/shop/')
 
 
 @pytest.fixture(scope='module')
@@ -47,11 +50,19 @@ def grpc(body, media=GRPC, status=None):
     return answer(200, [('Content-Type', media), *([] if status is None else [('grpc-status', status)])], body)
 
 
+def reason(gate, response):
+    """Why the outcome is unknown. Version 2 relays the upstream's own response, so only the operation says it."""
+    if gate.version.number == 2:
+        return gate.operation(response.operation)['reason']
+    return response.json()['detail']
+
+
 def check(gate, upstream, path, token, state, **request):
     """The first response, after checking its state, its retry and whether a new key executes."""
     first = gate.post(path, token, **request)
     assert first.state == state, first
-    assert gate.post(path, token, **request).outcome == ('unknown' if state == 'unknown' else 'replayed')
+    if not (state == 'failed' and gate.version.number == 2 and path.startswith(UNIQUE)):  # that retry is sent
+        assert gate.post(path, token, **request).outcome == ('unknown' if state == 'unknown' else 'replayed')
     assert len(upstream.seen(path)) == 1
     gate.post(path, token + '-new', **request)
     assert len(upstream.seen(path)) == (2 if state == 'failed' else 1)
@@ -163,7 +174,7 @@ def test_grpc_status_after_a_body_that_is_too_large_to_store(gate, upstream, num
     with gate.connect() as connection:
         connection.send_request('POST', path, [('Idempotency-Key', token), ('Connection', 'close')], b'')
         connection.read_all()
-    assert (gate.post(path, token).state, upstream.effects(path)) == (state, 1)
+    assert (gate.post(path, token, body=b'').state, upstream.effects(path)) == (state, 1)
 
 
 @pytest.mark.parametrize('location', [
@@ -184,7 +195,7 @@ def test_303_to_an_invented_sign_in_page_is_unknown(gate, upstream, number, toke
         location = shape.format(a=word(rng), b=word(rng), path=path)
         upstream.plan(path, answer(303, [('Location', location)] if location else [], works=False))
         first = check(gate, upstream, path, f'{token}-{n}', 'unknown', json={'name': 'lamp'})
-        assert 'statuses.completed' in first.json()['detail'], location
+        assert 'statuses.completed' in reason(gate, first), location
 
 
 def test_invented_statuses_keep_the_business_key(gate, upstream, number, token):
@@ -194,7 +205,11 @@ def test_invented_statuses_keep_the_business_key(gate, upstream, number, token):
     for status in {499, 507, 508, *rng.sample(invented, 40)}:
         path = f'/{rng.choice(["unique", "read"])}/{number}-{status}'
         upstream.plan(path, said({'error': word(rng)}, status))
-        assert_problem(check(gate, upstream, path, f'{token}-{status}', 'unknown'), 504, 'outcome-unknown')
+        first = check(gate, upstream, path, f'{token}-{status}', 'unknown')
+        if gate.version.number == 2:
+            assert first.status == status
+        else:
+            assert_problem(first, 504, 'outcome-unknown')
 
 
 def test_refusals_free_the_business_key(gate, upstream, number, token):
@@ -208,7 +223,7 @@ def test_refusals_free_the_business_key(gate, upstream, number, token):
 def test_the_named_setting_lifts_the_doubt(gate, upstream, number, token, status, state, setting):
     for name in ('unique', 'declared'):
         upstream.plan(f'/{name}/{number}', answer(status))
-    assert f'statuses.{setting}' in gate.post(f'/unique/{number}', token + '-doubted').json()['detail']
+    assert f'statuses.{setting}' in reason(gate, gate.post(f'/unique/{number}', token + '-doubted'))
     assert check(gate, upstream, f'/declared/{number}', token, state).status == status
 
 

@@ -15,22 +15,22 @@ from .tracker import stamp
 FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
 
 
-def serve(directory, name):
+def serve(directory, name, version):
     api = Upstream()
-    gate = Gate(directory.mktemp(name), api, options=['--profile', name]).start()
+    gate = Gate(directory.mktemp(name), api, options=['--profile', name], version=version).start()
     yield gate, api
     gate.stop()
     api.stop()
 
 
 @pytest.fixture(scope='module')
-def gitlab(tmp_path_factory):
-    yield from serve(tmp_path_factory, 'gitlab')
+def gitlab(tmp_path_factory, file_version):
+    yield from serve(tmp_path_factory, 'gitlab', file_version)
 
 
 @pytest.fixture(scope='module')
-def slack(tmp_path_factory):
-    yield from serve(tmp_path_factory, 'slack')
+def slack(tmp_path_factory, file_version):
+    yield from serve(tmp_path_factory, 'slack', file_version)
 
 
 def answered(send):
@@ -66,6 +66,7 @@ def test_defaults_and_quick_actions_get_no_marker(gitlab, number, path, body):
     ('PUT', 'issues/1', {'description': 'See /etc/hosts'}, True),
     ('PUT', 'issues/1?description=a%0A/spend+1h', {}, False), ('PUT', 'issues/1?description=a', {}, True),
     ('PUT', 'repository/files/a%2Fb', {'content': 'a'}, False)])
+@pytest.mark.version_1("only version 1 reads a profile's edits")
 def test_only_a_plain_gitlab_edit_runs_again(gitlab, number, method, path, body, runs_again):
     gate, api = gitlab
     path = f'/api/v4/projects/{number}/{path}'
@@ -100,7 +101,9 @@ def test_the_clients_metadata_is_sent_as_it_is(slack):
     assert api.last('/api/chat.postMessage').json() == body
 
 
-@pytest.mark.parametrize('method', ['chat.postMessage', 'chat.update', 'bookmarks.add'])
+@pytest.mark.parametrize('method', ['chat.postMessage', *(
+    pytest.param(name, marks=pytest.mark.version_1('the write is undeclared'))
+    for name in ('chat.update', 'bookmarks.add'))])
 def test_errors_under_status_200(slack, token, method):
     gate, api = slack
     api.plan(f'/api/{method}', *(said({'ok': False, 'error': error}) for error in ('ratelimited', 'channel_not_found')))
@@ -110,6 +113,7 @@ def test_errors_under_status_200(slack, token, method):
 
 
 @pytest.mark.parametrize('method, effects', [('chat.update', 2), ('bookmarks.add', 1)])
+@pytest.mark.version_1("only version 1 reads a profile's edits")
 def test_only_a_plain_slack_edit_runs_again(slack, number, method, effects):
     gate, api = slack
     before = api.mark()

@@ -180,6 +180,7 @@ def shell(tmp_path):
     shell.stop()
 
 
+@pytest.mark.version_1('a command without a file follows version 1')
 def test_the_gateways_own_tools(gate, shell, upstream, number):
     def call(**arguments):
         return client.call('counterfoil_request', **arguments)['structuredContent']['body']

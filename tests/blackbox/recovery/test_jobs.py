@@ -6,6 +6,7 @@ import pytest
 from harness.gate import command
 from harness.rules import MEDIA, money, op, resolve, ruled
 from harness.upstream import Upstream, answer, drop
+from harness.versions import pending
 from harness.waiting import eventually
 
 from .endpoint import declare, probe, reply
@@ -84,11 +85,13 @@ def test_lock_is_held_until_the_job_completes(endpoint, upstream, name):
     assert finish(api, first)['reference'] == 'j1'
     retry = api.post()
     assert (retry.status, retry.json(), retry.state) == (202, ACCEPTED, 'completed')
-    assert api.post('-other').status in (201, 202)
+    other = api.post('-other')
+    assert other.status in (201, pending(other, 202)) and other.outcome in ('created', 'queued', 'awaiting_approval')
 
 
 @pytest.mark.parametrize('status', [200, 201, 202])
 @pytest.mark.parametrize('end', ['failed', 'cancelled'])
+@pytest.mark.idempotency_keys
 def test_unsuccessful_job_is_never_replayed_as_success(endpoint, status, end):
     api = endpoint('sync')
     first = start(api, status=status)
@@ -181,6 +184,7 @@ def test_operator_can_allow_a_lost_job_to_start_again(endpoint, gate):
     assert finish(api, start(api))['reference'] == 'j1'
 
 
+@pytest.mark.idempotency_keys
 def test_deadline_ends_in_unknown_and_a_retry_polls_again(endpoint):
     api = endpoint('brief')
     api.finds()
@@ -194,6 +198,7 @@ def test_deadline_ends_in_unknown_and_a_retry_polls_again(endpoint):
 
 
 @pytest.mark.parametrize('end, state', [('succeeded', 'completed'), ('failed', 'failed'), ('cancelled', 'cancelled')])
+@pytest.mark.idempotency_keys
 def test_job_found_by_a_probe(endpoint, end, state):
     api = endpoint('probed')
     api.finds({'id': 'j1', **api.body, 'status': 'deploying'})
@@ -236,6 +241,7 @@ def test_job_survives_a_kill(endpoint, start_gate, upstream):
 
 
 @pytest.mark.parametrize('change', ['job', 'action', 'url'])
+@pytest.mark.idempotency_keys
 def test_reload_that_loses_the_job_never_resends(endpoint, start_gate, config_of_file, upstream, other_server, change):
     gate = start_gate(config=config_of_file)
     api = endpoint('keyed', gate)

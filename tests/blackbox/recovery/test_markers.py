@@ -245,7 +245,9 @@ def test_a_pending_operation_keeps_its_marker(start_gate, upstream, number, toke
     assert upstream.last(path).json() == {'title': 'a', 'body': f'<!-- counterfoil:{marker["value"]} -->'}
 
 
-@pytest.mark.parametrize('change, recovers', [({'summary': 'New words'}, True), ({'probe': SCAN}, False)])
+@pytest.mark.parametrize('change, recovers', [
+    ({'summary': 'New words'}, True),
+    pytest.param({'probe': SCAN}, False, marks=pytest.mark.version_1('version 2 runs a corrected probe'))])
 def test_a_changed_profile_does_not_recover_a_pending_operation(start_gate, upstream, number, token, tmp_path, change,
                                                                 recovers):
     def write_profile(**rules):

@@ -59,6 +59,7 @@ def test_a_name_that_does_not_resolve(start_gate, path, token):
 
 
 @pytest.mark.parametrize('status', [429])
+@pytest.mark.idempotency_keys
 def test_statuses_that_say_not_done(gate, upstream, path, token, status):
     # Shows that by default 429 frees the token; the next try is sent and counts.
     upstream.plan(path, answer(status, body=b'busy', works=False, headers=[('Retry-After', '7')]),
@@ -71,6 +72,7 @@ def test_statuses_that_say_not_done(gate, upstream, path, token, status):
     assert (upstream.effects(path), len(upstream.seen(path))) == (1, 3)
 
 
+@pytest.mark.idempotency_keys
 def test_the_service_says_when(gate, upstream, path, token):
     # Shows that the service's own Retry-After reaches the caller, in the header and as advice.
     upstream.plan(path, answer(429, body=b'busy', works=False, headers=[('Retry-After', '7')]))
@@ -80,6 +82,7 @@ def test_the_service_says_when(gate, upstream, path, token):
     assert problem['retry']['after'] == 7
 
 
+@pytest.mark.idempotency_keys
 def test_the_service_says_when_by_a_date(gate, upstream, path, token):
     # Shows that a Retry-After which is a date is understood, and one that is no date of HTTP's is none.
     when = email.utils.formatdate(time.time() + 100, usegmt=True)

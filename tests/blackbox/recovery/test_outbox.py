@@ -7,6 +7,7 @@ import pytest
 from harness.client import assert_problem
 from harness.rules import Exclusive, Honouring, needed, operations, ruled, text, told
 from harness.upstream import Hold, Upstream, answer, created, delayed, drop, half, held, reset
+from harness.versions import differs, pending, status_url
 from harness.waiting import eventually
 
 FIELDS = {'job': needed(), 'line': text(default='one')}
@@ -54,11 +55,11 @@ def post(gate, path, token, account, job='j', wait=None, line='one', headers=())
 
 
 def assert_taken_on(response):
-    assert (response.status, response.outcome) == (202, 'queued'), response
+    assert (response.status, response.outcome) == (pending(response, 202), 'queued'), response
     assert response.state in ('queued', 'running'), 'it may be under way when it is told'
-    document = response.json()
+    document = response.json()['operation'] if response.has_business_key else response.json()
     assert (document['id'], document['state']) == (response.operation, response.state)
-    assert response.one('Location').endswith(f'/.counterfoil/operations/{response.operation}')
+    assert status_url(response).endswith(f'/.counterfoil/operations/{response.operation}')
     assert int(response.one('Retry-After')) >= 0
 
 
@@ -71,7 +72,7 @@ def test_taken_on_and_sent(gate, upstream, jobs, token, account):
     assert any(a['by'] == 'dispatcher' for a in document['attempts']), document
     again = post(gate, jobs, token, account)
     assert (again.status, again.outcome, again.operation) == (201, 'replayed', first.operation)
-    assert gate.get(first.one('Location'), account=account).json()['state'] == 'completed'
+    assert gate.get(status_url(first), account=account).json()['state'] == 'completed'
     assert upstream.effects(jobs) == 1
 
 
@@ -102,7 +103,8 @@ def test_a_wait_that_ends_early(gate, upstream, jobs, token, account):
     hold = Hold()
     upstream.plan(jobs, held(hold))
     response = post(gate, jobs, token, account, wait=1)
-    assert response.status in (202, 409) and response.state in ('queued', 'running'), response
+    assert response.status in (pending(response, 202), pending(response, 409)), response
+    assert response.state in ('queued', 'running'), response
     hold.release()
     gate.wait_state(response.operation, 'completed', account=account)
     assert upstream.effects(jobs) == 1
@@ -114,9 +116,10 @@ def test_again_while_it_is_queued(start_gate, closed, jobs, token, account):
     gate = start_gate(closed, settings(closed, first_pause='10s', max_pause='10s'))
     first = post(gate, jobs, token, account)
     assert_taken_on(first)
-    again = eventually(lambda: (lambda r: r if r.status == 202 else None)(post(gate, jobs, token, account)))
+    again = eventually(lambda: (lambda r: r if r.outcome == 'queued' else None)(post(gate, jobs, token, account)))
+    assert again.status == pending(again, 202)
     assert again.operation == first.operation
-    assert_problem(post(gate, jobs, token, account, 'other'), 422, 'key-reused')
+    assert_problem(post(gate, jobs, token, account, 'other'), 422, differs(first))
 
 
 def test_again_while_it_is_sent(gate, upstream, jobs, token, account):
@@ -125,7 +128,7 @@ def test_again_while_it_is_sent(gate, upstream, jobs, token, account):
     upstream.plan(jobs, held(hold))
     first = post(gate, jobs, token, account)
     hold.wait_entered()
-    assert_problem(post(gate, jobs, token, account), 409, 'operation-running')
+    assert_problem(post(gate, jobs, token, account), pending(first, 409), 'operation-running')
     hold.release()
     gate.wait_state(first.operation, 'completed', account=account)
     assert upstream.effects(jobs) == 1
@@ -141,6 +144,7 @@ def test_not_before_the_service_wants_it(gate, upstream, jobs, token, account):
     assert upstream.effects(jobs) == 1
 
 
+@pytest.mark.idempotency_keys
 def test_a_failure_tells_why(start_gate, upstream, jobs, token, account):
     # Shows that whoever repeats what was given up learns why it was.
     gate = start_gate(upstream, settings(upstream, attempts=2))
@@ -152,6 +156,7 @@ def test_a_failure_tells_why(start_gate, upstream, jobs, token, account):
     assert again.json()['detail'].startswith('gave up after 2 attempts that did not execute: ')
 
 
+@pytest.mark.idempotency_keys
 def test_the_callers_own_sending_is_the_first(start_gate, upstream, number, token, account):
     # Shows that where one sending is all there may be, and its caller made it, the dispatcher makes no
     # other: it has failed, and what it held is free.
@@ -182,6 +187,7 @@ def test_pauses_grow(start_gate, upstream, jobs, token, account):
         assert at[n + 1] - at[n] >= pause * 0.7, at
 
 
+@pytest.mark.idempotency_keys
 def test_what_cannot_be_sent_is_given_up(gate, upstream, jobs, token, account):
     # Shows that after as many sendings as are allowed that did not arrive it has failed, and says so.
     upstream.always(jobs, answer(429, works=False))
@@ -208,6 +214,7 @@ def test_a_service_that_is_away(start_gate, closed, jobs, token, account):
     assert closed.by(lambda seen: seen.json()['job']) == {f'j{n}': 1 for n in range(20)}
 
 
+@pytest.mark.idempotency_keys
 def test_a_refusal_is_final(gate, upstream, jobs, token, account):
     # Shows that a failure of the service ends it, and replays.
     upstream.plan(jobs, answer(422, body=b'no', works=False))
@@ -245,6 +252,7 @@ def test_cancelled_before_it_was_sent(start_gate, closed, jobs, token, account):
     assert gate.operation(first.operation, account)['state'] == 'cancelled'
 
 
+@pytest.mark.idempotency_keys
 def test_so_many_and_no_more(start_gate, closed, jobs, token, account):
     # Shows that over outbox.max_waiting a new one is refused as overload, and its token stays free.
     gate = start_gate(closed, settings(closed, max_waiting=5, attempts=1000))
@@ -327,7 +335,7 @@ def kill_rounds(start_gate, upstream, rounds, path, token, account, faults=tuple
 
         def send(job):
             response = told(gate, path, f'{token}~{job}', account=account, json={'job': job, 'line': 'one'})
-            if response is not None and response.status in (201, 202):
+            if response is not None and (response.status in (201, 202) or response.outcome == 'queued'):
                 promised.add(job)
         jobs = [f'{round}-{n}' for n in range(6)]
         asked.update(jobs)

@@ -120,6 +120,7 @@ def test_earlier_failure_does_not_decide(endpoint, decline):
     assert (api.wait(second, 'completed')['reference'], api.effects) == ('pay_2', 1)
 
 
+@pytest.mark.idempotency_keys
 def test_earlier_success_does_not_decide(endpoint):
     api = endpoint('probed')
     api.finds({**api.post().json(), **api.body})
@@ -132,6 +133,8 @@ def test_failure_only_counts_after_settle(endpoint):
     slow.finds(DECLINED)
     slow.lose()
     assert (slow.post().state, slow.effects) == ('unknown', 1)
+    settled.body = {'name': 'Fan'}  # the same search could have found either write
+    settled.finds({**DECLINED, **settled.body, 'id': 'pay_2'})
     settled.wait(settled.lose('-2', works=False), 'failed')
 
 

@@ -16,6 +16,8 @@ from harness.upstream import answer, behaviour, drop
 
 from .endpoint import declare, probe, reply, search
 
+pytestmark = pytest.mark.idempotency_keys
+
 SEEDS = range(2)
 QUIET = {'every': '1h', 'settle': '0s'}
 BY_KEY = '/find/{n}?ref={token}'
@@ -138,10 +140,11 @@ def test_older_hit_with_an_invented_time_field(endpoint, seed):
 @pytest.mark.parametrize('name', ['keyed', 'business'])
 @pytest.mark.parametrize('seed', SEEDS)
 def test_unique_value_under_an_invented_name(endpoint, seed, name):
-    # Such a hit counts whatever its age.
+    # In version 1, such a hit counts whatever its age.
     rng, api = random.Random(seed), endpoint(name)
     value = api.token if name == 'keyed' else api.body['name']
-    api.finds({'id': 'ours', 'created': iso(10**6), invent(rng): {invent(rng): value}})
+    age = 10**6 if api.gate.version.number == 1 else 0
+    api.finds({'id': 'ours', 'created': iso(age), invent(rng): {invent(rng): value}})
     api.lose()
     assert (retry(api).json()['id'], api.effects) == ('ours', 1)
 
@@ -263,6 +266,7 @@ def test_status_and_masked_values_can_disagree(endpoint, field, sent, got):
     assert retry(api).state == 'unknown' and verdict(api, first)['field'].startswith(f'/{field}')
 
 
+@pytest.mark.version_1('version 2 accepts no hit that is dated before a POST')
 def test_update_of_an_old_resource(start_gate, upstream, number, token):
     # The resource predates the write, and its state is what the write was to change.
     gate = start_gate(config=ruled(upstream, {'tickets.update': {

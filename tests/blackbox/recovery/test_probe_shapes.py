@@ -11,6 +11,8 @@ from harness.upstream import drop
 
 from .endpoint import declare, probe, reply
 
+pytestmark = pytest.mark.idempotency_keys
+
 QUIET = {'every': '1h', 'settle': '0s'}
 FOUND = {'status': 200}
 

@@ -7,6 +7,7 @@ import pytest
 from harness.client import Closed
 from harness.rules import MEDIA, Directory, Honouring, at_once, money, needed, notes, op, operations, ruled, said, told
 from harness.upstream import answer, delayed, drop, half, hang, reset
+from harness.versions import pending
 from harness.waiting import eventually
 
 FIELDS = {'name': needed()}
@@ -71,6 +72,8 @@ class Desk:
 
     def lose(self, fault=None, **more):
         self.upstream.plan(self.path, fault or drop())
+        if self.gate.version.number == 2:  # it probes once before it answers
+            self.upstream.plan(self.find, answer(500, works=False))
         first = self.post(**more)
         assert first.slug == 'outcome-unknown', first
         return first
@@ -220,12 +223,14 @@ def test_never_by_age(desk_of, upstream, gate):
     assert desk.sent() == 1
 
 
-def test_pauses_between_questions(desk, upstream):
+def test_pauses_between_questions(desk_of, upstream):
     # Shows that questions come with growing pauses: never a storm.
+    desk = desk_of('late')  # version 2 also probes at the end of settle
     desk.tell(THING, THING)
     desk.lose()
-    upstream.wait_seen(desk.find, 5)
-    at = [seen.at for seen in upstream.seen(desk.find)][:5]
+    first = int(desk.gate.version.number == 2)  # its probe before the answer is not one of the series
+    upstream.wait_seen(desk.find, first + 5)
+    at = [seen.at for seen in upstream.seen(desk.find)][first:first + 5]
     pauses = [later - earlier for earlier, later in zip(at, at[1:])]
     assert all(pause >= 0.07 for pause in pauses) and pauses[-1] >= 0.2, pauses
 
@@ -247,7 +252,7 @@ def test_what_was_taken_on_is_sent_again_by_itself(desk_of, upstream):
     desk.tell()
     upstream.plan(desk.path, drop(works=False))
     first = desk.post()
-    assert first.status == 202
+    assert (first.status, first.outcome) == (pending(first, 202), 'queued')
     document = desk.wait(first)
     assert desk.sent() == 2 and upstream.effects(desk.path) == 1
     assert {a['by'] for a in document['attempts']} >= {'dispatcher', 'reconciler'}, document
@@ -279,6 +284,8 @@ def test_the_history_says_what_was_asked_and_done(desk_of, upstream, gate):
 
     def lines():
         said = notes(gate.operation(first.operation, desk.account), 'reconciler')
+        if gate.version.number == 2:
+            assert said.pop(0).startswith('inconclusive probe: ')  # before the first answer
         return said if len(said) > 1 else None
     sent, ended = eventually(lines)
     assert sent.startswith('sent again under its downstream key after an inconclusive probe: '), sent
@@ -313,11 +320,12 @@ def test_a_crowd_asks_one_question_at_a_time(desk, upstream):
     first = desk.lose(drop())
     answers = at_once(20, lambda n: desk.post(wait=10))
     desk.wait(first)
-    assert {a.status for a in answers} <= {201, 409}, answers
+    assert {a.status for a in answers} <= {201, pending(first, 409)}, answers
     assert len(upstream.seen(desk.find)) <= 4
     assert desk.sent() == 1
 
 
+@pytest.mark.idempotency_keys
 def test_found_frees_the_lock(desk_of, upstream):
     # Shows that a found operation is a success like any other: the lock is free, its version raised.
     desk = desk_of('locks')

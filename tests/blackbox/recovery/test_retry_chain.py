@@ -5,6 +5,8 @@ from harness.rules import at_once, money, needed, op_json, ruled, said
 from harness.upstream import answer, created, drop
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.idempotency_keys
+
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
@@ -77,13 +79,13 @@ def test_retries_of_one_identity(upstream, send, number):
     assert upstream.effects(path) == 1
 
 
-def test_an_unknown_one_is_retried_by_nobody(upstream, send, number):
+def test_an_unknown_one_is_retried_by_nobody(gate, upstream, send, number):
     # Shows that a business retry is no way around an operation of which nobody knows what became.
     path = f'/v1/once/{number}'
     upstream.plan(path, drop())
     first = send(path, 1)
     assert first.state == 'unknown'
-    assert send(path, 2, first.operation).status == 409
+    assert send(path, 2, first.operation).status == {1: 409, 2: 503}[gate.version.number]
     assert upstream.effects(path) == 1
 
 

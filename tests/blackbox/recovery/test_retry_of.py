@@ -4,6 +4,8 @@ import pytest
 from harness.client import assert_problem
 from harness.upstream import answer, created, drop
 
+pytestmark = pytest.mark.idempotency_keys
+
 
 def retry(gate, path, token, of, account):
     return gate.post(path, token, account=account, headers={'Counterfoil-Retry-Of': of})

@@ -7,6 +7,8 @@ from harness.rules import ruled
 
 from .endpoint import declare, probe, reply
 
+pytestmark = pytest.mark.idempotency_keys
+
 AMBIGUOUS = 'may belong to another operation'
 
 

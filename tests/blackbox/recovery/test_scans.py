@@ -44,7 +44,7 @@ def config_of_file(upstream):
         **action('unordered', {**PAGE, 'order': 'any'}),
         **action('bare', {'same': None, 'updated': None}),
         **action('empty', {}, get='/list/{n}', found={'status': 200, 'as': 204}),
-        **action('dated', {}, get='/list/{n}', absent={'ignore': ['request/seen/*/on']})})
+        **action('dated', {}, get='/list/{n}', absent={'ignore': ['request/seen/*/on']})}, undeclared='record')
 
 
 class Client:

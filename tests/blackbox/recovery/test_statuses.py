@@ -14,6 +14,7 @@ OF_THE_JOURNAL = {COMPLETED: 'done', FAILED: 'failed', QUEUED: 'new', UNKNOWN: '
 
 
 @pytest.mark.parametrize('status', sweep(MEANS, quick=[201, 301, 422, 429, 503]))
+@pytest.mark.idempotency_keys
 def test_the_gate_and_every_client_read_it_alike(gate, upstream, path, token, tmp_path, status):
     # Shows that one status means the same behind a gate and without one, in each language, and is sent once.
     meaning, works = MEANS[status], MEANS[status] in (COMPLETED, UNKNOWN)
@@ -39,7 +40,8 @@ def test_what_was_sent_elsewhere_frees_its_identity(start_gate, upstream, path, 
     upstream.plan(path, answer(status, headers=[('Location', f'{path}-elsewhere')], works=False))
     first = gate.post(path, token, json={'invoice': '1'})
     assert (first.status, first.state) == (status, 'failed')
-    assert gate.post(path, token, json={'invoice': '1'}).outcome == 'replayed'
+    if gate.version.number == 1:  # version 2 sends this retry too
+        assert gate.post(path, token, json={'invoice': '1'}).outcome == 'replayed'
     made = gate.post(path, token + '-2', json={'invoice': '1'})
     assert (made.outcome, made.state) == ('created', 'completed')
     assert gate.post(path, token + '-3', json={'invoice': '1'}).outcome == 'reused'

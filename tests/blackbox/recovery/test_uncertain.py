@@ -35,10 +35,13 @@ def test_ambiguous_status_is_not_retried(endpoint, name, status):
 def test_503_can_be_declared_not_sent(endpoint):
     api = endpoint('declared')
     api.plan(reply(503))
-    assert (api.post().slug, api.post().status, api.effects) == ('not-sent', 201, 1)
+    first = api.post()
+    assert (first.outcome, first.slug) == ('not_sent', None if first.has_business_key else 'not-sent')
+    assert (api.post().status, api.effects) == (201, 1)
 
 
 @pytest.mark.parametrize('name', ['plain', 'declared'])
+@pytest.mark.idempotency_keys
 def test_302_is_replayed_without_rules_or_when_declared(endpoint, name):
     api = endpoint(name)
     api.plan(reply(302, works=True))
@@ -74,8 +77,9 @@ def test_error_on_a_resend_keeps_the_business_key(endpoint, upstream, status):
 def test_replayed_or_declared_error_is_final(endpoint, name, error):
     api = endpoint(name)
     api.plan(drop(works=False), error)
-    api.post()
-    api.wait(api.post(), 'failed')
+    first = api.post()
+    api.post()  # starts the resend
+    api.wait(first, 'failed')
     assert (api.post('-2').status, api.effects) == (201, 1)
 
 
@@ -118,6 +122,7 @@ def test_retryable_refusal_is_relayed_and_keeps_the_key(endpoint, name, status, 
 
 
 @pytest.mark.parametrize('status, headers', [(403, {}), (409, {'Stripe-Should-Retry': 'false'})])
+@pytest.mark.idempotency_keys
 def test_other_refusals_are_final(endpoint, status, headers):
     api = endpoint('plain')
     api.plan(reply(status, headers=headers))
@@ -125,6 +130,7 @@ def test_other_refusals_are_final(endpoint, status, headers):
 
 
 @pytest.mark.parametrize('name', ['outbox', 'approved'])
+@pytest.mark.idempotency_keys
 def test_stale_credential_uses_up_neither_attempts_nor_approval(endpoint, upstream, name):
     api = endpoint(name)
     upstream.always(api.path, reply(401, headers={'WWW-Authenticate': 'Bearer'}))
@@ -166,6 +172,7 @@ def test_outbox_stops_when_every_attempt_is_lost_and_absent(endpoint, upstream):
     assert api.effects == 1
 
 
+@pytest.mark.idempotency_keys
 def test_outbox_stops_waiting_for_a_credential_after_retention(endpoint, start_gate, upstream):
     gate = start_gate(config=ruled(upstream, declare(outbox={'dispatch': 'outbox'}), outbox=OUTBOX,
                                    tokens={'retention': '1s'}))

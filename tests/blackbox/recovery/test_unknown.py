@@ -7,6 +7,7 @@ import pytest
 from harness.client import assert_problem
 from harness.gate import config
 from harness.upstream import Hold, answer, created, drop, half, hang, held, raw, reset, reset_at_head
+from harness.versions import pending
 from harness.waiting import eventually
 
 SAFE = {'query', 'wait', 'human', 'stop'}
@@ -32,7 +33,7 @@ def assert_unknown(gate, upstream, path, token, first, **options):
     assert problem['operation']['state'] == 'unknown'
     for _ in range(2):
         again = gate.post(path, token, **options)
-        assert_problem(again, 409, 'outcome-unknown', advice=SAFE)
+        assert_problem(again, pending(again, 409), 'outcome-unknown', advice=SAFE)
         assert (again.outcome, again.state) == ('unknown', 'unknown')
         assert again.operation == first.operation
     assert gate.operation(first.operation, options.get('account'))['state'] == 'unknown'
@@ -41,12 +42,13 @@ def assert_unknown(gate, upstream, path, token, first, **options):
 
 @pytest.mark.parametrize('fault', NO_ANSWER.values(), ids=NO_ANSWER.keys())
 def test_no_whole_answer(gate, upstream, path, token, fault):
-    # Shows for each way of losing an answer: 504, retries are told 409, one effect.
+    # Shows for each way of losing an answer: 504, retries are held, one effect.
     upstream.plan(path, fault)
     assert_unknown(gate, upstream, path, token, gate.post(path, token))
 
 
 @pytest.mark.parametrize('status', [408, 500, 502, 504])
+@pytest.mark.idempotency_keys
 def test_statuses_that_say_nothing(gate, upstream, path, token, status):
     # Shows that by default these statuses of the service are no proof of anything.
     upstream.plan(path, answer(status, body=b'who knows'))
@@ -54,6 +56,7 @@ def test_statuses_that_say_nothing(gate, upstream, path, token, status):
 
 
 @pytest.mark.parametrize('status', [509, 512, *range(520, 531), 599])
+@pytest.mark.idempotency_keys
 def test_statuses_that_no_standard_has(gate, upstream, path, token, status):
     # Shows that what only proxies say, having lost sight of the service, is no proof that it did not act.
     upstream.plan(path, answer(status, body=b'error code: 524'))
@@ -61,6 +64,7 @@ def test_statuses_that_no_standard_has(gate, upstream, path, token, status):
 
 
 @pytest.mark.parametrize('status', [501, 505, 506, 507, 508, 510, 511])
+@pytest.mark.idempotency_keys
 def test_statuses_that_say_it_was_not_carried_out(gate, upstream, path, token, status):
     # Shows that the other registered ones of 5xx are final, as their standards have them.
     upstream.plan(path, answer(status, works=False))
@@ -69,6 +73,7 @@ def test_statuses_that_say_it_was_not_carried_out(gate, upstream, path, token, s
     assert len(upstream.seen(path)) == 1 and upstream.effects(path) == 0
 
 
+@pytest.mark.idempotency_keys
 def test_statuses_of_a_proxy_may_be_declared(start_gate, upstream, path, token):
     # Shows that one that no standard has goes by what is declared of it, else by what is declared of 500.
     gate = start_gate(upstream, config(upstream, statuses={'not_sent': [521], 'unknown': [502, 524]}))
@@ -87,7 +92,8 @@ def test_a_reset_before_the_body_was_read(gate, upstream, path, token):
     upstream.plan(path, reset_at_head())
     first = gate.post(path, token, json={'n': 'x' * 300000})
     assert_problem(first, 504, 'outcome-unknown', advice=SAFE)
-    assert_problem(gate.post(path, token, json={'n': 'x' * 300000}), 409, 'outcome-unknown', advice=SAFE)
+    again = gate.post(path, token, json={'n': 'x' * 300000})
+    assert_problem(again, pending(again, 409), 'outcome-unknown', advice=SAFE)
     assert upstream.seen(path) == []
 
 
@@ -158,6 +164,7 @@ def test_unknown_outlives_restart(start_gate, upstream, path, token):
     assert_unknown(gate, upstream, path, token, first)
 
 
+@pytest.mark.idempotency_keys
 def test_unknown_outlives_retention(start_gate, clock, upstream, path, token):
     # Shows that an open operation is never forgotten, however old.
     gate = start_gate(upstream, config(upstream, tokens={'retention': '1s', 'tombstones': '0s'}), env=clock.env)
@@ -170,16 +177,17 @@ def test_unknown_outlives_retention(start_gate, clock, upstream, path, token):
 
 
 def test_a_waiting_retry_is_told_in_the_end(gate, upstream, path, token):
-    # Shows that Prefer: wait on an unknown operation ends with 409, never with another try.
+    # Shows that Prefer: wait on an unknown operation ends with a refusal, never with another try.
     upstream.plan(path, drop())
     gate.post(path, token)
     waited = gate.post(path, token, headers={'Prefer': 'wait=1'})
-    assert_problem(waited, 409, 'outcome-unknown', advice=SAFE)
+    assert_problem(waited, pending(waited, 409), 'outcome-unknown', advice=SAFE)
     assert upstream.effects(path) == 1
 
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('what', ['not_sent', 'unknown', 'final'])
+@pytest.mark.idempotency_keys
 def test_statuses_can_be_declared(start_gate, upstream, path, token, what):
     # Shows that the configuration says what a status means, in place of the defaults.
     gate = start_gate(upstream, config(upstream, statuses={'not_sent': [423], 'unknown': [418, 500]}))

@@ -8,6 +8,8 @@ from harness.upstream import Hold, Upstream, answer, drop, held
 
 from .test_task import json_answer, shared, start
 
+pytestmark = pytest.mark.version_1('a task protects writes without an action')
+
 __all__ = ['shared', 'start']
 
 ASSETS = '/repos/o/r/releases/1/assets'

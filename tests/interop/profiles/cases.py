@@ -12,6 +12,28 @@ TITLES = ('Pump leaks', 'Valve sticks')
 UUID = '{uuid}'
 CONFIRM, RESEND = (LOST_RESPONSE,), (LOST_RESPONSE, LOST_REQUEST)
 
+# For version 2: the field that identifies a write of each action.
+BUSINESS_KEYS = {
+    'adyen': {'payments.create': 'reference'},
+    'gitea': {'issues.create': 'title', 'comments.create': 'body', 'pulls.create': 'head', 'reviews.create': 'body',
+              'releases.create': 'tag_name'},
+    'github': {'issues.create': 'title', 'comments.create': 'body', 'pulls.create': 'head', 'reviews.create': 'body',
+               'review_comments.create': 'body', 'releases.create': 'tag_name',
+               'issues.create_graphql': '/input/title', 'comments.create_graphql': '/input/body',
+               'pulls.create_graphql': '/input/headRefName', 'reviews.create_graphql': '/input/body'},
+    'gitlab': {'issues.create': 'title', 'issue_notes.create': 'body', 'merge_requests.create': 'source_branch',
+               'merge_request_notes.create': 'body'},
+    'jira': {'issues.create': '/fields/summary', 'comments.create': 'body'},
+    'linear': {'issues.create': '/input/title', 'comments.create': '/input/body'},
+    'paypal': {'orders.create': '/purchase_units/0/description'},
+    'resend': {'emails.send': 'subject'},
+    'slack': {'chat.postMessage': 'text'},
+    'stripe': {'payment_intents.create': 'description'},
+    'zendesk': {'tickets.create': '/ticket/subject', 'tickets.create_json': '/ticket/subject',
+                'tickets.comment': '/ticket/comment/body'},
+}
+OWN_ROUTES = {'tickets.comment': 'PUT /api/v2/tickets/{id}'}  # actions that the profile lacks
+
 
 class Kind(enum.Enum):
     """What the API itself does with the same request again."""
@@ -37,6 +59,11 @@ class Write:
     refusals: tuple = ()  # likewise
     more: tuple = ()  # scripts beside the usual ones
     only: tuple = ()  # scripts in place of them
+
+    def needs_business_key(self, script):
+        """Without one, version 2 protects only a profile's action that gets an idempotency key."""
+        is_protected = self.key and (self.profile, self.function) != ('zendesk', 'comment')
+        return not (is_protected or self.kind is Kind.EDIT or script.is_repeat)
 
     def scripts(self):
         if self.only:

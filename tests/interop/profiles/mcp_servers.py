@@ -18,13 +18,14 @@ from .apis.base import Reply, route
 from .apis.github import REPOSITORY, GitHub
 from .apis.resend import Resend
 from .apis.slack import Slack
+from .cases import BUSINESS_KEYS
 from .relay import Relay
 
 WAYS = {
-    'options': lambda profile: (BINARY, 'mcp', '--profile', profile, '--wrap', '--'),
-    'run-inside': lambda profile: (BINARY, 'mcp', '--wrap', '--', BINARY, 'run', '--profile', profile, '--'),
-    'run-outside': lambda profile: (BINARY, 'run', '--profile', profile, '--', BINARY, 'mcp', '--wrap', '--'),
-    'bare': lambda profile: ('env', 'NODE_USE_ENV_PROXY=1'),
+    'options': lambda options, file: (BINARY, 'mcp', *options, '--wrap', '--'),
+    'run-inside': lambda options, file: (BINARY, 'mcp', *file, '--wrap', '--', BINARY, 'run', *options, '--'),
+    'run-outside': lambda options, file: (BINARY, 'run', *options, '--', BINARY, 'mcp', *file, '--wrap', '--'),
+    'bare': lambda options, file: ('env', 'NODE_USE_ENV_PROXY=1'),
 }
 
 
@@ -135,7 +136,7 @@ class Model:
 
 
 @contextlib.contextmanager
-def connect(server, way, home):
+def connect(server, way, home, version):
     with contextlib.ExitStack() as cleanup:
         certificates, relay, host = Certificates(home / 'certificates', server.host), Relay(), Host(home)
         cleanup.callback(relay.stop)
@@ -150,8 +151,13 @@ def connect(server, way, home):
         variables = {**NO_TELEMETRY, **server.variables, 'HOME': str(home), 'PATH': os.defpath,
                      'HTTPS_PROXY': f'http://127.0.0.1:{proxy.server_address[1]}',
                      'NODE_EXTRA_CA_CERTS': str(certificates.ca), server.token_variable: account.name}
+        options, file = ('--profile', server.profile), ()
+        if version == 2:
+            actions = {name: {'unique': {'by': [field]}} for name, field in BUSINESS_KEYS[server.profile].items()}
+            upstreams = {'default': {'profile': server.profile}}
+            options = file = host.configure(version=2, upstreams=upstreams, actions=actions)
         with open(host.wrapper_log, 'ab') as log:
-            host.clients.append(Client([*WAYS[way](server.profile), installed('node'), PACKAGES / server.script],
+            host.clients.append(Client([*WAYS[way](options, file), installed('node'), PACKAGES / server.script],
                                        cwd=home, env=variables, stderr=log))
         yield Model(server, host.clients[0], account, home, way == 'bare')
         host.clients[0].shut_down()

@@ -14,6 +14,8 @@ from .apis.github_graphql import GitHubGraphQL
 from .cases import WRITES, Write
 from .relay import Account, Relay
 
+pytestmark = pytest.mark.version_1("uses a task's secret")
+
 SECONDS = 120
 VARIABLES = {'COUNTERFOIL_TASK_SECRET': 'sixteen-bytes-ok', 'DO_NOT_TRACK': '1', 'GH_TELEMETRY': 'false',
              'GH_NO_UPDATE_NOTIFIER': '1'}

@@ -9,7 +9,7 @@ from harness.waiting import WAIT_SECONDS
 
 ATTEMPTS = 3
 POLL_SECONDS = 0.5
-OF_ONE_REQUEST = ('host', 'via', 'content-length', 'idempotency-key', 'paypal-request-id')
+OF_ONE_REQUEST = ('host', 'via', 'content-length', 'transfer-encoding', 'idempotency-key', 'paypal-request-id')
 
 
 @dataclasses.dataclass
