@@ -73,7 +73,7 @@ static bool copy(struct arena *mem, struct str *text)
 int ledger_read_request(struct ledger *ledger, int64_t op, struct arena *mem,
 			struct store_request *out_request)
 {
-	struct store_request row;
+	struct store_request row = {0}; /* a store fills only its columns */
 	bool is_sealed;
 	int r = op_has_rule(op) ? ledger->rows->request_get(ledger, op, &row, &is_sealed)
 				: STORE_ABSENT;
