@@ -404,7 +404,7 @@ void contract_start(void)
 		contract.has_queues || contract.has_rules ? 2 * DEADLINE_S * 1000 : KEY_MS;
 	outage_reset();
 	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true,
-					       file_accept_at_start});
+					       file_accept_unchanged});
 	gateway_start();
 	event_after(DEADLINE_S * SECOND, miss_deadline, NULL);
 	for (; line->level; line = line_skip(line)) {

@@ -235,8 +235,8 @@ bool file_edit(int flag);
 /* Likewise, and accepts the risk if the file is refused. */
 bool file_edit_accepting(int flag);
 
-/* The gateway has refused its file at a start. True: the operator accepts the risk. */
-bool file_accept_at_start(void);
+/* The gateway refuses its own file, at a start or for a new run. True: the risk is accepted. */
+bool file_accept_unchanged(void);
 
 /* generate.c */
 

@@ -316,7 +316,7 @@ static void note_accepted(void)
 }
 
 /* A version 1 request that overlapped the reload can have been stored after it. */
-bool file_accept_at_start(void)
+bool file_accept_unchanged(void)
 {
 	if (!may_rely_on_task() || !str_contains(gateway_refusal(), STR(" task")))
 		return false;

@@ -50,6 +50,9 @@ static const char *const outlines[] = {
 	FIRST SPENT " amount=2 give_up=0|0|1"
 	"; attempt backoff=80 resolve " REJECTED "|lose_request|broken_job"
 	NEXT "item=1 amount=0|1|3 pause=40; attempt latency=0|80",
+	FIRST "spent|spent_by_key|spent_and_locked|spent_and_queued|in_turn_and_approved amount=2"
+	"; attempt approve backoff=80 rate_limit|expired_token|expired_token"
+	"; client http same_account; step * item=1 amount=0|1|3 pause=40|40|190",
 	FIRST "locked|spent_and_locked|polled"
 	"; attempt backoff=40 rate_limit|expired_token|lose_response"
 	NEXT "item=1 pause=20; attempt latency=80",

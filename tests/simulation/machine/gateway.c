@@ -20,8 +20,8 @@ static struct {
 	struct mcp_service mcp;
 	struct proxy_runs runs;
 	struct central central;
-	bool is_open;
-} * process; /* NULL while it is down */
+	bool is_edited; /* the file that it is loading */
+} * process;		/* NULL while it is down */
 static struct gateway_setup current;
 static struct str refusal_text;
 static struct api_key {
@@ -49,7 +49,6 @@ void gateway_start(void)
 	if (gate_open(&process->gate, CONFIGURATION_FILE, &overrides, settings, why, sizeof(why)) !=
 	    0)
 		die("cannot open the gateway: %s", why);
-	process->is_open = true;
 	attach_listener_init(&process->listener, &process->gate);
 	process->listener.has_tried = true; /* so it never looks for a real control socket */
 	mcp_service_init(&process->mcp, &process->listener);
@@ -84,11 +83,21 @@ void gateway_set_up(const struct gateway_setup *setup)
 	settings_use(setup->configuration);
 }
 
+static bool reload_edited(void)
+{
+	bool is_loaded;
+
+	process->is_edited = true;
+	is_loaded = gate_reload(&process->gate);
+	process->is_edited = false;
+	return is_loaded;
+}
+
 bool gateway_reload(const char *configuration)
 {
 	settings_use(configuration);
 	refusal_text = STR("");
-	return gate_reload(&process->gate);
+	return reload_edited();
 }
 
 /* Does what `config accept` does for the last refusal, and returns the path of its file. */
@@ -111,7 +120,7 @@ int __wrap_changes_load(struct gate *gate, struct settings *settings, const char
 
 	if (r != 0)
 		refusal_text = text_of("%s", why);
-	if (r != 0 && !process->is_open && current.accepts_risk && current.accepts_risk()) {
+	if (r != 0 && !process->is_edited && current.accepts_risk && current.accepts_risk()) {
 		const char *path = accept_refusal();
 
 		r = __real_changes_load(gate, settings, file, why, why_size);
@@ -128,7 +137,7 @@ struct str gateway_refusal(void)
 bool gateway_reload_accepted(void)
 {
 	const char *path = accept_refusal();
-	bool is_loaded = gate_reload(&process->gate);
+	bool is_loaded = reload_edited();
 
 	remove(path);
 	return is_loaded;

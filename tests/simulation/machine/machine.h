@@ -164,7 +164,7 @@ struct gateway_setup {
 	const char *configuration;
 	bool (*accept)(struct socket *socket); /* gets upstream connections */
 	bool purges;			       /* which costs a transaction each second */
-	bool (*accepts_risk)(void);	       /* of a file that is refused at a start; or NULL */
+	bool (*accepts_risk)(void); /* of a file that a start or a new run loads; or NULL */
 };
 
 /* Creates the data directory below the working directory. */
