@@ -3,6 +3,7 @@ import pytest
 
 from gateways import cli
 from harness.upstream import drop
+from harness.waiting import eventually
 from tutorial import Tutorial, refusal, with_curl, with_urllib3
 
 LARGE = 250000  # needs approval
@@ -153,6 +154,19 @@ def test_expired_token_blocks_no_other_pipeline(deployments):
     deployments.api.faults += [RATE_LIMIT, deployments.api.lose_response]
     assert created(deployments.send(*deployment(1))) == 'dep_2'
     assert created(deployments.send(*deployment(1), token='renewed-token')) == 'dep_2'
+    deployments.check(deployments=2)
+
+
+def test_client_learns_of_its_expired_token_in_a_long_queue(deployments):
+    # Its first request has ended by its turn, and the next job then keeps the lock.
+    deployments.send(*deployment(1, duration_ms=600000))
+    expired = deployments.begin(*deployment(2), token='expired-token')
+    deployments.wait_told_to_retry('queued')
+    last = deployments.begin(*deployment(3, duration_ms=600000))
+    eventually(lambda: deployments.listed('locks')[0]['waiting'] == 2)
+    deployments.api.sandbox.request('POST', '/v1/deployments/dep_1/succeed', b'')
+    assert (expired(), created(last())) == (EXPIRED, 'dep_2')
+    deployments.api.sandbox.request('POST', '/v1/deployments/dep_2/succeed', b'')
     deployments.check(deployments=2)
 
 
