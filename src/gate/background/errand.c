@@ -15,6 +15,7 @@
 #include "gate/caller/access.h"
 #include "gate/profile_key.h"
 #include "gate/tap.h"
+#include "gate/upstream/lookup_refusal.h"
 
 #include <sys/param.h>
 
@@ -153,6 +154,21 @@ static void not_sent(struct errand *errand, int retry_after_s, const char *why)
 		conclude(errand, EVENT_REFUSED, plan_given_up_text(tries, why, &errand->mem).at);
 }
 
+/* Wait for a new credential without using up attempts, but not for ever. */
+static void unauthorized(struct errand *errand, int retry_after_s, const char *why)
+{
+	int64_t created_ms = errand->operation->created_ms;
+
+	errand->is_stalled = true;
+	if (now_ms(errand) < time_add(created_ms, errand->policy.plain_retention_ms))
+		put_back(errand,
+			 plan_unauthorized_ms(errand->generation->settings, created_ms,
+					      now_ms(errand)),
+			 why);
+	else
+		not_sent(errand, retry_after_s, why);
+}
+
 /* No connection became free for it: others were in its way, and it has not been tried. */
 static void had_no_turn(struct errand *errand, const char *why)
 {
@@ -200,6 +216,9 @@ static void looked_up(struct ask *ask)
 	case INQUIRY_DOUBT:
 		if (ask->had_no_turn)
 			had_no_turn(errand, ask->why);
+		else if (lookup_is_unauthorized(ask))
+			unauthorized(errand, -1,
+				     "the upstream rejected the lookup's credential (401)");
 		else
 			not_sent(errand, -1, ask->why);
 		return;
@@ -306,16 +325,8 @@ static void forwarded(struct forward *forward)
 		conclude(errand, event, NULL);
 		return;
 	case EVENT_NOT_SENT:
-		errand->is_stalled = forward->status == 401;
-		/* Wait for a new credential without using up attempts, but not for ever. */
-		if (forward->status == 401 &&
-		    now_ms(errand) < time_add(errand->operation->created_ms,
-					      errand->policy.plain_retention_ms))
-			put_back(errand,
-				 plan_unauthorized_ms(errand->generation->settings,
-						      errand->operation->created_ms,
-						      now_ms(errand)),
-				 forward->reason);
+		if (forward->status == 401)
+			unauthorized(errand, forward->retry_after_s, forward->reason);
 		else
 			not_sent(errand, forward->retry_after_s, forward->reason);
 		return;
@@ -387,6 +398,7 @@ static void fill_own(const struct errand *errand, struct store_command *command)
 	command->operation.id = operation->id;
 	if (errand->is_found)
 		ask_settlement(&errand->ask, operation->account, command);
+	lookup_add_refusal(&errand->ask, &command->move);
 	if (errand->event != EVENT_NOT_SENT)
 		command->operation.reason = errand->reason;
 }

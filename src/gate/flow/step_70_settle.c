@@ -15,6 +15,7 @@
 #include "gate/flow/preview.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/tap.h"
+#include "gate/upstream/lookup_refusal.h"
 #include "http/response_reader.h"
 
 static enum outcome outcome_of(const struct request *request)
@@ -141,6 +142,7 @@ enum step step_settle_start(struct request *request)
 				retry_after_write(request->command.operation.reason,
 						  asked_wait(request), request->mem);
 	}
+	lookup_add_refusal(request->ask, &request->command.move);
 	if (request->has_given_up) {
 		request->command.move.event = EVENT_REFUSED;
 		request->command.move.answer = (struct store_answer){0};
@@ -165,6 +167,8 @@ static enum step not_sent(struct request *request)
 			was_sent ? request->forward.reason : request->detail);
 	if (was_sent)
 		request->result.problem.after_s = request->forward.retry_after_s;
+	else if (request->command.move.is_unauthorized)
+		request->result.problem.status = 401;
 	return STEP_ANSWER;
 }
 

@@ -16,6 +16,7 @@ sources += files(
   'freshness.c',
   'job.c',
   'key_values.c',
+  'lookup_refusal.c',
   'marking.c',
   'pauses.c',
   'rpc.c',
