@@ -33,7 +33,7 @@ bool relay_is_unconditional(const struct request *request)
 static bool met_business_key(const struct request *request)
 {
 	return policy_has_business_key(&request->policy) && !is_own_attempt(request) &&
-	       !request->is_maker;
+	       !request->is_maker && request->decided.verdict != CONTRACT_REPORT_END;
 }
 
 static bool gets_any_response(const struct request *request)

@@ -446,9 +446,15 @@ static int leave_task(struct ledger *ledger, const struct store_command *command
 static int claim_resume(struct ledger *ledger, struct store_command *command,
 			struct store_operation *record, struct ledger_rule *rule)
 {
-	int r = 0;
+	struct ledger_lock lock = {0};
+	int64_t before = 0;
+	int r = rule->flags & RULE_LOCK ? ledger->rows->lock_get(ledger, rule->lock, &lock) : 0;
 
-	if (command->claim.waiting_max && !record->is_dispatched)
+	if (r >= 0)
+		r = ledger_lock_before(ledger, &lock, &before);
+	if (r == 0 && before)
+		r = reported_find_401(ledger, command, record);
+	if (r == 0 && command->claim.waiting_max && !record->is_dispatched)
 		r = sharing_admit(ledger, command, SCAN_ACCOUNT_QUEUED, ledger->waiting);
 	if (r == 0)
 		r = keep_key_place(ledger, command, record);

@@ -55,16 +55,18 @@ static bool carry_out(struct request *request, const struct declared_match *matc
 	return true;
 }
 
-/* The write that the request waited for has failed in the background, or was cancelled. */
+/* The request's write has failed or got 401 in the background, or was cancelled. */
 static bool meet_end(struct request *request, enum step *out_step)
 {
 	struct store_operation *write = request->declared->claim.ended;
 
-	if (!request->is_maker && step_check_is_due(request))
+	if (!request->is_maker && write->state != STATE_QUEUED && step_check_is_due(request))
 		return go_to(STEP_CHECK, out_step);
 	request->decided =
 		(struct declared_result){CONTRACT_REPORT_END, write->id, write->created_ms};
 	meet(request, &(struct declared_hit){.record = write, .write = WRITE_FAILED});
+	if (write->state == STATE_QUEUED)
+		return go_to(request_report_unsent(request), out_step);
 	return write->state == STATE_FAILED || go_to(declared_refuse_cancelled(request), out_step);
 }
 

@@ -3,6 +3,13 @@
 
 #include <sys/param.h>
 
+/* The stored response must have been read. */
+static bool has_unreported_401(const struct store_operation *record)
+{
+	return record_awaits_retry(record) && record->was_sent_in_background &&
+	       record->answer.status == 401 && !record->is_reported;
+}
+
 int reported_note(struct ledger *ledger, struct store_operation *record, enum client_report report,
 		  bool *out_changes)
 {
@@ -11,7 +18,9 @@ int reported_note(struct ledger *ledger, struct store_operation *record, enum cl
 	struct ledger_rule rule;
 	int r;
 
-	if (!acknowledges && !(report == REPORTS_FAILURE && record_has_unreported_failure(record)))
+	if (!acknowledges &&
+	    !(report == REPORTS_FAILURE &&
+	      (record_has_unreported_failure(record) || has_unreported_401(record))))
 		return 0;
 	if (out_changes) {
 		*out_changes = true;
@@ -34,6 +43,22 @@ int reported_note_cancellation(struct ledger *ledger, const struct store_command
 	return ledger_put_rule(ledger, record, rule);
 }
 
+int reported_find_401(struct ledger *ledger, struct store_command *claim,
+		      struct store_operation *record)
+{
+	bool is_renewed = false;
+	int r;
+
+	if (!claim->claim.declared || claim->claim.intake || !has_unreported_401(record))
+		return 0;
+	r = ledger_renew_credentials(ledger, claim, record, &is_renewed);
+	if (r < 0 || is_renewed)
+		return r;
+	claim->claim.declared->ended = record;
+	r = reported_note(ledger, record, REPORTS_FAILURE, NULL);
+	return r < 0 ? r : STORE_EXISTS;
+}
+
 int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool *out_changes)
 {
 	struct store_declared *declared = claim->claim.declared;
@@ -44,6 +69,12 @@ int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool
 	if (!id_op(&declared->awaited))
 		return 0;
 	r = ledger_read_id(ledger, &declared->awaited, STR(""), claim->mem, &record);
+	/* The request that queued a write gets its 401 anyway. */
+	if (r == 0 && record_awaits_retry(record) && declared->lookups[0].kind == LOOKUP_OWN &&
+	    !declared->has_left) {
+		r = ledger_read_status(ledger, record);
+		return r < 0 ? r : reported_note(ledger, record, REPORTS_FAILURE, out_changes);
+	}
 	if (r != 0 || !(record->is_withdrawn || record_failed_in_background(record)))
 		return MIN(r, 0);
 	r = ledger_read_answer(ledger, claim->mem, record);

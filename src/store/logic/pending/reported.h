@@ -30,4 +30,11 @@ int reported_note_cancellation(struct ledger *ledger, const struct store_command
  */
 int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool *out_changes);
 
+/*
+ * For a retry that would join a long queue, and so might never see the 401 of its write. Likewise
+ * STORE_EXISTS and `ended`, if no client has had that 401 and the credential is unchanged.
+ */
+int reported_find_401(struct ledger *ledger, struct store_command *claim,
+		      struct store_operation *record);
+
 #endif
