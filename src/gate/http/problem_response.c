@@ -36,9 +36,9 @@ void problem_headers(struct buf *headers, const struct problem_facts *facts)
 static void write_retry_hint(struct buf *headers, const struct problem_facts *facts)
 {
 	enum advice advice = problem_advice(facts);
-	/* An approval takes longer than an SDK's retries last. */
+	/* An approval takes longer than an SDK's retries last, unless each of them waits (503). */
 	bool helps = (advice == ADVICE_WAIT || advice == ADVICE_SAME_KEY) &&
-		     facts->problem != PROBLEM_APPROVAL_PENDING;
+		     (facts->problem != PROBLEM_APPROVAL_PENDING || facts->status == 503);
 	const char *hint = helps ? "true" : "false";
 
 	if (advice != ADVICE_QUERY)

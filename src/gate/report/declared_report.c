@@ -34,7 +34,8 @@ void declared_report(const struct request *request, const struct report_place *p
 		run_report_add(report, &item);
 	} else if (rejection_is_result(request)) {
 		rejection_report(&result->problem, place, report);
-	} else if (result->is_replay && !request->is_claimed) {
+	} else if (result->is_replay && !request->is_claimed &&
+		   request->decided.verdict != CONTRACT_REPORT_END) {
 		declared_report_replay(request, item, report);
 	}
 }

@@ -600,7 +600,7 @@ static void report_unsent(const struct request *request)
 	struct report_item item = own->item;
 
 	if (request->result.outcome == OUTCOME_NOT_SENT && !request->forward.status &&
-	    !request->is_paused) {
+	    !request->is_paused && !request->command.operation.is_suspended) {
 		item.kind = REPORT_NOT_SENT;
 		item.detail = request->forward.lacks_secret ? DETAIL_NO_SECRET
 							    : unreachable_cause(last_call(request));

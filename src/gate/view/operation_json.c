@@ -139,6 +139,10 @@ static enum advice advice_for(const struct store_operation *operation, bool is_n
 	*out_after_s = 0;
 	if (operation->is_corrected) /* the key's newest operation decides */
 		return ADVICE_STOP;
+	if (operation->is_suspended && record_is_replaced(operation))
+		return ADVICE_SAME_KEY; /* a new key would repeat its replacement */
+	if (operation->blocks_retries)
+		return ADVICE_HUMAN;
 	if (operation->state == STATE_FAILED && operation->write_count)
 		return ADVICE_QUERY; /* a new key would repeat its HTTP writes */
 	switch (operation->state) {

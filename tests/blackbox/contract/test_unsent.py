@@ -16,15 +16,18 @@ QUEUE = {'lock': {'on': ['case'], 'held': 'queue', 'scope': 'global'}}
 OUTBOX, APPROVAL = {'dispatch': 'outbox'}, {'approval': {'when': 'always'}}
 PROBE = {'probe': {'get': '/found/{case}?item={item}', 'found': {'status': 200}, 'absent': {'status': 404},
                    'settle': '1ms', 'every': '100ms'}}
+LOOKUP = {'lookup': {key: PROBE['probe'][key] for key in ('get', 'found', 'absent')}}
 BUDGET = {'budget': {'of': 'case', 'amount': 'amount'}}
 FIELDS = {'item': {'type': 'string', 'required': True}, 'memo': {'type': 'string'},
           'currency': {'type': 'string', 'required': True},
           'amount': {'type': 'money', 'currency': 'currency', 'unit': 'minor', 'required': True}}
 RULES = {'approved': APPROVAL, 'outbox': OUTBOX, 'queue': QUEUE, 'queued_outbox': QUEUE | OUTBOX | PROBE,
          'refund': BUDGET | PROBE, 'approved_refund': BUDGET | APPROVAL, 'queued_refund': BUDGET | QUEUE | OUTBOX,
+         'looked_up': QUEUE | LOOKUP, 'looked_up_outbox': QUEUE | OUTBOX | LOOKUP,
          'payment': {'opens_budget': {'id': 'response/id', 'amount': 'amount'}}}
 ACTIONS = {kind + name: {'route': f'POST /{kind}{name}/{{case}}', 'fields': FIELDS, **rules, **more}
-           for name, rules in RULES.items() for kind, more in (('', UNIQUE), ('keyed_', {}))}
+           for name, rules in RULES.items() for kind, more in (('', UNIQUE), ('keyed_', {}))
+           if more or 'lookup' not in rules}
 DECLINE, UNAUTHORIZED = answer(402, body=b'declined', works=False), answer(401, works=False)
 both_keys = pytest.mark.parametrize('kind', ['', 'keyed_'], ids=['business-key', 'idempotency-key'])
 
@@ -256,6 +259,43 @@ def test_retry_joins_the_back_of_the_queue(case, kind):
     hold.release()
     case.wait(queued[-1], state='completed')
     assert case.sent == list('ABXCBDAE')
+
+
+def test_retry_gets_the_401_before_it_joins_a_long_queue(case):
+    case.plan('queue')
+    first_hold = case.hold('X')
+    case.plan('queue', UNAUTHORIZED, held(hold := Hold()))
+    first, _ = case.send(), case.send('Y')
+    first_hold.release()
+    hold.wait_entered()
+    assert [case.send().status, case.send().slug] == [401, 'operation-queued']
+    hold.release()
+    case.wait(first, state='completed')
+    assert case.sent == list('XAYA')
+
+
+@pytest.mark.parametrize('action', ['looked_up', 'looked_up_outbox'])
+def test_401_of_a_lookup_counts_as_that_of_its_write(case, action):
+    case.plan(action)
+    case.probe(401)
+    assert case.send(wait=30).status == 401
+    case.probe(404)
+    assert [case.send(item, wait=30, token='new').status for item in 'BA'] == [201, 201]
+    assert case.sent == ['B', 'A']
+
+
+def test_replaced_write_does_not_advise_a_new_key(case):
+    case.plan('keyed_outbox', UNAUTHORIZED)
+    first = case.send(wait=30)
+    assert case.send(wait=30, token='new').status == 201
+    status = case.gate.get(f'/.counterfoil/operations/{first.operation}', headers=case.headers()).json()
+    assert (status['state'], status['retry']['advice']) == ('cancelled', 'same_key')
+
+
+def test_sdk_is_told_to_retry_for_the_approval(start_gate, upstream, number, pool):
+    case = Case(start_gate(config=file(upstream) | {'client_mode': 'transparent'}), upstream, number, pool)
+    case.plan('approved')
+    assert case.send().get('Stripe-Should-Retry') == 'true'
 
 
 def reject_approved(case):
