@@ -363,3 +363,12 @@ def test_backlog_is_not_listed(start_gate, api):
     assert (shown(gate, id)['state'], listed(gate)) == ('queued', [])
     hold.release()
     wait_state(gate, id, 'completed')
+
+
+def test_job_that_is_resent_into_a_401_is_listed(start_gate, api):
+    """Its client has had the job's 202, and need not retry."""
+    gate = start_gate(config=file(api, **JOB, **LOCK | {'lock': {'on': ['service'], 'held': 'queue'}}))
+    id = start_job(gate, api)
+    api.always('/deploy', answer(401, works=False))
+    paste(op(gate, 'show', id).stdout, '--did-not')
+    eventually(lambda: f'op send {id}' in op(gate, 'list', '--needs-operator').stderr)

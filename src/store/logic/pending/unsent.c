@@ -21,6 +21,11 @@ int unsent_follow(struct ledger *ledger, struct store_command *command,
 	bool is_unauthorized = command->move.is_unauthorized;
 	int r;
 
+	/* Its client gets the job's 202, and an operator may queue the write again later. */
+	if (command->move.event == EVENT_ACCEPTED && rule->flags & RULE_UNACKNOWLEDGED) {
+		rule->flags &= ~(unsigned)RULE_UNACKNOWLEDGED;
+		return ledger_put_rule(ledger, record, rule);
+	}
 	if (record->state != STATE_QUEUED || !(rule->flags & RULE_EXPIRES) ||
 	    ledger->engine.has_older_peer)
 		return 0;
