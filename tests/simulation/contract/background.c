@@ -64,12 +64,21 @@ static bool is_only_attempt(const struct submission *write)
 	return is_undisturbed() && !(write->some_file & VERSION_1);
 }
 
+static bool may_be_acknowledged(const struct submission *write)
+{
+	for_each_submission (each) {
+		if (each->was_job && has_same_key(each, write, POSSIBLY))
+			return true;
+	}
+	return write->action->is_native;
+}
+
 bool was_rejected_before(const struct submission *write, const struct submission *request)
 {
 	return is_only_attempt(write) &&
 	       (is_well_before(write->declined, request->began) ||
-		(is_well_before(write->unauthorized, request->began) && !write->action->is_native &&
-		 !may_be_requeued(write) &&
+		(is_well_before(write->unauthorized, request->began) &&
+		 !may_be_acknowledged(write) && !may_be_requeued(write) &&
 		 !has_client_since(write, write->unauthorized + 2 * REACTION_MS * MS, request)));
 }
 
@@ -136,7 +145,7 @@ static bool was_passed(const struct submission *write)
 static int64_t awaits_retry_since(const struct submission *write)
 {
 	if (write->unauthorized && is_only_attempt(write) &&
-	    (!write->action->is_native || was_passed(write)))
+	    (!may_be_acknowledged(write) || was_passed(write)))
 		return write->unauthorized;
 	return traps_active_until() < 0 && write->arrivals == 2 && write->was_unclear
 		       ? write->unlocking

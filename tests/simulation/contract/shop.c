@@ -162,6 +162,7 @@ static void accept_job(const struct order *order)
 		return;
 	trace("upstream", "accepts #%d as a job", job->number);
 	job->is_accepted = true;
+	job->was_job = true;
 	upstream_send(order->socket, 202, text_of("Location: /jobs/%d\r\n", job->number).at,
 		      shop_record(job));
 }
