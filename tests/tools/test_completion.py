@@ -37,7 +37,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('--v'), ['--version'])
 
     def test_sub_commands_and_their_options(self):
-        self.assertEqual(complete('op', ''), ['list', 'show', 'explain', 'probe', 'cancel', 'resolve',
+        self.assertEqual(complete('op', ''), ['list', 'show', 'explain', 'probe', 'cancel', 'send', 'resolve',
                                               'repeat', 'reference', 'locks', 'release', 'runs'])
         self.assertEqual(complete('config', ''), ['check', 'upgrade', 'accept', 'example', 'profiles', 'schema',
                                                   'import-openapi'])
