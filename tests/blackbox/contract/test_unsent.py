@@ -185,6 +185,13 @@ def test_status_query_for_the_write_gives_the_failure(case, query, status):
     assert case.send().status == status
 
 
+def test_failure_is_found_by_the_key_that_it_went_to(case, token):
+    first = fail_unseen(case)
+    retry = case.gate.post(case.path, token, json=case.upstream.last(case.path).json(), headers=case.headers())
+    found = case.gate.get(f'/.counterfoil/operations?token={token}', headers=case.headers()).json()['operations']
+    assert (retry.status, [each['id'] for each in found]) == (402, [first.operation])
+
+
 @pytest.mark.skipif(ON_POSTGRES, reason='PostgreSQL has its own clock')
 def test_failure_is_kept_for_an_hour_and_across_a_crash(start_gate, upstream, number, pool, clock):
     gate = start_gate(config=file(upstream), env=clock.env)

@@ -59,6 +59,31 @@ int reported_find_401(struct ledger *ledger, struct store_command *claim,
 	return r < 0 ? r : STORE_EXISTS;
 }
 
+/* Lets a status query find the write by the idempotency key that its result went to. */
+static int note_key(struct ledger *ledger, const struct store_declared *declared,
+		    const struct store_operation *record, bool *out_changes)
+{
+	const struct declared_lookup *own = NULL;
+	int64_t op;
+	int r;
+
+	for (size_t i = 0; i < declared->count; i++) {
+		if (declared->lookups[i].kind == LOOKUP_REPLAYED_KEY)
+			own = &declared->lookups[i];
+	}
+	if (!own || str_equal(declared->token, record->token))
+		return 0;
+	r = alias_read(ledger, alias_replayed_key(&own->hash, &op));
+	if (r < 0 || op)
+		return r;
+	if (out_changes) {
+		*out_changes = true;
+		return 0;
+	}
+	op = id_op(&record->id);
+	return alias_write(ledger, alias_replayed_key(&own->hash, &op));
+}
+
 int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool *out_changes)
 {
 	struct store_declared *declared = claim->claim.declared;
@@ -78,6 +103,8 @@ int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool
 	if (r != 0 || !(record->is_withdrawn || record_failed_in_background(record)))
 		return MIN(r, 0);
 	r = ledger_read_answer(ledger, claim->mem, record);
+	if (r == 0)
+		r = note_key(ledger, declared, record, out_changes);
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0 && !declared->has_left)
