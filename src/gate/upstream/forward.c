@@ -366,15 +366,15 @@ static struct store_answer answer_of(const struct forward *forward)
 static bool rejects_client_credential(const struct forward *forward)
 {
 	const struct policy *policy = forward->policy;
-	const struct settings_upstream *upstream = policy_upstream(policy);
+	const struct settings_upstream *upstream;
 	const struct settings_mcp_server *server;
 
 	if (forward->event != EVENT_NOT_SENT || !policy->action || policy_is_inbox(policy) ||
 	    (policy->action->tool.len ? forward->http_status : forward->status) != 401)
 		return false;
 	server = settings_mcp_server(policy->settings, policy->action->server);
-	if (server && server->is_remote)
-		upstream = &policy->settings->upstreams[server->upstream];
+	upstream = server && server->is_remote ? &policy->settings->upstreams[server->upstream]
+					       : policy_upstream(policy);
 	return !upstream->credential.secret.len;
 }
 
