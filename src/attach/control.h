@@ -35,7 +35,8 @@ enum {
 	ATTACH_PROTOCOL_3,
 	ATTACH_PROTOCOL_4,
 	ATTACH_PROTOCOL_5,
-	ATTACH_PROTOCOL = ATTACH_PROTOCOL_5
+	ATTACH_PROTOCOL_6,
+	ATTACH_PROTOCOL = ATTACH_PROTOCOL_6
 };
 #define ATTACH_RELEASE_1 "0.3.0"
 
@@ -78,6 +79,18 @@ struct attach_server {
 	uint64_t secrets, destination;
 };
 
+enum { ATTACH_SOURCES_MAX = 96, ATTACH_SOURCE_NAME_SIZE = 63 };
+
+/* The variables and options behind those digests. They explain a refusal, and decide nothing. */
+struct attach_sources {
+	uint64_t count;
+	struct attach_source {
+		uint64_t digest;
+		uint8_t is_secret;
+		char name[ATTACH_SOURCE_NAME_SIZE];
+	} items[ATTACH_SOURCES_MAX];
+};
+
 struct attach_hello {
 	char version[ATTACH_VERSION_SIZE]; /* the release */
 	enum attach_purpose purpose;
@@ -115,6 +128,9 @@ struct attach_hello {
 	/* Protocol 5 */
 	struct attach_server identity;
 	char enclosing_run[RUN_ID_SIZE]; /* of a wrapper, also without a task; or empty */
+
+	/* Protocol 6 */
+	struct attach_sources sources;
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

@@ -279,6 +279,8 @@ enum settings_anonymous_responses { SETTINGS_ANONYMOUS_ALLOW, SETTINGS_ANONYMOUS
 
 enum settings_without_token { SETTINGS_WITHOUT_TOKEN_GENERATE, SETTINGS_WITHOUT_TOKEN_REFUSE };
 
+enum settings_error_format { SETTINGS_ERRORS_PROBLEM, SETTINGS_ERRORS_JSON };
+
 struct settings {
 	uint32_t version; /* of the file */
 
@@ -389,6 +391,7 @@ struct settings {
 	int old_keys;			/* enum settings_old_keys */
 	struct status_classes statuses; /* what the upstreams' statuses mean */
 	int client_mode;		/* enum client_mode */
+	int error_format;		/* enum settings_error_format */
 	struct route_list reads;	/* requests that only read, whatever their method */
 	struct route_list graphql;	/* GraphQL endpoints; their methods are empty */
 	struct route_list websockets;	/* tunnelled even where that bypasses rules; likewise */

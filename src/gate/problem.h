@@ -125,7 +125,16 @@ struct problem_facts {
 	bool is_graphql;	      /* the client expects `errors` */
 	bool needs_plain_json;	      /* whatever format the client would otherwise get */
 	struct str rpc_id;	      /* of the JSON-RPC call that it answers, as JSON; or empty */
+
+	/* See gate/problem_text.h. */
+	bool is_version_2;
+	bool is_query;	   /* it answers the status API, so it refuses no write */
+	bool prefers_json; /* error_format: json */
+	const char *lead;  /* what happened, and what the caller should do; NULL: the kind's own */
 };
+
+/* In a version 2 detail, this separates the cause from the remedy. */
+#define FOR_OPERATOR "For the operator only: "
 
 int problem_status(const struct problem_facts *facts);
 enum advice problem_advice(const struct problem_facts *facts);

@@ -247,7 +247,7 @@ enum draft_unit { DRAFT_MINOR, DRAFT_MAJOR };
 
 /* One condition of failed_when, or of another list like it. */
 struct condition_draft {
-	struct str at, header, contains, tool_error;
+	struct str at, header, contains, tool_error, json, rpc_error;
 	uint64_t statuses[STATUS_WORDS];
 	const struct json_value *is;
 	struct value_list in;

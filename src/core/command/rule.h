@@ -37,6 +37,9 @@ struct rule_condition {
 	size_t choice_count;		   /* 0: true where there is a value that is not null */
 	struct str contains; /* instead: true where a string contains this; or empty */
 	bool is_tool_error;  /* `contains` is a glob for that string, in a result with isError */
+	struct str inner;    /* the string at `pointer` is JSON, to be tested here; or empty */
+	struct str
+		rpc_error; /* it tests only a tool's JSON-RPC error that fits this glob; or empty */
 
 	/* only in not_sent_when */
 	struct str header;	  /* look at this response header instead of the body; or empty */

@@ -69,6 +69,9 @@ bool condition_holds(const struct rule_condition *condition, const struct json_v
 bool condition_is_undecidable(const struct rule_condition *condition,
 			      const struct json_value *value);
 
+/* Does a condition with `rpc_error` match this JSON-RPC error? They hold for nothing else. */
+bool conditions_match_rpc_error(const struct rule_conditions *conditions, struct str error);
+
 /* Does a JSON response have a top-level `ok` or `success` of false? */
 bool response_denies_success(const struct json_value *response);
 

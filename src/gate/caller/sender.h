@@ -10,6 +10,8 @@
 #include "core/rules/declared/field_digests.h"
 #include "http/http.h"
 
+struct attach_sources;
+
 /*
  * With its struct caller, all that version 2 knows of a write's sender and destination. Every
  * entrance fills it, and no rule asks which one did.
@@ -21,6 +23,7 @@ struct request_sender {
 	struct str host;     /* that an intercepted client asked for; or empty */
 	struct str path;     /* of an intercepted tool call, below its server's URL; or empty */
 	int64_t destination; /* of a local MCP server; another one is another caller. Or 0 */
+	const struct attach_sources *sources; /* of that server's identity; or NULL */
 };
 
 /* A later value outranks an earlier one. */
@@ -41,6 +44,7 @@ struct sender_comparison {
 	struct header_name selector;   /* one of them that may select a user or tenant; or kind 0 */
 	bool has_other_key;	       /* a part of the key certainly differs */
 	bool is_other_attempt;
+	struct differences sources; /* the variables and options that decided the relation */
 };
 
 struct sender_rules {
