@@ -182,6 +182,7 @@ struct rules_draft {
 	struct selection unique_ignore_case;
 	struct text_list probe_incomplete, lookup_incomplete, probe_ignore, lookup_ignore;
 	struct text_list probe_command;
+	struct action_field probe_values; /* only its pattern */
 	struct value_list job_completed, job_failed, job_cancelled;
 	struct str lock_version;
 	int lock_held; /* enum draft_held */

@@ -141,7 +141,7 @@ static int count_step(pcre2_callout_block *step, void *data)
 	return meter->spent > meter->limit ? PCRE2_ERROR_CALLOUT : 0;
 }
 
-static int run(const struct matcher *matcher, const uint32_t *text, size_t length,
+static int run(const struct matcher *matcher, const uint32_t *text, size_t length, uint32_t options,
 	       struct meter *meter)
 {
 	pcre2_match_context *context = pcre2_match_context_create(NULL);
@@ -151,14 +151,15 @@ static int run(const struct matcher *matcher, const uint32_t *text, size_t lengt
 	if (context && data) {
 		pcre2_set_callout(context, count_step, meter);
 		pcre2_set_heap_limit(context, HEAP_MAX_KIB);
-		r = pcre2_match(matcher->code, text, length, 0, 0, data, context);
+		r = pcre2_match(matcher->code, text, length, 0, options, data, context);
 	}
 	pcre2_match_data_free(data);
 	pcre2_match_context_free(context);
 	return r;
 }
 
-int matcher_search(const struct matcher *matcher, struct str text, size_t *work, bool *out_matches)
+static int match(const struct matcher *matcher, struct str text, uint32_t options, size_t *work,
+		 bool *out_matches)
 {
 	struct meter meter = {.step_cost = matcher->step_cost};
 	uint32_t characters[MATCHER_TEXT_MAX];
@@ -169,7 +170,7 @@ int matcher_search(const struct matcher *matcher, struct str text, size_t *work,
 		return MATCHER_UNDECIDED;
 	allowance = (length + 1) * FREE_WORK_PER_CHARACTER;
 	meter.limit = allowance + WORK_MAX - *work;
-	r = run(matcher, characters, length, &meter);
+	r = run(matcher, characters, length, options, &meter);
 	if (meter.spent > allowance)
 		*work += meter.spent - allowance;
 	if (r == PCRE2_ERROR_NOMEMORY)
@@ -178,4 +179,15 @@ int matcher_search(const struct matcher *matcher, struct str text, size_t *work,
 		return MATCHER_UNDECIDED;
 	*out_matches = r >= 0;
 	return 0;
+}
+
+int matcher_search(const struct matcher *matcher, struct str text, size_t *work, bool *out_matches)
+{
+	return match(matcher, text, 0, work, out_matches);
+}
+
+int matcher_match_whole(const struct matcher *matcher, struct str text, size_t *work,
+			bool *out_matches)
+{
+	return match(matcher, text, PCRE2_ANCHORED | PCRE2_ENDANCHORED, work, out_matches);
 }

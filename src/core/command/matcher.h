@@ -36,4 +36,8 @@ void matcher_fini(struct matcher *matcher);
  */
 int matcher_search(const struct matcher *matcher, struct str text, size_t *work, bool *out_matches);
 
+/* The same, but the pattern must match all of `text`. */
+int matcher_match_whole(const struct matcher *matcher, struct str text, size_t *work,
+			bool *out_matches);
+
 #endif

@@ -209,6 +209,9 @@ struct rule_inquiry {
 	const struct json_value *query; /* a string with a GraphQL document; or NULL */
 
 	const struct rule_command *command; /* or NULL; `get` is then derived from it */
+
+	/* Probe only: an empty result counts only if every searched value matches in full. */
+	const struct matcher *values; /* or NULL */
 };
 
 /* How to follow work that the upstream accepts now and finishes later. */

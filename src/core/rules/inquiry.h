@@ -49,6 +49,10 @@ struct inquiry_input {
 	size_t freed_count;
 	struct str (*id_of)(const struct action *action, const struct json_value *hit,
 			    struct arena *mem);
+
+	/* Whether an item of the result list is another business key's result; or NULL. */
+	bool (*is_other_result)(void *context, const struct json_value *item);
+	void *context;
 };
 
 /* Everything in it is constant or lives in the `mem` of inquiry_judge(). */

@@ -8,6 +8,7 @@
 
 #define OF_WRITE "; the write's Retry-After ends at "
 #define OF_PROBE "; the probe's Retry-After ends at "
+#define DOUBT	 "; the probe is inconclusive: "
 
 enum { TIME_LEN = 24, SUFFIX_LEN = sizeof(OF_WRITE) - 1 + TIME_LEN };
 
@@ -49,4 +50,24 @@ struct retry_after retry_after_read(struct str reason, int64_t now_ms)
 	if (until_ms - now_ms > INT64_C(2000) * RETRY_AFTER_LIMIT_S) /* the clock was set back */
 		until_ms = 0;
 	return (struct retry_after){until_ms, str_starts_with(suffix, STR(OF_PROBE))};
+}
+
+struct str probe_doubt_write(struct str reason, struct str why, struct arena *mem)
+{
+	struct str text;
+
+	reason.len -= suffix_of(reason).len;
+	reason.len = str_index(reason, STR(DOUBT));
+	if (!why.len)
+		return reason;
+	reason.len -= str_ends_with(reason, STR("."));
+	why.len -= str_ends_with(why, STR("."));
+	text = arena_printf(mem, "%.*s" DOUBT "%.*s", STR_ARG(reason), STR_ARG(why));
+	return text.at ? text : reason;
+}
+
+struct str probe_doubt_read(struct str reason)
+{
+	reason.len -= suffix_of(reason).len;
+	return str_from_index(reason, str_index(reason, STR(DOUBT)) + strlen(DOUBT));
 }

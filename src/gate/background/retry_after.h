@@ -21,4 +21,11 @@ int64_t retry_after_end_ms(const struct policy *policy, int seconds, int64_t now
 struct str retry_after_write(struct str reason, struct retry_after wait, struct arena *mem);
 struct retry_after retry_after_read(struct str reason, int64_t now_ms);
 
+/*
+ * Why the last probe after probe.settle was inconclusive. It stands in the reason before the wait,
+ * which writing it removes. An empty `why` removes an earlier one.
+ */
+struct str probe_doubt_write(struct str reason, struct str why, struct arena *mem);
+struct str probe_doubt_read(struct str reason);
+
 #endif

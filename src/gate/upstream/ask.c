@@ -210,9 +210,8 @@ static const struct json_value *stored_response(struct str headers, struct str b
 	return response_json(http_line_value(headers, STR("Content-Type")), body, mem, NULL);
 }
 
-/* Of a response or a hit, which may lack the response's envelope. Empty if it shows none. */
-static struct str result_id(const struct action *action, const struct json_value *result,
-			    struct arena *mem)
+struct str ask_result_id(const struct action *action, const struct json_value *result,
+			 struct arena *mem)
 {
 	struct str pointer = action->response.reference.len ? action->response.reference
 							    : action->opens_budget.id,
@@ -239,12 +238,13 @@ static bool list_freed(const struct ask *ask, struct inquiry_input *input)
 	for (const struct freed_result *it = first; it; it = it->next)
 		input->freed_count++;
 	input->freed_ids = ids = arena_alloc(ask->mem, input->freed_count * sizeof(*ids));
-	input->id_of = result_id;
+	input->id_of = ask_result_id;
 	for (const struct freed_result *it = first; ids && it; it = it->next) {
 		const struct json_value *response =
 			stored_response(it->headers, it->body, ask->mem);
 
-		*ids++ = response ? result_id(input->action, response, ask->mem) : it->reference;
+		*ids++ =
+			response ? ask_result_id(input->action, response, ask->mem) : it->reference;
 	}
 	return ids != NULL;
 }

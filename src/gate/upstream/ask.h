@@ -42,6 +42,7 @@ struct ask {
 	int64_t earliest_ms;	       /* see struct inquiry_input */
 	struct arena *mem;	       /* for what is found */
 	uint64_t account;	       /* see struct call */
+	struct other_results *others;  /* see background/other_results.h; or NULL */
 	void *owner;
 	void (*done)(struct ask *ask); /* once, never inside ask_start() */
 
@@ -132,6 +133,10 @@ enum inquiry_verdict ask_recover(struct ask *ask, struct str item, const struct 
 /* Parse a stored request of the policy's action. 0, or as fingerprint_of(). */
 int ask_read_request(const struct policy *policy, const struct store_request *request,
 		     struct arena *mem, struct fingerprint_command *out_reading);
+
+/* The ID of a response, or of a hit, which may lack its envelope. Empty if it shows none. */
+struct str ask_result_id(const struct action *action, const struct json_value *result,
+			 struct arena *mem);
 
 /* After `done`. Fine for a zeroed one. */
 void ask_fini(struct ask *ask);
