@@ -562,6 +562,8 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 		json_pair(json, "type", error_type(facts));
 		json_pair(json, "code", str_from(problem_kind(facts->problem)->slug));
 		json_pair(json, "message", buf_str(&message));
+		if (facts->is_version_2)
+			json_pair(json, "detail", buf_str(&message));
 		json_close_object(json);
 	}
 	buf_fini(&message);

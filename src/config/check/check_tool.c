@@ -100,6 +100,17 @@ static void reject(struct reading *reading, const struct action_draft *draft,
 	}
 }
 
+static void reject_rpc_errors(struct reading *reading, const struct action_draft *draft,
+			      const char *key, const struct rule_conditions *conditions)
+{
+	for (size_t i = 0; i < conditions->count; i++) {
+		if (conditions->items[i].rpc_error.len)
+			report_add(reading->report, draft_place(draft, key),
+				   "for a route, write {at: /error/message, contains: TEXT}",
+				   "`rpc_error` applies only to an action with tool");
+	}
+}
+
 /* Model APIs reject dots in tool names. */
 static int name_own_tool(struct arena *mem, struct action *action)
 {
@@ -210,6 +221,8 @@ int check_tool(struct reading *reading, struct action_draft *draft)
 						  action->without_token == WITHOUT_TOKEN_OBSERVE;
 	if (!draft_gives(draft, "tool")) {
 		reject(reading, draft, tool_only, "applies only to an action with tool");
+		reject_rpc_errors(reading, draft, "failed_when", &action->response.failed_when);
+		reject_rpc_errors(reading, draft, "unknown_when", &action->response.unknown_when);
 		return draft_gives(draft, "inbox") ? 0
 						   : name_own_tool(&reading->settings->mem, action);
 	}

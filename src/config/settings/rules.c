@@ -185,6 +185,9 @@ static int put_choices(struct reading *reading, const struct node *map,
 		report_add(reading->report, map->place,
 			   "give it only `at`, such as /content/0/text",
 			   "`tool_error` needs `at`, and cannot be combined with another test");
+	if (draft->json.at && draft->header.len)
+		report_add(reading->report, map->place, "name the string with `at`",
+			   "`json` cannot be combined with `header`");
 	if (draft->is) {
 		draft->in.values =
 			arena_alloc(&reading->settings->mem, sizeof(const struct json_value *));
@@ -200,6 +203,8 @@ static int put_choices(struct reading *reading, const struct node *map,
 	if (values_resolve(reading, node_at(map, draft->is ? "is" : "in"), NULL, &draft->in) != 0)
 		return FAIL_MEMORY;
 	condition->pointer = draft->at;
+	condition->inner = draft->json;
+	condition->rpc_error = draft->rpc_error;
 	condition->is_tool_error = draft->tool_error.len > 0;
 	condition->contains = condition->is_tool_error ? draft->tool_error : draft->contains;
 	condition->choices = draft->in.values;
@@ -215,6 +220,7 @@ static int put_head(struct reading *reading, const struct node *map,
 	const struct node *header = node_key(map, STR("header"));
 	const struct node *either = status ? status : header;
 	bool is_success = strcmp(reading->conditions, "succeeded_when") == 0;
+	bool stands_alone = (is_success && status) || node_at(map, "rpc_error");
 	uint64_t *statuses;
 
 	if (either && !is_success && strcmp(reading->conditions, "not_sent_when") != 0)
@@ -227,7 +233,7 @@ static int put_head(struct reading *reading, const struct node *map,
 		report_add(reading->report, header->place, "add one, such as status: 403",
 			   "a condition on a header needs a status, because a success may have "
 			   "the header too");
-	else if (!header && !node_key(map, STR("at")) && !(is_success && status && map->count == 1))
+	else if (!header && !node_key(map, STR("at")) && !(stands_alone && map->count == 1))
 		report_add(reading->report, map->place, "add a JSON pointer, such as at: /status",
 			   "the condition has no `at`");
 	condition->header = draft->header;
@@ -273,7 +279,13 @@ static int read_conditions(struct reading *reading, const struct setting *settin
 	for (struct node *item = list->first; r == 0 && item; item = item->next) {
 		if (item->is_refused)
 			continue;
-		if (item->kind == NODE_MAP)
+		if (node_at(item, "rpc_error") &&
+		    strcmp(setting->name, ACTION_PREFIX "failed_when") != 0 &&
+		    strcmp(setting->name, ACTION_PREFIX "unknown_when") != 0)
+			value_report(reading, setting, item->place,
+				     "move it to failed_when or unknown_when in the tool's action",
+				     "cannot have `rpc_error`");
+		else if (item->kind == NODE_MAP)
 			r = read_condition(reading, item, &conditions[member->count++]);
 		else
 			value_report(reading, setting, item->place,

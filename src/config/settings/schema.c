@@ -369,7 +369,8 @@ static void write_keys(struct json_writer *json, const char *section)
 		json_raw(json, STR("[{\"required\":[\"by\"]},{\"required\":[\"per\"]}]"));
 	} else if (strcmp(section, "actions.*.failed_when.*") == 0) {
 		json_name(json, "anyOf");
-		json_raw(json, STR("[{\"required\":[\"at\"]},{\"required\":[\"status\"]}]"));
+		json_raw(json, STR("[{\"required\":[\"at\"]},{\"required\":[\"status\"]},"
+				   "{\"required\":[\"rpc_error\"]}]"));
 	} else if (!may_be_partial(str_from(section))) {
 		write_required(json, str_from(section));
 	}

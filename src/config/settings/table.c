@@ -405,6 +405,15 @@ static const struct setting general_rows[] = {
 		 "problem documents. With `transparent`, a duplicate waits for the first result, "
 		 "an unsent request never gets a 2xx, and upstream errors are relayed. `auto` is "
 		 "transparent for recognised vendor SDKs and native otherwise."},
+	{.name = "error_format",
+	 .kind = KIND_CHOICE,
+	 .at = IN(error_format),
+	 .range = "problem | json",
+	 .example = "json",
+	 .needs_version_2 = true,
+	 .help = "With `json`, the gateway's errors are sent as application/json unless Accept "
+		 "names application/problem+json. Some SDKs show their text only then. The body "
+		 "is the same. Defaults to `problem`."},
 	{.name = "statuses.not_sent",
 	 .kind = KIND_STATUSES,
 	 .at = IN(statuses.not_sent),

@@ -151,6 +151,21 @@ const struct setting setting_matching_rows[] = {
 	 .help = "Match if an MCP tool's result has isError, and the first 1 KiB of its text "
 		 "at `at` fits this glob. Unlike `contains`, it never matches a success that "
 		 "quotes the text."},
+	{.name = CONDITION_PREFIX "json",
+	 .kind = KIND_ANSWER,
+	 .at = IN_CONDITION(json),
+	 .example = "/id",
+	 .needs_version_2 = true,
+	 .help = "Reads the string at `at` as JSON, and tests the value at this pointer in it, as "
+		 "in {at: /content/0/text, json: /id}."},
+	{.name = CONDITION_PREFIX "rpc_error",
+	 .kind = KIND_TEXT,
+	 .at = IN_CONDITION(rpc_error),
+	 .example = "\"*Too Many Requests*\"",
+	 .needs_version_2 = true,
+	 .help = "Only in a tool's failed_when and unknown_when: match a JSON-RPC error if the "
+		 "first 1 KiB of its message fits this glob. `at` is then optional, and points "
+		 "into the error, as /code does."},
 };
 const size_t setting_matching_row_count =
 	sizeof(setting_matching_rows) / sizeof(setting_matching_rows[0]);

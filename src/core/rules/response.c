@@ -21,7 +21,16 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-enum { TOOL_ERROR_MAX = 1024 };
+enum { TOOL_ERROR_MAX = 1024, TREE_FIXED_MEMORY = 64 * 1024, TREE_FACTOR = 64 };
+
+struct evaluation {
+	bool holds, is_undecidable;
+	bool has_value; /* the condition's pointer leads to one */
+	bool has_code;	/* which is a string or a number */
+};
+
+static struct evaluation evaluate(const struct rule_condition *condition,
+				  const struct json_value *value);
 
 static bool has_conditions(const struct rule_response *response)
 {
@@ -202,8 +211,7 @@ static bool zero_means_success(struct str pointer)
 	return true;
 }
 
-bool condition_is_undecidable(const struct rule_condition *condition,
-			      const struct json_value *value)
+static bool is_undecidable(const struct rule_condition *condition, const struct json_value *value)
 {
 	const struct json_value *found = json_at(value, condition->pointer);
 
@@ -251,11 +259,11 @@ static void read_success(const struct rule_conditions *conditions, const struct 
 
 	for (size_t i = 0; i < conditions->count; i++) {
 		const struct rule_condition *condition = &conditions->items[i];
+		const struct evaluation result = evaluate(condition, value);
 
-		if (!condition->pointer.at || !json_at(value, condition->pointer))
+		if (!condition->pointer.at || !result.has_value)
 			continue;
-		if (condition_holds(condition, value) &&
-		    !condition_is_undecidable(condition, value))
+		if (result.holds && !result.is_undecidable)
 			facts->confirms |= UINT32_C(1) << i;
 		else
 			contradicted++;
@@ -277,18 +285,14 @@ void response_read_value(const struct action *action, const struct json_value *v
 		facts.budget_id = text_at(value, action->opens_budget.id, mem);
 	for (size_t i = 0; i < response->failed_when.count; i++) {
 		const struct rule_condition *condition = &response->failed_when.items[i];
-		enum json_type type;
+		const struct evaluation result = evaluate(condition, value);
 
-		if (condition_is_undecidable(condition, value)) {
-			facts.is_unclear = true;
+		facts.is_unclear |= result.is_undecidable;
+		if (result.is_undecidable || !result.holds)
 			continue;
-		}
-		if (!condition_holds(condition, value))
-			continue;
-		type = json_at(value, condition->pointer)->type;
 		facts.has_failed = true;
-		facts.names_failure |= (condition->choice_count || condition->contains.len) &&
-				       (type == JSON_STRING || type == JSON_NUMBER);
+		facts.names_failure |=
+			(condition->choice_count || condition->contains.len) && result.has_code;
 	}
 	if (action->job.is_declared)
 		read_job(&action->job, value, mem, &facts);
@@ -315,16 +319,22 @@ bool response_is_set(const struct json_value *value)
 	}
 }
 
-static bool is_tool_error(const struct json_value *result, struct str text, const char *glob)
+static bool fits_glob(struct str text, const char *glob)
 {
-	const struct json_value *flag = json_member(result, STR("isError"));
 	char start[TOOL_ERROR_MAX + 1];
 
 	snprintf(start, sizeof(start), "%.*s", STR_ARG(str_cut(text, TOOL_ERROR_MAX)));
-	return flag && flag->type == JSON_TRUE && fnmatch(glob, start, 0) == 0;
+	return fnmatch(glob, start, 0) == 0;
 }
 
-bool condition_holds(const struct rule_condition *condition, const struct json_value *value)
+static bool is_tool_error(const struct json_value *result, struct str text, const char *glob)
+{
+	const struct json_value *flag = json_member(result, STR("isError"));
+
+	return flag && flag->type == JSON_TRUE && fits_glob(text, glob);
+}
+
+static bool holds(const struct rule_condition *condition, const struct json_value *value)
 {
 	const struct json_value *found = value ? json_at(value, condition->pointer) : NULL;
 
@@ -343,6 +353,87 @@ bool condition_holds(const struct rule_condition *condition, const struct json_v
 			return true;
 	}
 	return false;
+}
+
+static struct evaluation evaluate_value(const struct rule_condition *condition,
+					const struct json_value *value)
+{
+	const struct json_value *found = json_at(value, condition->pointer);
+
+	return (struct evaluation){
+		.holds = holds(condition, value),
+		.is_undecidable = is_undecidable(condition, value),
+		.has_value = found != NULL,
+		.has_code = found && (found->type == JSON_STRING || found->type == JSON_NUMBER),
+	};
+}
+
+/* Prose matches nothing, but an object that is cut short might have. */
+static struct evaluation evaluate_text(const struct rule_condition *condition,
+				       const struct json_value *value)
+{
+	const struct json_value *text = json_at(value, condition->pointer), *document;
+	struct str source = json_str_at(value, condition->pointer);
+	struct rule_condition inner = *condition;
+	struct evaluation result = {0};
+	struct arena tree;
+
+	inner.pointer = condition->inner;
+	arena_init(&tree, TREE_FIXED_MEMORY + TREE_FACTOR * source.len);
+	/* A probe's hit has no text, and is presented as structured content. */
+	document = text || json_member(value, STR("content"))
+			   ? response_json(STR(""), source, &tree, NULL)
+			   : json_member(value, STR("structuredContent"));
+	if (document)
+		result = evaluate_value(&inner, document);
+	else
+		result.is_undecidable = str_starts_with(content_of(source), STR("{"));
+	result.is_undecidable |=
+		json_is_uncertain_at(value, condition->pointer) && !is_repaired_text(text);
+	arena_fini(&tree);
+	return result;
+}
+
+static struct evaluation evaluate(const struct rule_condition *condition,
+				  const struct json_value *value)
+{
+	if (!value || condition->rpc_error.len)
+		return (struct evaluation){0};
+	return condition->inner.at ? evaluate_text(condition, value)
+				   : evaluate_value(condition, value);
+}
+
+bool condition_holds(const struct rule_condition *condition, const struct json_value *value)
+{
+	return evaluate(condition, value).holds;
+}
+
+bool condition_is_undecidable(const struct rule_condition *condition,
+			      const struct json_value *value)
+{
+	return evaluate(condition, value).is_undecidable;
+}
+
+bool conditions_match_rpc_error(const struct rule_conditions *conditions, struct str error)
+{
+	const struct json_value *value;
+	bool matches = false;
+	struct arena tree;
+
+	arena_init(&tree, TREE_FIXED_MEMORY + TREE_FACTOR * error.len);
+	value = response_json(STR(""), error, &tree, NULL);
+	for (size_t i = 0; value && i < conditions->count; i++) {
+		struct rule_condition rest = conditions->items[i];
+
+		if (!rest.rpc_error.len || json_is_uncertain_at(value, STR("/message")) ||
+		    !fits_glob(json_member_str(value, "message"), rest.rpc_error.at))
+			continue;
+		rest.rpc_error = STR("");
+		matches |= !rest.pointer.at || (condition_holds(&rest, value) &&
+						!condition_is_undecidable(&rest, value));
+	}
+	arena_fini(&tree);
+	return matches;
 }
 
 bool response_denies_success(const struct json_value *response)

@@ -12,6 +12,12 @@
 /* A refusal must stay cheap, above all that of a body that is too large. */
 enum { DETECTION_MEMORY = 8 * 1024 * 1024 };
 
+void problem_apply_settings(const struct settings *settings, struct problem_facts *facts)
+{
+	facts->is_version_2 = settings_is_version_2(settings);
+	facts->prefers_json = settings->error_format == SETTINGS_ERRORS_JSON;
+}
+
 void problem_detect_protocol(const struct settings *settings, struct exchange *exchange,
 			     struct problem_facts *facts)
 {
@@ -19,6 +25,7 @@ void problem_detect_protocol(const struct settings *settings, struct exchange *e
 	struct arena mem;
 	struct str body = exchange->body_text, unused;
 
+	problem_apply_settings(settings, facts);
 	if (!str_equal(exchange->request.method, STR("POST")) &&
 	    !query_find(exchange->request.parts.query, STR("query"), &unused))
 		return;

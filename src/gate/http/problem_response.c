@@ -3,6 +3,7 @@
  * format the client can parse, and tells SDKs whether an automatic retry can help.
  */
 #include "base/shell_word.h"
+#include "core/text.h"
 #include "gate/caller/sdk.h"
 #include "gate/headers.h"
 #include "gate/http/problem_format.h"
@@ -157,7 +158,10 @@ void problem_answer(struct exchange *exchange, const struct problem_facts *facts
 		if (problem_status(facts) < 400)
 			shown.status = 409;
 	}
-	if (facts->needs_plain_json)
+	if (facts->needs_plain_json ||
+	    (facts->prefers_json && format == &problem_format_native &&
+	     !text_contains_nocase(headers_value(&exchange->request, STR("Accept")),
+				   STR("problem+json"))))
 		format = &protocol_error;
 	shown.is_for_sdk = facts->summary && shows_only_message(&exchange->request);
 	write_headers(&headers, &shown, format);

@@ -10,6 +10,7 @@
 #include "gate/headers.h"
 #include "gate/http/cors.h"
 #include "gate/http/links.h"
+#include "gate/http/problem_protocol.h"
 #include "gate/policy.h"
 #include "gate/problem.h"
 #include "gate/query.h"
@@ -423,9 +424,15 @@ void status_begin(struct worker *worker, struct exchange *exchange)
 void status_refuse_with(struct worker *worker, struct exchange *exchange,
 			const struct problem_facts *facts)
 {
+	struct problem_facts shown = *facts;
+	struct inquiry *inquiry;
+
 	intercepted_reject(exchange, facts);
-	if (inquiry_new(worker, exchange))
-		problem_answer(exchange, facts, STR(""), &worker->metrics);
+	inquiry = inquiry_new(worker, exchange);
+	if (!inquiry)
+		return;
+	problem_apply_settings(inquiry->generation->settings, &shown);
+	problem_answer(exchange, &shown, STR(""), &worker->metrics);
 }
 
 void status_refuse(struct worker *worker, struct exchange *exchange, enum problem problem)

@@ -319,13 +319,30 @@ static bool leaves_doubt(const struct forward *forward, bool has_key)
 	       (forward->status == MCP_STORED_RPC_ERROR && (action || has_key));
 }
 
+/* Applies the conditions with `rpc_error`, and returns whether they declare a failure. */
+static bool classify_rpc_error(struct forward *forward)
+{
+	const struct action *action = forward->policy->action;
+	struct str error = buf_str(&forward->answer_body);
+
+	if (!action || forward->is_over ||
+	    (forward->status != MCP_STORED_RPC_ERROR && forward->status != MCP_STORED_REJECTION))
+		return false;
+	forward->facts.is_unknown |=
+		conditions_match_rpc_error(&action->response.unknown_when, error);
+	if (!conditions_match_rpc_error(&action->response.failed_when, error))
+		return false;
+	forward->facts.has_failed = true;
+	return true;
+}
+
 void mcp_classify(struct forward *forward)
 {
 	struct str named = http_line_value(forward->headers, STR(MCP_NAMED_HEADER));
 	bool has_failed = named.len && !forward->is_over && forward->status != MCP_STORED_UNCLEAR &&
 			  mcp_named_has_failed(buf_str(&forward->answer_body));
-	bool is_unclear =
-		!has_failed && leaves_doubt(forward, mcp_named_lines_have_key(forward->headers));
+	bool is_unclear = !classify_rpc_error(forward) && !has_failed &&
+			  leaves_doubt(forward, mcp_named_lines_have_key(forward->headers));
 
 	forward->invites_retry = forward->status == MCP_STORED_SIGN_IN;
 	if (forward->status == MCP_STORED_RESULT && !forward->facts.has_failed && !has_failed)

@@ -141,6 +141,8 @@ for name, code, result in ('not_sent', 500, 'queued'), ('unknown', 400, 'unknown
 for name, result in ('failed', 'failed'), ('unknown', 'unknown'), ('exists', 'failed'), ('not_sent', 'queued'):
     action(f'{name}_when', CONDITION, {}, *DECLINED, gives=result)
 action('succeeded_when', CONDITION, {}, says=VERSION_2)
+for name, value in ('json', '/id'), ('rpc_error', 'Busy*'):
+    action(f'failed_when.*.{name}', value, {'failed_when': CONDITION}, says=VERSION_2)
 for name, value, other in ('at', '/state', '/other'), ('is', 'declined', 'no'), ('in', ['declined'], ['no']), \
                           ('contains', 'clin', 'no'):
     action(f'failed_when.*.{name}', value, {'failed_when': CONDITION}, *DECLINED, gives='failed', other=other)

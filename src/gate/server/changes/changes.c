@@ -242,10 +242,33 @@ static int make_pass(struct load *load, char *why, size_t why_size)
 	return load->index.revision == revision ? give_definitions(load) : STORE_LOST;
 }
 
+static bool has_condition_after_0_7(const struct rule_response *rules)
+{
+	const struct rule_conditions lists[] = {rules->failed_when, rules->unknown_when,
+						rules->exists_when, rules->not_sent_when,
+						rules->succeeded_when};
+
+	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+		for (size_t j = 0; j < lists[i].count; j++) {
+			if (lists[i].items[j].inner.at || lists[i].items[j].rpc_error.len)
+				return true;
+		}
+	}
+	return false;
+}
+
 /* A setting that release 0.7.0 does not have; or NULL. */
 static const char *find_setting_after_0_7(const struct settings *settings)
 {
+	if (settings->error_format == SETTINGS_ERRORS_JSON)
+		return "error_format: json";
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		if (has_condition_after_0_7(&settings->upstreams[i].errors))
+			return "`json` in a condition";
+	}
 	for (size_t i = 0; i < settings->action_count; i++) {
+		if (has_condition_after_0_7(&settings->actions[i].response))
+			return "`json` or `rpc_error` in a condition";
 		if (rule_is_by_idempotency_key(&settings->actions[i].unique))
 			return "the idempotency key in unique.by";
 		if (settings->actions[i].downstream_key.from == KEY_FROM_CLIENT)
