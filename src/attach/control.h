@@ -131,6 +131,7 @@ struct attach_hello {
 
 	/* Protocol 6 */
 	struct attach_sources sources;
+	char own_run[RUN_ID_SIZE]; /* of a wrapper that intercepts its server; or empty */
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

@@ -14,6 +14,7 @@ struct hub_report {
 	struct list link;
 	struct str run;
 	struct run_report *report;
+	struct run_counters *counters;
 	struct task_history *history;
 	struct task_scans *scans; /* NULL unless its task has a secret */
 };

@@ -117,7 +117,7 @@ enum report_kind {
 	REPORT_TASK_UNNAMED,
 	REPORT_WITHHELD,
 
-	REPORT_UNAPPROVED, /* this and the next: one item for each operation of a remote run */
+	REPORT_UNAPPROVED, /* this and the next: one item for each operation */
 	REPORT_DECIDED,
 
 	REPORT_SPLIT_KEY, /* see named_split; one item for each place */
@@ -133,6 +133,12 @@ enum report_kind {
 	REPORT_UNDONE, /* counts only once the run has ended */
 	REPORT_OVERTAKEN,
 	REPORT_DELETED,
+
+	REPORT_UNDECLARED,	/* sent again unchanged; one item for each route or tool */
+	REPORT_CONTENT_REPEAT,	/* replayed under `for`; one item for each action */
+	REPORT_FOLLOWS_UNKNOWN, /* this and the next: one item for each operation */
+	REPORT_FAILED,
+	REPORT_LOCAL_RECORDS, /* a wrapper under --gateway; the run's process adds it */
 
 	REPORT_KINDS,
 };
@@ -290,7 +296,17 @@ enum report_kind run_report_settle(struct run_report *report, const struct opera
 /* Any thread or process. Whether no client has the result of some write to this place's host. */
 bool run_report_has_undelivered(const struct run_report *report, const char *host);
 
-/* The next operation that is listed as unknown. False at the end, which resets `*position`. */
+/* The item that says where an operation stands; or NULL. */
+const struct report_item *run_report_find(const struct run_report *report,
+					  const struct operation_id *id);
+
+/* Any thread or process. The number of items of this kind. */
+size_t run_report_count(const struct run_report *report, enum report_kind kind);
+
+/*
+ * The next operation that is listed as unknown or for its approval, and so can end without a
+ * request. False at the end, which resets `*position`.
+ */
 bool run_report_next_unknown(const struct run_report *report, size_t *position,
 			     struct operation_id *out);
 

@@ -79,7 +79,13 @@ struct run_shared {
 ATTACH_ASSERT_SIZE_1(RUN_SHARED_SIZE_1, 235560);
 
 /* A query comes with a socket of the run's instead of a client's, for a `struct run_answer`. */
-enum run_purpose { RUN_SERVE, RUN_ASK_SETTINGS, RUN_ASK_PORT, RUN_ASK_HANDSHAKE };
+enum run_purpose {
+	RUN_SERVE,
+	RUN_ASK_SETTINGS,
+	RUN_ASK_PORT,
+	RUN_ASK_HANDSHAKE,
+	RUN_ASK_REPORT, /* protocol 6: the socket closes once the report agrees with the store */
+};
 
 enum { RUN_CHECK_MS = 10000 };
 

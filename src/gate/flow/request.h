@@ -180,6 +180,9 @@ struct request {
 	/* step_75_recover */
 	enum { RECOVER_BEGINS, RECOVER_PROBES, RECOVER_READS } recover_phase;
 
+	/* How a run's summary counts it while it waits; see gate/report/open_writes.h. */
+	enum { COUNTED_IN_FLIGHT, COUNTED_ANSWERED, COUNTED_FAILED, COUNTED_HELD } counted;
+
 	/* step_80_answer */
 	struct review *review;	 /* see face.review; or NULL */
 	bool recovers_itself;	 /* its version 2 write is unknown, but needs no operator */
