@@ -14,6 +14,7 @@
 #include "core/rules/evidence.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 #include <time.h>
 
 enum {
@@ -155,9 +156,14 @@ static void note_field(struct dating *dating, struct str parent, const struct js
 	if (!read_instant(&name, member->value, dating->mem, &at) ||
 	    evidence_contains(input->request, member->value, dating->mem))
 		return;
-	/* Only its date rules out the result of a forgotten write. */
-	if (input->retention_ms && input->retention_ms / 2 < skew_ms)
-		skew_ms = input->retention_ms / 2;
+	/* Only its date rules out the result of a forgotten write, so limit both allowances. */
+	if (input->retention_ms) {
+		int64_t allowance_ms = input->retention_ms / 2;
+
+		skew_ms = MIN(skew_ms, allowance_ms);
+		if (at.latest_ms - at.earliest_ms == MINUTE_MS)
+			at.latest_ms = at.earliest_ms + MIN(MINUTE_MS, allowance_ms - skew_ms);
+	}
 	dating->has_creation |= is_creation;
 	if (at.latest_ms + skew_ms < input->sent_ms + input->clock_offset_ms) {
 		struct str *before = is_creation ? &dating->created_before : &dating->other_before;

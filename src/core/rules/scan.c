@@ -117,11 +117,13 @@ static bool is_from_attempts(const struct page *page, const struct json_value *i
 						  : page->sent_ms - page->rule->margin_ms;
 	int64_t until_ms = input->landed_ms + page->rule->margin_ms +
 			   (input->clock_offset_ms > 0 ? input->clock_offset_ms : 0);
+	struct inquiry_input lenient = *input;
 	struct instant created;
 	struct str unused;
 
+	lenient.retention_ms = 0; /* an older item counts towards absence, so allow in full */
 	if (!time_at(page, item, page->rule->created, &created))
-		return !hit_is_older(input, item, page->scratch, &unused);
+		return !hit_is_older(&lenient, item, page->scratch, &unused);
 	return created.latest_ms >= from_ms && created.earliest_ms <= until_ms;
 }
 
