@@ -254,20 +254,21 @@ void command_start_for(struct str operation, enum option kind, int value)
 	later(command, 0, begin);
 }
 
-/* Another caller is not told which operation blocks it, but the operator knows. */
+/* Another caller is not told which operation blocks it, so the operator tries each in turn. */
 static struct str operation_of(const struct submission *cause)
 {
-	bool is_blocked =
-		has_problem(cause, "write-blocked") || has_problem(cause, "approval-denied");
-	struct str operation = cause->operation;
+	const struct submission *blocking[REQUESTS_MAX];
+	int total = 0;
 
+	if (cause->operation.len ||
+	    !(has_problem(cause, "write-blocked") || has_problem(cause, "approval-denied")))
+		return cause->operation;
 	for_each_submission (each) {
-		if (is_blocked && !cause->operation.len &&
-		    (each->blocked.is_sent || each->denied.is_sent) && contract.has_rules &&
-		    !each->freed.confirmed && has_same_key(each, cause, POSSIBLY))
-			operation = each->examined;
+		if ((each->blocked.is_sent || each->denied.is_sent) && !each->freed.confirmed &&
+		    has_same_key(each, cause, POSSIBLY))
+			blocking[total++] = each;
 	}
-	return operation;
+	return total ? blocking[cause->client->tries % total]->examined : cause->operation;
 }
 
 void command_start(const struct submission *cause, enum option kind, int value)

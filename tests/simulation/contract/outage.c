@@ -121,6 +121,29 @@ bool is_paused(const struct submission *request)
 	return has_problem(request, "not-sent") && names(request, "paused");
 }
 
+static bool may_have_failed_twice(const struct submission *write)
+{
+	int total = 0;
+
+	for_each_submission (each)
+		total += each->client == write->client ? each->arrivals : 0;
+	return total >= 2 && is_affected(write);
+}
+
+/* Two credentials of one account are two callers. They pause their one action, or the upstream. */
+static bool may_have_widened(const struct submission *request)
+{
+	for_each_submission (a) {
+		for_each_submission (b) {
+			if (a->user != b->user &&
+			    (a->action != b->action || a->action == request->action) &&
+			    may_have_failed_twice(a) && may_have_failed_twice(b))
+				return true;
+		}
+	}
+	return false;
+}
+
 void outage_check_pause(const struct submission *request)
 {
 	count("pause: refuses a write");
@@ -129,7 +152,7 @@ void outage_check_pause(const struct submission *request)
 	else if (request->status && (request->status != 503 || !request->retry_after_s))
 		violate(needless, STR("the response is no 503 with Retry-After"));
 	else if (contract.has_queues && !is_streak_known(request) &&
-		 (!contract.outage_cause || !is_affected(request)))
+		 (!contract.outage_cause || !(is_affected(request) || may_have_widened(request))))
 		violate(needless, STR("its route, account and item have not failed"));
 	else if (is_streak_known(request) && !is_pause_due())
 		violate(needless, STR("fewer than three writes in a row have failed"));
