@@ -51,7 +51,7 @@ struct run_shared {
 	bool observes;
 	struct egress egress;
 	struct run_target targets[RUN_TARGETS_MAX];
-	size_t target_count;
+	atomic_size_t target_count; /* with --gateway, it grows while other threads read */
 
 	/* The first gateway also appends its configured hosts to the targets. */
 	bool has_attached;
