@@ -373,6 +373,7 @@ void trial_moved(struct store_command *command)
 	if (command->result == STORE_REUSED) {
 		arena_fini(&trial->move_mem);
 		trial->why = trial->ask.why = "the probe's result may belong to another operation";
+		trial->ask.verdict = INQUIRY_DOUBT;
 		doubt(trial);
 		return;
 	}
@@ -599,6 +600,19 @@ static void judge(struct trial *trial)
 	unreachable("an inquiry ends one of three ways");
 }
 
+/* Why a probe that began after probe.settle decided nothing; otherwise empty. */
+static struct str settled_doubt(const struct trial *trial)
+{
+	const struct plan_facts facts = facts_of(trial);
+	int64_t unused;
+
+	if (!trial->asked_ms || trial->ask.verdict != INQUIRY_DOUBT || trial->ask.had_no_turn ||
+	    trial->throttled_ms || trial->found.operation.job.accepted_ms ||
+	    !plan_absence_counts(&facts, trial->asked_ms, &unused))
+		return STR("");
+	return inquiry_public_reason(str_from(trial->ask.why));
+}
+
 void trial_postpone(struct trial *trial, int64_t next_ms)
 {
 	struct store_command *command = trial_command(trial, STORE_POSTPONE, trial_moved);
@@ -608,7 +622,8 @@ void trial_postpone(struct trial *trial, int64_t next_ms)
 					    : MAX(next_ms, trial->throttled_ms);
 	if (trial->throttled_ms || (trial->outcome && policy_is_declared_write(&trial->policy)))
 		command->operation.reason = retry_after_write(
-			trial->found.operation.reason,
+			probe_doubt_write(trial->found.operation.reason, settled_doubt(trial),
+					  &trial->move_mem),
 			(struct retry_after){trial->throttled_ms, true}, &trial->move_mem);
 	trial_submit(trial);
 }

@@ -139,9 +139,10 @@ void relay_upstream_error(struct request *request)
 		return;
 	request->result.problem.problem = PROBLEM_NONE;
 	request->result.status = error.status;
-	request->result.headers = request->recovers_itself && !is_own_attempt(request)
-					  ? with_time_left(request, error.headers)
-					  : error.headers;
+	request->result.headers =
+		(request->recovers_itself || request->probe_doubt.len) && !is_own_attempt(request)
+			? with_time_left(request, error.headers)
+			: error.headers;
 	request->result.body = error.body;
 	request->relays_own_attempt = is_own_attempt(request);
 }

@@ -226,14 +226,22 @@ static enum step await_recovery(struct request *request, enum problem problem)
 	aged.updated_ms -=
 		tap_skipped_ms(request->worker->gate->tap, request->policy.action, &write->id);
 	left_ms = plan_time_left_ms(&request->policy, &aged, now_ms);
+	request->probe_doubt = probe_doubt_read(write->reason);
 	/* After a crash, a write is due even if nothing can recover it. */
-	if (step_wait_is_wished(request) && can_find_out(request) && write->due_ms &&
+	if (!request->probe_doubt.len && step_wait_is_wished(request) && can_find_out(request) &&
+	    write->due_ms &&
 	    write->due_ms - now_ms < request->wait_until_ms - request->loop->now_ms)
 		return STEP_WAIT;
 	open_problem(request, OUTCOME_UNKNOWN,
 		     request->is_maker ? PROBLEM_OUTCOME_UNKNOWN_NOW : problem);
-	request->recovers_itself = left_ms >= 0;
-	if (request->recovers_itself)
+	request->recovers_itself = left_ms >= 0 && !request->probe_doubt.len;
+	if (request->probe_doubt.len)
+		request->result.problem.detail =
+			arena_printf(request->mem,
+				     "The probe is inconclusive: %.*s. Each retry runs it again.",
+				     STR_ARG(request->probe_doubt))
+				.at;
+	if (left_ms >= 0)
 		request->result.problem.after_s = left_ms ? (int)((left_ms + 999) / 1000) : 1;
 	return STEP_ANSWER;
 }
