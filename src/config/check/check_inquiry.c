@@ -412,6 +412,17 @@ static void check_times(const struct asking *asking)
 			 "is too long: probing would stop before an absent result counts");
 }
 
+static void check_values(const struct asking *asking)
+{
+	asking->inquiry->values = asking->draft->rules.probe_values.pattern;
+	if (asking->inquiry->values && asking->inquiry->command &&
+	    !draft_gives(asking->draft, "unique.by"))
+		complain(
+			asking, "values",
+			"remove it, and let the program fail for a value that it cannot search for",
+			"checks a command's values of unique.by, but the action has none");
+}
+
 void check_inquiry(struct reading *reading, struct action_draft *draft, const char *name)
 {
 	bool is_probe = strcmp(name, "probe") == 0;
@@ -434,8 +445,10 @@ void check_inquiry(struct reading *reading, struct action_draft *draft, const ch
 			   "add the business key, as in unique: {by: [invoice_id]}",
 			   "lookup requires unique, or two concurrent requests could both find "
 			   "nothing and both be sent");
-	if (is_probe)
+	if (is_probe) {
 		check_scan(reading, draft);
+		check_values(&asking);
+	}
 	if (!asking.inquiry->command)
 		check_get(&asking, asking.inquiry->get);
 	check_preferred(asking);

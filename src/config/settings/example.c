@@ -480,6 +480,7 @@ static const struct example_line version_2_lines[] = {
 	{2, "unique: {by: [invoice_id]}", NULL},
 	{2, "probe:", NULL},
 	{3, "command: [sh, find-payout.sh]", ACTION_PREFIX "probe.command"},
+	{3, "values: '[A-Z0-9-]{1,64}'", ACTION_PREFIX "probe.values"},
 	{0, "mcp_servers:", NULL},
 	{1, "mail:", NULL},
 	{2, "same_user: true", SERVER_PREFIX "same_user"},

@@ -243,3 +243,8 @@ bool harmless_field(struct str name, const struct json_value *value,
 	return is_harmless_scalar(&words, value, context) ||
 	       (context->is_metadata && is_echo(name, value, context));
 }
+
+bool harmless_is_page_size(const struct words *name)
+{
+	return words_are(page_size_names, name);
+}

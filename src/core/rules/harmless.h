@@ -24,4 +24,6 @@ bool harmless_container(const struct words *name);
 /* Whether a sentence only reports success or an empty result. */
 bool harmless_message(struct str text);
 
+bool harmless_is_page_size(const struct words *name);
+
 #endif

@@ -28,6 +28,7 @@ struct judging {
 	struct arena *mem;
 	size_t failures; /* hits skipped because they are earlier failures, or freed */
 	size_t freed;
+	size_t dropped;			/* hits that are results of other business keys */
 	const struct json_value *value; /* NULL: it is not JSON, or cannot be read */
 	struct inquiry_result result;
 };
@@ -208,12 +209,37 @@ static bool is_partial(struct judging *judging, size_t seen)
 	return kind != PARTIAL_NONE;
 }
 
+static bool is_in_business_key(const struct action *action, struct str field)
+{
+	for (size_t i = 0; action->contract == CONTRACT_BUSINESS_KEY && i < action->unique.count;
+	     i++) {
+		struct str part = action->unique.by[i].pointer;
+
+		if (part.len && str_starts_with(field, part) &&
+		    (field.len == part.len || field.at[part.len] == '/'))
+			return true;
+	}
+	return false;
+}
+
+/* The loader rejects server_assigned for a part of `by`. */
+static const char *contradiction_advice(const struct judging *judging, struct str field)
+{
+	if (!is_in_business_key(judging->input->action, field))
+		return ". If the upstream changes that field, mark it server_assigned.";
+	if (judging->inquiry->values || is_lookup(judging))
+		return ", which is in the business key. It may be another record, or this write "
+		       "with a value that the API changed. Use an exact search.";
+	return ", which is in the business key. Use an exact search, or set probe.values, so that "
+	       "the stored results of other keys are dropped.";
+}
+
 static enum sight rejected(struct judging *judging, struct evidence evidence)
 {
 	switch (evidence.kind) {
 	case EVIDENCE_CONTRADICTS:
 		return blurred_at(judging, "The result contradicts the request in", evidence.field,
-				  ". If the upstream changes that field, mark it server_assigned.");
+				  contradiction_advice(judging, evidence.field));
 	case EVIDENCE_OLDER:
 		return blurred_at(judging,
 				  "The result is older than the first attempt, according to",
@@ -274,6 +300,25 @@ static struct evidence evidence_for(struct judging *judging, const struct json_v
 	return evidence_of(judging->inquiry, judging->input, hit, list != NULL, judging->mem);
 }
 
+/* Every hit was dropped. That is like an empty result if the list is complete. */
+static enum sight only_others(struct judging *judging)
+{
+	static const uint64_t none[STATUS_WORDS];
+	const struct rule_inquiry *inquiry = judging->inquiry;
+	struct str size;
+
+	if (inquiry->command || memcmp(inquiry->absent, none, sizeof(none)) == 0)
+		return blurred(judging, "The search returned only results of other business keys, "
+					"which counts only for a probe with `absent`.");
+	if (is_partial(judging, judging->dropped))
+		return SIGHT_BLURRED;
+	size = partial_full_page(inquiry, judging->input, judging->value, judging->dropped,
+				 judging->mem);
+	return size.len ? blurred_at(judging, "The result may be partial: it has as many items as",
+				     size, ". Narrow the search, or ask for a larger page.")
+			: SIGHT_NOTHING;
+}
+
 /* Choose the one hit that fits the request. `list` is NULL if `first` is the only one. */
 static enum sight choose(struct judging *judging, const struct json_value *first,
 			 const struct json_value *list)
@@ -314,7 +359,7 @@ static enum sight choose(struct judging *judging, const struct json_value *first
 		return several(judging);
 	/* A failure on one page of a list does not rule out a success on the next. */
 	if (result->found && list && judging->input->action && is_failure(judging, result->found) &&
-	    is_partial(judging, count))
+	    is_partial(judging, count + judging->dropped))
 		return SIGHT_BLURRED;
 	if (result->found)
 		return SIGHT_CLEAR;
@@ -326,6 +371,21 @@ static enum sight choose(struct judging *judging, const struct json_value *first
 				 evidence_other_fields(judging->inquiry, *judging->input, first,
 						       list != NULL, skipped.field, judging->mem));
 	return SIGHT_BLURRED;
+}
+
+static enum sight choose_without_others(struct judging *judging, const struct json_value *list)
+{
+	const struct inquiry_input *input = judging->input;
+	struct json_value *items[HITS_MAX];
+	struct json_value rest = {.type = JSON_ARRAY, .array.items = items};
+
+	for (size_t i = 0; i < list->array.count; i++) {
+		if (input->is_other_result(input->context, list->array.items[i]))
+			judging->dropped++;
+		else
+			items[rest.array.count++] = list->array.items[i];
+	}
+	return rest.array.count ? choose(judging, items[0], &rest) : only_others(judging);
 }
 
 static enum sight look_for_it(struct judging *judging)
@@ -345,7 +405,8 @@ static enum sight look_for_it(struct judging *judging)
 	if ((list && list->array.count > HITS_MAX) ||
 	    (first->type == JSON_ARRAY && first->array.count > 1))
 		return several(judging);
-	return choose(judging, first, list);
+	return list && judging->input->is_other_result ? choose_without_others(judging, list)
+						       : choose(judging, first, list);
 }
 
 static enum sight look_for_absence(struct judging *judging)
@@ -379,7 +440,8 @@ static enum inquiry_verdict weigh(struct judging *judging, enum sight found, enu
 	if (found == SIGHT_CLEAR && (absent == SIGHT_NOTHING || is_shown))
 		return INQUIRY_FOUND;
 	if (found == SIGHT_NOTHING && absent == SIGHT_CLEAR)
-		return is_partial(judging, judging->failures) ? INQUIRY_DOUBT : INQUIRY_ABSENT;
+		return is_partial(judging, judging->failures + judging->dropped) ? INQUIRY_DOUBT
+										 : INQUIRY_ABSENT;
 	if (found == SIGHT_CLEAR && absent == SIGHT_CLEAR)
 		blurred_at(judging, "The response matches both `found` and `absent` at", at, ".");
 	else if (found == SIGHT_NOTHING && absent == SIGHT_NOTHING)
@@ -443,7 +505,7 @@ struct inquiry_result inquiry_judge(const struct rule_inquiry *inquiry,
 		absent = look_for_absence(&judging);
 	if (says_found)
 		found = look_for_it(&judging);
-	if (found == SIGHT_NOTHING && judging.failures)
+	if (found == SIGHT_NOTHING && (judging.failures || judging.dropped))
 		absent = SIGHT_CLEAR;
 	result->verdict =
 		inquiry->command ? weigh_output(&judging) : weigh(&judging, found, absent);

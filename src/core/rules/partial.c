@@ -253,3 +253,61 @@ struct str partial_other_fields(const struct rule_inquiry *inquiry,
 	}
 	return names;
 }
+
+/* The name of a page size of at most `seen` in the objects around the list; or empty. */
+static struct str find_reached_size(const struct json_value *value, size_t seen, bool *is_last)
+{
+	struct str found = STR("");
+
+	if (value->type != JSON_OBJECT)
+		return found;
+	*is_last |= paging_says_last_page(value);
+	for (size_t i = 0; i < value->object.count; i++) {
+		const struct json_member *member = &value->object.members[i];
+		const struct words name = words_of(member->name);
+		struct str inner = find_reached_size(member->value, seen, is_last);
+		int64_t size = paging_count(member->value);
+
+		if (harmless_is_page_size(&name) && size > 0 && size <= (int64_t)seen)
+			inner = member->name;
+		found = inner.len ? inner : found;
+	}
+	return found;
+}
+
+/* The NAME of `NAME=seen` or `NAME: seen` in a search, if it may be a page size; or empty. */
+static struct str find_asked_size(struct str text, size_t seen, bool has_total)
+{
+	for (size_t i = 0, start = 0; i < text.len; i++) {
+		struct str name = str_of(text.at + start, i - start);
+		struct str value = str_trim(str_from_index(text, i + 1));
+		uint64_t size;
+		struct words words;
+
+		if (!text_is_unreserved(text.at[i]) && text.at[i] != ']')
+			start = i + 1;
+		if ((text.at[i] != '=' && text.at[i] != ':') ||
+		    !str_to_u64(str_cut(value, str_span(value, "0123456789")), UINT64_MAX, &size) ||
+		    size != seen)
+			continue;
+		words = words_of(name);
+		if (harmless_is_page_size(&words) || !(has_total || str_equal(name, STR("page"))))
+			return name;
+	}
+	return STR("");
+}
+
+struct str partial_full_page(const struct rule_inquiry *inquiry, const struct inquiry_input *input,
+			     const struct json_value *body, size_t seen, struct arena *mem)
+{
+	bool is_last = false;
+	struct str name = find_reached_size(body, seen, &is_last), unused;
+	bool has_total =
+		partial_result(inquiry, input, body, seen - 1, mem, &unused) == PARTIAL_PAGING;
+
+	if (!name.len)
+		name = find_asked_size(inquiry->get, seen, has_total);
+	if (!name.len && inquiry->query)
+		name = find_asked_size(inquiry->query->string, seen, has_total);
+	return is_last ? STR("") : name;
+}

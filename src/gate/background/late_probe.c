@@ -7,7 +7,6 @@
 #include "gate/background/late_probe.h"
 
 #include "core/rules/downstream_key.h"
-#include "core/rules/named_key.h"
 #include "core/rules/recovery_record.h"
 #include "core/rules/template.h"
 #include "gate/background/plan.h"
@@ -66,27 +65,18 @@ static int fill(const struct policy *policy, const struct store_command *found,
 	const struct action *action = policy->action;
 	const struct json_value *key[RULE_PARTS_MAX];
 	struct payload payload;
-	const struct named_request named = {.path = reading->path,
-					    .route = &action->route,
-					    .command = reading->command,
-					    .payload = &payload};
 	const struct template_values values = {
 		.path = reading->path,
 		.token = found->operation.token,
 		.command = reading->command ? reading->command : reading->body,
 		.key = key,
 	};
-	struct str headers = found->find.request.headers, unused;
+	struct str headers = found->find.request.headers;
 	int r = key_values_read_payload(policy, &found->find.request, found->mem, &payload);
 
-	for (size_t i = 0; r == 0 && i < action->unique.count; i++) {
-		const struct rule_part *part = &action->unique.by[i];
-
-		if (part->header.len)
-			out_parts[i] = http_line_value(headers, part->header);
-		else
-			r = named_key_part(part, &named, found->mem, &unused, &out_parts[i]);
-	}
+	if (r == 0)
+		r = key_values_read_parts(policy, &found->find.request, reading, found->mem,
+					  out_parts);
 	if (r == 0)
 		r = key_values_read(&action->unique, &payload, headers, found->mem, key);
 	return r == 0 ? template_fill_question(action->probe.get, action, &values, found->mem,

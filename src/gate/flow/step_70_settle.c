@@ -7,7 +7,9 @@
  * `running` while this process lives. If it dies first, the next one finds the claim and calls it
  * unknown.
  */
+#include "gate/flow/declared/declared.h"
 #include "gate/flow/request.h"
+#include "gate/upstream/searched_values.h"
 
 #include "base/err.h"
 #include "gate/background/background.h"
@@ -142,6 +144,10 @@ enum step step_settle_start(struct request *request)
 				retry_after_write(request->command.operation.reason,
 						  asked_wait(request), request->mem);
 	}
+	if (request->declared && request->event == EVENT_SUCCEEDED &&
+	    request->policy.action->probe.get.len)
+		searched_values_check_response(request->policy.action, request->declared->key.parts,
+					       &request->command, request->worker->gate->log);
 	lookup_add_refusal(request->ask, &request->command.move);
 	if (request->has_given_up) {
 		request->command.move.event = EVENT_REFUSED;

@@ -9,12 +9,14 @@
 #include "core/graphql_mutation.h"
 #include "core/rules/resemblance.h"
 #include "core/rules/reshape.h"
+#include "gate/background/other_results.h"
 #include "gate/gate.h"
 #include "gate/upstream/ask_command.h"
 #include "gate/upstream/ask_page.h"
 #include "gate/upstream/default_reference.h"
 #include "gate/upstream/key_values.h"
 #include "gate/upstream/marking.h"
+#include "gate/upstream/searched_values.h"
 #include "gate/upstream/transport.h"
 #include "json/scan.h"
 
@@ -294,6 +296,8 @@ static struct inquiry_input input_of(const struct ask *ask, struct str headers, 
 		.now_ms = now_ms,
 		.clock_offset_ms = ask->freshness.clock_offset_ms,
 		.has_clock_offset = ask->freshness.has_clock_offset,
+		.is_other_result = ask->others ? other_results_include : NULL,
+		.context = ask->others,
 	};
 }
 
@@ -342,6 +346,9 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 	    record_is_unconfirmed(ask->operation))
 		return doubt(ask, "nothing was found, but the write may still take effect, because "
 				  "its response did not match succeeded_when");
+	if (result.verdict == INQUIRY_ABSENT && !input.is_completed && !ask->has_next_page &&
+	    !searched_values_allow_absence(ask))
+		return INQUIRY_DOUBT;
 	if (result.verdict != INQUIRY_FOUND)
 		return result.verdict;
 	if (result.other_amount.len)

@@ -101,3 +101,49 @@ int key_values_read_payload(const struct policy *policy, const struct store_requ
 		head.field_count++;
 	return operations_read_fields(policy, &head, mem, out);
 }
+
+int key_values_read_parts(const struct policy *policy, const struct store_request *request,
+			  const struct fingerprint_command *reading, struct arena *mem,
+			  struct str out[RULE_PARTS_MAX])
+{
+	const struct action *action = policy->action;
+	struct payload payload;
+	const struct named_request named = {.path = reading->path,
+					    .route = &action->route,
+					    .command = reading->command,
+					    .payload = &payload};
+	struct str unused;
+	int r = key_values_read_payload(policy, request, mem, &payload);
+
+	for (size_t i = 0; r == 0 && i < action->unique.count; i++) {
+		const struct rule_part *part = &action->unique.by[i];
+
+		if (part->header.len)
+			out[i] = http_line_value(request->headers, part->header);
+		else
+			r = named_key_part(part, &named, mem, &unused, &out[i]);
+	}
+	return r;
+}
+
+struct str key_values_shown(const struct rule_part *part, const struct json_value *record,
+			    struct arena *mem)
+{
+	const struct payload form = {.spells_numbers = true};
+	const struct json_value *value = NULL;
+	struct str rest = part->pointer, text;
+
+	while (record && record->type == JSON_OBJECT && record->object.count == 1 &&
+	       record->object.members->value->type == JSON_OBJECT && !json_at(record, rest))
+		record = record->object.members->value;
+	if (!rest.len)
+		value = json_member(record, part->header.len ? part->header : part->name);
+	while (record && rest.len && !value && !json_is_uncertain_at(record, rest)) {
+		value = json_at(record, rest);
+		rest = str_from_index(rest, 1 + str_find(str_from_index(rest, 1), '/'));
+	}
+	return value && value->type < JSON_ARRAY &&
+			       payload_value_text(&form, value, mem, &text) == 0
+		       ? text
+		       : STR("");
+}

@@ -2,6 +2,7 @@
 #ifndef GATE_UPSTREAM_KEY_VALUES_H
 #define GATE_UPSTREAM_KEY_VALUES_H
 
+#include "core/fingerprint/fingerprint.h"
 #include "core/payload.h"
 #include "gate/policy.h"
 #include "store/record.h"
@@ -17,5 +18,17 @@ int key_values_read(const struct rule_unique *unique, const struct payload *payl
 /* Reads the payload of a stored request of the policy's action. 0, FAIL_MEMORY. */
 int key_values_read_payload(const struct policy *policy, const struct store_request *request,
 			    struct arena *mem, struct payload *out);
+
+/* The text of each part of a stored request's key. 0, PAYLOAD_ABSENT, FAIL_MEMORY. */
+int key_values_read_parts(const struct policy *policy, const struct store_request *request,
+			  const struct fingerprint_command *reading, struct arena *mem,
+			  struct str out[RULE_PARTS_MAX]);
+
+/*
+ * The text that a response or hit has for a part; or empty. Either side may have an envelope, so
+ * /issue/subject is also found at /subject, and /ref in {"node": {"ref": 7}}. `record` may be NULL.
+ */
+struct str key_values_shown(const struct rule_part *part, const struct json_value *record,
+			    struct arena *mem);
 
 #endif

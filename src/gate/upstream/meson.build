@@ -20,6 +20,7 @@ sources += files(
   'marking.c',
   'pauses.c',
   'rpc.c',
+  'searched_values.c',
   'stored_encoding.c',
   'stream_share.c',
   'success.c',

@@ -76,6 +76,7 @@ for kind, steps in ('probe', (tool_finds(drop()), call(), call())), ('lookup', (
     action(f'{kind}.call', 'find', INVOICE | {kind: BY_TOOL}, *steps, sent('"find"', '/mcp'), other='other', api='tool',
            not_at=NO_TOOLS)
 action('probe.command', ['true'], {}, says=VERSION_2)
+action('probe.values', '[0-9]+', PROBE, says=VERSION_2)
 action('probe.settle', '0s', PROBE, finds(MISS), lose(), pay(), writes, gives=2)
 action('probe.every', '100ms', PROBE, finds({}, 500), lose(), searches(4), is_late=True)
 action('probe.give_up', '1s', PROBE | {'probe.every': '100ms'}, finds({}, 500), lose(), wait(1.5),

@@ -1,0 +1,176 @@
+/*
+ * Checks a probe's values against probe.values (see searched_values.h).
+ *
+ * An API may store another value than it was sent, or read it as search syntax. The search then
+ * misses a write that executed. A value that cannot be read, or matched within the work limit,
+ * counts as untested. Reasons and warnings are logged, so they name a field but never its value.
+ */
+#include "gate/upstream/searched_values.h"
+
+#include "base/log.h"
+#include "core/rules/recovery_record.h"
+#include "core/rules/template.h"
+#include "core/rules/tool_call.h"
+#include "core/text.h"
+#include "gate/upstream/key_values.h"
+
+enum { RESPONSE_MAX = 64 * 1024, RESPONSE_MEMORY = 64 * RESPONSE_MAX };
+
+static bool matches(const struct matcher *pattern, struct str text, size_t *work)
+{
+	bool is_match = false;
+
+	return matcher_match_whole(pattern, text, work, &is_match) == 0 && is_match;
+}
+
+bool searched_values_allow_absence(struct ask *ask)
+{
+	struct searched_value *value;
+	size_t work = 0;
+
+	if (!ask->inquiry->values)
+		return true;
+	if (!searched_values_read(ask, &value)) {
+		ask_doubt(ask, "Nothing was found, but the stored request cannot be compared with",
+			  STR("probe.values"), ". Resolve the operation.");
+		return false;
+	}
+	while (value && matches(ask->inquiry->values, value->text, &work))
+		value = value->next;
+	if (value)
+		ask_doubt(ask, "Nothing was found, but the value of", value->name,
+			  " does not match probe.values, so the search may have missed the write. "
+			  "To test that value, write it to a test API through the gateway, and run "
+			  "`counterfoil op probe` on that operation. If it is found, widen "
+			  "probe.values and reload.");
+	return !value;
+}
+
+static bool add(struct str name, struct str text, struct arena *mem, struct searched_value **list)
+{
+	while (*list)
+		list = &(*list)->next;
+	*list = arena_alloc(mem, sizeof(**list));
+	if (*list)
+		**list = (struct searched_value){.name = name, .text = text};
+	return *list != NULL;
+}
+
+/* Each placeholder is filled alone. One that the gateway generates stays in its braces. */
+static bool add_placeholders(const struct ask *ask, struct str template,
+			     const struct template_values *values, struct searched_value **list)
+{
+	const struct recovery_record recovery = recovery_record_read(ask->operation->probe);
+	struct str literal, name;
+
+	*list = NULL;
+	while (template_next(&template, &literal, &name) && name.len) {
+		struct str text = arena_printf(ask->mem, "?{%.*s}", STR_ARG(name));
+
+		if (!text.at ||
+		    template_fill_from(text, ask->policy->action, values, ask->mem, &text) != 0 ||
+		    (!recovery.key_source && template_set_key(recovery.key, ask->mem, &text) != 0))
+			return false;
+		text = str_after(text, STR("?"));
+		if (!str_starts_with(text, STR("{")) &&
+		    (text_unescape_all(text, ask->mem, &text) != 0 ||
+		     !add(name, text, ask->mem, list)))
+			return false;
+	}
+	return true;
+}
+
+bool searched_values_read(const struct ask *ask, struct searched_value **out_first)
+{
+	const struct rule_unique *unique = &ask->policy->action->unique;
+	const struct rule_inquiry *probe = ask->inquiry;
+	struct fingerprint_command reading = {0};
+	struct str parts[RULE_PARTS_MAX];
+	bool is_read = ask_read_request(ask->policy, &ask->request, ask->mem, &reading) == 0;
+	const struct template_values values = {
+		.path = reading.path,
+		.token = ask->token,
+		.command = reading.command ? reading.command : reading.body,
+		.key = ask->key,
+	};
+
+	*out_first = NULL;
+	if (!is_read)
+		return false;
+	if (!probe->command)
+		return (probe->preferred.len &&
+			add_placeholders(ask, probe->preferred, &values, out_first)) ||
+		       add_placeholders(ask, probe->get, &values, out_first);
+	reading.command = NULL; /* a command gets the values as they were sent */
+	is_read = key_values_read_parts(ask->policy, &ask->request, &reading, ask->mem, parts) == 0;
+	for (size_t i = 0; is_read && i < unique->count; i++)
+		is_read = add(unique->by[i].name, parts[i], ask->mem, out_first);
+	return is_read;
+}
+
+/* This runs for every write, so it rules out the usual cases without parsing the body. */
+static bool may_show_other(struct str body, struct str name, struct str sent)
+{
+	while (name.len && (body = str_after(body, name)).len) {
+		struct str value = str_from_index(body, str_span(body, "\\\""));
+
+		if (!str_starts_with(value, STR(":")))
+			continue;
+		value = str_from_index(value, str_span(value, ": "));
+		value = str_from_index(value, str_span(value, "\\\""));
+		if (!str_starts_with(value, sent) ||
+		    !str_span(str_from_index(value, sent.len), "\\\",}\n"))
+			return true;
+	}
+	return false;
+}
+
+static bool shows_other(const struct action *action, const struct rule_part *part, struct str sent,
+			struct str body)
+{
+	const struct json_value *response;
+	struct arena scratch;
+	struct str shown;
+	bool is_other;
+
+	arena_init(&scratch, RESPONSE_MEMORY);
+	response = response_json(STR(""), body, &scratch, NULL);
+	shown = key_values_shown(
+		part, action->tool.len ? tool_call_content(response, &scratch) : response,
+		&scratch);
+	is_other = shown.len && !str_equal(shown, sent);
+	arena_fini(&scratch);
+	return is_other;
+}
+
+void searched_values_check_response(const struct action *action, const struct str *parts,
+				    const struct store_command *settlement, struct log *log)
+{
+	const struct rule_inquiry *probe = &action->probe;
+	struct str body = settlement->move.answer.body;
+	char id[OPERATION_ID_TEXT + 1];
+	struct log_line line;
+	size_t work = 0;
+
+	for (size_t i = 0; body.len <= RESPONSE_MAX && i < action->unique.count; i++) {
+		const struct rule_part *part = &action->unique.by[i];
+
+		if (!(probe->command || template_has(probe->get, part->name) ||
+		      template_has(probe->get, part->pointer)) ||
+		    !may_show_other(body, inquiry_last_step(part->pointer), parts[i]) ||
+		    (probe->values && !matches(probe->values, parts[i], &work)) ||
+		    !shows_other(action, part, parts[i], body))
+			continue;
+		operation_id_write(&settlement->operation.id, id);
+		log_begin(&line, log, LOG_WARNING, "searched_value_changed");
+		log_text(&line, "operation", id);
+		log_str(&line, "action", action->name);
+		log_str(&line, "field", part->name);
+		log_text(&line, "why",
+			 "the API returned another value than it was sent, so the probe may miss "
+			 "such a write and let it be sent twice; run op probe on this operation, "
+			 "and "
+			 "if it is not found, exclude such values with probe.values");
+		log_end(&line);
+	}
+}

@@ -1,0 +1,25 @@
+/* The values that a version 2 probe searches for, and whether probe.values covers them. */
+#ifndef GATE_UPSTREAM_SEARCHED_VALUES_H
+#define GATE_UPSTREAM_SEARCHED_VALUES_H
+
+#include "gate/upstream/ask.h"
+
+struct searched_value {
+	struct searched_value *next;
+	struct str name, text; /* the placeholder or part of `by`, and its decoded value */
+};
+
+/*
+ * Lists the client's values in the search, in ask->mem. For a command, these are the parts of `by`.
+ * Call it after ask_start(). False if one cannot be read.
+ */
+bool searched_values_read(const struct ask *ask, struct searched_value **out_first);
+
+/* Whether an empty result counts. If not, the reason is set as by ask_doubt(). */
+bool searched_values_allow_absence(struct ask *ask);
+
+/* Logs a warning if a successful response shows another value for a searched part of the key. */
+void searched_values_check_response(const struct action *action, const struct str *parts,
+				    const struct store_command *settlement, struct log *log);
+
+#endif
