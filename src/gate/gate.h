@@ -163,11 +163,12 @@ struct gate {
 	const struct env *env;
 	struct log *log;
 	struct store *store;
-	struct vault *vault;	 /* what the store seals with */
-	struct secrets *secrets; /* see secrets.h */
-	struct peers *peers;	 /* see peers.h; NULL with SQLite */
-	struct cors_cache *cors; /* see http/cors.h */
-	struct pauses *pauses;	 /* see upstream/pauses.h */
+	struct vault *vault;	       /* what the store seals with */
+	struct secrets *secrets;       /* see secrets.h */
+	struct peers *peers;	       /* see peers.h; NULL with SQLite */
+	struct cors_cache *cors;       /* see http/cors.h */
+	struct pauses *pauses;	       /* see upstream/pauses.h */
+	struct deliveries *deliveries; /* see flow/declared/delivery.h */
 	struct waiting_room waiting;
 	struct memory_budget memory;
 	struct callers *callers; /* the keys that are in force; keys.h changes them */

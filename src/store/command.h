@@ -278,6 +278,7 @@ struct store_move {
 	/* move by EVENT_CANCELLED: it keeps its business key. STORE_OTHER: it is not a version 2
 	 * write, or an older gateway would ignore that. */
 	bool blocks_retries;
+	bool has_client;      /* settle of a write that is unique per content: a client awaits it */
 	bool is_unauthorized; /* settle: the upstream rejected the client's own credential */
 	bool is_untried;      /* settle by EVENT_NOT_SENT: no send was tried, so none is counted */
 	enum task_memory task_memory; /* settle: by the response of a task's write */
@@ -285,8 +286,16 @@ struct store_move {
 	int64_t handle;		      /* settle: the result is this store_handle_of(); or 0 */
 };
 
-/* What a client is about to learn of its background write; see logic/pending/reported.h. */
-enum client_report { REPORTS_NOTHING, REPORTS_ACCEPTANCE, REPORTS_FAILURE };
+/* What a client is about to learn of its write; see logic/pending/reported.h. */
+enum client_report {
+	REPORTS_NOTHING,
+	REPORTS_ACCEPTANCE,
+	REPORTS_FAILURE,
+
+	/* Only under `per: content`. */
+	REPORTS_SUCCESS,
+	REPORTS_REPEAT, /* that calling again makes a second write */
+};
 
 /* STORE_FIND. Out: also all of `operation`, `approval` and `view`. */
 struct store_find {
@@ -295,6 +304,7 @@ struct store_find {
 	bool leases_probe; /* reserve a pending operation until it changes; or STORE_LOCKED */
 	bool with_preview;
 	enum client_report report;
+	bool withdraws_report; /* its client has left before it got that */
 
 	/* out */
 	struct str preview;	  /* with_preview: the request preview; or empty */

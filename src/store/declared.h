@@ -35,6 +35,8 @@ struct declared_lookup {
 			*record;	   /* with its response, if it may be the key's write */
 		enum contract_write write; /* whether or not it still holds its key */
 		bool holds_key;
+		bool is_freed;	    /* by an operator */
+		bool is_recent;	    /* under `per: content`: a repeated tool call is refused once */
 		bool is_unreported; /* a recent background failure that no client has had */
 		bool is_declared;   /* it has a version 2 business key: `key` */
 		struct hash key;
@@ -42,6 +44,13 @@ struct declared_lookup {
 		enum approval_stand stand;
 		int64_t first_content; /* of the attempt's first request that met it; or 0 */
 	} hit;
+
+	/* The write that it led to when the request arrived. Its first claim sets this. */
+	struct declared_arrival {
+		bool is_set;
+		struct operation_id write;
+		bool held_key, was_repeat_refused;
+	} arrival;
 
 	/* only for version 1's keys */
 	bool is_guard;			/* see NAMED_KEY_GUARD */
@@ -62,9 +71,14 @@ struct store_declared {
 	struct str token; /* the client's idempotency key; or empty */
 	int64_t attempt;  /* digest of the request's attempt, under `per: task`; or 0 */
 
+	bool is_per_content;
+	int64_t settle_ms; /* with that: of the action's probe; or 0 */
+
 	enum declared_step step;
 	int64_t seen; /* `found` of the claim that the step was decided from */
 	struct operation_id target;
+	struct operation_id
+		follows; /* with DECLARED_SEND: an unknown write that had the key; or zero */
 	/* To note at the target, with caller.credentials, or else at the new operation. */
 	const struct hash *replayed_key; /* or NULL */
 	int64_t first_content;		 /* or 0 */
@@ -72,7 +86,8 @@ struct store_declared {
 		*known; /* completed; its response is not read again. Or NULL */
 
 	/* The write that the request has met as its retry; or zero. Its failure or cancellation is
-	 * the request's result, even if a newer write has the business key by then. */
+	 * the request's result, even if a newer write has the business key by then. Under
+	 * `per: content`, so is its success. */
 	struct operation_id awaited;
 	bool has_left; /* its client, which therefore learns nothing */
 

@@ -128,6 +128,8 @@ struct store_operation {
 	/* Only in version 2; see enum rule_flag. */
 	bool is_suspended, is_unacknowledged, was_sent_in_background, is_reported;
 	bool is_withdrawn, blocks_retries;
+	bool is_per_content, was_repeat_refused;
+	bool has_lapsed_key; /* it is unknown for longer than `for`, and is never resent */
 
 	struct store_job job;
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
@@ -151,6 +153,12 @@ static inline bool record_is_running_job(const struct store_operation *record)
 	return record->state == STATE_RUNNING && record->job.accepted_ms;
 }
 
+/* It succeeded, or is a job that the upstream has accepted. */
+static inline bool record_is_done(const struct store_operation *record)
+{
+	return record->state == STATE_COMPLETED || record_is_running_job(record);
+}
+
 /* A background write that has left its queue. A retry resumes it; see logic/pending/unsent.h. */
 static inline bool record_is_suspended(const struct store_operation *record)
 {
@@ -165,6 +173,9 @@ static inline bool record_is_unsent(const struct store_operation *record)
 
 /* A stored format: how the reason begins if another request has taken an unsent write's place. */
 #define REASON_REPLACED "replaced by "
+
+/* Likewise, the reason of a write that was found absent after its key had lapsed. */
+#define REASON_LAPSED "it did not execute, and is not sent after its `for` has passed"
 
 static inline bool record_is_replaced(const struct store_operation *record)
 {

@@ -35,6 +35,33 @@ static bool adds_rule(const struct action_draft *draft)
 	return false;
 }
 
+static void check_per_content(struct reading *reading, struct action_draft *draft)
+{
+	static const struct {
+		const char *name, *why, *fix;
+	} excluded[] = {
+		{"unique.by", "the whole request is the business key",
+		 "keep only `by` if the write has an ID, and only `per` otherwise"},
+		{"unique.ignore_case", "content is compared exactly", "remove it"},
+		{"lookup", "it would find an equal write that was also wanted",
+		 "remove one of them"},
+	};
+
+	for (size_t i = 0; i < sizeof(excluded) / sizeof(excluded[0]); i++) {
+		if (draft_gives(draft, excluded[i].name))
+			report_add(reading->report, draft_place(draft, excluded[i].name),
+				   excluded[i].fix,
+				   "%s cannot be combined with per: content, because %s",
+				   excluded[i].name, excluded[i].why);
+	}
+	if (draft->rules.unique_scope == DRAFT_SCOPE_GLOBAL)
+		report_add(reading->report, draft_place(draft, "unique.scope"), "remove scope",
+			   "scope: global cannot be combined with per: content, because two "
+			   "accounts can both want an equal write");
+	if (!draft_gives(draft, "unique.for"))
+		draft->action.unique.for_ms = 0;
+}
+
 int check_key(struct reading *reading, struct action_draft *draft)
 {
 	struct action *action = &draft->action;
@@ -51,9 +78,13 @@ int check_key(struct reading *reading, struct action_draft *draft)
 		return 0;
 	}
 	action->contract = CONTRACT_BUSINESS_KEY;
-	unique->is_per_task = draft_gives(draft, "unique.per");
+	unique->is_per_content = draft->rules.unique_per == DRAFT_PER_CONTENT;
+	unique->is_per_task = draft_gives(draft, "unique.per") && !unique->is_per_content;
+	if (unique->is_per_content)
+		check_per_content(reading, draft);
 	if (!draft_gives(draft, "unique.scope"))
-		unique->is_global = !unique->is_per_task && !rule_is_by_idempotency_key(unique);
+		unique->is_global =
+			!rule_allows_equal_writes(unique) && !rule_is_by_idempotency_key(unique);
 	check_scope(reading, draft);
 	check_lists(reading, draft);
 	if (!draft_is_refused(draft, "route"))
@@ -81,6 +112,7 @@ static void check_scope(struct reading *reading, const struct action_draft *draf
 	const struct settings *settings = reading->settings;
 	const struct action *action = &draft->action;
 	bool is_same_user = settings->upstreams && settings->upstreams[action->upstream].same_user;
+	const char *scope = action->unique.is_per_content ? "per: content" : "scope: account";
 	struct place place = draft_place(draft, "unique");
 
 	if (action->unique.is_per_task && draft->rules.unique_scope == DRAFT_SCOPE_GLOBAL)
@@ -97,13 +129,14 @@ static void check_scope(struct reading *reading, const struct action_draft *draf
 		return;
 	if (action->contract == CONTRACT_BUSINESS_KEY && is_same_user)
 		report_add(reading->report, place, fix,
-			   "same_user cannot protect a key with scope: account under "
-			   "accounts.from: credential, where a renewed token is a new account");
+			   "same_user cannot protect a key with %s under "
+			   "accounts.from: credential, where a renewed token is a new account",
+			   scope);
 	else if (action->contract == CONTRACT_BUSINESS_KEY || is_same_user)
 		reading_warn(reading, place, fix,
 			     "%s has %s, and with accounts.from: credential a renewed token is a "
 			     "new account on a listener, so it sends the write again",
-			     action->name.at, is_same_user ? "no `unique`" : "scope: account");
+			     action->name.at, is_same_user ? "no `unique`" : scope);
 }
 
 static void check_lists(struct reading *reading, const struct action_draft *draft)
@@ -250,9 +283,9 @@ void check_task_probe(struct reading *reading, const struct action_draft *draft)
 	const struct action *action = &draft->action;
 	struct str get = action->probe.get;
 
-	if (!action->unique.is_per_task)
+	if (!rule_allows_equal_writes(&action->unique))
 		return;
-	if (draft_gives(draft, "lookup"))
+	if (action->unique.is_per_task && draft_gives(draft, "lookup"))
 		report_add(reading->report, draft_place(draft, "lookup"), "remove one of them",
 			   "lookup cannot be combined with per: task, because it would find "
 			   "another task's write");
@@ -261,9 +294,9 @@ void check_task_probe(struct reading *reading, const struct action_draft *draft)
 	    !(action->probe.command && action_may_resend(action)))
 		reading_warn(reading, draft_place(draft, "probe"),
 			     "add a marker, or search by one of these placeholders",
-			     "the probe of %s cannot confirm a write: under per: task, only a "
+			     "the probe of %s cannot confirm a write: under per: %s, only a "
 			     "marker, {operation} or {downstream_key} identifies a hit",
-			     action->name.at);
+			     action->name.at, action->unique.is_per_task ? "task" : "content");
 }
 
 bool naming_is_header(const struct naming *naming)

@@ -197,6 +197,7 @@ struct rules_draft {
 	struct text_list approval_roles, approval_accounts;
 };
 enum draft_held { DRAFT_HELD_REFUSE, DRAFT_HELD_QUEUE };
+enum draft_per { DRAFT_PER_TASK, DRAFT_PER_CONTENT };
 enum draft_scope { DRAFT_SCOPE_ACCOUNT, DRAFT_SCOPE_GLOBAL };
 enum draft_if_unknown { DRAFT_UNKNOWN_REFUSE, DRAFT_UNKNOWN_ALLOW };
 enum draft_dispatch { DRAFT_SYNC, DRAFT_OUTBOX };

@@ -281,7 +281,9 @@ const struct setting setting_action_rows[] = {
 	 .at = IN_ACTION(action.unique.for_ms),
 	 .default_value = "30d",
 	 .range = "1s to forever",
-	 .help = "How long a business key stays reserved. After that it can execute again."},
+	 .help = "How long a business key stays reserved. After that it can execute again. With "
+		 "per: content there is no default, and every identical request is replayed for "
+		 "this long, even an intended one."},
 	{.name = ACTION_PREFIX "unique.scope",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(rules.unique_scope),
@@ -289,7 +291,7 @@ const struct setting setting_action_rows[] = {
 	 .range = "account | global",
 	 .help = "With `account`, each account has its own business keys. With `global`, all "
 		 "accounts share them, and another account's duplicate is rejected without "
-		 "revealing the original. With per: task, the default is `account`."},
+		 "revealing the original. With unique.per, it is always `account`."},
 	{.name = ACTION_PREFIX "unique.ignore_case",
 	 .kind = KIND_SELECTION,
 	 .at = IN_ACTION(rules.unique_ignore_case),

@@ -53,11 +53,13 @@ const struct setting setting_matching_rows[] = {
 	{.name = ACTION_PREFIX "unique.per",
 	 .kind = KIND_CHOICE,
 	 .at = IN_ACTION(rules.unique_per),
-	 .range = "task",
+	 .range = "task | content",
 	 .example = "task",
 	 .needs_version_2 = true,
-	 .help = "Sends the write once for each task, such as one pull request for `run --task "
-		 "issue-49`. With unique.by, it is sent once for each task and value."},
+	 .help = "`task` sends the write once for each task, such as one pull request for `run "
+		 "--task issue-49`. With unique.by, it is sent once for each task and value. "
+		 "`content` is for a write without an ID: an identical request is a retry until a "
+		 "client has been given the result."},
 	{.name = ACTION_PREFIX "unique.without",
 	 .kind = KIND_PARTS,
 	 .at = IN_ACTION(rules.unique_without),

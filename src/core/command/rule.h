@@ -60,13 +60,20 @@ struct rule_unique {
 	int64_t for_ms;
 
 	/* only in version 2 */
-	bool is_per_task; /* then `count` may be 0, and is_global is false */
-	uint64_t without; /* bit N: the route's parameter N is no part of the key */
+	bool is_per_task;    /* then `count` may be 0, and is_global is false */
+	bool is_per_content; /* likewise; `count` is 0, and so is for_ms without `for` */
+	uint64_t without;    /* bit N: the route's parameter N is no part of the key */
 };
+
+/* Can two wanted writes have equal fields, so that a record's fields identify neither? */
+static inline bool rule_allows_equal_writes(const struct rule_unique *unique)
+{
+	return unique->is_per_task || unique->is_per_content;
+}
 
 static inline bool rule_has_unique(const struct rule_unique *unique)
 {
-	return unique->count || unique->is_per_task;
+	return unique->count || rule_allows_equal_writes(unique);
 }
 
 static inline bool rule_is_by_idempotency_key(const struct rule_unique *unique)

@@ -23,6 +23,11 @@ struct contract_facts {
 	bool has_other_fingerprint;
 	bool is_unreported; /* it failed in the background, and no client has had that failure */
 	bool has_response;  /* the write's response is stored */
+
+	/* Under `per: content`: the key ended when a client was given the result, but the request
+	 * is the first tool call since then, and that client may have timed out without saying so.
+	 */
+	bool may_have_timed_out;
 };
 
 enum contract_verdict {
@@ -35,7 +40,9 @@ enum contract_verdict {
 	CONTRACT_DIFFERS,
 	CONTRACT_REPLAY,
 	CONTRACT_NO_RESPONSE,
-	CONTRACT_REPORT_END, /* it gets the write's failure or cancellation */
+	CONTRACT_REPORT_END,  /* it gets the write's failure or cancellation */
+	CONTRACT_REFUSE_ONCE, /* it may be a retry or a second write, so its caller must repeat it
+			       */
 };
 
 enum contract_verdict contract_decide(const struct contract_facts *facts);

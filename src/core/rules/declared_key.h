@@ -13,7 +13,8 @@ struct declared_request {
 	struct named_request named;	   /* its account counts unless the key is global */
 	const struct action_field *fields; /* only these are read from named.command */
 	size_t field_count;
-	struct str task; /* or empty */
+	struct str task;  /* or empty */
+	uint64_t content; /* under `per: content`: field_sums.compared */
 	const struct str *tenant_headers;
 	size_t tenant_header_count;
 	/* All of a header's lines, joined; empty if it is absent, and NULL without memory. */

@@ -178,7 +178,7 @@ static bool has_known_reference(const struct weighing *weighing)
 	struct response_facts facts;
 
 	/* This only tests the probe, which would lack the reference after a lost response. */
-	if (input->is_completed && weighing->action->unique.is_per_task)
+	if (input->is_completed && rule_allows_equal_writes(&weighing->action->unique))
 		return false;
 	if (input->reference.len) {
 		read_facts(weighing, &facts);
@@ -526,7 +526,7 @@ struct evidence evidence_of(const struct rule_inquiry *inquiry, const struct inq
 	if (field.len || weighing.hit->type == JSON_FALSE ||
 	    (!is_poll && !inquiry->command && is_denial(weighing.hit, !inquiry->found_at.len)))
 		return (struct evidence){EVIDENCE_NO_RESOURCE, field};
-	if (must_be_new && action->unique.is_per_task)
+	if (must_be_new && rule_allows_equal_writes(&action->unique))
 		return (struct evidence){.kind = EVIDENCE_ANY_TASK};
 	if (must_be_new && (is_create ? hit_is_older(input, weighing.hit, mem, &field)
 				      : hit_is_unchanged(input, weighing.hit, mem, &field)))

@@ -10,7 +10,7 @@ enum evidence_kind {
 	EVIDENCE_CONTRADICTS, /* the field differs from the request */
 	EVIDENCE_OLDER,	      /* the field dates it before the first attempt */
 	EVIDENCE_UNMARKED,    /* it does not show the marker as it was sent */
-	EVIDENCE_ANY_TASK,    /* under `per: task`, it may be another task's */
+	EVIDENCE_ANY_TASK,    /* under unique.per, it may be an equal write's */
 	EVIDENCE_FIELD,	      /* it agrees in a distinguishing field */
 	EVIDENCE_BUSINESS_KEY,
 	EVIDENCE_OPERATION, /* it has a value that only this operation has */

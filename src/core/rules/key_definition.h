@@ -33,6 +33,12 @@ struct key_definition {
 	struct action_field body; /* its `fields` give the parts their types and defaults */
 	struct str *tenant_headers;
 	size_t tenant_header_count;
+
+	/* Only under `per: content`. */
+	struct str *may_differ; /* pointers */
+	size_t may_differ_count;
+	struct str token_pointer;
+	uint32_t types; /* a digest of all of its action's `fields` */
 };
 
 /* Sets its id, and returns its text in `mem`; `at` is NULL without memory. */

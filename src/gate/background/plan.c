@@ -153,7 +153,7 @@ bool plan_may_resend(const struct plan_facts *facts)
 	struct policy limited = *facts->policy;
 	const struct policy *policy = &limited;
 
-	if (!facts->request->method.len)
+	if (!facts->request->method.len || facts->operation->has_lapsed_key)
 		return false;
 	if (policy_is_natural(policy))
 		return facts->is_wished && !plan_has_other_profile(policy, facts->operation) &&

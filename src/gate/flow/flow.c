@@ -8,6 +8,7 @@
 #include "gate/flow/request.h"
 
 #include "base/err.h"
+#include "gate/flow/declared/delivery.h"
 #include "gate/flow/parse.h"
 #include "gate/tap.h"
 #include "gate/upstream/pauses.h"
@@ -61,6 +62,7 @@ static const struct flow_step flow[STEP_COUNT] = {
 	[STEP_PAUSE]     = WAITS(pause,       TO(SETTLE)),
 	[STEP_RECOVER]   = WAITS(recover,     TO(ANSWER)),
 	[STEP_REVIEW]    = {"review", step_review, step_review, TO(ANSWER)},
+	[STEP_DELIVER]   = WAITS(deliver,     TO(ANSWER) | TO(FINISH)),
 	[STEP_ANSWER]    = WAITS(answer,      TO(FINISH) | TO(PAUSE)),
 	[STEP_FINISH]    = WAITS(finish,      0),
 };
@@ -84,6 +86,8 @@ static void run_from(struct request *request, enum step next)
 		struct gate_tap *tap = request->worker->gate->tap;
 
 		check_move(request->step, next);
+		if (request->declared && step_deliver_precedes(request, next))
+			next = STEP_DELIVER;
 		request->step = next;
 		if (!(TOWARDS_SEND & (1u << next)))
 			pause_release(request->ticket);

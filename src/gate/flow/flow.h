@@ -15,7 +15,8 @@
  * earlier operation. reclaim leaves the waiter list and claims again. recover lets a version 2
  * sender wait for one probe after settle. scan comes before the first claim of a task that has a
  * secret. admit follows a claim that met a pause. review lets a run's report read the store
- * before a replay.
+ * before a replay. deliver may come before answer and finish, to store whether a client gets the
+ * result of a write that is unique per content.
  *
  * A step does its part and says where to go; one that has to wait says so, and whoever wakes
  * it calls flow_wake() and does nothing else. The machine refuses a move that the table does
@@ -51,6 +52,7 @@ enum step {
 	STEP_PAUSE,
 	STEP_RECOVER,
 	STEP_REVIEW,
+	STEP_DELIVER,
 	STEP_ANSWER,
 	STEP_FINISH,
 	STEP_COUNT,
@@ -107,6 +109,8 @@ enum step step_pause_finish(struct request *request);
 enum step step_recover_start(struct request *request);
 enum step step_recover_finish(struct request *request);
 enum step step_review(struct request *request);
+enum step step_deliver_start(struct request *request);
+enum step step_deliver_finish(struct request *request);
 enum step step_answer_start(struct request *request);
 enum step step_answer_finish(struct request *request);
 enum step step_finish_start(struct request *request);

@@ -397,16 +397,26 @@ static void listed(struct store_command *command)
 		show(inquiry);
 }
 
-static void failure_reported(struct store_command *note)
+static void result_reported(struct store_command *note)
 {
 	answer(note->owner);
 }
 
+static bool gives_success(const struct inquiry *inquiry, const struct store_operation *write)
+{
+	return write->is_per_content && !write->is_reported && write->answer.is_kept &&
+	       record_is_done(write) &&
+	       inquiry->returns >= (record_is_running_job(write) ? RETURNS_ANY_RESPONSE
+								 : RETURNS_FINAL_RESPONSE) &&
+	       !header_digests_are_private(write->header_digests, &inquiry->headers);
+}
+
 /*
- * A client that asks for its write learns of a background failure, so its next request is a new
- * write. A list without a key does not count. True: the answer follows once that is stored.
+ * A client that learns of a background failure, or gets the response of a write that is unique per
+ * content, makes a new write with its next request. A list without a key does not count. True: the
+ * answer follows once that is stored.
  */
-static bool report_failure(struct inquiry *inquiry)
+static bool report_result(struct inquiry *inquiry)
 {
 	const struct store_command *found = &inquiry->command;
 	const struct store_operation *write = &found->operation;
@@ -418,17 +428,20 @@ static bool report_failure(struct inquiry *inquiry)
 			return false;
 		write = &found->list.found[0];
 	}
-	if (inquiry->is_gone || !record_has_unreported_failure(write))
+	if (inquiry->is_gone ||
+	    !(record_has_unreported_failure(write) || gives_success(inquiry, write)))
 		return false;
 	note = arena_alloc(inquiry->mem, sizeof(*note));
 	if (!note)
 		return false;
-	*note = (struct store_command){.kind = STORE_FIND,
-				       .mem = inquiry->mem,
-				       .done = failure_reported,
-				       .owner = inquiry,
-				       .find = {.by_id = true, .report = REPORTS_FAILURE},
-				       .operation.id = write->id};
+	*note = (struct store_command){
+		.kind = STORE_FIND,
+		.mem = inquiry->mem,
+		.done = result_reported,
+		.owner = inquiry,
+		.find = {.by_id = true,
+			 .report = record_is_done(write) ? REPORTS_SUCCESS : REPORTS_FAILURE},
+		.operation.id = write->id};
 	gate_ask(&inquiry->worker->station, note);
 	return true;
 }
@@ -440,7 +453,7 @@ static void show(struct inquiry *inquiry)
 		return;
 	if (inquiry->is_cancel)
 		cancel(inquiry);
-	else if (!report_failure(inquiry))
+	else if (!report_result(inquiry))
 		answer(inquiry);
 }
 

@@ -21,6 +21,9 @@ struct inquiry {
 	const struct http_field *fields; /* the caller's headers, compared with each operation's */
 	size_t field_count;
 	struct str target; /* its query may hold a credential; may be empty */
+	/* Which stored response `answer` gives its client. A running job has one that is not final.
+	 */
+	enum { RETURNS_NO_RESPONSE, RETURNS_FINAL_RESPONSE, RETURNS_ANY_RESPONSE } returns;
 	void *owner;
 	void (*answer)(struct inquiry *inquiry);
 	void (*refuse)(struct inquiry *inquiry, enum problem problem, const char *detail);

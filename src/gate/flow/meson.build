@@ -1,5 +1,6 @@
 sources += files(
   'declared/decide.c',
+  'declared/delivery.c',
   'declared/earlier.c',
   'declared/earlier_version_1.c',
   'declared/read.c',

@@ -213,6 +213,9 @@ const struct buf *request_lines(struct request *request);
  * same in short. */
 enum step request_report(struct request *request, enum problem problem);
 
+/* Has its client disconnected or cancelled? One that only half-closes counts too. */
+bool request_has_left(const struct request *request);
+
 /* Does its client get a 2xx, or a commit in SQL, for a write that is only queued? */
 bool request_is_acknowledged(const struct request *request);
 

@@ -14,8 +14,7 @@
 
 enum { POLL_MS = 20 };
 
-/* Ask only after a wait, because a client that half-closes at once must still get through. */
-static bool has_left(const struct request *request)
+bool request_has_left(const struct request *request)
 {
 	return request->is_gone || (request->face->has_left && request->face->has_left(request));
 }
@@ -36,9 +35,10 @@ int step_admit_add_to_claim(struct request *request)
 	ticket->key = request->rules.has_unique
 			      ? str_of((const char *)request->rules.unique.bytes, HASH_SIZE)
 			      : request->token;
+	/* Only after a wait, because a client that half-closes at once must still get through. */
 	request->left_while_waiting = (request->has_waited || request->has_looked) &&
 				      policy_is_declared_write(&request->policy) &&
-				      has_left(request);
+				      request_has_left(request);
 	if (request->command.claim.declared)
 		request->command.claim.declared->has_left =
 			request->left_while_waiting || request->is_gone;
@@ -104,5 +104,5 @@ enum step step_admit_start(struct request *request)
 
 enum step step_admit_finish(struct request *request)
 {
-	return admit(request, has_left(request));
+	return admit(request, request_has_left(request));
 }

@@ -113,7 +113,8 @@ static enum step ended(struct request *request, enum problem problem)
 static enum step cancelled(struct request *request)
 {
 	if (request->is_maker && request->declared &&
-	    record_is_replaced(&request->command.operation))
+	    (record_is_replaced(&request->command.operation) ||
+	     str_equal(request->command.operation.reason, STR(REASON_LAPSED))))
 		return request_report_unsent(request); /* its retry meets the new write */
 	switch (request->command.approval.stand) {
 	case APPROVAL_DENIED:

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "gate/background/background.h"
 #include "gate/background/plan.h"
+#include "gate/flow/declared/delivery.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/tap.h"
@@ -148,6 +149,7 @@ enum step step_settle_start(struct request *request)
 	    request->policy.action->probe.get.len)
 		searched_values_check_response(request->policy.action, request->declared->key.parts,
 					       &request->command, request->worker->gate->log);
+	delivery_add_to_settlement(request);
 	lookup_add_refusal(request->ask, &request->command.move);
 	if (request->has_given_up) {
 		request->command.move.event = EVENT_REFUSED;

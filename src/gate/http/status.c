@@ -305,6 +305,8 @@ static void route_operation(struct inquiry *inquiry, struct str verb)
 			       cancels ? "Use POST." : "Use GET.");
 	} else {
 		inquiry->answer = verb.len && !cancels ? answer_response : answer_operation;
+		if (verb.len && str_equal(method, STR("GET")))
+			inquiry->returns = RETURNS_ANY_RESPONSE;
 		inquiry->caller.credential_lines =
 			carriers_renewal(inquiry->generation->settings, NULL, exchange_of(inquiry));
 		if (cancels)

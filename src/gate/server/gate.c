@@ -16,6 +16,7 @@
 #include "config/project.h"
 #include "gate/adoption.h"
 #include "gate/credential/file.h"
+#include "gate/flow/declared/delivery.h"
 #include "gate/http/cors.h"
 #include "gate/peers/peers.h"
 #include "gate/project.h"
@@ -202,8 +203,9 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 		return r;
 	gate->workers = calloc(gate->worker_count, sizeof(*gate->workers));
 	gate->cors = cors_cache_new();
+	gate->deliveries = deliveries_new();
 	gate->pauses = pauses_new(background_poke);
-	if (!gate->log || !gate->workers || !gate->cors || !gate->pauses ||
+	if (!gate->log || !gate->workers || !gate->cors || !gate->pauses || !gate->deliveries ||
 	    client_init_process() != 0 || callers_new(&gate->callers) != 0)
 		return explain(why, why_size, FAIL_MEMORY, "out of memory");
 	raise_file_limit(gate);
@@ -552,6 +554,7 @@ void gate_close(struct gate *gate)
 	callers_free(gate->callers);
 	limiter_fini(&gate->limiter);
 	cors_cache_free(gate->cors);
+	deliveries_free(gate->deliveries);
 	pauses_free(gate->pauses);
 	free(gate->workers);
 	log_free(gate->log);

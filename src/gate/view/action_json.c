@@ -43,8 +43,8 @@ static void write_unique(struct json_writer *json, const struct action *action)
 	json_open_object(json);
 	write_parts(json, "by", unique->by, unique->count);
 	member_duration(json, "for", unique->for_ms);
-	if (unique->is_per_task)
-		member_text(json, "per", "task");
+	if (rule_allows_equal_writes(unique))
+		member_text(json, "per", unique->is_per_task ? "task" : "content");
 	if (action->contract == CONTRACT_BUSINESS_KEY)
 		member_text(json, "scope", unique->is_global ? "global" : "account");
 	json_close_object(json);

@@ -108,6 +108,7 @@ static void on_found(struct inquiry *inquiry)
 static void find(struct inquiry *inquiry)
 {
 	inquiry->answer = on_found;
+	inquiry->returns = RETURNS_FINAL_RESPONSE;
 	inquiry_find(inquiry, remaining_ms(inquiry));
 }
 

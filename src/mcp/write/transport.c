@@ -313,7 +313,8 @@ static bool leaves_doubt(const struct forward *forward, bool has_key)
 
 	if (forward->status == MCP_STORED_TOOL_ERROR)
 		return ((action && action->errors == TOOL_ERRORS_UNKNOWN) ||
-			(has_key && !(action && action->unique.count))) &&
+			(has_key &&
+			 !(action && (action->unique.count || action->unique.is_per_content)))) &&
 		       !forward->facts.names_failure;
 	return forward->status == MCP_STORED_UNCLEAR ||
 	       (forward->status == MCP_STORED_RPC_ERROR && (action || has_key));

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "store/logic/hold.h"
+#include "store/logic/keys/content_keys.h"
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/pending/reported.h"
@@ -87,6 +88,10 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 		r = ledger_follow(ledger, &rule, &step, command);
 	if (r == 0)
 		r = unsent_follow(ledger, command, record, &rule);
+	if (r == 0 && command->move.has_client) {
+		rule.flags |= RULE_REPORTED;
+		r = ledger_put_rule(ledger, record, &rule);
+	}
 	if (r == 0 && !(rule.flags & RULE_SUSPENDED) &&
 	    (given->obstacle || record->origin.flags & BLOCKING_STALLED))
 		r = ledger_set_stalled(ledger, record, given->obstacle != NULL);
@@ -204,6 +209,8 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 		return STORE_OTHER;
 	if (command->move.event == EVENT_PICKED_UP && rule->flags & RULE_LOCK)
 		return STORE_LOST; /* by a claim or a take alone: nothing is sent past its lock */
+	if (is_sent && record->has_lapsed_key)
+		return STORE_LOST;
 	if (is_sent && record->state == STATE_UNKNOWN && rule->flags & RULE_LOCK)
 		r = judge_resending(ledger, command, record, rule, out_lock);
 	if (r == 0 && command->move.checks_search)
@@ -290,12 +297,13 @@ static int amend(struct ledger *ledger, struct store_command *command,
 	return r == 0 ? ledger_say_amended(ledger, command, record) : r;
 }
 
-int ledger_move(struct ledger *ledger, struct store_command *command)
+static int move(struct ledger *ledger, struct store_command *command)
 {
 	struct ledger_step step = {.now_ms = ledger->now_ms};
 	struct ledger_lock lock = {0};
 	struct store_operation *record;
 	struct ledger_rule rule;
+	int64_t updated_ms;
 	int r;
 
 	r = ledger_read_whole(ledger, command, &record);
@@ -306,6 +314,7 @@ int ledger_move(struct ledger *ledger, struct store_command *command)
 	command->record = record;
 	step.op = id_op(&record->id);
 	step.before = record->state;
+	updated_ms = record->updated_ms;
 	r = ledger_read_rule(ledger, step.op, &rule);
 	if (r >= 0 && command->move.only_amends)
 		return amend(ledger, command, record, &rule);
@@ -315,7 +324,9 @@ int ledger_move(struct ledger *ledger, struct store_command *command)
 		r = judge_move(ledger, command, record, &rule, &lock);
 	if (r != 0 || command->move.is_dry_run)
 		return r;
-	r = reported_note_cancellation(ledger, command, record, &rule);
+	r = command->move.event == EVENT_RESENT
+		    ? content_keys_note_resend(ledger, record, &rule, updated_ms)
+		    : reported_note_cancellation(ledger, command, record, &rule);
 	if (r < 0)
 		return r;
 	declared_keys_retain(record, &rule, 0);
@@ -345,6 +356,17 @@ int ledger_move(struct ledger *ledger, struct store_command *command)
 	ledger->counts[step.before]--;
 	ledger->counts[step.next]++;
 	return 0;
+}
+
+int ledger_move(struct ledger *ledger, struct store_command *command)
+{
+	int r = move(ledger, command);
+
+	if (r != 0 || command->move.is_dry_run || !command->record->has_lapsed_key ||
+	    command->record->state != STATE_QUEUED)
+		return r;
+	r = declared_keys_cancel(ledger, command, command->record);
+	return r == 0 ? ledger_read_whole(ledger, command, &command->record) : r;
 }
 
 int ledger_record_attempt(struct ledger *ledger, struct store_operation *record,

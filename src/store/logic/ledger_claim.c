@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "core/rules/recovery_record.h"
+#include "store/logic/keys/content_keys.h"
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/definitions.h"
 #include "store/logic/keys/forwarded_keys.h"
@@ -128,6 +129,7 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 			return STORE_PAUSED;
 		r = target ? declared_keys_cancel(ledger, command, target) : 0;
 		r = r == 0 ? claim_new(ledger, command, ledger->now_ms) : r;
+		r = r == 0 ? content_keys_begin(ledger, command) : r;
 		break;
 	case DECLARED_CONTINUE:
 		require(target != NULL);

@@ -226,7 +226,7 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 	if (r == 0 && str_equal(command->find.attempts[0].agent, command->attempt.agent))
 		r = ledger_renew_credentials(ledger, command, record, out_changes);
 	if (r == 0)
-		r = reported_note(ledger, record, command->find.report, out_changes);
+		r = reported_note(ledger, record, &command->find, out_changes);
 	if (r == 0 && command->find.leases_probe && ledger->rows->probe_lease)
 		r = lease_probe(ledger, record, out_changes);
 	if (r == 0)

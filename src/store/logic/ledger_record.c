@@ -2,6 +2,7 @@
 #include "store/logic/ledger.h"
 
 #include "base/err.h"
+#include "store/logic/keys/content_keys.h"
 
 static void write_u64(uint8_t *at, uint64_t value)
 {
@@ -40,6 +41,8 @@ static void copy_flags(const struct ledger_rule *rule, struct store_operation *r
 	record->is_reported = rule->flags & RULE_REPORTED;
 	record->is_withdrawn = rule->flags & RULE_WITHDRAWN;
 	record->blocks_retries = rule->flags & RULE_BLOCKS_RETRIES;
+	record->is_per_content = rule->flags & RULE_PER_CONTENT;
+	record->was_repeat_refused = rule->flags & RULE_REPEAT_REFUSED;
 }
 
 int ledger_put_rule(struct ledger *ledger, struct store_operation *record,
@@ -68,6 +71,8 @@ int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
 		row.sent_ms = rule.sent_ms;
 		r = ledger_unseal_text(ledger, probe_place(op), rule.probe, mem, &row.probe);
 	}
+	if (r == 0)
+		r = content_keys_read_lapse(ledger, &row, &rule);
 	if (r < 0)
 		return r;
 	record = arena_alloc(mem, sizeof(*record));

@@ -3,6 +3,7 @@ sources += files(
   'duplicates.c',
   'hold.c',
   'keys/alias.c',
+  'keys/content_keys.c',
   'keys/declared_keys.c',
   'keys/definitions.c',
   'keys/earlier_keys.c',

@@ -45,9 +45,15 @@ enum rule_flag {
 	RULE_RELEASED = 1 << 14,       /* an operator released its lock */
 	RULE_REQUEUED = 1 << 15,       /* alias_queue_place() has its place in its lock's queue */
 	RULE_SENT_IN_BACKGROUND = 1 << 16, /* with RULE_DECLARED: the dispatcher sent it last */
-	RULE_REPORTED = 1 << 17,	   /* a client has had the failure of that attempt */
+	RULE_REPORTED = 1 << 17,	   /* a client has had the result of that attempt */
 	RULE_WITHDRAWN = 1 << 18,	   /* an operator or a client cancelled it */
 	RULE_BLOCKS_RETRIES = 1 << 19,	   /* with --no-retry */
+
+	/* See keys/content_keys.h. */
+	RULE_PER_CONTENT = 1 << 20,
+	RULE_REPEAT_REFUSED = 1 << 21, /* an identical tool call has been refused once */
+	RULE_RESENT = 1 << 22,	       /* alias_unknown_hold() says when it first became unknown */
+	RULE_FOLLOWED = 1 << 23,       /* an equal write has taken its key while it was unknown */
 };
 
 /* A row of `rule`. */

@@ -19,7 +19,7 @@ static size_t count_differences(const struct payload *first, const struct payloa
 	struct field_source source = {.action = &action, .payload = first, .memory_max = MEMORY};
 	struct field_comparison comparison;
 	struct buf stored;
-	uint64_t unused;
+	struct field_sums unused;
 
 	buf_init(&stored, MEMORY);
 	require(field_digests_make(&source, &stored, &unused) == 0);

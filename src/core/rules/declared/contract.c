@@ -16,6 +16,8 @@ enum contract_verdict contract_decide(const struct contract_facts *facts)
 		return CONTRACT_CONTINUE;
 	if (!contract_may_happen(write))
 		return CONTRACT_SEND;
+	if (facts->may_have_timed_out)
+		return is_identical ? CONTRACT_REFUSE_ONCE : CONTRACT_SEND;
 	if (facts->is_other_caller)
 		return CONTRACT_OTHER_CALLER;
 	if (write == WRITE_IN_FLIGHT || write == WRITE_UNKNOWN)

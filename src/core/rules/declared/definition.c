@@ -4,7 +4,10 @@
 #include "base/hash.h"
 #include "core/text.h"
 
-enum { TEXT_MAX = 65536 };
+enum { TEXT_MAX = 65536, FIELDS_TEXT_MAX = 16 * 1024 * 1024 };
+
+/* The numbers are stored. */
+enum { PER_TASK = 1, PER_CONTENT = 2 };
 
 static void write_field(struct json_writer *json, const struct action_field *field,
 			struct arena *mem)
@@ -51,7 +54,7 @@ static void write_key(struct json_writer *json, const struct key_definition *it,
 
 	json_integer(json, it->unique.is_global);
 	json_integer(json, it->unique.is_global ? 0 : it->accounts);
-	json_integer(json, it->unique.is_per_task);
+	json_integer(json, it->unique.is_per_content ? PER_CONTENT : it->unique.is_per_task);
 	json_integer(json, (int64_t)it->unique.without);
 	json_integer(json, (int64_t)it->unique.count);
 	for (size_t i = 0; i < it->unique.count; i++) {
@@ -76,6 +79,27 @@ static void write_key(struct json_writer *json, const struct key_definition *it,
 	}
 }
 
+/* All fields shape the content. They can be many, so only their digest is stored. */
+static void write_content(struct json_writer *json, struct key_definition *it, struct arena *mem)
+{
+	struct json_writer fields;
+	struct buf text;
+
+	buf_init(&text, FIELDS_TEXT_MAX);
+	json_writer_init(&fields, &text);
+	json_open_array(&fields);
+	write_field(&fields, &it->body, mem);
+	if (it->body.field_count)
+		it->types = (uint32_t)hash_to_int(buf_str(&text));
+	json->out->is_spoiled |= text.is_spoiled;
+	buf_fini(&text);
+	json_integer(json, it->types);
+	json_string(json, it->token_pointer);
+	json_integer(json, (int64_t)it->may_differ_count);
+	for (size_t i = 0; i < it->may_differ_count; i++)
+		json_string(json, it->may_differ[i]);
+}
+
 struct str key_definition_write(struct key_definition *definition, struct arena *mem)
 {
 	const struct key_definition *it = definition;
@@ -97,6 +121,8 @@ struct str key_definition_write(struct key_definition *definition, struct arena 
 	for (size_t i = 0; i < it->route.base_count; i++)
 		json_string(&json, it->route.bases[i].pattern);
 	write_key(&json, it, mem);
+	if (it->unique.is_per_content)
+		write_content(&json, definition, mem);
 	json_close_array(&json);
 	text = text_take(&out, mem);
 	definition->id = hash_to_int(text) | 1;
@@ -195,9 +221,13 @@ static void read_fields(struct reader *from, struct action_field *parent)
 
 static void read_key(struct reader *from, struct key_definition *it)
 {
+	size_t per;
+
 	it->unique.is_global = read_number(from, 1);
 	it->accounts = (int)read_number(from, INT32_MAX);
-	it->unique.is_per_task = read_number(from, 1);
+	per = read_number(from, PER_CONTENT);
+	it->unique.is_per_task = per == PER_TASK;
+	it->unique.is_per_content = per == PER_CONTENT;
 	it->unique.without = read_number(from, UINT32_MAX);
 	it->unique.by = read_list(from, sizeof(*it->unique.by), &it->unique.count);
 	from->has_failed |= it->unique.count > RULE_PARTS_MAX;
@@ -218,6 +248,13 @@ static void read_key(struct reader *from, struct key_definition *it)
 	for (size_t i = 0; i < it->tenant_header_count; i++)
 		it->tenant_headers[i] = read_text(from);
 	read_fields(from, &it->body);
+	if (per != PER_CONTENT)
+		return;
+	it->types = (uint32_t)read_number(from, UINT32_MAX);
+	it->token_pointer = read_text(from);
+	it->may_differ = read_list(from, sizeof(struct str), &it->may_differ_count);
+	for (size_t i = 0; i < it->may_differ_count; i++)
+		it->may_differ[i] = read_text(from);
 }
 
 int key_definition_read(struct str text, struct arena *mem, struct key_definition *out)
@@ -351,7 +388,11 @@ struct str key_definition_removed_part(const struct key_definition *old,
 	}
 	if (old->unique.is_per_task && !now->unique.is_per_task)
 		return STR("per: task");
+	if (old->unique.is_per_content && old->types != now->types)
+		return STR("its `fields`");
 	if (!old->unique.is_global && !now->unique.is_global && old->accounts != now->accounts)
 		return STR(DEFINITION_ACCOUNTS);
-	return !old->unique.is_global && now->unique.is_global ? STR("scope: account") : STR("");
+	return !old->unique.is_global && !old->unique.is_per_content && now->unique.is_global
+		       ? STR("scope: account")
+		       : STR("");
 }

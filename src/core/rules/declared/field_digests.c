@@ -63,7 +63,7 @@ static void add_to_rest(struct totals *totals, const struct request_field *field
 
 struct selection {
 	struct totals totals;
-	uint64_t content;
+	struct totals whole;
 	size_t count, deepest;
 	struct selected {
 		struct request_field field;
@@ -81,8 +81,7 @@ static void select_field(void *context, const struct request_field *field)
 	for (size_t i = 0; i < field->name.len; i++)
 		depth += field->name.at[i] == '/' ? 2 : 0;
 	depth -= depth && field->role >= FIELD_OF_KEY;
-	if (field->role != FIELD_LEFT_OUT && field->place != FIELD_IN_PATH)
-		selection->content += field->exact;
+	add_to_rest(&selection->whole, field);
 	if (selection->count < FIELD_DIGESTS_MAX) {
 		slot = &selection->fields[selection->count++];
 	} else {
@@ -106,12 +105,16 @@ static void append_pair(struct buf *out, uint64_t first, uint64_t second)
 	buf_append(out, both, sizeof(both));
 }
 
-int field_digests_make(const struct field_source *source, struct buf *out, uint64_t *out_content)
+int field_digests_make(const struct field_source *source, struct buf *out,
+		       struct field_sums *out_sums)
 {
 	struct selected fields[FIELD_DIGESTS_MAX];
 	struct selection selection = {.totals = totals_of(source), .fields = fields};
 	int r = fields_visit(source, select_field, &selection);
 
+	*out_sums = (struct field_sums){selection.whole.rest, selection.whole.compared_rest};
+	if (!out)
+		return r;
 	append_pair(out, selection.totals.bytes, selection.totals.types);
 	append_pair(out, selection.totals.rest, selection.totals.compared_rest);
 	for (size_t i = 0; i < selection.count; i++) {
@@ -121,7 +124,6 @@ int field_digests_make(const struct field_source *source, struct buf *out, uint6
 		append_pair(out, field->text, field->exact);
 		buf_append_str(out, field->name);
 	}
-	*out_content = selection.content;
 	return out->is_spoiled ? FAIL_MEMORY : r;
 }
 

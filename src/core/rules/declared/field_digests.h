@@ -23,11 +23,16 @@ struct field_comparison {
 	bool has_other_key;	      /* a part of the key certainly differs */
 };
 
-/*
- * Appends the stored form, which contains the fields' names. *out_content is equal for identical
- * requests with one key. 0, FAIL_MEMORY.
+/* Each is equal for requests with the same body and query. */
+struct field_sums {
+	uint64_t all;
+	uint64_t compared; /* without what may_differ covers */
+};
+
+/* Appends the stored form, which contains the fields' names, unless `out` is NULL. 0, FAIL_MEMORY.
  */
-int field_digests_make(const struct field_source *source, struct buf *out, uint64_t *out_content);
+int field_digests_make(const struct field_source *source, struct buf *out,
+		       struct field_sums *out_sums);
 
 /*
  * `is_same_key`: both have the same key under the present definition, so its parts are left out.

@@ -4,6 +4,8 @@
 #include "base/err.h"
 #include "core/rules/rule_facts.h"
 
+#include <endian.h>
+
 static int read_part(const struct rule_part *part, const struct declared_request *request,
 		     struct arena *mem, struct str *out_text, struct hash *sum);
 static int add_tenant(const struct declared_request *request, struct arena *mem, struct hash *sum);
@@ -26,8 +28,14 @@ int declared_key_of(const struct rule_unique *unique, const struct declared_requ
 	}
 	if (r != 0)
 		return r;
+	if (unique->is_per_content) {
+		const uint64_t content = htobe64(request->content);
+
+		hasher = hasher_of(STR("counterfoil/content-key/1"));
+		hasher_add(&hasher, &content, sizeof(content));
+	}
 	hasher_add_part(&hasher, unique->is_global ? STR("") : named->target.account);
-	hasher_add_part(&hasher, unique->is_per_task ? request->task : STR(""));
+	hasher_add_part(&hasher, rule_allows_equal_writes(unique) ? request->task : STR(""));
 	hasher_add_part(&hasher, named->target.server);
 	hasher_add_part(&hasher, named->method);
 	hasher_add_part(&hasher, named->target.tool.len ? named->target.tool

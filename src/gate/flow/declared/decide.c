@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "core/rules/template.h"
 #include "gate/caller/header_check.h"
+#include "gate/flow/declared/delivery.h"
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
@@ -16,6 +17,7 @@
 
 #include <sys/param.h>
 
+static void judge_by_arrival(struct request *request, struct declared_lookup *lookup);
 static int find_match(struct request *request, struct declared_match *out, bool *out_reuses);
 static struct contract_facts facts_of(const struct declared_match *match, bool reuses);
 static bool is_retry_of(const struct declared_match *match);
@@ -27,6 +29,18 @@ static bool go_to(enum step step, enum step *out_step)
 {
 	*out_step = step;
 	return false;
+}
+
+/* The face quotes the response. */
+static enum step refuse_once(struct request *request)
+{
+	request_problem(request, PROBLEM_POSSIBLE_REPEAT, NULL);
+	request->result.outcome = OUTCOME_REFUSED;
+	request->result.problem.lead =
+		"This write was already made, so this call was not sent. If it was a retry, do not "
+		"call again. Calling again makes a second write.";
+	request->result.problem.detail = "Do that only if a second one is wanted.";
+	return STEP_ANSWER;
 }
 
 static bool carry_out(struct request *request, const struct declared_match *match,
@@ -50,18 +64,26 @@ static bool carry_out(struct request *request, const struct declared_match *matc
 	if (verdict == CONTRACT_REPORT_END || plan_notes(request, match))
 		return go_to(STEP_CLAIM, out_step);
 	meet(request, match->hit);
+	if (verdict == CONTRACT_REFUSE_ONCE)
+		return go_to(refuse_once(request), out_step);
 	if (verdict == CONTRACT_BLOCKED || verdict == CONTRACT_DIFFERS)
 		return go_to(declared_refuse(request, match), out_step);
 	return true;
 }
 
-/* The request's write has failed or got 401 in the background, or was cancelled. */
+/* The request's write got 401 in the background, or has ended as store_declared.awaited says. */
 static bool meet_end(struct request *request, enum step *out_step)
 {
 	struct store_operation *write = request->declared->claim.ended;
 
 	if (!request->is_maker && write->state != STATE_QUEUED && step_check_is_due(request))
 		return go_to(STEP_CHECK, out_step);
+	if (record_is_done(write)) {
+		request->decided.verdict =
+			write->answer.is_kept ? CONTRACT_REPLAY : CONTRACT_NO_RESPONSE;
+		meet(request, &(struct declared_hit){.record = write, .write = WRITE_DONE});
+		return true;
+	}
 	request->decided =
 		(struct declared_result){CONTRACT_REPORT_END, write->id, write->created_ms};
 	meet(request, &(struct declared_hit){.record = write, .write = WRITE_FAILED});
@@ -93,10 +115,12 @@ bool declared_decide(struct request *request, enum step *out_step)
 	request->result.outcome = 0;
 	claim->step = DECLARED_LOOK;
 	claim->seen = claim->found;
-	claim->target = (struct operation_id){0};
+	claim->target = claim->follows = (struct operation_id){0};
 	claim->replayed_key = NULL;
 	claim->first_content = 0;
 
+	for (size_t i = 0; i < claim->count; i++)
+		judge_by_arrival(request, &claim->lookups[i]);
 	r = find_match(request, &match, &reuses);
 	if (r != 0)
 		return go_to(request_problem(request,
@@ -109,6 +133,10 @@ bool declared_decide(struct request *request, enum step *out_step)
 	if (match.hit) {
 		request->decided.write = match.hit->record->id;
 		request->decided.written_ms = match.hit->record->created_ms;
+		request->decided.is_dropped_repeat =
+			claim->is_per_content && request->rules.unique_ms &&
+			facts.write == WRITE_DONE && match.hit->record->is_reported &&
+			!match.is_keyed_retry;
 	}
 	if (match.hit && !facts.is_other_caller)
 		declared_name_differences(request, &match);
@@ -157,6 +185,8 @@ static int compare_declared(struct request *request, struct declared_match *matc
 		 (!rules.action->unique.is_global &&
 		  match->sender.relation == SENDER_OTHER_ACCOUNT &&
 		  rules.settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL));
+	match->has_other_key |= write->is_per_content && !rules.is_same_key &&
+				(match->fields.changed.count || match->fields.one_sided.count);
 	match->is_second_request =
 		own->claim.attempt &&
 		(!match->sender.is_other_attempt ||
@@ -190,6 +220,42 @@ static bool is_by_client_key(const struct declared_lookup *lookup)
 	return lookup->kind == LOOKUP_IDEMPOTENCY_KEY || lookup->kind == LOOKUP_REPLAYED_KEY;
 }
 
+static bool has_client_key(const struct store_declared *claim, const struct store_operation *write)
+{
+	for (size_t i = 0; i < claim->count; i++) {
+		if (is_by_client_key(&claim->lookups[i]) && claim->lookups[i].hit.record == write)
+			return true;
+	}
+	return false;
+}
+
+static bool is_live_content_write(const struct declared_hit *hit)
+{
+	return hit->record && hit->record->is_per_content && !hit->is_freed &&
+	       contract_may_happen(hit->write);
+}
+
+/*
+ * Under `per: content`, a write keeps its key for a request that arrived before that key ended, or
+ * that has its idempotency key. Likewise, a tool call is refused if it arrived before the refusal.
+ */
+static void judge_by_arrival(struct request *request, struct declared_lookup *lookup)
+{
+	const struct declared_arrival *arrival = &lookup->arrival;
+	struct declared_hit *hit = &lookup->hit;
+	const struct store_operation *write = hit->record;
+
+	if (!is_live_content_write(hit))
+		return;
+	hit->holds_key |=
+		arrival->held_key || !operation_id_equal(&arrival->write, &write->id) ||
+		has_client_key(&request->declared->claim, write) ||
+		(write->is_reported && delivery_is_later(request, &write->id, REPORTS_SUCCESS));
+	hit->is_recent &= request->input.is_tool_call && !hit->holds_key &&
+			  (!arrival->was_repeat_refused ||
+			   delivery_is_later(request, &write->id, REPORTS_REPEAT));
+}
+
 static bool is_of_action(const struct request *request, const struct store_operation *write)
 {
 	return operation_action(request->policy.settings, write) == request->policy.action ||
@@ -221,7 +287,9 @@ static int compare(struct request *request, const struct declared_lookup *lookup
 		r = version_1_compare(request, lookup, match);
 	else if (!match->hit->is_declared)
 		r = compare_keyed(request, match);
-	else if (is_under_own_key(&request->declared->claim, match->hit))
+	else if (is_under_own_key(&request->declared->claim, match->hit) ||
+		 (match->is_keyed_retry &&
+		  str_equal(match->hit->record->path, request->input.parts.path)))
 		r = compare_declared(request, match);
 	else
 		match->has_other_key = true;
@@ -234,7 +302,7 @@ static int compare(struct request *request, const struct declared_lookup *lookup
 static int rank_of(const struct declared_hit *hit)
 {
 	if (!hit || !hit->holds_key)
-		return hit && hit->is_unreported;
+		return hit && (hit->is_unreported || hit->is_recent);
 	if (contract_may_happen(hit->write) || hit->write == WRITE_FORBIDDEN)
 		return 3;
 	return hit->write == WRITE_UNSENT ? 2 : 1;
@@ -252,6 +320,8 @@ static bool is_better(const struct declared_match *match, const struct declared_
 {
 	int rank = rank_of(match->hit);
 
+	if (match->is_keyed_retry != best->is_keyed_retry)
+		return match->is_keyed_retry;
 	if (!rank || rank != rank_of(best->hit))
 		return rank > rank_of(best->hit);
 	return match->hit->is_declared && is_retry_of(match) && !is_retry_of(best);
@@ -274,6 +344,8 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		     !match.hit->holds_key) ||
 		    (lookup->kind == LOOKUP_IDEMPOTENCY_KEY && !is_of_action(request, write)))
 			continue;
+		match.is_keyed_retry =
+			is_live_content_write(match.hit) && has_client_key(claim, write);
 		r = compare(request, lookup, &match);
 		if (r != 0)
 			return r;
@@ -282,7 +354,8 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 			continue;
 		if (match.has_other_key)
 			*out_reuses |= is_by_key && contract_may_happen(match.hit->write);
-		else if (!(is_by_key && match.hit->is_declared) && is_better(&match, out))
+		else if ((!is_by_key || !match.hit->is_declared || match.is_keyed_retry) &&
+			 is_better(&match, out))
 			*out = match;
 	}
 	return 0;
@@ -301,6 +374,7 @@ static struct contract_facts facts_of(const struct declared_match *match, bool r
 					 (fields->tolerated.count && match->is_second_request),
 		.is_unreported = match->hit && match->hit->is_unreported,
 		.has_response = match->hit && match->hit->record->answer.is_kept,
+		.may_have_timed_out = match->hit && match->hit->is_recent,
 	};
 }
 
@@ -348,18 +422,15 @@ static void plan_send(struct request *request, const struct declared_match *matc
 		claim->target = match->hit->record->id;
 		request->follows_absence = match->hit->record->was_uncertain;
 	}
+	for (size_t i = 0; i < claim->count; i++) {
+		const struct store_operation *write = claim->lookups[i].hit.record;
+
+		if (write && write->has_lapsed_key && !is_by_client_key(&claim->lookups[i]))
+			request->decided.follows = claim->follows = write->id;
+	}
 	/* Another action's write stays stored under the idempotency key. */
 	if (keyed && !is_of_action(request, keyed))
 		claim->replayed_key = &request->declared->replayed_key;
-}
-
-static bool has_client_key(const struct store_declared *claim, const struct store_operation *write)
-{
-	for (size_t i = 0; i < claim->count; i++) {
-		if (is_by_client_key(&claim->lookups[i]) && claim->lookups[i].hit.record == write)
-			return true;
-	}
-	return false;
 }
 
 /* Returns whether anything must be stored before the request is answered or waits. */

@@ -31,6 +31,11 @@ struct declared_write {
 	struct store_declared claim;
 	struct str credentials; /* for the next claim */
 	bool has_renewed;	/* a stored request has been offered them */
+
+	/* delivery.c */
+	enum client_report stored_report; /* what the store may say that its client has had */
+	struct arena report_mem;	  /* during STEP_DELIVER */
+	enum step after_report;
 };
 
 /* The request beside one stored write. */
@@ -38,7 +43,9 @@ struct declared_match {
 	const struct declared_hit *hit; /* NULL: the key has no write */
 	struct field_comparison fields;
 	struct sender_comparison sender;
-	bool has_other_key;	/* it was found under a wider key, and is another write */
+	bool has_other_key;  /* it was found under a wider key, and is another write */
+	bool is_keyed_retry; /* it repeats the idempotency key of a write that is unique per content
+			      */
 	bool is_second_request; /* of its attempt, so may_differ does not cover it */
 };
 

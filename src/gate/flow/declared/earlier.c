@@ -122,6 +122,25 @@ static int look_under_name(struct request *request, struct declared_write *write
 					 earlier_replayed_key(request, write, name)});
 }
 
+/* The request's content as it was under another may_differ. 0, FAIL_MEMORY. */
+static int read_content(const struct declared_write *write, const struct key_definition *old,
+			uint64_t *out)
+{
+	struct field_source source = write->fields;
+	struct action action = *source.action;
+	struct field_sums sums;
+	int r;
+
+	action.unique.count = 0;
+	action.may_differ.pointers = old->may_differ;
+	action.may_differ.count = old->may_differ_count;
+	action.token_pointer = old->token_pointer;
+	source.action = &action;
+	r = field_digests_make(&source, NULL, &sums);
+	*out = sums.compared;
+	return r;
+}
+
 static int look_under(struct request *request, struct declared_write *write,
 		      const struct key_definition *old)
 {
@@ -140,7 +159,8 @@ static int look_under(struct request *request, struct declared_write *write,
 	subject.named.route = target->tool.len ? NULL : &old->route;
 	if (old->format != KEY_FORMAT_DECLARED)
 		return version_1_add_lookups(request, write, old, subject.named);
-	if (look_under_name(request, write, old->name) != 0)
+	if (look_under_name(request, write, old->name) != 0 ||
+	    (old->unique.is_per_content && read_content(write, old, &subject.content) != 0))
 		return FAIL_MEMORY;
 	subject.fields = old->body.fields;
 	subject.field_count = old->body.field_count;

@@ -17,7 +17,7 @@
 enum { GENERATED_KEY_BYTES = 16, DIGESTS_SIZE_MAX = 64 * 1024 };
 
 static int read_payload(struct request *request, struct declared_write *write);
-static int read_key(struct request *request, struct declared_write *write);
+static int read_subject(struct request *request, struct declared_write *write);
 static int read_digests(struct request *request, struct declared_write *write);
 static int read_lookups(struct request *request, struct declared_write *write);
 static enum step refuse_missing(struct request *request, const struct declared_write *write);
@@ -32,11 +32,14 @@ enum step declared_read(struct request *request)
 		return request_problem(request, PROBLEM_OPERATION_AMBIGUOUS, NULL);
 	}
 	if (r == 0)
-		r = read_key(request, write);
-	if (r == PAYLOAD_ABSENT)
-		return refuse_missing(request, write);
+		r = read_subject(request, write);
 	if (r == 0)
 		r = read_digests(request, write);
+	if (r == 0)
+		r = declared_key_of(&request->policy.action->unique, &write->subject, request->mem,
+				    &write->key);
+	if (r == PAYLOAD_ABSENT)
+		return refuse_missing(request, write);
 	if (r == 0)
 		r = read_lookups(request, write);
 	if (r != 0)
@@ -144,7 +147,7 @@ static struct named_target target_of(const struct request *request)
 	return target;
 }
 
-static int read_key(struct request *request, struct declared_write *write)
+static int read_subject(struct request *request, struct declared_write *write)
 {
 	const struct text_list *tenant = &request->policy.settings->accounts.tenant_headers;
 	const struct action *action = request->policy.action;
@@ -165,9 +168,7 @@ static int read_key(struct request *request, struct declared_write *write)
 		.header = read_header,
 		.context = request,
 	};
-	if (!write->subject.named.target.server.at)
-		return FAIL_MEMORY;
-	return declared_key_of(&action->unique, &write->subject, request->mem, &write->key);
+	return write->subject.named.target.server.at ? 0 : FAIL_MEMORY;
 }
 
 static int read_digests(struct request *request, struct declared_write *write)
@@ -176,7 +177,7 @@ static int read_digests(struct request *request, struct declared_write *write)
 	const struct header_request headers = request_header_subject(request);
 	struct field_source *fields = &write->fields;
 	struct buf plain, sealed;
-	uint64_t content = 0;
+	struct field_sums sums;
 	int r;
 
 	fields->action = request->policy.action;
@@ -187,8 +188,9 @@ static int read_digests(struct request *request, struct declared_write *write)
 	vault_derive(vault, HEADER_DIGEST_PURPOSE, fields->key, sizeof(fields->key));
 	buf_init(&plain, DIGESTS_SIZE_MAX);
 	buf_init(&sealed, DIGESTS_SIZE_MAX);
-	r = field_digests_make(fields, &plain, &content);
-	write->content = (int64_t)(content | 1);
+	r = field_digests_make(fields, &plain, &sums);
+	write->content = (int64_t)(sums.all | 1);
+	write->subject.content = sums.compared;
 	vault_seal(vault, FIELD_DIGESTS_PLACE, buf_str(&plain), &sealed);
 	if (r == 0)
 		r = sealed.is_spoiled
@@ -203,8 +205,11 @@ static int read_digests(struct request *request, struct declared_write *write)
 static int read_lookups(struct request *request, struct declared_write *write)
 {
 	enum { OWN_LOOKUPS = 3 };
+	const struct action *action = request->policy.action;
 	struct store_declared *claim = &write->claim;
 
+	claim->is_per_content = action->unique.is_per_content;
+	claim->settle_ms = action->probe.get.len ? action->probe.settle_ms : 0;
 	claim->lookups = arena_alloc(request->mem, OWN_LOOKUPS * sizeof(*claim->lookups));
 	if (!claim->lookups)
 		return FAIL_MEMORY;
@@ -212,11 +217,11 @@ static int read_lookups(struct request *request, struct declared_write *write)
 		(struct declared_lookup){LOOKUP_BUSINESS_KEY, write->key.digest};
 	if (earlier_add_lookups(request, write) != 0)
 		return FAIL_MEMORY;
-	if (request->policy.action->unique.is_per_task)
+	if (action->unique.is_per_task)
 		claim->attempt = hash_to_int(request->input.sender.attempt);
 	if (!claim->token.len)
 		return 0;
-	write->replayed_key = earlier_replayed_key(request, write, request->policy.action->name);
+	write->replayed_key = earlier_replayed_key(request, write, action->name);
 	claim->lookups[claim->count++] = (struct declared_lookup){LOOKUP_IDEMPOTENCY_KEY};
 	claim->lookups[claim->count++] =
 		(struct declared_lookup){LOOKUP_REPLAYED_KEY, write->replayed_key};
@@ -275,6 +280,13 @@ int declared_add_to_claim(struct request *request)
 	}
 	if (write->claim.step == DECLARED_SEND && write->claim.replayed_key)
 		command->operation.token = write->generated_token;
+	if (!operation_id_equal(&write->claim.follows, &(struct operation_id){0})) {
+		char id[OPERATION_ID_TEXT + 1];
+
+		operation_id_write(&write->claim.follows, id);
+		command->attempt.note = arena_printf(
+			request->mem, "follows the equal write %s, whose outcome is unknown", id);
+	}
 	command->claim.declared = &write->claim;
 	command->claim.intake = request->input.intake;
 	command->operation.tenant = request->input.caller.tenant;

@@ -14,9 +14,13 @@ struct declared_result {
 	struct str differing;	   /* names of what differs, as in "amount, header X-Worker" */
 	struct str tolerated;	   /* likewise, of the fields that may_differ covered */
 	bool has_other_header, has_one_sided_field; /* among `differing` */
-	bool is_second_request; /* of its attempt, so `differing` has fields of may_differ */
-	int relation;		/* with CONTRACT_OTHER_CALLER: enum sender_relation */
-	struct str changed;	/* what made it another caller, as in "the cookie sid"; or empty */
+
+	/* Only under `per: content`. */
+	bool is_dropped_repeat; /* a client has had the result, so only `for` makes it a replay */
+	struct operation_id follows; /* it is sent after this equal, unknown write; or zero */
+	bool is_second_request;	     /* of its attempt, so `differing` has fields of may_differ */
+	int relation;		     /* with CONTRACT_OTHER_CALLER: enum sender_relation */
+	struct str changed; /* what made it another caller, as in "the cookie sid"; or empty */
 };
 
 #endif

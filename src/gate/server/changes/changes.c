@@ -65,6 +65,9 @@ static bool describe_action(struct settings *settings, const struct action *acti
 		.unique = action->unique,
 		.accounts = accounts_of(settings, &action->unique),
 		.body = {.fields = action->fields, .field_count = action->field_count},
+		.may_differ = action->may_differ.pointers,
+		.may_differ_count = action->may_differ.count,
+		.token_pointer = action->token_pointer,
 	};
 	if (action->tool.len) {
 		own->operation = action->tool;
@@ -269,6 +272,8 @@ static const char *find_setting_after_0_7(const struct settings *settings)
 	for (size_t i = 0; i < settings->action_count; i++) {
 		if (has_condition_after_0_7(&settings->actions[i].response))
 			return "`json` or `rpc_error` in a condition";
+		if (settings->actions[i].unique.is_per_content)
+			return "unique.per: content";
 		if (rule_is_by_idempotency_key(&settings->actions[i].unique))
 			return "the idempotency key in unique.by";
 		if (settings->actions[i].downstream_key.from == KEY_FROM_CLIENT)

@@ -259,6 +259,13 @@ struct alias alias_queue_place(int64_t op, struct queue_place *record)
 			      {&record->op, .scope = &record->position}};
 }
 
+struct alias alias_unknown_hold(int64_t op, struct unknown_hold *record)
+{
+	return (struct alias){
+		operation_name(STR("unknown hold"), op),
+		{&record->op, .scope = &record->since_ms, .connection = &record->settle_ms}};
+}
+
 struct alias alias_place(int64_t op, struct store_place *record)
 {
 	return (struct alias){operation_name(STR("server"), op),

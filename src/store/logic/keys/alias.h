@@ -136,6 +136,14 @@ struct queue_place {
 };
 struct alias alias_queue_place(int64_t op, struct queue_place *record);
 
+/* How long an unknown write keeps its key, under `per: content` with `for`. */
+struct unknown_hold {
+	int64_t op;
+	int64_t since_ms;  /* with RULE_RESENT */
+	int64_t settle_ms; /* of its probe, if that is longer than `for`; or 0 */
+};
+struct alias alias_unknown_hold(int64_t op, struct unknown_hold *record);
+
 /* When an operator freed an operation's business key. */
 struct freed_key {
 	int64_t op, at_ms;

@@ -7,6 +7,7 @@
 #include "store/logic/keys/declared_keys.h"
 
 #include "base/err.h"
+#include "store/logic/keys/content_keys.h"
 #include "store/logic/keys/earlier_keys.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/pending/reported.h"
@@ -32,6 +33,14 @@ static int64_t digest_hit(int64_t before, size_t index, const struct declared_hi
 	return hash_to_int(str_of((const char *)facts, sizeof(facts)));
 }
 
+static struct declared_arrival arrival_at(const struct declared_hit *hit)
+{
+	if (!hit->record)
+		return (struct declared_arrival){.is_set = true};
+	return (struct declared_arrival){true, hit->record->id, hit->holds_key,
+					 hit->record->was_repeat_refused};
+}
+
 int declared_keys_find(struct ledger *ledger, struct store_command *claim)
 {
 	struct store_declared *declared = claim->claim.declared;
@@ -49,6 +58,8 @@ int declared_keys_find(struct ledger *ledger, struct store_command *claim)
 			r = read_hit(ledger, claim, op, lookup);
 		if (r < 0)
 			return r;
+		if (!lookup->arrival.is_set)
+			lookup->arrival = arrival_at(&lookup->hit);
 		if (lookup->hit.record)
 			declared->found = digest_hit(declared->found, i, &lookup->hit);
 	}
@@ -102,6 +113,8 @@ int64_t declared_keys_end_ms(const struct store_operation *record, const struct 
 {
 	if (!(rule->flags & RULE_DECLARED) || operation_is_open(record->state))
 		return rule->until_ms;
+	if (rule->flags & RULE_PER_CONTENT)
+		return content_keys_end_ms(record, rule);
 	return time_add(rule->until_ms, MAX(record->updated_ms - record->created_ms, 0));
 }
 
@@ -156,6 +169,12 @@ static int read_standing(struct ledger *ledger, const struct store_operation *re
 	hit->key = rule.identity;
 	hit->is_unreported =
 		record_has_unreported_failure(record) && ledger->now_ms < unreported_end_ms(record);
+	if (record->is_per_content) {
+		r = operation_is_open(record->state) ? 0 : freed_keys_find(ledger, op, NULL);
+		hit->is_freed = r > 0;
+		content_keys_judge(ledger, record, &rule, hit);
+		return MIN(r, 0);
+	}
 	hit->holds_key = operation_is_open(record->state);
 	end_ms = held_until_ms(record, &rule);
 	if (hit->holds_key || hit->write == WRITE_FAILED ||
@@ -212,7 +231,8 @@ static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t 
 	r = ledger_read(ledger, op, claim->mem, &hit->record);
 	if (r == 0)
 		r = read_standing(ledger, hit->record, hit);
-	if (r != 0 || (lookup->kind != LOOKUP_OWN && !hit->holds_key && !hit->is_unreported))
+	if (r != 0 || (lookup->kind != LOOKUP_OWN && !hit->holds_key && !hit->is_unreported &&
+		       !hit->record->is_per_content))
 		return r;
 	return read_details(ledger, claim, hit);
 }
@@ -244,27 +264,32 @@ int declared_keys_note(struct ledger *ledger, const struct store_command *claim,
 	return r;
 }
 
-int declared_keys_cancel(struct ledger *ledger, const struct store_command *claim,
+int declared_keys_cancel(struct ledger *ledger, struct store_command *by,
 			 const struct store_operation *unsent)
 {
+	bool is_claim = by->kind == STORE_CLAIM;
 	struct arena mem;
 	struct store_command cancel = {
 		.kind = STORE_MOVE,
 		.mem = &mem,
 		.move = {.event = EVENT_CANCELLED,
-			 .retention_ms = claim->claim.retention_ms,
-			 .plain_retention_ms = claim->claim.plain_retention_ms},
+			 .retention_ms = is_claim ? by->claim.retention_ms : by->move.retention_ms,
+			 .plain_retention_ms = is_claim ? by->claim.plain_retention_ms
+							: by->move.plain_retention_ms},
 		.operation = {.id = unsent->id,
 			      .epoch = unsent->epoch,
-			      .reason = STR("replaced by another request with the same business "
-					    "key before it was sent"),
+			      .reason = is_claim ? STR(REASON_REPLACED
+						       "another request with the same business key "
+						       "before it was sent")
+						 : STR(REASON_LAPSED),
 			      .decided_by = STR("gate")},
 	};
 	int r;
 
-	require(record_is_unsent(unsent));
+	require(is_claim ? record_is_unsent(unsent) : unsent->has_lapsed_key);
 	arena_init(&mem, INT32_MAX);
 	r = ledger_move(ledger, &cancel);
+	by->makes_due |= cancel.makes_due;
 	arena_fini(&mem);
 	return r > 0 ? fail(FAIL_UNPLANNED) : r;
 }

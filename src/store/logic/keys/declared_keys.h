@@ -14,8 +14,9 @@ struct store_operation *declared_keys_target(const struct store_command *claim);
 int declared_keys_note(struct ledger *ledger, const struct store_command *claim,
 		       const struct store_operation *record);
 
-/* Cancels the unsent operation that the claim replaces. 0, or a failure. */
-int declared_keys_cancel(struct ledger *ledger, const struct store_command *claim,
+/* Cancels the unsent operation that a claim replaces, or that a move found absent after its key had
+ * lapsed. 0, or a failure. */
+int declared_keys_cancel(struct ledger *ledger, struct store_command *by,
 			 const struct store_operation *unsent);
 
 /* Does it stop other requests with its business key? 1, 0, or a failure. */

@@ -1,4 +1,4 @@
-/* Tracks what clients know of their background writes (see reported.h). */
+/* Tracks what clients know of their writes (see reported.h). */
 #include "store/logic/pending/reported.h"
 
 #include <sys/param.h>
@@ -10,17 +10,32 @@ static bool has_unreported_401(const struct store_operation *record)
 	       record->answer.status == 401 && !record->is_reported;
 }
 
-int reported_note(struct ledger *ledger, struct store_operation *record, enum client_report report,
+/* The flag that has to change; or 0. */
+static unsigned flag_of(const struct store_operation *record, enum client_report report,
+			bool withdraws)
+{
+	bool has_success = record->is_per_content && record_is_done(record);
+
+	if (report == REPORTS_ACCEPTANCE && record->is_unacknowledged &&
+	    operation_is_open(record->state) && !record_is_suspended(record))
+		return RULE_UNACKNOWLEDGED;
+	if (report == REPORTS_FAILURE &&
+	    (record_has_unreported_failure(record) || has_unreported_401(record)))
+		return RULE_REPORTED;
+	if (report == REPORTS_SUCCESS && has_success && record->is_reported == withdraws)
+		return RULE_REPORTED;
+	if (report == REPORTS_REPEAT && has_success && record->was_repeat_refused == withdraws)
+		return RULE_REPEAT_REFUSED;
+	return 0;
+}
+
+static int toggle(struct ledger *ledger, struct store_operation *record, unsigned flag,
 		  bool *out_changes)
 {
-	bool acknowledges = report == REPORTS_ACCEPTANCE && record->is_unacknowledged &&
-			    operation_is_open(record->state) && !record_is_suspended(record);
 	struct ledger_rule rule;
 	int r;
 
-	if (!acknowledges &&
-	    !(report == REPORTS_FAILURE &&
-	      (record_has_unreported_failure(record) || has_unreported_401(record))))
+	if (!flag)
 		return 0;
 	if (out_changes) {
 		*out_changes = true;
@@ -29,8 +44,23 @@ int reported_note(struct ledger *ledger, struct store_operation *record, enum cl
 	r = ledger_read_rule(ledger, id_op(&record->id), &rule);
 	if (r != 0)
 		return MIN(r, 0);
-	rule.flags ^= acknowledges ? RULE_UNACKNOWLEDGED : RULE_REPORTED;
+	rule.flags ^= flag;
 	return ledger_put_rule(ledger, record, &rule);
+}
+
+static int note_failure(struct ledger *ledger, struct store_operation *record, bool *out_changes)
+{
+	return toggle(ledger, record, flag_of(record, REPORTS_FAILURE, false), out_changes);
+}
+
+int reported_note(struct ledger *ledger, struct store_operation *record,
+		  const struct store_find *find, bool *out_changes)
+{
+	/* It must not pass a withdrawal that is queued before it. */
+	if (out_changes && find->report >= REPORTS_SUCCESS)
+		*out_changes = true;
+	return toggle(ledger, record, flag_of(record, find->report, find->withdraws_report),
+		      out_changes);
 }
 
 int reported_note_cancellation(struct ledger *ledger, const struct store_command *move,
@@ -55,7 +85,7 @@ int reported_find_401(struct ledger *ledger, struct store_command *claim,
 	if (r < 0 || is_renewed)
 		return r;
 	claim->claim.declared->ended = record;
-	r = reported_note(ledger, record, REPORTS_FAILURE, NULL);
+	r = note_failure(ledger, record, NULL);
 	return r < 0 ? r : STORE_EXISTS;
 }
 
@@ -98,9 +128,11 @@ int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool
 	if (r == 0 && record_awaits_retry(record) && declared->lookups[0].kind == LOOKUP_OWN &&
 	    !declared->has_left) {
 		r = ledger_read_status(ledger, record);
-		return r < 0 ? r : reported_note(ledger, record, REPORTS_FAILURE, out_changes);
+		return r < 0 ? r : note_failure(ledger, record, out_changes);
 	}
-	if (r != 0 || !(record->is_withdrawn || record_failed_in_background(record)))
+	if (r != 0 || !(record->is_withdrawn || record_failed_in_background(record) ||
+			(record->is_per_content && record_is_done(record) &&
+			 declared->lookups[0].kind != LOOKUP_OWN)))
 		return MIN(r, 0);
 	r = ledger_read_answer(ledger, claim->mem, record);
 	if (r == 0)
@@ -108,7 +140,7 @@ int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0 && !declared->has_left)
-		r = reported_note(ledger, record, REPORTS_FAILURE, out_changes);
+		r = note_failure(ledger, record, out_changes);
 	if (r < 0)
 		return r;
 	declared->ended = record;

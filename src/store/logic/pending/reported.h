@@ -1,9 +1,10 @@
 /*
- * What the client of a version 2 background write has been told.
+ * What the client of a version 2 write has been told.
  *
- * A failure frees its business key, so a retry would be sent again and never see that failure.
- * The store therefore remembers whether a client has had it. It also remembers a 2xx for a write
- * that has not been sent, because that client need not come back (see unsent.h).
+ * A background failure frees its business key, so a retry would be sent again and never see that
+ * failure. The store therefore remembers whether a client has had it. It also remembers a 2xx for a
+ * write that has not been sent, because that client need not come back (see unsent.h). Under `per:
+ * content`, it remembers a success too (see keys/content_keys.h).
  */
 #ifndef STORE_LOGIC_REPORTED_H
 #define STORE_LOGIC_REPORTED_H
@@ -14,18 +15,18 @@
 enum { UNREPORTED_FAILURE_MS = 60 * 60 * 1000 };
 
 /*
- * Records that a client is about to get `report`, if that fits the state of `record`. Outside a
+ * Records that a client is about to get find->report, if that fits the state of `record`. Outside a
  * transaction, pass `out_changes`, which is set if one is needed. 0 or a failure.
  */
-int reported_note(struct ledger *ledger, struct store_operation *record, enum client_report report,
-		  bool *out_changes);
+int reported_note(struct ledger *ledger, struct store_operation *record,
+		  const struct store_find *find, bool *out_changes);
 
 /* After record_move(): marks a cancellation by an operator or a client. 0 or a failure. */
 int reported_note_cancellation(struct ledger *ledger, const struct store_command *move,
 			       struct store_operation *record, struct ledger_rule *rule);
 
 /*
- * STORE_EXISTS if store_declared.awaited has failed in the background or was cancelled, and
+ * STORE_EXISTS if store_declared.awaited has a result for its request, and
  * `ended` is then set. Otherwise 0 or a failure. `out_changes` as above.
  */
 int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool *out_changes);

@@ -139,7 +139,8 @@ int unsent_begin_attempt(struct ledger *ledger, struct store_operation *record,
 
 	if (by == ACTOR_CALLER && before.flags & RULE_DISPATCHED)
 		ledger->waiting--;
-	rule->flags &= ~(unsigned)(RULE_RELEASED | RULE_SENT_IN_BACKGROUND | RULE_REPORTED);
+	rule->flags &= ~(unsigned)(RULE_RELEASED | RULE_SENT_IN_BACKGROUND | RULE_REPORTED |
+				   RULE_REPEAT_REFUSED | RULE_RESENT);
 	if (by == ACTOR_DISPATCHER && rule->flags & RULE_DECLARED)
 		rule->flags |= RULE_SENT_IN_BACKGROUND;
 	if (r < 0 || (rule->flags == before.flags && rule->budget == before.budget))

@@ -1,0 +1,175 @@
+/*
+ * Records that a client gets a result or its one refusal (see delivery.h).
+ *
+ * A commit takes time, and a retry that arrives meanwhile is read after it. So each gateway also
+ * remembers when it wrote the response. A newer entry may replace one, and then the store decides.
+ */
+#include "gate/flow/declared/delivery.h"
+
+#include "gate/flow/declared/declared.h"
+
+#include <stdlib.h>
+
+enum { ENTRIES = 4093 };
+
+#define NOT_WRITTEN INT64_MAX
+
+struct deliveries {
+	pthread_mutex_t lock;
+	struct delivery_entry {
+		uint64_t tag;
+		int64_t written_us; /* monotonic */
+	} entries[ENTRIES];
+};
+
+struct deliveries *deliveries_new(void)
+{
+	struct deliveries *all = calloc(1, sizeof(*all));
+
+	if (all)
+		pthread_mutex_init(&all->lock, NULL);
+	return all;
+}
+
+void deliveries_free(struct deliveries *all)
+{
+	if (all)
+		pthread_mutex_destroy(&all->lock);
+	free(all);
+}
+
+/* Sets the entry to `next_us` if it is `expected_us`. Returns what it was; 0 stands for none. */
+static int64_t exchange_entry(const struct request *request, const struct operation_id *id,
+			      enum client_report report, int64_t expected_us, int64_t next_us)
+{
+	struct deliveries *all = request->worker->gate->deliveries;
+	uint64_t tag =
+		bytes_to_u64(id->bytes) + bytes_to_u64(id->bytes + OPERATION_ID_SIZE / 2) + report;
+	struct delivery_entry *entry = &all->entries[tag % ENTRIES];
+	int64_t found_us;
+
+	pthread_mutex_lock(&all->lock);
+	found_us = entry->tag == tag ? entry->written_us : 0;
+	if (found_us == expected_us && found_us != next_us)
+		*entry = (struct delivery_entry){tag, next_us};
+	pthread_mutex_unlock(&all->lock);
+	return found_us;
+}
+
+bool delivery_is_later(const struct request *request, const struct operation_id *id,
+		       enum client_report report)
+{
+	return exchange_entry(request, id, report, 0, 0) > request->input.began_us;
+}
+
+static void begin_report(struct request *request, enum client_report report)
+{
+	request->declared->stored_report = report;
+	exchange_entry(request, &request->result.id, report, 0, NOT_WRITTEN);
+}
+
+/* A request from SQL gets no response. */
+static bool has_client(const struct request *request)
+{
+	return !request->input.intake && !request->must_settle && !request_has_left(request);
+}
+
+void delivery_add_to_settlement(struct request *request)
+{
+	if (!request->declared || !request->declared->claim.is_per_content ||
+	    (request->event != EVENT_SUCCEEDED && request->event != EVENT_ACCEPTED) ||
+	    !has_client(request))
+		return;
+	request->command.move.has_client = true;
+	begin_report(request, REPORTS_SUCCESS);
+}
+
+static enum client_report report_of_answer(const struct request *request)
+{
+	const struct request_result *result = &request->result;
+	/* The sender of a tool call gets its result even if that is too large to store. */
+	bool has_response = !result->problem.problem ||
+			    (request->is_claimed && request->policy.transport &&
+			     result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED);
+
+	if (!has_client(request))
+		return REPORTS_NOTHING;
+	if (result->problem.problem == PROBLEM_POSSIBLE_REPEAT)
+		return REPORTS_REPEAT;
+	return has_response && record_is_done(&request->command.operation) ? REPORTS_SUCCESS
+									   : REPORTS_NOTHING;
+}
+
+static bool precedes_answer(struct request *request)
+{
+	const struct store_operation *write = &request->command.operation;
+	struct declared_write *own = request->declared;
+	enum client_report report;
+
+	if (request->must_settle || !(own->stored_report || write->is_per_content))
+		return false;
+	report = report_of_answer(request);
+	if (!report)
+		return own->stored_report != REPORTS_NOTHING;
+	if (!own->stored_report &&
+	    (!(report == REPORTS_REPEAT ? write->was_repeat_refused : write->is_reported) ||
+	     exchange_entry(request, &write->id, report, 0, 0) == NOT_WRITTEN))
+		return true;
+	exchange_entry(request, &write->id, report, NOT_WRITTEN,
+		       env_monotonic_us(request->loop->env));
+	return false;
+}
+
+bool step_deliver_precedes(struct request *request, enum step next)
+{
+	request->declared->after_report = next;
+	if (next == STEP_ANSWER)
+		return precedes_answer(request);
+	return next == STEP_FINISH && request->declared->stored_report &&
+	       (request->delivery == DELIVERY_FAILED || request->must_settle);
+}
+
+/* After a failure the client is answered anyway, and at worst its next equal write is replayed. */
+static void on_stored(struct store_command *find)
+{
+	struct request *request = find->owner;
+
+	if (find->find.withdraws_report && find->result == 0)
+		exchange_entry(request, &request->result.id, find->find.report, NOT_WRITTEN, 0);
+	flow_wake(request);
+}
+
+enum step step_deliver_start(struct request *request)
+{
+	struct declared_write *own = request->declared;
+	enum client_report stored = own->stored_report;
+	struct store_command *find;
+
+	own->stored_report = REPORTS_NOTHING;
+	if (!stored)
+		begin_report(request, request->result.problem.problem == PROBLEM_POSSIBLE_REPEAT
+					      ? REPORTS_REPEAT
+					      : REPORTS_SUCCESS);
+	arena_init(&own->report_mem, INT32_MAX); /* the response was bounded when it was stored */
+	find = arena_alloc(&own->report_mem, sizeof(*find));
+	if (!find)
+		return step_deliver_finish(request);
+	*find = (struct store_command){
+		.kind = STORE_FIND,
+		.mem = &own->report_mem,
+		.done = on_stored,
+		.owner = request,
+		.find = {.by_id = true,
+			 .report = stored ? stored : own->stored_report,
+			 .withdraws_report = stored != REPORTS_NOTHING},
+		.operation.id = request->result.id,
+	};
+	gate_ask(&request->worker->station, find);
+	return FLOW_WAITS;
+}
+
+enum step step_deliver_finish(struct request *request)
+{
+	arena_fini(&request->declared->report_mem);
+	return request->declared->after_report;
+}

@@ -1,0 +1,28 @@
+/*
+ * Whether a client has been given the result of a write that is unique per content.
+ *
+ * The store records that before the response is written, so that the client's next request is a new
+ * write on any gateway. The sender's settlement does so, and any other request in STEP_DELIVER.
+ * That step also withdraws the record if the client leaves in between.
+ */
+#ifndef GATE_DECLARED_DELIVERY_H
+#define GATE_DECLARED_DELIVERY_H
+
+#include "gate/flow/flow.h"
+#include "store/command.h"
+
+/* When this gateway wrote its latest such responses. For all threads. NULL without memory. */
+struct deliveries *deliveries_new(void);
+void deliveries_free(struct deliveries *all);
+
+/* Did the request arrive before this gateway wrote the response that the store has recorded? */
+bool delivery_is_later(const struct request *request, const struct operation_id *id,
+		       enum client_report report);
+
+/* Completes the settlement in request->command. */
+void delivery_add_to_settlement(struct request *request);
+
+/* Call it as a request with a business key enters `next`. True: STEP_DELIVER must come first. */
+bool step_deliver_precedes(struct request *request, enum step next);
+
+#endif

@@ -1,0 +1,114 @@
+/* The times of "Writes without an ID" in docs/reference/contract.md (see content_keys.h). */
+#include "store/logic/keys/content_keys.h"
+
+#include "store/logic/rules.h"
+
+#include <sys/param.h>
+
+enum { REFUSAL_MS = 10 * 60 * 1000, HOUR_MS = 60 * 60 * 1000 };
+
+#define FORBIDDEN_MS (INT64_C(30) * 24 * HOUR_MS)
+
+/* 0 without `for`. */
+static int64_t for_ms(const struct store_operation *record, const struct ledger_rule *rule)
+{
+	return rule->until_ms - record->created_ms;
+}
+
+int64_t content_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule)
+{
+	int64_t ms = for_ms(record, rule);
+
+	if (record->blocks_retries || record_is_forbidden(record))
+		ms = ms ? MAX(ms, HOUR_MS) : FORBIDDEN_MS;
+	else if (record->state != STATE_COMPLETED)
+		ms = HOUR_MS;
+	else if (!(rule->flags & RULE_REPORTED))
+		ms = MAX(ms, HOUR_MS);
+	return time_add(record->updated_ms, ms);
+}
+
+void content_keys_judge(struct ledger *ledger, const struct store_operation *record,
+			const struct ledger_rule *rule, struct declared_hit *hit)
+{
+	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
+	int64_t accepted_ms = record->job.accepted_ms;
+	bool has_result = hit->write == WRITE_DONE || (hit->write == WRITE_UNKNOWN && accepted_ms);
+
+	if (hit->is_freed || hit->write == WRITE_FAILED || rule->flags & RULE_FOLLOWED)
+		return;
+	if (has_result && record->is_reported && !for_ms(record, rule))
+		hit->is_recent =
+			hit->write == WRITE_DONE &&
+			now_ms - (accepted_ms ? accepted_ms : record->updated_ms) < REFUSAL_MS;
+	else if (operation_is_open(record->state))
+		hit->holds_key = !record->has_lapsed_key;
+	else
+		hit->holds_key = now_ms < content_keys_end_ms(record, rule);
+}
+
+int content_keys_read_lapse(struct ledger *ledger, struct store_operation *record,
+			    const struct ledger_rule *rule)
+{
+	struct unknown_hold hold;
+	int r;
+
+	if (!record->is_per_content || record->state != STATE_UNKNOWN || !for_ms(record, rule))
+		return 0;
+	r = alias_read(ledger, alias_unknown_hold(id_op(&record->id), &hold));
+	if (r < 0)
+		return r;
+	if (!(rule->flags & RULE_RESENT) || record->job.accepted_ms)
+		hold.since_ms = record->updated_ms;
+	record->has_lapsed_key =
+		rule->flags & RULE_FOLLOWED ||
+		time_add(hold.since_ms, MAX(for_ms(record, rule), hold.settle_ms)) <=
+			lapse_now(&ledger->lapse, ledger->env);
+	return 0;
+}
+
+/* The mark outlasts a clock that is set back, and conflicts with another gateway's resend. */
+static int mark_followed(struct ledger *ledger, struct store_operation *unknown)
+{
+	struct ledger_rule rule;
+	int r = ledger_read_rule(ledger, id_op(&unknown->id), &rule);
+
+	rule.flags |= RULE_FOLLOWED;
+	return r == 0 ? ledger_put_rule(ledger, unknown, &rule) : MIN(r, 0);
+}
+
+int content_keys_begin(struct ledger *ledger, struct store_command *claim)
+{
+	const struct store_declared *declared = claim->claim.declared;
+	struct unknown_hold hold = {id_op(&claim->record->id), .settle_ms = declared->settle_ms};
+	int64_t own_ms = claim->claim.rules.unique_ms;
+	int r = 0;
+
+	if (declared->is_per_content && own_ms && hold.settle_ms > own_ms)
+		r = alias_write(ledger, alias_unknown_hold(hold.op, &hold));
+	for (size_t i = 0; r == 0 && i < declared->count; i++) {
+		struct store_operation *earlier = declared->lookups[i].hit.record;
+
+		if (earlier && operation_id_equal(&earlier->id, &declared->follows))
+			return mark_followed(ledger, earlier);
+	}
+	return r;
+}
+
+int content_keys_note_resend(struct ledger *ledger, struct store_operation *record,
+			     struct ledger_rule *rule, int64_t since_ms)
+{
+	int64_t op = id_op(&record->id);
+	struct unknown_hold hold;
+	int r;
+
+	if (!record->is_per_content || !for_ms(record, rule) || rule->flags & RULE_RESENT)
+		return 0;
+	r = alias_read(ledger, alias_unknown_hold(op, &hold));
+	hold.op = op;
+	hold.since_ms = since_ms;
+	if (r == 0)
+		r = alias_write(ledger, alias_unknown_hold(op, &hold));
+	rule->flags |= RULE_RESENT;
+	return r == 0 ? ledger_put_rule(ledger, record, rule) : r;
+}

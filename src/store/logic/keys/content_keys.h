@@ -1,0 +1,32 @@
+/*
+ * How long a write that is unique per content keeps its business key.
+ *
+ * Two equal writes can both be wanted, so the key ends once a client has the result, or with `for`.
+ * Each write stores its own `for`, as the distance from its creation to rule.until_ms.
+ */
+#ifndef STORE_LOGIC_CONTENT_KEYS_H
+#define STORE_LOGIC_CONTENT_KEYS_H
+
+#include "store/logic/ledger.h"
+
+/* For a write that has ended. */
+int64_t content_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule);
+
+/* Sets hit->holds_key and hit->is_recent, from the rest of `hit`. */
+void content_keys_judge(struct ledger *ledger, const struct store_operation *record,
+			const struct ledger_rule *rule, struct declared_hit *hit);
+
+/* These return 0 or a failure, and do nothing for other writes. */
+
+/* Sets record->has_lapsed_key. */
+int content_keys_read_lapse(struct ledger *ledger, struct store_operation *record,
+			    const struct ledger_rule *rule);
+
+/* After `claim` has made its operation. */
+int content_keys_begin(struct ledger *ledger, struct store_command *claim);
+
+/* Keeps a resend from extending `for`. The write has been unknown since `since_ms`. */
+int content_keys_note_resend(struct ledger *ledger, struct store_operation *record,
+			     struct ledger_rule *rule, int64_t since_ms);
+
+#endif
