@@ -1,6 +1,7 @@
 /* Groups the writes, and checks each business key against them (see init_choices.h). */
 #include "cli/drill/init_choices.h"
 
+#include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/view/table.h"
 #include "core/text.h"
@@ -178,6 +179,8 @@ static int64_t read_key(struct init_write *write, const struct traced_request *r
 	struct hasher hasher = hasher_of(request->path);
 	struct payload payload = request->payload;
 
+	if (write->rule.named.unique.is_per_content)
+		return request->content | 1;
 	payload_read(&payload, mem);
 	for (size_t i = 0; i < write->rule.named.unique.count; i++) {
 		struct rule_part *part = &write->rule.named.unique.by[i];
@@ -201,6 +204,23 @@ static int64_t read_key(struct init_write *write, const struct traced_request *r
 		}
 	}
 	return hasher_end_number(&hasher) | 1;
+}
+
+static void warn_of_repeat(const struct init_write *write)
+{
+	if (!write->rule.named.unique.is_per_content)
+		command_message(
+			"warning: two requests to %s had the same key. The file will not send "
+			"the second, so add a field if both were intended",
+			write->route.at);
+	else if (write->rule.duration.len)
+		command_message("warning: two requests to %s were identical. The file will not "
+				"send the second, so remove `for` if both were intended",
+				write->route.at);
+	else if (write->request->kind == TRACED_TOOL)
+		command_message("warning: two calls of %s were identical. The file refuses the "
+				"second once, so the command must then call again",
+				write->route.at);
 }
 
 /* False after a message. */
@@ -228,10 +248,7 @@ static bool check_key(const struct init_choices *choices, struct init_write *wri
 		count++;
 	}
 	if (has_repeat)
-		command_message(
-			"warning: two requests to %s had the same key. The file will not send "
-			"the second, so add a field if both were intended",
-			write->route.at);
+		warn_of_repeat(write);
 	return true;
 }
 
@@ -239,15 +256,16 @@ static bool check_key(const struct init_choices *choices, struct init_write *wri
 static const char *read_typed_key(const struct init_choices *choices, struct init_write *write,
 				  struct str key)
 {
-	bool needs_by = key.len && !str_starts_with(key, STR("per task")) &&
-			!str_starts_with(key, STR("by "));
+	bool needs_by =
+		key.len && !str_starts_with(key, STR("per ")) && !str_starts_with(key, STR("by "));
 	struct str text = arena_printf(choices->mem, "%s %s%.*s",
 				       write->request->kind == TRACED_TOOL ? "tool:*" : "POST /",
 				       needs_by ? "by " : "", STR_ARG(key));
 
 	if (choices->all.is_version_2)
 		return key.len ? init_rule_read(&write->rule, INIT_PROTECT, text, choices->mem)
-			       : "give its fields, `per task` or both, as in: to per task for 7d";
+			       : "give its fields, `per task` or both, as in `to per task for 7d`; "
+				 "or else `per content`";
 	write->rule.duration = str_trim(str_after(text, STR(" for ")));
 	return named_pattern_read(text, choices->mem, &write->rule.named);
 }
@@ -261,8 +279,9 @@ static bool ask_key(const struct init_choices *choices, struct init_write *write
 		      "braces.\n",
 		      stderr);
 	fputs("  Which fields identify it, and stay the same on a retry?\n", stderr);
-	while (init_ask(choices->all.is_version_2 ? "(with commas; or `per task`)"
-						  : "(with commas; Enter for none)",
+	while (init_ask(choices->all.is_version_2
+				? "(with commas; or `per task`, or `per content [for 10m]`)"
+				: "(with commas; Enter for none)",
 			line)) {
 		const char *wrong = read_typed_key(choices, write, str_trim(str_from(line)));
 
@@ -339,7 +358,8 @@ static void ask_options(struct init_write *write, bool has_heading, struct arena
 {
 	if (!has_heading)
 		print_heading(write);
-	if (!write->rule.may_differ.len)
+	/* A memo is what tells two writes without an ID apart. */
+	if (!write->rule.may_differ.len && !write->rule.named.unique.is_per_content)
 		init_rule_ask(&write->rule, INIT_MAY_DIFFER, mem);
 	if (!write->rule.downstream_key.len && !write->request->key &&
 	    write->request->kind != TRACED_TOOL)
@@ -360,6 +380,18 @@ static void list_accepted(const struct init_choices *choices, struct init_write 
 		    (takes_redirects ? sent->status == 302 || sent->status == 303 : is_success))
 			write->accepted[write->accepted_count++] = sent;
 	}
+}
+
+static void report_undeclared(const struct init_choices *choices, const struct init_write *write)
+{
+	const char *rule = arena_printf(choices->mem, "%s per content", write->route.at).at;
+
+	if (choices->all.is_version_2 && rule)
+		command_message("%s is not named, so a retry can repeat it. If it has no ID, use "
+				"--protect %s",
+				write->route.at, SHELL_WORD(rule));
+	else if (!write->request->marking)
+		command_message("%s is not named, so a retry can repeat it", write->route.at);
 }
 
 bool init_choices_complete(struct init_choices *choices)
@@ -398,10 +430,13 @@ bool init_choices_complete(struct init_choices *choices)
 			command_message("%s keeps the rules of its profile", write->route.at);
 			write->choice = MARKED_NOTHING;
 		}
-		if (is_open && !write->choice &&
-		    (!write->request->marking || choices->all.is_version_2))
-			command_message("%s is not named, so a retry can repeat it",
-					write->route.at);
+		if (is_open && !write->choice)
+			report_undeclared(choices, write);
+		if (write->rule.named.unique.is_per_content && write->rule.may_differ.len)
+			command_message("warning: two requests to %s that differ only in %s count "
+					"as identical. With `per content`, --may-differ suits a "
+					"time or a nonce, but never a message's text",
+					write->route.at, write->rule.may_differ.at);
 	}
 	if (has_asked && !choices->all.is_same_user &&
 	    init_ask("\nIs every run the same user, even with a renewed token? [y/N]", line))

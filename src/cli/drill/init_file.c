@@ -156,7 +156,8 @@ static void write_upstream(const struct draft *draft, const struct entry *upstre
 		   STR_ARG(url));
 	if (is_tool(upstream) && str_contains(shape_of_path(request->path, draft->mem), STR("{")))
 		buf_printf(draft->out, "    # " SNIPPET_WHOLE_URL "\n");
-	if (first == upstream)
+	/* Version 2 intercepts the host of `url`, so an edit of `url` moves the protection too. */
+	if (first == upstream && !draft->all->is_version_2)
 		buf_printf(draft->out, "    hosts: [\"%s\"]\n", request->host.at);
 	if (request->profile.len && !is_tool(upstream))
 		buf_printf(draft->out, "    profile: %s\n", request->profile.at);
@@ -313,6 +314,9 @@ static void write_action(const struct draft *draft, const struct entry *entry)
 				   : "Not named, so a retry can repeat it:");
 		snippet_action(snippet, "  # ");
 		snippet_unique(snippet, "  # ", write->fields);
+		if (snippet->is_version_2)
+			buf_printf(draft->out, "  #   # Without an ID: {per: content}. For a "
+					       "message, `for: 10m` also covers a restart.\n");
 		return;
 	}
 	if (write->choice != MARKED_NAMED && request->kind == TRACED_MUTATION &&

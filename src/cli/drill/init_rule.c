@@ -40,17 +40,25 @@ static struct str without_names(struct str pattern, struct arena *mem)
 
 static const char *read_protect(struct init_rule *rule, struct str text, struct arena *mem)
 {
-	struct str rest = text, pattern, plain;
+	struct str rest = text, pattern, plain, per;
+	bool is_per_task, is_per_content;
 	const char *wrong;
-	bool is_per_task;
 
 	rule->duration = take_duration(&rest);
-	is_per_task = str_ends_with(rest, STR(" per task"));
-	rest.len -= is_per_task ? strlen(" per task") : 0;
+	if (str_ends_with(rest, STR(" content for")))
+		return "after `for`, give a duration such as 10m";
+	if (str_contains(text, STR(" per content")) &&
+	    (str_contains(text, STR(" by ")) || str_contains(text, STR(" per task"))))
+		return "`per content` already covers every field and any task; use it without `by` "
+		       "and `per task`";
+	per = str_trim(str_after(rest, STR(" per ")));
+	is_per_task = str_equal(per, STR("task"));
+	is_per_content = str_equal(per, STR("content"));
+	rest = str_trim(str_of(rest.at, str_index(rest, STR(" per "))));
 	pattern = str_trim(str_of(rest.at, str_index(rest, STR(" by "))));
-	if (str_contains(rest, STR(" per ")) || (!is_per_task && pattern.len == rest.len))
-		return "it needs `by` or `per task`, in the order PATTERN [by FIELD,...] [per "
-		       "task] [for DURATION]";
+	if (!is_per_task && !is_per_content && (per.len || pattern.len == rest.len))
+		return "it needs `by`, `per task` or `per content`; write PATTERN [by FIELD,...] "
+		       "[per task] [for DURATION], or PATTERN per content [for DURATION]";
 	plain = without_names(pattern, mem);
 	if (!plain.at)
 		return TOO_LONG;
@@ -59,6 +67,7 @@ static const char *read_protect(struct init_rule *rule, struct str text, struct 
 		mem, &rule->named);
 	rule->named.text = text;
 	rule->named.unique.is_per_task = is_per_task;
+	rule->named.unique.is_per_content = is_per_content;
 	rule->glob = str_trim(str_after(pattern, STR(" ")));
 	return wrong;
 }
@@ -202,7 +211,14 @@ void init_rule_write(const struct init_rule *rule, struct str parameters, struct
 	buf_printf(out, "    unique: {%s", key->is_per_task ? "per: task, " : "");
 	if (key->count && by.len)
 		buf_printf(out, "by: [%.*s], ", (int)(by.len - strlen(", ")), by.at);
-	buf_printf(out, "for: %.*s}\n", STR_ARG(duration));
+	if (!key->is_per_content)
+		buf_printf(out, "for: %.*s}\n", STR_ARG(duration));
+	else if (rule->duration.len)
+		buf_printf(out, "per: content, for: %.*s}   # also replays an intended repeat\n",
+			   STR_ARG(duration));
+	else
+		buf_printf(out,
+			   "per: content}   # a repeat after a delivered result is a new write\n");
 	if (rule->may_differ.len)
 		buf_printf(out, "    may_differ: [%s]\n", rule->may_differ.at);
 	if (rule->downstream_key.len)

@@ -55,6 +55,7 @@ static void isolate_without_keys(struct settings *settings)
 	for (size_t i = 0; i < settings->action_count; i++) {
 		settings->actions[i].unique.count = 0;
 		settings->actions[i].unique.is_per_task = false;
+		settings->actions[i].unique.is_per_content = false;
 		if (settings_is_version_2(settings))
 			settings->actions[i].contract = CONTRACT_IDEMPOTENCY_KEY;
 		settings->actions[i].lookup.get = STR("");
