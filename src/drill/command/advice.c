@@ -12,42 +12,137 @@ static void put_action(const struct snippet *snippet, const char *sentence)
 	snippet_action(snippet, MARGIN);
 }
 
-static void advise_key(const struct snippet *snippet, const char *sentence)
+#define PER_TASK "If no field identifies it, use `unique: {per: task}` and pass --task ID.\n"
+#define PERIOD_COST                                                                                \
+	"`for` also replays an intended repeat, so it suits messages and tickets, but not money "  \
+	"or commands.\n"
+#define OWN_ID                                                                                     \
+	"have the command send an ID that survives a restart, and use `unique: {by: [FIELD]}`.\n"
+#define EQUAL_WRITES                                                                               \
+	"The command makes equal writes on purpose, and `for` would drop them. To cover a "        \
+	"restart,\n" OWN_ID
+#define CHANGED_REPEAT                                                                             \
+	"The repeat was not identical. If only its encoding, a time or a nonce changes, use\n"     \
+	"`unique: {per: content, for: 10m}` with those fields in `may_differ`. Never list a "      \
+	"message's text there.\n"
+
+/* `without_id` is the advice of version 2 for a write that no field identifies; or NULL. */
+static void advise_key_or(const struct snippet *snippet, const char *sentence,
+			  const char *without_id)
 {
 	struct str fields = shape_fields(snippet->request, snippet->mem);
+	bool has_parameter = str_contains(snippet->route, STR("{"));
+	bool is_version_2 = snippet->request->is_version_2;
 
 	put_action(snippet, sentence);
-	if (!fields.len && !snippet->request->has_business_key &&
-	    !str_contains(snippet->route, STR("{"))) {
+	if (!fields.len && !snippet->request->has_business_key && !has_parameter) {
 		buf_printf(snippet->out,
-			   snippet->request->is_version_2
+			   is_version_2
 				   ? MARGIN "  unique: {per: task}   # it has no readable field; "
 					    "pass --task ID\n"
 				   : "It has no readable field, so pass --task ID. In a version 2 "
 				     "file, also add `unique: {per: task}`.\n");
-		return;
+	} else {
+		snippet_unique(snippet, MARGIN, fields);
+		without_id = without_id ? without_id : PER_TASK;
 	}
-	snippet_unique(snippet, MARGIN, fields);
-	if (snippet->request->is_version_2)
+	if (has_parameter)
 		buf_printf(snippet->out,
-			   "If no field identifies it, use `unique: {per: task}` and pass --task "
-			   "ID.\n%s",
-			   str_contains(snippet->route, STR("{"))
+			   is_version_2
 				   ? "Move a parameter that the agent invents from `by` to "
 				     "`without`.\n"
-				   : "");
-	else if (str_contains(snippet->route, STR("{")))
-		buf_printf(snippet->out, "Leave out of `by` a parameter that the agent invents.\n");
+				   : "Leave out of `by` a parameter that the agent invents.\n");
+	if (is_version_2 && without_id)
+		buf_printf(snippet->out, "%s", without_id);
 }
 
-static void advise_naming(const struct snippet *snippet)
+static void advise_key(const struct snippet *snippet, const char *sentence)
+{
+	advise_key_or(snippet, sentence, NULL);
+}
+
+static bool has_changed_repeat(const struct route_count *count, const struct route_count *expected)
+{
+	return count->accepted - count->identical > expected->accepted - expected->identical;
+}
+
+/* Any fault can lead to a restart, so the declaration covers one whenever it can. */
+static const char *declaration_without_id(const struct route_count *count,
+					  const struct route_count *expected)
+{
+	if (expected->identical)
+		return "If no field identifies it, `unique: {per: content}` stops an identical "
+		       "retry.\n" EQUAL_WRITES;
+	if (!has_changed_repeat(count, expected))
+		return "If no field identifies it, use `unique: {per: content, for: 10m}`. Without "
+		       "`for`, a restart can repeat it.\n" PERIOD_COST;
+	if (expected->accepted > 1)
+		return CHANGED_REPEAT "If it is reworded, " OWN_ID;
+	return CHANGED_REPEAT "If it is reworded, use `unique: {per: task}` with its text in "
+			      "`may_differ`, and pass --task ID.\n";
+}
+
+/* A `per: content` write was repeated, or its tool call was refused once. */
+static void advise_content(const struct snippet *snippet, const struct route_count *count,
+			   const struct route_count *expected)
+{
+	const char *route = snippet->route.at;
+
+	if (expected->identical) {
+		buf_printf(
+			snippet->out,
+			"%s takes a repeat after a delivered result for a new "
+			"write.\n%s" EQUAL_WRITES,
+			route,
+			snippet->request->kind == TRACED_TOOL
+				? "Such a call is refused once, so the command must call again.\n"
+				: "");
+	} else if (has_changed_repeat(count, expected)) {
+		buf_printf(snippet->out, "%s is identified by its content.\n%s", route,
+			   declaration_without_id(count, expected));
+	} else if (snippet->request->has_period) {
+		buf_printf(snippet->out,
+			   "%s was repeated after its `for` had passed, or in another task. Raise "
+			   "`for`, or keep the task.\n",
+			   route);
+	} else {
+		put_action(snippet, "was repeated after its result was delivered, as in a restart. "
+				    "To replay it, use");
+		buf_printf(snippet->out, MARGIN "  unique: {per: content, for: 10m}\n" PERIOD_COST
+						"For those, " OWN_ID);
+	}
+}
+
+static void advise_merged(const struct snippet *snippet, const struct route_count *expected)
+{
+	if (!snippet->request->is_per_content)
+		advise_key(snippet, "may have given one write the result of another. Choose fields "
+				    "that tell them apart");
+	else if (!expected->identical)
+		buf_printf(snippet->out,
+			   "%s may have given one write the result of another. Remove from "
+			   "`may_differ` the fields that tell them apart.\n",
+			   snippet->route.at);
+	else if (snippet->request->has_period)
+		buf_printf(snippet->out,
+			   "%s replayed an equal write that the command makes on purpose. Use "
+			   "`unique: {per: content}`, without `for`.\n",
+			   snippet->route.at);
+	else
+		buf_printf(snippet->out,
+			   "%s replayed an equal write, because no client had the first one's "
+			   "result yet.\nTo tell them apart, " OWN_ID,
+			   snippet->route.at);
+}
+
+static void advise_naming(const struct snippet *snippet, const char *without_id)
 {
 	const struct traced_request *request = snippet->request;
 	const char *list =
 		snippet_list(snippet, request->looks_like_read ? MARKED_READ : MARKED_IDEMPOTENT);
 	struct str entry = snippet_list_entry(snippet);
 
-	advise_key(snippet, "is not named. If it must not repeat, add");
+	advise_key_or(snippet, "is not named. If it must not repeat, add", without_id);
 	if (list)
 		buf_printf(snippet->out,
 			   "If a repeat is harmless, add instead:\n  %s:\n    %s:\n      %s:\n     "
@@ -85,10 +180,15 @@ static void advise_probe(const struct snippet *snippet, const char *sentence)
 
 static void advise_held(const struct snippet *snippet)
 {
-	if (snippet->request->is_per_task) {
+	if (snippet->request->is_per_task || snippet->request->is_per_content) {
 		advise_probe(snippet,
-			     "waits for an operator if its outcome is unknown. Under `per: task`, "
-			     "a search by its fields could find another task's write");
+			     snippet->request->is_per_task
+				     ? "waits for an operator if its outcome is unknown. Under "
+				       "`per: task`, "
+				       "a search by its fields could find another task's write"
+				     : "is held if its outcome is unknown, until an operator acts "
+				       "or any `for` ends. A search by its fields could find an "
+				       "earlier, equal write");
 		buf_printf(snippet->out,
 			   "Add `downstream_key` if the API deduplicates, or a `marker` and a "
 			   "probe that can prove it absent. See docs/guide/choose-a-key.md.\n");
@@ -124,14 +224,18 @@ static void advise_held(const struct snippet *snippet)
 }
 
 static void advise_twice(const struct snippet *snippet, const struct route_count *count,
-			 bool was_absent)
+			 const struct route_count *expected, bool was_absent)
 {
 	if (was_absent)
 		advise_probe(snippet, "was made, but its probe found nothing. Correct the probe, "
 				      "or raise `settle`");
+	else if (snippet->request->is_per_content)
+		advise_content(snippet, count, expected);
 	else if (!snippet->request->has_business_key)
-		advise_key(snippet,
-			   "has no business key, so a restart or a reworded retry repeats it. Add");
+		advise_key_or(
+			snippet,
+			"has no business key, so a restart or a reworded retry repeats it. Add",
+			declaration_without_id(count, expected));
 	else if (count->identical && !snippet->request->is_version_2)
 		advise_accounts(snippet);
 	else
@@ -189,11 +293,13 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 	if (ending == CASE_HELD)
 		advise_held(&snippet);
 	else if (request->marking == MARKED_NOTHING && (ending == CASE_TWICE || count->withheld))
-		advise_naming(&snippet);
+		advise_naming(&snippet, declaration_without_id(count, &route->expected));
 	else if (ending == CASE_TWICE)
-		advise_twice(&snippet, count,
+		advise_twice(&snippet, count, &route->expected,
 			     probe && probe->finding == PROBE_ABSENT &&
 				     trace->fault != FAULT_ERROR_BEFORE);
+	else if (request->is_per_content && problem == PROBLEM_POSSIBLE_REPEAT)
+		advise_content(&snippet, count, &route->expected);
 	else if (problem && !is_false_hit && !(probe && probe->finding >= PROBE_ABSENT))
 		advise_stuck(&snippet, count->withheld);
 	else if (is_false_hit)
@@ -201,8 +307,7 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 				       "search for this write alone");
 	else if (count->withheld && (!trace->has_fired ||
 				     count->accepted + count->replayed >= route->expected.accepted))
-		advise_key(&snippet, "may have given one write the result of another. Choose "
-				     "fields that tell them apart");
+		advise_merged(&snippet, &route->expected);
 	else
 		buf_printf(out,
 			   "%s lacks a write that the command never sent again. No setting can add "

@@ -181,6 +181,8 @@ static void describe_rules(const struct policy *policy, struct traced_request *o
 	if (!out->upstream.len && !out->is_local && str_starts_with(action->name, upstream))
 		out->action = str_from_index(action->name, upstream.len + 1);
 	out->is_per_task = action->unique.is_per_task;
+	out->is_per_content = action->unique.is_per_content;
+	out->has_period = action->unique.for_ms > 0;
 	out->has_probe = action->probe.get.len > 0;
 	out->can_prove_absence = action->probe.scan.is_consistent;
 	for (size_t i = 0; i < STATUS_WORDS && !action->probe.scan.is_declared; i++)

@@ -55,6 +55,7 @@ struct traced_request {
 	bool is_https, looks_like_read, has_client_key;
 	bool is_resend; /* by the gateway, so no pattern has marked it */
 	bool is_version_2, has_business_key, is_per_task, has_probe, can_prove_absence;
+	bool is_per_content, has_period; /* has_period: its `unique` has a `for` */
 	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
 	size_t body_len;
 	int64_t content, key; /* digests of it and of its declared downstream key; or 0 */

@@ -151,6 +151,14 @@ static void write_count(const struct route_count *count, const struct route_coun
 		buf_printf(out, ", %d of them repeated", count->identical);
 }
 
+/* --check decides the case, but it may have overlooked a write that has no ID. */
+static bool is_unchecked_repeat(const struct route_count *count, const struct route_count *expected)
+{
+	return count->sent && count->sent->is_version_2 &&
+	       (count->sent->marking == MARKED_NOTHING || count->sent->is_per_content) &&
+	       compare(count, expected) == CASE_TWICE;
+}
+
 static void write_causes(const struct judgement *it, enum case_ending ending, struct arena *mem,
 			 struct buf *seen, struct buf *advice)
 {
@@ -168,6 +176,11 @@ static void write_causes(const struct judgement *it, enum case_ending ending, st
 			if (ending != CASE_MISSING || !is_cause(it, i, ending))
 				advice_write(trace, route, count, CASE_STUCK, mem, advice);
 		}
+		if ((ending == CASE_ONCE || ending == CASE_HELD) &&
+		    is_unchecked_repeat(count, &route->expected)) {
+			buf_printf(seen, "; warning: %s was repeated", route->name.at);
+			advice_write(trace, route, count, CASE_TWICE, mem, advice);
+		}
 		if (!is_cause(it, i, ending))
 			continue;
 		if (ending == CASE_HELD) {
@@ -183,7 +196,9 @@ static void write_causes(const struct judgement *it, enum case_ending ending, st
 			   it->others.sent->route.at);
 	if (ending == CASE_TWICE && it->others.sent && !advice->len)
 		advice_write(trace,
-			     &(struct written_route){it->others.sent->route, it->others.sent},
+			     &(struct written_route){it->others.sent->route, it->others.sent,
+						     .expected.accepted = it->others.accepted -
+									  it->others.identical},
 			     &it->others, ending, mem, advice);
 	if (ending == CASE_NOT_JUDGED)
 		buf_printf(seen, trace->fault ? "; the fault never fired"

@@ -131,6 +131,8 @@ static const char *list_key(const struct rule_unique *unique, char out[LIST_MAX_
 
 	if (unique->is_per_task)
 		snprintf(out + len, LIST_MAX_BYTES - len, "%stask", len ? " and " : "");
+	if (unique->is_per_content)
+		snprintf(out, LIST_MAX_BYTES, "content");
 	return out;
 }
 
@@ -152,6 +154,10 @@ static void say_token(struct saying *saying)
 	if (saying->action->is_natural)
 		holds(saying,
 		      "No idempotency key is needed: the request is inherently idempotent.");
+	else if (saying->action->unique.is_per_content)
+		holds(saying, "No idempotency key is needed. An identical request is a retry %s.",
+		      saying->action->unique.for_ms ? "until `for` has passed"
+						    : "until a client has the result");
 	else if (saying->action->contract == CONTRACT_BUSINESS_KEY && !needs_key(saying))
 		holds(saying, "No idempotency key is needed. A different request with the same "
 			      "business key is rejected.");
@@ -175,6 +181,9 @@ static void say_unique(struct saying *saying)
 		lacks(saying,
 		      "Two agents with different idempotency keys would execute %.*s twice.",
 		      STR_ARG(saying->action->name));
+	else if (unique->is_per_content)
+		lacks(saying, "No ID: a reworded retry%s would execute %.*s twice.",
+		      unique->for_ms ? "" : " or a restart", STR_ARG(saying->action->name));
 	else if (rule_has_unique(unique))
 		holds(saying, "One effect for each %s %s, whatever the caller or idempotency key.",
 		      list_key(unique, parts),

@@ -67,6 +67,14 @@ static void run_gaps(struct scene *scene)
 
 /* -- one token ----------------------------------------------------------------------- */
 
+static bool skip_if_repeat_is_sent(struct scene *scene)
+{
+	if (!scene->action->unique.is_per_content || scene->action->unique.for_ms)
+		return false;
+	scene_skip(scene, "without `for`, a repeat after a delivered result is a new write");
+	return true;
+}
+
 static void run_key_missing(struct scene *scene)
 {
 	struct target_answer answer;
@@ -85,7 +93,7 @@ static void run_key_missing(struct scene *scene)
 			   "the key is in the body, so `fields` decides whether it is required");
 		return;
 	}
-	if (!scene_act(scene, &act))
+	if (skip_if_repeat_is_sent(scene) || !scene_act(scene, &act))
 		return;
 	act.token[0] = '\0';
 	if (scene->action->contract == CONTRACT_BUSINESS_KEY &&
@@ -286,6 +294,8 @@ static void run_two_tokens(struct scene *scene)
 	struct act act, again;
 	long long effects;
 
+	if (skip_if_repeat_is_sent(scene))
+		return;
 	if (!scene_act(scene, &act) || !scene_act_again(scene, act.number, "", &again) ||
 	    !scene_do(scene, &act, &first) || !scene_complete(scene, &again, &second))
 		return;

@@ -49,7 +49,7 @@ static void add_key_parts(const struct making *making, struct sample *sample)
 	struct arena *mem = making->mem;
 	struct json_slot slot;
 
-	if (unique->is_per_task)
+	if (unique->is_per_task || unique->is_per_content) /* samples may have equal content */
 		sample->headers =
 			arena_printf(mem, "Counterfoil-Task: %.*s\n", STR_ARG(making->marker));
 	for (size_t i = 0; i < unique->count; i++) {
