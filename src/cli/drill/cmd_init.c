@@ -203,7 +203,7 @@ static int save_draft(const char *file, const struct buf *text)
 	return EXIT_NOT_SO;
 }
 
-static void print_next_steps(const struct init_writes *all, const char *folder, struct arena *mem)
+static void print_records(const struct init_writes *all, const char *folder, struct arena *mem)
 {
 	const char *beside = arena_printf(mem, "%s/counterfoil-data", folder).at;
 	const char *own = all->is_version_2
@@ -211,11 +211,8 @@ static void print_next_steps(const struct init_writes *all, const char *folder, 
 				  : beside;
 	const char *earlier =
 		all->is_version_2 && !local_has_no_store(beside) ? beside : local_user_directory();
-	bool needs_task = false;
 	struct stat one, two;
 
-	for (size_t i = 0; i < all->count; i++)
-		needs_task |= all->writes[i].rule.named.unique.is_per_task;
 	printf("\nWrote %s. The gateway does not remember the writes of this run.\n"
 	       "The file keeps its records in %s%s.\n",
 	       SHELL_WORD(all->file), SHELL_WORD(own),
@@ -226,8 +223,38 @@ static void print_next_steps(const struct init_writes *all, const char *folder, 
 		printf("The writes of your earlier runs can be made again.\n"
 		       "To keep using their records, add --data %s to each run.\n",
 		       SHELL_WORD(earlier));
-	printf("Next, in a test environment:\n  counterfoil drill --config %s %s-- COMMAND\n",
-	       SHELL_WORD(all->file), needs_task ? "--task ID " : "");
+}
+
+/* The output may go to a log, so a command that holds a credential is not repeated. */
+static void print_drill(const struct init_writes *all, const char *cases, char *const *command)
+{
+	bool is_shown = true;
+
+	for (char *const *word = command; *word; word++)
+		is_shown &= strlen(*word) < PATH_MAX && !init_token_is_in(all, str_from(*word));
+	printf("  counterfoil drill --config %s %s--", SHELL_WORD(all->file), cases);
+	for (char *const *word = command; is_shown && *word; word++)
+		printf(" %s", SHELL_WORD(*word));
+	puts(is_shown ? "" : " COMMAND   # yours is not shown: it may hold a secret, or is long");
+}
+
+/* Without a reset, a probe finds the writes of earlier runs, and its cases fail. */
+static void print_drills(const struct init_writes *all, struct str file, char *const *command)
+{
+	bool has_probe = str_contains(file, STR("\n    probe:"));
+
+	for (size_t i = 0; i < all->count; i++)
+		has_probe |= all->writes[i].request->has_probe;
+	puts("Next, in a test environment:");
+	print_drill(all,
+		    has_probe ? "--skip lost-response --skip error-before --skip error-after " : "",
+		    command);
+	puts(has_probe ? "The skipped cases test the probe, which would find the writes of earlier "
+			 "runs too.\n"
+			 "To run them, replace the --skip options with --strict and a --reset "
+			 "command that removes those writes."
+		       : "If the command's next run would make other writes, add a --reset command "
+			 "that restores the test data.");
 }
 
 /* The name is in the file, so its copies share the records. So does a file that replaces it. */
@@ -280,11 +307,10 @@ static int discover(const struct command_call *call, const char *file, const cha
 	buf_init(&text, SETTINGS_FILE_MAX);
 	init_file_write(&choices.all, mem, &text);
 	status = is_complete ? save(file, &text) : save_draft(file, &text);
-	if (status == EXIT_DONE)
-		print_next_steps(&choices.all, folder, mem);
-	if (status == EXIT_DONE && str_contains(buf_str(&text), STR("\n    probe:\n")))
-		puts("Add --strict, and a --reset command that removes a run's writes, or the "
-		     "probe finds those too.");
+	if (status == EXIT_DONE) {
+		print_records(&choices.all, folder, mem);
+		print_drills(&choices.all, buf_str(&text), call->program);
+	}
 	buf_fini(&text);
 	return status;
 }

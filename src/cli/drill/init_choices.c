@@ -438,6 +438,7 @@ bool init_choices_complete(struct init_choices *choices)
 					"time or a nonce, but never a message's text",
 					write->route.at, write->rule.may_differ.at);
 	}
+	init_token_advise(&choices->all);
 	if (has_asked && !choices->all.is_same_user &&
 	    init_ask("\nIs every run the same user, even with a renewed token? [y/N]", line))
 		choices->all.is_same_user = ascii_lower(line[0]) == 'y';

@@ -32,4 +32,9 @@ void init_file_write(const struct init_writes *all, struct arena *mem, struct bu
 void init_outcome_write(const struct init_write *write, struct buf *out);
 void init_outcome_write_rejections(struct str tool, struct buf *out);
 
+/* init_token.c: advises --same-user for each declared write whose credential was fetched. */
+void init_token_advise(const struct init_writes *all);
+/* Whether the text has a value of a write's headers that may be secret. */
+bool init_token_is_in(const struct init_writes *all, struct str text);
+
 #endif

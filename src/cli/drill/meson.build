@@ -9,6 +9,7 @@ cli_sources += files(
   'init_outcome.c',
   'init_rule.c',
   'init_search.c',
+  'init_token.c',
   'trial.c',
   'trial_gateway.c',
 )

@@ -283,6 +283,17 @@ void describe_response(struct trace *trace, struct str headers, struct str body,
 		request->response = trace_copy(trace, body);
 }
 
+void describe_reply(struct trace *trace, struct str headers, struct str body,
+		    struct traced_request *request, struct arena *mem)
+{
+	if (!trace->lists_reads || trace->text_len > TRACE_TEXT_SIZE / 8)
+		return;
+	(void)forward_decode(headers, body, DESCRIBE_REPLY_MAX, mem, &body);
+	request->reply =
+		trace_copy(trace, arena_printf(mem, "%.*s%.*s", STR_ARG(headers),
+					       STR_ARG(str_cut(body, DESCRIBE_REPLY_MAX))));
+}
+
 static bool shows_failure(const struct action *action, const struct json_value *response,
 			  struct arena *mem)
 {

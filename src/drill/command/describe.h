@@ -21,6 +21,11 @@ void describe_body(struct trace *trace, const struct tapped_call *tapped, struct
 void describe_response(struct trace *trace, struct str headers, struct str body,
 		       struct traced_request *request, struct arena *mem);
 
+/* Keeps a response that may have issued a token, if `init` is watching and the trace has room. */
+enum { DESCRIBE_REPLY_MAX = 32 * 1024 };
+void describe_reply(struct trace *trace, struct str headers, struct str body,
+		    struct traced_request *request, struct arena *mem);
+
 /* For a whole response, and for a tool's JSON-RPC response. */
 bool describe_is_accepted(const struct tapped_call *tapped, const struct buf *response,
 			  struct arena *mem);

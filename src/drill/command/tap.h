@@ -35,7 +35,7 @@ bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *t
 
 /* tap_call.c */
 void drill_tap_call(struct gate_tap *hooks, const struct tapped_call *tapped);
-/* Traces a request that is about to be sent. NULL: it is a read, or the trace is full. */
+/* Traces a request that is about to be sent. NULL: an unlisted read, or the trace is full. */
 struct trace_event *drill_tap_note_sent(struct drill_tap *tap, const struct tapped_call *tapped,
 					const struct traced_request *request, struct arena *mem);
 bool drill_tap_is_on_route(const struct drill_tap *tap, const struct traced_request *request);

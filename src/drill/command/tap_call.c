@@ -33,6 +33,7 @@ struct tapped_write {
 	struct buf upload, response;
 	struct mcp_events messages;
 	bool is_on_route, has_result, has_head;
+	bool is_read; /* `init` only keeps its response, and does not wait for it */
 
 	enum fault fault; /* with one, the owner gets the response only from deliver() */
 	enum sending sending;
@@ -55,7 +56,7 @@ static void finish(struct tapped_write *write)
 	call->events->done(call, write->sending);
 	if (write->client_fd >= 0)
 		close(write->client_fd);
-	write->tap->open_calls--;
+	write->tap->open_calls -= !write->is_read;
 	mcp_events_fini(&write->messages);
 	buf_fini(&write->upload);
 	buf_fini(&write->response);
@@ -218,7 +219,7 @@ static bool on_data(struct call *call, struct str piece)
 	if (!write->fault && !write->owner_events->data(call, piece))
 		return false;
 	buf_append_str(&write->response, piece);
-	if (write->event->request.kind == TRACED_TOOL &&
+	if (!write->is_read && write->event->request.kind == TRACED_TOOL &&
 	    sse_is_stream(buf_str(&call->answer.fields)))
 		mcp_events_feed(&write->messages, piece);
 	if (write->fault && write->has_result) /* the server need not end its stream */
@@ -243,6 +244,12 @@ static void on_done(struct call *call, enum sending sending)
 	struct traced_request *request = &write->event->request;
 
 	write->sending = write->fault && write->has_result ? SENDING_ANSWERED : sending;
+	describe_reply(write->tap->trace, buf_str(&call->answer.fields), buf_str(&write->response),
+		       request, &write->mem);
+	if (write->is_read) {
+		finish(write);
+		return;
+	}
 	if (call->is_streamed)
 		describe_body(write->tap->trace, &write->tapped, buf_str(&write->upload), request,
 			      &write->mem);
@@ -312,10 +319,10 @@ struct trace_event *drill_tap_note_sent(struct drill_tap *tap, const struct tapp
 	describe_keep(trace, &event->request);
 	describe_body(trace, tapped, request->payload.body, &event->request, mem);
 	event->kind = TRACE_SENT;
-	return request->marking == MARKED_READ ? NULL : event;
+	return event;
 }
 
-/* False: it is a read, or the trace is full. */
+/* False: its response is of no interest, or the trace is full. */
 static bool begin(struct tapped_write *write)
 {
 	struct tapped_call *tapped = &write->tapped;
@@ -326,7 +333,9 @@ static bool begin(struct tapped_write *write)
 		tapped->exchange = tapped->request->owner;
 	request = describe_request(tapped, &write->mem);
 	write->event = drill_tap_note_sent(write->tap, tapped, &request, &write->mem);
-	return write->event != NULL;
+	write->is_read = request.marking == MARKED_READ;
+	return write->event &&
+	       !(write->is_read && http_line_value(tapped->headers, STR("Upgrade")).len);
 }
 
 void drill_tap_call(struct gate_tap *hooks, const struct tapped_call *tapped)
@@ -353,9 +362,9 @@ void drill_tap_call(struct gate_tap *hooks, const struct tapped_call *tapped)
 		return;
 	}
 	buf_init(&write->upload, TRACE_BODY_MAX);
-	buf_init(&write->response, RESPONSE_MAX);
+	buf_init(&write->response, write->is_read ? DESCRIBE_REPLY_MAX : RESPONSE_MAX);
 	mcp_events_begin(&write->messages, RESPONSE_MAX);
 	choose_fault(write, &write->event->request);
-	tap->open_calls++;
+	tap->open_calls += !write->is_read;
 	tapped->call->events = &write->events;
 }

@@ -108,6 +108,7 @@ static struct trace_event *begin(struct drill_tap *tap, const struct mcp_rpc *rp
 	struct tapped_call tapped = tapped_of(rpc, &call);
 	struct traced_request request = describe_local_tool(
 		&tapped, call.target, SPAN_AT(params, "arguments"), &editor->mem);
+	struct trace_event *event;
 
 	if (!tap->covers_all_tools && !request.action.len) {
 		tap->trace->has_uncovered_tools |= request.marking != MARKED_READ;
@@ -116,7 +117,8 @@ static struct trace_event *begin(struct drill_tap *tap, const struct mcp_rpc *rp
 	if (tap->trace->lists_reads && request.marking != MARKED_READ)
 		request.launch = mcp_launch_load(session->hub->attach->data, session->hello.scope,
 						 &editor->mem);
-	return drill_tap_note_sent(tap, &tapped, &request, &editor->mem);
+	event = drill_tap_note_sent(tap, &tapped, &request, &editor->mem);
+	return request.marking == MARKED_READ ? NULL : event;
 }
 
 bool drill_tap_before_tool(struct mcp_rpc *rpc, struct str line)

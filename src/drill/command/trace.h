@@ -49,8 +49,9 @@ struct traced_request {
 	int status;	     /* of its response; or 0 */
 	struct str response; /* the upstream's decoded body, or a tool's result; empty if large */
 	struct str response_type; /* its Content-Type */
-	bool has_zero_length;	  /* its Content-Length is 0 */
-	struct str launch;	  /* of a local server, for `init`; see mcp/process/launch.h */
+	struct str reply; /* for `init`: the headers and start of its response, even of a read */
+	bool has_zero_length; /* its Content-Length is 0 */
+	struct str launch;    /* of a local server, for `init`; see mcp/process/launch.h */
 	bool is_local; /* a tool of the wrapped server named `server`; it has no host or path */
 	bool is_https, looks_like_read, has_client_key;
 	bool is_resend; /* by the gateway, so no pattern has marked it */

@@ -1,0 +1,157 @@
+/*
+ * Notices a credential that the command fetches, since a restart would then be another caller.
+ *
+ * The evidence is a value that first appears in a response, and then in a declared write's header.
+ * It leads only to advice, because same_user also accepts another user's opaque token.
+ */
+#include "cli/command.h"
+#include "cli/drill/init_file.h"
+#include "gate/caller/header_roles.h"
+#include "gate/caller/sender.h"
+#include "mcp/protocol/headers.h"
+
+/* The less its place says that a value is a secret, the longer it must be. */
+enum { AUTHORIZATION_MIN = 2, SECRET_MIN = 8, OTHER_HEADER_MIN = 16 };
+enum { VALUES_MAX = 128 };
+
+/* Neither JSON nor a URL escapes these. */
+#define UNRESERVED "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
+
+struct sent_values {
+	struct sent_value {
+		struct header_name name;
+		struct str word; /* the longest run of UNRESERVED in it */
+		bool is_credential;
+	} items[VALUES_MAX];
+	size_t count;
+};
+
+static void add_value(struct sent_values *values, struct header_name name, struct str text,
+		      size_t len_min)
+{
+	static const struct settings defaults;
+	struct sent_value value = {name, .is_credential = sender_is_credential(&defaults, name)};
+
+	while (text.len) {
+		size_t len = str_span(text, UNRESERVED);
+
+		if (len > value.word.len)
+			value.word = str_of(text.at, len);
+		text = str_from_index(text, len + 1);
+	}
+	if (value.word.len >= len_min && values->count < VALUES_MAX && !header_is_transport(name) &&
+	    !header_is_ignored(&defaults, name))
+		values->items[values->count++] = value;
+}
+
+static void list_values(struct str headers, struct sent_values *out)
+{
+	struct http_field field;
+
+	out->count = 0;
+	while (http_next_line(&headers, &field)) {
+		struct header_name name = {HEADER_PLAIN, field.name};
+		struct str rest = field.value, cookie;
+
+		if (str_equal_nocase(field.name, STR("Cookie"))) {
+			while (str_split(&rest, ';', &cookie)) {
+				name = (struct header_name){
+					HEADER_COOKIE,
+					str_trim(str_cut(cookie, str_find(cookie, '=')))};
+				add_value(out, name, str_after(cookie, STR("=")), SECRET_MIN);
+			}
+		} else if (str_equal_nocase(field.name, STR("Authorization"))) {
+			add_value(out, name,
+				  str_contains(rest, STR(" ")) ? str_after(rest, STR(" ")) : rest,
+				  AUTHORIZATION_MIN);
+		} else if (str_span(rest, UNRESERVED "+/=") == rest.len &&
+			   !str_equal_nocase(field.name, STR("Host")) &&
+			   !str_equal_nocase(field.name, STR("Content-Type")) &&
+			   !str_equal_nocase(field.name, STR("Idempotency-Key")) &&
+			   !str_equal_nocase(field.name, STR(MCP_HEADER_SESSION))) {
+			add_value(out, name, rest, OTHER_HEADER_MIN);
+		}
+	}
+}
+
+static bool has_word(struct str text, struct str word)
+{
+	if (word.len >= SECRET_MIN)
+		return str_contains(text, word);
+	while (text.len) {
+		size_t len = str_span(text, UNRESERVED);
+
+		if (str_equal(str_of(text.at, len), word))
+			return true;
+		text = str_from_index(text, len + 1);
+	}
+	return false;
+}
+
+/* NULL if the command knew the word before any response had it. */
+static const struct traced_request *find_issuer(const struct trace *trace, struct str word)
+{
+	for (size_t i = 0; i < trace_count(trace); i++) {
+		const struct traced_request *request = &trace->events[i].request;
+
+		if (has_word(request->headers, word) || has_word(request->payload.body, word) ||
+		    has_word(request->payload.query, word))
+			return NULL;
+		if (has_word(request->reply, word))
+			return request;
+	}
+	return NULL;
+}
+
+static bool advise(const struct init_writes *all, const struct init_write *write,
+		   bool of_credentials)
+{
+	struct sent_values values;
+
+	list_values(write->accepted[write->accepted_count - 1]->headers, &values);
+	for (const struct sent_value *it = values.items; it < values.items + values.count; it++) {
+		const struct traced_request *issuer = it->is_credential == of_credentials
+							      ? find_issuer(all->trace, it->word)
+							      : NULL;
+
+		if (!issuer)
+			continue;
+		command_message("%s gets its %s %.*s from %s, so a restart that fetches another "
+				"value is refused. %s use --same-user, or add `same_user: true` to "
+				"the file's upstream",
+				write->route.at,
+				it->name.kind == HEADER_COOKIE ? "cookie" : "header",
+				STR_ARG(it->name.text), issuer->route.at,
+				of_credentials ? "If every run is the same user,"
+					       : "If it is one user's access token, list it in "
+						 "accounts.credential_headers. Then");
+		return true;
+	}
+	return false;
+}
+
+void init_token_advise(const struct init_writes *all)
+{
+	for (size_t i = 0; all->is_version_2 && !all->is_same_user && i < all->count; i++) {
+		const struct init_write *write = &all->writes[i];
+
+		if (write->choice == MARKED_NAMED && write->accepted_count &&
+		    !advise(all, write, true))
+			advise(all, write, false);
+	}
+}
+
+bool init_token_is_in(const struct init_writes *all, struct str text)
+{
+	struct sent_values values;
+
+	for (size_t i = 0; i < all->count; i++) {
+		list_values(all->writes[i].request->headers, &values);
+		for (size_t j = 0; j < values.count; j++) {
+			if (values.items[j].word.len >= SECRET_MIN &&
+			    str_contains(text, values.items[j].word))
+				return true;
+		}
+	}
+	return false;
+}
