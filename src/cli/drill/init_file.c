@@ -21,7 +21,8 @@ enum { MEBIBYTE = 1024 * 1024 };
 	"version: 2\n"                                                                             \
 	"# The records outlive this directory. Give a copy for another project its own name "      \
 	"here.\n"                                                                                  \
-	"data: ${HOME}%s\n"
+	"data: ${HOME}%s\n"                                                                        \
+	"error_format: json   # some SDKs hide the text of application/problem+json\n"
 #define RECORD                                                                                     \
 	"undeclared: record   # every other write is sent as it would be without the gateway\n"
 #define SAME_USER "    same_user: true   # so give test and live tokens separate data (--data)\n"

@@ -14,6 +14,8 @@
 
 enum { DEPTH_MAX = 3, MEMBERS_MAX = 256 };
 
+#define TEXT_POINTER "/content/0/text"
+
 /* A name with any other character may be an ID that the next response lacks. */
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
 
@@ -35,6 +37,9 @@ struct choice {
 	struct search_sample sample; /* only its request is set */
 	struct str pointer;	     /* the best so far */
 	int score;
+	enum rank rank;
+	bool is_in_text; /* `results` are the JSON in a tool's text */
+	size_t shown;	 /* the index of the result whose members are considered */
 };
 
 /* The parsed response, and where its protocol puts the write's own result. */
@@ -98,20 +103,34 @@ static void consider(struct choice *choice, struct str pointer, enum rank rank, 
 {
 	int score = 4 * (int)rank + 5 * (DEPTH_MAX - depth);
 
-	if (rank && score > choice->score && is_always_set(choice, pointer)) {
-		choice->pointer = pointer;
-		choice->score = score;
+	if (!rank || score <= choice->score)
+		return;
+	if (!is_always_set(choice, pointer)) {
+		/* A text may be an error without isError, so an ID counts even if only some have
+		 * it. */
+		if (!choice->is_in_text || rank < RANK_KEY ||
+		    !condition_holds(&(struct rule_condition){.pointer = pointer},
+				     choice->results[choice->shown]))
+			return;
+		score--;
 	}
+	choice->rank = rank;
+	choice->pointer = pointer;
+	choice->score = score;
 }
 
 static void consider_members(struct choice *choice, struct str parent, int depth)
 {
-	const struct json_value *value =
-		choice->results[0] ? json_at(choice->results[0], parent) : NULL;
+	const struct json_value *value = choice->results[choice->shown]
+						 ? json_at(choice->results[choice->shown], parent)
+						 : NULL;
 
 	if (value && value->type == JSON_ARRAY && !parent.len) {
 		consider(choice, STR("/0"), RANK_SET, depth);
 		consider_members(choice, STR("/0"), depth + 1);
+	} else if (value && value->type == JSON_ARRAY && choice->is_in_text) {
+		consider_members(choice, arena_printf(choice->mem, "%.*s/0", STR_ARG(parent)),
+				 depth);
 	}
 	for (size_t i = 0; value && value->type == JSON_OBJECT && i < value->object.count &&
 			   i < MEMBERS_MAX && depth < DEPTH_MAX;
@@ -128,7 +147,37 @@ static void consider_members(struct choice *choice, struct str parent, int depth
 	}
 }
 
-/* Empty if the responses share no member. */
+/* An error may have `content` too. So its JSON decides, unless structuredContent is as good. */
+static struct str choose_for_tool(struct choice *whole)
+{
+	const struct init_write *write = whole->write;
+	struct choice text = {write, whole->results, whole->mem, whole->sample, .is_in_text = true};
+
+	consider(whole, STR("/content"), RANK_MAY_BE_EMPTY, DEPTH_MAX);
+	for (size_t i = 0; i < write->accepted_count; i++) {
+		const struct json_value *value =
+			text.results[i] ? json_at(text.results[i], STR(TEXT_POINTER)) : NULL;
+
+		text.results[i] = value && value->type == JSON_STRING
+					  ? response_json(STR(""), value->string, text.mem, NULL)
+					  : NULL;
+	}
+	for (; text.shown < write->accepted_count; text.shown++)
+		consider_members(&text, STR(""), 0);
+	if (!text.score || (whole->rank >= RANK_KEY && whole->score >= text.score))
+		return whole->pointer;
+	if (text.rank < RANK_KEY)
+		command_message("warning: the results of %s have no ID, so an error that has %s "
+				"too counts as a success; check its succeeded_when",
+				write->route.at, text.pointer.at);
+	else if (!is_always_set(&text, text.pointer))
+		command_message("warning: a result of %s lacks %s, so the file does not count it "
+				"as a success; check its succeeded_when",
+				write->route.at, text.pointer.at);
+	return arena_printf(text.mem, TEXT_POINTER ", json: %s", text.pointer.at);
+}
+
+/* What follows `at:` in the condition. Empty if the responses share no member. */
 static struct str choose_member(const struct init_write *write, struct arena *mem,
 				struct str *out_root)
 {
@@ -144,9 +193,7 @@ static struct str choose_member(const struct init_write *write, struct arena *me
 		consider(&choice, *out_root,
 			 write->request->kind == TRACED_TOOL ? RANK_SET : RANK_MAY_BE_EMPTY, 0);
 	consider_members(&choice, *out_root, 0);
-	if (write->request->kind == TRACED_TOOL)
-		consider(&choice, STR("/content"), RANK_MAY_BE_EMPTY, DEPTH_MAX);
-	return choice.pointer;
+	return write->request->kind == TRACED_TOOL ? choose_for_tool(&choice) : choice.pointer;
 }
 
 /* Without a member, a header has to tell a 200 from a sign-in page. */
@@ -194,6 +241,11 @@ void init_outcome_write(const struct init_write *write, struct buf *out)
 
 	arena_init(&mem, TRACE_PARSE_MEMORY);
 	member = write->accepted_count ? choose_member(write, &mem, &root) : STR("");
+	if (str_starts_with(member, STR(TEXT_POINTER))) /* it continues the tool's failed_when */
+		buf_printf(out,
+			   "      # An error in the text is unknown. If it did no work, adapt this "
+			   "to allow a retry:\n"
+			   "      # - {at: " TEXT_POINTER ", json: /status, in: [400, 429]}\n");
 	if (!write->accepted_count)
 		command_message("warning: no request to %s succeeded, so it has no succeeded_when",
 				write->route.at);
