@@ -100,19 +100,23 @@ static struct traced_request describe_withheld(const struct request *request, st
 
 static void note_withheld(struct trace *trace, const struct request *request, enum problem problem)
 {
+	bool waits = request->step != STEP_ANSWER && problem == PROBLEM_OUTCOME_UNKNOWN;
 	struct traced_request described;
 	struct trace_event *event;
 	struct arena mem;
 
 	arena_init(&mem, TRACE_PARSE_MEMORY);
 	described = describe_withheld(request, &mem);
-	event = trace_note(trace, DRILL_WIRE_TO_CLIENT, "the gateway answers %.*s with %s",
+	event = trace_note(trace, DRILL_WIRE_TO_CLIENT,
+			   waits ? "the gateway holds %.*s as %s"
+				 : "the gateway answers %.*s with %s",
 			   STR_ARG(described.route),
 			   problem ? problem_kind(problem)->slug : "an earlier result");
 	if (event) {
 		describe_keep(trace, &described);
 		event->request = described;
 		event->problem = problem;
+		event->waiter = waits ? request : NULL;
 		event->request.operation = request->result.id;
 		if (problem == PROBLEM_REQUEST_DIFFERS)
 			event->differing = trace_copy(trace, request->decided.differing);
@@ -121,6 +125,30 @@ static void note_withheld(struct trace *trace, const struct request *request, en
 		event->kind = TRACE_WITHHELD;
 	}
 	arena_fini(&mem);
+}
+
+/*
+ * A client may leave unnoticed, and the case may end before its wait does. So a retry of an unknown
+ * write counts as held from the start of its wait, until its answer says what it got.
+ */
+static void track_wait(struct trace *trace, const struct request *request, bool is_own)
+{
+	bool begins = (request->step == STEP_WAIT || request->step == STEP_FIND_OUT) && !is_own &&
+		      request->result.state == STATE_UNKNOWN &&
+		      settings_is_version_2(request->policy.settings);
+	bool ends = (request->step == STEP_ANSWER || request->step == STEP_FINISH) &&
+		    (request->has_waited || request->has_looked);
+	struct trace_event *held = NULL;
+
+	for (size_t i = 0; (begins || ends) && i < trace_count(trace); i++)
+		held = trace->events[i].waiter == request ? &trace->events[i] : held;
+	if (begins && !held) {
+		note_withheld(trace, request, PROBLEM_OUTCOME_UNKNOWN);
+	} else if (ends && held) {
+		held->kind = TRACE_NOTE;
+		held->problem = PROBLEM_NONE;
+		held->waiter = NULL;
+	}
 }
 
 static void supply_key(struct request *request)
@@ -157,6 +185,7 @@ static void before_step(struct gate_tap *hooks, struct request *request)
 		note_withheld(tap->trace, request,
 			      result->state == STATE_UNKNOWN ? PROBLEM_OUTCOME_UNKNOWN
 							     : result->problem.problem);
+	track_wait(tap->trace, request, is_own);
 }
 
 static bool met_fault(const struct trace *trace, const struct operation_id *id)

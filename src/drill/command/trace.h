@@ -70,6 +70,7 @@ struct trace_event {
 	struct traced_request request; /* except for a note */
 	bool is_refused;	       /* it was sent, and had no effect */
 	enum problem problem;	       /* why it was withheld; none for a replay */
+	const void *_Atomic waiter;    /* the request, while it is withheld only by a wait */
 	struct str remedy;	       /* the detail of a version 2 refusal; or empty */
 	struct str differing; /* the fields and headers that caused that refusal; or empty */
 	/* Of a probe's note. If it found the write, `request` has the recovered response. */
