@@ -4,10 +4,12 @@
 #include "attach/remembered.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/unrelated_file.h"
+#include "config/mcp.h"
 #include "config/project.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <libgen.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -99,6 +101,53 @@ static void require_protocol(struct attach_client *attach, const struct settings
 	}
 }
 
+static void print_approval_action(const struct settings *settings, const struct attach_hello *hello,
+				  const char *pattern)
+{
+	const char *server = hello->is_nameless ? "NAME" : hello->name;
+	const char *tool = strpbrk(pattern, "*?[\\\"") ? "TOOL" : pattern;
+
+	command_message("warning: no action covers --approve '%s', so those calls are refused and "
+			"no approver sees them. %s this to %s for each such tool, and set "
+			"`undeclared` there:",
+			pattern, hello->is_nameless ? "Pass --name NAME, add" : "Add",
+			hello->config);
+	if (!settings_mcp_server(settings, str_from(server)))
+		fprintf(stderr, "  mcp_servers:\n    %s: {}\n", server);
+	fprintf(stderr,
+		"  actions:\n    approve_%.56s:\n      tool: %s/%s\n      unique: {per: content}\n"
+		"      approval: {when: always}\n",
+		tool, server, tool);
+}
+
+/* In version 2, only an action can ask for the approval of a call without an idempotency key. */
+static void check_approve(const struct settings *settings, const struct attach_hello *hello)
+{
+	for (const char *at = hello->approve_patterns; *at; at += strlen(at) + 1) {
+		bool has_action = false;
+
+		for (size_t i = 0; i < settings->action_count; i++) {
+			const struct action *action = &settings->actions[i];
+			bool has_unique = rule_has_unique(&action->unique);
+
+			if (!action->tool.len ||
+			    !str_equal(action->server, str_from(hello->name)) ||
+			    fnmatch(at, action->tool.at, FNM_CASEFOLD) != 0)
+				continue;
+			has_action = true;
+			if (!action->approval.is_always || !has_unique)
+				command_message(
+					"warning: --approve '%s' matches %s/%s, whose calls are "
+					"refused "
+					"until the action %s has %s`approval: {when: always}`",
+					at, hello->name, action->tool.at, action->name.at,
+					has_unique ? "" : "`unique: {per: content}` and ");
+		}
+		if (!has_action)
+			print_approval_action(settings, hello, at);
+	}
+}
+
 /* `attach` may be NULL. */
 static int read_file(const char *file, struct attach_hello *hello, struct attach_client *attach,
 		     char out_data[MCP_CONFIG_DATA_SIZE])
@@ -114,6 +163,8 @@ static int read_file(const char *file, struct attach_hello *hello, struct attach
 			 dirname(memcpy(path, hello->config, sizeof(path))), settings->data.at);
 	if (status == EXIT_DONE && attach)
 		require_protocol(attach, settings);
+	if (status == EXIT_DONE && attach && settings_is_version_2(settings))
+		check_approve(settings, hello);
 	if (status == EXIT_DONE && attach && hello->purpose == ATTACH_RUN &&
 	    settings->store == SETTINGS_STORE_POSTGRESQL &&
 	    settings->accounts.from == SETTINGS_ACCOUNTS_KEY &&

@@ -135,6 +135,15 @@ static void warn_of_action(struct reading *reading, const struct action_draft *d
 	if (!settings_is_version_2(reading->settings) && !action->is_inherited &&
 	    action->upstream < reading->settings->upstream_count)
 		warn_of_named_write(reading, action);
+	if (settings_is_version_2(reading->settings) && draft->tool.len &&
+	    !rule_has_unique(&action->unique))
+		reading_warn(
+			reading, draft->key->place,
+			"add unique: {per: content}, or unique: {by: [FIELD]} if the call has an "
+			"ID",
+			"%s has no `unique`, so its tool is refused unless the client sends an "
+			"idempotency key, which a model cannot do",
+			action->name.at);
 	warn_of_scope(reading, draft, "lock", scope_fix);
 	warn_of_scope(reading, draft, "budget", "use accounts.from: key, jwt or header");
 	if (draft_gives(draft, "downstream_key") && !draft_gives(draft, "downstream_key.for"))
