@@ -128,6 +128,10 @@ bool attach_hello_receive(int fd, struct attach_hello *out, int out_pipes[ATTACH
 	TERMINATE(out->name);
 	TERMINATE(out->task.id);
 	TERMINATE(out->task.run);
+	if (out->sources.count > ATTACH_SOURCES_MAX)
+		out->sources.count = 0;
+	for (size_t i = 0; i < out->sources.count; i++)
+		TERMINATE(out->sources.items[i].name);
 	memset(out->read_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->repeatable_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);
 	memset(out->idempotent_patterns + MCP_PATTERNS_SIZE - 2, 0, 2);

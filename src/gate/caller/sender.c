@@ -3,9 +3,14 @@
  *
  * Facts that are no headers are stored like them, under the kind HEADER_FACT. A credential that
  * names a user has a second entry, which survives its renewal.
+ *
+ * The sources of a local server's identity only explain a refusal. They have the kind
+ * HEADER_UPSTREAM and a prefix that sorts before any upstream's name, because release 0.7.0
+ * compares no entry of that kind, and reads only the last.
  */
 #include "gate/caller/sender.h"
 
+#include "attach/control.h"
 #include "base/err.h"
 #include "config/mcp.h"
 #include "core/fingerprint/media_type.h"
@@ -19,6 +24,10 @@
 
 enum { ENTRIES_SIZE_MAX = 16 * 1024 * 1024 };
 
+#define SOURCES_KNOWN	   "#"
+#define SECRET_SOURCE	   "$"
+#define DESTINATION_SOURCE "%"
+
 struct collection {
 	const struct sender_rules *rules;
 	const struct settings_upstream *upstream; /* NULL in a status query */
@@ -30,6 +39,7 @@ static void add(struct collection *it, enum header_kind kind, struct str name, s
 static void add_number(struct collection *it, enum header_kind kind, struct str name,
 		       uint64_t number);
 static void add_header(struct collection *it, const struct http_field *field);
+static void add_sources(struct collection *it, const struct attach_sources *sources);
 
 int sender_digests_make(const struct sender_rules *rules, const struct request_sender *sender,
 			const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct arena *mem,
@@ -52,6 +62,10 @@ int sender_digests_make(const struct sender_rules *rules, const struct request_s
 	add_number(&it, HEADER_FACT, STR("destination"), (uint64_t)sender->destination);
 	if (upstream)
 		add(&it, HEADER_UPSTREAM, upstream->name, STR(""));
+	/* A wrapper of release 0.7.0 sends an identity without its sources. */
+	if (upstream && sender->sources &&
+	    (sender->sources->count || (!sender->destination && !sender->header_count)))
+		add_sources(&it, sender->sources);
 	if (server && server->is_remote)
 		upstream = &rules->settings->upstreams[server->upstream];
 	if (upstream && upstream->credential.secret.len)
@@ -118,6 +132,20 @@ static void add_number(struct collection *it, enum header_kind kind, struct str 
 {
 	if (number)
 		add(it, kind, name, arena_printf(it->mem, "%llx", (unsigned long long)number));
+}
+
+static void add_sources(struct collection *it, const struct attach_sources *sources)
+{
+	add(it, HEADER_UPSTREAM, STR(SOURCES_KNOWN), STR(""));
+	for (size_t i = 0; i < sources->count; i++) {
+		const struct attach_source *source = &sources->items[i];
+		struct str name = arena_printf(
+			it->mem, "%s%s", source->is_secret ? SECRET_SOURCE : DESTINATION_SOURCE,
+			source->name);
+
+		it->values.is_spoiled |= !name.at;
+		add_number(it, HEADER_UPSTREAM, name, source->digest);
+	}
 }
 
 /* A signature counts by its key, and a token that the gateway has verified by its subject. */
@@ -214,6 +242,7 @@ static void add_header(struct collection *it, const struct http_field *field)
 struct comparing {
 	const struct sender_rules *rules;
 	bool is_query, is_same_user;
+	bool lacks_sources; /* one of the two does */
 	struct sender_comparison result;
 };
 
@@ -273,6 +302,18 @@ static void compare_header(struct comparing *it, struct header_name name, enum h
 			name.kind == HEADER_PREFERENCE ? STR("Prefer") : name.text);
 }
 
+/* These entries come last, so the relation is known. */
+static void compare_source(struct comparing *it, struct str name)
+{
+	struct str prefix = it->result.relation == SENDER_OTHER_DESTINATION
+				    ? STR(DESTINATION_SOURCE)
+				    : STR(SECRET_SOURCE);
+
+	it->lacks_sources |= str_equal(name, STR(SOURCES_KNOWN));
+	if (!it->lacks_sources && str_starts_with(name, prefix))
+		differences_add(&it->result.sources, str_from_index(name, prefix.len));
+}
+
 static void compare_entry(void *context, struct header_name name, enum header_change change)
 {
 	struct comparing *it = context;
@@ -281,6 +322,8 @@ static void compare_entry(void *context, struct header_name name, enum header_ch
 
 	if (is_user)
 		name.kind = name.kind == HEADER_USER ? HEADER_PLAIN : HEADER_COOKIE;
+	if (name.kind == HEADER_UPSTREAM)
+		compare_source(it, name.text);
 	if (name.kind == HEADER_UPSTREAM || (it->is_query && change == HEADER_ADDED) ||
 	    (it->rules->purpose == HEADERS_FOR_ID && change == HEADER_REMOVED) ||
 	    (name.kind == HEADER_COOKIE && header_is_ignored(settings, name)))

@@ -146,7 +146,19 @@ static uint64_t named_digest(struct str name, uint64_t value)
 	return (uint64_t)hasher_end_number(&hasher);
 }
 
-void mcp_identity_add_variable(struct attach_server *identity, struct str name, struct str value)
+/* `source` is shown in refusals, as in "variable API_URL". */
+static void add_digest(struct attach_hello *hello, struct attach_source source, bool is_secret,
+		       uint64_t digest)
+{
+	*(is_secret ? &hello->identity.secrets : &hello->identity.destination) += digest;
+	source.is_secret = is_secret;
+	source.digest = digest;
+	if (hello->sources.count < ATTACH_SOURCES_MAX)
+		hello->sources.items[hello->sources.count++] = source;
+}
+
+static void add_value(struct attach_hello *hello, struct attach_source source, struct str name,
+		      struct str value)
 {
 	uint64_t whole = (uint64_t)hash_to_int(value), masked = masked_digest(value);
 	/* A host gives each start its own SESSION_ID, and an access key's ID comes with a secret.
@@ -154,15 +166,23 @@ void mcp_identity_add_variable(struct attach_server *identity, struct str name, 
 	bool is_secret = name_is_credential(name) && !name_has_ending(name, "id");
 
 	if (value.len && (is_secret || masked != whole))
-		identity->secrets += named_digest(name, whole);
+		add_digest(hello, source, true, named_digest(name, whole));
 	if (value.len && is_destination(name, value))
-		identity->destination += named_digest(name, masked);
+		add_digest(hello, source, false, named_digest(name, masked));
 }
 
-void mcp_identity_add_argument(struct attach_server *identity, struct str previous,
-			       struct str argument)
+void mcp_identity_add_variable(struct attach_hello *hello, struct str name, struct str value)
+{
+	struct attach_source source = {0};
+
+	snprintf(source.name, sizeof(source.name), "variable %.*s", STR_ARG(name));
+	add_value(hello, source, name, value);
+}
+
+void mcp_identity_add_argument(struct attach_hello *hello, struct str previous, struct str argument)
 {
 	struct str name = str_cut(argument, str_find(argument, '=')), value = argument;
+	struct attach_source source = {.name = "command line"};
 
 	if (name.len < argument.len && !str_contains(name, STR(":")))
 		value = str_from_index(argument, name.len + 1);
@@ -170,15 +190,19 @@ void mcp_identity_add_argument(struct attach_server *identity, struct str previo
 		name = previous;
 	else
 		name = STR("");
+	/* Any other name may be part of a value, as in -pSECRET. */
+	if (str_starts_with(name, STR("--")) &&
+	    2 + str_span(str_from_index(name, 2), "abcdefghijklmnopqrstuvwxyz-_") == name.len)
+		snprintf(source.name, sizeof(source.name), "option %.*s", STR_ARG(name));
 	while (str_starts_with(name, STR("-")))
 		name = str_from_index(name, 1);
-	mcp_identity_add_variable(identity, name, value);
+	add_value(hello, source, name, value);
 	if (str_contains(value, STR("://")))
-		identity->destination += masked_digest(value);
+		add_digest(hello, source, false, masked_digest(value));
 }
 
 /* Sums, because the order of the variables means nothing. */
-static void add_environment(uint64_t *scope, uint64_t *server, struct attach_server *identity)
+static void add_environment(uint64_t *scope, uint64_t *server, struct attach_hello *hello)
 {
 	bool is_in_run = getenv("COUNTERFOIL_RUN") || getenv("COUNTERFOIL_HOOK");
 	struct buf users;
@@ -199,7 +223,7 @@ static void add_environment(uint64_t *scope, uint64_t *server, struct attach_ser
 		value = str_from_index(text, name.len + 1);
 		if (is_destination(name, value))
 			*server += masked_digest(text);
-		mcp_identity_add_variable(identity, name, value);
+		mcp_identity_add_variable(hello, name, value);
 	}
 	buf_fini_wiped(&users);
 }
@@ -232,9 +256,9 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 	struct hasher hasher, of_server;
 
 	hello->command = (int64_t)server;
-	add_environment(&environment, &server, &hello->identity);
+	add_environment(&environment, &server, hello);
 	for (char *const *word = command; word[0] && word[1]; word++)
-		mcp_identity_add_argument(&hello->identity, str_from(word[0]), str_from(word[1]));
+		mcp_identity_add_argument(hello, str_from(word[0]), str_from(word[1]));
 	hello->destination = (int64_t)((server - (uint64_t)hello->command) | 1);
 	if (!getcwd(directory, sizeof(directory))) { /* deleted, or too deep */
 		stat(".", &status);

@@ -22,8 +22,8 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello);
 void mcp_scope_undo_run(const char *variable, struct buf *out);
 
 /* Add a variable, or the argument after `previous`, if it has a secret or names a destination. */
-void mcp_identity_add_variable(struct attach_server *identity, struct str name, struct str value);
-void mcp_identity_add_argument(struct attach_server *identity, struct str previous,
+void mcp_identity_add_variable(struct attach_hello *hello, struct str name, struct str value);
+void mcp_identity_add_argument(struct attach_hello *hello, struct str previous,
 			       struct str argument);
 
 /* The scope among the header lines of a stored request; 0 if an earlier release stored it. */

@@ -155,18 +155,18 @@ static bool make_room(struct mcp_hub *hub, bool is_child, struct str account)
 }
 
 /* A stored secret counts by its name. */
-static void identify_child(const struct settings_mcp_server *server, struct attach_server *identity)
+static void identify_child(const struct settings_mcp_server *server, struct attach_hello *hello)
 {
 	for (size_t i = 1; i < server->command.count; i++)
-		mcp_identity_add_argument(identity, server->command.texts[i - 1],
+		mcp_identity_add_argument(hello, server->command.texts[i - 1],
 					  server->command.texts[i]);
 	for (size_t i = 0; i < server->env.count; i++) {
 		const struct settings_variable *variable = &server->env.variables[i];
 
 		if (variable->secret.len)
-			identity->secrets += (uint64_t)hash_to_int(variable->secret);
+			hello->identity.secrets += (uint64_t)hash_to_int(variable->secret);
 		else
-			mcp_identity_add_variable(identity, variable->name, variable->value);
+			mcp_identity_add_variable(hello, variable->name, variable->value);
 	}
 }
 
@@ -190,7 +190,7 @@ static const char *prepare(struct mcp_session *session, struct str name,
 	if (server) {
 		session->kind = is_child ? MCP_SERVER_CHILD : MCP_SERVER_REMOTE;
 		session->configuration = digest_of(worker, server);
-		identify_child(server, &session->hello.identity);
+		identify_child(server, &session->hello);
 	}
 	return is_child ? mcp_child_start(session, server) : NULL;
 }

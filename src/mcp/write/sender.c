@@ -5,6 +5,7 @@
  * server receives that field.
  */
 #include "core/name_words.h"
+#include "gate/task_headers.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/tools/tools.h"
@@ -37,6 +38,7 @@ static void read_local(struct mcp_call *call, struct request_sender *sender)
 	const struct attach_server *server = &call->session->hello.identity;
 
 	sender->destination = (int64_t)server->destination;
+	sender->sources = &call->session->hello.sources;
 	if (server->secrets)
 		read_headers(call,
 			     arena_printf(&call->editor.mem,
@@ -57,8 +59,10 @@ static void read_intercepted(struct mcp_call *call, struct request_input *input)
 	input->parts.has_query = input->parts.query.len > 0;
 }
 
-static struct task_attempt task_of(const struct mcp_call *call)
+static struct task_attempt task_of(struct mcp_call *call)
 {
+	struct str named = span_text(&call->editor,
+				     SPAN_AT(call->message.params, "_meta", "io.counterfoil/task"));
 	const struct attach_hello *hello = &call->session->hello;
 	const struct interception *run = call->session->run;
 	struct task_attempt job = {call->header_task, call->header_attempt};
@@ -70,6 +74,8 @@ static struct task_attempt task_of(const struct mcp_call *call)
 	if (!job.attempt.len)
 		job.attempt = run ? run->run : mcp_enclosing_run(call->session);
 	job.task = caller_task(&call->caller, job.task);
+	if (!job.task.len && !call->envelope && !task_id_fault(named))
+		job.task = named;
 	return job;
 }
 
