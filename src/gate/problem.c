@@ -311,7 +311,8 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		 "possible repeat. It was not sent. The response quotes the earlier result, unless "
 		 "that came from another directory or environment. It says how to repeat the write "
 		 "on purpose. A restarted task also gets this for a write that differs, or has a "
-		 "new idempotency key."},
+		 "new idempotency key. Version 2 uses it only under `per: content`, to refuse a "
+		 "tool call once that repeats a success."},
 };
 
 const struct problem_kind *problem_kind(enum problem problem)
@@ -478,7 +479,7 @@ bool problem_ends_with_command(const struct problem_facts *facts)
 	return last_clause && str_starts_with(str_from(last_clause), STR(": counterfoil "));
 }
 
-void problem_message(struct buf *out, const struct problem_facts *facts)
+static void write_titled(struct buf *out, const struct problem_facts *facts)
 {
 	const struct problem_kind *kind =
 		problem_kind(facts->problem == PROBLEM_OUTCOME_UNKNOWN_NOW ? PROBLEM_OUTCOME_UNKNOWN
@@ -495,6 +496,51 @@ void problem_message(struct buf *out, const struct problem_facts *facts)
 			   facts->faults->faults[i].detail);
 	if (facts->earlier_status)
 		quote_earlier(out, facts);
+}
+
+#define NOT_SENT "This request was not sent."
+
+/* NULL unless it is a version 2 refusal. */
+static const char *lead_of(const struct problem_facts *facts)
+{
+	if (facts->lead || !facts->is_version_2 || facts->is_query)
+		return facts->lead;
+	switch (problem_advice(facts)) {
+	case ADVICE_QUERY:
+		return NULL;
+	case ADVICE_FIX:
+		return NOT_SENT " Correct it before you send it again.";
+	case ADVICE_WAIT:
+	case ADVICE_SAME_KEY:
+		return NOT_SENT " Send it again later, unchanged.";
+	default:
+		return NOT_SENT " Do not retry it or work around this. Tell the user.";
+	}
+}
+
+void problem_message(struct buf *out, const struct problem_facts *facts)
+{
+	struct str lead = str_from(lead_of(facts)), rest = str_from(facts->detail);
+	struct buf titled;
+
+	if (!lead.len) {
+		write_titled(out, facts);
+		return;
+	}
+	buf_append_str(out, lead);
+	if (facts->lead) {
+		if (!rest.len && problem_advice(facts) == ADVICE_STOP)
+			rest = str_from(problem_kind(facts->problem)->help);
+		buf_printf(out, "%s%.*s", rest.len ? " " : "", STR_ARG(rest));
+		return;
+	}
+	/* Version 1 shares these texts, and many of them repeat the lead's first sentence. */
+	buf_init(&titled, MESSAGE_MAX);
+	write_titled(&titled, facts);
+	rest = buf_str(&titled);
+	buf_printf(out, " %.*s%.*s", (int)str_index(rest, STR(" " NOT_SENT)), rest.at,
+		   STR_ARG(str_after(rest, STR(" " NOT_SENT))));
+	buf_fini(&titled);
 }
 
 /* The error categories that Stripe, OpenAI and Anthropic SDKs know. */
@@ -569,6 +615,16 @@ static void write_sdk_fields(struct json_writer *json, const struct problem_fact
 	buf_fini(&message);
 }
 
+static void write_whole_detail(struct json_writer *json, const struct problem_facts *facts)
+{
+	struct buf message;
+
+	buf_init(&message, MESSAGE_MAX);
+	problem_message(&message, facts);
+	json_pair(json, "detail", buf_str(&message));
+	buf_fini(&message);
+}
+
 void problem_write_fields(struct json_writer *json, const struct problem_facts *facts)
 {
 	const struct problem_kind *kind = problem_kind(facts->problem);
@@ -579,7 +635,9 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 	json_pair(json, "title", str_from(facts->title ? facts->title : kind->title));
 	json_name(json, "status");
 	json_integer(json, problem_status(facts));
-	if (facts->summary && facts->is_for_sdk)
+	if (lead_of(facts))
+		write_whole_detail(json, facts);
+	else if (facts->summary && facts->is_for_sdk)
 		json_pair(json, "detail", str_from(facts->summary));
 	else if (facts->detail && facts->detail[0])
 		json_pair(json, "detail", str_from(facts->detail));

@@ -126,7 +126,7 @@ struct problem_facts {
 	bool needs_plain_json;	      /* whatever format the client would otherwise get */
 	struct str rpc_id;	      /* of the JSON-RPC call that it answers, as JSON; or empty */
 
-	/* See gate/problem_text.h. */
+	/* See gate/flow/declared/wording.h. */
 	bool is_version_2;
 	bool is_query;	   /* it answers the status API, so it refuses no write */
 	bool prefers_json; /* error_format: json */

@@ -246,11 +246,14 @@ static void advise_twice(const struct snippet *snippet, const struct route_count
 /* Leaves out the description of the earlier operation, whose store no longer exists. */
 static void put_remedy(const struct snippet *snippet, struct str remedy)
 {
-	size_t start = str_index(remedy, STR(" (operation "));
+	struct str cause = str_trim(str_cut(remedy, str_index(remedy, STR(FOR_OPERATOR))));
+	size_t start = str_index(cause, STR(" (operation "));
 
 	buf_printf(snippet->out, "%s: %.*s%s%.*s\n", snippet->route.at, (int)start, remedy.at,
-		   start < remedy.len ? ".\n" : "",
-		   STR_ARG(str_after(str_from_index(remedy, start), STR("). "))));
+		   start < cause.len			 ? ".\n"
+		   : cause.len && cause.len < remedy.len ? " "
+							 : "",
+		   STR_ARG(str_after(remedy, STR(FOR_OPERATOR))));
 }
 
 static void advise_stuck(const struct snippet *snippet, const struct trace_event *refusal)

@@ -6,6 +6,7 @@ sources += files(
   'declared/read.c',
   'declared/refusal.c',
   'declared/status.c',
+  'declared/wording.c',
   'flow.c',
   'inbox.c',
   'inquiry.c',

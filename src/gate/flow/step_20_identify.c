@@ -50,7 +50,8 @@ enum step step_identify(struct request *request)
 		return request_problem(
 			request, PROBLEM_KEY_MISSING,
 			arena_printf(request->mem,
-				     "%s If the client cannot, give the action `unique`.",
+				     "%s " FOR_OPERATOR
+				     "If the client cannot, give the action `unique`.",
 				     input->token_detail ? input->token_detail
 							 : "Send an idempotency key.")
 				.at);

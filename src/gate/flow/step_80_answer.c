@@ -6,6 +6,7 @@
  * client's socket has taken it all, or the client has gone.
  */
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/named.h"
 #include "gate/flow/request.h"
@@ -62,8 +63,8 @@ enum step step_answer_start(struct request *request)
 		return FLOW_WAITS;
 	}
 	relay_upstream_error(request);
-	if (request->declared || request->recovers_itself)
-		declared_name_remedy(request);
+	if (settings_is_version_2(request->policy.settings))
+		wording_complete(request, &request->result);
 	else if (!request->result.problem.detail)
 		request->result.problem.detail = named_explain_pending(request);
 	inbox_acknowledge(request);

@@ -6,6 +6,7 @@
 #include "core/webhook.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/carriers.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/flow/inquiry.h"
 #include "gate/headers.h"
 #include "gate/http/cors.h"
@@ -62,6 +63,11 @@ static void answer(struct inquiry *inquiry, struct str headers, struct buf *body
 	buf_fini(body);
 }
 
+static bool is_query(struct inquiry *inquiry)
+{
+	return str_starts_with(exchange_of(inquiry)->request.parts.path, STR(PREFIX));
+}
+
 static void answer_problem(struct inquiry *inquiry, enum problem problem, const char *detail)
 {
 	const struct store_operation *operation = &inquiry->command.operation;
@@ -71,6 +77,7 @@ static void answer_problem(struct inquiry *inquiry, enum problem problem, const 
 		.after_s = -1,
 		.id = operation->state ? &operation->id : NULL,
 		.state = operation->state,
+		.is_query = is_query(inquiry),
 		.client_mode = (enum client_mode)inquiry->generation->settings->client_mode,
 	};
 
@@ -410,6 +417,7 @@ static bool identify(struct inquiry *inquiry)
 		problem = caller_permit(&inquiry->caller, STR(""), &refusal);
 	if (problem == PROBLEM_NONE)
 		return true;
+	refusal.is_query = is_query(inquiry);
 	refusal.client_mode = (enum client_mode)inquiry->generation->settings->client_mode;
 	cors_answer_problem(inquiry->worker, exchange_of(inquiry), &refusal, STR(""));
 	return false;
@@ -448,6 +456,10 @@ void status_refuse(struct worker *worker, struct exchange *exchange, enum proble
 			 "A read belongs in the upstream's `reads`.";
 	if (problem == PROBLEM_MUTATION_AMBIGUOUS)
 		detail = mutations_explain(exchange->body_text, &exchange->mem);
+	if ((problem == PROBLEM_MUTATION_AMBIGUOUS || problem == PROBLEM_OPERATION_AMBIGUOUS) &&
+	    !detail && inquiry && settings_is_version_2(inquiry->generation->settings) &&
+	    exchange->body_text.len < inquiry->generation->settings->limits.max_body)
+		detail = wording_json_error(exchange->body_text, &exchange->mem);
 	intercepted_reject(exchange, &(struct problem_facts){.problem = problem, .detail = detail});
 	if (inquiry && identify(inquiry))
 		answer_problem(inquiry, problem, detail);

@@ -3,6 +3,7 @@
  * content, so the text always says whether anything ran and what to do next.
  */
 #include "base/shell_word.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/flow/keys/named.h"
 #include "gate/report/declared_report.h"
 #include "gate/tap.h"
@@ -234,12 +235,6 @@ static void describe_unknown(struct buf *out, struct mcp_call *call,
 	buf_printf(
 		out,
 		"The write may or may not have happened. Do not retry it with other arguments. ");
-	if (call->request->recovers_itself) {
-		buf_printf(out, "The gateway is finding out. Send the same call again in %d s.",
-			   problem_retry_after(&result->problem));
-		write_last_error(out, call);
-		return;
-	}
 	mcp_repeat_write_block(out, call);
 	if (policy_first_look_ms(&call->request->policy))
 		buf_printf(out,
@@ -262,23 +257,28 @@ static void describe_unknown(struct buf *out, struct mcp_call *call,
 	write_last_error(out, call);
 }
 
-static void describe_approval(struct buf *out, const struct mcp_call *call, const char *id)
+static void write_console(struct buf *out, const struct mcp_call *call, const char *id)
 {
 	struct str console = call->request->policy.settings->console.url.text;
 
 	if (!console.len)
 		console = str_from(atomic_load(&call->session->hub->console));
-	buf_printf(out,
-		   "The call has not run. Do not approve it yourself or work around it. Ask a "
-		   "person to run:\ncounterfoil approve %s",
-		   id);
-	write_data_option(out, call);
 	/* The model reads this text, so it must never hold a link that signs in. */
 	buf_printf(out,
 		   "\nThey can also decide at %.*s/#/approvals/%s after signing in, for example "
 		   "with the link from:\ncounterfoil console",
 		   STR_ARG(console), id);
 	write_data_option(out, call);
+}
+
+static void describe_approval(struct buf *out, const struct mcp_call *call, const char *id)
+{
+	buf_printf(out,
+		   "The call has not run. Do not approve it yourself or work around it. Ask a "
+		   "person to run:\ncounterfoil approve %s",
+		   id);
+	write_data_option(out, call);
+	write_console(out, call, id);
 	buf_printf(out, "\nOnce it is approved, the gateway sends it.");
 }
 
@@ -304,13 +304,10 @@ static void describe_open(struct buf *out, struct mcp_call *call, enum outcome o
 			   "The write has not run yet. The gateway sends it when its turn comes.");
 	else
 		buf_printf(out, "The write is still in progress.");
-	if (outcome == OUTCOME_QUEUED && call->request->declared &&
-	    call->request->result.problem.detail)
-		buf_printf(out, " %s", call->request->result.problem.detail);
 	if (call->request->is_reuse)
 		buf_printf(out, " It is an earlier call with the same business key. To get its "
 				"result, send this call again.");
-	else if (mcp_confirm_is_by_tool(call) || mcp_call_is_version_2(call))
+	else if (mcp_confirm_is_by_tool(call))
 		write_resend(out, call);
 	else
 		buf_printf(
@@ -331,21 +328,27 @@ static void write_safe_retry(struct buf *out, const struct mcp_call *call, enum 
 	mcp_repeat_write_window(out, call, "any earlier identical call");
 }
 
+static void write_lock_holder(struct buf *out, const struct problem_facts *problem)
+{
+	char holder[OPERATION_ID_TEXT + 1];
+
+	if (problem->problem == PROBLEM_LOCK_HELD && problem->view) {
+		operation_id_write(&problem->view->holder, holder);
+		write_detail(out, "Locked by", str_from(holder));
+	}
+}
+
 static void describe_refusal(struct buf *out, struct mcp_call *call,
 			     const struct request_result *result)
 {
 	const struct problem_facts *problem = &result->problem;
 	enum advice advice = problem_advice(problem);
-	char holder[OPERATION_ID_TEXT + 1];
 
 	buf_printf(out, "This call was not run. ");
 	problem_message(out, problem);
 	if (problem_ends_with_command(problem))
 		write_data_option(out, call);
-	if (problem->problem == PROBLEM_LOCK_HELD && problem->view) {
-		operation_id_write(&problem->view->holder, holder);
-		write_detail(out, "Locked by", str_from(holder));
-	}
+	write_lock_holder(out, problem);
 	if (result->outcome == OUTCOME_NOT_SENT)
 		write_last_error(out, call);
 	if (problem->problem == PROBLEM_RESTORE_HOLD)
@@ -360,12 +363,74 @@ static void describe_refusal(struct buf *out, struct mcp_call *call,
 		buf_printf(out, "\nDo not retry it; tell the user.");
 }
 
-static bool needs_only_message(const struct mcp_call *call, const struct request_result *result)
+static bool needs_only_message(const struct request_result *result)
 {
-	if (result->problem.problem == PROBLEM_STORE_UNAVAILABLE)
-		return result->outcome == OUTCOME_UNKNOWN && !result->is_replay;
-	return result->problem.problem == PROBLEM_RESPONSE_NOT_RETAINED &&
-	       mcp_call_is_version_2(call);
+	return result->problem.problem == PROBLEM_STORE_UNAVAILABLE &&
+	       result->outcome == OUTCOME_UNKNOWN && !result->is_replay;
+}
+
+static bool is_unknown(enum problem problem)
+{
+	return problem == PROBLEM_OUTCOME_UNKNOWN || problem == PROBLEM_OUTCOME_UNKNOWN_NOW;
+}
+
+static void write_earlier_result(struct buf *out, struct mcp_call *call)
+{
+	const struct store_operation *write = &call->request->command.operation;
+
+	if (write->answer.is_kept)
+		write_detail(out, "It returned",
+			     mcp_quote(&call->editor, shown(call, &write->answer)));
+	else
+		buf_printf(out, "\nIts result is not stored.");
+	write_detail(out, "Reference", write->reference);
+}
+
+/* An HTTP client finds these in the problem's other fields, or in the upstream's response. */
+static void write_facts(struct buf *out, struct mcp_call *call, const struct request_result *result,
+			const char *id)
+{
+	enum problem problem = result->problem.problem;
+
+	buf_printf(out, "\nCounterfoil: %s", problem_kind(problem)->slug);
+	if (result->has_operation)
+		buf_printf(out, " (operation %s)", id);
+	buf_printf(out, ".");
+	write_lock_holder(out, &result->problem);
+	if (problem == PROBLEM_POSSIBLE_REPEAT)
+		write_earlier_result(out, call);
+	if (is_unknown(problem) && !call->request->probe_doubt.len)
+		write_detail(out, "Reason", call->request->command.operation.reason);
+	if (is_unknown(problem) || result->outcome == OUTCOME_NOT_SENT)
+		write_last_error(out, call);
+}
+
+/* The same text as over HTTP, with those facts before the operator's part. */
+static struct str describe_version_2(struct mcp_call *call, struct request_result result,
+				     const char *id)
+{
+	struct buf message, out;
+	struct str text, remedy;
+
+	if (call->request)
+		wording_complete(call->request, &result);
+	result.problem.is_version_2 = true;
+	buf_init(&message, TEXT_MAX);
+	problem_message(&message, &result.problem);
+	if (problem_ends_with_command(&result.problem))
+		write_data_option(&message, call);
+	text = editor_take(&call->editor, &message);
+	remedy = str_from_index(text, str_index(text, STR(FOR_OPERATOR)));
+	buf_init(&out, TEXT_MAX);
+	buf_append_str(&out, str_trim(str_of(text.at, text.len - remedy.len)));
+	write_facts(&out, call, &result, id);
+	if (remedy.len)
+		buf_printf(&out, "\n%.*s", STR_ARG(remedy));
+	if (remedy.len && is_unknown(result.problem.problem))
+		write_detail(&out, "For that person", mcp_result_error_advice(call));
+	if (remedy.len && result.problem.problem == PROBLEM_APPROVAL_PENDING)
+		write_console(&out, call, id);
+	return editor_take(&call->editor, &out);
 }
 
 static struct str describe(struct mcp_call *call, const struct request_result *result,
@@ -375,10 +440,10 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 	enum outcome outcome = result->outcome;
 	struct buf out;
 
-	buf_init(&out, TEXT_MAX);
 	if (result->problem.problem && mcp_call_is_version_2(call))
-		buf_printf(&out, "Counterfoil: %s", problem_kind(result->problem.problem)->slug);
-	else if (!outcome || outcome == OUTCOME_REFUSED)
+		return describe_version_2(call, *result, id);
+	buf_init(&out, TEXT_MAX);
+	if (!outcome || outcome == OUTCOME_REFUSED)
 		buf_printf(&out, "Counterfoil: %s", is_repeat ? "held" : "rejected");
 	else
 		buf_printf(&out, "Counterfoil: %s", outcome_name(outcome));
@@ -387,7 +452,7 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 	buf_printf(&out, ". ");
 	if (is_repeat)
 		describe_repeat(&out, call, result, id);
-	else if (needs_only_message(call, result))
+	else if (needs_only_message(result))
 		problem_message(&out, &result->problem);
 	else if (result->is_replay || outcome == OUTCOME_CREATED)
 		describe_end(&out, call, result, id);
@@ -398,8 +463,7 @@ static struct str describe(struct mcp_call *call, const struct request_result *r
 	else if (outcome == OUTCOME_RUNNING || outcome == OUTCOME_QUEUED ||
 		 outcome == OUTCOME_AWAITING_APPROVAL)
 		describe_open(&out, call, outcome, id);
-	else if (result->problem.problem == PROBLEM_KEY_REUSED && !result->problem.detail &&
-		 !mcp_call_is_version_2(call))
+	else if (result->problem.problem == PROBLEM_KEY_REUSED && !result->problem.detail)
 		buf_printf(&out, "This call was not run: that operation has another tool or other "
 				 "arguments. For a new write, omit " MCP_ARGUMENT_OPERATION
 				 " and " MCP_ARGUMENT_RETRY ", or use a new idempotency key.");
@@ -450,6 +514,24 @@ static bool needs_sign_in(const struct mcp_call *call, const struct request_resu
 	       last_error(call).body.len;
 }
 
+/* A model does not see _meta, and would believe that its new values were written. */
+static struct str note_discarded(struct mcp_call *call, struct str body)
+{
+	const struct declared_result *decided = &call->request->decided;
+	struct buf text;
+
+	if (decided->verdict != CONTRACT_REPLAY || !decided->tolerated.len)
+		return body;
+	buf_init(&text, TEXT_MAX);
+	buf_printf(
+		&text,
+		"Counterfoil: this write was already made, so this call was not sent and the "
+		"result above is the earlier call's. This call differs in %.*s, and those values "
+		"were discarded. If they matter, tell the user.",
+		STR_ARG(decided->tolerated));
+	return mcp_result_add_text(&call->editor, body, editor_take(&call->editor, &text));
+}
+
 static bool send_with_metadata(struct mcp_call *call, const struct request_result *result,
 			       struct str body)
 {
@@ -458,6 +540,8 @@ static bool send_with_metadata(struct mcp_call *call, const struct request_resul
 
 	if (tap && result->status == TOOL_CALL_FOUND && !result->problem.problem)
 		tap->on_found_result(tap, &result->id, body);
+	if (result->is_replay && !result->problem.problem)
+		body = note_discarded(call, body);
 	operation_id_write(&result->id, id);
 	return mcp_result_respond(call, span_put(&call->editor, body,
 						 SPAN_PATH("_meta", "io.counterfoil/operation"),

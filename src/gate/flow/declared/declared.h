@@ -73,9 +73,6 @@ enum step declared_refuse_cancelled(struct request *request);
 /* Also for an action without `unique`. The response shows nothing of the stored write. */
 enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender);
 
-/* Adds the operator's command to a refusal that keyed writes share. */
-void declared_name_remedy(struct request *request);
-
 /* Sets the names in request->decided. */
 void declared_name_differences(struct request *request, const struct declared_match *match);
 

@@ -11,6 +11,7 @@
 #include "gate/caller/random_key.h"
 #include "gate/caller/sigv4.h"
 #include "gate/flow/declared/earlier.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/known_keys.h"
 #include "gate/operations.h"
 
@@ -29,7 +30,8 @@ enum step declared_read(struct request *request)
 
 	if (r == 0 && write->payload.operations.kind > OPERATIONS_ONE) {
 		request->result.outcome = OUTCOME_REFUSED;
-		return request_problem(request, PROBLEM_OPERATION_AMBIGUOUS, NULL);
+		return request_problem(request, PROBLEM_OPERATION_AMBIGUOUS,
+				       wording_json_error(write->payload.body, request->mem));
 	}
 	if (r == 0)
 		r = read_subject(request, write);
@@ -230,25 +232,45 @@ static int read_lookups(struct request *request, struct declared_write *write)
 
 static enum step refuse_missing(struct request *request, const struct declared_write *write)
 {
+	const char *lead = "This request was not sent, because it has no task. If you cannot add "
+			   "one, tell the user.";
 	const char *detail =
-		"This write was not sent, because it is unique per task and has no task. Send the "
-		"header Counterfoil-Task with the job's ID, or start the run with --task.";
+		request->input.is_tool_call && !request->input.sender.host.len
+			? "The write is unique per task. " FOR_OPERATOR
+			  "Send the job's ID as a string of up to 255 bytes in "
+			  "_meta[\"io.counterfoil/task\"], or start the run with --task."
+			: "The write is unique per task. " FOR_OPERATOR
+			  "Send the header Counterfoil-Task with the job's ID, or start the run "
+			  "with --task.";
+	const char *invalid = write->payload.is_unreadable
+				      ? wording_json_error(write->payload.body, request->mem)
+				      : NULL;
 
-	if (write->key.missing.len)
-		detail = arena_printf(
-				 request->mem,
-				 "This write was not sent, because its business key needs %.*s, "
-				 "which is missing or empty. %s",
-				 STR_ARG(write->key.missing),
-				 write->payload.is_unreadable
-					 ? "Fields are read only from JSON, forms and the query. "
-					   "For another body, key the write by header:NAME or per "
-					   "task."
-					 : "Send it, or correct `by`: a nested field is written "
-					   "/parent/field, and a header as header:NAME.")
-				 .at;
+	if (write->key.missing.len && invalid) {
+		lead = "This request was not sent, because its body is invalid. Correct the JSON, "
+		       "and send it again.";
+		detail = invalid;
+	} else if (write->key.missing.len) {
+		lead = "This request was not sent, because it lacks a field. Send it again with "
+		       "the real value, and do not invent one.";
+		detail =
+			arena_printf(
+				request->mem,
+				"Its business key needs %.*s, which is missing or "
+				"empty. " FOR_OPERATOR "%s",
+				STR_ARG(write->key.missing),
+				write->payload.is_unreadable
+					? "Fields are read only from JSON, forms and the query. "
+					  "For another body, key the write by header:NAME or per "
+					  "task."
+					: "If it was sent, correct `by`: a nested field is written "
+					  "/parent/field, and a header as header:NAME.")
+				.at;
+	}
 	request->result.outcome = OUTCOME_REFUSED;
-	return request_problem(request, PROBLEM_BUSINESS_KEY_MISSING, detail);
+	request_problem(request, PROBLEM_BUSINESS_KEY_MISSING, detail);
+	request->result.problem.lead = lead;
+	return STEP_ANSWER;
 }
 
 /* Operators search by a key's values, from which they could not compute its digest. */

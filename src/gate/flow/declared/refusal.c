@@ -8,13 +8,12 @@
 
 enum { DETAIL_MAX = 64 * 1024, NAME_SHOWN_MAX = 120 };
 
-#define RESOLVE                                                                                    \
-	"An operator must check the upstream, and add --did-not or --happened --response FILE to " \
-	"this command: counterfoil op resolve"
 #define FREE_KEY ": counterfoil op repeat %s --free-key"
 
 static void explain_difference(const struct request *request, const struct declared_match *match,
 			       const char *id, struct buf *out);
+static void list_names(const struct differences *list, const char *prefix, size_t start,
+		       struct buf *out);
 
 static enum step refuse(struct request *request, enum outcome outcome, enum problem problem,
 			struct buf *detail)
@@ -34,9 +33,7 @@ enum step declared_refuse(struct request *request, const struct declared_match *
 		operation_id_write(&request->result.id, id);
 	switch (request->decided.verdict) {
 	case CONTRACT_KEY_REUSED:
-		buf_printf(&detail,
-			   "This request was not sent, because its idempotency key was used for a "
-			   "write with another business key. Send a new idempotency key, or none.");
+		buf_printf(&detail, "That request had another business key.");
 		return refuse(request, OUTCOME_CONFLICT, PROBLEM_KEY_REUSED, &detail);
 	case CONTRACT_OTHER_CALLER:
 		return declared_refuse_caller(request, &match->sender);
@@ -45,13 +42,13 @@ enum step declared_refuse(struct request *request, const struct declared_match *
 		return refuse(request, OUTCOME_CONFLICT, PROBLEM_REQUEST_DIFFERS, &detail);
 	default:
 		is_denied = match->hit->write == WRITE_DENIED;
-		buf_printf(&detail, "This request was not sent, because its write was %s",
-			   is_denied				? "denied"
+		buf_printf(&detail, "It was %s",
+			   is_denied				? "denied by an approver"
 			   : match->hit->record->blocks_retries ? "cancelled with --no-retry"
 								: "resolved with --no-retry");
 		if (request->result.has_operation && match->hit->record->reason.len)
 			buf_printf(&detail, " (%.*s)", STR_ARG(match->hit->record->reason));
-		buf_printf(&detail, ". An operator can allow it again" FREE_KEY, id);
+		buf_printf(&detail, ". " FOR_OPERATOR "To allow it again" FREE_KEY, id);
 		return refuse(request, is_denied ? OUTCOME_DENIED : OUTCOME_REFUSED,
 			      is_denied ? PROBLEM_APPROVAL_DENIED : PROBLEM_WRITE_BLOCKED, &detail);
 	}
@@ -65,12 +62,9 @@ enum step declared_refuse_cancelled(struct request *request)
 
 	operation_id_write(&write->id, id);
 	buf_init(&detail, DETAIL_MAX);
-	buf_printf(&detail, "This write was cancelled before it was sent (%.*s). ",
-		   STR_ARG(write->reason));
+	buf_printf(&detail, "It was cancelled before it was sent (%.*s).", STR_ARG(write->reason));
 	if (write->blocks_retries)
-		buf_printf(&detail, "An operator can allow it again" FREE_KEY, id);
-	else
-		buf_printf(&detail, "Send it again only if it is still wanted.");
+		buf_printf(&detail, " " FOR_OPERATOR "To allow it again" FREE_KEY, id);
 	refuse(request, OUTCOME_REFUSED,
 	       write->blocks_retries ? PROBLEM_WRITE_BLOCKED : PROBLEM_OPERATION_CANCELLED,
 	       &detail);
@@ -80,95 +74,77 @@ enum step declared_refuse_cancelled(struct request *request)
 	return STEP_ANSWER;
 }
 
-void declared_name_remedy(struct request *request)
+/* What made the request another caller's; or empty. */
+static struct str name_change(struct request *request, const struct sender_comparison *sender)
 {
-	static const char *const remedies[PROBLEM_COUNT][2] = {
-		[PROBLEM_OUTCOME_UNKNOWN] =
-			{"This request was not sent, because the write with its business key may "
-			 "have executed. " RESOLVE,
-			 " --why TEXT"},
-		[PROBLEM_OUTCOME_UNKNOWN_NOW] = {"The write may have executed. " RESOLVE,
-						 " --why TEXT"},
-		[PROBLEM_APPROVAL_PENDING] = {"The write is sent once it is approved. Retry later "
-					      "for its result. To approve it: counterfoil approve",
-					      ""},
-		[PROBLEM_OPERATION_QUEUED] = {"If the write stays queued, an operator can cancel "
-					      "it, so that a retry is sent: counterfoil op cancel",
-					      " --why TEXT"},
-		[PROBLEM_RESPONSE_NOT_RETAINED] =
-			{"An operator can supply the response: counterfoil op resolve",
-			 " --happened --response FILE --why TEXT"},
-	};
-	struct problem_facts *problem = &request->result.problem;
-	struct str cause = str_from(problem->detail);
-	const char *const *remedy = remedies[problem->problem];
-	char id[OPERATION_ID_TEXT + 1];
+	const struct header_name name = sender->credential;
+	struct buf out;
 
-	if (request->recovers_itself && problem->problem && !problem->detail)
-		problem->detail =
-			arena_printf(request->mem,
-				     "%s may have executed, and the gateway is finding out. Retry "
-				     "the same request in %d s.",
-				     request->is_claimed || request->is_maker
-					     ? "The write"
-					     : "This request was not sent. The write with its key",
-				     problem_retry_after(problem))
-				.at;
-	if (request->recovers_itself || !remedy[0] || !request->result.has_operation ||
-	    request->must_settle)
-		return;
-	operation_id_write(&request->result.id, id);
-	cause.len -= str_ends_with(cause, STR("."));
-	problem->detail = arena_printf(request->mem, "%.*s%s%s %s%s", STR_ARG(cause),
-				       cause.len ? ". " : "", remedy[0], id, remedy[1])
-				  .at;
+	buf_init(&out, DETAIL_MAX);
+	if (sender->relation > SENDER_OTHER_DESTINATION)
+		return STR("");
+	if (request->input.sender.sources) /* a local server, whose Authorization is a stand-in */
+		list_names(&sender->sources, "the ", 0, &out);
+	else if (name.kind == HEADER_PLAIN || name.kind == HEADER_COOKIE)
+		buf_printf(&out, "the header %s",
+			   header_check_name(&(struct header_difference){name}, request->mem));
+	return text_take(&out, request->mem);
 }
 
-static void explain_credential(struct request *request, struct header_name name, struct buf *out)
+static void advise_caller(const struct request *request, const struct sender_comparison *sender,
+			  struct buf *out)
 {
-	buf_printf(out, "with another credential");
-	if (name.text.len)
-		buf_printf(out, " in %s",
-			   header_check_name(&(struct header_difference){name}, request->mem));
-	buf_printf(out, ". If that was only renewed, set `same_user: true` on the %s. ",
-		   request->policy.transport ? "server under mcp_servers" : "upstream");
-	if (name.kind == HEADER_COOKIE)
+	static const char *const separations[] = {
+		[SENDER_OTHER_USER] = "add a field that tells the users apart to `by`",
+		[SENDER_OTHER_TASK] = "add `per: task` to `unique`",
+		[SENDER_OTHER_ACCOUNT] = "add `scope: account` to `unique`",
+	};
+
+	if (sender->relation == SENDER_OTHER_CREDENTIAL)
 		buf_printf(out,
-			   "If the cookie is no credential, add it to tokens.ignore_cookies. ");
-	buf_printf(out, "Test and live credentials need separate data (--data).");
+			   "If the credential was only renewed, set `same_user: true` on the %s. "
+			   "%sTest and live credentials need separate data (--data).",
+			   request->policy.transport ? "server under mcp_servers" : "upstream",
+			   sender->credential.kind == HEADER_COOKIE
+				   ? "If the cookie is no credential, add it to "
+				     "tokens.ignore_cookies. "
+				   : "");
+	else if (sender->relation == SENDER_OTHER_DESTINATION)
+		buf_printf(out,
+			   "If this is a retry, restore the earlier value. Keep a variable that "
+			   "changes with each job from the server, as with `env -u NAME`. Only "
+			   "another environment needs its own server name or --data "
+			   "directory, where the write is sent again.");
+	else
+		buf_printf(out,
+			   "Only that caller's retry gets the result. If these are two writes, %s.",
+			   !request->declared ? "use a new key"
+			   : request->policy.action->unique.is_per_content
+				   ? "give each caller its own account or task"
+				   : separations[sender->relation]);
 }
 
 enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender)
 {
 	static const char *const causes[] = {
-		[SENDER_OTHER_USER] = "by another user. Retry as that user.",
+		[SENDER_OTHER_CREDENTIAL] = "with another credential",
+		[SENDER_OTHER_USER] = "by another user",
 		[SENDER_OTHER_DESTINATION] =
-			"while this server had another destination: a variable or argument such "
-			"as API_URL differs. If this is a retry, restore that value. Keep one that "
-			"changes with each job from the server, as with `env -u CI_JOB_URL`. Only "
-			"another environment needs its own server name or --data directory, where "
-			"the write is sent again.",
-		[SENDER_OTHER_TASK] = "outside the task that this API key is bound to. Ask an "
-				      "operator for its outcome.",
-		[SENDER_OTHER_ACCOUNT] = "by another account. Ask an operator for its outcome.",
-	};
-	static const char *const separations[SENDER_OTHER_ACCOUNT + 1] = {
-		[SENDER_OTHER_USER] = "add a field that tells the users apart to `by`",
-		[SENDER_OTHER_TASK] = "add `per: task` to `unique`",
-		[SENDER_OTHER_ACCOUNT] = "add `scope: account` to `unique`",
+			"while this server's variables or arguments named another destination",
+		[SENDER_OTHER_TASK] = "outside the task that this API key is bound to",
+		[SENDER_OTHER_ACCOUNT] = "by another account",
 	};
 	struct buf detail;
 
+	request->decided.relation = (int)sender->relation;
+	request->decided.changed = name_change(request, sender);
 	buf_init(&detail, DETAIL_MAX);
-	buf_printf(&detail, "This request was not sent, because its %s key was used ",
-		   request->declared ? "business" : "idempotency");
-	if (sender->relation == SENDER_OTHER_CREDENTIAL)
-		explain_credential(request, sender->credential, &detail);
-	else
-		buf_printf(&detail, "%s", causes[sender->relation]);
-	if (separations[sender->relation])
-		buf_printf(&detail, " If these are two writes, %s.",
-			   request->declared ? separations[sender->relation] : "use a new key");
+	buf_printf(&detail, "This request was not sent, because its %s key was used %s",
+		   request->declared ? "business" : "idempotency", causes[sender->relation]);
+	if (request->decided.changed.len)
+		buf_printf(&detail, ": %.*s changed", STR_ARG(request->decided.changed));
+	buf_printf(&detail, ". " FOR_OPERATOR);
+	advise_caller(request, sender, &detail);
 	request->result.has_operation = false;
 	return refuse(request, OUTCOME_REFUSED, PROBLEM_OTHER_CALLER, &detail);
 }
@@ -202,6 +178,8 @@ void declared_name_differences(struct request *request, const struct declared_ma
 	list_names(&match->sender.headers, "header ", 0, &differing);
 	request->decided.has_other_header = match->sender.headers.count > 0;
 	request->decided.has_one_sided_field = match->fields.one_sided.count > 0;
+	request->decided.is_second_request =
+		match->is_second_request && match->fields.tolerated.count;
 	request->decided.differing = text_take(&differing, request->mem);
 	request->decided.tolerated = text_take(&tolerated, request->mem);
 }
@@ -250,8 +228,9 @@ static void explain_difference(const struct request *request, const struct decla
 		   when);
 	if (write->reference.len)
 		buf_printf(out, ", reference %.*s", STR_ARG(write->reference));
-	buf_printf(out, ").");
-	if (has_name(&fields->changed) || is_second)
+	buf_printf(out, "). %.*s", STR_ARG(str_trim(STR(FOR_OPERATOR))));
+	if ((has_name(&fields->changed) || is_second) &&
+	    !request->policy.action->unique.is_per_content)
 		buf_printf(out, " Add the field to `by` if these are two writes%s.",
 			   request->declared->payload.files.len
 				   ? "; it must be a text field, not a file"

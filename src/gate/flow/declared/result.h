@@ -20,7 +20,7 @@ struct declared_result {
 	struct operation_id follows; /* it is sent after this equal, unknown write; or zero */
 	bool is_second_request;	     /* of its attempt, so `differing` has fields of may_differ */
 	int relation;		     /* with CONTRACT_OTHER_CALLER: enum sender_relation */
-	struct str changed; /* what made it another caller, as in "the cookie sid"; or empty */
+	struct str changed; /* what made it another caller, as in "the header X-Key"; or empty */
 };
 
 #endif

@@ -176,8 +176,7 @@ def test_unknown_and_blocked_write(start):
     job = start()
     job.gets(500)
     refusal = job.is_refused('outcome-unknown')
-    verdict = ('--why', 'checked') if 'add their verdict' in refusal.text else ()
-    paste(job, refusal, 'op resolve', *verdict, '--did-not', '--no-retry')
+    paste(job, refusal, 'op resolve', '--did-not', '--no-retry')
     paste(job, job.is_refused('write-blocked'), 'op repeat')
     job.is_sent()
 

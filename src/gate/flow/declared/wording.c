@@ -1,0 +1,199 @@
+/*
+ * Begins each version 2 refusal with what happened and what the caller should do (see wording.h).
+ *
+ * A model acts on the first sentences, and cannot edit the file. So they claim no more than the
+ * write's state proves, and never invite a changed request that would be a second write.
+ */
+#include "gate/flow/declared/wording.h"
+
+#include "base/text_file.h"
+#include "json/scan.h"
+
+#define TELL_USER	"Do not retry it or work around this. Tell the user."
+#define RETRY_UNCHANGED "To get its result, send it again later, unchanged."
+#define OTHER_CALLER	"This write was already submitted by another caller, and may have been made"
+
+static const char *lead_of(const struct request *request, const struct request_result *result);
+static void add_remedy(const struct request *request, struct request_result *result);
+
+void wording_complete(const struct request *request, struct request_result *result)
+{
+	struct problem_facts *problem = &result->problem;
+
+	if (!problem->problem || problem->is_version_2)
+		return;
+	problem->is_version_2 = true;
+	if (!problem->lead)
+		problem->lead = lead_of(request, result);
+	if (result->has_operation && !request->recovers_itself && !request->must_settle)
+		add_remedy(request, result);
+}
+
+/* Names the change that would get a duplicate past this action. */
+static const char *forbid_repeat(const struct request *request, const char *fact,
+				 struct str reference)
+{
+	const char *change = "change its idempotency key";
+
+	if (request->declared && !rule_is_by_idempotency_key(&request->policy.action->unique))
+		change = request->policy.action->unique.count ? "change its ID" : "reword it";
+	return arena_printf(request->mem, "%s%s%.*s%s. Do not send it again, or %s.", fact,
+			    reference.len ? " (" : "", STR_ARG(reference), reference.len ? ")" : "",
+			    change)
+		.at;
+}
+
+static const char *lead_by_state(const struct request *request, enum operation_state state)
+{
+	struct str reference = request->command.operation.reference;
+
+	switch (state) {
+	case STATE_COMPLETED:
+		return forbid_repeat(request, "This write was already made", reference);
+	case STATE_RUNNING:
+		return forbid_repeat(request, "This write was already accepted, and is in progress",
+				     reference);
+	case STATE_AWAITING_APPROVAL:
+		return forbid_repeat(request, "This write is already waiting for approval",
+				     STR(""));
+	case STATE_QUEUED:
+		return forbid_repeat(request, "This write is already waiting to be sent", STR(""));
+	case STATE_UNKNOWN:
+		return forbid_repeat(request, "This write may have been made", STR(""));
+	default:
+		return "This write failed. Find out why before you send it again.";
+	}
+}
+
+static const char *lead_of_unknown(const struct request *request,
+				   const struct problem_facts *problem)
+{
+	const char *next = "Tell the user, and do not run the operator's command yourself.";
+
+	if (request->recovers_itself)
+		next = arena_printf(request->mem,
+				    "The gateway is finding out. Retry the same request in %d s.",
+				    problem_retry_after(problem))
+			       .at;
+	else if (request->must_settle || request->step == STEP_FIND_OUT)
+		next = RETRY_UNCHANGED;
+	return arena_printf(
+		       request->mem,
+		       "This write may have been made. Do not retry it with other arguments%s. %s",
+		       request->declared ? "" : " or a new idempotency key", next ? next : "")
+		.at;
+}
+
+static const char *const fixed_leads[PROBLEM_COUNT] = {
+	[PROBLEM_KEY_REUSED] = "This request was not sent, because its idempotency key belongs to "
+			       "another request. To retry that one, send it unchanged. Use a new "
+			       "idempotency key only for a separate write.",
+	[PROBLEM_KEY_MISSING] = "This request was not sent, because it has no idempotency key. If "
+				"you cannot add one, tell the user.",
+	[PROBLEM_OPERATION_RUNNING] = "This write is still in progress. " RETRY_UNCHANGED,
+	[PROBLEM_OPERATION_QUEUED] =
+		"This write is queued, and the gateway will send it. " RETRY_UNCHANGED,
+	[PROBLEM_APPROVAL_PENDING] =
+		"This write is waiting for approval, and is sent once a person "
+		"approves it. Do not approve it yourself or work around it. " RETRY_UNCHANGED,
+	[PROBLEM_APPROVAL_DENIED] = "This write was denied, and was not sent. " TELL_USER,
+	[PROBLEM_APPROVAL_EXPIRED] = "This write was not approved in time, and was not sent. Ask "
+				     "the user before you submit it again.",
+	[PROBLEM_WRITE_BLOCKED] = "This write was blocked by an operator. " TELL_USER,
+	[PROBLEM_OPERATION_CANCELLED] =
+		"This write was cancelled. Send it again only if it is still wanted.",
+	[PROBLEM_NOT_SENT] = "This write was not executed. It is safe to send it again later.",
+	[PROBLEM_BUDGET_EXCEEDED] = "This request was not sent, because it exceeds its budget. Do "
+				    "not split it or work around this. Tell the user.",
+	[PROBLEM_RESTORE_HOLD] = "This request was not sent, because writes are paused after a "
+				 "restore. An earlier attempt may have been made. Tell the user, "
+				 "and do not run the operator's command yourself.",
+};
+
+/* NULL: the request was not sent, and its advice says the rest. */
+static const char *lead_of(const struct request *request, const struct request_result *result)
+{
+	enum problem problem = result->problem.problem;
+
+	switch (problem) {
+	case PROBLEM_REQUEST_DIFFERS:
+		if (request->decided.verdict == CONTRACT_DIFFERS)
+			return lead_by_state(request, result->state);
+		return forbid_repeat(request, "This write was already made, with another amount",
+				     STR(""));
+	case PROBLEM_RESPONSE_NOT_RETAINED:
+		return lead_by_state(request, result->state);
+	case PROBLEM_OPERATION_FAILED:
+		return lead_by_state(request, STATE_FAILED);
+	case PROBLEM_KEY_EXPIRED:
+	case PROBLEM_HEADERS_CHANGED:
+		return lead_by_state(request, STATE_UNKNOWN);
+	case PROBLEM_OTHER_CALLER:
+	case PROBLEM_CREDENTIAL_CHANGED:
+		return forbid_repeat(request, OTHER_CALLER, STR(""));
+	case PROBLEM_OUTCOME_UNKNOWN:
+	case PROBLEM_OUTCOME_UNKNOWN_NOW:
+		return lead_of_unknown(request, &result->problem);
+	default:
+		if (!fixed_leads[problem] && (request->is_maker || request->is_claimed ||
+					      result->outcome == OUTCOME_UNKNOWN))
+			return "This write may have been made, or may still be "
+			       "sent. " RETRY_UNCHANGED;
+		return fixed_leads[problem];
+	}
+}
+
+static void add_remedy(const struct request *request, struct request_result *result)
+{
+	/* The command has no verdict, so that pasting it unchecked resolves nothing. */
+	static const char resolve[] = "Check the upstream, and add --did-not or --happened "
+				      "--response FILE to this command: counterfoil op resolve";
+	static const char *const remedies[PROBLEM_COUNT][2] = {
+		[PROBLEM_OUTCOME_UNKNOWN] = {resolve, " --why TEXT"},
+		[PROBLEM_OUTCOME_UNKNOWN_NOW] = {resolve, " --why TEXT"},
+		[PROBLEM_APPROVAL_PENDING] = {"To approve it: counterfoil approve", ""},
+		[PROBLEM_OPERATION_QUEUED] =
+			{"If the write stays queued, cancel it: counterfoil op cancel",
+			 " --why TEXT"},
+		[PROBLEM_RESPONSE_NOT_RETAINED] = {"Supply the response: counterfoil op resolve",
+						   " --happened --response FILE --why TEXT"},
+	};
+	struct problem_facts *problem = &result->problem;
+	const char *const *remedy = remedies[problem->problem];
+	struct str cause = str_from(problem->detail);
+	char id[OPERATION_ID_TEXT + 1];
+
+	if (!remedy[0] || (problem->problem == PROBLEM_RESPONSE_NOT_RETAINED && !request->declared))
+		return;
+	if (!cause.len && problem->problem == PROBLEM_RESPONSE_NOT_RETAINED)
+		cause = STR("Its response is not stored");
+	if (!cause.len && problem->problem == PROBLEM_OUTCOME_UNKNOWN && !request->is_claimed &&
+	    !request->is_maker)
+		cause = STR("This retry is held until the outcome is known");
+	operation_id_write(&result->id, id);
+	cause.len -= str_ends_with(cause, STR("."));
+	problem->detail =
+		arena_printf(request->mem, "%.*s%s" FOR_OPERATOR "%s %s%s", STR_ARG(cause),
+			     cause.len ? ". " : "", remedy[0], id, remedy[1])
+			.at;
+}
+
+const char *wording_json_error(struct str body, struct arena *mem)
+{
+	struct str start = json_skip_space(text_file_without_bom(body));
+	struct json_value *unused;
+	struct json_error error;
+	struct arena tree;
+	int r;
+
+	if (!str_starts_with(start, STR("{")) && !str_starts_with(start, STR("[")))
+		return NULL;
+	arena_init(&tree, mem->ceiling - mem->used);
+	r = json_read(body, &json_limits_default, &tree, &unused, &error);
+	arena_fini(&tree);
+	if (r <= 0)
+		return NULL;
+	return arena_printf(mem, "The body cannot be read as JSON at line %zu, column %zu: %s.",
+			    error.line, error.column, error.detail)
+		.at;
+}

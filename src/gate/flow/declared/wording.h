@@ -1,0 +1,16 @@
+/* Texts of version 2 refusals that HTTP and MCP share. */
+#ifndef GATE_DECLARED_WORDING_H
+#define GATE_DECLARED_WORDING_H
+
+#include "gate/flow/request.h"
+
+/*
+ * Gives the result's problem its lead, unless it has one, and appends the operator's command to its
+ * detail. The texts live in the request's memory. A second call changes nothing.
+ */
+void wording_complete(const struct request *request, struct request_result *result);
+
+/* A sentence in `mem` with the parser's reason and position. NULL unless `body` is invalid JSON. */
+const char *wording_json_error(struct str body, struct arena *mem);
+
+#endif
