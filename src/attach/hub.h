@@ -15,6 +15,7 @@ struct hub_report {
 	struct str run;
 	struct run_report *report;
 	struct run_counters *counters;
+	bool is_version_2; /* so it also counts the calls of a version 1 wrapper */
 	struct task_history *history;
 	struct task_scans *scans; /* NULL unless its task has a secret */
 };

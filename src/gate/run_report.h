@@ -230,6 +230,12 @@ struct run_report {
 	} direct[REPORT_DIRECT_MAX];
 };
 
+/* The line of such a write can change without a request. */
+static inline bool report_is_open(enum report_kind kind)
+{
+	return kind == REPORT_UNKNOWN || kind == REPORT_UNAPPROVED || kind == REPORT_DECIDED;
+}
+
 static inline bool report_is_direct(enum report_kind kind)
 {
 	return kind >= REPORT_DIRECT_UNVERIFIED && kind <= REPORT_DIRECT_NO_PROXY;
@@ -264,6 +270,7 @@ bool report_may_be_id(struct str segment);
 /* The cause of a rejection. Set it after the host; the sentences that do not fit are left out. */
 struct str report_place_note(const struct report_place *place);
 void report_place_set_note(struct report_place *place, struct str sentences);
+void report_place_clear_note(struct report_place *place);
 
 /* Is `place` on this route, apart from IDs in its path? Then masks those in `route`. */
 bool report_place_widen(struct report_place *route, const struct report_place *place);
@@ -303,10 +310,7 @@ const struct report_item *run_report_find(const struct run_report *report,
 /* Any thread or process. The number of items of this kind. */
 size_t run_report_count(const struct run_report *report, enum report_kind kind);
 
-/*
- * The next operation that is listed as unknown or for its approval, and so can end without a
- * request. False at the end, which resets `*position`.
- */
+/* The next operation whose line is open. False at the end, which resets `*position`. */
 bool run_report_next_unknown(const struct run_report *report, size_t *position,
 			     struct operation_id *out);
 
@@ -353,6 +357,9 @@ void report_advise_response(const char *id, const char *data, struct buf *out);
 
 /* Appends how to send a replayed write after all, if the line is about a named one. */
 void report_advise_free_key(const struct report_item *line, const char *data, struct buf *out);
+
+/* Appends the note of a version 2 line, and the advice that its kind always has. */
+void report_write_note(const struct report_item *line, struct buf *out);
 
 /* What to do. */
 void report_write_next(const struct report_item *line, struct str run, const char *data,

@@ -17,6 +17,7 @@ static bool start_session(void *owner, const struct attach_guest *guest)
 	session->hub = owner;
 	session->hello = guest->hello;
 	session->hello.enclosing_run[RUN_ID_SIZE - 1] = '\0';
+	session->hello.own_run[RUN_ID_SIZE - 1] = '\0';
 	if (guest->hello.protocol < ATTACH_PROTOCOL_5) /* anything in its scope may be a secret */
 		session->hello.identity = (struct attach_server){
 			(uint64_t)guest->hello.scope, (uint64_t)guest->hello.destination};

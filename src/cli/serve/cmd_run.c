@@ -246,11 +246,12 @@ void supervision_report(struct supervision *run)
 	proxy_listener_settle(&run->listener);
 	monitor_end_command(&run->monitor);
 	if (run->listener.remote)
-		run_summary_print_remote(&run->listener);
+		run_summary_print_remote(&run->listener, &run->wrappers);
 	else if (getenv(ATTACH_DRILL_VARIABLE))
 		run_summary_save_gaps(&run->listener, run->suggested_count);
 	else
-		run_summary_print(&run->listener, run->suggested_count, run->shown_data);
+		run_summary_print(&run->listener, &run->wrappers, run->suggested_count,
+				  run->shown_data);
 }
 
 void supervision_end(struct supervision *run)
@@ -267,6 +268,9 @@ static int start(char *const *command, struct supervision *run, struct child *ch
 	if (status != EXIT_DONE)
 		return status;
 	enclosing_offer_open(offer, &run->environment);
+	if (run->listener.remote || getenv(RUN_CONFIG_VARIABLE))
+		wrappers_listen(&run->wrappers, run->link.shared,
+				run->listener.remote ? NULL : run->listener.data);
 	error = child_start(child, environment_adapt_command(&run->environment, command),
 			    run->environment.variables);
 	if (error) {

@@ -7,6 +7,7 @@
 #include "cli/serve/live_report.h"
 #include "cli/serve/run_task.h"
 #include "proxy/process/monitor.h"
+#include "proxy/process/wrappers.h"
 
 /* The listener's threads use it until the process exits. */
 struct supervision {
@@ -15,6 +16,7 @@ struct supervision {
 	struct proxy_listener listener;
 	struct environment environment;
 	struct monitor monitor;
+	struct run_wrappers wrappers;
 	struct live_report live;
 	struct container container;
 	struct task_offer task_offer;

@@ -27,9 +27,46 @@ enum { HOSTS_SHOWN = 40 };
 static void print_counts(const struct link *link, size_t suggested_count);
 static void print_report(const struct link *link, const char *data);
 static void print_coverage(struct proxy_listener *listener, bool has_unmatched);
-static void print_hosts(struct contacts *contacts, bool has_targets, struct str unmatched);
+static void print_hosts(struct proxy_listener *listener, bool is_version_2, struct str unmatched);
 
-void run_summary_print(struct proxy_listener *listener, size_t suggested_count, const char *data)
+/* Has the gateway look up the open writes once more. One that has stopped is not started. */
+static void review(struct link *link)
+{
+	struct operation_id unused;
+	size_t position = 0;
+
+	if (link->attach.reply.protocol >= ATTACH_PROTOCOL_6 && link->attach.fd >= 0 &&
+	    !attach_await(link->attach.fd, 0) &&
+	    run_report_next_unknown(&link->shared->report, &position, &unused))
+		(void)link_ask(link, &(struct run_handover){0}, RUN_ASK_REPORT);
+}
+
+static void count_wrappers(struct run_wrappers *wrappers, struct run_counters *sum)
+{
+	for (size_t i = 0; i < wrappers->count; i++) {
+		struct link *link = &wrappers->gateways[i].link;
+		struct run_counters *own = &link->shared->counters;
+
+		review(link);
+		sum->stopped += own->stopped;
+		sum->failed += own->failed;
+		sum->replayed += own->replayed;
+		sum->answered += own->answered;
+		sum->writes += own->writes;
+		sum->unapproved += run_report_count(&link->shared->report, REPORT_UNAPPROVED);
+	}
+}
+
+static void print_wrappers(struct run_wrappers *wrappers)
+{
+	for (size_t i = 0; i < wrappers->count; i++) {
+		print_report(&wrappers->gateways[i].link, wrappers->gateways[i].data);
+		link_end(&wrappers->gateways[i].link);
+	}
+}
+
+void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wrappers,
+		       size_t suggested_count, const char *data)
 {
 	const struct link *link = listener->link;
 	const struct attach_task *task = &link->attach.hello.task;
@@ -38,15 +75,19 @@ void run_summary_print(struct proxy_listener *listener, size_t suggested_count, 
 
 	buf_init(&brief, SUMMARY_MAX);
 	has_unmatched = run_coverage_report(listener, suggested_count, &brief);
+	review(listener->link);
+	count_wrappers(wrappers, &link->shared->counters);
 	print_counts(link, suggested_count);
 	if (strcmp(task->run, link->shared->id) == 0 && link->shared->task_age) /* not nested */
 		fprintf(stderr, "  Task %s is %s.\n", task->id,
 			link->shared->task_age == TASK_AGE_NEW ? "new to this store" : "resumed");
 	print_report(link, data);
+	print_wrappers(wrappers);
 	if (link->shared->counters.requests)
 		print_coverage(listener, has_unmatched);
 	else
-		print_hosts(&listener->contacts, link->shared->target_count != 0, buf_str(&brief));
+		print_hosts(listener, link->attach.options[ATTACH_PROTOCOL_5] != NULL,
+			    buf_str(&brief));
 	buf_fini(&brief);
 }
 
@@ -69,10 +110,12 @@ static void print_counts(const struct link *link, size_t suggested_count)
 	buf_init(&line, SUMMARY_MAX);
 	buf_printf(&line, "%llu write%s", writes, writes == 1 ? "" : "s");
 	add_count(&line, counters->replayed, "replayed");
-	add_count(&line, counters->unapproved, "awaiting approval");
+	add_count(&line,
+		  counters->unapproved + run_report_count(&shared->report, REPORT_UNAPPROVED),
+		  "awaiting approval");
 	add_count(&line, stopped, "held");
 	add_count(&line, failed > stopped ? failed - stopped : 0, "with a gateway error");
-	add_count(&line, writes - answered,
+	add_count(&line, writes > answered ? writes - answered : 0,
 		  link->attach_count && (link->attach.fd < 0 || attach_await(link->attach.fd, 0) ||
 					 link->attach_count > 1)
 			  ? "unfinished after the gateway stopped"
@@ -81,7 +124,7 @@ static void print_counts(const struct link *link, size_t suggested_count)
 		add_count(&line, link->shared->report.repeats, "repeated an earlier one");
 		buf_printf(&line, ", %llu would have been stopped", counters->observed + 0);
 	}
-	if (!counters->requests)
+	if (!counters->requests && !writes)
 		buf_append_str(&line, STR("; no request was intercepted"));
 	run_targets_suggest(shared, suggested_count, hint, sizeof(hint));
 	command_message("%s: %.*s%s", shared->id, STR_ARG(buf_str(&line)), hint);
@@ -185,8 +228,10 @@ static void append_flag(const struct host *host, struct buf *out)
 	}
 }
 
-static void print_hosts(struct contacts *contacts, bool has_targets, struct str unmatched)
+static void print_hosts(struct proxy_listener *listener, bool is_version_2, struct str unmatched)
 {
+	const struct run_shared *shared = listener->link->shared;
+	struct contacts *contacts = &listener->contacts;
 	char text[HOST_TEXT_SIZE];
 	const struct host *hosts[CONTACTS_MAX];
 	size_t total = 0, count, width = 0;
@@ -201,13 +246,14 @@ static void print_hosts(struct contacts *contacts, bool has_targets, struct str 
 	if (count)
 		fprintf(stderr,
 			"  %.*sThe command contacted these hosts. To protect the writes to one, "
-			"add its "
-			"option:\n",
-			STR_ARG(unmatched));
-	else if (contacts->count)
+			"%s:\n",
+			STR_ARG(unmatched),
+			is_version_2 ? "name it in an upstream's `url` or `hosts`"
+				     : "add its option");
+	else if (contacts->count && !shared->counters.writes)
 		fprintf(stderr, "  %.*sThe command contacted only the hosts of model APIs.\n",
 			STR_ARG(unmatched));
-	else if (!has_targets)
+	else if (!shared->target_count && !shared->counters.writes)
 		fputs("  The command contacted no host, or it ignores HTTPS_PROXY and cannot be "
 		      "protected.\n",
 		      stderr);
@@ -218,8 +264,10 @@ static void print_hosts(struct contacts *contacts, bool has_targets, struct str 
 	}
 	buf_init(&line, LINE_MAX_BYTES);
 	for (size_t i = 0; i < count; i++) {
-		buf_printf(&line, "  %-*s  ", (int)width, host_write(hosts[i], 0, text));
-		append_flag(hosts[i], &line);
+		buf_printf(&line, "  %-*s", is_version_2 ? 0 : (int)width + 2,
+			   host_write(hosts[i], 0, text));
+		if (!is_version_2)
+			append_flag(hosts[i], &line);
 		print_line(INDENT, &line);
 	}
 	if (count < total)
@@ -264,7 +312,8 @@ static void print_remote_lines(const struct json_value *group)
 	buf_fini(&line);
 }
 
-static void print_remote_report(struct link *link, const struct json_value *report)
+static void print_remote_report(struct link *link, struct run_wrappers *wrappers,
+				const struct json_value *report)
 {
 	struct run_counters *counters = &link->shared->counters;
 
@@ -276,6 +325,13 @@ static void print_remote_report(struct link *link, const struct json_value *repo
 	counters->unapproved = count_in(report, "unapproved");
 	counters->stopped = count_in(report, "stopped");
 	link->shared->report.is_kept = true;
+	for (size_t i = 0; !count_in(report, "version") && i < REPORT_DIRECT_MAX; i++) {
+		if (link->shared->report.direct[i].item.kind == REPORT_LOCAL_RECORDS)
+			link->shared->report.direct[i].is_ready = false; /* not under version 1 */
+	}
+	if (!count_in(report, "version"))
+		wrappers->count = 0;
+	count_wrappers(wrappers, counters);
 	print_counts(link, 0);
 	print_remote_lines(json_member(report, STR("replays")));
 	print_remote_lines(json_member(report, STR("attention")));
@@ -286,12 +342,12 @@ static void print_remote_report(struct link *link, const struct json_value *repo
 		      stderr);
 }
 
-void run_summary_print_remote(struct proxy_listener *listener)
+void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappers *wrappers)
 {
 	const struct run_shared *shared = listener->link->shared;
 	struct remote *remote = listener->remote;
 	char target[SUMMARY_MAX], why[REMOTE_WHY_SIZE];
-	struct json_value *report;
+	struct json_value *report = NULL;
 	struct json_error unused;
 	struct arena mem;
 	struct buf body;
@@ -303,7 +359,7 @@ void run_summary_print_remote(struct proxy_listener *listener)
 	if (remote_call(remote, "POST", target, &body, why) &&
 	    json_read(buf_str(&body), &json_limits_default, &mem, &report, &unused) == 0 &&
 	    json_member(report, STR("writes")))
-		print_remote_report(listener->link, report);
+		print_remote_report(listener->link, wrappers, report);
 	else
 		command_message("%s: no report, and writes may have happened; on the gateway, see "
 				"`counterfoil op list --run %s`. "
@@ -315,6 +371,9 @@ void run_summary_print_remote(struct proxy_listener *listener)
 			       "and sent nothing.\n",
 			remote->failed_count);
 	print_report(listener->link, NULL);
+	print_wrappers(wrappers);
+	if (report && count_in(report, "version") && !count_in(report, "writes"))
+		print_hosts(listener, true, STR(""));
 	arena_fini(&mem);
 	buf_fini(&body);
 }

@@ -3,16 +3,18 @@
 #define CLI_RUN_SUMMARY_H
 
 #include "proxy/process/listener.h"
+#include "proxy/process/wrappers.h"
 
 /*
  * Prints the summary line, the report and, if nothing was intercepted, the hosts. The first
  * `suggested_count` targets may get a profile suggested. `data` is the directory that other
  * commands have to be given; or NULL.
  */
-void run_summary_print(struct proxy_listener *listener, size_t suggested_count, const char *data);
+void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wrappers,
+		       size_t suggested_count, const char *data);
 
 /* The same with --gateway, which it asks for the report. That ends the run there. */
-void run_summary_print_remote(struct proxy_listener *listener);
+void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappers *wrappers);
 
 /* Prints one line of the report while the command still runs. */
 void run_summary_print_early(const struct report_item *item, const struct link *link,

@@ -24,6 +24,29 @@ static void check_required_claims(struct reading *reading)
 			   "issuer can get a token for this audience");
 }
 
+#define SHARE_SERVER                                                                               \
+	"give the server a `command`; see \"Share servers over HTTP\" in docs/guide/mcp.md"
+
+/* Warns of each server with actions that only a wrapper can start. False: there is none. */
+static bool warn_of_wrapped_tools(struct reading *reading, struct place place)
+{
+	const struct settings *settings = reading->settings;
+	bool has_any = false;
+
+	for (size_t i = 0; settings_is_version_2(settings) && i < settings->mcp.server_count; i++) {
+		const struct settings_mcp_server *server = &settings->mcp.servers[i];
+
+		if (!server->has_actions || server->is_remote || server->command.count)
+			continue;
+		has_any = true;
+		reading_warn(reading, place, SHARE_SERVER,
+			     "the records of the tools of %s stay on each agent's machine, so a "
+			     "retry on another one runs the tool again",
+			     server->name.at);
+	}
+	return has_any;
+}
+
 static void check_listener(struct reading *reading)
 {
 	const struct settings *settings = reading->settings;
@@ -33,7 +56,12 @@ static void check_listener(struct reading *reading)
 
 	for (size_t i = 0; i < settings->upstream_count; i++)
 		has_hosts |= upstream_has_hosts(&settings->upstreams[i]);
-	if (!has_hosts)
+	if (warn_of_wrapped_tools(reading, place) && !has_hosts)
+		report_add(reading->report, place,
+			   "remove --proxy or proxy.listen, and " SHARE_SERVER,
+			   "the proxy has nothing to protect, because a wrapped tool's records "
+			   "stay on the agent's machine");
+	else if (!has_hosts)
 		report_add(reading->report, place,
 			   "list the names that agents use, such as `hosts: [api.example.com]`",
 			   "proxy.listen is set, but no upstream has hosts");

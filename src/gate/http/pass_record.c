@@ -11,7 +11,9 @@
 #include "gate/headers.h"
 #include "gate/http/trace.h"
 #include "gate/http/version_1/entry.h"
+#include "gate/operations.h"
 #include "gate/report/intercepted.h"
+#include "gate/report/later_writes.h"
 #include "gate/upstream/default_reference.h"
 #include "gate/upstream/rpc.h"
 #include "gate/upstream/transport.h"
@@ -144,6 +146,28 @@ static void add_run(struct request *request, struct recorded_write *write)
 		intercepted_name_operation(request->owner, request->input.body, &write->place);
 }
 
+/* In version 2, only a run that prints a report compares its writes. */
+static struct recording *begin_compared(struct pass_record *record, struct recorded_write write)
+{
+	const struct request *request = &record->request;
+	const struct exchange *exchange = request->owner;
+	struct payload payload = {.query = request->input.parts.query, .body = request->input.body};
+	const struct hash digest = hasher_result(&record->bytes);
+	struct recording *recording;
+	struct arena mem;
+
+	arena_init(&mem, request->policy.settings->limits.request_memory);
+	write.is_large = record->is_large;
+	if (record->is_large)
+		payload.body = str_of((const char *)digest.bytes, HASH_SIZE);
+	if (record->is_large ||
+	    operations_read_fields(&request->policy, &exchange->request, &mem, &payload) == 0)
+		write.payload = &payload;
+	recording = recording_begin(request->worker, &write);
+	arena_fini(&mem);
+	return recording;
+}
+
 void pass_record_begin(struct pass_record *record)
 {
 	struct request *request = &record->request;
@@ -167,7 +191,7 @@ void pass_record_begin(struct pass_record *record)
 		.attempt.step = request_header(request, STR("Counterfoil-Step")),
 		.attempt.request_id = request->input.request_id,
 		.attempt.trace = trace_id_of(&exchange->request),
-		.is_idempotent = true, /* only version 1 looks for repeats */
+		.is_idempotent = true, /* only version 1 asks the store for repeats */
 		.run = interception_of(exchange),
 	};
 	if (write.run)
@@ -179,7 +203,11 @@ void pass_record_begin(struct pass_record *record)
 	if (!settings_is_version_2(request->policy.settings))
 		version_1_record(request, record->is_large ? &record->bytes : NULL, &digests,
 				 &write);
-	record->recording = recording_begin(request->worker, &write);
+	if (settings_is_version_2(request->policy.settings) && write.run &&
+	    intercepted_reviewer(write.run).known && !(action && action->is_natural))
+		record->recording = begin_compared(record, write);
+	else
+		record->recording = recording_begin(request->worker, &write);
 }
 
 uint64_t pass_record_download(struct pass_record *record, struct str piece)

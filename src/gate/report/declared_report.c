@@ -7,8 +7,12 @@
 
 #include "core/rules/tool_call.h"
 #include "gate/report/later_writes.h"
+#include "gate/report/open_writes.h"
 #include "gate/report/rejection.h"
-#include "gate/view/attempt_note.h"
+
+#define FIELD_ADVICE                                                                               \
+	"`by` must have no field that a retry changes. A field in `may_differ` is discarded"
+#define RENEWAL_ADVICE "If the credential was only renewed, set `same_user: true`"
 
 enum { NAMES_MAX = 72, ERROR_QUOTE_MAX = 40 };
 
@@ -27,6 +31,7 @@ void declared_report(const struct request *request, const struct report_place *p
 	if (result->has_operation)
 		item.id = result->id;
 	later_writes_withdraw(report, &subject);
+	open_write_report(request, place, report);
 	if (note) {
 		snprintf(item.problem, sizeof(item.problem), "%s",
 			 problem_kind(result->problem.problem)->slug);
@@ -34,7 +39,7 @@ void declared_report(const struct request *request, const struct report_place *p
 		run_report_add(report, &item);
 	} else if (rejection_is_result(request)) {
 		rejection_report(&result->problem, place, report);
-	} else if (result->is_replay && !request->is_claimed &&
+	} else if (result->is_replay && !request->is_claimed && !request->left_while_waiting &&
 		   request->decided.verdict != CONTRACT_REPORT_END) {
 		declared_report_replay(request, item, report);
 	}
@@ -90,27 +95,50 @@ void declared_report_replay(const struct request *request, struct report_item it
 	if (!request->decided.tolerated.len)
 		return;
 	item.kind = REPORT_TOLERATED;
-	report_place_set_note(
-		&item.place,
-		str_from(differs_in(request, request->decided.tolerated,
-				    str_equal(request->decided.tolerated, STR(VERSION_1_FIELDS))
-					    ? "If these are two writes, use `op repeat --free-key`"
-					    : "If these are two writes, move the field from "
-					      "`may_differ` to `by`")));
+	report_place_set_note(&item.place, str_from(differs_in(request, request->decided.tolerated,
+							       "The new values were discarded")));
 	run_report_add(report, &item);
 }
 
-static const char *way_out_of_difference(const struct declared_result *decided)
+/* A tenant header or a field of `by` that a retry changes would make that retry a second write. */
+static const char *way_out_of_difference(const struct request *request)
 {
+	const struct declared_result *decided = &request->decided;
+	const struct action *action = request->policy.action;
+
 	if (decided->has_other_header)
-		return "List the header in accounts.tenant_headers, accounts.credential_headers or "
-		       "tokens.ignore_headers";
-	if (decided->has_one_sided_field)
-		return "After a dry run, declare `failed_when` and use op repeat --free-key. For "
-		       "one "
-		       "write, add the field to `may_differ`";
-	return "If these are two writes, add the field to `by`. Otherwise add it to `may_differ`, "
-	       "which discards the second request";
+		return "If the header does not change the write, list it in tokens.ignore_headers, "
+		       "or in accounts.credential_headers if it is a credential";
+	if (decided->is_second_request)
+		return "Under `per: task`, may_differ covers only an attempt's first request, so a "
+		       "reworded retry needs a new Counterfoil-Attempt or run";
+	if (request->result.state == STATE_AWAITING_APPROVAL ||
+	    request->result.state == STATE_QUEUED)
+		return "To send this request instead, first cancel the waiting one with op cancel";
+	if (action->response.failed_when.count)
+		return "Only if the first write did nothing, use op repeat "
+		       "--free-key. " FIELD_ADVICE;
+	return "Only if the first write did nothing, add `failed_when` and use op repeat "
+	       "--free-key. " FIELD_ADVICE;
+}
+
+static const char *way_out_of_caller(const struct request *request)
+{
+	const struct declared_result *decided = &request->decided;
+	const char *advice =
+		"Another account, task or user made this write. Ask an operator for its outcome";
+
+	if (decided->relation == SENDER_OTHER_DESTINATION)
+		advice = "If this is a retry, restore the server's earlier value";
+	else if (decided->relation <= SENDER_OTHER_CREDENTIAL &&
+		 policy_upstream(&request->policy)->same_user)
+		advice = "Retry with the first credential";
+	else if (str_starts_with(decided->changed, STR("the cookie")))
+		advice =
+			"If it is no credential, list it in tokens.ignore_cookies. " RENEWAL_ADVICE;
+	else if (decided->relation <= SENDER_OTHER_CREDENTIAL)
+		advice = RENEWAL_ADVICE;
+	return differs_in(request, decided->changed, advice);
 }
 
 /* NULL unless an earlier or pending write is why the request has no result. */
@@ -121,21 +149,19 @@ static const char *way_out(const struct request *request)
 		if (request->decided.verdict != CONTRACT_DIFFERS) /* from what its lookup found */
 			return NULL;
 		return differs_in(request, request->decided.differing,
-				  way_out_of_difference(&request->decided));
+				  way_out_of_difference(request));
 	case PROBLEM_KEY_REUSED:
-		return "If it is a new write, give it a new idempotency key";
+		return "A retry must be unchanged. Only a new write takes a new idempotency key";
 	case PROBLEM_OTHER_CALLER:
 	case PROBLEM_CREDENTIAL_CHANGED:
-		return "Another account, task or credential made this write. If only a token was "
-		       "renewed, set `same_user: true`. If each account has its own, set "
-		       "`scope: account`. Another environment needs its own --data";
+		return way_out_of_caller(request);
 	case PROBLEM_APPROVAL_DENIED:
 	case PROBLEM_WRITE_BLOCKED:
 		return request->declared ? "An operator can allow it with op repeat --free-key"
 					 : NULL;
 	case PROBLEM_OPERATION_RUNNING:
 	case PROBLEM_OPERATION_QUEUED:
-		return "The write had not finished. A later retry gets its result";
+		return "The write had not finished";
 	case PROBLEM_APPROVAL_PENDING:
 		return "Once the write is approved, a retry gets its result";
 	case PROBLEM_OUTCOME_UNKNOWN:
@@ -155,7 +181,7 @@ void declared_describe_replay(const struct request *request, struct report_item 
 	int64_t age_ms = env_wall_ms(request->loop->env) - request->command.operation.created_ms;
 
 	item->age_ms = age_ms > 0 ? age_ms : 0;
-	if (request->rules.has_unique)
+	if (request->rules.has_unique && !settings_is_version_2(request->policy.settings))
 		report_place_set_note(&item->place, STR("If that response was a failure, declare "
 							"it in an action's `failed_when`"));
 }

@@ -6,7 +6,8 @@
 #include "gate/run_report.h"
 
 /* The note of an unknown write with request.recovers_itself. */
-#define RETRY_ADVICE "A later retry finds out, and gets its result or sends it"
+#define RETRY_ADVICE                                                                               \
+	"The gateway is checking. If it stays unknown, check the upstream and use op resolve"
 
 /* Once the request has its result, on the report's worker. */
 void declared_report(const struct request *request, const struct report_place *place,
@@ -22,7 +23,7 @@ void resend_report(const struct request *request, const struct report_place *pla
 void declared_report_replay(const struct request *request, struct report_item item,
 			    struct run_report *report);
 
-/* Gives the item of a replay its age and, if it has a business key, its note. */
+/* Gives the item of a replay its age and, if it has a version 1 business key, its note. */
 void declared_describe_replay(const struct request *request, struct report_item *item);
 
 /* Odd, and equal for paths that differ only in IDs. */

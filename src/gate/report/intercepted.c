@@ -22,11 +22,11 @@
 #include "gate/report/coverage.h"
 #include "gate/report/declared_report.h"
 #include "gate/report/keyless_report.h"
+#include "gate/report/open_writes.h"
 #include "gate/report/rejection.h"
 #include "gate/report/replay_report.h"
 #include "gate/report/unreachable.h"
 #include "net/receipt.h"
-#include "store/outage.h"
 
 /* In the request's memory. */
 struct intercepted {
@@ -493,12 +493,14 @@ static bool is_stopped_retry(const struct request *request)
 		(problem == PROBLEM_OUTCOME_UNKNOWN || problem == PROBLEM_OPERATION_RUNNING));
 }
 
-void intercepted_count(const struct request *request, struct run_counters *counters)
+void intercepted_count(struct request *request, struct run_counters *counters)
 {
 	struct keyless_repeat repeat;
 
+	if (open_write_count(request, true, counters))
+		return;
 	if (request->result.has_operation && request->result.state == STATE_AWAITING_APPROVAL)
-		atomic_fetch_add(&counters->unapproved, 1);
+		counters->unapproved += is_version_1(request); /* version 2 counts its lines */
 	else if (request->result.problem.problem)
 		atomic_fetch_add(&counters->failed, 1);
 	else if (request->result.is_replay)
@@ -611,31 +613,6 @@ static void report_unsent(const struct request *request)
 	}
 }
 
-static enum report_kind outage_kind(const struct request *request)
-{
-	enum store_outage fault;
-
-	if (request->result.problem.problem == PROBLEM_RESTORE_HOLD)
-		return REPORT_RESTORE_HOLD;
-	if (request->result.problem.problem != PROBLEM_STORE_UNAVAILABLE)
-		return REPORT_NONE;
-	fault = store_find_outage(request->worker->gate->store);
-	if (fault == STORE_OUTAGE_NONE)
-		return REPORT_NONE;
-	return fault == STORE_OUTAGE_DELETED ? REPORT_DATA_DELETED : REPORT_DISK_FULL;
-}
-
-static void report_store_outage(const struct request *request,
-				const struct interception *interception)
-{
-	struct report_item item = {.kind = outage_kind(request)};
-
-	if (!item.kind)
-		return;
-	interception_write_host(interception, &item.place);
-	run_report_add(interception->report, &item);
-}
-
 /* --once gives the retry its result, which is safe even if --idempotent is not. */
 static void report_blocked(const struct request *request)
 {
@@ -724,7 +701,7 @@ void intercepted_answer(struct request *request)
 	unreachable_report_host(request->owner, last_call(request),
 				last_call(request)->lacked_certificate);
 	if (request->result.problem.problem)
-		report_store_outage(request, own->interception);
+		rejection_report_outage(request, own->interception);
 	intercepted_count(request, own->interception->counters);
 }
 
@@ -780,6 +757,13 @@ void intercepted_before_step(struct request *request)
 		return;
 	if (!own->has_begun && (request->is_claimed || request->is_maker))
 		begin_write(request);
+	if (!is_version_1(request) && !own->has_result) {
+		open_write_count(request, false, own->interception->counters);
+		if (open_write_is_awaited(request)) {
+			describe(request);
+			open_write_report(request, &own->item.place, own->interception->report);
+		}
+	}
 	if (is_version_1(request) && !request->input.repeat.match &&
 	    (request->step == STEP_CLAIM ||
 	     (request->step == STEP_ANSWER && request->result.state == STATE_FAILED)))

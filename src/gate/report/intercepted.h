@@ -31,7 +31,7 @@ bool intercepted_is_unreachable(const struct request *request);
 /* A protected write, or the call of a remote MCP server's tool */
 
 /* Once it has its result. */
-void intercepted_count(const struct request *request, struct run_counters *counters);
+void intercepted_count(struct request *request, struct run_counters *counters);
 
 enum report_kind intercepted_repeat_kind(enum repeat_again again);
 

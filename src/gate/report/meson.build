@@ -4,6 +4,7 @@ sources += files(
   'intercepted.c',
   'keyless_report.c',
   'later_writes.c',
+  'open_writes.c',
   'pass_report.c',
   'recorder.c',
   'rejection.c',
@@ -12,4 +13,5 @@ sources += files(
   'report_place.c',
   'report_text.c',
   'run_report.c',
+  'undeclared.c',
   'unreachable.c')

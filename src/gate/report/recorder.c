@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "core/name_words.h"
+#include "core/rules/tool_call.h"
 #include "core/token.h"
 #include "gate/report/coverage.h"
 #include "gate/report/replay_report.h"
@@ -30,6 +31,7 @@ struct recording {
 	/* Until the caller is told. */
 	struct interception *run; /* held; or NULL */
 	struct report_item line;
+	int64_t digest; /* from undeclared_add(); or 0 */
 	struct loop_timer patience;
 	recording_done done;
 	void *owner;
@@ -55,12 +57,20 @@ static void destroy(struct recording *recording)
 static void tell(struct recording *recording)
 {
 	enum operation_event event = recording->result.event;
-	bool is_listed = recording->line.kind && event != EVENT_REFUSED && event != EVENT_NOT_SENT;
+	/* In version 2, a tool's error does not prove that nothing happened. */
+	bool is_tool =
+		recording->digest && str_equal(recording->operation.method, STR(TOOL_CALL_METHOD));
+	bool may_have_run =
+		event != EVENT_NOT_SENT &&
+		(event != EVENT_REFUSED || (is_tool && recording->result.answer.is_kept));
+	bool is_listed = recording->line.kind && may_have_run;
 	struct interception *run = recording->run;
 
 	loop_timer_cancel(&recording->patience);
 	if (run && recording->line.kind && !is_listed)
 		run_report_retract(run->report, &recording->line, 1);
+	if (run && !may_have_run)
+		undeclared_remove(&run->history->undeclared, recording->digest);
 	if (run) {
 		run->report->repeats += is_listed && recording->line.kind == REPORT_UNNAMED;
 		run->counters->answered++;
@@ -142,6 +152,7 @@ static void on_claimed(struct store_command *command)
 	}
 	if (!recording->operation.epoch) {
 		line->kind = REPORT_UNRECORDED;
+		report_place_clear_note(&line->place);
 	} else if (earlier->again) {
 		line->kind = REPORT_UNNAMED;
 		line->detail = earlier->again == AGAIN_IDENTICAL ? 0 : DETAIL_NEEDS_FIELD;
@@ -267,6 +278,9 @@ struct recording *recording_begin(struct worker *worker, const struct recorded_w
 		recording->run->counters->writes++;
 		coverage_add_route(recording->run->coverage, &write->place);
 	}
+	if (write->run && write->payload)
+		recording->digest =
+			undeclared_add(&write->run->history->undeclared, write, &recording->line);
 	if (write->run || write->enclosing)
 		later_writes_withdraw(write->run ? write->run->report : write->enclosing,
 				      &recording->operation);

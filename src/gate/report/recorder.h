@@ -11,6 +11,7 @@
 #include "gate/interception.h"
 #include "gate/policy.h"
 
+struct payload;
 struct recording;
 
 /* Everything is copied. */
@@ -29,6 +30,11 @@ struct recorded_write {
 	struct task_run task;
 	uint32_t sender, headers;
 	bool is_idempotent; /* by a pattern, so its repeats are not reported */
+
+	/* Version 2 finds its repeats by these instead; see undeclared.h. */
+	const struct payload *payload; /* NULL: they are not reported */
+	struct str server;	       /* of a tool; empty if it has no name */
+	bool is_large;		       /* its payload is only a digest */
 
 	const struct interception *run; /* counts and reports it; or NULL */
 	struct run_report *enclosing;	/* otherwise that of a wrapper's run; or NULL */

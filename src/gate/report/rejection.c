@@ -106,3 +106,29 @@ void rejection_report_result(struct request *request, const struct report_place 
 	if (rejection_is_result(request))
 		rejection_report(&problem, place, report);
 }
+
+static enum report_kind outage_kind(const struct request *request)
+{
+	enum store_outage fault;
+
+	if (request->result.problem.problem == PROBLEM_RESTORE_HOLD)
+		return REPORT_RESTORE_HOLD;
+	if (request->result.problem.problem != PROBLEM_STORE_UNAVAILABLE)
+		return REPORT_NONE;
+	fault = store_find_outage(request->worker->gate->store);
+	if (fault == STORE_OUTAGE_NONE)
+		return REPORT_NONE;
+	return fault == STORE_OUTAGE_DELETED ? REPORT_DATA_DELETED : REPORT_DISK_FULL;
+}
+
+void rejection_report_outage(const struct request *request, const struct interception *interception)
+{
+	struct report_item item = {.kind = outage_kind(request)};
+
+	if (!item.kind)
+		return;
+	interception_write_host(interception, &item.place);
+	if (item.kind == REPORT_DATA_DELETED && settings_is_version_2(request->policy.settings))
+		report_place_set_note(&item.place, STR("Put it back, or restore a backup"));
+	run_report_add(interception->report, &item);
+}

@@ -2,8 +2,8 @@
 #ifndef GATE_REPORT_REJECTION_H
 #define GATE_REPORT_REJECTION_H
 
+#include "gate/interception.h"
 #include "gate/problem.h"
-#include "gate/run_report.h"
 
 struct request;
 
@@ -19,5 +19,9 @@ void rejection_report_result(struct request *request, const struct report_place 
 
 /* Is the request's result a rejection that no other kind of line covers? */
 bool rejection_is_result(const struct request *request);
+
+/* Lists the host of a write that was rejected because the store is paused, deleted or full. */
+void rejection_report_outage(const struct request *request,
+			     const struct interception *interception);
 
 #endif

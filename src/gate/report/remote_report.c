@@ -43,6 +43,10 @@ static const struct {
 	[REPORT_UNDONE] = {true},
 	[REPORT_OVERTAKEN] = {true},
 	[REPORT_RESENT] = {true},
+	[REPORT_UNDECLARED] = {true},
+	[REPORT_CONTENT_REPEAT] = {true},
+	[REPORT_FOLLOWS_UNKNOWN] = {true},
+	[REPORT_FAILED] = {true},
 };
 
 bool remote_report_is_final(enum report_kind kind)
@@ -65,7 +69,7 @@ static void advise(const struct report_item *line, struct buf *out)
 	if ((line->kind == REPORT_REJECTED || line->kind == REPORT_UNKNOWN ||
 	     line->kind >= REPORT_REPLAYED) &&
 	    report_place_note(&line->place).len)
-		buf_append_str(out, report_place_note(&line->place));
+		report_write_note(line, out);
 	else if (report_place_lacks_fields(&line->place) &&
 		 str_equal(str_from(kinds[line->kind].advice), STR(DECLARE)))
 		buf_printf(out, "To stop it, use " PER_TASK_ADVICE);

@@ -6,6 +6,7 @@
 #define GATE_REPORT_REPLAY_REPORT_H
 
 #include "gate/report/later_writes.h"
+#include "gate/report/undeclared.h"
 
 enum history_index { BY_ID, BY_ROUTE, BY_CONTENT, HISTORY_INDEXES };
 enum { HISTORY_CHAINS = 1021 }; /* a prime, because IDs advance in steps */
@@ -19,7 +20,8 @@ struct task_history {
 	size_t repeated_count; /* so many of the newest were repeated, or had no effect */
 	size_t sent_position;  /* this run has sent a write that follows this one; or SIZE_MAX */
 	uint16_t chains[HISTORY_INDEXES][HISTORY_CHAINS]; /* the oldest position + 1; or 0 */
-	struct later_writes later; /* also without a task, and in version 2 */
+	struct later_writes later;	     /* also without a task, and in version 2 */
+	struct undeclared_writes undeclared; /* of this run, in version 2 */
 };
 
 /* Appends a page of the task's operations. False: it takes no more. */

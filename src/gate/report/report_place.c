@@ -67,6 +67,11 @@ void report_place_set_note(struct report_place *place, struct str sentences)
 	}
 }
 
+void report_place_clear_note(struct report_place *place)
+{
+	(void)set_second_text(place->host, sizeof(place->host), STR(""));
+}
+
 bool report_place_lacks_fields(const struct report_place *place)
 {
 	return second_text(place->method, sizeof(place->method)).len ||

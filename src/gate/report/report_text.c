@@ -228,6 +228,26 @@ static const struct {
 	[REPORT_UNDONE] = {"task_doubtful", UNDONE_LATER, .reason = "undone"},
 	[REPORT_OVERTAKEN] = {"task_doubtful", UNDONE_FIRST, .reason = "overtaken"},
 	[REPORT_DELETED] = {"task_doubtful", UNDONE "a DELETE of its item", .reason = "deleted"},
+	[REPORT_UNDECLARED] =
+		{"repeated", "possible duplicate: sent again unchanged, because it is not declared",
+		 NEXT_TEXT,
+		 "If it has an ID, use `unique: {by: [FIELD]}`, which also stops a "
+		 "repeat after a success",
+		 "undeclared"},
+	[REPORT_CONTENT_REPEAT] = {"withheld",
+				   "an identical repeat was replayed under `for`, and not sent",
+				   .reason = "for"},
+	[REPORT_FOLLOWS_UNKNOWN] =
+		{"repeated",
+		 "possible duplicate: sent after an equal write whose outcome is "
+		 "unknown, and whose key was freed",
+		 .reason = "after_unknown"},
+	[REPORT_FAILED] = {"failed", "failed in the background"},
+	[REPORT_LOCAL_RECORDS] =
+		{"local_records",
+		 "its records stay on this machine, so a retry on another one runs "
+		 "the tool again",
+		 NEXT_TEXT, "To share them, see \"Share servers over HTTP\" in docs/guide/mcp.md"},
 	[REPORT_OTHER_FIELDS] =
 		{"first_result",
 		 "got the first result of its business key, although other fields differed",
@@ -598,12 +618,21 @@ static void advise(const struct report_item *line, struct str run, const char *d
 	}
 }
 
+void report_write_note(const struct report_item *line, struct buf *out)
+{
+	struct str note = report_place_note(&line->place);
+
+	buf_append_str(out, note);
+	if (line->kind >= REPORT_REPLAYED && kinds[line->kind].advice)
+		buf_printf(out, "%s%s", note.len ? ". " : "", kinds[line->kind].advice);
+}
+
 static void advise_by_note(const struct report_item *line, const char *data, struct buf *out)
 {
 	struct str note = report_place_note(&line->place);
 	char id[OPERATION_ID_TEXT + 1];
 
-	buf_append_str(out, note);
+	report_write_note(line, out);
 	if (operation_id_equal(&line->id, &(struct operation_id){0}))
 		return;
 	operation_id_write(&line->id, id);
@@ -641,7 +670,8 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 	else if (line->kind == REPORT_REJECTED && report_place_note(&line->place).len)
 		buf_append_str(out, report_place_note(&line->place));
 	else if (line->kind >= REPORT_REPLAYED || line->kind == REPORT_SPLIT_KEY ||
-		 (line->kind == REPORT_UNKNOWN && report_place_note(&line->place).len))
+		 ((line->kind == REPORT_UNKNOWN || line->kind == REPORT_DATA_DELETED) &&
+		  report_place_note(&line->place).len))
 		advise_by_note(line, data, out);
 	else
 		advise(line, run, data, out);

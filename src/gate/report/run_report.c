@@ -26,7 +26,8 @@ static size_t used_of(const struct run_report *report)
 
 static bool is_of_operation(enum report_kind kind)
 {
-	return kind >= REPORT_UNKNOWN && kind <= REPORT_UNSEEN;
+	return (kind >= REPORT_UNKNOWN && kind <= REPORT_UNSEEN) || report_is_open(kind) ||
+	       kind == REPORT_FAILED;
 }
 
 static bool has_operation(const struct report_item *item, const struct operation_id *id)
@@ -225,11 +226,30 @@ enum report_kind run_report_settle(struct run_report *report, const struct opera
 	return REPORT_NONE;
 }
 
+const struct report_item *run_report_find(const struct run_report *report,
+					  const struct operation_id *id)
+{
+	for (size_t i = 0; i < used_of(report); i++) {
+		if (has_operation(&report->items[i], id))
+			return &report->items[i];
+	}
+	return NULL;
+}
+
+size_t run_report_count(const struct run_report *report, enum report_kind kind)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < used_of(report); i++)
+		count += report->items[i].kind == kind;
+	return count;
+}
+
 bool run_report_next_unknown(const struct run_report *report, size_t *position,
 			     struct operation_id *out)
 {
 	for (size_t used = used_of(report); *position < used; ++*position) {
-		if (report->items[*position].kind == REPORT_UNKNOWN) {
+		if (report_is_open(report->items[*position].kind)) {
 			*out = report->items[(*position)++].id;
 			return true;
 		}
@@ -346,6 +366,19 @@ static void merge_blocked(struct report_item *items, size_t count)
 	}
 }
 
+/* A retry that was held needs no advice once its write is approved or resolved. */
+static void drop_followed_advice(const struct run_report *report, struct report_item *line)
+{
+	bool is_unapproved = strcmp(line->problem, "approval-pending") == 0;
+	const struct report_item *write;
+
+	if (!is_unapproved && strcmp(line->problem, "outcome-unknown") != 0)
+		return;
+	write = run_report_find(report, &line->id);
+	if (!write || write->kind != (is_unapproved ? REPORT_UNAPPROVED : REPORT_UNKNOWN))
+		report_place_clear_note(&line->place);
+}
+
 /* Merges equal items into the first of them, and counts those that remain by kind. */
 static void group(struct report_item *items, size_t count, bool has_ended, bool may_have_failed,
 		  size_t of_kind[REPORT_KINDS])
@@ -420,6 +453,8 @@ void run_report_read(const struct run_report *report, bool has_ended, struct rep
 		for (size_t i = 0; i < count; i++) {
 			if (items[i].kind != kind)
 				continue;
+			if (kind == REPORT_REFUSED)
+				drop_followed_advice(report, &items[i]);
 			if (shares[kind]) {
 				out->lines[out->count++] = items[i];
 				shares[kind]--;

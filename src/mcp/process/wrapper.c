@@ -7,6 +7,7 @@
 #include "mcp/process/wrapper.h"
 
 #include "mcp/process/scope.h"
+#include "proxy/process/wrappers.h"
 #include "proxy/server_link.h"
 
 #include <errno.h>
@@ -178,6 +179,7 @@ enum attach_status mcp_wrap(struct attach_client *attach, char *const *command,
 	attach_pipes_close(theirs);
 	if (status != ATTACH_OK)
 		return status;
+	wrappers_announce(attach);
 	if (command) {
 		pid_t pid;
 

@@ -115,7 +115,7 @@ void mcp_report_claim(struct mcp_call *call);
 void mcp_report_result(struct mcp_call *call, bool is_delivered);
 /* The same for version 2, also for a wrapper in a run. */
 void mcp_report_declared(struct mcp_call *call);
-/* Likewise, when it enters the flow and before each step. */
+/* When any call enters the flow, and before each step of a version 2 call. */
 void mcp_report_begin(const struct mcp_call *call);
 void mcp_report_step(const struct mcp_call *call);
 /* For face.review. */

@@ -1,8 +1,10 @@
 /* Describes an unprotected tool call and its outcome (see record.h). */
 #include "mcp/session/record.h"
 
+#include "core/payload.h"
 #include "gate/caller/random_key.h"
 #include "gate/http/trace.h"
+#include "gate/report/replay_report.h"
 #include "mcp/protocol/recognise.h"
 #include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"
@@ -63,6 +65,35 @@ static void add_digests(struct mcp_call *call, struct recorded_write *write)
 	write->sender = (uint32_t)(mcp_call_scope(call) ^ hash_to_int(key));
 }
 
+/* A local call is counted and listed at once, because its run may end before it does. */
+static struct recording *begin_compared(struct mcp_call *call, struct recorded_write write,
+					const struct hub_report *enclosing)
+{
+	const struct attach_hello *hello = &call->session->hello;
+	struct payload payload = {.body = SPAN_AT(call->message.params, "arguments")};
+	struct report_item line = {.place = write.place};
+	struct recording *recording;
+	struct json_value *json;
+	struct json_error unused;
+	struct arena mem;
+
+	arena_init(&mem, write.policy->settings->limits.request_memory);
+	if (json_read(payload.body, &json_limits_default, &mem, &json, &unused) == 0)
+		payload.json = json;
+	write.payload = &payload;
+	write.server = str_from(hello->is_nameless ? "" : hello->name);
+	if (!write.run) {
+		enclosing->counters->writes++;
+		enclosing->counters->answered++;
+		undeclared_add(&enclosing->history->undeclared, &write, &line);
+		if (line.kind)
+			run_report_add(enclosing->report, &line);
+	}
+	recording = recording_begin(call->session->hub->worker, &write);
+	arena_fini(&mem);
+	return recording;
+}
+
 struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write *write)
 {
 	const struct mcp_session *session = call->session;
@@ -95,6 +126,11 @@ struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write 
 		write->repeat.job = hash_to_int(call->envelope->job.task);
 	}
 	add_digests(call, write);
+	/* A further round of a call has the same arguments. */
+	if (mcp_is_version_2(session) && (run || enclosing) &&
+	    !mcp_is_given(SPAN_AT(call->message.params, "requestState")) &&
+	    !mcp_is_given(SPAN_AT(call->message.params, "inputResponses")))
+		return begin_compared(call, *write, enclosing);
 	return recording_begin(session->hub->worker, write);
 }
 

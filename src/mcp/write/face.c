@@ -238,6 +238,8 @@ static void before_step(struct request *request)
 	} else if (step != STEP_SETTLE) {
 		loop_timer_cancel(&call->wait);
 	}
+	if (mcp_call_is_version_2(call))
+		mcp_report_step(call);
 	if (step == STEP_SEND)
 		mcp_report_claim(call);
 	if (step == STEP_SETTLE && call->trace && !request->forward.facts.resource.len)
@@ -403,5 +405,6 @@ void mcp_write_begin(struct mcp_call *call)
 	loop_task_init(&call->finish, report_delivery);
 	mcp_write_read(call);
 	summarise(call);
+	mcp_report_begin(call);
 	flow_begin(call->request);
 }

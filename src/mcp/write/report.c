@@ -5,6 +5,7 @@
 #include "gate/report/declared_report.h"
 #include "gate/report/intercepted.h"
 #include "gate/report/keyless_report.h"
+#include "gate/report/open_writes.h"
 #include "gate/report/rejection.h"
 #include "gate/report/replay_report.h"
 #include "mcp/session/intercepted.h"
@@ -52,6 +53,45 @@ static struct run_report *report_of(const struct mcp_session *session)
 	return enclosing ? enclosing->report : NULL;
 }
 
+/* NULL outside a run, and for a further round of a call, whose first round was counted. */
+static struct run_counters *counters_of(const struct mcp_call *call)
+{
+	const struct hub_report *enclosing = mcp_task_find_run(call->session);
+
+	if (call->answers_round)
+		return NULL;
+	if (call->envelope)
+		return call->session->run->counters;
+	if (mcp_call_is_version_2(call))
+		return enclosing ? enclosing->counters : NULL;
+	list_for_each_entry (const struct hub_report, run, &call->session->hub->attach->reports,
+			     link) {
+		if (run->is_version_2 &&
+		    str_equal(run->run, str_from(call->session->hello.enclosing_run)))
+			return run->counters;
+	}
+	return NULL;
+}
+
+void mcp_report_begin(const struct mcp_call *call)
+{
+	if (!call->envelope && counters_of(call))
+		counters_of(call)->writes++;
+}
+
+void mcp_report_step(const struct mcp_call *call)
+{
+	struct report_place place;
+
+	if (!counters_of(call))
+		return;
+	open_write_count(call->request, false, counters_of(call));
+	if (!open_write_is_awaited(call->request))
+		return;
+	place = mcp_report_place(call->session, call->tool);
+	open_write_report(call->request, &place, report_of(call->session));
+}
+
 static void add(const struct mcp_call *call, enum report_kind kind, int64_t detail)
 {
 	struct report_item item = call_item(call, kind);
@@ -76,6 +116,8 @@ void mcp_report_claim(struct mcp_call *call)
 {
 	struct report_item item;
 
+	if (!call->envelope && mcp_call_is_version_2(call) && report_of(call->session))
+		add(call, REPORT_IN_FLIGHT, 0);
 	if (!call->envelope)
 		return;
 	item = call_item(call, REPORT_IN_FLIGHT);
@@ -153,17 +195,17 @@ void mcp_report_duplicate(const struct mcp_call *call, const struct report_place
 
 static void count(const struct mcp_call *call)
 {
-	const struct interception *run = call->session->run;
+	struct run_counters *counters = counters_of(call);
 	int relayed = call->http && !call->is_closed ? call->http->relayed.status : 0;
 
-	if (call->answers_round) /* its first round was counted */
+	if (!counters)
 		return;
 	if (relayed == 307 || relayed == 308) /* it is sent again */
-		atomic_fetch_sub(&run->counters->writes, 1);
+		atomic_fetch_sub(&counters->writes, 1);
 	else if (relayed)
-		atomic_fetch_add(&run->counters->answered, 1);
+		atomic_fetch_add(&counters->answered, 1);
 	else
-		intercepted_count(call->request, run->counters);
+		intercepted_count(call->request, counters);
 }
 
 void mcp_report_result(struct mcp_call *call, bool is_delivered)
@@ -174,8 +216,10 @@ void mcp_report_result(struct mcp_call *call, bool is_delivered)
 	if (!call->envelope && call->request->rules.has_unique &&
 	    call->request->result.has_operation && report_of(call->session))
 		report_outcome(call, is_delivered);
-	if (!call->envelope)
+	if (!call->envelope) {
+		count(call);
 		return;
+	}
 	item = call_item(call, REPORT_NONE);
 	coverage_add_route(run->coverage, &item.place);
 	rejection_report_result(call->request, &item.place, run->report);
@@ -222,8 +266,7 @@ void mcp_report_declared(struct mcp_call *call)
 	if (!call->has_continued && !call->was_asked) /* a round is no retry */
 		declared_report(call->request, &place, report);
 	resend_report(call->request, &place, report);
-	if (!call->envelope)
-		return;
-	coverage_add_route(call->session->run->coverage, &place);
+	if (call->envelope)
+		coverage_add_route(call->session->run->coverage, &place);
 	count(call);
 }

@@ -97,6 +97,8 @@ const struct hub_report *mcp_task_find_run(const struct mcp_session *session)
 {
 	struct str id = mcp_enclosing_run(session);
 
+	if (!id.len && mcp_is_version_2(session))
+		id = str_from(session->hello.own_run);
 	list_for_each_entry (const struct hub_report, run, &session->hub->attach->reports, link) {
 		if (id.len && str_equal(run->run, id))
 			return run;

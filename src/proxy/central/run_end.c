@@ -11,6 +11,7 @@
 #include "gate/flow/request.h"
 #include "gate/query.h"
 #include "gate/report/declared_report.h"
+#include "gate/report/open_writes.h"
 #include "gate/report/remote_report.h"
 #include "proxy/central/central.h"
 #include "proxy/central/sessions.h"
@@ -37,9 +38,9 @@ struct ending {
 	struct store_command command;
 	struct arena mem;
 	struct buf body;
-	bool is_partial;
+	bool is_partial, is_version_2;
 	struct report_item stored[REPORT_LINES_MAX];
-	size_t stored_count, described;
+	size_t stored_count, described, reviewed;
 	struct store_request_row rows[STORE_REQUESTS_MAX];
 	struct central_tally tally;
 };
@@ -90,6 +91,10 @@ static void write_report(struct ending *it)
 		   it->is_partial, sum->requests + it->is_partial, sum->writes, sum->answered,
 		   sum->replayed, sum->failed, sum->unapproved, sum->stopped);
 	json_writer_init(&json, &it->body);
+	if (it->is_version_2) {
+		json_name(&json, "version");
+		json_integer(&json, 2);
+	}
 	json_name(&json, "replays");
 	remote_report_json(&json, shown.replays, shown.replay_count, REPORT_LINES_MAX, 0);
 	json_name(&json, "attention");
@@ -114,12 +119,47 @@ static void describe(const struct settings *settings, const struct store_operati
 	struct str host =
 		upstream && upstream->hosts.count ? upstream->hosts.texts[0] : operation->upstream;
 	struct masked_path room;
+	char text[HOST_TEXT_SIZE];
 
+	if (settings_is_version_2(settings) && upstream && !upstream->hosts.count &&
+	    upstream->url.port) {
+		const struct host own = host_of_url(&upstream->url);
+
+		host = str_from(host_write(&own, upstream->url.is_tls ? 443 : 80, text));
+	}
 	snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(operation->method));
 	snprintf(out->host, sizeof(out->host), "%.*s%s", STR_ARG(host),
 		 str_starts_with(operation->path, STR("/")) ? "" : " ");
 	report_place_set_path(out, path_mask_with_ids(operation->path,
 						      origin_path_ids(&operation->origin), &room));
+}
+
+static void on_reviewed(struct store_command *command);
+
+/* In version 2, the store says how each open write stands by now. */
+static void review_next(struct ending *it)
+{
+	struct store_command find = {.kind = STORE_FIND, .find.by_id = true};
+
+	if (it->is_version_2 &&
+	    run_report_next_unknown(&it->tally.report, &it->reviewed, &find.operation.id)) {
+		ask(it, find, on_reviewed);
+		return;
+	}
+	if (it->is_version_2 && !it->is_partial)
+		it->tally.counters.unapproved =
+			run_report_count(&it->tally.report, REPORT_UNAPPROVED);
+	write_report(it);
+	finish(it);
+}
+
+static void on_reviewed(struct store_command *command)
+{
+	struct ending *it = list_entry(command, struct ending, command);
+
+	if (command->result == 0)
+		open_write_review(command, &it->tally.report);
+	review_next(it);
 }
 
 static void describe_next(struct store_command *command)
@@ -149,8 +189,7 @@ static void describe_next(struct store_command *command)
 		    describe_next);
 		return;
 	}
-	write_report(it);
-	finish(it);
+	review_next(it);
 }
 
 static void count_row(const struct store_request_row *row, struct run_counters *sum)
@@ -167,6 +206,10 @@ static void list_row(struct ending *it, const struct store_request_row *row)
 {
 	struct report_item line = {.id = row->id};
 
+	/* The sessions know which clients got their results. */
+	if (it->is_version_2 && (run_report_find(&it->tally.report, &row->id) ||
+				 (!it->is_partial && operation_is_terminal(row->state))))
+		return;
 	if (row->state == STATE_UNKNOWN)
 		line.kind = REPORT_UNKNOWN;
 	else if (row->state == STATE_RUNNING && row->outcome != OUTCOME_CREATED)
@@ -226,7 +269,7 @@ static void drop_stale(struct ending *it)
 		enum report_kind *kind = &it->tally.report.items[i].kind;
 
 		if (*kind == REPORT_UNKNOWN || *kind == REPORT_IN_FLIGHT
-			    ? !it->tally.has_jobs
+			    ? !it->tally.has_jobs && (it->is_partial || !it->is_version_2)
 			    : it->is_partial && !remote_report_is_final(*kind))
 			*kind = REPORT_NONE;
 	}
@@ -249,6 +292,7 @@ static void collect(struct loop_post *post)
 		go(it, &own->gate->control, respond);
 	} else {
 		it->is_partial = it->tally.connections != it->connections;
+		it->is_version_2 = settings_is_version_2(own->generation->settings);
 		drop_stale(it);
 		it->generation = own->generation;
 		generation_hold(it->generation);

@@ -99,6 +99,10 @@ static bool take_over(struct run *run, const struct run_handover *handover, int 
 	struct attach_reply reply = {0};
 	bool has_replied;
 
+	if (handover->purpose == RUN_ASK_REPORT) {
+		run_session_review(run->session, client);
+		return send(run->fd, &reply, sizeof(reply), MSG_NOSIGNAL) > 0;
+	}
 	if (ensure_upstream(run, handover, &reply) == ATTACH_OK && handover->purpose == RUN_SERVE) {
 		connection = run_connection_new(run->session, handover);
 		if (!connection)
@@ -121,7 +125,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 	int client;
 
 	if (!attach_message_receive(run->fd, &handover, sizeof(handover), &client, 1) ||
-	    client < 0 || !is_valid_handover(&handover) ||
+	    client < 0 || (handover.purpose != RUN_ASK_REPORT && !is_valid_handover(&handover)) ||
 	    atomic_load(&run->runs->gate->is_draining)) {
 		if (client >= 0)
 			close(client);

@@ -3,6 +3,7 @@
 
 #include "gate/flow/repeat/task_scan.h"
 #include "gate/guess/keyless.h"
+#include "gate/report/open_writes.h"
 #include "gate/report/replay_report.h"
 #include "gate/run_report.h"
 #include "proxy/gateway/lost_writes.h"
@@ -28,7 +29,9 @@ struct run_session {
 	struct task_history history;
 	char key[sizeof(((struct attach_hello *)NULL)->key)];
 	struct request_patterns patterns;
-	struct loop_post start, end;
+	struct loop_post start, review, end;
+	int review_fd;
+	bool is_for_wrappers; /* see proxy/process/wrappers.h */
 
 	/* the worker's */
 	unsigned holders; /* the run, and each connection and lookup */
@@ -37,7 +40,7 @@ struct run_session {
 	struct run_record *record;
 	struct hub_report listed;
 	struct loop_timer saving; /* of the report, for the console */
-	bool has_ended;
+	bool is_reviewing, has_ended;
 	bool has_request[HOST_SLOTS]; /* by the digest of host and port */
 	struct tls_context *tls;      /* NULL until a connection needs it */
 };
@@ -60,6 +63,7 @@ struct lookup {
 };
 
 static void session_drop(struct run_session *session);
+static void continue_review(struct run_session *session);
 static void look_up_task(struct run_session *session, struct operation_id before);
 
 static void save_report(struct run_session *session)
@@ -84,7 +88,8 @@ static bool is_version_2(const struct run_session *session)
 {
 	const struct generation *generation = session->project->generation;
 
-	return generation && settings_is_version_2(generation->settings);
+	return session->is_for_wrappers ||
+	       (generation && settings_is_version_2(generation->settings));
 }
 
 /* No client will get the results of the writes that a run or its last gateway left unfinished. */
@@ -134,18 +139,20 @@ static void on_found(struct store_command *command)
 			look_up_task(session, command->page.next_before);
 		else
 			session->shared->is_reading_task = false;
+	} else if (command->result == 0 &&
+		   (is_version_2(session) || command->operation.is_version_2)) {
+		open_write_review(command, &session->shared->report);
 	} else if (command->result == 0 && command->operation.state == STATE_COMPLETED) {
 		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_UNSEEN);
 	} else if (command->result == 0 && had_no_effect(&command->operation)) {
 		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_NONE);
-		if (!is_version_2(session)) {
-			recent_remove(&session->recent->lost, &command->operation.id);
-			recent_remove(&session->recent->keyed, &command->operation.id);
-		}
+		recent_remove(&session->recent->lost, &command->operation.id);
+		recent_remove(&session->recent->keyed, &command->operation.id);
 	}
 	arena_fini(&lookup->mem);
 	free(lookup);
 	session->lookups--;
+	continue_review(session);
 	session_drop(session);
 	generation_drop(generation);
 }
@@ -216,12 +223,47 @@ static void look_up_unknown(struct run_session *session)
 	}
 }
 
+static void continue_review(struct run_session *session)
+{
+	struct operation_id id;
+
+	while (session->is_reviewing && !session->lookups) {
+		session->is_reviewing = run_report_next_unknown(&session->shared->report,
+								&session->lookup_position, &id);
+		if (session->is_reviewing)
+			look_up(session, &id);
+		else
+			close(session->review_fd);
+	}
+}
+
+static void begin_review(struct loop_post *post)
+{
+	struct run_session *session = list_entry(post, struct run_session, review);
+
+	session->is_reviewing = true;
+	session->lookup_position = is_version_2(session) ? 0 : REPORT_ITEMS_MAX;
+	continue_review(session);
+}
+
+void run_session_review(struct run_session *session, int fd)
+{
+	if (session->review.run) {
+		close(fd);
+		return;
+	}
+	session->review_fd = fd;
+	session->review.run = begin_review;
+	loop_post(&session->hub->worker->station.loop, &session->review);
+}
+
 static void save_again(struct loop_timer *timer)
 {
 	struct run_session *session = list_entry(timer, struct run_session, saving);
 
 	save_report(session);
-	look_up_unknown(session);
+	if (!session->is_reviewing)
+		look_up_unknown(session);
 	loop_timer_start(&session->hub->worker->station.loop, timer, SAVE_EVERY_MS);
 }
 
@@ -276,10 +318,13 @@ static void record_start(struct loop_post *post)
 	if (session->shared->is_reading_task)
 		open_history(session);
 	run_report_resume(&session->shared->report);
-	session->record = run_record_open(session->hub, &session->facts);
+	if (!session->is_for_wrappers)
+		session->record = run_record_open(session->hub, &session->facts);
 	session->listed =
 		(struct hub_report){.run = session->facts.id,
 				    .report = &session->shared->report,
+				    .counters = &session->shared->counters,
+				    .is_version_2 = is_version_2(session),
 				    .history = &session->history,
 				    .scans = session->scans.report ? &session->scans : NULL};
 	list_append(&session->hub->reports, &session->listed.link);
@@ -298,6 +343,7 @@ struct run_session *run_session_start(struct attach_hub *hub, struct recent_writ
 		return NULL;
 	*session = (struct run_session){
 		.hub = hub, .shared = shared, .project = project, .recent = recent, .holders = 1};
+	session->is_for_wrappers = !shared->port;
 	shared->report.is_kept = true;
 	shared->report.connecting = 0;
 	shared->coverage.gateways++;

@@ -27,6 +27,9 @@ struct run_connection *run_connection_new(struct run_session *session,
 /* Takes the connection and the client's socket. With -1, it only frees the connection. */
 void run_connection_serve(struct run_connection *connection, int fd);
 
+/* Takes a socket, and closes it once the report's open writes have been looked up. Once only. */
+void run_session_review(struct run_session *session, int fd);
+
 /* Connections that are open stay so, and their writes finish. */
 void run_session_end(struct run_session *session);
 

@@ -45,4 +45,5 @@ sources += files(
   'sampler.c',
   'tcp_table.c',
   'tls_records.c',
-  'tunnel.c')
+  'tunnel.c',
+  'wrappers.c')

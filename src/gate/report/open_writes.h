@@ -1,0 +1,27 @@
+/*
+ * Reports the version 2 writes that can end without a request: unknown ones, and those that need an
+ * approval. Everything runs on the report's worker.
+ *
+ * A client that closes its connection while it waits is noticed only when the wait ends, and its
+ * run may have printed the report by then. So a waiting request counts as if it had left.
+ */
+#ifndef GATE_REPORT_OPEN_WRITES_H
+#define GATE_REPORT_OPEN_WRITES_H
+
+#include "gate/flow/request.h"
+#include "gate/interception.h"
+
+/* Whether the step that is about to start waits for the request's write. */
+bool open_write_is_awaited(const struct request *request);
+
+/* Before each step, and with `has_result` at its end. True: that count is final. */
+bool open_write_count(struct request *request, bool has_result, struct run_counters *counters);
+
+/* Before a wait, and with the request's result: lists its write, if that needs attention. */
+void open_write_report(const struct request *request, const struct report_place *place,
+		       struct run_report *report);
+
+/* Updates a listed write from a STORE_FIND that succeeded. */
+void open_write_review(const struct store_command *find, struct run_report *report);
+
+#endif
