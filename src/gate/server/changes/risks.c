@@ -135,6 +135,28 @@ bool load_add_risk(struct load *load, const struct store_operation *write, enum 
 	return ++load->risk_count < RISKS_COUNTED;
 }
 
+/* Keys per content are short-lived, and a busy action always has some, so they refuse no edit. */
+static void warn_of_content_keys(struct load *load, const struct key_definition *old)
+{
+	struct settings *settings = load->settings;
+	struct settings_warning *warning = arena_alloc(&settings->mem, sizeof(*warning));
+	const struct settings_error message = {
+		.source = "configuration",
+		.what = arena_printf(&settings->mem,
+				     "this file frees live business keys of %.*s, which was unique "
+				     "per content, so a retry of those writes is sent again",
+				     STR_ARG(old->name))
+				.at,
+		.mend = "if a client may still retry one, restore the earlier file until it has "
+			"its result",
+	};
+
+	if (!warning || !message.what)
+		return;
+	*warning = (struct settings_warning){message, settings->warnings};
+	settings->warnings = warning;
+}
+
 static bool check_key(void *context, const struct live_key *key, struct arena *mem)
 {
 	struct comparison *it = context;
@@ -161,7 +183,12 @@ static bool check_key(void *context, const struct live_key *key, struct arena *m
 		risk = RISK_NONE;
 	}
 	it->risks |= risk;
-	return !(risk & ~it->accepted) || load_add_risk(it->load, key->write, risk, detail);
+	if (!(risk & ~it->accepted))
+		return true;
+	if (!it->old.unique.is_per_content)
+		return load_add_risk(it->load, key->write, risk, detail);
+	warn_of_content_keys(it->load, &it->old);
+	return false;
 }
 
 static void compare(struct comparison *it)
