@@ -124,17 +124,42 @@ function parseRun(text) {
     flags,
     pid: Number(pid),
     pipe,
-    hosts: new Set(hosts.split(',')),
-    suffixes: hosts.split(',').filter((each) => each.startsWith('*.')).map((each) => each.slice(1)),
-    ca,
-    trustedBy: new WeakSet(), // secure contexts
+    ...parseLists(hosts, ca),
+    updates: text.includes(' updates=1') && `${pipe}.updates`,
     knowsClients: text.includes(' client=1'),
     url: `http://counterfoil:${secret}@${LOOPBACK}:${port}`,
   };
 }
 
-function certificateOf(run) {
-  return `-----BEGIN CERTIFICATE-----\n${run.ca.replace(/.{1,64}/g, '$&\n')}-----END CERTIFICATE-----\n`;
+function parseLists(hosts, ca) {
+  return {
+    hosts: new Set(hosts.split(',')),
+    suffixes: hosts.split(',').filter((each) => each.startsWith('*.')).map((each) => each.slice(1)),
+    authorities: ca.split(','),
+    trustedBy: new WeakSet(), // secure contexts
+  };
+}
+
+function readUpdates(run) {
+  const text = run.updates && quietly(() => fs.existsSync(run.updates) && fs.readFileSync(run.updates, 'latin1'));
+  if (text && text !== run.lastUpdate) quietly(() => Object.assign(run, parseLists(...text.split(' ')), { lastUpdate: text }));
+}
+
+function pemOf(certificates) {
+  const wrap = (base64) => base64.replace(/.{1,64}/g, '$&\n');
+  return certificates.map((each) => `-----BEGIN CERTIFICATE-----\n${wrap(each)}-----END CERTIFICATE-----\n`);
+}
+
+// The user may have added a gateway's next CA. That file often has the public roots too, which are slow to parse.
+function privateRoots(tls) {
+  const split = (pem) => pem.replace(/\s/g, '').split('-----BEGINCERTIFICATE-----').slice(1).map((each) => each.split('-')[0]);
+  const known = new Set(split((tls.rootCertificates || []).join('')));
+  return split(fs.readFileSync(inherited.NODE_EXTRA_CA_CERTS, 'latin1')).filter((each) => !known.has(each));
+}
+
+function rootsFor(tls, run) {
+  if (!run.extraRoots) run.extraRoots = (run.updates && quietly(() => privateRoots(tls))) || [];
+  return pemOf([...new Set([...run.authorities, ...run.extraRoots])]);
 }
 
 function authorizationOf(run) {
@@ -189,6 +214,7 @@ function listenerAt(host, port) {
 function runNaming(name, port, isHttp, among = runs) {
   const exact = `${name}:${port}`;
   const names = (run) => run.hosts.has(exact) || (isHttp && run.hosts.has(`${name}:0`)) || run.suffixes.some((each) => exact.endsWith(each));
+  among.forEach(readUpdates);
   return among.find((run) => names(run) && isLive(run));
 }
 
@@ -554,7 +580,7 @@ function withTrust(tls, options) {
 
   const roots = hasOwnRoots(tls, options) ? OWN_ROOTS : 0;
   const mayBeRelayed = roots || options.cert || socket || route.addresses || ownLookup(options);
-  if (!mayBeRelayed) return { ...options, ca: certificateOf(route.run), [ROUTE]: route };
+  if (!mayBeRelayed) return { ...options, ca: rootsFor(tls, route.run), [ROUTE]: route };
 
   const secureContext = options.secureContext || tls.createSecureContext(options);
   const settings = roots | (secureContext.context.getCertificate() ? OWN_CERTIFICATE : 0);
@@ -583,7 +609,7 @@ function addTrust(secureContext, run) {
 
   if (run.trustedBy.has(context)) return;
   run.trustedBy.add(context);
-  context.addCACert(certificateOf(run));
+  context.addCACert(pemOf(run.authorities).join(''));
   if (usesDefaultRoots.has(secureContext) && !hasOwnDefaultRoots && inherited.NODE_EXTRA_CA_CERTS) {
     quietly(() => context.addCACert(fs.readFileSync(inherited.NODE_EXTRA_CA_CERTS)));
   }
@@ -738,7 +764,7 @@ function addHooks(env, words) {
   if (!('COUNTERFOIL_HOOK' in env)) env.COUNTERFOIL_HOOK = description;
   prepend('PYTHONPATH', PYTHON_HOOK, ':');
   // Under its permission model, Node.js does not start unless it may read this file. A shell's command cannot be told.
-  if (PERMISSION.test(env.NODE_OPTIONS)) prepend('NODE_OPTIONS', `${ALLOW} ${REQUIRE}`, ' ');
+  if (PERMISSION.test(env.NODE_OPTIONS)) prepend('NODE_OPTIONS', [...permissions(), REQUIRE].join(' '), ' ');
   else if (!needsPermission(words)) prepend('NODE_OPTIONS', REQUIRE, ' ');
   return env;
 }
@@ -786,6 +812,10 @@ function addNoProxy(env) {
   }
 }
 
+function permissions() {
+  return [ALLOW, ...runs.filter((run) => run.updates).map((run) => `--allow-fs-read=${run.updates}`)];
+}
+
 function needsPermission(words) {
   const line = words.join(' ');
   return /\bnode(js)?\b/.test(line) && PERMISSION.test(line) && !line.includes(ALLOW);
@@ -795,7 +825,7 @@ function needsPermission(words) {
 function allowHook(file, args) {
   const at = /(^|\/)node(js)?$/.test(file) ? args.findIndex((word) => /^--(experimental-)?permission$/.test(word)) : -1;
   const isOption = at >= 0 && args.slice(0, at).every((word) => String(word).startsWith('-'));
-  return isOption && !args.includes(ALLOW) ? [...args.slice(0, at + 1), ALLOW, ...args.slice(at + 1)] : args;
+  return isOption && !args.includes(ALLOW) ? [...args.slice(0, at + 1), ...permissions(), ...args.slice(at + 1)] : args;
 }
 
 function childPairs(pairs, words) {

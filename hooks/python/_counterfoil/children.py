@@ -37,7 +37,8 @@ def add_hooks(env: dict[str, str], command: Any) -> None:
     words = ' '.join(map(os.fsdecode, command)).replace("'", '').replace('"', '').split()
     # Node.js does not start unless it can read the hook, which its permission model may forbid.
     if PERMISSION.intersection(options.split()):
-        require = '--allow-fs-read=%s %s' % (NODE_HOOK, require)
+        paths = [NODE_HOOK] + [run.updates for run in runs if run.updates]
+        require = ''.join('--allow-fs-read=%s ' % path for path in paths) + require
     elif PERMISSION.intersection(words) and not any(
             '--allow-fs-read=' + path in words for path in ('*', '/', NODE_HOOK)):
         return

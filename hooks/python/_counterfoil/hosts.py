@@ -13,17 +13,18 @@ LOOPBACK = '127.0.0.1'
 # Protocols that start with TLS and are not HTTP: mail, LDAP, DNS, FTP, AMQP, Redis, syslog, IRC, MQTT, Kafka, MongoDB.
 OTHER_TLS_PORTS = (465, 993, 995, 636, 853, 990, 5671, 6379, 6380, 6514, 6697, 8883, 9093, 27017)
 CONTACTS_MAX = 256
+UPDATES_BYTES_MAX = 512 * 1024
 runs: list[Run] = []
 contacts: set[str] = set()
 
 
 class Run:
     def __init__(self, entry: str) -> None:
-        port, self.secret, pid, self.pipe, hosts, self.ca = entry.split(' ')[:6]
+        port, self.secret, pid, self.pipe, hosts, ca = entry.split(' ')[:6]
         self.port, self.pid = int(port), int(pid)
-        self.hosts = {(each.rpartition(':')[0], int(each.rpartition(':')[2])) for each in hosts.split(',') if each}
-        self.names = {name for name, _ in self.hosts}
-        self.suffixes = [(name[1:], number) for name, number in self.hosts if name.startswith('*.')]
+        self.set_lists(hosts, ca)
+        self.updates = self.pipe + '.updates' if ' updates=1' in entry else ''
+        self.last_update = b''
         self.url = 'http://counterfoil:%s@%s:%s' % (self.secret, LOOPBACK, port)
         self.knows_clients = ' client=1' in entry
         self.flags = ''  # in a wrapped MCP server, its file
@@ -33,6 +34,22 @@ class Run:
             self.flags = '%s/mcp-flags-%s' % (data, server)
             if not posix.access(self.flags, os.W_OK):  # it could not report its other traffic
                 self.secret, self.flags = secret, ''
+
+    def set_lists(self, hosts: str, ca: str) -> None:
+        self.hosts = {(each.rpartition(':')[0], int(each.rpartition(':')[2])) for each in hosts.split(',') if each}
+        self.names = {name for name, _ in self.hosts}
+        self.suffixes = [(name[1:], number) for name, number in self.hosts if name.startswith('*.')]
+        self.authorities = ca.split(',') if ca else []
+
+    def read_updates(self) -> None:
+        file = posix.open(self.updates, os.O_RDONLY)
+        try:
+            text = posix.read(file, UPDATES_BYTES_MAX)
+        finally:
+            posix.close(file)
+        if text != self.last_update:
+            self.set_lists(*text.decode().split(' ')[:2])
+            self.last_update = text
 
     def lists(self, name: str, port: int) -> bool:
         return (name, port) in self.hosts or any(name.endswith(suffix) and port == own for suffix, own in self.suffixes)
@@ -78,13 +95,23 @@ def is_address(name: str) -> bool:
     return ':' in name or name.replace('.', '').isdigit()
 
 
+def current_runs() -> list[Run]:
+    for run in runs:
+        try:
+            if run.updates:
+                run.read_updates()
+        except (OSError, TypeError, ValueError):
+            pass
+    return runs
+
+
 def is_named(name: str) -> bool:
-    return any(name in run.names or any(name.endswith(suffix) for suffix, _ in run.suffixes) for run in runs)
+    return any(name in run.names or any(name.endswith(suffix) for suffix, _ in run.suffixes) for run in current_runs())
 
 
 def find_run(name: str, port: int, is_http: bool = False) -> Run | None:
     may_be_http = is_http or port not in OTHER_TLS_PORTS
-    for run in runs:
+    for run in current_runs():
         if (run.lists(name, port) or may_be_http and (name, 0) in run.hosts) and run.is_live():
             return run
     return None

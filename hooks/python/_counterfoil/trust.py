@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 def authorities(hostname: Any) -> list[bytes]:
     """The CAs, in DER, that may have signed for this host. Some clients give no name for an IP address."""
     import binascii
-    return [binascii.a2b_base64(run.ca) for run in runs
-            if run.ca and (not hostname or name_of(hostname) in run.names) and run.is_live()]
+    return [binascii.a2b_base64(ca) for run in runs for ca in run.authorities
+            if (not hostname or name_of(hostname) in run.names) and run.is_live()]
 
 
 def mark(context: Any, setting: int) -> None:

@@ -13,6 +13,7 @@
 #include "config/version.h"
 #include "proxy/process/certificate.h"
 #include "proxy/process/enclosing.h"
+#include "proxy/process/refresh.h"
 #include "proxy/process/roots.h"
 
 #include <errno.h>
@@ -237,6 +238,8 @@ int supervision_start(struct supervision *run)
 		error = live_report_start(&run->live, &run->link, run->shown_data);
 	if (!error)
 		error = proxy_listener_start(&run->listener);
+	if (!error && run->listener.remote)
+		error = proxy_start_thread(refresh_watch, &run->monitor);
 	return error ? cannot("start the proxy", error) : EXIT_DONE;
 }
 

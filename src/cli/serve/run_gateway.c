@@ -80,7 +80,7 @@ static int fetch_setup(struct remote *remote, struct run_shared *shared)
 
 	buf_init(&body, REMOTE_BODY_MAX);
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK &&
-	    remote_call(remote, "GET", "/.counterfoil/run", &body, why))
+	    remote_call(remote, "GET", REMOTE_SETUP, &body, why))
 		wrong = remote_read_setup(buf_str(&body), remote, shared);
 	buf_fini(&body);
 	if (wrong)

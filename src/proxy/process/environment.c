@@ -266,7 +266,11 @@ static bool is_permission_flag(struct str word)
 /* Under its permission model, Node.js does not start unless it may read the hook. */
 static struct str allow_hook(struct environment *environment)
 {
-	return arena_printf(&environment->mem, "--allow-fs-read=%s", environment->hooks.node);
+	const struct hooks *hooks = &environment->hooks;
+
+	return arena_printf(&environment->mem, "--allow-fs-read=%s%s%s", hooks->node,
+			    hooks->has_updates ? " --allow-fs-read=" : "",
+			    hooks->has_updates ? hooks->updates : "");
 }
 
 static bool put_node_options(struct environment *environment)
@@ -287,7 +291,7 @@ static bool put_node_options(struct environment *environment)
 char *const *environment_adapt_command(struct environment *environment, char *const *command)
 {
 	const char *slash = strrchr(command[0], '/'), *name = slash ? slash + 1 : command[0];
-	size_t flag = 1, count = 0;
+	size_t flag = 1, count = 0, added = 0;
 	struct str allow;
 	char **longer;
 
@@ -300,13 +304,14 @@ char *const *environment_adapt_command(struct environment *environment, char *co
 		return command;
 	while (command[count])
 		count++;
-	longer = arena_alloc(&environment->mem, (count + 2) * sizeof(char *));
+	longer = arena_alloc(&environment->mem, (count + 3) * sizeof(char *));
 	allow = allow_hook(environment);
 	if (!longer || !allow.at)
 		return command;
 	memcpy(longer, command, flag * sizeof(char *));
-	longer[flag] = (char *)(uintptr_t)allow.at;
-	memcpy(longer + flag + 1, command + flag, (count - flag + 1) * sizeof(char *));
+	for (char *words = (char *)(uintptr_t)allow.at; words; added++)
+		longer[flag + added] = strsep(&words, " ");
+	memcpy(longer + flag + added, command + flag, (count - flag + 1) * sizeof(char *));
 	return longer;
 }
 
@@ -351,6 +356,9 @@ static bool put_hooks(struct environment *environment, const struct proxy_listen
 	buf_init(&entry, ENVIRONMENT_MEMORY);
 	hooks_describe(hooks, listener->link->shared, listener->secret, ca_pem, &entry);
 	describe_for_wrappers(listener, &entry);
+	hooks->has_updates = listener->remote != NULL;
+	if (hooks->has_updates)
+		buf_append_str(&entry, STR(" updates=1"));
 	/* By this field, `counterfoil mcp` of any release knows that each run has a new value. */
 	buf_printf(&entry, " proxy=%s", listener->url);
 	buf_append_byte(&entry, '\0');
@@ -474,6 +482,27 @@ void environment_restore(struct environment *environment)
 		return;
 	run_files_restore(&environment->files);
 	git_roots_restore(&environment->git);
+}
+
+void environment_add_ca(struct environment *environment, struct str ca_pem)
+{
+	run_files_append(&environment->files, STR(".pem"), ca_pem);
+	git_roots_renew(&environment->git);
+}
+
+bool environment_exempts(const struct environment *environment, const struct host *host)
+{
+	for (size_t i = 0; i < environment->count; i++) {
+		struct str variable = str_from(environment->variables[i]), entry;
+		struct str list = str_after(variable, STR("="));
+
+		while (str_starts_with_nocase(variable, STR("NO_PROXY=")) &&
+		       no_proxy_next(&list, &entry)) {
+			if (no_proxy_may_match(entry, host))
+				return true;
+		}
+	}
+	return false;
 }
 
 void environment_fini(struct environment *environment)

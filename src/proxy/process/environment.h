@@ -31,6 +31,12 @@ void environment_leave_ended_runs(void);
 bool environment_is_intact(const struct environment *environment);
 void environment_restore(struct environment *environment);
 
+/* Adds it to every CA file. */
+void environment_add_ca(struct environment *environment, struct str ca_pem);
+
+/* Whether the command's NO_PROXY may take a client past the listener for this host. */
+bool environment_exempts(const struct environment *environment, const struct host *host);
+
 /* Whether a proxy or CA variable with this value was set by a run. */
 bool environment_is_runs_value(const char *value);
 

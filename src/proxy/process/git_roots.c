@@ -54,12 +54,18 @@ bool git_roots_open(struct git_roots *roots, const char *path, int usual)
 	return create(roots);
 }
 
-void git_roots_restore(struct git_roots *roots)
+void git_roots_renew(struct git_roots *roots)
 {
 	int old = roots->fd;
 
-	if (roots->path && access(roots->path, F_OK) != 0 && create(roots))
+	if (roots->path && create(roots))
 		close(old);
+}
+
+void git_roots_restore(struct git_roots *roots)
+{
+	if (roots->path && access(roots->path, F_OK) != 0)
+		git_roots_renew(roots);
 }
 
 /* The process may be in a sandbox, so none of its variables may make Git load or write a file. */

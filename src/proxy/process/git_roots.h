@@ -22,6 +22,9 @@ bool git_roots_open(struct git_roots *roots, const char *path, int usual);
 /* Completes the file if a process waits for it. May block for a few seconds. */
 void git_roots_serve(struct git_roots *roots);
 
+/* Creates the file again, after the usual roots have changed. */
+void git_roots_renew(struct git_roots *roots);
+
 /* Creates the file again if it was deleted. */
 void git_roots_restore(struct git_roots *roots);
 

@@ -21,6 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define UPDATES		 ".updates"
 #define PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-"
 
 enum { CONTACTS_BYTES_MAX = 64 * 1024, FIELD_PIPE = 3 };
@@ -154,6 +155,8 @@ static bool begin_run(struct hooks *hooks, const char *run_id)
 	snprintf(hooks->node_roots, sizeof(hooks->node_roots), "%s/" HOOKS_RUN_PREFIX "%.40s.pem",
 		 hooks->directory, run_id);
 	snprintf(hooks->pipe, sizeof(hooks->pipe), "%s/%.40s", hooks->directory, run_id);
+	snprintf(hooks->updates, sizeof(hooks->updates), "%s/%.40s" UPDATES, hooks->directory,
+		 run_id);
 	return open_pipe(hooks);
 }
 
@@ -217,13 +220,10 @@ bool hooks_install(struct hooks *hooks, const char *run_id)
 	return false;
 }
 
-void hooks_describe(const struct hooks *hooks, const struct run_shared *shared, const char *secret,
-		    struct str ca_pem, struct buf *out)
+static void write_hosts_and_ca(const struct run_shared *shared, struct str ca_pem, struct buf *out)
 {
 	struct str line;
 
-	buf_printf(out, "%u %s %d %s ", (unsigned)shared->port, secret, (int)hooks->pid,
-		   hooks->pipe);
 	for (size_t i = 0; i < shared->target_count; i++)
 		buf_printf(out, "%s%s:%u", i ? "," : "", shared->targets[i].host.name,
 			   (unsigned)shared->targets[i].host.port);
@@ -231,7 +231,32 @@ void hooks_describe(const struct hooks *hooks, const struct run_shared *shared, 
 	while (ca_pem.len && str_split(&ca_pem, '\n', &line)) {
 		if (!str_starts_with(line, STR("-")))
 			buf_append_str(out, line);
+		else if (str_starts_with(ca_pem, STR("-----BEGIN")))
+			buf_append_byte(out, ',');
 	}
+}
+
+void hooks_describe(const struct hooks *hooks, const struct run_shared *shared, const char *secret,
+		    struct str ca_pem, struct buf *out)
+{
+	buf_printf(out, "%u %s %d %s ", (unsigned)shared->port, secret, (int)hooks->pid,
+		   hooks->pipe);
+	write_hosts_and_ca(shared, ca_pem, out);
+}
+
+bool hooks_update(const struct hooks *hooks, const struct run_shared *shared, struct str ca_pem)
+{
+	struct buf text;
+	bool is_done;
+
+	if (hooks->fd < 0)
+		return true;
+	buf_init(&text, ROOTS_MAX);
+	write_hosts_and_ca(shared, ca_pem, &text);
+	is_done = !text.is_spoiled && make_own_directory(hooks->directory) &&
+		  write_hook(hooks->updates, buf_str(&text));
+	buf_fini(&text);
+	return is_done;
 }
 
 /* Any local user can write to the pipe, so a line counts only with the secret. */
@@ -272,6 +297,7 @@ void hooks_close_pipe(struct hooks *hooks)
 	close(hooks->fd);
 	hooks->fd = -1;
 	unlink(hooks->pipe);
+	unlink(hooks->updates);
 }
 
 /* A sandbox may hide a live run's pipe. It then also hides `node_roots`, which outlasts the run. */
@@ -313,11 +339,13 @@ bool hooks_have_ended(void)
 
 static void sweep_run(int directory, const char *name)
 {
-	char node_roots[NAME_MAX + sizeof(".pem")];
+	char node_roots[NAME_MAX + sizeof(".pem")], updates[NAME_MAX + sizeof(UPDATES)];
 
 	if (!run_files_sweep(directory, name))
 		return;
 	snprintf(node_roots, sizeof(node_roots), "%s.pem", name);
+	snprintf(updates, sizeof(updates), "%s" UPDATES, name + strlen(HOOKS_RUN_PREFIX));
+	unlinkat(directory, updates, 0);
 	unlinkat(directory, name + strlen(HOOKS_RUN_PREFIX), 0);
 	if (unlinkat(directory, node_roots, 0) == 0 &&
 	    symlinkat("/dev/null", directory, node_roots) != 0)

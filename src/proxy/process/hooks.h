@@ -16,6 +16,11 @@
  *   data=   the data directory, in hexadecimal
  *   rules=  a digest of what the run intercepts, and how
  *   client= 1 if the listener understands what "Clients" describes
+ *   updates= 1 if HOSTS and CA can change, as with --gateway
+ *
+ * Updates. Such a run keeps its current HOSTS and CA in the file PIPE.updates, which a hook reads
+ * for each new connection. There, CA is a list, separated by commas. Both lists only grow. While
+ * the file is missing, the last values apply.
  *
  * Wrapped servers. In an MCP server, SECRET ends in `.ID`. Before such a process sends bytes to
  * anything but the listeners of those runs, its hook sets a flag; see proxy/server_link.h.
@@ -68,8 +73,10 @@ struct hooks {
 	char python[HOOKS_PATH_SIZE];	      /* the directory of sitecustomize.py */
 	char node_roots[HOOKS_PATH_SIZE];     /* for the caller to write NODE_EXTRA_CA_CERTS to */
 	char pipe[HOOKS_PATH_SIZE];
-	int fd;	   /* reads the pipe; -1 unless the run is live */
-	pid_t pid; /* the caller sets it: the process that exits with the command */
+	char updates[HOOKS_PATH_SIZE];
+	bool has_updates; /* the caller sets it */
+	int fd;		  /* reads the pipe; -1 unless the run is live */
+	pid_t pid;	  /* the caller sets it: the process that exits with the command */
 };
 
 /* Writes the hooks unless they are there, and makes the run live. False: see errno. */
@@ -78,6 +85,9 @@ bool hooks_install(struct hooks *hooks, const char *run_id);
 /* Appends this run's entry of COUNTERFOIL_HOOK. */
 void hooks_describe(const struct hooks *hooks, const struct run_shared *shared, const char *secret,
 		    struct str ca_pem, struct buf *out);
+
+/* Writes the file of updates, unless it is current or the run is not live. False: see errno. */
+bool hooks_update(const struct hooks *hooks, const struct run_shared *shared, struct str ca_pem);
 
 /* Takes the contacts and the direct connections that the hooks have reported so far. */
 void hooks_read_pipe(const struct hooks *hooks, struct proxy_listener *listener);

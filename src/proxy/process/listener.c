@@ -282,7 +282,7 @@ static void relay_remote(struct client *client, const struct run_target *target)
 	struct run_shared *shared = listener->link->shared;
 	const struct proxy_request *request = &client->request;
 	struct remote *remote = listener->remote;
-	bool is_intercepted = target < shared->targets + remote->intercepted_count;
+	bool is_intercepted = remote->is_intercepted[target - shared->targets];
 	const struct relay_notice notice = {.flags_fd = -1,
 					    .is_to_gateway = true,
 					    .used_count =

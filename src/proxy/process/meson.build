@@ -37,6 +37,7 @@ sources += files(
   'monitor.c',
   'procfs.c',
   'program.c',
+  'refresh.c',
   'relay.c',
   'remote.c',
   'request.c',

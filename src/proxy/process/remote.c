@@ -86,7 +86,7 @@ const char *remote_lines(struct remote *remote, char out[REMOTE_LINES_SIZE])
 
 const struct run_target *remote_find_wildcard(const struct remote *remote, const struct host *host)
 {
-	for (size_t i = remote->intercepted_count; i < remote->run->target_count; i++) {
+	for (size_t i = 0; i < remote->run->target_count; i++) {
 		if (tunnel_entry_covers(&remote->run->targets[i].host, host))
 			return &remote->run->targets[i];
 	}
@@ -224,7 +224,7 @@ static CURL *open_with(struct remote *remote, const char *method, const char *ta
 		curl_easy_cleanup(server);
 		/* Before the first response, the URL is more likely to be wrong. */
 		if ((status && status != 503) || now_ms() >= until_ms ||
-		    (!server && !remote->ca.len))
+		    (!server && !remote->has_answered))
 			return NULL;
 	}
 }
@@ -238,6 +238,16 @@ bool remote_call(struct remote *remote, const char *method, const char *target,
 		return false;
 	curl_easy_cleanup(server);
 	return true;
+}
+
+int remote_poll(struct remote *remote, struct buf *out_body)
+{
+	char unused[REMOTE_WHY_SIZE];
+	CURL *server = connect_to(remote, unused);
+	int status = server ? ask(remote, server, "GET", REMOTE_SETUP, out_body, unused) : 0;
+
+	curl_easy_cleanup(server);
+	return status;
 }
 
 CURL *remote_open(struct remote *remote, const struct proxy_request *request,
@@ -254,21 +264,30 @@ CURL *remote_open(struct remote *remote, const struct proxy_request *request,
 	return server;
 }
 
-static const char *read_hosts(const struct json_value *list, struct run_shared *run)
+/* Unless `marks` is NULL, it is set for each listed target. A target is filled before it counts. */
+static const char *read_hosts(const struct json_value *list, struct run_shared *run,
+			      atomic_bool *marks)
 {
 	if (!list || list->type != JSON_ARRAY)
 		return NOT_A_LISTENER;
 	for (size_t i = 0; i < list->array.count; i++) {
+		const struct run_target *known;
 		struct host host;
+		size_t index;
 
 		if (!tunnel_entry_read(json_str_at(list->array.items[i], STR("")), &host))
 			return NOT_A_LISTENER;
-		if (run_target_find(run->targets, run->target_count, &host))
-			continue;
-		if (run->target_count == RUN_TARGETS_MAX)
+		known = run_target_find(run->targets, run->target_count, &host);
+		index = known ? (size_t)(known - run->targets) : run->target_count;
+		if (index == RUN_TARGETS_MAX)
 			return "it has more than 256 pairs of host and port; its operator can list "
 			       "fewer, or give each host its port";
-		run->targets[run->target_count++].host = host;
+		if (marks)
+			marks[index] = true;
+		if (known)
+			continue;
+		run->targets[index].host = host;
+		run->target_count++;
 	}
 	return NULL;
 }
@@ -278,8 +297,14 @@ static bool read_ca(struct str pem, struct buf *out)
 {
 	BIO *input = pem.len ? BIO_new_mem_buf(pem.at, (int)pem.len) : NULL;
 	X509 *certificate = input ? PEM_read_bio_X509(input, NULL, NULL, (char[]){""}) : NULL;
-	bool is_read = certificate && x509_write_certificate(certificate, out);
+	struct buf text;
+	bool is_read;
 
+	buf_init(&text, REMOTE_BODY_MAX);
+	is_read = certificate && x509_write_certificate(certificate, &text) &&
+		  (str_contains(buf_str(out), buf_str(&text)) ||
+		   buf_append_str(out, buf_str(&text)) == 0);
+	buf_fini(&text);
 	X509_free(certificate);
 	BIO_free(input);
 	return is_read;
@@ -293,19 +318,21 @@ const char *remote_read_setup(struct str body, struct remote *remote, struct run
 	struct arena mem;
 
 	arena_init(&mem, SETUP_MEMORY);
-	buf_init(&remote->ca, REMOTE_BODY_MAX);
+	if (!remote->has_answered)
+		buf_init(&remote->ca, REMOTE_BODY_MAX);
 	if (json_read(body, &json_limits_default, &mem, &setup, &unused) == 0)
-		wrong = read_hosts(json_member(setup, STR("hosts")), run);
-	remote->intercepted_count = run->target_count;
+		wrong = read_hosts(json_member(setup, STR("hosts")), run, remote->is_intercepted);
 	if (!wrong)
-		wrong = read_hosts(json_member(setup, STR("tunnel")), run);
+		wrong = read_hosts(json_member(setup, STR("tunnel")), run, NULL);
 	if (!wrong && json_member(setup, STR("tunnel_wildcards")))
-		wrong = read_hosts(json_member(setup, STR("tunnel_wildcards")), run);
-	if (!wrong && !read_ca(json_member_str(setup, "ca"), &remote->ca))
+		wrong = read_hosts(json_member(setup, STR("tunnel_wildcards")), run, NULL);
+	if (!read_ca(json_member_str(setup, "ca"), &remote->ca))
 		wrong = NOT_A_LISTENER;
 	if (!wrong && !task_id_fault(json_member_str(setup, "task")))
 		snprintf(remote->task, sizeof(remote->task), "%.*s",
 			 STR_ARG(json_member_str(setup, "task")));
+	if (!wrong && !remote->has_answered)
+		remote->has_answered = true;
 	arena_fini(&mem);
 	return wrong;
 }

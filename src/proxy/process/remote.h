@@ -14,6 +14,8 @@
 /* The command gets the gateway's URL in it. */
 #define REMOTE_VARIABLE "COUNTERFOIL_RUN_GATEWAY"
 
+#define REMOTE_SETUP "/.counterfoil/run"
+
 enum { REMOTE_BODY_MAX = 256 * 1024, REMOTE_WHY_SIZE = 1024 };
 enum { REMOTE_KEY_SIZE = JWT_BYTES_MAX + 3, REMOTE_LINES_SIZE = 2 * JWT_BYTES_MAX };
 
@@ -27,9 +29,10 @@ struct remote {
 	char key[REMOTE_KEY_SIZE]; /* an API key or a JWT: the last one that was read */
 
 	/* from the gateway */
-	struct buf ca;
+	struct buf ca; /* each CA that it has had during the run, in PEM, oldest first */
 	char task[TASK_ID_MAX + 1];
-	size_t intercepted_count; /* of the run's first targets; it only tunnels the others */
+	atomic_bool is_intercepted[RUN_TARGETS_MAX]; /* by target; it only tunnels the others */
+	bool has_answered;			     /* set before any thread starts */
 
 	atomic_uint used_count;	  /* intercepted connections that carried any bytes */
 	atomic_uint failed_count; /* connections that could not be opened */
@@ -52,7 +55,13 @@ const struct run_target *remote_find_wildcard(const struct remote *remote, const
 bool remote_call(struct remote *remote, const char *method, const char *target,
 		 struct buf *out_body, char why[REMOTE_WHY_SIZE]);
 
-/* Reads the body of GET /.counterfoil/run into both. Returns NULL, or what is wrong. No I/O. */
+/* Requests REMOTE_SETUP once. Returns the status, or 0 without a response. */
+int remote_poll(struct remote *remote, struct buf *out_body);
+
+/*
+ * Reads the body of REMOTE_SETUP into both. A later call only adds hosts and CAs, so other threads
+ * may use the targets meanwhile. Returns NULL, or what is wrong. No I/O.
+ */
 const char *remote_read_setup(struct str body, struct remote *remote, struct run_shared *run);
 
 /*

@@ -8,6 +8,7 @@
 #include "proxy/process/run_files.h"
 
 #include "proxy/process/hooks.h"
+#include "proxy/process/roots.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -84,6 +85,19 @@ static void restore_file(const struct run_file *file)
 	    fchmod(fd, status.st_mode & ~(mode_t)S_IFMT) != 0 || rename(draft, file->path) != 0)
 		unlink(draft);
 	close(fd);
+}
+
+void run_files_append(const struct run_files *files, struct str suffix, struct str text)
+{
+	for (size_t i = 0; i < files->count; i++) {
+		const struct run_file *file = &files->files[i];
+
+		if (!str_ends_with(str_from(file->path), suffix))
+			continue;
+		restore_file(file); /* clients get a copy while the original changes */
+		if (roots_write(file->fd, text))
+			restore_file(file);
+	}
 }
 
 void run_files_restore(struct run_files *files)

@@ -25,6 +25,9 @@ bool run_files_open(struct run_files *files, const char *parent, const char *run
 /* Creates a file, and keeps `path`. Returns a descriptor that stays with `files`, or -1. */
 int run_files_add(struct run_files *files, const char *path, mode_t mode);
 
+/* Appends to each file whose name ends in `suffix`. A client reads it either before or after. */
+void run_files_append(const struct run_files *files, struct str suffix, struct str text);
+
 bool run_files_are_intact(const struct run_files *files);
 
 /* The directory's parent must exist, and be this user's. */
