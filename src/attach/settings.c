@@ -110,7 +110,9 @@ static void add_notices(struct gate *gate, const struct attach_guest *guest,
 		realms_announce(gate, settings, reply->text, sizeof(reply->text));
 		former_accounts_warn(settings, &lines);
 		for (const struct settings_warning *it = settings->warnings; it; it = it->next) {
-			if (strcmp(it->message.mend, FORMER_URL_ADVICE) == 0)
+			if (strcmp(it->message.mend, FORMER_URL_ADVICE) == 0 ||
+			    strcmp(it->message.mend, URL_HOST_ADVICE) == 0 ||
+			    strcmp(it->message.mend, DROPPED_HOST_ADVICE) == 0)
 				buf_printf(&lines, "%s; %s\n", it->message.what, it->message.mend);
 		}
 	}

@@ -7,6 +7,7 @@
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "config/named.h"
+#include "config/project.h"
 
 #include <stdarg.h>
 
@@ -46,10 +47,26 @@ static bool authenticates_callers(const struct settings *settings)
 	return settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL;
 }
 
+static void warn_of_hosts(struct reading *reading, const struct settings_upstream *upstream,
+			  const struct node *hosts)
+{
+	const struct host own = host_of_url(&upstream->url);
+	char text[HOST_TEXT_SIZE];
+
+	if (hosts && own.port && settings_is_version_2(reading->settings) &&
+	    !settings_intercepts(reading->settings, &own))
+		reading_warn(reading, hosts->place, URL_HOST_ADVICE,
+			     "the hosts of upstream %s lack %s, the host of its url, so a run does "
+			     "not protect writes to that host",
+			     upstream->name.at,
+			     host_write(&own, upstream->url.is_tls ? 443 : 80, text));
+}
+
 static void warn_of_upstream(struct reading *reading, const struct settings_upstream *upstream)
 {
 	const struct node *map = node_at(node_at(reading->root, "upstreams"), upstream->name.at);
 
+	warn_of_hosts(reading, upstream, node_at(map, "hosts"));
 	if (upstream->credential.secret.len && !upstream->credential.allow_unauthenticated &&
 	    !authenticates_callers(reading->settings))
 		reading_warn(

@@ -1,5 +1,6 @@
 sources += files(
   'changes/changes.c',
+  'changes/dropped_hosts.c',
   'changes/freed.c',
   'changes/index.c',
   'changes/risks.c',

@@ -71,6 +71,9 @@ bool load_add_risk(struct load *load, const struct store_operation *write, enum 
 		   struct str detail);
 void load_check_definitions(struct load *load);
 
+/* dropped_hosts.c: adds to the warnings of version 2 settings. A failure loses only those. */
+void load_warn_of_dropped_hosts(struct load *load, const char *file);
+
 /* freed.c: for a version 1 file of `serve`. A failure loses only the warning. */
 void load_warn_of_freed_keys(struct load *load);
 
