@@ -106,6 +106,27 @@ static const char *project_directory(void)
 	return is_own && !is_absent(path, ".") ? path : NULL;
 }
 
+/* Unlike gate.json, the lock does not outlast a killed gateway. */
+static bool is_running(const char *data)
+{
+	return !is_absent(data, "gate.json") && !is_absent(data, "lock") && !store_rests(data);
+}
+
+/* Warns if the file has a store and LOCAL_DIRECTORY is another directory. True: use the file's. */
+static bool prefers_project(const char *project)
+{
+	char local[PATH_MAX], own[PATH_MAX];
+
+	if (!project || (is_absent(project, "lock") && local_has_no_store(project)) ||
+	    !realpath(LOCAL_DIRECTORY, local) || !realpath(project, own) || strcmp(local, own) == 0)
+		return false;
+	command_message("warning: ./" LOCAL_FILE
+			" has its store in %s, but %s exists too; name the one that you mean, or "
+			"move the unused one away",
+			own, local);
+	return is_running(project) && !is_running(LOCAL_DIRECTORY);
+}
+
 static const char *find_directory(bool skips_local, const char **out_config)
 {
 	const char *user = local_user_directory(), *project, *service, *config = NULL;
@@ -113,9 +134,9 @@ static const char *find_directory(bool skips_local, const char **out_config)
 	*out_config = NULL;
 	if (local_named_directory())
 		return local_named_directory();
-	if (!skips_local && !is_absent(LOCAL_DIRECTORY, "."))
-		return announce(LOCAL_DIRECTORY);
 	project = project_directory();
+	if (!prefers_project(project) && !skips_local && !is_absent(LOCAL_DIRECTORY, "."))
+		return announce(LOCAL_DIRECTORY);
 	if (project)
 		return announce(project);
 	if (user && is_absent(user, "."))

@@ -20,6 +20,8 @@ const char *local_user_directory(void);
  * LOCAL_DIRECTORY, a version 2 LOCAL_FILE's, the packaged service's and the per-user one,
  * which is then named on stderr. NULL if none is. *out_config is the packaged service's
  * configuration if it applies, or NULL.
+ *
+ * If the first two both exist, it warns, and takes the file's if only that has a running gateway.
  */
 const char *local_default_directory(const char **out_config);
 

@@ -201,6 +201,7 @@ const struct command command_status = {
 		"  1. ./counterfoil-data, or the `data` of a version 2 ./counterfoil.yaml\n"
 		"  2. the system service's, from /etc/counterfoil/gate.yaml\n"
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
+		"If both in 1 exist, commands warn, and take the file's if only its gateway runs.\n"
 		"If the service is stopped, 3 comes before 2. Some commands skip 1 if its serve\n"
 		"has stopped and 3 exists: console, op list, op runs, op explain and those that\n"
 		"take one operation's ID. With --json, no command skips it.\n\n"
