@@ -10,6 +10,7 @@
 #include "base/text_file.h"
 #include "config/settings/table.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -44,13 +45,40 @@ const char *credential_file_read(const struct settings_credential *credential,
 	return secret_value_fault(*out_value);
 }
 
+/* NAME=value, as in a .env file. Base64 has `=` only at its end. */
+static bool is_assignment(struct str value)
+{
+	size_t len = 0;
+
+	if (str_starts_with(value, STR("export ")))
+		return true;
+	while (len < value.len && (isalnum((unsigned char)value.at[len]) || value.at[len] == '_'))
+		len++;
+	return len && len + 1 < value.len && value.at[len] == '=' && value.at[len + 1] != '=';
+}
+
+/* How the value seems to be more than the secret; or NULL. Another header may need either prefix.
+ */
+static const char *find_wrapping(const struct settings_credential *credential, struct str value)
+{
+	if (value.len > 1 && strchr("\"'", value.at[0]) && value.at[value.len - 1] == value.at[0])
+		return "is in quotes";
+	if (credential->as != SETTINGS_AS_BEARER && credential->as != SETTINGS_AS_BASIC)
+		return NULL;
+	if (is_assignment(value))
+		return "has the form NAME=value";
+	if (credential->as == SETTINGS_AS_BEARER && str_contains(value, STR(" ")))
+		return "has a word such as Bearer before the token";
+	return NULL;
+}
+
 int check_credential_file(struct reading *reading, struct settings_credential *credential,
 			  const struct node *map)
 {
 	struct arena *mem = &reading->settings->mem;
 	char directory[PATH_MAX], room[CREDENTIAL_FILE_MAX];
-	struct str path = credential->file, unused;
-	const char *why;
+	struct str path = credential->file, value = STR("");
+	const char *why, *wrapping;
 
 	if (!path.len)
 		return 0;
@@ -60,8 +88,14 @@ int check_credential_file(struct reading *reading, struct settings_credential *c
 		arena_printf(mem, CREDENTIAL_FILE_PREFIX "%" PRIx64, (uint64_t)hash_to_int(path));
 	if (!path.at || !credential->secret.at)
 		return fail(FAIL_MEMORY);
-	why = reading->may_look ? credential_file_read(credential, room, &unused) : NULL;
+	why = reading->may_look ? credential_file_read(credential, room, &value) : NULL;
+	wrapping = why ? NULL : find_wrapping(credential, value);
 	explicit_bzero(room, sizeof(room));
+	if (wrapping)
+		reading_warn(reading, node_at(map, "credential.file")->place,
+			     "put only the secret itself there",
+			     "credential.file is %s, whose text %s, and is sent as it is", path.at,
+			     wrapping);
 	if (why)
 		reading_warn(
 			reading, node_at(map, "credential.file")->place,
