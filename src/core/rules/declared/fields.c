@@ -296,18 +296,69 @@ static void walk_value(struct walk *walk, const struct json_value *value, size_t
 	}
 }
 
+/* A GraphQL document may use one large variable, or many small ones, thousands of times. */
+struct variable {
+	struct str name;
+	const struct json_value *value; /* NULL once it has its digest */
+	uint64_t digest;
+};
+
+struct variables {
+	const struct json_value *object;
+	struct variable *sorted; /* from the first use on */
+};
+
+static int compare_variables(const void *a, const void *b)
+{
+	return str_compare(((const struct variable *)a)->name, ((const struct variable *)b)->name);
+}
+
+static struct variable *find_variable(struct walk *walk, struct variables *all, struct str name)
+{
+	size_t count =
+		all->object && all->object->type == JSON_OBJECT ? all->object->object.count : 0;
+
+	if (count && !all->sorted) {
+		const struct json_member *members = all->object->object.members;
+
+		all->sorted = arena_alloc(&walk->mem, count * sizeof(*all->sorted));
+		walk->has_failed |= !all->sorted;
+		if (!all->sorted)
+			return NULL;
+		for (size_t i = 0; i < count; i++)
+			all->sorted[i] = (struct variable){members[i].name, members[i].value};
+		qsort(all->sorted, count, sizeof(*all->sorted), compare_variables);
+	}
+	return count ? bsearch(&(struct variable){name}, all->sorted, count, sizeof(*all->sorted),
+			       compare_variables)
+		     : NULL;
+}
+
+/* Equals field_digest() of the value's canonical form. */
+static uint64_t digest_variable(struct walk *walk, uint64_t before, struct variable *variable)
+{
+	if (variable->value) {
+		buf_clear(&walk->text);
+		walk->has_failed |= json_canonical(variable->value, &walk->mem, &walk->text) != 0;
+		variable->digest = field_digest(walk->source, 0, buf_str(&walk->text));
+		variable->value = NULL;
+	}
+	return before ? combine(walk->source, before, variable->digest) : variable->digest;
+}
+
 /* The selection shapes the response. The mutation's own arguments are fields already. */
 static void walk_selection(struct walk *walk, const struct payload *payload)
 {
-	const struct json_value *variables = json_member(payload->json, STR("variables"));
+	struct variables variables = {json_member(payload->json, STR("variables"))};
 	struct str previous = STR("");
 	struct graphql_lexer lexer;
 	uint64_t digest = 0;
 
 	graphql_lexer_init(&lexer, json_member_str(payload->json, "query"));
 	while (lexer.token > GRAPHQL_INVALID) {
-		const struct json_value *value =
-			str_equal(previous, STR("$")) ? json_member(variables, lexer.text) : NULL;
+		struct variable *variable = str_equal(previous, STR("$"))
+						    ? find_variable(walk, &variables, lexer.text)
+						    : NULL;
 		bool is_skipped = lexer.text.at == payload->graphql_lists[0] ||
 				  lexer.text.at == payload->graphql_lists[1];
 
@@ -316,10 +367,8 @@ static void walk_selection(struct walk *walk, const struct payload *payload)
 			walk->has_failed |= !graphql_skip(&lexer, GRAPHQL_STRINGS_ANYWHERE);
 			continue;
 		}
-		buf_clear(&walk->text);
-		walk->has_failed |= value && json_canonical(value, &walk->mem, &walk->text) != 0;
-		digest = field_digest(walk->source, digest,
-				      value ? buf_str(&walk->text) : lexer.text);
+		digest = variable ? digest_variable(walk, digest, variable)
+				  : field_digest(walk->source, digest, lexer.text);
 		graphql_lexer_next(&lexer);
 	}
 	emit(walk, STR("/query"), field_digest(walk->source, digest, lexer.rest), 0);
