@@ -21,6 +21,7 @@
 #include "gate/caller/names.h"
 #include "gate/caller/principal.h"
 #include "gate/credential/credential.h"
+#include "vendor_facts.h"
 
 enum { ENTRIES_SIZE_MAX = 16 * 1024 * 1024 };
 
@@ -276,6 +277,8 @@ static void compare_fact(struct comparing *it, struct str name, enum header_chan
 static bool is_idempotency_key(const struct sender_rules *rules, struct str name)
 {
 	return str_equal_nocase(name, rules->settings->tokens.header) ||
+	       (name_is_among(name, VENDOR_CLIENT_TOKEN_HEADERS) &&
+		!is_selected(rules->action, name)) ||
 	       (rules->action && (str_equal_nocase(name, rules->action->token_header) ||
 				  str_equal_nocase(name, rules->action->downstream_key.header)));
 }

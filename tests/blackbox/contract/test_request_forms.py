@@ -104,6 +104,8 @@ PAIRS = {
     'rpc': (rpc(1, memo=1), rpc(2, memo=2), 'replayed'),
     'rpc parameter': (rpc(1, id=1), rpc(1, id=2), 'id'),
     'rpc method': (rpc(1), rpc(1, 'refund'), 'sent'),
+    'client token header': (raw('{"ref":1}', x_amzn_client_token='a'), raw('{"ref":1}', x_amzn_client_token='b'),
+                            'replayed'),
     'client token outside AWS': (document(clientToken='a'), document(clientToken='b'), 'clientToken'),
     'typed: spelling': (document(ref='1', amount=49, at='1'), document(ref='1', amount='49.00', at='2', memo='a'),
                         'replayed'),
