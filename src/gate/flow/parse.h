@@ -4,6 +4,9 @@
 
 #include "gate/flow/request.h"
 
+#define PARSE_LIMIT_DETAIL                                                                         \
+	"Parsing the body needs more memory than the gateway allows (limits.request_memory)."
+
 bool parse_is_expensive(const struct request *request);
 
 /* Counts the time that an expensive request took until it first had to wait. */

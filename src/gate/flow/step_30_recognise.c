@@ -319,9 +319,7 @@ static enum step refuse(struct request *request, int r, const struct fingerprint
 	case FAIL_MEMORY:
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	default:
-		return request_problem(request, PROBLEM_BODY_TOO_LARGE,
-				       "Parsing the body needs more memory than the gateway allows "
-				       "(limits.request_memory).");
+		return request_problem(request, PROBLEM_BODY_TOO_LARGE, PARSE_LIMIT_DETAIL);
 	}
 	snprintf(request->detail, sizeof(request->detail), "%s", error->detail);
 	return request_problem(request, problem, request->detail);

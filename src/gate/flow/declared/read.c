@@ -12,6 +12,7 @@
 #include "gate/caller/sigv4.h"
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/declared/wording.h"
+#include "gate/flow/parse.h"
 #include "gate/known_keys.h"
 #include "gate/operations.h"
 
@@ -44,6 +45,8 @@ enum step declared_read(struct request *request)
 		return refuse_missing(request, write);
 	if (r == 0)
 		r = read_lookups(request, write);
+	if (r != 0 && request->mem->has_hit_ceiling) /* a retry would reach it too */
+		return request_problem(request, PROBLEM_BODY_TOO_LARGE, PARSE_LIMIT_DETAIL);
 	if (r != 0)
 		return request_problem(request, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 	request->declared = write;
