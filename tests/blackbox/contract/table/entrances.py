@@ -5,7 +5,6 @@ An entrance owns a gateway and two upstreams. It keeps each sender's processes, 
 import base64
 import copy
 import dataclasses
-import functools
 import itertools
 import json
 import pathlib
@@ -58,6 +57,17 @@ class Response:
     problem: str = None
     advice: str = None
     http: object = None
+
+
+@dataclasses.dataclass
+class Pending:
+    """Calling it waits for the Response. `leave` disconnects or cancels instead."""
+
+    read: object
+    leave: object
+
+    def __call__(self):
+        return self.read()
 
 
 class Entrance:
@@ -133,7 +143,7 @@ class Entrance:
         return run.port, bank.url, {'Host': bank.host, 'Proxy-Authorization': run.authorization}
 
     def begin(self, sender, write):
-        """Sends the write, and returns a function that waits for its Response."""
+        """Sends the write, and returns a Pending."""
         port, origin, headers = self.address(sender, self.banks[write.server])
         headers |= {'Content-Type': 'application/json', 'Authorization': write.token, 'Idempotency-Key': write.key,
                     **write.headers}
@@ -141,7 +151,7 @@ class Entrance:
         connection.send_request(write.method, f'{origin}/{write.name}{write.suffix}',
                                 {name: value for name, value in headers.items() if value},
                                 (write.body if isinstance(write.body, str) else json.dumps(write.body)).encode())
-        return functools.partial(read_http, connection)
+        return Pending(lambda: read_http(connection), connection.close)
 
 
 class Served(Entrance):
@@ -230,7 +240,8 @@ class WrappedServer(Tools):
             self.clients[identity] = self.wrap(sender, write)
         client = self.clients[identity]
         id = client.send(id=next(client.ids), method='tools/call', params=self.params(write))
-        return lambda: read_tool_result(client.result(id))
+        return Pending(lambda: read_tool_result(client.result(id)),
+                       lambda: client.send(method='notifications/cancelled', params={'requestId': id}))
 
     def wrap(self, sender, write):
         variables = {**(self.run(sender).env if sender.task else self.shell.variables), **self.variables(sender),
@@ -259,7 +270,8 @@ class RemoteServer(Tools):
             client.headers['Authorization'] = write.token
             self.clients[identity] = client.connect()
         call = {'jsonrpc': '2.0', 'id': next(self.ids), 'method': 'tools/call', 'params': self.params(write)}
-        return functools.partial(read_remote, self.clients[identity].send(call, write.headers))
+        sent = self.clients[identity].send(call, write.headers)
+        return Pending(lambda: read_remote(sent), sent.close)
 
 
 ENTRANCES = {'run': Entrance, 'data': DataListener, 'proxy': ProxyListener, 'gateway': Served,
