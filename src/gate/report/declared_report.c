@@ -17,6 +17,8 @@
 enum { NAMES_MAX = 72, ERROR_QUOTE_MAX = 40 };
 
 static const char *way_out(const struct request *request);
+static void report_after_unknown(const struct request *request, struct report_item item,
+				 struct run_report *report);
 
 void declared_report(const struct request *request, const struct report_place *place,
 		     struct run_report *report)
@@ -32,6 +34,7 @@ void declared_report(const struct request *request, const struct report_place *p
 		item.id = result->id;
 	later_writes_withdraw(report, &subject);
 	open_write_report(request, place, report);
+	report_after_unknown(request, item, report);
 	if (note) {
 		snprintf(item.problem, sizeof(item.problem), "%s",
 			 problem_kind(result->problem.problem)->slug);
@@ -43,6 +46,24 @@ void declared_report(const struct request *request, const struct report_place *p
 		   request->decided.verdict != CONTRACT_REPORT_END) {
 		declared_report_replay(request, item, report);
 	}
+}
+
+static void report_after_unknown(const struct request *request, struct report_item item,
+				 struct run_report *report)
+{
+	const struct request_result *result = &request->result;
+	char id[OPERATION_ID_TEXT + 1];
+
+	if (!(request->is_claimed || request->is_maker) || result->outcome == OUTCOME_NOT_SENT ||
+	    result->state == STATE_FAILED || result->state == STATE_CANCELLED ||
+	    operation_id_equal(&request->decided.follows, &(struct operation_id){0}))
+		return;
+	operation_id_write(&request->decided.follows, id);
+	item.kind = REPORT_FOLLOWS_UNKNOWN;
+	report_place_set_note(
+		&item.place,
+		arena_printf(request->mem, "Check the upstream for that write, %s", id));
+	run_report_add(report, &item);
 }
 
 void resend_report(const struct request *request, const struct report_place *place,
@@ -92,6 +113,9 @@ void declared_report_replay(const struct request *request, struct report_item it
 	item.action |= 1;
 	declared_describe_replay(request, &item);
 	run_report_add(report, &item);
+	item.kind = REPORT_CONTENT_REPEAT;
+	if (request->decided.is_dropped_repeat)
+		run_report_add(report, &item);
 	if (!request->decided.tolerated.len)
 		return;
 	item.kind = REPORT_TOLERATED;
@@ -115,6 +139,8 @@ static const char *way_out_of_difference(const struct request *request)
 	if (request->result.state == STATE_AWAITING_APPROVAL ||
 	    request->result.state == STATE_QUEUED)
 		return "To send this request instead, first cancel the waiting one with op cancel";
+	if (action->unique.is_per_content)
+		return "A retry must be unchanged";
 	if (action->response.failed_when.count)
 		return "Only if the first write did nothing, use op repeat "
 		       "--free-key. " FIELD_ADVICE;
@@ -150,6 +176,9 @@ static const char *way_out(const struct request *request)
 			return NULL;
 		return differs_in(request, request->decided.differing,
 				  way_out_of_difference(request));
+	case PROBLEM_POSSIBLE_REPEAT:
+		return "It repeated a call that had succeeded, and was refused once. A further "
+		       "identical call is a second write";
 	case PROBLEM_KEY_REUSED:
 		return "A retry must be unchanged. Only a new write takes a new idempotency key";
 	case PROBLEM_OTHER_CALLER:
