@@ -77,7 +77,7 @@ def test_commands_name_both_stores(user, start_gate):
 def test_credential_file_has_only_the_secret(user):
     """The warning does not show it."""
     path = user.home / 'token'
-    user.file.write_text(file(user.api.url, credential={'file': str(path)}))
+    user.file.write_text(file(user.api.url, credential={'file': str(path)}, accounts='all'))
     wrapped = ['Bearer s3cret', '"s3cret"', "'s3cret'", 'TOKEN=s3cret', 'export TOKEN="s3cret"']
     for text in *wrapped, 's3cret', 's3cret=', 's3cret==', 'a.s3cret=b':
         path.write_text(text + '\n')

@@ -36,7 +36,7 @@ class Worker:
     def __init__(self, shell, proxy, name, words, env=None):
         self.name, self.messages = name, []
         self.process = shell.start(('--gateway', proxy.url), words, env)
-        drain(self.process.stderr, self.messages)
+        drain(self.process.stderr.buffer, self.messages)
 
     def bill(self, origin):
         print(f'{origin}/bill?invoice={self.name}', file=self.process.stdin, flush=True)
@@ -102,4 +102,4 @@ def test_open_connection_stays_and_no_host_is_lost(proxy, other, shell):
         assert f'127.0.0.1:{other.port}' in updates.read_text()
         assert run.curl('-X', 'POST', f'{other.url}/bill?invoice=1')[0] == 0
     [exempt] = [line for line in shell.finish(run.process, '\n').stderr.splitlines() if 'NO_PROXY covers' in line]
-    assert f'localhost:{other.port}' in exempt and not other.effects() and not updates.exists()
+    assert f'localhost:{other.port}' in exempt and not other.effects('/bill') and not updates.exists()

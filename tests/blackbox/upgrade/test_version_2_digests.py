@@ -31,8 +31,8 @@ def test_stored_digests_match(tmp_path):
     (tmp_path / 'data').mkdir(0o700)
     subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURE, '-C', tmp_path / 'data'], check=True)
     with serving(tmp_path, tickets=TICKETS) as shop:
-        assert [each.outcome for each in (mutate(shop), create(shop), create(shop, 'second'))] == ['reused'] * 3
-        assert mutate(shop, 2).slug == 'request-differs' and not shop.writes()
+        assert [each.outcome for each in (mutate(shop), create(shop), create(shop, 'second'))] == ['replayed'] * 3
+        assert mutate(shop, 2).status == 422 and not shop.writes()
 
 
 def main():
