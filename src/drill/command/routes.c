@@ -118,7 +118,7 @@ struct route_count routes_count(const struct written_routes *all, const struct w
 {
 	static int64_t digests[SET_SIZE + 1]; /* too large for the stack */
 	size_t size = 2 * trace_count(trace) + 1;
-	struct route_count count = {0};
+	struct route_count count = {.is_partial = trace->status != 0};
 
 	memset(digests, 0, size * sizeof(*digests));
 	for (size_t i = 0; i < trace_count(trace); i++) {

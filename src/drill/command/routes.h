@@ -11,6 +11,7 @@ struct route_count {
 	int effects;   /* of those, the ones that are not marked as idempotent */
 	int identical; /* of those accepted, the ones that repeat another byte for byte */
 	int replayed;
+	bool is_partial; /* the command failed, so it may have had more to write */
 	const struct traced_request *sent; /* the last; or NULL */
 	const struct trace_event
 		*withheld; /* the last that was refused, or else replayed; or NULL */

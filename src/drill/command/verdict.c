@@ -52,6 +52,10 @@ static enum case_ending compare(const struct route_count *count, const struct ro
 {
 	int unexpected = expected->identical ? 0 : count->identical;
 
+	/* Equal writes may be wanted, but more of them do not make up for those that are left. */
+	if (count->is_partial && count->identical > expected->identical &&
+	    count->sent->is_version_2)
+		unexpected = count->identical - expected->identical;
 	if (route_needs_approval(expected))
 		return CASE_ONCE;
 	if (count->effects > expected->effects || (unexpected && count->effects == count->accepted))

@@ -1,0 +1,145 @@
+"""`init` declares a write that has no ID, and the drill names the declaration that stops its duplicate."""
+import json
+import re
+import shlex
+
+import pytest
+import yaml
+
+from harness.drilled import PAY, PAYS_TWO
+from harness.init_writes import WRITES, written
+from harness.rules import said
+
+from .test_init_protect import PROTECT, run, typed
+from .test_local_servers import agent
+from .test_version_2 import configure
+
+CONTENT = {'per': 'content'}
+PERIOD = {'per': 'content', 'for': '10m'}
+EQUAL = PAYS_TWO.replace('1 2', '1 1')
+
+
+def advised(case):
+    """The `per: content` declaration in a case's advice."""
+    return yaml.safe_load(re.search(r'unique: \{per: content.*?\}', case['advice'])[0])
+
+
+@pytest.mark.parametrize('kind', ['route', 'form', 'mutation', 'aws', 'tool'])
+def test_printed_option_declares_the_write(user, kind):
+    """It is printed only for the write that has no rule."""
+    script = WRITES[kind][0] + '\n' + PAYS_TWO
+    [option] = re.findall('--protect .*', user.init(*PROTECT, script=script).stderr)
+    user.file.unlink()
+    assert '--protect' not in user.init(*PROTECT, *shlex.split(option), script=script).stderr
+    assert CONTENT in [action['unique'] for action in written(user)['actions'].values()]
+    assert user.drill('timeout', '--skip', 'payments', script=script).results == ['once']
+    assert len(user.api.runs[-1]) == 3
+
+
+def test_different_messages_stay_different(user):
+    """The terminal does not offer may_differ, and the option gets a warning."""
+    assert 'may differ' not in typed(user, ['once', 'per content for 10m', '', '', '']).stderr
+    action = written(user)['actions']['payments']
+    assert action['unique'] == PERIOD and 'may_differ' not in action
+    assert run(user, PAYS_TWO * 2).returncode == 0 and len(user.api.runs[0]) == 4
+    user.file.unlink()
+    assert 'differ only in invoice' in user.init('--protect', f'{PAY} per content', '--may-differ', 'invoice').stderr
+
+
+def test_wrong_form_is_explained_before_the_command(user):
+    for rule, remedy in [('by to per content', 'without `by`'), ('per content by to', 'without `by`'),
+                         ('per task per content', 'without `by`'), ('per content for', 'such as 10m'),
+                         ('per contents', 'per content [for'), ('per content 10m', 'per content [for'),
+                         ('for 10m per content', 'per content [for'), ('per content for soon', 'duration')]:
+        ran = user.init('--protect', f'{PAY} {rule}')
+        assert ran.returncode == 2 and remedy in ran.stderr and user.api.runs == [[]], rule
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('pay, case, after', [(None, 'error-after', 'held'), ({'unique': CONTENT}, 'restart', 'once')])
+def test_duplicate_fails_until_the_advice_is_followed(user, pay, case, after):
+    configure(user, pay)
+    ran = user.drill(case)
+    assert (ran.returncode, ran.results, user.api.counts()[-1]) == (1, ['twice'], 3)
+    configure(user, advised(ran.cases[0]))
+    assert (user.drill(case).results, user.api.counts()[-1]) == ([after], 2)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('variable, result', [('RETRY=1', 'twice'), ('NO_RETRY=1', 'stuck')])
+def test_restarted_tool_call_needs_for(user, variable, result):
+    """The call is refused once, so the agent repeats it or fails."""
+    user.reset += '; : >ledger'
+    script = shlex.join(['env', variable, *agent()]) + '\n' + PAYS_TWO
+    user.init('--protect', 'tool:pay per content', *PROTECT, script=script)
+    ran = user.drill('restart payments', script=script)
+    assert ran.results == [result]
+    file = written(user)
+    file['actions']['pay'].update(advised(ran.cases[0]))
+    user.file.write_text(yaml.safe_dump(file))
+    assert user.drill('restart payments', script=script).results == ['once']
+    assert (user.home / 'ledger').read_text().count('\n') == 1
+
+
+def test_wanted_equal_writes_are_no_duplicates(user):
+    """`for` drops one of them, so it is never the advice."""
+    assert 'remove `for`' in user.init('--protect', f'{PAY} per content for 10m', script=EQUAL).stderr
+    ran = user.drill('no-fault', script=EQUAL)
+    assert ran.results == ['missing'] and advised(ran.cases[0]) == {'unique': CONTENT}
+    configure(user, {'unique': CONTENT})
+    ran = user.drill('no-fault early-restart restart', script=EQUAL)
+    assert (ran.results, user.api.counts()[-3:]) == (['once', 'twice', 'once'], [2, 3, 2])
+    assert 'send an ID' in ran.cases[1]['advice'] and '10m' not in ran.cases[1]['advice']
+
+
+def test_held_write_does_not_hide_a_duplicate(user):
+    """The repeated notes make up for the two that were never reached."""
+    configure(user, {'unique': {'by': ['invoice']}})
+    script = 'post /notes 1; post /notes 1\n' + PAYS_TWO + 'post /notes 2; post /notes 3'
+    assert (user.drill('error-after pay', script=script).results, user.api.counts('/notes')) == (['twice'], [4] * 3)
+
+
+@pytest.mark.slow
+def test_profile_gets_the_rule(user):
+    script = """post /api/v1/repos/canary/canary/issues '{"title": "canary"}'\n"""
+    [option] = re.findall('--protect .*', user.init('--profile', 'gitea', '--same-user', script=script).stderr)
+    user.file.unlink()
+    user.init('--profile', 'gitea', *shlex.split(option), script=script)
+    assert written(user)['actions']['issues.create']['unique'] == CONTENT
+    assert user.drill('restart', script=script).results == ['once']
+
+
+def test_reworded_write_needs_an_id(user):
+    """A check that overlooks it does not hide it."""
+    configure(user, {'unique': PERIOD})
+    ran = user.drill('restart', '--check', 'true', script=PAYS_TWO.replace('acme', "'$$'"))
+    assert f'warning: {PAY} was repeated' in ran.stdout and 'If it is reworded, have the command send' in ran.stdout
+
+
+@pytest.mark.parametrize('unique', [CONTENT, PERIOD])
+def test_file_alone_passes(user, unique):
+    configure(user, {'unique': unique})
+    ran = user.run('drill', '--config', user.file)
+    assert ran.returncode == 0 and ('sent twice without a key: 1 effect' in ran.stdout) == (unique == PERIOD)
+
+
+LIMITED = {'status': 429, 'object': 'error', 'code': 'rate_limited', 'request_id': 'r'}
+PAGE = {'object': 'page', 'id': 'canary', 'request_id': 'r'}
+
+
+@pytest.mark.parametrize('seen, pointer', [
+    ([PAGE], '/id'), ([LIMITED, PAGE], '/id'), ([{'object': 'list', 'results': [PAGE]}], '/results/0/id')])
+def test_error_in_a_tools_text_is_no_success(user, upstream, seen, pointer):
+    """Its retry is held, or sent once the commented condition is in use."""
+    script, rule = WRITES['tool'][0] + '\n', WRITES['tool'][1]
+    user.api.host, user.variables['API'] = f'127.0.0.1:{upstream.port}', upstream.url
+    upstream.plan('/mcp', *(said({'jsonrpc': '2.0', 'id': 1, 'result': {
+        'content': [{'type': 'text', 'text': json.dumps(text)}]}}, 200)
+        for text in (*seen, LIMITED, LIMITED, seen[-1])))
+    user.init('--protect', rule, script=script * len(seen))
+    assert written(user)['actions']['send']['succeeded_when'] == [{'at': '/content/0/text', 'json': pointer}]
+    before = upstream.effects()
+    assert 'outcome-unknown' in run(user, script * 2).stdout and upstream.effects() == before + 1
+    user.file.write_text(user.file.read_text().replace('# - {at', '- {at'))
+    run(user, script.replace('canary', 'other') * 3)
+    assert upstream.effects() == before + 3
