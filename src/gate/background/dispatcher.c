@@ -26,8 +26,6 @@
 
 #include <stdlib.h>
 
-enum { HAND_OVER_MS = 2000 }; /* long enough for every gateway to learn the due time */
-
 struct haul;
 
 struct dispatch {
@@ -265,7 +263,8 @@ static void put_back_stranded(struct errand *errand, int64_t now_ms, const char 
 	const struct peers_status peers = peers_status(errand->lane->background->gate);
 
 	errand->is_stalled = !peers.is_outdated;
-	errand_put_back(errand, now_ms + (peers.mismatched ? HAND_OVER_MS : PLAN_STRANDED_MS), why);
+	errand_put_back(errand, now_ms + (peers.mismatched ? PLAN_HAND_OVER_MS : PLAN_STRANDED_MS),
+			why);
 }
 
 /* Send it, where what was agreed to is what would be asked now. */
@@ -283,7 +282,7 @@ static void send_agreed(struct dispatch *dispatch, const struct store_approval *
 				&question);
 	if (!peers_cache_is_valid(background->gate) ||
 	    (judged != QUESTION_STANDS && peers_status(background->gate).is_outdated)) {
-		errand_put_back(errand, now_ms + HAND_OVER_MS,
+		errand_put_back(errand, now_ms + PLAN_HAND_OVER_MS,
 				"this gateway's configuration or API keys are out of date");
 		return;
 	}

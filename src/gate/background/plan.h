@@ -17,7 +17,8 @@ enum {
 	PLAN_STRANDED_MS = 10 * 60 * 1000,     /* until the configuration is looked at again */
 	PLAN_FIRST_LOOK_MAX_MS = 10 * 1000,    /* a hit counts without waiting for probe.settle */
 	PLAN_POLL_MAX_MS = 30 * 1000,	       /* between polls, unless job.every is longer */
-	PLAN_UNSET_MS = 5000, /* until the service's credential is looked for again */
+	PLAN_HAND_OVER_MS = 2000, /* long enough for every gateway to learn the due time */
+	PLAN_UNSET_MS = 5000,	  /* until the service's credential is looked for again */
 };
 
 /* One operation and what is in force for it. All borrowed. */

@@ -31,7 +31,6 @@
 
 /* Waiting for the probe of another gateway. */
 enum { LEASE_RETRY_MS = 200, LEASE_TRIES = 50 };
-enum { HAND_OVER_MS = 2000 }; /* long enough for every gateway to learn the due time */
 
 static void found(struct store_command *command);
 static void begin(struct trial *trial);
@@ -190,9 +189,9 @@ static bool has_command(const struct trial *trial)
 int64_t trial_hand_over_ms(struct trial *trial)
 {
 	if (!trial->is_wished)
-		trial->lane->handed_over_ms =
-			trial->background->station.loop.now_ms + HAND_OVER_MS + BACKGROUND_SOON_MS;
-	return background_wall_ms(trial->background) + HAND_OVER_MS;
+		trial->lane->handed_over_ms = trial->background->station.loop.now_ms +
+					      PLAN_HAND_OVER_MS + BACKGROUND_SOON_MS;
+	return background_wall_ms(trial->background) + PLAN_HAND_OVER_MS;
 }
 
 bool trial_yield_to_newer_file(struct trial *trial)

@@ -18,12 +18,15 @@
 static struct str reason_of(const struct request *request)
 {
 	if (request->command.operation.is_dispatched)
-		return STR("replaced by a retry with another credential after the upstream's 401");
+		return STR(REASON_REPLACED
+			   "a retry with another credential after the upstream's 401");
 	if (request->is_reuse)
-		return STR("replaced by another request with the same business key before it was "
+		return STR(REASON_REPLACED
+			   "another request with the same business key before it was "
 			   "sent");
 	if (operation_id_equal(&request->replaces, &request->command.operation.id))
-		return STR("replaced by another request with the same idempotency key before it "
+		return STR(REASON_REPLACED
+			   "another request with the same idempotency key before it "
 			   "was sent");
 	return STR("an approval rule was added before it was sent");
 }
