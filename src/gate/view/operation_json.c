@@ -440,9 +440,12 @@ static void write_rules(struct json_writer *json, const struct action *action,
 	if (view->has_unique) {
 		json_name(json, "unique");
 		json_open_object(json);
-		json_put_time(json, "until",
-			      view->unique_freed_ms ? view->unique_freed_ms
-						    : view->unique_until_ms);
+		json_name(json, "until");
+		if (!view->unique_until_ms)
+			json_null(json);
+		else
+			json_time(json, view->unique_freed_ms ? view->unique_freed_ms
+							      : view->unique_until_ms);
 		if (view->unique_freed_ms)
 			json_put_time(json, "freed", view->unique_freed_ms);
 		json_close_object(json);

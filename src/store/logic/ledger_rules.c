@@ -631,11 +631,11 @@ int ledger_view(struct ledger *ledger, const struct store_operation *record,
 		.has_lock = rule->flags & RULE_LOCK,
 		.has_budget = rule->flags & RULE_BUDGET,
 		.opens_budget = rule->flags & RULE_OPENS,
-		.unique_until_ms = declared_keys_end_ms(record, rule),
 		.lock_name = str_of("", 0),
 		.fence = rule->fence,
 	};
-	if (view->has_lock) {
+	r = declared_keys_read_end(ledger, record, rule, &view->unique_until_ms);
+	if (r == 0 && view->has_lock) {
 		view->waits_for_lock = is_in_line(rule, record->state);
 		r = ledger->rows->lock_get(ledger, rule->lock, &lock);
 		if (r == 0)

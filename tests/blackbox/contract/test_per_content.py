@@ -75,7 +75,7 @@ def test_tool_call_is_refused_only_within_ten_minutes(start_gate, upstream, cloc
 
 
 @moves_the_clock
-def test_unknown_write_is_held_for_settle_or_without_end(start_gate, upstream, clock):
+def test_unknown_write_is_held_for_settle_or_without_end(start_gate, upstream, clock, tmp_path):
     probe = {'get': '/find?id={operation}', 'found': {'status': 200}, 'absent': {'status': 404}, 'settle': '1h'}
     gate = start_gate(config=file(upstream), env=clock.env)
     upstream.plan('/mail', drop(), drop())
@@ -88,8 +88,9 @@ def test_unknown_write_is_held_for_settle_or_without_end(start_gate, upstream, c
     clock.advance(601)
     assert [send(gate).outcome, send(gate, to='forever').slug] == ['created', 'outcome-unknown']
     assert len(upstream.seen('/mail')) == 3
-    eventually(lambda: f'follows the equal write {unknown.operation}'
-               in command('audit', 'tail', '--json', '--data', gate.data).stdout)
+    gate.stop()
+    command('audit', 'export', gate.data, tmp_path / 'log')
+    assert f'follows the equal write {unknown.operation}' in (tmp_path / 'log').read_text()
 
 
 @moves_the_clock

@@ -47,24 +47,36 @@ void content_keys_judge(struct ledger *ledger, const struct store_operation *rec
 		hit->holds_key = now_ms < content_keys_end_ms(record, rule);
 }
 
-int content_keys_read_lapse(struct ledger *ledger, struct store_operation *record,
-			    const struct ledger_rule *rule)
+int content_keys_read_open_end(struct ledger *ledger, const struct store_operation *record,
+			       const struct ledger_rule *rule, int64_t *out_ms)
 {
 	struct unknown_hold hold;
 	int r;
 
-	if (!record->is_per_content || record->state != STATE_UNKNOWN || !for_ms(record, rule))
+	*out_ms = record->is_reported && !for_ms(record, rule) ? record->job.accepted_ms : 0;
+	if (record->state != STATE_UNKNOWN || !for_ms(record, rule))
 		return 0;
 	r = alias_read(ledger, alias_unknown_hold(id_op(&record->id), &hold));
 	if (r < 0)
 		return r;
 	if (!(rule->flags & RULE_RESENT) || record->job.accepted_ms)
 		hold.since_ms = record->updated_ms;
-	record->has_lapsed_key =
-		rule->flags & RULE_FOLLOWED ||
-		time_add(hold.since_ms, MAX(for_ms(record, rule), hold.settle_ms)) <=
-			lapse_now(&ledger->lapse, ledger->env);
+	*out_ms = time_add(hold.since_ms, MAX(for_ms(record, rule), hold.settle_ms));
 	return 0;
+}
+
+int content_keys_read_lapse(struct ledger *ledger, struct store_operation *record,
+			    const struct ledger_rule *rule)
+{
+	int64_t end_ms;
+	int r;
+
+	if (!record->is_per_content || record->state != STATE_UNKNOWN || !for_ms(record, rule))
+		return 0;
+	r = content_keys_read_open_end(ledger, record, rule, &end_ms);
+	record->has_lapsed_key =
+		rule->flags & RULE_FOLLOWED || end_ms <= lapse_now(&ledger->lapse, ledger->env);
+	return r;
 }
 
 /* The mark outlasts a clock that is set back, and conflicts with another gateway's resend. */

@@ -12,6 +12,10 @@
 /* For a write that has ended. */
 int64_t content_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule);
 
+/* For one that is open; *out_ms is 0 if that depends on its outcome. 0 or a failure. */
+int content_keys_read_open_end(struct ledger *ledger, const struct store_operation *record,
+			       const struct ledger_rule *rule, int64_t *out_ms);
+
 /* Sets hit->holds_key and hit->is_recent, from the rest of `hit`. */
 void content_keys_judge(struct ledger *ledger, const struct store_operation *record,
 			const struct ledger_rule *rule, struct declared_hit *hit);

@@ -109,7 +109,8 @@ static enum contract_write write_of(const struct store_operation *record, enum a
 	}
 }
 
-int64_t declared_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule)
+/* `for` after its outcome, so that a late outcome still reaches a retry. */
+static int64_t key_end_ms(const struct store_operation *record, const struct ledger_rule *rule)
 {
 	if (!(rule->flags & RULE_DECLARED) || operation_is_open(record->state))
 		return rule->until_ms;
@@ -128,7 +129,7 @@ void declared_keys_retain(struct store_operation *record, const struct ledger_ru
 {
 	if (rule->flags & RULE_DECLARED && operation_is_terminal(record->state) &&
 	    write_of(record, stand) != WRITE_FAILED)
-		record->expires_ms = MAX(record->expires_ms, declared_keys_end_ms(record, rule));
+		record->expires_ms = MAX(record->expires_ms, key_end_ms(record, rule));
 	else if (rule->flags & RULE_SENT_IN_BACKGROUND && record->state == STATE_FAILED)
 		record->expires_ms = MAX(record->expires_ms, unreported_end_ms(record));
 }
@@ -142,7 +143,7 @@ static int64_t held_until_ms(const struct store_operation *record, const struct 
 	if (!rule->until_ms)
 		return record->expires_ms;
 	if (rule->flags & RULE_DECLARED || record->updated_ms < rule->until_ms)
-		return declared_keys_end_ms(record, rule);
+		return key_end_ms(record, rule);
 	return MIN(record->expires_ms,
 		   time_add(rule->until_ms, record->updated_ms - record->created_ms));
 }
@@ -192,6 +193,21 @@ int declared_keys_holds(struct ledger *ledger, const struct store_operation *rec
 	int r = read_standing(ledger, record, &hit);
 
 	return r < 0 ? r : hit.holds_key;
+}
+
+int declared_keys_read_end(struct ledger *ledger, const struct store_operation *record,
+			   const struct ledger_rule *rule, int64_t *out_ms)
+{
+	struct declared_hit hit = {0};
+	int r = 0;
+
+	if (record->is_per_content && operation_is_open(record->state))
+		return content_keys_read_open_end(ledger, record, rule, out_ms);
+	if (rule->flags & RULE_DECLARED &&
+	    (record->state == STATE_FAILED || record->state == STATE_CANCELLED))
+		r = read_standing(ledger, record, &hit);
+	*out_ms = hit.write == WRITE_FAILED ? record->updated_ms : key_end_ms(record, rule);
+	return r;
 }
 
 static int read_details(struct ledger *ledger, struct store_command *claim,

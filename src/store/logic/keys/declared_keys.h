@@ -22,8 +22,9 @@ int declared_keys_cancel(struct ledger *ledger, struct store_command *by,
 /* Does it stop other requests with its business key? 1, 0, or a failure. */
 int declared_keys_holds(struct ledger *ledger, const struct store_operation *record);
 
-/* When its key ends: `for` after its outcome, so that a late outcome still reaches a retry. */
-int64_t declared_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule);
+/* When its key ends or has ended, for people; 0 if that is not known yet. 0, or a failure. */
+int declared_keys_read_end(struct ledger *ledger, const struct store_operation *record,
+			   const struct ledger_rule *rule, int64_t *out_ms);
 
 /* After its outcome: keeps the operation, whatever its retention, for as long as its key. */
 void declared_keys_retain(struct store_operation *record, const struct ledger_rule *rule,

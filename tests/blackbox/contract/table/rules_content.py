@@ -73,8 +73,9 @@ def content_key_has_the_query_and_tenant_but_no_other_header(job):
 
 @row(unique=PER_CONTENT, failed_when=IF_DECLINED)
 def content_is_sent_after_a_failure_and_held_while_unknown(job):
-    job.gets(201, DECLINED)
+    failed = job.show(job.gets(201, DECLINED))
     unknown = job.gets(500)
+    assert [each['rules']['unique']['until'] for each in (failed, job.show(unknown))] == [failed['updated'], None]
     job.is_refused('outcome-unknown')
     job.resolve(unknown, '--did-not')
     job.resolve(unknown := job.gets(500), '--happened')
