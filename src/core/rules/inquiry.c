@@ -248,9 +248,13 @@ static enum sight rejected(struct judging *judging, struct evidence evidence)
 		return blurred_at(judging, "The result does not show the marker as it was sent in",
 				  evidence.field, ".");
 	case EVIDENCE_ANY_TASK:
-		return blurred(judging,
-			       "The result may be another task's. Under `per: task`, only a "
-			       "marker, {operation} or {downstream_key} identifies it.");
+		return blurred(
+			judging,
+			judging->input->action->unique.is_per_content
+				? "The result may be an equal write's. Under `per: content`, only "
+				  "a marker, {operation} or {downstream_key} identifies it."
+				: "The result may be another task's. Under `per: task`, only a "
+				  "marker, {operation} or {downstream_key} identifies it.");
 	case EVIDENCE_NO_RESOURCE:
 		return blurred_at(judging, "The result is not a resource, according to",
 				  evidence.field, ".");

@@ -13,9 +13,9 @@
 #include "config/project.h"
 #include "core/rules/recovery_record.h"
 #include "gate/adoption.h"
-#include "gate/background/other_results.h"
 #include "gate/caller/account.h"
 #include "gate/project.h"
+#include "gate/upstream/other_results.h"
 #include "gate/upstream/transport.h"
 
 #include <stdio.h>
@@ -629,7 +629,7 @@ void background_ask(struct background *background, struct generation *generation
 	background_see_clock(background);
 	if (ask->operation && ask->inquiry->scan.is_declared)
 		ask->earliest_ms = earliest_attempt_ms(background, ask);
-	other_results_attach(background, ask);
+	other_results_attach(&background->station, ask);
 	list_append(&background->questions, &ask->link);
 	ask_start(generation, ask);
 }

@@ -7,7 +7,6 @@ sources += files(
   'lapser.c',
   'late_probe.c',
   'notifier.c',
-  'other_results.c',
   'plan.c',
   'probe_check.c',
   'probe_resolution.c',

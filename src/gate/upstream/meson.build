@@ -18,6 +18,7 @@ sources += files(
   'key_values.c',
   'lookup_refusal.c',
   'marking.c',
+  'other_results.c',
   'pauses.c',
   'rpc.c',
   'searched_values.c',

@@ -278,6 +278,8 @@ static const char *find_setting_after_0_7(const struct settings *settings)
 			return "the idempotency key in unique.by";
 		if (settings->actions[i].downstream_key.from == KEY_FROM_CLIENT)
 			return "downstream_key.from: client";
+		if (settings->actions[i].probe.values)
+			return "probe.values";
 	}
 	return NULL;
 }

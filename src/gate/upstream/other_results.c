@@ -5,10 +5,9 @@
  * alone could be a record that this write changed, and the key alone a value that the API rewrote.
  * After any failure the hit stays, so the write is not taken for absent.
  */
-#include "gate/background/other_results.h"
+#include "gate/upstream/other_results.h"
 
 #include "core/rules/reshape.h"
-#include "gate/background/background_internal.h"
 #include "gate/upstream/key_values.h"
 #include "gate/view/search_terms.h"
 
@@ -23,7 +22,7 @@ struct other_hit {
 };
 
 struct other_results {
-	struct background *background;
+	struct station *station;
 	struct ask *ask;
 	struct ask original;		  /* as its owner filled it */
 	struct str parts[RULE_PARTS_MAX]; /* of the write's own key */
@@ -36,7 +35,7 @@ struct other_results {
 
 static void check_next(struct ask *ask);
 
-void other_results_attach(struct background *background, struct ask *ask)
+void other_results_attach(struct station *station, struct ask *ask)
 {
 	struct fingerprint_command reading = {0};
 	struct other_results *others;
@@ -47,7 +46,7 @@ void other_results_attach(struct background *background, struct ask *ask)
 	others = arena_alloc(ask->mem, sizeof(*others));
 	if (!others)
 		return;
-	*others = (struct other_results){.background = background, .ask = ask, .original = *ask};
+	*others = (struct other_results){.station = station, .ask = ask, .original = *ask};
 	if (ask_read_request(ask->policy, &ask->request, ask->mem, &reading) != 0 ||
 	    key_values_read_parts(ask->policy, &ask->request, &reading, ask->mem, others->parts) !=
 		    0)
@@ -61,7 +60,7 @@ static bool read_key(const struct other_results *others, const struct json_value
 		     struct other_hit *hit)
 {
 	const struct rule_unique *unique = &others->ask->policy->action->unique;
-	const struct vault *vault = others->background->gate->vault;
+	const struct vault *vault = others->station->gate->vault;
 	struct str parts[RULE_PARTS_MAX];
 	bool is_other = false;
 
@@ -169,7 +168,7 @@ static void check_next(struct ask *ask)
 		return;
 	}
 	others->current = hit;
-	arena_init(&others->list_mem, BACKGROUND_MEMORY);
+	arena_init(&others->list_mem, others->ask->mem->ceiling);
 	others->list = (struct store_command){
 		.kind = STORE_LIST,
 		.mem = &others->list_mem,
@@ -178,5 +177,5 @@ static void check_next(struct ask *ask)
 		.page.limit = OPERATIONS_MAX,
 		.list = {.filter_reference = hit->id, .filter_term = hit->term},
 	};
-	gate_ask(&others->background->station, &others->list);
+	gate_ask(others->station, &others->list);
 }
