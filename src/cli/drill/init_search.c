@@ -16,6 +16,7 @@
 #include "drill/search/search.h"
 #include "drill/search/search_runner.h"
 #include "gate/upstream/key_values.h"
+#include "gate/upstream/searched_values.h"
 
 #include <poll.h>
 #include <sys/param.h>
@@ -33,6 +34,7 @@ struct attempt {
 
 	struct search_sample samples[SEARCH_SAMPLES_MAX]; /* of the writes that were found */
 	struct store_request written[SEARCH_SAMPLES_MAX];
+	struct searched_value *searched[SEARCH_SAMPLES_MAX];
 	struct store_request unused[RULE_PARTS_MAX]; /* each differs from a write in one value */
 	size_t count, unused_count, chosen;
 	const struct json_value *unused_answer; /* to the chosen one, if it was a success */
@@ -42,7 +44,7 @@ struct attempt {
 	/* The proposal. Each entry of a list follows ", ". */
 	struct search_place place;
 	struct search_response response;
-	struct str fields, from, to, ignored, incomplete, lines;
+	struct str fields, from, to, ignored, incomplete, values, lines;
 	bool has_absent, has_leftovers;
 };
 
@@ -141,6 +143,9 @@ static bool propose(struct attempt *it)
 	write_found(it, &out);
 	if (it->has_absent && !it->search->is_command)
 		write_absent(it, &out);
+	if (it->values.len)
+		buf_printf(&out, "      values: '%s'   # like those that the search found\n",
+			   it->values.at + 1);
 	if (it->has_absent)
 		buf_printf(&out, "      settle: 2m   # how long a write can take to appear\n");
 	it->lines = text_take(&out, &it->mem);
@@ -250,10 +255,10 @@ static bool prepare(struct attempt *it)
 
 	if (it->action->probe.get.len)
 		return give_up(it, "its profile already has one");
-	if (it->action->unique.is_per_task || template_names_operation(rest))
+	if (rule_allows_equal_writes(&it->action->unique) || template_names_operation(rest))
 		return give_up(it,
 			       "only a search by a business key can be tested here. Write a probe "
-			       "for `per task` or an idempotency key by hand");
+			       "for `per task`, `per content` or an idempotency key by hand");
 	read_write(it, it->runner.write);
 	while (template_next(&rest, &literal, &name) && name.len) {
 		struct str pointer = payload_pointer(name, &it->mem);
@@ -323,6 +328,18 @@ static bool search_unused(struct attempt *it)
 	return it->unused_count || give_up(it, "no unused key could be made from the write's");
 }
 
+/* Some SDKs also put a tool's text in its structured content, as the only member. */
+static bool is_prose(struct attempt *it, const struct json_value *result)
+{
+	const struct json_value *content = json_member(result, STR("structuredContent"));
+	const struct json_value *text = json_at(result, STR("/content/0/text"));
+
+	return text && text->type == JSON_STRING &&
+	       !response_json(STR(""), text->string, &it->mem, NULL) &&
+	       (!content || (!search_child(content, 1).value &&
+			     search_is_equal(search_child(content, 0).value, text)));
+}
+
 /* NULL, or why the answer does not show the write. */
 static const char *look(struct attempt *it, struct search_sample *sample)
 {
@@ -342,6 +359,9 @@ static const char *look(struct attempt *it, struct search_sample *sample)
 		return "the search fails for a write that was just made. Check its path and syntax";
 	if (!sample->answer)
 		return "the answer is not JSON, or is larger than 1 MiB. Use --search-command";
+	if (it->action->tool.len && is_prose(it, sample->answer))
+		return "the tool answers in prose, and a probe can read only JSON. Use "
+		       "--search-command with a program that looks for the write";
 	place = search_locate(sample, it->unused_answer, &it->mem);
 	if (it->action->tool.len && !json_member(sample->answer, STR("structuredContent"))) {
 		place.at = STR("/content/0");
@@ -370,6 +390,8 @@ static bool search_written(struct attempt *it)
 			poll(NULL, 0, it->pause_ms);
 			it->pause_ms *= 2;
 		}
+		if (!why && !searched_values_read(ask, &it->searched[it->count]))
+			why = "a searched value cannot be read from the write";
 		it->count += !why || explain(it, why);
 	}
 	/* A command's "absent" cannot be left out. */
@@ -530,6 +552,37 @@ static bool prove_absent(struct attempt *it)
 	return explain(it, ask->why);
 }
 
+/* Each placeholder gets an alternative, so that a date does not allow its colon in a title. */
+static void derive_values(struct attempt *it)
+{
+	while (it->searched[0]) {
+		struct str texts[SEARCH_SAMPLES_MAX], one;
+
+		for (size_t i = 0; i < it->count; i++) {
+			texts[i] = str_cut(it->searched[i]->text, MATCHER_TEXT_MAX);
+			it->searched[i] = it->searched[i]->next;
+		}
+		one = search_derive_values(texts, it->count, &it->mem);
+		one = arena_printf(&it->mem, "|%.*s", STR_ARG(one));
+		if (!str_contains(it->values, one) &&
+		    (!it->values.len || it->values.len + one.len <= SETTINGS_PATTERN_MAX))
+			it->values = arena_printf(&it->mem, "%.*s%.*s", STR_ARG(it->values),
+						  STR_ARG(one));
+	}
+}
+
+static void state_limits(const struct attempt *it)
+{
+	command_message(
+		"an empty result counts only for values like the %zu tested: the same kinds of "
+		"character, and up to 64 characters or the longest tested. Any other lost write is "
+		"held until you test its value and widen probe.values: '%s'",
+		it->count, it->values.at + 1);
+	command_message(
+		"a record that the search hides, such as a draft or a closed item, still looks "
+		"absent, and can be written twice. Make the search return every state");
+}
+
 static void warn(struct attempt *it)
 {
 	const struct traced_request *write = it->runner.write;
@@ -538,7 +591,8 @@ static void warn(struct attempt *it)
 	if (embedded.len)
 		command_message(
 			"warning: {%.*s} is inside a search language, and is not escaped for "
-			"it. A value with a quote or an operator can look absent, and is then "
+			"it. If probe.values allows a quote or an operator, a write can look "
+			"absent, and is then "
 			"written twice. Prefer an exact filter, or --search-command",
 			STR_ARG(embedded));
 	if (it->response.missing.len)
@@ -570,6 +624,8 @@ static enum search_proof prove(struct attempt *it)
 	    !search_written(it) || !prove_found(it))
 		return SEARCH_PROVED_NOTHING;
 	it->has_absent = prove_absent(it);
+	if (it->has_absent || it->search->is_command)
+		derive_values(it);
 	if (!propose(it) || it->mem.has_hit_ceiling)
 		return SEARCH_PROVED_NOTHING;
 	warn(it);
@@ -583,9 +639,9 @@ enum search_proof init_search_run(const struct init_search *search,
 	static const char *const results[] = {
 		[SEARCH_PROVED_NOTHING] = "no probe was written: ",
 		[SEARCH_PROVED_FOUND] =
-			("the probe proves \"found\" but not \"absent\", so a write "
+			("the probe worked for \"found\" but not \"absent\", so a write "
 			 "that never arrived needs an operator: "),
-		[SEARCH_PROVED_BOTH] = "the probe proves both \"found\" and \"absent\""};
+		[SEARCH_PROVED_BOTH] = "the probe worked for both \"found\" and \"absent\""};
 	struct init_search own = *search;
 	struct attempt it = {&own, writes, .pause_ms = FIRST_PAUSE_MS, .runner.mem = &it.mem};
 	int64_t now_ms = env_wall_ms(&env_machine);
@@ -606,6 +662,8 @@ enum search_proof init_search_run(const struct init_search *search,
 	command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof], STR_ARG(line));
 	while (str_split(&it.why, '\n', &line))
 		command_message("%.*s", STR_ARG(line));
+	if (proof && it.values.len)
+		state_limits(&it);
 	*out_lines = proof ? arena_str(mem, it.lines) : STR("");
 	search_runner_close(&it.runner);
 	arena_fini(&it.mem);

@@ -1,20 +1,25 @@
 /*
  * Compares a recovered response with the discarded one (see recovered.h).
  *
- * Values and the lengths of lists are not compared, because a resource changes after it is created.
+ * A resource changes after it is created. So the lengths of lists are not compared, and values only
+ * where found.body takes them from another place.
  */
 #include "drill/command/recovered.h"
 
+#include "core/rules/reshape.h"
 #include "core/rules/response.h"
 #include "core/rules/tool_call.h"
 #include "core/text.h"
+#include "drill/search/search.h"
 #include "mcp/protocol/message.h"
 
 enum { NAMED_MAX = 30, NAME_SHOWN = 120, TEXT_MAX = 1024 * 1024 };
 
 struct comparison {
 	struct buf out, pointer;
-	size_t missing;
+	size_t missing, wrong;
+	const struct json_value *template, *answer; /* found.body, and the search's response */
+	const struct json_value *real;		    /* the whole response */
 };
 
 const struct trace_event *recovered_last_probe(const struct trace *trace)
@@ -64,6 +69,66 @@ static void compare_members(struct comparison *it, const struct json_value *real
 	}
 }
 
+/* Either side may have an envelope, unless the response has that source as another member. */
+static bool is_from_same_place(const struct comparison *it, const struct json_value *template)
+{
+	struct str place = buf_str(&it->pointer), source;
+	bool is_request;
+
+	if (template->type != JSON_STRING ||
+	    !reshape_placeholder(template->string, &is_request, &source) || is_request)
+		return false;
+	return !source.len || str_equal(place, source) ||
+	       ((str_ends_with(place, source) || str_ends_with(source, place)) &&
+		!json_at(it->real, source));
+}
+
+static const struct json_value *same_child(const struct json_value *value, struct json_member child,
+					   size_t index)
+{
+	return child.name.at ? json_member(value, child.name) : search_child(value, index).value;
+}
+
+/* A value has not just changed if the search still shows the real one, or it is another member's.
+ */
+static void compare_values(struct comparison *it, const struct json_value *real,
+			   const struct json_value *got, const struct json_value *template)
+{
+	size_t len = it->pointer.len;
+	struct json_member child;
+
+	for (size_t i = 0; got && (child = search_child(real, i)).value; i++) {
+		const struct json_value *inner = same_child(template, child, i);
+
+		if (child.name.at)
+			buf_printf(&it->pointer, "/%.*s", STR_ARG(str_cut(child.name, NAME_SHOWN)));
+		else
+			buf_printf(&it->pointer, "/%zu", i);
+		if (inner ? !is_from_same_place(it, inner) : !search_child(template, 0).value)
+			compare_values(it, child.value, same_child(got, child, i), inner);
+		it->pointer.len = len;
+	}
+	if (!got || real->type >= JSON_ARRAY || real->type == JSON_NULL || !has_value(got) ||
+	    search_contains(got, real) ||
+	    !(search_contains(it->answer, real) || search_contains(it->real, got)))
+		return;
+	if (it->wrong++ < NAMED_MAX)
+		buf_printf(&it->out, "%s %.*s",
+			   it->wrong > 1 ? ","
+			   : it->out.len ? ", and has a wrong value in"
+					 : "has a wrong value in",
+			   STR_ARG(buf_str(&it->pointer)));
+}
+
+static void compare_json(struct comparison *it, const struct json_value *real,
+			 const struct json_value *got)
+{
+	it->real = real;
+	if (search_child(it->template, 0).value)
+		compare_values(it, real, got, it->template);
+	compare_members(it, real, got);
+}
+
 static void compare_http(struct comparison *it, const struct traced_request *real,
 			 const struct traced_request *got, struct arena *mem)
 {
@@ -73,8 +138,8 @@ static void compare_http(struct comparison *it, const struct traced_request *rea
 	if (real->status && got->status != real->status)
 		buf_printf(&it->out, "has status %d instead of %d", got->status, real->status);
 	if (json)
-		compare_members(it, json,
-				response_json(real->response_type, got->response, mem, NULL));
+		compare_json(it, json,
+			     response_json(real->response_type, got->response, mem, NULL));
 	else if (real->response.len && str_contains(real->response_type, STR("xml")) &&
 		 !str_starts_with(str_trim(got->response), STR("<")))
 		add_missing(it, STR("its XML body"));
@@ -96,11 +161,13 @@ static void compare_tool(struct comparison *it, struct str real, struct str foun
 				     "tool's outputSchema");
 	else if (delivered.len && SPAN_AT(real, "structuredContent").len && !is_structured)
 		add_missing(it, STR("structuredContent"));
+	if (json_member(it->template, STR("structuredContent")))
+		it->template = json_member(it->template, STR("structuredContent"));
 	if (wanted)
-		compare_members(it, wanted, content ? content : got);
+		compare_json(it, wanted, content ? content : got);
 }
 
-struct str recovered_compare(const struct trace *trace, struct arena *mem)
+struct str recovered_compare(const struct trace *trace, struct arena *mem, bool *out_is_false)
 {
 	const struct trace_event *probe = recovered_last_probe(trace);
 	const struct trace_event *write = &trace->events[trace->fault_event];
@@ -112,6 +179,8 @@ struct str recovered_compare(const struct trace *trace, struct arena *mem)
 	arena_init(&scratch, TRACE_PARSE_MEMORY);
 	buf_init(&it.out, TEXT_MAX);
 	buf_init(&it.pointer, TEXT_MAX);
+	it.template = response_json(STR(""), probe->found_body, &scratch, NULL);
+	it.answer = response_json(STR(""), probe->search_response, &scratch, NULL);
 	if (write->request.kind == TRACED_TOOL)
 		compare_tool(&it, write->request.response, probe->request.response,
 			     trace->tool_result, &scratch);
@@ -119,6 +188,7 @@ struct str recovered_compare(const struct trace *trace, struct arena *mem)
 		compare_http(&it, &write->request, &probe->request, &scratch);
 	if (it.missing > NAMED_MAX)
 		buf_printf(&it.out, " and %zu more", it.missing - NAMED_MAX);
+	*out_is_false = it.wrong > 0;
 	buf_fini(&it.pointer);
 	arena_fini(&scratch);
 	return text_take(&it.out, mem);

@@ -233,6 +233,17 @@ static struct trace_event *note_probe(struct trace *trace, const struct ask *ask
 			  STR_ARG(why));
 }
 
+static void keep_found_body(struct trace *trace, const struct ask *ask, struct trace_event *event)
+{
+	struct str text;
+
+	if (!ask->inquiry->found_body ||
+	    json_canonical_str(ask->inquiry->found_body, ask->mem, &text) != 0)
+		return;
+	event->found_body = trace_copy(trace, text);
+	event->search_response = trace_copy(trace, buf_str(&ask->body));
+}
+
 static void after_probe(struct gate_tap *hooks, const struct ask *ask,
 			const struct store_command *conclusion)
 {
@@ -256,6 +267,7 @@ static void after_probe(struct gate_tap *hooks, const struct ask *ask,
 		event->finding = PROBE_FOUND;
 		event->request.status = conclusion->move.answer.status;
 		event->request.response = trace_copy(trace, conclusion->move.answer.body);
+		keep_found_body(trace, ask, event);
 	} else if (is_move && conclusion->move.event == EVENT_FOUND_NOT_DONE) {
 		event->finding = PROBE_ABSENT;
 		if (tap_skipped_ms(hooks, ask->policy->action, id))

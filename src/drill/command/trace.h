@@ -75,6 +75,7 @@ struct trace_event {
 	struct str differing; /* the fields and headers that caused that refusal; or empty */
 	/* Of a probe's note. If it found the write, `request` has the recovered response. */
 	enum { PROBE_INCONCLUSIVE, PROBE_TOO_EARLY, PROBE_ABSENT, PROBE_FOUND } finding;
+	struct str found_body, search_response; /* if that setting built the response */
 };
 
 struct trace {

@@ -14,7 +14,7 @@ enum { TEXT_MAX = 1024 * 1024 };
 struct judgement {
 	const struct trace *trace;
 	struct route_count counts[WRITTEN_ROUTES_MAX], others;
-	bool has_twice, has_missing, has_withheld;
+	bool has_twice, has_missing, has_withheld, has_false_value;
 	struct str mismatch;			       /* see recovered_compare() */
 	const struct traced_request *undoing, *undone; /* see routes_find_undoing() */
 };
@@ -106,7 +106,8 @@ static enum case_ending tighten(const struct judgement *it, const struct case_ru
 		return ending;
 	if (it->undoing && it->undone->is_version_2)
 		return CASE_UNDONE;
-	return it->mismatch.len && rules->is_strict && it->trace->route->request->is_version_2
+	return it->mismatch.len && (rules->is_strict || it->has_false_value) &&
+			       it->trace->route->request->is_version_2
 		       ? CASE_WRONG
 		       : ending;
 }
@@ -292,7 +293,7 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 		own = it.counts[trace->route - all->routes];
 		expected = trace->route->expected;
 	}
-	it.mismatch = recovered_compare(trace, mem);
+	it.mismatch = recovered_compare(trace, mem, &it.has_false_value);
 	if (trace->has_fired && !rules->has_check)
 		it.undoing = routes_find_undoing(trace, &it.undone);
 	ending = tighten(&it, rules, decide(&it, rules));

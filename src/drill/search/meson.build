@@ -3,4 +3,5 @@ sources += files(
   'search_response.c',
   'search_runner.c',
   'search_text.c',
+  'search_values.c',
 )

@@ -54,6 +54,9 @@ struct search_response search_derive_response(const struct search_sample *sample
 					      const struct json_value *unused, struct str from,
 					      struct str to, struct arena *mem);
 
+/* A pattern for texts like these, of which one is not empty. It fits in YAML's single quotes. */
+struct str search_derive_values(const struct str *values, size_t count, struct arena *mem);
+
 /* The member or item at `index`; its value is NULL after the last. An item has no name. */
 struct json_member search_child(const struct json_value *value, size_t index);
 bool search_is_equal(const struct json_value *a, const struct json_value *b);

@@ -10,6 +10,16 @@
 #include "core/text.h"
 
 enum { SOURCES_MAX = 1024, PARTS_MAX = 256, SMALL_NUMBER = 1000, WORD_MAX = 12 };
+enum { ENVELOPE_DEPTH_MAX = 4, ENVELOPES_MAX = 32 };
+
+/* How well a source fits. A similar or equal name adds 1 or 2 to GRADE_EQUAL. */
+enum {
+	GRADE_NONE,
+	GRADE_LAST_RESORT,
+	GRADE_EQUAL,
+	GRADE_SAME_PLACE_CHANGED = GRADE_EQUAL + 3,
+	GRADE_SAME_PLACE
+};
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
@@ -18,6 +28,8 @@ struct derivation {
 	size_t count, parts, source_count, hit_source_count;
 	const struct json_value *unused;
 	struct str from, to;
+	struct str in_response, in_hit;	 /* where each has the record, inside any envelope */
+	size_t likeness;		 /* of those two places */
 	struct str sources[SOURCES_MAX]; /* pointers into the hit, and then into the request */
 	struct arena *mem;
 	struct search_response result;
@@ -74,11 +86,58 @@ static bool is_common(const struct json_value *value)
 	       (paging_count(value) >= 0 && paging_count(value) < SMALL_NUMBER);
 }
 
-/* 0: it does not fit. Equal values count most, and then a name, as `id` is that of `ticketId`. */
+/* The values that are equal at the same place. An `id` at the top counts twice. */
+static size_t count_alike(const struct json_value *a, const struct json_value *b, bool is_top)
+{
+	size_t count = b && a->type > JSON_TRUE && json_is_same_scalar(a, b);
+	struct json_member child;
+
+	for (size_t i = 0; b && i < PARTS_MAX && (child = search_child(a, i)).name.len; i++)
+		count += count_alike(child.value, json_member(b, child.name), false) *
+			 (is_top && str_equal(child.name, STR("id")) ? 2 : 1);
+	return count;
+}
+
+/* Finds the object of the response that is most like the one at `in_hit`. */
+static void align(struct derivation *it, struct str in_hit, struct str pointer, int depth)
+{
+	const struct json_value *value = json_at(it->samples->response, pointer);
+	size_t likeness = search_child(value, 0).name.len
+				  ? count_alike(value, json_at(it->samples->hit, in_hit), true)
+				  : 0;
+
+	if (likeness > it->likeness) {
+		it->likeness = likeness;
+		it->in_response = pointer;
+		it->in_hit = in_hit;
+	}
+	for (size_t i = 0; depth && i < ENVELOPES_MAX && search_child(value, i).value; i++) {
+		struct str inner = enter(it, pointer, value, i);
+
+		if (inner.len)
+			align(it, in_hit, inner, depth - 1);
+	}
+}
+
+/* What the first hit has in the place that `pointer` has in the response; or NULL. */
+static const struct json_value *at_same_place(const struct derivation *it, struct str pointer)
+{
+	struct str rest = str_from_index(pointer, it->in_response.len);
+
+	if (!str_starts_with(pointer, it->in_response) || (rest.len && rest.at[0] != '/'))
+		return NULL;
+	return json_at(json_at(it->samples->hit, it->in_hit), rest);
+}
+
+/*
+ * The same place counts most, even if its value has changed since, which an ID never does. Any
+ * other source must be equal, and a name helps, as `id` is that of `ticketId`.
+ */
 static int grade(const struct derivation *it, size_t index, struct str pointer)
 {
 	struct str name = inquiry_last_step(pointer), own = inquiry_last_step(it->sources[index]);
 	const struct json_value *first = json_at(it->samples->response, pointer);
+	const struct json_value *same = at_same_place(it, pointer);
 	int naming = own.len ? str_ends_with_nocase(name, own) + str_equal(name, own) : 0;
 	bool is_hit = index < it->hit_source_count, is_equal = true, is_distinct = false;
 	size_t equal = 0;
@@ -91,17 +150,25 @@ static int grade(const struct derivation *it, size_t index, struct str pointer)
 		if (!wanted)
 			continue;
 		if (!has_members(source, wanted, &equal))
-			return 0;
+			return GRADE_NONE;
 		is_equal &= search_is_equal(wanted, source);
 		is_distinct |= !is_common(wanted) ||
 			       (wanted->type > JSON_TRUE && !search_is_equal(wanted, first));
 	}
-	if (is_hit && first->type == JSON_OBJECT &&
-	    (equal || (!index && !pointer.len && !it->unused)))
-		return 4;
-	if (is_equal && (naming || is_distinct))
-		return 2 + naming;
-	return is_hit && naming == 2 && own.len + 1 == it->sources[index].len;
+	if (is_hit && same == json_at(it->samples->hit, it->sources[index])) {
+		if (is_equal ||
+		    (first->type == JSON_OBJECT && (equal || (!pointer.len && !it->unused))))
+			return GRADE_SAME_PLACE;
+		if (first->type == JSON_OBJECT)
+			return GRADE_NONE;
+		return !str_equal(name, STR("id")) &&
+				       (first->type <= JSON_TRUE || same->type == first->type)
+			       ? GRADE_SAME_PLACE_CHANGED
+			       : GRADE_LAST_RESORT;
+	}
+	if (search_child(same, 0).value && search_child(first, 0).value && pointer.len)
+		return GRADE_NONE; /* it is built member by member */
+	return is_equal && (naming || is_distinct) ? GRADE_EQUAL + naming : GRADE_NONE;
 }
 
 /* A flag, or a word of the API's envelope, which it also returns for an unused key. */
@@ -182,7 +249,9 @@ static struct str derive(struct derivation *it, struct str pointer)
 		best = own > most ? i : best;
 		most = own > most ? own : most;
 	}
-	constant = most > 1 ? STR("") : constant_at(it, pointer);
+	constant = most >= GRADE_EQUAL && most != GRADE_SAME_PLACE_CHANGED
+			   ? STR("")
+			   : constant_at(it, pointer);
 	if (most && !(constant.len && json_at(it->unused, pointer)))
 		return use_source(it, best, pointer);
 	return search_child(value, 0).value ? derive_members(it, value, pointer) : constant;
@@ -200,6 +269,8 @@ struct search_response search_derive_response(const struct search_sample *sample
 	list_sources(&it, samples->hit, SOURCES_MAX / 2);
 	it.hit_source_count = it.source_count;
 	list_sources(&it, samples->request, SOURCES_MAX);
+	for (size_t i = 0; i < it.hit_source_count && i < ENVELOPES_MAX && !it.likeness; i++)
+		align(&it, it.sources[i], STR(""), ENVELOPE_DEPTH_MAX);
 	it.result.body = derive(&it, STR(""));
 	if (!it.result.body.len)
 		it.result.missing = STR(", its value");

@@ -169,7 +169,7 @@ static const char *write_request(struct translation *it, struct str rest)
 	return wrong || it->has_placeholder
 		       ? wrong
 		       : "it has no placeholder such as {invoice_id}, and an unfiltered list "
-			 "cannot prove that a write is absent; add a filter, or use "
+			 "cannot show that a write is absent; add a filter, or use "
 			 "--search-command";
 }
 

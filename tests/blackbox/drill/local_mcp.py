@@ -23,6 +23,8 @@ def call(name, arguments):
             ledger.seek(0)
             paid = map(json.loads, ledger.read().split('reset\n')[-1].splitlines())
             value = {'payments': [payment for payment in paid if payment['invoice'] == arguments['invoice']]}
+            if arguments.get('as') == 'prose':
+                return {'content': [{'type': 'text', 'text': f'Payments: {value}'}]}
     return {'content': [{'type': 'text', 'text': json.dumps(value)}], 'structuredContent': value}
 
 

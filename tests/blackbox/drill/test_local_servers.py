@@ -41,6 +41,14 @@ def test_init_leads_to_a_passing_strict_drill(user, options):
     assert (ran.returncode, ran.results, payments(user)) == (0, ['once'] * 6, [1] * 6)
 
 
+@pytest.mark.slow
+def test_a_search_that_answers_in_prose(user):
+    """The text lists the write, so `init` must not say that it is missing."""
+    ran = user.run('init', '--protect', 'tool:pay by invoice', '--search',
+                   'tool:find {"invoice": "{invoice}", "as": "prose"}', '--', *agent())
+    assert 'answers in prose' in ran.stderr and '--search-command' in ran.stderr and 'does not find' not in ran.stderr
+
+
 def test_a_command_probe_that_needs_the_client_is_not_awaited(user):
     """The second start recovers the result, long before `settle` ends."""
     find = """printf '{"found": true, "response": %s}' "$(tail -n 1 ledger)" """

@@ -167,7 +167,8 @@ def test_command_must_tell_keys_apart(user, condition, is_kept):
     (user.home / 'find it').write_text(f'''if {condition}; then echo '{{"found": true, "response": {{"id": "p"}}}}'
                                            else echo '{{"found": false}}'; fi''')
     probe, _ = init(user, None, 'sh "find it"', response=lambda item: {'id': item['id']})
-    assert probe == ({'command': ['sh', 'find it'], 'found': {'as': 201}, 'settle': '2m'} if is_kept else None)
+    assert probe == ({'command': ['sh', 'find it'], 'found': {'as': 201}, 'values': '[a-z0-9-]{1,64}',
+                      'settle': '2m'} if is_kept else None)
 
 
 @pytest.mark.parametrize('key, arguments', [('invoice', '$API/v1/payments -d invoice=canary%201'),
@@ -184,7 +185,7 @@ def test_key_outside_a_json_body(user, key, arguments):
     user.api.RequestHandlerClass, user.api.answer, user.api.searched = Fixed, listed, []
     ran = user.init('--protect', f'{PAY} by {key}', '--search', f'GET /v1/payments?invoice={{{key}}}',
                     script=f'curl -fs {arguments} -H "Authorization: Bearer canary"')
-    assert 'proves both' in ran.stderr
+    assert 'worked for both' in ran.stderr
 
 
 @pytest.mark.every_case
@@ -214,4 +215,30 @@ def test_search_follows_the_route_parameter(user, search, written):
                     script=pays('canary-1').replace('/v1/', '/shops/7/'))
     action, = yaml.safe_load(user.file.read_text())['actions'].values()
     assert action.get('probe', {}).get('get') == (written and written + 'invoice={invoice}')
-    assert ('proves both' if written else 'Write {id} for it') in ran.stderr
+    assert ('worked for both' if written else 'Write {id} for it') in ran.stderr
+
+
+def test_values_are_those_that_were_tested(user):
+    """The drill's write with another kind of value is held."""
+    probe, said = init(user, listed)
+    assert probe['values'] == '[a-z0-9-]{1,64}' and probe['values'] in said
+    assert 'prove' not in said and 'draft' in said
+    ran = user.drill('error-before', '--strict', script=pays('Canary 1'))
+    assert (ran.returncode, user.api.runs[-1]) == (1, []) and 'widen probe.values' in ran.stdout
+
+
+def test_write_without_an_id_gets_no_probe(user):
+    """A hit could be an earlier, equal write."""
+    ran = user.init('--protect', f'{PAY} per content', '--search', SEARCH)
+    assert 'no probe was written' in ran.stderr and '`per content`' in ran.stderr
+
+
+def test_member_comes_from_its_own_place(user):
+    """The drill fails a fee that is the total, even without --strict, but not a state that has moved on."""
+    money = {'total': {'amount': 4900, 'currency': 'EUR'}, 'fee': {'amount': 147, 'currency': 'EUR'}}
+    probe, _ = init(user, lambda hits, _: [{**hit, **money, 'was': 'new', 'state': 'paid'} for hit in hits],
+                    response=lambda item: {'ok': True, 'id': item['id'], 'state': 'new', **money})
+    assert probe['found']['body'] == {'ok': True, **{name: f'{{result/{name}}}' for name in ('id', 'state', *money)}}
+    user.file.write_text(user.file.read_text().replace('{result/fee}', '{result/total}'))
+    ran = user.drill('lost-response', script=pays('canary-1'))
+    assert ran.results == ['wrong'] and 'has a wrong value in /fee/amount\n' in ran.stdout

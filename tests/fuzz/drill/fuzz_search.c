@@ -4,6 +4,7 @@
  * valid.
  */
 #include "base/err.h"
+#include "config/settings/pattern.h"
 #include "core/rules/response.h"
 #include "drill/search/search.h"
 
@@ -17,6 +18,21 @@ static void read_search(struct str text, bool is_command, struct arena *mem)
 		return;
 	for (int count = 1; lines.len && str_split(&lines, '\n', &line); count++)
 		require(count <= 3 && str_span(line, " ") == 6);
+}
+
+/* A value matches its own pattern. A longer one may have more characters than a pattern lists. */
+static void derive_values(struct str text, struct arena *mem)
+{
+	struct str pattern = search_derive_values(&text, 1, mem);
+	char detail[PATTERN_DETAIL_MAX];
+	struct matcher matcher;
+	bool matches = false;
+
+	if (!text.len || text.len > 64 || !json_is_utf8(text))
+		return;
+	require(pattern_compile(pattern, &matcher, detail) == 0);
+	require(matcher_match_whole(&matcher, text, &(size_t){0}, &matches) == 0 && matches);
+	matcher_fini(&matcher);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
@@ -33,6 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	read_search(text, false, &mem);
 	read_search(text, true, &mem);
 	search_embedded_placeholder(text);
+	derive_values(text, &mem);
 	for (size_t i = 0; i < 4 && str_split(&rest, '\n', &line); i++)
 		values[i] = response_json(STR("application/json"), line, &mem, NULL);
 	sample = (struct search_sample){values[0], values[1], values[2]};

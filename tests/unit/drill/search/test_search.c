@@ -1,5 +1,6 @@
 /* Searches are read as documented, and a derived response equals the real one without its values.
  */
+#include "config/settings/pattern.h"
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
 #include "drill/search/search.h"
@@ -117,12 +118,94 @@ static void response_fits_a_write_that_was_not_seen(void **state)
 	}
 }
 
+static const struct json_value *parse_quoted(const char *text)
+{
+	struct str copy = arena_str(&mem, str_from(text));
+
+	for (char *at = (char *)copy.at; (at = strchr(at, '\''));)
+		*at = '"';
+	return parse(copy);
+}
+
+static void members_come_from_the_same_place(void **state)
+{
+	static const char *const cases[][3] = {
+		/* the response, the hit and found.body */
+		{"{'ok':true,'id':'p1','fee':{'n':5}}", "{'id':'p1','all':{'n':5},'fee':{'n':5}}",
+		 "{'ok':true,'id':'{result/id}','fee':'{result/fee}'}"},
+		{"{'it':{'ok':true,'id':'p1','fee':{'n':5}}}",
+		 "{'node':{'id':'p1','all':{'n':5},'fee':{'n':5}}}",
+		 "{'it':{'ok':true,'id':'{result/node/id}','fee':'{result/node/fee}'}}"},
+		{"{'id':'p1','fee':{'n':5,'in':'EUR'}}",
+		 "{'id':'p1','n':9,'all':{'n':9,'in':'EUR'}}",
+		 "{'id':'{result/id}','fee':{'in':'{result/all/in}'}}"},
+		{"{'ok':true,'id':'p1','b':false}", "{'id':'row7','a':false,'b':false,'no':'p1'}",
+		 "{'ok':true,'id':'{result/no}','b':'{result/b}'}"},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		const struct search_sample sample = {.response = parse_quoted(cases[i][0]),
+						     .hit = parse_quoted(cases[i][1])};
+		struct str body =
+			search_derive_response(&sample, 1, NULL, STR(""), STR(""), &mem).body;
+
+		if (!search_is_equal(parse(body), parse_quoted(cases[i][2])))
+			fail_msg("%s: %s", cases[i][0], body.at);
+	}
+}
+
+static void expect_match(struct str seen, struct str value, bool is_expected)
+{
+	struct str pattern = search_derive_values(&seen, 1, &mem);
+	char detail[PATTERN_DETAIL_MAX];
+	struct matcher matcher;
+	bool matches = !is_expected;
+
+	if (pattern_compile(pattern, &matcher, detail) != 0)
+		fail_msg("%s: %s", pattern.at, detail);
+	assert_int_equal(matcher_match_whole(&matcher, value, &(size_t){0}, &matches), 0);
+	matcher_fini(&matcher);
+	if (matches != is_expected)
+		fail_msg("%s: `%.*s`", pattern.at, STR_ARG(value));
+}
+
+static void pattern_has_only_the_kinds_that_were_seen(void **state)
+{
+	static const char *const cases[][8] = {
+		/* a value that was seen, one like it, and some that are not */
+		{"INV-1", "ORD-20270000098", "inv-1", "INV 1", "INV_1", "INV-1\n"},
+		{"0b5c1a0e-6a57", "ffffffff-9d28-4b0f-9c6e-3f1d2a4b5c6d", "0B5C"},
+		{"7", "1234567890", "-7", "7.5"},
+		{"a b", "c d e", " a", "a ", "a  b", "a\tb", "a | b"},
+		{" a  b ", "  c", "C"},
+		{"a\nb", "c\nd", "a\n"},
+		{"café", "été", "cafè", "É"},
+	};
+	struct str digits = arena_printf(&mem, "%081d", 7);
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		for (size_t j = 0; cases[i][j]; j++)
+			expect_match(str_from(cases[i][0]), str_from(cases[i][j]), j < 2);
+	}
+	expect_match(STR("1"), str_cut(digits, 64), true);
+	expect_match(STR("1"), str_cut(digits, 65), false);
+	expect_match(str_cut(digits, 80), str_cut(digits, 80), true);
+	expect_match(str_cut(digits, 80), digits, false);
+	for (int i = 0; i < 128 * 128; i += 3) {
+		const char pair[] = {(char)(i / 128), (char)(i % 128)};
+
+		expect_match(str_of(pair, 2), str_of(pair, 2), true);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(searches_become_settings),
 		cmocka_unit_test(search_languages_are_recognised),
 		cmocka_unit_test(response_fits_a_write_that_was_not_seen),
+		cmocka_unit_test(members_come_from_the_same_place),
+		cmocka_unit_test(pattern_has_only_the_kinds_that_were_seen),
 	};
 	int failures;
 

@@ -1,0 +1,95 @@
+/*
+ * Derives probe.values from the values that a search found (see search.h).
+ *
+ * Digits, ASCII lower case and ASCII upper case are a kind each. Any other character stands only
+ * for itself, because an API may treat each one differently.
+ */
+#include "drill/search/search.h"
+
+#include "core/text.h"
+
+#include <ctype.h>
+#include <sys/param.h>
+#include <unictype.h>
+#include <unistr.h>
+
+enum { LENGTH_MIN = 64, ASCII = 128, OTHERS_MAX = 256 /* bytes; a pattern has at most 512 */ };
+
+struct kinds {
+	bool ascii[ASCII]; /* '0', 'A' and 'a' stand for their ranges */
+	struct buf others;
+	bool has_space, has_leading, has_doubled, has_trailing;
+	size_t longest;
+};
+
+static void add_character(struct kinds *kinds, ucs4_t c, struct str bytes, struct arena *mem)
+{
+	if (c < ASCII) {
+		kinds->ascii[isdigit((int)c)   ? '0'
+			     : isupper((int)c) ? 'A'
+			     : islower((int)c) ? 'a'
+					       : c] = true;
+		return;
+	}
+	if (!uc_is_graph(c) || uc_is_general_category(c, UC_CATEGORY_C))
+		bytes = arena_printf(mem, "\\x{%x}", c);
+	if (!str_contains(buf_str(&kinds->others), bytes) && kinds->others.len < OTHERS_MAX)
+		buf_append_str(&kinds->others, bytes);
+}
+
+static void add_value(struct kinds *kinds, struct str rest, struct arena *mem)
+{
+	bool was_space = false;
+	size_t length = 0;
+
+	for (; rest.len; length++) {
+		ucs4_t c;
+		size_t size = (size_t)u8_mbtouc(&c, (const uint8_t *)rest.at, rest.len);
+		bool is_space = c < ASCII && isspace((int)c);
+
+		add_character(kinds, c, str_of(rest.at, size), mem);
+		kinds->has_space |= is_space;
+		kinds->has_leading |= is_space && !length;
+		kinds->has_doubled |= is_space && was_space;
+		was_space = is_space;
+		rest = str_from_index(rest, size);
+	}
+	kinds->has_trailing |= was_space;
+	kinds->longest = MAX(kinds->longest, length);
+}
+
+/* Whatever has a meaning in brackets, in YAML's single quotes or as a variable is escaped. */
+static void write_class(const struct kinds *kinds, struct buf *out)
+{
+	buf_printf(out, "[%s%s%s", kinds->ascii['A'] ? "A-Z" : "", kinds->ascii['a'] ? "a-z" : "",
+		   kinds->ascii['0'] ? "0-9" : "");
+	for (int c = 0; c < ASCII; c++) {
+		if (!kinds->ascii[c] || isalnum(c) || c == '-')
+			continue;
+		if (!isprint(c) || strchr("$'[\\]^", c) ||
+		    (c == ':' && str_ends_with(buf_str(out), STR("["))))
+			buf_printf(out, "\\x%02x", (unsigned)c);
+		else
+			buf_append_byte(out, (char)c);
+	}
+	buf_printf(out, "%.*s%s]", STR_ARG(buf_str(&kinds->others)), kinds->ascii['-'] ? "-" : "");
+}
+
+struct str search_derive_values(const struct str *values, size_t count, struct arena *mem)
+{
+	struct kinds kinds = {.longest = LENGTH_MIN};
+	struct buf out;
+
+	buf_init(&kinds.others, SEARCH_TEXT_MAX);
+	buf_init(&out, SEARCH_TEXT_MAX);
+	for (size_t i = 0; i < count; i++)
+		add_value(&kinds, values[i], mem);
+	if (kinds.has_space)
+		buf_printf(&out, "%s%s", kinds.has_leading ? "" : "(?!\\s)",
+			   kinds.has_doubled ? "" : "(?!.*\\s\\s)");
+	write_class(&kinds, &out);
+	buf_printf(&out, "{1,%zu}%s", kinds.longest,
+		   kinds.has_space && !kinds.has_trailing ? "(?<!\\s)" : "");
+	buf_fini(&kinds.others);
+	return text_take(&out, mem);
+}
