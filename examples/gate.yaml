@@ -380,6 +380,11 @@ websockets: []
 # vendor SDKs and native otherwise. One of: auto | native | transparent.
 # The default in version 2 is transparent.
 client_mode: auto
+# With `json`, the gateway's errors are sent as application/json unless Accept names
+# application/problem+json. Some SDKs show their text only then. The body is the same.
+# Defaults to `problem`. One of: problem | json.
+# Version 2 only.
+# error_format: json
 
 statuses:
   # Upstream statuses that prove the request was not executed, so its retry is sent. Add 503
@@ -724,12 +729,13 @@ mcp:
       # whatever the idempotency key. Version 2 takes names, JSON pointers and header:NAME,
       # and rejects a request that lacks one.
       # by: [invoice_id]
-      # How long a business key stays reserved. After that it can execute again. Range: 1s
-      # to forever. Default: 30d.
+      # How long a business key stays reserved. After that it can execute again. With per:
+      # content there is no default, and every identical request is replayed for this long,
+      # even an intended one. Range: 1s to forever. Default: 30d.
       # for: 30d
       # With `account`, each account has its own business keys. With `global`, all accounts
       # share them, and another account's duplicate is rejected without revealing the
-      # original. With per: task, the default is `account`. One of: account | global.
+      # original. With unique.per, it is always `account`. One of: account | global.
       # Default: account.
       # The default in version 2 is global.
       # scope: account
@@ -1283,8 +1289,10 @@ mcp:
   # reports.send:
     # route: PUT /v1/reports/{report_id}
     # unique:
-      # Sends the write once for each task, such as one pull request for `run --task
-      # issue-49`. With unique.by, it is sent once for each task and value. One of: task.
+      # `task` sends the write once for each task, such as one pull request for `run --task
+      # issue-49`. With unique.by, it is sent once for each task and value. `content` is for
+      # a write without an ID: an identical request is a retry until a client has been given
+      # the result. One of: task | content.
       # Version 2 only.
       # per: task
       # Route parameters to leave out of the business key, which otherwise contains the
@@ -1309,6 +1317,21 @@ mcp:
       # value. Defaults to `gateway`. One of: gateway | client.
       # Version 2 only.
       # from: client
+  # drafts.create:
+    # tool: mail/create_draft
+    # unique: {by: [ref]}
+    # failed_when:
+      # - at: /content/0/text
+        # Reads the string at `at` as JSON, and tests the value at this pointer in it, as in
+        # {at: /content/0/text, json: /id}.
+        # Version 2 only.
+        # json: /status
+        # in: [400, 429]
+      # Only in a tool's failed_when and unknown_when: match a JSON-RPC error if the first 1
+      # KiB of its message fits this glob. `at` is then optional, and points into the error,
+      # as /code does.
+      # Version 2 only.
+      # - rpc_error: "*Too Many Requests*"
   # payouts.create:
     # route: POST /v1/payouts
     # unique: {by: [invoice_id]}
@@ -1318,6 +1341,11 @@ mcp:
       # `{"found": true, "response": BODY}`.
       # Version 2 only.
       # command: [sh, find-payout.sh]
+      # The values that the search is known to find. An empty result counts as absent only
+      # if every searched value matches in full; for a command, every value of unique.by.
+      # Setting it also drops hits that are stored results of other business keys.
+      # Version 2 only.
+      # values: '[A-Z0-9-]{1,64}'
 # mcp_servers:
   # mail:
     # Like an upstream's same_user, for this server's credentials.

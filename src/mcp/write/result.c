@@ -392,7 +392,7 @@ static void write_facts(struct buf *out, struct mcp_call *call, const struct req
 {
 	enum problem problem = result->problem.problem;
 
-	buf_printf(out, "\nCounterfoil: %s", problem_kind(problem)->slug);
+	buf_printf(out, " Counterfoil: %s", problem_kind(problem)->slug);
 	if (result->has_operation)
 		buf_printf(out, " (operation %s)", id);
 	buf_printf(out, ".");
@@ -425,7 +425,8 @@ static struct str describe_version_2(struct mcp_call *call, struct request_resul
 	buf_append_str(&out, str_trim(str_of(text.at, text.len - remedy.len)));
 	write_facts(&out, call, &result, id);
 	if (remedy.len)
-		buf_printf(&out, "\n%.*s", STR_ARG(remedy));
+		buf_printf(&out, "%s%.*s", str_contains(buf_str(&out), STR("\n")) ? "\n" : " ",
+			   STR_ARG(remedy));
 	if (remedy.len && is_unknown(result.problem.problem))
 		write_detail(&out, "For that person", mcp_result_error_advice(call));
 	if (remedy.len && result.problem.problem == PROBLEM_APPROVAL_PENDING)

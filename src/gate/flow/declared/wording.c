@@ -103,6 +103,8 @@ static const char *const fixed_leads[PROBLEM_COUNT] = {
 	[PROBLEM_OPERATION_CANCELLED] =
 		"This write was cancelled. Send it again only if it is still wanted.",
 	[PROBLEM_NOT_SENT] = "This write was not executed. It is safe to send it again later.",
+	[PROBLEM_LOCK_HELD] = "This request was not sent, because another write has locked its "
+			      "resource. Send it again later, unchanged.",
 	[PROBLEM_BUDGET_EXCEEDED] = "This request was not sent, because it exceeds its budget. Do "
 				    "not split it or work around this. Tell the user.",
 	[PROBLEM_RESTORE_HOLD] = "This request was not sent, because writes are paused after a "

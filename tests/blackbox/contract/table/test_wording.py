@@ -1,0 +1,111 @@
+"""A refusal begins with what happened and what to do, in the same words at each entrance. The remedy comes last."""
+import json
+
+import pytest
+
+from harness.clock import RealClock
+
+from .entrances import ENTRANCES, basic
+from .job import ABSENT, Job
+from .rules import ALWAYS, BY_INVOICE, RENEWED, new_key
+
+OPERATOR = 'For the operator only: '
+INVOICE = {'invoice': {'type': 'string', 'required': True}}
+ACTIONS = {
+    'pay': {'unique': BY_INVOICE, 'may_differ': ['memo']},
+    'asked': {'unique': BY_INVOICE, 'approval': ALWAYS},
+    'mail': {'unique': {'per': 'content', 'for': '10m'}},
+    'locked': {'unique': {'by': ['invoice', 'amount']}, 'fields': INVOICE | {'amount': {'type': 'integer'}},
+               'lock': {'on': ['invoice']}},
+    'keyed': {},
+}
+pytestmark = pytest.mark.every_case
+
+
+@pytest.fixture(scope='module', params=['data', 'wrapped', 'remote'])
+def gateway(request, tmp_path_factory):
+    entrance = ENTRANCES[request.param](tmp_path_factory.mktemp('wording'), RealClock(), ACTIONS,
+                                        tokens={'max_wait': '20ms'}, error_format='json')
+    request.addfinalizer(entrance.stop)
+    entrance.start()
+    return entrance
+
+
+def begins(refusal, lead):
+    """Returns the operator's part. No setting or command comes before it."""
+    for_caller, _, remedy = refusal.text.partition(OPERATOR)
+    assert for_caller.startswith(lead), refusal.text
+    assert '`' not in for_caller and 'counterfoil ' not in for_caller, refusal.text
+    assert ('already made' in refusal.text) == ('already made' in lead)
+    if refusal.http:
+        error = refusal.body['error']
+        assert refusal.text == refusal.body['message'] == error['message'] == error['detail']
+    return remedy
+
+
+def test_finished_write(gateway):
+    job, key = Job(gateway, 'pay', ''), new_key()
+    first = job.is_sent(key=key)
+    made = f'This write was already made ({first.body["id"]}). Do not send it again, or change its ID.'
+    assert 'may_differ' in begins(job.is_refused('request-differs', amount=490), made)
+    other = job.is_another_callers(first, token=RENEWED)
+    assert 'same_user' in begins(other, 'This write was already submitted by another caller')
+    changed = 'the variable API_TOKEN' if 'local' in gateway.features else 'the header Authorization'
+    assert f'{changed} changed' in other.text and 'opaque' not in other.text
+    begins(job.is_refused('key-reused', invoice='other', key=key), 'This request was not sent, because its idem')
+    begins(job.is_refused('business-key-missing', invoice=ABSENT), 'This request was not sent, because it lacks')
+
+
+def test_open_write(gateway):
+    job = Job(gateway, 'locked', '')
+    finish = job.hold(500)
+    begins(job.is_refused('operation-running'), 'This write is still in progress. To get its result')
+    begins(job.is_refused(None, amount=1), 'This request was not sent, because another write has locked')
+    lost = finish()
+    assert 'op resolve' in begins(job.is_refused('outcome-unknown', 'do not run'),
+                                  'This write may have been made. Do not retry it with other arguments.')
+    job.resolve(lost, '--happened')
+    begins(job.is_refused('response-not-retained'), 'This write was already made. Do not send it again')
+
+
+def test_write_that_was_not_made(gateway):
+    job = Job(gateway, 'asked', '')
+    pending = job.is_refused('approval-pending', 'Do not approve it yourself')
+    assert 'counterfoil approve' in begins(pending, 'This write is waiting for approval')
+    begins(job.is_refused('request-differs', amount=490), 'This write is already waiting for approval. Do not')
+    job.deny(pending)
+    assert '--free-key' in begins(job.is_refused('approval-denied'), 'This write was denied, and was not sent. Do not')
+    remedy = begins(job.is_refused('key-missing', name='keyed'), 'This request was not sent, because it has no idem')
+    assert ('`unique: {per: content}`' if 'mcp' in gateway.features else '`unique`') in remedy
+
+
+def test_write_without_an_id(gateway):
+    job, ann = Job(gateway, 'mail', ''), basic('ann', 'password')
+    refusals = [job.is_another_callers(job.is_sent(token=ann), token=basic('bob', 'password'))]
+    if 'headers' in gateway.features:
+        refusals.append(job.is_refused('request-differs', token=ann, headers={'X-Seat': 'b'}))
+    for refusal in refusals:
+        assert 'or reword it' in refusal.text and '`by`' not in refusal.text and 'its ID' not in refusal.text
+
+
+@pytest.mark.parametrize('gateway', ['wrapped', 'remote'], indirect=True)
+def test_replay_names_discarded_values(gateway):
+    job = Job(gateway, 'pay', '')
+    first = job.is_sent(memo='laptop')
+    assert job.is_replayed(first, memo='laptop').text == first.text
+    result, notice = job.is_replayed(first, memo='licence').text.rsplit('\n', 1)
+    assert result == first.text and 'differs in memo' in notice and 'discarded' in notice
+
+
+@pytest.mark.parametrize('gateway', ['data'], indirect=True)
+def test_media_type_and_unreadable_json(gateway):
+    job = Job(gateway, 'pay', '')
+    for accept, expected in ('', 'json'), ('*/*', 'json'), ('application/problem+json', 'problem+json'):
+        refusal = job.is_refused('business-key-missing', invoice=ABSENT, headers={'Accept': accept})
+        assert refusal.http.get('Content-Type') == f'application/{expected}'
+    for body, place, reason in [(json.dumps({'invoice': '7', 'memo': '\ud83d'}), 'line 1, column 27', 'surrogate'),
+                                ('{"invoice": "7",\n "amount": NaN}', 'line 2, column 12', 'expected'),
+                                ('{"invoice": "7", "invoice": "8"}', 'line 1', 'appears twice'),
+                                ('\ufeff{"invoice": "7"}', 'line 1, column 1', 'byte')]:
+        assert 'missing' not in job.is_refused('business-key-missing', place, reason, body=body).text
+    job.is_refused(None, 'line 1, column 46', body='{"jsonrpc":"2.0","method":"pay","params":[1, NaN]}')
