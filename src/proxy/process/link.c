@@ -245,10 +245,12 @@ bool link_hand_over(struct link *link, const struct run_handover *handover, int 
 struct run_answer link_ask(struct link *link, const struct run_handover *handover,
 			   enum run_purpose purpose)
 {
+	enum { REPORT_WAIT_MS = 3000 }; /* a store that hangs must not keep the run from exiting */
 	const struct run_answer unknown = {.has_rules = true, .needs_own_route = true};
 	struct run_handover query = *handover;
 	struct attach_reply reply;
 	struct run_answer answer;
+	int wait_ms = purpose == RUN_ASK_REPORT ? REPORT_WAIT_MS : 2 * RUN_CHECK_MS;
 	int ends[2], unused;
 	bool is_done;
 
@@ -257,7 +259,7 @@ struct run_answer link_ask(struct link *link, const struct run_handover *handove
 	query.purpose = purpose;
 	is_done = link_hand_over(link, &query, ends[1], &reply);
 	close(ends[1]);
-	is_done = is_done && attach_await(ends[0], 2 * RUN_CHECK_MS) &&
+	is_done = is_done && attach_await(ends[0], wait_ms) &&
 		  attach_message_receive(ends[0], &answer, sizeof(answer), &unused, 0);
 	close(ends[0]);
 	return is_done ? answer : unknown;

@@ -129,7 +129,7 @@ def test_tool_that_was_undone(tools):
         for name in names.split():
             call(name, invoice='A')
         run.end()
-        assert [str(run.report).count(word) for word in ('failed_when', UNDONE)] == [replays, warnings], run.report
+        assert [str(run.report).count(word) for word in (': replayed', UNDONE)] == [replays, warnings], run.report
 
 
 def test_key_blocked_by_a_tool_error(tools):

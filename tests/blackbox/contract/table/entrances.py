@@ -302,7 +302,8 @@ def read_remote(pending):
 
 
 def read_tool_result(result):
-    meta, text = operation(result), '\n'.join(each['text'] for each in result['content'])
+    meta = operation(result) if '_meta' in result else {'outcome': None}  # an undeclared tool's has none
+    text = '\n'.join(each['text'] for each in result['content'])
     found = re.search('^Found: (.*)', text, re.M)  # a probe's hit
     body = json.loads(found[1]) if found else result.get('structuredContent')
     return Response(result.get('isError', False), body, text, meta['outcome'], meta.get('id'),
