@@ -147,19 +147,14 @@ function readUpdates(run) {
 
 function pemOf(certificates) {
   const wrap = (base64) => base64.replace(/.{1,64}/g, '$&\n');
-  return certificates.map((each) => `-----BEGIN CERTIFICATE-----\n${wrap(each)}-----END CERTIFICATE-----\n`);
+  return certificates.map((each) => `-----BEGIN CERTIFICATE-----\n${wrap(each)}-----END CERTIFICATE-----\n`).join('');
 }
 
-// The user may have added a gateway's next CA. That file often has the public roots too, which are slow to parse.
-function privateRoots(tls) {
+// NODE_EXTRA_CA_CERTS without the public roots, which it often repeats and which are slow to parse.
+function readExtraRoots() {
   const split = (pem) => pem.replace(/\s/g, '').split('-----BEGINCERTIFICATE-----').slice(1).map((each) => each.split('-')[0]);
-  const known = new Set(split((tls.rootCertificates || []).join('')));
-  return split(fs.readFileSync(inherited.NODE_EXTRA_CA_CERTS, 'latin1')).filter((each) => !known.has(each));
-}
-
-function rootsFor(tls, run) {
-  if (!run.extraRoots) run.extraRoots = (run.updates && quietly(() => privateRoots(tls))) || [];
-  return pemOf([...new Set([...run.authorities, ...run.extraRoots])]);
+  const known = new Set(split((require('tls').rootCertificates || []).join('')));
+  return pemOf(split(fs.readFileSync(inherited.NODE_EXTRA_CA_CERTS, 'latin1')).filter((each) => !known.has(each)));
 }
 
 function authorizationOf(run) {
@@ -580,7 +575,8 @@ function withTrust(tls, options) {
 
   const roots = hasOwnRoots(tls, options) ? OWN_ROOTS : 0;
   const mayBeRelayed = roots || options.cert || socket || route.addresses || ownLookup(options);
-  if (!mayBeRelayed) return { ...options, ca: rootsFor(tls, route.run), [ROUTE]: route };
+  // A central gateway may only tunnel the host, and the user's roots may have its next CA.
+  if (!mayBeRelayed && !route.run.updates) return { ...options, ca: pemOf(route.run.authorities), [ROUTE]: route };
 
   const secureContext = options.secureContext || tls.createSecureContext(options);
   const settings = roots | (secureContext.context.getCertificate() ? OWN_CERTIFICATE : 0);
@@ -609,9 +605,10 @@ function addTrust(secureContext, run) {
 
   if (run.trustedBy.has(context)) return;
   run.trustedBy.add(context);
-  context.addCACert(pemOf(run.authorities).join(''));
+  context.addCACert(pemOf(run.authorities));
   if (usesDefaultRoots.has(secureContext) && !hasOwnDefaultRoots && inherited.NODE_EXTRA_CA_CERTS) {
-    quietly(() => context.addCACert(fs.readFileSync(inherited.NODE_EXTRA_CA_CERTS)));
+    if (run.updates && !run.extraRoots) run.extraRoots = quietly(readExtraRoots);
+    quietly(() => context.addCACert(run.extraRoots || fs.readFileSync(inherited.NODE_EXTRA_CA_CERTS)));
   }
 }
 

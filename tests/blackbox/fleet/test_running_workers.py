@@ -10,6 +10,7 @@ from harness.changes import reload
 from harness.fleet import HOST
 from harness.gate import command, drain
 from harness.run import read_head
+from harness.upstream import Upstream
 from harness.waiting import eventually
 
 BILL = {'route': 'POST /bill', 'unique': {'by': ['invoice']}}
@@ -84,6 +85,16 @@ def test_node_trusts_the_next_ca_at_once(proxy, api, shell, tmp_path):
             stdin=certs.ca.read_text() + certs.ca.with_suffix('.key').read_text())
     eventually(lambda: proxy.ca() == certs.ca.read_text())
     assert worker.bill(f'https://{HOST}') == '201' and api.effects() == 1
+
+
+def test_node_keeps_its_default_roots_for_a_tunnel(proxy, shell, tmp_path, request):
+    certs = Certificates(tmp_path / 'model')
+    model = Upstream(certs.server())
+    request.addfinalizer(model.stop)
+    proxy.settings['proxy']['tunnel'] = [f'localhost:{model.port}']
+    assert not reload(proxy.gate, proxy.settings)
+    worker = Worker(shell, proxy, 'node', ('env', f'SSL_CERT_FILE={certs.ca}', 'node', '--use-openssl-ca', '-e', NODE))
+    assert worker.bill(model.url) == '201'
 
 
 def test_open_connection_stays_and_no_host_is_lost(proxy, other, shell):
