@@ -16,6 +16,7 @@ enum { POLL_S = 2, REJECTED_POLLS = 30 };
 struct refresh {
 	struct monitor *monitor;
 	struct proxy_listener *listener;
+	CURL *easy;
 	bool is_announced[RUN_TARGETS_MAX]; /* by target */
 	bool has_changed, has_warned;
 	int64_t rejected_key; /* a digest */
@@ -28,7 +29,7 @@ static void apply(struct refresh *it, struct str body);
 void *refresh_watch(void *argument)
 {
 	struct monitor *monitor = argument;
-	struct refresh it = {monitor, monitor->bypass.listener};
+	struct refresh it = {monitor, monitor->bypass.listener, curl_easy_init()};
 
 	for (size_t i = 0; i < RUN_TARGETS_MAX; i++)
 		it.is_announced[i] = it.listener->remote->is_intercepted[i];
@@ -46,6 +47,7 @@ void *refresh_watch(void *argument)
 		pthread_mutex_unlock(&monitor->lock);
 		buf_fini(&body);
 	}
+	curl_easy_cleanup(it.easy);
 	return NULL;
 }
 
@@ -60,7 +62,7 @@ static bool fetch(struct refresh *it, struct buf *out_body)
 		it->skips--;
 		return false;
 	}
-	status = remote_poll(it->listener->remote, out_body);
+	status = remote_poll(it->listener->remote, it->easy, out_body);
 	it->rejected_key = key;
 	it->skips = status == 407 || status == 429 ? REJECTED_POLLS : 0;
 	return status == 200;

@@ -6,6 +6,7 @@
  */
 #include "proxy/process/remote.h"
 
+#include "base/ca_roots.h"
 #include "base/curl_setup.h"
 #include "gate/task_headers.h"
 #include "net/x509.h"
@@ -240,14 +241,35 @@ bool remote_call(struct remote *remote, const char *method, const char *target,
 	return true;
 }
 
-int remote_poll(struct remote *remote, struct buf *out_body)
+static size_t take_body(char *bytes, size_t size, size_t count, void *body)
 {
-	char unused[REMOTE_WHY_SIZE];
-	CURL *server = connect_to(remote, unused);
-	int status = server ? ask(remote, server, "GET", REMOTE_SETUP, out_body, unused) : 0;
+	return buf_append(body, bytes, size * count) == 0 ? size * count : 0;
+}
 
-	curl_easy_cleanup(server);
-	return status;
+/* A handle keeps the roots that it has parsed, but only if they come from one file. */
+int remote_poll(struct remote *remote, CURL *easy, struct buf *out_body)
+{
+	char url[sizeof(remote->url) + sizeof(REMOTE_SETUP)], lines[REMOTE_LINES_SIZE];
+	const struct curl_setup setup = {.url = url,
+					 .timeout_ms = CONNECT_MS,
+					 .ca_file = remote->roots_path[0] || remote->needs_all_roots
+							    ? remote->roots_path
+							    : ca_roots_find().file};
+	struct curl_slist authorization = {lines};
+	CURLcode code = CURLE_OUT_OF_MEMORY;
+	long status = 0;
+
+	snprintf(url, sizeof(url), "%s" REMOTE_SETUP, remote->url);
+	lines[strcspn(remote_lines(remote, lines), "\r")] = '\0';
+	if (easy && curl_setup_apply(easy, &setup) &&
+	    curl_easy_setopt(easy, CURLOPT_HTTPHEADER, &authorization) == CURLE_OK &&
+	    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body) == CURLE_OK &&
+	    curl_easy_setopt(easy, CURLOPT_WRITEDATA, out_body) == CURLE_OK)
+		code = curl_easy_perform(easy);
+	if (code == CURLE_OK)
+		curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+	remote->needs_all_roots |= code == CURLE_PEER_FAILED_VERIFICATION;
+	return (int)status;
 }
 
 CURL *remote_open(struct remote *remote, const struct proxy_request *request,

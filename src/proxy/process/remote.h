@@ -22,6 +22,7 @@ enum { REMOTE_KEY_SIZE = JWT_BYTES_MAX + 3, REMOTE_LINES_SIZE = 2 * JWT_BYTES_MA
 struct remote {
 	char url[HOST_TEXT_SIZE + 8];
 	const char *roots_path; /* may be empty */
+	bool needs_all_roots;	/* a poll needs the system's directory of roots too */
 	const struct run_shared *run;
 	const char *named_task;	 /* by --task; or empty */
 	char key_file[PATH_MAX]; /* or empty */
@@ -55,8 +56,8 @@ const struct run_target *remote_find_wildcard(const struct remote *remote, const
 bool remote_call(struct remote *remote, const char *method, const char *target,
 		 struct buf *out_body, char why[REMOTE_WHY_SIZE]);
 
-/* Requests REMOTE_SETUP once. Returns the status, or 0 without a response. */
-int remote_poll(struct remote *remote, struct buf *out_body);
+/* Requests REMOTE_SETUP once, on a handle that the caller keeps. Returns the status, or 0. */
+int remote_poll(struct remote *remote, CURL *easy, struct buf *out_body);
 
 /*
  * Reads the body of REMOTE_SETUP into both. A later call only adds hosts and CAs, so other threads
