@@ -60,6 +60,8 @@ struct str probe_doubt_write(struct str reason, struct str why, struct arena *me
 	reason.len = str_index(reason, STR(DOUBT));
 	if (!why.len)
 		return reason;
+	if (!reason.len) /* an empty one could not replace this later */
+		reason = STR("the outcome is unknown");
 	reason.len -= str_ends_with(reason, STR("."));
 	why.len -= str_ends_with(why, STR("."));
 	text = arena_printf(mem, "%.*s" DOUBT "%.*s", STR_ARG(reason), STR_ARG(why));

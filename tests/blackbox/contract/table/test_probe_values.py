@@ -1,0 +1,210 @@
+"""An empty search frees only a tested value, and another key's result does not hold a write."""
+import json
+import urllib.parse
+
+import pytest
+from harness.clock import RealClock
+from harness.gate import command
+
+from .entrances import ENTRANCES
+from .job import Job
+
+TIMING = {'settle': '0s', 'every': '1h'}
+HTTP = {'get': '/find?invoice={invoice}', 'found': {'status': 200, 'at': '/data/0'},
+        'absent': {'status': 200, 'empty': '/data'}}
+TOOL = {'call': 'find', 'with': {'invoice': '{invoice}'}, 'found': {'at': '/structuredContent/data/0'},
+        'absent': {'empty': '/structuredContent/data'}}
+COMMAND = {'command': ['echo', '{"found": false}']}
+
+
+@pytest.fixture
+def start(tmp_path):
+    """Every search gets `job.status` and `job.page`."""
+    entrances = []
+
+    def start(name='data', probe=None, rules=(), **more):
+        probe = {**(probe or (TOOL if 'mcp' in ENTRANCES[name].features else HTTP)), **TIMING, **more}
+        entrance = ENTRANCES[name](tmp_path, RealClock(),
+                                   {'pay': {'unique': {'by': ['invoice']}, 'probe': probe, **dict(rules)}},
+                                   tokens={'max_wait': '5m'})
+        entrances.append(entrance)
+        job = Job(entrance, 'pay', '')
+        job.status, job.page, job.probe = 200, {'data': []}, entrance.actions['pay']['probe']
+        job.bank.search = lambda *_: (job.status, job.page)
+        entrance.start()
+        return job
+
+    yield start
+    for entrance in entrances:
+        entrance.stop()
+
+
+def fail(job, **options):
+    job.bank.will(502, {})
+    return job.request(1, **options)
+
+
+def create(job, id, **fields):
+    """The search lists the record from now on."""
+    job.page['data'].append(job.gets(201, {'id': id, **fields}, **fields).body)
+
+
+def probed(job, write):
+    return json.loads(job.operate('op', 'probe', write.operation, '--json'))
+
+
+@pytest.mark.parametrize('probe', [None, COMMAND], ids=['search', 'command'])
+@pytest.mark.parametrize('name', ENTRANCES)
+def test_untested_value_is_held_until_the_pattern_is_widened(start, name, probe):
+    # The client and the operator get the reason, and its way out sends the write once.
+    job = start(name, probe, values='[a-z0-9-]{1,64}')
+    fail(job, invoice='week-2')
+    job.is_sent(invoice='week-2')
+    lost = fail(job, invoice='Week 3')
+    held = job.is_refused('outcome-unknown', '`invoice`', 'op probe', 'widen probe.values', invoice='Week 3')
+    assert 'finding out' not in held.text and 'probe.values' in job.operate('op', 'show', lost.operation)
+    assert probed(job, lost)['verdict'] == 'inconclusive'
+    job.probe['values'] = '[A-Za-z0-9 -]{1,64}'
+    if name == 'data':
+        job.entrance.gate.reload(json.dumps(job.entrance.file()))
+        job.entrance.gate.wait_log('reloaded')
+    else:
+        job.entrance.restart()
+    job.is_replayed(job.is_sent(invoice='Week 3'), invoice='Week 3')
+
+
+def test_the_whole_value_must_match(start):
+    # The last value would match, but only after too much work.
+    job = start(values='a|ab|[0-9]+|é.|100%|(x+x+)+y|x+z')
+    for value in 'a', 'ab', 7, 'éü', '100%', 'xxz':
+        fail(job, invoice=value)
+        job.is_sent(invoice=value)
+    for value in 'abc', 'ca', 'a\n', 'a\0b', ' a', -7, 1.5, 'éüü', '%61', 'x' * 2000 + 'z':
+        fail(job, invoice=value)
+        job.is_refused('outcome-unknown', 'probe.values', invoice=value)
+
+
+def test_every_value_from_the_client_is_checked(start):
+    # The gateway's own are not, and neither is a field that is not searched.
+    job = start(values='[a-z]+', get='/find?i={invoice}&s={shop}&t={header:X-Till}&o={operation}',
+                rules={'route': 'POST /pay/{shop}', 'unique': {'by': ['invoice', 'header:X-Till', 'amount']}})
+    for shop, till, field in ('a b', 'a', 'shop'), ('a', 'A', 'header:X-Till'), ('a', 'a', None):
+        write = {'invoice': 'a', 'suffix': '/' + urllib.parse.quote(shop), 'headers': {'X-Till': till}}
+        fail(job, **write)
+        if field:
+            job.is_refused('outcome-unknown', f'`{field}`', **write)
+        else:
+            job.is_sent(**write)
+
+
+def test_write_without_an_id(start):
+    # Its searched field is checked too. An equal record is neither dropped nor taken for its result.
+    job = start(values='[a-z]+', rules={'unique': {'per': 'content'}, 'unknown_fields': 'keep',
+                                        'fields': {'invoice': {'type': 'string'}}})
+    fail(job, invoice='Rent')
+    job.is_refused('outcome-unknown', 'probe.values', invoice='Rent')
+    fail(job, invoice='rent')
+    create(job, 'pay_1', invoice='rent')
+    fail(job, invoice='rent')
+    job.is_refused('outcome-unknown', '`per: content`', invoice='rent')
+
+
+def test_untested_value_is_still_found(start):
+    # Also by `op probe` once it has completed, which is how a value is tested.
+    job = start(values='[0-9]+')
+    job.page['data'] = [{'id': 'pay_1', 'invoice': 'Week 3'}]
+    found = fail(job, invoice='Week 3')
+    assert found.body['id'] == 'pay_1' and probed(job, found)['verdict'] == 'found'
+
+
+@pytest.mark.parametrize('name', ENTRANCES)
+def test_results_of_other_keys_are_dropped(start, name):
+    # Even one that differs only in case. A hit that remains is the write's own.
+    job = start(name, values='.+')
+    create(job, 'pay_1', invoice='Design review')
+    create(job, 'pay_2', invoice='review')
+    fail(job, invoice='Review')
+    create(job, 'pay_3', invoice='Review')
+    job.page['data'].append({'id': 'pay_4', 'invoice': 'REVIEW'})
+    fail(job, invoice='REVIEW')
+    assert job.request(0, invoice='REVIEW').body['id'] == 'pay_4'
+
+
+def test_only_a_stored_result_in_a_complete_list_is_dropped(start):
+    # Any other hit may be this write, with a value that the API changed.
+    job = start(values='.+', get='/find?q={invoice}&first=3', rules={'unique': {'by': ['invoice', '/start/day']}})
+    for number, day in enumerate(['Monday', 'Tuesday', 'Wednesday']):
+        create(job, f'pay_{number}', invoice='Standup', start={'day': day})
+    monday, tuesday, _ = job.page['data']
+    write = {'invoice': 'Standup', 'start': {'day': 'Friday'}}
+    lost = fail(job, **write)
+    for job.page, reason in [(job.page, '`first`'),
+                             ({'data': [monday], 'has_more': True}, 'has_more'),
+                             ({'data': [monday], 'total': 2}, 'total'),
+                             ({'data': [monday], 'limit': 1}, 'limit'),
+                             ({'data': [monday, {**monday, 'id': 'pay_new'}]}, 'business key'),
+                             ({'data': [{**tuesday, 'id': monday['id']}]}, 'business key'),
+                             ({'data': [{**monday, 'id': None}]}, 'business key'),
+                             ({'data': [{**monday, **write}]}, 'another operation')]:
+        assert 'server_assigned' not in job.is_refused('outcome-unknown', reason, **write).text
+    job.page = {'data': [monday, tuesday], 'total': 2, 'limit': 3}
+    assert probed(job, lost)['verdict'] == 'absent'
+    job.is_sent(**write)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('probe, reason', [
+    (HTTP, 'set probe.values'),
+    ({**HTTP, 'values': '[0-9]+'}, 'widen probe.values'),
+    ({'get': HTTP['get'], 'found': HTTP['found'], 'values': '.+'}, '`absent`'),
+    ({'command': ['echo', '{"found": true, "response": [{"id": "pay_1", "invoice": "Design review"}]}'],
+      'found': {'at': '/0'}, 'values': '.+'}, '`absent`')], ids=['no-values', 'untested', 'found-only', 'command'])
+def test_dropping_frees_no_more_than_an_empty_result(start, probe, reason):
+    # Without `values`, nothing is dropped.
+    job = start(probe=probe)
+    create(job, 'pay_1', invoice='Design review')
+    fail(job, invoice='Review')
+    job.is_refused('outcome-unknown', reason, invoice='Review')
+
+
+def test_same_id_on_another_path_is_not_dropped(start):
+    # Each shop numbers its own payments, and the API has shortened this write's value.
+    job = start(values='.+', rules={'route': 'POST /pay/{shop}'})
+    job.page['data'] = [job.gets(201, {'id': 1, 'invoice': 'rent'}, invoice='rent', suffix='/a').body]
+    fail(job, invoice='rent for May', suffix='/b')
+    job.is_refused('outcome-unknown', invoice='rent for May', suffix='/b')
+
+
+@pytest.mark.parametrize('name', ENTRANCES)
+def test_inconclusive_probe_ends_the_wait(start, name):
+    # The next probe is due long before tokens.max_wait. Once the search works, a retry is sent.
+    job = start(name, every='1m')
+    job.status = 403
+    fail(job)
+    held = job.is_refused('outcome-unknown', 'inconclusive', '403' if 'get' in job.probe else 'returned an error')
+    assert 'finding out' not in held.text
+    job.status = 200
+    job.is_sent()
+
+
+def test_changed_value_is_logged(start):
+    # Only if the pattern allows it, and without the value.
+    job = start(values='[A-Za-z ]+')
+    writes = [job.gets(201, {'payment': {'invoice': value.strip().lower()}}, invoice=value)
+              for value in ('rent', 'May-1', 'canary ')]
+    gate = job.entrance.gate
+    gate.wait_log('searched_value_changed')
+    line, = (line for line in gate.log_lines() if line['event'] == 'searched_value_changed')
+    assert (line['operation'], line['field']) == (writes[2].operation, 'invoice') and 'canary' not in str(line)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('values, unique, error', [('[a-', {'by': ['invoice']}, 'is invalid'),
+                                                   ('.+', {'per': 'task'}, 'the action has none')])
+def test_pattern_that_cannot_work_is_rejected(tmp_path, values, unique, error):
+    # A command without `by` has no values to check.
+    (tmp_path / 'file').write_text(json.dumps({
+        'version': 2, 'upstreams': {'default': {'url': 'http://127.0.0.1:1'}},
+        'actions': {'pay': {'route': 'POST /pay', 'unique': unique, 'probe': {**COMMAND, 'values': values}}}}))
+    ran = command('config', 'check', tmp_path / 'file')
+    assert ran.returncode and error in ran.stdout + ran.stderr
