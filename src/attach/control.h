@@ -15,6 +15,7 @@
 #define ATTACH_CONTROL_H
 
 #include "base/str.h"
+#include "core/attach_sources.h"
 #include "core/task.h"
 
 #include <limits.h>
@@ -77,18 +78,6 @@ struct attach_task {
 /* What version 2 knows of a local MCP server besides its name. Digests; 0: it has none. */
 struct attach_server {
 	uint64_t secrets, destination;
-};
-
-enum { ATTACH_SOURCES_MAX = 96, ATTACH_SOURCE_NAME_SIZE = 63 };
-
-/* The variables and options behind those digests. They explain a refusal, and decide nothing. */
-struct attach_sources {
-	uint64_t count;
-	struct attach_source {
-		uint64_t digest;
-		uint8_t is_secret;
-		char name[ATTACH_SOURCE_NAME_SIZE];
-	} items[ATTACH_SOURCES_MAX];
 };
 
 struct attach_hello {

@@ -10,9 +10,9 @@
  */
 #include "gate/caller/sender.h"
 
-#include "attach/control.h"
 #include "base/err.h"
 #include "config/mcp.h"
+#include "core/attach_sources.h"
 #include "core/fingerprint/media_type.h"
 #include "core/name_words.h"
 #include "core/text.h"

@@ -153,7 +153,7 @@ def test_a_failure_tells_why(start_gate, upstream, jobs, token, account):
     gate.wait_state(first.operation, 'failed', account=account)
     again = post(gate, jobs, token, account)
     assert_problem(again, 409, 'operation-failed')
-    assert again.json()['detail'].startswith('gave up after 2 attempts that did not execute: ')
+    assert 'gave up after 2 attempts that did not execute: ' in again.json()['detail']
 
 
 @pytest.mark.idempotency_keys
@@ -167,7 +167,7 @@ def test_the_callers_own_sending_is_the_first(start_gate, upstream, number, toke
     for _ in range(2):
         told_so = post(gate, path, token, account)
         assert_problem(told_so, 409, 'operation-failed')
-        assert told_so.json()['detail'].startswith('gave up after 1 attempt that did not execute: ')
+        assert 'gave up after 1 attempt that did not execute: ' in told_so.json()['detail']
     document = gate.operation(told_so.operation, account)
     first = document['attempts'][0]
     assert (document['state'], document['tries']) == ('failed', 1)

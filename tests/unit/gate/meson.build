@@ -5,6 +5,7 @@ foreach file : [
     'caller/test_account.c',
     'caller/test_body_fields.c',
     'caller/test_name_cache.c',
+    'caller/test_sender.c',
     'flow/test_face.c',
     'flow/test_repeat.c',
     'notify/test_triage.c',

@@ -108,7 +108,8 @@ static const char *const fixed_leads[PROBLEM_COUNT] = {
 	[PROBLEM_BUDGET_EXCEEDED] = "This request was not sent, because it exceeds its budget. Do "
 				    "not split it or work around this. Tell the user.",
 	[PROBLEM_RESTORE_HOLD] = "This request was not sent, because writes are paused after a "
-				 "restore. An earlier attempt may have been made. Tell the user, "
+				 "restore. An earlier attempt may have been made, so do not retry "
+				 "it. Tell the user, "
 				 "and do not run the operator's command yourself.",
 };
 
