@@ -66,7 +66,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	bench-drill bench-fleet bench-workers bench-outage bench-declared \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
-	test-unit test-blackbox test-browser test-workers test-fleet \
+	test-unit test-blackbox test-browser test-workers test-fleet test-agents \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind check-bindings \
 	check-debian check-fuzz check-all lint-quick lint-c build-headers \
@@ -134,12 +134,16 @@ WORKER_TESTS = COUNTERFOIL_WORKER_JOBS=$(call sampled,30,200) \
 FLEET_TESTS = if tests/interop/conversations/isolate true; then \
 	COUNTERFOIL_FLEET_JOBS=$(call sampled,8,200) $(ISOLATED) -n 2 tests/interop/fleet; \
 	else echo 'Skipped the fleet tests: network namespaces are not permitted.'; fi
+# A sample always checks the example's types, and that its file is the one that init writes.
+AGENT_TESTS = $(ISOLATED) tests/interop/support_agent -k 'not test_faults' && \
+	$(ISOLATED) tests/interop/support_agent/test_faults.py $(call sampled,--one-in=12)
 test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
 	@tests/interop/setup
 	$(BLACKBOX) -n 2 --dist loadfile tests/interop $(call sampled,--cases=16 --one-in=10)
 	$(WORKER_TESTS)
 	$(FLEET_TESTS)
+	$(AGENT_TESTS)
 	$(ISOLATED) tests/interop/conversations $(call sampled,--one-in=5)
 	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=10)
 	$(ISOLATED) -n 4 --dist loadfile $(call sampled,--one-in=7) \
@@ -149,6 +153,11 @@ test-workers: build ## the part of test-interop for Temporal, BullMQ, LangGraph 
 	@tools/setup interop
 	@tests/interop/setup
 	$(WORKER_TESTS)
+
+test-agents: build ## the part of test-interop for examples/support-agent
+	@tools/setup interop
+	@tests/interop/setup
+	$(AGENT_TESTS)
 
 test-fleet: build ## the part of test-interop for agents in network namespaces behind HAProxy
 	@tools/setup interop
