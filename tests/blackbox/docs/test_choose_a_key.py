@@ -183,6 +183,43 @@ def test_each_release_branch_gets_its_pull_request(recipe):
             for attempt in '12' for base in ('main', 'stable')] == ['sent', 'sent', 'stored', 'stored']
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('overrides, results', [
+    ({}, ['sent', 'sent', 'stored', 'sent']),
+    ({'unique': {'per': 'task', 'by': ['to']}, 'may_differ': ['text']}, ['sent', 'stored', 'stored', 422]),
+], ids=['recipe', 'mistake'])
+def test_resumed_conversation_sends_its_new_message(recipe, overrides, results):
+    chat = recipe('A conversation that resumes', **overrides)
+    texts = 'Approve the laptop', 'Buy a licence', 'Approve the laptop', 'Please approve the laptop'
+    assert [chat.result('/v1/escalations', 'chat-7', attempt, to='ops', text=text)
+            for attempt, text in zip('1222', texts)] == results
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('overrides, mailed', [({}, 'ABCD'), ({'may_differ': ['/*']}, 'ABCD'),
+                                               ({'may_differ': ['subject', 'html']}, 'AB')],
+                         ids=['recipe', 'every field', 'mistake'])
+def test_restarted_digest_with_new_links_and_tokens_finishes(recipe, upstream, overrides, mailed):
+    mail = recipe('Generated links and tokens', **overrides)
+    for attempt, to in zip('112222', 'ABABCD'):
+        headers = {'Counterfoil-Task': 'may', 'Counterfoil-Attempt': attempt, 'Authorization': f'Bearer {to}{attempt}'}
+        if mail.post('/v1/mails', headers, {'to': to, 'html': attempt, 'unsubscribe_url': attempt}).status >= 400:
+            break
+    assert ''.join(seen.json()['to'] for seen in upstream.seen()) == mailed
+
+
+def test_write_without_an_id_follows_its_content(recipe, upstream):
+    shop = recipe('A write without an ID')
+
+    def send(text):
+        return [shop.result(path, text=text) for path in ('/v1/transfers', '/v1/emails')]
+
+    assert [send('Hello'), send('Hello'), send('Hi')] == [['sent', 'sent'], ['sent', 'stored'], ['sent', 'sent']]
+    for path in '/v1/transfers', '/v1/emails':
+        upstream.plan(path, answer(500))
+    assert [send('Lost'), send('Lost')] == [['sent', 'sent'], [503, 503]]
+
+
 def test_rollback_is_deployed(recipe, upstream):
     site = recipe('A rollback')
 
