@@ -229,8 +229,10 @@ def test_call_that_asks_for_input_is_one_write(site, action, meta, memo):
         reply = {'name': 'write', 'arguments': arguments, 'requestState': result['requestState'],
                  'inputResponses': dict.fromkeys(result['inputRequests'], {'roots': []})}
         result = client.request('tools/call', **reply).result()
-    assert verdict(result) == 'created' and text(client.request('tools/call', **reply).result()) == text(result)
-    assert text(client.call(meta=meta, **arguments)) == text(result) and site.effects() == 3
+    assert verdict(result) == 'created'
+    for retry in client.request('tools/call', **reply).result(), client.call(meta=meta, **arguments):
+        assert retry['content'][0]['text'] == text(result) and ('discarded' in text(retry)) == (memo == 'b')
+    assert site.effects() == 3
 
 
 @pytest.mark.parametrize('rule', ['failed_when', 'unknown_when'])

@@ -19,12 +19,16 @@ static void add_remedy(const struct request *request, struct request_result *res
 void wording_complete(const struct request *request, struct request_result *result)
 {
 	struct problem_facts *problem = &result->problem;
+	struct str reason = request->command.operation.reason;
 
 	if (!problem->problem || problem->is_version_2)
 		return;
 	problem->is_version_2 = true;
 	if (!problem->lead)
 		problem->lead = lead_of(request, result);
+	/* A stored reason, such as an approver's, is rarely a sentence. */
+	if (reason.len && str_equal(reason, str_from(problem->detail)))
+		problem->detail = arena_printf(request->mem, "Reason: %s", problem->detail).at;
 	if (result->has_operation && !request->recovers_itself && !request->must_settle)
 		add_remedy(request, result);
 }
@@ -102,7 +106,7 @@ static const char *const fixed_leads[PROBLEM_COUNT] = {
 	[PROBLEM_WRITE_BLOCKED] = "This write was blocked by an operator. " TELL_USER,
 	[PROBLEM_OPERATION_CANCELLED] =
 		"This write was cancelled. Send it again only if it is still wanted.",
-	[PROBLEM_NOT_SENT] = "This write was not executed. It is safe to send it again later.",
+	[PROBLEM_NOT_SENT] = "This request was not executed. It is safe to send it again later.",
 	[PROBLEM_LOCK_HELD] = "This request was not sent, because another write has locked its "
 			      "resource. Send it again later, unchanged.",
 	[PROBLEM_BUDGET_EXCEEDED] = "This request was not sent, because it exceeds its budget. Do "
