@@ -264,6 +264,11 @@ static struct str name_data(const struct init_writes *all, const char *folder, s
 	char path[PATH_MAX];
 	struct hasher hasher = hasher_of(str_from(realpath(folder, path)));
 
+	/* A token request in the list is no write. */
+	for (size_t i = 1; i < all->count && first->marking == MARKED_READ &&
+			   all->writes[i - 1].choice == MARKED_READ;
+	     i++)
+		first = all->writes[i].request;
 	hasher_add_part(&hasher, str_from(strrchr(all->file, '/') ? strrchr(all->file, '/') + 1
 								  : all->file));
 	hasher_add_part(&hasher, first->is_local ? first->server : first->host);

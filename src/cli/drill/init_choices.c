@@ -128,6 +128,18 @@ static void print_writes(const struct init_choices *choices)
 	fflush(stdout);
 }
 
+/* Version 2 takes a POST, even for a token, as a write unless the file lists it in `reads`. */
+static bool is_chosen_read(const struct init_choices *choices, const struct traced_request *request,
+			   const struct init_answer *answer)
+{
+	if (!answer)
+		return false;
+	if (request->kind == TRACED_TOOL || request_method_is_safe(request->method))
+		return answer->marking == MARKED_NAMED;
+	return answer->marking == MARKED_READ && choices->all.is_version_2 &&
+	       !request->profile.len && str_contains(request->payload.body, STR("grant_type"));
+}
+
 bool init_choices_list(struct init_choices *choices)
 {
 	size_t count = trace_count(choices->all.trace);
@@ -142,9 +154,7 @@ bool init_choices_list(struct init_choices *choices)
 		answer = find_answer(choices, request);
 		if (request->is_local && !answer && !choices->all.is_version_2)
 			continue;
-		if (request->marking == MARKED_READ &&
-		    !(answer && answer->marking == MARKED_NAMED &&
-		      (request->kind == TRACED_TOOL || request_method_is_safe(request->method))))
+		if (request->marking == MARKED_READ && !is_chosen_read(choices, request, answer))
 			continue;
 		choices->write_of[i] = add_write(choices, request, answer);
 		if (!choices->write_of[i]) {

@@ -46,6 +46,13 @@ def test_fetched_token_gets_advice(user, upstream, fetch, header, advice):
     assert (advice or '') in ran.stderr and 'same_user' not in str(written(user))
 
 
+def test_token_request_can_be_listed_as_a_read(user):
+    script = 'curl -fs $API/oauth/token -d grant_type=client_credentials\n' + PAYS_TWO
+    user.init(*PROTECT, '--read', 'POST /oauth/token', script=script)
+    assert written(user)['upstreams']['default']['reads'] == ['POST /oauth/token']
+    assert ': 2 writes' in run(user, script).stderr
+
+
 def test_read_stream_is_not_awaited(user):
     """`init` watches the responses of reads, but this one never ends."""
     with socket.create_server(('127.0.0.1', 0)) as silent:
