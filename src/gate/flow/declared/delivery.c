@@ -39,8 +39,8 @@ void deliveries_free(struct deliveries *all)
 }
 
 /* Sets the entry to `next_us` if it is `expected_us`. Returns what it was; 0 stands for none. */
-static int64_t exchange_entry(const struct request *request, const struct operation_id *id,
-			      enum client_report report, int64_t expected_us, int64_t next_us)
+static int64_t swap_entry(const struct request *request, const struct operation_id *id,
+			  enum client_report report, int64_t expected_us, int64_t next_us)
 {
 	struct deliveries *all = request->worker->gate->deliveries;
 	uint64_t tag =
@@ -59,13 +59,13 @@ static int64_t exchange_entry(const struct request *request, const struct operat
 bool delivery_is_later(const struct request *request, const struct operation_id *id,
 		       enum client_report report)
 {
-	return exchange_entry(request, id, report, 0, 0) > request->input.began_us;
+	return swap_entry(request, id, report, 0, 0) > request->input.began_us;
 }
 
 static void begin_report(struct request *request, enum client_report report)
 {
 	request->declared->stored_report = report;
-	exchange_entry(request, &request->result.id, report, 0, NOT_WRITTEN);
+	swap_entry(request, &request->result.id, report, 0, NOT_WRITTEN);
 }
 
 /* A request from SQL gets no response. */
@@ -113,10 +113,9 @@ static bool precedes_answer(struct request *request)
 		return own->stored_report != REPORTS_NOTHING;
 	if (!own->stored_report &&
 	    (!(report == REPORTS_REPEAT ? write->was_repeat_refused : write->is_reported) ||
-	     exchange_entry(request, &write->id, report, 0, 0) == NOT_WRITTEN))
+	     swap_entry(request, &write->id, report, 0, 0) == NOT_WRITTEN))
 		return true;
-	exchange_entry(request, &write->id, report, NOT_WRITTEN,
-		       env_monotonic_us(request->loop->env));
+	swap_entry(request, &write->id, report, NOT_WRITTEN, env_monotonic_us(request->loop->env));
 	return false;
 }
 
@@ -135,7 +134,7 @@ static void on_stored(struct store_command *find)
 	struct request *request = find->owner;
 
 	if (find->find.withdraws_report && find->result == 0)
-		exchange_entry(request, &request->result.id, find->find.report, NOT_WRITTEN, 0);
+		swap_entry(request, &request->result.id, find->find.report, NOT_WRITTEN, 0);
 	flow_wake(request);
 }
 
