@@ -15,6 +15,7 @@ struct judgement {
 	const struct trace *trace;
 	struct route_count counts[WRITTEN_ROUTES_MAX], others;
 	bool has_twice, has_missing, has_withheld, has_false_value;
+	bool has_content_twice;			       /* which --check does not excuse */
 	struct str mismatch;			       /* see recovered_compare() */
 	const struct traced_request *undoing, *undone; /* see routes_find_undoing() */
 };
@@ -79,8 +80,8 @@ static bool is_held(const struct judgement *it)
 static enum case_ending decide(const struct judgement *it, const struct case_rules *rules)
 {
 	const struct trace *trace = it->trace;
-	bool is_right =
-		rules->has_check ? !rules->check_failure.len : !it->has_twice && !it->has_missing;
+	bool is_right = rules->has_check ? !rules->check_failure.len && !it->has_content_twice
+					 : !it->has_twice && !it->has_missing;
 
 	if (is_right && !trace->status)
 		return trace->fault && !trace->has_fired ? CASE_NOT_JUDGED : CASE_ONCE;
@@ -156,11 +157,10 @@ static void write_count(const struct route_count *count, const struct route_coun
 		buf_printf(out, ", %d of them repeated", count->identical);
 }
 
-/* --check decides the case, but it may have overlooked a write that has no ID. */
+/* --check decides the case, but it may have overlooked an undeclared write. */
 static bool is_unchecked_repeat(const struct route_count *count, const struct route_count *expected)
 {
-	return count->sent && count->sent->is_version_2 &&
-	       (count->sent->marking == MARKED_NOTHING || count->sent->is_per_content) &&
+	return count->sent && count->sent->is_version_2 && count->sent->marking == MARKED_NOTHING &&
 	       compare(count, expected) == CASE_TWICE;
 }
 
@@ -284,6 +284,8 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 		it.counts[i] = routes_count(all, route, trace);
 		ending = compare(&it.counts[i], &route->expected);
 		it.has_twice |= ending == CASE_TWICE;
+		it.has_content_twice |= ending == CASE_TWICE && it.counts[i].sent &&
+					it.counts[i].sent->is_per_content;
 		it.has_missing |= ending == CASE_MISSING;
 		it.has_withheld |= it.counts[i].withheld != NULL;
 		own.effects = own.accepted += it.counts[i].accepted;

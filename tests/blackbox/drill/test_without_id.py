@@ -113,7 +113,7 @@ def test_reworded_write_needs_an_id(user):
     """A check that overlooks it does not hide it."""
     configure(user, {'unique': PERIOD})
     ran = user.drill('restart', '--check', 'true', script=PAYS_TWO.replace('acme', "'$$'"))
-    assert f'warning: {PAY} was repeated' in ran.stdout and 'If it is reworded, have the command send' in ran.stdout
+    assert ran.results == ['twice'] and 'If it is reworded, have the command send' in ran.stdout
 
 
 @pytest.mark.parametrize('unique', [CONTENT, PERIOD])
