@@ -98,6 +98,7 @@ static const struct {
 	[COOKIES] = {"cookies", LEVEL_CLIENT},
 	[OUTSIDE] = {"outside", LEVEL_STEP},
 	[BROKEN_JOB] = {"broken_job", LEVEL_ATTEMPT},
+	[SILENT] = {"silent", LEVEL_ATTEMPT},
 	[SEND] = {"send", LEVEL_ATTEMPT},
 	[DIFFER] = {"differ", LEVEL_STEP},
 	[NO_ITEM] = {"no_item", LEVEL_ATTEMPT},

@@ -126,6 +126,7 @@ enum option {
 	SYMPTOM,    /* of its OUTAGE: see contract/outage.c */
 	EXTENT,	    /* likewise: see enum outage_extent */
 	BROKEN_JOB, /* it fails after its 202 */
+	SILENT,	    /* at its TIMEOUT, the client neither cancels nor disconnects */
 	SEND,	    /* after its attempt: `op send` */
 
 	/* of a step */

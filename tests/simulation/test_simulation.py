@@ -104,7 +104,9 @@ class Simulation(unittest.TestCase):
                      'file: is accepted', 'pause: refuses', 'delivered twice', 'resolve by a probe',
                      'access: is denied', 'access: is restored', 'budget-exceeded', 'lock-held', 'command: release',
                      'job: has failed', 'cannot be polled', 'another amount', 'a freed write', 'gets the failure',
-                     'operation-cancelled', 'is acknowledged', 'is inconclusive', 'nothing is held'):
+                     'operation-cancelled', 'is acknowledged', 'is inconclusive', 'nothing is held',
+                     'a repeat is sent', 'was not given', 'times out silently', 'possible-repeat',
+                     'returns another item', 'a rewritten item'):
             self.assertIn(part, summary)
 
     def test_retry_with_a_new_key_finishes_a_probed_write(self):

@@ -17,6 +17,8 @@ static bool is_well_before(int64_t earlier, int64_t later)
 
 static bool may_wait_after(const struct submission *request, int64_t time)
 {
+	if (is_silent(request))
+		return true;
 	return request->answered ? request->ended >= time : !is_well_before(request->ended, time);
 }
 
@@ -27,6 +29,9 @@ static bool has_same_content(const struct submission *a, const struct submission
 
 static bool is_identical_retry(const struct submission *write, const struct submission *request)
 {
+	if (is_per_content(request) && request->key != write->key &&
+	    content_may_repeat_key(request))
+		return false;
 	return has_business_key(write) && has_same_key(write, request, CERTAINLY) &&
 	       has_same_content(write, request) && !is_other_caller(write, request, POSSIBLY) &&
 	       write->every_file == request->some_file && write->some_file == request->every_file;

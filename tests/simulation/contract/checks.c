@@ -44,6 +44,8 @@ static bool lacks_key(const struct submission *request)
 {
 	if (request->is_query)
 		return true;
+	if (is_per_content(request))
+		return false;
 	if (!has_business_key(request) || request->action->key == BY_HEADER)
 		return !request->key;
 	return (is_per_task(request->action) && !request->task) ||
@@ -69,6 +71,23 @@ static bool is_told_apart(const struct submission *write, const struct submissio
 	       (has_flag(write, flag, how) || !is_version_1(write));
 }
 
+/* An edit of `may_differ` may free such keys. */
+static bool has_same_content_key(const struct submission *a, const struct submission *b,
+				 enum certainty how)
+{
+	int some = (a->some_file | b->some_file) & MEMO_MAY_DIFFER;
+	int every = a->every_file & b->every_file & MEMO_MAY_DIFFER;
+
+	for (int part = 0; part < CONTENT_COUNT; part++) {
+		if (differs_in(a, b, part) && part != IN_WORKER && part != IN_TENANT &&
+		    !(part == IN_MEMO && some))
+			return false;
+	}
+	if (a->task != b->task) /* a repeated idempotency key makes it a retry in any task */
+		return how == POSSIBLY && (content_may_repeat_key(a) || content_may_repeat_key(b));
+	return how == POSSIBLY || a == b || some == every;
+}
+
 bool has_same_key(const struct submission *write, const struct submission *request,
 		  enum certainty how)
 {
@@ -79,6 +98,8 @@ bool has_same_key(const struct submission *write, const struct submission *reque
 	    (!is_global && write->account != request->account) ||
 	    is_told_apart(write, request, IN_TENANT, opposite(how)))
 		return false;
+	if (key == BY_CONTENT)
+		return has_same_content_key(write, request, how);
 	if (key == BY_CLIENT_KEY)
 		return write->key == request->key;
 	if (key == BY_HEADER)
@@ -188,9 +209,16 @@ static bool holds_key(const struct submission *write)
 		 may_have_expired(is_version_1(write) ? 0 : write->sent));
 }
 
+static bool holds_key_against(const struct submission *write, const struct submission *request)
+{
+	return holds_key(write) && (!is_per_content(write) || content_holds_key(write, request));
+}
+
 /* It lasts at most `for` from when its outcome was recorded. */
 static bool has_key_ended(const struct submission *write, const struct submission *request)
 {
+	if (is_per_content(write) && content_has_key_ended(write, request))
+		return true;
 	return has_business_key(write) && (is_before(write->freed.confirmed, request) ||
 					   (write->recorded && !contract.has_jumped &&
 					    request->at - write->recorded - contract.lost >
@@ -220,7 +248,7 @@ bool may_rely_on_task(void)
 bool has_earlier_write(const struct submission *request)
 {
 	for_each_submission (each) {
-		if (is_before(each->executed, request) && holds_key(each) &&
+		if (is_before(each->executed, request) && holds_key_against(each, request) &&
 		    has_same_key(each, request, CERTAINLY))
 			return true;
 	}
@@ -232,7 +260,8 @@ bool is_turned_away(const struct submission *request)
 	return (request->result && request->result != request) ||
 	       has_problem(request, "other-caller") || has_problem(request, "key-reused") ||
 	       has_problem(request, "request-differs") || has_problem(request, "lock-held") ||
-	       has_problem(request, "budget-exceeded") || is_paused(request);
+	       has_problem(request, "budget-exceeded") || is_paused(request) ||
+	       is_repeat_refusal(request);
 }
 
 /* After a part of a key was removed, the key can have a completed write and an open one. */
@@ -242,8 +271,9 @@ static bool may_be_write_of(const struct submission *write, const struct submiss
 		return false;
 	for_each_submission (each) {
 		if (!write->executed && !write->has_hit && is_before(each->recorded, request) &&
-		    holds_key(each) && !is_version_1(write) && !is_version_1(each) &&
-		    has_same_key(each, request, CERTAINLY) && has_same_key(each, write, CERTAINLY))
+		    holds_key(each) && !is_per_content(write) && !is_version_1(write) &&
+		    !is_version_1(each) && has_same_key(each, request, CERTAINLY) &&
+		    has_same_key(each, write, CERTAINLY))
 			return false;
 	}
 	return write->arrivals || write->has_contradiction || write->denied.is_sent ||
@@ -261,6 +291,10 @@ static bool is_blocked_by(const struct submission *write, const struct submissio
 		     is_other_caller(write, each, POSSIBLY)))
 			is_denied = false;
 	}
+	/* Its key can have passed on before it was resolved. */
+	if (is_per_content(write) && write->was_unclear &&
+	    (write->action->for_ms || write->was_job))
+		return false;
 	return (is_denied || is_before(write->blocked.confirmed, request)) &&
 	       !is_version_1(write) && has_same_key(write, request, CERTAINLY) &&
 	       !write->freed.is_sent && !may_have_expired(write->at);
@@ -301,7 +335,8 @@ static bool reuses_key(const struct submission *request, enum certainty how)
 			continue;
 		if (how == POSSIBLY
 			    ? !is_before(each->released, request) || may_be_continued(each)
-			    : holds_key(write) && !is_version_1(write) && !is_version_1(each) &&
+			    : holds_key_against(write, request) && !may_be_resumed(write) &&
+				      !is_version_1(write) && !is_version_1(each) &&
 				      !is_told_apart(each, request, IN_TENANT, POSSIBLY) &&
 				      is_before(each == write ? each->executed : each->answered,
 						request))
@@ -372,14 +407,16 @@ void contract_check_arrival(const struct submission *request)
 		violate(forbidden, STR("its client has given up"));
 	background_check_arrival(request);
 	rules_check_arrival(request);
+	if (is_per_content(request))
+		content_check_arrival(request);
 	for_each_submission (each) {
 		if (is_blocked_by(each, request))
 			violate(forbidden, text_of("an operator has blocked #%d", each->number));
 		if (!has_same_key(each, request, CERTAINLY))
 			continue;
-		if (holds_key(each) || was_recovered_late(each))
+		if (holds_key_against(each, request) || was_recovered_late(each))
 			violate(twice, text_of("#%d has its key", each->number));
-		else if (each->executed)
+		else if (each->executed && !is_per_content(each))
 			count(each->freed.is_sent ? "key: is freed and used again"
 						  : "key: expires and is used again");
 	}
@@ -536,10 +573,15 @@ void contract_check_response(struct submission *request)
 	if (is_version_1(request))
 		return;
 	background_check_response(request);
+	probe_check_wait(request);
+	if (is_per_content(request))
+		content_check_response(request);
 	if (has_problem(request, "operation-queued"))
 		rules_check_wait(request);
 	if (request->action->is_native && request->status == 202)
 		count("background: a write is acknowledged");
+	else if (is_per_content(request) && is_repeat_refusal(request))
+		content_check_refusal(request);
 	else if (is_paused(request))
 		outage_check_pause(request);
 	else if (request->is_success && (!request->error || is_stored))

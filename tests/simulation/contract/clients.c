@@ -156,6 +156,8 @@ static bool is_final(const struct submission *request)
 {
 	if (has_problem(request, "request-differs") && request->action->has_lookup)
 		return rules_justify(request);
+	if (request->result && is_per_content(request))
+		return true;
 	return (request->result && !(request->action->has_job && has_state(request, "running"))) ||
 	       has_problem(request, "response-not-retained") ||
 	       has_problem(request, "business-key-missing") ||
@@ -177,6 +179,9 @@ static bool follow_remedy(struct sender *sender)
 		return false;
 	if (contract.has_rules)
 		progress_call_operator();
+	/* Its idempotency key makes it a retry even when there is no business key left to free. */
+	if (is_per_content(request) && request->key && has_problem(request, "request-differs"))
+		draw_key(sender);
 	if (is_denied_access(request))
 		restore_account();
 	else if (request->some_file & VERSION_1)
@@ -245,7 +250,8 @@ static void end_attempt(void *argument)
 
 	if (!request->answered) {
 		trace(client->name, "gets no response to #%d", request->number);
-		request->left = now();
+		request->left =
+			request->faults->option[SILENT] && !client->connection->has_eof ? 0 : now();
 	}
 	client->is_waiting = false;
 	request->ended = now();
@@ -281,7 +287,7 @@ static void on_response(void *argument)
 	struct sender *sender = &senders[client->index];
 	struct submission *request = sender->latest;
 
-	if (!client->is_waiting)
+	if (!client->is_waiting || (socket != client->connection && is_per_content(request)))
 		return;
 	if (entrance_receive(request)) {
 		struct str label = request->problem.len ? request->problem : request->outcome;

@@ -17,7 +17,15 @@ enum { REQUESTS_MAX = 512, QUEUE_MAX = 16, USER_COUNT = 3, NOBODY = -1 };
 enum { ROUNDING_MS = 3, BUDGET_TOTAL = 4, GIVE_UP_MS = 200 };
 enum { REACTION_MS = 15 }; /* within which an undisturbed gateway has acted on a message */
 
-enum key_kind { BY_ITEM, BY_ITEM_IN_ACCOUNT, BY_TASK, BY_TASK_AND_ITEM, BY_HEADER, BY_CLIENT_KEY };
+enum key_kind {
+	BY_ITEM,
+	BY_ITEM_IN_ACCOUNT,
+	BY_TASK,
+	BY_TASK_AND_ITEM,
+	BY_HEADER,
+	BY_CLIENT_KEY,
+	BY_CONTENT
+};
 enum lock_kind { NO_LOCK, LOCK_REFUSES, LOCK_QUEUES };
 enum certainty { POSSIBLY, CERTAINLY };
 
@@ -30,8 +38,12 @@ struct contract_action {
 	bool opens_budget, spends_budget; /* each account has one */
 	bool has_job, gives_up;		  /* after GIVE_UP_MS */
 	bool has_lookup;
-	bool is_native;	   /* a write that waits is acknowledged with 202 */
-	bool forwards_key; /* `downstream_key.from: client` */
+	bool rewrites_items;   /* above PLAIN_ITEM_MAX, which `probe.values` leaves out */
+	bool has_broad_search; /* which also returns the other items */
+	bool is_native;	       /* a write that waits is acknowledged with 202 */
+	bool forwards_key;     /* `downstream_key.from: client` */
+	int for_ms;	       /* of BY_CONTENT; or 0 */
+	int extra_settle_ms;
 };
 
 /* How a file differs from the plain one. FILE_FLAGS is a sum of these, and EDIT toggles one. */
@@ -54,7 +66,7 @@ enum resolution { WITH_RESPONSE = 1, WITHOUT_RESPONSE, BY_PROBE };
 
 /* The values of CANCEL, and of EXPIRED_TOKEN. Otherwise a token is rejected only once. */
 enum { WITHOUT_RETRY = 2, FOR_GOOD = 2 };
-enum { BAD_SEARCH_COUNT = 8 };
+enum { BAD_SEARCH_COUNT = 8, PLAIN_ITEM_MAX = 2 };
 
 /* What fails in an outage. Except in the first, reads work. */
 enum outage_extent { ALL_REQUESTS, ALL_WRITES, ONE_ROUTE, ONE_ACCOUNT, ONE_ITEM };
@@ -122,6 +134,8 @@ struct submission {
 	int64_t sent; /* the earliest time at which the gateway can have sent it */
 	int64_t arrived, executed;
 	bool is_revealed;  /* the gateway can know that */
+	int64_t revealed;  /* since when it can have had a result to give; from now() */
+	int64_t succeeded; /* when its first attempt got a success in good time */
 	int64_t recovered; /* when a probe or an operator revealed it under version 2 */
 	bool may_lack_response, is_rate_limited;
 	bool met_outage; /* which left its outcome open */
@@ -139,6 +153,7 @@ struct submission {
 	struct submission *hit;		 /* whose effect it was shown; or NULL */
 
 	/* its response */
+	int64_t doubted; /* when a probe that ends its wait was answered; from now() */
 	int64_t answered;
 	int64_t left; /* when its client stopped waiting; from now() */
 	int status;   /* 0 for a tool's result */
@@ -189,9 +204,31 @@ static inline bool is_per_task(const struct contract_action *action)
 	return action->key == BY_TASK || action->key == BY_TASK_AND_ITEM;
 }
 
+static inline int settle_ms_of(const struct contract_action *action)
+{
+	return action->route.has_probe ? PROBE_SETTLE_MS + action->extra_settle_ms : 0;
+}
+
+static inline bool is_per_content(const struct submission *request)
+{
+	return request->action->key == BY_CONTENT;
+}
+
+/* Has its client stopped waiting without a sign to the gateway? */
+static inline bool is_silent(const struct submission *request)
+{
+	return request->ended && !request->answered && !request->left;
+}
+
 static inline bool is_dispatched(const struct contract_action *action)
 {
 	return action->has_approval || action->has_outbox || action->lock == LOCK_QUEUES;
+}
+
+/* While it awaited a retry, another write can have taken its idempotency key. */
+static inline bool may_be_resumed(const struct submission *write)
+{
+	return is_dispatched(write->action) && write->arrivals > 1;
 }
 
 static inline const char *upstream_key_header(const struct contract_action *action)
@@ -225,6 +262,7 @@ static inline bool is_undisturbed(void)
 const struct endpoint *contract_route_named(struct str name); /* or NULL */
 const struct contract_action *contract_action_draw(uint64_t *state, bool is_tool);
 const struct contract_action *rule_action_draw(uint64_t *state, bool is_tool);
+const struct contract_action *content_action_draw(uint64_t *state, bool is_tool);
 bool is_rule_action(const struct contract_action *action);
 /* It opens the budget that the script's actions spend; or NULL. */
 const struct contract_action *deposit_action(void);
@@ -245,7 +283,7 @@ void contract_generate(uint64_t seed, struct script *out);
 
 /* outlines.c */
 
-void contract_outline(uint64_t *state, struct script *out);
+void contract_outline(uint64_t *state, bool is_content, struct script *out);
 
 /* clients.c */
 
@@ -311,6 +349,7 @@ const char *symptom_headers(const struct symptom *symptom);
 
 /* Answers a health check, probe, lookup or poll. */
 void shop_read(struct socket *socket, struct str message);
+void probe_check_wait(const struct submission *request);
 
 /* rules.c */
 
@@ -332,6 +371,19 @@ void background_check_response(const struct submission *request);
 bool background_justifies(const struct submission *request);
 /* Did the gateway know, before the request, that the upstream had turned the write down? */
 bool was_rejected_before(const struct submission *write, const struct submission *request);
+
+/* content.c */
+
+/* Of a write that has executed or is about to: is the request certainly its retry? */
+bool content_holds_key(const struct submission *write, const struct submission *request);
+/* Is the request certainly not its retry? */
+bool content_has_key_ended(const struct submission *write, const struct submission *request);
+/* Can a stored write have the request's idempotency key? */
+bool content_may_repeat_key(const struct submission *request);
+bool is_repeat_refusal(const struct submission *request);
+void content_check_arrival(const struct submission *request);
+void content_check_refusal(const struct submission *request);
+void content_check_response(const struct submission *request);
 
 /* progress.c */
 

@@ -281,6 +281,8 @@ bool entrance_receive(struct submission *request)
 	request->result = submission_after(text, "\"id\":\"effect-");
 	if (str_contains(text, STR("hit-for-")))
 		request->result = submission_after(text, "hit-for-");
+	if (is_repeat_refusal(request))
+		request->result = NULL;
 	request->error = submission_after(text, "error-of-");
 	return true;
 }
@@ -289,6 +291,12 @@ void entrance_leave(const struct submission *request)
 {
 	struct client *client = request->client;
 
+	if (is_silent(request)) {
+		count("client: times out silently");
+		if (!contract.is_wrapped)
+			client->connection = NULL; /* which stays open */
+		return;
+	}
 	client->call_id = request->number;
 	if (!contract.is_wrapped || request->faults->option[DISCONNECT])
 		client_disconnect(client);

@@ -1,7 +1,7 @@
 /* The version 2 file, which declares the actions of the script, and its changes. */
 #include "contract.h"
 
-enum { FIRST_RULE_ACTION = 12 };
+enum { FIRST_RULE_ACTION = 12, FIRST_CONTENT_ACTION = 34 };
 
 static const char silent[] = "22. A file is refused only, and always, if it would free live keys";
 
@@ -63,6 +63,29 @@ static const struct contract_action actions[] = {
 	 .has_approval = true},
 	{{"by_header"}, BY_HEADER, .lock = LOCK_QUEUES},
 	{{"forwarded_key", .deduplicates = true}, BY_ITEM, .forwards_key = true},
+	{{"rewritten", .has_probe = true}, BY_ITEM, .rewrites_items = true},
+	{{"broad", .has_probe = true}, BY_ITEM, .rewrites_items = true, .has_broad_search = true},
+	/* From FIRST_CONTENT_ACTION on */
+	{{"content"}, BY_CONTENT},
+	{{"content_approved"}, BY_CONTENT, .has_approval = true},
+	{{"content_queued"}, BY_CONTENT, .has_outbox = true},
+	{{"content_in_turn"}, BY_CONTENT, .lock = LOCK_QUEUES, .spends_budget = true},
+	{{"content_polled"}, BY_CONTENT, .has_job = true},
+	{{"content_searched", .has_probe = true}, BY_CONTENT},
+	{{"content_marked", .has_probe = true, .has_marker = true}, BY_CONTENT},
+	{{"content_deduplicated", .deduplicates = true}, BY_CONTENT},
+	{{"timed"}, BY_CONTENT, .for_ms = 1000},
+	{{"timed_approved"}, BY_CONTENT, .for_ms = 1000, .has_approval = true},
+	{{"timed_locked"}, BY_CONTENT, .for_ms = 1000, .lock = LOCK_REFUSES, .spends_budget = true},
+	{{"timed_marked", .has_probe = true, .has_marker = true},
+	 BY_CONTENT,
+	 .for_ms = 1000,
+	 .extra_settle_ms = 1000},
+	{{"timed_queued", .has_probe = true, .has_marker = true},
+	 BY_CONTENT,
+	 .for_ms = 1000,
+	 .has_outbox = true},
+	{{"timed_deduplicated", .deduplicates = true}, BY_CONTENT, .for_ms = 1000},
 };
 
 const struct content_rule content_rules[CONTENT_COUNT] = {
@@ -104,13 +127,22 @@ const struct contract_action *rule_action_draw(uint64_t *state, bool is_tool)
 {
 	for (;;) {
 		const struct contract_action *action =
-			&actions[random_below(state, COUNT_OF(actions))];
+			&actions[random_below(state, FIRST_CONTENT_ACTION)];
 		bool is_unnumbered = action->key == BY_CLIENT_KEY && is_dispatched(action);
 
 		if (action > &actions[FIRST_RULE_ACTION] &&
 		    !(is_tool && (needs_http(action) || is_unnumbered)))
 			return action;
 	}
+}
+
+const struct contract_action *content_action_draw(uint64_t *state, bool is_tool)
+{
+	const struct contract_action *first = &actions[FIRST_CONTENT_ACTION];
+	const struct contract_action *action =
+		first + random_below(state, COUNT_OF(actions) - FIRST_CONTENT_ACTION);
+
+	return is_tool && needs_http(action) ? first : action;
 }
 
 bool is_rule_action(const struct contract_action *action)
@@ -148,7 +180,10 @@ static const char *key_rules(const struct contract_action *action, int flags)
 	if (flags & VERSION_1)
 		return ADD(text, "unique: {for: %dms, by: [%sitem%s]}", contract.key_ms,
 			   contract.has_tools ? "" : "shop, ", line);
-	if (action->key == BY_HEADER)
+	if (action->key == BY_CONTENT)
+		ADD(text, "unique: {per: content%s}",
+		    action->for_ms ? text_of(", for: %dms", action->for_ms).at : "");
+	else if (action->key == BY_HEADER)
 		ADD(text, "unique: {for: %dms, by: ['header:Idempotency-Key']}", contract.key_ms);
 	else if (action->key == BY_TASK)
 		ADD(text, "unique: {for: %dms, per: task%s}", contract.key_ms,
@@ -232,7 +267,10 @@ static const char *declaration_of(const struct contract_action *action, int flag
 	if (action->route.has_probe && !(flags & NO_PROBE)) {
 		ADD(text, "response: {reference: /id}");
 		ADD(text, "probe: {get: '/%s/{%s}?%s', settle: %dms, every: 100ms,", name, shop,
-		    action->route.has_marker ? "marker={marker}" : "item={item}", PROBE_SETTLE_MS);
+		    action->route.has_marker ? "marker={marker}" : "item={item}",
+		    settle_ms_of(action));
+		if (action->rewrites_items)
+			ADD(text, "  values: 'shop-[0-9]|[1-%d]',", PLAIN_ITEM_MAX);
 		ADD(text, "  found: {status: 200, at: /data/0, as: 201},");
 		ADD(text, "  absent: {status: 200, empty: /data}}");
 	}

@@ -5,6 +5,7 @@
 
 enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3, REMOVAL_PERCENT = 10 };
 enum { RULE_PERCENT = 35, OUTLINE_PERCENT = 25 };
+enum { CONTENT_EVERY = 5, CONTENT_OUTLINE_PERCENT = 40 }; /* one in so many seeds */
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
 static const struct frequency {
@@ -251,11 +252,11 @@ static void keep_keys(struct script *script)
 }
 
 /* Half of them get the random faults of one attempt too. */
-static void add_outline(struct generator *generator, struct script *script)
+static void add_outline(struct generator *generator, bool is_content, struct script *script)
 {
 	struct line faults = {0}, *line = script->lines;
 
-	contract_outline(&generator->state, script);
+	contract_outline(&generator->state, is_content, script);
 	if (line->option[QUEUE] || random_below(&generator->state, 2))
 		return;
 	generator->next = &faults;
@@ -285,6 +286,21 @@ static void add_changes(uint64_t *state, const struct contract_action *action, s
 		remove_account(state, &out->lines[2]);
 }
 
+/* Most requests are equal and have no idempotency key, so that only their content counts. */
+static void favour_repeats(uint64_t *state, struct script *script)
+{
+	bool is_keyless = random_below(state, 3), is_equal = random_below(state, 3);
+
+	for (struct line *line = script->lines; line->level; line++) {
+		int *option = line->option;
+
+		option[KEYLESS] |= is_keyless && line->level == LEVEL_STEP;
+		option[SILENT] = option[TIMEOUT] && !random_below(state, 3);
+		if (is_equal)
+			option[ITEM] = option[AMOUNT] = option[DIFFER] = option[TASK] = 0;
+	}
+}
+
 void contract_generate(uint64_t seed, struct script *out)
 {
 	static const struct client_kind *const kinds[] = {&http_client,	  &http_client,
@@ -294,9 +310,12 @@ void contract_generate(uint64_t seed, struct script *out)
 	struct generator generator = {.state = seed, .next = out->lines};
 	uint64_t *state = &generator.state;
 	const struct client_kind *kind = kinds[random_below(state, COUNT_OF(kinds))];
-	bool has_rules = random_below(state, 100) < RULE_PERCENT;
+	bool is_content = seed % CONTENT_EVERY == 0;
+	bool has_rules = is_content || random_below(state, 100) < RULE_PERCENT;
 	const struct contract_action *action =
-		(has_rules ? rule_action_draw : contract_action_draw)(state, kind->calls_tools);
+		is_content  ? content_action_draw(state, kind->calls_tools)
+		: has_rules ? rule_action_draw(state, kind->calls_tools)
+			    : contract_action_draw(state, kind->calls_tools);
 	int clients = client_counts[random_below(state, COUNT_OF(client_counts))];
 	int file = draw_file(state, action);
 
@@ -304,12 +323,12 @@ void contract_generate(uint64_t seed, struct script *out)
 	for (int i = 0; i < COUNT_OF(frequencies); i++)
 		generator.uses[i] = random_below(state, 100) < frequencies[i].scripts &&
 				    (has_rules || !frequencies[i].needs_rules);
-	if (random_below(state, 100) < QUEUE_PERCENT) {
+	if (!is_content && random_below(state, 100) < QUEUE_PERCENT) {
 		add_queues(&generator, kind, clients);
 		return;
 	}
-	if (random_below(state, 100) < OUTLINE_PERCENT) {
-		add_outline(&generator, out);
+	if (random_below(state, 100) < (is_content ? CONTENT_OUTLINE_PERCENT : OUTLINE_PERCENT)) {
+		add_outline(&generator, is_content, out);
 		return;
 	}
 	for (int i = 0; i < clients; i++) {
@@ -330,6 +349,8 @@ void contract_generate(uint64_t seed, struct script *out)
 		}
 	}
 	out->lines->option[FILE_FLAGS] = file;
+	if (action->key == BY_CONTENT)
+		favour_repeats(state, out);
 	if (has_rules)
 		keep_keys(out);
 	else

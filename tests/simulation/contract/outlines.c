@@ -77,6 +77,13 @@ static const char *const outlines[] = {
 	FIRST "searched|spent_and_locked; attempt free_key"
 	"; step * pause=30; attempt lose_request|fail_before",
 
+	/* The API rewrites an item, or its search returns other items. A queue has no operator. */
+	FIRST "rewritten|broad item=1|2|2"
+	"; attempt lose_response|lose_request bad_search=0|0|2 backoff=0|450",
+	FIRST "broad; step * item=1|1|2"
+	"; attempt lose_response|fail_after|lose_request bad_search=0|2|2|6|8 backoff=310",
+	"client http queue=2; step rewritten|broad|broad; attempt; attempt outage=30 symptom=1|1|2",
+
 	/* A pause begins and ends, and spares other accounts and routes. */
 	"client http queue=6; step by_item|in_account|searched"
 	"; attempt; attempt outage=30|400|1500 symptom=1|2|3|6 extent=0|0|1",
@@ -86,9 +93,48 @@ static const char *const outlines[] = {
 	"client http queue=4; step by_item; attempt outage=300 symptom=2 extent=2|3"
 	"; client http queue=1 same_account=0|1; step by_item|in_account pause=200",
 };
+
+#define ANY   "client http|remote|mcp in_run|by_proxy|worker; step "
+#define TWIN  "; client http same_account; step * keyless "
+#define TOOL  "content|content|content_queued|content_in_turn"
+#define TIMED "timed|timed_locked|timed_marked|timed_queued|timed_deduplicated"
+
+static const char *const content_outlines[] = {
+	/* A client leaves, cancels or falls silent. Its retry comes during the write or after it. */
+	ANY TOOL "|timed keyless=0|1|1|1"
+	"; attempt latency=50|80 timeout=10 silent|disconnect|backoff backoff=0|120|120|1200"
+	"; attempt new_key=0|1 crash=0|0|0|15|200",
+	ANY "content_approved|timed_approved keyless"
+	"; attempt timeout=10 approve|approve|deny hesitate=0|50 backoff=0|120|1200 silent=0|0|1",
+
+	/* Equal requests overlap. */
+	FIRST TOOL "|content_polled|content_marked keyless"
+	"; attempt latency=80 timeout=0|0|20 fail_after|forbidden|backoff|backoff"
+	TWIN "pause=0|10|80" TWIN "pause=20|82",
+	"client mcp; step content keyless; attempt latency=0|60 backoff=20"
+	"; client mcp same_account; step * keyless pause=20 user=0|0|1; step * keyless",
+
+	/* A status query gives the result, and a 410 does not. */
+	FIRST "content|content_queued|timed keyless; attempt lose_response resolve=1|1|2 backoff=50"
+	"; attempt peek=0|1|1 backoff=0|0|1100",
+
+	/* `for` runs out, after a success or with an unknown outcome. */
+	ANY "timed keyless=0|1|1; attempt latency=0|50 backoff=700; attempt backoff=270|400",
+	FIRST TIMED "|content keyless"
+	"; attempt lose_request|lose_response|fail_early latency=0|0|280 bad_search=0|1|1|8"
+	" backoff=900|1080|1400; attempt resolve=0|0|1 backoff=0|400",
+	FIRST "timed_queued|timed_deduplicated keyless"
+	"; attempt outage=1050|1200 symptom=1|2|6 extent=0|1 backoff=1220; attempt backoff=0|1800",
+
+	/* A probe finds the equal write before this one. */
+	FIRST "content_searched|content_marked keyless; attempt; attempt lose_request|fail_after",
+};
 /* clang-format on */
 
-void contract_outline(uint64_t *state, struct script *out)
+void contract_outline(uint64_t *state, bool is_content, struct script *out)
 {
-	script_from_outline(outlines[random_below(state, COUNT_OF(outlines))], state, out);
+	int choice =
+		random_below(state, is_content ? COUNT_OF(content_outlines) : COUNT_OF(outlines));
+
+	script_from_outline((is_content ? content_outlines : outlines)[choice], state, out);
 }

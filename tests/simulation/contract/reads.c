@@ -4,6 +4,8 @@
  */
 #include "contract.h"
 
+static const char in_vain[] = "38. An inconclusive probe after settle ends the wait";
+
 enum bad_search {
 	FAILING = 1,
 	PARTIAL,
@@ -20,6 +22,52 @@ static void send_list(struct socket *socket, const char *record)
 	upstream_send(socket, 200, "", text_of("{\"data\":[%s]}", record).at);
 }
 
+/* Adds what a search that is broader than the business key also returns. */
+static const char *with_other_items(const struct submission *write, const char *records)
+{
+	for_each_submission (each) {
+		if (!write->action->has_broad_search || !each->executed ||
+		    each->content[IN_ITEM] == write->content[IN_ITEM])
+			continue;
+		count("search: returns another item");
+		records = text_of("%s%s%s", shop_record(each), *records ? "," : "", records).at;
+	}
+	return records;
+}
+
+static bool is_rewritten(const struct submission *write)
+{
+	return write->action->rewrites_items && write->content[IN_ITEM] > PLAIN_ITEM_MAX;
+}
+
+/* Only with one write is it certain which one was probed, and when its `settle` ends. */
+static void note_doubt(const struct submission *write)
+{
+	int arrivals = 0;
+
+	for_each_submission (each)
+		arrivals += each->arrivals;
+	if (arrivals > 1 || write->action->route.deduplicates || write->some_file & NO_PROBE ||
+	    world.clock_advanced || world.clock_set_back ||
+	    moment() - write->arrived <
+		    (settle_ms_of(write->action) + SEND_TIMEOUT_MS + REACTION_MS) * MS)
+		return;
+	for_each_submission (each) {
+		if (!each->ended && !each->doubted && has_business_key(each) &&
+		    has_same_key(write, each, CERTAINLY))
+			each->doubted = now();
+	}
+}
+
+void probe_check_wait(const struct submission *request)
+{
+	if (!request->doubted || !has_problem(request, "outcome-unknown") || !is_undisturbed())
+		return;
+	count("probe: ends a wait");
+	if (now() - request->doubted > 2 * REACTION_MS * MS)
+		violate(in_vain, text_of("#%d has gone on waiting", request->number));
+}
+
 /* None of these proves the write found or absent. */
 static void send_inconclusive(struct socket *socket, const struct submission *write, int kind)
 {
@@ -29,12 +77,16 @@ static void send_inconclusive(struct socket *socket, const struct submission *wr
 	count("search: is inconclusive");
 	decoy.number = 0;
 	decoy.marker = STR("");
-	decoy.content[IN_AMOUNT] += kind == OTHER_AMOUNT ? 100 : 0;
+	decoy.content[write->action->has_broad_search ? IN_ITEM : IN_AMOUNT] +=
+		kind == OTHER_AMOUNT ? 100 : 0;
 	decoy.created = kind == OLD_RECORD ? STR("2020-01-01T00:00:00.000Z") : STR("");
 	if (kind == FAILING || kind == NOT_FOUND)
 		upstream_send(socket, kind == FAILING ? 503 : 404, "", "{\"data\":[]}");
 	else if (kind == PARTIAL)
-		upstream_send(socket, 200, "", "{\"data\":[],\"has_more\":true}");
+		upstream_send(
+			socket, 200, "",
+			text_of("{\"data\":[%s],\"has_more\":true}", with_other_items(write, ""))
+				.at);
 	else if (kind == CACHED)
 		upstream_send(socket, 200, "Age: 86400\r\n", "{\"data\":[]}");
 	else if (kind == MALFORMED || write->marker.len)
@@ -46,7 +98,8 @@ static void send_inconclusive(struct socket *socket, const struct submission *wr
 static int search_fault(const struct submission *write)
 {
 	int kind = write->faults->option[BAD_SEARCH];
-	int duration_ms = kind == LAGGING ? PROBE_SETTLE_MS - 10 : 2 * PROBE_SETTLE_MS;
+	int settle_ms = settle_ms_of(write->action);
+	int duration_ms = kind == LAGGING ? settle_ms - 10 : 2 * settle_ms;
 
 	/* A 404 only for the search without a write's query would say that the query is a scope. */
 	for_each_submission (each) {
@@ -79,6 +132,7 @@ void shop_reveal(struct submission *effect)
 	if (!effect->is_revealed && !(contract.file & VERSION_1))
 		effect->recovered = moment();
 	effect->is_revealed = true;
+	effect->revealed = effect->revealed ? effect->revealed : now();
 }
 
 /* Version 1 can have left two open writes of one key, and either can be given the hit. */
@@ -99,7 +153,8 @@ static void reveal_hit(const struct submission *found)
 static void search(struct socket *socket, struct str message)
 {
 	const struct symptom *symptom = outage_symptom(NULL);
-	struct submission *found = NULL, *faulty = NULL;
+	struct submission *found = NULL, *faulty = NULL, *sent = NULL;
+	const char *records;
 
 	for_each_submission (each) {
 		struct str query = each->marker.len ? text_of("marker=%.*s", STR_ARG(each->marker))
@@ -115,9 +170,10 @@ static void search(struct socket *socket, struct str message)
 			 number_after(message, "branch-") != each->content[IN_TENANT])
 			continue;
 		outage_check_patience(&each->next_probe, symptom);
+		sent = each->arrivals ? each : sent;
 		if (search_fault(each))
 			faulty = search_fault(each) == LAGGING ? faulty : each;
-		else if (each->executed > (found ? found->executed : 0))
+		else if (!is_rewritten(each) && each->executed > (found ? found->executed : 0))
 			found = each;
 	}
 	if (symptom) {
@@ -125,6 +181,8 @@ static void search(struct socket *socket, struct str message)
 		return;
 	}
 	if (faulty) {
+		if (search_fault(faulty) == PARTIAL)
+			note_doubt(faulty);
 		send_inconclusive(socket, faulty, search_fault(faulty));
 		return;
 	}
@@ -133,7 +191,12 @@ static void search(struct socket *socket, struct str message)
 	count(found ? "probe: found" : "probe: absent");
 	if (found)
 		reveal_hit(found);
-	send_list(socket, found ? shop_record(found) : "");
+	if (sent && is_rewritten(sent)) {
+		count("search: misses a rewritten item");
+		note_doubt(sent);
+	}
+	records = found ? shop_record(found) : "";
+	send_list(socket, sent ? with_other_items(sent, records) : records);
 }
 
 static bool is_same_record(const struct submission *a, const struct submission *b)

@@ -108,6 +108,10 @@ static void respond(const struct order *order, struct submission *effect)
 		send_unclear(order, fault[FAIL_BEFORE] + fault[FAIL_AFTER]);
 	} else if (!order->socket->has_eof || contract.is_wrapped) {
 		effect->is_revealed = true;
+		effect->revealed = effect->revealed ? effect->revealed : now();
+		if (effect == order->request && effect->arrivals == 1 && !padding &&
+		    moment() - effect->sent < (SEND_TIMEOUT_MS - REACTION_MS) * MS)
+			effect->succeeded = moment();
 		effect->may_lack_response |= padding > 0;
 		send_status(order, 201, text_of("%s%*s", shop_record(effect), padding, "").at);
 	}
@@ -163,6 +167,7 @@ static void accept_job(const struct order *order)
 	trace("upstream", "accepts #%d as a job", job->number);
 	job->is_accepted = true;
 	job->was_job = true;
+	job->revealed = now();
 	upstream_send(order->socket, 202, text_of("Location: /jobs/%d\r\n", job->number).at,
 		      shop_record(job));
 }

@@ -1,0 +1,203 @@
+/*
+ * How long a write under `per: content` keeps its key.
+ *
+ * That depends on whether a client was given its result. One that read the result certainly was.
+ * One without a response possibly was, if the gateway can have thought that it was still waiting.
+ * No history lasts ten minutes, so only `for` ever runs out.
+ */
+#include "contract.h"
+
+#include <sys/param.h>
+
+static const char dropped[] = "35. A write whose content key has ended holds no request";
+static const char unwarned[] = "36. A repeated tool call is refused once";
+static const char resent[] = "37. An unknown write is not resent after its key was freed";
+
+/* By when the gateway has heard of an event. A tool call may first need a handshake. */
+static int64_t noticed(int64_t time)
+{
+	return MAX(time, traps_active_until()) + 2 * REACTION_MS * MS;
+}
+
+/* Can the gateway have answered it since then, without its client reading that? */
+static bool may_have_missed(const struct submission *request, int64_t time)
+{
+	return !request->answered && (!request->left || noticed(request->left) >= time);
+}
+
+static bool may_be_given_before(const struct submission *write, const struct submission *request)
+{
+	for_each_submission (each) {
+		bool may_have_result = (each->result == write && each->is_success) ||
+				       (may_have_missed(each, write->revealed) &&
+					(each->is_query || has_same_key(write, each, POSSIBLY)));
+
+		if (may_have_result && each != request && write->revealed &&
+		    MAX(each->began, write->revealed) <= noticed(request->began))
+			return true;
+	}
+	return false;
+}
+
+/* The gateway errs towards a retry if its store fails, or another client leaves at that moment. */
+static bool may_be_unrecorded(const struct submission *answer)
+{
+	for_each_submission (each) {
+		if (each->left && each->began <= answer->ended &&
+		    each->left <= noticed(answer->ended) && noticed(each->left) >= answer->ended &&
+		    (each->is_query || answer->is_query || has_same_key(each, answer, POSSIBLY)))
+			return true;
+	}
+	return trap_active_until(TRAP_FAILED_COMMIT) > answer->began;
+}
+
+static bool was_given_before(const struct submission *write, const struct submission *request)
+{
+	for_each_submission (each) {
+		if (each->result == write && each->is_success &&
+		    is_before(each->answered, request) &&
+		    (has_state(each, "completed") || each->status == 202) &&
+		    !is_other_caller(write, each, POSSIBLY) && !may_be_unrecorded(each))
+			return true;
+	}
+	return false;
+}
+
+static bool shares_idempotency_key(const struct submission *a, const struct submission *b)
+{
+	return a->key && a->key == b->key && a->account == b->account;
+}
+
+bool content_may_repeat_key(const struct submission *request)
+{
+	for_each_submission (each) {
+		if (each != request && shares_idempotency_key(each, request))
+			return true;
+	}
+	return false;
+}
+
+static int64_t period_of(const struct contract_action *action, bool is_unknown)
+{
+	int settle_ms = is_unknown ? settle_ms_of(action) : 0;
+
+	return (int64_t)MAX(action->for_ms, settle_ms) * MS;
+}
+
+bool content_holds_key(const struct submission *write, const struct submission *request)
+{
+	int64_t period = period_of(write->action, !write->revealed) - ROUNDING_MS * MS;
+	bool was_never_unknown = write->succeeded && is_undisturbed();
+
+	if (write == request || (shares_idempotency_key(write, request) && !may_be_resumed(write)))
+		return true;
+	if (!write->action->for_ms)
+		return !may_be_given_before(write, request);
+	if (moment() < (was_never_unknown ? write->succeeded : write->sent) + period)
+		return true;
+	return (was_never_unknown || (write->recorded && write->recorded < write->sent + period)) &&
+	       !may_be_given_before(write, request);
+}
+
+bool content_has_key_ended(const struct submission *write, const struct submission *request)
+{
+	int64_t recorded = write->recorded;
+
+	if (content_may_repeat_key(request) || write->blocked.is_sent ||
+	    !was_given_before(write, request))
+		return false;
+	if (write->succeeded && is_undisturbed() && !contract.gained)
+		recorded = MIN(recorded, noticed(write->succeeded));
+	return !write->action->for_ms ||
+	       (recorded && request->at - recorded - contract.lost >
+				    period_of(write->action, false) + ROUNDING_MS * MS);
+}
+
+static bool was_followed(const struct submission *write, enum certainty how)
+{
+	for_each_submission (each) {
+		if (each->arrived > write->arrived && has_same_key(write, each, how) &&
+		    (how == POSSIBLY || (each->operation.len && write->operation.len &&
+					 !str_equal(each->operation, write->operation))))
+			return true;
+	}
+	return false;
+}
+
+/* Has its own client seen it unknown, for longer than that reserves the key? */
+static bool has_lapsed(const struct submission *write, const struct submission *request)
+{
+	return write->action->for_ms && write->arrivals == 1 && has_state(write, "unknown") &&
+	       is_undisturbed() && !was_followed(write, POSSIBLY) &&
+	       request->began - noticed(write->ended) - contract.lost >
+		       period_of(write->action, true);
+}
+
+bool is_repeat_refusal(const struct submission *request)
+{
+	return has_problem(request, "possible-repeat");
+}
+
+static bool needs_refusal(const struct submission *write, const struct submission *request,
+			  enum certainty how)
+{
+	if (!contract.has_tools || write->action->for_ms || !write->executed ||
+	    !has_same_key(write, request, how) ||
+	    is_other_caller(write, request, how == CERTAINLY ? POSSIBLY : CERTAINLY))
+		return false;
+	for_each_submission (each) {
+		bool is_refused =
+			is_repeat_refusal(each) && submission_after(each->text, "effect-") == write;
+
+		if (each == write || each == request || !has_same_key(write, each, POSSIBLY))
+			continue;
+		/* Another call can also have taken the key, or missed its refusal. */
+		if (how == POSSIBLY
+			    ? is_refused && is_before(each->answered, request) &&
+				      !may_be_unrecorded(each)
+			    : may_have_missed(each, write->revealed) ||
+				      (each->ended >= write->revealed && each->result != write))
+			return false;
+	}
+	return how == POSSIBLY || !write->freed.is_sent;
+}
+
+void content_check_arrival(const struct submission *request)
+{
+	if (request->action->for_ms && request->was_unclear && !request->is_requeued &&
+	    !content_may_repeat_key(request) && was_followed(request, CERTAINLY))
+		violate(resent, text_of("an equal write has followed #%d", request->number));
+	for_each_submission (each) {
+		if (each == request || !each->executed || !has_same_key(each, request, CERTAINLY))
+			continue;
+		if (needs_refusal(each, request, CERTAINLY))
+			violate(unwarned, text_of("it repeats #%d at once", each->number));
+		if (!each->freed.is_sent)
+			count(each->revealed ? "content: a repeat is sent"
+					     : "content: a write follows an unknown one");
+	}
+}
+
+void content_check_refusal(const struct submission *request)
+{
+	const struct submission *write = submission_after(request->text, "effect-");
+
+	if (!write || request->is_success || request->arrivals)
+		violate(unwarned, STR("the refusal quotes no result, or the call was sent"));
+	else if (!needs_refusal(write, request, POSSIBLY) || !may_be_given_before(write, request) ||
+		 (shares_idempotency_key(write, request) && !may_be_resumed(write)))
+		violate(unwarned, text_of("#%d is no reason to refuse it", write->number));
+}
+
+void content_check_response(const struct submission *request)
+{
+	if (request->result && request->result != request && request->result->left)
+		count("content: a result that was not given is replayed");
+	if (!has_problem(request, "outcome-unknown") || content_may_repeat_key(request))
+		return;
+	for_each_submission (each) {
+		if (each != request && str_equal(each->operation, request->operation) &&
+		    (has_lapsed(each, request) || content_has_key_ended(each, request)))
+			violate(dropped, text_of("#%d no longer has the key", each->number));
+	}
+}
