@@ -286,6 +286,16 @@ static bool is_used(const struct contract_action *action)
 	return false;
 }
 
+/* With `probe.values`, a retry can wait for several probes after `settle`. */
+static int max_wait_ms(void)
+{
+	for (int i = 0; i < COUNT_OF(actions); i++) {
+		if (actions[i].rewrites_items && is_used(&actions[i]))
+			return 1000;
+	}
+	return 150;
+}
+
 const char *file_host(int flags)
 {
 	return flags & (MOVED | MOVED_UNDECLARED) ? SECOND_HOST : UPSTREAM_HOST;
@@ -304,11 +314,11 @@ const char *file_text(int flags)
 		"undeclared: record\n"
 		"outbox: {first_pause: 100ms, attempts: %d}\n"
 		"mcp: {wait: 150ms}\n"
-		"tokens: {max_wait: 150ms, retention: %dms, tombstones: %dms%s}\n"
+		"tokens: {max_wait: %dms, retention: %dms, tombstones: %dms%s}\n"
 		"accounts: {from: key%s}\n"
 		"upstreams: {default: {url: 'http://%s%s', timeout: %dms%s%s%s}}\n",
 		flags & VERSION_1 ? "without_token: generate\n" : "version: 2\n", OUTBOX_ATTEMPTS,
-		contract.key_ms / 2, contract.key_ms,
+		max_wait_ms(), contract.key_ms / 2, contract.key_ms,
 		flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
 		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),
 		contract.has_tools ? "/" REMOTE_PATH : "", SEND_TIMEOUT_MS, callers,

@@ -64,7 +64,7 @@ static const char *const outlines[] = {
 	NEXT "item=0|1 pause=20",
 
 	/* A lookup fails, or finds another amount or a write that was freed. */
-	FIRST "looked_up|looked_up|looked_up_and_approved outside=0|1|2"
+	FIRST "looked_up|looked_up|looked_up_and_approved outside=0|1|2|2"
 	"; attempt approve bad_search=0|0|1|2|3|4",
 	FIRST "looked_up|looked_up_and_approved outside=0|0|1"
 	"; attempt timeout=10 approve backoff=30; attempt free_key; step * amount=0|1 pause=30",
@@ -82,6 +82,7 @@ static const char *const outlines[] = {
 	"; attempt lose_response|lose_request bad_search=0|0|2 backoff=0|450",
 	FIRST "broad; step * item=1|1|2"
 	"; attempt lose_response|fail_after|lose_request bad_search=0|2|2|6|8 backoff=310",
+	FIRST "broad; step * item=1; attempt lose_response bad_search=2|6|6 backoff=310",
 	"client http queue=2; step rewritten|broad|broad; attempt; attempt outage=30 symptom=1|1|2",
 
 	/* A pause begins and ends, and spares other accounts and routes. */
@@ -123,8 +124,9 @@ static const char *const content_outlines[] = {
 	FIRST TIMED "|content keyless"
 	"; attempt lose_request|lose_response|fail_early latency=0|0|280 bad_search=0|1|1|8"
 	" backoff=900|1080|1400; attempt resolve=0|0|1 backoff=0|400",
-	FIRST "timed_queued|timed_deduplicated keyless"
-	"; attempt outage=1050|1200 symptom=1|2|6 extent=0|1 backoff=1220; attempt backoff=0|1800",
+	FIRST "timed_marked keyless; attempt lose_response bad_search=1|8 backoff=1080",
+	FIRST "timed_queued|timed_queued|timed_deduplicated keyless"
+	"; attempt outage=1050 symptom=1|2|6|6 backoff=1100; attempt backoff=1100",
 
 	/* A probe finds the equal write before this one. */
 	FIRST "content_searched|content_marked keyless; attempt; attempt lose_request|fail_after",
