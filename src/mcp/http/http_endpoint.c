@@ -1,5 +1,6 @@
 /* Routes and validates MCP requests on the worker that accepted them (see http.h). */
 #include "gate/caller/access.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/headers.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/http.h"
@@ -76,6 +77,9 @@ static struct str read_message(struct mcp_http *http, struct editor *editor)
 	const char *why;
 	int code = mcp_message_read(editor, mcp_flatten(body->at, body->len), &http->message, &why);
 
+	if (code == RPC_PARSE_ERROR)
+		why = wording_unreadable_message(http->generation->settings, buf_str(body), why,
+						 &editor->mem);
 	if (code)
 		return mcp_error(editor, code, why);
 	http->is_modern = mcp_is_modern(&http->message);

@@ -9,6 +9,7 @@
 #include "core/text.h"
 #include "gate/caller/access.h"
 #include "gate/caller/session_binding.h"
+#include "gate/flow/declared/wording.h"
 #include "gate/guess/keyless.h"
 #include "gate/headers.h"
 #include "gate/http/pass.h"
@@ -365,7 +366,9 @@ static bool check_rules(struct arrival *it, bool is_supported)
 	if (it->body.newer_version.len)
 		respond(it, 400, mcp_version_error(editor, it->body.newer_version));
 	else if (!is_supported)
-		refuse(it, 400, RPC_INVALID_REQUEST, UNSUPPORTED);
+		refuse(it, 400, RPC_INVALID_REQUEST,
+		       wording_unreadable_message(it->settings, it->body.text, UNSUPPORTED,
+						  &editor->mem));
 	else if (mismatch)
 		refuse(it, 400, RPC_HEADER_MISMATCH, mismatch);
 	else if (it->is_declared_twice)
@@ -498,7 +501,10 @@ static bool route_body(struct arrival *it)
 		return route_message(it);
 	if (it->has_rules && (it->is_declared_url || (is_post && may_hide_call(it, text)))) {
 		refuse(it, 400, RPC_INVALID_REQUEST,
-		       it->is_declared_url ? UNSUPPORTED : MAY_BE_CALL);
+		       it->is_declared_url
+			       ? wording_unreadable_message(it->settings, it->body.text,
+							    UNSUPPORTED, &it->call.editor.mem)
+			       : MAY_BE_CALL);
 	} else if (is_sign_in(it)) {
 		pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, NULL);
 	} else if (!is_post || is_readable || !it->has_mcp_header || it->call.has_header_key) {

@@ -8,6 +8,7 @@
 #include "mcp/session/session.h"
 
 #include "gate/caller/access.h"
+#include "gate/flow/declared/wording.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/record.h"
@@ -397,6 +398,8 @@ static void on_client_line(void *owner, struct str line, bool is_cut)
 	if (code && !is_cut && (span_opens(line, '[') || span_is(message.method, "tools/call")) &&
 	    is_allowed(session) && mcp_record_admits(session, line))
 		code = 0;
+	if (code == RPC_PARSE_ERROR && !is_cut)
+		why = wording_unreadable_message(mcp_settings(session), line, why, &editor.mem);
 	if (code ? session->client.framer.is_refused
 		 : message.method.len && message.id.len && !mcp_buffers_admit(session))
 		error = mcp_error(&editor, RPC_INTERNAL_ERROR, MEMORY_EXHAUSTED);

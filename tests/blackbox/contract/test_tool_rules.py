@@ -106,3 +106,10 @@ def test_other_caller_names_what_changed(shell):  # noqa: F811
                         arguments=['--region', 'north', '-phidden', 'http://third.test']).call(ref='a'))
     assert ': the command line, the option --region, the variable JOB_URL changed.' in refusal
     assert not any(value in refusal for value in ('.test', 'north', 'hidden')) and writes(shell) == 1
+
+
+def test_unreadable_arguments(shell):  # noqa: F811
+    """The JSON-RPC error has the parser's reason and position."""
+    client = wrap(shell, configure(shell))
+    message = client.receive(client.begin(ref='a', memo='\ud83d'))['error']['message']
+    assert 'column' in message and 'surrogate' in message and not writes(shell)

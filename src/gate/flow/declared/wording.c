@@ -19,7 +19,7 @@ static void add_remedy(const struct request *request, struct request_result *res
 void wording_complete(const struct request *request, struct request_result *result)
 {
 	struct problem_facts *problem = &result->problem;
-	struct str reason = request->command.operation.reason;
+	struct str reason = problem->detail ? request->command.operation.reason : STR("");
 
 	if (!problem->problem || problem->is_version_2)
 		return;
@@ -88,34 +88,48 @@ static const char *lead_of_unknown(const struct request *request,
 		.at;
 }
 
-static const char *const fixed_leads[PROBLEM_COUNT] = {
-	[PROBLEM_KEY_REUSED] = "This request was not sent, because its idempotency key belongs to "
-			       "another request. To retry that one, send it unchanged. Use a new "
-			       "idempotency key only for a separate write.",
-	[PROBLEM_KEY_MISSING] = "This request was not sent, because it has no idempotency key. If "
-				"you cannot add one, tell the user.",
-	[PROBLEM_OPERATION_RUNNING] = "This write is still in progress. " RETRY_UNCHANGED,
-	[PROBLEM_OPERATION_QUEUED] =
-		"This write is queued, and the gateway will send it. " RETRY_UNCHANGED,
-	[PROBLEM_APPROVAL_PENDING] =
-		"This write is waiting for approval, and is sent once a person "
-		"approves it. Do not approve it yourself or work around it. " RETRY_UNCHANGED,
-	[PROBLEM_APPROVAL_DENIED] = "This write was denied, and was not sent. " TELL_USER,
-	[PROBLEM_APPROVAL_EXPIRED] = "This write was not approved in time, and was not sent. Ask "
-				     "the user before you submit it again.",
-	[PROBLEM_WRITE_BLOCKED] = "This write was blocked by an operator. " TELL_USER,
-	[PROBLEM_OPERATION_CANCELLED] =
-		"This write was cancelled. Send it again only if it is still wanted.",
-	[PROBLEM_NOT_SENT] = "This request was not executed. It is safe to send it again later.",
-	[PROBLEM_LOCK_HELD] = "This request was not sent, because another write has locked its "
-			      "resource. Send it again later, unchanged.",
-	[PROBLEM_BUDGET_EXCEEDED] = "This request was not sent, because it exceeds its budget. Do "
-				    "not split it or work around this. Tell the user.",
-	[PROBLEM_RESTORE_HOLD] = "This request was not sent, because writes are paused after a "
-				 "restore. An earlier attempt may have been made, so do not retry "
-				 "it. Tell the user, "
-				 "and do not run the operator's command yourself.",
-};
+static const char *fixed_lead(enum problem problem)
+{
+	switch (problem) {
+	case PROBLEM_KEY_REUSED:
+		return "This request was not sent, because its idempotency key belongs to another "
+		       "request. To retry that one, send it unchanged. Use a new idempotency key "
+		       "only for a separate write.";
+	case PROBLEM_KEY_MISSING:
+		return "This request was not sent, because it has no idempotency key. If you "
+		       "cannot add one, tell the user.";
+	case PROBLEM_OPERATION_RUNNING:
+		return "This write is still in progress. " RETRY_UNCHANGED;
+	case PROBLEM_OPERATION_QUEUED:
+		return "This write is queued, and the gateway will send it. " RETRY_UNCHANGED;
+	case PROBLEM_APPROVAL_PENDING:
+		return "This write is waiting for approval, and is sent once a person approves it. "
+		       "Do not approve it yourself or work around it. " RETRY_UNCHANGED;
+	case PROBLEM_APPROVAL_DENIED:
+		return "This write was denied, and was not sent. " TELL_USER;
+	case PROBLEM_APPROVAL_EXPIRED:
+		return "This write was not approved in time, and was not sent. Ask the user before "
+		       "you submit it again.";
+	case PROBLEM_WRITE_BLOCKED:
+		return "This write was blocked by an operator. " TELL_USER;
+	case PROBLEM_OPERATION_CANCELLED:
+		return "This write was cancelled. Send it again only if it is still wanted.";
+	case PROBLEM_NOT_SENT:
+		return "This request was not executed. It is safe to send it again later.";
+	case PROBLEM_LOCK_HELD:
+		return "This request was not sent, because another write has locked its resource. "
+		       "Send it again later, unchanged.";
+	case PROBLEM_BUDGET_EXCEEDED:
+		return "This request was not sent, because it exceeds its budget. Do not split it "
+		       "or work around this. Tell the user.";
+	case PROBLEM_RESTORE_HOLD:
+		return "This request was not sent, because writes are paused after a restore. An "
+		       "earlier attempt may have been made, so do not retry it. Tell the user, and "
+		       "do not run the operator's command yourself.";
+	default:
+		return NULL;
+	}
+}
 
 /* NULL: the request was not sent, and its advice says the rest. */
 static const char *lead_of(const struct request *request, const struct request_result *result)
@@ -142,11 +156,11 @@ static const char *lead_of(const struct request *request, const struct request_r
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:
 		return lead_of_unknown(request, &result->problem);
 	default:
-		if (!fixed_leads[problem] && (request->is_maker || request->is_claimed ||
-					      result->outcome == OUTCOME_UNKNOWN))
+		if (!fixed_lead(problem) && (request->is_maker || request->is_claimed ||
+					     result->outcome == OUTCOME_UNKNOWN))
 			return "This write may have been made, or may still be "
 			       "sent. " RETRY_UNCHANGED;
-		return fixed_leads[problem];
+		return fixed_lead(problem);
 	}
 }
 
@@ -203,4 +217,19 @@ const char *wording_json_error(struct str body, struct arena *mem)
 	return arena_printf(mem, "The body cannot be read as JSON at line %zu, column %zu: %s.",
 			    error.line, error.column, error.detail)
 		.at;
+}
+
+const char *wording_unreadable_message(const struct settings *settings, struct str message,
+				       const char *otherwise, struct arena *mem)
+{
+	const char *text =
+		settings_is_version_2(settings) ? wording_json_error(message, mem) : NULL;
+
+	if (text)
+		text = arena_printf(
+			       mem,
+			       "This request was not sent. Correct it before you send it again. %s",
+			       text)
+			       .at;
+	return text ? text : otherwise;
 }

@@ -13,4 +13,8 @@ void wording_complete(const struct request *request, struct request_result *resu
 /* A sentence in `mem` with the parser's reason and position. NULL unless `body` is invalid JSON. */
 const char *wording_json_error(struct str body, struct arena *mem);
 
+/* The whole refusal of an MCP message that is invalid JSON, in version 2; or else `otherwise`. */
+const char *wording_unreadable_message(const struct settings *settings, struct str message,
+				       const char *otherwise, struct arena *mem);
+
 #endif

@@ -109,3 +109,9 @@ def test_media_type_and_unreadable_json(gateway):
                                 ('\ufeff{"invoice": "7"}', 'line 1, column 1', 'byte')]:
         assert 'missing' not in job.is_refused('business-key-missing', place, reason, body=body).text
     job.is_refused(None, 'line 1, column 46', body='{"jsonrpc":"2.0","method":"pay","params":[1, NaN]}')
+
+
+@pytest.mark.parametrize('gateway', ['remote'], indirect=True)
+def test_unreadable_arguments(gateway):
+    message = Job(gateway, 'pay', '').request(0, memo='\ud83d').body['error']['message']
+    assert message.startswith('This request was not sent.') and 'column' in message and 'surrogate' in message
