@@ -6,6 +6,7 @@
  */
 #include "gate/flow/declared/delivery.h"
 
+#include "base/err.h"
 #include "gate/flow/declared/declared.h"
 
 #include <stdlib.h>
@@ -106,7 +107,11 @@ static bool precedes_answer(struct request *request)
 	struct declared_write *own = request->declared;
 	enum client_report report;
 
-	if (request->must_settle || !(own->stored_report || write->is_per_content))
+	/* An unconfirmed commit may say that the client has its result, but it gets an error. */
+	if (request->must_settle)
+		return own->stored_report && request->step == STEP_SETTLE &&
+		       request->command.result == FAIL_UNCERTAIN;
+	if (!own->stored_report && !write->is_per_content)
 		return false;
 	report = report_of_answer(request);
 	if (!report)
@@ -133,7 +138,11 @@ static void on_stored(struct store_command *find)
 {
 	struct request *request = find->owner;
 
-	if (find->find.withdraws_report && find->result == 0)
+	/* That commit may still take effect, so withdraw again once the write is settled. */
+	if (request->must_settle && request->declared->after_report == STEP_ANSWER &&
+	    (find->result != 0 || !record_is_done(&find->operation)))
+		request->declared->stored_report = find->find.report;
+	else if (find->find.withdraws_report && find->result == 0)
 		swap_entry(request, &request->result.id, find->find.report, NOT_WRITTEN, 0);
 	flow_wake(request);
 }
