@@ -19,10 +19,27 @@ static int64_t noticed(int64_t time)
 	return MAX(time, traps_active_until()) + 2 * REACTION_MS * MS;
 }
 
-/* Can the gateway have answered it since then, without its client reading that? */
+/* When it stopped waiting for a result; or 0. `mcp.wait` can end a call in the middle of a commit.
+ */
+static int64_t withdrawn_at(const struct submission *request)
+{
+	bool has_failed_twice = has_problem(request, "outcome-unknown") && request->executed &&
+				trap_active_until(TRAP_UNCERTAIN_COMMIT) &&
+				trap_active_until(TRAP_FAILED_COMMIT);
+
+	return has_failed_twice || has_problem(request, "operation-running") ||
+			       has_problem(request, "store-unavailable")
+		       ? request->ended
+		       : request->left;
+}
+
+/* Can the gateway have stored since then that it gets a result, which it did not read? */
 static bool may_have_missed(const struct submission *request, int64_t time)
 {
-	return !request->answered && (!request->left || noticed(request->left) >= time);
+	if (!request->answered)
+		return !request->left || noticed(request->left) >= time;
+	return withdrawn_at(request) && noticed(request->ended) >= time &&
+	       MAX(world.crashed, trap_active_until(TRAP_FAILED_COMMIT)) > request->began;
 }
 
 static bool may_be_given_before(const struct submission *write, const struct submission *request)
@@ -43,12 +60,14 @@ static bool may_be_given_before(const struct submission *write, const struct sub
 static bool may_be_unrecorded(const struct submission *answer)
 {
 	for_each_submission (each) {
-		if (each->left && each->began <= answer->ended &&
-		    each->left <= noticed(answer->ended) && noticed(each->left) >= answer->ended &&
+		int64_t left = withdrawn_at(each);
+
+		if (left && each->began <= answer->ended && left <= noticed(answer->ended) &&
+		    noticed(left) >= answer->ended &&
 		    (each->is_query || answer->is_query || has_same_key(each, answer, POSSIBLY)))
 			return true;
 	}
-	return trap_active_until(TRAP_FAILED_COMMIT) > answer->began;
+	return trap_active_until(TRAP_FAILED_COMMIT) > 0;
 }
 
 static bool was_given_before(const struct submission *write, const struct submission *request)
