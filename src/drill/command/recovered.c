@@ -6,11 +6,11 @@
  */
 #include "drill/command/recovered.h"
 
+#include "core/rules/evidence.h"
 #include "core/rules/reshape.h"
 #include "core/rules/response.h"
 #include "core/rules/tool_call.h"
 #include "core/text.h"
-#include "drill/search/search.h"
 #include "mcp/protocol/message.h"
 
 enum { NAMED_MAX = 30, NAME_SHOWN = 120, TEXT_MAX = 1024 * 1024 };
@@ -19,7 +19,8 @@ struct comparison {
 	struct buf out, pointer;
 	size_t missing, wrong;
 	const struct json_value *template, *answer; /* found.body, and the search's response */
-	const struct json_value *real;		    /* the whole response */
+	const struct json_value *real, *got;	    /* the whole responses */
+	struct arena *mem;
 };
 
 const struct trace_event *recovered_last_probe(const struct trace *trace)
@@ -83,34 +84,41 @@ static bool is_from_same_place(const struct comparison *it, const struct json_va
 		!json_at(it->real, source));
 }
 
-static const struct json_value *same_child(const struct json_value *value, struct json_member child,
-					   size_t index)
-{
-	return child.name.at ? json_member(value, child.name) : search_child(value, index).value;
-}
-
 /* A value has not just changed if the search still shows the real one, or it is another member's.
  */
-static void compare_values(struct comparison *it, const struct json_value *real,
-			   const struct json_value *got, const struct json_value *template)
+static bool is_wrong(const struct comparison *it, const struct json_value *real,
+		     const struct json_value *got)
 {
+	if (real->type == JSON_NULL || !has_value(got) || json_is_same_scalar(real, got))
+		return false;
+	if (real->type < JSON_NUMBER || got->type < JSON_NUMBER || got->type >= JSON_ARRAY)
+		return true;
+	return !evidence_contains(got, real, it->mem) &&
+	       (evidence_contains(it->answer, real, it->mem) ||
+		evidence_contains(it->real, got, it->mem));
+}
+
+static void compare_values(struct comparison *it, const struct json_value *real, bool is_moved)
+{
+	const struct json_value *template = json_at(it->template, buf_str(&it->pointer));
+	const struct json_value *got = json_at(it->got, buf_str(&it->pointer));
 	size_t len = it->pointer.len;
-	struct json_member child;
 
-	for (size_t i = 0; got && (child = search_child(real, i)).value; i++) {
-		const struct json_value *inner = same_child(template, child, i);
-
-		if (child.name.at)
-			buf_printf(&it->pointer, "/%.*s", STR_ARG(str_cut(child.name, NAME_SHOWN)));
-		else
-			buf_printf(&it->pointer, "/%zu", i);
-		if (inner ? !is_from_same_place(it, inner) : !search_child(template, 0).value)
-			compare_values(it, child.value, same_child(got, child, i), inner);
+	/* A member that the template lacks has a mutation's alias, and cannot be traced to it. */
+	if (!got || (!template && !is_moved) || (template && is_from_same_place(it, template)))
+		return;
+	is_moved = !template || template->type == JSON_STRING;
+	for (size_t i = 0; real->type == JSON_OBJECT && i < real->object.count; i++) {
+		buf_printf(&it->pointer, "/%.*s", STR_ARG(real->object.members[i].name));
+		compare_values(it, real->object.members[i].value, is_moved);
 		it->pointer.len = len;
 	}
-	if (!got || real->type >= JSON_ARRAY || real->type == JSON_NULL || !has_value(got) ||
-	    search_contains(got, real) ||
-	    !(search_contains(it->answer, real) || search_contains(it->real, got)))
+	for (size_t i = 0; real->type == JSON_ARRAY && i < real->array.count; i++) {
+		buf_printf(&it->pointer, "/%zu", i);
+		compare_values(it, real->array.items[i], is_moved);
+		it->pointer.len = len;
+	}
+	if (real->type >= JSON_ARRAY || !is_wrong(it, real, got))
 		return;
 	if (it->wrong++ < NAMED_MAX)
 		buf_printf(&it->out, "%s %.*s",
@@ -124,8 +132,9 @@ static void compare_json(struct comparison *it, const struct json_value *real,
 			 const struct json_value *got)
 {
 	it->real = real;
-	if (search_child(it->template, 0).value)
-		compare_values(it, real, got, it->template);
+	it->got = got;
+	if (it->template && it->template->type >= JSON_ARRAY)
+		compare_values(it, real, false);
 	compare_members(it, real, got);
 }
 
@@ -179,6 +188,7 @@ struct str recovered_compare(const struct trace *trace, struct arena *mem, bool 
 	arena_init(&scratch, TRACE_PARSE_MEMORY);
 	buf_init(&it.out, TEXT_MAX);
 	buf_init(&it.pointer, TEXT_MAX);
+	it.mem = &scratch;
 	it.template = response_json(STR(""), probe->found_body, &scratch, NULL);
 	it.answer = response_json(STR(""), probe->search_response, &scratch, NULL);
 	if (write->request.kind == TRACED_TOOL)
