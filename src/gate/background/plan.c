@@ -17,6 +17,7 @@
 #include "gate/edits.h"
 #include "gate/profile_key.h"
 #include "gate/upstream/forward.h"
+#include "store/store.h"
 
 #include <sys/param.h>
 
@@ -237,6 +238,18 @@ int64_t plan_time_left_ms(const struct policy *policy, const struct store_operat
 	/* From then on, operators are notified that the probe stays inconclusive. */
 	return asked_ms > 0 || -settle_ms < policy->settings->notify.unknown_after_ms ? next_ms
 										      : -1;
+}
+
+/* Meanwhile, the operation is due at the end of the store's lease. */
+bool plan_is_probing(const struct policy *policy, const struct store_operation *operation,
+		     int64_t now_ms)
+{
+	const struct rule_inquiry *probe = &policy->action->probe;
+	int64_t running_ms = now_ms - (operation->due_ms - STORE_LEASE_MS);
+
+	return probe->get.len && running_ms >= 0 && running_ms < probe->timeout_ms &&
+	       now_ms - operation->updated_ms >= probe->settle_ms &&
+	       retry_after_read(operation->reason, now_ms).until_ms <= now_ms;
 }
 
 bool plan_shared_key_has_expired(const struct policy *policy,

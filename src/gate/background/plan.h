@@ -98,6 +98,10 @@ int64_t plan_first_poll_ms(const struct policy *policy, int retry_after_s, int64
  */
 int64_t plan_unauthorized_ms(const struct settings *settings, int64_t created_ms, int64_t now_ms);
 
+/* Does a background probe seem to be running, after probe.settle? */
+bool plan_is_probing(const struct policy *policy, const struct store_operation *operation,
+		     int64_t now_ms);
+
 /* Has the dispatcher tried often enough? `tries` with the one that has just ended. */
 bool plan_gives_up(const struct settings *settings, uint32_t tries);
 

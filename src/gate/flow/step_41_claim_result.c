@@ -231,7 +231,8 @@ static enum step await_recovery(struct request *request, enum problem problem)
 	/* After a crash, a write is due even if nothing can recover it. */
 	if (!request->probe_doubt.len && step_wait_is_wished(request) && can_find_out(request) &&
 	    write->due_ms &&
-	    write->due_ms - now_ms < request->wait_until_ms - request->loop->now_ms)
+	    (write->due_ms - now_ms < request->wait_until_ms - request->loop->now_ms ||
+	     plan_is_probing(&request->policy, write, now_ms)))
 		return STEP_WAIT;
 	open_problem(request, OUTCOME_UNKNOWN,
 		     request->is_maker ? PROBLEM_OUTCOME_UNKNOWN_NOW : problem);
