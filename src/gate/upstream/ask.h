@@ -42,7 +42,7 @@ struct ask {
 	int64_t earliest_ms;	       /* see struct inquiry_input */
 	struct arena *mem;	       /* for what is found */
 	uint64_t account;	       /* see struct call */
-	struct other_results *others;  /* see background/other_results.h; or NULL */
+	struct other_results *others;  /* see other_results.h; or NULL */
 	void *owner;
 	void (*done)(struct ask *ask); /* once, never inside ask_start() */
 

@@ -39,10 +39,8 @@ bool searched_values_allow_absence(struct ask *ask)
 		value = value->next;
 	if (value)
 		ask_doubt(ask, "Nothing was found, but the value of", value->name,
-			  " does not match probe.values, so the search may have missed the write. "
-			  "To test that value, write it to a test API through the gateway, and run "
-			  "`counterfoil op probe` on that operation. If it is found, widen "
-			  "probe.values and reload.");
+			  " does not match probe.values. Write it to a test API; if `counterfoil "
+			  "op probe` finds that write, widen probe.values and reload.");
 	return !value;
 }
 

@@ -6,7 +6,7 @@ import pytest
 from harness.clock import RealClock
 from harness.gate import command
 
-from .entrances import ENTRANCES
+from .entrances import ENTRANCES, Sender
 from .job import Job
 
 TIMING = {'settle': '0s', 'every': '1h'}
@@ -130,6 +130,16 @@ def test_results_of_other_keys_are_dropped(start, name):
     assert job.request(0, invoice='REVIEW').body['id'] == 'pay_4'
 
 
+def test_hit_without_the_envelope_is_dropped(start):
+    # It also lacks a part of the key, and its count of 1 equals a number in the search.
+    job = start(values='.+', get='/find?project=1&q={/issue/subject}', found={**HTTP['found'], 'wrap': 'issue'},
+                rules={'unique': {'by': ['/issue/project', '/issue/subject']}, 'response': {'reference': '/issue/id'}})
+    job.gets(201, {'issue': {'id': 7}}, issue={'project': 1, 'subject': 'Design review'})
+    job.page = {'data': [{'id': 7, 'subject': 'Design review'}], 'total_count': 1, 'offset': 0, 'limit': 25}
+    fail(job, issue={'project': 1, 'subject': 'Review'})
+    job.is_sent(issue={'project': 1, 'subject': 'Review'})
+
+
 def test_only_a_stored_result_in_a_complete_list_is_dropped(start):
     # Any other hit may be this write, with a value that the API changed.
     job = start(values='.+', get='/find?q={invoice}&first=3', rules={'unique': {'by': ['invoice', '/start/day']}})
@@ -185,6 +195,16 @@ def test_inconclusive_probe_ends_the_wait(start, name):
     assert 'finding out' not in held.text
     job.status = 200
     job.is_sent()
+
+
+def test_report_has_the_whole_reason(start):
+    # It ends with the way out.
+    job = start('run', values='[0-9]+')
+    fail(job)
+    job.is_refused('outcome-unknown')
+    run = job.entrance.run(Sender())
+    job.entrance.end_clients()
+    assert 'widen probe.values and reload' in ' '.join(run.report)
 
 
 def test_changed_value_is_logged(start):
