@@ -346,7 +346,7 @@ def test_held_retry_is_not_sent_after_its_client_gave_up(start, entrance, rules,
     lose(job, 'A', key='first')
     searching = delay_search(job, [payment('A')] * was_made)
     read = job.begin(invoice='A', key='first')
-    read.args[0].half_close()
+    read.connection.half_close()
     searching.wait_entered()
     searching.release()
     assert (read().outcome, job.writes()) == ('replayed' if was_made else 'not_sent', 1)

@@ -65,6 +65,7 @@ class Pending:
 
     read: object
     leave: object
+    connection: Connection = None
 
     def __call__(self):
         return self.read()
@@ -151,7 +152,7 @@ class Entrance:
         connection.send_request(write.method, f'{origin}/{write.name}{write.suffix}',
                                 {name: value for name, value in headers.items() if value},
                                 (write.body if isinstance(write.body, str) else json.dumps(write.body)).encode())
-        return Pending(lambda: read_http(connection), connection.close)
+        return Pending(lambda: read_http(connection), connection.close, connection)
 
 
 class Served(Entrance):
