@@ -6,8 +6,7 @@
 #include "gate/run_report.h"
 
 /* The note of an unknown write with request.recovers_itself. */
-#define RETRY_ADVICE                                                                               \
-	"The gateway is checking. If it stays unknown, check the upstream and use op resolve"
+#define RETRY_ADVICE "A later retry gets its result only if the gateway can recover it"
 
 /* Once the request has its result, on the report's worker. */
 void declared_report(const struct request *request, const struct report_place *place,
