@@ -282,6 +282,18 @@ def test_run_does_not_start_with_a_new_address(shell, upstream):
     assert shell.under(options, ['true']).returncode == 0
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('restarts', [False, True])
+def test_run_warns_of_freed_keys_that_were_per_content(shell, upstream, restarts):
+    unique = {'per': 'content', 'for': '1h'}
+    run = shell.open(*shell.configure(**file(upstream, unique=unique)))
+    assert pay_in(run, upstream) == 'sent' and run.end()
+    if restarts:
+        assert command('stop', '--data', shell.data).returncode == 0
+    ran = shell.under(shell.configure(**file(upstream, unique=unique, route='POST /letters')), ['true'])
+    assert ran.returncode == 0 and 'frees live business keys of payments' in ran.stderr
+
+
 def test_old_address_stays_protected_after_a_move(shell, upstream):
     """The program still calls the address in moved_from."""
     for each, expected in zip(EQUIVALENT['address'], ('sent', 'replayed')):

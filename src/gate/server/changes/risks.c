@@ -147,8 +147,7 @@ static void warn_of_content_keys(struct load *load, const struct key_definition 
 				     "per content, so a retry of those writes is sent again",
 				     STR_ARG(old->name))
 				.at,
-		.mend = "if a client may still retry one, restore the earlier file until it has "
-			"its result",
+		.mend = CONTENT_KEYS_ADVICE,
 	};
 
 	if (!warning || !message.what)
