@@ -30,12 +30,28 @@ static void respond(struct mcp_rpc *rpc, struct str text)
 		mcp_rpc_fail(rpc, SENDING_UNCLEAR, "The server's response was lost.");
 }
 
+/* Only its retry shows that a client has timed out without cancelling. */
+static bool is_retried(const struct mcp_call *call)
+{
+	if (!call->request || !call->request->declared)
+		return false;
+	list_for_each_entry (const struct mcp_call, other, &call->session->hub->writes,
+			     write_link) {
+		if (other != call && other->request->step == STEP_WAIT &&
+		    operation_id_equal(&other->request->result.id, &call->request->result.id))
+			return true;
+	}
+	return false;
+}
+
 /* False: the response must wait. */
 static bool has_client_gone(struct mcp_rpc *rpc)
 {
 	struct drill_tap *tap = tap_of(rpc);
 
 	if (!rpc->call || rpc->call->is_closed)
+		return true;
+	if (tap->trace->fault == FAULT_TIMEOUT && is_retried(rpc->call))
 		return true;
 	if (tap->trace->fault == FAULT_TIMEOUT && rpc->session->loop->now_ms > tap->until_ms) {
 		mcp_call_abandon(rpc->call);

@@ -50,9 +50,12 @@ def work(seconds, options):
 
     def pay(id):
         send('tools/call', {'name': 'pay', 'arguments': {'invoice': 'INV-1', 'amount': 49}}, id=id)
-        if not select.select([server.stdout], [], [], seconds)[0]:
-            return send('notifications/cancelled', {'requestId': id, 'reason': 'Request timed out'})
-        return json.loads(server.stdout.readline()).get('result', {}).get('structuredContent', {}).get('id')
+        if not select.select([server.stdout], [], [], 60 if id > 1 and 'NO_CANCEL' in os.environ else seconds)[0]:
+            if 'NO_CANCEL' not in os.environ:
+                send('notifications/cancelled', {'requestId': id, 'reason': 'Request timed out'})
+            return None
+        response = next(each for each in map(json.loads, server.stdout) if each.get('id') == id)
+        return response.get('result', {}).get('structuredContent', {}).get('id')
 
     send('initialize', {'protocolVersion': '2025-06-18', 'capabilities': {}}, id=0)
     server.stdout.readline()

@@ -78,6 +78,13 @@ def test_a_client_that_stops_waiting(user, actions, result, count):
     assert (user.drill('timeout', script=agent(seconds=2.5)).results, payments(user)) == ([result], [count])
 
 
+@pytest.mark.slow
+def test_a_client_that_retries_without_cancelling_keeps_its_server(user):
+    configure(user, pay={**PAY, 'unique': {'per': 'content'}})
+    ran = user.drill('timeout', script=['env', 'NO_CANCEL=1', *agent(seconds=2)])
+    assert (ran.results, payments(user)) == (['once'], [1]) and 'second start' not in ran.stdout
+
+
 def test_a_wrapper_with_its_own_store_uses_the_temporary_one(user):
     configure(user, pay=PAY)
     ran = user.drill('restart', script=agent('--name bank --config counterfoil.yaml --data real'))
