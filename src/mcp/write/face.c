@@ -172,6 +172,10 @@ static void answer_declared(struct request *request)
 	if (!request->declared &&
 	    !(header_digests_flags(request->command.operation.header_digests) & HEADERS_SECTIONS))
 		hide_foreign_result(call);
+	/* The server's HTTP error, such as a 429, is outdated once the write has left its queue. */
+	if (call->http && request->is_maker && request->is_dispatched &&
+	    request->result.state != STATE_QUEUED)
+		call->http->relayed.status = 0;
 	complete_result(call);
 	mcp_report_declared(call);
 	call->delivery = send_result(call) || call->was_asked ? DELIVERY_DONE : DELIVERY_FAILED;
