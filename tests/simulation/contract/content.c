@@ -19,27 +19,23 @@ static int64_t noticed(int64_t time)
 	return MAX(time, traps_active_until()) + 2 * REACTION_MS * MS;
 }
 
-/* When it stopped waiting for a result; or 0. `mcp.wait` can end a call in the middle of a commit.
- */
-static int64_t withdrawn_at(const struct submission *request)
+/* `mcp.wait` or a fault of the store can end a request during the commit of its result. */
+static bool was_cut_off(const struct submission *request)
 {
-	bool has_failed_twice = has_problem(request, "outcome-unknown") && request->executed &&
-				trap_active_until(TRAP_UNCERTAIN_COMMIT) &&
-				trap_active_until(TRAP_FAILED_COMMIT);
-
-	return has_failed_twice || has_problem(request, "operation-running") ||
-			       has_problem(request, "store-unavailable")
-		       ? request->ended
-		       : request->left;
+	return has_problem(request, "operation-running") ||
+	       has_problem(request, "store-unavailable") ||
+	       (has_problem(request, "outcome-unknown") && request->executed &&
+		trap_active_until(TRAP_UNCERTAIN_COMMIT));
 }
 
-/* Can the gateway have stored since then that it gets a result, which it did not read? */
+/* Can the store say that it got a result since then, which it did not read? */
 static bool may_have_missed(const struct submission *request, int64_t time)
 {
 	if (!request->answered)
 		return !request->left || noticed(request->left) >= time;
-	return withdrawn_at(request) && noticed(request->ended) >= time &&
-	       MAX(world.crashed, trap_active_until(TRAP_FAILED_COMMIT)) > request->began;
+	return was_cut_off(request) && noticed(request->ended) >= time &&
+	       (trap_active_until(TRAP_FAILED_COMMIT) > request->began ||
+		(world.crashed > request->began && !has_problem(request, "outcome-unknown")));
 }
 
 static bool may_be_given_before(const struct submission *write, const struct submission *request)
@@ -60,8 +56,11 @@ static bool may_be_given_before(const struct submission *write, const struct sub
 static bool may_be_unrecorded(const struct submission *answer)
 {
 	for_each_submission (each) {
-		int64_t left = withdrawn_at(each);
+		int64_t left = was_cut_off(each) ? each->ended : each->left;
 
+		/* A silent call leaves when its wrapper ends, and one may yet be cut off. */
+		if ((is_silent(each) && contract.has_tools) || (!each->ended && !is_undisturbed()))
+			left = answer->ended;
 		if (left && each->began <= answer->ended && left <= noticed(answer->ended) &&
 		    noticed(left) >= answer->ended &&
 		    (each->is_query || answer->is_query || has_same_key(each, answer, POSSIBLY)))
@@ -170,6 +169,8 @@ static bool needs_refusal(const struct submission *write, const struct submissio
 
 		if (each == write || each == request || !has_same_key(write, each, POSSIBLY))
 			continue;
+		if (how == CERTAINLY && !has_same_key(write, each, CERTAINLY))
+			return false; /* an edit has merged two keys */
 		/* Another call can also have taken the key, or missed its refusal. */
 		if (how == POSSIBLY
 			    ? is_refused && is_before(each->answered, request) &&

@@ -101,7 +101,7 @@ static const char *const outlines[] = {
 #define TIMED "timed|timed_locked|timed_marked|timed_queued|timed_deduplicated"
 
 static const char *const content_outlines[] = {
-	/* A client leaves, cancels or falls silent. Its retry comes during the write or after it. */
+	/* A client leaves, cancels or falls silent. It retries during the write or after it. */
 	ANY TOOL "|timed keyless=0|1|1|1"
 	"; attempt latency=50|80 timeout=10 silent|disconnect|backoff backoff=0|120|120|1200"
 	"; attempt new_key=0|1 crash=0|0|0|15|200",
