@@ -264,10 +264,11 @@ static void write_console(struct buf *out, const struct mcp_call *call, const ch
 	if (!console.len)
 		console = str_from(atomic_load(&call->session->hub->console));
 	/* The model reads this text, so it must never hold a link that signs in. */
-	buf_printf(out,
-		   "\nThey can also decide at %.*s/#/approvals/%s after signing in, for example "
-		   "with the link from:\ncounterfoil console",
-		   STR_ARG(console), id);
+	buf_printf(
+		out,
+		"\nA person can also decide at %.*s/#/approvals/%s after signing in, for example "
+		"with the link from:\ncounterfoil console",
+		STR_ARG(console), id);
 	write_data_option(out, call);
 }
 

@@ -37,11 +37,12 @@ void wording_complete(const struct request *request, struct request_result *resu
 static const char *forbid_repeat(const struct request *request, const char *fact,
 				 struct str reference)
 {
-	const char *change = "change its idempotency key";
+	const char *change = "or change its idempotency key";
 
 	if (request->declared && !rule_is_by_idempotency_key(&request->policy.action->unique))
-		change = request->policy.action->unique.count ? "change its ID" : "reword it";
-	return arena_printf(request->mem, "%s%s%.*s%s. Do not send it again, or %s.", fact,
+		change = request->policy.action->unique.count ? "or change its ID"
+							      : "even in other words";
+	return arena_printf(request->mem, "%s%s%.*s%s. Do not send it again, %s.", fact,
 			    reference.len ? " (" : "", STR_ARG(reference), reference.len ? ")" : "",
 			    change)
 		.at;

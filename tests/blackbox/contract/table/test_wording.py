@@ -85,7 +85,7 @@ def test_write_without_an_id(gateway):
     if 'headers' in gateway.features:
         refusals.append(job.is_refused('request-differs', token=ann, headers={'X-Seat': 'b'}))
     for refusal in refusals:
-        assert 'or reword it' in refusal.text and '`by`' not in refusal.text and 'its ID' not in refusal.text
+        assert 'even in other words' in refusal.text and '`by`' not in refusal.text and 'its ID' not in refusal.text
 
 
 @pytest.mark.parametrize('gateway', ['wrapped', 'remote'], indirect=True)
