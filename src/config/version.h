@@ -20,4 +20,9 @@ bool file_is_version_2(const char *file, const char *server);
 /* Likewise reads only the `data` of such a file, and expands only ${HOME}. False: it has none. */
 bool file_version_2_data(const char *file, char *out, size_t size);
 
+struct settings;
+
+/* A setting that release 0.7.0 does not have; or NULL. */
+const char *find_setting_after_0_7(const struct settings *settings);
+
 #endif

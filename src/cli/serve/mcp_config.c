@@ -6,6 +6,7 @@
 #include "cli/serve/unrelated_file.h"
 #include "config/mcp.h"
 #include "config/project.h"
+#include "config/version.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -91,6 +92,8 @@ static void require_protocol(struct attach_client *attach, const struct settings
 {
 	if (settings_is_version_2(settings))
 		attach_require(attach, ATTACH_PROTOCOL_5, "version: 2");
+	if (find_setting_after_0_7(settings))
+		attach_require(attach, ATTACH_PROTOCOL_6, find_setting_after_0_7(settings));
 	if (settings->named.has_keys)
 		attach_require(attach, ATTACH_PROTOCOL_4,
 			       settings->accounts.is_project ? "accounts.from: project"

@@ -211,3 +211,41 @@ bool file_version_2_data(const char *file, char *out, size_t size)
 	arena_fini(&mem);
 	return len > 0 && (size_t)len < size;
 }
+
+static bool has_condition_after_0_7(const struct rule_response *rules)
+{
+	const struct rule_conditions lists[] = {rules->failed_when, rules->unknown_when,
+						rules->exists_when, rules->not_sent_when,
+						rules->succeeded_when};
+
+	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+		for (size_t j = 0; j < lists[i].count; j++) {
+			if (lists[i].items[j].inner.at || lists[i].items[j].rpc_error.len)
+				return true;
+		}
+	}
+	return false;
+}
+
+const char *find_setting_after_0_7(const struct settings *settings)
+{
+	if (settings->error_format == SETTINGS_ERRORS_JSON)
+		return "error_format: json";
+	for (size_t i = 0; i < settings->upstream_count; i++) {
+		if (has_condition_after_0_7(&settings->upstreams[i].errors))
+			return "`json` in a condition";
+	}
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (has_condition_after_0_7(&settings->actions[i].response))
+			return "`json` or `rpc_error` in a condition";
+		if (settings->actions[i].unique.is_per_content)
+			return "unique.per: content";
+		if (rule_is_by_idempotency_key(&settings->actions[i].unique))
+			return "the idempotency key in unique.by";
+		if (settings->actions[i].downstream_key.from == KEY_FROM_CLIENT)
+			return "downstream_key.from: client";
+		if (settings->actions[i].probe.values)
+			return "probe.values";
+	}
+	return NULL;
+}

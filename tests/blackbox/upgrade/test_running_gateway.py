@@ -206,3 +206,20 @@ def test_socket_that_a_killed_command_left_hidden_is_restored(shell, released):
     (shell.data / 'gate.sock').rename(shell.data / 'gate.sock.old')
     shell.binary = BINARY
     assert outcome(shell.connect().call(n=1)) == outcome(old.call(n=2)) == 'created'
+
+
+@slow
+def test_new_setting_beside_a_busy_0_7_0_gateway_names_that_gateway(shell, api, release_0_7_0):
+    """The old gateway's own error would advise `per: task` instead."""
+    def declare(unique):
+        return shell.configure(version=2, upstreams={'default': {'url': api.url}},
+                               actions={'mail': {'route': 'POST /x', 'unique': unique}})
+
+    shell.binary = release_0_7_0
+    old = shell.open(*declare({'by': ['title']}))
+    shell.binary, named = BINARY, declare({'per': 'content'})
+    cause = 'from an older release and does not support unique.per: content'
+    assert_refused(shell.under(named, ['true']), cause)
+    assert_refused(shell.run('mcp', *named, '--name', 'files', '--wrap', '--', 'true'), cause)
+    old.end()
+    assert shell.under(named, ['true']).returncode == 0 and runs(BINARY, shell)

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "config/hosts.h"
 #include "config/mcp.h"
+#include "config/version.h"
 #include "gate/caller/names.h"
 #include "gate/peers_status.h"
 #include "gate/server/former_accounts.h"
@@ -243,45 +244,6 @@ static int make_pass(struct load *load, char *why, size_t why_size)
 	if (r != 0)
 		return r;
 	return load->index.revision == revision ? give_definitions(load) : STORE_LOST;
-}
-
-static bool has_condition_after_0_7(const struct rule_response *rules)
-{
-	const struct rule_conditions lists[] = {rules->failed_when, rules->unknown_when,
-						rules->exists_when, rules->not_sent_when,
-						rules->succeeded_when};
-
-	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-		for (size_t j = 0; j < lists[i].count; j++) {
-			if (lists[i].items[j].inner.at || lists[i].items[j].rpc_error.len)
-				return true;
-		}
-	}
-	return false;
-}
-
-/* A setting that release 0.7.0 does not have; or NULL. */
-static const char *find_setting_after_0_7(const struct settings *settings)
-{
-	if (settings->error_format == SETTINGS_ERRORS_JSON)
-		return "error_format: json";
-	for (size_t i = 0; i < settings->upstream_count; i++) {
-		if (has_condition_after_0_7(&settings->upstreams[i].errors))
-			return "`json` in a condition";
-	}
-	for (size_t i = 0; i < settings->action_count; i++) {
-		if (has_condition_after_0_7(&settings->actions[i].response))
-			return "`json` or `rpc_error` in a condition";
-		if (settings->actions[i].unique.is_per_content)
-			return "unique.per: content";
-		if (rule_is_by_idempotency_key(&settings->actions[i].unique))
-			return "the idempotency key in unique.by";
-		if (settings->actions[i].downstream_key.from == KEY_FROM_CLIENT)
-			return "downstream_key.from: client";
-		if (settings->actions[i].probe.values)
-			return "probe.values";
-	}
-	return NULL;
 }
 
 int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
