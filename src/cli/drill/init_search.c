@@ -581,6 +581,11 @@ static void state_limits(const struct attempt *it)
 	command_message(
 		"a record that the search hides, such as a draft or a closed item, still looks "
 		"absent, and can be written twice. Make the search return every state");
+	if (it->place.is_listed && !it->search->is_command && !it->response.reference.len &&
+	    !json_member(it->samples->hit, STR("id")))
+		command_message("the results have no `id`. If the search can also return other "
+				"records, set response.reference to the place of the ID in the "
+				"write's response. Otherwise they hold a lost write");
 }
 
 static void warn(struct attempt *it)

@@ -200,6 +200,10 @@ static bool is_partial(struct judging *judging, size_t seen)
 
 	if (kind == PARTIAL_STATUS)
 		blurred(judging, "The result is partial: its status is 206.");
+	else if (kind == PARTIAL_PAGING && judging->dropped)
+		blurred_at(judging, "The result may be partial:", field,
+			   " announces more results. Narrow the search, or ask for a larger page. "
+			   "List it in absent.ignore only if it does not concern this search.");
 	else if (kind != PARTIAL_NONE)
 		blurred_at(judging, "The result may be partial:", field, reasons[kind]);
 	if (kind != PARTIAL_NONE)
@@ -227,6 +231,10 @@ static const char *contradiction_advice(const struct judging *judging, struct st
 {
 	if (!is_in_business_key(judging->input->action, field))
 		return ". If the upstream changes that field, mark it server_assigned.";
+	if (judging->inquiry->values && !judging->input->action->response.reference.len)
+		return ", which is in the business key. It may be another record, or this write "
+		       "with a changed value. Use an exact search. If the write's response has no "
+		       "/id, set response.reference.";
 	if (judging->inquiry->values || is_lookup(judging))
 		return ", which is in the business key. It may be another record, or this write "
 		       "with a value that the API changed. Use an exact search.";
@@ -316,11 +324,15 @@ static enum sight only_others(struct judging *judging)
 					"which counts only for a probe with `absent`.");
 	if (is_partial(judging, judging->dropped))
 		return SIGHT_BLURRED;
-	size = partial_full_page(inquiry, judging->input, judging->value, judging->dropped,
-				 judging->mem);
-	return size.len ? blurred_at(judging, "The result may be partial: it has as many items as",
-				     size, ". Narrow the search, or ask for a larger page.")
-			: SIGHT_NOTHING;
+	if (!partial_may_fill_page(inquiry, judging->input, judging->value, judging->dropped,
+				   judging->mem, &size))
+		return SIGHT_NOTHING;
+	if (!size.len)
+		return blurred(judging,
+			       "The result may be partial: it may fill the API's default page. "
+			       "Narrow the search, or ask for a larger page, as with limit=100.");
+	return blurred_at(judging, "The result may be partial: it has as many items as", size,
+			  ". Narrow the search, or ask for a larger page.");
 }
 
 /* Choose the one hit that fits the request. `list` is NULL if `first` is the only one. */

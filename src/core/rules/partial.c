@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 enum { POINTER_MAX = 1024, INDEX_TEXT = 24, OTHERS_MAX = 32 };
+enum { DEFAULT_PAGE_MIN = 10 }; /* a list this long may have been cut without any sign */
 
 struct walk {
 	const struct rule_inquiry *inquiry;
@@ -254,31 +255,40 @@ struct str partial_other_fields(const struct rule_inquiry *inquiry,
 	return names;
 }
 
-/* The name of a page size of at most `seen` in the objects around the list; or empty. */
-static struct str find_reached_size(const struct json_value *value, size_t seen, bool *is_last)
+/* What a search and its response say about the end of a list of `seen` hits. */
+struct page_signs {
+	size_t seen;
+	struct str filled; /* the name of a page size that the list reaches */
+	bool has_total, is_last;
+	bool has_room; /* a larger page size, or an empty link to the next page */
+};
+
+/* Reads the objects around the list. */
+static void read_response_signs(const struct json_value *value, struct page_signs *signs)
 {
-	struct str found = STR("");
+	const struct paging_context context = {.seen = signs->seen};
 
 	if (value->type != JSON_OBJECT)
-		return found;
-	*is_last |= paging_says_last_page(value);
+		return;
+	signs->is_last |= paging_says_last_page(value);
 	for (size_t i = 0; i < value->object.count; i++) {
 		const struct json_member *member = &value->object.members[i];
 		const struct words name = words_of(member->name);
-		struct str inner = find_reached_size(member->value, seen, is_last);
-		int64_t size = paging_count(member->value);
+		int64_t size = harmless_is_page_size(&name) ? paging_count(member->value) : 0;
 
-		if (harmless_is_page_size(&name) && size > 0 && size <= (int64_t)seen)
-			inner = member->name;
-		found = inner.len ? inner : found;
+		read_response_signs(member->value, signs);
+		if (size > 0 && size <= (int64_t)signs->seen)
+			signs->filled = member->name;
+		signs->has_room |= size > (int64_t)signs->seen ||
+				   (words_include(" next ", &name) &&
+				    paging_is_off(&name, member->value, &context));
 	}
-	return found;
 }
 
-/* The NAME of `NAME=seen` or `NAME: seen` in a search, if it may be a page size; or empty. */
-static struct str find_asked_size(struct str text, size_t seen, bool has_total)
+/* Reads each `NAME=NUMBER` or `NAME: NUMBER`. Any that the list fills may be a page size. */
+static void read_search_signs(struct str text, struct page_signs *signs)
 {
-	for (size_t i = 0, start = 0; i < text.len; i++) {
+	for (size_t i = 0, start = 0; i < text.len && !signs->filled.len; i++) {
 		struct str name = str_of(text.at + start, i - start);
 		struct str value = str_trim(str_from_index(text, i + 1));
 		uint64_t size;
@@ -287,27 +297,30 @@ static struct str find_asked_size(struct str text, size_t seen, bool has_total)
 		if (!text_is_unreserved(text.at[i]) && text.at[i] != ']')
 			start = i + 1;
 		if ((text.at[i] != '=' && text.at[i] != ':') ||
-		    !str_to_u64(str_cut(value, str_span(value, "0123456789")), UINT64_MAX, &size) ||
-		    size != seen)
+		    !str_to_u64(str_cut(value, str_span(value, "0123456789")), UINT64_MAX, &size))
 			continue;
 		words = words_of(name);
-		if (harmless_is_page_size(&words) || !(has_total || str_equal(name, STR("page"))))
-			return name;
+		signs->has_room |= size > signs->seen && harmless_is_page_size(&words);
+		if (size == signs->seen && (harmless_is_page_size(&words) ||
+					    !(signs->has_total || str_equal(name, STR("page")))))
+			signs->filled = name;
 	}
-	return STR("");
 }
 
-struct str partial_full_page(const struct rule_inquiry *inquiry, const struct inquiry_input *input,
-			     const struct json_value *body, size_t seen, struct arena *mem)
+bool partial_may_fill_page(const struct rule_inquiry *inquiry, const struct inquiry_input *input,
+			   const struct json_value *body, size_t seen, struct arena *mem,
+			   struct str *out_size)
 {
-	bool is_last = false;
-	struct str name = find_reached_size(body, seen, &is_last), unused;
-	bool has_total =
-		partial_result(inquiry, input, body, seen - 1, mem, &unused) == PARTIAL_PAGING;
+	struct page_signs signs = {.seen = seen};
+	struct str unused;
 
-	if (!name.len)
-		name = find_asked_size(inquiry->get, seen, has_total);
-	if (!name.len && inquiry->query)
-		name = find_asked_size(inquiry->query->string, seen, has_total);
-	return is_last ? STR("") : name;
+	signs.has_total =
+		partial_result(inquiry, input, body, seen - 1, mem, &unused) == PARTIAL_PAGING;
+	read_response_signs(body, &signs);
+	read_search_signs(inquiry->get, &signs);
+	if (inquiry->query)
+		read_search_signs(inquiry->query->string, &signs);
+	*out_size = signs.filled;
+	return !signs.is_last && (signs.filled.len || (seen >= DEFAULT_PAGE_MIN &&
+						       !signs.has_total && !signs.has_room));
 }

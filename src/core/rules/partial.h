@@ -26,10 +26,11 @@ struct str partial_other_fields(const struct rule_inquiry *inquiry,
 				size_t seen, struct str first, struct arena *mem);
 
 /*
- * For a list of `seen` hits, at least one, that partial_result() accepts: the name of a page size
- * in the search or the response that the list fills. Empty if there is none, or no further page.
+ * For a list of `seen` hits, at least one, that partial_result() accepts: whether it may be a full
+ * page with more to follow. `out_size` names that page size, or is empty for the API's default.
  */
-struct str partial_full_page(const struct rule_inquiry *inquiry, const struct inquiry_input *input,
-			     const struct json_value *body, size_t seen, struct arena *mem);
+bool partial_may_fill_page(const struct rule_inquiry *inquiry, const struct inquiry_input *input,
+			   const struct json_value *body, size_t seen, struct arena *mem,
+			   struct str *out_size);
 
 #endif

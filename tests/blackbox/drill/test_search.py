@@ -222,9 +222,18 @@ def test_values_are_those_that_were_tested(user):
     """The drill's write with another kind of value is held."""
     probe, said = init(user, listed)
     assert probe['values'] == '[a-z0-9-]{1,64}' and probe['values'] in said
-    assert 'prove' not in said and 'draft' in said
+    assert 'prove' not in said and 'draft' in said and 'response.reference' not in said
     ran = user.drill('error-before', '--strict', script=pays('Canary 1'))
     assert (ran.returncode, user.api.runs[-1]) == (1, []) and 'widen probe.values' in ran.stdout
+
+
+def test_id_under_another_name_is_pointed_out(user):
+    """The gateway needs it to recognise the results of other business keys."""
+    def renamed(item):
+        return {'_id': item['id'], 'invoice': item['invoice']}
+
+    probe, said = init(user, lambda hits, _: [renamed(hit) for hit in hits], response=renamed)
+    assert 'absent' in probe and 'set response.reference' in said
 
 
 def test_write_without_an_id_gets_no_probe(user):

@@ -151,6 +151,7 @@ def test_only_a_stored_result_in_a_complete_list_is_dropped(start):
     for job.page, reason in [(job.page, '`first`'),
                              ({'data': [monday], 'has_more': True}, 'has_more'),
                              ({'data': [monday], 'total': 2}, 'total'),
+                             ({'data': [monday], 'next': 'abc'}, 'larger page'),
                              ({'data': [monday], 'limit': 1}, 'limit'),
                              ({'data': [monday, {**monday, 'id': 'pay_new'}]}, 'business key'),
                              ({'data': [{**tuesday, 'id': monday['id']}]}, 'business key'),
@@ -175,6 +176,40 @@ def test_dropping_frees_no_more_than_an_empty_result(start, probe, reason):
     create(job, 'pay_1', invoice='Design review')
     fail(job, invoice='Review')
     job.is_refused('outcome-unknown', reason, invoice='Review')
+
+
+@pytest.mark.parametrize('name', ['data', next(name for name in ENTRANCES if 'mcp' in ENTRANCES[name].features)])
+def test_long_list_must_show_that_it_is_complete(start, name):
+    # The API may have cut it at its default page size, just before this write's record.
+    job = start(name, values='.+')
+    for number in range(10):
+        create(job, f'pay_{number}', invoice=f'Standup {number}')
+    hits = job.page['data']
+    lost = fail(job, invoice='Standup')
+    job.is_refused('outcome-unknown', 'default page', invoice='Standup')
+    for sign in {'total': 10}, {'next': None}, {'has_more': False}, {'limit': 20}, {'data': hits[:9]}:
+        job.page = {'data': hits, **sign}
+        assert probed(job, lost)['verdict'] == 'absent', sign
+    job.page = {'data': hits, 'error': None}
+    assert probed(job, lost)['verdict'] == 'inconclusive'
+    larger = {'get': HTTP['get'] + '&limit=100'} if name == 'data' else {'with': {**TOOL['with'], 'limit': 100}}
+    job.probe.update(larger)
+    job.entrance.restart()
+    fail(job, invoice='Stand')
+    job.is_sent(invoice='Stand')
+
+
+def test_id_under_another_name_needs_a_reference(start):
+    # The reason names that setting, which applies to the writes after it.
+    job = start(values='.+')
+    job.page['data'] = [job.gets(201, {'_id': 'a1', 'invoice': 'May rent'}, invoice='May rent').body]
+    fail(job, invoice='May')
+    job.is_refused('outcome-unknown', 'response.reference', invoice='May')
+    job.entrance.actions['pay']['response'] = {'reference': '/_id'}
+    job.entrance.restart()
+    job.page['data'] = [job.gets(201, {'_id': 'a2', 'invoice': 'June rent'}, invoice='June rent').body]
+    fail(job, invoice='June')
+    job.is_sent(invoice='June')
 
 
 def test_same_id_on_another_path_is_not_dropped(start):
