@@ -488,7 +488,8 @@ static bool is_stopped_retry(const struct request *request)
 {
 	enum problem problem = request->result.problem.problem;
 
-	return problem == PROBLEM_POSSIBLE_REPEAT || problem == PROBLEM_CREDENTIAL_CHANGED ||
+	return (problem == PROBLEM_POSSIBLE_REPEAT && !request->declared) ||
+	       problem == PROBLEM_CREDENTIAL_CHANGED ||
 	       (!request->is_claimed && !request->is_maker &&
 		(problem == PROBLEM_OUTCOME_UNKNOWN || problem == PROBLEM_OPERATION_RUNNING));
 }

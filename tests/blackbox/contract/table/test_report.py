@@ -117,6 +117,19 @@ def test_advice(start, kind):
         assert re.search(line, lines, re.M), report
 
 
+def test_changed_cookie(start):
+    job = start('run', 'pay')
+    job.is_another_callers(job.is_sent(headers={'Cookie': 'lb=1'}), headers={'Cookie': 'lb=2'})
+    assert re.search(r'Cookie \(lb\).*tokens.ignore_cookies', end(job)[1])
+
+
+def test_call_that_is_refused_once_is_not_held(start):
+    job = start('wrapped', 'transfer')
+    job.is_sent()
+    job.is_refused('possible-repeat')
+    assert end(job)[0] == '2 writes, 1 with a gateway error'
+
+
 @everywhere
 def test_retry_that_leaves(start, kind):
     # It counts as held, and its write is named with the reason why the probe failed.
