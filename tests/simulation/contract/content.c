@@ -38,12 +38,22 @@ static bool may_have_missed(const struct submission *request, int64_t time)
 		(world.crashed > request->began && !has_problem(request, "outcome-unknown")));
 }
 
+/* A host that has closed its wrapper's input may still read, until writing its response fails. */
+static bool has_closed_input(const struct submission *request)
+{
+	return contract.is_wrapped && request->left && request->faults->option[DISCONNECT];
+}
+
 static bool may_be_given_before(const struct submission *write, const struct submission *request)
 {
+	bool is_early = !is_undisturbed() || request->began <= noticed(write->revealed);
+
 	for_each_submission (each) {
-		bool may_have_result = (each->result == write && each->is_success) ||
-				       (may_have_missed(each, write->revealed) &&
-					(each->is_query || has_same_key(write, each, POSSIBLY)));
+		bool is_missed = may_have_missed(each, write->revealed) ||
+				 (has_closed_input(each) && is_early);
+		bool may_have_result =
+			(each->result == write && each->is_success) ||
+			(is_missed && (each->is_query || has_same_key(write, each, POSSIBLY)));
 
 		if (may_have_result && each != request && write->revealed &&
 		    MAX(each->began, write->revealed) <= noticed(request->began))
@@ -59,7 +69,8 @@ static bool may_be_unrecorded(const struct submission *answer)
 		int64_t left = was_cut_off(each) ? each->ended : each->left;
 
 		/* A silent call leaves when its wrapper ends, and one may yet be cut off. */
-		if ((is_silent(each) && contract.has_tools) || (!each->ended && !is_undisturbed()))
+		if ((is_silent(each) && contract.has_tools) || has_closed_input(each) ||
+		    (!each->ended && !is_undisturbed()))
 			left = answer->ended;
 		if (left && each->began <= answer->ended && left <= noticed(answer->ended) &&
 		    noticed(left) >= answer->ended &&
