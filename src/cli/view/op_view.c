@@ -506,9 +506,7 @@ static void append_rules(const struct json_value *rules, struct arena *mem, stru
 {
 	struct str until = time_or(op_member(rules, "unique"), "until", "permanently", mem);
 
-	if (op_member(rules, "unique") && !json_member_str(op_member(rules, "unique"), "until").len)
-		until = STR("until after its outcome is known");
-	else if (until.len && until.at[0] != 'p')
+	if (until.len && until.at[0] != 'p')
 		until = arena_printf(mem, "until %.*s", STR_ARG(until));
 	if (op_member(op_member(rules, "unique"), "freed"))
 		until = arena_printf(mem, "%.*s, when an operator freed the business key",
