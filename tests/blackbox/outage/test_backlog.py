@@ -362,6 +362,7 @@ def test_cancelled_retry_of_a_call_is_not_sent(start):
     client.send(id='retry', method='tools/call', params={'name': 'pay', 'arguments': {'invoice': 'A', 'amount': 49}})
     searching.wait_entered()
     client.send(method='notifications/cancelled', params={'requestId': 'retry'})
+    client.request('tools/list')  # the gateway has read the cancellation
     searching.release()
     eventually(lambda: '"not_sent"' in (job.entrance.data / 'gate.log').read_text() and listed(job, 'queued'))
     assert job.writes() == 1
