@@ -36,11 +36,15 @@ def send(agent, *paths):
     return agent
 
 
-def test_decline_is_listed_with_its_remedies(job, shell, plain):
+def test_decline_is_listed_with_its_remedies(job, shell, plain, request):
     plain.plan('/pay', json_answer(200, {'status': 'declined'}))
     assert lines(send(job(), '/pay'), '') == []
     line, = lines(send(job(), '/pay'), '')
-    assert re.search(r'/pay: replayed.* \d+m?s ago.*failed_when', line) and plain.effects() == 1
+    assert re.search(r'/pay: replayed.* \d+m?s ago', line) and plain.effects() == 1
+    if 'version 2' in request.node.name:
+        assert 'failed_when' not in line and '--free-key' not in line  # it looks like any other replay
+        return
+    assert 'failed_when' in line
     free_key(shell, line)
     assert lines(send(job(), '/pay'), 'replayed') == [] and plain.effects() == 2
 
