@@ -355,6 +355,7 @@ struct store_list {
 	enum { KEYS_ANY, KEYS_HELD, KEYS_UNNAMED } filter_keys;
 	bool filter_blocking; /* only those that may need an operator; see blocking.h */
 	bool filter_held;     /* only those that held a request; needs with_repeats */
+	bool filter_refused;  /* only those that refused a retry; needs with_repeats */
 	bool with_oldest;
 	struct store_live_keys *live_keys; /* or NULL */
 	bool is_past; /* approvals, in and out: the page starts among the decided ones */

@@ -7,10 +7,14 @@
 /* Starts the note of an attempt that the repeat rule held. It is stored, so it never changes. */
 #define ATTEMPT_HELD_NOTE "held by the repeat rule: "
 
+/* Likewise, the whole note of a version 2 replay that had no response to give. */
+#define ATTEMPT_NO_RESPONSE_NOTE "rejected with response-not-retained"
+
 enum {
 	STORE_DUPLICATE_STEPS = 8,    /* identical operations examined before one, and after it */
 	STORE_HELD_REQUESTS_MAX = 16, /* previews kept with one operation */
 	STORE_HELD_BYTES_MAX = 128 * 1024, /* of those together */
+	STORE_REFUSALS_MAX = 8,		   /* different ones that are named for one operation */
 	STORE_REQUESTS_MAX = 4096,	   /* in one page of STORE_REQUESTS */
 };
 
@@ -34,6 +38,21 @@ static inline bool outcome_is_replay(enum outcome outcome)
 	return outcome == OUTCOME_REPLAYED || outcome == OUTCOME_REUSED;
 }
 
+/* Bit N is set if outcome N refuses a request. */
+enum {
+	OUTCOMES_REFUSED = 1 << OUTCOME_CONFLICT | 1 << OUTCOME_LOCKED | 1 << OUTCOME_REFUSED |
+			   1 << OUTCOME_DENIED | 1 << OUTCOME_EXPIRED
+};
+
+/* A client's retry that got a refusal. That includes the 410 of a replay without a response. */
+static inline bool attempt_is_refused(const struct store_attempt *attempt)
+{
+	if (attempt->by != ACTOR_CALLER || attempt->sends || attempt_is_held(attempt))
+		return false;
+	return OUTCOMES_REFUSED >> attempt->outcome & 1 ||
+	       str_equal(attempt->note, STR(ATTEMPT_NO_RESPONSE_NOTE));
+}
+
 /* How one operation was repeated. */
 struct store_repeats {
 	uint32_t replayed, held; /* among its stored attempts */
@@ -44,6 +63,16 @@ struct store_repeats {
 	size_t duplicate_count;
 	bool spans_accounts; /* one of those had another credential */
 	bool is_idempotent;  /* it was sent as a write that is harmless to repeat */
+
+	/* Refused retries among its stored attempts, grouped by cause, newest first. */
+	uint32_t refused;
+	struct store_refusal {
+		enum outcome outcome;
+		struct str note;
+		uint32_t count;
+		int64_t at_ms; /* of the newest */
+	} * refusals;
+	size_t refusal_count;
 
 	/* In a list by task: what that task's requests got, oldest first. */
 	struct store_task_request {

@@ -128,6 +128,7 @@ struct store_operation {
 	/* Only in version 2; see enum rule_flag. */
 	bool is_suspended, is_unacknowledged, was_sent_in_background, is_reported;
 	bool is_withdrawn, blocks_retries;
+	bool has_declared_key; /* it was claimed under a business key */
 	bool is_per_content, was_repeat_refused;
 	bool has_lapsed_key; /* it is unknown for longer than `for`, and is never resent */
 

@@ -41,6 +41,7 @@ static void copy_flags(const struct ledger_rule *rule, struct store_operation *r
 	record->is_reported = rule->flags & RULE_REPORTED;
 	record->is_withdrawn = rule->flags & RULE_WITHDRAWN;
 	record->blocks_retries = rule->flags & RULE_BLOCKS_RETRIES;
+	record->has_declared_key = rule->flags & RULE_DECLARED;
 	record->is_per_content = rule->flags & RULE_PER_CONTENT;
 	record->was_repeat_refused = rule->flags & RULE_REPEAT_REFUSED;
 }
