@@ -14,7 +14,6 @@
 #include "config/named.h"
 #include "config/project.h"
 #include "gate/project.h"
-#include "gate/server/changes/changes.h"
 #include "gate/server/former_accounts.h"
 #include "gate/server/key_changes.h"
 #include "gate/server/realms.h"
@@ -100,16 +99,6 @@ static bool refuse_conflict(struct attach_listener *listener, const char *settin
 	return false;
 }
 
-static bool is_for_guest(const struct attach_guest *guest, const char *advice)
-{
-	bool is_about_hosts = strcmp(advice, FORMER_URL_ADVICE) == 0 ||
-			      strcmp(advice, URL_HOST_ADVICE) == 0 ||
-			      strcmp(advice, DROPPED_HOST_ADVICE) == 0;
-
-	return is_about_hosts ? guest->hello.purpose == ATTACH_RUN
-			      : strcmp(advice, CONTENT_KEYS_ADVICE) == 0;
-}
-
 static void add_notices(struct gate *gate, const struct attach_guest *guest,
 			struct attach_reply *reply)
 {
@@ -122,7 +111,7 @@ static void add_notices(struct gate *gate, const struct attach_guest *guest,
 		former_accounts_warn(settings, &lines);
 	}
 	for (const struct settings_warning *it = settings->warnings; it; it = it->next) {
-		if (is_for_guest(guest, it->message.mend))
+		if (it->audience >= (guest->hello.purpose == ATTACH_RUN ? WARN_RUN : WARN_WRAPPER))
 			buf_printf(&lines, "%s; %s\n", it->message.what, it->message.mend);
 	}
 	if (guest->hello.protocol >= ATTACH_PROTOCOL_4)

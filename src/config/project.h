@@ -12,11 +12,6 @@
 
 #include "config/settings.h"
 
-/* The fixes of the warnings about a file that a run shows too. */
-#define URL_HOST_ADVICE	    "add it to `hosts`, or remove `hosts` if programs call only the url"
-#define DROPPED_HOST_ADVICE "list it in `hosts` again, unless no program calls it any more"
-#define FORMER_URL_ADVICE   "point every program at the new URL, then set `hosts`"
-
 /* How well settings fit a stored upstream. Sending needs settings_upstream() to find it. */
 enum project_fit {
 	PROJECT_FOREIGN,

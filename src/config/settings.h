@@ -514,10 +514,14 @@ struct settings_error {
 	const char *mend;   /* how to mend it */
 };
 
+/* The commands that show a warning. Each value includes those before it. */
+enum warning_audience { WARN_GATEWAY, WARN_RUN, WARN_WRAPPER };
+
 /* Something valid but risky. It lives as long as its settings. */
 struct settings_warning {
 	struct settings_error message;
 	struct settings_warning *next;
+	enum warning_audience audience;
 };
 
 /* All that is wrong, in the order of the file. */

@@ -13,8 +13,8 @@
 
 enum { WARNING_MAX = 512 };
 
-void reading_warn(struct reading *reading, struct place place, const char *fix, const char *format,
-		  ...)
+void reading_warn_to(enum warning_audience audience, struct reading *reading, struct place place,
+		     const char *fix, const char *format, ...)
 {
 	struct arena *mem = &reading->settings->mem;
 	struct settings_warning *warning = arena_zalloc(mem, sizeof(*warning));
@@ -32,6 +32,7 @@ void reading_warn(struct reading *reading, struct place place, const char *fix, 
 		return;
 	}
 	warning->message = message;
+	warning->audience = audience;
 	*reading->warnings_tail = warning;
 	reading->warnings_tail = &warning->next;
 }
@@ -55,11 +56,12 @@ static void warn_of_hosts(struct reading *reading, const struct settings_upstrea
 
 	if (hosts && own.port && settings_is_version_2(reading->settings) &&
 	    !settings_intercepts(reading->settings, &own))
-		reading_warn(reading, hosts->place, URL_HOST_ADVICE,
-			     "the hosts of upstream %s lack %s, the host of its url, so a run does "
-			     "not protect writes to that host",
-			     upstream->name.at,
-			     host_write(&own, upstream->url.is_tls ? 443 : 80, text));
+		reading_warn_to(
+			WARN_RUN, reading, hosts->place,
+			"add it to `hosts`, or remove `hosts` if programs call only the url",
+			"the hosts of upstream %s lack %s, the host of its url, so a run does "
+			"not protect writes to that host",
+			upstream->name.at, host_write(&own, upstream->url.is_tls ? 443 : 80, text));
 }
 
 static void warn_of_upstream(struct reading *reading, const struct settings_upstream *upstream)

@@ -238,12 +238,13 @@ void check_hosts(struct reading *reading)
 		size_t entry = 0;
 
 		if (has_former_host(upstream) && !gets_former_url(reading->settings, upstream))
-			reading_warn(reading, node_key(upstreams, upstream->name)->place,
-				     FORMER_URL_ADVICE,
-				     "a program that still calls the moved_from URL of %s bypasses "
-				     "its keys, because that URL has another path or leads to "
-				     "another upstream",
-				     upstream->name.at);
+			reading_warn_to(
+				WARN_RUN, reading, node_key(upstreams, upstream->name)->place,
+				"point every program at the new URL, then set `hosts`",
+				"a program that still calls the moved_from URL of %s bypasses "
+				"its keys, because that URL has another path or leads to "
+				"another upstream",
+				upstream->name.at);
 		if (!list || list->is_refused)
 			continue;
 		for (const struct node *item = list->first; item && entry < upstream->hosts.count;

@@ -491,8 +491,10 @@ void check_comparison(struct reading *reading, const struct setting *setting,
 		      const struct node *node);
 
 /* Add to settings->warnings. `fix` is a constant. collect_warnings() reports a lack of memory. */
-void reading_warn(struct reading *reading, struct place place, const char *fix, const char *format,
-		  ...) __attribute__((format(printf, 4, 5)));
+void reading_warn_to(enum warning_audience audience, struct reading *reading, struct place place,
+		     const char *fix, const char *format, ...)
+	__attribute__((format(printf, 5, 6)));
+#define reading_warn(...) reading_warn_to(WARN_GATEWAY, __VA_ARGS__)
 
 /* Complete settings->warnings of a configuration that has no errors. 0 or FAIL_MEMORY. */
 int collect_warnings(struct reading *reading);

@@ -20,8 +20,4 @@ enum { CHANGES_CODE_DIGITS = 16, CHANGES_ACCEPTANCE_MAX = 1024 };
 int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
 		 size_t why_size);
 
-/* Of the warning about freed keys that were per content. Runs and wrappers print that too. */
-#define CONTENT_KEYS_ADVICE                                                                        \
-	"if a client may still retry one, restore the earlier file until it has its result"
-
 #endif

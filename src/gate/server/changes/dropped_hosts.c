@@ -10,7 +10,6 @@
 
 #include "config/hosts.h"
 #include "config/mcp.h"
-#include "config/project.h"
 #include "gate/server/documents.h"
 
 #include <inttypes.h>
@@ -124,31 +123,11 @@ static bool note_key(void *context, const struct live_key *key, struct arena *me
 	return false;
 }
 
-static void warn(struct settings *settings, const char *file, struct str upstream,
-		 const struct host *host)
-{
-	struct settings_warning *warning = arena_alloc(&settings->mem, sizeof(*warning));
-	char text[HOST_TEXT_SIZE];
-	const struct settings_error message = {
-		.source = arena_str(&settings->mem, str_from(file)).at,
-		.what = arena_printf(&settings->mem,
-				     "the hosts of upstream %s no longer include %s, which has "
-				     "live business keys, so a retry to that host is sent again",
-				     upstream.at, host_write(host, 443, text))
-				.at,
-		.mend = DROPPED_HOST_ADVICE,
-	};
-
-	if (!warning || !message.source || !message.what)
-		return;
-	*warning = (struct settings_warning){message, settings->warnings};
-	settings->warnings = warning;
-}
-
 /* Returns whether to keep the line. A server that this file does not have may be another file's. */
 static bool review(struct load *load, const char *file, struct period *period)
 {
 	const struct settings_upstream *upstream = NULL;
+	char host[HOST_TEXT_SIZE];
 
 	for (size_t i = 0; i < load->settings->action_count; i++) {
 		if ((uint64_t)load->keys->actions[i].server != period->server ||
@@ -173,6 +152,11 @@ static bool review(struct load *load, const char *file, struct period *period)
 		load_visit_keys(load, &page, note_key, period);
 	}
 	if (upstream && period->has_keys)
-		warn(load->settings, file, upstream->name, &period->host);
+		load_warn(load, WARN_RUN, file,
+			  arena_printf(&load->mem,
+				       "the hosts of upstream %s no longer include %s, which has "
+				       "live business keys, so a retry to that host is sent again",
+				       upstream->name.at, host_write(&period->host, 443, host)),
+			  "list it in `hosts` again, unless no program calls it any more");
 	return period->has_keys;
 }

@@ -70,6 +70,9 @@ const struct action_keys *load_find_action(const struct load *load,
 bool load_add_risk(struct load *load, const struct store_operation *write, enum risk risk,
 		   struct str detail);
 void load_check_definitions(struct load *load);
+/* Adds to the settings' warnings. `fix` is static, and the other texts are copied. */
+void load_warn(struct load *load, enum warning_audience audience, const char *source,
+	       struct str what, const char *fix);
 
 /* dropped_hosts.c: adds to the warnings of version 2 settings. A failure loses only those. */
 void load_warn_of_dropped_hosts(struct load *load, const char *file);

@@ -135,24 +135,20 @@ bool load_add_risk(struct load *load, const struct store_operation *write, enum 
 	return ++load->risk_count < RISKS_COUNTED;
 }
 
-/* Keys per content are short-lived, and a busy action always has some, so they refuse no edit. */
-static void warn_of_content_keys(struct load *load, const struct key_definition *old)
+void load_warn(struct load *load, enum warning_audience audience, const char *source,
+	       struct str what, const char *fix)
 {
 	struct settings *settings = load->settings;
 	struct settings_warning *warning = arena_alloc(&settings->mem, sizeof(*warning));
 	const struct settings_error message = {
-		.source = "configuration",
-		.what = arena_printf(&settings->mem,
-				     "this file frees live business keys of %.*s, which was unique "
-				     "per content, so a retry of those writes is sent again",
-				     STR_ARG(old->name))
-				.at,
-		.mend = CONTENT_KEYS_ADVICE,
+		.source = arena_str(&settings->mem, str_from(source)).at,
+		.what = arena_str(&settings->mem, what).at,
+		.mend = fix,
 	};
 
-	if (!warning || !message.what)
+	if (!warning || !what.at || !message.source || !message.what)
 		return;
-	*warning = (struct settings_warning){message, settings->warnings};
+	*warning = (struct settings_warning){message, settings->warnings, audience};
 	settings->warnings = warning;
 }
 
@@ -186,7 +182,14 @@ static bool check_key(void *context, const struct live_key *key, struct arena *m
 		return true;
 	if (!it->old.unique.is_per_content)
 		return load_add_risk(it->load, key->write, risk, detail);
-	warn_of_content_keys(it->load, &it->old);
+	/* These keys are short-lived, and a busy action always has some, so they refuse no edit. */
+	load_warn(it->load, WARN_WRAPPER, "configuration",
+		  arena_printf(mem,
+			       "this file frees live business keys of %.*s, which was unique "
+			       "per content, so a retry of those writes is sent again",
+			       STR_ARG(it->old.name)),
+		  "if a client may still retry one, restore the earlier file until it has its "
+		  "result");
 	return false;
 }
 
