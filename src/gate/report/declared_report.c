@@ -159,7 +159,7 @@ static const char *way_out_of_caller(const struct request *request)
 	else if (decided->relation <= SENDER_OTHER_CREDENTIAL &&
 		 policy_upstream(&request->policy)->same_user)
 		advice = "Retry with the first credential";
-	else if (str_starts_with(decided->changed, STR("the header Cookie (")))
+	else if (decided->is_changed_cookie)
 		advice =
 			"If it is no credential, list it in tokens.ignore_cookies. " RENEWAL_ADVICE;
 	else if (decided->relation <= SENDER_OTHER_CREDENTIAL)

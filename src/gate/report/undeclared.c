@@ -3,7 +3,7 @@
 
 #include "config/mcp.h"
 #include "core/path_mask.h"
-#include "core/rules/declared/fields.h"
+#include "core/rules/declared/field_digests.h"
 #include "core/rules/tool_call.h"
 #include "gate/report/declared_report.h"
 
@@ -51,11 +51,6 @@ void undeclared_remove(struct undeclared_writes *sent, int64_t digest)
 		*found = 0;
 }
 
-static void add_field(void *sum, const struct request_field *field)
-{
-	*(uint64_t *)sum += field->exact;
-}
-
 static int64_t digest_of(const struct recorded_write *write)
 {
 	static const struct action no_action;
@@ -63,9 +58,9 @@ static int64_t digest_of(const struct recorded_write *write)
 					    .memory_max =
 						    write->policy->settings->limits.request_memory};
 	struct hasher hasher = hasher_of(write->method);
-	uint64_t sum = 0;
+	struct field_sums sums;
 
-	if (fields_visit(&source, add_field, &sum) != 0)
+	if (field_digests_make(&source, NULL, &sums) != 0)
 		return 0;
 	hasher_add_part(&hasher, str_from(write->place.host));
 	hasher_add_part(&hasher, str_from(write->place.path));
@@ -74,7 +69,7 @@ static int64_t digest_of(const struct recorded_write *write)
 	hasher_add_part(&hasher, write->caller->account);
 	hasher_add_part(&hasher, write->attempt.task);
 	hasher_add_number(&hasher, (uint64_t)write->caller->tenant);
-	hasher_add_number(&hasher, sum);
+	hasher_add_number(&hasher, sums.all);
 	return hasher_end_number(&hasher) | 1;
 }
 

@@ -138,6 +138,8 @@ enum step declared_refuse_caller(struct request *request, const struct sender_co
 
 	request->decided.relation = (int)sender->relation;
 	request->decided.changed = name_change(request, sender);
+	request->decided.is_changed_cookie =
+		request->decided.changed.len && sender->credential.kind == HEADER_COOKIE;
 	buf_init(&detail, DETAIL_MAX);
 	buf_printf(&detail, "This request was not sent, because its %s key was used %s",
 		   request->declared ? "business" : "idempotency", causes[sender->relation]);
@@ -177,7 +179,6 @@ void declared_name_differences(struct request *request, const struct declared_ma
 		   match->is_second_request ? &differing : &tolerated);
 	list_names(&match->sender.headers, "header ", 0, &differing);
 	request->decided.has_other_header = match->sender.headers.count > 0;
-	request->decided.has_one_sided_field = match->fields.one_sided.count > 0;
 	request->decided.is_second_request =
 		match->is_second_request && match->fields.tolerated.count;
 	request->decided.differing = text_take(&differing, request->mem);

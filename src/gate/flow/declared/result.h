@@ -13,14 +13,16 @@ struct declared_result {
 	int64_t written_ms;	   /* when that write was claimed */
 	struct str differing;	   /* names of what differs, as in "amount, header X-Worker" */
 	struct str tolerated;	   /* likewise, of the fields that may_differ covered */
-	bool has_other_header, has_one_sided_field; /* among `differing` */
+	bool has_other_header;	   /* among `differing` */
 
 	/* Only under `per: content`. */
 	bool is_dropped_repeat; /* a client has had the result, so only `for` makes it a replay */
 	struct operation_id follows; /* it is sent after this equal, unknown write; or zero */
-	bool is_second_request;	     /* of its attempt, so `differing` has fields of may_differ */
-	int relation;		     /* with CONTRACT_OTHER_CALLER: enum sender_relation */
+
+	bool is_second_request; /* of its attempt, so `differing` has fields of may_differ */
+	int relation;		/* with CONTRACT_OTHER_CALLER: enum sender_relation */
 	struct str changed; /* what made it another caller, as in "the header X-Key"; or empty */
+	bool is_changed_cookie;
 };
 
 #endif
