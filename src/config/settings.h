@@ -93,6 +93,7 @@ enum settings_notify_event {
 	SETTINGS_NOTIFY_UNKNOWN = 2,
 	SETTINGS_NOTIFY_RESTORE = 4,
 	SETTINGS_NOTIFY_PAUSE = 8,
+	SETTINGS_NOTIFY_CAPS = 16,
 };
 
 enum settings_credential_as {

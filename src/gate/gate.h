@@ -201,6 +201,7 @@ struct gate {
 	struct station control;
 	struct janitor janitor;
 	struct survey survey;
+	struct cap_usage *cap_usage; /* see background/cap_usage.h */
 	struct key_uses key_uses;
 	struct loop_sweeper credential_files; /* see credential/file.h */
 	struct key_purge *key_purge;	      /* in progress; or NULL */

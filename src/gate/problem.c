@@ -162,6 +162,14 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		{"budget-currency", 422, "Currency does not match the budget", ADVICE_FIX, 0,
 		 "Use the currency in which the budget was opened. This request was not sent and "
 		 "did not use up its idempotency key."},
+	[PROBLEM_CAP_EXCEEDED] = {"cap-exceeded", 429, "Cap exceeded", ADVICE_WAIT, 0,
+				  "The write does not fit in what remains of the account's cap, "
+				  "which the `cap` field describes. Retry-After gives the end of "
+				  "the period. This request was not sent and reserved no key."},
+	[PROBLEM_CAP_AMOUNT] = {"cap-amount", 422, "Amount not allowed by a cap", ADVICE_FIX, 0,
+				"The amount is missing, negative, above a cap's `max`, or in a "
+				"currency that no cap lists, so waiting does not help. This "
+				"request was not sent and reserved no key."},
 	[PROBLEM_NOT_SENT] = {"not-sent", 503, "Request not executed", ADVICE_SAME_KEY, 2,
 			      "The request did not reach the upstream, or the upstream declined to "
 			      "process it. Retry with the same idempotency key."},

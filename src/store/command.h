@@ -58,6 +58,7 @@ enum store_kind {
 	STORE_REQUESTS,	    /* a page of clients' attempts; see store_requests */
 	STORE_PURGE,	    /* forget what has expired, a bounded number at a time */
 	STORE_SURVEY,	    /* count a page of unknown operations; see store_survey */
+	STORE_CAPS,	    /* a page of the caps that are in use, by the end of their period */
 	STORE_COUNT_STATES,
 	STORE_KEEP,   /* keep `document`, in place of the one that had its kind and name */
 	STORE_DROP,   /* forget the document of that kind and name */
@@ -275,6 +276,7 @@ struct store_move {
 	bool only_amends;
 	/* move: no event, but queue a suspended write again. See unsent_resume_by_operator(). */
 	bool resumes;
+	const struct cap_request *caps; /* with that: its action's, without amounts; or NULL */
 	/* move by EVENT_CANCELLED: it keeps its business key. STORE_OTHER: it is not a version 2
 	 * write, or an older gateway would ignore that. */
 	bool blocks_retries;
@@ -324,7 +326,7 @@ struct store_find {
 	struct str previous_shown;
 };
 
-/* The paging of STORE_LIST, STORE_APPROVALS, STORE_LOCKS and STORE_BUDGETS. */
+/* The paging of STORE_LIST, STORE_APPROVALS, STORE_LOCKS, STORE_BUDGETS and STORE_CAPS. */
 struct store_page {
 	struct str filter_account;  /* empty: any */
 	struct operation_id before; /* next_before of the previous page; all zero: the first page */
@@ -381,6 +383,11 @@ struct store_locks {
 struct store_budgets {
 	struct store_budget *budgets; /* out */
 	size_t budget_count;
+};
+
+struct store_caps {
+	struct store_cap *caps; /* out */
+	size_t count;
 };
 
 /*
@@ -553,6 +560,7 @@ struct store_command {
 				struct store_list list; /* also STORE_APPROVALS */
 				struct store_locks locks;
 				struct store_budgets budgets;
+				struct store_caps caps;
 			};
 		};
 	};

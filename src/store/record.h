@@ -295,6 +295,7 @@ struct store_rule_view {
 	struct operation_id holder;		   /* of the lock; zero: nobody */
 	char currency[4];			   /* of the budget it spends from */
 	int64_t spends, budget_total, budget_used; /* minor units */
+	const struct store_cap *cap;		   /* with STORE_OVER_CAP; see caps.h */
 };
 
 /* How a question stands. The numbers are stored; they never change. */
@@ -340,6 +341,7 @@ enum notice_event {
 	NOTICE_RECONCILING = 7,	 /* it became unknown, and reconciliation is scheduled */
 	NOTICE_UNKNOWN = 8,	 /* it is unknown, and no reconciliation is scheduled */
 	NOTICE_RESTORE_HOLD = 9, /* it has no operation */
+	NOTICE_CAP_REACHED = 12, /* nor has this */
 
 	/* Never stored. */
 	NOTICE_PAUSED = 10,
@@ -361,6 +363,8 @@ struct store_notice {
 	int64_t operation_due_ms, accepted_ms;
 	struct str action, upstream;
 	bool blocks_nothing;
+
+	const struct store_cap *cap; /* of a NOTICE_CAP_REACHED; NULL once it is purged */
 };
 
 /* One person's answer. */
@@ -381,6 +385,7 @@ enum document_kind {
 	DOCUMENT_RUN = 4,	 /* an agent run */
 	DOCUMENT_DEFINITION = 5, /* see definitions.h */
 	DOCUMENT_CHANGE = 6,	 /* PostgreSQL: names an API key or secret that has just changed */
+	DOCUMENT_CAP = 7,	 /* see logic/pending/caps.h */
 };
 
 /* A small record with a name of its own. What is in it is its writer's. */

@@ -121,6 +121,10 @@ enum {
 	STORE_TASK_TAKEN = 26, /* claim: see store_task.exclusive; `operation` must not be shown */
 
 	STORE_FORBIDDEN = 35, /* claim: `operation`, of its task, was resolved with --no-retry */
+
+	/* claim, or a move that resumes: no operation was recorded or changed. */
+	STORE_OVER_CAP = 40,   /* see `view.cap` */
+	STORE_CAP_AMOUNT = 41, /* no period could admit its amount */
 };
 
 /*

@@ -231,6 +231,7 @@ void api_list_locks(struct api_call *call);
 void api_list_runs(struct api_call *call);
 
 void api_list_budgets(struct api_call *call);
+void api_list_caps(struct api_call *call);
 
 void api_list_approvals(struct api_call *call);
 void api_show_approval(struct api_call *call);

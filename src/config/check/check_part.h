@@ -41,6 +41,9 @@ void naming_complain(const struct naming *naming, const char *mend, const char *
 /* Sets an action's contract and the rest of its key, once unique.by is resolved. */
 int check_key(struct reading *reading, struct action_draft *draft);
 
+/* Resolves an action's `caps`. 0, FAIL_MEMORY. */
+int check_caps(struct reading *reading, struct action_draft *draft);
+
 /* Declares the fields that a version 2 summary, lock or downstream_key needs. 0, FAIL_MEMORY. */
 int declare_key_fields(struct reading *reading, struct action_draft *draft);
 

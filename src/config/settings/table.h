@@ -62,6 +62,7 @@ enum setting_kind {
 	KIND_EDITS,		/* struct route_list, with mutations and exceptions */
 	KIND_ACCOUNTS,		/* struct account_list */
 	KIND_CLAIMS,		/* struct jwt_requirement * */
+	KIND_CAPS,		/* struct cap_list */
 	KIND_COUNT_OF,
 };
 
@@ -106,6 +107,7 @@ extern const size_t setting_mcp_row_count;
 #define FIELD_PREFIX	  "actions.*.fields.*."
 #define CONDITION_PREFIX  "actions.*.failed_when.*."
 #define SERVER_PREFIX	  "mcp_servers.*."
+#define CAP_PREFIX	  "actions.*.caps.*."
 #define WHEN_PREFIX	  "actions.*.approval.when.*."
 
 /* What a setting is part of, and with it the struct that its member is in. */
@@ -117,6 +119,7 @@ enum setting_owner {
 	OWNER_CONDITION, /* struct condition_draft */
 	OWNER_WHEN,	 /* struct when_draft */
 	OWNER_SERVER,	 /* struct settings_mcp_server */
+	OWNER_CAP,	 /* struct cap_draft */
 };
 enum setting_owner setting_owner(const struct setting *setting);
 
@@ -167,6 +170,20 @@ struct when_list {
 	size_t count;
 };
 
+/* One item of `caps`. */
+struct cap_draft {
+	uint32_t writes;
+	struct str amount, currency;
+	const struct json_number *max;
+	int per; /* enum cap_period */
+	const struct node *map;
+};
+
+struct cap_list {
+	struct cap_draft *items; /* those that could be read */
+	size_t count;
+};
+
 /* All parts of a rule, or the named ones. */
 struct selection {
 	bool is_all;
@@ -189,6 +206,7 @@ struct rules_draft {
 	struct str budget_of, budget_amount;
 	int budget_if_unknown; /* enum draft_if_unknown */
 	struct str opens_amount;
+	struct cap_list caps;
 	uint32_t probe_as, lookup_as;
 	int dispatch; /* enum draft_dispatch */
 	struct text_list inbox_secrets;

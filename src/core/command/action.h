@@ -148,6 +148,8 @@ struct action {
 	struct rule_lock lock;
 	struct rule_budget budget;
 	struct rule_opens_budget opens_budget;
+	const struct cap *caps; /* see cap.h */
+	size_t cap_count;
 	struct rule_response response;
 	struct rule_downstream_key downstream_key; /* its own, or its upstream's */
 	struct rule_marker marker;

@@ -41,6 +41,8 @@ struct rule_facts {
 	bool opens_budget; /* if it succeeds; whose, its answer says: see budget_hash() */
 	struct money opens;
 	int64_t budget_ms; /* how long it is kept */
+
+	const struct cap_request *caps; /* see core/command/cap.h; or NULL */
 };
 
 /*

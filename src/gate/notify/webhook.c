@@ -38,6 +38,8 @@ const char *notify_event_name(enum notice_event event)
 		return "operation.unknown";
 	case NOTICE_RESTORE_HOLD:
 		return "restore.hold";
+	case NOTICE_CAP_REACHED:
+		return "cap.reached";
 	case NOTICE_PAUSED:
 		return "upstream.paused";
 	case NOTICE_RESUMED:

@@ -54,6 +54,8 @@ enum rule_flag {
 	RULE_REPEAT_REFUSED = 1 << 21, /* an identical tool call has been refused once */
 	RULE_RESENT = 1 << 22,	       /* alias_unknown_hold() says when it first became unknown */
 	RULE_FOLLOWED = 1 << 23,       /* an equal write has taken its key while it was unknown */
+
+	RULE_CAPPED = 1 << 26, /* it has shares of caps; see pending/caps.h */
 };
 
 /* A row of `rule`. */
@@ -85,7 +87,7 @@ struct ledger_lock {
 /* A row of `budget`; key 0: there is none, or its time is over. */
 struct ledger_budget {
 	int64_t key;
-	int64_t opener; /* key of the operation; 0: not recorded */
+	int64_t opener; /* key of the operation; 0: not recorded; negative: it is a cap */
 	struct budget_facts facts;
 	struct hash hash;
 	int64_t until_ms;
@@ -107,6 +109,7 @@ enum row_table {
 	ROW_ANSWER,
 	ROW_APPROVAL,
 	ROW_BUDGET,
+	ROW_NOTICES,
 };
 
 /* Each scan selects the rows whose named value is in [from, to], in ascending order of it. */
@@ -258,6 +261,8 @@ struct row_ops {
 	int (*budget_insert)(struct ledger *ledger, const struct ledger_budget *budget);
 	int (*budget_get)(struct ledger *ledger, int64_t key, struct ledger_budget *out);
 	int (*budget_add)(struct ledger *ledger, int64_t key, int64_t used);
+	/* Optional: read this row together with the next one that is needed. */
+	void (*budget_prefetch)(struct ledger *ledger, int64_t key);
 
 	/* Replaces an earlier approval request of the operation. */
 	int (*approval_put)(struct ledger *ledger, const struct store_operation *record,

@@ -177,6 +177,9 @@ static int remove_rows(struct ledger *ledger, enum row_table table, int64_t key)
 		return remove_named(ledger, TABLE_RULE, key);
 	case ROW_BUDGET:
 		return remove_named(ledger, TABLE_BUDGET, key);
+	case ROW_NOTICES:
+		return pg_write(ledger, "DELETE FROM counterfoil.notice WHERE op = $1",
+				PG_VALUES(PG(key)));
 	case ROW_ANSWER:
 		return pg_remove_answer(ledger, key);
 	case ROW_REQUEST:

@@ -29,7 +29,7 @@ enum {
 	TOKENS_RUN = 98304,	  /* entries that are written together: three quarters full */
 	TOKENS_SLOTS = 131072,	  /* of a table: a power of two */
 	TOKENS_SLOT_BITS = 17,	  /* of TOKENS_SLOTS */
-	TOKENS_UNDO_MAX = 2048,	  /* adds in one transaction: token, identity, lock, origin */
+	TOKENS_UNDO_MAX = 14336,  /* adds in a batch: token, identity, lock, origin and caps */
 	TOKENS_FILTER_BITS = 24,  /* 2^24 bits: 2 MiB */
 	TOKENS_HELD_MAX = 114688, /* entries the table may hold */
 };

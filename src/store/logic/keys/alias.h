@@ -136,6 +136,15 @@ struct queue_place {
 };
 struct alias alias_queue_place(int64_t op, struct queue_place *record);
 
+/* What an operation last took from one cap. store/postgres/load.c reads `counter` in SQL. */
+struct cap_share {
+	int64_t op;
+	int64_t counter; /* the key of the cap's budget row */
+	int64_t amount;
+	int64_t tag; /* negative; see pending/caps.c */
+};
+struct alias alias_cap_share(int64_t op, size_t index, struct cap_share *record);
+
 /* How long an unknown write keeps its key, under `per: content` with `for`. */
 struct unknown_hold {
 	int64_t op;
