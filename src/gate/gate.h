@@ -25,6 +25,7 @@
 #include <stdatomic.h>
 
 struct background;
+struct central;
 struct check_cache;
 struct cors_cache;
 struct gate;
@@ -182,6 +183,7 @@ struct gate {
 	_Atomic int64_t late_ack_ms; /* monotonic: when the last of them did; or 0 */
 	atomic_bool is_draining;
 	atomic_uint drained_workers;
+	atomic_uint proxy_arrivals; /* accepted by the proxy listener; a worker may yet get them */
 	struct background *background; /* see background.h */
 	unsigned probe_commands;       /* that are running; counted by the background thread */
 	struct issuer *issuer;	       /* see issuer.h */
@@ -219,6 +221,10 @@ struct gate {
 	void (*on_reload)(void *reload_owner); /* `hold` is new, the old one still there; or NULL */
 	void *reload_owner;
 	_Atomic(const char *) admin_url; /* as this machine reaches it; NULL until it listens */
+
+	/* the proxy listener's to fill; NULL without one */
+	struct central *proxy;
+	bool (*drain_proxy)(struct central *proxy); /* called repeatedly; true: it has finished */
 
 	/* the control thread's, for attached commands; see project.h */
 	struct list projects; /* oldest first */

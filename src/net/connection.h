@@ -47,6 +47,7 @@ struct connection {
 	struct exchange *exchange; /* at work; NULL when idle */
 	int64_t deadline_ms;	   /* monotonic; 0: none */
 	bool is_last;		   /* the connection ends after the answer at work */
+	bool has_answered;	   /* at least one request */
 
 	/* reading */
 	struct buf in;	/* read, and not understood yet */
@@ -77,6 +78,9 @@ void connection_accept(struct server *server);
 
 /* The exchange's answer has been written whole: go on with the next message, or end. */
 void connection_answered(struct connection *connection);
+
+/* For an idle connection of a draining server: closes it, unless a request may be on its way. */
+void connection_drain(struct connection *connection);
 
 /* Sends the TLS closure alert now, if it is being delayed. May close the connection. */
 void connection_end_close_delay(struct connection *connection);

@@ -229,6 +229,10 @@ struct server {
 	_Atomic size_t remote_count; /* of the open ones; the proxy listener limits these */
 	bool is_draining;
 
+	/* Any thread may set it: responses ask clients to reconnect, and a drain gives them time.
+	 */
+	_Atomic bool is_stopping;
+
 	/* the listener's */
 	uv_tcp_t listener;
 	bool is_listening;
@@ -271,7 +275,13 @@ void server_open(struct server *server, struct loop *loop, struct service *servi
 void server_adopt(struct server *server, int fd, struct tls_context *tls,
 		  struct adoption *adoption);
 
-/* Stop accepting, close idle connections; those at work end after their answer. */
+/* How long a drain waits for the first request of a connection, and for a further one. */
+enum { DRAIN_FIRST_REQUEST_MS = 3000, DRAIN_NEXT_REQUEST_MS = 1000 };
+
+/*
+ * Stop accepting. Connections at work end after their answer. Idle ones are closed: after the times
+ * above if the server is_stopping or is_inherited, and otherwise at once.
+ */
 void server_drain(struct server *server);
 
 /* No connection is left. */

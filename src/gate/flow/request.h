@@ -174,6 +174,9 @@ struct request {
 	bool has_given_up;   /* it did not arrive, and the dispatcher would try no more often */
 	struct str given_up; /* why */
 	bool is_untried;     /* nothing was even tried to be sent: the claim was in doubt */
+	bool may_be_settled; /* a commit of its outcome was not confirmed */
+	int64_t store_wait_until_ms; /* monotonic; 0: its client has not waited for the store */
+	enum step after_pause;	     /* while its client waits for the store */
 	int64_t settle_pause_ms;
 	struct loop_timer pause;
 
@@ -202,6 +205,10 @@ struct str request_header(const struct request *request, struct str name);
 
 /* Submits request->command to the store and waits for it. */
 enum step request_ask(struct request *request);
+
+/* After a failed command. True: go to STEP_PAUSE, which repeats this step while the client waits.
+ */
+bool step_pause_awaits_store(struct request *request);
 
 /* For ask.done, if the request is its owner: wakes the flow. */
 void request_on_asked(struct ask *ask);
