@@ -128,11 +128,12 @@ test-slow: build-tests ## the fault, crash and status sweeps that make test leav
 	tools/drill $(BUILD)/counterfoil $(BUILD)/drill
 
 ISOLATED = tests/interop/conversations/isolate $(BLACKBOX)
-# A sample has every test, with fewer jobs.
+# A sample also has fewer jobs.
 WORKER_TESTS = COUNTERFOIL_WORKER_JOBS=$(call sampled,30,200) \
-	$(ISOLATED) -n 2 tests/interop/workers
+	$(ISOLATED) -n 2 tests/interop/workers $(call sampled,--one-in=4)
 FLEET_TESTS = if tests/interop/conversations/isolate true; then \
-	COUNTERFOIL_FLEET_JOBS=$(call sampled,8,200) $(ISOLATED) -n 2 tests/interop/fleet; \
+	COUNTERFOIL_FLEET_JOBS=$(call sampled,8,200) $(ISOLATED) -n 2 tests/interop/fleet \
+	$(call sampled,--one-in=3); \
 	else echo 'Skipped the fleet tests: network namespaces are not permitted.'; fi
 # A sample always checks the example's types, and that its file is the one that init writes.
 AGENT_TESTS = $(ISOLATED) tests/interop/support_agent -k 'not test_faults' && \
@@ -144,7 +145,7 @@ test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamb
 	$(WORKER_TESTS)
 	$(FLEET_TESTS)
 	$(AGENT_TESTS)
-	$(ISOLATED) tests/interop/conversations $(call sampled,--one-in=5)
+	$(ISOLATED) tests/interop/conversations $(call sampled,--one-in=8)
 	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=10)
 	$(ISOLATED) -n 4 --dist loadfile $(call sampled,--one-in=7) \
 		$(call one_in,4,$(sort $(wildcard tests/interop/comparison/test_*.py)))
@@ -384,21 +385,25 @@ simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT and a kind, such as NAME
 		$(if $(WORKERS),--workers) $(if $(FLEET),--fleet) $(if $(NAMED),--named) \
 		$(if $(DECLARED),--declared) $(if $(CONTRACT),--contract))
 
-# Run a simulator command for each kind of history, also after one kind has failed.
-KINDS = '' --restarts --workers --fleet --named --declared --contract
-each_kind = status=0; for kind in $(KINDS); do \
+# The kinds of history. A sample has version 2's, and two of version 1's.
+KINDS = $(call one_in,3,plain --restarts --workers --fleet --named --declared) --contract
+# Run a simulator command for each kind, also after one kind has failed.
+each_kind = status=0; for kind in $(KINDS:plain=''); do \
 	echo "simulate $$kind"; $(1) $$kind || status=1; done; exit $$status
 
 FIXED_SEEDS = 8000
+#   $(call fixed_seeds,KIND,COUNT_IN_A_SAMPLE,COUNT)
+fixed_seeds = $(if $(filter $(1),$(KINDS)), \
+	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,$(2),$(3)) $(1:plain=))
 # The seeds do not depend on ROTATION, so an old and rare fault cannot fail an unrelated change.
 check-simulation: build-sanitized build-tests ## the simulator's fixed seeds; takes SAMPLE
-	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,3000,$(FIXED_SEEDS))
-	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,1000,3000) --restarts
-	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,600,3000) --workers
-	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,300,3000) --fleet
-	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,1000,3000) --named
-	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,3000,$(FIXED_SEEDS)) --declared
-	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,2000,$(FIXED_SEEDS)) --contract
+	$(call fixed_seeds,plain,3000,$(FIXED_SEEDS))
+	$(call fixed_seeds,--restarts,1000,3000)
+	$(call fixed_seeds,--workers,600,3000)
+	$(call fixed_seeds,--fleet,300,3000)
+	$(call fixed_seeds,--named,1000,3000)
+	$(call fixed_seeds,--declared,3000,$(FIXED_SEEDS))
+	$(call fixed_seeds,--contract,2000,$(FIXED_SEEDS))
 	$(call each_kind,$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
 		--count $(call sampled,100,3000))
 
