@@ -159,6 +159,7 @@ extern const struct command command_op_probe;	/* of op */
 extern const struct command command_op_explain; /* of op */
 extern const struct command command_op_resolve;
 extern const struct command command_op_repeat;
+extern const struct command command_op_erase;
 extern const struct command command_approve;
 extern const struct command command_deny; /* in cmd_approve.c */
 extern const struct command command_drill;

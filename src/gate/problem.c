@@ -134,7 +134,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		{"response-not-retained", 410, "Operation finished, but its response is not stored",
 		 ADVICE_STOP, 0,
 		 "The operation ran once and will not run again. Its response was too large to "
-		 "store or was never received. Fetch the resource from the upstream."},
+		 "store, was never received or was erased. Fetch the resource from the upstream."},
 	[PROBLEM_RETRY_REFUSED] =
 		{"retry-refused", 409, "No failed operation to retry", ADVICE_STOP, 0,
 		 "Counterfoil-Retry-Of must be the ID of a failed or cancelled operation in your "
@@ -216,6 +216,9 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 	[PROBLEM_NOT_SENDABLE] = {"not-sendable", 409, "Operation cannot be sent", ADVICE_STOP, 0,
 				  "An operator can send only a version 2 background write that has "
 				  "left its queue, and only within its budget."},
+	[PROBLEM_NOT_ERASABLE] = {"not-erasable", 409, "Operation cannot be erased", ADVICE_STOP, 0,
+				  "Only a finished operation can be erased, and only while no "
+				  "gateway of release 0.7.0 or earlier is running."},
 	[PROBLEM_AUDIT_EPOCH] =
 		{"audit-epoch", 409, "Audit log key epoch cannot be changed now", ADVICE_STOP, 0,
 		 "Keys can be rotated only after the previous rotation is published. The data key "

@@ -73,6 +73,8 @@ enum store_kind {
 	STORE_PERMIT, /* the next request that is identical to operation.id runs as a new one; see
 			 `administration`. STORE_LOST: it is still in progress */
 
+	STORE_ERASE_OPERATION, /* see store_erasure */
+
 	STORE_ACKNOWLEDGE, /* end the restore hold; see `administration`. STORE_ABSENT: none */
 	STORE_SNAPSHOT,	   /* SQLite only; see sqlite/snapshot.h. STORE_LOST: it has failed */
 };
@@ -499,6 +501,20 @@ struct store_epoch {
 	bool prunes;	    /* erase: also delete its entries, where nothing needs them */
 };
 
+/*
+ * STORE_ERASE_OPERATION deletes the stored values of operation.id. `attempt`, operation.reason and
+ * .decided_by are recorded, unless it was already erased.
+ *
+ *   STORE_LOST    it has not finished
+ *   STORE_OTHER   an older gateway shares the store
+ */
+struct store_erasure {
+	/* Terms that name a version 1 business key's declaration. See gate/key_declaration.h. */
+	const int64_t *recorded; /* it keeps those that it has */
+	size_t recorded_count;
+	int64_t present; /* of its action, added if it has none of those; or 0 */
+};
+
 struct store_inbox;
 struct store_command;
 typedef void (*store_done)(struct store_command *command);
@@ -546,6 +562,7 @@ struct store_command {
 		struct operation_id earlier; /* STORE_LINK */
 		struct store_requests requests;
 		struct store_purge purge;
+		struct store_erasure erasure;
 		struct store_survey survey;
 		uint64_t counts[STATE_COUNT]; /* STORE_COUNT_STATES: out */
 		struct store_keep keep;	      /* also STORE_DROP */

@@ -88,6 +88,7 @@ struct engine {
 	bool is_closing;   /* nothing will be retried, so reconnect without a backoff */
 	uint32_t doubts;   /* batches of this process of which nobody knows; see claim_epoch() */
 	_Atomic int64_t restored_ms, acknowledged_ms; /* of the last restore; 0: never */
+	_Atomic int64_t uncached_until_ms;	      /* see replay_cache.h; or 0 */
 };
 
 /* See logic/hold.h. */

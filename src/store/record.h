@@ -54,6 +54,9 @@ enum origin_flag {
 /* From this bit of origin.flags up to that one is the result of mask_random_ids(). */
 enum { ORIGIN_PATH_IDS_SHIFT = 8 };
 
+/* Also in origin.flags, because not every operation has a rule: see record_is_erased(). */
+#define ORIGIN_ERASED (UINT64_C(1) << 63)
+
 /* What recognises a retry under another credential. Unverified: it may block, never grant. */
 struct store_origin {
 	uint64_t flags;	     /* enum origin_flag; the upper half is the store's, see blocking.h */
@@ -141,6 +144,12 @@ struct store_operation {
 	struct str task, run;		     /* of its first attempt, or empty. Out: list */
 	const struct store_repeats *repeats; /* out: with store_command.with_repeats; or NULL */
 };
+
+/* An operator has deleted its stored values. See logic/keys/erasure.h. */
+static inline bool record_is_erased(const struct store_operation *record)
+{
+	return record->origin.flags & ORIGIN_ERASED;
+}
 
 /* It is queued, and only its client's retry sends it. */
 static inline bool record_awaits_retry(const struct store_operation *record)

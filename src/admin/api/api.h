@@ -223,6 +223,7 @@ void api_resolve_many(struct api_call *call);
 void api_count_operations(struct api_call *call);
 void api_probe(struct api_call *call);
 void api_permit_repeat(struct api_call *call);
+void api_erase_operation(struct api_call *call);
 void api_release(struct api_call *call);
 void api_send(struct api_call *call);
 

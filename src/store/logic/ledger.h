@@ -406,6 +406,8 @@ int ledger_say_resumed(struct ledger *ledger, const struct store_command *comman
 		       const struct store_operation *record);
 int ledger_say_released(struct ledger *ledger, const struct store_command *command,
 			const struct store_operation *record);
+int ledger_say_erased(struct ledger *ledger, const struct store_command *command,
+		      const struct store_operation *record);
 int ledger_say_amended(struct ledger *ledger, const struct store_command *command,
 		       const struct store_operation *record);
 /* A question that is asked (stand waits, and `answer` NULL), answered, or over. */

@@ -201,6 +201,11 @@ struct row_ops {
 	int (*due_put)(struct ledger *ledger, int64_t op, enum operation_state state,
 		       int64_t due_ms);
 	int (*origin_flags_put)(struct ledger *ledger, int64_t op, uint64_t flags);
+	/*
+	 * Deletes its summary, terms, previews, the text of its approval request and the notes of
+	 * the dispatcher and reconciler. `probe` replaces that of its rule, if it has one.
+	 */
+	int (*operation_erase)(struct ledger *ledger, int64_t op, struct stored_text probe);
 	/* Optional: see store_command.leases_probe. operation_put() ends the lease. */
 	int (*probe_lease)(struct ledger *ledger, int64_t op);
 
