@@ -1,5 +1,6 @@
 """An empty search frees only a tested value, and another key's result does not hold a write."""
 import json
+import time
 import urllib.parse
 
 import pytest
@@ -22,11 +23,11 @@ def start(tmp_path):
     """Every search gets `job.status` and `job.page`."""
     entrances = []
 
-    def start(name='data', probe=None, rules=(), **more):
+    def start(name='data', probe=None, rules=(), max_wait='5m', **more):
         probe = {**(probe or (TOOL if 'mcp' in ENTRANCES[name].features else HTTP)), **TIMING, **more}
         entrance = ENTRANCES[name](tmp_path, RealClock(),
                                    {'pay': {'unique': {'by': ['invoice']}, 'probe': probe, **dict(rules)}},
-                                   tokens={'max_wait': '5m'})
+                                   tokens={'max_wait': max_wait})
         entrances.append(entrance)
         job = Job(entrance, 'pay', '')
         job.status, job.page, job.probe = 200, {'data': []}, entrance.actions['pay']['probe']
@@ -229,6 +230,14 @@ def test_inconclusive_probe_ends_the_wait(start, name):
     held = job.is_refused('outcome-unknown', 'inconclusive', '403' if 'get' in job.probe else 'returned an error')
     assert 'finding out' not in held.text
     job.status = 200
+    job.is_sent()
+
+
+def test_retry_waits_for_the_probe_that_starts_at_settle(start):
+    # Its own search began too early to count. The next one takes a lease that outlasts tokens.max_wait.
+    job = start(settle='500ms', max_wait='50s')
+    fail(job)
+    job.bank.search = lambda *_: time.sleep(0.6) or (200, job.page)
     job.is_sent()
 
 
