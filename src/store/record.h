@@ -141,7 +141,7 @@ struct store_operation {
 	struct str summary;   /* JSON for operators, or empty. In: claim. Out: find, list */
 	struct store_operation **writes; /* of a tool call; see call_writes.h. Out: find, list */
 	size_t write_count;
-	struct str task, run;		     /* of its first attempt, or empty. Out: list */
+	struct str task, run;		     /* of its first attempt, or empty. Out: find, list */
 	const struct store_repeats *repeats; /* out: with store_command.with_repeats; or NULL */
 };
 
@@ -296,6 +296,7 @@ struct store_rule_view {
 	bool has_unique, has_lock, has_budget, opens_budget;
 	int64_t unique_until_ms;
 	int64_t unique_freed_ms; /* by an operator; or 0. Only after a find */
+	bool can_free_key;	 /* it has ended, and still holds its key. Only with `repeats` */
 	struct str lock_name;
 	bool holds_lock;
 	bool waits_for_lock;

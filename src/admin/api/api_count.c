@@ -85,7 +85,8 @@ void api_count_operations(struct api_call *call)
 	}
 	((struct counting *)call->state)->state = command->list.filter_state;
 	command->page.limit = STORE_LIST_MAX;
-	command->with_repeats = command->list.filter_held || command->list.filter_term;
+	command->with_repeats = command->list.filter_held || command->list.filter_refused ||
+				command->list.filter_term;
 	if (!command->page.filter_account.len && has_only_state(query) &&
 	    (!command->list.filter_blocking || command->list.filter_state == STATE_UNKNOWN)) {
 		command->kind = command->list.filter_blocking ? STORE_SURVEY : STORE_COUNT_STATES;

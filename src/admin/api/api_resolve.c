@@ -63,7 +63,8 @@ static void report(struct api_call *call, const char *result,
 	bulk->warning = bulk->verdict = NULL;
 	if (operation && (bulk->is_dry_run || bulk->probes)) {
 		json_name(json, "operation");
-		operation_json(json, operation, NULL, 0, false);
+		operation_listed_json(json, operation,
+				      gate_settings_of(call->admin->gate, operation));
 	}
 	json_close_object(json);
 	arena_fini(&bulk->step);

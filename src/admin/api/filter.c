@@ -131,6 +131,9 @@ bool api_read_filter(struct api_call *call, struct str query)
 	list->list.filter_held = query_find(query, STR("held"), &text);
 	if (list->list.filter_held && !str_equal(text, STR("true")))
 		wrong = "held must be true, or left out.";
+	list->list.filter_refused = query_find(query, STR("refused"), &text);
+	if (list->list.filter_refused && !str_equal(text, STR("true")))
+		wrong = "refused must be true, or left out.";
 	if (query_find(query, STR("executed_twice"), &text)) {
 		list->list.filter_term = STORE_TERM_DUPLICATE;
 		if (!str_equal(text, STR("true")) || query_find(query, STR("search"), &text))

@@ -55,6 +55,7 @@ enum {
 	LIST_CURSOR,
 	LIST_NEEDS_OPERATOR,
 	LIST_HELD,
+	LIST_REFUSED,
 	LIST_FILTERS
 };
 
@@ -76,6 +77,8 @@ static const struct command_option list_options[] = {
 	{"--needs-operator", NULL,
 	 "only unknown operations that still block something, and\nstalled jobs and queued writes"},
 	{"--held", NULL, "only those with a held retry or a possible repeat"},
+	{"--refused", NULL,
+	 "only those with a refused retry, such as another amount\nor another caller"},
 	ADMIN_OPTIONS,
 };
 
@@ -234,20 +237,22 @@ static int ask_until_found(struct admin_client *client, const char *const *names
 	return r;
 }
 
-/* Releases up to 0.4.0 ignore the filter. */
-static int check_held_filter(const struct json_value *operations)
+/* An older release ignores such a filter, and lacks the member of that name. */
+static int check_filter(const struct json_value *operations, const char *name)
 {
-	if (!op_count(operations) || op_any_has(operations, "held"))
+	if (!op_count(operations) || op_any_has(operations, name))
 		return EXIT_DONE;
-	command_message("the running gateway is too old for --held; restart it with this release");
+	command_message("the running gateway is too old for --%s; restart it with this release",
+			name);
 	return EXIT_USAGE;
 }
 
 static int run_list(const struct command_call *call)
 {
 	static const char *const names[LIST_FILTERS] = {
-		"state", "token", "task", "action", "reference", "account",	   "business_key",
-		"run",	 "from",  "to",	  "limit",  "cursor",	 "needs_operator", "held"};
+		"state",	  "token", "task",   "action", "reference", "account",
+		"business_key",	  "run",   "from",   "to",     "limit",	    "cursor",
+		"needs_operator", "held",  "refused"};
 	char since[COMMAND_TIME_SIZE], until[COMMAND_TIME_SIZE];
 	const char *values[LIST_FILTERS];
 	struct admin_client client;
@@ -258,18 +263,17 @@ static int run_list(const struct command_call *call)
 	if (r != EXIT_DONE)
 		return r;
 	memcpy((void *)values, (const void *)call->options, sizeof(values));
-	if (values[LIST_NEEDS_OPERATOR])
-		values[LIST_NEEDS_OPERATOR] = "true";
-	if (values[LIST_HELD])
-		values[LIST_HELD] = "true";
+	for (int i = LIST_NEEDS_OPERATOR; i < LIST_FILTERS; i++)
+		values[i] = values[i] ? "true" : NULL;
 	if (!command_read_time(call, LIST_SINCE, since, &values[LIST_SINCE]) ||
 	    !command_read_time(call, LIST_UNTIL, until, &values[LIST_UNTIL]))
 		return EXIT_USAGE;
 	r = admin_client_open(&client, call);
 	if (r == EXIT_DONE)
 		r = ask_until_found(&client, names, values);
-	if (r == EXIT_DONE && values[LIST_HELD])
-		r = check_held_filter(op_member(client.json, "operations"));
+	for (int i = LIST_HELD; r == EXIT_DONE && i < LIST_FILTERS; i++)
+		if (values[i])
+			r = check_filter(op_member(client.json, "operations"), names[i]);
 	if (r == EXIT_DONE && admin_wants_json(call))
 		admin_print_json(&client);
 	else if (r == EXIT_DONE)
@@ -281,10 +285,12 @@ static int run_list(const struct command_call *call)
 static const struct command command_list = {
 	.name = "op list",
 	.summary = "lists operations, newest first",
-	.usage = "[--state STATE] [--token TOKEN] [--task TASK] [--action NAME]\n"
-		 "           [--reference TEXT] [--account ACCOUNT] [--business-key VALUE] [--run "
-		 "RUN]\n"
-		 "           [--since TIME] [--until TIME] [--limit N] [--cursor CURSOR] [--json]",
+	.usage =
+		"[--state STATE] [--token TOKEN] [--task TASK] [--action NAME]\n"
+		"           [--reference TEXT] [--account ACCOUNT] [--business-key VALUE] [--run "
+		"RUN]\n"
+		"           [--needs-operator] [--held] [--refused] [--since TIME] [--until TIME]\n"
+		"           [--limit N] [--cursor CURSOR] [--json]",
 	.options = list_options,
 	.option_count = sizeof(list_options) / sizeof(list_options[0]),
 	.run = run_list,

@@ -6,6 +6,7 @@
 
 #include "attach/record.h"
 #include "base/terminal.h"
+#include "cli/view/op_labels.h"
 #include "cli/view/pending_view.h"
 #include "cli/view/preview_view.h"
 #include "core/command/money.h"
@@ -183,12 +184,16 @@ static struct str executions_text(const struct json_value *operation, struct are
 static struct str repeats_text(const struct json_value *operation, struct arena *mem)
 {
 	long long held = op_member_number(operation, "held");
+	long long refused = op_member_number(operation, "refused");
 	struct str text = executions_text(operation, mem);
 
 	if (text.len)
 		text = arena_printf(mem, "%.*s (%.*s)%s", STR_ARG(text),
 				    STR_ARG(json_str_at(operation, STR("/executed_twice/0"))),
-				    held ? ", " : "");
+				    held || refused ? ", " : "");
+	if (refused)
+		text = arena_printf(mem, "%.*s%lld refused (%.*s)%s", STR_ARG(text), refused,
+				    STR_ARG(op_refusals(operation, mem)), held ? ", " : "");
 	return held ? arena_printf(mem, "%.*s%lld held", STR_ARG(text), held) : text;
 }
 
@@ -210,28 +215,6 @@ static struct str attempts_text(const struct json_value *operation, struct arena
 	return text;
 }
 
-static struct str joined_text(const struct json_value *list, const char *separator,
-			      struct arena *mem)
-{
-	struct str text = STR("");
-
-	for (size_t i = 0; i < op_count(list); i++) {
-		struct str item = value_text(list->array.items[i], mem);
-
-		text = arena_printf(mem, "%.*s%s%.*s", STR_ARG(text), i ? separator : "",
-				    STR_ARG(item));
-	}
-	return text;
-}
-
-struct str op_unknown_key(const struct json_value *operation, struct arena *mem)
-{
-	return str_equal(op_member_text(operation, "state", mem), STR("unknown"))
-		       ? joined_text(op_member(op_member(operation, "summary"), "business_key"),
-				     ",", mem)
-		       : STR("");
-}
-
 static void add_row(const struct json_value *operation, struct arena *mem, struct table *table)
 {
 	const struct str texts[COLUMNS] = {
@@ -240,7 +223,7 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 		op_member_text(operation, "created", mem),
 		op_member_text(operation, "forwarded", mem),
 		row_request(operation, mem),
-		op_member_text(operation, "token", mem),
+		op_shown_key(operation, mem),
 		is_anonymous(operation, mem) ? STR("(anonymous)")
 					     : op_member_text(operation, "account", mem),
 		host_text(operation, mem),
@@ -250,7 +233,7 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 		repeats_text(operation, mem),
 		attempts_text(operation, mem),
 		op_member_text(operation, "upstream_status", mem),
-		op_unknown_key(operation, mem),
+		op_business_key(operation, mem),
 	};
 
 	table_add(table, texts);
@@ -284,7 +267,7 @@ size_t op_view_list(const struct json_value *operations, struct arena *mem, stru
 			count = UP_TO_REPEATS;
 		if (attempts_text(operation, mem).len)
 			count = UP_TO_ATTEMPTS;
-		if (op_unknown_key(operation, mem).len || op_member(operation, "upstream_status"))
+		if (op_business_key(operation, mem).len || op_member(operation, "upstream_status"))
 			count = COLUMNS;
 	}
 	return op_list_table(operations, columns, count, add_row, mem, out);
@@ -297,9 +280,14 @@ static void add_terminal_row(const struct json_value *operation, struct arena *m
 	long long held = op_member_number(operation, "held");
 	struct str state =
 		op_is_unsent(operation, mem) ? STR("not_sent") : state_text(operation, mem);
+	struct str key =
+		op_member(operation, "unique_per") ? op_whole_key(operation, mem) : STR("");
+	struct str shown_key = op_shown_key(operation, mem);
 	const struct str texts[] = {
 		op_member_text(operation, "id", mem),
 		others ? arena_printf(mem, "executed twice%s", others > 1 ? "+" : "") : state,
+		key,
+		op_refusals(operation, mem),
 		op_route_name(operation, mem),
 		op_member_text(operation, "reference", mem),
 		held ? arena_printf(mem, "%lld", held) : STR(""),
@@ -310,7 +298,7 @@ static void add_terminal_row(const struct json_value *operation, struct arena *m
 		attempts_text(operation, mem),
 		host_text(operation, mem),
 		op_member_text(operation, "task", mem),
-		op_member_text(operation, "token", mem),
+		str_equal(shown_key, key) ? STR("") : shown_key,
 		op_member_text(operation, "run", mem),
 		is_anonymous(operation, mem) ? STR("") : op_member_text(operation, "account", mem),
 	};
@@ -322,17 +310,18 @@ size_t op_view_list_within(const struct json_value *operations, size_t width, st
 			   struct buf *out)
 {
 	/* A narrow terminal shortens the request, to leave room for the reference. */
-	const struct table_column by_use[UP_TO_ATTEMPTS] = {
-		{"OPERATION", 29}, {"STATE", 18},    {"REQUEST", width < 176 ? width / 4 + 1 : 44},
-		{"REFERENCE", 32}, {"HELD", 4},	     {"CREATED", 17},
-		{"FORWARDED", 9},  {"ATTEMPTS", 64}, {"HOST", 32},
-		{"TASK", 32},	   {"KEY", 36},	     {"RUN", 24},
-		{"ACCOUNT", 24},
+	size_t part = width < 176 ? width / 4 + 1 : 44;
+	const struct table_column by_use[COLUMNS] = {
+		{"OPERATION", 29}, {"STATE", 18},     {"BUSINESS_KEY", part},
+		{"REFUSED", part}, {"REQUEST", part}, {"REFERENCE", 32},
+		{"HELD", 4},	   {"CREATED", 17},   {"FORWARDED", 9},
+		{"ATTEMPTS", 64},  {"HOST", 32},      {"TASK", 32},
+		{"KEY", 36},	   {"RUN", 24},	      {"ACCOUNT", 24},
 	};
 	size_t count = op_count(operations);
 	struct table table;
 
-	if (!count || !table_begin(&table, by_use, UP_TO_ATTEMPTS, count, mem))
+	if (!count || !table_begin(&table, by_use, COLUMNS, count, mem))
 		return 0;
 	for (size_t i = 0; i < count; i++)
 		add_terminal_row(operations->array.items[i], mem, &table);
@@ -387,7 +376,7 @@ static void append_response(const struct json_value *response, struct arena *mem
 static void append_names(const char *title, const struct json_value *names, struct arena *mem,
 			 struct buf *out)
 {
-	op_append_fact(out, title, joined_text(names, ", ", mem));
+	op_append_fact(out, title, op_joined_text(names, ", ", mem));
 }
 
 static void append_http_writes(const struct json_value *writes, struct arena *mem, struct buf *out)
@@ -560,6 +549,7 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 	op_append_fact(out, "Operation", op_member_text(operation, "id", mem));
 	op_append_fact(out, "State", state_text(operation, mem));
 	op_append_fact(out, "Duplicate", executions_text(operation, mem));
+	op_append_fact(out, "Refusals", op_refusals(operation, mem));
 	append_names("Identical to", op_member(operation, "executed_twice"), mem, out);
 	op_append_fact(out, "Marker",
 		       op_member_text(op_member(operation, "marker"), "description", mem));

@@ -68,7 +68,4 @@ void op_view_summary(const struct json_value *summary, struct arena *mem, struct
 /* Its state is queued, but the gateway will not send it: only a client's retry does. */
 bool op_is_unsent(const struct json_value *operation, struct arena *mem);
 
-/* The business key of an unknown write, as --business-key takes it; otherwise empty. */
-struct str op_unknown_key(const struct json_value *operation, struct arena *mem);
-
 #endif

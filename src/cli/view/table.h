@@ -12,7 +12,7 @@
 
 #include <stdbool.h>
 
-enum { TABLE_COLUMNS_MAX = 16 };
+enum { TABLE_COLUMNS_MAX = 15 };
 
 struct table_column {
 	const char *title;

@@ -1,13 +1,15 @@
 /* Tables of unknown writes (see unknown_view.h). They differ in their last two columns. */
 #include "cli/view/unknown_view.h"
 
+#include "cli/view/op_labels.h"
+
 enum { COLUMNS = 6, BESIDE_KEY = 65 /* the width of the ID, status and time */ };
 
 static void add_row(const struct json_value *operation, struct str id, const struct str last[2],
 		    struct arena *mem, struct table *table)
 {
 	const struct str texts[COLUMNS] = {id,
-					   op_unknown_key(operation, mem),
+					   op_business_key(operation, mem),
 					   op_member_text(operation, "upstream_status", mem),
 					   op_member_text(operation, "created", mem),
 					   last[0],
@@ -36,9 +38,10 @@ bool unknown_view_list(const struct json_value *operations, size_t width, struct
 		const struct str last[] = {op_route_name(operation, mem),
 					   json_member_str(operation, "task")};
 
-		if (!str_equal(json_member_str(operation, "state"), STR("unknown")))
+		if (!str_equal(json_member_str(operation, "state"), STR("unknown")) ||
+		    op_member(operation, "refusals"))
 			return false;
-		has_details |= op_unknown_key(operation, mem).len > 0;
+		has_details |= op_business_key(operation, mem).len > 0;
 		add_row(operation, json_member_str(operation, "id"), last, mem, &table);
 	}
 	table_fit(&table, width);

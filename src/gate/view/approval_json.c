@@ -525,7 +525,7 @@ static void write_item(struct json_writer *json, const struct store_command *lis
 
 	json_open_object(json);
 	json_name(json, "operation");
-	operation_json(json, telling.operation, NULL, 0, false);
+	operation_listed_json(json, telling.operation, settings);
 	write_body(json, &telling);
 	write_alike(json, list, i);
 	json_close_object(json);

@@ -5,5 +5,6 @@ sources += files(
   'handling.c',
   'marker_json.c',
   'operation_json.c',
+  'repeats_json.c',
   'search_terms.c',
   'summary.c')

@@ -13,6 +13,7 @@
 #include "gate/view/approval_json.h"
 #include "gate/view/handling.h"
 #include "gate/view/marker_json.h"
+#include "gate/view/repeats_json.h"
 #include "store/call_writes.h"
 
 #include "base/err.h"
@@ -105,6 +106,10 @@ static void write_attempt(struct json_writer *json, const struct store_attempt *
 	}
 	if (!is_for_caller && attempt_is_held(attempt)) {
 		json_name(json, "held");
+		json_boolean(json, true);
+	}
+	if (!is_for_caller && !is_first && attempt_is_refused(attempt)) {
+		json_name(json, "refused");
 		json_boolean(json, true);
 	}
 	json_put_text(json, "task", attempt->task);
@@ -280,6 +285,10 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	json_text(json,
 		  operation_state_name(call_writes_belie_failure(operation) ? STATE_COMPLETED
 									    : operation->state));
+	if (record_is_erased(operation)) {
+		json_name(json, "erased");
+		json_boolean(json, true);
+	}
 	write_http_writes(json, operation);
 	json_name(json, "epoch");
 	json_integer(json, operation->epoch);
@@ -510,53 +519,23 @@ static void write_task(struct json_writer *json, const struct telling *telling)
 		json_pair(json, "run", run);
 }
 
-static void write_task_requests(struct json_writer *json, const struct store_repeats *repeats)
+/* What its business key has besides the values in its summary. */
+static void write_unique_per(struct json_writer *json, const struct telling *telling)
 {
-	json_name(json, "task_requests");
-	json_open_array(json);
-	for (size_t i = 0; i < repeats->request_count; i++) {
-		json_open_object(json);
-		json_pair(json, "run", repeats->requests[i].run);
-		json_put_time(json, "at", repeats->requests[i].at_ms);
-		json_pair(json, "outcome", str_from(outcome_name(repeats->requests[i].outcome)));
-		json_close_object(json);
-	}
-	json_close_array(json);
-}
+	const struct action *action = telling->action;
+	bool has_path = false;
 
-static void write_repeats(struct json_writer *json, const struct store_repeats *repeats)
-{
-	char id[OPERATION_ID_TEXT + 1];
-
-	json_name(json, "replays"); /* op explain adds its own "replayed" */
-	json_integer(json, repeats->replayed);
-	json_name(json, "held");
-	json_integer(json, repeats->held);
-	json_name(json, "executed_twice");
+	for (size_t i = 0; action && i < action->route.parameter_count; i++)
+		has_path |= !(action->unique.without >> i & 1);
+	json_name(json, "unique_per");
 	json_open_array(json);
-	for (size_t i = 0; i < repeats->duplicate_count; i++) {
-		operation_id_write(&repeats->duplicates[i], id);
-		json_text(json, id);
-	}
+	if (action && action->unique.is_per_task)
+		json_text(json, "task");
+	if (telling->operation->is_per_content)
+		json_text(json, "content");
+	if (has_path)
+		json_text(json, "path");
 	json_close_array(json);
-	if (repeats->spans_accounts) {
-		json_name(json, "credential_differs");
-		json_boolean(json, true);
-	}
-	if (repeats->is_idempotent) {
-		json_name(json, "idempotent");
-		json_boolean(json, true);
-	}
-	if (repeats->request_count)
-		write_task_requests(json, repeats);
-	if (!repeats->allowed_ms)
-		return;
-	json_name(json, "repeat_allowed");
-	json_open_object(json);
-	json_put_time(json, "at", repeats->allowed_ms);
-	json_name(json, "used");
-	json_boolean(json, repeats->is_permit_used);
-	json_close_object(json);
 }
 
 static void write_previews(struct json_writer *json, const struct store_find *find)
@@ -590,6 +569,8 @@ static void tell(struct json_writer *json, const struct telling *telling)
 		write_remedies(json, operation);
 	if (!telling->is_for_caller)
 		write_task(json, telling);
+	if (!telling->is_for_caller && operation->has_declared_key)
+		write_unique_per(json, telling);
 	if (!telling->is_for_caller) {
 		json_name(json, "forwarded");
 		json_integer(json, operation->forwarded);
@@ -606,11 +587,15 @@ static void tell(struct json_writer *json, const struct telling *telling)
 		approval_member_json(json, &telling->find->approval, telling->is_for_caller,
 				     telling->find->mem);
 		write_rules(json, telling->action, &telling->find->view);
+		if (telling->find->view.can_free_key) {
+			json_name(json, "can_free_key");
+			json_boolean(json, true);
+		}
 		write_retries(json, telling->find);
 		write_previews(json, store_found(telling->find));
 	}
 	if (operation->repeats) {
-		write_repeats(json, operation->repeats);
+		repeats_members_json(json, operation->repeats);
 		json_name(json, "tenant_digest"); /* 31 bits: enough to tell two requests apart */
 		json_integer(json, operation->tenant >> 32);
 	}
@@ -634,6 +619,13 @@ void operation_json(struct json_writer *json, const struct store_operation *oper
 	};
 
 	tell(json, &telling);
+}
+
+void operation_listed_json(struct json_writer *json, const struct store_operation *operation,
+			   const struct settings *settings)
+{
+	tell(json, &(struct telling){.operation = operation,
+				     .action = operation_action(settings, operation)});
 }
 
 /* Unless the operation pinned its key, the present configuration has to tell. */

@@ -24,6 +24,10 @@ struct str operation_path_ids(const struct store_operation *operation, const str
 void operation_json(struct json_writer *json, const struct store_operation *operation,
 		    const struct store_attempt *attempts, size_t attempt_count, bool is_for_caller);
 
+/* For an operator, as a member of another list. `settings` are the operation's. */
+void operation_listed_json(struct json_writer *json, const struct store_operation *operation,
+			   const struct settings *settings);
+
 /*
  * The object with all that an answered find by id knows: attempts, rules, who retried it, and the
  * downstream key where the operation's action has one under `settings`.

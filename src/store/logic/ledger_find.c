@@ -164,6 +164,8 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 		return 0;
 	if (r == 0 && command->list.filter_held && !record->repeats->held)
 		return 0;
+	if (r == 0 && command->list.filter_refused && !record->repeats->refused)
+		return 0;
 	if (r == 0)
 		r = ledger_read_summary(ledger, command->mem, record);
 	if (r == 0 && command->with_repeats && record->state == STATE_UNKNOWN)
@@ -221,8 +223,11 @@ int ledger_find(struct ledger *ledger, struct store_command *command, bool *out_
 		r = ledger_tell_approval(ledger, record, command);
 	if (r == 0)
 		r = ledger->rows->list_related(ledger, command, record);
-	if (r == 0)
+	if (r == 0) {
 		task_access_hide_labels(command);
+		record->task = command->find.attempts[0].task;
+		record->run = command->find.attempts[0].run;
+	}
 	if (r == 0 && str_equal(command->find.attempts[0].agent, command->attempt.agent))
 		r = ledger_renew_credentials(ledger, command, record, out_changes);
 	if (r == 0)
@@ -259,6 +264,12 @@ static int read_rules(struct ledger *ledger, struct store_command *command,
 	r = ledger_view(ledger, record, &rule, command);
 	if (r == 0 && command->view.has_unique && operation_is_terminal(record->state))
 		r = freed_keys_find(ledger, id_op(&record->id), &command->view.unique_freed_ms);
+	if (r == 0 && record->repeats && operation_is_terminal(record->state)) {
+		struct store_operation *owner;
+
+		r = ledger_read_owner(ledger, command, id_op(&record->id), NULL, &owner);
+		command->view.can_free_key = r == 0;
+	}
 	if (r >= 0 && command->find.by_id)
 		r = ledger_read_request(ledger, id_op(&record->id), command->mem,
 					&command->find.request);

@@ -30,6 +30,32 @@ static int copy_task_requests(const struct store_command *command, const struct 
 	return repeats->requests ? 0 : FAIL_MEMORY;
 }
 
+/* Attempts come newest first. Causes beyond STORE_REFUSALS_MAX count only in the total. */
+static int add_refusal(const struct store_attempt *attempt, struct arena *mem,
+		       struct store_repeats *repeats)
+{
+	struct store_refusal *refusal;
+
+	if (!repeats->refused++)
+		repeats->refusals = arena_alloc(mem, STORE_REFUSALS_MAX * sizeof(*refusal));
+	if (!repeats->refusals)
+		return FAIL_MEMORY;
+	for (size_t i = 0; i < repeats->refusal_count; i++) {
+		refusal = &repeats->refusals[i];
+		if (refusal->outcome == attempt->outcome &&
+		    str_equal(refusal->note, attempt->note)) {
+			refusal->count++;
+			return 0;
+		}
+	}
+	if (repeats->refusal_count == STORE_REFUSALS_MAX)
+		return 0;
+	refusal = &repeats->refusals[repeats->refusal_count++];
+	*refusal = (struct store_refusal){attempt->outcome, arena_str(mem, attempt->note), 1,
+					  attempt->at_ms};
+	return refusal->note.at ? 0 : FAIL_MEMORY;
+}
+
 static int count_retries(struct ledger *ledger, const struct store_command *command,
 			 const struct store_operation *record, struct store_repeats *repeats)
 {
@@ -39,12 +65,14 @@ static int count_retries(struct ledger *ledger, const struct store_command *comm
 
 	arena_init(&mem, INT32_MAX);
 	r = ledger->rows->list_related(ledger, &find, &(struct store_operation){.id = record->id});
-	for (size_t i = 1; r == 0 && i < find.find.attempt_count; i++) {
+	for (size_t i = find.find.attempt_count; r == 0 && i-- > 1;) {
 		const struct store_attempt *attempt = &find.find.attempts[i];
 
 		repeats->held += attempt_is_held(attempt);
 		repeats->replayed +=
 			attempt->by == ACTOR_CALLER && outcome_is_replay(attempt->outcome);
+		if (attempt_is_refused(attempt))
+			r = add_refusal(attempt, command->mem, repeats);
 	}
 	if (r == 0 && lists_task(command))
 		r = copy_task_requests(command, &find.find, repeats);

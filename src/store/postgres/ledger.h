@@ -165,6 +165,10 @@ int pg_query_hits(struct pg_ledger *pg, const char *sql, const struct pg_value *
 		  struct row_hit *out_hits, int limit);
 /* Load the operations of these hits in one round trip. */
 int pg_load_hits(struct pg_ledger *pg, const struct row_hit *hits, int count);
+/* Loads pg_operation.later for these loaded operations in one query, except for long histories. */
+int pg_load_attempts(struct pg_ledger *pg, const struct row_hit *hits, int count);
+/* Fills in the task and run of its first attempt. */
+int pg_read_task(struct ledger *ledger, struct arena *mem, struct store_operation *record);
 int pg_search(struct pg_ledger *pg, struct store_command *command);
 int pg_list_related(struct ledger *ledger, struct store_command *command,
 		    const struct store_operation *record);

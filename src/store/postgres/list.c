@@ -239,6 +239,10 @@ static int add_approval(struct ledger *ledger, struct store_command *command, in
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)
+		r = ledger_read_summary(ledger, command->mem, record);
+	if (r == 0)
+		r = pg_read_task(ledger, command->mem, record);
+	if (r == 0)
 		command->list.found[command->list.found_count++] = *record;
 	return r;
 }

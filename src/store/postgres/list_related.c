@@ -18,7 +18,9 @@ static int read_attempts(struct ledger *ledger, struct store_command *command, i
 	from = PG_VALUES(PG_ATTEMPT(&row->first));
 	for (to = PG_VALUES(PG_ATTEMPT(out)); r == 0 && to->type != PG_END; to++, from++)
 		r = pg_copy(*to, from->at, command->mem);
-	if (row->attempts > 1)
+	if (row->later_count)
+		memcpy(out + 1, row->later, (size_t)row->later_count * sizeof(*out));
+	else if (row->attempts > 1)
 		count = pg_query(
 			db,
 			"SELECT " PG_ATTEMPT_NAMES " FROM counterfoil.attempt"
@@ -29,8 +31,55 @@ static int read_attempts(struct ledger *ledger, struct store_command *command, i
 	for (int i = 0; r == 0 && i < count; i++)
 		r = pg_read(db->rows, i, command->mem, PG_VALUES(PG_ATTEMPT(&out[i + 1])));
 	command->find.attempts = out;
-	command->find.attempt_count = (size_t)count + 1;
+	command->find.attempt_count = (size_t)count + (size_t)row->later_count + 1;
 	return r;
+}
+
+int pg_load_attempts(struct pg_ledger *pg, const struct row_hit *hits, int hit_count)
+{
+	struct pg_connection *db = &pg->writer.db;
+	struct pg_array keys = {0};
+	struct store_attempt *all;
+	int count = 0, r = 0;
+
+	pg_array_reset(&keys, PG_INT64);
+	for (int i = 0; i < hit_count; i++) {
+		const struct pg_operation *row =
+			pg_cached(pg, TABLE_OPERATION, pg_number(hits[i].key));
+
+		if (row && row->attempts > 1 && row->attempts <= STORE_HISTORY_MAX)
+			pg_array_add(&keys, &hits[i].key);
+	}
+	if (keys.count)
+		count = pg_query(db,
+				 "SELECT op, " PG_ATTEMPT_NAMES " FROM counterfoil.attempt"
+				 " WHERE op = ANY($1) AND n > 1 AND n <= $2 ORDER BY op, n",
+				 PG_VALUES(PG(keys), PG_NUM(STORE_HISTORY_MAX)));
+	buf_fini(&keys.bytes);
+	if (count <= 0)
+		return count;
+	all = arena_zalloc(&pg->cache.mem, (size_t)count * sizeof(*all));
+	for (int i = 0; all && r == 0 && i < count; i++) {
+		struct pg_operation *row;
+		int64_t op = 0;
+
+		r = pg_read(db->rows, i, &pg->cache.mem, PG_VALUES(PG(op), PG_ATTEMPT(&all[i])));
+		row = pg_cached(pg, TABLE_OPERATION, pg_number(op));
+		if (row && !row->later_count++)
+			row->later = &all[i];
+	}
+	return all ? r : FAIL_MEMORY;
+}
+
+int pg_read_task(struct ledger *ledger, struct arena *mem, struct store_operation *record)
+{
+	int r;
+	const struct pg_operation *row = pg_operation(ledger, id_op(&record->id), &r);
+
+	if (!row)
+		return r;
+	r = pg_copy(*PG_VALUES(PG(record->task)), &row->first.task, mem);
+	return r ? r : pg_copy(*PG_VALUES(PG(record->run)), &row->first.run, mem);
 }
 
 /* `count` is the result of the query. */

@@ -391,7 +391,13 @@ static int attempt_totals(struct ledger *ledger, struct store_operation *record)
 		return r;
 	first = row->first.sends && OUTCOMES_FORWARDED >> row->first.outcome & 1;
 	record->forwarded = record->stopped = 0;
-	if (record->attempts > 1 || row->record.epoch > row->first.sends)
+	for (int i = 0; i < row->later_count; i++) {
+		const struct store_attempt *attempt = &row->later[i];
+
+		record->forwarded += attempt->sends && OUTCOMES_FORWARDED >> attempt->outcome & 1;
+		record->stopped += !attempt->sends && attempt->by == ACTOR_CALLER;
+	}
+	if (!row->later_count && (record->attempts > 1 || row->record.epoch > row->first.sends))
 		r = pg_get(&pg_of(ledger)->writer.db,
 			   "SELECT count(*) FILTER (WHERE sends & ($2 >> outcome::integer) <> 0),"
 			   " count(*) FILTER (WHERE sends = 0 AND actor = $3)"

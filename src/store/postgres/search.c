@@ -3,11 +3,14 @@
 
 #include "store/logic/keys/listed_keys.h"
 
+/* Candidates for one page of refused retries. Each may have a full history to read. */
+enum { REFUSED_SCAN_MAX = 1024 };
+
 /*
  * $1, $2 key range; $3 candidates at most; $4 page size; $5 account; $6 idempotency key; $7 state;
  * $8 action; $9, $10 time range; $11 reference; $12 task; $13 run; $14 business key hashes;
  * $15 term; $16 the time, if only operations that block are wanted; $17 fingerprint;
- * $18 the term of a business key.
+ * $18 the term of a business key; $19 OUTCOMES_REFUSED, if a refused retry is wanted.
  */
 /* clang-format off */
 #define NEWEST(table, filter) \
@@ -30,6 +33,11 @@
 #define MAY_BE_STALLED \
 	"(state IN (2, 3) AND (origin_flags >> 35 = 1 OR due_ms BETWEEN 1 AND $16" \
 	" OR uncertain <> 0 AND expires_ms <= $16))"
+/* attempt_is_refused() */
+#define HAS_REFUSAL \
+	"(SELECT true FROM counterfoil.attempt a WHERE a.op = o.op AND sends = 0 AND actor = 0" \
+	" AND position('" ATTEMPT_HELD_NOTE "'::bytea IN note) <> 1" \
+	" AND ($19 >> outcome::integer & 1 = 1 OR note = '" ATTEMPT_NO_RESPONSE_NOTE "') LIMIT 1)"
 #define PAGE(candidates) \
 	"SELECT op, n FROM (SELECT op, row_number() OVER (ORDER BY op DESC ROWS CURRENT ROW) AS n" \
 	" FROM (" candidates ") c) c WHERE n > $3 OR (SELECT $5 IN ('', account)" \
@@ -42,6 +50,7 @@
 	"  OR (SELECT true FROM counterfoil.term t WHERE hash = $18 AND t.op = o.op)" \
 	"  OR (SELECT identity = ANY($14) FROM counterfoil.rule r WHERE r.op = o.op))" \
 	" AND ($15 = 0 OR (SELECT true FROM counterfoil.term t WHERE hash = $15 AND t.op = o.op))" \
+	" AND ($19 = 0 OR " HAS_REFUSAL ")" \
 	" FROM counterfoil.operation o WHERE o.op = c.op) ORDER BY op DESC LIMIT $4 + 1"
 
 static const char *choose_query(const struct store_command *command)
@@ -68,6 +77,8 @@ static const char *choose_query(const struct store_command *command)
 		return PAGE(NEWEST("operation", "state = 2") " UNION "
 			NEWEST("operation", "state = 3") " UNION "
 			NEWEST("operation", "state = 4"));
+	if (command->list.filter_refused)
+		return PAGE(NEWEST("attempt", "true")); /* it has only the later attempts */
 	return PAGE(NEWEST("operation", "true"));
 }
 /* clang-format on */
@@ -121,18 +132,28 @@ static void narrow(const struct store_command *command, struct search *search)
 		search->before = op;
 }
 
-static int add_operation(struct ledger *ledger, struct store_command *command, int64_t op)
+static int add_operations(struct pg_ledger *pg, struct store_command *command,
+			  const struct row_hit *hits, int count)
 {
-	struct store_operation *added = &command->list.found[command->list.found_count];
-	size_t before = command->list.found_count;
-	int r = ledger_list_add(ledger, command, op);
-	const struct pg_operation *row =
-		r == 0 && command->list.found_count > before ? pg_operation(ledger, op, &r) : NULL;
+	size_t first = command->list.found_count;
+	int r;
 
-	if (!row)
-		return r;
-	r = pg_copy(*PG_VALUES(PG(added->task)), &row->first.task, command->mem);
-	return r ? r : pg_copy(*PG_VALUES(PG(added->run)), &row->first.run, command->mem);
+	for (int i = 0; command->with_repeats && i < count; i++)
+		pg_want_link(pg, hits[i].key);
+	r = pg_load_hits(pg, hits, count);
+	if (r == 0 && command->with_repeats)
+		r = pg_load_attempts(pg, hits, count);
+	for (int i = 0; i < count; i++) {
+		struct pg_operation *row = pg_cached(pg, TABLE_OPERATION, pg_number(hits[i].key));
+
+		if (r == 0)
+			r = ledger_list_add(&pg->base, command, hits[i].key);
+		if (row)
+			row->later_count = 0; /* a later command may add an attempt */
+	}
+	for (size_t i = first; r == 0 && i < command->list.found_count; i++)
+		r = pg_read_task(&pg->base, command->mem, &command->list.found[i]);
+	return r;
 }
 
 /* $1 keys; $2 bytes after which the page ends. Large responses are in a table of their own. */
@@ -180,9 +201,10 @@ static int add_responses(struct pg_ledger *pg, struct store_command *command,
 static int fill_page(struct pg_ledger *pg, struct store_command *command, struct search *search)
 {
 	struct row_hit hits[STORE_LIST_MAX + 1];
+	int scan_max = command->list.filter_refused ? REFUSED_SCAN_MAX : STORE_SCAN_MAX;
 	int count = pg_query_hits(
 		pg, choose_query(command),
-		PG_VALUES(PG(search->from), PG(search->before), PG_NUM(STORE_SCAN_MAX),
+		PG_VALUES(PG(search->from), PG(search->before), PG_NUM(scan_max),
 			  PG_NUM(command->page.limit), PG(search->account), PG(search->token),
 			  PG(command->list.filter_state), PG(command->list.filter_action),
 			  PG(command->list.filter_from_ms), PG(command->list.filter_to_ms),
@@ -191,26 +213,22 @@ static int fill_page(struct pg_ledger *pg, struct store_command *command, struct
 			  PG(command->list.filter_term),
 			  PG_NUM(command->list.filter_blocking ? pg->base.now_ms : 0),
 			  PG(command->list.filter_fingerprint),
-			  PG(command->list.filter_business_term)),
+			  PG(command->list.filter_business_term),
+			  PG_NUM(command->list.filter_refused ? OUTCOMES_REFUSED : 0)),
 		hits, STORE_LIST_MAX + 1);
-	int taken = 0, r;
+	int taken = 0;
 
 	if (count < 0)
 		return count;
 	while (taken < count && (size_t)taken < command->page.limit &&
-	       hits[taken].value <= STORE_SCAN_MAX)
+	       hits[taken].value <= scan_max)
 		taken++;
 	command->page.has_more = taken < count;
 	if (command->page.has_more)
 		id_make(hits[taken].key + 1, 0, &command->page.next_before);
 	if (command->list.with_responses)
 		return add_responses(pg, command, hits, taken);
-	for (int i = 0; command->with_repeats && i < taken; i++)
-		pg_want_link(pg, hits[i].key);
-	r = pg_load_hits(pg, hits, taken);
-	for (int i = 0; r == 0 && i < taken; i++)
-		r = add_operation(&pg->base, command, hits[i].key);
-	return r;
+	return add_operations(pg, command, hits, taken);
 }
 
 /* Each of the key's few operations is a range of its own. */

@@ -61,6 +61,10 @@ struct pg_operation {
 	struct store_answer answer;
 	bool is_sealed;
 	int64_t overflow_bytes;
+
+	/* Not columns: the attempts after the first, only while a page of a list is filled. */
+	struct store_attempt *later;
+	int later_count;
 };
 
 struct pg_rule {

@@ -383,6 +383,10 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_TERMS_PUT] = PUT_TERMS(EIGHT),
 	[SQL_ATTEMPT_OF] =
 		"SELECT max(?2 IN ('', task)) AND max(?3 IN ('', run)) FROM attempt WHERE op = ?1",
+	[SQL_ATTEMPT_REFUSED] = /* attempt_is_refused() */
+	"SELECT EXISTS (SELECT 1 FROM attempt WHERE op = ?1 AND n > 1 AND NOT sends"
+	" AND substr(remark, 1, 1) IN ('', '0') AND instr(remark, '" ATTEMPT_HELD_NOTE "') <> 2"
+	" AND (?2 >> outcome & 1 OR remark = '0" ATTEMPT_NO_RESPONSE_NOTE "'))",
 	[SQL_ATTEMPT_FIRST] = "SELECT task, run FROM attempt WHERE op = ?1 AND n = 1",
 	[SQL_SUMMARY_GET] = "SELECT summary FROM operation WHERE op = ?1",
 	[SQL_SEARCH_ROWS] = "SELECT op, random, token,"

@@ -132,6 +132,9 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 		r = next_with_term(listing, command->list.filter_term, op + 1, &found);
 		matches = found == op;
 	}
+	if (r == 0 && matches && command->list.filter_refused)
+		r = sql_get(ledger, SQL_ATTEMPT_REFUSED, CELLS(COL(op), NUM(OUTCOMES_REFUSED)),
+			    NULL, CELLS(COL(matches)));
 	if (r == 0 && matches && command->list.filter_blocking) {
 		struct store_operation bare = {.is_version_2 = true}; /* its rule is read later */
 

@@ -22,6 +22,11 @@ static int add_found(struct ledger *ledger, struct store_command *command, int64
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0)
 		r = ledger_read_approval(ledger, op, command->mem, true, approval, &unused);
+	if (r == 0)
+		r = ledger_read_summary(ledger, command->mem, record);
+	if (r == 0)
+		r = sql_get(ledger, SQL_ATTEMPT_FIRST, CELLS(COL(op)), command->mem,
+			    CELLS(COL(record->task), COL(record->run)));
 	if (r == STORE_ABSENT)
 		return 0;
 	if (r == 0)

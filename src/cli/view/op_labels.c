@@ -1,0 +1,80 @@
+/* Names an operation's business key and refusals (see op_labels.h). */
+#include "cli/view/op_labels.h"
+
+#include "cli/view/op_view.h"
+#include "core/token.h"
+
+enum { FINGERPRINT_SHOWN = 8 };
+
+static struct str join(struct str left, const char *separator, struct str right, struct arena *mem)
+{
+	return arena_printf(mem, "%.*s%s%.*s", STR_ARG(left),
+			    left.len && right.len ? separator : "", STR_ARG(right));
+}
+
+static struct str key_values(const struct json_value *operation, struct arena *mem)
+{
+	return op_joined_text(op_member(op_member(operation, "summary"), "business_key"), ",", mem);
+}
+
+struct str op_business_key(const struct json_value *operation, struct arena *mem)
+{
+	struct str values = key_values(operation, mem);
+
+	return values.len ? values : op_whole_key(operation, mem);
+}
+
+struct str op_whole_key(const struct json_value *operation, struct arena *mem)
+{
+	struct str per = op_joined_text(op_member(operation, "unique_per"), ",", mem);
+	struct str fingerprint =
+		str_cut(op_member_text(operation, "fingerprint", mem), FINGERPRINT_SHOWN);
+	struct str task = op_member_text(operation, "task", mem), text = key_values(operation, mem);
+
+	if (op_member(operation, "erased"))
+		return STR("(erased)");
+	if (str_contains(per, STR("task")))
+		text = join(text, ",", join(STR("task"), ":", task, mem), mem);
+	if (str_contains(per, STR("content")))
+		text = join(STR("content"), ":", fingerprint, mem);
+	if (str_contains(per, STR("path")))
+		text = join(text, ",", op_member_text(operation, "path", mem), mem);
+	return text;
+}
+
+struct str op_shown_key(const struct json_value *operation, struct arena *mem)
+{
+	struct str token = op_member_text(operation, "token", mem);
+	struct str key = op_whole_key(operation, mem);
+
+	return key.len && str_starts_with(token, STR(KEYLESS_KEY_PREFIX)) ? key : token;
+}
+
+struct str op_refusals(const struct json_value *operation, struct arena *mem)
+{
+	const struct json_value *refusals = op_member(operation, "refusals");
+	struct str text = STR("");
+
+	for (size_t i = 0; i < op_count(refusals); i++) {
+		const struct json_value *refusal = refusals->array.items[i];
+		struct str name = op_member_text(refusal, "problem", mem);
+
+		name = join(name.len ? name : op_member_text(refusal, "outcome", mem), ": ",
+			    op_member_text(refusal, "differs_in", mem), mem);
+		text = join(text, "; ", name, mem);
+	}
+	return text;
+}
+
+struct str op_joined_text(const struct json_value *list, const char *separator, struct arena *mem)
+{
+	struct str text = STR("");
+
+	for (size_t i = 0; i < op_count(list); i++) {
+		struct str item = json_str_at(list->array.items[i], STR(""));
+
+		text = arena_printf(mem, "%.*s%s%.*s", STR_ARG(text), i ? separator : "",
+				    STR_ARG(item));
+	}
+	return text;
+}

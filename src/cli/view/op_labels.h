@@ -1,0 +1,22 @@
+/* Short texts that identify an operation in a table. They live in `mem`, and are not escaped. */
+#ifndef CLI_OP_LABELS_H
+#define CLI_OP_LABELS_H
+
+#include "json/json.h"
+
+/* Its values, as --business-key takes them, or else op_whole_key(). */
+struct str op_business_key(const struct json_value *operation, struct arena *mem);
+
+/* The business key with its task, content or path: "bob,task:T-1". Empty if it has none. */
+struct str op_whole_key(const struct json_value *operation, struct arena *mem);
+
+/* The client's idempotency key. A generated one gives way to the business key. */
+struct str op_shown_key(const struct json_value *operation, struct arena *mem);
+
+/* Why retries were refused: "other-caller; request-differs: amount". Empty if none was. */
+struct str op_refusals(const struct json_value *operation, struct arena *mem);
+
+/* The strings of what may not be an array. */
+struct str op_joined_text(const struct json_value *list, const char *separator, struct arena *mem);
+
+#endif

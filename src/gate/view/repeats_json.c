@@ -1,0 +1,77 @@
+/* Writes an operation's replays, refusals and duplicates (see repeats_json.h). */
+#include "gate/view/repeats_json.h"
+
+#include "gate/view/attempt_note.h"
+
+static void write_task_requests(struct json_writer *json, const struct store_repeats *repeats)
+{
+	json_name(json, "task_requests");
+	json_open_array(json);
+	for (size_t i = 0; i < repeats->request_count; i++) {
+		json_open_object(json);
+		json_pair(json, "run", repeats->requests[i].run);
+		json_put_time(json, "at", repeats->requests[i].at_ms);
+		json_pair(json, "outcome", str_from(outcome_name(repeats->requests[i].outcome)));
+		json_close_object(json);
+	}
+	json_close_array(json);
+}
+
+static void write_refusals(struct json_writer *json, const struct store_repeats *repeats)
+{
+	json_name(json, "refusals");
+	json_open_array(json);
+	for (size_t i = 0; i < repeats->refusal_count; i++) {
+		const struct store_refusal *refusal = &repeats->refusals[i];
+		struct str cause = str_after(refusal->note, STR(NOTE_REFUSED));
+
+		json_open_object(json);
+		json_pair(json, "outcome", str_from(outcome_name(refusal->outcome)));
+		json_put_text(json, "problem", str_of(cause.at, str_find(cause, ':')));
+		json_put_text(json, "differs_in", str_after(refusal->note, STR(NOTE_DIFFERS)));
+		json_name(json, "count");
+		json_integer(json, refusal->count);
+		json_put_time(json, "at", refusal->at_ms);
+		json_close_object(json);
+	}
+	json_close_array(json);
+}
+
+void repeats_members_json(struct json_writer *json, const struct store_repeats *repeats)
+{
+	char id[OPERATION_ID_TEXT + 1];
+
+	json_name(json, "replays"); /* op explain adds its own "replayed" */
+	json_integer(json, repeats->replayed);
+	json_name(json, "held");
+	json_integer(json, repeats->held);
+	json_name(json, "refused");
+	json_integer(json, repeats->refused);
+	if (repeats->refused)
+		write_refusals(json, repeats);
+	json_name(json, "executed_twice");
+	json_open_array(json);
+	for (size_t i = 0; i < repeats->duplicate_count; i++) {
+		operation_id_write(&repeats->duplicates[i], id);
+		json_text(json, id);
+	}
+	json_close_array(json);
+	if (repeats->spans_accounts) {
+		json_name(json, "credential_differs");
+		json_boolean(json, true);
+	}
+	if (repeats->is_idempotent) {
+		json_name(json, "idempotent");
+		json_boolean(json, true);
+	}
+	if (repeats->request_count)
+		write_task_requests(json, repeats);
+	if (!repeats->allowed_ms)
+		return;
+	json_name(json, "repeat_allowed");
+	json_open_object(json);
+	json_put_time(json, "at", repeats->allowed_ms);
+	json_name(json, "used");
+	json_boolean(json, repeats->is_permit_used);
+	json_close_object(json);
+}
