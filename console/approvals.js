@@ -8,6 +8,7 @@
 import {Exact, h, replace, said, who, codeBlock, json, when, moment, count, badge, facts, fingerprint, emptyPlace, operationLink, field, span, state} from './dom.js';
 import {get, post} from './api.js';
 import {block} from './contents.js';
+import {businessKey, keyCell} from './keys.js';
 import {countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
 
 const SOON_S = 120, SHOWN = 25, INDENT_MAX = 16;
@@ -32,10 +33,6 @@ function destination(approval) {
 	const to = approval.destination ?? {};
 
 	return h('code', {class: 'destination'}, h('b', null, said(to.method)), ' ', said(to.url ?? to.path ?? to.upstream));
-}
-
-function businessKey({operation}) {
-	return operation.summary?.business_key?.map((part, i) => [i ? ', ' : null, h('code', null, said(part))]);
 }
 
 /* Those that the service acts on. */
@@ -215,7 +212,7 @@ class Card {
 		this.element.setAttribute('aria-labelledby', title);
 		replace(this.details,
 			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary),
-				approval.summary === approval.action ? [' ', businessKey(approval)] : null),
+				approval.summary === approval.action ? [' ', businessKey(approval.operation)] : null),
 				approval.alike ? h('span', {class: 'chip'}, `+${approval.alike} identical`) : null,
 				h('span', {class: 'quiet'}, requester(approval)), reversibility(approval), this.time),
 			h('div', {class: 'chips'}, h('span', {class: 'chip'}, said(approval.action)),
@@ -223,7 +220,7 @@ class Card {
 			approval.consequence ? h('p', {class: 'consequence'}, said(approval.consequence)) : null,
 			differentRequest(approval),
 			facts([
-				['Business key', businessKey(approval)],
+				['Business key', businessKey(approval.operation)],
 				['Destination', destination(approval)],
 				['Path and query', approval.sent?.target?.includes('?') ? h('code', null, said(approval.sent.target)) : null],
 				['Headers', headers(approval)],
@@ -351,8 +348,8 @@ function fold(list) {
 function pastRow(approval) {
 	const last = approval.answers?.[approval.answers.length - 1];
 
-	return h('tr', null, h('td', null, h('a', {href: '#/operations/' + approval.operation.id}, said(approval.summary))),
-		h('td', null, state(approval.operation.state)),
+	return h('tr', null, h('td', null, h('a', {href: '#/operations/' + approval.operation.id}, said(approval.summary || approval.operation.action))),
+		keyCell(approval.operation), h('td', null, state(approval.operation.state)),
 		h('td', null, last ? [last.verdict, ' by ', who(last.agent || last.by)] : h('span', {class: 'quiet'}, 'no decision')),
 		h('td', null, last?.why ? said(last.why) : ''), h('td', null, when(approval.asked?.at)));
 }
@@ -361,7 +358,7 @@ function past(list) {
 	if (!list.length)
 		return null;
 	return h('section', {class: 'past', 'aria-labelledby': 'past-title'}, h('h2', {id: 'past-title'}, 'History'),
-		table('History', ['Request', 'State', 'Decision', 'Reason', 'Requested'], list.map(pastRow)));
+		table('History', ['Request', 'Key', 'State', 'Decision', 'Reason', 'Requested'], list.map(pastRow)));
 }
 
 export const approvals = {

@@ -13,7 +13,8 @@ export const GROUPS = [
 	{name: 'Rejected', className: 'g-refused', of: ['conflict', 'locked', 'refused', 'denied', 'expired']},
 	{name: 'Failed', className: 'g-failed', of: ['failed']},
 	{name: 'Held', className: 'g-held', of: ['held']},
-	{name: 'Unknown or not sent', className: 'g-uncertain', of: ['unknown', 'not_sent']},
+	{name: 'Unknown', className: 'g-uncertain', of: ['unknown']},
+	{name: 'Not sent', className: 'g-unsent', of: ['not_sent']},
 ];
 
 const COMPACT = new Intl.NumberFormat('en-US', {notation: 'compact', maximumSignificantDigits: 3});
@@ -25,8 +26,8 @@ export function outcomeName({outcome, held}) {
 	return {refused: 'rejected', conflict: 'rejected', locked: 'rejected', reused: 'replayed'}[outcome] ?? String(outcome).replace('_', ' ');
 }
 
-export function groupOf({outcome, held}) {
-	return GROUPS.find((group) => group.of.includes(held ? 'held' : outcome)) ?? GROUPS[2];
+export function groupOf({outcome, held, refused}) {
+	return GROUPS.find((group) => group.of.includes(held ? 'held' : refused ? 'refused' : outcome)) ?? GROUPS[2];
 }
 
 /* The API counts a write that the upstream declined as created, and says how many of those failed. Likewise for held ones. */

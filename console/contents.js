@@ -48,7 +48,7 @@ export function requestPreview(operation, context, heading = 'h3') {
 export function storedResponse(operation, context, kept, heading = 'h3', openTitle = null) {
 	const version = `${openTitle} ${operation.state} ${operation.response?.digest ?? operation.upstream_status}`;
 
-	if (!context.may('operate') || !(operation.response || operation.upstream_status))
+	if (!context.may('operate') || operation.erased || !(operation.response || operation.upstream_status))
 		return null;
 	if (kept.version === version)
 		return kept.element;

@@ -6,6 +6,7 @@ import {get, post, query} from './api.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {timeline, groupOf, outcomeName} from './charts.js';
 import {heldCard} from './held.js';
+import {businessKey, isClientKey, keyCell, refusalMark, refusalNotice} from './keys.js';
 import {table} from './list.js';
 import {otherKeys, proofButton} from './proof.js';
 
@@ -30,6 +31,13 @@ export function title(operation) {
 	const text = operation.summary?.text ?? (serverAndTool(operation).length ? null : operation.action);
 
 	return text ? said(text) : h('code', null, said(routeName(operation)));
+}
+
+/* An action's name alone does not tell its writes apart. */
+export function keyedTitle(operation) {
+	const key = operation.summary?.text || operation.erased ? null : businessKey(operation);
+
+	return [title(operation), key && [' ', key]];
 }
 
 export function summaryFields(operation) {
@@ -85,24 +93,27 @@ function duplicateNotice({executed_twice: others, credential_differs: differs}) 
 		others.map((id, i) => [i ? ', ' : null, operationLink(id)]), '.') : null;
 }
 
-function retries({stopped, replays: replayed, held, attempt_count: attempts}) {
-	const parts = Object.entries({replayed, held, other: stopped - replayed - held}).filter(([, n]) => n > 0);
+/* The API counts a retry that got 410 for want of a response as both replayed and refused. */
+function retries(operation) {
+	const {stopped, replays, held, refused, refusals = []} = operation, more = operation.attempt_count > STORED_ATTEMPTS ? '+' : '';
+	const replayed = refusals.reduce((n, refusal) => n - (outcomeName(refusal) === 'replayed' ? refusal.count : 0), replays);
+	const rest = stopped - replayed - held - refused;
+	const parts = Object.entries({replayed, held, 'told to wait': rest}).filter(([, n]) => n > 0);
 
-	return parts.length ? parts.map(([name, n]) => h('div', null, `${n}${attempts > STORED_ATTEMPTS ? '+' : ''} ${name}`)) : h('span', {class: 'quiet'}, stopped ?? '–');
+	return stopped ? [refusalMark(operation, more), parts.map(([name, n]) => h('div', null, `${n}${more} ${name}`))] : h('span', {class: 'quiet'}, stopped ?? '–');
 }
 
 export function operationRows(list) {
 	return list.map((operation) => h('tr', null,
-		requestCell(operation),
+		requestCell(operation), keyCell(operation),
 		h('td', null, operation.state ? stateOf(operation) : null, operation.purged ? [' ', badge('purged', 'still')] : null, duplicateMark(operation)),
 		h('td', null, operation.forwarded ?? '–'),
 		h('td', {class: 'updated'}, retries(operation)),
-		h('td', null, [operation.token, ...operation.otherKeys ?? []].map((key) => h('code', {class: 'cut', title: key}, said(key)))),
 		h('td', {class: 'updated'}, when(operation.updated))));
 }
 
 export function operationTable(list, label) {
-	return table(label, ['Request', 'State', 'Forwarded', 'Retries', 'Idempotency key', 'Updated'], operationRows(list));
+	return table(label, ['Request', 'Key', 'State', 'Forwarded', 'Retries', 'Updated'], operationRows(list));
 }
 
 /* The attempts of the task that `list` was filtered by, oldest first, with what each write got. */
@@ -113,7 +124,7 @@ export function attemptTable(list) {
 		const own = requests.filter((request) => request.run === run);
 
 		return h('tr', null, h('td', null, runLink(run)), h('td', {class: 'updated'}, when(own[0].at)),
-			h('td', null, own.map(({operation, outcome}) => h('div', null, title(operation), ': ', outcomeName({outcome})))));
+			h('td', null, own.map(({operation, outcome}) => h('div', null, title(operation), operation.summary?.business_key ? [' ', said(operation.summary.business_key.join(', '))] : null, ': ', outcomeName({outcome})))));
 	});
 
 	return rows.length ? [h('h2', null, 'Attempts'), table('Attempts', ['Attempt', 'First write', 'Writes on this page'], rows)] : null;
@@ -130,7 +141,7 @@ function whoAsked(attempt) {
 /* "Created once, replayed 3 times; last requested by …" */
 export function sentence(operation) {
 	const attempts = operation.attempts ?? [];
-	const n = (outcome) => attempts.filter((attempt) => attempt.outcome === outcome).length;
+	const n = (outcome) => attempts.filter((attempt) => attempt.outcome === outcome && !attempt.refused).length;
 	const asked = attempts.filter((attempt) => attempt.by === 'caller');
 	const last = asked[asked.length - 1];
 	const times = (many) => (operation.attempt_count > attempts.length ? 'at least ' : '') + often(many);
@@ -141,8 +152,8 @@ export function sentence(operation) {
 		parts.push(`replayed ${times(n('replayed'))}`);
 	if (n('reused'))
 		parts.push(`replayed to another idempotency key ${times(n('reused'))}`);
-	if (n('conflict'))
-		parts.push(`rejected ${times(n('conflict'))} because the payload differed`);
+	if (operation.refused)
+		parts.push(`refused ${count(operation.refused, 'retry', 'retries')}`);
 	if (operation.forwarded)
 		parts.push(`forwarded ${often(operation.forwarded)}`);
 	if (operation.held)
@@ -153,13 +164,15 @@ export function sentence(operation) {
 function eventName(attempt) {
 	if (attempt.by === 'operator')
 		return 'decision';
+	if (attempt.refused)
+		return 'refused';
 	return attempt.by === 'reconciler' && attempt.outcome === 'created' && !attempt.handling ? 'found' : outcomeName(attempt);
 }
 
 function attemptRow(attempt) {
 	return h('li', {class: 'event'}, h('span', {class: `event-dot ${groupOf(attempt).className} ${attempt.handling ?? ''}`, 'aria-hidden': 'true'}),
 		h('div', null, h('p', {class: 'event-head'}, h('b', null, eventName(attempt)), ' – ', whoAsked(attempt),
-			attempt.handling ? [' ', badge(...HANDLINGS[attempt.handling])] : null,
+			attempt.handling ? [' ', badge(...HANDLINGS[attempt.refused ? 'blocked' : attempt.handling])] : null,
 			attempt.delivered === false ? [' ', badge('response not delivered', 'warn')] : null),
 		attempt.note ? h('p', null, said(attempt.note)) : null,
 		h('p', {class: 'quiet'}, h('time', {datetime: attempt.at}, moment(attempt.at)), attempt.request_id ? [' · request ', said(attempt.request_id)] : null,
@@ -173,10 +186,14 @@ function lockText(lock) {
 	return lock.holder && !lock.holds ? [parts, ' – owned by ', operationLink(lock.holder)] : parts;
 }
 
+const hasEnded = (operation) => ['completed', 'failed', 'cancelled'].includes(operation.state);
+
 // The API reports "forever" as a date a thousand years ahead.
-function reservation({until, freed}) {
+function reservation({until, freed}, operation) {
 	if (freed)
 		return `freed by an operator at ${moment(freed)}`;
+	if (hasEnded(operation) && !operation.can_free_key)
+		return 'no longer reserved';
 	if (!until)
 		return 'reserved';
 	return Date.parse(until) - Date.now() > PERMANENT_MS ? 'reserved permanently' : `reserved until ${moment(until)}`;
@@ -186,7 +203,6 @@ function ruleFacts(rules) {
 	return [
 		['Lock', rules?.lock ? lockText(rules.lock) : null],
 		['Budget', rules?.budget ? `spends ${rules.budget.spends} of ${rules.budget.total} ${rules.budget.currency} (${rules.budget.left} left, minor units)` : null],
-		['Business key', rules?.unique ? reservation(rules.unique) : null],
 	];
 }
 
@@ -206,7 +222,8 @@ export function blocking(operation) {
 export function allFacts(operation) {
 	return facts([
 		['Account', who(operation.account)],
-		['Idempotency key', h('code', null, said(operation.token))],
+		['Business key', operation.rules?.unique ? [businessKey(operation), h('div', null, reservation(operation.rules.unique, operation))] : null],
+		['Idempotency key', [h('code', null, said(operation.token)), isClientKey(operation.token) ? null : h('div', {class: 'quiet'}, 'generated by the gateway')]],
 		['Other keys', operation.otherKeys?.length ? operation.otherKeys.map((key) => h('div', null, h('code', null, said(key)))) : null],
 		['Action', operation.action ? said(operation.action) : null],
 		['Task', taskLink(operation.task)],
@@ -230,7 +247,7 @@ export function allFacts(operation) {
 		['Retry of', operation.retry_of ? operationLink(operation.retry_of) : null],
 		['Retried by', operation.retried_by?.length ? operation.retried_by.map((id) => [operationLink(id), ' ']) : null],
 		['Created', [moment(operation.created), ' (', when(operation.created), ')']],
-		['Retention ends', ['completed', 'failed', 'cancelled'].includes(operation.state) ? when(operation.expires) : null],
+		['Retention ends', hasEnded(operation) ? when(operation.expires) : null],
 		['Fingerprint', [fingerprint(operation.fingerprint), ' ', h('a', {href: query('#/operations', {search: operation.id})}, 'Find identical requests')]],
 	]);
 }
@@ -239,7 +256,7 @@ export function responseInput(label, required) {
 	const input = h('textarea', {rows: 4, name: 'response', required, spellcheck: 'false'});
 
 	return {
-		element: field(label, input, 'A JSON body, an HTTP response as curl -i prints it, or an MCP tool result. Retries and restarted tasks get it.'),
+		element: field(label, input, 'A JSON body, an HTTP response as curl -i prints it, or an MCP tool result. Retries and restarted tasks get it. Without a stored response, retries get 410.'),
 		values: () => (input.value.trim() ? {happened: true, response: input.value} : {}),
 	};
 }
@@ -252,7 +269,7 @@ function referenceInput() {
 
 /* `extra` is one of the inputs above, if the decision takes one. */
 function decisionForm(operation, verb, label, danger, done, extra) {
-	const why = h('input', {name: 'why', required: true, maxlength: 2000, autocomplete: 'off'});
+	const why = h('input', {name: 'why', required: true, pattern: '.*\\S.*', maxlength: 2000, autocomplete: 'off'});
 	const alert = h('p', {class: 'alert', role: 'alert'});
 
 	return h('form', {class: 'answer-form', onsubmit: async (event) => {
@@ -278,6 +295,16 @@ function pendingNotice(operation, context) {
 	return link && h('p', {class: 'hint'}, link);
 }
 
+function freeKey(operation, context, done) {
+	const warning = operation.state === 'completed' ?
+		'This write has already executed, and freeing its key does not undo it. The next request with this key is sent, even a retry of this write, so it can happen twice. Free the key only if the write was undone, or a second one is wanted.' :
+		'This write did not execute, and its key now stops its retries. Once the key is free, the next request with it counts as a new write, and can be sent.';
+
+	return operation.can_free_key && context.may('operate') ? h('details', {class: 'fold'}, h('summary', null, 'Free the business key…'),
+		decisionForm(operation, 'repeat', 'Free the key', 'The change is audited and cannot be undone. It sends nothing by itself.', done,
+			{element: h('p', {class: 'consequence'}, warning), values: () => ({free_key: true})})) : null;
+}
+
 function decisions(operation, context, done) {
 	const made = [];
 
@@ -295,7 +322,7 @@ function decisions(operation, context, done) {
 	if (operation.state === 'completed' && !operation.reference && !operation.response)
 		made.push(h('details', {class: 'fold', open: Boolean(operation.reference_warning)}, h('summary', null, 'Add reference…'),
 			decisionForm(operation, 'reference', 'Add reference', 'The change is audited and cannot be undone.', done, referenceInput())));
-	if (operation.state === 'completed' && !operation.response?.kept)
+	if (operation.state === 'completed' && !operation.response?.kept && !operation.erased)
 		made.push(h('details', {class: 'fold'}, h('summary', null, 'Add response…'),
 			decisionForm(operation, 'resolve', 'Add response', 'The change is audited and cannot be undone.', done, responseInput('Response to replay', true))));
 	return made.length ? h('div', {class: 'decisions'}, made) : null;
@@ -317,8 +344,11 @@ export const operation = {
 			const hidden = Number(found.attempt_count) - events.length;
 			const held = heldCard(found, context, response, () => refresh(false));
 
-			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), stateOf(found)),
-				found.summary?.text ? h('p', {class: 'summary'}, title(found)) : null, summaryFields(found), sentence(found), duplicateNotice(found), pendingNotice(found, context),
+			replace(body, h('div', {class: 'title-line'}, h('h1', {class: 'id-title'}, found.id), stateOf(found), found.erased ? badge('Erased', 'still') : null),
+				found.summary?.text || found.action ? h('p', {class: 'summary'}, keyedTitle(found)) : null, summaryFields(found), sentence(found), duplicateNotice(found), pendingNotice(found, context),
+				found.erased ? h('p', {class: 'notice'}, 'An operator erased this write’s request, response and searchable values. A retry that would have been replayed gets 410.') : null,
+				refusalNotice(found), freeKey(found, context, () => refresh(false)),
+				found.rules?.unique?.freed ? h('p', {class: 'notice', role: 'status'}, 'Its business key was freed ', when(found.rules.unique.freed), ', so this write no longer stops a request with that key.') : null,
 				found.state === 'unknown' ? h('p', {class: 'notice'}, 'The outcome of this write is unknown. ', blocking(found), context.may('operate') ? h('a', {href: '#/unknown/' + found.id}, 'Record the outcome') : null) : null,
 				found.state === 'awaiting_approval' ? h('p', {class: 'notice'}, 'This operation needs approval. ', h('a', {href: '#/approvals/' + found.id}, 'Review the request')) : null,
 				found.state === 'completed' && found.reference_warning ? h('p', {class: 'notice'}, found.reference_warning) : null,

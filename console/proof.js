@@ -1,6 +1,7 @@
 /* What the audit log adds to an operation: the other keys used for it, and evidence to download. */
 import {h, replace} from './dom.js';
 import {get} from './api.js';
+import {isClientKey} from './keys.js';
 import {fetchPage} from './list.js';
 
 const ENTRIES_MAX = 20000, KEY_ENTRIES = 1000, POLL_MS = 500, POLLS_MAX = 120;
@@ -11,7 +12,7 @@ export async function otherKeys(operation, isRefresh) {
 		return [];
 	const {items} = await fetchPage('/api/audit', 'entries', {operation: operation.id}, KEY_ENTRIES, isRefresh);
 
-	return [...new Set(items.reverse().map((entry) => entry.request_token).filter(Boolean))];
+	return [...new Set(items.reverse().map((entry) => entry.request_token).filter(isClientKey))];
 }
 
 /* Whether the entries, newest first, reach the operation's state and its last request or decision. */

@@ -3,6 +3,7 @@ import {h, replace, said, who, when, clock, badge, count, emptyPlace, runLink} f
 import {get, query} from './api.js';
 import {outcomeName} from './charts.js';
 import {heldCard, isAllowed, isPossibleRepeat} from './held.js';
+import {keyCell} from './keys.js';
 import {fetchPage, formatted, pager, refresher, table} from './list.js';
 import {duplicateMark, requestCell, stateOf, taskLink} from './operations.js';
 import {runReport} from './run_report.js';
@@ -57,12 +58,12 @@ function writeRow(write, operation) {
 	const time = h('td', {class: 'updated'}, h('time', {datetime: write.at, title: write.at}, clock(write.at)));
 
 	if (!operation)
-		return h('tr', null, time, h('td', {class: 'quiet'}, 'Purged, or in another account'), h('td', null, outcomeName(write)), h('td'));
+		return h('tr', null, time, h('td', {class: 'quiet'}, 'Purged, or in another account'), h('td'), h('td', null, outcomeName(write)), h('td'));
 	if (isPossibleRepeat(write)) {
-		return h('tr', null, time, requestCell({...operation, task: null, summary: null, reference: null, http_writes: null}, 'may repeat '),
+		return h('tr', null, time, requestCell({...operation, task: null, summary: null, reference: null, http_writes: null}, 'may repeat '), h('td'),
 			h('td', null, h('b', null, 'possible repeat')), h('td', null, isAllowed(operation, write) ? badge('Allowed', 'good') : badge('Refused', 'warn')));
 	}
-	return h('tr', null, time, requestCell({...operation, task: null}), h('td', {class: 'updated'}, result(write, operation)),
+	return h('tr', null, time, requestCell({...operation, task: null}), keyCell(operation), h('td', {class: 'updated'}, result(write, operation)),
 		h('td', null, stateOf(operation), duplicateMark(operation)));
 }
 
@@ -72,7 +73,7 @@ function writeList(run, skip, operations) {
 
 	return [h('h2', null, 'Writes'),
 		run.has_jobs ? h('p', {class: 'notice'}, 'This run’s jobs named their own tasks. To see their writes, filter Operations by task.') : null,
-		rows.length ? table('Writes', ['Time', 'Request', 'Result', 'State now'], rows) :
+		rows.length ? table('Writes', ['Time', 'Request', 'Key', 'Result', 'State now'], rows) :
 			run.has_jobs ? null : emptyPlace('No stored writes', 'This run made none, or they have been purged.'),
 		h('div', {class: 'buttons pager'}, skip ? link('Earlier', skip - PAGE) : null, skip + PAGE < run.writes.length ? link('Later', skip + PAGE) : null),
 		h('p', {class: 'hint'}, run.counts.truncated ? 'Older writes or retries may be missing from the counts. ' : null,

@@ -15,6 +15,7 @@ const ROUTE = '#/operations', PATH = '/api/operations';
 const PAGE = 50, SCANNED = 2000, EXPLAINED = 5, IDENTICAL_PAGES = 8;
 const STATES = ['awaiting_approval', 'queued', 'running', 'unknown', 'completed', 'failed', 'cancelled'];
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['task', 'Task'], ['run', 'Agent run'], ['action', 'Action'], ['reference', 'Reference'], ['account', 'Account']];
+const RETRY_FILTERS = [['refused', 'Refused retries'], ['held', 'Held retries']];
 
 /* From its audit entries, of which the newest has the mark of a duplicate. */
 async function purged(id, isRefresh) {
@@ -38,7 +39,7 @@ async function fromAuditLog(search, known, isRefresh) {
 async function partialMatches({search, ...values}, isRefresh) {
 	const page = await fetchPage(PATH, 'operations', {...values, partial: null}, SCANNED, isRefresh);
 	const contains = ({id, token, action, path, reference, summary}) =>
-		[id, token, action, path, reference, summary?.text, ...Object.values(summary?.fields ?? {})]
+		[id, token, action, path, reference, summary?.text, ...summary?.business_key ?? [], ...Object.values(summary?.fields ?? {})]
 			.some((text) => text?.toLowerCase().includes(search.toLowerCase()));
 	const items = page.items.filter(contains);
 
@@ -177,6 +178,10 @@ function searchForm(search, filter, searchAgain) {
 	}}, input, h('button', {type: 'submit', class: 'primary'}, 'Find'));
 }
 
+function retryFilter(name, label, values) {
+	return field(label, h('select', {name}, h('option', {value: ''}, 'any'), h('option', {value: 'true', selected: values[name] === 'true'}, 'at least one')));
+}
+
 export const operations = {
 	title: 'Operations',
 	show(root, context) {
@@ -219,7 +224,7 @@ export const operations = {
 
 		proof.hidden = true;
 		replace(root, h('h1', null, 'Operations'), searchForm(values.search, filter, searchAgain),
-			foldedFilter(filter, filterForm(ROUTE, 'Operations', context, FILTERS, field('State', select),
+			foldedFilter(filter, filterForm(ROUTE, 'Operations', context, FILTERS, field('State', select), RETRY_FILTERS.map(([name, label]) => retryFilter(name, label, values)),
 				h('input', {type: 'hidden', name: 'search', value: values.search ?? ''}))),
 			alert, list, pages, proof);
 		refresh(false);

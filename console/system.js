@@ -53,7 +53,8 @@ export const overview = {
 		function drawChart(document) {
 			const columns = columnsOf(document, COLUMNS);
 			replace(chart, h('section', {class: 'panel', 'aria-labelledby': 'chart-title'}, h('h2', {id: 'chart-title'}, 'Request outcomes'),
-				outcomeChart(columns), legend(columns), h('p', {class: 'hint'}, 'Last 24 hours.',
+				outcomeChart(columns), legend(columns), h('p', {class: 'hint'}, 'Last 24 hours. An unknown write may have executed. One that was not sent is safe to retry. ',
+					h('a', {href: '#/operations?refused=true'}, 'Show writes with refused retries'), '.',
 					document.since > document.from ? [' Requests from before ', moment(document.since), ' are not counted.'] : null,
 					document.local_since ? [' Since ', moment(document.local_since), ', only this gateway’s requests are counted, not those of others on its database.'] : null)));
 		}

@@ -5,14 +5,15 @@ import {h, replace, said, when, count, state, emptyPlace, operationLink, field, 
 import {get, post, query} from './api.js';
 import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
+import {businessKey, keyCell} from './keys.js';
 import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
-import {allFacts, blocking, hostOf, isResolvableJob, responseInput, summaryFields, title} from './operations.js';
+import {allFacts, blocking, hostOf, isResolvableJob, keyedTitle, responseInput, summaryFields, title} from './operations.js';
 
 const ROWS = 200, CARDS = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
 
 function known(operation) {
-	const notes = (operation.attempts ?? []).filter((attempt) => attempt.note && attempt.outcome !== 'refused');
+	const notes = (operation.attempts ?? []).filter((attempt) => attempt.note && attempt.outcome !== 'refused' && !attempt.refused && !attempt.held);
 	const last = notes[notes.length - 1];
 
 	if (isResolvableJob(operation)) {
@@ -29,12 +30,12 @@ function known(operation) {
 
 function overview(operations) {
 	const rows = operations.map((operation) => h('tr', null,
-		h('td', {class: 'request-title'}, said(operation.summary?.business_key?.join(', ') ?? '–')),
+		keyCell(operation, businessKey(operation) ? [] : [operation.token]),
 		h('td', {title: operation.reason}, String(operation.upstream_status ?? '–')),
 		h('td', {class: 'updated', title: operation.created}, moment(operation.created)),
 		h('td', {class: 'request-title'}, h('a', {href: '#/unknown/' + operation.id}, title(operation)))));
 
-	return rows.length ? [table('Unknown writes', ['Business key', 'Status', 'Time', 'Write'], rows),
+	return rows.length ? [table('Unknown writes', ['Key', 'Status', 'Time', 'Write'], rows),
 		h('h2', null, rows.length > CARDS ? `The first ${CARDS} in detail` : 'In detail')] : null;
 }
 
@@ -42,9 +43,9 @@ function overview(operations) {
 function stalledTable(operations, hasMore) {
 	const rows = operations.map((operation) => h('tr', null,
 		h('td', {class: 'request-title'}, h('a', {href: '#/operations/' + operation.id}, title(operation))),
-		h('td', null, state(operation.state)), h('td', {class: 'request-title'}, said(operation.stalled_by))));
+		keyCell(operation), h('td', null, state(operation.state)), h('td', {class: 'request-title'}, said(operation.stalled_by))));
 
-	return rows.length ? [h('h2', null, 'Stalled writes'), table('Stalled writes', ['Write', 'State', 'Cause'], rows),
+	return rows.length ? [h('h2', null, 'Stalled writes'), table('Stalled writes', ['Write', 'Key', 'State', 'Cause'], rows),
 		hasMore ? h('p', {class: 'hint'}, h('code', null, 'counterfoil op list --needs-operator'), ' also lists the older ones.') : null] : null;
 }
 
@@ -106,7 +107,7 @@ class Card {
 			this.box.checked = false;
 		this.drawn = now;
 		this.operation = operation;
-		replace(this.element, h('header', {class: 'card-head'}, h('h2', {class: 'summary'}, title(operation)), operationLink(operation.id)),
+		replace(this.element, h('header', {class: 'card-head'}, h('h2', {class: 'summary'}, keyedTitle(operation)), operationLink(operation.id)),
 			summaryFields(operation),
 			known(operation),
 			requestPreview(operation, this.context), storedResponse(operation, this.context, this.response),
