@@ -42,7 +42,7 @@ static const struct flow_step flow[STEP_COUNT] = {
 	[STEP_CLAIM]     = WAITS(claim,       TO(LOOKUP) | TO(SEND) | TO(WAIT) | TO(FIND_OUT) |
 					      TO(REPLACE) | TO(QUEUED) | TO(CHECK) | TO(APPROVE) |
 					      TO(REPEAT) | TO(RECLAIM) | TO(SCAN) | TO(CLAIM) |
-					      TO(ADMIT) | TO(REVIEW) | TO(ANSWER)),
+					      TO(ADMIT) | TO(REVIEW) | TO(PAUSE) | TO(ANSWER)),
 	[STEP_ADMIT]     = WAITS(admit,       TO(CLAIM) | TO(ANSWER)),
 	[STEP_SCAN]      = WAITS(scan,        TO(CLAIM) | TO(ANSWER)),
 	[STEP_RECLAIM]   = WAITS(reclaim,     TO(CLAIM)),
@@ -59,7 +59,7 @@ static const struct flow_step flow[STEP_COUNT] = {
 	[STEP_STREAM]    = WAITS(stream,      TO(SETTLE)),
 	[STEP_SETTLE]    = WAITS(settle,      TO(ANSWER) | TO(WAIT) | TO(QUEUED) | TO(PAUSE) |
 					      TO(RECOVER) | TO(FINISH)),
-	[STEP_PAUSE]     = WAITS(pause,       TO(SETTLE)),
+	[STEP_PAUSE]     = WAITS(pause,       TO(SETTLE) | TO(CLAIM)),
 	[STEP_RECOVER]   = WAITS(recover,     TO(ANSWER)),
 	[STEP_REVIEW]    = {"review", step_review, step_review, TO(ANSWER)},
 	[STEP_DELIVER]   = WAITS(deliver,     TO(ANSWER) | TO(FINISH)),

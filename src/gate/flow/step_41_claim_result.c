@@ -790,6 +790,6 @@ enum step step_claim_finish(struct request *request)
 	case FAIL_UNCERTAIN:
 		return uncertain(request);
 	default:
-		return not_claimed(request);
+		return step_pause_awaits_store(request) ? STEP_PAUSE : not_claimed(request);
 	}
 }

@@ -6,6 +6,9 @@
  * known, and the settling goes on, with pauses, until it is certain: a claim is never left
  * `running` while this process lives. If it dies first, the next one finds the claim and calls it
  * unknown.
+ *
+ * A database server restarts within seconds. So on PostgreSQL, a version 2 client whose definite
+ * response awaits storage first waits for the store.
  */
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/request.h"
@@ -20,6 +23,9 @@
 #include "gate/tap.h"
 #include "gate/upstream/lookup_refusal.h"
 #include "http/response_reader.h"
+
+/* Covers a restart of five seconds, its recovery and the reconnection. */
+enum { STORE_WAIT_MS = 10000 };
 
 static enum outcome outcome_of(const struct request *request)
 {
@@ -145,7 +151,7 @@ enum step step_settle_start(struct request *request)
 				retry_after_write(request->command.operation.reason,
 						  asked_wait(request), request->mem);
 	}
-	if (request->declared && request->event == EVENT_SUCCEEDED &&
+	if (request->declared && request->event == EVENT_SUCCEEDED && !request->settle_pause_ms &&
 	    request->policy.action->probe.get.len)
 		searched_values_check_response(request->policy.action, request->declared->key.parts,
 					       &request->command, request->worker->gate->log);
@@ -249,10 +255,32 @@ static enum step settled(struct request *request)
 	return request->must_settle ? STEP_FINISH : tell(request);
 }
 
+static bool has_definite_response(const struct request *request)
+{
+	return outcome_of(request) == OUTCOME_CREATED || outcome_of(request) == OUTCOME_REUSED;
+}
+
+/* After STORE_LOST: did an unconfirmed commit store the response that the client still awaits? */
+static bool is_stored_already(const struct request *request)
+{
+	const struct store_operation *stored = &request->command.operation;
+	const struct store_answer *own = &request->command.move.answer;
+
+	if (!request->may_be_settled || request->must_settle || stored->epoch != request->epoch)
+		return false;
+	if (request->event == EVENT_ACCEPTED) /* the job may have ended since */
+		return stored->job.accepted_ms != 0;
+	return stored->state ==
+		       (request->event == EVENT_SUCCEEDED ? STATE_COMPLETED : STATE_FAILED) &&
+	       stored->answer.status == own->status &&
+	       hash_equal(&stored->answer.digest, &own->digest);
+}
+
 /* The caller learns that nobody knows; we go on until somebody does. */
 static enum step cannot_settle(struct request *request)
 {
-	if (request->must_settle)
+	request->may_be_settled |= request->command.result == FAIL_UNCERTAIN;
+	if (request->must_settle || step_pause_awaits_store(request))
 		return STEP_PAUSE;
 	request->must_settle = true;
 	request->result.outcome = OUTCOME_UNKNOWN;
@@ -271,6 +299,10 @@ static enum step lost(struct request *request)
 
 enum step step_settle_finish(struct request *request)
 {
+	if (request->command.result == STORE_LOST && is_stored_already(request)) {
+		request->command.result = 0;
+		request->command.makes_due = true; /* that commit may have released a lock */
+	}
 	switch (request->command.result) {
 	case 0:
 		return settled(request);
@@ -283,6 +315,22 @@ enum step step_settle_finish(struct request *request)
 	}
 }
 
+bool step_pause_awaits_store(struct request *request)
+{
+	/* A request that queued its write claims again to read the dispatcher's result. */
+	bool awaits_response = request->step == STEP_CLAIM
+				       ? request->is_maker && request->command.result == FAIL_STORE
+				       : has_definite_response(request);
+
+	if (!awaits_response || !request->worker->gate->peers ||
+	    !settings_is_version_2(request->policy.settings) || request->is_gone)
+		return false;
+	if (!request->store_wait_until_ms)
+		request->store_wait_until_ms = request->loop->now_ms + STORE_WAIT_MS;
+	request->after_pause = request->step;
+	return request->loop->now_ms < request->store_wait_until_ms;
+}
+
 static void pause_over(struct loop_timer *timer)
 {
 	flow_wake(list_entry(timer, struct request, pause));
@@ -290,7 +338,9 @@ static void pause_over(struct loop_timer *timer)
 
 enum step step_pause_start(struct request *request)
 {
-	request->settle_pause_ms = gate_next_pause_ms(request->settle_pause_ms);
+	request->settle_pause_ms = request->must_settle
+					   ? gate_next_pause_ms(request->settle_pause_ms)
+					   : GATE_PAUSE_FIRST_MS;
 	loop_timer_init(&request->pause, pause_over);
 	loop_timer_start(request->loop, &request->pause, request->settle_pause_ms);
 	return FLOW_WAITS;
@@ -298,5 +348,5 @@ enum step step_pause_start(struct request *request)
 
 enum step step_pause_finish(struct request *request)
 {
-	return STEP_SETTLE;
+	return request->must_settle ? STEP_SETTLE : request->after_pause;
 }

@@ -110,7 +110,7 @@ static bool precedes_answer(struct request *request)
 	/* An unconfirmed commit may say that the client has its result, but it gets an error. */
 	if (request->must_settle)
 		return own->stored_report && request->step == STEP_SETTLE &&
-		       request->command.result == FAIL_UNCERTAIN;
+		       request->may_be_settled;
 	if (!own->stored_report && !write->is_per_content)
 		return false;
 	report = report_of_answer(request);
