@@ -12,7 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum { LISTENER_DATA, LISTENER_ADMIN, LISTENERS, ADDRESS_SIZE = 64, FIRST_FD = 3 };
+enum { LISTENER_DATA, LISTENER_ADMIN, LISTENER_PROXY, LISTENERS, ADDRESS_SIZE = 64, FIRST_FD = 3 };
 
 static struct {
 	int fd;
@@ -35,14 +35,16 @@ static const char *take_socket(int fd, struct str name)
 	bool is_second = inherited[LISTENER_DATA].address[0] && str_equal(name, STR("unknown"));
 	int listener = is_second || str_equal(name, STR("admin")) ? LISTENER_ADMIN : LISTENER_DATA;
 
+	if (str_equal(name, STR("proxy")))
+		listener = LISTENER_PROXY;
 	if (socket_option(fd, SO_TYPE) != SOCK_STREAM || !socket_option(fd, SO_ACCEPTCONN) ||
 	    getsockname(fd, (struct sockaddr *)&address, &size) != 0 ||
 	    (address.ss_family != AF_INET && address.ss_family != AF_INET6))
 		return "an inherited socket is not a listening TCP socket; use "
 		       "ListenStream=ADDRESS:PORT and Accept=no";
 	if (inherited[listener].address[0])
-		return "too many sockets; pass one data socket, and at most one more with "
-		       "FileDescriptorName=admin";
+		return "too many sockets; pass one data socket, and at most one each with "
+		       "FileDescriptorName=admin and FileDescriptorName=proxy";
 	inherited[listener].fd = fd;
 	address_format((struct sockaddr *)&address, inherited[listener].address);
 	return NULL;
@@ -66,7 +68,7 @@ static const char *take_sockets(const char *pid, const char *count_text, const c
 
 	if (read_positive(pid) != getpid())
 		return read_positive(pid) ? NULL : mismatch; /* they are an ancestor's */
-	for (int i = 0; i < count; i++) { /* the third socket ends this with a problem */
+	for (int i = 0; i < count; i++) { /* the fourth socket ends this with a problem */
 		struct str name = STR("unknown");
 		const char *problem;
 
@@ -85,7 +87,7 @@ static const char *take_sockets(const char *pid, const char *count_text, const c
 	return count ? NULL : mismatch;
 }
 
-const char *activation_take(const char **data, const char **admin)
+const char *activation_take(const char **data, const char **admin, const char **proxy)
 {
 	const char *pid = getenv("LISTEN_PID"), *count = getenv("LISTEN_FDS");
 	const char *problem =
@@ -98,6 +100,8 @@ const char *activation_take(const char **data, const char **admin)
 		*data = inherited[LISTENER_DATA].address;
 	if (inherited[LISTENER_ADMIN].address[0])
 		*admin = inherited[LISTENER_ADMIN].address;
+	if (inherited[LISTENER_PROXY].address[0])
+		*proxy = inherited[LISTENER_PROXY].address;
 	return problem;
 }
 

@@ -10,10 +10,11 @@
 
 /*
  * Take the inherited sockets, before any thread starts. The one named "admin", or else the
- * second unnamed one, is the admin listener. Each replaces the address in *data or *admin, so the
- * configuration is validated against the addresses really served. Returns NULL, or what is wrong.
+ * second unnamed one, is the admin listener. The one named "proxy" is the proxy listener. Each
+ * replaces the address in *data, *admin or *proxy, so the configuration is validated against the
+ * addresses really served. Returns NULL, or what is wrong.
  */
-const char *activation_take(const char **data, const char **admin);
+const char *activation_take(const char **data, const char **admin, const char **proxy);
 
 /* The inherited socket bound to this address, or -1. The caller must not close it. */
 int activation_socket(const struct sockaddr *address);

@@ -25,6 +25,23 @@ static void enter_idle(struct connection *connection)
 	buf_release_if_empty(&connection->out);
 }
 
+/* Does a drain wait for one more request? A local run has no other gateway to move to. */
+static bool has_grace(const struct connection *connection)
+{
+	return (connection->server->is_stopping || connection->server->is_inherited) &&
+	       !adoption_is_local(connection->adoption);
+}
+
+void connection_drain(struct connection *connection)
+{
+	if (has_grace(connection) || receipt_awaits_ack(connection))
+		connection_set_deadline(connection, connection->has_answered
+							    ? DRAIN_NEXT_REQUEST_MS
+							    : DRAIN_FIRST_REQUEST_MS);
+	else
+		connection_close(connection);
+}
+
 static void free_connection(uv_handle_t *handle)
 {
 	struct connection *connection = handle->data;
@@ -155,6 +172,8 @@ static void begin(struct connection *connection, bool has_socket, struct tls_con
 		connection_set_deadline(connection, connection->server->limits.head_timeout_ms);
 	if (adoption_is_local(connection->adoption)) /* a run's own client may be slow to start */
 		connection->deadline_ms = 0;
+	if (connection->server->is_draining && has_grace(connection))
+		connection_drain(connection);
 	connection_start_reading(connection);
 }
 
@@ -292,11 +311,12 @@ static void linger(struct connection *connection)
 void connection_answered(struct connection *connection)
 {
 	connection->exchange = NULL;
+	connection->has_answered = true;
 	if (connection->has_eof) {
 		connection_close(connection);
 		return;
 	}
-	if (connection->is_last || connection->server->is_draining) {
+	if (connection->is_last || (connection->server->is_draining && !has_grace(connection))) {
 		if (connection_backlog(connection) == 0) {
 			linger(connection);
 			return;
@@ -306,6 +326,8 @@ void connection_answered(struct connection *connection)
 		return;
 	}
 	enter_idle(connection);
+	if (connection->server->is_draining) /* the response began too early to announce the end */
+		connection_drain(connection);
 	if (connection->in.len || !connection->is_reading)
 		connection_pump_soon(connection);
 }
@@ -341,6 +363,17 @@ static void time_out(struct connection *connection)
 	}
 }
 
+/* A busy loop may run its timers before it reads a request that came in time. */
+static bool has_unread_request(const struct connection *connection)
+{
+	uv_os_fd_t fd;
+	char byte;
+
+	return connection->phase == PHASE_IDLE && connection->is_reading &&
+	       uv_fileno((const uv_handle_t *)&connection->tcp, &fd) == 0 &&
+	       recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+}
+
 void connection_sweep(struct connection *connection, int64_t now_ms)
 {
 	bool is_taken = connection->phase == PHASE_ANSWER || connection->phase == PHASE_BODY;
@@ -348,6 +381,8 @@ void connection_sweep(struct connection *connection, int64_t now_ms)
 
 	if (!connection->deadline_ms || now_ms < connection->deadline_ms ||
 	    connection->phase == PHASE_CLOSED || receipt_awaits_ack(connection))
+		return;
+	if (connection->server->is_draining && has_unread_request(connection))
 		return;
 	left = connection_left_to_take(connection);
 	if (is_taken && connection->is_writing && left != connection->queue_seen) {

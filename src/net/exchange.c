@@ -362,7 +362,8 @@ static bool may_persist(const struct exchange *exchange)
 	bool is_read = exchange->body_mode == BODY_OVER || !exchange_has_body(exchange);
 
 	return exchange->request.is_persistent && is_read && !exchange->body_refusal.status &&
-	       !connection->has_eof && !connection->server->is_draining;
+	       !connection->has_eof && !connection->server->is_draining &&
+	       !connection->server->is_stopping;
 }
 
 /* Answers that have no body by their status have no length either (RFC 9110 § 8.6). */

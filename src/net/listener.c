@@ -16,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { LISTEN_BACKLOG = 1024, HANDOVER_GRACE_MS = 1000 };
+enum { LISTEN_BACKLOG = 1024 };
 
 static void write_date(struct server *server)
 {
@@ -145,11 +145,27 @@ int server_listen(struct server *server, struct loop *loop, struct service *serv
 	return 0;
 }
 
+/* Closing the listener would reset the connections that the kernel has already established. */
+static void accept_backlog(struct server *server)
+{
+	uv_os_fd_t listener = -1;
+
+	uv_fileno((uv_handle_t *)&server->listener, &listener);
+	for (int i = 0; i < LISTEN_BACKLOG; i++) {
+		int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+		if (fd < 0)
+			return;
+		server_adopt(server, fd, server->tls, NULL);
+	}
+}
+
 void server_drain(struct server *server)
 {
-	bool is_handover = server->is_listening && server->is_inherited;
 	struct list *link, *after;
 
+	if (server->is_listening && server->is_stopping && !server->is_inherited)
+		accept_backlog(server);
 	server->is_draining = true;
 	if (server->is_listening)
 		uv_close((uv_handle_t *)&server->listener, NULL);
@@ -157,12 +173,8 @@ void server_drain(struct server *server)
 	list_for_each (link, after, &server->connections) {
 		struct connection *connection = list_entry(link, struct connection, link);
 
-		if (connection->phase != PHASE_IDLE)
-			continue;
-		if (is_handover || receipt_awaits_ack(connection)) /* input may follow */
-			connection_set_deadline(connection, HANDOVER_GRACE_MS);
-		else
-			connection_close(connection);
+		if (connection->phase == PHASE_IDLE)
+			connection_drain(connection);
 	}
 }
 

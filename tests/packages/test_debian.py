@@ -6,7 +6,7 @@ import sys
 from commands import AS_ROOT, run
 from harness.gate import BINARY, ROOT
 
-UNITS = ['counterfoil.service', 'counterfoil.socket', 'counterfoil-admin.socket']
+UNITS = ['counterfoil.service', 'counterfoil.socket', 'counterfoil-admin.socket', 'counterfoil-proxy.socket']
 
 
 def test_lintian_reports_nothing(package):

@@ -131,7 +131,8 @@ static int run(const struct command_call *call)
 		.hides_link = call->options[OPTION_NO_LINK] != NULL,
 		.is_background = call->options[OPTION_BACKGROUND] != NULL,
 	};
-	const char *problem = activation_take(&overrides.listen, &overrides.admin);
+	const char *problem =
+		activation_take(&overrides.listen, &overrides.admin, &overrides.proxy);
 
 	if (!overrides.data && !call->options[OPTION_CONFIG])
 		overrides.data = local_named_directory();

@@ -442,8 +442,10 @@ static void look_if_drained(struct loop_timer *timer)
 	bool is_over = gate->control.loop.now_ms >= gate->drain_until_ms;
 	bool are_drained = atomic_load(&gate->drained_workers) == gate->worker_count &&
 			   atomic_load(&gate->is_background_drained);
+	bool is_proxy_done = !gate->proxy || gate->drain_proxy(gate->proxy) || is_over;
 
-	if ((are_drained || (is_over && gate->has_given_up)) && has_said_all(gate)) {
+	if (is_proxy_done && (are_drained || (is_over && gate->has_given_up)) &&
+	    has_said_all(gate)) {
 		loop_stop(&gate->control.loop);
 		return;
 	}
@@ -465,6 +467,8 @@ static void drain(struct loop_timer *timer)
 	log_note(gate->log, LOG_INFO, "draining", "what", "no new connections");
 	gate->drain_until_ms =
 		gate->control.loop.now_ms + gate_settings(gate)->limits.drain_timeout_ms;
+	if (gate->proxy) /* first, so that the workers wait for its last connections */
+		gate->drain_proxy(gate->proxy);
 	waiting_close(&gate->waiting);
 	for (unsigned i = 0; i < gate->worker_count; i++)
 		worker_drain(&gate->workers[i]);
@@ -499,6 +503,8 @@ static void on_signal(uv_signal_t *handle, int signal)
 	struct gate *gate = handle->data;
 
 	if (signal != SIGHUP) {
+		for (unsigned i = 0; i < gate->worker_count; i++)
+			gate->workers[i].server.is_stopping = true;
 		if (gate->stopping_ms || !await_balancer(gate))
 			drain(&gate->drain_timer);
 		return;

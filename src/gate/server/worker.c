@@ -74,7 +74,8 @@ void worker_apply_limits(struct worker *worker)
 static void report_if_drained(struct worker *worker)
 {
 	if (worker->is_draining && !worker->is_drained && worker->generations.requests == 0 &&
-	    !worker->mcp_sessions && server_is_idle(&worker->server)) {
+	    !worker->mcp_sessions && !worker->gate->proxy_arrivals &&
+	    server_is_idle(&worker->server)) {
 		worker->is_drained = true;
 		atomic_fetch_add(&worker->gate->drained_workers, 1);
 	}

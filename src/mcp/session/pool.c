@@ -181,7 +181,9 @@ static const char *prepare(struct mcp_session *session, struct str name,
 
 	if (name.len && !is_child && !(server && server->is_remote))
 		return "The server has neither a command nor an upstream.";
-	if (worker->is_draining || !mcp_caller_copy(caller, &session->mem, &session->caller))
+	/* A drain still serves the last request of each connection, but starts no server. */
+	if ((name.len ? worker->is_draining : worker->is_drained) ||
+	    !mcp_caller_copy(caller, &session->mem, &session->caller))
 		return "The gateway is stopping or out of memory.";
 	if (!session->is_central && !make_room(session->hub, is_child, caller->account))
 		return "Too many sessions are in use (mcp.max_sessions). Try again later.";

@@ -69,7 +69,7 @@ static void call_tool(struct mcp_call *call)
 		mcp_tools_refuse(call, PROBLEM_UNAUTHENTICATED, why);
 	} else if (!role_may(call->caller.role, POWER_CALL)) {
 		mcp_tools_refuse(call, PROBLEM_FORBIDDEN, "Use an API key with the agent role.");
-	} else if (call->session->hub->worker->is_draining) {
+	} else if (call->session->hub->worker->is_draining && !call->http) {
 		mcp_tools_refuse(call, PROBLEM_OVERLOADED, "The gateway is stopping.");
 	} else if (str_equal(call->tool, STR(MCP_TOOL_STATUS))) {
 		mcp_status_begin(call);

@@ -323,7 +323,7 @@ static void check_limits(struct mcp_call *call)
 	const char *why = mcp_tools_check_caller(call);
 	struct request *request = call->request;
 
-	if (call->editor.has_failed || request->worker->is_draining)
+	if (call->editor.has_failed || (request->worker->is_draining && !call->http))
 		mcp_write_refuse(request, PROBLEM_OVERLOADED,
 				 "The gateway is stopping or out of memory.");
 	else if (why)

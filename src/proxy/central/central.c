@@ -9,12 +9,14 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 	struct central *central = list_entry(sweeper, struct central, sweeper);
 
 	central_tunnels_sweep(&central->tunnels);
-	if (atomic_load(&central->gate->is_draining)) {
-		central_listener_close(&central->listener);
-		return;
-	}
 	central_listener_sweep(&central->listener, now_ms);
 	authority_refresh(&central->authority);
+}
+
+static bool drain(struct central *central)
+{
+	central_listener_drain(&central->listener);
+	return central_tunnels_drain(&central->tunnels) && server_is_idle(&central->server);
 }
 
 int central_start(struct central *central, struct gate *gate, const char *admin_address, char *why,
@@ -45,6 +47,8 @@ int central_start(struct central *central, struct gate *gate, const char *admin_
 		log_note(gate->log, LOG_WARNING, "proxy-unencrypted", "what",
 			 "proxy.listen is plain HTTP, so API keys cross the network unencrypted; "
 			 "keep it on a private network, or behind a balancer that adds TLS");
+	gate->proxy = central;
+	gate->drain_proxy = drain;
 	central->sweeper.sweep = sweep;
 	loop_add_sweeper(&gate->control.loop, &central->sweeper);
 	return 0;

@@ -7,10 +7,12 @@
 #include "proxy/central/central.h"
 
 #include "gate/caller/caller_jwt.h"
+#include "net/activation.h"
 #include "proxy/central/sessions.h"
 #include "proxy/process/tls_records.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/tcp.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -44,6 +46,7 @@ static void on_closed(uv_handle_t *poll)
 {
 	struct arrival *it = list_entry(poll, struct arrival, poll);
 
+	it->central->gate->proxy_arrivals--;
 	sodium_memzero(&it->handover, sizeof(it->handover));
 	free(it);
 }
@@ -267,21 +270,18 @@ static void begin(struct central *central, int fd, const struct sockaddr *peer)
 		close(fd);
 		return;
 	}
+	central->gate->proxy_arrivals++;
 	uv_ip_name(peer, it->peer, sizeof(it->peer));
 	loop_timer_init(&it->backoff, look_again);
 	enqueue(it, &central->listener.strangers, STRANGERS_MAX);
 	await(it, on_head, gate_settings(central->gate)->limits.head_timeout_ms);
 }
 
-static void on_connection(uv_poll_t *poll, int status, int events)
+static void accept_up_to(uv_poll_t *poll, size_t max)
 {
 	struct central *central = list_entry(poll, struct central, listener.poll);
 
-	if (atomic_load(&central->gate->is_draining)) {
-		central_listener_close(&central->listener);
-		return;
-	}
-	for (int i = 0; i < ACCEPTS_PER_TURN; i++) {
+	for (size_t i = 0; i < max; i++) {
 		struct sockaddr_storage peer;
 		int fd = accept4(central->listener.fd, (struct sockaddr *)&peer,
 				 &(socklen_t){sizeof(peer)}, SOCK_CLOEXEC | SOCK_NONBLOCK);
@@ -292,6 +292,11 @@ static void on_connection(uv_poll_t *poll, int status, int events)
 			return;
 		begin(central, fd, (struct sockaddr *)&peer);
 	}
+}
+
+static void on_connection(uv_poll_t *poll, int status, int events)
+{
+	accept_up_to(poll, ACCEPTS_PER_TURN);
 }
 
 const char *central_listener_open(struct central_listener *listener, struct str address,
@@ -307,12 +312,17 @@ const char *central_listener_open(struct central_listener *listener, struct str 
 	list_init(&listener->admitted.list);
 	if (!address_parse(address, &storage))
 		return "invalid address";
-	fd = socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	fd = activation_socket(bound);
+	listener->is_inherited = fd >= 0;
+	fd = listener->is_inherited
+		     ? fcntl(fd, F_DUPFD_CLOEXEC, 0)
+		     : socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return strerror(errno);
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)); /* connections inherit it */
-	if (bind(fd, bound, sizeof(storage)) != 0 || listen(fd, SOMAXCONN) != 0 ||
+	if ((!listener->is_inherited && bind(fd, bound, sizeof(storage)) != 0) ||
+	    listen(fd, SOMAXCONN) != 0 ||
 	    getsockname(fd, bound, &(socklen_t){sizeof(storage)}) != 0 ||
 	    uv_poll_init(&gate->control.loop.uv, &listener->poll, fd) != 0) {
 		const char *reason = strerror(errno);
@@ -344,12 +354,33 @@ void central_listener_sweep(struct central_listener *listener, int64_t now_ms)
 	}
 }
 
-void central_listener_close(struct central_listener *listener)
+static void stop_accepting(struct central_listener *listener)
 {
 	if (listener->fd < 0)
 		return;
 	uv_close((uv_handle_t *)&listener->poll, NULL);
 	close(listener->fd);
 	listener->fd = -1;
+}
+
+static void limit_deadlines(struct arrival_queue *queue)
+{
+	list_for_each_entry (struct arrival, it, &queue->list, link)
+		it->deadline_ms = MIN(it->deadline_ms, it->loop->now_ms + DRAIN_FIRST_REQUEST_MS);
+}
+
+void central_listener_drain(struct central_listener *listener)
+{
+	/* Closing the socket would reset the connections in its backlog. */
+	if (listener->fd >= 0 && !listener->is_inherited)
+		accept_up_to(&listener->poll, STRANGERS_MAX - listener->strangers.count);
+	stop_accepting(listener);
+	limit_deadlines(&listener->strangers);
+	limit_deadlines(&listener->admitted);
+}
+
+void central_listener_close(struct central_listener *listener)
+{
+	stop_accepting(listener);
 	central_listener_sweep(listener, INT64_MAX);
 }

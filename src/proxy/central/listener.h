@@ -11,7 +11,8 @@ struct arrival_queue {
 };
 
 struct central_listener {
-	int fd; /* -1: closed */
+	int fd;		   /* -1: closed */
+	bool is_inherited; /* its socket stays open during a restart */
 	uv_poll_t poll;
 	struct arrival_queue strangers;	  /* without a valid key, so far or for good */
 	struct arrival_queue admitted;	  /* after CONNECT, until their first byte */
@@ -22,6 +23,9 @@ struct central_listener {
 const char *central_listener_open(struct central_listener *listener, struct str address,
 				  char out_bound[64]);
 void central_listener_close(struct central_listener *listener);
+
+/* Stops accepting, and shortens the wait for silent connections. Call it until the gateway ends. */
+void central_listener_drain(struct central_listener *listener);
 
 /* Ends the connections whose time or key is over. */
 void central_listener_sweep(struct central_listener *listener, int64_t now_ms);

@@ -237,7 +237,7 @@ static void adopt(struct loop_post *post)
 	struct transfer *transfer = list_entry(post, struct transfer, post);
 	struct worker *worker = transfer->home->worker;
 	struct central_connection *connection =
-		worker->is_draining ? NULL : calloc(1, sizeof(*connection));
+		worker->is_drained ? NULL : calloc(1, sizeof(*connection));
 	struct central_session *session = connection ? session_of(transfer) : NULL;
 
 	if (session) {
@@ -250,6 +250,7 @@ static void adopt(struct loop_post *post)
 		central_slot_free(transfer->handover.slot);
 		close(transfer->fd);
 	}
+	worker->gate->proxy_arrivals--;
 	transfer_free(transfer);
 }
 
@@ -280,6 +281,7 @@ void central_sessions_serve(struct central *central, const struct central_handov
 	};
 	if (!transfer->has_mcp)
 		transfer->home = home_of(central, &transfer->identity);
+	central->gate->proxy_arrivals++;
 	loop_post(&transfer->home->worker->station.loop, &transfer->post);
 }
 

@@ -13,7 +13,8 @@
 #include <unistd.h>
 
 enum { CLOSE_TRIES = 100, CLOSE_PAUSE_US = 10000, CLAIMS_CHECK_MS = 2000 };
-enum { PIECE = 16 * 1024 }; /* each of thousands keeps two buffers of this size */
+enum { SILENCE_MIN_MS = 30000 }; /* a short limits.drain_timeout makes no stream's pauses shorter */
+enum { PIECE = 16 * 1024 };	 /* each of thousands keeps two buffers of this size */
 
 struct central_tunnel {
 	struct list link;
@@ -21,6 +22,7 @@ struct central_tunnel {
 	int client, server; /* -1 unless open */
 	bool is_cut;
 	int idle_ms;
+	struct relay_activity activity;
 	int64_t claims_due_ms;
 	struct central_slot *slot;
 	struct proxy_request request;
@@ -41,7 +43,8 @@ static bool set_server(struct central_tunnel *it, int fd)
 
 static void relay(struct central_tunnel *it, const struct tunnel *tunnel)
 {
-	const struct relay_notice notice = {.flags_fd = -1, .piece = PIECE, .idle_ms = it->idle_ms};
+	const struct relay_notice notice = {
+		.flags_fd = -1, .piece = PIECE, .idle_ms = it->idle_ms, .activity = &it->activity};
 	curl_socket_t server = -1;
 
 	curl_easy_getinfo(tunnel->server, CURLINFO_ACTIVESOCKET, &server);
@@ -148,6 +151,28 @@ void central_tunnels_sweep(struct central_tunnels *tunnels)
 		review(it, central_slot_is_valid(it->slot, gate, now_ms) &&
 				   check_claims(it, gate) &&
 				   settings_tunnels(gate_settings(gate), &it->request.host));
+}
+
+/*
+ * Under TLS, a pause in a response looks like its end. So only a silence that is longer than a
+ * whole drain counts as an end.
+ */
+static bool is_idle(const struct central_tunnel *it)
+{
+	enum relay_state state = it->activity.state;
+	int64_t silent_ms = env_monotonic_ms(&env_machine) - it->activity.since_ms;
+	int64_t drain_ms = gate_settings(it->all->gate)->limits.drain_timeout_ms;
+
+	return state == RELAY_SERVER_CLOSED ||
+	       (state == RELAY_UNUSED && silent_ms >= DRAIN_FIRST_REQUEST_MS) ||
+	       (state == RELAY_ANSWERED && silent_ms >= MAX(drain_ms, SILENCE_MIN_MS));
+}
+
+bool central_tunnels_drain(struct central_tunnels *tunnels)
+{
+	list_for_each_entry (struct central_tunnel, it, &tunnels->list, link)
+		review(it, !is_idle(it));
+	return list_is_empty(&tunnels->list);
 }
 
 void central_tunnels_init(struct central_tunnels *tunnels, struct gate *gate)

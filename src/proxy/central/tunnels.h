@@ -26,4 +26,7 @@ void central_tunnels_serve(struct central_tunnels *tunnels, struct central_slot 
 /* Ends those whose key or host is no longer allowed. */
 void central_tunnels_sweep(struct central_tunnels *tunnels);
 
+/* Ends those that are idle. True: none is left. */
+bool central_tunnels_drain(struct central_tunnels *tunnels);
+
 #endif

@@ -10,6 +10,7 @@
  */
 #include "proxy/process/relay.h"
 
+#include "base/env.h"
 #include "proxy/process/tls_records.h"
 #include "proxy/server_link.h"
 
@@ -32,9 +33,10 @@ struct relay {
 	struct direction up, down;
 	const struct host *host;
 	struct relay_notice notice;
-	struct tls_records records; /* until the direct connection is reported */
+	struct tls_records records; /* until the client has sent a request */
 	bool is_broken;
 	bool may_get_hook_byte;
+	const struct direction *last_read; /* NULL before the first bytes */
 
 	/* of a forwarded request */
 	bool is_limited; /* only its body goes up */
@@ -96,6 +98,8 @@ static bool read_client(struct relay *relay)
 	relay->up.has_ended = n <= 0;
 	if (relay->notice.direct != REPORT_NONE)
 		watch_for_request(relay, n > 0 ? str_of(room, (size_t)n) : STR(""));
+	else if (relay->notice.activity && n > 0)
+		tls_records_add(&relay->records, str_of(room, (size_t)n));
 	if (n > 0)
 		buf_commit(&relay->up.bytes, relay->is_limited
 						     ? count_body(relay, str_of(room, (size_t)n))
@@ -194,6 +198,8 @@ static bool advance(struct relay *relay, struct direction *direction, int destin
 
 	if (!direction->bytes.len && !direction->has_ended)
 		has_moved = read(relay);
+	if (has_moved)
+		relay->last_read = direction;
 	if (direction->bytes.len)
 		has_moved |= write(relay);
 	if (direction->has_ended && !direction->bytes.len && !direction->is_over &&
@@ -212,6 +218,26 @@ static struct pollfd watch(int fd, const struct direction *from, const struct di
 	return (struct pollfd){.fd = events ? fd : -1, .events = events};
 }
 
+static enum relay_state state_of(const struct relay *relay)
+{
+	if (relay->down.is_over)
+		return RELAY_SERVER_CLOSED;
+	if (relay->is_limited || relay->up.bytes.len || relay->down.bytes.len)
+		return RELAY_BUSY;
+	if (!relay->last_read ||
+	    (relay->records.handshakes && !tls_records_had_data(&relay->records)))
+		return RELAY_UNUSED;
+	return relay->last_read == &relay->down ? RELAY_ANSWERED : RELAY_BUSY;
+}
+
+static void publish(const struct relay *relay, enum relay_state state)
+{
+	if (!relay->notice.activity)
+		return;
+	relay->notice.activity->since_ms = env_monotonic_ms(&env_machine);
+	relay->notice.activity->state = state;
+}
+
 static void await(struct relay *relay)
 {
 	struct pollfd watched[] = {watch(relay->client, &relay->up, &relay->down),
@@ -221,7 +247,9 @@ static void await(struct relay *relay)
 	if ((relay->up.is_over || relay->down.is_over) &&
 	    (limit_ms < 0 || limit_ms > HALF_CLOSED_MS))
 		limit_ms = HALF_CLOSED_MS;
+	publish(relay, state_of(relay));
 	relay->is_broken |= poll(watched, 2, limit_ms) == 0;
+	publish(relay, RELAY_BUSY);
 }
 
 static void begin_request(struct relay *relay, const struct proxy_request *request,

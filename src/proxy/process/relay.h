@@ -7,6 +7,19 @@
 
 #include <curl/curl.h>
 
+enum relay_state {
+	RELAY_BUSY,	     /* it has bytes to pass on, or awaits a response */
+	RELAY_UNUSED,	     /* it has carried at most a TLS handshake */
+	RELAY_ANSWERED,	     /* the server sent the last bytes, and may send more */
+	RELAY_SERVER_CLOSED, /* and all of its bytes were passed on */
+};
+
+/* For another thread, which reads `state` first. Starts as zero. */
+struct relay_activity {
+	_Atomic enum relay_state state;
+	_Atomic int64_t since_ms; /* monotonic: the last traffic */
+};
+
 /* Where a relay records that its client has sent something. */
 struct relay_notice {
 	int flags_fd; /* the file of the wrapped server that the client belongs to; or -1 */
@@ -15,7 +28,8 @@ struct relay_notice {
 	size_t piece; /* the most bytes that it reads at once; 0: enough for a fast download */
 	int idle_ms;  /* without traffic, until it gives up; 0: no limit */
 	bool is_to_gateway; /* it gets the client's resets, but not a hook's byte (see hooks.h) */
-	atomic_uint *used_count; /* grows when the first bytes are sent; or NULL */
+	atomic_uint *used_count;	 /* grows when the first bytes are sent; or NULL */
+	struct relay_activity *activity; /* or NULL */
 };
 
 /*

@@ -22,6 +22,7 @@
 #define NOT_A_LISTENER "it is not a gateway's proxy listener; use the address in proxy.listen"
 
 enum { CONNECT_MS = 5000, CALL_MS = 10000, RETRY_MS = 2000, RETRY_PAUSE_US = 100000 };
+enum { RESTART_MS = 60000 }; /* under socket activation, a request waits for a drain and a start */
 enum { HEAD_SIZE = 4096, SETUP_MEMORY = 4 * 1024 * 1024 };
 
 bool remote_set_url(struct remote *remote, struct str url)
@@ -164,9 +165,9 @@ static bool receive(CURL *server, size_t len, int64_t until_ms, struct buf *out)
 }
 
 /* Returns the status, or 0 without a whole response. */
-static int read_response(CURL *server, bool is_connect, struct buf *body)
+static int read_response(CURL *server, bool is_connect, int64_t wait_ms, struct buf *body)
 {
-	int64_t until_ms = now_ms() + CALL_MS;
+	int64_t until_ms = now_ms() + wait_ms;
 	uint64_t status = 0, len = 0;
 	bool is_whole = false;
 	struct buf head;
@@ -190,6 +191,7 @@ static int ask(struct remote *remote, CURL *server, const char *method, const ch
 	       struct buf *body, char why[REMOTE_WHY_SIZE])
 {
 	bool is_connect = strcmp(method, "CONNECT") == 0;
+	bool is_report = strcmp(method, "POST") == 0; /* a run can end without it */
 	char lines[REMOTE_LINES_SIZE], head[HEAD_SIZE + sizeof(lines)];
 	int status = 0;
 
@@ -197,7 +199,7 @@ static int ask(struct remote *remote, CURL *server, const char *method, const ch
 		 is_connect ? target : strrchr(remote->url, '/') + 1, remote_lines(remote, lines));
 	buf_clear(body);
 	if (send_all(server, str_from(head)))
-		status = read_response(server, is_connect, body);
+		status = read_response(server, is_connect, is_report ? CALL_MS : RESTART_MS, body);
 	if (!status)
 		snprintf(why, REMOTE_WHY_SIZE,
 			 "it sent no HTTP response; check that it is running, and the URL's scheme "

@@ -2,26 +2,13 @@
 import concurrent.futures
 import contextlib
 import socket
-import subprocess
 import threading
 
 import pytest
 
-from harness.gate import Gate, drain
+from harness.activation import Activated
 from harness.upstream import Hold, held
 from harness.waiting import WAIT_SECONDS
-
-
-class Activated(Gate):
-    def launch(self):
-        fds = [each.fileno() for each in self.sockets]
-        moves = ' '.join(f'{3 + n}<&{fd}' for n, fd in enumerate(fds))
-        self.process = subprocess.Popen(
-            ['bash', '-c', f'LISTEN_PID=$$ LISTEN_FDS={len(fds)} exec env "$@" {moves}', 'bash',
-             *(f'{name}={value}' for name, value in self.env.items()), *self.command()],
-            pass_fds=fds, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        self.drains = [drain(self.process.stdout, self.stdout), drain(self.process.stderr, self.log)]
-        return self
 
 
 @pytest.fixture
@@ -90,6 +77,7 @@ def test_readiness_is_notified(activated, token, tmp_path_factory, is_abstract):
 @pytest.mark.parametrize('make, names, message', [
     (socket.socket, 'data:admin', 'not a listening TCP socket'),
     (listening, 'data:data', 'FileDescriptorName=admin'),
+    (listening, 'proxy:proxy', 'FileDescriptorName=proxy'),
     (listening, 'data', 'LISTEN_FDNAMES'),
     (listening, 'data:admin:', 'LISTEN_FDNAMES'),
     (lambda: socket.socket(type=socket.SOCK_DGRAM), 'data:admin', 'not a listening TCP socket'),
