@@ -166,6 +166,10 @@ bool store_is_healthy(struct store *store)
 
 bool store_allows_cache(struct store *store)
 {
+	int64_t until_ms = store->engine->uncached_until_ms;
+
+	if (until_ms && env_monotonic_ms(store->env) <= until_ms)
+		return false;
 	return !store->engine->is_shared && store_is_healthy(store) &&
 	       atomic_load(&store->unwritten) < 3 * (size_t)STORE_NOTE_MAX;
 }

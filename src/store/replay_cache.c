@@ -13,7 +13,6 @@ enum {
 	WAYS = 8,
 	BYTES_MAX = 2 * 1024 * 1024,
 	ENTRY_TEXT_MAX = 32 * 1024,
-	AGE_MAX_MS = 60000, /* monotonic, in case the wall clock steps back */
 };
 
 struct cached {
@@ -177,7 +176,7 @@ bool replay_cache_get(struct replay_cache *cache, const struct env *env,
 	if (!slot || !claim_repeats(command, &(*slot)->operation))
 		return false;
 	if (env_wall_ms(env) >= (*slot)->operation.expires_ms ||
-	    env_monotonic_ms(env) - (*slot)->stored_ms > AGE_MAX_MS) {
+	    env_monotonic_ms(env) - (*slot)->stored_ms > REPLAY_CACHE_AGE_MS) {
 		evict(cache, slot);
 		return false;
 	}

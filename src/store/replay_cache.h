@@ -1,13 +1,16 @@
 /*
  * Recently replayed operations, so that a further retry does not wait for the store thread.
  *
- * A completed operation and its response never change before they expire, so nothing has to be
- * invalidated. Only its count of attempts can be out of date. A cache belongs to one thread.
+ * A completed operation and its response change only if they are erased. No cache is then used
+ * until its entries are too old (engine.uncached_until_ms), so nothing has to be invalidated. Only
+ * the count of attempts can be out of date. A cache belongs to one thread.
  */
 #ifndef STORE_REPLAY_CACHE_H
 #define STORE_REPLAY_CACHE_H
 
 #include "store/store.h"
+
+enum { REPLAY_CACHE_AGE_MS = 60000 }; /* monotonic, in case the wall clock steps back */
 
 struct replay_cache;
 

@@ -105,6 +105,10 @@ static void response_found(struct store_command *command)
 
 	if (api_operation_failed(call))
 		return;
+	if (record_is_erased(&command->operation)) {
+		api_problem(call, PROBLEM_RESPONSE_NOT_RETAINED, "An operator erased it.");
+		return;
+	}
 	if (!response->status) {
 		api_problem(call, PROBLEM_NOT_FOUND, "This operation has no stored response.");
 		return;

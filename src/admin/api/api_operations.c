@@ -226,6 +226,11 @@ static void considered(struct store_command *command)
 
 	if (api_operation_failed(call))
 		return;
+	if (decision->response && record_is_erased(&seen.operation)) {
+		api_problem(call, PROBLEM_NOT_RESOLVABLE,
+			    "The operation was erased, so it stores no response.");
+		return;
+	}
 	settings = gate_settings_of(gate, &seen.operation);
 	if (decision->response)
 		wrong = decision_read_response(decision,

@@ -233,6 +233,15 @@ static const struct api_endpoint endpoints[] = {
 	},
 	{
 		.method = "POST",
+		.path = OPERATION "/erase",
+		.power = POWER_OPERATE,
+		.body = API_BODY_OBJECT,
+		.members = why,
+		.handler = api_erase_operation,
+		.summary = "delete the values that a finished operation has stored",
+	},
+	{
+		.method = "POST",
 		.path = OPERATION "/release",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,

@@ -161,11 +161,12 @@ static void keep(const struct settings *settings, const struct store_command *fo
 		taken_ms > policy.retention_ms ? taken_ms : policy.retention_ms;
 }
 
-static struct store_command release_of(const struct decision *decision,
-				       const struct store_operation *operation)
+/* A decision that leaves the state as it is. */
+static struct store_command intervention_of(const struct decision *decision,
+					    const struct store_operation *operation)
 {
 	return (struct store_command){
-		.kind = STORE_RELEASE,
+		.kind = decision->kind == DECISION_ERASE ? STORE_ERASE_OPERATION : STORE_RELEASE,
 		.operation =
 			{
 				.id = operation->id,
@@ -231,6 +232,8 @@ static const char *deed_of(const struct decision *decision)
 						: "cancelled";
 	if (decision->kind == DECISION_SEND)
 		return "queued it again";
+	if (decision->kind == DECISION_ERASE)
+		return "erased its stored values";
 	if (decision->kind == DECISION_REFERENCE)
 		return "added the reference";
 	if (decision->kind == DECISION_RESPONSE)
@@ -250,6 +253,8 @@ static enum outcome outcome_of(const struct decision *decision, enum operation_s
 		return state == STATE_UNKNOWN ? OUTCOME_UNKNOWN : OUTCOME_RUNNING;
 	if (decision->kind == DECISION_SEND)
 		return OUTCOME_QUEUED;
+	if (decision->kind == DECISION_ERASE && state == STATE_COMPLETED)
+		return OUTCOME_CREATED;
 	switch (event_of(decision)) {
 	case EVENT_FOUND_DONE:
 		return OUTCOME_CREATED;
@@ -284,8 +289,8 @@ void decision_command(const struct decision *decision, const struct settings *se
 {
 	const struct store_operation *operation = &found->operation;
 
-	*out_command = decision->kind == DECISION_RELEASE
-			       ? release_of(decision, operation)
+	*out_command = decision->kind == DECISION_RELEASE || decision->kind == DECISION_ERASE
+			       ? intervention_of(decision, operation)
 			       : move_of(decision, settings, found, now_ms);
 	out_command->attempt = attempt_of(decision, operation->state, now_ms, mem);
 }

@@ -21,6 +21,7 @@ enum decision_kind {
 	DECISION_RESPONSE,  /* likewise */
 	DECISION_PROBE,	    /* to let the probe of an unknown one decide; it is only read */
 	DECISION_SEND,	    /* a suspended one */
+	DECISION_ERASE,	    /* the stored values of a finished one */
 };
 
 struct decision {

@@ -8,6 +8,7 @@ sources += files(
   'api_budgets.c',
   'api_contents.c',
   'api_count.c',
+  'api_erase.c',
   'api_locks.c',
   'api_operations.c',
   'api_probe.c',

@@ -671,25 +671,19 @@ static const struct command command_release = {
 };
 
 static const struct command *const op_commands[] = {
-	&command_list,
-	&command_show,
-	&command_op_explain,
-	&command_op_probe,
-	&command_cancel,
-	&command_send,
-	&command_op_resolve,
-	&command_op_repeat,
-	&command_reference,
-	&command_locks,
-	&command_release,
-	&command_runs,
-	NULL,
+	&command_list,	     &command_show,
+	&command_op_explain, &command_op_probe,
+	&command_cancel,     &command_send,
+	&command_op_resolve, &command_op_repeat,
+	&command_op_erase,   &command_reference,
+	&command_locks,	     &command_release,
+	&command_runs,	     NULL,
 };
 
 const struct command command_op = {
 	.name = "op",
 	.summary = "inspects and manages operations and locks",
-	.usage = "list|show|explain|probe|cancel|send|resolve|repeat|reference|locks|release|runs "
-		 "[OPTIONS]",
+	.usage = "list|show|explain|probe|cancel|send|resolve|repeat|erase|reference|locks|"
+		 "release|runs [OPTIONS]",
 	.commands = op_commands,
 };

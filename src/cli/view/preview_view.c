@@ -83,7 +83,9 @@ void preview_view_held(const struct json_value *operation, struct str options, s
 		buf_append_str(out, STR(" (credentials are masked)\n"));
 		append_request(op_member(requests->array.items[i], "request"), mem, out);
 	}
-	if (!held_at.len)
+	if (op_member(operation, "erased"))
+		buf_append_str(out, STR("\nAn operator has erased this write's stored values.\n"));
+	if (!held_at.len || op_member(operation, "erased"))
 		return;
 	if (str_equal(op_member_text(operation, "state", mem), STR("completed")) &&
 	    !str_equal(op_member_text(op_member(operation, "response"), "kept", mem), STR("true")))

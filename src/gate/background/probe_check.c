@@ -147,6 +147,8 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 		return "The gateway is shutting down.";
 	if (operation->state != STATE_UNKNOWN && !is_completed(check))
 		return "Only an unknown or completed operation can be probed.";
+	if (record_is_erased(operation))
+		return "The operation was erased, with the values that its probe searches for.";
 	if (!upstream && upstream_plain_name(operation->upstream).len < operation->upstream.len)
 		return not_attached;
 	if (!action || !upstream || !action->probe.get.len)

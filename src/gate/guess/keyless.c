@@ -461,7 +461,8 @@ void keyless_repeat_facts(const struct request *request, struct repeat_facts *it
 	it->is_renewed = is_renewed(request);
 	it->may_be_orphaned = request->command.claim.earlier.may_be_orphaned;
 	it->is_similar |= keyless_has_doubtful_key(request) && !it->is_delivered;
-	it->is_partial = earlier->state != STATE_COMPLETED || !earlier->answer.is_kept ||
+	it->is_partial = earlier->state != STATE_COMPLETED ||
+			 (!earlier->answer.is_kept && !record_is_erased(earlier)) ||
 			 http_line_value(earlier->answer.headers, STR(REPEAT_OMITTED_HEADER)).len;
 	it->request.is_overdue |= earlier->attempts > earlier->epoch; /* a retry sent nothing */
 	read_overtaken(request, it);

@@ -198,6 +198,8 @@ static const char *way_out(const struct request *request)
 			       ? RETRY_ADVICE
 			       : "Check the upstream, and record the outcome with op resolve";
 	case PROBLEM_RESPONSE_NOT_RETAINED:
+		if (record_is_erased(&request->command.operation))
+			return "An operator has erased its response";
 		return "No response is stored. Supply one with op resolve --happened --response "
 		       "FILE";
 	default:

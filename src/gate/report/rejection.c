@@ -99,8 +99,11 @@ void rejection_report_result(struct request *request, const struct report_place 
 				 "start new work with --task. For two, give each its own --data";
 	if (problem.problem == PROBLEM_RESPONSE_NOT_RETAINED && request->named &&
 	    request->result.is_replay) {
-		problem.detail = "It took effect earlier, but no response is stored. Supply one "
-				 "with op resolve OP --happened --response FILE --why TEXT";
+		problem.detail =
+			record_is_erased(&request->command.operation)
+				? "An operator has erased its response"
+				: "It took effect earlier, but no response is stored. Supply one "
+				  "with op resolve OP --happened --response FILE --why TEXT";
 		rejection_report(&problem, place, report);
 	}
 	if (rejection_is_result(request))

@@ -5,6 +5,7 @@
 #include "store/logic/duplicates.h"
 #include "store/logic/hold.h"
 #include "store/logic/keys/definitions.h"
+#include "store/logic/keys/erasure.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/repeat/entry.h"
 #include "store/logic/task_access.h"
@@ -148,6 +149,8 @@ int ledger_carry_out(struct ledger *ledger, struct store_command *command)
 		return ledger_preview(ledger, command);
 	case STORE_ACKNOWLEDGE:
 		return hold_acknowledge(ledger, command);
+	case STORE_ERASE_OPERATION:
+		return erasure_carry_out(ledger, command);
 	case STORE_PURGE:
 		return ledger_purge(ledger, command);
 	default:

@@ -266,7 +266,7 @@ static bool lacks_amendment(const struct store_operation *record,
 
 	if (!command->move.answer.status)
 		return !record->reference.len;
-	return !record->answer.is_kept &&
+	return !record->answer.is_kept && !record_is_erased(record) &&
 	       (!given.len || !record->reference.len || str_equal(given, record->reference));
 }
 

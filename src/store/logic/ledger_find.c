@@ -145,6 +145,8 @@ int ledger_list_add(struct ledger *ledger, struct store_command *command, int64_
 		r = task_access_is_denied(ledger, command, record);
 		command->caller.met_other_task |= r > 0;
 	}
+	if (r == 0 && command->list.filter_business && record_is_erased(record))
+		return 0; /* a search can compute the digest of a version 1 key */
 	if (r == 0 && command->list.filter_blocking && !ledger_may_need_operator(ledger, record))
 		return 0;
 	if (r == 0)
@@ -262,6 +264,8 @@ static int read_rules(struct ledger *ledger, struct store_command *command,
 	if (r != 0)
 		return r < 0 ? r : 0;
 	r = ledger_view(ledger, record, &rule, command);
+	if (record_is_erased(record))
+		command->view.lock_name = STR(""); /* other writes share that row */
 	if (r == 0 && command->view.has_unique && operation_is_terminal(record->state))
 		r = freed_keys_find(ledger, id_op(&record->id), &command->view.unique_freed_ms);
 	if (r == 0 && record->repeats && operation_is_terminal(record->state)) {

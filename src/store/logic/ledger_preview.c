@@ -84,6 +84,8 @@ int ledger_preview(struct ledger *ledger, const struct store_command *command)
 		return r;
 	if (id_random(&record.id) != id_random(&command->operation.id))
 		return STORE_ABSENT;
+	if (record_is_erased(&record))
+		return 0;
 	if (command->kind == STORE_HELD_PREVIEW)
 		return put_held(ledger, id_op(&record.id), command->preview);
 	return ledger_put_preview(ledger, &record, command->preview);

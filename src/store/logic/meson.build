@@ -7,6 +7,7 @@ sources += files(
   'keys/declared_keys.c',
   'keys/definitions.c',
   'keys/earlier_keys.c',
+  'keys/erasure.c',
   'keys/former_keys.c',
   'keys/forwarded_keys.c',
   'keys/freed_keys.c',

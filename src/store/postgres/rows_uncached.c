@@ -158,6 +158,39 @@ static int preview_get(struct ledger *ledger, int64_t op, struct stored_text *ou
 		      PG_VALUES(PG(op)), PG_VALUES(PG(out->bytes), PG(out->is_sealed)));
 }
 
+/* A flush never updates the summary or the probe, so they change here and in the cache. */
+static int operation_erase(struct ledger *ledger, int64_t op, struct stored_text probe)
+{
+	struct pg_ledger *pg = pg_of(ledger);
+	struct pg_rule *rule = pg_cached(pg, TABLE_RULE, pg_number(op));
+	int r;
+	struct pg_operation *row = pg_operation(ledger, op, &r);
+
+	if (!row)
+		return r;
+	row->summary = (struct stored_text){STR("")};
+	if (rule && rule->row.exists) {
+		rule->rule.probe = probe;
+		r = pg_put(pg, &rule->row);
+	}
+	if (r < 0)
+		return r;
+	pg_flush(pg);
+	return pg_write(
+		ledger,
+		"WITH terms AS (DELETE FROM counterfoil.term WHERE op = $1),"
+		" previews AS (DELETE FROM counterfoil.preview WHERE op IN ($1, -$1)),"
+		" probes AS (UPDATE counterfoil.rule SET probe = $2, is_sealed = $3 WHERE op = $1),"
+		" shown AS (UPDATE counterfoil.approval SET shown = '', is_sealed = 0"
+		"  WHERE op = $1),"
+		" notes AS (UPDATE counterfoil.attempt SET note = ''"
+		"  WHERE op = $1 AND actor IN ($4, $5))"
+		" UPDATE counterfoil.operation SET summary = '', is_summary_sealed = 0"
+		" WHERE op = $1",
+		PG_VALUES(PG(op), PG(probe.bytes), PG(probe.is_sealed), PG_NUM(ACTOR_DISPATCHER),
+			  PG_NUM(ACTOR_RECONCILER)));
+}
+
 static int document_count(struct ledger *ledger, enum document_kind kind, struct str name,
 			  int64_t *out_count)
 {
@@ -272,6 +305,7 @@ void pg_uncached_rows(struct row_ops *rows)
 	rows->notice_put = notice_put;
 	rows->preview_put = preview_put;
 	rows->preview_get = preview_get;
+	rows->operation_erase = operation_erase;
 	rows->document_count = document_count;
 	rows->document_get = document_get;
 	rows->document_put = document_put;

@@ -458,6 +458,11 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_PREVIEW_PUT] = "INSERT INTO preview VALUES(?1, ?2)"
 			    " ON CONFLICT(op) DO UPDATE SET value = ?2 WHERE op < 0",
 	[SQL_PREVIEW_GET] = "SELECT value FROM preview WHERE op = ?1",
+	[SQL_SUMMARY_ERASE] = "UPDATE operation SET summary = '' WHERE op = ?1",
+	[SQL_PROBE_ERASE] = "UPDATE rule SET probe = ?2 WHERE op = ?1",
+	[SQL_APPROVAL_ERASE] = "UPDATE approval SET shown = '' WHERE op = ?1",
+	[SQL_NOTES_ERASE] = "UPDATE attempt SET remark = substr(remark, 1, 1) WHERE op = ?1"
+			    " AND substr(remark, 1, 1) IN ('1', '2')", /* see enum store_actor */
 	[SQL_COUNTER_REPLACE] = "REPLACE INTO counter VALUES(?1, ?2)",
 	[SQL_COUNTER_PUT] = "UPDATE counter SET value = ?2 WHERE id = ?1",
 	[SQL_AUDIT_PUT] = "INSERT INTO audit VALUES(?1, ?2)",

@@ -181,6 +181,18 @@ static int origin_flags_put(struct ledger *ledger, int64_t op, uint64_t flags)
 	return RUN(ledger, SQL_OPERATION_FLAGS_PUT, COL(op), COL(flags));
 }
 
+static int operation_erase(struct ledger *ledger, int64_t op, struct stored_text probe)
+{
+	static const enum ledger_statement steps[] = {SQL_SUMMARY_ERASE, SQL_APPROVAL_ERASE,
+						      SQL_NOTES_ERASE, SQL_PREVIEWS_PURGE,
+						      SQL_TERMS_PURGE};
+	int r = RUN(ledger, SQL_PROBE_ERASE, COL(op), COL(probe));
+
+	for (size_t i = 0; r == 0 && i < sizeof(steps) / sizeof(steps[0]); i++)
+		r = RUN(ledger, steps[i], COL(op), COL(op)); /* a purge takes a range */
+	return r;
+}
+
 static int tombstone_get(struct ledger *ledger, int64_t op, int64_t *out_until_ms)
 {
 	return GET(ledger, SQL_TOMBSTONE_GET, op, COL(*out_until_ms));
@@ -596,6 +608,7 @@ const struct row_ops sqlite_rows = {
 	.operation_put = operation_put,
 	.due_put = due_put,
 	.origin_flags_put = origin_flags_put,
+	.operation_erase = operation_erase,
 	.expired_get = expired_get,
 	.operations_delete = purge_operations,
 	.tombstones_delete = purge_tombstones,

@@ -29,7 +29,10 @@ void wording_complete(const struct request *request, struct request_result *resu
 	/* A stored reason, such as an approver's, is rarely a sentence. */
 	if (reason.len && str_equal(reason, str_from(problem->detail)))
 		problem->detail = arena_printf(request->mem, "Reason: %s", problem->detail).at;
-	if (result->has_operation && !request->recovers_itself && !request->must_settle)
+	if (problem->problem == PROBLEM_RESPONSE_NOT_RETAINED &&
+	    record_is_erased(&request->command.operation))
+		problem->detail = "An operator has erased its response.";
+	else if (result->has_operation && !request->recovers_itself && !request->must_settle)
 		add_remedy(request, result);
 }
 

@@ -113,6 +113,8 @@ void request_task_explain(const struct request *request, const char *subject, co
 		return;
 	if (earlier->reference.len)
 		buf_printf(out, " Its reference is %.*s.", STR_ARG(earlier->reference));
+	if (record_is_erased(earlier))
+		return;
 	buf_printf(out, " It took effect, and an operator can ");
 	report_advise_response(id, data, out);
 }
@@ -165,7 +167,8 @@ static int64_t detail_of_hold(const struct request *request)
 {
 	if (request->repeat.facts.is_unknown)
 		return needs_exact(request) ? DETAIL_NEEDS_EXACT_OR_OUTCOME : DETAIL_NEEDS_OUTCOME;
-	if (request->repeat.facts.task.obstacle == TASK_NOT_STORED)
+	if (request->repeat.facts.task.obstacle == TASK_NOT_STORED &&
+	    !record_is_erased(&request->command.operation))
 		return DETAIL_NEEDS_RESPONSE;
 	if (request_task_needs_attempt(request))
 		return DETAIL_NEEDS_ATTEMPT;

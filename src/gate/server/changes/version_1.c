@@ -333,13 +333,14 @@ static bool has_searchable(const struct action_field *fields, size_t count)
 /*
  * Without a summary, only its search terms are left: one for a named key, and one for each of
  * several parts. Such a key contains the parts' names, so a wrong choice of that many finds
- * nothing.
+ * nothing. An erased write has only the term of its declaration.
  */
 static struct str recover_from_count(const struct survey_state *survey, struct recovery *it)
 {
 	const struct rule_unique *present = &it->action->unique, empty = it->old.unique;
 	size_t terms = it->key->term_count - (survey->recorded != NULL), count = 0, listed = 0;
 	size_t wanted = it->key->is_named ? MAX(terms, 2) - 1 : 0;
+	bool is_erased = record_is_erased(it->key->write);
 	struct rule_part choices[CHOICES_MAX], part;
 
 	for (size_t i = 0;
@@ -362,9 +363,10 @@ static struct str recover_from_count(const struct survey_state *survey, struct r
 			if (set >> i & 1)
 				add_part(it, choices[i]);
 		}
-		if (it->key->is_named && has_declaration_term(survey->load, it)) {
+		if ((it->key->is_named || is_erased) && has_declaration_term(survey->load, it)) {
 			it->old.has_assumed_parts = false;
-			keep(survey->load, it, KEY_FORMAT_NAMED);
+			keep(survey->load, it,
+			     it->key->is_named ? KEY_FORMAT_NAMED : KEY_FORMAT_PLAIN);
 			return STR("");
 		}
 		/* One of the terms may be the declaration of another key. */
@@ -374,8 +376,9 @@ static struct str recover_from_count(const struct survey_state *survey, struct r
 			keep(survey->load, it,
 			     it->key->is_named ? KEY_FORMAT_NAMED : KEY_FORMAT_PLAIN);
 	}
-	return !count || (wanted > count &&
-			  !has_searchable(it->action->fields, it->action->field_count))
+	return !count || is_erased ||
+			       (wanted > count &&
+				!has_searchable(it->action->fields, it->action->field_count))
 		       ? STR(UNNAMED_PART)
 		       : STR("");
 }
@@ -524,6 +527,19 @@ static bool has_other_source(struct survey_state *survey, struct recovery *it)
 					  : SETTINGS_ACCOUNTS_KEY);
 }
 
+/* Has an earlier load recovered this server's definitions? An erasure must not stop a restart. */
+static bool was_recovered(const struct load *load, int64_t server)
+{
+	for (size_t i = 0; i < load->index.count; i++) {
+		const struct definition_entry *entry = &load->index.entries[i];
+
+		if (entry->id && entry->flags & DEFINITION_VERSION_1 && entry->server == server &&
+		    entry->revision <= load->index.revision)
+			return true;
+	}
+	return false;
+}
+
 static enum risk assess(struct survey_state *survey, struct recovery *it, struct str *out_detail)
 {
 	const struct store_operation *write = it->key->write;
@@ -538,6 +554,8 @@ static enum risk assess(struct survey_state *survey, struct recovery *it, struct
 	if (it->now && it->now->own.id) {
 		read_summary(it);
 		*out_detail = recover(survey, it);
+		if (record_is_erased(write) && was_recovered(survey->load, it->now->server))
+			return RISK_NONE;
 		if (!out_detail->len && has_other_source(survey, it))
 			*out_detail = STR(DEFINITION_ACCOUNTS);
 		if (out_detail->len)

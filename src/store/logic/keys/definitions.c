@@ -103,6 +103,15 @@ int definitions_change(struct ledger *ledger, const struct store_definition_chan
 	return MIN(r, 0);
 }
 
+int definitions_include(struct ledger *ledger, int64_t id)
+{
+	int r = ledger->has_definitions ? 0 : read_index(ledger);
+
+	for (size_t i = 0; r == 0 && i < ledger->definitions.count; i++)
+		r = ledger->definitions.entries[i].id == id;
+	return r;
+}
+
 /* 0 if it holds a key or a task remembers it; STORE_ABSENT; a failure. */
 static int read_key(struct ledger *ledger, struct store_command *command, int64_t op,
 		    struct live_key *out)
@@ -147,7 +156,7 @@ static int read_terms(struct ledger *ledger, struct store_live_keys *page, struc
 		if (count < 0 || !key->terms)
 			return count < 0 ? count : FAIL_MEMORY;
 		for (; first < at; first++) {
-			if (hits[first].value != STORE_TERM_DUPLICATE) /* no claim made it */
+			if (hits[first].value & 1) /* no claim made an even one */
 				key->terms[key->term_count++] = hits[first].value;
 		}
 	}

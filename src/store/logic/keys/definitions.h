@@ -10,6 +10,9 @@ int definitions_check(struct ledger *ledger, struct store_command *command);
 /* Before the index is replaced. */
 int definitions_change(struct ledger *ledger, const struct store_definition_change *change);
 
+/* 1 if the stored index has a definition with this ID. */
+int definitions_include(struct ledger *ledger, int64_t id);
+
 int definitions_list_keys(struct ledger *ledger, struct store_command *command);
 
 /* Caches the index document, which is empty if there is none. A shared engine reads it ahead. */

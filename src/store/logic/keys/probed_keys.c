@@ -1,6 +1,7 @@
 /* The lists of operations whose probes search for the same client's key (see probed_keys.h). */
 #include "store/logic/keys/probed_keys.h"
 
+#include "store/logic/keys/erasure.h"
 #include "store/logic/repeat/evidence.h"
 
 enum { LINKS_MAX = 64 };
@@ -46,9 +47,9 @@ static int check_other(struct ledger *ledger, const struct store_command *move, 
 }
 
 static int check_key_term(struct ledger *ledger, const struct store_command *move,
-			  const struct store_operation *record)
+			  const struct store_operation *record, int64_t term)
 {
-	const struct row_scan scan = {SCAN_KEY_TERM, .to = INT64_MAX, .of = move->move.key_term};
+	const struct row_scan scan = {SCAN_KEY_TERM, .to = INT64_MAX, .of = term};
 	struct row_hit hits[LINKS_MAX];
 	int count = ledger->rows->scan(ledger, &scan, hits, LINKS_MAX), r = count;
 
@@ -75,8 +76,11 @@ int probed_keys_check(struct ledger *ledger, const struct store_command *move,
 	bool has_met_own = false;
 	int r = alias_read(ledger, alias_search(record, &link));
 
-	if (r == 0 && move->move.key_term)
-		return check_key_term(ledger, move, record);
+	if (r == 0 && move->move.key_term) {
+		r = check_key_term(ledger, move, record, move->move.key_term);
+		/* An erased write may have had any key. */
+		return r != 0 ? r : check_key_term(ledger, move, record, erasure_term(record));
+	}
 	own = link;
 	if (r == 0 && own.op != op)
 		r = alias_read(ledger, alias_earlier_search(op, &own));

@@ -34,7 +34,7 @@ static int match_bound(struct ledger *ledger, struct store_command *command, int
 	if (r != 0)
 		return failure_of(r);
 	r = ledger_read_answer(ledger, command->mem, record);
-	if (r >= 0 && !record->answer.is_kept)
+	if (r >= 0 && !record->answer.is_kept && !record_is_erased(record))
 		*out_record = NULL;
 	return failure_of(r);
 }

@@ -315,7 +315,8 @@ static void find_item(struct search *search)
 {
 	struct buf decoded = {0};
 	bool has_id = read_names(search, &decoded);
-	bool is_unreadable = !search->created && search->record->answer.body.len;
+	bool is_unreadable = !search->created &&
+			     (search->record->answer.body.len || record_is_erased(search->record));
 
 	if (find_whole(search, search->task->path))
 		add_evidence(search, str_equal(search->record->method, STR("PUT"))

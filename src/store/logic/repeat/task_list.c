@@ -199,7 +199,7 @@ static int holds_route(struct ledger *ledger, struct store_operation *record, st
 
 	if (task_memory_of(record) != TASK_CREATION)
 		return false;
-	if (record->state != STATE_COMPLETED || !record->decided_by.len)
+	if (record->state != STATE_COMPLETED || !record->decided_by.len || record_is_erased(record))
 		return true;
 	r = ledger_read_answer(ledger, mem, record);
 	return r < 0 ? r : record->answer.is_kept;

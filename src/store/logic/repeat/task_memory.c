@@ -55,7 +55,7 @@ static void set_memory(uint64_t *flags, enum task_memory memory)
 		*flags |= ORIGIN_TASK_KEPT;
 	else if (memory >= TASK_SUCCESS)
 		*flags = ((uint32_t)*flags & ~(uint32_t)ORIGIN_TASK_KEPT) |
-			 (uint64_t)memory << BLOCKING_KIND_SHIFT;
+			 (*flags & ORIGIN_ERASED) | (uint64_t)memory << BLOCKING_KIND_SHIFT;
 }
 
 int version_1_end(struct ledger *ledger, const struct store_command *command,
