@@ -148,6 +148,17 @@ def test_stored_reservation_counts_once(home, refusals, ending, refunds):
         assert [each['amount'] for each in shop.writes()[refusals:]] == refunds
 
 
+def test_stored_writes_can_be_erased(home):
+    """Their keys and budgets stay, also under an edited file."""
+    with serving(home) as shop:
+        for name in WRITES:
+            command('op', 'erase', shop.retry(name).operation, '--why', 'asked', '--data', shop.gate.data)
+    with serving(home, by=['invoice', 'amount']) as shop:
+        assert {shop.retry(name).status for name in WRITES} == {410}
+        assert not shop.find('business_key=A') and not shop.writes()
+        shop.assert_remaining(60)
+
+
 @pytest.fixture
 def cluster(tmp_path, start_gate, api, request):
     """A client of release 0.7.0, one of this release, and the settings of their database."""

@@ -7,7 +7,7 @@ from harness.clock import Clock, RealClock
 from harness.fault import IS_STATIC
 from harness.guessing import no_guessing  # noqa: F401
 
-from . import rules_content, rules_keys  # noqa: F401
+from . import rules_content, rules_erasure, rules_keys  # noqa: F401
 from .entrances import ENTRANCES
 from .job import Job
 from .rules import FILES, ROWS
