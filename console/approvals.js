@@ -8,7 +8,7 @@
 import {Exact, h, replace, said, who, codeBlock, json, when, moment, count, badge, facts, fingerprint, emptyPlace, operationLink, field, span, state} from './dom.js';
 import {get, post} from './api.js';
 import {block} from './contents.js';
-import {businessKey, keyCell} from './keys.js';
+import {businessKey, keyAfter, keyCell} from './keys.js';
 import {countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
 
 const SOON_S = 120, SHOWN = 25, INDENT_MAX = 16;
@@ -212,7 +212,7 @@ class Card {
 		this.element.setAttribute('aria-labelledby', title);
 		replace(this.details,
 			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary),
-				approval.summary === approval.action ? [' ', businessKey(approval.operation)] : null),
+				keyAfter(approval.summary === approval.action ? null : approval.summary, approval.operation)),
 				approval.alike ? h('span', {class: 'chip'}, `+${approval.alike} identical`) : null,
 				h('span', {class: 'quiet'}, requester(approval)), reversibility(approval), this.time),
 			h('div', {class: 'chips'}, h('span', {class: 'chip'}, said(approval.action)),

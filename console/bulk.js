@@ -59,7 +59,8 @@ function confirmation(found, close) {
 		operationTable(found.slice(0, PREVIEW), 'Selection'),
 		found.length > PREVIEW ? h('p', {class: 'hint'}, `and ${formatted(found.length - PREVIEW)} more`) : null,
 		h('form', {class: 'answer-form', onsubmit: submit},
-			field('Outcome at the upstream', outcome, 'It must be true of every one. If an executed write is marked as not executed, a retry will duplicate it.'),
+			field('Outcome at the upstream', outcome, 'It must be true of every one. If an executed write is marked as not executed, a retry will duplicate it. ' +
+				'The retry of an executed write gets 410 until you add its response.'),
 			warning, field('Evidence', why), alert,
 			h('div', {class: 'buttons'}, send, h('button', {type: 'button', class: 'plain', onclick: () => close('')}, 'Back'))));
 }

@@ -2,13 +2,14 @@
 import {h, said, when, badge} from './dom.js';
 
 const REFUSALS = {
-	'request-differs': 'the request differs',
-	'other-caller': 'another caller',
-	'key-reused': 'key reused for another request',
-	'write-blocked': 'blocked by an operator',
-	'response-not-retained': 'no stored response (410)',
-	conflict: 'the request differs',
-	refused: 'by a rule',
+	'request-differs': 'The request differs',
+	'other-caller': 'Another caller',
+	'key-reused': 'Key reused for another request',
+	'approval-denied': 'Denied by an approver',
+	'write-blocked': 'Blocked by an operator',
+	'response-not-retained': 'No stored response: 410',
+	conflict: 'The request differs',
+	refused: 'Stopped by a rule',
 };
 
 /* False if the gateway generated it, so that no client knows it. */
@@ -30,6 +31,11 @@ export function businessKey(operation) {
 	return text ? h('span', {class: 'key', title: text}, said(text)) : null;
 }
 
+/* To follow a heading, unless that already has the key. */
+export function keyAfter(heading, operation) {
+	return operation.erased || (heading ?? '').includes(keyText(operation)) ? null : [' ', businessKey(operation)];
+}
+
 export function keyCell(operation, others = [operation.token, ...operation.otherKeys ?? []]) {
 	const key = businessKey(operation), tokens = others.filter(isClientKey);
 
@@ -38,7 +44,14 @@ export function keyCell(operation, others = [operation.token, ...operation.other
 }
 
 function refusalName({outcome, problem, differs_in: fields}) {
-	return fields ? ['differs in ', said(fields)] : REFUSALS[problem ?? outcome] ?? (problem ?? outcome).replaceAll('-', ' ');
+	return fields ? ['Differs in ', said(fields)] : REFUSALS[problem ?? outcome] ?? problem ?? outcome;
+}
+
+/* Why this request of a run was refused; otherwise null. */
+export function refusalAt(operation, {at, outcome}) {
+	const attempt = operation.attempts.find((each) => each.refused && each.at === at && each.outcome === outcome);
+
+	return attempt ? [h('b', null, 'refused'), h('div', {class: 'refusals'}, h('div', {class: 'quiet'}, refusalName(attempt)))] : null;
 }
 
 /* `more` follows the number if older attempts are no longer stored. */
@@ -48,6 +61,6 @@ export function refusalMark({refused, refusals}, more) {
 
 export function refusalNotice({refused, refusals}) {
 	return refused ? h('div', {class: 'notice'}, h('b', null, refused === 1 ? 'A retry was refused, and not sent.' : `${refused} retries were refused, and not sent.`),
-		h('ul', null, refusals.map((refusal) => h('li', null, h('code', null, refusal.problem ?? refusal.outcome), ': ', refusalName(refusal), ', ',
+		h('ul', null, refusals.map((refusal) => h('li', null, refusalName(refusal), ' (', h('code', null, refusal.problem ?? refusal.outcome), '), ',
 			refusal.count > 1 ? `${refusal.count} times, last ` : null, when(refusal.at))))) : null;
 }

@@ -6,7 +6,7 @@ import {get, post, query} from './api.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {timeline, groupOf, outcomeName} from './charts.js';
 import {heldCard} from './held.js';
-import {businessKey, isClientKey, keyCell, refusalMark, refusalNotice} from './keys.js';
+import {businessKey, isClientKey, keyAfter, keyCell, refusalMark, refusalNotice} from './keys.js';
 import {table} from './list.js';
 import {otherKeys, proofButton} from './proof.js';
 
@@ -34,11 +34,7 @@ export function title(operation) {
 }
 
 /* An action's name alone does not tell its writes apart. */
-export function keyedTitle(operation) {
-	const key = operation.summary?.text || operation.erased ? null : businessKey(operation);
-
-	return [title(operation), key && [' ', key]];
-}
+export const keyedTitle = (operation) => [title(operation), keyAfter(operation.summary?.text, operation)];
 
 export function summaryFields(operation) {
 	const fields = Object.entries(operation.summary?.fields ?? {});
@@ -100,7 +96,7 @@ function retries(operation) {
 	const rest = stopped - replayed - held - refused;
 	const parts = Object.entries({replayed, held, 'told to wait': rest}).filter(([, n]) => n > 0);
 
-	return stopped ? [refusalMark(operation, more), parts.map(([name, n]) => h('div', null, `${n}${more} ${name}`))] : h('span', {class: 'quiet'}, stopped ?? '–');
+	return refused || parts.length ? [refusalMark(operation, more), parts.map(([name, n]) => h('div', null, `${n}${more} ${name}`))] : h('span', {class: 'quiet'}, stopped ?? '–');
 }
 
 export function operationRows(list) {
@@ -133,7 +129,8 @@ export function attemptTable(list) {
 /* -- one ----------------------------------------------------------------------------- */
 
 function whoAsked(attempt) {
-	const name = attempt.agent || (attempt.by === 'caller' ? 'the client' : `the ${attempt.by}`);
+	const client = attempt.problem === 'other-caller' ? 'another caller' : 'the client';
+	const name = attempt.agent || (attempt.by === 'caller' ? client : `the ${attempt.by}`);
 
 	return [said(name), attempt.task ? [' (task ', said(attempt.task), attempt.step ? [', step ', said(attempt.step)] : null, ')'] : null];
 }
@@ -297,7 +294,7 @@ function pendingNotice(operation, context) {
 
 function freeKey(operation, context, done) {
 	const warning = operation.state === 'completed' ?
-		'This write has already executed, and freeing its key does not undo it. The next request with this key is sent, even a retry of this write, so it can happen twice. Free the key only if the write was undone, or a second one is wanted.' :
+		'This write has already executed, and freeing its key does not undo it. The next request with this key is sent, and that may be a mere retry, so the write can happen twice. Free the key only if the write was undone, or a second one is wanted.' :
 		'This write did not execute, and its key now stops its retries. Once the key is free, the next request with it counts as a new write, and can be sent.';
 
 	return operation.can_free_key && context.may('operate') ? h('details', {class: 'fold'}, h('summary', null, 'Free the business key…'),
@@ -366,7 +363,7 @@ export const operation = {
 				const found = await get('/api/operations/' + encodeURIComponent(context.id), isRefresh);
 				found.otherKeys = context.may('audit') ? await otherKeys(found, isRefresh).catch(() => []) : [];
 				const now = JSON.stringify(found);
-				if (now !== drawn && !(isRefresh && body.querySelector('form:focus-within'))) {
+				if (now !== drawn && !(isRefresh && body.querySelector('form:focus-within, details[open]:focus-within form'))) {
 					draw(found);
 					drawn = now;
 				}

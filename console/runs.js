@@ -3,7 +3,7 @@ import {h, replace, said, who, when, clock, badge, count, emptyPlace, runLink} f
 import {get, query} from './api.js';
 import {outcomeName} from './charts.js';
 import {heldCard, isAllowed, isPossibleRepeat} from './held.js';
-import {keyCell} from './keys.js';
+import {keyCell, refusalAt} from './keys.js';
 import {fetchPage, formatted, pager, refresher, table} from './list.js';
 import {duplicateMark, requestCell, stateOf, taskLink} from './operations.js';
 import {runReport} from './run_report.js';
@@ -63,7 +63,7 @@ function writeRow(write, operation) {
 		return h('tr', null, time, requestCell({...operation, task: null, summary: null, reference: null, http_writes: null}, 'may repeat '), h('td'),
 			h('td', null, h('b', null, 'possible repeat')), h('td', null, isAllowed(operation, write) ? badge('Allowed', 'good') : badge('Refused', 'warn')));
 	}
-	return h('tr', null, time, requestCell({...operation, task: null}), keyCell(operation), h('td', {class: 'updated'}, result(write, operation)),
+	return h('tr', null, time, requestCell({...operation, task: null}), keyCell(operation), h('td', {class: 'updated'}, refusalAt(operation, write) ?? result(write, operation)),
 		h('td', null, stateOf(operation), duplicateMark(operation)));
 }
 

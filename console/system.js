@@ -203,7 +203,7 @@ function entryRow(entry) {
 
 	if (!entry.readable)
 		return h('tr', null, h('td', null, entry.seq), h('td', null, moment(entry.time)), h('td', {colspan: 5, class: 'quiet'}, `${entry.type}: decryption key unavailable`));
-	return h('tr', null, h('td', null, entry.seq), h('td', null, h('time', {datetime: entry.time, title: entry.time}, moment(entry.time))),
+	return h('tr', null, h('td', null, entry.seq), h('td', null, h('time', {datetime: entry.time, title: entry.time}, moment(entry.time).split(' ').map((part) => [h('span', {class: 'updated'}, part), ' ']))),
 		h('td', {class: 'what'}, (entry.events ?? [entry.event ?? entry.type]).map((name) => [h('b', {title: 'Logged as ' + name}, said(eventName(name, entry))), ' '])),
 		h('td', null, entry.operation ? operationLink(entry.operation) : said(entry.subject ?? '')),
 		h('td', null, move), h('td', {class: 'what'}, said([...new Set([entry.by, entry.agent])].filter(Boolean).join(' · '))),

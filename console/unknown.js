@@ -70,7 +70,7 @@ function resolveForm(operation, happened, card) {
 				...(happened && reference.value.trim() ? {reference: reference.value.trim()} : {}),
 				...(happened ? response.values() : {retry: retry.checked}),
 			});
-			card.done(happened ? 'Recorded as executed. Retries will report this outcome.' : 'Recorded as not executed.');
+			card.done(happened ? `Recorded as executed. ${response.values().response ? 'Retries get that response' : 'Retries get 410 unless a response is stored'}.` : 'Recorded as not executed.');
 		} catch (problem) {
 			alert.textContent = problem.message;
 		}
@@ -82,7 +82,8 @@ function resolveForm(operation, happened, card) {
 		field('Evidence', why),
 		happened ? [field('Upstream resource ID (optional)', reference),
 			operation.reference_warning ? h('p', {class: 'notice'}, operation.reference_warning, ' You can add it later on the operation’s page.') : null, response.element] :
-			h('p', {class: 'check'}, retry, h('label', {for: retry.id}, 'Allow a retry with the same idempotency key')),
+			h('p', {class: 'check'}, retry, h('label', {for: retry.id}, operation.unique_per ?
+				'Allow a retry. Otherwise, requests with this business key get 403 until it is freed.' : 'Allow a retry with the same idempotency key')),
 		alert, h('div', {class: 'buttons'}, h('button', {type: 'submit', class: happened ? 'primary' : 'danger'}, happened ? 'Mark as executed' : 'Mark as not executed'),
 			h('button', {type: 'button', class: 'plain', onclick: () => card.close()}, 'Back')));
 }

@@ -42,15 +42,13 @@ def run_agent(gate, upstream, home):
 
 
 def test_counts_and_searches(page, gate, upstream, clock, tmp_path):
-    """The screenshot `console` is docs/images/console.png."""
+    """A run, the overview and the search agree on what executed twice."""
     run_agent(gate, upstream, tmp_path)
     page.use_link()
     page.open('runs')
     page.wait_text('6 writes, 1 replayed, 1 held, 1 unknown, 1 duplicate')
     page.click(lambda: page.wait_for('main tbody a'), 'the run')
     page.wait_text('Executed twice')
-    page.look(1280, 770)
-    page.shot('console')
     page.open('overview')
     page.wait_text('1\nheld in 24 h\n1\nduplicate in 24 h')
     page.shot('overview-counts')

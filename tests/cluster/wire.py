@@ -24,6 +24,7 @@ class Wire(socketserver.ThreadingTCPServer):
     def __init__(self, url):
         super().__init__(('127.0.0.1', 0), Connection)
         self.target, self.transactions = urllib.parse.urlsplit(url).port, []
+        self.statements = []  # also those outside transactions
         self.url = url.replace(f':{self.target}/', f':{self.server_address[1]}/')
         self.url += '?sslmode=disable&gssencmode=disable'
         threading.Thread(target=self.serve_forever, args=(0.05,)).start()
@@ -73,6 +74,7 @@ class Connection(socketserver.StreamRequestHandler):
             if self.prepared[name].startswith('BEGIN'):
                 self.transaction = Transaction()
             self.transaction.statements.append(self.prepared[name])
+            self.server.statements.append(self.prepared[name])
             if 'advisory_xact_lock(k) FROM unnest($1)' in self.prepared[name]:
                 self.transaction.locks |= first_array(rest)
         elif kind == b'S':

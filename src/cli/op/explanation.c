@@ -4,6 +4,7 @@
 #include "audit/search/audit_read.h"
 #include "base/terminal.h"
 #include "cli/view/op_view.h"
+#include "core/token.h"
 #include "gate/view/handling.h"
 #include "store/history.h"
 
@@ -301,7 +302,8 @@ static void view_attempt(const struct json_value *attempt, struct arena *mem, st
 	append_word(out, "  ", arena_printf(mem, "%-12.*s", STR_ARG(handling)));
 	append_word(out, " ", op_view_attempt(attempt, mem));
 	append_word(out, "  credential ", audit_member(attempt, "credential"));
-	append_word(out, "  key ", audit_member(attempt, "token"));
+	if (!str_starts_with(audit_member(attempt, "token"), STR(KEYLESS_KEY_PREFIX)))
+		append_word(out, "  key ", audit_member(attempt, "token"));
 	append_word(out, "  upstream status ", op_member_text(attempt, "upstream_status", mem));
 	buf_append_byte(out, '\n');
 }

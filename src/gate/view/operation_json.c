@@ -111,6 +111,7 @@ static void write_attempt(struct json_writer *json, const struct store_attempt *
 	if (!is_for_caller && !is_first && attempt_is_refused(attempt)) {
 		json_name(json, "refused");
 		json_boolean(json, true);
+		refusal_cause_json(json, attempt->note);
 	}
 	json_put_text(json, "task", attempt->task);
 	json_put_text(json, "step", attempt->step);

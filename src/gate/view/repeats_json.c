@@ -17,18 +17,24 @@ static void write_task_requests(struct json_writer *json, const struct store_rep
 	json_close_array(json);
 }
 
+void refusal_cause_json(struct json_writer *json, struct str note)
+{
+	struct str cause = str_after(note, STR(NOTE_REFUSED));
+
+	json_put_text(json, "problem", str_of(cause.at, str_find(cause, ':')));
+	json_put_text(json, "differs_in", str_after(note, STR(NOTE_DIFFERS)));
+}
+
 static void write_refusals(struct json_writer *json, const struct store_repeats *repeats)
 {
 	json_name(json, "refusals");
 	json_open_array(json);
 	for (size_t i = 0; i < repeats->refusal_count; i++) {
 		const struct store_refusal *refusal = &repeats->refusals[i];
-		struct str cause = str_after(refusal->note, STR(NOTE_REFUSED));
 
 		json_open_object(json);
 		json_pair(json, "outcome", str_from(outcome_name(refusal->outcome)));
-		json_put_text(json, "problem", str_of(cause.at, str_find(cause, ':')));
-		json_put_text(json, "differs_in", str_after(refusal->note, STR(NOTE_DIFFERS)));
+		refusal_cause_json(json, refusal->note);
 		json_name(json, "count");
 		json_integer(json, refusal->count);
 		json_put_time(json, "at", refusal->at_ms);
