@@ -316,7 +316,8 @@ void connection_answered(struct connection *connection)
 		connection_close(connection);
 		return;
 	}
-	if (connection->is_last || (connection->server->is_draining && !has_grace(connection))) {
+	connection->is_last |= connection->server->is_draining && !has_grace(connection);
+	if (connection->is_last) {
 		if (connection_backlog(connection) == 0) {
 			linger(connection);
 			return;

@@ -362,8 +362,7 @@ static bool may_persist(const struct exchange *exchange)
 	bool is_read = exchange->body_mode == BODY_OVER || !exchange_has_body(exchange);
 
 	return exchange->request.is_persistent && is_read && !exchange->body_refusal.status &&
-	       !connection->has_eof && !connection->server->is_draining &&
-	       !connection->server->is_stopping;
+	       !connection->has_eof;
 }
 
 /* Answers that have no body by their status have no length either (RFC 9110 § 8.6). */
@@ -378,11 +377,13 @@ static void choose_framing(struct exchange *exchange, int64_t length)
 	bool is_bodiless = !may_have_length(exchange->status) ||
 			   str_equal(exchange->request.method, STR("HEAD"));
 	bool is_open = length < 0 && !is_bodiless;
+	const struct server *server = exchange->connection->server;
 
 	exchange->is_bodiless = is_bodiless;
 	exchange->is_chunked = is_open && exchange->request.minor >= 1;
 	exchange->is_until_close = is_open && !exchange->is_chunked;
-	exchange->connection->is_last = !may_persist(exchange) || exchange->is_until_close;
+	exchange->connection->is_last = !may_persist(exchange) || exchange->is_until_close ||
+					server->is_stopping || server->is_draining;
 }
 
 static void write_head(struct exchange *exchange, struct buf *head, struct str headers,
