@@ -2,6 +2,7 @@
 sources += files(
   'gate.h',
   'adoption.c',
+  'caps.c',
   'edits.c',
   'headers.c',
   'key_declaration.c',

@@ -139,9 +139,9 @@ static bool may_run(const struct payload *payload, const struct action *action)
 	struct operation_names rest = payload->operations;
 	struct str name;
 
-	/* An approval must also hold against a request that hides its operation on purpose. */
+	/* An approval or cap must also hold against a request that hides its operation. */
 	if (rest.kind == OPERATIONS_HIDDEN || (payload->is_unreadable && !rest.kind) ||
-	    (action->approval.is_declared && payload->body.len &&
+	    ((action->approval.is_declared || action->cap_count) && payload->body.len &&
 	     (payload->is_unreadable || !rest.kind || rest.kind == OPERATIONS_UNPARSED)))
 		return true;
 	while (operation_names_next(&rest, &name)) {

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "config/settings.h"
+#include "gate/caps.h"
 #include "gate/metrics.h"
 #include "json/json.h"
 
@@ -215,7 +216,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 				    "The operation does not own a lock."},
 	[PROBLEM_NOT_SENDABLE] = {"not-sendable", 409, "Operation cannot be sent", ADVICE_STOP, 0,
 				  "An operator can send only a version 2 background write that has "
-				  "left its queue, and only within its budget."},
+				  "left its queue, and only within its budget and caps."},
 	[PROBLEM_NOT_ERASABLE] = {"not-erasable", 409, "Operation cannot be erased", ADVICE_STOP, 0,
 				  "Only a finished operation can be erased, and only while no "
 				  "gateway of release 0.7.0 or earlier is running."},
@@ -400,6 +401,12 @@ static void write_rule(struct json_writer *json, const struct problem_facts *fac
 	case PROBLEM_BUDGET_EXCEEDED:
 	case PROBLEM_BUDGET_CURRENCY:
 		write_budget(json, facts->view);
+		break;
+	case PROBLEM_CAP_EXCEEDED:
+		json_name(json, "cap");
+		json_open_object(json);
+		cap_write_json(json, facts->view->cap);
+		json_close_object(json);
 		break;
 	default:
 		break;

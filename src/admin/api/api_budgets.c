@@ -1,5 +1,5 @@
 /*
- * Budgets, for whoever looks.
+ * Budgets and caps, for whoever looks.
  *
  * What is spent counts what has not failed: what is under way, too. Whose a budget is, its opener
  * says; one whose opener is forgotten is shown only to those who see every account.
@@ -8,6 +8,7 @@
 
 #include "config/settings.h"
 #include "core/command/money.h"
+#include "gate/caps.h"
 #include "gate/project.h"
 #include "gate/query.h"
 #include "gate/view/operation_json.h"
@@ -141,6 +142,46 @@ static void listed(struct store_command *command)
 	api_json_end(call, 200, &body);
 }
 
+/* With the limit that applies now. The file of a run that has ended is not known. */
+static void write_cap(struct json_writer *json, const struct gate *gate, struct store_cap use)
+{
+	const struct settings *settings =
+		gate_settings_of(gate, &(struct store_operation){.upstream = use.upstream});
+	const struct cap *cap = cap_find(settings_action(settings, use.action), &use.cap);
+
+	if (!cap)
+		cap = cap_find(settings_action(gate_settings(gate), use.action), &use.cap);
+	if (cap)
+		use.cap = *cap;
+	else if (settings != gate->no_settings)
+		return;
+	json_open_object(json);
+	cap_write_json(json, &use);
+	json_name(json, "refused");
+	json_boolean(json, use.has_refused);
+	json_close_object(json);
+}
+
+static void listed_caps(struct store_command *command)
+{
+	struct api_call *call = api_call_of(command);
+	struct json_writer json;
+	struct buf body;
+
+	if (api_failed(call, NULL))
+		return;
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_name(&json, "caps");
+	json_open_array(&json);
+	for (size_t i = 0; i < command->caps.count; i++)
+		write_cap(&json, call->admin->gate, command->caps.caps[i]);
+	json_close_array(&json);
+	list_next_json(&json, command->page.has_more ? &command->page.next_before : NULL, "");
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
+}
+
 static const char *read_parameter(void *state, struct str name, struct str value)
 {
 	struct store_command *command = state;
@@ -154,12 +195,12 @@ static const char *read_parameter(void *state, struct str name, struct str value
 		       : "cursor must be the `next` value of an earlier page.";
 }
 
-void api_list_budgets(struct api_call *call)
+static void list(struct api_call *call, enum store_kind kind, store_done done)
 {
 	const char *wrong;
 
 	call->command = (struct store_command){
-		.kind = STORE_BUDGETS,
+		.kind = kind,
 		.page.limit = STORE_LIST_MAX,
 		.page.filter_account = api_scope(call),
 	};
@@ -168,5 +209,15 @@ void api_list_budgets(struct api_call *call)
 	if (wrong)
 		api_problem(call, PROBLEM_QUERY_MALFORMED, wrong);
 	else
-		api_ask(call, listed);
+		api_ask(call, done);
+}
+
+void api_list_budgets(struct api_call *call)
+{
+	list(call, STORE_BUDGETS, listed);
+}
+
+void api_list_caps(struct api_call *call)
+{
+	list(call, STORE_CAPS, listed_caps);
 }

@@ -10,6 +10,7 @@
 #include "admin/api/decision.h"
 #include "core/query.h"
 #include "gate/background/background.h"
+#include "gate/caps.h"
 #include "gate/project.h"
 #include "gate/query.h"
 #include "gate/view/operation_json.h"
@@ -186,6 +187,13 @@ static void decided(struct store_command *command)
 		answer_over_budget(call);
 		return;
 	}
+	if (command->result == STORE_OVER_CAP || command->result == STORE_CAP_AMOUNT) {
+		api_problem(call, PROBLEM_NOT_SENDABLE,
+			    command->result == STORE_OVER_CAP
+				    ? cap_exceeded_detail(command->view.cap, command->mem)
+				    : CAP_STORED_AMOUNT_DETAIL);
+		return;
+	}
 	if (command->result == STORE_NO_BUDGET) {
 		api_problem(call, PROBLEM_NOT_SENDABLE,
 			    "Its budget has expired. Cancel it instead.");
@@ -252,7 +260,12 @@ static void considered(struct store_command *command)
 		decision->kind = DECISION_REFERENCE;
 	decision_command(decision, settings, &seen, env_wall_ms(gate->env), &call->exchange->mem,
 			 &call->command);
-	api_ask(call, decided);
+	if (decision->kind == DECISION_SEND &&
+	    cap_request_of(operation_action(settings, &seen.operation), NULL, &call->exchange->mem,
+			   &call->command.move.caps) != 0)
+		api_problem(call, PROBLEM_OVERLOADED, NULL);
+	else
+		api_ask(call, decided);
 }
 
 static void decide(struct api_call *call, enum decision_kind kind)

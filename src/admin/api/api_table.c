@@ -272,6 +272,13 @@ static const struct api_endpoint endpoints[] = {
 	},
 	{
 		.method = "GET",
+		.path = "/api/caps",
+		.power = POWER_LOOK,
+		.handler = api_list_caps,
+		.summary = "list what is used of each cap in its current period",
+	},
+	{
+		.method = "GET",
 		.path = "/api/approvals",
 		.power = POWER_LOOK,
 		.handler = api_list_approvals,

@@ -10,6 +10,7 @@
 #include "audit/verify/verification.h"
 #include "core/rules/inquiry.h"
 #include "gate/background/background.h"
+#include "gate/background/cap_usage.h"
 #include "gate/peers/peers.h"
 #include "gate/report/keyless_report.h"
 #include "gate/upstream/pauses.h"
@@ -412,6 +413,18 @@ static void write_store(const struct gate *gate, const struct store_stats *stats
 		     survey_blocking(gate, stats));
 }
 
+static void write_caps(const struct gate *gate, struct buf *out, bool is_limit, const char *help)
+{
+	const char *name = is_limit ? "cap_limit" : "cap_used";
+
+	describe(out, name, "gauge", help);
+	for (const struct cap_gauge *it = cap_usage_gauges(gate); it; it = it->next)
+		buf_printf(out, "counterfoil_%s{action=\"%.*s\",per=\"%s\",unit=\"%s\"} %lld\n",
+			   name, STR_ARG(it->action), cap_period_name(it->cap.period),
+			   it->cap.currency[0] ? it->cap.currency : "writes",
+			   (long long)(is_limit ? it->cap.limit : it->used));
+}
+
 static void write_capacity(const struct admin *admin, struct buf *out)
 {
 	const struct memory_stats memory = memory_read(&admin->gate->memory);
@@ -471,6 +484,9 @@ void admin_metrics(const struct admin *admin, struct buf *out)
 	write_by_upstream(gate, out, PAUSE_UNKNOWN, "upstream_unknown_total",
 			  "Upstream attempts that left a write unknown, without resends.");
 	write_approvals(gate, &stats, out);
+	write_caps(gate, out, false,
+		   "The most that one account has used of a cap in its current period.");
+	write_caps(gate, out, true, "A cap's limit, in writes or a currency's minor units.");
 	write_failures(gate, out);
 	write_gauges(gate, out);
 	write_latency(gate, out, "upstream_seconds", "Upstream latency of protected requests.",

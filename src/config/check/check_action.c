@@ -301,6 +301,10 @@ static bool has_rules(const struct action_draft *draft)
 		if (draft_gives(draft, rules[i]))
 			return true;
 	}
+	for (size_t i = 0; i < draft->rules.caps.count; i++) {
+		if (draft->rules.caps.items[i].amount.len)
+			return true;
+	}
 	return false;
 }
 
@@ -309,7 +313,7 @@ static bool may_forward_invalid(const struct reading *reading, const struct acti
 {
 	static const char *const rules[] = {
 		"unique", "lock",     "budget",	 "opens_budget",   "lookup", "job",
-		"inbox",  "approval", "headers", "succeeded_when", "tool"};
+		"inbox",  "approval", "headers", "succeeded_when", "tool",   "caps"};
 	const struct action *action = &draft->action;
 
 	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {

@@ -21,10 +21,10 @@ static int resolve_may_differ(struct reading *reading, struct action_draft *draf
 /* Does the user's file give a profile's action something that an undeclared write would evade? */
 static bool adds_rule(const struct action_draft *draft)
 {
-	static const char *const rules[] = {"unique",	 "lock",    "budget", "opens_budget",
-					    "approval",	 "lookup",  "job",    "inbox",
-					    "dispatch",	 "headers", "fields", "unknown_fields",
-					    "if_invalid"};
+	static const char *const rules[] = {"unique",	  "lock",    "budget", "opens_budget",
+					    "approval",	  "lookup",  "job",    "inbox",
+					    "dispatch",	  "headers", "fields", "unknown_fields",
+					    "if_invalid", "caps"};
 
 	for (size_t i = 0; !draft->key->is_inherited && i < sizeof(rules) / sizeof(rules[0]); i++) {
 		const struct node *key = node_key(draft->key->value, str_from(rules[i]));

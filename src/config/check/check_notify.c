@@ -18,6 +18,8 @@ static unsigned event_named(struct str name)
 		return SETTINGS_NOTIFY_UNKNOWN;
 	if (str_equal(name, STR("pause")))
 		return SETTINGS_NOTIFY_PAUSE;
+	if (str_equal(name, STR("caps")))
+		return SETTINGS_NOTIFY_CAPS;
 	return str_equal(name, STR("restore")) ? SETTINGS_NOTIFY_RESTORE : 0;
 }
 
@@ -28,7 +30,8 @@ static void select_events(struct reading *reading)
 	char shown[QUOTE_SIZE];
 
 	if (!names->count)
-		settings->notify.events = SETTINGS_NOTIFY_APPROVALS | SETTINGS_NOTIFY_PAUSE;
+		settings->notify.events =
+			SETTINGS_NOTIFY_APPROVALS | SETTINGS_NOTIFY_PAUSE | SETTINGS_NOTIFY_CAPS;
 	if (!names->count && settings->notify.format != SETTINGS_NOTIFY_WEBHOOK)
 		settings->notify.events |= SETTINGS_NOTIFY_UNKNOWN | SETTINGS_NOTIFY_RESTORE;
 	for (size_t i = 0; i < names->count; i++) {
@@ -37,7 +40,7 @@ static void select_events(struct reading *reading)
 		settings->notify.events |= event;
 		if (!event)
 			report_add(reading->report, check_place(reading, "notify.events"),
-				   "use approvals, unknown, restore or pause",
+				   "use approvals, unknown, restore, pause or caps",
 				   "notify.events has no event `%s`",
 				   quote(shown, names->texts[i]));
 	}

@@ -475,7 +475,7 @@ static bool is_at_odds(struct reading *reading, const struct action_draft *draft
 {
 	static const char *const rules[] = {"unique",	"lock",	  "budget",	    "opens_budget",
 					    "probe",	"lookup", "downstream_key", "inbox",
-					    "approval", "job",	  "marker"};
+					    "approval", "job",	  "marker",	    "caps"};
 	bool is_outbox = draft->rules.dispatch == DRAFT_OUTBOX;
 	bool is_odd = false;
 
@@ -541,6 +541,8 @@ static int check_parts(struct reading *reading, struct action_draft *draft)
 		r = check_budget(reading, draft);
 	if (r == 0 && has_rule(draft, "opens_budget"))
 		r = check_opens_budget(reading, draft);
+	if (r == 0 && draft->rules.caps.count)
+		r = check_caps(reading, draft);
 	if (r == 0 && has_rule(draft, "marker"))
 		r = check_marker(reading, draft);
 	if (r == 0 && has_rule(draft, "probe"))

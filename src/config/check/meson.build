@@ -5,6 +5,7 @@ sources += files(
   'check_action.c',
   'check_approval.c',
   'check_audit.c',
+  'check_caps.c',
   'check_comparison.c',
   'check_credential.c',
   'check_field.c',

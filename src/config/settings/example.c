@@ -481,6 +481,15 @@ static const struct example_line version_2_lines[] = {
 	{2, "probe:", NULL},
 	{3, "command: [sh, find-payout.sh]", ACTION_PREFIX "probe.command"},
 	{3, "values: '[A-Z0-9-]{1,64}'", ACTION_PREFIX "probe.values"},
+	{2, "fields: {amount: {type: money, currency: EUR}}", NULL},
+	{2, "unknown_fields: keep", NULL},
+	{2, "caps:", ACTION_PREFIX "caps"},
+	{3, "- writes: 100", CAP_PREFIX "writes"},
+	{4, "per: hour", CAP_PREFIX "per"},
+	{3, "- amount: amount", CAP_PREFIX "amount"},
+	{4, "max: 500000", CAP_PREFIX "max"},
+	{4, "currency: EUR", CAP_PREFIX "currency"},
+	{4, "per: day", NULL},
 	{0, "mcp_servers:", NULL},
 	{1, "mail:", NULL},
 	{2, "same_user: true", SERVER_PREFIX "same_user"},
@@ -560,7 +569,7 @@ static bool is_of_action(const struct setting *setting)
 	enum setting_owner owner = setting_owner(setting);
 
 	return owner == OWNER_ACTION || owner == OWNER_FIELD || owner == OWNER_CONDITION ||
-	       owner == OWNER_WHEN;
+	       owner == OWNER_WHEN || owner == OWNER_CAP;
 }
 
 void settings_write_example(FILE *out)

@@ -73,7 +73,7 @@ int expand_setting(struct reading *reading, const struct setting *setting, struc
 				      .report = reading->report,
 				      .keeps_malformed = setting->kind == KIND_PATTERN};
 	bool holds_settings = setting->kind == KIND_FIELDS || setting->kind == KIND_ITEM ||
-			      setting->kind == KIND_CONDITIONS ||
+			      setting->kind == KIND_CONDITIONS || setting->kind == KIND_CAPS ||
 			      (setting->kind == KIND_WHEN && node->kind != NODE_SCALAR);
 	int r = trim_lines(reading, setting, node);
 

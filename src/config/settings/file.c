@@ -506,6 +506,7 @@ static const char *section_words(const char *section)
 		{"upstreams.*", "an upstream"},
 		{"actions.*.fields.*", "a field"},
 		{"actions.*.approval.when.*", "approval.when"},
+		{"actions.*.caps.*", "a cap"},
 		{"actions.*", "an action"},
 		{"mcp_servers.*", "an MCP server"},
 	};

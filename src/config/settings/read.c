@@ -46,6 +46,7 @@ static enum node_kind shape_of(const struct setting *setting, const struct node 
 	case KIND_WORDS:
 	case KIND_ANCHORS:
 	case KIND_WITNESSES:
+	case KIND_CAPS:
 	case KIND_CONDITIONS:
 	case KIND_STRINGS:
 		return NODE_LIST;
@@ -561,6 +562,7 @@ static int read_list(struct reading *reading, const struct setting *setting, voi
 	case KIND_ANCHORS:
 	case KIND_WITNESSES:
 	case KIND_WHEN:
+	case KIND_CAPS:
 	case KIND_CONDITIONS:
 		return value_read_of_rule(reading, setting, member, node);
 	default:

@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "config/settings/values.h"
+#include "core/command/cap.h"
 
 enum { MEND_MAX = 256, CONDITION_SECTION_MAX = 64 };
 
@@ -378,6 +379,33 @@ static int read_when(struct reading *reading, const struct setting *setting, str
 					"amount, over: 100000}]");
 }
 
+static int read_caps(struct reading *reading, const struct setting *setting, struct cap_list *caps,
+		     const struct node *list)
+{
+	int r = 0;
+
+	caps->items =
+		arena_alloc(&reading->settings->mem, (list->count + 1) * sizeof(*caps->items));
+	if (!caps->items)
+		return fail(FAIL_MEMORY);
+	if (list->count == 0 || list->count > CAPS_MAX) {
+		value_report(reading, setting, list->place,
+			     "list 1 to 24 caps, such as [{writes: 100, per: hour}]",
+			     list->count == 0 ? "is empty" : "has too many items");
+		return 0;
+	}
+	for (struct node *item = list->first; r == 0 && item; item = item->next) {
+		size_t errors = reading_errors(reading);
+
+		if (!read_is_mapping(reading, "a cap", "writes: 100, per: hour", item))
+			continue;
+		caps->items[caps->count] = (struct cap_draft){.map = item};
+		r = read_map(reading, "actions.*.caps.*", &caps->items[caps->count], item);
+		caps->count += reading_errors(reading) == errors;
+	}
+	return r;
+}
+
 static int read_header_name(struct reading *reading, const struct setting *setting,
 			    struct str *member, const struct node *node)
 {
@@ -422,6 +450,8 @@ int value_read_of_rule(struct reading *reading, const struct setting *setting, v
 		return read_texts(reading, setting, member, node, RULE_PARTS_MAX, read_word);
 	case KIND_WHEN:
 		return read_when(reading, setting, member, node);
+	case KIND_CAPS:
+		return read_caps(reading, setting, member, node);
 	case KIND_MEMBER:
 		return read_member(reading, setting, member, node);
 	case KIND_ANSWER:

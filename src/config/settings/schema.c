@@ -129,11 +129,11 @@ static void write_status(struct json_writer *json, const char *path, const char 
 	json_close_object(json);
 }
 
-static void write_conditions(struct json_writer *json, const char *path)
+static void write_sections(struct json_writer *json, const char *path, const char *section)
 {
 	write_types(json, path, "array", NULL);
 	json_name(json, "items");
-	write_section(json, "actions.*.failed_when.*");
+	write_section(json, section);
 }
 
 /* The word, or a list. */
@@ -236,7 +236,10 @@ static void write_type(struct json_writer *json, const struct setting *setting)
 		write_when(json);
 		return;
 	case KIND_CONDITIONS:
-		write_conditions(json, setting->name);
+		write_sections(json, setting->name, "actions.*.failed_when.*");
+		return;
+	case KIND_CAPS:
+		write_sections(json, setting->name, "actions.*.caps.*");
 		return;
 	case KIND_VALUE:
 		return;
@@ -371,6 +374,10 @@ static void write_keys(struct json_writer *json, const char *section)
 		json_name(json, "anyOf");
 		json_raw(json, STR("[{\"required\":[\"at\"]},{\"required\":[\"status\"]},"
 				   "{\"required\":[\"rpc_error\"]}]"));
+	} else if (strcmp(section, "actions.*.caps.*") == 0) {
+		json_name(json, "oneOf");
+		json_raw(json, STR("[{\"required\":[\"writes\",\"per\"]},"
+				   "{\"required\":[\"amount\",\"max\",\"per\"]}]"));
 	} else if (!may_be_partial(str_from(section))) {
 		write_required(json, str_from(section));
 	}

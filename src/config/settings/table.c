@@ -498,10 +498,11 @@ static const struct setting general_rows[] = {
 	{.name = "notify.events",
 	 .kind = KIND_WORDS,
 	 .at = IN(notify.event_names),
-	 .example = "[approvals, unknown, restore, pause]",
+	 .example = "[approvals, unknown, restore, pause, caps]",
 	 .help = "What to report: approval requests, unknown outcomes that reconciliation cannot "
-		 "settle, the pause after a restore, and an upstream's pause. Defaults to all "
-		 "four for slack and ntfy, and to approvals and pause for a webhook."},
+		 "settle, the pause after a restore, an upstream's pause, and a cap's first "
+		 "refusal in a period. Defaults to all five for slack and ntfy, and to approvals, "
+		 "pause and caps for a webhook."},
 	{.name = "notify.unknown_after",
 	 .kind = KIND_DURATION,
 	 .at = IN(notify.unknown_after_ms),

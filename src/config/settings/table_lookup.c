@@ -40,6 +40,7 @@ static const char *const type_names[KIND_COUNT_OF] = {
 	[KIND_SECRET] = "a secret name",
 	[KIND_CREDENTIAL_HEADER] = "a header name",
 	[KIND_WORDS] = "a list of names",
+	[KIND_CAPS] = "a list of caps",
 	[KIND_WHEN] = "always or a list of conditions",
 	[KIND_ANCHORS] = "a list of directories and URLs",
 	[KIND_WITNESSES] = "a list of URLs with keys",
@@ -68,6 +69,8 @@ enum setting_owner setting_owner(const struct setting *setting)
 		return OWNER_CONDITION;
 	if (str_starts_with(name, STR(WHEN_PREFIX)))
 		return OWNER_WHEN;
+	if (str_starts_with(name, STR(CAP_PREFIX)))
+		return OWNER_CAP;
 	if (str_starts_with(name, STR(ACTION_PREFIX)))
 		return OWNER_ACTION;
 	if (str_starts_with(name, STR(UPSTREAM_PREFIX)))
@@ -77,9 +80,9 @@ enum setting_owner setting_owner(const struct setting *setting)
 
 const char *setting_short_name(const struct setting *setting)
 {
-	static const char *const prefixes[] = {"",	     UPSTREAM_PREFIX,  ACTION_PREFIX,
-					       FIELD_PREFIX, CONDITION_PREFIX, WHEN_PREFIX,
-					       SERVER_PREFIX};
+	static const char *const prefixes[] = {
+		"",	     UPSTREAM_PREFIX, ACTION_PREFIX, FIELD_PREFIX, CONDITION_PREFIX,
+		WHEN_PREFIX, SERVER_PREFIX,   CAP_PREFIX};
 
 	return setting->name + strlen(prefixes[setting_owner(setting)]);
 }

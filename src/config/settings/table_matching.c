@@ -4,6 +4,7 @@
 #include "config/settings/table.h"
 
 #define IN_ACTION(member)    offsetof(struct action_draft, member)
+#define IN_CAP(member)	     offsetof(struct cap_draft, member)
 #define IN_CONDITION(member) offsetof(struct condition_draft, member)
 
 const struct setting setting_matching_rows[] = {
@@ -76,6 +77,47 @@ const struct setting setting_matching_rows[] = {
 	 .help = "Body and query fields that a retry may change, such as memo or /items/*/note. "
 		 "That retry gets the first result, and its own values are discarded. Requires "
 		 "unique."},
+	{.name = ACTION_PREFIX "caps",
+	 .kind = KIND_CAPS,
+	 .at = IN_ACTION(rules.caps),
+	 .example = "[{writes: 100, per: hour}]",
+	 .needs_version_2 = true,
+	 .help = "Limits on each account's new writes of this action, by number or by amount. A "
+		 "write must fit all of them, or it gets 429. Replays and failed writes do not "
+		 "count."},
+	{.name = CAP_PREFIX "writes",
+	 .kind = KIND_COUNT,
+	 .at = IN_CAP(writes),
+	 .range = "1 to 1000000000",
+	 .example = "100",
+	 .needs_version_2 = true,
+	 .help = "Maximum number of writes in a period."},
+	{.name = CAP_PREFIX "per",
+	 .kind = KIND_CHOICE,
+	 .at = IN_CAP(per),
+	 .range = "minute | hour | day",
+	 .example = "hour",
+	 .needs_version_2 = true,
+	 .help = "The cap's period, which starts on the full minute, hour or day in UTC."},
+	{.name = CAP_PREFIX "amount",
+	 .kind = KIND_PART,
+	 .at = IN_CAP(amount),
+	 .example = "amount",
+	 .needs_version_2 = true,
+	 .help = "Money field to add up, instead of counting writes."},
+	{.name = CAP_PREFIX "max",
+	 .kind = KIND_NUMBER,
+	 .at = IN_CAP(max),
+	 .example = "500000",
+	 .needs_version_2 = true,
+	 .help = "Maximum sum of `amount` in a period, in minor units (cents)."},
+	{.name = CAP_PREFIX "currency",
+	 .kind = KIND_TEXT,
+	 .at = IN_CAP(currency),
+	 .example = "EUR",
+	 .needs_version_2 = true,
+	 .help = "Currency of `max`. Defaults to the field's fixed currency. An amount in a "
+		 "currency that no cap lists gets 422."},
 	{.name = ACTION_PREFIX "succeeded_when",
 	 .kind = KIND_CONDITIONS,
 	 .at = IN_ACTION(action.response.succeeded_when),

@@ -20,8 +20,8 @@ const struct setting setting_mcp_rows[] = {
 	 .range = "final | unknown",
 	 .example = "unknown",
 	 .help = "What a tool result with isError means. `final` fails the operation; `unknown` "
-		 "says that the write may have happened. Defaults to unknown with unique, lock or "
-		 "budget, else to final."},
+		 "says that the write may have happened. Defaults to unknown with unique, lock, "
+		 "budget or caps, else to final."},
 	{.name = ACTION_PREFIX "repeat_window",
 	 .kind = KIND_DURATION,
 	 .at = IN_ACTION(action.repeat_window_ms),

@@ -246,6 +246,8 @@ const char *find_setting_after_0_7(const struct settings *settings)
 			return "downstream_key.from: client";
 		if (settings->actions[i].probe.values)
 			return "probe.values";
+		if (settings->actions[i].cap_count)
+			return "caps";
 	}
 	return NULL;
 }

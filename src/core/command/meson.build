@@ -1,6 +1,7 @@
 sources += files(
   'action.c',
   'alike.c',
+  'cap.c',
   'command.c',
   'command_fault.c',
   'command_field.c',

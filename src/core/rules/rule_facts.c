@@ -16,6 +16,7 @@
 #include "core/rules/rule_facts.h"
 
 #include "base/err.h"
+#include "core/command/cap.h"
 #include "core/text.h"
 
 #include <stdio.h>
@@ -79,6 +80,8 @@ int rule_facts_of(const struct action *action, struct str account, struct str up
 		r = find_budget(&looking, &facts);
 	if (r == 0)
 		r = find_opened(&looking, &facts);
+	if (r == 0)
+		r = cap_request_of(action, command, mem, &facts.caps);
 	if (r == PART_ABSENT)
 		return fail(FAIL_UNPLANNED);
 	if (r == 0)

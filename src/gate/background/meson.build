@@ -1,5 +1,6 @@
 sources += files(
   'background.c',
+  'cap_usage.c',
   'dispatcher.c',
   'errand.c',
   'health.c',

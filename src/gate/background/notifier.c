@@ -222,7 +222,8 @@ static void log_delivery(const struct envelope *envelope, const char *event, con
 	operation_id_write(&notice->id, id);
 	log_begin(&line, envelope->notifier->background->gate->log, why ? LOG_WARNING : LOG_INFO,
 		  event);
-	if (notice->event != NOTICE_RESTORE_HOLD && !envelope->unstored)
+	if (notice->event != NOTICE_RESTORE_HOLD && notice->event != NOTICE_CAP_REACHED &&
+	    !envelope->unstored)
 		log_text(&line, "operation", id);
 	log_text(&line, "what", notify_event_name(notice->event));
 	if (envelope->count > 1)
@@ -315,7 +316,7 @@ static void write_message(struct envelope *envelope, const struct store_command 
 	*message = (struct notify_message){
 		.settings = settings,
 		.notice = envelope->unstored ? envelope->unstored : envelope->notices,
-		.count = found ? envelope->count : 1,
+		.count = found || envelope->notices->cap ? envelope->count : 1,
 		.found = found,
 		.console = settings->console.url.text,
 		.now_ms = wall_ms(envelope->notifier),
@@ -427,7 +428,7 @@ static void deliver(struct notifier *notifier, const struct store_notice *notice
 
 	if (!envelope)
 		return;
-	if (notices->event == NOTICE_RESTORE_HOLD) {
+	if (notices->event == NOTICE_RESTORE_HOLD || notices->cap) {
 		send_message(envelope, NULL);
 		return;
 	}

@@ -666,6 +666,9 @@ static enum step not_claimed(struct request *request)
 		return over_budget(request, PROBLEM_BUDGET_UNKNOWN);
 	case STORE_OTHER_CURRENCY:
 		return over_budget(request, PROBLEM_BUDGET_CURRENCY);
+	case STORE_OVER_CAP:
+	case STORE_CAP_AMOUNT:
+		return declared_refuse_for_cap(request);
 	case STORE_HELD:
 		return request_problem(request, PROBLEM_RESTORE_HOLD, RESTORE_HOLD_DETAIL);
 	case STORE_FULL:

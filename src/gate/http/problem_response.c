@@ -13,6 +13,7 @@
 #include "json/json.h"
 
 enum { RESPONSE_PART_MAX = 256 * 1024 }; /* for the headers, and for the body */
+enum { SDK_WAIT_MAX_S = 60 };		 /* SDKs ignore a longer Retry-After */
 
 static void write_headers(struct buf *headers, const struct problem_facts *facts,
 			  const struct problem_format *format)
@@ -39,7 +40,8 @@ static void write_retry_hint(struct buf *headers, const struct problem_facts *fa
 	enum advice advice = problem_advice(facts);
 	/* An approval takes longer than an SDK's retries last, unless each of them waits (503). */
 	bool helps = (advice == ADVICE_WAIT || advice == ADVICE_SAME_KEY) &&
-		     (facts->problem != PROBLEM_APPROVAL_PENDING || facts->status == 503);
+		     (facts->problem != PROBLEM_APPROVAL_PENDING || facts->status == 503) &&
+		     (facts->problem != PROBLEM_CAP_EXCEEDED || facts->after_s <= SDK_WAIT_MAX_S);
 	const char *hint = helps ? "true" : "false";
 
 	if (advice != ADVICE_QUERY)

@@ -14,6 +14,7 @@
 #include "gate/project.h"
 #include "gate/view/approval_json.h"
 #include "http/http.h"
+#include "store/caps.h"
 
 #include <stdio.h>
 
@@ -246,6 +247,30 @@ static void describe_pause(struct chat *chat)
 			     : "The pause has ended. Requeue any job that ran out of retries.");
 }
 
+static void describe_cap(struct chat *chat)
+{
+	const struct store_cap *use = chat->message->notice->cap;
+	size_t count = chat->message->count;
+	char cap[CAP_TEXT], until[25];
+
+	if (count == 1)
+		snprintf(chat->title, sizeof(chat->title), "A cap has refused a write");
+	else
+		snprintf(chat->title, sizeof(chat->title), "%zu caps have refused writes", count);
+	chat->link_text = "Open the console";
+	chat->tag = "stop_sign";
+	buf_printf(&chat->details, "%s: %s\nAction: ", count > 1 ? "The first" : "Cap",
+		   cap_describe(&use->cap, cap));
+	append_escaped(chat, use->action, NAME_MAX_BYTES, false);
+	buf_append_str(&chat->details, STR("\nAccount: "));
+	append_client_text(chat, use->account, TEXT_RAW, NAME_MAX_BYTES);
+	time_format(use->until_ms, until);
+	buf_printf(&chat->details,
+		   "\nThe period ends at %.10s %.5s UTC. Check the account's recent writes before "
+		   "then.",
+		   until, until + 11);
+}
+
 /* `verbatim` and plain_text both keep Slack from finding mentions and links by itself. */
 static void write_section(struct json_writer *json, bool is_markup, struct str text)
 {
@@ -321,6 +346,8 @@ void notify_write_chat(struct notify_message *message)
 		describe_unknown(&chat);
 	else if (group == SETTINGS_NOTIFY_PAUSE)
 		describe_pause(&chat);
+	else if (group == SETTINGS_NOTIFY_CAPS)
+		describe_cap(&chat);
 	else
 		describe_hold(&chat);
 	buf_printf(&message->headers, "User-Agent: counterfoil\r\n");

@@ -10,6 +10,8 @@ enum settings_notify_event notify_group(enum notice_event event)
 {
 	if (event == NOTICE_RESTORE_HOLD)
 		return SETTINGS_NOTIFY_RESTORE;
+	if (event == NOTICE_CAP_REACHED)
+		return SETTINGS_NOTIFY_CAPS;
 	if (event == NOTICE_PAUSED || event == NOTICE_RESUMED)
 		return SETTINGS_NOTIFY_PAUSE;
 	return event == NOTICE_RECONCILING || event == NOTICE_UNKNOWN ? SETTINGS_NOTIFY_UNKNOWN
@@ -60,6 +62,8 @@ int64_t notify_send_ms(const struct settings *settings, const struct store_notic
 	switch (notice->event) {
 	case NOTICE_RESTORE_HOLD:
 		return is_held ? now_ms : 0;
+	case NOTICE_CAP_REACHED:
+		return notice->cap ? now_ms : 0;
 	case NOTICE_RECONCILING:
 		return reconciling_ms(settings, notice, action, now_ms);
 	case NOTICE_UNKNOWN:

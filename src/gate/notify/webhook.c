@@ -8,6 +8,7 @@
 #include "core/rules/approval.h"
 #include "core/rules/mask.h"
 #include "core/webhook.h"
+#include "gate/caps.h"
 #include "gate/notify/triage.h"
 #include "gate/project.h"
 #include "gate/view/approval_json.h"
@@ -58,6 +59,8 @@ struct str notify_link(const struct notify_message *message)
 		return STR("");
 	if (group == SETTINGS_NOTIFY_RESTORE || group == SETTINGS_NOTIFY_PAUSE) {
 		page = "overview";
+	} else if (group == SETTINGS_NOTIFY_CAPS) {
+		page = "caps";
 	} else if (message->count == 1) {
 		id[0] = '/';
 		operation_id_write(&message->notice->id, id + 1);
@@ -141,6 +144,8 @@ static void write_body(struct notify_message *message, const char *id)
 			write_unknown(&json, message);
 		else
 			write_approval(&json, message);
+	} else if (message->notice->cap) {
+		cap_write_json(&json, message->notice->cap);
 	} else if (message->notice->upstream.len) {
 		json_pair(&json, "upstream", upstream_plain_name(message->notice->upstream));
 	}
@@ -158,6 +163,9 @@ void notify_write_webhook(struct notify_message *message)
 
 	if (message->found)
 		operation_id_write(&message->notice->id, id);
+	else if (message->notice->cap)
+		snprintf(id, sizeof(id), "cap_%llx",
+			 (unsigned long long)bytes_to_u64(message->notice->id.bytes));
 	else if (message->notice->upstream.len)
 		snprintf(id, sizeof(id), "pause");
 	write_body(message, id);

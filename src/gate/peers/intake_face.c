@@ -23,6 +23,7 @@ static bool is_temporary(const struct request *request)
 	case PROBLEM_RESTORE_HOLD:
 	case PROBLEM_OVERLOADED:
 	case PROBLEM_LOCK_HELD:
+	case PROBLEM_CAP_EXCEEDED:
 		return true;
 	case PROBLEM_OPERATION_RUNNING:
 	case PROBLEM_OUTCOME_UNKNOWN: /* that write may yet fail, or differ from this one */

@@ -15,6 +15,7 @@
 #include "config/mcp.h"
 #include "config/project.h"
 #include "gate/adoption.h"
+#include "gate/background/cap_usage.h"
 #include "gate/credential/file.h"
 #include "gate/flow/declared/delivery.h"
 #include "gate/http/cors.h"
@@ -279,7 +280,7 @@ int gate_start(struct gate *gate, char *why, size_t why_size)
 	}
 	if (!gate->overrides.is_background)
 		address_format((struct sockaddr *)&address, gate->listen_text);
-	if (background_start(gate) != 0)
+	if (cap_usage_start(gate) != 0 || background_start(gate) != 0)
 		return explain(why, why_size, FAIL_IO, "cannot start the background thread");
 	log_warnings(gate);
 	restore_hold_announce(gate);
@@ -543,6 +544,7 @@ void gate_close(struct gate *gate)
 	vault_close(gate->vault);
 	janitor_stop(gate);
 	survey_stop(gate);
+	cap_usage_stop(gate);
 	keys_stop(gate);
 	background_close(gate);
 	if (gate->workers) {

@@ -3,6 +3,7 @@ sources += files(
   'changes/dropped_hosts.c',
   'changes/freed.c',
   'changes/index.c',
+  'changes/renamed_caps.c',
   'changes/risks.c',
   'changes/version_1.c',
   'documents.c',

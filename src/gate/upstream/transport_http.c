@@ -41,7 +41,7 @@ static bool is_marked_as_replay(struct str lines)
 static bool has_rules(const struct action *action)
 {
 	return action &&
-	       (rule_has_unique(&action->unique) || action->lock.count ||
+	       (rule_has_unique(&action->unique) || action->lock.count || action->cap_count ||
 		action->budget.is_declared || action->lookup.get.len || action->inbox.is_declared ||
 		response_is_read(action) || action_keeps_request(action));
 }

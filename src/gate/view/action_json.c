@@ -1,6 +1,7 @@
 /* The rules of a declared action as JSON. */
 #include "gate/view/action_json.h"
 
+#include "core/command/cap.h"
 #include "gate/policy.h"
 
 static void member_text(struct json_writer *json, const char *name, const char *value)
@@ -73,6 +74,24 @@ static void write_budget(struct json_writer *json, const struct rule_budget *bud
 	json_close_object(json);
 }
 
+static void write_caps(struct json_writer *json, const struct action *action)
+{
+	json_name(json, "caps");
+	json_open_array(json);
+	for (const struct cap *cap = action->caps; cap < action->caps + action->cap_count; cap++) {
+		json_open_object(json);
+		if (cap->amount.len) {
+			json_pair(json, "amount", cap->amount);
+			member_text(json, "currency", cap->currency);
+		}
+		json_name(json, cap->amount.len ? "max" : "writes");
+		json_integer(json, cap->limit);
+		member_text(json, "per", cap_period_name(cap->period));
+		json_close_object(json);
+	}
+	json_close_array(json);
+}
+
 static void write_opens_budget(struct json_writer *json, const struct rule_opens_budget *opens)
 {
 	json_name(json, "opens_budget");
@@ -111,6 +130,8 @@ void action_rules_json(struct json_writer *json, const struct settings *settings
 		write_lock(json, &action->lock);
 	if (action->budget.is_declared)
 		write_budget(json, &action->budget);
+	if (action->cap_count)
+		write_caps(json, action);
 	if (action->opens_budget.is_declared)
 		write_opens_budget(json, &action->opens_budget);
 	json_close_object(json);

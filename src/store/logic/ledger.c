@@ -7,6 +7,7 @@
 #include "store/logic/keys/definitions.h"
 #include "store/logic/keys/erasure.h"
 #include "store/logic/keys/freed_keys.h"
+#include "store/logic/pending/caps.h"
 #include "store/logic/repeat/entry.h"
 #include "store/logic/task_access.h"
 
@@ -42,9 +43,14 @@ bool ledger_look(struct ledger *ledger, struct store_command *command)
 	case STORE_LOCKS:
 	case STORE_BUDGETS:
 	case STORE_APPROVALS:
-	case STORE_NOTICES:
 	case STORE_KEPT:
 		r = ledger->rows->list(ledger, command);
+		break;
+	case STORE_NOTICES:
+		r = caps_list_notices(ledger, command);
+		break;
+	case STORE_CAPS:
+		r = caps_list(ledger, command);
 		break;
 	case STORE_REQUESTS:
 		r = ledger_requests(ledger, command);

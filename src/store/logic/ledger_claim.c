@@ -19,6 +19,7 @@
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/probed_keys.h"
+#include "store/logic/pending/caps.h"
 #include "store/logic/pending/reported.h"
 #include "store/logic/pending/unsent.h"
 #include "store/logic/repeat/entry.h"
@@ -494,7 +495,9 @@ static int judge_retry(struct ledger *ledger, struct store_command *command,
 		*out_queues = true;
 		r = 0;
 	}
-	return r == 0 ? unsent_judge_budget(ledger, command, record, rule) : r;
+	if (r == 0)
+		r = unsent_judge_budget(ledger, command, record, rule);
+	return r == 0 ? caps_judge(ledger, command, record) : r;
 }
 
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,
@@ -524,6 +527,9 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 		return STORE_PAUSED;
 	if (queues)
 		return claim_resume(ledger, command, record, &rule);
+	r = caps_spend(ledger, command, record, &rule);
+	if (r < 0)
+		return r;
 	record_send(record, ledger->engine.doubts, now_ms);
 	ledger_own(ledger, record);
 	r = ledger_update(ledger, record);

@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "store/logic/duplicates.h"
+#include "store/logic/pending/caps.h"
 #include "store/logic/rules.h"
 
 #include <stdlib.h>
@@ -232,8 +233,11 @@ static int drop_budgets(struct ledger *ledger, struct store_command *command, in
 		scan_expired(ledger, SCAN_BUDGET_EXPIRY, now_ms, hits, &command->purge.has_more);
 	int r = count;
 
-	for (int i = 0; r >= 0 && i < count; i++)
-		r = ledger->rows->remove(ledger, ROW_BUDGET, hits[i].key);
+	for (int i = 0; r >= 0 && i < count; i++) {
+		r = caps_before_purge(ledger, hits[i].key);
+		if (r == 0)
+			r = ledger->rows->remove(ledger, ROW_BUDGET, hits[i].key);
+	}
 	return r;
 }
 

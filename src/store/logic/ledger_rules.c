@@ -18,6 +18,7 @@
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/old_keys.h"
+#include "store/logic/pending/caps.h"
 #include "store/logic/sharing.h"
 
 #include <stdlib.h>
@@ -44,7 +45,7 @@ bool claim_has_rule(const struct store_command *command)
 	const struct rule_facts *rules = &command->claim.rules;
 
 	return rules->has_unique || rules->has_once || rules->has_lock || rules->has_budget ||
-	       rules->opens_budget || command->operation.is_dispatched ||
+	       rules->opens_budget || rules->caps || command->operation.is_dispatched ||
 	       command->operation.probe.len || command->operation.retry_of.len ||
 	       command->claim.request.method.len || command->approval.needed ||
 	       command->operation.state == STATE_QUEUED ||
@@ -61,7 +62,7 @@ int ledger_judge(struct ledger *ledger, struct store_command *command, struct le
 	*out_plan = (struct ledger_plan){0};
 	for (size_t i = 0; r == 0 && i < sizeof(checks) / sizeof(checks[0]); i++)
 		r = checks[i](ledger, command, out_plan);
-	return r;
+	return r == 0 ? caps_judge(ledger, command, NULL) : r;
 }
 
 int ledger_read_owner(struct ledger *ledger, const struct store_command *command, int64_t op,
@@ -465,6 +466,8 @@ int ledger_begin_rules(struct ledger *ledger, struct store_command *command,
 		r = begin_lock(ledger, command, plan, &rule);
 	if (r == 0 && rule.budget)
 		r = ledger->rows->budget_add(ledger, rule.budget, rule.spends.minor_units);
+	if (r == 0)
+		r = caps_spend(ledger, command, NULL, &rule);
 	if (r == 0 && rule.flags & RULE_REQUEST)
 		r = ledger_put_request(ledger, op, &command->claim.request);
 	if (r == 0)
@@ -547,6 +550,8 @@ static int follow_end(struct ledger *ledger, const struct ledger_rule *rule,
 		r = ledger->rows->remove(ledger, ROW_REQUEST, step->op);
 	if (r == 0 && rule->budget > 0 && step->next != STATE_COMPLETED)
 		r = ledger->rows->budget_add(ledger, rule->budget, -rule->spends.minor_units);
+	if (r == 0 && rule->flags & RULE_CAPPED && step->next != STATE_COMPLETED)
+		r = caps_return(ledger, step->op);
 	if (r == 0 && rule->flags & RULE_OPENS && step->next == STATE_COMPLETED)
 		r = ledger_open_budget(ledger, &command->move.opens, rule, step);
 	return r;

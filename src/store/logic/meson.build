@@ -40,6 +40,7 @@ sources += files(
   'ledger_server.c',
   'ledger_shared_key.c',
   'ledger_sweep.c',
+  'pending/caps.c',
   'pending/reported.c',
   'pending/unsent.c',
   'repeat/entry.c',

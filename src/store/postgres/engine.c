@@ -10,6 +10,7 @@
  */
 #include "store/postgres/ledger.h"
 
+#include "store/logic/pending/caps.h"
 #include "store/postgres/intake.h"
 #include "store/protection.h"
 
@@ -174,7 +175,7 @@ static int carry_out(struct pg_ledger *pg, struct store_command *command)
 	if (command->kind == STORE_ROTATE || command->kind == STORE_ERASE)
 		command->result = STORE_ABSENT; /* no hook keeps an audit log */
 	else if (command->kind == STORE_NOTICES)
-		command->result = pg->base.rows->list(&pg->base, command);
+		command->result = caps_list_notices(&pg->base, command);
 	else if (command->kind == STORE_CLAIM && command->claim.intake)
 		command->result = pg_intake_claim(&pg->writer.db, &pg->base, command);
 	else

@@ -24,7 +24,7 @@ static const char awaited_sql[] = PAGE("ASC",
 	" WHERE (SELECT holder FROM counterfoil.lock WHERE op = w.lock) = 0");
 static const char budgets_sql[] = PAGE("DESC",
 	"SELECT op, " ACCOUNT_OF("b.opener")
-	" FROM counterfoil.budget b WHERE op < $1 AND until_ms > $5");
+	" FROM counterfoil.budget b WHERE op < $1 AND until_ms > $5 AND opener >= 0");
 static const char pending_sql[] = PAGE("DESC",
 	"SELECT op, account FROM counterfoil.operation WHERE state = 1 AND op < $1");
 static const char decided_sql[] = PAGE("DESC",

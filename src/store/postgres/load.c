@@ -12,9 +12,17 @@
 #include "store/logic/keys/definitions.h"
 
 #define NAMED_LOCKS "unnest($1) AS k"
-#define SHARED_LOCKS                                                                               \
+#define SHARED_LOCKS(more)                                                                         \
 	"unnest(ARRAY(SELECT op FROM counterfoil.name WHERE hash = ANY($1)) || ARRAY(SELECT "      \
-	"unnest(ARRAY[lock, budget]) FROM counterfoil.rule WHERE op = ANY($2))) AS k WHERE k <> 0"
+	"unnest(ARRAY[lock, budget]) FROM counterfoil.rule WHERE op = ANY($2))" more               \
+	") AS k WHERE k <> 0"
+/*
+ * The counters of the operations' cap shares, whose tags have only the sign in their top 24 bits.
+ * A success changes no counter, so only a transaction that waits takes them in advance.
+ */
+#define CAP_COUNTERS                                                                               \
+	" || ARRAY(SELECT scope FROM counterfoil.alias WHERE op = ANY($2)"                         \
+	" AND delivered_ms >> 40 = -8388608)"
 #define TRY_LOCKS(keys)	  "SELECT k, pg_try_advisory_xact_lock(k) FROM " keys
 #define AWAIT_LOCKS(keys) "SELECT k, true, pg_advisory_xact_lock(k) FROM " keys " ORDER BY k"
 
@@ -251,7 +259,9 @@ int pg_load(struct pg_ledger *pg)
 	bool is_needed = lists[LOAD_LOCKS].count;
 
 	if (by->count || of->count)
-		pg_send_read(db, pg->waits ? AWAIT_LOCKS(SHARED_LOCKS) : TRY_LOCKS(SHARED_LOCKS),
+		pg_send_read(db,
+			     pg->waits ? AWAIT_LOCKS(SHARED_LOCKS(CAP_COUNTERS))
+				       : TRY_LOCKS(SHARED_LOCKS("")),
 			     PG_VALUES(PG(*by), PG(*of)), read_locks, pg);
 	if (is_needed)
 		pg_send_read(db, pg->waits ? AWAIT_LOCKS(NAMED_LOCKS) : TRY_LOCKS(NAMED_LOCKS),

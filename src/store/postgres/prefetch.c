@@ -1,6 +1,7 @@
 /* Predicts the rows that a command needs. An omission costs a round trip, never correctness. */
 #include "store/postgres/ledger.h"
 
+#include "store/logic/pending/caps.h"
 #include "store/logic/repeat/entry.h"
 
 static void want_operation_by(struct pg_ledger *pg, union pg_key name, bool has_rule, bool locks)
@@ -33,6 +34,17 @@ static void want_rules(struct pg_ledger *pg, const struct rule_facts *rules)
 		want_shared(pg, KIND_LOCK, &rules->plain_lock);
 	if (rules->has_budget)
 		want_shared(pg, KIND_BUDGET, &rules->budget);
+}
+
+static void want_caps(struct pg_ledger *pg, const struct cap_request *request, struct str account)
+{
+	for (size_t i = 0; request && !request->fault && i < request->count; i++) {
+		const struct hash hash =
+			caps_counter_hash(request, i, account, env_wall_ms(pg->base.env));
+
+		if (request->amounts[i] >= 0)
+			want_shared(pg, KIND_BUDGET, &hash);
+	}
 }
 
 static void want_origin(struct pg_ledger *pg, const struct hash *origin)
@@ -101,6 +113,7 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	if (origin_is_set(&operation->origin))
 		want_origin(pg, &operation->origin.request);
 	want_rules(pg, &command->claim.rules);
+	want_caps(pg, command->claim.rules.caps, operation->account);
 	if (command->claim.probed_request)
 		want_alias(pg, alias_search(operation, &(struct search_link){0}).name);
 	if (command->claim.forwarded_key.value.len)

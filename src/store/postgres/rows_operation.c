@@ -2,6 +2,7 @@
 #include "store/postgres/ledger.h"
 
 #include "core/rules/downstream_key.h"
+#include "store/logic/pending/caps.h"
 
 #include <stdlib.h>
 
@@ -115,6 +116,9 @@ static int reserve_shared(struct ledger *ledger, const struct store_operation *r
 		pg_fetch(pg_of(ledger), TABLE_LOCK, pg_number(rule.lock), &r);
 	if (r >= 0 && rule.budget && claim_may_retry(record))
 		pg_fetch(pg_of(ledger), TABLE_BUDGET, pg_number(rule.budget), &r);
+	if (r >= 0 && rule.flags & RULE_CAPPED &&
+	    (claim_may_retry(record) || record_awaits_retry(record)))
+		r = caps_reserve(ledger, id_op(&record->id));
 	return r;
 }
 

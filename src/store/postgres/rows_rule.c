@@ -141,6 +141,11 @@ static int budget_add(struct ledger *ledger, int64_t key, int64_t used)
 	return r;
 }
 
+static void budget_prefetch(struct ledger *ledger, int64_t key)
+{
+	pg_want(pg_of(ledger), TABLE_BUDGET, pg_number(key), false);
+}
+
 static int remove_named(struct ledger *ledger, enum pg_table table, int64_t key)
 {
 	struct pg_ledger *pg = pg_of(ledger);
@@ -205,6 +210,7 @@ void pg_rule_rows(struct row_ops *rows)
 	rows->budget_insert = budget_insert;
 	rows->budget_get = budget_get;
 	rows->budget_add = budget_add;
+	rows->budget_prefetch = budget_prefetch;
 	rows->tombstones_delete = tombstones_delete;
 	rows->remove = remove_rows;
 }

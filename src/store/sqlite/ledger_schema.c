@@ -299,7 +299,7 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		"SELECT o.op, o.random, o.account, o.action, o.reference,"
 		" b.currency, b.total, b.used, b.until_ms, b.op"
 		" FROM budget b LEFT JOIN operation o ON o.op = b.opener WHERE b.op < ?1"
-		" ORDER BY b.op DESC",
+		" AND b.opener >= 0 ORDER BY b.op DESC",
 	[SQL_BUDGET_DELETE] = "DELETE FROM budget WHERE op = ?1",
 	[SQL_REQUEST_PUT] = PUT_REQUESTS(ONE),
 	[SQL_REQUESTS_PUT] = PUT_REQUESTS(EIGHT),

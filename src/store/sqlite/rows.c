@@ -586,6 +586,8 @@ static int remove_rows(struct ledger *ledger, enum row_table table, int64_t key)
 	};
 	int r = unindex(ledger, table, key);
 
+	if (table == ROW_NOTICES)
+		return RUN(ledger, SQL_NOTICES_PURGE, COL(key), COL(key));
 	if (table == ROW_REQUEST)
 		return row_queue_add(ledger, QUEUED_REQUEST_DELETION, CELLS(COL(key)));
 	return r < 0 ? r : RUN(ledger, deletes[table], COL(key));

@@ -70,6 +70,9 @@ enum step declared_refuse(struct request *request, const struct declared_match *
 /* The request was waiting for request->command.operation, which has been cancelled. */
 enum step declared_refuse_cancelled(struct request *request);
 
+/* After STORE_OVER_CAP or STORE_CAP_AMOUNT, also for an action without `unique`. */
+enum step declared_refuse_for_cap(struct request *request);
+
 /* Also for an action without `unique`. The response shows nothing of the stored write. */
 enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender);
 

@@ -4,7 +4,9 @@
 
 #include "base/terminal.h"
 #include "core/text.h"
+#include "gate/background/background.h"
 #include "gate/caller/header_check.h"
+#include "gate/caps.h"
 
 enum { DETAIL_MAX = 64 * 1024, NAME_SHOWN_MAX = 120 };
 
@@ -262,4 +264,22 @@ static void explain_difference(const struct request *request, const struct decla
 			out,
 			" Repeat the first request, or free its key to send this one too" FREE_KEY,
 			id);
+}
+
+enum step declared_refuse_for_cap(struct request *request)
+{
+	const struct store_command *claim = &request->command;
+
+	request->result.outcome = OUTCOME_REFUSED;
+	if (claim->makes_due)
+		background_poke(request->worker->gate);
+	if (claim->result == STORE_CAP_AMOUNT)
+		return request_problem(request, PROBLEM_CAP_AMOUNT,
+				       cap_fault_detail(request->policy.action, request->rules.caps,
+							request->mem));
+	request_problem(request, PROBLEM_CAP_EXCEEDED,
+			cap_exceeded_detail(claim->view.cap, request->mem));
+	request->result.problem.view = &claim->view;
+	request->result.problem.after_s = claim->view.cap->after_s;
+	return STEP_ANSWER;
 }

@@ -126,6 +126,14 @@ static const char *fixed_lead(enum problem problem)
 	case PROBLEM_BUDGET_EXCEEDED:
 		return "This request was not sent, because it exceeds its budget. Do not split it "
 		       "or work around this. Tell the user.";
+	case PROBLEM_CAP_EXCEEDED:
+		return "This request was not sent, because it would exceed a cap. Do not split it "
+		       "or work around this. Tell the user, and do not send it again before the "
+		       "period ends.";
+	case PROBLEM_CAP_AMOUNT:
+		return "This request was not sent, because a cap does not allow its amount. Do not "
+		       "split it or work around this. Unless the amount is a mistake, tell the "
+		       "user.";
 	case PROBLEM_RESTORE_HOLD:
 		return "This request was not sent, because writes are paused after a restore. An "
 		       "earlier attempt may have been made, so do not retry it. Tell the user, and "

@@ -286,6 +286,8 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 			load_warn_of_freed_keys(load);
 		if (r == 0 && file && settings_is_version_2(settings))
 			load_warn_of_dropped_hosts(load, file);
+		if (r == 0 && file)
+			load_warn_of_renamed_caps(load, file);
 		arena_fini(&load->mem);
 		free(load);
 	}

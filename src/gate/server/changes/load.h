@@ -77,6 +77,9 @@ void load_warn(struct load *load, enum warning_audience audience, const char *so
 /* dropped_hosts.c: adds to the warnings of version 2 settings. A failure loses only those. */
 void load_warn_of_dropped_hosts(struct load *load, const char *file);
 
+/* renamed_caps.c: a failure loses only the warning. */
+void load_warn_of_renamed_caps(struct load *load, const char *file);
+
 /* freed.c: for a version 1 file of `serve`. A failure loses only the warning. */
 void load_warn_of_freed_keys(struct load *load);
 

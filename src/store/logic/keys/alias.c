@@ -259,6 +259,17 @@ struct alias alias_queue_place(int64_t op, struct queue_place *record)
 			      {&record->op, .scope = &record->position}};
 }
 
+struct alias alias_cap_share(int64_t op, size_t index, struct cap_share *record)
+{
+	struct hasher hasher = hasher_of(STR("cap share"));
+
+	hasher_add_number(&hasher, (uint64_t)op);
+	hasher_add_number(&hasher, index);
+	return (struct alias){hasher_result(&hasher),
+			      {&record->op, .delivered_ms = &record->tag, .scope = &record->counter,
+			       .connection = &record->amount}};
+}
+
 struct alias alias_unknown_hold(int64_t op, struct unknown_hold *record)
 {
 	return (struct alias){

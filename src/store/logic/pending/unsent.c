@@ -2,6 +2,7 @@
 #include "store/logic/pending/unsent.h"
 
 #include "base/err.h"
+#include "store/logic/pending/caps.h"
 
 static int await_retry(struct ledger *ledger, struct store_operation *record,
 		       struct ledger_rule *rule);
@@ -30,7 +31,9 @@ int unsent_follow(struct ledger *ledger, struct store_command *command,
 	    ledger->engine.has_older_peer)
 		return 0;
 	if (!(rule->flags & RULE_DISPATCHED))
-		return rule->budget > 0 ? await_retry(ledger, record, rule) : 0;
+		return rule->budget > 0 || rule->flags & RULE_CAPPED
+			       ? await_retry(ledger, record, rule)
+			       : 0;
 	if (!is_unauthorized && !is_absent_after_release(command, rule))
 		return 0;
 	r = suspend(ledger, command, record, rule);
@@ -57,7 +60,7 @@ static int suspend(struct ledger *ledger, struct store_command *command,
 					 &command->makes_due);
 }
 
-/* Takes it from the dispatcher, and returns its budget. */
+/* Takes it from the dispatcher, and returns its budget and caps. */
 static int await_retry(struct ledger *ledger, struct store_operation *record,
 		       struct ledger_rule *rule)
 {
@@ -72,6 +75,10 @@ static int await_retry(struct ledger *ledger, struct store_operation *record,
 	if (r == 0 && rule->budget > 0 && !ledger->engine.has_older_peer) {
 		r = ledger->rows->budget_add(ledger, rule->budget, -rule->spends.minor_units);
 		rule->budget = -rule->budget;
+	}
+	if (r == 0 && rule->flags & RULE_CAPPED && !ledger->engine.has_older_peer) {
+		r = caps_return(ledger, id_op(&record->id));
+		rule->flags &= ~(unsigned)RULE_CAPPED;
 	}
 	return r < 0 ? r : ledger_put_rule(ledger, record, rule);
 }
@@ -163,6 +170,8 @@ int unsent_resume(struct ledger *ledger, struct store_command *command,
 		rule->flags |= RULE_REQUEUED;
 	r = ledger_update(ledger, record);
 	if (r == 0)
+		r = caps_spend(ledger, command, record, rule);
+	if (r == 0)
 		r = reserve_again(ledger, record, rule);
 	if (r == 0)
 		r = ledger_put_rule(ledger, record, rule);
@@ -177,6 +186,8 @@ int unsent_resume_by_operator(struct ledger *ledger, struct store_command *move,
 	int r = record_is_suspended(record) ? unsent_judge_budget(ledger, move, record, rule)
 					    : STORE_LOST;
 
+	if (r == 0)
+		r = caps_judge(ledger, move, record);
 	if (r != 0)
 		return r;
 	r = unsent_resume(ledger, move, record, rule);

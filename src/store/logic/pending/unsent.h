@@ -1,9 +1,10 @@
 /*
  * Version 2 writes that did not execute, and what they may keep until they are sent again.
  *
- * A write that awaits its client's retry holds no budget, lock or place in a queue. A background
- * write gets there by being *suspended*: after a 401 for its client's credential, or when a probe
- * proves it absent after its lock was released. Its client's retry or an operator resumes it.
+ * A write that awaits its client's retry holds no budget, cap, lock or place in a queue. A
+ * background write gets there by being *suspended*: after a 401 for its client's credential, or
+ * when a probe proves it absent after its lock was released. Its client's retry or an operator
+ * resumes it.
  *
  * The client of an acknowledged write may never retry. After a 401, such a write is suspended but
  * stays the dispatcher's, with its budget, until another write has taken its lock.
@@ -40,7 +41,7 @@ int unsent_begin_attempt(struct ledger *ledger, struct store_operation *record,
 int unsent_resume(struct ledger *ledger, struct store_command *command,
 		  struct store_operation *record, struct ledger_rule *rule);
 
-/* A move with `resumes`. STORE_LOST: the write is not suspended. Or as unsent_judge_budget(). */
+/* A move with `resumes`. STORE_LOST: the write is not suspended. Or a budget or cap refuses. */
 int unsent_resume_by_operator(struct ledger *ledger, struct store_command *move,
 			      struct store_operation *record, struct ledger_rule *rule);
 

@@ -1,0 +1,66 @@
+/* The JSON of a cap, and the details of its refusals (see caps.h). */
+#include "gate/caps.h"
+
+#include "gate/problem.h"
+
+#include <sys/param.h>
+
+#define REMEDY FOR_OPERATOR "To allow it, edit the action's `caps` and reload."
+
+void cap_write_json(struct json_writer *json, const struct store_cap *use)
+{
+	static const char *const names[] = {"limit", "used", "left"};
+	const int64_t amounts[] = {use->cap.limit, use->used, MAX(use->cap.limit - use->used, 0)};
+	char text[MONEY_TEXT];
+
+	json_pair(json, "account", use->account);
+	json_pair(json, "action", use->action);
+	json_pair(json, "per", str_from(cap_period_name(use->cap.period)));
+	json_put_text(json, "currency", str_from(use->cap.currency));
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		json_name(json, names[i]);
+		json_integer(json, amounts[i]);
+	}
+	json_name(json, "text");
+	json_open_object(json);
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		money_format(amounts[i], use->cap.digits, text);
+		json_pair(json, names[i], str_from(text));
+	}
+	json_close_object(json);
+	json_put_time(json, "until", use->until_ms);
+}
+
+const char *cap_exceeded_detail(const struct store_cap *use, struct arena *mem)
+{
+	char cap[CAP_TEXT], used[MONEY_TEXT], until[25];
+
+	money_format(use->used, use->cap.digits, used);
+	time_format(use->until_ms, until);
+	return arena_printf(mem,
+			    "The cap of %.*s is %s, and the account has used %s. The period ends "
+			    "at %.10s %.5s UTC. " REMEDY,
+			    STR_ARG(use->action), cap_describe(&use->cap, cap), used, until,
+			    until + 11)
+		.at;
+}
+
+const char *cap_fault_detail(const struct action *action, const struct cap_request *request,
+			     struct arena *mem)
+{
+	static const char *const faults[] = {
+		[CAP_NO_AMOUNT] = "is missing.",
+		[CAP_NEGATIVE] = "is negative.",
+		[CAP_ABOVE_MAX] = "alone is more than that. " REMEDY,
+		[CAP_OTHER_CURRENCY] = "is in a currency that no cap lists. " REMEDY,
+	};
+	const struct cap *cap = request->fault ? &action->caps[request->faulty] : NULL;
+	char text[CAP_TEXT];
+
+	if (!cap)
+		return CAP_STORED_AMOUNT_DETAIL;
+	return arena_printf(mem, "The cap of %.*s is %s, and the amount at %.*s %s",
+			    STR_ARG(action->name), cap_describe(cap, text), STR_ARG(cap->amount),
+			    faults[request->fault])
+		.at;
+}
