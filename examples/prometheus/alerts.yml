@@ -36,6 +36,12 @@ groups:
           sum by (job, upstream) (rate(counterfoil_upstream_unknown_total[5m]) + rate(counterfoil_upstream_paused_requests_total[5m])) /
           sum by (job, upstream) (rate(counterfoil_upstream_attempts_total[5m]) + rate(counterfoil_upstream_paused_requests_total[5m])) > 0.05
         annotations: {summary: "Over 5% of writes to {{ $labels.upstream }} have an unknown outcome or are paused; check the upstream"}
+      - alert: CapNearlyUsed
+        expr: max by (job, action, per, unit) (counterfoil_cap_used / counterfoil_cap_limit) >= 0.8
+        annotations: {summary: "An account has used 80% of the cap of {{ $labels.action }} on {{ $labels.unit }} per {{ $labels.per }}; see Caps in the console"}
+      - alert: CapRefusingWrites
+        expr: sum by (job) (increase(counterfoil_problems_total{problem="cap-exceeded"}[10m])) > 0
+        annotations: {summary: "A cap refused writes in the last 10 minutes; see Caps in the console, and check that account's writes"}
       - alert: ApprovalOverdue
         expr: counterfoil_approval_oldest_age_seconds > 900
         annotations: {summary: "An approval request has been pending for over 15 minutes"}

@@ -6,9 +6,11 @@ import uuid
 import pytest
 
 from harness.fleet import Agent, Proxy, proxy_config
+from harness.periods import within_one_day  # noqa: F401
 from wire import Wire
 
 WRITES = 9
+STATEMENTS = 31  # of a first write's claim and settlement, without caps
 PROBE = {'get': '/bills?invoice={invoice}', 'found': {'status': 200, 'at': '/data/0'}}
 BY = {'route': 'POST /bill', 'unique': {'by': ['invoice']}}
 FILES = {
@@ -85,3 +87,23 @@ def test_new_jobs_are_recorded_in_their_batch_and_share_no_lock(cluster, wire, u
     assert round_trips(jobs) == [2, 2]
     assert not set.intersection(*(transactions[0].locks for transactions in jobs))
     assert len(proxy.gate.operator('/api/runs').json()['runs']) == WRITES
+
+
+def test_caps_cost_no_round_trip_and_other_actions_no_statement(cluster, wire, upstream):
+    # Shows that counters are read with the batch, and that a flood of refusals writes no row.
+    capped = {**BY, 'route': 'POST /capped', 'caps': [{'writes': WRITES, 'per': 'day'}, {'writes': 99, 'per': 'hour'}]}
+
+    def statements(agent):
+        return min(([text for each in write(wire, agent) for text in each.statements] for _ in range(WRITES)), key=len)
+
+    plain = statements(start(cluster, wire, upstream, FILES['version 2']).agent())
+    agent = start(cluster, wire, upstream, {'version': 2, 'actions': {'bill': BY, 'capped': capped}}).agent()
+    assert statements(agent) == plain and len(plain) == STATEMENTS
+    assert round_trips([write(wire, agent, '/capped') for _ in range(WRITES)]) == [2, 4]
+    agent.send('/capped', invoice='first refusal')
+    first = len(wire.transactions)
+    for number in range(WRITES):
+        agent.send('/capped', invoice=number)
+    assert (agent.last.status, upstream.effects('/capped')) == (429, WRITES)
+    assert not any(each.has(f'{verb} counterfoil.{table}') for each in wire.transactions[first:]
+                   for verb in ('INSERT INTO', 'UPDATE') for table in ('operation', 'budget', 'notice', 'alias'))

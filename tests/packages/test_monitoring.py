@@ -36,11 +36,14 @@ def test_rules_are_valid():
     ('GatewayDown', 'up{job="counterfoil"}', '1+0x30'),
     ('StoreFailing', 'counterfoil_store_failures_total', '0+0x30 1+1x30'),
     ('UnknownOutcomes', 'counterfoil_operations_needing_operator', '0+0x30 1+0x30'),
+    ('CapNearlyUsed', 'counterfoil_cap_used{action="pay"}', '79+0x30 80+0x30'),
+    ('CapRefusingWrites', 'counterfoil_problems_total{problem="cap-exceeded"}', '0+0x30 1+1x30'),
 ])
 def test_an_alert_fires_only_after_the_fault(alert, series, values, tmp_path):
     firing = f'count(ALERTS{{alertname="{alert}",alertstate="firing"}})'
     (tmp_path / 'test.yml').write_text(json.dumps({'rule_files': [str(ALERTS)], 'tests': [{
-        'interval': '1m', 'input_series': [{'series': series, 'values': values}],
+        'interval': '1m', 'input_series': [{'series': series, 'values': values},
+                                           {'series': 'counterfoil_cap_limit{action="pay"}', 'values': '100+0x60'}],
         'promql_expr_test': [{'expr': firing, 'eval_time': '29m', 'exp_samples': []},
                              {'expr': firing, 'eval_time': '55m', 'exp_samples': [{'labels': '{}', 'value': 1}]}]}]}))
     assert 'SUCCESS' in run('promtool', 'test', 'rules', tmp_path / 'test.yml')

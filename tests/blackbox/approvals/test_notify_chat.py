@@ -267,7 +267,7 @@ def test_a_webhook_gets_the_new_events_only_on_request(start, chat, upstream, tm
     ({'format': 'slack', 'url': 'https://chat.test/s3cret', 'secret_file': '/none'}, 'only signs the webhook format'),
     ({'format': 'slack', 'url': 'https://chat.test/s3cret', 'token_file': '/none'}, 'is only for ntfy'),
     ({'format': 'slack', 'url': 'https://chat.test/s3cret', 'events': ['all']},
-     'use approvals, unknown, restore or pause'),
+     'use approvals, unknown, restore, pause or caps'),
     ({'format': 'slack', 'url': 'https://chat.test/s3cret'}, 'set console.url'),
 ])
 def test_configuration_reports_name_the_fix_but_not_the_url(tmp_path, notify, wanted):

@@ -130,6 +130,10 @@ action('opens_budget.for', '1s', OPENER | {'retention': '1s', 'unique.for': '1s'
 action('budget.of', 'invoice', SPENDER, *OVERDRAWS, gives='budget-exceeded', other='of')
 action('budget.amount', 'x', SPENDER, *OVERDRAWS, gives='budget-exceeded', other='y')
 action('budget.if_unknown', 'allow', SPENDER, pay(x=1, y=1), gives='sent')
+CAPS = [{'writes': 1, 'per': 'day'}]
+action('caps', CAPS, {}, says=VERSION_2)
+for name, value in ('writes', 2), ('per', 'hour'), ('amount', 'x'), ('max', 5), ('currency', 'EUR'):
+    action(f'caps.*.{name}', value, {'caps': CAPS}, says=VERSION_2)
 
 # Outcomes
 

@@ -184,6 +184,7 @@ def test_both_releases_replay_each_others_writes(cluster, writer):
 
 @pytest.mark.long
 @pytest.mark.parametrize('rule', [{'unique': {'by': ['header:Idempotency-Key']}},
+                                  {'caps': [{'writes': 5, 'per': 'day'}]},
                                   {'downstream_key': {'header': 'Idempotency-Key', 'for': '1h', 'from': 'client'}}])
 def test_new_setting_does_not_load_while_both_releases_run(cluster, api, rule):
     """It loads once the old gateway has stopped."""

@@ -102,6 +102,8 @@ static void the_statuses_are_those_of_the_contract(void **state)
 		{PROBLEM_BUDGET_EXCEEDED, "budget-exceeded", 422, ADVICE_FIX},
 		{PROBLEM_BUDGET_UNKNOWN, "budget-unknown", 422, ADVICE_FIX},
 		{PROBLEM_BUDGET_CURRENCY, "budget-currency", 422, ADVICE_FIX},
+		{PROBLEM_CAP_EXCEEDED, "cap-exceeded", 429, ADVICE_WAIT},
+		{PROBLEM_CAP_AMOUNT, "cap-amount", 422, ADVICE_FIX},
 		{PROBLEM_SIGNATURE_INVALID, "signature-invalid", 401, ADVICE_FIX},
 		{PROBLEM_STORE_UNAVAILABLE, "store-unavailable", 503, ADVICE_SAME_KEY},
 	};

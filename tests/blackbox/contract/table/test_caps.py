@@ -1,0 +1,37 @@
+"""Caps stop a loop that invents IDs, at every entrance and with every kind of key."""
+import itertools
+
+import pytest
+from harness.periods import within_one_day  # noqa: F401
+
+from .entrances import ENTRANCES, Sender
+from .job import ABSENT, Job
+
+RULES = {'fields': {'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'minor'}}, 'unknown_fields': 'keep',
+         'failed_when': [{'at': '/status', 'is': 'declined'}],
+         'caps': [{'writes': 2, 'per': 'day'}, {'amount': 'amount', 'max': 100, 'per': 'day'}]}
+KEYS = {'by': {'by': ['invoice']}, 'task': {'per': 'task', 'by': ['invoice']}, 'content': {'per': 'content'}}
+ACTIONS = {'keyed': RULES, **{name: {**RULES, 'unique': unique} for name, unique in KEYS.items()}}
+
+
+@pytest.mark.parametrize('kind', [
+    pytest.param(kind, marks=[pytest.mark.every_case] * (kind in ('run', 'wrapped', 'remote'))) for kind in ENTRANCES])
+def test_loop_stops_at_its_caps(kind, tmp_path, clock, request):
+    entrance = ENTRANCES[kind](tmp_path, clock, ACTIONS)
+    request.addfinalizer(entrance.stop)
+    entrance.start()
+    new = ({'invoice': f'INV-{n}', 'key': f'key-{n}'} for n in itertools.count())
+    for name in ACTIONS:
+        job, first, second = Job(entrance, name, 'billing'), next(new), next(new)
+        job.gets(201, {'status': 'declined'}, **next(new))
+        paid = job.is_sent(**first)
+        job.is_refused('cap-exceeded', 'not sent', 'Tell the user', '1.00 EUR per day', '0.49', '00:00 UTC',
+                       'For the operator only', amount=52, **second)
+        job.is_refused('cap-amount', 'not sent', '/amount is missing', amount=ABSENT, **second)
+        job.is_sent(amount=50, **second)
+        job.is_refused('cap-exceeded', '2 writes per day', amount=1, **next(new))
+        job.is_replayed(paid, **first)
+    job.is_sent(account='another', **next(new))
+    if run := entrance.runs.pop(Sender('billing'), None):
+        run.end()
+        assert 'The cap of by is' in '\n'.join(run.report), run.report

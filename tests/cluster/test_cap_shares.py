@@ -1,0 +1,52 @@
+"""Shares of caps that are returned on another gateway, or in another store."""
+import concurrent.futures
+
+from harness.chat import Chat
+from harness.periods import within_one_day  # noqa: F401
+from harness.rules import op
+from harness.upstream import answer, drop
+from test_migrate import migrate
+
+ACCOUNTS = {'from': 'header', 'header': {'account': 'X-Account', 'trusted': ['127.0.0.1']}}
+
+
+def configure(cluster, writes, **settings):
+    caps = [{'writes': writes, 'per': 'day'}, {'writes': 1000, 'per': 'minute'}]
+    cluster.settings.update(version=2, accounts=ACCOUNTS, **settings,
+                            actions={'pay': {'route': 'POST /pay', 'unique': {'by': ['invoice']}, 'caps': caps}})
+
+
+def pay(gateway, invoice):
+    return gateway.post('/pay', json={'invoice': invoice}, headers=[('X-Account', 'shop')])
+
+
+def test_failures_return_their_shares_while_two_gateways_compete(cluster, upstream, request):
+    # Shows that no settlement loses to the claims on its counters, and that the cluster notifies once.
+    request.addfinalizer((chat := Chat()).stop)
+    configure(cluster, 20, **chat.settings())
+    gateways = [cluster.start() for _ in range(2)]
+    upstream.plan('/pay', *[answer(402, works=False)] * 200)
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        def burst(count):
+            return sorted(pool.map(lambda n: pay(gateways[n % 2], n).status, range(count)))
+
+        assert burst(200) == [402] * 200
+        assert burst(60) == [201] * 20 + [429] * 40
+    assert upstream.effects('/pay') == 20
+    assert [each.title for each in chat.messages()] == ['A cap has refused a write']
+
+
+def test_caps_move_to_postgresql(cluster, upstream):
+    configure(cluster, 2)
+    old = cluster.start(store=None)
+    upstream.plan('/pay', drop(works=False))
+    unknown = pay(old, 1)
+    assert [pay(old, n).status for n in (2, 3)] == [201, 429]
+    old.stop()
+    migrate(cluster, old)
+    new = cluster.start()
+    assert pay(new, 3).status == 429
+    op(new, 'resolve', unknown.operation, '--did-not', '--why', 'checked')
+    assert [pay(new, n).status for n in (3, 4)] == [201, 429]
+    assert [(cap['used'], cap['refused']) for cap in new.operator('/api/caps').json()['caps']
+            if cap['per'] == 'day'] == [(2, True)]
