@@ -428,9 +428,9 @@ notify:
   # one message. One of: webhook | slack | ntfy.
   format: webhook
   # What to report: approval requests, unknown outcomes that reconciliation cannot settle,
-  # the pause after a restore, and an upstream's pause. Defaults to all four for slack and
-  # ntfy, and to approvals and pause for a webhook.
-  # events: [approvals, unknown, restore, pause]
+  # the pause after a restore, an upstream's pause, and a cap's first refusal in a period.
+  # Defaults to all five for slack and ntfy, and to approvals, pause and caps for a webhook.
+  # events: [approvals, unknown, restore, pause, caps]
   # How long reconciliation may try, after probe.settle, before an unknown outcome is
   # reported. An outcome that cannot be reconciled is reported at once. Range: 10ms to 24h.
   unknown_after: 2m
@@ -1220,8 +1220,8 @@ mcp:
     # fields: {ref: {type: string, required: true}}
     # unique: {by: [ref], scope: account}
     # What a tool result with isError means. `final` fails the operation; `unknown` says
-    # that the write may have happened. Defaults to unknown with unique, lock or budget,
-    # else to final. One of: final | unknown.
+    # that the write may have happened. Defaults to unknown with unique, lock, budget or
+    # caps, else to final. One of: final | unknown.
     # errors: unknown
     # failed_when:
       # - at: /content/0/text
@@ -1346,6 +1346,30 @@ mcp:
       # Setting it also drops hits that are stored results of other business keys.
       # Version 2 only.
       # values: '[A-Z0-9-]{1,64}'
+    # fields: {amount: {type: money, currency: EUR}}
+    # unknown_fields: keep
+    # Limits on each account's new writes of this action, by number or by amount. A write
+    # must fit all of them, or it gets 429. Replays and failed writes do not count.
+    # Version 2 only.
+    # caps:
+      # Maximum number of writes in a period. Range: 1 to 1000000000.
+      # Version 2 only.
+      # - writes: 100
+        # The cap's period, which starts on the full minute, hour or day in UTC. One of:
+        # minute | hour | day.
+        # Version 2 only.
+        # per: hour
+      # Money field to add up, instead of counting writes.
+      # Version 2 only.
+      # - amount: amount
+        # Maximum sum of `amount` in a period, in minor units (cents).
+        # Version 2 only.
+        # max: 500000
+        # Currency of `max`. Defaults to the field's fixed currency. An amount in a currency
+        # that no cap lists gets 422.
+        # Version 2 only.
+        # currency: EUR
+        # per: day
 # mcp_servers:
   # mail:
     # Like an upstream's same_user, for this server's credentials.

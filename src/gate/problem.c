@@ -163,7 +163,7 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 		{"budget-currency", 422, "Currency does not match the budget", ADVICE_FIX, 0,
 		 "Use the currency in which the budget was opened. This request was not sent and "
 		 "did not use up its idempotency key."},
-	[PROBLEM_CAP_EXCEEDED] = {"cap-exceeded", 429, "Cap exceeded", ADVICE_WAIT, 0,
+	[PROBLEM_CAP_EXCEEDED] = {"cap-exceeded", 429, "Cap exceeded", ADVICE_WAIT, 60,
 				  "The write does not fit in what remains of the account's cap, "
 				  "which the `cap` field describes. Retry-After gives the end of "
 				  "the period. This request was not sent and reserved no key."},

@@ -1,11 +1,15 @@
 """Shares of caps that are returned on another gateway, or in another store."""
 import concurrent.futures
 
+import psycopg
+
 from harness.chat import Chat
 from harness.periods import within_one_day  # noqa: F401
 from harness.rules import op
 from harness.upstream import answer, drop
+from harness.waiting import eventually
 from test_migrate import migrate
+from test_sql_functions import enqueue
 
 ACCOUNTS = {'from': 'header', 'header': {'account': 'X-Account', 'trusted': ['127.0.0.1']}}
 
@@ -50,3 +54,21 @@ def test_caps_move_to_postgresql(cluster, upstream):
     assert [pay(new, n).status for n in (3, 4)] == [201, 429]
     assert [(cap['used'], cap['refused']) for cap in new.operator('/api/caps').json()['caps']
             if cap['per'] == 'day'] == [(2, True)]
+
+
+def test_enqueued_write_stays_pending_until_it_fits(cluster, upstream):
+    configure(cluster, 1)
+    cluster.settings['actions']['pay']['dispatch'] = 'outbox'
+    gateway = cluster.start()
+    upstream.plan('/pay', drop(works=False))
+    unknown = pay(gateway, 1)
+    with psycopg.connect(cluster.url, autocommit=True) as db:
+        def status():
+            return db.execute("SELECT state, problem ->> 'status' FROM counterfoil.enqueued('shop', 'k')").fetchone()
+
+        db.execute("SELECT counterfoil.grant_account(current_user, 'shop')")
+        enqueue(db, 'k', '/pay', '{"invoice": 2}', account='shop')
+        eventually(lambda: status() == ('pending', '429'))
+        op(gateway, 'resolve', unknown.operation, '--did-not', '--no-retry', '--why', 'checked')
+        eventually(lambda: status()[0] == 'completed')
+    assert upstream.effects('/pay') == 1

@@ -62,6 +62,19 @@ static void remove_unreachable(struct node *actions, const struct settings *sett
 	}
 }
 
+/* The cases need more writes, and other amounts, than a cap may allow. */
+static void remove_caps(const struct node *actions)
+{
+	for (struct node *action = actions ? actions->first : NULL; action; action = action->next) {
+		struct node *previous = NULL, *key = action->value->first;
+
+		for (; key && !str_equal(key->text, STR("caps")); key = key->next)
+			previous = key;
+		if (key)
+			node_remove(action->value, previous);
+	}
+}
+
 static int check_skips(const struct rehearsal *rehearsal, struct settings_report *wrong)
 {
 	for (size_t i = 0; i < rehearsal->options->skip_count; i++) {
@@ -96,6 +109,7 @@ int drill_rehearse(const struct rehearsal_options *options, struct interrupt *in
 		r = read_tree(options->config, mem, wrong, &root);
 	if (r == 0) {
 		remove_unreachable(node_at(root, "actions"), rehearsal.settings);
+		remove_caps(node_at(root, "actions"));
 		r = stage_begin(&rehearsal.stage, root, options->gate, interrupt, mem, why);
 		r = r == STAGE_FAILED ? REHEARSAL_FAILED : r;
 		if (r == 0)

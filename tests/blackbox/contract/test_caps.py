@@ -24,6 +24,8 @@ EUR, USD = ({'amount': 'amount', 'max': limit, 'currency': currency, 'per': 'day
             for currency, limit in (('EUR', 100), ('usd', 2**63 - 1)))
 RULES = {'pay': {}, 'approved': APPROVAL | {'may_differ': ['amount']}, 'outbox': OUTBOX, 'probed': PROBE,
          'looked_up': LOOKUP, 'refund': BUDGET,
+         'expiring': {'approval': {'when': 'always', 'expires': '1s'}},
+         'lapsing': {'unique': {'per': 'content', 'for': '1s'}},
          'job': {'job': {'state': '/state', 'completed': ['done'], 'failed': ['failed'], 'every': '100ms'}},
          'payment': {'opens_budget': {'id': 'response/id', 'amount': 'amount'}}}
 JSON = 'Content-Type', 'application/json'
@@ -113,6 +115,7 @@ def test_unknown_write_keeps_its_share_until_it_is_known_absent(shop):
     shop.operate('resolve', first, '--happened')
     shop.operate('resolve', second, '--did-not')
     shop.operate('repeat', first, '--free-key')
+    shop.operate('erase', first)
     assert shop.used() == ONE
     assert shop.statuses('AB') == [201, 429]
 
@@ -134,6 +137,21 @@ def test_pending_approvals_count_until_they_are_denied_or_cancelled(shop):
     assert command('deny', first.operation, '--why', 'no', '--data', shop.gate.data).returncode == 0
     shop.operate('cancel', second)
     assert (shop.used(), shop.sent) == (NOTHING, [])
+
+
+def test_expired_approval_returns_its_share_and_a_lapsed_unknown_write_does_not(shop):
+    def send_without_key():
+        return shop.gate.post(f'/lapsing/{shop.number}', json={'item': 'A', 'amount': 49, 'currency': 'EUR'},
+                              headers=[*shop.headers(), ('Prefer', 'wait=0')])
+
+    shop.plan('lapsing', drop())
+    send_without_key()
+    shop.plan('expiring')
+    shop.wait(shop.send(), state='cancelled')
+    assert shop.used() == NOTHING
+    shop.plan('lapsing')
+    eventually(lambda: send_without_key().status == 201)
+    assert shop.used() == {'writes': 2, 'EUR': 98}
 
 
 def test_retry_of_an_approved_write_spends_the_approved_amount(shop):
@@ -214,17 +232,24 @@ def test_only_a_rename_resets_a_cap(start_gate, upstream, number):
 def test_write_counts_in_the_period_of_its_claim(start_gate, upstream, number, clock):
     settings = capped(upstream, COUNT | {'per': 'hour'}, EUR | {'max': 200})
     shop = Account(gate := start_gate(upstream, settings, env=clock.env), upstream, number)
-    clock.advance(-time.time() % DAY + 1)
+
+    def advance(seconds):
+        """While the gateway is stopped, because such a jump would time out a connection."""
+        gate.stop()
+        clock.advance(seconds)
+        gate.restart()
+
+    advance(-time.time() % DAY + 1)
     shop.plan('pay', drop(), drop())
     first, second = shop.send(), shop.send('B')
     assert 3600 < int(shop.send('C', amount=200).get('Retry-After')) < DAY
     assert (seconds := int(shop.send('C').get('Retry-After'))) < 3600
-    clock.advance(seconds)
+    advance(seconds)
     assert shop.send('C').status == 201
     shop.operate('resolve', first, '--did-not')
     assert shop.used() == {'writes': 1, 'EUR': 98}
     assert (shop.send().status, shop.used()) == (201, {'writes': 2, 'EUR': 147})
-    clock.advance(40 * DAY)
+    advance(40 * DAY)
     eventually(lambda: samples(gate)['counterfoil_operations_purged_total'])
     assert shop.send('D').status == 201
     shop.operate('resolve', second, '--did-not', '--no-retry')
@@ -258,6 +283,27 @@ def test_chat_message_names_the_cap(start_gate, upstream, number, request):
     [message] = chat.messages()
     assert (message.title, message.link) == ('A cap has refused a write', CONSOLE + '/#/caps')
     assert message.text.startswith(f'Cap: 1.00 EUR per day\nAction: pay\nAccount: {shop.name}\n')
+
+
+def test_one_request_cannot_carry_several_counted_writes(start_gate, upstream, number):
+    actions = {'mail': {'route': 'POST /rpc', 'operation': 'send', 'caps': [COUNT]},
+               'post': {'route': 'POST /graphql', 'mutation': 'send', 'caps': [COUNT]}}
+    settings = json.loads(file(upstream, actions)) | {'undeclared': 'record'}
+    shop = Account(gate := start_gate(upstream, json.dumps(settings)), upstream, number)
+    call, query = {'jsonrpc': '2.0', 'id': 1, 'method': 'send', 'params': {}}, {'query': 'mutation { send { id } }'}
+    for path, body in [('/rpc', [call] * 3), ('/graphql', [query] * 3),
+                       ('/graphql', {'query': 'mutation { a: send { id } b: send { id } c: send { id } }'})]:
+        assert gate.post(path, 'several', json=body, headers=shop.headers()).status >= 400 and not upstream.seen(path)
+    for path, body, member in ('/rpc', call, 'jsonrpc'), ('/graphql', query, 'errors'):
+        last = [gate.post(path, f'{path}{n}', json=body, headers=shop.headers()) for n in range(3)][-1]
+        assert (last.status, member in last.json(), len(upstream.seen(path))) == (429, True, 2)
+
+
+@pytest.mark.slow
+def test_drill_of_a_file_is_not_stopped_by_its_caps(upstream, tmp_path):
+    (tmp_path / 'file.yaml').write_text(capped(upstream, COUNT, EUR))
+    drilled = command('drill', '--config', tmp_path / 'file.yaml', seconds=120)
+    assert drilled.returncode == 0, drilled.stdout
 
 
 def test_caps_that_could_not_hold_do_not_load(upstream, tmp_path):

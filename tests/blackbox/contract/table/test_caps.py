@@ -2,6 +2,7 @@
 import itertools
 
 import pytest
+from harness.chat import Chat
 from harness.periods import within_one_day  # noqa: F401
 
 from .entrances import ENTRANCES, Sender
@@ -35,3 +36,20 @@ def test_loop_stops_at_its_caps(kind, tmp_path, clock, request):
     if run := entrance.runs.pop(Sender('billing'), None):
         run.end()
         assert 'The cap of by is' in '\n'.join(run.report), run.report
+
+
+@pytest.mark.parametrize('kind', ['run', 'wrapped'])
+def test_local_command_notifies_and_warns_of_a_rename(kind, tmp_path, clock, request):
+    request.addfinalizer((chat := Chat()).stop)
+    entrance = ENTRANCES[kind](tmp_path, clock, {'by': ACTIONS['by']}, **chat.settings())
+    request.addfinalizer(entrance.stop)
+    entrance.start()
+    job = Job(entrance, 'by', '')
+    job.is_sent(amount=100)
+    job.is_refused('cap-exceeded', invoice='another')
+    entrance.end_clients()
+    assert 'Account: local' in chat.messages()[0].text
+    entrance.actions = {'renamed': {**ACTIONS['by'], 'route': 'POST /by'}}
+    entrance.start()
+    job.is_sent(invoice='another')
+    assert 'a rename resets' in entrance.shell.finish(entrance.runs.pop(Sender()).process, '\n').stderr

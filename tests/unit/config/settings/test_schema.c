@@ -46,9 +46,10 @@ static void pointer_of(const char *name, char out[512])
 					STR_ARG(part));
 		else
 			len += snprintf(out + len, 512 - (size_t)len, "%s",
-					strstr(out, "failed_when") ? "/items"
-					: strstr(out, "/when")	   ? "/anyOf/1/items"
-								   : "/additionalProperties");
+					strstr(out, "failed_when") || strstr(out, "/caps")
+						? "/items"
+					: strstr(out, "/when") ? "/anyOf/1/items"
+							       : "/additionalProperties");
 	}
 }
 
