@@ -40,3 +40,35 @@ int64_t key_declaration_term(const struct key_declaration *it)
 	hasher_add_number(&hasher, key_declaration_fields(it));
 	return hasher_end_number(&hasher) | 1;
 }
+
+static void add_field(struct hasher *hasher, const struct action *action, struct str pointer)
+{
+	const struct action_field body = {.fields = action->fields,
+					  .field_count = action->field_count};
+	const struct action_field *field = &body;
+
+	while (field && pointer.len)
+		field = action_field_enter(field->fields, field->field_count, &pointer);
+	if (!field || !(field->default_value || field->type == FIELD_TIMESTAMP ||
+			field->type == FIELD_REFERENCE || field->type == FIELD_MONEY))
+		return;
+	hasher_add_number(hasher, field->type);
+	hasher_add_number(hasher, field->default_value != NULL);
+	hasher_add_part(hasher, field->currency);
+}
+
+int64_t key_declaration_exact_term(const struct key_declaration *it)
+{
+	const struct rule_unique *unique = &it->action->unique;
+	struct hasher hasher = hasher_of(STR("exact"));
+
+	hasher_add_number(&hasher, (uint64_t)key_declaration_term(it));
+	for (const struct rule_part *part = unique->by; part < unique->by + unique->count; part++) {
+		hasher_add_part(&hasher, part->pointer);
+		if (part->pointer.len)
+			add_field(&hasher, it->action, part->pointer);
+		else
+			hasher_add_number(&hasher, part->parameter);
+	}
+	return hasher_end_number(&hasher) | 1;
+}

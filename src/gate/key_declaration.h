@@ -27,4 +27,10 @@ uint64_t key_declaration_fields(const struct key_declaration *it);
 
 int64_t key_declaration_term(const struct key_declaration *it);
 
+/*
+ * For an erased write of an action, whose summary no longer shows how its key was made. This term
+ * also covers the order of the parts, and the settings that change their values.
+ */
+int64_t key_declaration_exact_term(const struct key_declaration *it);
+
 #endif

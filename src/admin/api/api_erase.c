@@ -65,7 +65,7 @@ static int read_declarations(struct gate *gate, const struct store_operation *op
 		terms[i] = keys[i].term;
 	*out = (struct store_erasure){terms, count};
 	if (action && action->unique.count)
-		out->present = key_declaration_term(&(struct key_declaration){
+		out->present = key_declaration_exact_term(&(struct key_declaration){
 			.action = action,
 			.upstream =
 				action->tool.len ? NULL : &settings->upstreams[action->upstream]});

@@ -234,6 +234,22 @@ def test_reload_moves_a_running_gateway(site, name):
     assert [site.pay(), site.pay(invoice='B')] == ['replayed'] * 2
 
 
+@pytest.mark.parametrize('name', ['serve', 'serve-global', 'serve-record', 'proxy', 'run', 'run-record', 'run-only'])
+def test_erased_business_key_holds(site, name):
+    """Its summary no longer shows the key's parts or their order."""
+    site.begin(site.file(SET_UPS[name].settings), *SET_UPS[name].options)
+    [write] = site.ask('op', 'list', '--data', site.data)['operations']
+    site.ask('op', 'erase', write['id'], '--why', 'asked', '--data', site.data)
+    assert site.pay() == 410
+    if site.entrance == 'serve':
+        accounts = {'accounts': {'from': 'credential'}}
+        assert 'erased write' in reload(site.gate, site.file(moved('part', 'store', 'invoice') | accounts))
+    if site.gate:  # only a run has recorded them
+        site.begin(site.file(moved('invoice', 'store', 'part')))
+    site.begin(site.file(moved('part', 'invoice')))
+    assert [site.pay(), site.pay(part=2)] == [410, 'sent']
+
+
 def main():
     assert ' 0.6.0' in command('--version').stdout
     with tarfile.open(FIXTURE, 'w:xz') as archive, contextlib.ExitStack() as stack:

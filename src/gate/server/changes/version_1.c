@@ -169,14 +169,15 @@ static bool has_declaration_term(const struct load *load, const struct recovery 
 {
 	const struct settings_upstream *upstream = &load->settings->upstreams[it->action->upstream];
 	struct action old = *it->action;
-	int64_t term;
+	const struct key_declaration declaration = {NULL, &old, old.tool.len ? NULL : upstream};
+	int64_t term, exact;
 
 	old.name = it->old.name;
 	old.unique = it->old.unique;
-	term = key_declaration_term(
-		&(struct key_declaration){NULL, &old, old.tool.len ? NULL : upstream});
+	term = key_declaration_term(&declaration);
+	exact = record_is_erased(it->key->write) ? key_declaration_exact_term(&declaration) : term;
 	for (size_t i = 0; i < it->key->term_count; i++) {
-		if (it->key->terms[i] == term)
+		if (it->key->terms[i] == term || it->key->terms[i] == exact)
 			return true;
 	}
 	return false;
@@ -376,9 +377,10 @@ static struct str recover_from_count(const struct survey_state *survey, struct r
 			keep(survey->load, it,
 			     it->key->is_named ? KEY_FORMAT_NAMED : KEY_FORMAT_PLAIN);
 	}
-	return !count || is_erased ||
-			       (wanted > count &&
-				!has_searchable(it->action->fields, it->action->field_count))
+	if (is_erased)
+		return STR("the `by`, order, types or URL that an erased write had");
+	return !count || (wanted > count &&
+			  !has_searchable(it->action->fields, it->action->field_count))
 		       ? STR(UNNAMED_PART)
 		       : STR("");
 }
