@@ -14,6 +14,8 @@
 	"`by` must have no field that a retry changes. A field in `may_differ` is discarded"
 #define RENEWAL_ADVICE "If the credential was only renewed, set `same_user: true`"
 
+#define ERROR_CONDITION "{at: /content/0/text, contains: "
+
 enum { NAMES_MAX = 72, ERROR_QUOTE_MAX = 40 };
 
 static const char *way_out(const struct request *request);
@@ -245,9 +247,26 @@ struct str declared_error_advice(struct str result, struct arena *mem)
 	while (len && len < text.len && !strchr(" :,.\n", text.at[len]))
 		len--;
 	text = len ? str_cut(text, len) : STR("TEXT");
-	return arena_printf(mem,
-			    "Check the server, and use op resolve. Only if this error proves that "
-			    "nothing happened, give the tool an action with `failed_when: [{at: "
-			    "/content/0/text, contains: \"%.*s\"}]`",
-			    STR_ARG(text));
+	return arena_printf(
+		mem,
+		"Check the server, and use op resolve. Only if this error proves that "
+		"nothing happened, give the tool an action with `failed_when: [" ERROR_CONDITION
+		"\"%.*s\"}]`",
+		STR_ARG(text));
+}
+
+void declared_drop_error_quotes(struct report_lines *shown)
+{
+	for (size_t i = 0; i < shown->count; i++) {
+		struct report_place *place = &shown->lines[i].place;
+		struct str note = report_place_note(place);
+		size_t start = str_index(note, STR(ERROR_CONDITION));
+		char text[2 * HOST_TEXT_SIZE];
+
+		if (start == note.len)
+			continue;
+		snprintf(text, sizeof(text), "%.*s" ERROR_CONDITION "\"TEXT\"}]`", (int)start,
+			 note.at);
+		report_place_set_note(place, str_from(text));
+	}
 }

@@ -31,4 +31,7 @@ int64_t declared_route_digest(struct str method, struct str path);
 /* The note of a write that this tool result left unknown. Empty unless it has `isError`. */
 struct str declared_error_advice(struct str result, struct arena *mem);
 
+/* Removes the error's words from those notes, because `op erase` does not edit a run's record. */
+void declared_drop_error_quotes(struct report_lines *shown);
+
 #endif

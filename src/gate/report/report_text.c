@@ -7,6 +7,7 @@
 #include "core/rules/mask.h"
 #include "core/rules/tool_call.h"
 #include "core/text.h"
+#include "gate/report/declared_report.h"
 #include "json/json.h"
 
 #define ONLY_COST    "other writes then lose their protection"
@@ -739,6 +740,7 @@ void run_report_json(const struct run_report *report, struct str run, bool has_e
 	struct json_writer json;
 
 	run_report_read(report, has_ended, &shown);
+	declared_drop_error_quotes(&shown);
 	json_writer_init(&json, out_replays);
 	if (shown.replay_count)
 		write_lines(&json, shown.replays, shown.replay_count, run);

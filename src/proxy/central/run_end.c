@@ -78,11 +78,13 @@ static void write_report(struct ending *it)
 	struct json_writer json;
 
 	run_report_read(&it->tally.report, true, &shown);
+	declared_drop_error_quotes(&shown);
 	json_writer_init(&json, &it->body);
 	if (shown.count)
 		remote_report_json(&json, shown.lines, shown.count, STORED_LINES, shown.omitted);
 	central_sessions_record_end(it->central, &it->agent, (int64_t)it->elapsed_ms,
 				    it->tally.has_jobs, buf_str(&it->body));
+	run_report_read(&it->tally.report, true, &shown); /* the client gets the quotes */
 	buf_clear(&it->body);
 	buf_printf(&it->body,
 		   "{\"partial\":%d,\"requests\":%llu,\"writes\":%llu,\"answered\":%llu,"

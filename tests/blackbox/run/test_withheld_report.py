@@ -5,6 +5,7 @@ import sys
 import pytest
 
 from harness.mcp import SERVER, Client, text
+from harness.waiting import eventually
 
 from . import test_named as named
 from .test_named import BY_INVOICE, PAY
@@ -136,13 +137,17 @@ def test_tool_that_was_undone(tools):
         assert [str(run.report).count(word) for word in (': replayed', UNDONE)] == [replays, warnings], run.report
 
 
-def test_key_blocked_by_a_tool_error(tools):
+def test_key_blocked_by_a_tool_error(tools, shell):
     advice = 'failed_when: [{at: /content/0/text, contains: "MCP error -32602: Input validation error"}]'
     run, call = tools()
     call('write', invoice='A', reply=INVALID)
     assert advice in text(call('write', invoice='A'))
     run.end()
     assert advice in str(run.report)
+    # The run's record would outlast `op erase`, so it lacks the error's words.
+    if not shell.clients:  # a wrapper's line is not stored
+        eventually(lambda: 'failed_when' in str(shell.ask('op', 'runs')))
+    assert 'Input validation' not in str(shell.ask('op', 'runs'))
 
 
 def test_corrected_call_is_not_said_to_be_stored(shell, remote):
