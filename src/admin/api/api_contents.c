@@ -106,7 +106,8 @@ static void response_found(struct store_command *command)
 	if (api_operation_failed(call))
 		return;
 	if (record_is_erased(&command->operation)) {
-		api_problem(call, PROBLEM_RESPONSE_NOT_RETAINED, "An operator erased it.");
+		api_problem(call, PROBLEM_RESPONSE_NOT_RETAINED,
+			    "An operator has erased this operation's response.");
 		return;
 	}
 	if (!response->status) {

@@ -2,16 +2,18 @@
 import contextlib
 import json
 import sqlite3
+import time
 
 import pytest
 
+from approvals.test_notify import KEY, secret_file
 from harness.changes import reload
 from harness.gate import command
 from harness.keyless import Keyless
 from harness.people import Person, cli, person
 from harness.postgres import ON_POSTGRES, sql, store_settings
 from harness.rules import said
-from harness.upstream import Upstream, answer
+from harness.upstream import Hold, Upstream, answer, held
 from harness.waiting import eventually
 
 VALUE = 'zebra-'  # no random ID has a hyphen
@@ -161,6 +163,42 @@ def test_only_an_operator_of_its_account_erases_a_finished_write(start_gate, api
     assert all(word in entry for word in (id, 'olga', 'ticket 7'))
 
 
+def test_pending_notification_has_no_value(start_gate, api, tmp_path):
+    # The first delivery fails, and is retried after the denied write was erased.
+    api.plan('/hook', held(hold := Hold(), answer(503)))
+    notify = {'url': api.url + '/hook', 'secret_file': str(secret_file(tmp_path, KEY))}
+    settings = json.loads(file(api, approval={'when': 'always', 'summary': 'Pay {email}'}))
+    gate = start_gate(None, json.dumps(settings | {'notify': notify}))
+    write = pay(gate)
+    assert VALUE in eventually(lambda: api.seen('/hook'))[0].body.decode()
+    Person(gate).deny(write.operation)
+    erase(gate, write)
+    hold.release()
+    eventually(lambda: len(api.seen('/hook')) == 3)
+    assert VALUE not in api.last('/hook').body.decode() and pay(gate).slug == 'approval-denied'
+    assert_nothing_remains(gate, write)
+
+
+def test_recorded_write_and_finished_job(start_gate, api):
+    # A job that still runs is refused.
+    job = {'state': '/status', 'completed': ['done'], 'failed': ['failed'], 'every': '100ms'}
+    gate = start_gate(None, json.dumps(json.loads(file(api, job=job)) | {'undeclared': 'record'}))
+    api.plan('/other', said(RESULT))
+    pay(gate, path='/other')
+    [recorded] = eventually(lambda: gate.operator('/api/operations?state=completed').json()['operations'])
+    op(gate, 'erase', recorded['id'], '--why', 'customer request')
+    api.plan('/pay', answer(202, [('Content-Type', 'application/json'), ('Location', '/jobs/7')],
+                            json.dumps(RESULT).encode()))
+    api.always('/jobs/7', said(RESULT | {'status': 'running'}))
+    write = pay(gate)
+    assert 'op resolve' in cli(gate, 'op', 'erase', write.operation, '--why', 'customer request').stderr
+    api.always('/jobs/7', said(RESULT | {'status': 'done'}))
+    gate.wait_state(write.operation, 'completed', account=CLIENT)
+    erase(gate, write)
+    assert pay(gate).status == 410 and api.effects('/pay') == 1
+    assert_nothing_remains(gate, write)
+
+
 def test_cached_replay_ends_at_once(start_gate, api):
     # One connection stays with one worker and its cache.
     gate = start_gate(None, file(api, unique=None, fields=None))
@@ -181,6 +219,17 @@ def test_budgets_stay(start_gate, api):
     erase(gate, pay(gate, 'first', '/refund', order='pay_1', amount=40))
     assert pay(gate, 'second', '/refund', order='pay_1', amount=10).slug == 'budget-exceeded'
     assert pay(gate, 'third', '/refund', order='pay_1', amount=9).status == 201
+
+
+def test_caps_stay(start_gate, api):
+    # The erased write keeps its share.
+    settings = json.loads(file(api, caps=[{'writes': 1, 'per': 'day'}])) | {'accounts': {'from': 'key'}}
+    gate = start_gate(None, json.dumps(settings))
+    client = 'Bearer ' + gate.key('shop', 'bot')['key']
+    day = time.gmtime().tm_yday
+    erase(gate, pay(gate, account=client))
+    assert pay(gate, account=client).status == 410
+    assert pay(gate, account=client, order='next').slug == 'cap-exceeded' or time.gmtime().tm_yday != day
 
 
 def test_changed_file_still_sees_the_key(start_gate, api):

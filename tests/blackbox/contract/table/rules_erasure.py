@@ -1,5 +1,5 @@
 """More rows of the table: what a write's retries get after `op erase`."""
-from .rules import DECLINED, PER_TASK, PROBED, RENEWED, new_key, row
+from .rules import DECLINED, IF_DECLINED, PER_TASK, PROBED, RENEWED, new_key, row
 from .rules_content import PER_CONTENT, succeeds_without_a_client
 
 ADDRESS = 'ann.example@shop.test'
@@ -63,7 +63,7 @@ def erased_content_is_not_quoted(job):
     assert ADDRESS not in repr(job.is_refused('possible-repeat'))
 
 
-@row()
+@row(failed_when=IF_DECLINED)
 def erased_failure_still_frees_or_blocks_its_key(job):
     erase(job, job.gets(402, DECLINED).operation)
     job.resolve(unknown := job.gets(500), '--did-not', '--no-retry')
