@@ -77,6 +77,8 @@ struct engine_log {
 	struct index_drafts *drafts;	 /* or NULL; set before the thread starts */
 };
 
+enum { REPLAY_CACHE_AGE_MS = 60000 }; /* monotonic, in case the wall clock steps back */
+
 struct engine {
 	const struct engine_kind *kind;
 	struct engine_log log;

@@ -3,6 +3,7 @@
  */
 #include "store/replay_cache.h"
 
+#include "store/committer.h"
 #include "store/logic/rules.h"
 
 #include <sodium.h>

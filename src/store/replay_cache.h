@@ -10,8 +10,6 @@
 
 #include "store/store.h"
 
-enum { REPLAY_CACHE_AGE_MS = 60000 }; /* monotonic, in case the wall clock steps back */
-
 struct replay_cache;
 
 /* Remember the store's result if it is a plain replay. Creates *cache when it is first needed. */

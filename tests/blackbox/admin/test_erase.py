@@ -213,7 +213,8 @@ def test_cached_replay_ends_at_once(start_gate, api):
 def test_budgets_stay(start_gate, api):
     # Both what an erased payment opened, and what an erased refund spent.
     refund = {'route': 'POST /refund', 'fields': FIELDS, 'budget': {'of': 'order', 'amount': 'amount'}}
-    gate = start_gate(None, file(api, others={'refund': refund}, opens_budget={'id': 'response/id', 'amount': 'amount'}))
+    gate = start_gate(None, file(api, others={'refund': refund},
+                                 opens_budget={'id': 'response/id', 'amount': 'amount'}))
     api.plan('/pay', said(RESULT))
     erase(gate, pay(gate))
     erase(gate, pay(gate, 'first', '/refund', order='pay_1', amount=40))

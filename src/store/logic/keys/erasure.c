@@ -4,7 +4,6 @@
 #include "base/err.h"
 #include "core/rules/recovery_record.h"
 #include "store/logic/keys/definitions.h"
-#include "store/replay_cache.h"
 
 enum { TERMS_MAX = 256 }; /* more than a claim stores */
 
