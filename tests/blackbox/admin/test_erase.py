@@ -2,7 +2,6 @@
 import contextlib
 import json
 import sqlite3
-import time
 
 import pytest
 
@@ -11,6 +10,7 @@ from harness.changes import reload
 from harness.gate import command
 from harness.keyless import Keyless
 from harness.people import Person, cli, person
+from harness.periods import within_one_day  # noqa: F401
 from harness.postgres import ON_POSTGRES, sql, store_settings
 from harness.rules import said
 from harness.upstream import Hold, Upstream, answer, held
@@ -20,6 +20,7 @@ VALUE = 'zebra-'  # no random ID has a hyphen
 ORDER, EMAIL = VALUE + 'order', VALUE + 'ann@shop.test'
 RESULT = {'id': 'pay_1', 'order': ORDER, 'email': EMAIL}
 CLIENT = 'Bearer shop'
+AUDIT = {'checkpoint_interval': '100ms'}  # a proof waits for a checkpoint
 FIELDS = {'order': {'type': 'string', 'required': True},
           'email': {'type': 'string', 'required': True, 'searchable': True},
           'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'minor', 'required': True}}
@@ -43,7 +44,7 @@ def file(upstream, version=2, others=(), name='pay', **rules):
     action = {'route': 'POST /pay', 'unique': {'by': ['order']}, 'fields': FIELDS, **rules}
     return json.dumps({
         **({'version': 2, 'undeclared': 'deny'} if version == 2 else {}), 'accounts': {'from': 'credential'},
-        'upstreams': {'default': {'url': upstream.url}},
+        'upstreams': {'default': {'url': upstream.url}}, 'audit': AUDIT,
         'actions': {name: {setting: value for setting, value in action.items() if value}, **dict(others)}})
 
 
@@ -227,10 +228,9 @@ def test_caps_stay(start_gate, api):
     settings = json.loads(file(api, caps=[{'writes': 1, 'per': 'day'}])) | {'accounts': {'from': 'key'}}
     gate = start_gate(None, json.dumps(settings))
     client = 'Bearer ' + gate.key('shop', 'bot')['key']
-    day = time.gmtime().tm_yday
     erase(gate, pay(gate, account=client))
     assert pay(gate, account=client).status == 410
-    assert pay(gate, account=client, order='next').slug == 'cap-exceeded' or time.gmtime().tm_yday != day
+    assert pay(gate, account=client, order='next').slug == 'cap-exceeded'
 
 
 def test_changed_file_still_sees_the_key(start_gate, api):
@@ -286,7 +286,7 @@ def test_erased_result_of_another_key_holds_a_write(start_gate, api):
 def test_version_1_write_without_a_key(start_gate, api):
     # It still stops a possible repeat, but no longer stores that request.
     gate = start_gate(api, {'without_token': 'generate', 'upstreams': {'default': {'url': api.url}}, 'actions': {
-        'pay': {'route': 'POST /pay', 'repeatable': False}}})
+        'pay': {'route': 'POST /pay', 'repeatable': False}}, 'audit': AUDIT})
     client = Keyless(gate, api, CLIENT, '/pay')
     write = client.write(name=EMAIL)
     assert client.write(name=EMAIL).slug == 'possible-repeat'
