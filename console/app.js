@@ -8,6 +8,7 @@ import {h, replace} from './dom.js';
 import * as api from './api.js';
 import {TO_RESOLVE, countOf, formatted} from './list.js';
 import {approvals} from './approvals.js';
+import {caps} from './caps.js';
 import {operation} from './operations.js';
 import {operations} from './search.js';
 import {unknown} from './unknown.js';
@@ -16,8 +17,8 @@ import {overview, locks, audit} from './system.js';
 
 const REFRESH_MS = 300, REFRESH_MAX_MS = 2000, POLL_MS = 20000;
 
-const pages = {overview, approvals, operations, unknown, runs, locks, audit};
-const navigation = ['overview', 'unknown', 'approvals', 'operations', 'runs', 'locks', 'audit'];
+const pages = {overview, approvals, operations, unknown, runs, caps, locks, audit};
+const navigation = ['overview', 'unknown', 'approvals', 'operations', 'runs', 'caps', 'locks', 'audit'];
 
 let session = null, shown = null, bell = null, refreshTimer = 0, refreshBy = 0, poll = 0;
 

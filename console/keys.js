@@ -37,7 +37,7 @@ export function keyAfter(heading, operation) {
 }
 
 export function keyCell(operation, others = [operation.token, ...operation.otherKeys ?? []]) {
-	const key = businessKey(operation), tokens = others.filter(isClientKey);
+	const key = businessKey(operation), tokens = others.filter((token) => isClientKey(token) && token !== key?.title);
 
 	return h('td', null, key, tokens.map((token) => h('code', {class: key ? 'cut quiet' : 'cut', title: 'Idempotency key ' + token}, said(token))),
 		key || tokens.length ? null : h('span', {class: 'quiet'}, '–'));

@@ -178,7 +178,7 @@ function attemptRow(attempt) {
 }
 
 function lockText(lock) {
-	const parts = [h('code', null, said(lock.name)), lock.holds ? ' (owned)' : lock.waits ? ' (waiting)' : ''];
+	const parts = [h('code', null, said(lock.name ?? 'erased')), lock.holds ? ' (owned)' : lock.waits ? ' (waiting)' : ''];
 
 	return lock.holder && !lock.holds ? [parts, ' – owned by ', operationLink(lock.holder)] : parts;
 }

@@ -70,6 +70,7 @@ def test_refusal_is_found_and_its_key_freed(page, job, upstream):
     assert job.pay('INV-1', 490).status == 201 and upstream.effects() == 3
 
 
+@pytest.mark.slow
 def test_run_shows_business_keys(page, gate, upstream, tmp_path):
     # The screenshot `console` is docs/images/console.png.
     upstream.plan('/payments', created(), created(), drop())
@@ -85,7 +86,7 @@ def test_run_shows_business_keys(page, gate, upstream, tmp_path):
     page.click(lambda: page.wait_for('main tbody a[href*=runs]'), 'the run')
     page.wait(lambda: [key.text[-1] for key in page.all('td .key')] == list('778899'), 'the keys')
     page.wait_text('Differs in amount')
-    page.look(1280, 770)
+    page.look(1280, 745)
     page.shot('console')
 
 

@@ -6,11 +6,12 @@ import termios
 
 import pytest
 
+from contract.test_local_tools import configure, shell, verdict, wrap, writes  # noqa: F401
 from harness.billing import Billing, settings
 from harness.gate import BINARY
-from harness.people import Person, person
+from harness.people import person
 from harness.rules import op, op_json, resolve
-from harness.waiting import WAIT_SECONDS
+from harness.waiting import WAIT_SECONDS, eventually
 
 
 @pytest.fixture
@@ -22,8 +23,8 @@ def rows(gate, *options):
     """The cells of op list, by operation and column."""
     head, *lines = op(gate, 'list', *options).stdout.splitlines()
     starts = [title.start() for title in re.finditer(r'\S+', head)]
-    return {line.split()[0]: {name: line[start:end].strip() for name, start, end in zip(head.split(), starts, [*starts[1:], None])}
-            for line in lines}
+    columns = list(zip(head.split(), starts, [*starts[1:], None]))
+    return {line.split()[0]: {name: line[start:end].strip() for name, start, end in columns} for line in lines}
 
 
 def test_every_state_and_kind_shows_its_business_key(job):
@@ -39,7 +40,8 @@ def test_every_state_and_kind_shows_its_business_key(job):
     assert list(rows(job.gate, '--business-key', listed[reminder]['BUSINESS_KEY'])) == [reminder]
     assert job.shown(reminder)['token'].startswith('generated-')
 
-    asked = {each['operation']['id']: each['operation'] for each in job.gate.operator('/api/approvals').json()['approvals']}
+    approvals = job.gate.operator('/api/approvals').json()['approvals']
+    asked = {each['operation']['id']: each['operation'] for each in approvals}
     assert asked[ids['OUT-2']]['summary']['business_key'] == ['OUT-2']
     assert (asked[ids['close-may']]['unique_per'], asked[ids['close-may']]['task']) == (['task'], 'close-may')
 
@@ -89,7 +91,7 @@ def test_only_a_reserved_key_is_offered_for_freeing(job):
         if key == 'content':  # its key ends a moment after the response
             continue
         is_offered = 'can_free_key' in job.shown(id)
-        assert Person(job.gate).ask(f'/api/operations/{id}/repeat', 'POST', {'free_key': True}).status == (200 if is_offered else 409)
+        assert (op(job.gate, 'repeat', id, '--free-key').returncode == 0) == is_offered
         assert 'can_free_key' not in job.shown(id)
         freed |= {key} if is_offered else set()
     assert freed == {'INV-201', 'OUT-2', '/orders/7/refunds', 'close-may', 'bob@shop.example', 'order-7'}
@@ -105,3 +107,11 @@ def test_key_and_refusal_fit_a_narrow_terminal(job):
     subprocess.run([BINARY, 'op', 'list', '--data', job.gate.data], stdout=terminal, check=True, timeout=WAIT_SECONDS)
     with open(screen) as lines, open(terminal):
         assert re.search(r'completed +INV-2027-000123 +request-differs', next(lines) + next(lines))
+
+
+def test_refused_tool_call(shell):  # noqa: F811
+    # A tool call is listed like an HTTP write.
+    client = wrap(shell, configure(shell))
+    assert [verdict(client.call(ref='R-1', amount=amount)) for amount in (49, 490)] == ['created', 'request-differs']
+    listed = eventually(lambda: shell.run('op', 'list', '--refused').stdout)
+    assert re.search(r'send +R-1 .*1 refused \(request-differs: amount\)', listed) and writes(shell) == 1

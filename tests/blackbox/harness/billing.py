@@ -27,7 +27,8 @@ class Billing:
         self.headers = {'Counterfoil-Key': gate.key(account, 'billing')['key'], 'Prefer': 'wait=0'}
 
     def send(self, path, token=None, task=None, **body):
-        return self.gate.post(path, token, json=body, headers=self.headers | ({'Counterfoil-Task': task} if task else {}))
+        headers = self.headers | ({'Counterfoil-Task': task} if task else {})
+        return self.gate.post(path, token, json=body, headers=headers)
 
     def pay(self, invoice, amount=49, status=None):
         if status:

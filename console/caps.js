@@ -1,0 +1,52 @@
+/* What each account has used of its caps in their current periods. */
+import {h, replace, said, who, when, badge, emptyPlace} from './dom.js';
+import {query} from './api.js';
+import {fetchPage, refresher, table} from './list.js';
+
+const SHOWN = 1000, NOTICES = 3;
+
+const share = (cap) => Number(cap.used) / Math.max(1, Number(cap.limit));
+const limit = (cap) => `${cap.text.limit} ${cap.currency ?? (cap.limit === 1 ? 'write' : 'writes')} per ${cap.per}`;
+
+/* Those that have refused a write come first, and then the fullest. */
+async function fetchCaps(cursor) {
+	const page = await fetchPage('/api/caps', 'caps', {cursor}, SHOWN);
+
+	page.items.sort((one, other) => other.refused - one.refused || share(other) - share(one));
+	return page;
+}
+
+/* During a cluster's upgrade, the request may reach a gateway that has no caps. */
+export async function capNotices() {
+	const page = await fetchCaps().catch((problem) => (problem.status === 404 ? {items: []} : Promise.reject(problem)));
+	const refusing = page.items.filter((cap) => cap.refused);
+
+	return refusing.length ? h('div', {class: 'notice'}, refusing.slice(0, NOTICES).map((cap) => h('div', null,
+		'The cap of ', limit(cap), ' on ', h('code', null, said(cap.action)), ' has refused writes from ', who(cap.account), '. It resets ', when(cap.until), '.')),
+	refusing.length > NOTICES ? 'Other caps have refused writes too. ' : null, h('a', {href: '#/caps'}, 'Show all caps')) : null;
+}
+
+function capRow(cap) {
+	return h('tr', null, h('td', {class: 'name'}, who(cap.account)),
+		h('td', {class: 'name'}, h('a', {href: query('#/operations', {account: cap.account, action: cap.action})}, said(cap.action))), h('td', null, limit(cap)),
+		h('td', null, h('meter', {value: share(cap), high: 0.8, 'aria-label': 'Share used'}), ' ', cap.text.used),
+		h('td', null, cap.text.left, cap.refused ? [' ', badge('Has refused a write', 'warn')] : null), h('td', {class: 'updated'}, when(cap.until)));
+}
+
+export const caps = {
+	title: 'Caps',
+	show(root, context) {
+		const alert = h('p', {class: 'alert', role: 'alert'}), list = h('div');
+		const refresh = refresher(alert, async () => {
+			const {items, next} = await fetchCaps(context.search.get('cursor'));
+
+			replace(list, items.length ? table('Caps', ['Account', 'Action', 'Cap', 'Used', 'Remaining', 'Resets'], items.map(capRow)) :
+				emptyPlace('No caps in use', 'An action’s caps appear here once an account has used them in the current period.'),
+			next ? h('div', {class: 'buttons pager'}, h('a', {class: 'button', href: query('#/caps', {cursor: next})}, 'More caps')) : null);
+		});
+
+		replace(root, h('h1', null, 'Caps'), h('p', {class: 'lead'}, 'A new write that does not fit gets 429 until its cap resets. Retries are still replayed.'), alert, list);
+		refresh();
+		return {refresh};
+	},
+};
