@@ -8,5 +8,5 @@ DAY = 86400
 
 @pytest.fixture(autouse=True)
 def within_one_day() -> None:
-    if (left := -time.time() % DAY) < 45:
+    if (left := -time.time() % DAY) < 90:
         time.sleep(left + 1)
