@@ -20,6 +20,7 @@
 #include "gate/flow/declared/delivery.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/repeat/task.h"
+#include "gate/peers/peers.h"
 #include "gate/tap.h"
 #include "gate/upstream/lookup_refusal.h"
 #include "http/response_reader.h"
@@ -322,7 +323,7 @@ bool step_pause_awaits_store(struct request *request)
 				       ? request->is_maker && request->command.result == FAIL_STORE
 				       : has_definite_response(request);
 
-	if (!awaits_response || !request->worker->gate->peers ||
+	if (!awaits_response || !gate_has_store_server(request->worker->gate) ||
 	    !settings_is_version_2(request->policy.settings) || request->is_gone)
 		return false;
 	if (!request->store_wait_until_ms)

@@ -89,6 +89,11 @@ int peers_start(struct gate *gate, char *why, size_t why_size)
 	return r;
 }
 
+bool gate_has_store_server(const struct gate *gate)
+{
+	return gate->peers != NULL;
+}
+
 void peers_reload(struct gate *gate)
 {
 	if (!gate->peers)
