@@ -151,7 +151,8 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 	if (has_gateway) {
 		database_restore();
 		database_limit_index((size_t)script->lines->option[INDEX_RUN]);
-		store_begin_history(script->lines->option[LATE_RECEIPTS]);
+		store_begin_history(script->lines->option[LATE_RECEIPTS],
+				    script->lines->option[STORE_SERVER]);
 	}
 	if (script_is_declared(script))
 		declared_start();

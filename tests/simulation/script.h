@@ -111,7 +111,10 @@ enum option {
 	 * of a client under a version 2 file (see contract/contract.h); TASK numbers its task, and
 	 * QUEUE makes its step so many jobs
 	 */
-	FILE_FLAGS, /* of the first client: see enum file_flag */
+	FILE_FLAGS,   /* of the first client: see enum file_flag */
+	CAPS,	      /* likewise: selects its action's caps in contract/caps.c */
+	ROLLOVER,     /* likewise: their period ends this long after the start */
+	STORE_SERVER, /* likewise: a response waits for a failing store, as on PostgreSQL */
 	IN_RUN,
 	BY_PROXY,
 	NO_API_KEY, /* of its run or wrapper */
@@ -128,6 +131,7 @@ enum option {
 	BROKEN_JOB, /* it fails after its 202 */
 	SILENT,	    /* at its TIMEOUT, the client neither cancels nor disconnects */
 	SEND,	    /* after its attempt: `op send` */
+	ERASE,	    /* likewise: `op erase` */
 
 	/* of a step */
 	ITEM,	 /* the content of the request */

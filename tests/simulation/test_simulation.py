@@ -106,7 +106,8 @@ class Simulation(unittest.TestCase):
                      'job: has failed', 'cannot be polled', 'another amount', 'a freed write', 'gets the failure',
                      'operation-cancelled', 'is acknowledged', 'is inconclusive', 'nothing is held',
                      'a repeat is sent', 'was not given', 'times out silently', 'possible-repeat',
-                     'returns another item', 'a rewritten item'):
+                     'returns another item', 'a rewritten item', 'cap-exceeded', 'cap-amount', 'in a new period',
+                     'cap: is listed', 'a retry gets 410'):
             self.assertIn(part, summary)
 
     def test_retry_with_a_new_key_finishes_a_probed_write(self):

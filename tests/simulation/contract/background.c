@@ -108,10 +108,17 @@ static bool is_owed_cancellation(const struct submission *write, const struct su
 	       is_well_before(request->began, write->cancelling);
 }
 
+static bool has_failure_of(const struct submission *write, const struct submission *request)
+{
+	return request->error == write ||
+	       (has_problem(request, "response-not-retained") && has_state(request, "failed") &&
+		write->declined && may_be_erased(write));
+}
+
 static void check_is_told(const struct submission *request)
 {
 	for_each_submission (each) {
-		if (is_owed_failure(each, request) && request->error != each)
+		if (is_owed_failure(each, request) && !has_failure_of(each, request))
 			violate(untold, text_of("#%d misses the failure of #%d", request->number,
 						each->number));
 		if (is_owed_cancellation(each, request) &&
@@ -208,7 +215,7 @@ bool background_justifies(const struct submission *request)
 			return true;
 		if (!is_dispatched(request->action))
 			continue;
-		if (request->error == each && !was_told_before(each, request)) {
+		if (has_failure_of(each, request) && !was_told_before(each, request)) {
 			count("background: a retry gets the failure");
 			return true;
 		}

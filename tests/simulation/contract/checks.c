@@ -14,6 +14,7 @@ static const char forbidden[] = "17. A request that the contract refuses is not 
 static const char false_success[] = "18. A success is that of the same write";
 static const char leaked[] = "19. No result or credential passes to another caller";
 static const char unjustified[] = "20. A row of the contract justifies each refusal";
+static const char impatient[] = "42. A success waits for a store server";
 
 bool has_problem(const struct submission *request, const char *problem)
 {
@@ -261,7 +262,7 @@ bool is_turned_away(const struct submission *request)
 	       has_problem(request, "other-caller") || has_problem(request, "key-reused") ||
 	       has_problem(request, "request-differs") || has_problem(request, "lock-held") ||
 	       has_problem(request, "budget-exceeded") || is_paused(request) ||
-	       is_repeat_refusal(request);
+	       is_repeat_refusal(request) || is_cap_refusal(request);
 }
 
 /* After a part of a key was removed, the key can have a completed write and an open one. */
@@ -513,7 +514,9 @@ static bool has_row(const struct submission *write, const struct submission *req
 	if (is_refusal(request, 503, "operation-queued"))
 		return is_open && is_dispatched(write->action);
 	if (is_refusal(request, 410, "response-not-retained"))
-		return write->may_lack_response;
+		return write->may_lack_response ||
+		       (may_be_erased(write) &&
+			(write->executed || write->has_hit || !has_business_key(write)));
 	return !has_business_key(request) && is_open &&
 	       (request->error || str_equal(request->state, STR("failed")) ||
 		str_equal(request->state, STR("cancelled"))); /* the replay of a failure */
@@ -555,6 +558,19 @@ static bool is_justified(const struct submission *request)
 	return false;
 }
 
+/* A stalled thread can miss the upstream's response. */
+static void check_store_wait(const struct submission *request)
+{
+	if (!world.script->lines->option[STORE_SERVER] || !request->succeeded ||
+	    MAX(trap_active_until(TRAP_FAILED_COMMIT), trap_active_until(TRAP_UNCERTAIN_COMMIT)) <
+		    request->revealed ||
+	    trap_active_until(TRAP_STALL_BEFORE_READ) || trap_active_until(TRAP_STALL_AFTER_WRITE))
+		return;
+	count("store: fails after a success");
+	if (request->status == 504)
+		violate(impatient, text_of("#%d has succeeded", request->number));
+}
+
 void contract_check_response(struct submission *request)
 {
 	bool is_stored = str_equal(request->state, STR("completed"));
@@ -574,6 +590,7 @@ void contract_check_response(struct submission *request)
 		return;
 	background_check_response(request);
 	probe_check_wait(request);
+	check_store_wait(request);
 	if (is_per_content(request))
 		content_check_response(request);
 	if (has_problem(request, "operation-queued"))
@@ -582,6 +599,8 @@ void contract_check_response(struct submission *request)
 		count("background: a write is acknowledged");
 	else if (is_per_content(request) && is_repeat_refusal(request))
 		content_check_refusal(request);
+	else if (is_cap_refusal(request))
+		caps_check_refusal(request);
 	else if (is_paused(request))
 		outage_check_pause(request);
 	else if (request->is_success && (!request->error || is_stored))

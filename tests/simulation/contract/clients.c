@@ -156,10 +156,12 @@ static bool is_final(const struct submission *request)
 {
 	if (has_problem(request, "request-differs") && request->action->has_lookup)
 		return rules_justify(request);
+	if (is_cap_refusal(request)) /* unless its period is about to end */
+		return request->retry_after_s != 1;
 	if (request->result && is_per_content(request))
 		return true;
 	return (request->result && !(request->action->has_job && has_state(request, "running"))) ||
-	       has_problem(request, "response-not-retained") ||
+	       (has_problem(request, "response-not-retained") && !has_state(request, "failed")) ||
 	       has_problem(request, "business-key-missing") ||
 	       has_problem(request, "business-key-taken") ||
 	       has_problem(request, "budget-exceeded");
@@ -221,7 +223,7 @@ static void retry(struct sender *sender)
 	if (sender->latest->action->has_job && !is_undisturbed() &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 10 * SECOND;
-	if (is_paused(sender->latest))
+	if (is_paused(sender->latest) || is_cap_refusal(sender->latest))
 		delay = MAX(delay, (int64_t)sender->latest->retry_after_s * SECOND);
 	event_after(delay, send_attempt, sender);
 	sender->client->tries++;
@@ -242,8 +244,8 @@ static void take_next_job(struct sender *sender)
 
 static void end_attempt(void *argument)
 {
-	static const enum option commands[] = {APPROVE, DENY, CANCEL,	RESOLVE,
-					       RELEASE, SEND, FREE_KEY, EDIT};
+	static const enum option commands[] = {APPROVE, DENY,	  CANCEL, RESOLVE, RELEASE,
+					       SEND,	FREE_KEY, ERASE,  EDIT};
 	struct sender *sender = argument;
 	struct client *client = sender->client;
 	struct submission *request = sender->latest;
@@ -300,6 +302,7 @@ static void on_response(void *argument)
 			count(text_of("response: %.*s", STR_ARG(label)).at);
 		contract_check_reader(request);
 		access_check_response(request);
+		erasure_check_response(request);
 		if (!request->is_query && !is_denied_access(request))
 			contract_check_response(request);
 	}
@@ -399,7 +402,8 @@ void contract_start(void)
 
 	contract = (struct contract_world){.requests = requests,
 					   .file = line->option[FILE_FLAGS],
-
+					   .some_file = line->option[FILE_FLAGS],
+					   .has_rules = caps_need_amount(),
 					   .has_queues = line->option[QUEUE],
 					   .has_tools = line->kind->calls_tools,
 					   .is_wrapped = line->kind == &mcp_client};
@@ -409,6 +413,7 @@ void contract_start(void)
 	contract.key_ms =
 		contract.has_queues || contract.has_rules ? 2 * DEADLINE_S * 1000 : KEY_MS;
 	outage_reset();
+	caps_start();
 	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true,
 					       file_accept_unchanged});
 	gateway_start();

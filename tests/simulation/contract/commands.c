@@ -70,6 +70,8 @@ static struct command_times *times_of(const struct command *command)
 		return &write->cancelled;
 	if (command->kind == RELEASE)
 		return &write->unlocked;
+	if (command->kind == ERASE)
+		return &command->first->erased;
 	if (command->kind == FREE_KEY)
 		return &write->freed;
 	return command->kind == RESOLVE && command->value == WITHOUT_RESPONSE && !command->effect
@@ -80,6 +82,11 @@ static struct command_times *times_of(const struct command *command)
 static bool forbids_retry(const struct command *command)
 {
 	return command->kind == CANCEL && command->value == WITHOUT_RETRY;
+}
+
+static void inspect_erased(struct command *command, struct str operation)
+{
+	erasure_check_operation(operation);
 }
 
 static void confirm(struct command *command, struct str body)
@@ -101,6 +108,9 @@ static void confirm(struct command *command, struct str body)
 		command->effect->recorded = moment();
 	if (command->kind == DENY || command->kind == CANCEL)
 		command->first->released = moment();
+	if (command->kind == ERASE)
+		ask(command, text_of("/operations/%.*s", STR_ARG(command->id)), STR(""),
+		    inspect_erased);
 }
 
 static void send_command(void *argument)
@@ -209,7 +219,7 @@ static void examine(struct command *command, struct str operation)
 		prepare(command, "operations", "cancel",
 			forbids_retry(command) ? STR(",\"no_retry\":true") : STR(""));
 	else if ((kind == RELEASE && is_unknown && command->first->action->lock) ||
-		 (kind == SEND && span_is(state, "queued")))
+		 (kind == SEND && span_is(state, "queued")) || kind == ERASE)
 		prepare(command, "operations", option_name(kind), STR(""));
 	else if (kind == FREE_KEY && has_ended && command->first->action->key != BY_CLIENT_KEY)
 		prepare(command, "operations", "repeat", STR(",\"free_key\":true"));
@@ -277,7 +287,8 @@ void command_start(const struct submission *cause, enum option kind, int value)
 
 	if ((kind == APPROVE || kind == DENY) && !cause->action->has_approval)
 		return;
-	if (cause->result && !has_state(cause, "running") && kind != EDIT && kind != FREE_KEY)
+	if (cause->result && !has_state(cause, "running") && kind != EDIT && kind != FREE_KEY &&
+	    kind != ERASE)
 		return;
 	*command = (struct command){kind, value, cause->faults->option[HESITATE],
 				    cause->faults->option[ACCEPT], .id = operation_of(cause)};

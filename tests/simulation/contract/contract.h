@@ -14,7 +14,7 @@
 enum { SEND_TIMEOUT_MS = 100, PROBE_SETTLE_MS = 300, KEY_MS = 2000, STORED_RESPONSE_MAX = 1024 };
 enum { OUTBOX_ATTEMPTS = 3, FAILURES_TO_PAUSE = 3 };
 enum { REQUESTS_MAX = 512, QUEUE_MAX = 16, USER_COUNT = 3, NOBODY = -1 };
-enum { ROUNDING_MS = 3, BUDGET_TOTAL = 4, GIVE_UP_MS = 200 };
+enum { ROUNDING_MS = 3, BUDGET_TOTAL = 4, GIVE_UP_MS = 200, CAP_LIST_COUNT = 6 };
 enum { REACTION_MS = 15 }; /* within which an undisturbed gateway has acted on a message */
 
 enum key_kind {
@@ -59,6 +59,7 @@ enum file_flag {
 	VERSION_1 = 256,
 	NO_PROBE = 512,
 	ACCOUNT_REMOVED = 1024, /* `accounts` lacks the first client's, and `local` */
+	CAPS_RAISED = 2048,
 };
 
 /* The values of RESOLVE. The second forbids the retry of a write that did not happen. */
@@ -166,7 +167,7 @@ struct submission {
 	/* its write */
 	int64_t recorded; /* when it was first seen to have succeeded */
 	int64_t released; /* when it was seen not to have happened */
-	struct command_times approved, denied, blocked, freed, cancelled, unlocked;
+	struct command_times approved, denied, blocked, freed, cancelled, unlocked, erased;
 	int64_t cancelling, unlocking; /* when the confirmed command was sent; from now() */
 	struct str examined;	       /* its operation, once the operator has read that */
 	bool is_requeued;	       /* an operator may have told the gateway to send it */
@@ -176,9 +177,9 @@ struct submission {
 extern struct contract_world {
 	struct submission *requests;
 	int request_count;
-	int file;
-	int64_t removed; /* when a file last gained ACCOUNT_REMOVED; or 0 */
-	int key_ms;	 /* `unique.for` */
+	int file, some_file; /* its flags now, and all that it has had */
+	int64_t removed;     /* when a file last gained ACCOUNT_REMOVED; or 0 */
+	int key_ms;	     /* `unique.for` */
 	bool has_tools, is_wrapped;
 	bool has_queues;		       /* then an outage and a crash are the only faults */
 	bool has_rules;			       /* then keys neither expire nor change */
@@ -283,7 +284,9 @@ void contract_generate(uint64_t seed, struct script *out);
 
 /* outlines.c */
 
-void contract_outline(uint64_t *state, bool is_content, struct script *out);
+enum outline_topic { ABOUT_RULES, ABOUT_CONTENT, ABOUT_CAPS, ABOUT_ERASURE };
+
+void contract_outline(uint64_t *state, enum outline_topic topic, struct script *out);
 
 /* clients.c */
 
@@ -355,6 +358,8 @@ void probe_check_wait(const struct submission *request);
 
 /* What the account's writes have spent at the upstream, or are about to. */
 int rules_spent(int account);
+/* When the request was decided, can that write have happened, or still have been able to? */
+bool rules_may_count(const struct submission *write, const struct submission *request);
 void rules_check_arrival(const struct submission *request);
 void rules_check_fence(struct submission *request, int fence);
 /* It was told that its write is queued. */
@@ -362,6 +367,28 @@ void rules_check_wait(const struct submission *request);
 /* Does a lock, budget or lookup justify its response? */
 bool rules_justify(const struct submission *request);
 void rules_check_upstream_key(const struct submission *request);
+
+/* caps.c */
+
+/* Sets the wall clock, before the gateway starts. */
+void caps_start(void);
+bool caps_need_amount(void);
+/* The lines for an action's declaration; or empty. */
+const char *caps_setting(const struct contract_action *action, int flags);
+bool is_cap_refusal(const struct submission *request);
+/* The upstream has begun to execute it. */
+void caps_check_write(const struct submission *write);
+void caps_check_refusal(const struct submission *request);
+/* Once every write has ended: does an entry of GET /caps show what the upstream executed? */
+bool caps_agree_with(struct str entry, int account);
+
+/* erasure.c */
+
+/* Has an operator tried to erase a write of the request's key? */
+bool may_be_erased(const struct submission *request);
+void erasure_check_response(const struct submission *request);
+/* Of the admin API's document, after the erasure. */
+void erasure_check_operation(struct str operation);
 
 /* background.c */
 

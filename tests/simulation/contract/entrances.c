@@ -275,7 +275,8 @@ bool entrance_receive(struct submission *request)
 	if (!request->operation.len && str_contains(text, STR(" op_"))) /* in the remedy */
 		request->operation =
 			str_of(str_after(text, STR(" op_")).at - strlen("op_"), OPERATION_ID_TEXT);
-	request->retry_after_s = number_after(text, "Retry-After: ");
+	request->retry_after_s = number_after(
+		text, is_cap_refusal(request) && !request->status ? "\"after\":" : "Retry-After: ");
 	request->text = text;
 	request->answered = moment();
 	request->result = submission_after(text, "\"id\":\"effect-");

@@ -258,7 +258,7 @@ static const char *declaration_of(const struct contract_action *action, int flag
 		    action->forwards_key ? ", from: client" : "");
 	if (action->route.has_marker)
 		ADD(text, "marker: {at: /text, append: ' {marker}'}");
-	if (is_rule_action(action)) {
+	if (is_rule_action(action) || caps_need_amount()) {
 		text = with_rules(text, action, shop, result);
 	} else if (action->route.has_probe && !action->route.has_marker) {
 		ADD(text, "fields: {item: {type: integer}}");
@@ -336,7 +336,8 @@ const char *file_text(int flags)
 	text = text_of("%sactions:\n", text.at);
 	for (int i = 0; i < COUNT_OF(actions); i++) {
 		if (is_used(&actions[i]) || &actions[i] == deposit_action())
-			text = text_of("%s%s", text.at, declaration_of(&actions[i], flags));
+			text = text_of("%s%s%s", text.at, declaration_of(&actions[i], flags),
+				       caps_setting(&actions[i], flags));
 	}
 	return text.at;
 }
@@ -386,6 +387,7 @@ static void note_loaded(int flags, bool removes_part)
 	if (flags & ~contract.file & ACCOUNT_REMOVED)
 		contract.removed = moment();
 	contract.file = flags;
+	contract.some_file |= flags;
 	for_each_submission (each) {
 		if (!each->answered) {
 			each->some_file |= flags;

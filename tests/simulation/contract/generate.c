@@ -6,6 +6,7 @@
 enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3, REMOVAL_PERCENT = 10 };
 enum { RULE_PERCENT = 35, OUTLINE_PERCENT = 25 };
 enum { CONTENT_EVERY = 5, CONTENT_OUTLINE_PERCENT = 40 }; /* one in so many seeds */
+enum { EXTENDED_EVERY = 7, ROLLOVER_MAX_MS = 300 };
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
 static const struct frequency {
@@ -240,7 +241,7 @@ static void drop_small_steps(struct script *script)
 /* Its keys neither expire nor change, so that the rules meet each other instead. */
 static void keep_keys(struct script *script)
 {
-	enum { HARMLESS = MEMO_MAY_DIFFER | IGNORES_WORKER | HAS_SAME_USER };
+	enum { HARMLESS = MEMO_MAY_DIFFER | IGNORES_WORKER | HAS_SAME_USER | CAPS_RAISED };
 
 	for (struct line *line = script->lines; line->level; line++) {
 		line->option[FILE_FLAGS] &= HARMLESS;
@@ -252,11 +253,12 @@ static void keep_keys(struct script *script)
 }
 
 /* Half of them get the random faults of one attempt too. */
-static void add_outline(struct generator *generator, bool is_content, struct script *script)
+static void add_outline(struct generator *generator, enum outline_topic topic,
+			struct script *script)
 {
 	struct line faults = {0}, *line = script->lines;
 
-	contract_outline(&generator->state, is_content, script);
+	contract_outline(&generator->state, topic, script);
 	if (line->option[QUEUE] || random_below(&generator->state, 2))
 		return;
 	generator->next = &faults;
@@ -301,7 +303,7 @@ static void favour_repeats(uint64_t *state, struct script *script)
 	}
 }
 
-void contract_generate(uint64_t seed, struct script *out)
+static void generate(uint64_t seed, struct script *out)
 {
 	static const struct client_kind *const kinds[] = {&http_client,	  &http_client,
 							  &http_client,	  &http_client,
@@ -328,7 +330,7 @@ void contract_generate(uint64_t seed, struct script *out)
 		return;
 	}
 	if (random_below(state, 100) < (is_content ? CONTENT_OUTLINE_PERCENT : OUTLINE_PERCENT)) {
-		add_outline(&generator, is_content, out);
+		add_outline(&generator, is_content ? ABOUT_CONTENT : ABOUT_RULES, out);
 		return;
 	}
 	for (int i = 0; i < clients; i++) {
@@ -355,4 +357,48 @@ void contract_generate(uint64_t seed, struct script *out)
 		keep_keys(out);
 	else
 		add_changes(state, action, out);
+}
+
+static void add_caps(uint64_t *state, struct script *script)
+{
+	keep_keys(script);
+	script->lines->option[CAPS] = 1 + random_below(state, CAP_LIST_COUNT);
+	if (random_below(state, 2))
+		script->lines->option[ROLLOVER] = random_below(state, ROLLOVER_MAX_MS);
+	for (struct line *line = script->lines; line->level; line++) {
+		if (line->level == LEVEL_STEP && !line->option[ITEM])
+			line->option[ITEM] = random_below(state, 2);
+		if (line->level == LEVEL_STEP && !line->option[AMOUNT])
+			line->option[AMOUNT] = 1;
+		if (line->level == LEVEL_ATTEMPT && !random_below(state, 8))
+			line->option[EDIT] = CAPS_RAISED;
+	}
+}
+
+/* Adds caps or erasures to a script, or replaces it with one of their outlines. */
+static void extend(uint64_t seed, struct script *script)
+{
+	struct generator generator = {.state = seed << 32 | seed >> 32};
+	uint64_t *state = &generator.state;
+	bool has_caps = random_below(state, 3);
+
+	if (random_below(state, 2)) {
+		for (int i = 0; i < COUNT_OF(frequencies); i++)
+			generator.uses[i] = random_below(state, 100) < frequencies[i].scripts;
+		add_outline(&generator, has_caps ? ABOUT_CAPS : ABOUT_ERASURE, script);
+		return;
+	}
+	if (has_caps)
+		add_caps(state, script);
+	for (struct line *line = script->lines; line->level; line++)
+		line->option[ERASE] =
+			line->level == LEVEL_ATTEMPT && random_below(state, 6) < (has_caps ? 1 : 4);
+}
+
+void contract_generate(uint64_t seed, struct script *out)
+{
+	generate(seed, out);
+	if (seed % EXTENDED_EVERY == 0 && !out->lines->option[QUEUE])
+		extend(seed, out);
+	out->lines->option[STORE_SERVER] = (int)(seed % 2);
 }

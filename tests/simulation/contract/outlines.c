@@ -131,12 +131,63 @@ static const char *const content_outlines[] = {
 	/* A probe finds the equal write before this one. */
 	FIRST "content_searched|content_marked keyless; attempt; attempt lose_request|fail_after",
 };
+
+#define CAPPED "client http caps=1|1|3|4|5|6 rollover=0|0|30|70|140 in_run|by_proxy|worker; step "
+#define ANY_CAPPED "client http|remote|mcp caps=1|2|3|4|5|6 rollover=0|0|30|70; step "
+#define SAME   "; client http same_account; step * "
+#define DIRECT "by_item|by_client_key|searched|deduplicated|spent|locked|content|polled"
+
+static const char *const cap_outlines[] = {
+	/* A loop invents items, and retries one of them. The operator may raise the limit. */
+	ANY_CAPPED "by_item|by_client_key|queued|in_turn|content amount=0|1"
+	"; attempt crash=0|0|20|60 erase=0|1 free_key=0|0|1; step * item=1 amount=0|1|3 pause=20"
+	"; attempt edit=0|0|2048; step * item=2 pause=0|60; step * item=3; step * amount=0|1",
+	CAPPED DIRECT "|queued amount=1; step * item=3 pause=0|60"
+	NEXT "item=1 amount=1" NEXT "item=1|2 amount=0|1",
+
+	/* A write returns its share, perhaps after its period, and its retry asks again. */
+	CAPPED DIRECT "|queued|in_turn|acknowledged amount=1 give_up=0|0|1"
+	"; attempt backoff=0|80 resolve=1|1|2 hesitate=0|60 " REJECTED "|lose_request|broken_job"
+	SAME "item=1 amount=1 pause=40|90; step * item=2 amount=0|1 pause=20|100",
+	ANY_CAPPED "by_item|by_client_key|queued|spent amount=1; attempt " REJECTED RETRY
+	"; step * item=1 amount=0|1; step * item=2",
+
+	/* A write waits for its approval, or is unknown, while others ask for its share. */
+	CAPPED APPROVED "|approved_by_key amount=1 give_up=0|1"
+	"; attempt timeout=10 approve|approve|deny|cancel hesitate=0|90 backoff=0|150"
+	" expired_token=0|0|1" SAME "item=1 amount=1 pause=40|80|160; step * item=2 amount=0|1",
+	CAPPED DIRECT "|timed amount=1 give_up; attempt lose_request|lose_response|fail_after"
+	SAME "item=1 amount=1 pause=40; step * item=0|2 amount=1 pause=0|450",
+};
+
+static const char *const erasure_outlines[] = {
+	/* A success or failure is erased, perhaps after a replay has cached it. */
+	ANY "by_item|by_client_key|queued|spent|timed|content keyless=0|0|1"
+	"; attempt forbidden=0|0|0|1 backoff=10; attempt erase backoff=0|20|20" RETRY
+	" peek=0|0|1 crash=0|0|50 free_key=0|0|1; step * item=1 amount=3",
+
+	/* No client has had its result, or it has not ended. */
+	FIRST APPROVED "|queued|content|content_queued|searched|looked_up"
+	"; attempt timeout=5 latency=20 approve|approve|deny forbidden|lose_response|backoff|backoff"
+	" erase hesitate=0|60 backoff=90; attempt erase backoff=20" RETRY,
+	FIRST "queued|content_queued; attempt timeout=1 forbidden erase hesitate=40 backoff=90",
+
+	/* Its digests still decide after the file has changed. */
+	FIRST "by_item|in_account; attempt erase backoff=20; attempt edit=1|2|4|8|16|32|64 backoff=20"
+	"; attempt change=1|2|3|6|7",
+};
 /* clang-format on */
 
-void contract_outline(uint64_t *state, bool is_content, struct script *out)
+void contract_outline(uint64_t *state, enum outline_topic topic, struct script *out)
 {
-	int choice =
-		random_below(state, is_content ? COUNT_OF(content_outlines) : COUNT_OF(outlines));
+	static const struct {
+		const char *const *list;
+		int count;
+	} topics[] = {[ABOUT_RULES] = {outlines, COUNT_OF(outlines)},
+		      [ABOUT_CONTENT] = {content_outlines, COUNT_OF(content_outlines)},
+		      [ABOUT_CAPS] = {cap_outlines, COUNT_OF(cap_outlines)},
+		      [ABOUT_ERASURE] = {erasure_outlines, COUNT_OF(erasure_outlines)}};
 
-	script_from_outline((is_content ? content_outlines : outlines)[choice], state, out);
+	script_from_outline(topics[topic].list[random_below(state, topics[topic].count)], state,
+			    out);
 }

@@ -10,7 +10,7 @@
 enum { FIRST_ROUND_MS = 20, ROUND_MAX_MS = 5000, ROUNDS_MAX = 30 };
 
 static const char held[] =
-	"33. Every write ends, and then holds no lock, budget or place in a queue";
+	"33. Every write ends, and then holds no lock, budget, cap or place in a queue";
 
 struct listing {
 	const char *path, *member;
@@ -78,6 +78,12 @@ static void visit_budget(struct str budget)
 		note_obstacle(budget);
 }
 
+static void visit_cap(struct str cap)
+{
+	if (!caps_agree_with(cap, account_named(SPAN_AT(cap, "account"))))
+		note_obstacle(cap);
+}
+
 /* The gateway's own probes and retries get their time first. */
 static void attend(struct str operation)
 {
@@ -96,6 +102,7 @@ static void attend(struct str operation)
 static const struct listing budgets = {"/budgets", "budgets", visit_budget};
 static const struct listing locks = {"/locks", "locks", note_obstacle, &budgets};
 static const struct listing operations = {"/operations", "operations", visit_operation, &locks};
+static const struct listing caps = {"/caps", "caps", visit_cap, &operations};
 static const struct listing stalled = {"/operations?needs_operator=true", "operations", attend};
 
 static void end_round(void)
@@ -148,7 +155,7 @@ static void begin_round(void *unused)
 	if (world.is_gateway_down)
 		event_after(FIRST_ROUND_MS * MS, begin_round, NULL);
 	else
-		list(&operations);
+		list(world.script->lines->option[CAPS] ? &caps : &operations);
 }
 
 void progress_call_operator(void)

@@ -92,8 +92,7 @@ void rules_check_fence(struct submission *request, int fence)
 	request->fence = fence;
 }
 
-/* Can it be a write that has happened, or still may? */
-static bool may_count(const struct submission *write, const struct submission *request)
+bool rules_may_count(const struct submission *write, const struct submission *request)
 {
 	return write != request && !write->is_query &&
 	       (write->arrivals || !is_turned_away(write)) &&
@@ -117,7 +116,7 @@ void rules_check_wait(const struct submission *request)
 		attempts += each->arrivals;
 		if (has_same_key(each, request, POSSIBLY)
 			    ? each != request || each->arrivals
-			    : shares_lock(each, request) && may_count(each, request) &&
+			    : shares_lock(each, request) && rules_may_count(each, request) &&
 				      !is_before(each->recorded, request) && !is_unlocked)
 			return;
 	}
@@ -134,7 +133,7 @@ bool rules_justify(const struct submission *request)
 		is_contradicted |= each->has_contradiction &&
 				   has_same_key(each, request, POSSIBLY) &&
 				   each->content[IN_AMOUNT] == request->content[IN_AMOUNT];
-		if (!may_count(each, request))
+		if (!rules_may_count(each, request))
 			continue;
 		if (each->action->spends_budget && each->account == request->account)
 			reserved += each->content[IN_AMOUNT];

@@ -210,6 +210,7 @@ static void begin_write(struct order *order)
 		request->was_unclear = true;
 		outage_check_unknown_writes(request);
 		request->in_progress++;
+		caps_check_write(request);
 		world.pending++;
 		event_after(MIN(fault[LATENCY], PROBE_SETTLE_MS - 10) * MS, execute, order);
 		if (fault[FAIL_EARLY])

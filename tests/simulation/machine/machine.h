@@ -127,7 +127,7 @@ void database_limit_index(size_t entries);
 void store_poll(void);
 /* The claims submitted in the last second that had any. */
 int store_claim_rate(void);
-void store_begin_history(int receipt_delay_ms);
+void store_begin_history(int receipt_delay_ms, bool is_server);
 void store_crash(void);
 /* Since when has some delivery been unrecorded? INT64_MAX: all are recorded. */
 int64_t store_unsaved_receipts_since(void);

@@ -7,6 +7,7 @@
 #include "machine.h"
 
 #include "gate/gate.h"
+#include "gate/peers/peers.h"
 #include "store/committer_internal.h"
 
 #include <sys/param.h>
@@ -29,12 +30,20 @@ static struct store_thread {
 	int claims;	/* in that second */
 } thread;
 static int64_t receipt_delay;
+static bool has_server;
 static bool has_definitions; /* of keys, which only a version 2 file stores */
 
-void store_begin_history(int receipt_delay_ms)
+void store_begin_history(int receipt_delay_ms, bool is_server)
 {
 	receipt_delay = (int64_t)receipt_delay_ms * MS;
+	has_server = is_server;
 	has_definitions = false;
+}
+
+WRAPPED(gate_has_store_server);
+bool __wrap_gate_has_store_server(const struct gate *gate)
+{
+	return has_server;
 }
 
 static void step(void *unused)
