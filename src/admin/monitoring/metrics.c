@@ -485,7 +485,8 @@ void admin_metrics(const struct admin *admin, struct buf *out)
 			  "Upstream attempts that left a write unknown, without resends.");
 	write_approvals(gate, &stats, out);
 	write_caps(gate, out, false,
-		   "The most that one account has used of a cap in its current period.");
+		   "The most that one account has used of a cap in its current period, by action, "
+		   "per and unit.");
 	write_caps(gate, out, true, "A cap's limit, in writes or a currency's minor units.");
 	write_failures(gate, out);
 	write_gauges(gate, out);

@@ -132,8 +132,9 @@ action('budget.amount', 'x', SPENDER, *OVERDRAWS, gives='budget-exceeded', other
 action('budget.if_unknown', 'allow', SPENDER, pay(x=1, y=1), gives='sent')
 CAPS = [{'writes': 1, 'per': 'day'}]
 action('caps', CAPS, {}, says=VERSION_2)
-for name, value in ('writes', 2), ('per', 'hour'), ('amount', 'x'), ('max', 5), ('currency', 'EUR'):
-    action(f'caps.*.{name}', value, {'caps': CAPS}, says=VERSION_2)
+for name, value, error in (('writes', 0, '1 to'), ('per', 'week', 'week'), ('amount', 'x', 'either writes or'),
+                           ('max', 5, 'either writes or'), ('currency', 'EUR', 'either writes or')):
+    action(f'caps.*.{name}', value, {'caps': CAPS, '/version': 2}, says=error)  # contract/test_caps.py has the effects
 
 # Outcomes
 
