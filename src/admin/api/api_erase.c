@@ -15,13 +15,11 @@ static const char *how_to_finish(const struct store_operation *operation, struct
 
 	if (operation->state == STATE_UNKNOWN || record_is_running_job(operation)) {
 		fact = "The write's outcome is not known. Check the upstream, and add --happened "
-		       "or "
-		       "--did-not to this command";
+		       "or --did-not to this command";
 		verb = "resolve";
 	} else if (operation->state == STATE_RUNNING) {
 		return "Nothing was erased. The write is in flight. Wait for it to finish, and use "
-		       "op "
-		       "resolve if its outcome is then unknown.";
+		       "op resolve if its outcome is then unknown.";
 	}
 	operation_id_write(&operation->id, id);
 	return arena_printf(mem, "Nothing was erased. %s: counterfoil op %s %s --why TEXT", fact,
