@@ -21,6 +21,13 @@ def job(gate, upstream):
     return Billing(gate, upstream)
 
 
+def wait_for_texts(page, texts):
+    def look():
+        shown = ' '.join(page.driver.execute_script('return document.body.innerText').split())
+        return all(text in shown for text in texts) and shown
+    return page.wait(look, str(texts))
+
+
 def test_lists_show_business_keys(page, job):
     # A key stays text, and a long one does not widen the page.
     keys = job.write_every_kind()
@@ -30,8 +37,8 @@ def test_lists_show_business_keys(page, job):
                          'locks': ['INV-429'], 'overview': ['INV-502', 'Unknown 1 Not sent 1'],
                          'unknown': ['payments INV-502']}.items():
         page.open(where)
-        page.wait(lambda texts=texts: all(text in ' '.join(page.text.split()) for text in texts), str(texts))
-        assert 'generated-' not in page.text and 'hunter2' not in page.driver.page_source and not page.all('main img')
+        shown = wait_for_texts(page, texts)
+        assert 'generated-' not in shown and 'hunter2' not in page.driver.page_source and not page.all('main img')
         for width in 390, 1280:
             page.look(width)
             assert not page.is_wider_than_screen()
