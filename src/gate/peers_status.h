@@ -15,5 +15,7 @@ struct peers_status {
 };
 struct peers_status peers_status(const struct gate *gate);
 bool peers_cache_is_valid(const struct gate *gate);
+/* Is the store a database server, which can be away for a few seconds? */
+bool gate_has_store_server(const struct gate *gate);
 
 #endif

@@ -20,7 +20,7 @@
 #include "gate/flow/declared/delivery.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/repeat/task.h"
-#include "gate/peers/peers.h"
+#include "gate/peers_status.h"
 #include "gate/tap.h"
 #include "gate/upstream/lookup_refusal.h"
 #include "http/response_reader.h"

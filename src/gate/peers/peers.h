@@ -29,9 +29,6 @@ void peers_reload(struct gate *gate);
 void peers_stop(struct gate *gate);
 void peers_close(struct gate *gate);
 
-/* Any thread. Is the store a database server, which can be away for a few seconds? */
-bool gate_has_store_server(const struct gate *gate);
-
 /* Any thread. store_stats_read(), including the shared audit log and the other gateways' changes.
  */
 void gate_store_stats(const struct gate *gate, struct store_stats *out_stats);

@@ -7,7 +7,7 @@
 #include "machine.h"
 
 #include "gate/gate.h"
-#include "gate/peers/peers.h"
+#include "gate/peers_status.h"
 #include "store/committer_internal.h"
 
 #include <sys/param.h>
