@@ -107,7 +107,7 @@ class Simulation(unittest.TestCase):
                      'operation-cancelled', 'is acknowledged', 'is inconclusive', 'nothing is held',
                      'a repeat is sent', 'was not given', 'times out silently', 'possible-repeat',
                      'returns another item', 'a rewritten item', 'cap-exceeded', 'cap-amount', 'in a new period',
-                     'cap: is listed', 'a retry gets 410'):
+                     'cap: is listed', 'a retry gets 410', 'fails after a success'):
             self.assertIn(part, summary)
 
     def test_retry_with_a_new_key_finishes_a_probed_write(self):

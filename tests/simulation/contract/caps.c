@@ -111,16 +111,16 @@ static int64_t decided_by(const struct submission *request)
 	return request->answered && is_undisturbed() ? request->ended : now();
 }
 
-/* A retry can continue an unknown write. A retry or an operator can claim an unsent one again. */
+/* A retry can continue a write that has its share. It or an operator can claim an unsent one. */
 static struct range claim_time(const struct submission *write)
 {
+	bool may_continue = write->action->route.deduplicates || is_dispatched(write->action);
 	int64_t from = write->began, until = decided_by(write);
 
 	for_each_submission (each) {
 		if (!has_same_key(each, write, POSSIBLY))
 			continue;
-		if (each < write && write->action->route.deduplicates &&
-		    rules_may_count(each, write))
+		if (each < write && (may_continue || each->was_job) && rules_may_count(each, write))
 			from = MIN(from, each->began);
 		if (write->arrivals > (write->executed || write->in_progress) || !is_undisturbed())
 			until = MAX(until, each->is_requeued ? now() : decided_by(each));

@@ -437,10 +437,17 @@ void contract_check_reader(const struct submission *request)
 		violate(leaked, text_of("#%d is another caller's", write->number));
 }
 
+/* A job can fail while its sender's own 202 waits for the store. */
+static bool is_accepted_job(const struct submission *write, const struct submission *request)
+{
+	return write->is_accepted &&
+	       (has_state(request, "running") || (write == request && request->status == 202 &&
+						  trap_active_until(TRAP_UNCERTAIN_COMMIT)));
+}
+
 static void check_result(const struct submission *request, const struct submission *write)
 {
-	if (!write || !(write->executed || write->has_hit ||
-			(write->is_accepted && has_state(request, "running"))))
+	if (!write || !(write->executed || write->has_hit || is_accepted_job(write, request)))
 		violate(false_success, STR("the response names no effect"));
 	else if (!has_same_key(write, request, POSSIBLY) || reuses_key(request, CERTAINLY))
 		violate(false_success, STR("the keys do not match"));

@@ -284,7 +284,7 @@ void contract_generate(uint64_t seed, struct script *out);
 
 /* outlines.c */
 
-enum outline_topic { ABOUT_RULES, ABOUT_CONTENT, ABOUT_CAPS, ABOUT_ERASURE };
+enum outline_topic { ABOUT_RULES, ABOUT_CONTENT, ABOUT_CAPS, ABOUT_STORAGE };
 
 void contract_outline(uint64_t *state, enum outline_topic topic, struct script *out);
 

@@ -375,7 +375,7 @@ static void add_caps(uint64_t *state, struct script *script)
 	}
 }
 
-/* Adds caps or erasures to a script, or replaces it with one of their outlines. */
+/* Adds caps or erasures to a script, or replaces it with an outline. */
 static void extend(uint64_t seed, struct script *script)
 {
 	struct generator generator = {.state = seed << 32 | seed >> 32};
@@ -385,7 +385,7 @@ static void extend(uint64_t seed, struct script *script)
 	if (random_below(state, 2)) {
 		for (int i = 0; i < COUNT_OF(frequencies); i++)
 			generator.uses[i] = random_below(state, 100) < frequencies[i].scripts;
-		add_outline(&generator, has_caps ? ABOUT_CAPS : ABOUT_ERASURE, script);
+		add_outline(&generator, has_caps ? ABOUT_CAPS : ABOUT_STORAGE, script);
 		return;
 	}
 	if (has_caps)
@@ -400,5 +400,5 @@ void contract_generate(uint64_t seed, struct script *out)
 	generate(seed, out);
 	if (seed % EXTENDED_EVERY == 0 && !out->lines->option[QUEUE])
 		extend(seed, out);
-	out->lines->option[STORE_SERVER] = (int)(seed % 2);
+	out->lines->option[STORE_SERVER] |= (int)(seed % 2);
 }

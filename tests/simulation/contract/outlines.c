@@ -160,21 +160,27 @@ static const char *const cap_outlines[] = {
 	SAME "item=1 amount=1 pause=40; step * item=0|2 amount=1 pause=0|450",
 };
 
-static const char *const erasure_outlines[] = {
+static const char *const storage_outlines[] = {
 	/* A success or failure is erased, perhaps after a replay has cached it. */
 	ANY "by_item|by_client_key|queued|spent|timed|content keyless=0|0|1"
 	"; attempt forbidden=0|0|0|1 backoff=10; attempt erase backoff=0|20|20" RETRY
 	" peek=0|0|1 crash=0|0|50 free_key=0|0|1; step * item=1 amount=3",
+	"client http; step by_client_key; attempt; attempt; attempt; attempt erase backoff=20",
 
 	/* No client has had its result, or it has not ended. */
 	FIRST APPROVED "|queued|content|content_queued|searched|looked_up"
-	"; attempt timeout=5 latency=20 approve|approve|deny forbidden|lose_response|backoff|backoff"
-	" erase hesitate=0|60 backoff=90; attempt erase backoff=20" RETRY,
+	"; attempt timeout=5 latency=20 approve|approve|deny"
+	" forbidden|lose_response|backoff|backoff erase hesitate=0|60 backoff=90"
+	"; attempt erase backoff=20" RETRY,
 	FIRST "queued|content_queued; attempt timeout=1 forbidden erase hesitate=40 backoff=90",
 
 	/* Its digests still decide after the file has changed. */
-	FIRST "by_item|in_account; attempt erase backoff=20; attempt edit=1|2|4|8|16|32|64 backoff=20"
-	"; attempt change=1|2|3|6|7",
+	FIRST "by_item|in_account; attempt erase backoff=20"
+	"; attempt edit=1|2|4|8|16|32|64 backoff=20; attempt change=1|2|3|6|7",
+
+	/* A response waits for the store, and a retry may arrive meanwhile. */
+	"client http|http|remote|mcp store_server; step by_item|by_client_key|content|spent|in_turn"
+	"; attempt skip=1 failed_commit|failed_commit=2|uncertain_commit timeout=0|0|50",
 };
 /* clang-format on */
 
@@ -186,7 +192,7 @@ void contract_outline(uint64_t *state, enum outline_topic topic, struct script *
 	} topics[] = {[ABOUT_RULES] = {outlines, COUNT_OF(outlines)},
 		      [ABOUT_CONTENT] = {content_outlines, COUNT_OF(content_outlines)},
 		      [ABOUT_CAPS] = {cap_outlines, COUNT_OF(cap_outlines)},
-		      [ABOUT_ERASURE] = {erasure_outlines, COUNT_OF(erasure_outlines)}};
+		      [ABOUT_STORAGE] = {storage_outlines, COUNT_OF(storage_outlines)}};
 
 	script_from_outline(topics[topic].list[random_below(state, topics[topic].count)], state,
 			    out);
