@@ -63,7 +63,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
-	bench-drill bench-fleet bench-workers bench-outage bench-declared \
+	bench-drill bench-fleet bench-workers bench-outage bench-maintenance bench-declared \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
 	test-unit test-blackbox test-browser test-workers test-fleet test-agents \
@@ -351,6 +351,11 @@ bench-outage: build ## count the BullMQ jobs that finish after an API's outages;
 	@tests/interop/setup
 	PATH="$$PATH:/usr/sbin" $(PYTHON) bench/outage.py --binary $(BUILD)/counterfoil \
 		--directory $(BUILD)
+
+bench-maintenance: build ## count the requests that fail during restarts; takes BASELINE=PROGRAM
+	@tools/setup test postgres
+	PYTHONPATH=tests/blackbox:tests/cluster $(PYTHON) bench/maintenance.py \
+		--binary $(BUILD)/counterfoil $(BASELINE:%=--baseline %)
 
 bench-drill: build ## measure what a case of drill -- COMMAND adds to the command's own time
 	@tools/setup test
