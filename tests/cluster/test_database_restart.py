@@ -5,6 +5,7 @@ import socket
 import pytest
 
 import wire
+from gateways import WAIT
 from harness.clock import Clock
 from harness.mcp import outcome
 from harness.mcp_http import MODERN, HttpClient
@@ -42,6 +43,28 @@ def test_http_and_mcp_clients_get_their_responses(cluster, own_server, upstream,
         own_server.start()
     assert write.result().outcome == outcome(call.result()) == 'created'
     assert eventually(lambda: pay(gateway, key).body == write.result().body) and upstream.effects() == 2
+
+
+def test_sender_of_a_queued_write_waits_too(cluster, own_server, upstream, background, tmp_path):
+    # Shows that it is not told "not sent" when its wait for the dispatcher ends during the restart.
+    clock, hold = Clock(tmp_path), Hold()
+    gateway = cluster.add(store=own_server.url, **{**FILE, 'actions': {'pay': {**PAY, 'dispatch': 'outbox'}}},
+                          upstreams={'default': {'url': upstream.url, 'timeout': '5m'}})
+    gateway.env = clock.env
+    key = gateway.start().key('shop', 'bot')['key']
+    upstream.plan('/pay', held(hold))
+    write = background(gateway.post, '/pay', account='Bearer ' + key, json={'invoice': 'A'}, headers=WAIT)
+    hold.wait_entered()
+    gateway.wait_gauge('waiters', 1)
+    own_server.tool('crash')
+    await_outage(gateway)
+    clock.advance(60)
+    gateway.wait_gauge('waiters', 0)
+    with clock.paused():
+        own_server.start()
+    assert write.result().state == 'running'
+    hold.release()
+    assert eventually(lambda: pay(gateway, key).status == 201) and upstream.effects() == 1
 
 
 class Breaking(wire.Connection):
