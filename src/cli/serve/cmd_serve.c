@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
+#include "config/version.h"
 #include "gate/gate.h"
 #include "mcp/service.h"
 #include "net/activation.h"
@@ -118,6 +119,21 @@ static int serve(struct gate *gate, struct admin *admin, struct central *proxy, 
 	return 0;
 }
 
+/* Up to release 0.7.0, a data socket could have the name "proxy". Returns a problem or NULL. */
+static const char *take_sockets(const char *file, struct settings_override *overrides)
+{
+	const char *data = NULL, *proxy = NULL;
+	const char *problem = activation_take(&data, &overrides->admin, &proxy);
+
+	if (data)
+		overrides->listen = data;
+	if (proxy && (data || overrides->proxy || (file && file_has_setting(file, "proxy"))))
+		overrides->proxy = proxy;
+	else if (proxy)
+		overrides->listen = proxy;
+	return problem;
+}
+
 static int run(const struct command_call *call)
 {
 	struct settings_override overrides = {
@@ -131,8 +147,7 @@ static int run(const struct command_call *call)
 		.hides_link = call->options[OPTION_NO_LINK] != NULL,
 		.is_background = call->options[OPTION_BACKGROUND] != NULL,
 	};
-	const char *problem =
-		activation_take(&overrides.listen, &overrides.admin, &overrides.proxy);
+	const char *problem = take_sockets(call->options[OPTION_CONFIG], &overrides);
 
 	if (!overrides.data && !call->options[OPTION_CONFIG])
 		overrides.data = local_named_directory();

@@ -162,22 +162,40 @@ void version_check(struct reading *reading)
 			   "undeclared must be set, because the file has %s", privilege);
 }
 
-/* The file's YAML, if it has `version: 2`; or NULL. */
-static struct node *read_version_2(const char *file, struct arena *mem)
+/* The file's YAML, if it has that top-level setting; or NULL. */
+static struct node *read_with(const char *file, const char *name, struct arena *mem)
 {
 	struct settings_report unused;
-	struct node *root = NULL, *version = NULL;
+	struct node *root = NULL, *setting = NULL;
 	struct buf text;
 
 	settings_report_init(&unused);
 	buf_init(&text, SETTINGS_FILE_MAX + 1);
 	if (file_read(file, SETTINGS_FILE_MAX, &text, &unused) == 0 &&
-	    str_contains(buf_str(&text), STR("version")) &&
+	    str_contains(buf_str(&text), str_from(name)) &&
 	    yaml_read(buf_str(&text), file, mem, &unused, &root) == 0)
-		version = node_at(root, "version");
+		setting = node_at(root, name);
 	buf_fini(&text);
 	settings_report_fini(&unused);
-	return version && str_equal(version->text, STR("2")) ? root : NULL;
+	return setting ? root : NULL;
+}
+
+static struct node *read_version_2(const char *file, struct arena *mem)
+{
+	struct node *root = read_with(file, "version", mem);
+
+	return root && str_equal(node_at(root, "version")->text, STR("2")) ? root : NULL;
+}
+
+bool file_has_setting(const char *file, const char *name)
+{
+	struct arena mem;
+	bool has_it;
+
+	arena_init(&mem, SETTINGS_MEMORY_MAX);
+	has_it = read_with(file, name, &mem) != NULL;
+	arena_fini(&mem);
+	return has_it;
 }
 
 bool file_is_version_2(const char *file, const char *server)

@@ -46,10 +46,11 @@ def keep():
         yield stack.enter_context
 
 
-def test_inherited_proxy_socket_queues_clients_during_a_restart(api, shell, clock, tmp_path, keep, request):
+@pytest.mark.parametrize('names', ['proxy:data:admin', 'proxy'])
+def test_inherited_proxy_socket_queues_clients_during_a_restart(api, shell, clock, tmp_path, keep, request, names):
     # Shows that the socket named "proxy" replaces proxy.listen, and outlives the gateway.
-    gate = Activated(tmp_path, config=proxy_config(api, **FILE), env={'LISTEN_FDNAMES': 'proxy:data:admin'})
-    gate.sockets = [keep(socket.create_server(('127.0.0.1', 0))) for _ in range(3)]
+    gate = Activated(tmp_path, config=proxy_config(api, **FILE), env={'LISTEN_FDNAMES': names})
+    gate.sockets = [keep(socket.create_server(('127.0.0.1', 0))) for _ in names.split(':')]
     request.addfinalizer(gate.stop)
     agent = Proxy(gate.start(), {'proxy': {'listen': f':{gate.sockets[0].getsockname()[1]}'}}).agent()
     assert agent.send('/bill') == 'obj_1'
