@@ -99,10 +99,10 @@ static void attend(struct str operation)
 		command_start_for(id, RESOLVE, WITH_RESPONSE);
 }
 
+static const struct listing caps = {"/caps", "caps", visit_cap};
 static const struct listing budgets = {"/budgets", "budgets", visit_budget};
 static const struct listing locks = {"/locks", "locks", note_obstacle, &budgets};
 static const struct listing operations = {"/operations", "operations", visit_operation, &locks};
-static const struct listing caps = {"/caps", "caps", visit_cap, &operations};
 static const struct listing stalled = {"/operations?needs_operator=true", "operations", attend};
 
 static void end_round(void)
@@ -139,6 +139,8 @@ static void on_response(void *argument)
 		note_obstacle(STR("the gateway does not answer"));
 	if (listing->next && !audit.obstacle.len)
 		list(listing->next);
+	else if (listing == &budgets && world.script->lines->option[CAPS])
+		list(&caps);
 	else
 		end_round();
 }
@@ -155,7 +157,7 @@ static void begin_round(void *unused)
 	if (world.is_gateway_down)
 		event_after(FIRST_ROUND_MS * MS, begin_round, NULL);
 	else
-		list(world.script->lines->option[CAPS] ? &caps : &operations);
+		list(&operations);
 }
 
 void progress_call_operator(void)
