@@ -147,12 +147,13 @@ def test_client_that_leaves_during_the_commit_was_given_nothing(start_gate, upst
     assert [result(gate, upstream, wait=60), result(gate, upstream)] == ['replayed', 'sent']
 
 
+WITH_CC = {'fields': {'cc': {'type': 'string', 'default': 'x'}}, 'unknown_fields': 'keep'}
 EDITS = {
     'wider may_differ': ({'may_differ': ['text', 'to']}, 503),
     'narrower may_differ': ({}, 503),
     'for': ({'unique': FOR_10M}, 503),
     'by': ({'unique': {'by': ['to']}}, 503),
-    'fields': ({'fields': {'cc': {'type': 'string', 'default': 'x'}}, 'unknown_fields': 'keep'}, 'sent'),
+    'first fields': (WITH_CC, 503),
     'route': ({'route': 'POST /letters'}, 'sent'),
 }
 
@@ -167,6 +168,14 @@ def test_edit_keeps_the_keys_or_warns(start_gate, upstream, edit, expected):
     assert result(gate, upstream) == expected
     gate.stop()
     assert str(gate.log_lines()).count('frees live business keys of mail') == (expected == 'sent')
+
+
+def test_removing_fields_warns(start_gate, upstream):
+    gate = start_gate(config=file(upstream, **WITH_CC))
+    upstream.plan('/mail', drop())
+    send(gate)
+    assert not reload(gate, file(upstream)) and result(gate, upstream) == 'sent'
+    gate.wait_log('frees live business keys of mail')
 
 
 @pytest.mark.parametrize('name, action', [

@@ -388,7 +388,7 @@ struct str key_definition_removed_part(const struct key_definition *old,
 	}
 	if (old->unique.is_per_task && !now->unique.is_per_task)
 		return STR("per: task");
-	if (old->unique.is_per_content && old->types != now->types)
+	if (old->unique.is_per_content && old->types && old->types != now->types)
 		return STR("its `fields`");
 	if (!old->unique.is_global && !now->unique.is_global && old->accounts != now->accounts)
 		return STR(DEFINITION_ACCOUNTS);

@@ -122,7 +122,7 @@ static int look_under_name(struct request *request, struct declared_write *write
 					 earlier_replayed_key(request, write, name)});
 }
 
-/* The request's content as it was under another may_differ. 0, FAIL_MEMORY. */
+/* The request's content as it was under another may_differ, or without `fields`. 0, FAIL_MEMORY. */
 static int read_content(const struct declared_write *write, const struct key_definition *old,
 			uint64_t *out)
 {
@@ -136,6 +136,8 @@ static int read_content(const struct declared_write *write, const struct key_def
 	action.may_differ.count = old->may_differ_count;
 	action.token_pointer = old->token_pointer;
 	source.action = &action;
+	if (!old->types && action.field_count)
+		source.command = NULL;
 	r = field_digests_make(&source, NULL, &sums);
 	*out = sums.compared;
 	return r;

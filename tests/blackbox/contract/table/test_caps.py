@@ -53,3 +53,24 @@ def test_local_command_notifies_and_warns_of_a_rename(kind, tmp_path, clock, req
     entrance.start()
     job.is_sent(invoice='another')
     assert 'a rename resets' in entrance.shell.finish(entrance.runs.pop(Sender()).process, '\n').stderr
+
+
+@pytest.mark.parametrize('key', KEYS)
+@pytest.mark.parametrize('kind', ENTRANCES)
+def test_adding_an_amount_cap_frees_no_key(kind, key, tmp_path, clock, request):
+    # The cap needs `fields`, which change how the amount is read.
+    entrance = ENTRANCES[kind](tmp_path, clock, {'pay': {'unique': KEYS[key] | {'for': '1h'}}},
+                               tokens={'max_wait': '20ms'})
+    request.addfinalizer(entrance.stop)
+    entrance.start()
+    job, writes = Job(entrance, 'pay', 'billing'), [{}]
+    if 'http' in entrance.features:
+        writes.append({'body': 'invoice=7&amount=49', 'headers': {'Content-Type': 'application/x-www-form-urlencoded'}})
+    paid = [job.is_sent(**write) for write in writes]
+    job.gets(500, invoice='lost')
+    entrance.actions['pay'] |= {name: RULES[name] for name in ('fields', 'unknown_fields', 'caps')}
+    entrance.restart()
+    for first, write in zip(paid, writes):
+        job.is_replayed(first, **write)
+    job.is_refused('outcome-unknown', invoice='lost')
+    job.is_refused('cap-amount', invoice='new', amount=101)
