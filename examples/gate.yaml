@@ -1346,7 +1346,7 @@ mcp:
       # Setting it also drops hits that are stored results of other business keys.
       # Version 2 only.
       # values: '[A-Z0-9-]{1,64}'
-    # fields: {amount: {type: money, currency: EUR}}
+    # fields: {amount: {type: money, currency: EUR, unit: minor}}
     # unknown_fields: keep
     # Limits on each account's new writes of this action, by number or by amount. A write
     # must fit all of them, or it gets 429. Replays and failed writes do not count.

@@ -481,7 +481,7 @@ static const struct example_line version_2_lines[] = {
 	{2, "probe:", NULL},
 	{3, "command: [sh, find-payout.sh]", ACTION_PREFIX "probe.command"},
 	{3, "values: '[A-Z0-9-]{1,64}'", ACTION_PREFIX "probe.values"},
-	{2, "fields: {amount: {type: money, currency: EUR}}", NULL},
+	{2, "fields: {amount: {type: money, currency: EUR, unit: minor}}", NULL},
 	{2, "unknown_fields: keep", NULL},
 	{2, "caps:", ACTION_PREFIX "caps"},
 	{3, "- writes: 100", CAP_PREFIX "writes"},

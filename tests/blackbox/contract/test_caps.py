@@ -8,7 +8,7 @@ import time
 import pytest
 
 from harness.chat import CONSOLE, Chat
-from harness.gate import command, config
+from harness.gate import ROOT, command, config
 from harness.metrics import samples
 from harness.periods import DAY, within_one_day  # noqa: F401
 from harness.postgres import ON_POSTGRES
@@ -313,7 +313,7 @@ def test_caps_that_could_not_hold_do_not_load(upstream, tmp_path):
         'either writes or an amount': [COUNT | EUR], 'repeats': [EUR, EUR | {'currency': 'eur'}],
         'whole number': [EUR | {'max': 1.5}], 'positive': [EUR | {'max': 2**63}],
         'not a money field': [EUR | {'amount': 'item'}], 'did you mean amount': [EUR | {'amount': 'amont'}],
-        'ISO 4217': [EUR | {'currency': 'EURO'}],
+        'in minor units': [EUR | {'max': 5000.0}], 'ISO 4217': [EUR | {'currency': 'EURO'}],
     }
     files = {text: capped(upstream, *caps) for text, caps in wrong.items()} | {
         'each new token would reset them': capped(upstream, COUNT, accounts={'from': 'credential'}),
@@ -323,3 +323,21 @@ def test_caps_that_could_not_hold_do_not_load(upstream, tmp_path):
         (tmp_path / 'file.yaml').write_text(content)
         checked = command('config', 'check', tmp_path / 'file.yaml')
         assert checked.returncode and text in checked.stderr, checked.stderr
+
+
+def test_amount_without_a_unit_gets_one_warning(upstream, tmp_path):
+    for unit, warnings in ({}, 1), ({'unit': 'minor'}, 0), ({'unit': 'major'}, 0):
+        fields = {'order': {'type': 'object', 'fields': {'total': {'type': 'money', 'currency': 'EUR', **unit}}}}
+        caps = [EUR | {'amount': '/order/total', 'per': per} for per in ('hour', 'day')]
+        (tmp_path / 'file.yaml').write_text(file(upstream, {'pay': action('pay', fields=fields, caps=caps)}))
+        checked = command('config', 'check', tmp_path / 'file.yaml')
+        assert (checked.returncode, checked.stderr.count('total has no `unit`')) == (0, warnings), checked.stderr
+
+
+def test_guides_file_counts_cents_of_one_currency(start_gate, upstream):
+    text = (ROOT / 'docs/guide/actions.md').read_text().partition('### Caps')[2].split('```')[1].partition('\n')[2]
+    gate = start_gate(None, text.replace('https://api.shop.example', upstream.url))
+    headers = {'Counterfoil-Key': gate.key('shop', 'bot')['key']}
+    bodies = [{'invoice_id': n, 'amount': 400000, 'currency': code} for n, code in enumerate(['KWD', 'EUR', 'EUR'])]
+    assert [gate.post('/v1/payments', json=body, headers=headers).status for body in bodies] == [422, 201, 429]
+    assert upstream.effects('/v1/payments') == 1
