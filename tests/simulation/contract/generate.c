@@ -390,6 +390,9 @@ static void extend(uint64_t seed, struct script *script)
 	}
 	if (has_caps)
 		add_caps(state, script);
+	/* The key of an erased version 1 write cannot be rebuilt, so more edits are refused. */
+	if (script->lines->option[FILE_FLAGS] & VERSION_1)
+		return;
 	for (struct line *line = script->lines; line->level; line++)
 		line->option[ERASE] =
 			line->level == LEVEL_ATTEMPT && random_below(state, 6) < (has_caps ? 1 : 4);
