@@ -17,10 +17,19 @@ static struct str key_values(const struct json_value *operation, struct arena *m
 	return op_joined_text(op_member(op_member(operation, "summary"), "business_key"), ",", mem);
 }
 
+/* Scripts read the columns of version 1's writes, so those stay as they were released. */
+static bool is_version_2_key(const struct json_value *operation)
+{
+	return op_member(operation, "unique_per") != NULL;
+}
+
 struct str op_business_key(const struct json_value *operation, struct arena *mem)
 {
 	struct str values = key_values(operation, mem);
 
+	if (!is_version_2_key(operation))
+		return str_equal(op_member_text(operation, "state", mem), STR("unknown")) ? values
+											  : STR("");
 	return values.len ? values : op_whole_key(operation, mem);
 }
 
@@ -31,6 +40,8 @@ struct str op_whole_key(const struct json_value *operation, struct arena *mem)
 		str_cut(op_member_text(operation, "fingerprint", mem), FINGERPRINT_SHOWN);
 	struct str task = op_member_text(operation, "task", mem), text = key_values(operation, mem);
 
+	if (!is_version_2_key(operation))
+		return STR("");
 	if (op_member(operation, "erased"))
 		return STR("(erased)");
 	if (str_contains(per, STR("task")))

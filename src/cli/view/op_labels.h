@@ -7,7 +7,7 @@
 /* Its values, as --business-key takes them, or else op_whole_key(). */
 struct str op_business_key(const struct json_value *operation, struct arena *mem);
 
-/* The business key with its task, content or path: "bob,task:T-1". Empty if it has none. */
+/* A version 2 business key with its task, content or path: "bob,task:T-1"; or empty. */
 struct str op_whole_key(const struct json_value *operation, struct arena *mem);
 
 /* The client's idempotency key. A generated one gives way to the business key. */

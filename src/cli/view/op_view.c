@@ -280,8 +280,7 @@ static void add_terminal_row(const struct json_value *operation, struct arena *m
 	long long held = op_member_number(operation, "held");
 	struct str state =
 		op_is_unsent(operation, mem) ? STR("not_sent") : state_text(operation, mem);
-	struct str key =
-		op_member(operation, "unique_per") ? op_whole_key(operation, mem) : STR("");
+	struct str key = op_whole_key(operation, mem);
 	struct str shown_key = op_shown_key(operation, mem);
 	const struct str texts[] = {
 		op_member_text(operation, "id", mem),
