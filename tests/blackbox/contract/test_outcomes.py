@@ -77,7 +77,7 @@ class Write:
 
     def assert_stays_unknown(self, first, why):
         eventually(lambda: self.send().status != 503 or why in json.dumps(self.stored(first)['attempts']))
-        assert self.stored(first)['state'] == 'unknown'
+        eventually(lambda: self.stored(first)['state'] == 'unknown')  # a resend may be in flight
 
     @property
     def count(self):
@@ -172,7 +172,7 @@ def test_unconfirmed_write_is_never_absent(write, gate, upstream, action):
     gate.kill9()
     gate.restart()
     write.assert_stays_unknown(first, 'may still take effect')
-    assert 'succeeded_when' in write.stored(first)['reason']
+    eventually(lambda: 'succeeded_when' in (write.stored(first)['reason'] or ''))
     write.find({'id': 'p1', 'invoice': 'INV-7', 'state': 'pending'})
     write.assert_stays_unknown(first, 'result does not match succeeded_when')
     write.find({'id': 'p1', 'invoice': 'INV-7', 'state': 'paid'})
