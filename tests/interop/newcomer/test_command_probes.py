@@ -11,7 +11,7 @@ from servers import installed
 def test_apprise_with_ntfy(user):
     """ntfy lists its messages as JSON lines. Each case has a topic of its own."""
     shutil.copy(ROOT / 'examples/probes/ntfy.sh', user.home)
-    (user.home / 'topic').write_text('orders')
+    (user.home / 'topic').write_text('orders-0')  # of the same form as the drill's, for probe.values
     with Program(user, installed('ntfy'), 'serve', '--listen-http', '127.0.0.1:{port}', '--web-root', 'disable',
                  '--visitor-request-limit-burst', '1000') as ntfy:
         url = f'ntfy://{ntfy.host}/$(cat topic)?mode=private'
