@@ -179,7 +179,8 @@ static const char *const storage_outlines[] = {
 	"; attempt edit=1|2|4|8|16|32|64 backoff=20; attempt change=1|2|3|6|7",
 
 	/* A response waits for the store, and a retry may arrive meanwhile. */
-	"client http|http|remote|mcp store_server; step by_item|by_client_key|content|spent|in_turn"
+	"client http|http|remote|mcp store_server"
+	"; step by_item|by_client_key|content|spent|in_turn"
 	"; attempt skip=1 failed_commit|failed_commit=2|uncertain_commit timeout=0|0|50",
 };
 /* clang-format on */
