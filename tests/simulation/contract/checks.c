@@ -534,6 +534,9 @@ static bool is_own_failure(const struct submission *request)
 {
 	if (request->error)
 		return request->error == request;
+	if (is_refusal(request, 422, "operation-failed") && is_dispatched(request->action) &&
+	    request->arrivals && request->blocked.is_sent)
+		return !request->executed && !request->in_progress;
 	if (has_problem(request, "store-unavailable"))
 		return traps_active_until() > 0 || (request->has_older_file && !request->arrivals);
 
