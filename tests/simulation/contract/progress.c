@@ -139,7 +139,7 @@ static void on_response(void *argument)
 		note_obstacle(STR("the gateway does not answer"));
 	if (listing->next && !audit.obstacle.len)
 		list(listing->next);
-	else if (listing == &budgets && world.script->lines->option[CAPS])
+	else if (listing == &budgets && world.script->lines->option[CAPS] && !world.is_gateway_down)
 		list(&caps);
 	else
 		end_round();
