@@ -1,5 +1,5 @@
 /*
- * The key definitions that files have used with a store; see docs/internals/key-definitions.md.
+ * The key definitions that files have used with a store; see docs/internals/storage.md.
  *
  * Each is an immutable document. An index lists them, and its revision tells a claim whether its
  * settings know them all.

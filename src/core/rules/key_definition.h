@@ -1,6 +1,6 @@
 /*
  * Everything that shapes the business keys of one action, apart from the file that declared it.
- * Its text is a stored format; see docs/internals/key-definitions.md. Pure.
+ * Its text is a stored format; see docs/internals/storage.md. Pure.
  */
 #ifndef CORE_KEY_DEFINITION_H
 #define CORE_KEY_DEFINITION_H
