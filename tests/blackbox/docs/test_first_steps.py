@@ -139,7 +139,7 @@ def test_first_steps_with_version_1(sandbox, project):
 def test_protect_your_api(sandbox, project):
     # Shows that the page's own `serve` command, on free ports, turns five requests into two tickets.
     listen = f'127.0.0.1:{reserve()}'
-    page = read(GUIDES / 'quickstart.md', sandbox).replace('127.0.0.1:8080', listen)
+    page = read(GUIDES / 'protect-your-api.md', sandbox).replace('127.0.0.1:8080', listen)
     (project / 'gate.yaml').write_text(blocks(page, 'config')[0][1])
     with serving(re.search(r'^counterfoil (serve .*) &$', page, re.M)[1], project, listen):
         assert walk(page, in_terminal, project) == 7
