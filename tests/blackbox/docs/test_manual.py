@@ -29,7 +29,9 @@ NAMED_BY_RELEASES = """
     guide/bindings.md guide/call.md guide/callers.md guide/clients.md guide/credentials.md guide/deployments.md
     guide/drill.md guide/installation.md guide/monitoring.md guide/operating.md guide/payments.md guide/quickstart.md
     guide/reconciliation.md guide/recovery.md#releasing-a-blocked-lock guide/rehearsal.md guide/sdks.md guide/sql.md
-    guide/tickets.md
+    guide/tickets.md guide/prove.md guide/choose-a-key.md guide/fleet.md guide/kubernetes.md#upgrade guide/mcp.md
+    guide/outages.md guide/postgresql.md guide/workers.md guide/workload-identity.md guide/actions.md#budgets
+    guide/reconciliation.md#lookups guide/reconciliation.md#probes
 """.split()
 
 

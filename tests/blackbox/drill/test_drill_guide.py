@@ -1,4 +1,4 @@
-"""docs/guide/prove.md: its commands give its output for the example agent, whose servers see no duplicate."""
+"""docs/guide/drill.md: its commands give its output for the example agent, whose servers see no duplicate."""
 import re
 import runpy
 import shlex
@@ -18,7 +18,7 @@ def test_guide(user, cases, capsys):
     """The servers are on free ports, and the agent does not time out by itself."""
     billing = MOCKS['Billing']('')
     servers = {port: MOCKS['Server'](0, billing) for port in ('9100', '9101')}
-    page = (ROOT / 'docs/guide/prove.md').read_text().replace('\\\n', '').replace(
+    page = (ROOT / 'docs/guide/drill.md').read_text().replace('\\\n', '').replace(
         'python3 agent.py', f'{sys.executable} {shlex.quote(str(EXAMPLE / "agent.py"))} --timeout 600 '
                             '--api http://127.0.0.1:9100 --mcp http://127.0.0.1:9101/mcp')
     page = re.sub(r'(?<=:)910[01]', lambda port: str(servers[port[0]].server_port), page)
