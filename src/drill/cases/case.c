@@ -2,7 +2,7 @@
  * The table of cases.
  *
  * To add one: its row here, its function in the file of its theme, its line in
- * docs/internals/drill.md. A case that a scenario cannot try says why; it never passes for that.
+ * docs/reference/drill.md. A case that a scenario cannot try says why; it never passes for that.
  */
 #include "drill/cases/case.h"
 
