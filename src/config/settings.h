@@ -231,7 +231,8 @@ enum settings_undeclared {
 	SETTINGS_UNDECLARED_PROTECT,
 	SETTINGS_UNDECLARED_PASS,
 	SETTINGS_UNDECLARED_DENY,
-	SETTINGS_UNDECLARED_RECORD
+	SETTINGS_UNDECLARED_RECORD,
+	SETTINGS_UNDECLARED_KEYED /* only while the file is read; see protects_keyed */
 };
 
 /* A compiled regular expression, which holds memory of its own. */
@@ -389,6 +390,7 @@ struct settings {
 		size_t count;
 	} protect;
 	int undeclared;			/* enum settings_undeclared: writes that match no action */
+	bool protects_keyed;		/* `keyed`: RECORD, but not with an idempotency key */
 	int old_keys;			/* enum settings_old_keys */
 	struct status_classes statuses; /* what the upstreams' statuses mean */
 	int client_mode;		/* enum client_mode */

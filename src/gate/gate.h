@@ -159,6 +159,8 @@ struct caller_failures {
 	_Atomic uint64_t put_off; /* of them, those that were told to wait */
 };
 
+enum { GATE_WARNED_ROUTES_MAX = 32 };
+
 struct gate {
 	/* for every thread */
 	const struct env *env;
@@ -181,6 +183,7 @@ struct gate {
 	atomic_bool is_behind_proxy;	     /* a request had X-Forwarded-For */
 	atomic_int overdue_acks;     /* responses that count as missed, but may still arrive */
 	_Atomic int64_t late_ack_ms; /* monotonic: when the last of them did; or 0 */
+	_Atomic int64_t warned_routes[GATE_WARNED_ROUTES_MAX]; /* see report/ignored_key.h */
 	atomic_bool is_draining;
 	atomic_uint drained_workers;
 	atomic_uint proxy_arrivals; /* accepted by the proxy listener; a worker may yet get them */

@@ -93,12 +93,17 @@ static inline bool policy_has_business_key(const struct policy *policy)
 	return policy->action && policy->action->contract == CONTRACT_BUSINESS_KEY;
 }
 
-/* Is it a write that a version 2 file protects, by either kind of key? */
+/*
+ * Is it a write that a version 2 file protects, by either kind of key? Under `undeclared: keyed`,
+ * such a write may have no action.
+ */
 static inline bool policy_is_declared_write(const struct policy *policy)
 {
 	const struct action *action = policy->action;
 
-	return action && action->contract != CONTRACT_VERSION_1 && !action->is_natural &&
+	if (!action)
+		return policy->settings->protects_keyed;
+	return action->contract != CONTRACT_VERSION_1 && !action->is_natural &&
 	       !action->inbox.is_declared;
 }
 
@@ -106,7 +111,8 @@ static inline bool policy_is_declared_write(const struct policy *policy)
 static inline bool policy_reads_body_errors(const struct policy *policy)
 {
 	return policy->is_named || policy_has_business_key(policy) ||
-	       (policy_is_declared_write(policy) && !policy->action->is_inherited);
+	       (policy_is_declared_write(policy) &&
+		!(policy->action && policy->action->is_inherited));
 }
 
 /* Is it a named write with a business key? */

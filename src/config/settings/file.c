@@ -290,6 +290,9 @@ static int fill(struct reading *reading)
 			   "write one `name: value` setting per line", "the file is not a mapping");
 	else if (r == 0)
 		r = read_map(reading, "", reading->settings, reading->root);
+	settings->protects_keyed = settings->undeclared == SETTINGS_UNDECLARED_KEYED;
+	if (settings->protects_keyed)
+		settings->undeclared = SETTINGS_UNDECLARED_RECORD;
 	settings->named.has_keys = settings->undeclared == SETTINGS_UNDECLARED_RECORD;
 	settings->accounts.is_project = settings->accounts.from == SETTINGS_ACCOUNTS_PROJECT;
 	if (settings->accounts.is_project)

@@ -342,9 +342,11 @@ static const struct setting general_rows[] = {
 	 .kind = KIND_CHOICE,
 	 .at = IN(undeclared),
 	 .default_value = "protect",
-	 .range = "protect | pass | deny | record",
+	 .range = "protect | pass | deny | record | keyed",
 	 .help = "How to handle writes that match no action. `record` sends and records each one, "
-		 "so a retry executes again. `pass` only sends them, and `deny` rejects them. "
+		 "so a retry executes again. `keyed`, which needs version 2, protects those "
+		 "with an idempotency key and records the rest. "
+		 "`pass` only sends them, and `deny` rejects them. "
 		 "Version 2 requires this setting with a stored credential or an approval. "
 		 "`protect`, which deduplicates them, exists only in version 1."},
 	{.name = "old_keys",

@@ -10,8 +10,9 @@
 
 #include <stdlib.h>
 
-#define USE_UNIQUE "give the write's action `unique: {by: [FIELD]}` or `unique: {per: task}`"
-#define USE_FOR	   "set how long a business key lasts with the action's unique.for"
+#define ADD_VERSION "add `version: 2`; `counterfoil config upgrade FILE` shows what changes"
+#define USE_UNIQUE  "give the write's action `unique: {by: [FIELD]}` or `unique: {per: task}`"
+#define USE_FOR	    "set how long a business key lasts with the action's unique.for"
 #define USE_UNDECLARED                                                                             \
 	"leave such writes to `undeclared: record`, which sends each of them, or declare a route " \
 	"with `natural: true`"
@@ -24,7 +25,8 @@ static const struct {
 	const char *name, *replacement, *value;
 } retired[] = {
 	{"accounts.from", "remove it, and set same_user: true on the upstream", "project"},
-	{"undeclared", "use record, pass or deny, and declare each write to protect as an action",
+	{"undeclared",
+	 "use keyed, which protects writes with an idempotency key, or record, pass or deny",
 	 "protect"},
 	{"protect", USE_ACTIONS},
 	{"tokens.required", USE_ACTIONS},
@@ -108,10 +110,7 @@ bool version_admits(struct reading *reading, const struct setting *setting, stru
 		return true;
 	key->value->is_refused = true;
 	if (!is_version_2 && !check_is_refused(reading, "version"))
-		value_report(
-			reading, setting, key->place,
-			"add `version: 2`; `counterfoil config upgrade FILE` shows what changes",
-			"needs a version 2 file");
+		value_report(reading, setting, key->place, ADD_VERSION, "needs a version 2 file");
 	else if (is_version_2 && !key->is_inherited && !reading->is_in_profile)
 		value_report(reading, setting, key->place, replacement,
 			     "does not exist in version 2");
@@ -144,8 +143,12 @@ void version_check(struct reading *reading)
 {
 	const char *privilege = find_privilege(reading->settings);
 
-	if (!settings_is_version_2(reading->settings))
+	if (!settings_is_version_2(reading->settings)) {
+		if (reading->settings->protects_keyed && !check_is_refused(reading, "version"))
+			report_add(reading->report, node_at(reading->root, "undeclared")->place,
+				   ADD_VERSION, "undeclared: keyed needs a version 2 file");
 		return;
+	}
 	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
 		const struct node *node =
 			retired[i].value ? node_at(reading->root, retired[i].name) : NULL;
@@ -247,6 +250,8 @@ static bool has_condition_after_0_7(const struct rule_response *rules)
 
 const char *find_setting_after_0_7(const struct settings *settings)
 {
+	if (settings->protects_keyed)
+		return "undeclared: keyed";
 	if (settings->error_format == SETTINGS_ERRORS_JSON)
 		return "error_format: json";
 	for (size_t i = 0; i < settings->upstream_count; i++) {

@@ -93,7 +93,7 @@ const char *late_probe_apply(const struct policy *policy, const struct vault *va
 	struct str parts[RULE_PARTS_MAX], question, pinned = {0};
 	struct fingerprint_command reading = {0};
 
-	if (!policy_is_declared_write(policy) || !action->probe.get.len ||
+	if (!policy_is_declared_write(policy) || !action || !action->probe.get.len ||
 	    found->operation.state != STATE_UNKNOWN ||
 	    !plan_question(policy, &found->operation, &question))
 		return NULL;

@@ -14,8 +14,8 @@ bool step_recover_is_due(const struct request *request)
 	const struct forward *forward = &request->forward;
 
 	return request->event == EVENT_LOST_SIGHT && policy_is_declared_write(&request->policy) &&
-	       request->policy.action->probe.get.len && !request->is_gone && !request->is_piped &&
-	       forward->retry_after_s <= 0 &&
+	       request->policy.action && request->policy.action->probe.get.len &&
+	       !request->is_gone && !request->is_piped && forward->retry_after_s <= 0 &&
 	       (forward->sending != SENDING_ANSWERED || forward->status >= 500 ||
 		forward->status == 408);
 }

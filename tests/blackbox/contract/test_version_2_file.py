@@ -21,7 +21,7 @@ ERRORS = [
     ('version: 1', '', 'succeeded_when: [{at: /id}]', 'succeeded_when needs a version 2 file'),
     ('repeat_window: 1m', '', '', 'unique.for'),
     ('without_token: generate', '', '', 'without_token does not exist in version 2'),
-    ('undeclared: protect', '', '', 'use record, pass or deny'),
+    ('undeclared: protect', '', '', 'use keyed, which protects'),
     ('accounts: {from: project}', '', '', 'same_user'),
     ('mcp_servers: {mail: {guard: [send]}}', '', '', 'unique: {by'),
     ('', 'edits: [PATCH /a]', '', 'edits does not exist'),
