@@ -73,6 +73,7 @@ void settings_report_init(struct settings_report *report)
 	report->count = 0;
 	report->left_out = 0;
 	report->warnings = NULL;
+	report->lacks_version = false;
 	arena_init(&report->mem, REPORT_MEMORY_MAX);
 }
 

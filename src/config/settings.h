@@ -284,7 +284,8 @@ enum settings_without_token { SETTINGS_WITHOUT_TOKEN_GENERATE, SETTINGS_WITHOUT_
 enum settings_error_format { SETTINGS_ERRORS_PROBLEM, SETTINGS_ERRORS_JSON };
 
 struct settings {
-	uint32_t version; /* of the file */
+	uint32_t version;   /* of the file */
+	bool lacks_version; /* so version 1 applies by default */
 
 	/* Listeners and files. A reload cannot change these. */
 	struct settings_address listen; /* the data listener */
@@ -533,7 +534,8 @@ struct settings_report {
 	size_t count;
 	size_t left_out;			 /* errors beyond the maximum */
 	const struct settings_warning *warnings; /* borrowed; set it to have them printed too */
-	struct arena mem;			 /* the strings */
+	bool lacks_version; /* as in the settings, but also for an invalid file */
+	struct arena mem;   /* the strings */
 };
 
 void settings_report_init(struct settings_report *report);
@@ -609,6 +611,7 @@ bool settings_row_at(size_t index, struct settings_row *out_row);
 
 /* A commented configuration with every setting, which passes its own check. */
 void settings_write_example(FILE *out);
+void settings_write_example_version_2(FILE *out);
 
 /* The JSON Schema (draft 2020-12) of a configuration file, for editors. 0, FAIL_MEMORY. */
 int settings_write_schema(FILE *out);

@@ -62,6 +62,7 @@ void version_read(struct reading *reading)
 	struct settings *settings = reading->settings;
 	struct node *node = node_at(reading->root, "version");
 
+	settings->lacks_version = reading->report->lacks_version = !node;
 	if (node && str_equal(node->text, STR("2"))) {
 		settings->version = 2;
 		settings->accounts.from = SETTINGS_ACCOUNTS_KEY;
