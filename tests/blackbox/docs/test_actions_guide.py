@@ -8,7 +8,7 @@ import pytest
 from harness.client import Connection, assert_problem
 from harness.gate import BINARY, ROOT
 from harness.waiting import eventually
-from harness.walk import blocks, walk
+from harness.walk import blocks, section, walk
 
 GUIDE = (ROOT / 'docs' / 'guide' / 'actions.md').read_text()
 EXAMPLE = (ROOT / 'examples' / 'actions.yaml').read_text()
@@ -38,7 +38,8 @@ def test_the_commands(start_gate, sandbox, tmp_path):
     (tmp_path / 'counterfoil').symlink_to(BINARY)
     [(_, text)] = blocks(GUIDE, 'config')
     gate = start_gate(None, text.replace(':9000', f':{sandbox}'), data=tmp_path / 'counterfoil-data')
-    assert walk(GUIDE, lambda command: command.replace(':8080', f':{gate.port}'), tmp_path) == 1
+    steps = section(GUIDE, 'Declare an action')
+    assert walk(steps, lambda command: command.replace(':8080', f':{gate.port}'), tmp_path) == 1
     assert {kind: count for kind, count in effects(sandbox).items() if count} == {'payments': 1, 'refunds': 1}
 
 

@@ -12,7 +12,7 @@ from harness.people import Person
 from harness.rules import MEDIA, said
 from harness.upstream import Upstream, answer, behaviour, drop
 from harness.waiting import eventually
-from harness.walk import blocks, walk
+from harness.walk import blocks, section, walk
 
 GUIDES = ROOT / 'docs' / 'guide'
 SECRET = 'whsec_' + 'QUJD' * 8
@@ -149,14 +149,13 @@ def test_the_retry_of_an_expired_payment_asks_again(start_gate, upstream):
 def test_an_imported_file(start_gate, upstream, tmp_path, token):
     (tmp_path / 'counterfoil').symlink_to(BINARY)
     (tmp_path / 'api.json').write_text(json.dumps({'openapi': '3.0.0', 'servers': [{'url': upstream.url}], 'paths': {
-        '/issues': {'post': {'tags': ['issue']}}, '/users': {'post': {}}}}))
-    assert walk((GUIDES / 'openapi.md').read_text(), str, tmp_path) == 1
-    text = (tmp_path / 'gate.yaml').read_text()
-    gate = start_gate(None, text.replace('record\naccounts: {from: credential}', 'deny'))
+        '/v1/payments': {'post': {}}, '/users': {'post': {}}}}))
+    assert walk(section((GUIDES / 'actions.md').read_text(), 'Import from OpenAPI'), str, tmp_path) == 1
+    gate = start_gate(None, (tmp_path / 'imported.yaml').read_text())
     headers = {'Counterfoil-Key': gate.key(account='acme')['key']}
-    assert [gate.post(path, token, headers=headers).status for path in ('/issues', '/issues', '/users')] == \
-        [201, 201, 403]
-    assert upstream.effects() == 1
+    writes = [('/v1/payments', 'first'), ('/v1/payments', 'second'), ('/users', token), ('/users', token)]
+    assert [gate.post(path, key, {'invoice_id': 'INV-1'}, headers=headers).status for path, key in writes] == [201] * 4
+    assert upstream.effects() == 2
 
 
 @pytest.mark.every_case
