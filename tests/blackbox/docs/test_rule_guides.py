@@ -154,7 +154,8 @@ def test_an_imported_file(start_gate, upstream, tmp_path, token):
     gate = start_gate(None, (tmp_path / 'imported.yaml').read_text())
     headers = {'Counterfoil-Key': gate.key(account='acme')['key']}
     writes = [('/v1/payments', 'first'), ('/v1/payments', 'second'), ('/users', token), ('/users', token)]
-    assert [gate.post(path, key, {'invoice_id': 'INV-1'}, headers=headers).status for path, key in writes] == [201] * 4
+    for path, key in writes:
+        assert gate.post(path, key, json={'invoice_id': 'INV-1'}, headers=headers).status == 201
     assert upstream.effects() == 2
 
 
