@@ -72,7 +72,6 @@ def test_the_index_has_every_page():
     # Shows that the README leads to every page through an index, except those that only point to a new place.
     index = DOCS / 'README.md'
     listed = {file for file, _ in links(index)}
-    listed |= {file for file, _ in links(DOCS / 'internals/README.md') if file.parent.name == 'internals'}
     listed |= {file for file, _ in links(DOCS / 'version-1/README.md') if DOCS / 'version-1' in file.parents}
     assert {page for page in DOCS.rglob('*.md') if not is_pointer(page)} - listed == {index}
     assert (index, '') in links(ROOT / 'README.md')
