@@ -54,6 +54,8 @@ def test_the_settings_of_version_1_come_last():
 @pytest.mark.parametrize('page, prefix', [
     ('docs/reference/configuration.md', ''), ('docs/reference/cli.md', ''), ('examples/gate.yaml', '#   ')])
 def test_the_version_2_file_of_a_generated_page_is_valid(page, prefix, tmp_path):
-    shown = re.search(rf'^{prefix}version: 2\n({prefix}.*:.*\n)+', (ROOT / page).read_text(), re.M)[0]
-    (tmp_path / 'file.yaml').write_text(re.sub(f'(?m)^{prefix}', '', shown))
-    assert subprocess.check_output([BINARY, 'config', 'check', tmp_path / 'file.yaml']).endswith(b'is valid\n')
+    files = re.findall(rf'^{prefix}version: 2\n(?:{prefix}.*:.*\n)+', (ROOT / page).read_text(), re.M)
+    assert files
+    for shown in files:
+        (tmp_path / 'file.yaml').write_text(re.sub(f'(?m)^{prefix}', '', shown))
+        assert subprocess.check_output([BINARY, 'config', 'check', tmp_path / 'file.yaml']).endswith(b'is valid\n')
