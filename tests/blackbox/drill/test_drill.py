@@ -326,8 +326,8 @@ def test_the_guide_has_everything():
     keys = re.findall(r'\{\s*"([a-z_.]+)",\s*SCENARIO_', table)
     assert len(keys) > 40
     assert [key for key in keys if f'`{key}`' not in guide] == []
-    internals = (ROOT / 'docs' / 'internals' / 'drill.md').read_text()
-    cases = internals.partition('## The cases')[2].partition('**Verdicts.**')[0]
+    reference = (ROOT / 'docs' / 'reference' / 'drill.md').read_text()
+    cases = reference.partition('### Scenario cases')[2].partition('### Verdicts')[0]
     assert re.findall(r'^\| `([a-z-]+)` \| ', cases, re.M) == CASES
 
 
