@@ -183,7 +183,7 @@ struct gate {
 	atomic_bool is_behind_proxy;	     /* a request had X-Forwarded-For */
 	atomic_int overdue_acks;     /* responses that count as missed, but may still arrive */
 	_Atomic int64_t late_ack_ms; /* monotonic: when the last of them did; or 0 */
-	_Atomic int64_t warned_routes[GATE_WARNED_ROUTES_MAX]; /* see report/ignored_key.h */
+	_Atomic int64_t warned_routes[GATE_WARNED_ROUTES_MAX]; /* see report/undeclared.h */
 	atomic_bool is_draining;
 	atomic_uint drained_workers;
 	atomic_uint proxy_arrivals; /* accepted by the proxy listener; a worker may yet get them */

@@ -357,6 +357,8 @@ bool policy_protects(const struct settings *settings, const struct action *actio
 {
 	if (action)
 		return has_token || !action->is_natural;
+	if (settings->protects_keyed)
+		return has_token && is_write(method);
 	if (settings->undeclared == SETTINGS_UNDECLARED_PASS || settings_is_version_2(settings))
 		return false;
 	if (settings_protects(settings, method))
@@ -374,7 +376,8 @@ bool policy_would_protect(const struct settings *settings, struct str method, st
 	if (path_normalise(path, mem, &normal, &unused) != 0)
 		return false;
 	action = find(settings, &(struct routed_request){0}, normal, method);
-	if (!action && settings_only_records(settings, reads_upstream(settings, 0)))
+	if (!action && !settings->protects_keyed &&
+	    settings_only_records(settings, reads_upstream(settings, 0)))
 		return false; /* its record is not found by its key */
 	return (action || !reads_lists(reads_upstream(settings, 0), method, normal)) &&
 	       policy_protects(settings, action, method, true);
@@ -493,6 +496,8 @@ struct policy policy_of_tool(const struct settings *settings, const struct actio
 		policy.timeout_ms = entry ? entry->timeout_ms : settings->mcp.timeout_ms;
 	if (!action)
 		policy.max_body = settings->limits.max_arguments;
+	if (entry && policy_is_keyed(&policy))
+		policy.upstream = (size_t)(entry - settings->upstreams);
 	policy.transport = transport;
 	policy.server = server;
 	return policy;
@@ -507,6 +512,12 @@ enum client_mode policy_client_mode(const struct policy *policy)
 	return (enum client_mode)(policy->upstream < settings->upstream_count
 					  ? policy_upstream(policy)->client_mode
 					  : settings->client_mode);
+}
+
+const struct settings_upstream *policy_destination(const struct policy *policy)
+{
+	return policy->transport ? settings_upstream(policy->settings, policy->server)
+				 : policy_upstream(policy);
 }
 
 struct str policy_stored_upstream(const struct policy *policy, struct arena *mem)

@@ -93,16 +93,19 @@ static inline bool policy_has_business_key(const struct policy *policy)
 	return policy->action && policy->action->contract == CONTRACT_BUSINESS_KEY;
 }
 
-/*
- * Is it a write that a version 2 file protects, by either kind of key? Under `undeclared: keyed`,
- * such a write may have no action.
- */
+/* In the flow: is it a write without an action, which `undeclared: keyed` protects? */
+static inline bool policy_is_keyed(const struct policy *policy)
+{
+	return !policy->action && policy->settings->protects_keyed;
+}
+
+/* Is it a write that a version 2 file protects, by either kind of key? It may have no action. */
 static inline bool policy_is_declared_write(const struct policy *policy)
 {
 	const struct action *action = policy->action;
 
 	if (!action)
-		return policy->settings->protects_keyed;
+		return policy_is_keyed(policy);
 	return action->contract != CONTRACT_VERSION_1 && !action->is_natural &&
 	       !action->inbox.is_declared;
 }
@@ -136,6 +139,9 @@ static inline const struct settings_upstream *policy_upstream(const struct polic
 {
 	return &policy->settings->upstreams[policy->upstream];
 }
+
+/* The same, or the entry of a tool's server. NULL for a server that the file does not list. */
+const struct settings_upstream *policy_destination(const struct policy *policy);
 
 /* What its operation stores as the upstream (config/project.h). NULL without memory. */
 struct str policy_stored_upstream(const struct policy *policy, struct arena *mem);

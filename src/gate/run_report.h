@@ -267,6 +267,9 @@ void report_place_set_lacks_fields(struct report_place *place, bool lacks_fields
 /* Of a path's segment. A version such as v2 is none. */
 bool report_may_be_id(struct str segment);
 
+/* Odd, and equal for paths that differ only in IDs. */
+int64_t declared_route_digest(struct str method, struct str path);
+
 /* The cause of a rejection. Set it after the host; the sentences that do not fit are left out. */
 struct str report_place_note(const struct report_place *place);
 void report_place_set_note(struct report_place *place, struct str sentences);

@@ -239,7 +239,14 @@ const char *decision_compare_response(const struct decision *decision,
 				      const struct store_command *found, struct str business_key)
 {
 	static const struct rule_inquiry no_probe;
-	const struct action *action = operation_action(settings, &found->operation);
+	const struct store_operation *write = &found->operation;
+	const struct action keyed = {
+		.name = STR("keyed"),
+		.method = write->method,
+		.tool = str_equal(write->method, STR(TOOL_CALL_METHOD)) ? write->path : STR("")};
+	const struct action *action = settings->protects_keyed && !write->action.len
+					      ? &keyed
+					      : operation_action(settings, write);
 	const struct policy policy = policy_of(settings, action);
 	struct match_input input = {
 		.action = action, .inquiry = &no_probe, .is_create = true, .is_identified = true};

@@ -331,7 +331,10 @@ static void add_row(const struct settings *settings, struct str name, struct mcp
 	if (settings->undeclared == SETTINGS_UNDECLARED_RECORD && !kind.is_read &&
 	    !kind.is_chosen) {
 		label = "recorded";
-		kind.reason = "it is not named, so every call runs";
+		kind.reason =
+			settings->protects_keyed
+				? "it has no action, so every call without an idempotency key runs"
+				: "it is not named, so every call runs";
 	}
 	table_add(table, (struct str[]){name, str_from(label), str_from(kind.reason)});
 }

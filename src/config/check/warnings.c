@@ -85,6 +85,13 @@ static void warn_of_upstream(struct reading *reading, const struct settings_upst
 		reading_warn(reading, node_at(map, "creates")->place,
 			     "declare an action for each of these writes",
 			     "creates has no effect with `undeclared: record`");
+	if (reading->settings->protects_keyed && node_at(map, "same_user") && upstream->same_user &&
+	    reading->settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+		reading_warn(reading, node_at(map, "same_user")->place,
+			     "use accounts.from: key, jwt or header",
+			     "with accounts.from: credential a renewed token is a new account on a "
+			     "listener, so same_user does not apply to the writes of `undeclared: "
+			     "keyed`");
 	if (upstream->downstream_key.len && !node_at(map, "downstream_key_for"))
 		reading_warn(
 			reading, node_at(map, "downstream_key")->place,

@@ -159,7 +159,7 @@ int settings_keep_protection(struct settings *settings)
 		stop_observing(&settings->upstreams[i].without_token);
 	for (size_t i = 0; i < settings->action_count; i++)
 		stop_observing(&settings->actions[i].without_token);
-	settings->accounts.is_project = false;
+	settings->accounts.is_project = settings->protects_keyed = false;
 	if (settings->undeclared != SETTINGS_UNDECLARED_DENY)
 		settings->undeclared = SETTINGS_UNDECLARED_PROTECT;
 	open_window(&settings->repeat_window_ms, "repeat_window");

@@ -162,7 +162,8 @@ void version_check(struct reading *reading)
 	if (privilege && !check_gives(reading, "undeclared"))
 		report_add(reading->report, check_place(reading, "version"),
 			   "add `undeclared: deny` to allow only the declared writes, or "
-			   "`undeclared: record` to send all others too",
+			   "`undeclared: record` to send all others too; `keyed` also sends them, "
+			   "once for each idempotency key",
 			   "undeclared must be set, because the file has %s", privilege);
 }
 

@@ -54,6 +54,9 @@ int protection_of(const struct settings *settings, const struct action *action, 
 
 const char *protection_undeclared(const struct settings *settings)
 {
+	if (settings->protects_keyed)
+		return "Undeclared writes are protected by their idempotency key. Without one, a "
+		       "retry may execute twice.";
 	switch (settings->undeclared) {
 	case SETTINGS_UNDECLARED_PASS:
 		return "Undeclared writes pass unprotected: a retry may execute twice.";

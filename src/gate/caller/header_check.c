@@ -186,6 +186,7 @@ int header_check_add_sender(const struct header_request *request,
 	const struct sender_rules rules = {
 		.settings = request->settings,
 		.action = request->action,
+		.upstream = request->upstream,
 		.has_verified_token = request->settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
 				      !request->caller->has_proxy_jwt &&
 				      !str_equal(request->caller->account, STR(ACCOUNT_LOCAL))};

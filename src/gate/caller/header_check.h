@@ -27,6 +27,7 @@ struct header_request {
 	/* of a write; only version 2 reads them */
 	const struct action *action;
 	const struct request_sender *sender;
+	const struct settings_upstream *upstream; /* see struct sender_rules */
 };
 
 /* 0 and *out_check, whose digests live in `mem`; FAIL_MEMORY. */

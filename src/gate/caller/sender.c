@@ -42,14 +42,21 @@ static void add_number(struct collection *it, enum header_kind kind, struct str 
 static void add_header(struct collection *it, const struct http_field *field);
 static void add_sources(struct collection *it, const struct attach_sources *sources);
 
+static struct str server_name(const struct sender_rules *rules)
+{
+	return rules->action ? rules->action->server
+			     : str_after(rules->upstream->name, STR(SETTINGS_MCP_PREFIX));
+}
+
 int sender_digests_make(const struct sender_rules *rules, const struct request_sender *sender,
 			const uint8_t key[HEADER_DIGEST_KEY_SIZE], struct arena *mem,
 			struct str *out)
 {
 	const struct settings_upstream *upstream =
-		rules->action ? &rules->settings->upstreams[rules->action->upstream] : NULL;
+		rules->action ? &rules->settings->upstreams[rules->action->upstream]
+			      : rules->upstream;
 	const struct settings_mcp_server *server =
-		upstream ? settings_mcp_server(rules->settings, rules->action->server) : NULL;
+		upstream ? settings_mcp_server(rules->settings, server_name(rules)) : NULL;
 	struct collection it = {.rules = rules, .upstream = upstream, .mem = mem};
 	int r = FAIL_MEMORY;
 

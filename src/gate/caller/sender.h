@@ -53,6 +53,7 @@ struct sender_rules {
 	bool is_same_key;	     /* see field_digests_compare() */
 	enum header_purpose purpose;
 	bool has_verified_token; /* Authorization is the JWT of the gateway's own account */
+	const struct settings_upstream *upstream; /* of a write without an action; or NULL */
 };
 
 /* In the format of header_digests_make(), in `mem`. 0, FAIL_MEMORY. */

@@ -183,6 +183,30 @@ int recognise_with_body(struct request *request, struct str body, struct hash *o
 	return r == 0 ? fingerprint_digest(&facts, request->mem->ceiling, out) : r;
 }
 
+/*
+ * A write from before its upstream was listed has the base path in its own. Under version 1, it may
+ * also have had an unnamed server, or have been found by a business key that covers the path.
+ */
+static bool may_have_path_of(const struct request *request, const struct store_operation *write)
+{
+	const struct policy *policy = &request->policy;
+	bool is_of_version_1 = !(header_digests_flags(write->header_digests) & HEADERS_SECTIONS);
+	struct str path = request->input.parts.path, base;
+
+	if (!settings_is_version_2(policy->settings) ||
+	    (is_of_version_1 && request->declared &&
+	     !str_equal(write->token, request->input.token)))
+		return true;
+	if (policy->transport)
+		return is_of_version_1 &&
+		       str_equal(inquiry_last_step(write->path), inquiry_last_step(path));
+	if (is_of_version_1 && policy->action)
+		return str_ends_with(write->path, path) || str_ends_with(path, write->path);
+	base = policy_upstream(policy)->url.base_path;
+	return str_starts_with(write->path, base) &&
+	       str_equal(str_from_index(write->path, base.len), path);
+}
+
 bool recognise_has_content_of(struct request *request, const struct store_operation *operation)
 {
 	struct fingerprint_request facts;
@@ -197,7 +221,7 @@ bool recognise_has_content_of(struct request *request, const struct store_operat
 		facts.method = operation->action;
 		facts.action = operation->action.len ? facts.action : NULL;
 	}
-	if (!facts.action)
+	if (!facts.action && may_have_path_of(request, operation))
 		facts.path = operation->path;
 	if (!operation->action.len)
 		facts.method =

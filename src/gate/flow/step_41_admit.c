@@ -44,7 +44,8 @@ int step_admit_add_to_claim(struct request *request)
 			request->left_while_waiting || request->is_gone;
 	request->command.claim.is_paused =
 		request->left_while_waiting ||
-		(pause_applies(ticket) && !request->policy.action->is_outbox);
+		(pause_applies(ticket) &&
+		 !(request->policy.action && request->policy.action->is_outbox));
 	return 0;
 }
 

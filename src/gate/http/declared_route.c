@@ -1,6 +1,6 @@
 /*
- * An action's write enters the flow. Everything else passes through, even with an idempotency key,
- * and `undeclared` decides whether a write is recorded.
+ * An action's write enters the flow. Under `undeclared: keyed`, so does any write with an
+ * idempotency key. Everything else passes through, and `undeclared` decides whether it is recorded.
  */
 #include "gate/http/declared_route.h"
 
@@ -36,7 +36,7 @@ void declared_route(struct worker *worker, struct exchange *exchange, const stru
 	else if (access == ACCESS_READ || tunnel_is_requested(&exchange->request) ||
 		 (!action && access == ACCESS_BY_METHOD && is_read(settings, exchange)))
 		pass_begin(worker, exchange, action, access);
-	else if (action && is_protected(&policy, exchange))
+	else if (is_protected(&policy, exchange))
 		http_face_begin(worker, exchange, action);
 	else
 		pass_write(worker, exchange, &policy);
@@ -51,7 +51,8 @@ static bool needs_whole_body(const struct policy *policy, struct exchange *excha
 	struct fingerprint_error unused;
 	struct str path;
 
-	if (policy->action || settings->undeclared == SETTINGS_UNDECLARED_DENY ||
+	if (policy->action || is_protected(policy, exchange) ||
+	    settings->undeclared == SETTINGS_UNDECLARED_DENY ||
 	    reads_is_safe_method(exchange->request.method) ||
 	    path_normalise(exchange->request.parts.path, &exchange->mem, &path, &unused) != 0)
 		return true;
@@ -116,9 +117,12 @@ static bool is_protected(const struct policy *policy, const struct exchange *exc
 {
 	const struct http_request *http = &exchange->request;
 	const struct action *action = policy->action;
+	bool has_key =
+		http_field_find(http->fields, http->field_count, policy->settings->tokens.header);
 
-	if (policy_has_business_key(policy) ||
-	    http_field_find(http->fields, http->field_count, policy->settings->tokens.header))
+	if (!action)
+		return has_key && policy_is_keyed(policy);
+	if (policy_has_business_key(policy) || has_key)
 		return true;
 	if (action->is_natural || !action->is_key_optional)
 		return !action->is_natural;

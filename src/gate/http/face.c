@@ -18,6 +18,7 @@
 #include "gate/http/trace.h"
 #include "gate/http/version_1/entry.h"
 #include "gate/interception.h"
+#include "gate/profile_key.h"
 #include "gate/report/intercepted.h"
 #include "net/receipt.h"
 
@@ -135,7 +136,8 @@ static void identify(struct request *request, struct exchange *exchange)
 	    PROBLEM_NONE)
 		return;
 	tenant_identify(settings, upstream, &exchange->request, caller);
-	if (policy_keeps_request(&request->policy) || request->policy.action)
+	if (policy_keeps_request(&request->policy) || request->policy.action ||
+	    policy_is_keyed(&request->policy))
 		caller->credential_lines = carriers_renewal(settings, upstream, exchange);
 	if (!policy_token_in_body(&request->policy))
 		request->input.token_problem = read_token(request, &exchange->request);
@@ -256,8 +258,12 @@ void http_face_begin(struct worker *worker, struct exchange *exchange, const str
 		exchange_abort(exchange);
 		return;
 	}
-	if (!settings_is_version_2(request->policy.settings))
+	if (!settings_is_version_2(request->policy.settings)) {
 		version_1_begin(request);
+	} else if (!action) {
+		policy_use_upstream(&request->policy, exchange->upstream);
+		profile_key_limit(&request->policy, exchange->request.method);
+	}
 	exchange->owner = request;
 	exchange->events = &exchange_events;
 	if (exchange->is_gone)

@@ -17,6 +17,9 @@ static void write_protected(struct buf *body, const struct settings *settings)
 
 static struct str undeclared_rule(const struct settings *settings)
 {
+	if (settings->protects_keyed)
+		return STR("Writes that match no action are protected if they have an idempotency "
+			   "key, and otherwise forwarded without protection.\n");
 	switch (settings->undeclared) {
 	case SETTINGS_UNDECLARED_PASS:
 	case SETTINGS_UNDECLARED_RECORD:
@@ -40,7 +43,9 @@ static void write_usage(struct buf *body, const struct settings *settings)
 		write_protected(body, settings);
 	buf_printf(body, "The idempotency key goes in the header %.*s and is %s.\n",
 		   STR_ARG(settings->tokens.header),
-		   settings->tokens.required && !generates ? "required" : "optional");
+		   settings->tokens.required && !generates && !settings->protects_keyed
+			   ? "required"
+			   : "optional");
 	if (generates)
 		buf_append_str(
 			body, STR("Without one, an identical request may be taken for a retry.\n"));

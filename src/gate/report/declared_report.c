@@ -5,7 +5,6 @@
  */
 #include "gate/report/declared_report.h"
 
-#include "core/rules/tool_call.h"
 #include "gate/report/later_writes.h"
 #include "gate/report/open_writes.h"
 #include "gate/report/rejection.h"
@@ -217,17 +216,6 @@ void declared_describe_replay(const struct request *request, struct report_item 
 	if (request->rules.has_unique && !settings_is_version_2(request->policy.settings))
 		report_place_set_note(&item->place, STR("If that response was a failure, declare "
 							"it in an action's `failed_when`"));
-}
-
-int64_t declared_route_digest(struct str method, struct str path)
-{
-	struct hasher hasher = hasher_of(method);
-	bool is_tool = str_equal(method, STR(TOOL_CALL_METHOD));
-	struct str segment;
-
-	while (str_split(&path, '/', &segment))
-		hasher_add_part(&hasher, !is_tool && report_may_be_id(segment) ? STR("") : segment);
-	return hasher_end_number(&hasher) | 1;
 }
 
 /* It quotes only the error's first words, and none that YAML or a terminal would interpret. */

@@ -25,9 +25,6 @@ void declared_report_replay(const struct request *request, struct report_item it
 /* Gives the item of a replay its age and, if it has a version 1 business key, its note. */
 void declared_describe_replay(const struct request *request, struct report_item *item);
 
-/* Odd, and equal for paths that differ only in IDs. */
-int64_t declared_route_digest(struct str method, struct str path);
-
 /* The note of a write that this tool result left unknown. Empty unless it has `isError`. */
 struct str declared_error_advice(struct str result, struct arena *mem);
 

@@ -271,6 +271,8 @@ struct recording *recording_begin(struct worker *worker, const struct recorded_w
 		destroy(recording);
 		return NULL;
 	}
+	if (write->has_key && settings_is_version_2(write->policy->settings))
+		undeclared_warn_of_key(worker->gate, write);
 	recording->line.place = write->place;
 	recording->run = (struct interception *)write->run;
 	if (recording->run) {

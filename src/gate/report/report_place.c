@@ -6,7 +6,9 @@
  */
 #include "gate/run_report.h"
 
+#include "base/hash.h"
 #include "core/path_mask.h"
+#include "core/rules/tool_call.h"
 
 static struct str text_of(const char *field, size_t size)
 {
@@ -91,6 +93,17 @@ bool report_may_be_id(struct str segment)
 			return i != 1 || segment.at[0] != 'v';
 	}
 	return str_equal(segment, STR(PATH_MASK));
+}
+
+int64_t declared_route_digest(struct str method, struct str path)
+{
+	struct hasher hasher = hasher_of(method);
+	bool is_tool = str_equal(method, STR(TOOL_CALL_METHOD));
+	struct str segment;
+
+	while (str_split(&path, '/', &segment))
+		hasher_add_part(&hasher, !is_tool && report_may_be_id(segment) ? STR("") : segment);
+	return hasher_end_number(&hasher) | 1;
 }
 
 static bool widen(struct report_place *route, const struct report_place *place, bool is_one_route)

@@ -6,6 +6,7 @@
 #include "gate/caller/header_roles.h"
 #include "gate/caller/names.h"
 #include "gate/caller/sender.h"
+#include "gate/run_report.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,9 +47,7 @@ struct upstream_pause *pauses_first(const struct gate *gate)
 static const struct settings_upstream *upstream_of(const struct policy *policy)
 {
 	const struct settings *settings = policy->settings;
-	const struct settings_upstream *entry =
-		policy->transport ? settings_upstream(settings, policy->server)
-				  : policy_upstream(policy);
+	const struct settings_upstream *entry = policy_destination(policy);
 	const struct settings_mcp_server *server = NULL;
 
 	if (entry && entry >= settings->upstreams + settings->upstream_count)
@@ -105,6 +104,17 @@ static enum header_role caller_role(const void *context, struct header_name name
 	return counts ? HEADER_TENANT : HEADER_IGNORED;
 }
 
+/* Without an action, paths that differ only in their IDs are one route. */
+static int64_t route_of(const struct pause_ticket *ticket)
+{
+	const struct policy *policy = ticket->policy;
+
+	if (policy->action)
+		return hash_to_int(policy->action->name);
+	return declared_route_digest(str_from(policy->transport ? TOOL_CALL_METHOD : ""),
+				     ticket->path);
+}
+
 /* Fills ticket->write and locks its breaker. False: such a write is never paused. */
 static bool lock_for(struct pause_ticket *ticket)
 {
@@ -114,12 +124,12 @@ static bool lock_for(struct pause_ticket *ticket)
 					     caller_role, policy};
 	struct hasher job = hasher_of(ticket->account), caller = job;
 
-	if (!policy->action || policy->action->is_natural || policy_is_inbox(policy) ||
-	    !upstream_of(policy)->pause)
+	if ((policy->action ? policy->action->is_natural : !policy_is_keyed(policy)) ||
+	    policy_is_inbox(policy) || !upstream_of(policy)->pause)
 		return false;
 	header_digests_hash(&headers, 0, &caller);
 	hasher_add_part(&job, ticket->key);
-	ticket->write.route = hash_to_int(policy->action->name);
+	ticket->write.route = route_of(ticket);
 	ticket->write.caller = hasher_end_number(&caller);
 	ticket->write.job = hasher_end_number(&job);
 	ticket->write.path = hash_to_int(ticket->path);

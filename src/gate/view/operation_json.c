@@ -35,6 +35,7 @@ struct telling {
 	const char *host;		  /* of its upstream; NULL: left out */
 	bool has_downstream_key;
 	bool is_natural;
+	bool protects_keyed; /* its settings do */
 	bool is_for_caller;
 };
 
@@ -364,6 +365,7 @@ static const char *remedies_of(const struct store_operation *operation)
 static bool is_of_version_2(const struct telling *telling)
 {
 	return telling->operation->is_version_2 ||
+	       (telling->protects_keyed && !telling->operation->action.len) ||
 	       (telling->action && telling->action->contract != CONTRACT_VERSION_1 &&
 		!record_is_running_job(telling->operation));
 }
@@ -626,6 +628,7 @@ void operation_listed_json(struct json_writer *json, const struct store_operatio
 			   const struct settings *settings)
 {
 	tell(json, &(struct telling){.operation = operation,
+				     .protects_keyed = settings->protects_keyed,
 				     .action = operation_action(settings, operation)});
 }
 
@@ -724,6 +727,7 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 			is_for_caller ? NULL : operation_reference_warning(find, settings),
 		.host = is_for_caller ? NULL : host_of(settings, &find->operation, host),
 		.is_natural = is_natural(find, settings),
+		.protects_keyed = settings->protects_keyed,
 		.is_for_caller = is_for_caller,
 	};
 
@@ -745,6 +749,7 @@ static void write_list(struct json_writer *json, const struct store_command *lis
 			.action = gate ? operation_action(gate_settings_of(gate, operation),
 							  operation)
 				       : NULL,
+			.protects_keyed = gate && gate_settings_of(gate, operation)->protects_keyed,
 			.host = gate ? host_of(gate_settings_of(gate, operation), operation, host)
 				     : NULL,
 			.is_for_caller = is_for_caller,

@@ -425,6 +425,8 @@ static bool route_message(struct arrival *it)
 		return true;
 	is_supported = it->body.kind == MCP_BODY_MESSAGE &&
 		       (!call->session->has_old_transport || is_handshake);
+	it->has_rules |= !is_supported && ((it->settings->protects_keyed && call->has_header_key) ||
+					   mcp_record_may_hide_key(it->settings, it->body.text));
 	if (it->has_rules && !check_rules(it, is_supported))
 		return true;
 	writes = is_write(call);

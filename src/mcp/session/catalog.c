@@ -39,7 +39,8 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 	kind = mcp_tool_kind(settings, &call->session->hello, name, flags);
 	if (flags & TOOL_WRITES && mcp_once_matches(call->session, name))
 		kind = (struct mcp_kind){.is_chosen = true};
-	is_unprotected |= !kind.is_chosen && mcp_only_records(call->session);
+	is_unprotected |= !kind.is_chosen && mcp_only_records(call->session) &&
+			  !(settings->protects_keyed && mcp_write_is_identified(call));
 	if (kind.is_read && !kind.is_by_name)
 		return false;
 	if (kind.is_read && settings->undeclared != SETTINGS_UNDECLARED_DENY &&

@@ -105,6 +105,7 @@ struct recording *mcp_record_begin(struct mcp_call *call, struct recorded_write 
 
 	write->caller = &call->caller;
 	write->run = run;
+	write->has_key = mcp_write_given_key(call).len > 0;
 	write->enclosing = enclosing ? enclosing->report : NULL;
 	write->place = mcp_report_place(session, call->tool);
 	write->task = run ? run->task_run : attach_task_run(&session->hello, call->caller.account);
@@ -176,10 +177,18 @@ static bool is_protected(void *owner, struct str tool)
 	return mcp_tool_is_protected(&call, tool, TOOL_UNLISTED);
 }
 
+bool mcp_record_may_hide_key(const struct settings *settings, struct str text)
+{
+	return settings->protects_keyed && (str_contains(text, STR("\"idempotencyKey\"")) ||
+					    str_contains(text, STR("io.counterfoil/token")) ||
+					    str_contains(text, STR("io.counterfoil\\/token")));
+}
+
 /* A server may take a carriage return for the end of a line. */
 bool mcp_record_admits(struct mcp_session *session, struct str line)
 {
 	return session->kind == MCP_SERVER_ATTACHED && mcp_only_records(session) &&
+	       !mcp_record_may_hide_key(mcp_settings(session), line) &&
 	       !memchr(line.at, '\r', line.len) && !mcp_may_call(line, is_protected, session);
 }
 

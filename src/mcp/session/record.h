@@ -10,6 +10,10 @@ enum { MCP_BATCH_RECORDED_MAX = 64 }; /* later messages of a batch pass without 
 /* For a message that is not protected: is it a write to record? */
 bool mcp_record_is_due(const struct mcp_call *call);
 
+/* Under `undeclared: keyed`: may this batch or invalid message hold a call that needs protection?
+ */
+bool mcp_record_may_hide_key(const struct settings *settings, struct str text);
+
 /* Of a server's tool. NULL if it is not due, or without memory. */
 struct recording *mcp_record_call(struct mcp_call *call);
 

@@ -10,6 +10,7 @@
 #include "gate/caller/names.h"
 #include "gate/caller/own_credential.h"
 #include "gate/operations.h"
+#include "gate/profile_key.h"
 #include "mcp/tools/tools.h"
 
 #include <ctype.h>
@@ -341,6 +342,8 @@ static bool passes_undeclared(struct builder *b)
 {
 	const struct policy *policy = &b->request->policy;
 
+	if (policy_is_keyed(policy))
+		return !mcp_write_is_identified(b->call);
 	if (settings_is_version_2(b->settings))
 		return b->settings->undeclared != SETTINGS_UNDECLARED_DENY;
 	return !policy->is_named && !names_operation(b->call) &&
@@ -378,6 +381,8 @@ static enum problem route(struct builder *b, const struct action *called, const 
 		*out_why = apply_pattern(b);
 	request->is_passed = !*out_why && !request->is_read &&
 			     (!action || lacks_optional_key(b, action)) && passes_undeclared(b);
+	if (policy_is_keyed(&request->policy) && !request->is_passed)
+		profile_key_limit(&request->policy, request->head.method);
 	request->is_recorded =
 		request->is_passed && b->settings->undeclared == SETTINGS_UNDECLARED_RECORD;
 	return *out_why ? PROBLEM_REQUEST_MALFORMED : PROBLEM_NONE;

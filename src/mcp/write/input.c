@@ -110,8 +110,9 @@ bool mcp_write_is_identified(const struct mcp_call *call)
 
 	return call->has_header_key || mcp_is_given(SPAN_AT(params, "idempotencyKey")) ||
 	       mcp_is_given(SPAN_AT(params, "_meta", "io.counterfoil/token")) ||
-	       SPAN_AT(params, "arguments", MCP_ARGUMENT_OPERATION).len ||
-	       SPAN_AT(params, "arguments", MCP_ARGUMENT_RETRY).len ||
+	       (!mcp_call_is_version_2(call) &&
+		(SPAN_AT(params, "arguments", MCP_ARGUMENT_OPERATION).len ||
+		 SPAN_AT(params, "arguments", MCP_ARGUMENT_RETRY).len)) ||
 	       mcp_continuation_is_own(call);
 }
 

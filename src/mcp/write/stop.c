@@ -73,6 +73,7 @@ void mcp_write_cancel(struct mcp_call *call, struct editor *editor,
 	else
 		mcp_server_notify(session, line, NULL);
 	/* An action's probe must not look while a server that ignored this is still working. */
-	if (!call->request->policy.action && !call->request->named)
+	if (!call->request->policy.action && !call->request->named &&
+	    !policy_is_keyed(&call->request->policy))
 		loop_timer_start(session->loop, &rpc->timeout, STOP_GRACE_MS);
 }

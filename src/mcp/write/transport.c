@@ -149,7 +149,8 @@ static void retry_was_not_sent(struct mcp_call *write)
 
 static bool has_rules(const struct mcp_call *write)
 {
-	return write->request->policy.action || write->request->named;
+	return write->request->policy.action || write->request->named ||
+	       policy_is_keyed(&write->request->policy);
 }
 
 static void on_done(struct mcp_rpc *rpc, enum sending sending, const struct mcp_message *response)
@@ -317,7 +318,8 @@ static bool leaves_doubt(const struct forward *forward, bool has_key)
 			 !(action && (action->unique.count || action->unique.is_per_content)))) &&
 		       !forward->facts.names_failure;
 	return forward->status == MCP_STORED_UNCLEAR ||
-	       (forward->status == MCP_STORED_RPC_ERROR && (action || has_key));
+	       (forward->status == MCP_STORED_RPC_ERROR &&
+		(action || has_key || policy_is_keyed(forward->policy)));
 }
 
 /* Applies the conditions with `rpc_error`, and returns whether they declare a failure. */

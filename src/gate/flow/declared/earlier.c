@@ -222,16 +222,20 @@ static bool has_only_client_key(const struct request *request)
 	       request->policy.action->contract == CONTRACT_IDEMPOTENCY_KEY;
 }
 
-static int add_client_key(struct request *request, const struct key_definition *own)
+/* A replacement has the present name, so it must not keep an adopted fingerprint. */
+static int restore_fingerprint(struct request *request)
 {
-	struct store_command *command = &request->command;
-
-	if (request->policy.action->is_token_scoped)
-		add_scoped_key(request, own, &command->claim.definitions);
-	/* A replacement has the present name, so it must not keep an adopted fingerprint. */
 	if (operation_id_equal(&request->replaces, &(struct operation_id){0}))
 		return 0;
-	return recognise_with_body(request, request->input.body, &command->operation.fingerprint);
+	return recognise_with_body(request, request->input.body,
+				   &request->command.operation.fingerprint);
+}
+
+static int add_client_key(struct request *request, const struct key_definition *own)
+{
+	if (request->policy.action->is_token_scoped)
+		add_scoped_key(request, own, &request->command.claim.definitions);
+	return restore_fingerprint(request);
 }
 
 int earlier_add_to_claim(struct request *request)
@@ -240,12 +244,8 @@ int earlier_add_to_claim(struct request *request)
 	struct store_claim *claim = &request->command.claim;
 	struct store_definition_check *check = &claim->definitions;
 
-	if (!keys)
+	if (!keys && !policy_is_keyed(&request->policy))
 		return 0;
-	check->server = keys->server;
-	check->id = keys->own.id;
-	check->revision = request->known_revision ? request->known_revision
-						  : request->policy.settings->known_keys->revision;
 	if (former_account_of(request).len) {
 		request->command.caller.legacy_account = former_account_of(request);
 		check->has_origin = str_equal(request->account, STR(ACCOUNT_LOCAL)) &&
@@ -253,6 +253,12 @@ int earlier_add_to_claim(struct request *request)
 		if (check->has_origin && version_1_origin(request, &check->origin) != 0)
 			return FAIL_MEMORY;
 	}
+	if (!keys)
+		return restore_fingerprint(request);
+	check->server = keys->server;
+	check->id = keys->own.id;
+	check->revision = request->known_revision ? request->known_revision
+						  : request->policy.settings->known_keys->revision;
 	if (has_only_client_key(request))
 		return add_client_key(request, &keys->own);
 	return check->id ? search_terms_add(claim, &check->id, 1, request->mem) : 0;
@@ -319,6 +325,11 @@ static bool has_destination_of(const struct request *request, const struct store
 
 	if (!str_equal(write->method, request->input.method))
 		return false;
+	/* A host that no file lists is named by its URL, so another name is no rename. */
+	if (!request->policy.action && !request->policy.transport &&
+	    (own->is_implicit || str_contains(write->upstream, STR("://"))))
+		return str_equal(str_after(upstream_plain_name(write->upstream), STR("://")),
+				 own->url.authority);
 	if (settings_fit(settings, true, write->upstream) == PROJECT_FOREIGN)
 		return named == own && !own->realm.len;
 	return named == own || !named;

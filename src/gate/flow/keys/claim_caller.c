@@ -123,6 +123,8 @@ struct header_request request_header_subject(const struct request *request)
 		.may_be_in_mesh = !request->input.intercepted,
 		.action = request->policy.action,
 		.sender = sender,
+		.upstream = policy_is_keyed(&request->policy) ? policy_destination(&request->policy)
+							      : NULL,
 	};
 }
 

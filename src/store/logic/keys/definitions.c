@@ -62,11 +62,10 @@ int definitions_check(struct ledger *ledger, struct store_command *command)
 {
 	struct store_definition_check *check = &command->claim.definitions;
 	const struct definition_index *index = &ledger->definitions;
-	int r;
+	int r = check->has_origin ? earlier_keys_check_origin(ledger, command) : 0;
 
 	if (!check->server)
-		return 0;
-	r = check->has_origin ? earlier_keys_check_origin(ledger, command) : 0;
+		return r;
 	if (r == 0 && check->has_scoped_key)
 		r = earlier_keys_check_scoped(ledger, command);
 	if (r == 0 && !ledger->has_definitions)
