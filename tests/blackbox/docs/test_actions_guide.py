@@ -12,7 +12,7 @@ from harness.walk import blocks, section, walk
 
 GUIDE = (ROOT / 'docs' / 'guide' / 'actions.md').read_text()
 EXAMPLE = (ROOT / 'examples' / 'actions.yaml').read_text()
-[(_, VERSION_1)] = blocks((ROOT / 'docs' / 'version-1' / 'actions.md').read_text(), 'config')
+[_, (_, VERSION_1)] = blocks((ROOT / 'docs' / 'version-1' / 'named-writes.md').read_text(), 'config')
 COMMIT = '4dd86a84c0ffee4dd86a84c0ffee4dd86a84c0ff'
 JSON = [('Content-Type', 'application/json')]
 
