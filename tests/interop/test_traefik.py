@@ -18,7 +18,7 @@ from servers import Gitea, Traefik
 
 
 def stages():
-    guide = (ROOT / 'docs/version-1/first-steps.md').read_text().partition('## Roll out')[2]
+    guide = (ROOT / 'docs/version-1/README.md').read_text().partition('## Roll out')[2]
     *files, last = map(yaml.safe_load, rollout_stages(guide))
     pages = yaml.safe_load(re.search(r'add `(without_token: \w+)`', guide)[1])
     return [*files, last | pages]

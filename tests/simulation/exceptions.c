@@ -15,9 +15,9 @@ static const struct {
 	int cap; /* histories among CAP_SEEDS of the kind that needs it most */
 	const char *text;
 } limits[LIMIT_COUNT] = {
-	[LIMIT_LATE_RETRY] = {"late-retry", 50, "a late retry (first-steps.md)"},
+	[LIMIT_LATE_RETRY] = {"late-retry", 50, "a late retry (version-1/README.md)"},
 	[LIMIT_OVERTAKEN] = {"overtaken", 300,
-			     "a repeat after a delivered response (first-steps.md)"},
+			     "a repeat after a delivered response (version-1/README.md)"},
 	[LIMIT_NEW_ACCOUNT] = {"new-account", 550,
 			       "a retry from another account (without-keys.md)"},
 	[LIMIT_DISCARDED] = {"discarded", 400,
@@ -25,7 +25,7 @@ static const struct {
 	[LIMIT_UNDELIVERED] = {"undelivered", 60,
 			       "a result that no client got is replayed (without-keys.md)"},
 	[LIMIT_LOST_RECEIPT] = {"lost-receipt", 120,
-				"a crash just after a response (first-steps.md)"},
+				"a crash just after a response (version-1/README.md)"},
 	[LIMIT_CLOSED_AT_ONCE] = {"closed-at-once", 20,
 				  "a client closes at once, then changes its token (run.md)"},
 	[LIMIT_SHARED_PERMIT] = {"shared-permit", 30, "a permit names no credential (run.md)"},
@@ -59,7 +59,7 @@ static const struct {
 				       "idempotent, another write followed (without-keys.md)"},
 	[LIMIT_JOB_AFTER_DELETE] = {"job-after-delete", 80,
 				    "a killed run's write arrives after a DELETE (tasks.md)"},
-	[LIMIT_JOB_LATE_RETRY] = {"job-late-retry", 100, "a late retry (first-steps.md)"},
+	[LIMIT_JOB_LATE_RETRY] = {"job-late-retry", 100, "a late retry (version-1/README.md)"},
 	[LIMIT_JOB_USER_WAITS] = {"job-user-waits", 120,
 				  "two users wait for one running write (tasks.md)"},
 	[LIMIT_KEY_UNKNOWN] = {"key-unknown", 10000,

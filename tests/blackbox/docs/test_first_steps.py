@@ -15,7 +15,7 @@ from harness.walk import blocks, section, shell, walk
 
 README = ROOT / 'README.md'
 GUIDES = ROOT / 'docs' / 'guide'
-VERSION_1 = ROOT / 'docs' / 'version-1' / 'first-steps.md'
+VERSION_1 = ROOT / 'docs' / 'version-1' / 'README.md'
 POSTING_SERVER = ROOT / 'tests' / 'blackbox' / 'run' / 'posting_server.py'
 # These would lead to the developer's own gateway, proxy or MCP hosts.
 PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy',

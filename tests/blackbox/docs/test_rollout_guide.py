@@ -1,4 +1,4 @@
-"""Follows the rollouts of guide/protect-your-api.md and version-1/first-steps.md, and counts effects at every stage."""
+"""Follows the rollouts of guide/protect-your-api.md and version-1/README.md, and counts effects at every stage."""
 import re
 
 import pytest
@@ -13,7 +13,7 @@ def declared_stages(guide):
     return [second.partition('actions:')[0], second, third, third.replace('undeclared: record', 'undeclared: deny')]
 
 
-STAGES = {1: rollout_stages((ROOT / 'docs/version-1/first-steps.md').read_text()),
+STAGES = {1: rollout_stages((ROOT / 'docs/version-1/README.md').read_text()),
           2: declared_stages((ROOT / 'docs/guide/protect-your-api.md').read_text())}
 
 # Path, the idempotency keys of two otherwise equal requests, and their effects at stages 1 to 4.

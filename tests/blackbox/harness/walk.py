@@ -26,7 +26,7 @@ def section(document, heading):
 
 
 def rollout_stages(guide):
-    """The file of docs/version-1/first-steps.md after the edit of each stage."""
+    """The file of docs/version-1/README.md after the edit of each stage."""
     [(_, first)] = blocks(guide, 'config')
     second = first.replace('undeclared: pass\n', '')
     third = second.replace('\n#', '\n')
