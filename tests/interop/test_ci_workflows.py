@@ -9,7 +9,7 @@ import pytest
 from harness.run import Shell
 from servers import ROOT
 
-GUIDE = ROOT / 'docs/version-1/tasks-ci.md'
+GUIDE = ROOT / 'docs/version-1/tasks.md'
 LINTERS = {'github-actions': ['actionlint'], 'gitlab-ci': ['check-jsonschema', '--builtin-schema', 'vendor.gitlab-ci']}
 
 

@@ -1,4 +1,4 @@
-"""The caching steps of docs/version-1/tasks-ci.md. tests/cluster runs those for PostgreSQL."""
+"""The caching steps of docs/version-1/tasks.md. tests/cluster runs those for PostgreSQL."""
 import pytest
 
 from harness.gate import BINARY, ROOT, command
@@ -12,7 +12,7 @@ def test_restored_directory_resumes_the_task(sandbox, tmp_path, monkeypatch, opt
     monkeypatch.setenv('HOME', str(tmp_path))
     for name in ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy'):
         monkeypatch.delenv(name, raising=False)
-    guide = section((ROOT / 'docs' / 'version-1' / 'tasks-ci.md').read_text(), 'Keep the data directory')
+    guide = section((ROOT / 'docs' / 'version-1' / 'tasks.md').read_text(), 'Tasks in CI')
     guide = guide.replace(':9000', f':{sandbox.port}').replace('counterfoil run ', f'counterfoil run {options} ')
     try:
         assert walk(guide, str, tmp_path) == 1

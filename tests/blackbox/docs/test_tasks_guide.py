@@ -1,6 +1,6 @@
 """docs/version-1/tasks.md against the program."""
 from harness.gate import BINARY, ROOT, command
-from harness.walk import walk
+from harness.walk import section, walk
 
 
 def test_the_commands(sandbox, tmp_path, monkeypatch):
@@ -11,7 +11,7 @@ def test_the_commands(sandbox, tmp_path, monkeypatch):
         monkeypatch.delenv(name, raising=False)
     guide = (ROOT / 'docs' / 'version-1' / 'tasks.md').read_text().replace(':9000', f':{sandbox.port}')
     try:
-        assert walk(guide, str, tmp_path) == 2
+        assert walk(section(guide, 'Restart a command'), str, tmp_path) == 2
     finally:
         command('stop', '--data', tmp_path / '.local/state/counterfoil/gate')
     assert sandbox.kinds()['tickets'] == 1
