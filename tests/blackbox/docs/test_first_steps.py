@@ -90,7 +90,7 @@ def test_the_readme_installs_as_the_guide_does():
 
 def test_troubleshooting(sandbox, project):
     # Shows that three invoices are paid once each, apart from the one repeat that the reader allows.
-    page = read(ROOT / 'docs/version-1/troubleshooting.md', sandbox)
+    page = section(read(ROOT / 'docs/version-1/without-keys.md', sandbox), 'Troubleshooting')
     shell(first_script(page), project)
     assert (walk(page, in_terminal, project), sandbox.kinds()['payments']) == (9, 4)
 

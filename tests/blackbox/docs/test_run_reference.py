@@ -1,8 +1,8 @@
-"""The examples of docs/version-1/run.md against the program."""
+"""The examples of docs/version-1/without-keys.md against the program."""
 import pytest
 
 from harness.gate import BINARY, ROOT, command
-from harness.walk import walk
+from harness.walk import section, walk
 
 CONFIG = """
 upstreams:
@@ -29,8 +29,8 @@ def data(tmp_path, monkeypatch):
 def test_once(sandbox, tmp_path):
     # Shows that the loop prints what is shown, and makes one ticket.
     (tmp_path / 'counterfoil').symlink_to(BINARY.resolve())
-    page = (ROOT / 'docs/version-1/run.md').read_text().replace(':9000', f':{sandbox.port}')
-    assert walk(page, str, tmp_path) == 1
+    page = (ROOT / 'docs/version-1/without-keys.md').read_text().replace(':9000', f':{sandbox.port}')
+    assert walk(section(page, 'Once'), str, tmp_path) == 1
     assert sandbox.kinds()['tickets'] == 1
 
 
