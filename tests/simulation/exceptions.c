@@ -42,7 +42,7 @@ static const struct {
 	[LIMIT_LOST_CANCELLATION] = {"lost-cancellation", 20,
 				     "a restart forgets a late cancellation (version-1/mcp.md)"},
 	[LIMIT_LOST_RESET] = {"lost-reset", 10,
-			      "unread result, restart, new token (remote-mcp.md)"},
+			      "unread result, restart, new token (mcp-calls.md)"},
 	[LIMIT_IDEMPOTENT_UNKNOWN] = {"idempotent-unknown", 850,
 				      "idempotent, unknown outcome (without-keys.md)"},
 	[LIMIT_IDEMPOTENT_UNCLEAR] = {"idempotent-unclear", 1600,
