@@ -10,7 +10,7 @@ from harness.waiting import WAIT_SECONDS
 
 
 def test_second_runner_resumes_the_task(cluster, upstream, tmp_path):
-    guide = (ROOT / 'docs/version-1/internals/shared-database.md').read_text()
+    guide = (ROOT / 'docs/version-1/internals/tasks.md').read_text()
     settings, setup, job = re.findall(r'```\w+\n(.*?)```', guide, re.DOTALL)
     agent = f'curl -fsS {upstream.url}/orders -H "Authorization: Bearer $$" -d a=1'
     job = job.replace('github -- my-agent', f'github=127.0.0.1:{upstream.port} -- {agent}')
