@@ -2,12 +2,14 @@
 import pathlib
 import re
 
+from harness.walk import section
+
 ROOT = pathlib.Path(__file__).parents[3]
 MODULE = ROOT / 'src/store/logic/repeat'
 
 
 def documented(page):
-    return re.findall(r'^\| `(\w+)` \|', (ROOT / 'docs' / page).read_text(), re.M)
+    return re.findall(r'^\| `(\w+)` \|', section((ROOT / 'docs' / page).read_text(), 'The rule'), re.M)
 
 
 def tried(function):
