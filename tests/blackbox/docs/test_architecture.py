@@ -11,7 +11,8 @@ SOURCE = ROOT / 'src'
 @pytest.mark.parametrize('page', ['ARCHITECTURE.md', 'version-1/internals/code.md'])
 def test_named_files_and_functions_exist(page):
     text = (ROOT / 'docs' / page).read_text()
-    assert [file for file in re.findall(r'`(\w+/[\w/]+\.[ch])`', text) if not (SOURCE / file).exists()] == []
+    assert [file for file in re.findall(r'`(\w+/[\w/]+\.[ch])`', text)
+            if not (SOURCE / file).exists() and not (ROOT / file).exists()] == []
     functions = re.findall(r'`(\w+)\(\)`\s+in\s+`([\w/]+\.c)`', text)
     assert functions
     for function, file in functions:
