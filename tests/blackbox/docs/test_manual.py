@@ -9,7 +9,7 @@ from harness.walk import blocks, walk
 
 DOCS = ROOT / 'docs'
 PAGES = sorted([*ROOT.glob('*.md'), *DOCS.rglob('*.md'), *ROOT.glob('examples/*.md'),
-                *ROOT.glob('bindings/*/README.md')])
+                *ROOT.glob('examples/*/README.md'), *ROOT.glob('bindings/*/README.md')])
 ALERTS = ROOT / 'examples' / 'prometheus' / 'alerts.yml'
 # Marked `config` or not. A drill scenario starts with `name`, and Prometheus's file with `scrape_configs`.
 SHOWN_CONFIGURATION = re.compile(r'^```yaml(?: config)?\n(?!name:|scrape_configs:)(.*?)^```$', re.M | re.S)
@@ -66,6 +66,12 @@ def test_linked_headings_exist():
     # Shows that every fragment names a heading of its page.
     assert [(page.name, file.name, fragment) for page in PAGES for file, fragment in links(page)
             if fragment and fragment not in anchors(file)] == []
+
+
+def test_no_link_leads_to_a_pointer():
+    # Shows that links go straight to a page's new place.
+    pointers = set(filter(is_pointer, PAGES))
+    assert [(page.name, file.name) for page in PAGES for file, _ in links(page) if file in pointers] == []
 
 
 def test_the_index_has_every_page():
@@ -139,6 +145,13 @@ def test_configurations_are_version_2():
     exempt = 'docs/version-1/', 'gate.yaml', 'practice.yaml'
     assert [name for name, text in CONFIGURATIONS.items()
             if not name.startswith(exempt) and yaml.safe_load(text).get('version') != 2] == []
+
+
+def test_guides_generate_version_2():
+    # Shows that a new user copies no command that prints a version 1 file.
+    shown = [line for page in [ROOT / 'README.md', *DOCS.glob('guide/*.md')]
+             for line in re.findall(r'config (?:example|import-openapi)[^`\n]*', page.read_text())]
+    assert shown and [line for line in shown if '--version 2' not in line] == []
 
 
 def test_states_outcomes_and_advice_are_documented(gate):
