@@ -85,7 +85,7 @@ run-cluster: build ## start PostgreSQL and three gateways behind HAProxy
 	@tools/run-cluster $(BUILD)/counterfoil
 
 # The black-box tests run alongside the others. Each part prints its output when it ends.
-test: build-tests ## test-unit, test-blackbox and test-browser; takes SAMPLE and ROTATION
+test: build-tests ## run the unit, black-box and browser tests; takes SAMPLE and ROTATION
 	@tools/setup test
 	@echo "Running the unit, black-box and browser tests. This takes a few minutes."
 	@$(call sampled,echo "Sweeps are sampled with ROTATION=$(ROTATION). SAMPLE=0 runs all.")
@@ -488,6 +488,16 @@ clean: ## remove all build directories
 		build-lint build-debian build-release bench/peer/node_modules \
 		build-actionlint build-kubernetes build-test-release tests/release/node_modules
 
+# TITLE:PATTERN. A target is listed in the first group that matches it.
+HELP_GROUPS = 'Start here:run|test' 'Build and install:build|install|deb|static|release|clean' \
+	'Before a commit:format|docs|lint.*|check-(format|tidy)' 'Test suites:test-.*|soak' \
+	'Simulator and fuzzers:.*(simulat|seeds|fuzz).*' 'Compilers and further checks:check.*' \
+	'Benchmarks:bench.*' 'Other:.*'
 help: ## list these targets
-	@sed -n 's/^\([a-z-]*\):.*##/\1|/p' $(MAKEFILE_LIST) | sort | \
-		awk -F'|' '{printf "  make %-20s%s\n", $$1, $$2}'
+	@rest=$$(sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | LC_ALL=C sort); gap=; \
+	for group in $(HELP_GROUPS); do \
+		printf "$$gap%s:\n" "$${group%%:*}"; gap='\n'; \
+		matches="\$$1 ~ /^($${group#*:})$$/"; \
+		echo "$$rest" | awk -F'\t' "$$matches"' {printf "  make %-21s%s\n", $$1, $$2}'; \
+		rest=$$(echo "$$rest" | awk -F'\t' "!($$matches)"); \
+	done

@@ -82,6 +82,13 @@ class Hash(unittest.TestCase):
             self.assertIn(message, done.stderr)
 
 
+class Help(unittest.TestCase):
+    def test_every_described_target_is_listed_once_with_run_and_test_first(self):
+        listed = re.findall(r'^  make (\S+)', run('make', 'help').stdout, re.M)
+        self.assertEqual(listed[:2], ['run', 'test'])
+        self.assertCountEqual(listed, re.findall(r'^([\w-]+):.*## \w', (ROOT / 'Makefile').read_text(), re.M))
+
+
 class Lines(unittest.TestCase):
     def test_samples_divide_the_list(self):
         samples = {run('tools/rotation', rotation, '3', lines='abcdefg').stdout for rotation in HASHES}
