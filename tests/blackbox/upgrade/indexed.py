@@ -7,6 +7,7 @@ To regenerate indexed-0.7.0.tar.xz, whose keys protect nothing else, run from th
 import contextlib
 import json
 import pathlib
+import sqlite3
 import subprocess
 import tarfile
 import tempfile
@@ -26,6 +27,7 @@ from .scenario import start_upstream
 
 FIXTURE = pathlib.Path(__file__).with_name('indexed-0.7.0.tar.xz')
 DOWNTIME_SECONDS = 600
+BLOCK_ROWS = 320  # SEARCH_BLOCK_ROWS
 INVOICES = [f'INV-{n}' for n in range(12)]
 ACTIONS = {
     'payments': {'route': 'POST /shops/{shop}/payments', 'unique': {'by': ['invoice']}, 'unknown_fields': 'keep',
@@ -100,6 +102,20 @@ def unpacked(home):
         yield store
 
 
+def fill_block(gate):
+    """Pushes the writes so far into a search block. Real writes would not compress, so this copies a row."""
+    gate.stop()
+    with contextlib.closing(sqlite3.connect(gate.data / 'counterfoil.db')) as db, db:
+        db.execute("CREATE TEMP TABLE copy AS SELECT * FROM operation WHERE path = '/notes' LIMIT 1")
+        last, count = db.execute('SELECT max(op), count(*) FROM operation').fetchone()
+        for n in range(BLOCK_ROWS):
+            db.execute('UPDATE copy SET op = ?1, hash = ?2, token = ?3, reference = ?3',
+                       (last // 2 * 2 + 2 * n + 2, (count + n).to_bytes(2, 'little') * 8, f'copy_{count + n}'))
+            db.execute('INSERT INTO operation SELECT * FROM copy')
+        db.execute('UPDATE counter SET value = value + ? WHERE id = 5', (BLOCK_ROWS,))  # completed operations
+    gate.restart()
+
+
 def record_writes(store):
     def write(path, body, result, account='shop', **sender):
         store.upstream.plan(path, said(result, 201))
@@ -121,9 +137,13 @@ def record_writes(store):
     for n in range(2):
         write('/lines', {'invoice': 'INV-0', 'line': n}, {'id': 'pay_0'}, task='job-0', run=0)
         write('/notes', {'text': n}, {'id': f'pay_{n}'}, task='job-1', run=1)
+        if n == 0:
+            fill_block(store.gate)
     write('/orders', {'invoice': 'INV-1'}, {'accepted': True}, task='job-0')
     store.recording['unknown']['orders'] = lose('/orders', 'INV-1', 'other')
     write('/orders', {'invoice': 'INV-2'}, {'id': 'order_2'}, 'other', task='job-0')
+    fill_block(store.gate)
+    write('/lines', {'invoice': 'INV-1', 'line': 0}, {'id': 'pay_1'}, task='job-1', run=1)
     store.recording['unknown']['own order'] = lose('/orders', 'INV-3')
     # These add index entries to operations that are no longer the newest.
     resolve(store.gate, resolved, 'happened', '--reference', 'pay_resolved')
@@ -133,7 +153,7 @@ def record_writes(store):
 
 def record_searches(store):
     runs = [run['id'] for run in store.get('/api/runs')['runs']]
-    references = ['pay_0', 'pay_1', 'pay_11', 'pay_resolved', 'order_2']
+    references = ['pay_0', 'pay_1', 'pay_11', 'pay_resolved', 'order_2', 'copy_319', 'copy_320', 'copy_640']
     keys = ['INV-0', 'INV-1', 'INV-11', 'INV-lost', 'INV-0,1']
     values = {'run': runs, 'task': ['job-0', 'job-1', 'outage', 'retry'], 'reference': references,
               'business_key': keys, 'search': [*references, *keys, 'customer-0', 'customer-2']}
