@@ -8,7 +8,7 @@
  *   token       hash → key: a token's operation, an identity's newest one, a lock, a budget;
  *               only the oldest entries
  *   token_run   the newer ones, see index.c
- *   search_*    look-ups across accounts, see search.h
+ *   search_*    look-ups by other values, see search.h and search_values.h
  *   tombstone   tokens whose operation has been forgotten
  *   audit       the entries of the audit log, see ledger_audit.h
  *   counter     a few numbers that are true together with the rest of the transaction
@@ -36,6 +36,7 @@
 #include "store/owner.h"
 #include "store/sqlite/ledger_audit.h"
 #include "store/sqlite/runs.h"
+#include "store/sqlite/search_filter.h"
 #include "store/sqlite/tokens.h"
 #include "store/sqlite/write_buffer.h"
 
@@ -142,10 +143,19 @@ enum ledger_statement {
 	SQL_SEARCH_BLOCKS,
 	SQL_SEARCH_WINDOW,
 	SQL_SEARCH_BLOCK_OF,
+	SQL_SEARCH_UP_TO,
+	SQL_SEARCH_FROM,
+	SQL_SEARCH_VALUES,
+	SQL_SEARCH_BYTES,
 	SQL_SEARCH_PUT,
 	SQL_SEARCH_DELETE,
 	SQL_SEARCH_ACCOUNTS,
 	SQL_SEARCH_ACCOUNTS_PUT,
+	SQL_HINTS_NEXT_ID,
+	SQL_HINTS_GET,
+	SQL_HINTS_PUT,
+	SQL_HINTS_DELETE,
+	SQL_HINTS_LIST,
 	SQL_APPROVAL_PUT,
 	SQL_APPROVAL_GET,
 	SQL_APPROVAL_ANSWER,
@@ -222,6 +232,7 @@ struct sqlite_ledger {
 	dev_t device;	/* of the database file, once it has been opened */
 	ino_t inode;	/* 0: it has not been */
 	bool is_missed; /* it was not there when it was last looked for */
+	bool is_migrating;
 
 	sqlite3 *db; /* NULL after a failure, until it could be opened again */
 	sqlite3_stmt *statements[SQL_STATEMENTS];
@@ -245,6 +256,8 @@ struct sqlite_ledger {
 	size_t unsearchable;		 /* about how many operations are in no search block yet */
 	int64_t purged[STORE_PURGE_MAX]; /* keys of the operations that this transaction deleted */
 	size_t purged_count;
+	struct search_filter filter;
+	uint64_t filtered; /* operations and later values that `filter` has taken */
 
 	struct row_queue *queue;
 	int queue_failure; /* see row_queue.h */
@@ -266,6 +279,15 @@ static inline struct sqlite_ledger *sqlite_of(struct ledger *ledger)
 	return list_entry(ledger, struct sqlite_ledger, base);
 }
 
+static inline uint64_t sqlite_operation_count(const struct sqlite_ledger *ledger)
+{
+	uint64_t count = 0;
+
+	for (int i = 1; i < STATE_COUNT; i++)
+		count += ledger->base.counts[i];
+	return count;
+}
+
 /*
  * Index entries, derived from the rows: key, hash and enum token_kind. A row without an entry has
  * an empty hash; filtering it out would make an ordered read scan ahead without a bound.
@@ -282,7 +304,9 @@ static inline struct sqlite_ledger *sqlite_of(struct ledger *ledger)
 /* ledger_schema.c */
 extern const char *const ledger_sql[SQL_STATEMENTS];
 /* Bring the schema up to date. 0, or FAIL_STORE and `why`. */
-int ledger_migrate(sqlite3 *db, const char *path, char *why, size_t why_size);
+int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size);
+/* Its progress, which includes search_catch_up(). 100 ends it. */
+void ledger_log_migration(struct sqlite_ledger *ledger, int percent);
 
 /* store_sqlite.c: not yet connected; NULL without memory. */
 struct sqlite_ledger *ledger_new(const char *path, const struct env *env, struct log *log);

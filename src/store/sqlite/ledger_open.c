@@ -8,6 +8,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "store/sqlite/search_values.h"
 #include "store/sqlite/snapshot.h"
 
 #include <errno.h>
@@ -110,7 +111,7 @@ int ledger_connect(struct sqlite_ledger *ledger, char *why, size_t why_size)
 	int r = 0;
 
 	if (rc == SQLITE_OK) {
-		r = ledger_migrate(ledger->db, ledger->path, why, why_size);
+		r = ledger_migrate(ledger, why, why_size);
 		if (r == 0)
 			rc = prepare_all(ledger);
 	}
@@ -146,6 +147,7 @@ void ledger_free(struct sqlite_ledger *ledger)
 	store_owner_release(ledger->owner);
 	tokens_fini(&ledger->tokens);
 	runs_fini(&ledger->runs);
+	search_filter_fini(&ledger->filter);
 	buf_fini(&ledger->base.sealed);
 	if (ledger->lock_fd >= 0)
 		close(ledger->lock_fd);
@@ -166,6 +168,8 @@ static int load(struct sqlite_ledger *ledger)
 		r = query_number(ledger, "SELECT value FROM counter WHERE id = 8", &merged);
 	if (r == 0)
 		r = index_load(ledger, merged);
+	if (r == 0)
+		r = values_load_filter(ledger);
 	if (r == 0)
 		r = query_number(ledger,
 				 "SELECT 1 FROM operation INDEXED BY operation_repeated"

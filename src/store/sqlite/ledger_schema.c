@@ -162,6 +162,17 @@ static const char *const migrations[] = {
 	"ALTER TABLE alias ADD COLUMN scope INTEGER NOT NULL DEFAULT 0;"
 	"ALTER TABLE alias ADD COLUMN connection INTEGER NOT NULL DEFAULT 0;"
 	"ALTER TABLE operation ADD COLUMN header_digests BLOB NOT NULL DEFAULT x'';",
+	/* 11: search_catch_up() then writes the blocks again, with their hints */
+	"CREATE TABLE new_term("
+	" hash INTEGER NOT NULL, op INTEGER NOT NULL, PRIMARY KEY(op, hash)) WITHOUT ROWID;"
+	"INSERT OR FAIL INTO new_term SELECT hash, op FROM term ORDER BY op, hash;"
+	"DROP TABLE term;"
+	"ALTER TABLE new_term RENAME TO term;"
+	"DROP INDEX operation_reference;"
+	"DROP INDEX attempt_run;"
+	"DROP INDEX attempt_task;"
+	"DELETE FROM search_block;"
+	"CREATE TABLE search_hint(id INTEGER PRIMARY KEY, hints BLOB NOT NULL);",
 };
 enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 
@@ -190,18 +201,9 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 	"?6, reference = ?7, reason = ?8, decided_by = ?9, resource = ?10,"                        \
 	" first_created = first_created | ?13"
 
-/*
- * The first column of operation_reference. Nearly every write without an action has a reference,
- * often a random one, which would dirty a page of its own. Those are appended instead, and scanned.
- */
-#define REFERENCE_ORDER "CASE action WHEN '' THEN op ELSE 0 END"
-#define WITH_REFERENCE                                                                             \
-	"SELECT op FROM operation INDEXED BY operation_reference"                                  \
-	" WHERE reference = ?2 AND reference <> '' AND " REFERENCE_ORDER
-#define OF_SAME_ACTION                                                                             \
-	" AND op <> ?1 AND account = ?3 AND action = ?4 AND (?5 = '' OR path = ?5 COLLATE NOCASE)"
-#define ON_SAME_PATH	  " AND op <> ?1 AND rtrim(path, '/') = rtrim(?3, '/') COLLATE NOCASE"
-#define NEWEST_OF_ACTIONS "coalesce((" WITH_REFERENCE " = 0 AND op < ?1 ORDER BY op DESC), 0)"
+/* Statements with this range are run through values_step(). */
+#define IN_RANGE       "op BETWEEN ?1 AND ?2"
+#define WITH_REFERENCE "SELECT op FROM operation NOT INDEXED WHERE " IN_RANGE " AND reference = ?3"
 
 #define RULE                                                                                       \
 	"flags, plain_ms, until_ms, lock, fence, version, budget, spends, currency, opens, "       \
@@ -223,12 +225,14 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 	"SELECT " CANDIDATE "FROM operation o INDEXED BY operation_open"                           \
 	" WHERE o.state = " state " AND o.state < 5 AND o.op < ?1"
 
-/* Clients' attempts (ACTOR_CALLER) before operation ?1 and number ?2. */
-#define REQUESTS(index, filter)                                                                    \
+#define OF_ATTEMPTS "FROM attempt a CROSS JOIN operation o ON o.op = a.op WHERE a." IN_RANGE
+
+/* Clients' attempts (ACTOR_CALLER); of operation ?3, only those before number ?4. */
+#define REQUESTS(filter)                                                                           \
 	"SELECT o.op, o.random, a.n, a.at_ms, iif(a.n = 1 AND o.first_created, 1, a.outcome),"     \
-	" o.state, a.sends, substr(a.remark, 2) FROM attempt a " index                             \
-	" CROSS JOIN operation o ON o.op = a.op WHERE (a.op, a.n) < (?1, ?2)" filter               \
-	" AND substr(a.remark, 1, 1) IN ('', '0') ORDER BY a.op DESC, a.n DESC LIMIT ?3"
+	" o.state, a.sends, substr(a.remark, 2) " OF_ATTEMPTS filter                               \
+	" AND (a.op <> ?3 OR a.n < ?4) AND substr(a.remark, 1, 1) IN ('', '0')"                    \
+	" ORDER BY a.op DESC, a.n DESC"
 
 #define WITH_BUSINESS_KEY                                                                          \
 	"FROM rule r CROSS JOIN operation o ON o.op = r.op WHERE length(r.identity) > 0"
@@ -246,9 +250,9 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		UPDATE_ROW ", uncertain = ?11, accepted_ms = ?12, job_state = ?14,"
 			   " due = ?15, scheduled = ?16, refusal = ?17 WHERE op = ?1",
 	[SQL_OPERATION_REFERENCED] = WITH_REFERENCE
-	" = 0" OF_SAME_ACTION " UNION ALL " WITH_REFERENCE " > 0 AND ?4 = ''" OF_SAME_ACTION,
+	" AND op <> ?4 AND (?5 = '' OR path = ?5 COLLATE NOCASE) AND account = ?6 AND action = ?7",
 	[SQL_OPERATION_WITH_RESULT] =
-		WITH_REFERENCE " = 0" ON_SAME_PATH " UNION ALL " WITH_REFERENCE " > 0" ON_SAME_PATH,
+		WITH_REFERENCE " AND op <> ?4 AND rtrim(path, '/') = rtrim(?5, '/') COLLATE NOCASE",
 	[SQL_OPERATION_FAILED_ALIKE] =
 		"SELECT o.op FROM operation o INDEXED BY operation_failed CROSS JOIN rule r ON "
 		"r.op = o.op"
@@ -365,20 +369,13 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_LIST_OPEN] = CANDIDATES_IN("?2") " ORDER BY o.op DESC",
 	[SQL_LIST_PENDING] = CANDIDATES_IN("2") " UNION ALL " CANDIDATES_IN(
 		"3") " UNION ALL " CANDIDATES_IN("4") " ORDER BY 1 DESC",
-	[SQL_LIST_TASK] = "SELECT " CANDIDATE "FROM attempt a INDEXED BY attempt_task"
-			  " CROSS JOIN operation o ON o.op = a.op"
-			  " WHERE a.task = ?2 AND a.task <> '' AND a.op < ?1 ORDER BY a.op DESC",
-	[SQL_LIST_RUN] = "SELECT " CANDIDATE "FROM attempt a INDEXED BY attempt_run"
-			 " CROSS JOIN operation o ON o.op = a.op"
-			 " WHERE a.run = ?2 AND a.run <> '' AND a.op < ?1 ORDER BY a.op DESC",
-	[SQL_LIST_REFERENCE] = "SELECT coalesce((" WITH_REFERENCE
-			       " BETWEEN max(?3, " NEWEST_OF_ACTIONS " + 1) AND ?1 - 1"
-			       " ORDER BY " REFERENCE_ORDER " DESC), " NEWEST_OF_ACTIONS ")",
-	[SQL_LIST_TERM] = "SELECT op FROM term WHERE hash = ?2 AND op < ?1 ORDER BY op DESC",
-	[SQL_REQUESTS] = REQUESTS("", ""),
-	[SQL_REQUESTS_OF_RUN] = REQUESTS("INDEXED BY attempt_run",
-					 " AND a.run = ?4 AND a.run <> ''"
-					 " AND ?5 IN ('', o.account) AND ?6 IN ('', a.task)"),
+	[SQL_LIST_TASK] = "SELECT " CANDIDATE OF_ATTEMPTS " AND a.task = ?3 ORDER BY a.op DESC",
+	[SQL_LIST_RUN] = "SELECT " CANDIDATE OF_ATTEMPTS " AND a.run = ?3 ORDER BY a.op DESC",
+	[SQL_LIST_REFERENCE] = WITH_REFERENCE " ORDER BY op DESC",
+	[SQL_LIST_TERM] = "SELECT op FROM term WHERE " IN_RANGE " AND hash = ?3 ORDER BY op DESC",
+	[SQL_REQUESTS] = REQUESTS(""),
+	[SQL_REQUESTS_OF_RUN] =
+		REQUESTS(" AND a.run = ?5 AND ?6 IN ('', o.account) AND ?7 IN ('', a.task)"),
 	[SQL_TERM_PUT] = PUT_TERMS(ONE),
 	[SQL_TERMS_PUT] = PUT_TERMS(EIGHT),
 	[SQL_ATTEMPT_OF] =
@@ -401,6 +398,17 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		"SELECT first, last, length(tags),"
 		" (SELECT count(*) FROM operation WHERE op BETWEEN b.first AND b.last)"
 		" FROM search_block b WHERE first <= ?1 ORDER BY first DESC LIMIT 1",
+	[SQL_SEARCH_UP_TO] =
+		"SELECT first, last FROM search_block WHERE first <= ?1 ORDER BY first DESC",
+	[SQL_SEARCH_FROM] = "SELECT first, last FROM search_block WHERE last >= ?1 AND first >="
+			    " coalesce((SELECT max(first) FROM search_block WHERE first <= ?1), 0) "
+			    "ORDER BY first",
+	[SQL_SEARCH_VALUES] =
+		"SELECT op, reference FROM operation WHERE op BETWEEN ?1 AND ?2 AND reference <> ''"
+		" UNION ALL SELECT op, task FROM attempt WHERE op BETWEEN ?1 AND ?2 AND task <> ''"
+		" UNION ALL SELECT op, run FROM attempt WHERE op BETWEEN ?1 AND ?2 AND run <> ''"
+		" UNION ALL SELECT op, hash FROM term WHERE op BETWEEN ?1 AND ?2",
+	[SQL_SEARCH_BYTES] = "SELECT coalesce(sum(length(tags)), 0) FROM search_block",
 	[SQL_SEARCH_PUT] = "INSERT INTO search_block VALUES(?1, ?2, ?3)",
 	[SQL_SEARCH_DELETE] = "DELETE FROM search_block WHERE first = ?1",
 	[SQL_SEARCH_ACCOUNTS] =
@@ -409,6 +417,14 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 	[SQL_SEARCH_ACCOUNTS_PUT] =
 		"INSERT OR IGNORE INTO search_account SELECT o.action, o.account " WITH_BUSINESS_KEY
 		" AND r.op BETWEEN ?1 AND ?2",
+	[SQL_HINTS_NEXT_ID] = "SELECT first, last, coalesce((SELECT max(id) FROM search_hint"
+			      " WHERE id BETWEEN first AND last) + 1, first)"
+			      " FROM search_block WHERE first <= ?1 ORDER BY first DESC",
+	[SQL_HINTS_GET] = "SELECT hints FROM search_hint WHERE id BETWEEN ?1 AND ?2",
+	[SQL_HINTS_PUT] = "INSERT INTO search_hint VALUES(?1, ?2)",
+	[SQL_HINTS_DELETE] = "DELETE FROM search_hint WHERE id BETWEEN ?1 AND ?2",
+	[SQL_HINTS_LIST] = "SELECT first, last, hints FROM search_block"
+			   " LEFT JOIN search_hint ON id BETWEEN first AND last ORDER BY first",
 	[SQL_APPROVAL_PUT] =
 		"INSERT OR REPLACE INTO approval VALUES(?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9,"
 		" x'', ?10, ?11, ?12, ?13, ?14, ?15, 0)",
@@ -560,30 +576,24 @@ static int run_migration(sqlite3 *db, int version)
 	return rc;
 }
 
-/*
- * The queries of every release are correct with either order of this index, only slower with the
- * other. So this needs no new schema version, and is left to the next start if the disk is full.
- */
-static void reorder_references(sqlite3 *db)
+void ledger_log_migration(struct sqlite_ledger *ledger, int percent)
 {
-	static const char find[] = "SELECT 1 FROM pragma_index_info('operation_reference')"
-				   " WHERE seqno = 0 AND name = 'reference'";
-	static const char rebuild[] =
-		"BEGIN IMMEDIATE; DROP INDEX operation_reference;"
-		"CREATE INDEX operation_reference ON operation(" REFERENCE_ORDER
-		", reference) WHERE reference <> ''; COMMIT";
-	sqlite3_stmt *statement = NULL;
-	bool has_old_order = sqlite3_prepare_v2(db, find, -1, &statement, NULL) == SQLITE_OK &&
-			     sqlite3_step(statement) == SQLITE_ROW;
+	struct log_line line;
 
-	sqlite3_finalize(statement);
-	if (has_old_order && sqlite3_exec(db, rebuild, NULL, NULL, NULL) != SQLITE_OK)
-		(void)sqlite3_exec(db, "ROLLBACK", NULL, NULL, NULL);
+	ledger->is_migrating = percent < 100;
+	log_begin(&line, ledger->base.log, LOG_INFO,
+		  ledger->is_migrating ? "store_migrating" : "store_migrated");
+	log_int(&line, "schema", MIGRATIONS);
+	log_int(&line, "percent", percent);
+	log_end(&line);
+	log_flush(ledger->base.log);
 }
 
-int ledger_migrate(sqlite3 *db, const char *path, char *why, size_t why_size)
+int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
 {
-	int version, rc = schema_version(db, &version);
+	sqlite3 *db = ledger->db;
+	const char *path = ledger->path;
+	int version = 0, rc = schema_version(db, &version);
 
 	if (rc == SQLITE_OK && (version < 0 || version > MIGRATIONS)) {
 		snprintf(why, why_size,
@@ -592,12 +602,16 @@ int ledger_migrate(sqlite3 *db, const char *path, char *why, size_t why_size)
 			 path, version, (int)MIGRATIONS);
 		return fail(FAIL_STORE);
 	}
+	if (version > 0 && version < MIGRATIONS)
+		ledger_log_migration(ledger, 0);
 	for (; rc == SQLITE_OK && version < MIGRATIONS; version++)
 		rc = run_migration(db, version);
-	if (rc == SQLITE_OK) {
-		reorder_references(db);
+	if (rc == SQLITE_OK)
 		return 0;
-	}
-	snprintf(why, why_size, "%s cannot be read or written: %s", path, sqlite3_errmsg(db));
+	snprintf(why, why_size, "%s cannot be read or written: %s%s", path, sqlite3_errmsg(db),
+		 ledger->is_migrating && (rc & 0xff) == SQLITE_FULL
+			 ? "; its upgrade needs more room, and nothing was lost: free some disk "
+			   "space and start again"
+			 : "");
 	return fail(FAIL_STORE);
 }

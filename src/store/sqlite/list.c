@@ -5,6 +5,7 @@
 #include "core/rules/downstream_key.h"
 #include "store/logic/keys/listed_keys.h"
 #include "store/sqlite/search.h"
+#include "store/sqlite/search_values.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -53,33 +54,59 @@ static bool candidate_matches(sqlite3_stmt *row, const struct listing *listing)
 	       is_candidate_referred_to(row, command->list.filter_reference);
 }
 
-/* The statement whose rows, newest first, are nearest to what is asked for. */
-static sqlite3_stmt *candidates(struct ledger *ledger, const struct store_command *command,
-				int64_t before)
+/* The rows with a value, newest first, among the keys that are left from `first` on. */
+static struct value_lookup look_up(const struct listing *listing, enum ledger_statement which,
+				   int64_t first, uint32_t tag, struct cell value)
 {
-	if (command->list.filter_task.len)
-		return sql_bind(ledger, SQL_LIST_TASK,
-				CELLS(COL(before), COL(command->list.filter_task)));
-	if (command->list.filter_run.len)
-		return sql_bind(ledger, SQL_LIST_RUN,
-				CELLS(COL(before), COL(command->list.filter_run)));
-	if (command->list.filter_state && operation_is_open(command->list.filter_state))
-		return sql_bind(ledger, SQL_LIST_OPEN,
-				CELLS(COL(before), COL(command->list.filter_state)));
-	return sql_bind(ledger, command->list.filter_blocking ? SQL_LIST_PENDING : SQL_LIST_ALL,
-			CELLS(COL(before)));
+	struct value_lookup lookup = {
+		.tag = tag,
+		.keys = {MAX(first, listing->from), MAX(listing->before, 1) - 1},
+		.is_newest_first = true};
+
+	lookup.rows = sql_bind(listing->ledger, which, CELLS(KEY_CELLS(lookup), value));
+	return lookup;
 }
 
-/* The newest operation below `before` that has the term; 0 if there is none. */
-static int next_with_term(const struct listing *listing, int64_t term, int64_t before,
-			  int64_t *out_op)
+/* The statement whose rows, newest first, are nearest to what is asked for. */
+static struct value_lookup candidates(const struct listing *listing)
 {
-	int r;
+	const struct store_list *list = &listing->command->list;
+	struct str name = list->filter_task.len ? list->filter_task : list->filter_run;
+	enum ledger_statement which = list->filter_blocking ? SQL_LIST_PENDING : SQL_LIST_ALL;
 
-	*out_op = 0;
-	r = sql_get(listing->ledger, SQL_LIST_TERM, CELLS(COL(before), COL(term)), NULL,
-		    CELLS(COL(*out_op)));
-	return r < 0 ? r : 0;
+	if (name.len)
+		return look_up(listing, list->filter_task.len ? SQL_LIST_TASK : SQL_LIST_RUN, 0,
+			       values_text_tag(listing->ledger, name), (struct cell)COL(name));
+	if (list->filter_state && operation_is_open(list->filter_state))
+		which = SQL_LIST_OPEN;
+	return (struct value_lookup){
+		.rows = sql_bind(listing->ledger, which,
+				 CELLS(COL(listing->before), COL(list->filter_state)))};
+}
+
+/* These two give the window's newest such operation; 0 if there is none. */
+static int next_with_term(const struct listing *listing, int64_t term, int64_t *out_op)
+{
+	struct value_lookup lookup =
+		look_up(listing, SQL_LIST_TERM, listing->window,
+			values_term_tag(listing->ledger, term), (struct cell)COL(term));
+
+	return values_first(listing->ledger, &lookup, out_op);
+}
+
+static int next_with_reference(const struct listing *listing, struct str text, int64_t *out_op)
+{
+	struct value_lookup lookup =
+		look_up(listing, SQL_LIST_REFERENCE, listing->window,
+			values_text_tag(listing->ledger, text), (struct cell)COL(text));
+
+	return values_first(listing->ledger, &lookup, out_op);
+}
+
+/* 0 if the operation has the term; or STORE_ABSENT. */
+static int find_term(struct ledger *ledger, int64_t op, int64_t term)
+{
+	return sql_get(ledger, SQL_LIST_TERM, CELLS(COL(op), COL(op), COL(term)), NULL, NULL);
 }
 
 static int add_operation(struct ledger *ledger, struct store_command *command, int64_t op)
@@ -113,7 +140,6 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 	int64_t op = sqlite3_column_int64(row, 0);
 	bool matches = candidate_matches(row, listing);
 	struct hash identity;
-	int64_t found = 0;
 	int r = 0;
 
 	if (matches && (command->list.filter_task.len || command->list.filter_run.len))
@@ -123,15 +149,11 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 			    NULL, CELLS(COL(matches)));
 	if (r == 0 && matches && command->list.filter_business) {
 		r = GET(ledger, SQL_RULE_IDENTITY, op, COL(identity));
-		if (r == 0)
-			r = next_with_term(listing, command->list.filter_business_term, op + 1,
-					   &found);
-		matches = r == 0 && (found == op || search_has(&listing->business, &identity));
+		if (r == 0 && !search_has(&listing->business, &identity))
+			r = find_term(ledger, op, command->list.filter_business_term);
 	}
-	if (r == 0 && matches && command->list.filter_term) {
-		r = next_with_term(listing, command->list.filter_term, op + 1, &found);
-		matches = found == op;
-	}
+	if (r == 0 && matches && command->list.filter_term)
+		r = find_term(ledger, op, command->list.filter_term);
 	if (r == 0 && matches && command->list.filter_refused)
 		r = sql_get(ledger, SQL_ATTEMPT_REFUSED, CELLS(COL(op), NUM(OUTCOMES_REFUSED)),
 			    NULL, CELLS(COL(matches)));
@@ -173,10 +195,11 @@ static bool has_time(const struct listing *listing)
 /* STORE_MORE: the page is not complete. */
 static int take_page(struct listing *listing)
 {
-	sqlite3_stmt *list = candidates(listing->ledger, listing->command, listing->before);
+	struct value_lookup lookup = candidates(listing);
+	sqlite3_stmt *list = lookup.rows;
 	int r = 0;
 
-	while (r >= 0 && r != STORE_MORE && (r = ledger_step(listing->ledger, list)) > 0) {
+	while (r >= 0 && r != STORE_MORE && (r = values_step(listing->ledger, &lookup)) > 0) {
 		int64_t op = sqlite3_column_int64(list, 0);
 
 		if (op ==
@@ -219,7 +242,9 @@ static bool needs_scan(const struct listing *listing)
 
 	if (list->filter_token.len)
 		return !listing->key.account.len;
-	return list->filter_reference.len || !list->filter_term;
+	if (list->filter_reference.len)
+		return list->filter_reference.len == DOWNSTREAM_KEY_TEXT;
+	return !list->filter_term;
 }
 
 /* The next candidate from the most selective index. It is only certain within the window. */
@@ -236,14 +261,11 @@ static int next_hit(struct listing *listing, int64_t *out_op)
 					     &listing->key);
 		indexed = listing->key.op;
 	} else if (list->filter_reference.len) {
-		r = sql_get(listing->ledger, SQL_LIST_REFERENCE,
-			    CELLS(COL(listing->before), COL(list->filter_reference),
-				  COL(listing->window)),
-			    NULL, CELLS(COL(indexed)));
+		r = next_with_reference(listing, list->filter_reference, &indexed);
 	} else if (list->filter_term) {
-		r = next_with_term(listing, list->filter_term, listing->before, &indexed);
+		r = next_with_term(listing, list->filter_term, &indexed);
 	} else {
-		r = next_with_term(listing, list->filter_business_term, listing->before, &indexed);
+		r = next_with_term(listing, list->filter_business_term, &indexed);
 		search = &listing->business;
 	}
 	if (r >= 0 && search->count)
@@ -401,14 +423,18 @@ static int survey_unknown(struct ledger *ledger, struct store_survey *survey)
 static int list_requests(struct ledger *ledger, struct store_requests *requests)
 {
 	int64_t after = id_op(&requests->after.id);
+	struct value_lookup lookup = {.tag = values_text_tag(ledger, requests->run),
+				      .keys.last = after ? after : INT64_MAX,
+				      .is_newest_first = true};
 	sqlite3_stmt *list =
 		sql_bind(ledger, requests->run.len ? SQL_REQUESTS_OF_RUN : SQL_REQUESTS,
-			 CELLS(NUM(after ? after : INT64_MAX), COL(requests->after.number),
-			       NUM(STORE_REQUESTS_MAX), COL(requests->run), COL(requests->account),
-			       COL(requests->task)));
+			 CELLS(KEY_CELLS(lookup), COL(after), COL(requests->after.number),
+			       COL(requests->run), COL(requests->account), COL(requests->task)));
 	int r = 0;
 
-	while (r == 0 && (r = ledger_step(ledger, list)) > 0) {
+	lookup.rows = list;
+	while (r == 0 && requests->count < STORE_REQUESTS_MAX &&
+	       (r = values_step(ledger, &lookup)) > 0) {
 		struct store_request_row *row = &requests->rows[requests->count++];
 		struct store_attempt attempt = {0};
 

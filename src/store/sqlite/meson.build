@@ -17,6 +17,8 @@ sources += files(
   'rows.c',
   'runs.c',
   'search.c',
+  'search_filter.c',
+  'search_values.c',
   'snapshot.c',
   'store_sqlite.c',
   'tokens.c',

@@ -118,7 +118,7 @@ static void write_rows(struct sqlite_ledger *ledger, enum queued_row kind)
 	rows->count = 0;
 }
 
-/* The listed statements are part of a first write, and use one table each. */
+/* The listed statements are part of a first write, and use one queued table at most. */
 static bool may_observe(const struct row_queue *queue, enum ledger_statement statement)
 {
 	switch (statement) {
@@ -126,6 +126,9 @@ static bool may_observe(const struct row_queue *queue, enum ledger_statement sta
 		return queue->rows[QUEUED_ALIAS].count > 0;
 	case SQL_RULE_GET:
 		return queue->rows[QUEUED_RULE].count > 0;
+	case SQL_HINTS_NEXT_ID:
+	case SQL_HINTS_PUT:
+		return false;
 	default:
 		return true;
 	}

@@ -6,6 +6,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "store/sqlite/row_queue.h"
+#include "store/sqlite/search_values.h"
 
 #define REQUEST_COLUMNS(o)                                                                         \
 	COL((o)->id), COL((o)->account), COL((o)->token), COL((o)->fingerprint), COL((o)->method), \
@@ -128,7 +129,9 @@ static int operation_insert(struct ledger *ledger, const struct store_operation 
 
 static int term_insert(struct ledger *ledger, int64_t op, int64_t term)
 {
-	return row_queue_add(ledger, QUEUED_TERM, CELLS(COL(term), COL(op)));
+	int r = row_queue_add(ledger, QUEUED_TERM, CELLS(COL(term), COL(op)));
+
+	return r == 0 ? values_added(ledger, op, values_term_tag(ledger, term), 0) : r;
 }
 
 static int summary_get(struct ledger *ledger, int64_t op, struct stored_text *out)
@@ -151,7 +154,7 @@ static int expired_get(struct ledger *ledger, int64_t op, enum operation_state *
 	return GET(ledger, SQL_EXPIRED_GET, op, COL(*out_state), COL(*out_bytes));
 }
 
-static int operation_put(struct ledger *ledger, const struct store_operation *record)
+static int update_operation(struct ledger *ledger, const struct store_operation *record)
 {
 	int64_t op = id_op(&record->id);
 	struct running *slot = running_slot(ledger, op, op);
@@ -169,6 +172,14 @@ static int operation_put(struct ledger *ledger, const struct store_operation *re
 		   RESULT_COLUMNS(record), COL(record->first_created), COL(job_state),
 		   DUE_COLUMNS(record->state, record->due_ms),
 		   BLOB(record->refusal.at, record->refusal.len));
+}
+
+static int operation_put(struct ledger *ledger, const struct store_operation *record)
+{
+	uint32_t reference = values_text_tag(ledger, record->reference);
+	int r = update_operation(ledger, record);
+
+	return r == 0 ? values_added(ledger, id_op(&record->id), reference, 0) : r;
 }
 
 static int due_put(struct ledger *ledger, int64_t op, enum operation_state state, int64_t due_ms)
@@ -190,7 +201,7 @@ static int operation_erase(struct ledger *ledger, int64_t op, struct stored_text
 
 	for (size_t i = 0; r == 0 && i < sizeof(steps) / sizeof(steps[0]); i++)
 		r = RUN(ledger, steps[i], COL(op), COL(op)); /* a purge takes a range */
-	return r;
+	return r == 0 ? values_erased(ledger, op) : r;
 }
 
 static int tombstone_get(struct ledger *ledger, int64_t op, int64_t *out_until_ms)
@@ -198,21 +209,33 @@ static int tombstone_get(struct ledger *ledger, int64_t op, int64_t *out_until_m
 	return GET(ledger, SQL_TOMBSTONE_GET, op, COL(*out_until_ms));
 }
 
+static int find_other(struct ledger *ledger, enum ledger_statement which,
+		      const struct store_operation *record, struct str reference, struct str path)
+{
+	struct value_lookup lookup = {.tag = values_text_tag(ledger, reference),
+				      .keys.last = INT64_MAX};
+	int64_t op;
+	int r;
+
+	if (!reference.len)
+		return STORE_ABSENT;
+	lookup.rows = sql_bind(ledger, which,
+			       CELLS(KEY_CELLS(lookup), COL(reference), NUM(id_op(&record->id)),
+				     COL(path), COL(record->account), COL(record->action)));
+	r = values_first(ledger, &lookup, &op);
+	return r == 0 && !op ? STORE_ABSENT : r;
+}
+
 static int find_reference(struct ledger *ledger, const struct store_operation *record,
 			  struct str reference, struct str path)
 {
-	return sql_get(ledger, SQL_OPERATION_REFERENCED,
-		       CELLS(NUM(id_op(&record->id)), COL(reference), COL(record->account),
-			     COL(record->action), COL(path)),
-		       NULL, NULL);
+	return find_other(ledger, SQL_OPERATION_REFERENCED, record, reference, path);
 }
 
 static int find_result(struct ledger *ledger, const struct store_operation *record,
 		       struct str reference)
 {
-	return sql_get(ledger, SQL_OPERATION_WITH_RESULT,
-		       CELLS(NUM(id_op(&record->id)), COL(reference), COL(record->path)), NULL,
-		       NULL);
+	return find_other(ledger, SQL_OPERATION_WITH_RESULT, record, reference, record->path);
 }
 
 static int find_failure(struct ledger *ledger, const struct store_operation *record,
@@ -282,6 +305,8 @@ static int attempt_insert(struct ledger *ledger, int64_t op, uint32_t n,
 			  const struct store_attempt *attempt)
 {
 	const struct cell *cells = CELLS(COL(op), COL(n), ATTEMPT_COLUMNS(attempt));
+	uint32_t task = values_text_tag(ledger, attempt->task);
+	uint32_t run = values_text_tag(ledger, attempt->run);
 	/* Later attempts alternate with reads, so they would never form a group. */
 	int r = n == 1 ? row_queue_add(ledger, QUEUED_ATTEMPT, cells)
 		       : ledger_run(ledger, sql_bind(ledger, SQL_ATTEMPT_INSERT, cells));
@@ -289,7 +314,7 @@ static int attempt_insert(struct ledger *ledger, int64_t op, uint32_t n,
 	if (r == 0 && (attempt->by || attempt->note.len))
 		r = RUN(ledger, SQL_ATTEMPT_REMARK, COL(op), COL(n), COL(attempt->by),
 			COL(attempt->note));
-	return r;
+	return r == 0 ? values_added(ledger, op, task, run) : r;
 }
 
 static int attempt_last(struct ledger *ledger, int64_t op, uint32_t *out_n)
@@ -543,18 +568,21 @@ static int audit_append(struct ledger *ledger, enum entry_type type)
 static int scan_rows(struct ledger *ledger, const struct row_scan *scan, struct row_hit *out_hits,
 		     int limit)
 {
-	sqlite3_stmt *list;
+	struct value_lookup list = {.keys = {scan->from, scan->to}};
 	int count = 0, r = 0;
 
 	if (scan->kind == SCAN_REPEATS && !sqlite_of(ledger)->may_have_repeats)
 		return 0;
-	list = sql_bind(ledger, (enum ledger_statement)(SQL_SCAN + (int)scan->kind),
-			CELLS(COL(scan->from), COL(scan->to), COL(scan->origin), COL(scan->of),
-			      COL(scan->upstream), COL(scan->account)));
-	for (; count < limit && (r = ledger_step(ledger, list)) > 0; count++)
-		sql_read(list, NULL, CELLS(COL(out_hits[count].key), COL(out_hits[count].value)));
+	if (scan->kind == SCAN_TERM || scan->kind == SCAN_KEY_TERM)
+		list.tag = values_term_tag(ledger, scan->of);
+	list.rows = sql_bind(ledger, (enum ledger_statement)(SQL_SCAN + (int)scan->kind),
+			     CELLS(COL(scan->from), COL(scan->to), COL(scan->origin), COL(scan->of),
+				   COL(scan->upstream), COL(scan->account)));
+	for (; count < limit && (r = values_step(ledger, &list)) > 0; count++)
+		sql_read(list.rows, NULL,
+			 CELLS(COL(out_hits[count].key), COL(out_hits[count].value)));
 	if (r > 0)
-		sqlite3_reset(list);
+		sqlite3_reset(list.rows);
 	return r < 0 ? r : count;
 }
 

@@ -3,16 +3,12 @@
 
 #include "base/err.h"
 
-#include <endian.h>
 #include <stdlib.h>
 
 enum {
 	BUCKET_BITS = 11,
 	BUCKETS = 1 << BUCKET_BITS,
-	TAG_SIZE = 4,
-	HINT_SIZE = TAG_SIZE + sizeof(int64_t),
-	FILTER_WORDS = 16 * TOKENS_RUN,
-	FILTER_PROBES = 8, /* 1 false positive in 1,700 for each run */
+	FILTER_WORDS = 16 * TOKENS_RUN, /* 1 false positive in 1,700 for each run */
 };
 
 static size_t bucket_of(const struct token_hash *hash)
@@ -20,17 +16,9 @@ static size_t bucket_of(const struct token_hash *hash)
 	return ((size_t)hash->bytes[0] << 8 | hash->bytes[1]) >> (16 - BUCKET_BITS);
 }
 
-static const void *tag_of(const struct token_hash *hash)
+static uint32_t tag_of(const struct token_hash *hash)
 {
-	return hash->bytes + 2;
-}
-
-static int64_t key_of(const char *hint)
-{
-	uint64_t key;
-
-	memcpy(&key, hint + TAG_SIZE, sizeof(key));
-	return (int64_t)le64toh(key);
+	return hint_tag(hash->bytes + 2);
 }
 
 static int64_t row_of(int slot, size_t bucket)
@@ -38,34 +26,23 @@ static int64_t row_of(int slot, size_t bucket)
 	return (int64_t)slot * BUCKETS + (int64_t)bucket;
 }
 
-static void filter_words(size_t bucket, const void *tag, size_t out[FILTER_PROBES])
+static struct bloom_probes probes_of(size_t bucket, uint32_t tag)
 {
-	uint32_t low;
-	uint64_t state;
-
-	memcpy(&low, tag, sizeof(low));
-	state = (uint64_t)bucket << 32 | low;
-	for (int i = 0; i < FILTER_PROBES; i++) {
-		state = (state ^ state >> 29) * UINT64_C(0x9e3779b97f4a7c15);
-		out[i] = (size_t)((state >> 32) * FILTER_WORDS >> 32);
-	}
+	return bloom_probes_of((uint64_t)bucket << 32 | tag, FILTER_WORDS);
 }
 
 static int add_bucket(struct runs *runs, int slot, size_t bucket, struct str hints)
 {
 	uint32_t **filter = &runs->filters[slot / RUNS_PER_FILTER];
-	size_t words[FILTER_PROBES];
 
 	if (!*filter)
 		*filter = calloc(FILTER_WORDS, sizeof(**filter));
 	if (!*filter)
 		return fail(FAIL_STORE);
 	for (size_t at = 0; at < hints.len; at += HINT_SIZE) {
-		filter_words(bucket, hints.at + at, words);
-		for (int i = 0; i < FILTER_PROBES; i++)
-			(*filter)[words[i]] |= 1U << slot % RUNS_PER_FILTER;
-		if (key_of(hints.at + at) > runs->now.last[slot])
-			runs->now.last[slot] = key_of(hints.at + at);
+		bloom_add(*filter, (size_t)slot, probes_of(bucket, hint_tag(hints.at + at)));
+		if (hint_key(hints.at + at) > runs->now.last[slot])
+			runs->now.last[slot] = hint_key(hints.at + at);
 	}
 	return 0;
 }
@@ -106,10 +83,9 @@ static int search_run(struct sqlite_ledger *ledger, int slot, const struct token
 	if (ledger->runs.now.last[slot] > *newest)
 		r = GET(&ledger->base, SQL_RUN_GET, row_of(slot, bucket_of(hash)), COL(hints));
 	for (size_t at = 0; at + HINT_SIZE <= hints.len; at += HINT_SIZE) {
-		int64_t key = key_of(hints.at + at);
+		int64_t key = hint_key(hints.at + at);
 
-		if (memcmp(hints.at + at, tag_of(hash), TAG_SIZE) == 0 && key > *newest &&
-		    key < before)
+		if (hint_tag(hints.at + at) == tag_of(hash) && key > *newest && key < before)
 			*newest = key;
 	}
 	return r < 0 ? r : 0;
@@ -118,17 +94,14 @@ static int search_run(struct sqlite_ledger *ledger, int slot, const struct token
 int runs_find(struct sqlite_ledger *ledger, const struct token_hash *hash, int64_t before,
 	      int64_t *out_key)
 {
-	size_t words[FILTER_PROBES];
+	const struct bloom_probes probes = probes_of(bucket_of(hash), tag_of(hash));
 	int r = 0;
 
 	*out_key = 0;
-	filter_words(bucket_of(hash), tag_of(hash), words);
 	for (int first = 0; first < RUNS_MAX; first += RUNS_PER_FILTER) {
 		const uint32_t *filter = ledger->runs.filters[first / RUNS_PER_FILTER];
-		uint32_t slots = filter ? UINT32_MAX : 0;
+		uint32_t slots = filter ? bloom_test(filter, &probes) : 0;
 
-		for (int i = 0; filter && i < FILTER_PROBES; i++)
-			slots &= filter[words[i]];
 		for (; r == 0 && slots; slots &= slots - 1)
 			r = search_run(ledger, first + __builtin_ctz(slots), hash, before, out_key);
 	}
@@ -144,14 +117,11 @@ static void collect_bucket(const struct tokens *tokens, size_t bucket, struct bu
 	for (size_t i = 0;; i++) {
 		const struct token_entry *entry =
 			&tokens->slots[(bucket * width + i) % TOKENS_SLOTS];
-		uint64_t key = htole64((uint64_t)entry->op);
 
 		if (!entry->op && i >= width)
 			return;
-		if (entry->op > 0 && bucket_of(&entry->hash) == bucket) {
-			(void)buf_append(out, tag_of(&entry->hash), TAG_SIZE);
-			(void)buf_append(out, &key, sizeof(key));
-		}
+		if (entry->op > 0 && bucket_of(&entry->hash) == bucket)
+			hint_append(out, tag_of(&entry->hash), entry->op);
 	}
 }
 

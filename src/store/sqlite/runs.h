@@ -2,18 +2,17 @@
  * Index runs: the middle level of the key index (index.c).
  *
  * A run is one full memory table (tokens.h), written once and never changed. Each row of
- * `token_run` holds one bucket of one run: for each entry, 4 bytes of its hash and its row key,
- * little-endian. An entry is only a hint, because hashes are truncated and rows get purged.
+ * `token_run` holds the hints (hints.h) of one bucket of one run.
  *
- * Each run has a Bloom filter of 16 bits per entry, rebuilt at start-up. The filters of 32 runs
- * are interleaved, so that one memory access tests them all.
+ * Each run has a Bloom filter of 16 bits per entry, rebuilt at start-up.
  */
 #ifndef STORE_SQLITE_RUNS_H
 #define STORE_SQLITE_RUNS_H
 
+#include "store/sqlite/hints.h"
 #include "store/sqlite/tokens.h"
 
-enum { RUNS_MAX = 256, RUNS_PER_FILTER = 32 };
+enum { RUNS_MAX = 256, RUNS_PER_FILTER = BLOOM_FILTERS };
 
 /* Restored by a rollback. */
 struct runs_state {

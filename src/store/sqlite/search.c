@@ -3,15 +3,15 @@
 
 #include "base/err.h"
 #include "core/rules/downstream_key.h"
+#include "store/sqlite/search_values.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
-	BLOCK_ROWS = 320, /* a block fills one page */
-	TAG_SIZE = 4,
 	ROW_TAGS = SEARCH_FIELDS * TAG_SIZE,
 	BLOCKS_PER_COMMIT = 2, /* more rows than a batch can insert */
-	BLOCKS_PER_CATCH_UP = 512,
+	BLOCKS_PER_CATCH_UP = 256,
 	BLOCKS_PER_WINDOW = 16,
 	SLOTS_MIN = 256,
 };
@@ -19,7 +19,7 @@ enum {
 struct block {
 	int64_t first, last;
 	size_t count;
-	uint8_t tags[BLOCK_ROWS][SEARCH_FIELDS][TAG_SIZE];
+	uint8_t tags[SEARCH_BLOCK_ROWS][SEARCH_FIELDS][TAG_SIZE];
 };
 
 static const struct hash no_hash;
@@ -197,14 +197,15 @@ int search_next(struct ledger *ledger, const struct search *search, int64_t from
 	return r;
 }
 
-static int read_block(struct ledger *ledger, int64_t first, int64_t last, struct block *block)
+static int read_block(struct ledger *ledger, int64_t first, int64_t last, size_t rows_max,
+		      struct block *block)
 {
 	sqlite3_stmt *rows = sql_bind(ledger, SQL_SEARCH_ROWS, CELLS(COL(first), COL(last)));
 	struct hash hash;
 	int r = 0;
 
 	block->first = first;
-	for (block->count = 0; block->count < BLOCK_ROWS && (r = ledger_step(ledger, rows)) > 0;
+	for (block->count = 0; block->count < rows_max && (r = ledger_step(ledger, rows)) > 0;
 	     block->count++) {
 		block->last = sqlite3_column_int64(rows, 0);
 		for (int field = 0; field < SEARCH_FIELDS; field++) {
@@ -222,20 +223,24 @@ static int put_block(struct ledger *ledger, const struct block *block)
 		   BLOB(block->tags, block->count * ROW_TAGS));
 }
 
-static int append_blocks(struct sqlite_ledger *sqlite, int limit)
+static int append_blocks(struct sqlite_ledger *sqlite, size_t block_rows, int limit)
 {
 	struct ledger *ledger = &sqlite->base;
 	struct block block;
 	int r = read_covered(ledger, &block.last);
 
 	for (int i = 0; r == 0 && i < limit; i++) {
-		r = read_block(ledger, block.last + 1, INT64_MAX, &block);
+		r = read_block(ledger, block.last + 1, INT64_MAX, block_rows, &block);
 		sqlite->unsearchable = block.count;
-		if (r < 0 || block.count < BLOCK_ROWS)
+		if (r < 0 || block.count < block_rows)
 			break;
 		r = put_block(ledger, &block);
 		if (r == 0)
 			r = RUN(ledger, SQL_SEARCH_ACCOUNTS_PUT, COL(block.first), COL(block.last));
+		if (r == 0)
+			r = values_write_block(ledger, (struct key_range){block.first, block.last},
+					       true);
+		sqlite->filtered += block.count;
 	}
 	return r;
 }
@@ -259,34 +264,62 @@ static int shrink_blocks(struct sqlite_ledger *sqlite)
 			continue;
 		r = RUN(ledger, SQL_SEARCH_DELETE, COL(first));
 		if (r == 0)
-			r = read_block(ledger, first, last, &block);
+			r = values_write_block(ledger, (struct key_range){first, last}, false);
+		if (r == 0)
+			r = read_block(ledger, first, last, SEARCH_BLOCK_ROWS, &block);
 		if (r == 0 && block.count)
 			r = put_block(ledger, &block);
 	}
 	return r < 0 ? r : 0;
 }
 
-int search_maintain(struct sqlite_ledger *ledger)
+int search_maintain(struct sqlite_ledger *ledger, size_t block_rows)
 {
 	int r = shrink_blocks(ledger);
 
-	return r == 0 && ledger->unsearchable >= BLOCK_ROWS
-		       ? append_blocks(ledger, BLOCKS_PER_COMMIT)
+	return r == 0 && ledger->unsearchable >= block_rows
+		       ? append_blocks(ledger, block_rows, BLOCKS_PER_COMMIT)
 		       : r;
+}
+
+/* One transaction, so that a later start continues after it. */
+static int commit_blocks(struct sqlite_ledger *ledger, int limit)
+{
+	struct ledger *base = &ledger->base;
+	int r = ledger_run(base, ledger_statement(base, SQL_BEGIN));
+
+	if (r == 0)
+		r = append_blocks(ledger, SEARCH_BLOCK_ROWS, limit);
+	store_owner_confirm(ledger->owner);
+	if (r == 0)
+		r = ledger_run(base, ledger_statement(base, SQL_COMMIT));
+	if (!sqlite3_get_autocommit(ledger->db))
+		ledger_run(base, ledger_statement(base, SQL_ROLLBACK));
+	if (r < 0)
+		ledger->unsearchable = SEARCH_BLOCK_ROWS; /* later commits go on */
+	return r;
 }
 
 void search_catch_up(struct sqlite_ledger *ledger)
 {
-	struct ledger *base = &ledger->base;
-	int r;
+	uint64_t total = sqlite_operation_count(ledger), bytes = 0;
+	int r = commit_blocks(ledger, 1);
 
-	do {
-		r = ledger_run(base, ledger_statement(base, SQL_BEGIN));
-		if (r == 0)
-			r = append_blocks(ledger, BLOCKS_PER_CATCH_UP);
-		if (r == 0)
-			r = ledger_run(base, ledger_statement(base, SQL_COMMIT));
-	} while (r == 0 && ledger->unsearchable >= BLOCK_ROWS);
-	if (!sqlite3_get_autocommit(ledger->db))
-		ledger_run(base, ledger_statement(base, SQL_ROLLBACK));
+	if (r == 0 && ledger->unsearchable >= SEARCH_BLOCK_ROWS)
+		r = GET(&ledger->base, SQL_SEARCH_BYTES, 0, COL(bytes));
+	for (uint64_t done = bytes / ROW_TAGS; r == 0 && ledger->unsearchable >= SEARCH_BLOCK_ROWS;
+	     done += (uint64_t)BLOCKS_PER_CATCH_UP * SEARCH_BLOCK_ROWS) {
+		ledger_log_migration(ledger, (int)MIN(1 + 100 * done / (total + 1), 99));
+		r = commit_blocks(ledger, BLOCKS_PER_CATCH_UP);
+		if (r == 0) /* keeps the write-ahead log small */
+			(void)sqlite3_wal_checkpoint_v2(ledger->db, NULL, SQLITE_CHECKPOINT_PASSIVE,
+							NULL, NULL);
+	}
+	ledger->filtered = total;
+	if (r < 0)
+		log_note(ledger->base.log, LOG_WARNING, "store_index_postponed", "why",
+			 "the search index could not be written; searches are slower until later "
+			 "writes or the next start complete it");
+	else if (ledger->is_migrating)
+		ledger_log_migration(ledger, 100);
 }

@@ -6,12 +6,16 @@
  * look-up scans the tags, 12 bytes per operation, and reads only the runs that match and the
  * operations after the last block. It is therefore complete even if blocks are still to be written.
  *
+ * A block also has hints for the values that can change; see search_values.h.
+ *
  * A business key is hashed together with its account, so `search_account` lists those to try.
  */
 #ifndef STORE_SQLITE_SEARCH_H
 #define STORE_SQLITE_SEARCH_H
 
 #include "store/sqlite/ledger.h"
+
+enum { SEARCH_BLOCK_ROWS = 320 }; /* a block fills one page */
 
 enum search_field { SEARCH_TOKEN, SEARCH_UPSTREAM_KEY, SEARCH_BUSINESS_KEY, SEARCH_FIELDS };
 
@@ -38,9 +42,9 @@ int search_next(struct ledger *ledger, const struct search *search, int64_t from
 		int64_t *out_op);
 
 /* Before a commit: appends the blocks that are due, and shrinks those that a purge has emptied. */
-int search_maintain(struct sqlite_ledger *ledger);
+int search_maintain(struct sqlite_ledger *ledger, size_t block_rows);
 
-/* At start-up: writes all missing blocks, as far as the disk has room. */
+/* At start-up: writes all missing blocks, as far as the disk has room, and logs its progress. */
 void search_catch_up(struct sqlite_ledger *ledger);
 
 #endif

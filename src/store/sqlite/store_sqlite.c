@@ -18,6 +18,7 @@
 #include "store/protection.h"
 #include "store/sqlite/row_queue.h"
 #include "store/sqlite/search.h"
+#include "store/sqlite/search_values.h"
 #include "store/sqlite/snapshot.h"
 
 #include <errno.h>
@@ -314,7 +315,7 @@ static int engine_apply(struct engine *engine, struct store_command *command)
 /* The numbers that are true together with the batch, and its share of the index. */
 static int write_tail(struct sqlite_ledger *ledger)
 {
-	int r = search_maintain(ledger);
+	int r = search_maintain(ledger, SEARCH_BLOCK_ROWS);
 
 	if (r == 0 && ledger->added)
 		r = index_write(ledger, TOKENS_RUN);
@@ -402,6 +403,8 @@ static void engine_tidy(struct engine *engine)
 	store_owner_confirm(ledger->owner);
 	if (!snapshot_advance(ledger))
 		ledger_audit_tidy(ledger);
+	if (ledger->db)
+		values_renew_filter(ledger);
 	if (!ledger->db || ledger->wal_pages < ledger->wal_pages_due)
 		return;
 	write_buffer_attach(&ledger->writes, ledger->db, SQLITE_FCNTL_FILE_POINTER);
