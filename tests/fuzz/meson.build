@@ -72,6 +72,7 @@ fuzz_targets = [
   'proxy/server_link',
   'store/backup_name',
   'store/index_run',
+  'store/search_hints',
 ]
 
 replay_main = static_library('replay-main', 'replay_main.c',

@@ -27,6 +27,11 @@ void violate(const char *property, struct str detail)
 		world.violation = property;
 }
 
+void report_wrong_lookup(const char *scan)
+{
+	violate("2. A look-up finds every stored write", text_of("it differs from %s", scan));
+}
+
 /* The gateway counts from when it reads the request, which a stalled thread does late. */
 static bool leaves_at_once(const struct client *client)
 {

@@ -69,6 +69,9 @@ test('store tokens', executable('test_store_tokens', 'test_tokens.c',
 test('store index', executable('test_store_index', 'sqlite/test_index.c',
   dependencies: store_dep), suite: ['slow', 'volume'], timeout: 240)
 
+test('store lookups', executable('test_store_lookups', 'sqlite/test_lookups.c',
+  'sqlite/plain_scan.c', dependencies: store_dep), suite: 'store', timeout: 120)
+
 test('store rules', executable('test_store_rules', 'test_rules.c',
   dependencies: store_dep), suite: 'store', timeout: 120)
 

@@ -5,12 +5,13 @@
  * a process get the same in-memory connection and statements. A crash comes between transactions;
  * tests/store covers crashes within one.
  */
+#include "../../store/sqlite/plain_scan.h"
 #include "machine.h"
 
 #include "store/directory.h"
 #include "store/owner.h"
 #include "store/postgres/postgres.h"
-#include "store/sqlite/ledger.h"
+#include "store/sqlite/search.h"
 
 #include <libpq-fe.h>
 #include <sqlite3.h>
@@ -128,6 +129,20 @@ WRAPPED(index_write);
 int __wrap_index_write(struct sqlite_ledger *ledger, size_t run_size)
 {
 	return __real_index_write(ledger, index_entries ? index_entries : run_size);
+}
+
+/* Search blocks are always tiny. With a limited index, each commit also checks every look-up. */
+WRAPPED(search_maintain);
+int __wrap_search_maintain(struct sqlite_ledger *ledger, size_t block_rows)
+{
+	int r = __real_search_maintain(ledger, index_entries ? 1 + index_entries % 3 : 2);
+	const char *difference = NULL;
+
+	if (r == 0 && index_entries)
+		difference = plain_scan_find_difference(ledger, (struct key_range){0, INT64_MAX});
+	if (difference)
+		report_wrong_lookup(difference);
+	return r;
 }
 
 void database_use_postgres(const char *url)
