@@ -213,11 +213,18 @@ static bool can_prove_absence(const struct rule_inquiry *probe)
 				       : memcmp(probe->absent, none, sizeof(none)) != 0;
 }
 
+static const struct rule_inquiry *probe_of(const struct policy *policy)
+{
+	static const struct rule_inquiry none;
+
+	return policy->action ? &policy->action->probe : &none;
+}
+
 /* A retry starts a probe or resend of its own, so it need not sit out a long backoff. */
 int64_t plan_time_left_ms(const struct policy *policy, const struct store_operation *operation,
 			  int64_t now_ms)
 {
-	const struct rule_inquiry *probe = &policy->action->probe;
+	const struct rule_inquiry *probe = probe_of(policy);
 	int64_t asked_ms = retry_after_read(operation->reason, now_ms).until_ms - now_ms;
 	int64_t settle_ms = time_add(operation->updated_ms, probe->settle_ms) - now_ms;
 	bool is_scheduled = operation->due_ms && operation->due_ms != INT64_MAX;
@@ -244,7 +251,7 @@ int64_t plan_time_left_ms(const struct policy *policy, const struct store_operat
 bool plan_is_probing(const struct policy *policy, const struct store_operation *operation,
 		     int64_t now_ms)
 {
-	const struct rule_inquiry *probe = &policy->action->probe;
+	const struct rule_inquiry *probe = probe_of(policy);
 	int64_t running_ms = now_ms - (operation->due_ms - STORE_LEASE_MS);
 
 	return probe->get.len && running_ms >= 0 && running_ms < probe->timeout_ms &&
