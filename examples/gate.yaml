@@ -340,9 +340,10 @@ tokens:
 # Version 1 only.
 protect: [POST, PATCH]
 # How to handle writes that match no action. `record` sends and records each one, so a retry
-# executes again. `pass` only sends them, and `deny` rejects them. Version 2 requires this
+# executes again. `keyed`, which needs version 2, protects those with an idempotency key and
+# records the rest. `pass` only sends them, and `deny` rejects them. Version 2 requires this
 # setting with a stored credential or an approval. `protect`, which deduplicates them,
-# exists only in version 1. One of: protect | pass | deny | record.
+# exists only in version 1. One of: protect | pass | deny | record | keyed.
 # The default in version 2 is record.
 undeclared: protect
 # Business keys, locks and budgets from `serve`, or from release 0.3.0 or earlier, belong to

@@ -167,6 +167,7 @@ extern const struct command command_drill_init; /* of drill */
 extern const struct command command_config;
 extern const struct command command_config_accept;   /* of config */
 extern const struct command command_config_profiles; /* of config */
+extern const struct command command_config_import;
 extern const struct command command_config_upgrade;
 extern const struct command command_key;
 extern const struct command command_secret;

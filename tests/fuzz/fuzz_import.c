@@ -20,7 +20,7 @@ static void expect_good(struct str text)
 	settings_report_fini(&report);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+static void try_import(struct str text, const struct import_options *options)
 {
 	struct settings_report report;
 	struct buf out;
@@ -28,13 +28,26 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 
 	settings_report_init(&report);
 	buf_init(&out, SETTINGS_FILE_MAX);
-	r = import_openapi_text(str_of((const char *)bytes, size), "fuzz.yaml", NULL, &out,
-				&report);
+	r = import_openapi_text(text, "fuzz.yaml", options, &out, &report);
 	if (r == 0)
 		expect_good(buf_str(&out));
 	else
 		require(r == SETTINGS_WRONG && report.count > 0);
 	buf_fini(&out);
 	settings_report_fini(&report);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
+{
+	struct rule_part part = {.name = STR("id"), .pointer = STR("/id")};
+	const struct import_rule rule = {
+		{STR("POST /*s by id"), "POST\0/*s\0", {.by = &part, .count = 1}},
+		STR("    unique: {by: [id]}\n")};
+	const struct import_options version_2 = {
+		.adds_base_path = true, .is_version_2 = true, .rules = &rule, .rule_count = 1};
+	struct str text = str_of((const char *)bytes, size);
+
+	try_import(text, NULL);
+	try_import(text, &version_2);
 	return 0;
 }

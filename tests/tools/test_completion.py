@@ -64,6 +64,7 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('serve', '--listen', '127.0.0.1', ':', '80', '--ad'), ['--admin'])
 
     def test_values(self):
+        self.assertEqual(complete('config', 'example', '--version', ''), ['2'])
         self.assertEqual(complete('op', 'list', '--state', 'u'), ['unknown'])
         self.assertEqual(complete('serve', '--store', ''), ['sqlite'])
         self.assertEqual(complete('op', 'resolve', '--why', ''), [])

@@ -1,4 +1,5 @@
 cli_sources += files(
+  'cmd_config_import.c',
   'cmd_drill.c',
   'cmd_drill_init.c',
   'cmd_init.c',

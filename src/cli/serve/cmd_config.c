@@ -2,15 +2,16 @@
  * counterfoil config: looks at configurations without starting anything.
  */
 #include "cli/command.h"
-#include "config/openapi/import.h"
+#include "cli/serve/version_options.h"
 #include "config/report.h"
 #include "config/settings.h"
+#include "config/version.h"
 #include "net/server.h"
 
 #include <limits.h>
 
 enum { CHECK_JSON };
-enum { IMPORT_TAG, IMPORT_PATH };
+enum { EXAMPLE_VERSION, EXAMPLE_STARTER };
 enum { REPORT_JSON_MAX = 4 * 1024 * 1024 };
 
 static const struct command_option check_options[] = {
@@ -139,6 +140,10 @@ static int run_check(const struct command_call *call)
 		printf("%s is valid%s%s\n", file,
 		       is_profile ? " as a profile, whose user supplies the url" : "",
 		       report.warnings ? ", but has WARNINGS" : "");
+	/* For a valid file, an empty stderr means that it has no warnings. */
+	if (report.lacks_version && !is_profile && !call->options[CHECK_JSON] &&
+	    (r == 0 || has_error(&report, "unique.by")))
+		fputs("note: " NO_VERSION_WHAT "; " NO_VERSION_FIX "\n", r == 0 ? stdout : stderr);
 	settings_report_fini(&report);
 	settings_free(settings);
 	return r == 0 ? EXIT_DONE : EXIT_USAGE;
@@ -152,7 +157,8 @@ static const struct command command_check = {
 		"2\n"
 		"if there are any. Also loads the certificates and keys that FILE names. Warnings\n"
 		"about risky settings do not change the exit status. A file without a url for\n"
-		"the upstream `default` is checked as a profile.\n",
+		"the upstream `default` is checked as a profile. For any other file without\n"
+		"`version`, a note says which rules apply.\n",
 	.options = check_options,
 	.option_count = sizeof(check_options) / sizeof(check_options[0]),
 	.operands_min = 1,
@@ -179,28 +185,54 @@ static const char starter[] =
 	"      project: {type: string, required: true}\n"
 	"      title: {type: string, required: true}\n";
 
+static const char starter_version_2[] =
+	"# A file to start from. `counterfoil config example --version 2` lists every setting.\n"
+	"# Serve it, and create an API key for each client to send in the header Counterfoil-Key:\n"
+	"#   counterfoil serve --config FILE\n"
+	"#   counterfoil key create --account shop --agent billing\n"
+	"version: 2\n"
+	"data: ./counterfoil-data\n\n"
+	"upstreams:\n"
+	"  default:\n"
+	"    url: http://127.0.0.1:9000   # your API\n"
+	"    # same_user: true            # a retry with a renewed token is replayed, not "
+	"refused\n\n"
+	"# A write without an action is sent once for each Idempotency-Key, or else every time.\n"
+	"undeclared: keyed\n\n"
+	"actions:\n"
+	"  payments:\n"
+	"    route: POST /v1/payments\n"
+	"    unique: {by: [invoice_id]}   # once for each invoice, whatever the idempotency key\n";
+
 static const struct command_option example_options[] = {
+	{"--version", "N", VERSION_OPTION_HELP},
 	{"--starter", NULL, "print a short configuration to start from", .alias = "--short"},
 };
 
 static int run_example(const struct command_call *call)
 {
-	if (call->options[0]) {
-		fputs(starter, stdout);
-		return EXIT_DONE;
-	}
-	settings_write_example(stdout);
+	int version = version_option_read(call);
+
+	if (!version)
+		return EXIT_USAGE;
+	version_option_hint(call, "--version 2");
+	if (call->options[EXAMPLE_STARTER])
+		fputs(version == 2 ? starter_version_2 : starter, stdout);
+	else if (version == 2)
+		settings_write_example_version_2(stdout);
+	else
+		settings_write_example(stdout);
 	return EXIT_DONE;
 }
 
 static const struct command command_example = {
 	.name = "config example",
 	.summary = "prints a commented configuration with every setting",
-	.usage = "[--starter]",
-	.text = "Both forms are version 1 files, which protect undeclared writes too. For a\n"
-		"version 2 file, use `counterfoil init` or the first comment of the long form.\n",
+	.usage = "--version 2 [--starter]",
+	.text = "Both forms protect every write that has an idempotency key. The starter also\n"
+		"shows a business key.\n",
 	.options = example_options,
-	.option_count = 1,
+	.option_count = sizeof(example_options) / sizeof(example_options[0]),
 	.run = run_example,
 };
 
@@ -220,80 +252,17 @@ static const struct command command_schema_of_config = {
 	.run = run_schema,
 };
 
-static const struct command_option import_options[] = {
-	{"--tag", "TAG", "import only operations with this tag; may be repeated", .is_list = true},
-	{"--path", "PATH",
-	 "import only this path and those below it, or those that match\n"
-	 "a pattern with *; may be repeated",
-	 .is_list = true},
-};
-
-static size_t list_values(const struct command_call *call, size_t option, const char **out)
-{
-	size_t count = 0, at = 0;
-
-	for (const char *value; (value = command_next_value(call, option, &at));)
-		out[count++] = value;
-	return count;
-}
-
-static int run_import(const struct command_call *call)
-{
-	const char *tags[COMMAND_VALUES_MAX], *paths[COMMAND_VALUES_MAX];
-	const struct import_options options = {
-		.tags = tags,
-		.tag_count = list_values(call, IMPORT_TAG, tags),
-		.paths = paths,
-		.path_count = list_values(call, IMPORT_PATH, paths),
-		.adds_base_path = true,
-		.log = stderr,
-	};
-	struct settings_report report;
-	struct buf out;
-	int r;
-
-	buf_init(&out, SETTINGS_FILE_MAX);
-	settings_report_init(&report);
-	r = import_openapi(call->operands[0], &options, &out, &report);
-	if (r == 0)
-		fwrite(out.at, 1, out.len, stdout);
-	else if (r == SETTINGS_WRONG)
-		settings_report_print(&report, stderr);
-	else
-		command_message("the import ran out of memory; split the document");
-	settings_report_fini(&report);
-	buf_fini(&out);
-	return r == 0 ? EXIT_DONE : EXIT_USAGE;
-}
-
-static const struct command command_import = {
-	.name = "config import-openapi",
-	.summary = "prints a configuration with an action for each write of an API",
-	.usage = "FILE [--tag TAG]... [--path PATH]...",
-	.text = "FILE is a Swagger 2.0 or OpenAPI 3.0 or 3.1 document in YAML or JSON, up to\n"
-		"64 MiB. $ref may name files under its directory. Each POST, PUT, PATCH and "
-		"DELETE\n"
-		"becomes an action with its route and its JSON or form fields. Comments mark what\n"
-		"to review, such as business keys. The output passes `config check`.\n"
-		"It is a version 1 file, which `config upgrade` converts.\n"
-		"Counts and omissions go to stderr. Exits with status 2 if nothing was imported.\n",
-	.options = import_options,
-	.option_count = sizeof(import_options) / sizeof(import_options[0]),
-	.operands_min = 1,
-	.operands_max = 1,
-	.run = run_import,
-};
-
 static const struct command *const config_commands[] = {
 	&command_check,		  &command_config_upgrade,
 	&command_config_accept,	  &command_example,
 	&command_config_profiles, &command_schema_of_config,
-	&command_import,	  NULL};
+	&command_config_import,	  NULL};
 
 const struct command command_config = {
 	.name = "config",
 	.summary = "checks a configuration, or prints one to start from",
-	.usage = "check FILE [--json] | upgrade FILE | example | profiles [NAME] | schema | "
-		 "import-openapi FILE",
+	.usage = "check FILE [--json] | upgrade FILE | example --version 2 | profiles [NAME] | "
+		 "schema | "
+		 "import-openapi FILE --version 2",
 	.commands = config_commands,
 };

@@ -248,8 +248,9 @@ static void print_hosts(struct proxy_listener *listener, bool is_version_2, stru
 			"  %.*sThe command contacted these hosts. To protect the writes to one, "
 			"%s:\n",
 			STR_ARG(unmatched),
-			is_version_2 ? "name it in an upstream's `url` or `hosts`"
-				     : "add its option");
+			is_version_2	       ? "name it in an upstream's `url` or `hosts`"
+			: shared->target_count ? "add its option"
+					       : "add its option to `counterfoil init`");
 	else if (contacts->count && !shared->counters.writes)
 		fprintf(stderr, "  %.*sThe command contacted only the hosts of model APIs.\n",
 			STR_ARG(unmatched));

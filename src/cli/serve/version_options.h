@@ -1,4 +1,4 @@
-/* Keeps the options of version 1 away from a version 2 file. */
+/* Reads --version, and keeps the options of version 1 away from a version 2 file. */
 #ifndef CLI_SERVE_VERSION_OPTIONS_H
 #define CLI_SERVE_VERSION_OPTIONS_H
 
@@ -6,5 +6,13 @@
 
 /* EXIT_DONE, or EXIT_USAGE after a message that names the replacement. `file` may be NULL. */
 int version_options_check(const struct command_call *call, const char *file);
+
+#define VERSION_OPTION_HELP "the file's version; give 2 for a new file (default: 1)"
+
+/* The version of the file to print; 0 after a message. */
+int version_option_read(const struct command_call *call);
+
+/* Without --version, recommends `options` on stderr. */
+void version_option_hint(const struct command_call *call, const char *options);
 
 #endif

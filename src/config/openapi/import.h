@@ -9,9 +9,19 @@
 #ifndef CONFIG_IMPORT_H
 #define CONFIG_IMPORT_H
 
+#include "config/named.h"
 #include "config/settings.h"
 
 enum { IMPORT_FILE_MAX = 64 * 1024 * 1024 }; /* bytes, including referenced files */
+
+/* The writes that one --protect names. Its op: pattern matches an operationId. */
+struct import_rule {
+	struct named_pattern named;
+	struct str lines; /* of each write's action, as YAML */
+};
+
+/* The text with * for each {parameter}. `at` is NULL without memory. */
+struct str import_glob(struct str text, struct arena *mem);
 
 /* A write is selected if it has one of the tags and one of the paths. An empty list matches all. */
 struct import_options {
@@ -20,12 +30,16 @@ struct import_options {
 	size_t tag_count, path_count;
 	bool adds_base_path; /* to the routes, if the server URL has no usable host */
 	FILE *log;	     /* receives omissions, warnings and counts; or NULL */
+
+	bool is_version_2; /* only the selected writes that a rule names become actions */
+	const struct import_rule *rules;
+	size_t rule_count;
 };
 
 /*
  * Append the configuration to `out`, whose maximum is at least SETTINGS_FILE_MAX. `options` may be
  * NULL. Blocks; any thread.
- *   0               at least one write was imported
+ *   0               at least one write was imported or, in version 2, found
  *   SETTINGS_WRONG  the report says why not
  *   FAIL_MEMORY
  */

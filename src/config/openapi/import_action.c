@@ -272,6 +272,11 @@ void import_action(struct import *import, struct import_write *write)
 	buf_clear(import->out);
 	buf_printf(import->out, "  %s:\n    route: ", write->name);
 	import_literal(import->out, str_from(route));
+	if (write->rule) {
+		buf_printf(import->out, "\n%.*s", STR_ARG(write->rule->lines));
+		write_summary(import, write);
+		return;
+	}
 	buf_append_str(import->out, STR("\n    lenient: true\n"));
 	if (is_harmless(import, write))
 		buf_append_str(import->out, STR("    assume_natural: true\n"));

@@ -115,6 +115,7 @@ static int write_upstream(struct import *import, struct buf *out)
 	import_server_url(import, NULL, url);
 	if (url->len == 0)
 		import_server_url(import, import->writes, url);
+	import->server_path = base_path_of(import, buf_str(url));
 	buf_append_str(out, STR("upstreams:\n  default:\n    url: "));
 	import_literal(out, buf_str(url));
 	buf_append_byte(out, '\n');
@@ -127,7 +128,7 @@ static int write_upstream(struct import *import, struct buf *out)
 		return r;
 	out->len = start;
 	if (import->options.adds_base_path)
-		import->base_path = base_path_of(import, buf_str(url));
+		import->base_path = import->server_path;
 	import_log(import, "note", NULL,
 		   "the document names no usable host; set upstreams.default.url%s%.*s",
 		   import->base_path.len ? " without a path, because the routes start with " : "",
@@ -136,10 +137,22 @@ static int write_upstream(struct import *import, struct buf *out)
 				       "server URL.\n" PLACEHOLDER_UPSTREAM));
 }
 
-static void write_introduction(struct buf *out, const char *name)
+static const char version_2_head[] =
+	".\n"
+	"# Check the url, which is often production. Under `serve`, each client needs an API key\n"
+	"# from `counterfoil key create`. Add a `probe` to an action to recover lost responses.\n"
+	"version: 2\n"
+	"error_format: json   # some SDKs hide the text of application/problem+json\n"
+	"undeclared: keyed    # any other write is protected only if it has an Idempotency-Key\n\n";
+
+static void write_introduction(const struct import *import, struct buf *out)
 {
 	buf_append_str(out, STR("# Actions from "));
-	import_plain(out, str_from(name), IMPORT_TEXT_MAX);
+	import_plain(out, str_from(import->root->place.source), IMPORT_TEXT_MAX);
+	if (import->options.is_version_2) {
+		buf_append_str(out, str_from(version_2_head));
+		return;
+	}
 	buf_append_str(
 		out,
 		STR(".\n"
@@ -242,9 +255,6 @@ static const char *why_no_fields(const struct import_write *write)
 
 static void log_limitations(const struct import *import, const struct import_write *write)
 {
-	struct str path = write->path->text;
-	struct buf url;
-
 	if (!write->has_fields && write->body.is_declared)
 		import_log(import, "note", write, "the body is not validated: %s",
 			   why_no_fields(write));
@@ -254,6 +264,14 @@ static void log_limitations(const struct import *import, const struct import_wri
 	if (write->has_fields && write->detail.rules != IMPORT_ALL)
 		import_log(import, "note", write, "its %s are not imported: some are invalid",
 			   write->detail.rules == IMPORT_TYPES ? "constraints" : "defaults");
+	import_warn_of_route(import, write);
+}
+
+void import_warn_of_route(const struct import *import, const struct import_write *write)
+{
+	struct str path = write->path->text;
+	struct buf url;
+
 	if (memmem(path.at, path.len, "{+", 2) || memmem(path.at, path.len, "+}", 2) ||
 	    memmem(path.at, path.len, "**", 2) || memmem(path.at, path.len, "{*", 2))
 		import_log(import, "warning", write,
@@ -366,13 +384,15 @@ static int write_document(struct import *import, struct buf *out)
 {
 	int r = check_version(import);
 
-	write_introduction(out, import->root->place.source);
+	write_introduction(import, out);
 	if (r == 0)
 		r = import_find_writes(import);
 	if (r == 0)
 		r = write_upstream(import, out);
 	if (r == 0)
 		r = import_select_writes(import);
+	if (r == 0 && import->options.is_version_2 && import->write_count)
+		return import_protect(import, out);
 	if (r == 0)
 		r = write_graphql(import, out);
 	for (struct import_write *write = import->writes; r == 0 && write; write = write->next) {

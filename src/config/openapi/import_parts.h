@@ -68,6 +68,7 @@ struct import_write {
 	bool is_shared;	 /* its action also receives another operation's requests */
 	struct route route;
 	const struct import_write *shares; /* the write whose action receives its requests */
+	const struct import_rule *rule;	   /* in version 2; or NULL */
 	const struct node *path;	   /* its key */
 	const struct node *item;	   /* the path's methods */
 	const struct node *node;
@@ -84,8 +85,9 @@ struct import {
 	struct settings_report *report;
 	const struct node *root;
 	bool is_swagger;
-	struct buf server;    /* the document's URL */
-	struct str base_path; /* starts every route */
+	struct buf server;	/* the document's URL */
+	struct str base_path;	/* starts every route */
+	struct str server_path; /* of `server` */
 	struct import_write *writes, *last_write;
 	size_t write_count, action_count;
 
@@ -101,6 +103,12 @@ struct import {
 /* List the writes, then select them and give them routes. 0, SETTINGS_WRONG, FAIL_MEMORY. */
 int import_find_writes(struct import *import);
 int import_select_writes(struct import *import);
+
+/* Append the actions of version 2, once the writes are selected. 0 or SETTINGS_WRONG. */
+int import_protect(struct import *import, struct buf *out);
+
+/* Log why the write's action may miss some of its requests. */
+void import_warn_of_route(const struct import *import, const struct import_write *write);
 
 /* Append the server URL of a write, or with NULL of the document. It may be relative or empty. */
 void import_server_url(const struct import *import, const struct import_write *write,

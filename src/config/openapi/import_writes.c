@@ -254,5 +254,5 @@ int import_select_writes(struct import *import)
 		write->is_selected = is_selected(import, write);
 		r = read_route(import, write);
 	}
-	return r == 0 ? assign_actions(import) : r;
+	return r == 0 && !import->options.is_version_2 ? assign_actions(import) : r;
 }

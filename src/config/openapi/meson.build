@@ -6,5 +6,6 @@ sources += files(
   'import_files.c',
   'import_openapi.c',
   'import_pattern.c',
+  'import_protect.c',
   'import_server.c',
   'import_writes.c')

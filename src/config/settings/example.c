@@ -88,22 +88,34 @@ static int write_heading(FILE *out, struct str section, struct str last)
 	return INDENT;
 }
 
-static void write_version_note(FILE *out, int indent, const struct setting *setting)
+static void write_version_note(FILE *out, int version, int indent, const struct setting *setting)
 {
 	const char *value = version_2_default(setting->name);
 
 	if (value)
 		fprintf(out, "%*s# The default in version 2 is %s.\n", indent, "", value);
-	else if (setting->needs_version_2 || version_replacement(setting->name))
+	else if (version == 1 && (setting->needs_version_2 || version_replacement(setting->name)))
 		fprintf(out, "%*s# Version %d only.\n", indent, "",
 			setting->needs_version_2 ? 2 : 1);
 }
 
-static void write_setting(FILE *out, const struct setting *setting, int indent)
+static const char *value_of(const struct setting *setting, int version)
+{
+	if (version == 2 && strcmp(setting->name, "version") == 0)
+		return "2";
+	/* The example declares no write, so the default would protect nothing. */
+	if (version == 2 && strcmp(setting->name, "undeclared") == 0)
+		return "keyed";
+	if (version == 2 && version_2_default(setting->name))
+		return version_2_default(setting->name);
+	return setting->default_value ? setting->default_value : setting->example;
+}
+
+static void write_setting(FILE *out, int version, const struct setting *setting, int indent)
 {
 	const char *dot = strrchr(setting->name, '.');
 	bool is_live = (setting->default_value && !setting->is_opt_in) || setting->is_required;
-	const char *value = setting->default_value ? setting->default_value : setting->example;
+	const char *value = value_of(setting, version);
 	char range[128] = "", comment[COMMENT_MAX];
 
 	if (setting->range && strcmp(setting->range, value) != 0)
@@ -112,10 +124,11 @@ static void write_setting(FILE *out, const struct setting *setting, int indent)
 	snprintf(comment, sizeof(comment), "%s%s%s", setting->help, range,
 		 setting->needs_restart ? " Changing it requires a restart." : "");
 	write_comment(out, indent, comment);
-	write_version_note(out, indent, setting);
+	write_version_note(out, version, indent, setting);
 	fprintf(out, "%*s%s%s: %s\n", indent, "", is_live ? "" : "# ",
 		dot ? dot + 1 : setting->name, value);
-	if (setting->default_value && setting->example)
+	if (setting->default_value && setting->example &&
+	    (version == 1 || strcmp(setting->example, value) != 0))
 		fprintf(out, "%*s# %s: %s\n", indent, "", dot ? dot + 1 : setting->name,
 			setting->example);
 }
@@ -517,7 +530,7 @@ static const struct example_line credential_lines[] = {
 	{3, "header: X-Api-Key", "header"},
 };
 
-static void write_line(FILE *out, const char *prefix, const struct example_line *line)
+static void write_line(FILE *out, int version, const char *prefix, const struct example_line *line)
 {
 	char name[64], comment[COMMENT_MAX];
 	const struct setting *setting = NULL;
@@ -526,6 +539,8 @@ static void write_line(FILE *out, const char *prefix, const struct example_line 
 		snprintf(name, sizeof(name), "%s%s", prefix, line->row);
 		setting = setting_find(str_from(name));
 	}
+	if (setting && version == 2 && version_replacement(setting->name))
+		return;
 	if (setting) {
 		snprintf(comment, sizeof(comment), "%s%s%s%s%s%s%s", setting->help,
 			 !setting->range		? ""
@@ -533,15 +548,15 @@ static void write_line(FILE *out, const char *prefix, const struct example_line 
 							: " Range: ",
 			 setting->range ? setting->range : "", setting->range ? "." : "",
 			 setting->default_value ? " Default: " : "",
-			 setting->default_value ? setting->default_value : "",
+			 setting->default_value ? value_of(setting, version) : "",
 			 setting->default_value ? "." : "");
 		write_comment(out, line->level * INDENT, comment);
-		write_version_note(out, line->level * INDENT, setting);
+		write_version_note(out, version, line->level * INDENT, setting);
 	}
 	fprintf(out, "%*s# %s\n", line->level * INDENT, "", line->text);
 }
 
-static void write_actions(FILE *out)
+static void write_actions(FILE *out, int version)
 {
 	fputs("\n"
 	      "# Declared write actions, by name. Each has a route, and optionally fields and "
@@ -549,13 +564,13 @@ static void write_actions(FILE *out)
 	      "# The `undeclared` setting applies to writes that match no action.\n",
 	      out);
 	for (size_t i = 0; i < sizeof(action_lines) / sizeof(action_lines[0]); i++)
-		write_line(out, ACTION_PREFIX, &action_lines[i]);
+		write_line(out, version, ACTION_PREFIX, &action_lines[i]);
 }
 
-static void write_credential(FILE *out)
+static void write_credential(FILE *out, int version)
 {
 	for (size_t i = 0; i < sizeof(credential_lines) / sizeof(credential_lines[0]); i++)
-		write_line(out, CREDENTIAL_PREFIX, &credential_lines[i]);
+		write_line(out, version, CREDENTIAL_PREFIX, &credential_lines[i]);
 }
 
 /* `credential` itself, and all below it. */
@@ -572,12 +587,41 @@ static bool is_of_action(const struct setting *setting)
 	       owner == OWNER_WHEN || owner == OWNER_CAP;
 }
 
-void settings_write_example(FILE *out)
+static void write_settings(FILE *out, int version)
 {
 	const struct setting *setting;
 	struct str section = STR("");
 	int indent = 0;
 
+	fputs("# Durations have a unit: ms, s, m, h or d. Sizes are bytes, or have a unit such as "
+	      "MiB.\n"
+	      "# ${NAME} and ${NAME:-default} insert environment variables; $${ is a literal ${.\n"
+	      "# Validate a file with `counterfoil config check FILE`.\n\n",
+	      out);
+	for (size_t i = 0; (setting = setting_at(i)); i++) {
+		if (setting->kind == KIND_SECRET && setting_is_short(setting))
+			write_credential(out, version);
+		if (setting_owner(setting) == OWNER_SERVER || is_of_action(setting) ||
+		    is_of_credential(setting) ||
+		    (version == 2 && version_replacement(setting->name)))
+			continue;
+		if (!str_equal(section, section_of(setting))) {
+			indent = write_heading(out, section_of(setting), section);
+			section = section_of(setting);
+		}
+		write_setting(out, version, setting, indent);
+	}
+	write_actions(out, version);
+	fputs("\n# Wrapped MCP servers, by name.\n", out);
+	for (size_t i = 0; i < sizeof(server_lines) / sizeof(server_lines[0]); i++)
+		write_line(out, version, SERVER_PREFIX, &server_lines[i]);
+	fputs("\n# More settings of actions and servers, for a file with `version: 2`.\n", out);
+	for (size_t i = 0; i < sizeof(version_2_lines) / sizeof(version_2_lines[0]); i++)
+		write_line(out, version, "", &version_2_lines[i]);
+}
+
+void settings_write_example(FILE *out)
+{
 	fputs("# Every setting. `counterfoil config example --starter` prints a short file.\n"
 	      "#\n"
 	      "# Start a new file with version 2, as `counterfoil init` does:\n"
@@ -591,31 +635,18 @@ void settings_write_example(FILE *out)
 	      "#\n"
 	      "# The listing below declares no write, so it follows version 1, which protects\n"
 	      "# undeclared writes too. Its values are that version's defaults, except for the "
-	      "url.\n"
-	      "# Durations have a unit: ms, s, m, h or d. Sizes are bytes, or have a unit such as "
-	      "MiB.\n"
-	      "# ${NAME} and ${NAME:-default} insert environment variables; $${ is a literal ${.\n"
-	      "# Validate a file with `counterfoil config check FILE`.\n\n",
+	      "url.\n",
 	      out);
-	for (size_t i = 0; (setting = setting_at(i)); i++) {
-		if (setting->kind == KIND_SECRET && setting_is_short(setting))
-			write_credential(out);
-		if (setting_owner(setting) == OWNER_SERVER || is_of_action(setting) ||
-		    is_of_credential(setting))
-			continue;
-		if (!str_equal(section, section_of(setting))) {
-			indent = write_heading(out, section_of(setting), section);
-			section = section_of(setting);
-		}
-		write_setting(out, setting, indent);
-	}
-	write_actions(out);
-	fputs("\n# Wrapped MCP servers, by name.\n", out);
-	for (size_t i = 0; i < sizeof(server_lines) / sizeof(server_lines[0]); i++)
-		write_line(out, SERVER_PREFIX, &server_lines[i]);
-	fputs("\n# More settings of actions and servers, for a file with `version: 2`.\n", out);
-	for (size_t i = 0; i < sizeof(version_2_lines) / sizeof(version_2_lines[0]); i++)
-		write_line(out, "", &version_2_lines[i]);
+	write_settings(out, 1);
+}
+
+void settings_write_example_version_2(FILE *out)
+{
+	fputs("# Every setting. For a short file: counterfoil config example --version 2 "
+	      "--starter\n"
+	      "# The values are the defaults, except for version, url and undeclared.\n",
+	      out);
+	write_settings(out, 2);
 }
 
 /* Text in which roff finds nothing to do. */

@@ -539,7 +539,7 @@ static void report_unknown(struct reading *reading, const char *section, const s
 		snprintf(mend, sizeof(mend), "did you mean %s?", far);
 	else
 		snprintf(mend, sizeof(mend),
-			 "remove it; `counterfoil config example` shows every setting");
+			 "remove it; `counterfoil config example --version 2` shows every setting");
 	report_add(reading->report, key->place, mend, "unknown setting `%s`%s%s",
 		   quote(shown, key->text), section[0] ? " in " : "",
 		   reading->conditions ? reading->conditions : section_words(section));

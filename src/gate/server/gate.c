@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "config/mcp.h"
 #include "config/project.h"
+#include "config/version.h"
 #include "gate/adoption.h"
 #include "gate/background/cap_usage.h"
 #include "gate/credential/file.h"
@@ -249,6 +250,20 @@ static void log_config_message(struct gate *gate, enum log_level level, const ch
 	log_end(&line);
 }
 
+/* The versions differ most for a business key. */
+static void warn_of_version(struct gate *gate)
+{
+	const struct settings *settings = gate_settings(gate);
+	const struct settings_error message = {
+		.source = gate->config_file, .what = NO_VERSION_WHAT, .mend = NO_VERSION_FIX};
+	bool has_key = false;
+
+	for (size_t i = 0; i < settings->action_count; i++)
+		has_key |= settings->actions[i].unique.count > 0;
+	if (has_key && gate->config_file && settings->lacks_version)
+		log_config_message(gate, LOG_WARNING, "config-version", &message);
+}
+
 static void log_warnings(struct gate *gate)
 {
 	const struct settings *settings = gate_settings(gate);
@@ -256,6 +271,7 @@ static void log_warnings(struct gate *gate)
 	for (const struct settings_warning *warning = settings->warnings; warning;
 	     warning = warning->next)
 		log_config_message(gate, LOG_WARNING, "config-warning", &warning->message);
+	warn_of_version(gate);
 	credentials_warn(settings, gate->secrets, gate->log);
 }
 

@@ -42,7 +42,7 @@ def test_no_stage_has_warnings(tmp_path, version):
     for configuration in STAGES[version]:
         file.write_text(configuration)
         done = command('config', 'check', file)
-        assert done.stdout + done.stderr == f'{file} is valid\n'
+        assert (done.stdout.splitlines()[0], done.stderr) == (f'{file} is valid', '')
 
 
 def test_each_stage_adds_protection(start_gate, upstream, version):

@@ -1,0 +1,125 @@
+/* counterfoil config import-openapi: like `init`, but it finds the writes in a document. */
+#include "cli/command.h"
+
+#include "cli/drill/init_rule.h"
+#include "cli/serve/version_options.h"
+#include "config/openapi/import.h"
+#include "core/text.h"
+
+enum { IMPORT_VERSION, IMPORT_PROTECT, IMPORT_TAG, IMPORT_PATH };
+
+static const struct command_option import_options[] = {
+	{"--version", "N", VERSION_OPTION_HELP},
+	{"--protect", "RULE", "declare these writes; may be repeated", .is_list = true},
+	{"--tag", "TAG", "import only operations with this tag; may be repeated", .is_list = true},
+	{"--path", "PATH",
+	 "import only this path and those below it, or those that match\n"
+	 "a pattern with *; may be repeated",
+	 .is_list = true},
+};
+
+static size_t list_values(const struct command_call *call, size_t option, const char **out)
+{
+	size_t count = 0, at = 0;
+
+	for (const char *value; (value = command_next_value(call, option, &at));)
+		out[count++] = value;
+	return count;
+}
+
+/* False after a message. */
+static bool read_rule(const char *text, struct arena *mem, struct import_rule *out)
+{
+	struct init_rule rule = {0};
+	const char *wrong =
+		init_rule_read(&rule, INIT_PROTECT, import_glob(str_from(text), mem), mem);
+	struct buf lines;
+
+	if (!wrong) {
+		buf_init(&lines, SETTINGS_FILE_MAX);
+		init_rule_write(&rule, STR(""), mem, &lines);
+		rule.named.text = str_from(text);
+		*out = (struct import_rule){rule.named, text_take(&lines, mem)};
+		wrong = out->lines.at ? NULL : "it is too long";
+	}
+	if (wrong)
+		command_message("--protect '%s': %s", text, wrong);
+	return !wrong;
+}
+
+static int print_import(const struct command_call *call, int version,
+			const struct import_rule *rules, size_t rule_count)
+{
+	const char *tags[COMMAND_VALUES_MAX], *paths[COMMAND_VALUES_MAX];
+	const struct import_options options = {
+		.tags = tags,
+		.tag_count = list_values(call, IMPORT_TAG, tags),
+		.paths = paths,
+		.path_count = list_values(call, IMPORT_PATH, paths),
+		.adds_base_path = true,
+		.log = stderr,
+		.is_version_2 = version == 2,
+		.rules = rules,
+		.rule_count = rule_count,
+	};
+	struct settings_report report;
+	struct buf out;
+	int r;
+
+	buf_init(&out, SETTINGS_FILE_MAX);
+	settings_report_init(&report);
+	r = import_openapi(call->operands[0], &options, &out, &report);
+	if (r == 0)
+		fwrite(out.at, 1, out.len, stdout);
+	else if (r == SETTINGS_WRONG)
+		settings_report_print(&report, stderr);
+	else
+		command_message("the import ran out of memory; split the document");
+	settings_report_fini(&report);
+	buf_fini(&out);
+	return r == 0 ? EXIT_DONE : EXIT_USAGE;
+}
+
+static int run_import(const struct command_call *call)
+{
+	struct import_rule rules[COMMAND_VALUES_MAX];
+	const char *texts[COMMAND_VALUES_MAX];
+	size_t count = list_values(call, IMPORT_PROTECT, texts);
+	int version = version_option_read(call), status;
+	bool is_valid = version != 0;
+	struct arena mem;
+
+	if (version == 1 && count)
+		return command_misused(call->command, "--protect needs --version 2");
+	version_option_hint(call,
+			    "--version 2 and a --protect for each write that must not repeat");
+	arena_init(&mem, SETTINGS_FILE_MAX);
+	for (size_t i = 0; is_valid && i < count; i++)
+		is_valid = read_rule(texts[i], &mem, &rules[i]);
+	status = is_valid ? print_import(call, version, rules, count) : EXIT_USAGE;
+	arena_fini(&mem);
+	return status;
+}
+
+const struct command command_config_import = {
+	.name = "config import-openapi",
+	.summary = "prints a configuration from an OpenAPI document",
+	.usage = "FILE --version 2 [--protect RULE]... [OPTIONS]",
+	.text = "FILE is a Swagger 2.0 or OpenAPI 3.0 or 3.1 document in YAML or JSON, up to\n"
+		"64 MiB. $ref may name files under its directory. Each write that --protect names\n"
+		"becomes an action. The others are listed in a comment, and are protected only if\n"
+		"they have an idempotency key. The output passes `config check`.\n\n"
+		"  counterfoil config import-openapi api.json --version 2 \\\n"
+		"    --protect 'POST /v1/payments by invoice_id' > counterfoil.yaml\n\n"
+		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', or\n"
+		"'PATTERN per content [for DURATION]'. A PATTERN is a route such as\n"
+		"'POST /orders/{id}/refunds', or op:NAME for an operationId.\n\n"
+		"Counts and omissions go to stderr. Exits with status 2 if the document has no\n"
+		"write, or a rule does not fit it. In version 1, every selected write becomes\n"
+		"an action with its fields.\n",
+	.options = import_options,
+	.option_count = sizeof(import_options) / sizeof(import_options[0]),
+	.operands_min = 1,
+	.operands_max = 1,
+	.run = run_import,
+};

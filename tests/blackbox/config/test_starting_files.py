@@ -1,0 +1,133 @@
+"""The files that a new user starts from: the examples, the packaged file and an OpenAPI import."""
+import pytest
+import yaml
+
+from harness.gate import ROOT, command
+from harness.openapi import STRING, document, operation, record, run_import
+
+UPSTREAM = 'upstreams: {default: {url: "http://127.0.0.1:9000"}}\n'
+PAYMENT = 'actions:\n  payments:\n    route: POST /v1/payments\n    unique: {by: [invoice_id]}\n'
+FIELDS = '    fields: {invoice_id: {type: string, required: true}}\n'
+API = document({
+    '/payments': operation({'allOf': [record(invoice_id=STRING), record(order=record(id=STRING))]},
+                           operationId='pay', tags=['money'], parameters=[{'in': 'query', 'name': 'batch'}]),
+    '/emails/{id}': {}, '/emails/{id}/cancel': {}, '/calls/{sid}.json': {},
+    '/orders/{id}': {}, '/orders/preview': {},
+    '/queue#send': {'operationId': 'send'}, '/queue#purge': {},
+}, servers=[{'url': '/v1'}])
+
+
+@pytest.fixture
+def client_of(start_gate, upstream):
+    def serve(text):
+        gate = start_gate(config=text.replace('http://127.0.0.1:9000', upstream.url))
+        key = command('key', 'create', '--account', 'shop', '--agent', 'bot', '--data', gate.data).stdout.strip()
+        return lambda path, token=None, bearer='old', **body: gate.post(
+            path, token, json=body, headers=[('Counterfoil-Key', key), ('Authorization', f'Bearer {bearer}')])
+    return serve
+
+
+def protect(directory, *rules, content=API, options=()):
+    return run_import(directory, content, '--version', '2', *options, *(f'--protect={rule}' for rule in rules))
+
+
+def check(directory, text, *options):
+    (directory / 'gate.yaml').write_text(text)
+    return command('config', 'check', 'gate.yaml', *options, cwd=directory)
+
+
+@pytest.mark.parametrize('source', ['starter', 'import', 'example', 'package'])
+def test_a_starting_file_protects_writes(client_of, upstream, tmp_path, source):
+    text = {'starter': lambda: command('config', 'example', '--version', '2', '--starter').stdout,
+            'import': lambda: protect(tmp_path, 'POST /payments by invoice_id').stdout,
+            'example': lambda: command('config', 'example', '--version', '2').stdout,
+            'package': (ROOT / 'packaging/gate.yaml').read_text}[source]()
+    checked = check(tmp_path, text)
+    assert (checked.stdout, checked.stderr) == ('gate.yaml is valid\n', '')
+    post, mark = client_of(text), upstream.mark()
+    other = '/v1/emails/1/cancel'
+    assert [post(other, 'k').outcome for _ in range(2)] == ['created', 'replayed']
+    assert (post(other, 'k', 'renewed').status, post(other).status) == (403, 201)
+    assert upstream.effects(since=mark) == 2
+    if source in ('starter', 'import'):
+        attempts = ('a', 'old', 49), (None, 'old', 49), ('b', 'old', 490), ('c', 'renewed', 49)
+        assert [post('/v1/payments', token, bearer, invoice_id='7', amount=amount).status
+                for token, bearer, amount in attempts] == [201, 201, 422, 403]
+        assert upstream.effects(since=mark) == 3
+
+
+@pytest.mark.parametrize('words', ['example', 'example --starter', 'import-openapi api.yaml'])
+def test_without_the_option_there_is_only_a_hint(tmp_path, words):
+    (tmp_path / 'api.yaml').write_text(yaml.safe_dump(API))
+    plain, one, three = (command('config', *words.split(), *more, cwd=tmp_path)
+                         for more in ([], ['--version', '1'], ['--version', '3']))
+    assert (plain.returncode, plain.stdout) == (0, one.stdout) and yaml.safe_load(one.stdout).get('version', 1) == 1
+    assert '--version 2' in plain.stderr and '--version' not in one.stderr
+    assert (three.returncode, three.stdout) == (2, '')
+
+
+@pytest.mark.parametrize('server', ['/v1', 'http://127.0.0.1:9000/v1'])
+def test_rules_name_writes(tmp_path, server):
+    for rules, paths in [
+        ([], []),
+        (['POST /v1/payments by /order/id,batch,header:X-Id per task for 7d'], ['/payments']),
+        (['op:pay by order[id]'], ['/payments']),
+        (['POST /emails/{name} per content'], ['/emails/{id}']),
+        (['POST /emails* per task'], ['/emails/{id}', '/emails/{id}/cancel']),
+        (['POST /calls/{sid}.json by sid'], ['/calls/{sid}.json']),
+        (['POST /orders/* by id', 'POST /orders/preview per content'], ['/orders/{id}', '/orders/preview']),
+        (['POST /queue per content'], ['/queue']),
+    ]:
+        done = protect(tmp_path, *rules, content={**API, 'servers': [{'url': server}]})
+        assert done.returncode == 0 and 'warning' not in done.stderr, done.stderr
+        actions = yaml.safe_load(done.stdout).get('actions', {}).values()
+        assert [action['route'].split()[1].removeprefix('/v1') for action in actions] == paths
+
+
+def test_a_rule_that_does_not_fit_is_an_error(tmp_path):
+    for done, message in [
+        (protect(tmp_path, 'POST /payment by id'), '`POST /payment by id` matches no write'),
+        (protect(tmp_path, 'PUT /payments per task'), 'matches no write'),
+        (protect(tmp_path, 'POST /queue per task', options=['--tag', 'money']), 'matches no selected write'),
+        (protect(tmp_path, 'POST /payments'), 'it needs `by`'),
+        (protect(tmp_path, 'POST /payments by invoice'), 'no field `invoice`; choose one such as invoice_id, order'),
+        (protect(tmp_path, 'POST /payments per task', 'op:pay per content'), 'two rules match'),
+        (protect(tmp_path, 'POST /orders/* by id'), 'would also catch requests to `/orders/preview`'),
+        (protect(tmp_path, 'POST /emails/{name} by name'), '/emails/{id} has no parameter `name`'),
+        (protect(tmp_path, 'op:send per task'), 'would also catch requests to `/queue#purge`'),
+        (protect(tmp_path, content=document({})), 'no write operations'),
+        (run_import(tmp_path, API, '--protect', 'op:pay per task'), '--protect needs --version 2'),
+    ]:
+        assert (done.returncode, done.stdout) == (2, '') and message in done.stderr
+
+
+def test_a_field_of_an_undescribed_body_gets_a_warning(tmp_path):
+    done = protect(tmp_path, 'POST /emails/* by to')
+    assert done.returncode == 0 and 'cannot confirm the field `to`' in done.stderr
+
+
+def test_check_says_which_rules_apply(tmp_path):
+    done = check(tmp_path, UPSTREAM)
+    verdict, note = done.stdout.splitlines()
+    assert (done.returncode, verdict, done.stderr) == (0, 'gate.yaml is valid', '')
+    assert "version 1's rules apply" in note and 'config upgrade' in note
+    assert check(tmp_path, 'version: 1\n' + UPSTREAM).stdout == 'gate.yaml is valid\n'
+    assert 'version' not in check(tmp_path, UPSTREAM, '--json').stdout
+
+
+@pytest.mark.parametrize('field', ['invoice_id', '/invoice/id'])
+def test_an_undeclared_key_field_suggests_version_2(tmp_path, field):
+    text = UPSTREAM + PAYMENT.replace('invoice_id', field)
+    errors = check(tmp_path, text).stderr
+    assert '; add `version: 2`' in errors and 'config upgrade' in errors
+    assert 'version' not in check(tmp_path, 'version: 1\n' + text).stderr
+    assert check(tmp_path, 'version: 2\n' + text).returncode == 0
+
+
+def test_serve_says_which_rules_apply_to_a_business_key(start_gate, upstream):
+    text = UPSTREAM.replace('http://127.0.0.1:9000', upstream.url) + PAYMENT + FIELDS
+    gate = start_gate(config=text)
+    assert 'config upgrade' in gate.wait_log('config-version', seconds=30)
+    gate.reload('version: 1\n' + text)
+    gate.stop()
+    assert sum('config-version' in line for line in gate.log) == 1
