@@ -1,14 +1,20 @@
-# Configuration of counterfoil.service. See counterfoil.yaml(5) or `counterfoil config example`.
+# Configuration of counterfoil.service. Upgrades never change this file.
+# See counterfoil.yaml(5) or `counterfoil config example --version 2`.
 #
-# Set your API's URL below, then run:
+# Set your API's URL below. Then start the service, and give each client an API key:
 #
 #     counterfoil config check /etc/counterfoil/gate.yaml
 #     systemctl enable --now counterfoil
+#     sudo -u counterfoil counterfoil key create --account shop --agent billing
 #
 # The listen addresses come from counterfoil.socket (127.0.0.1:8080) and
 # counterfoil-admin.socket (127.0.0.1:8081). Change them with `systemctl edit`.
 
+version: 2
 data: /var/lib/counterfoil
+
+# A write is sent once for each Idempotency-Key. Without that header, it is sent every time.
+undeclared: keyed
 
 upstreams:
   default:

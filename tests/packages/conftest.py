@@ -38,7 +38,9 @@ def upstream():
 
 @pytest.fixture
 def gate(installed, upstream, tmp_path):
-    """The installed program on its default configuration, outside the checkout."""
-    gateway = harness.gate.Gate(tmp_path / 'gateway', upstream, options=['--config', '/etc/counterfoil/gate.yaml'])
+    """The installed program on its default configuration, but without API keys, outside the checkout."""
+    config = tmp_path / 'packaged.yaml'
+    config.write_text(pathlib.Path('/etc/counterfoil/gate.yaml').read_text() + 'accounts: {from: credential}\n')
+    gateway = harness.gate.Gate(tmp_path / 'gateway', upstream, options=['--config', str(config)])
     yield gateway.start()
     gateway.stop()

@@ -44,6 +44,27 @@ def test_commands_find_the_services_gateway(gate, tmp_path):
         run(*AS_ROOT, 'mv', f'{config}.packaged', config)
 
 
+def test_only_a_first_installation_gets_version_2(installed, package, tmp_path):
+    # Up to 0.7.0 the file was a conffile, which dpkg replaces if it is unedited.
+    config = pathlib.Path('/etc/counterfoil/gate.yaml')
+    released = 'upstreams: {default: {url: "http://127.0.0.1:9000"}}\n'
+    control = 'Package: counterfoil\nVersion: 0.7.0\nArchitecture: all\nMaintainer: test\nDescription: test\n'
+    for name, text in {'DEBIAN/control': control, 'DEBIAN/conffiles': f'{config}\n', f'.{config}': released}.items():
+        (tmp_path / 'old' / name).parent.mkdir(mode=0o755, parents=True, exist_ok=True)
+        (tmp_path / 'old' / name).write_text(text)
+    run('dpkg-deb', '--root-owner-group', '--build', tmp_path / 'old')
+    run(*AS_ROOT, 'dpkg', '--purge', 'counterfoil')
+    try:
+        assert not config.parent.exists()
+        for each in tmp_path / 'old.deb', package:
+            run(*AS_ROOT, 'dpkg', '--install', each)
+        assert config.read_text() == released
+    finally:
+        run(*AS_ROOT, 'dpkg', '--purge', 'counterfoil')
+        run(*AS_ROOT, 'dpkg', '--install', package)
+    assert '\nversion: 2\n' in config.read_text()
+
+
 def test_the_service_user_owns_private_data(installed):
     data = pathlib.Path('/var/lib/counterfoil')
     assert (data.owner(), data.stat().st_mode & 0o777) == ('counterfoil', 0o700)
