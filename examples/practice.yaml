@@ -1,4 +1,4 @@
-# The configuration behind `make run`: payments over 1000.00 require approval.
+# For the sandbox API: payments over 1000.00 require approval.
 # It is a version 1 file, so that every write with an Idempotency-Key is protected without being
 # declared. For a version 2 file to copy, see approvals.yaml and docs/guide/approvals.md.
 #

@@ -17,7 +17,7 @@ RUN = pathlib.Path(__file__).resolve().parents[2] / 'tools' / 'run'
 STAND_IN = f"""#!{sys.executable}
 import http.server, os, signal, sys
 command, options = sys.argv[1], dict(zip(sys.argv[2::2], sys.argv[3::2]))
-if command == os.environ.get('BROKEN'):
+if command == os.environ.get('BROKEN') or options['--listen'].endswith(':0'):  # no demo
     sys.exit('cannot listen')
 if command == 'serve':
     assert options['--upstream'] == 'http://' + os.environ['SANDBOX'], options

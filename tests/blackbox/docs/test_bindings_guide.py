@@ -33,7 +33,7 @@ def test_the_examples(start_gate, sandbox, tmp_path):
                          [('python', sys.executable, 'pay.py'), ('npm', 'node', 'pay.mjs')])
 def test_the_readme_example(start_gate, sandbox, tmp_path, client, interpreter, name):
     # Shows that a client's README example works as printed against the configuration of `make run`, and pays once.
-    practice = (ROOT / 'examples' / 'practice.yaml').read_text()
+    practice = (ROOT / 'tools' / 'run.yaml').read_text()
     gate = start_gate(None, practice.replace('http://127.0.0.1:9000', sandbox.url))
     (tmp_path / 'node_modules').mkdir()
     (tmp_path / 'node_modules' / 'counterfoil').symlink_to(ROOT / 'bindings' / 'npm')

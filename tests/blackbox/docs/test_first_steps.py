@@ -64,7 +64,7 @@ def serving(arguments, project, listen):
 @pytest.mark.parametrize('drills', [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_the_readme_pays_once(sandbox, project, drills):
     # Shows that the file of `init` passes a strict drill, serves a central gateway unchanged, and survives an outage.
-    page = read(README, sandbox).replace(':8082', f':{reserve()}')
+    page = (read(README, sandbox) + read(GUIDES / 'outages.md', sandbox)).replace(':8082', f':{reserve()}')
 
     def follow(heading):
         assert walk(section(page, heading), in_terminal, project, timeout=180) == 1
@@ -78,10 +78,17 @@ def test_the_readme_pays_once(sandbox, project, drills):
     serve = first_script(section(page, '4. Deploy')).removeprefix('counterfoil ')
     with serving(serve, project, f'127.0.0.1:{reserve()}'):
         assert follow('4. Deploy') == ['INV-1', 'INV-2', 'INV-7']
-        assert follow('5. Get through an outage') == ['INV-1', 'INV-2', 'INV-7', 'INV-8', 'INV-9']
-        follow('Idempotency keys')
-    assert sandbox.kinds()['tickets'] == 1
+        assert follow('Try an outage') == ['INV-1', 'INV-2', 'INV-7', 'INV-8', 'INV-9']
     assert (project / 'counterfoil.yaml').read_text() == file
+
+
+def test_the_readme_protects_an_api(sandbox, project):
+    listen = f'127.0.0.1:{reserve()}'
+    steps = section(README.read_text(), 'Protect your API').replace('127.0.0.1:8080', listen)
+    configure, serve = first_script(steps).split('\ncounterfoil ')
+    shell(configure, project)
+    with serving(f'{serve} --upstream {sandbox.url}', project, listen):
+        assert (walk(steps, in_terminal, project), sandbox.kinds()['tickets']) == (1, 1)
 
 
 def test_the_readme_installs_as_the_guide_does():

@@ -96,12 +96,27 @@ def test_the_commands_that_make_run_prints(run):
     outcomes = [re.search(r'Operation-Outcome: (\w+)', shell(each))[1] for each in (ticket, ticket, lost, lost)]
     assert outcomes == ['created', 'replayed', 'unknown', 'unknown']
     response = shell(payment)
-    assert 'Operation-State: awaiting_approval' in response and 'Pay 2500.00 EUR' in response
+    assert 'Operation-State: awaiting_approval' in response and response.startswith('HTTP/1.1 503')
     assert json.loads(shell(effects))['keys'] == {'pump-3': 1, 'valve-7': 1}
     [invoice] = re.findall(r'^ +(\S+ run --config .*)', joined(''.join(run.stdout)), re.MULTILINE)
     for _ in range(2):
         assert 'INV-2' in shell(invoice)
     assert json.loads(shell(effects))['total'] == 3
+
+
+def test_make_run_shows_the_demo_of_the_readme(run):
+    # Shows also that the gateway which keeps running has the demo's rules, and none of its records.
+    assert re.search(r'^  It pays.*?made: 1\n', (ROOT / 'README.md').read_text(), re.M | re.S)[0] in ''.join(run.stdout)
+
+    def pay(amount, key, header):
+        body = json.dumps({'invoice_id': 'INV-7', 'amount': amount, 'currency': 'EUR'})
+        return shell(f"curl -si 127.0.0.1:{run.ports['LISTEN']}/v1/payments -H 'Idempotency-Key: {key}' "
+                     f"-H '{header}' --json '{body}'").split()[1]
+
+    pay(49, 'a', 'Sandbox-Fault: drop')
+    assert [pay(49, 'a', 'Accept: */*'), pay(490, 'b', 'Accept: */*'),
+            pay(49, 'c', 'Authorization: Bearer renewed')] == ['201', '422', '403']
+    assert json.loads(shell(f"curl -s 127.0.0.1:{run.ports['SANDBOX']}/effects"))['total'] == 1
 
 
 def options_of(command):
