@@ -54,6 +54,7 @@ class Workload:
     is_proxy: bool = True
     is_task: bool = True
     is_keyed: bool = False
+    path: str = '/payments'
 
 
 DECLARED = Workload()
@@ -69,11 +70,20 @@ class Subject:
     workload: Workload = DECLARED
     more_counters: Callable[[], Sample] = dict
 
+    @property
+    def gateway(self) -> services.Gate:
+        assert isinstance(self.service, services.Gate)
+        return self.service
+
     def counters(self) -> Sample:
         if not isinstance(self.service, services.Gate):
             return {'cpu': self.service.cpu_us()}
-        return {'cpu': self.service.cpu_us(), 'store_cpu': self.service.thread_cpu_us('store'),
-                'written': self.service.written_bytes(), **self.more_counters()}
+        return {'cpu': self.service.exact_cpu_us(), 'store_cpu': self.service.thread_cpu_us('store'),
+                'written': self.service.written_bytes(), 'read': self.service.disk_read_bytes(),
+                **self.more_counters()}
+
+    def used_since(self, before: Sample, count: float) -> Sample:
+        return {name: (value - before[name]) / count for name, value in self.counters().items()}
 
     def command(self, *words: str) -> str:
         return subprocess.run([self.service.command[0], *words, '--config', self.service.folder / 'gate.yaml'],
@@ -96,7 +106,8 @@ class Bench:
         return service
 
     def gateway(self, name: str, workload: Workload = DECLARED, binary: pathlib.Path | None = None,
-                settings: str = '', folder: pathlib.Path | None = None, is_tunnel: bool = False) -> Subject:
+                settings: str = '', folder: pathlib.Path | None = None, is_tunnel: bool = False,
+                more_actions: str = '') -> Subject:
         folder = folder or pathlib.Path(tempfile.mkdtemp(dir=self.folder))
         service = services.Gate(name, folder, self.upstream, (binary or self.binary).resolve())
         self.stack.callback(service.stop, signal.SIGINT)
@@ -109,7 +120,7 @@ class Bench:
             f'  default: {{url: "https://{self.upstream.tls_address}", ca_file: {self.certificate},',
             # Like Squid's, its upstream connections stay open between rounds, and outlast a stalled worker.
             f'            hosts: ["{host}"], idle_timeout: 1m, connect_timeout: 30s}}',
-            f'actions: {{payments: {{{workload.action}}}}}', settings]))
+            'actions:', f'  payments: {{{workload.action}}}', f'  {more_actions}', settings]))
         service.start()
         subject = Subject(service, self.certificate, workload=workload)
         subject.key = subject.command('key', 'create', '--account', 'bench', '--agent', 'bot')
@@ -149,7 +160,7 @@ class Bench:
         options = {'port': int(subject.service.address.split(':')[1]), 'target': self.target, 'ca': str(subject.ca),
                    'key': subject.key, 'connections': connections, 'seconds': seconds, 'writes': writes,
                    'isProxy': subject.workload.is_proxy, 'isTask': subject.workload.is_task,
-                   'isKeyed': subject.workload.is_keyed}
+                   'isKeyed': subject.workload.is_keyed, 'path': subject.workload.path}
         with subprocess.Popen(['node', ROOT / 'bench/fleet_load.mjs', json.dumps(options)], stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, text=True) as client:
             assert client.stdout
@@ -159,14 +170,14 @@ class Bench:
             print('start', file=client.stdin, flush=True)
             result = json.loads(client.stdout.readline())
             time.sleep(DEFERRED_WORK_S)
-            used = {name: (value - before[name]) / result['writes'] for name, value in subject.counters().items()}
+            used = subject.used_since(before, result['writes'])
         return {**result, **used, 'rate': result['writes'] / result['seconds']}
 
     def load(self, subject: Subject, connections: int = CONNECTIONS, seconds: float = UNLIMITED,
-             writes: int = UNLIMITED) -> Sample:
+             writes: int = UNLIMITED, when_warm: Callable[[], object] = lambda: None) -> Sample:
         """As drive(), and checks that each write had one effect."""
         effects = self.upstream.count()
-        sample = self.drive(subject, connections, seconds, writes)
+        sample = self.drive(subject, connections, seconds, writes, when_warm)
         assert self.upstream.count() - effects == sample['effects']
         return sample
 

@@ -6,7 +6,7 @@ import net from 'node:net';
 import tls from 'node:tls';
 
 /** @type {{port: number, target: string, ca: string, key: string, connections: number, seconds: number,
- *   writes: number, isProxy: boolean, isTask: boolean, isKeyed: boolean}} The load ends at either limit. */
+ *   writes: number, path: string, isProxy: boolean, isTask: boolean, isKeyed: boolean}} The load ends at either limit. */
 const options = JSON.parse(process.argv[2] ?? '');
 const secureContext = tls.createSecureContext({ ca: readFileSync(options.ca) });
 const STALL_MS = 300000;
@@ -34,7 +34,7 @@ async function connect() {
 function request() {
   const body = `{"invoice_id":"${randomUUID()}","amount":4900,"currency":"EUR","memo":"Valves for tank two"}`;
   sent++;
-  return `POST /payments HTTP/1.1\r\nHost: ${options.target}\r\nContent-Type: application/json\r\n` +
+  return `POST ${options.path} HTTP/1.1\r\nHost: ${options.target}\r\nContent-Type: application/json\r\n` +
     'Authorization: Bearer bench\r\n' +
     (options.isTask ? `Counterfoil-Task: ${randomUUID()}\r\nCounterfoil-Attempt: ${randomUUID()}\r\n` : '') +
     (options.isKeyed ? `Idempotency-Key: ${randomUUID()}\r\n` : '') +

@@ -199,7 +199,7 @@ def distance(bench: fleet.Bench, options: argparse.Namespace) -> None:
            'Version 1, 1 ms': Cluster(bench, fleet.NAMED, is_distant=True)}
     pairs = [('Declared, 1 ms', 'Keyed, 1 ms'), ('Version 1, 1 ms', 'Keyed, 1 ms')]
     if options.baseline:
-        far['Baseline, 1 ms'] = Cluster(bench, fleet.NAMED, options.baseline, is_distant=True)
+        far['Baseline, 1 ms'] = Cluster(bench, fleet.DECLARED, options.baseline, is_distant=True)
         pairs.append(('Declared, 1 ms', 'Baseline, 1 ms'))
     clusters = {'Declared, local': Cluster(bench, fleet.DECLARED), **far}
     print_rounds({'rate': 'Writes/s', 'round_trips': 'Round trips', 'database_cpu': 'Database CPU µs',
@@ -211,7 +211,7 @@ def locks(bench: fleet.Bench, options: argparse.Namespace) -> None:
     clusters = {'In a task': Cluster(bench, fleet.DECLARED, size=3),
                 'No task': Cluster(bench, fleet.Workload(is_task=False), size=3)}
     if options.baseline:
-        clusters['Baseline, no task'] = Cluster(bench, fleet.Workload(version=1, is_task=False), options.baseline, 3)
+        clusters['Baseline, no task'] = Cluster(bench, fleet.Workload(is_task=False), options.baseline, 3)
     print_rounds({'rate': 'Writes/s of three gateways', 'waits': 'Lock waits in a round', 'hottest': 'On one lock'},
                  take_turns(clusters, options.rounds, lambda each: each.measure(options.seconds)), [])
     for name, cluster in clusters.items():

@@ -28,9 +28,9 @@ def figure(values: list[float]) -> str:
 
 
 def print_rounds(columns: dict[str, str], rounds: dict[str, list[Sample]],
-                 pairs: list[tuple[str, str]] | None = None) -> None:
+                 pairs: list[tuple[str, str]] | None = None, title: str = '') -> None:
     """The medians, then each pair's median ratio and its range. By default, the first row is paired with the rest."""
-    print_row('', columns.values())
+    print_row(title, columns.values())
     print_row('---', ['---:'] * len(columns))
     for name, samples in rounds.items():
         print_row(name, (figure([each[column] for each in samples if column in each]) for column in columns))

@@ -4,6 +4,7 @@ Each service is a process of ours in a session of its own (so that Ctrl-C reache
 alone, which then stops them), on loopback, with its files in the bench's folder. It can say
 how much CPU it has used and how much memory it has needed, its children included.
 """
+import ctypes
 import http.client
 import os
 import pathlib
@@ -112,6 +113,9 @@ class Service:
     def written_bytes(self) -> int:
         """To files and sockets. The kernel's `write_bytes` would count a whole folio for each changed page."""
         return int(pathlib.Path(f'/proc/{self.pids[0]}/io').read_text().split('wchar:')[1].split()[0])
+
+    def disk_read_bytes(self) -> int:
+        return int(pathlib.Path(f'/proc/{self.pids[0]}/io').read_text().split('read_bytes:')[1].split()[0])
 
     def peak_kib(self):
         """The most that was resident; for several processes, the sum of theirs."""
@@ -357,6 +361,8 @@ class Gate(Service):
         super().__init__(name, folder, [str(binary), 'serve', '--config', f'{folder}/gate.yaml'])
         folder.mkdir(exist_ok=True)
         self.admin = free_address()
+        self.data = folder / 'data'
+        self.start_seconds = 0.0
         more = f', ca_file: "{upstream.certificate}"' if scheme == 'https' else ''
         more += f', idle_timeout: {idle_timeout}' if idle_timeout else ''
         (folder / 'gate.yaml').write_text(
@@ -365,7 +371,15 @@ class Gate(Service):
             + actions)
 
     def start(self):
-        return super().start(self.admin, '/readyz', 200)
+        self.start_seconds = super().start(self.admin, '/readyz', 200)
+        return self.start_seconds
+
+    def exact_cpu_us(self) -> float:
+        """From the process's CPU clock, because the ticks in /proc are too coarse for a few requests."""
+        clock = ctypes.c_int()
+        if error := ctypes.CDLL(None).clock_getcpuclockid(self.pids[0], ctypes.byref(clock)):
+            raise OSError(error, os.strerror(error))
+        return time.clock_gettime_ns(clock.value) / 1000
 
     def metrics(self):
         """Counters by name, labels included."""
