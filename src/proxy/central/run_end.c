@@ -84,7 +84,8 @@ static void write_report(struct ending *it)
 		remote_report_json(&json, shown.lines, shown.count, STORED_LINES, shown.omitted);
 	central_sessions_record_end(it->central, &it->agent, (int64_t)it->elapsed_ms,
 				    it->tally.has_jobs, buf_str(&it->body));
-	run_report_read(&it->tally.report, true, &shown); /* the client gets the quotes */
+	if (shown.count) /* the client gets the quotes */
+		run_report_read(&it->tally.report, true, &shown);
 	buf_clear(&it->body);
 	buf_printf(&it->body,
 		   "{\"partial\":%d,\"requests\":%llu,\"writes\":%llu,\"answered\":%llu,"

@@ -18,6 +18,7 @@
 enum {
 	BUCKETS = 1021,
 	IDLE_MS = 10 * 60 * 1000, /* a model may think for long between two connections */
+	REPORTED_MS = 3000,	  /* a run asks for its report again for up to two seconds */
 	SESSIONS_KEPT = 4096,	  /* with more in the gateway, idle ones end early */
 };
 
@@ -27,7 +28,8 @@ struct central_worker {
 	struct loop_post start;
 	struct loop_sweeper sweeper;
 	struct call_traces traces; /* stays empty */
-	struct list sessions;	   /* least recently connected first */
+	struct list sessions;	   /* those that each sweep reviews */
+	struct list idle;	   /* the others, which have no connection; oldest first */
 	size_t count;
 	struct list buckets[BUCKETS];
 };
@@ -43,6 +45,7 @@ struct central_session {
 	int64_t used_ms;
 	uint64_t served; /* connections so far */
 	bool has_ended, has_jobs;
+	bool is_reported; /* its run has asked for the final report, and not connected since */
 	struct run_counters counters;
 	struct run_report report;
 	struct task_history history;
@@ -133,6 +136,13 @@ static void session_end(struct central_session *session)
 	session_drop(session);
 }
 
+static void session_touch(struct central_session *session, struct list *list)
+{
+	session->used_ms = session->home->worker->station.loop.now_ms;
+	list_remove(&session->link);
+	list_append(list, &session->link);
+}
+
 /* NULL without memory. */
 static struct central_session *session_of(const struct transfer *transfer)
 {
@@ -219,10 +229,9 @@ static void connection_init(struct central_connection *connection, struct centra
 	};
 	session->holders++;
 	session->served++;
-	session->used_ms = session->home->worker->station.loop.now_ms;
+	session->is_reported = false;
 	list_append(&session->connections, &connection->link);
-	list_remove(&session->link);
-	list_append(&session->home->sessions, &session->link);
+	session_touch(session, &session->home->sessions);
 }
 
 static void transfer_free(struct transfer *transfer)
@@ -289,10 +298,12 @@ struct worker *central_sessions_tally(struct central *central, const struct work
 				      const struct central_agent *agent, struct central_tally *sum)
 {
 	const struct hash identity = identity_of(agent);
-	const struct central_session *session =
+	struct central_session *session =
 		session_find(&central->workers[worker - central->gate->workers], &identity);
 
 	if (session) {
+		session->is_reported = true;
+		session_touch(session, &session->home->sessions);
 		sum->connections += session->served;
 		sum->has_jobs |= session->has_jobs;
 		sum->counters.requests += session->counters.requests;
@@ -328,6 +339,18 @@ void central_sessions_record_end(struct central *central, const struct central_a
 	buf_fini(&run.report);
 }
 
+static bool has_expired(const struct central_session *session, int64_t now_ms)
+{
+	const struct central_worker *home = session->home;
+	int64_t unused_ms = now_ms - session->used_ms;
+
+	if (home->count > gate_share(SESSIONS_KEPT, home->worker->gate->worker_count))
+		return unused_ms > 0;
+	if (session->is_reported && list_is_empty(&session->connections))
+		return unused_ms > REPORTED_MS;
+	return unused_ms > IDLE_MS;
+}
+
 /* A write that has begun is finished and stored without its client. */
 static void review(struct central_session *session, int64_t now_ms, int64_t wall_ms)
 {
@@ -335,7 +358,6 @@ static void review(struct central_session *session, int64_t now_ms, int64_t wall
 	const struct gate *gate = worker->gate;
 	bool has_key = session->agent.expires_ms || /* a session outlives its first JWT */
 		       callers_holds(gate->callers, str_from(session->agent.key_id), wall_ms);
-	bool is_crowded = session->home->count > gate_share(SESSIONS_KEPT, gate->worker_count);
 
 	list_for_each_entry (struct central_connection, each, &session->connections, link) {
 		struct connection *open = each->interception.adoption.connection;
@@ -345,8 +367,10 @@ static void review(struct central_session *session, int64_t now_ms, int64_t wall
 		else if (open)
 			connection_reset(open);
 	}
-	if (!has_key || now_ms - session->used_ms > (is_crowded ? 0 : IDLE_MS))
+	if (!has_key || has_expired(session, now_ms))
 		session_end(session);
+	else if (!session->is_reported && list_is_empty(&session->connections))
+		session_touch(session, &session->home->idle);
 }
 
 static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
@@ -354,6 +378,11 @@ static void sweep(struct loop_sweeper *sweeper, int64_t now_ms)
 	struct central_worker *home = list_entry(sweeper, struct central_worker, sweeper);
 	int64_t wall_ms = env_wall_ms(home->worker->gate->env);
 
+	list_for_each_entry (struct central_session, session, &home->idle, link) {
+		if (!has_expired(session, now_ms))
+			break;
+		session_end(session);
+	}
 	list_for_each_entry (struct central_session, session, &home->sessions, link)
 		review(session, now_ms, wall_ms);
 }
@@ -365,6 +394,7 @@ static void start(struct loop_post *post)
 	list_init(&home->traces.servers);
 	list_init(&home->traces.kept);
 	list_init(&home->sessions);
+	list_init(&home->idle);
 	for (size_t i = 0; i < BUCKETS; i++)
 		list_init(&home->buckets[i]);
 	home->sweeper.sweep = sweep;

@@ -33,7 +33,10 @@ struct central_tally {
 	struct run_report report;
 };
 
-/* On `worker`: adds its session. Returns the run's own worker. Only the first may have another. */
+/*
+ * On `worker`: adds its session, which then ends soon after its last connection. Returns the run's
+ * own worker. Only the first may have another.
+ */
 struct worker *central_sessions_tally(struct central *central, const struct worker *worker,
 				      const struct central_agent *agent, struct central_tally *sum);
 
