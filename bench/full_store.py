@@ -32,7 +32,7 @@ WRITES = {'rate': 'Writes/s', 'p99': 'p99 ms', **COST}
 
 
 def run_job(bench: Bench, subject: Subject, invoice: str) -> None:
-    # X25519 is OpenSSL's default. A host's openssl.cnf may prefer P-384, which costs more than the rest of the job.
+    # X25519 is OpenSSL's default. A host's openssl.cnf may prefer P-384, which about doubles the cost of a job.
     job = subprocess.run([subject.gateway.command[0], 'run', '--gateway', f'http://{subject.gateway.address}',
                           '--task', str(uuid.uuid4()), '--', 'curl', '-fsS', '--curves', 'X25519',
                           f'https://{bench.target}/payments', '--json', json.dumps({'invoice_id': invoice})],
