@@ -402,6 +402,8 @@ void contract_check_arrival(const struct submission *request)
 		pass_key_on(request);
 		return;
 	}
+	if (may_be_only_recorded(request))
+		return;
 	if (lacks_key(request) || reuses_key(request, CERTAINLY) || is_turned_away(request))
 		violate(forbidden, STR("it lacks a key, reuses one, or was turned away"));
 	if (outlived_its_client(request))
@@ -581,6 +583,14 @@ static void check_store_wait(const struct submission *request)
 		violate(impatient, text_of("#%d has succeeded", request->number));
 }
 
+static void check_recorded(const struct submission *request)
+{
+	if (request->result && request->result != request)
+		violate(false_success, STR("a write without an action or a key is replayed"));
+	else if (request->every_file & NO_ACTION && has_problem(request, "key-missing"))
+		violate(unjustified, STR("a write without an action needs no key"));
+}
+
 void contract_check_response(struct submission *request)
 {
 	bool is_stored = str_equal(request->state, STR("completed"));
@@ -598,6 +608,12 @@ void contract_check_response(struct submission *request)
 		pass_key_on(request);
 	if (is_version_1(request))
 		return;
+	if (may_be_only_recorded(request)) {
+		check_recorded(request);
+		return;
+	}
+	if (request->every_file & NO_ACTION && request->result && request->result != request)
+		count("replay: relies on undeclared: keyed");
 	background_check_response(request);
 	probe_check_wait(request);
 	check_store_wait(request);

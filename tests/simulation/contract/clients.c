@@ -167,6 +167,12 @@ static bool is_final(const struct submission *request)
 	       has_problem(request, "budget-exceeded");
 }
 
+/* Without an action, version 1 takes any JSON-RPC error for a failure. */
+static bool is_stored_as_failure(const struct submission *call)
+{
+	return !call->executed || (call->some_file & VERSION_1 && call->some_file & NO_ACTION);
+}
+
 /* False: the step has its result, or its write is rightly not this client's to make. */
 static bool follow_remedy(struct sender *sender)
 {
@@ -175,7 +181,7 @@ static bool follow_remedy(struct sender *sender)
 	bool has_failed = str_equal(request->state, STR("failed")) ||
 			  str_equal(request->state, STR("cancelled")) ||
 			  (request->error && request->error != request &&
-			   !request->error->executed && contract.has_tools);
+			   is_stored_as_failure(request->error) && contract.has_tools);
 
 	if (is_final(request))
 		return false;
@@ -194,7 +200,7 @@ static bool follow_remedy(struct sender *sender)
 		settle_difference(request);
 	else if (has_problem(request, "key-reused") || has_problem(request, "key-missing") ||
 		 has_problem(request, "forbidden") || has_problem(request, "headers-changed") ||
-		 has_problem(request, "credential-changed") ||
+		 has_problem(request, "credential-changed") || may_be_only_recorded(request) ||
 		 (has_failed && request->action->key == BY_CLIENT_KEY))
 		draw_key(sender);
 	else if (has_problem(request, "write-blocked") || has_problem(request, "approval-denied"))

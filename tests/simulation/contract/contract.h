@@ -60,6 +60,8 @@ enum file_flag {
 	NO_PROBE = 512,
 	ACCOUNT_REMOVED = 1024, /* `accounts` lacks the first client's, and `local` */
 	CAPS_RAISED = 2048,
+	KEYED = 4096,	  /* `undeclared: keyed`, or `protect` in version 1 */
+	NO_ACTION = 8192, /* so that KEYED protects the writes of `by_client_key` */
 };
 
 /* The values of RESOLVE. The second forbids the retry of a write that did not happen. */
@@ -240,6 +242,12 @@ static inline const char *upstream_key_header(const struct contract_action *acti
 static inline bool has_business_key(const struct submission *request)
 {
 	return request->action->key != BY_CLIENT_KEY;
+}
+
+/* Without an action or an idempotency key, it is sent like a read. */
+static inline bool may_be_only_recorded(const struct submission *request)
+{
+	return request->some_file & NO_ACTION && !request->key;
 }
 
 static inline bool is_before(int64_t time, const struct submission *request)

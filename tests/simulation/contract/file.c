@@ -303,6 +303,7 @@ const char *file_host(int flags)
 
 const char *file_text(int flags)
 {
+	const char *keyed = flags & VERSION_1 ? "protect" : "keyed";
 	const char *callers = text_of("%s%s", flags & HAS_SAME_USER ? ", same_user: true" : "",
 				      access_setting(flags))
 				      .at;
@@ -311,15 +312,16 @@ const char *file_text(int flags)
 		"log: {level: warning}\n"
 		"audit: {checkpoint_interval: 1h}\n"
 		"proxy: {listen: '127.0.0.1:8082'}\n"
-		"undeclared: record\n"
+		"undeclared: %s\n"
 		"outbox: {first_pause: 100ms, attempts: %d}\n"
 		"mcp: {wait: 150ms}\n"
-		"tokens: {max_wait: %dms, retention: %dms, tombstones: %dms%s}\n"
+		"tokens: {max_wait: %dms, retention: %s, tombstones: %dms%s}\n"
 		"accounts: {from: key%s}\n"
 		"upstreams: {default: {url: 'http://%s%s', timeout: %dms%s%s%s}}\n",
-		flags & VERSION_1 ? "without_token: generate\n" : "version: 2\n", OUTBOX_ATTEMPTS,
-		max_wait_ms(), contract.key_ms / 2, contract.key_ms,
-		flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
+		flags & VERSION_1 ? "without_token: generate\n" : "version: 2\n",
+		flags & KEYED ? keyed : "record", OUTBOX_ATTEMPTS, max_wait_ms(),
+		flags & KEYED ? "forever" : text_of("%dms", contract.key_ms / 2).at,
+		contract.key_ms, flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
 		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),
 		contract.has_tools ? "/" REMOTE_PATH : "", SEND_TIMEOUT_MS, callers,
 		flags & VERSION_1 ? ", hosts: [" UPSTREAM_HOST "]" : "",
@@ -333,6 +335,8 @@ const char *file_text(int flags)
 		text = text_of("%smcp_servers: {shop: {timeout: %dms%s}}\n", text.at,
 			       SEND_TIMEOUT_MS,
 			       contract.is_wrapped ? callers : ", upstream: default");
+	if (flags & NO_ACTION)
+		return text.at;
 	text = text_of("%sactions:\n", text.at);
 	for (int i = 0; i < COUNT_OF(actions); i++) {
 		if (is_used(&actions[i]) || &actions[i] == deposit_action())
@@ -347,6 +351,8 @@ static bool is_skipped(int flag)
 {
 	if (contract.has_rules && flag & (LINE_IN_KEY | TENANT_IN_KEY))
 		return true;
+	if (flag == NO_ACTION)
+		return !(contract.file & KEYED);
 	if (flag == VERSION_1)
 		return !(contract.file & VERSION_1);
 	if (flag == MOVED || flag == MOVED_UNDECLARED)

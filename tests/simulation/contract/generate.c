@@ -6,7 +6,7 @@
 enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3, REMOVAL_PERCENT = 10 };
 enum { RULE_PERCENT = 35, OUTLINE_PERCENT = 25 };
 enum { CONTENT_EVERY = 5, CONTENT_OUTLINE_PERCENT = 40 }; /* one in so many seeds */
-enum { EXTENDED_EVERY = 7, ROLLOVER_MAX_MS = 300 };
+enum { EXTENDED_EVERY = 7, KEYED_EVERY = 3, ROLLOVER_MAX_MS = 300 };
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
 static const struct frequency {
@@ -398,10 +398,47 @@ static void extend(uint64_t seed, struct script *script)
 			line->level == LEVEL_ATTEMPT && random_below(state, 6) < (has_caps ? 1 : 4);
 }
 
+static bool has_only_plain_actions(const struct script *script, const struct endpoint *last)
+{
+	for (const struct line *line = script->lines; line->level; line++) {
+		if (line->option[QUEUE] || (line->route && line->route > last))
+			return false;
+	}
+	return true;
+}
+
+/* Leaves a script's writes to `undeclared: keyed`. Edits declare their route, or remove it again.
+ */
+static void leave_undeclared(uint64_t state, struct script *script)
+{
+	const struct endpoint *route = contract_route_named(STR("by_client_key"));
+	/* A local server's unprotected call waits for as long as its client does. */
+	bool has_timeout = script->lines->kind != &mcp_client;
+
+	if (!has_only_plain_actions(script, route))
+		return;
+	script->lines->option[FILE_FLAGS] |= KEYED | (random_below(&state, 6) ? NO_ACTION : 0);
+	for (struct line *line = script->lines; line->level; line++) {
+		int *option = line->option;
+
+		if (line->route) {
+			line->route = route;
+			option[KEYLESS] =
+				option[KEYLESS] && !random_below(&state, 3) && has_timeout;
+			option[SHARED_KEY] |= random_below(&state, 2);
+			option[DIFFER] = random_below(&state, 6) ? option[DIFFER] : IN_PATH + 1;
+		}
+		if (line->level == LEVEL_ATTEMPT && !option[EDIT] && !random_below(&state, 4))
+			option[EDIT] = NO_ACTION;
+	}
+}
+
 void contract_generate(uint64_t seed, struct script *out)
 {
 	generate(seed, out);
 	if (seed % EXTENDED_EVERY == 0 && !out->lines->option[QUEUE])
 		extend(seed, out);
+	else if (seed % KEYED_EVERY == 0)
+		leave_undeclared(~seed, out);
 	out->lines->option[STORE_SERVER] |= (int)(seed % 2);
 }

@@ -88,9 +88,9 @@ static void send_error(const struct order *order, int status, const char *state)
 static void send_unclear(const struct order *order, int choice)
 {
 	static const int statuses[] = {200, 500, 502, 503};
-	bool is_old = order->request->some_file & VERSION_1;
+	bool lacks_condition = order->request->some_file & (VERSION_1 | KEYED);
 
-	send_error(order, is_old ? 500 : statuses[choice % COUNT_OF(statuses)], "unclear");
+	send_error(order, lacks_condition ? 500 : statuses[choice % COUNT_OF(statuses)], "unclear");
 }
 
 static void respond(const struct order *order, struct submission *effect)
@@ -204,7 +204,8 @@ static void begin_write(struct order *order)
 		send_error(order, 429, "busy");
 	} else if (fault[FORBIDDEN]) {
 		request->declined = now();
-		send_error(order, fault[FORBIDDEN] == 1 ? 402 : 200, "declined");
+		send_error(order, fault[FORBIDDEN] == 1 || contract.file & KEYED ? 402 : 200,
+			   "declined");
 	} else {
 		request->met_outage = order->symptom;
 		request->was_unclear = true;
