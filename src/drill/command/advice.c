@@ -295,7 +295,8 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 
 	if (ending == CASE_HELD)
 		advise_held(&snippet);
-	else if (request->marking == MARKED_NOTHING && (ending == CASE_TWICE || count->withheld))
+	else if (request->marking == MARKED_NOTHING &&
+		 (ending == CASE_TWICE || (count->withheld && problem != PROBLEM_OTHER_CALLER)))
 		advise_naming(&snippet, declaration_without_id(count, &route->expected));
 	else if (ending == CASE_TWICE)
 		advise_twice(&snippet, count, &route->expected,

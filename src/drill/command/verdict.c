@@ -71,8 +71,11 @@ static bool is_held(const struct judgement *it)
 	const struct route_count *count =
 		trace->route ? &it->counts[trace->route - trace->routes->routes] : NULL;
 
-	return count && count->sent && count->sent->marking == MARKED_NAMED && count->withheld &&
-	       count->withheld->problem == PROBLEM_OUTCOME_UNKNOWN &&
+	/* Version 2 holds a write without an action only under `undeclared: keyed`. */
+	return count && count->sent &&
+	       (count->sent->marking == MARKED_NAMED ||
+		(count->sent->is_version_2 && !count->sent->action.len)) &&
+	       count->withheld && count->withheld->problem == PROBLEM_OUTCOME_UNKNOWN &&
 	       (!count->sent->has_probe ||
 		(trace->fault == FAULT_ERROR_BEFORE && !count->sent->can_prove_absence));
 }
