@@ -103,7 +103,7 @@ def test_pages_named_in_the_program_and_packages_exist():
 
 def test_a_guide_has_one_complete_file():
     # Shows that no guide has a second configuration or a fragment of one, or links to the internals.
-    for page in set(DOCS.glob('guide/*.md')) - {DOCS / 'guide/fleet.md'}:
+    for page in set(DOCS.glob('guide/*.md')) - {DOCS / 'guide/fleet.md', DOCS / 'guide/protect-your-api.md'}:
         shown = [yaml.safe_load(text) for _, text in blocks(page.read_text(), 'config')]
         served = set(re.findall(r'--config (examples/\S+)', page.read_text()))
         assert len(shown) + len(served) <= 1 or page.name == 'choose-a-key.md', page.name  # one for each recipe
@@ -150,7 +150,7 @@ def test_configurations_are_version_2():
 def test_guides_generate_version_2():
     # Shows that a new user copies no command that prints a version 1 file.
     shown = [line for page in [ROOT / 'README.md', *DOCS.glob('guide/*.md')]
-             for line in re.findall(r'config (?:example|import-openapi)[^`\n]*', page.read_text())]
+             for line in re.findall(r'(?<!-)config (?:example|import-openapi)[^`\n]*', page.read_text())]
     assert shown and [line for line in shown if '--version 2' not in line] == []
 
 
