@@ -140,8 +140,8 @@ def test_configuration_is_valid(name, tmp_path, certs):
 
 
 def test_configurations_are_version_2():
-    # Shows that only docs/version-1 teaches the older rules. The files of `config example` and `make run` keep
-    # them, because their released versions protect undeclared writes.
+    # Shows that only docs/version-1 teaches the older rules. Two released examples keep them,
+    # because their users rely on the protection of undeclared writes.
     exempt = 'docs/version-1/', 'gate.yaml', 'practice.yaml'
     assert [name for name, text in CONFIGURATIONS.items()
             if not name.startswith(exempt) and yaml.safe_load(text).get('version') != 2] == []
