@@ -14,7 +14,8 @@ from harness.waiting import eventually
 from harness.walk import blocks
 
 PAGE = (ROOT / 'docs/reference/contract.md').read_text()
-PATHS = {'payments': '/v1/payments', 'refunds': '/v1/orders/1/refunds', 'pulls': '/v1/pulls', 'tickets': '/v1/tickets'}
+PATHS = {'payments': '/v1/payments', 'refunds': '/v1/orders/1/refunds', 'pulls': '/v1/pulls', 'tickets': '/v1/tickets',
+         'emails': '/v1/emails'}
 PAYMENT = {'invoice_id': 'INV-7', 'amount': 49, 'memo': 'May'}
 
 
@@ -170,8 +171,10 @@ def test_tasks_and_attempts(open_shop):
                     {'Counterfoil-Task': task, 'Counterfoil-Attempt': attempt})
 
 
-def test_idempotency_keys(open_shop):
-    shop = open_shop()
+@pytest.mark.every_case
+@pytest.mark.parametrize('route, undeclared', [('tickets', 'record'), ('emails', 'keyed')])
+def test_idempotency_keys(open_shop, route, undeclared):
+    shop = open_shop(undeclared=undeclared)
     requests = {
         'and content': [{}],
         'from another account': [shop.api_key('other')],
@@ -184,18 +187,18 @@ def test_idempotency_keys(open_shop):
     for first, case, result in rows('The first ticket'):
         for response in responses(first.replace('Succeeded', '201')):
             requests['A new idempotency key'] = [header('Idempotency-Key', str(uuid.uuid4()))]
-            shop.begin('tickets', response)
+            shop.begin(route, response)
             shop.expect('Sent', keyed=True)
             for request in requests[re.sub('The same idempotency key,? ', '', case)]:
-                shop.expect(result, keyed=True, **request)
+                shop.expect('Sent' if route == 'emails' and 'key-missing' in result else result, keyed=True, **request)
 
 
 def test_undeclared_writes(open_shop):
     for case, result in rows('`undeclared`'):
         shop = open_shop(undeclared=case.split('`')[1])
         shop.begin('payments')
-        for _ in range(2):
-            shop.expect(result, suffix='/1/emails', keyed=True, **header('Counterfoil-Task', 'A'))
+        for each in result, 'Replayed' if 'Sent once' in result else result:
+            shop.expect(each, suffix='/1/emails', keyed=True, **header('Counterfoil-Task', 'A'))
         shop.expect('403' if 'deny' in case else '400', suffix='.json')
 
 

@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 import pytest
+import yaml
 
 from harness.gate import BINARY, ROOT, command
 from harness.mcp import Client, outcome
@@ -147,7 +148,9 @@ def test_protect_your_api(sandbox, project):
     # Shows that the page's own `serve` command, on free ports, turns five requests into two tickets.
     listen = f'127.0.0.1:{reserve()}'
     page = read(GUIDES / 'protect-your-api.md', sandbox).replace('127.0.0.1:8080', listen)
-    (project / 'gate.yaml').write_text(blocks(page, 'config')[0][1])
+    shell(first_script(page).splitlines()[0], project)
+    (project / 'gate.yaml').write_text(starter := read(project / 'gate.yaml', sandbox))
+    assert yaml.safe_load(starter) == yaml.safe_load(blocks(page, 'config')[0][1])
     with serving(re.search(r'^counterfoil (serve .*) &$', page, re.M)[1], project, listen):
         assert walk(page, in_terminal, project) == 7
     assert sandbox.kinds()['tickets'] == 2

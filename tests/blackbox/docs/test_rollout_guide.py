@@ -8,9 +8,10 @@ from harness.walk import blocks, rollout_stages
 
 
 def declared_stages(guide):
-    [(_, second)] = blocks(guide, 'config')
-    third = second + '    ' + re.search('add `(unique: .*?)`', guide)[1] + '\n'
-    return [second.partition('actions:')[0], second, third, third.replace('undeclared: record', 'undeclared: deny')]
+    _, (_, second) = blocks(guide, 'config')
+    second = second.replace('data: /var/lib/counterfoil\n', '')
+    third = second + 'actions:\n' + ''.join(f'  {each}\n' for each in re.findall(r'`(\w+: {route: .*?)`', guide))
+    return [second.replace(': keyed', ': record'), second, third, third.replace(': keyed', ': deny')]
 
 
 STAGES = {1: rollout_stages((ROOT / 'docs/version-1/README.md').read_text()),
@@ -26,10 +27,11 @@ TRAFFIC = {1: [
     ('/v1/search', (None, None), [2, 2, 2, 2]),
 ], 2: [
     ('/v1/tickets', ('a', 'a'), [2, 1, 1, 1]),
-    ('/v1/tickets', (None, None), [2, 0, 0, 0]),
+    ('/v1/tickets', (None, None), [2, 2, 0, 0]),
     ('/v1/payments', ('b', 'b'), [2, 1, 1, 1]),
     ('/v1/payments', ('c', 'd'), [2, 2, 1, 1]),
-    ('/v1/payments', (None, None), [2, 0, 1, 1]),
+    ('/v1/payments', (None, None), [2, 2, 1, 1]),
+    ('/v1/orders', ('e', 'e'), [2, 1, 1, 0]),
     ('/v1/orders', (None, None), [2, 2, 2, 0]),
     ('/v1/search', (None, None), [2, 2, 2, 2]),
 ]}
@@ -50,11 +52,12 @@ def test_each_stage_adds_protection(start_gate, upstream, version):
     assert len(set(STAGES[version])) == 4
     configurations = [text.replace('http://127.0.0.1:9000', upstream.url) for text in STAGES[version]]
     gate = start_gate(None, configurations[0])
+    headers = [('Counterfoil-Key', gate.key('shop', 'desk')['key'])] if version == 2 else []
 
     def effects_of(stage, path, keys):
         before = upstream.effects(path)
         for key in keys:
-            gate.post(path, key and f'{key}-{stage}', json={'invoice_id': f'INV-{stage}-{keys[0]}'})
+            gate.post(path, key and f'{key}-{stage}', json={'invoice_id': f'INV-{stage}-{keys[0]}'}, headers=headers)
         return upstream.effects(path) - before
 
     for stage, configuration in enumerate(configurations):
