@@ -8,6 +8,7 @@
 #include "attach/client.h"
 
 #include "attach/remembered.h"
+#include "attach/start_wait.h"
 #include "attach/upgrade.h"
 #include "base/env.h"
 #include "base/exec.h"
@@ -142,9 +143,19 @@ static void keep_own_file(const struct attach_hello *hello, struct attach_hello 
 	with->upstream[0] = '\0';
 }
 
+static bool await_report(int report, struct start_wait *wait)
+{
+	start_wait_renew(wait);
+	while (!attach_await(report, START_WAIT_POLL_MS)) {
+		if (start_wait_is_over(wait))
+			return false;
+	}
+	return true;
+}
+
 /* The gateway closes its standard output when it is ready, or writes there why it is not. */
 static enum attach_status start_gateway(struct attach_client *attach, int directory, int turn,
-					bool is_last_try)
+					struct start_wait *wait, bool is_last_try)
 {
 	struct attach_hello with = attach->hello;
 	bool is_named = sends_writes(&with) && with.config[0] && !with.is_remembered;
@@ -170,8 +181,7 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 	close(report[1]);
 	if (pid > 0)
 		waitpid(pid, NULL, 0);
-	if (pid < 0 || !attach_await(report[0], ATTACH_MS) ||
-	    read(report[0], why, sizeof(why) - 1) < 0)
+	if (pid < 0 || !await_report(report[0], wait) || read(report[0], why, sizeof(why) - 1) < 0)
 		snprintf(why, sizeof(why), "it did not start");
 	close(report[0]);
 	return why[0] ? failed(attach, why) : ATTACH_OK;
@@ -179,12 +189,12 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 
 static enum attach_status connect_or_start(struct attach_client *attach, int directory, int turn)
 {
-	int64_t until_ms = env_monotonic_ms(&env_machine) + ATTACH_MS;
+	struct start_wait wait = start_wait_begin(directory, LOG_FILE, attach->show_progress);
 	struct upgrade upgrade = {.attach = attach, .directory = directory, .turn = turn};
 	unsigned starts = 0;
 
 	while (!upgrade_try_attach(&upgrade)) {
-		if (env_monotonic_ms(&env_machine) >= until_ms)
+		if (start_wait_is_over(&wait))
 			return failed(attach,
 				      "the process that locked the directory does not "
 				      "respond; try again, or use another --data directory");
@@ -200,7 +210,7 @@ static enum attach_status connect_or_start(struct attach_client *attach, int dir
 				attach->notify("waiting up to 15 seconds for the data directory's "
 					       "last gateway, which ran in another sandbox");
 			/* Another gateway may have won the directory; that one will do. */
-			if (start_gateway(attach, directory, turn, starts == STARTS_MAX) !=
+			if (start_gateway(attach, directory, turn, &wait, starts == STARTS_MAX) !=
 				    ATTACH_OK &&
 			    starts == STARTS_MAX)
 				return attach->reply.status;

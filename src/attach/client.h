@@ -18,6 +18,8 @@ struct attach_client {
 	bool (*may_share_proxy)(const struct attach_client *attach, struct str hosts);
 	/* Optional. Gets a line for the user if an older gateway stays. */
 	void (*notify)(const char *text);
+	/* Optional. Gets a line for the user while the gateway migrates its store. */
+	void (*show_progress)(const char *text);
 	/* Optional. Gets reply.warnings, only the first time that it attaches. */
 	void (*warn)(struct str lines);
 	bool remembers_lax_file;		  /* see settings_relax_protection() */

@@ -7,5 +7,6 @@ sources += files(
   'release_1.c',
   'remembered.c',
   'settings.c',
+  'start_wait.c',
   'upgrade.c',
   'used_hosts.c')

@@ -273,8 +273,14 @@ int local_make_directory(const char *data)
 	return EXIT_NOT_SO;
 }
 
+static void show_progress(const char *text)
+{
+	command_message("%s", text);
+}
+
 int local_gateway_ask(struct attach_client *attach)
 {
+	attach->show_progress = show_progress;
 	snprintf(attach->hello.version, sizeof(attach->hello.version), "%s", command_version);
 	if (attach_connect(attach) == ATTACH_OK)
 		close(attach->fd);

@@ -271,7 +271,7 @@ int mcp_config_prepare(const struct command *command, const char *file,
 	struct attach_hello *hello = &attach->hello;
 	const char *key = getenv("COUNTERFOIL_KEY");
 
-	attach->notify = notify;
+	attach->notify = attach->show_progress = notify;
 	attach->warn = warn;
 	snprintf(hello->version, sizeof(hello->version), "%s", command_version);
 	snprintf(hello->key, sizeof(hello->key), "%s", key ? key : "");
