@@ -18,7 +18,7 @@ from harness.people import Person, on_terminal
 from harness.rules import at_once, needed, resolve, told
 from harness.upstream import answer, hang
 from harness.waiting import eventually
-from upgrade import scenario
+from upgrade import indexed, scenario
 from upgrade import test_upgrade as released
 
 NAMED = {'fields': {'name': needed()}}
@@ -30,7 +30,7 @@ ACTIONS = {
 SAME_ROWS = {'operation', 'tombstone', 'alias', 'rule', 'lock', 'line', 'budget', 'request', 'approval', 'known',
              'notice', 'preview', 'term', 'document', 'audit_epoch'}
 CONVERTED = {'secret', 'counter', 'answer', 'attempt', 'token', 'token_run', 'audit', 'audit_tip', 'search_block',
-             'search_account'}
+             'search_account', 'search_hint'}
 
 
 def arguments(cluster, old):
@@ -201,11 +201,7 @@ def test_the_audit_log_continues_across_pruned_epochs(cluster, upstream, tmp_pat
             '--since', tmp_path / 'checkpoint')
 
 
-@pytest.mark.parametrize('release', scenario.FIXTURES)
-@pytest.mark.version_1("runs the released version's own file")
-def test_a_directory_of_the_released_version(cluster, tmp_path, release):
-    subprocess.run(['tar', '--no-same-owner', '-xpf', scenario.FIXTURES[release], '-C', tmp_path], check=True)
-    recording, data = json.loads((tmp_path / 'recording.json').read_text()), tmp_path / 'data'
+def migrate_recorded(cluster, data, recording):
     # Gateways follow the database's clock. Set it to just after the recording, so that nothing expires.
     shift = int(recording['time'] + released.DOWNTIME_SECONDS - time.time())
     cluster.sql(f"""CREATE FUNCTION public.clock_timestamp() RETURNS timestamptz
@@ -213,6 +209,24 @@ def test_a_directory_of_the_released_version(cluster, tmp_path, release):
         ALTER DATABASE {cluster.url.rpartition('/')[2]} SET search_path = public, pg_catalog""")
     done = command('store', 'migrate', '--data', data, '--store', cluster.url, seconds=120)
     assert done.returncode == 0 and 'keys/master.key' in done.stdout, done
+
+
+def test_searches_of_release_0_7_0(cluster, tmp_path):
+    # Shows that its store can move before this release has ever served it.
+    with indexed.unpacked(tmp_path, has_machine=False) as store:
+        data = store.gate.data
+        migrate_recorded(cluster, data, store.recording)
+        store.gate = cluster.start(**store.settings, master_key={'file': str(data / 'keys/master.key')})
+        store.assert_searches()
+        store.assert_replays()
+
+
+@pytest.mark.parametrize('release', scenario.FIXTURES)
+@pytest.mark.version_1("runs the released version's own file")
+def test_a_directory_of_the_released_version(cluster, tmp_path, release):
+    subprocess.run(['tar', '--no-same-owner', '-xpf', scenario.FIXTURES[release], '-C', tmp_path], check=True)
+    recording, data = json.loads((tmp_path / 'recording.json').read_text()), tmp_path / 'data'
+    migrate_recorded(cluster, data, recording)
     upstream = scenario.start_upstream()
     try:
         for who in [*scenario.CALLERS, 'journal']:

@@ -581,12 +581,24 @@ void ledger_log_migration(struct sqlite_ledger *ledger, int percent)
 	struct log_line line;
 
 	ledger->is_migrating = percent < 100;
-	log_begin(&line, ledger->base.log, LOG_INFO,
+	/* Commands that open a stopped store show only warnings. */
+	log_begin(&line, ledger->base.log, LOG_WARNING,
 		  ledger->is_migrating ? "store_migrating" : "store_migrated");
 	log_int(&line, "schema", MIGRATIONS);
 	log_int(&line, "percent", percent);
 	log_end(&line);
 	log_flush(ledger->base.log);
+}
+
+static const char *migration_advice(int rc)
+{
+	if ((rc & 0xff) == SQLITE_FULL)
+		return "; its upgrade needs more room, and nothing was lost: free some disk "
+		       "space and start again";
+	/* SQLite reports a quota, or a sync on a full disk, as an I/O error. */
+	if ((rc & 0xff) == SQLITE_IOERR)
+		return "; check its disk for free space and errors, and start again";
+	return "";
 }
 
 int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
@@ -609,9 +621,6 @@ int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
 	if (rc == SQLITE_OK)
 		return 0;
 	snprintf(why, why_size, "%s cannot be read or written: %s%s", path, sqlite3_errmsg(db),
-		 ledger->is_migrating && (rc & 0xff) == SQLITE_FULL
-			 ? "; its upgrade needs more room, and nothing was lost: free some disk "
-			   "space and start again"
-			 : "");
+		 ledger->is_migrating ? migration_advice(rc) : "");
 	return fail(FAIL_STORE);
 }

@@ -134,7 +134,10 @@ int store_open_sqlite(const char *path, const struct store_options *options, con
 		if (r == 0)
 			r = ledger_audit_start(ledger);
 		if (r < 0)
-			snprintf(why, why_size, "%s cannot be written", ledger->path);
+			snprintf(why, why_size,
+				 "%s cannot be written; check its disk for free space and errors, "
+				 "and start again",
+				 ledger->path);
 	}
 	if (r < 0) {
 		ledger_free(ledger);

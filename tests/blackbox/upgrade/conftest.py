@@ -9,23 +9,31 @@ from harness.gate import BINARY
 from harness.run import Shell
 from harness.upstream import Upstream
 
-RELEASE_0_3_0, RELEASE_0_6_0, RELEASE_0_7_0 = 'c59dc684', '22ca5815', '04e0c913'
+from .indexed import unpacked
+
+COMMITS = {'0.3.0': 'c59dc684', '0.6.0': '22ca5815', '0.7.0': '04e0c913'}
 REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
 
 
 @pytest.fixture(scope='session')
 def released():
-    return build_release(RELEASE_0_3_0, 'COUNTERFOIL_RELEASED')
+    return build_release(COMMITS['0.3.0'], 'COUNTERFOIL_RELEASED')
 
 
 @pytest.fixture(scope='session')
 def release_0_6_0():
-    return build_release(RELEASE_0_6_0, 'COUNTERFOIL_RELEASED_0_6_0')
+    return build_release(COMMITS['0.6.0'], 'COUNTERFOIL_RELEASED_0_6_0')
 
 
 @pytest.fixture(scope='session')
 def release_0_7_0():
-    return build_release(RELEASE_0_7_0, 'COUNTERFOIL_RELEASED_0_7_0')
+    return build_release(COMMITS['0.7.0'], 'COUNTERFOIL_RELEASED_0_7_0')
+
+
+@pytest.fixture
+def old_program(release, request):
+    """The program of the test's parameter `release`."""
+    return request.getfixturevalue('release_' + release.replace('.', '_'))
 
 
 def build_release(commit, variable):
@@ -48,6 +56,13 @@ def build_release(commit, variable):
             subprocess.run(['ninja', '-C', 'build', 'counterfoil'], cwd=source, env=plain, check=True)
             (source / 'built').touch()
     return program
+
+
+@pytest.fixture
+def store(tmp_path):
+    """The SQLite store of release 0.7.0, before its first start."""
+    with unpacked(tmp_path) as store:
+        yield store
 
 
 @pytest.fixture

@@ -87,7 +87,7 @@ class Store:
 
 
 @contextlib.contextmanager
-def unpacked(home):
+def unpacked(home, has_machine=True):
     """The store before its first start. Its machine's clock shows a time soon after the recording."""
     subprocess.run(['tar', '--no-same-owner', '-xpf', FIXTURE, '-C', home], check=True)
     recording = json.loads((home / 'recording.json').read_text())
@@ -96,7 +96,7 @@ def unpacked(home):
     with contextlib.ExitStack() as stack:
         upstream = start_upstream()
         stack.callback(upstream.stop)
-        store = Store(home, upstream, recording, machine.env)
+        store = Store(home, upstream, recording, machine.env if has_machine else None)
         store.machine = machine
         stack.callback(store.gate.stop)
         yield store

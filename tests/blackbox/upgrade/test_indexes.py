@@ -7,16 +7,10 @@ from harness.fault import needs_machine
 from harness.gate import command
 from harness.rules import op, resolve, said
 
-from .indexed import PAYMENTS, explained, unpacked
+from .indexed import PAYMENTS, explained
 
 pytestmark = needs_machine
 PROBE = {'get': '/search?invoice={invoice}', 'found': {'status': 200, 'at': '/data/0'}}
-
-
-@pytest.fixture
-def store(tmp_path):
-    with unpacked(tmp_path) as store:
-        yield store
 
 
 def test_searches_give_what_they_gave_and_keys_replay(store):
