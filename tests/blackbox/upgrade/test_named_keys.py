@@ -16,7 +16,7 @@ from harness.postgres import ON_POSTGRES, store_settings
 from harness.rules import said
 from harness.upstream import answer, drop
 
-from .conftest import RELEASE_0_6_0
+from .conftest import COMMITS
 from .record import without_owner
 from .scenario import start_upstream
 
@@ -95,26 +95,30 @@ RETRIES = [('k1', {}), ('k1', {}), ('k2', {}), ('k3', {'Stripe-Account': 'a'}), 
 
 @pytest.mark.long  # it builds the release
 @pytest.mark.parametrize('name', EXAMPLES)
-def test_released_example_sends_and_replays_what_it_did(tmp_path, api, name, release_0_6_0):
-    text = subprocess.check_output(['git', 'show', f'{RELEASE_0_6_0}:examples/{name}.yaml'], cwd=ROOT, text=True)
+@pytest.mark.parametrize('release', ['0.6.0', '0.7.0'])
+def test_released_example_sends_and_replays_what_it_did(tmp_path, api, name, release, old_program):
+    text = subprocess.check_output(['git', 'show', f'{COMMITS[release]}:examples/{name}.yaml'], cwd=ROOT, text=True)
     text = text.replace('127.0.0.1:9101', f'localhost:{api.port}').replace(':9000', f':{api.port}')
     path, body = EXAMPLES[name]
     api.default = lambda exchange: (said({'data': []}) if exchange.request.method == 'GET' else answer())(exchange)
 
     headers = {'Authorization': 'Bearer old'} | ({'Prefer': 'wait=20'} if name == 'deployments' else {})
+    needs_api_key = 'version: 2' in text.splitlines() and '\naccounts:' not in text
 
     def results(store, binary):
         gate, mark = Gate(tmp_path / store, api, text, env={'FAULT_PROGRAM': str(binary)}).start(), api.mark()
         try:
-            responses = [gate.post(path, key, json=body, headers=headers | more) for key, more in RETRIES]
+            sent = headers | ({'Counterfoil-Key': gate.key('shop', 'bot')['key']} if needs_api_key else {})
+            responses = [gate.post(path, key, json=body, headers=sent | more) for key, more in RETRIES]
         finally:
             gate.stop()
         return [(each.status, each.outcome) for each in responses], [each.method for each in api.seen(since=mark)]
 
-    first = results('upgraded', release_0_6_0)
-    assert first[0][1] == ((202, 'awaiting_approval') if name == 'approvals' else (201, 'replayed'))
-    assert results('new', BINARY) == results('old', release_0_6_0) == first
-    assert results('upgraded', BINARY) == results('old', release_0_6_0)
+    first = results('upgraded', old_program)
+    expected = {'awaiting_approval'} if name == 'approvals' else {'replayed', 'reused'}
+    assert expected & {outcome for _, outcome in first[0]}
+    assert results('new', BINARY) == results('old', old_program) == first
+    assert results('upgraded', BINARY) == results('old', old_program)
 
 
 def main():

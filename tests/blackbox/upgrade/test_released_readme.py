@@ -1,8 +1,9 @@
-"""The README, tutorials and example files of release 0.6.0 work unchanged."""
+"""The README, tutorials and example files of releases 0.6.0 and 0.7.0 work unchanged."""
 import contextlib
 import pathlib
 import re
 import subprocess
+from itertools import product
 
 import pytest
 
@@ -11,14 +12,21 @@ from harness.ports import reserve
 from harness.postgres import write_key
 from harness.walk import section, shell, walk
 
-from .conftest import RELEASE_0_6_0
+from .conftest import COMMITS
 
-README = pathlib.Path(__file__).with_name('readme-0.6.0.txt')
+# The sandbox's payments after each section of the README.
+PAYMENTS = {'0.6.0': {'1.': 0, '2.': 2, '4.': 3}, '0.7.0': {'1.': 0, '2.': 2, '4.': 3, '5.': 5, 'Idempotency': 5}}
 # These would lead to the developer's own gateway or proxy.
 PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy')
 TUTORIALS = {'tickets': 7, 'payments': 17, 'deployments': 15}  # with the number of their commands
 EXAMPLES = [*TUTORIALS, 'actions', 'approvals', 'audit', 'billing-agent/counterfoil', 'callers', 'credentials',
             'drill/gate', 'gate', 'gitea', 'practice', 'recovery', 'sql/gate', 'stripe', 'workers/counterfoil']
+ADDED_IN_0_7_0 = ['cluster/gate', 'compose/gate', 'fleet/counterfoil']
+
+
+@pytest.fixture(params=PAYMENTS)
+def release(request):
+    return request.param
 
 
 @pytest.fixture
@@ -30,14 +38,16 @@ def project(tmp_path, monkeypatch):
     for name in PERSONAL:
         monkeypatch.delenv(name, raising=False)
     yield folder
-    for data in tmp_path / '.local/state/counterfoil/gate', folder / 'counterfoil-data':
-        command('stop', '--data', data)
+    for token in list(tmp_path.rglob('admin-token')):
+        command('stop', '--data', token.parent)
 
 
 @pytest.fixture
-def readme(sandbox):
-    text = README.read_text().replace('1 replayed\n', '1 replayed\n…\n')  # a report now lists its replays
-    text = re.sub(r'restart .* expected', r'\g<0>…', text)  # a drill now adds "needed a second start"
+def readme(release, sandbox):
+    text = pathlib.Path(__file__).with_name(f'readme-{release}.txt').read_text()
+    if release == '0.6.0':
+        text = text.replace('1 replayed\n', '1 replayed\n…\n')  # a report now lists its replays
+        text = re.sub(r'restart .* expected', r'\g<0>…', text)  # a drill now adds "needed a second start"
     return text.replace(':9000', f':{sandbox.port}').replace(':8082', f':{reserve()}')
 
 
@@ -46,8 +56,10 @@ def install(program, project):
     (project / 'counterfoil').symlink_to(program.resolve())
 
 
-def follow(steps, project):
-    return walk(steps, lambda script: 'set -e; exec 2>&1\n' + script, project, timeout=180)
+def follow(readme, start, project):
+    """Runs the section whose heading starts with this text."""
+    steps = section(readme, re.search(f'^## ({re.escape(start)}.*)', readme, re.M)[1])
+    assert walk(steps, lambda script: 'set -e; exec 2>&1\n' + script, project, timeout=180)
 
 
 @contextlib.contextmanager
@@ -66,40 +78,46 @@ def deployed(readme, project):
     assert gateway.returncode == 0
 
 
-def released_example(name):
-    shown = subprocess.run(['git', 'show', f'{RELEASE_0_6_0}:examples/{name}'], cwd=ROOT, capture_output=True)
+def released_example(release, name):
+    shown = subprocess.run(['git', 'show', f'{COMMITS[release]}:examples/{name}'], cwd=ROOT, capture_output=True)
     if shown.returncode:
-        pytest.skip(f'needs commit {RELEASE_0_6_0}; run git fetch --unshallow')
+        pytest.skip(f'needs commit {COMMITS[release]}; run git fetch --unshallow')
     return shown.stdout.decode()
 
 
-def test_two_starts_of_a_job_pay_once(readme, sandbox, project):
-    assert (follow(readme.split('## 3. ')[0], project), sandbox.kinds()['payments']) == (2, 2)
-    with deployed(readme, project):
-        assert (follow(section(readme, '4. Deploy'), project), sandbox.kinds()['payments']) == (2, 3)
+@pytest.mark.parametrize('release', ['0.6.0', pytest.param('0.7.0', marks=pytest.mark.slow)])  # it has an outage
+def test_each_invoice_is_paid_once(release, readme, sandbox, project):
+    with contextlib.ExitStack() as stack:
+        for start, payments in PAYMENTS[release].items():
+            if start == '4.':
+                stack.enter_context(deployed(readme, project))
+            follow(readme, start, project)
+            assert len(sandbox.list('/v1/payments')) == payments
 
 
 @pytest.mark.slow
 def test_the_drills_give_the_same_verdicts(readme, project):
-    assert follow(section(readme, '2. Name your writes') + section(readme, '3. Drill your agent'), project) == 3
+    follow(readme, '2.', project)
+    follow(readme, '3.', project)
 
 
 @pytest.mark.long  # it builds the release
-@pytest.mark.parametrize('file', ['counterfoil.yaml', 'gateway.yaml'])
-def test_a_readers_file_and_payments_outlive_the_upgrade(release_0_6_0, readme, sandbox, project, file):
-    # Shows that this release, and then the converted file, pay only a new invoice. The API key is that of 0.6.0.
+@pytest.mark.parametrize('gateway', ['local', 'central'])
+def test_a_readers_file_and_payments_outlive_the_upgrade(old_program, readme, sandbox, project, gateway):
+    # Shows that this release, and then the converted file, pay only a new invoice. The old release made the API key.
+    file = 'counterfoil.yaml' if gateway == 'local' else re.search(r'serve --config (\S+)', readme)[1]
     proxy = re.search(r'--gateway \S+', readme)[0]
 
     def pay(invoices):
-        if file == 'counterfoil.yaml':
+        if gateway == 'local':
             return shell(f'counterfoil run --config {file} -- sh agent.sh {invoices}', project)
         with deployed(readme, project):
             return shell('[ -e key ] || counterfoil key create --account shop --agent billing >key\n'
                          f'COUNTERFOIL_KEY=$(cat key) counterfoil run {proxy} --task shop/job -- '
                          f'sh agent.sh {invoices}', project)
 
-    install(release_0_6_0, project)
-    follow(section(readme, '2. Name your writes'), project)
+    install(old_program, project)
+    follow(readme, '2.', project)
     first = pay('INV-7').strip()
     assert 'INV-7' in first and sandbox.kinds()['payments'] == 3
 
@@ -111,12 +129,12 @@ def test_a_readers_file_and_payments_outlive_the_upgrade(release_0_6_0, readme, 
     assert pay('INV-7 INV-8 INV-9').startswith(second) and sandbox.kinds()['payments'] == 5
 
 
-@pytest.mark.parametrize('name', EXAMPLES)
-def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, name):
+@pytest.mark.parametrize('release, name', [*product(PAYMENTS, EXAMPLES), *product(['0.7.0'], ADDED_IN_0_7_0)])
+def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, release, name):
     variables = {'STORE_URL': 'postgresql://127.0.0.1/gate', 'SANDBOX_URL': 'http://127.0.0.1:9000',
                  'MASTER_KEY_FILE': write_key(tmp_path / 'master.key')}
     file = tmp_path / 'example.yaml'
-    file.write_text(released_example(f'{name}.yaml'))
+    file.write_text(released_example(release, f'{name}.yaml'))
     for verb in 'check', 'upgrade', 'check':
         done = command('config', verb, file, env=variables)
         assert done.returncode == 0, done.stderr
@@ -126,9 +144,9 @@ def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize('name', TUTORIALS)
-def test_a_tutorial_prints_what_it_did(tmp_path, sandbox, name):
+def test_a_tutorial_prints_what_it_did(tmp_path, sandbox, release, name):
     def read(suffix):
-        return released_example(name + suffix).replace(':9000', f':{sandbox.port}')
+        return released_example(release, name + suffix).replace(':9000', f':{sandbox.port}')
 
     def localised(script):
         return script.replace(':8080', f':{gate.port}').replace(':8081', f':{gate.admin_port}') \

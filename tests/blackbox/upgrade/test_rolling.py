@@ -1,4 +1,7 @@
-"""Three gateways on PostgreSQL go from release 0.6.0 to this one, and then to version 2, one at a time under load."""
+"""Three gateways on PostgreSQL go from an earlier release to this one, and then to a file that it could not read.
+
+They change one at a time, under load. Release 0.6.0 starts with a version 1 file, and 0.7.0 with a version 2 file.
+"""
 import collections
 import concurrent.futures
 import contextlib
@@ -20,9 +23,11 @@ pytestmark = [pytest.mark.long,  # it builds the release
 
 CLIENTS, WRITES_PER_STAGE = 4, 40
 ROUTES = '/tickets', '/payments', '/orders'
+VERSION_2 = 'version: 2\naccounts: {from: credential}\n'
+REFUSALS = {'0.6.0': 'version 2 does not load beside', '0.7.0': 'does not load beside a live gateway of release 0.7.0'}
 FILE = '''
 threads: 1
-undeclared: {undeclared}
+{rules}
 upstreams:
   default: {{url: "{url}"}}
 actions:
@@ -88,10 +93,10 @@ class Traffic:
         eventually(lambda: len(self.finished) >= target, what='more writes')
 
 
-@pytest.fixture(params=['protect', 'record'])
-def gateways(request, tmp_path, api, release_0_6_0):
-    text = FILE.format(undeclared=request.param, url=api.url, **store_settings(tmp_path / 'shared'))
-    gateways = [Gate(tmp_path / name, config=text, env={'FAULT_PROGRAM': str(release_0_6_0)}) for name in 'abc']
+@pytest.fixture
+def gateways(rules, tmp_path, api, old_program):
+    text = FILE.format(rules=rules, url=api.url, **store_settings(tmp_path / 'shared'))
+    gateways = [Gate(tmp_path / name, config=text, env={'FAULT_PROGRAM': str(old_program)}) for name in 'abc']
     with contextlib.ExitStack() as stack:
         for gateway in gateways:
             stack.callback(gateway.stop)
@@ -105,12 +110,20 @@ def reload(gateway, text, expected):
     gateway.wait_log(expected, since)
 
 
-def test_both_releases_and_both_files_execute_each_write_once(gateways, api):
+def newer_file(release, file):
+    if release == '0.6.0':
+        return command('config', 'upgrade', file).stdout
+    return file.read_text().replace('undeclared: deny', 'undeclared: keyed')
+
+
+@pytest.mark.parametrize('release, rules', [('0.6.0', 'undeclared: protect'), ('0.6.0', 'undeclared: record'),
+                                            pytest.param('0.7.0', VERSION_2 + 'undeclared: deny', id='0.7.0')])
+def test_both_releases_and_both_files_execute_each_write_once(gateways, api, release):
     traffic, unknown = Traffic(gateways), [(route, f'lost-{route[1:]}') for route in ROUTES]
     for route, name in unknown:
         api.plan(route, drop())
         assert traffic.send(gateways[0], route, name).state == 'unknown'
-    version_2 = command('config', 'upgrade', gateways[0].config_file).stdout
+    newer = newer_file(release, gateways[0].config_file)
 
     with traffic.running():
         for gateway in gateways:
@@ -119,10 +132,10 @@ def test_both_releases_and_both_files_execute_each_write_once(gateways, api):
             gateway.env['FAULT_PROGRAM'] = str(BINARY)
             gateway.restart()
             if gateway is gateways[0]:
-                reload(gateway, version_2, 'version 2 does not load beside')
+                reload(gateway, newer, REFUSALS[release])
         for gateway in gateways:
             traffic.wait_progress()
-            reload(gateway, version_2, '"reloaded"')
+            reload(gateway, newer, '"reloaded"')
         traffic.wait_progress()
 
     assert all(map(traffic.succeeds, itertools.cycle(gateways), traffic.finished))

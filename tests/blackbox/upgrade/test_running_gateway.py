@@ -29,11 +29,12 @@ def next_release(tmp_path_factory):
     return program
 
 
-@pytest.fixture(params=['same protocol', pytest.param('0.3.0', marks=slow)])
+@pytest.fixture(params=['same protocol', pytest.param('0.3.0', marks=slow),
+                        pytest.param('0.7.0', marks=pytest.mark.long)])
 def programs(request, shell):
     """The old program, which the shell starts with, and the new one."""
-    pair = ((request.getfixturevalue('released'), BINARY) if request.param == '0.3.0'
-            else (BINARY, request.getfixturevalue('next_release')))
+    old = {'0.3.0': 'released', '0.7.0': 'release_0_7_0'}.get(request.param)
+    pair = (request.getfixturevalue(old), BINARY) if old else (BINARY, request.getfixturevalue('next_release'))
     shell.binary = pair[0]
     return pair
 
