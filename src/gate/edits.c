@@ -247,3 +247,13 @@ static bool has_only_plain_mutations(struct inspection *inspection,
 	}
 	return true;
 }
+
+void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed)
+{
+	policy->may_be_edit =
+		!policy->action && !policy->is_named &&
+		headers_value(&exchange->request, policy->settings->tokens.header).len &&
+		edits_classify_exchange(policy, exchange, is_listed) == EDIT_PLAIN;
+	if (policy->may_be_edit && !policy_has_downstream_key(policy))
+		policy->downstream_key.is_retry_only = true;
+}

@@ -25,4 +25,7 @@ enum edit_kind edits_classify(const struct policy *policy, const struct edit_req
 enum edit_kind edits_classify_exchange(const struct policy *policy, const struct exchange *exchange,
 				       bool is_listed);
 
+/* Sets may_be_edit. For `is_listed`, see struct edit_request. */
+void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed);
+
 #endif

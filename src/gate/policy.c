@@ -14,7 +14,6 @@
 #include "config/named.h"
 #include "config/project.h"
 #include "core/fingerprint/fingerprint.h"
-#include "gate/edits.h"
 #include "gate/headers.h"
 #include "gate/mutations.h"
 #include "gate/operations.h"
@@ -464,16 +463,6 @@ static bool overrides_natural(const struct policy *policy)
 bool policy_is_natural(const struct policy *policy)
 {
 	return policy->action && policy->action->is_natural && !overrides_natural(policy);
-}
-
-void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed)
-{
-	policy->may_be_edit =
-		!policy->action && !policy->is_named &&
-		headers_value(&exchange->request, policy->settings->tokens.header).len &&
-		edits_classify_exchange(policy, exchange, is_listed) == EDIT_PLAIN;
-	if (policy->may_be_edit && !policy_has_downstream_key(policy))
-		policy->downstream_key.is_retry_only = true;
 }
 
 void policy_use_upstream(struct policy *policy, size_t upstream)

@@ -124,9 +124,6 @@ bool policy_has_named_key(const struct policy *policy);
 /* Is its action natural, and does no pattern of the run override that? */
 bool policy_is_natural(const struct policy *policy);
 
-/* Sets may_be_edit. For `is_listed`, see struct edit_request. */
-void policy_detect_edit(struct policy *policy, const struct exchange *exchange, bool is_listed);
-
 /* Without an action, this also selects the downstream key of that upstream. */
 void policy_use_upstream(struct policy *policy, size_t upstream);
 

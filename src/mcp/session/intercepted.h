@@ -106,6 +106,9 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 struct pass_filter *mcp_record_response(struct mcp_call *request, struct exchange *exchange,
 					struct str body, struct pass_filter *inner);
 
+/* report.c: the run that a wrapper inherited its task from; or NULL. */
+const struct hub_report *mcp_task_find_run(const struct mcp_session *session);
+
 /* report.c: where a report shows a tool of any server. */
 struct report_place mcp_report_place(const struct mcp_session *session, struct str tool);
 

@@ -1,5 +1,7 @@
-/* Matches a session's tools with the patterns of --only (see named.h). */
+/* Matches a session's tools with the patterns of --only, and reads their results (see named.h). */
 #include "mcp/session/named.h"
+
+#include "core/rules/response.h"
 
 const struct named_pattern *mcp_named_pattern(const struct mcp_session *session, struct str tool,
 					      enum pattern_fit *out_fit)
@@ -55,4 +57,28 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 		send(session->control_fd, notice.at, notice.len, MSG_NOSIGNAL | MSG_DONTWAIT);
 	buf_fini(&notice);
 	session->matched_patterns = UINT64_MAX;
+}
+
+static bool denies_success(struct editor *editor, struct str text)
+{
+	const struct json_value *value = span_parse(editor, text);
+
+	return value && response_denies_success(value);
+}
+
+bool mcp_named_has_failed(struct str result)
+{
+	struct span_cursor block = {.rest = SPAN_AT(result, "content")};
+	struct editor scratch;
+	bool has_failed;
+
+	if (!str_contains(result, STR("false")))
+		return false;
+	editor_init(&scratch);
+	has_failed = denies_success(&scratch, SPAN_AT(result, "structuredContent")) ||
+		     (span_next(&block) &&
+		      denies_success(&scratch, span_text(&scratch, SPAN_AT(block.value, "text"))) &&
+		      !span_next(&block));
+	editor_fini(&scratch);
+	return has_failed;
 }

@@ -25,6 +25,9 @@ bool mcp_only_records(const struct mcp_session *session);
 /* For each page of tools/list. After the last, the wrapper prints the patterns without a tool. */
 void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, struct str result);
 
+/* Does a tool result have `"ok": false` in its structured content, or as its only text? */
+bool mcp_named_has_failed(struct str result);
+
 /* write/named.c */
 /* Applies the rules for named writes to the input of call->request, once its kind is known. */
 void mcp_named_read(struct mcp_call *call);
@@ -32,8 +35,6 @@ void mcp_named_read(struct mcp_call *call);
 void mcp_named_identify_former(struct mcp_call *call);
 /* Lets the probe of an unknown call with its key use this call's credential. */
 void mcp_named_before_claim(struct mcp_call *call);
-/* Does a tool result have `"ok": false` in its structured content, or as its only text? */
-bool mcp_named_has_failed(struct str result);
 
 /* Does --guard or --once match its tool or route? */
 bool mcp_has_guard(const struct mcp_call *call);

@@ -74,8 +74,6 @@ struct mcp_repeats {
 /* repeat.c */
 /* Fills what the flow needs to match the call: its kind, window, scope and connection. */
 void mcp_repeat_read(struct mcp_call *call);
-/* Whether its client has left, or may ignore its response. */
-bool mcp_call_is_abandoned(const struct mcp_call *call);
 /* A random UUID in an argument such as `idempotency_key` that no action declares; or empty. */
 struct str mcp_argument_key(const struct request *request);
 /* The call's fingerprint, whatever that key is. 0, FAIL_MEMORY. */
@@ -112,8 +110,6 @@ void mcp_confirm_fini(struct mcp_session *session);
 /* task.c: for `counterfoil run --task`. */
 int mcp_task_before_claim(struct request *request);
 void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id);
-/* The run that a wrapper inherited its task from; or NULL. */
-const struct hub_report *mcp_task_find_run(const struct mcp_session *session);
 /* Before its result is sent: adds it to the report of the run that it inherited its task from. */
 void mcp_task_report(const struct mcp_call *call);
 

@@ -365,6 +365,8 @@ struct str mcp_trace_explain(struct mcp_call *call, struct str response);
 
 /* face.c */
 void mcp_write_begin(struct mcp_call *call);
+/* Whether its client has left, or may ignore its response. */
+bool mcp_call_is_abandoned(const struct mcp_call *call);
 /* After its claim: whether the model or an operator has allowed it to repeat its HTTP writes. */
 bool mcp_write_is_confirmed(const struct mcp_call *call);
 /* Tells the client that the call's operation is still open. The write continues. */

@@ -10,6 +10,7 @@
 #include "gate/flow/repeat/task.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
+#include "net/receipt.h"
 
 enum { FIXED_MEMORY = 256 * 1024 };
 
@@ -351,6 +352,14 @@ static const struct face face = {
 	.log_traffic = log_traffic,
 	.release = release,
 };
+
+bool mcp_call_is_abandoned(const struct mcp_call *call)
+{
+	if (call->is_closed || !call->http)
+		return call->is_closed;
+	return call->may_be_abandoned ||
+	       (call->envelope && receipt_poll_left(call->http->exchange));
+}
 
 static bool has_left(const struct request *request)
 {

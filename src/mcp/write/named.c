@@ -1,7 +1,6 @@
 /* Describes the server and the caller of a named tool call (see gate/flow/keys/named.h). */
 #include "mcp/session/named.h"
 
-#include "core/rules/response.h"
 #include "gate/caller/tenant.h"
 #include "gate/known_keys.h"
 #include "mcp/session/intercepted.h"
@@ -105,28 +104,4 @@ void mcp_named_before_claim(struct mcp_call *call)
 		request->command.caller.credentials =
 			arena_printf(request->mem, MCP_SCOPE_HEADER "%lld\r\n",
 				     (long long)mcp_sender_scope(call));
-}
-
-static bool denies_success(struct editor *editor, struct str text)
-{
-	const struct json_value *value = span_parse(editor, text);
-
-	return value && response_denies_success(value);
-}
-
-bool mcp_named_has_failed(struct str result)
-{
-	struct span_cursor block = {.rest = SPAN_AT(result, "content")};
-	struct editor scratch;
-	bool has_failed;
-
-	if (!str_contains(result, STR("false")))
-		return false;
-	editor_init(&scratch);
-	has_failed = denies_success(&scratch, SPAN_AT(result, "structuredContent")) ||
-		     (span_next(&block) &&
-		      denies_success(&scratch, span_text(&scratch, SPAN_AT(block.value, "text"))) &&
-		      !span_next(&block));
-	editor_fini(&scratch);
-	return has_failed;
 }

@@ -335,14 +335,6 @@ static bool is_resumable(struct mcp_call *call, const struct repeat_facts *it)
 	       !it->request.is_retry && mcp_trace_allows_retry(call);
 }
 
-bool mcp_call_is_abandoned(const struct mcp_call *call)
-{
-	if (call->is_closed || !call->http)
-		return call->is_closed;
-	return call->may_be_abandoned ||
-	       (call->envelope && receipt_poll_left(call->http->exchange));
-}
-
 /* Some clients end every stream with a reset, so it counts only across credentials and keys. */
 static bool may_be_renewed_retry(const struct mcp_call *call, const struct repeat_facts *it)
 {

@@ -1,4 +1,5 @@
 /* Adds the calls of an intercepted server to its run's report and counters. */
+#include "attach/hub.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/flow/repeat/task_scan.h"
 #include "gate/report/coverage.h"
@@ -41,6 +42,19 @@ static struct report_item call_item(const struct mcp_call *call, enum report_kin
 	memcpy(&item.content, call->request->fingerprint.bytes, sizeof(item.content));
 	item.content |= 1;
 	return item;
+}
+
+const struct hub_report *mcp_task_find_run(const struct mcp_session *session)
+{
+	struct str id = mcp_enclosing_run(session);
+
+	if (!id.len && mcp_is_version_2(session))
+		id = str_from(session->hello.own_run);
+	list_for_each_entry (const struct hub_report, run, &session->hub->attach->reports, link) {
+		if (id.len && str_equal(run->run, id))
+			return run;
+	}
+	return NULL;
 }
 
 /* NULL outside a run. */

@@ -93,19 +93,6 @@ void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id)
 		buf_printf(out, " That call has no result yet, so this one is held until it has.");
 }
 
-const struct hub_report *mcp_task_find_run(const struct mcp_session *session)
-{
-	struct str id = mcp_enclosing_run(session);
-
-	if (!id.len && mcp_is_version_2(session))
-		id = str_from(session->hello.own_run);
-	list_for_each_entry (const struct hub_report, run, &session->hub->attach->reports, link) {
-		if (id.len && str_equal(run->run, id))
-			return run;
-	}
-	return NULL;
-}
-
 void mcp_task_report(const struct mcp_call *call)
 {
 	const struct hub_report *run = mcp_task_find_run(call->session);

@@ -1,6 +1,7 @@
 /* The HTTP face of version 1: the common one, with generated keys, tasks and named writes. */
 #include "gate/http/version_1/entry.h"
 
+#include "gate/edits.h"
 #include "gate/flow/repeat/task.h"
 #include "gate/guess/keyless.h"
 #include "gate/guess/request_kind.h"
