@@ -15,8 +15,8 @@
 #include "config/project.h"
 #include "gate/project.h"
 #include "gate/server/former_accounts.h"
-#include "gate/server/key_changes.h"
 #include "gate/server/realms.h"
+#include "gate/server/version_1/key_changes.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

@@ -179,7 +179,7 @@ struct settings_upstream {
 	struct str profile;	/* its name or file; empty: none */
 	int client_mode;	/* enum client_mode; already resolved against the top level */
 	struct route_list reads, graphql, websockets; /* in addition to the top-level ones */
-	struct route_list edits, creates;	      /* see gate/edits.h */
+	struct route_list edits, creates;	      /* see gate/upstream/version_1/edits.h */
 	struct route_list base_paths;		      /* their methods are empty */
 	struct rule_response errors;		      /* only its conditions; for all its writes */
 

@@ -9,7 +9,6 @@ sources += files(
   'graphql_lexer.c',
   'graphql_mutation.c',
   'grpc_web.c',
-  'name_read.c',
   'name_secret.c',
   'name_table.c',
   'name_words.c',
@@ -38,4 +37,4 @@ sources += files(
   'graphql_response.c',
   'webhook.c')
 
-subdir('guess')
+subdir('version_1')

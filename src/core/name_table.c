@@ -44,7 +44,7 @@ const struct name_table name_table = {
 		"repository request review run scan server service session site stack sync system "
 		"task test ticket transfer upload user vm worker workflow",
 
-	/* What other tools do (mcp/session/tool_name.c). Each word also matches its plural. */
+	/* What other tools do (tool_name.c). Each word also matches its plural. */
 	.session_namespaces = "mcp db database sql sqlite mysql postgres postgresql pg mongo "
 			      "mongodb redis shell terminal tmux process web page tab mouse "
 			      "keyboard screen performance devtools mobile computer desktop ui",

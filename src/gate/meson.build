@@ -3,7 +3,6 @@ sources += files(
   'gate.h',
   'adoption.c',
   'caps.c',
-  'edits.c',
   'headers.c',
   'key_declaration.c',
   'mutations.c',
@@ -32,7 +31,7 @@ subdir('notify')
 subdir('upstream')
 subdir('background')
 subdir('flow')
-subdir('guess')
+subdir('version_1')
 subdir('report')
 subdir('http')
 subdir('peers')

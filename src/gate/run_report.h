@@ -108,7 +108,7 @@ enum report_kind {
 	REPORT_UNMATCHED_PATTERN, /* the option takes the place of the host */
 	REPORT_UNMATCHED_ACTION,  /* likewise their names */
 
-	/* One item for each route; see gate/report/replay_report.h. */
+	/* One item for each route; see gate/report/version_1/replay_report.h. */
 	REPORT_TASK_SENT,   /* needs no attention */
 	REPORT_TASK_UNDONE, /* counts only once the run has ended */
 	REPORT_TASK_OVERTAKEN,

@@ -144,7 +144,7 @@ struct exchange {
 	void *owner;
 	struct body_check *body_check;	       /* or NULL */
 	struct receipt_watch *watch;	       /* see receipt.h; or NULL */
-	const struct keyless_options *keyless; /* see gate/guess/keyless.h; or NULL */
+	const struct keyless_options *keyless; /* see gate/version_1/keyless.h; or NULL */
 	struct unmarking *unmarking;	       /* see gate/upstream/unmarking.h; or NULL */
 	size_t upstream; /* that its host leads to; 0, the default, unless it was intercepted */
 	struct str full_target; /* the target as it was sent */

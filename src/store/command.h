@@ -207,7 +207,7 @@ struct store_claim {
 	/* A digest of the request, if its probe searches by the client's key; otherwise 0. */
 	int64_t probed_request;
 	struct store_one_user one_user;
-	bool is_version_2;     /* so nothing in logic/repeat/ applies */
+	bool is_version_2;     /* so repeat detection does not apply */
 	bool may_be_forbidden; /* it is in a task, and not merely observed */
 	bool acknowledges;     /* its client gets a 2xx at once if the write has to wait */
 	bool is_paused;	       /* STORE_PAUSED if its caller would send a new write now */

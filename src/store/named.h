@@ -26,7 +26,7 @@ static inline bool former_account_read(struct str account, struct hash *out)
 	return account.len == 2 * sizeof(out->bytes) && hex_read(account, out->bytes, HASH_SIZE);
 }
 
-/* See logic/keys/former_keys.h. */
+/* See logic/version_1/former_keys.h. */
 struct store_former {
 	struct hash *keys; /* rule_facts.unique under each former account */
 	size_t count;

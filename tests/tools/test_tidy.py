@@ -94,9 +94,9 @@ class Tidy(unittest.TestCase):
     def test_the_core_reaches_guessing_only_through_entry_points(self):
         self.write('src/meson.build', "subdir('base')\nsubdir('gate')\n")
         for name in ('guess_kind', 'version_1_route'):
-            self.write(f'src/gate/guess/{name}.c', GOOD.replace('one(', f'{name}('))
+            self.write(f'src/gate/version_1/{name}.c', GOOD.replace('one(', f'{name}('))
         self.write('src/gate/flow/good.c', GOOD.replace('1;', 'version_1_route();'))
-        self.write('src/gate/flow/repeat/inside.c', GOOD.replace('1;', 'guess_kind();'))
+        self.write('src/gate/flow/version_1/inside.c', GOOD.replace('1;', 'guess_kind();'))
         self.assert_clean()
         self.write('src/gate/flow/call.c', GOOD.replace('1;', 'guess_kind();'))
         self.write('src/gate/http/hook.c', GOOD + 'struct face face = {\n\t.kind = guess_kind,\n};\n')
@@ -105,7 +105,7 @@ class Tidy(unittest.TestCase):
 
     def test_entry_points_stay_few(self):
         self.write('src/meson.build', "subdir('base')\nsubdir('gate')\n")
-        self.write('src/gate/guess/many.c', ''.join(GOOD.replace('one(', f'version_1_{n}(') for n in range(30)))
+        self.write('src/gate/version_1/many.c', ''.join(GOOD.replace('one(', f'version_1_{n}(') for n in range(30)))
         self.assert_finds('src: 30 version_1_* functions')
 
     def test_headers_are_named_with_their_folder(self):

@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "gate/key_declaration.h"
 #include "gate/project.h"
-#include "gate/server/key_changes.h"
+#include "gate/server/version_1/key_changes.h"
 
 static const char *how_to_finish(const struct store_operation *operation, struct arena *mem)
 {

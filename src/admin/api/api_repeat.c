@@ -9,8 +9,8 @@
 #include "config/mcp.h"
 #include "core/path_mask.h"
 #include "gate/caller/random_key.h"
-#include "gate/guess/keyless.h"
 #include "gate/project.h"
+#include "gate/version_1/keyless.h"
 
 enum { WHY_MAX = 2000 };
 

@@ -12,7 +12,7 @@
 #include "gate/background/background.h"
 #include "gate/background/cap_usage.h"
 #include "gate/peers/peers.h"
-#include "gate/report/keyless_report.h"
+#include "gate/report/version_1/keyless_report.h"
 #include "gate/upstream/pauses.h"
 
 #include <stddef.h>

@@ -2,7 +2,7 @@
 #include "cli/serve/run_gateway.h"
 
 #include "auth/key.h"
-#include "core/rules/task_marker.h"
+#include "core/rules/version_1/task_marker.h"
 #include "proxy/process/enclosing.h"
 
 #include <errno.h>

@@ -7,7 +7,7 @@
  */
 #include "cli/serve/run_task.h"
 
-#include "core/rules/task_marker.h"
+#include "core/rules/version_1/task_marker.h"
 #include "gate/task_headers.h"
 #include "json/json.h"
 

@@ -3,8 +3,8 @@
  */
 #include "config/openapi/import_parts.h"
 
-#include "core/guess/named_read.h"
 #include "core/text.h"
+#include "core/version_1/named_read.h"
 
 enum { NAME_ROOM = 8 }; /* bytes of a name that are kept for _2, _3, … */
 

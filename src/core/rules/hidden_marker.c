@@ -4,7 +4,7 @@
 #include "base/base32.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/request_marker.h"
-#include "core/rules/task_marker.h"
+#include "core/rules/version_1/task_marker.h"
 #include "core/text.h"
 
 enum { UUID_LENGTH = 36, ESCAPE_LENGTH = 6 };

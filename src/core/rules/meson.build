@@ -32,6 +32,6 @@ sources += files(
   'scan.c',
   'scan_pager.c',
   'signed_request.c',
-  'task_marker.c',
   'template.c',
-  'tool_call.c')
+  'tool_call.c',
+  'version_1/task_marker.c')

@@ -11,7 +11,7 @@
 
 #include "core/rules/inquiry.h"
 #include "core/rules/scan_pager.h"
-#include "core/rules/task_marker.h"
+#include "core/rules/version_1/task_marker.h"
 
 /* The oldest item so far that carries the marker. */
 struct scan_candidate {

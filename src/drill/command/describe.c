@@ -8,10 +8,10 @@
 
 #include "core/text.h"
 #include "drill/command/shape.h"
-#include "gate/edits.h"
-#include "gate/guess/request_kind.h"
 #include "gate/operations.h"
 #include "gate/upstream/rpc.h"
+#include "gate/upstream/version_1/edits.h"
+#include "gate/version_1/request_kind.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/recognise.h"
 #include "mcp/session/intercepted.h"

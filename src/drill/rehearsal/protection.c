@@ -10,7 +10,7 @@
 #include "drill/rehearsal/protection.h"
 
 #include "base/err.h"
-#include "gate/guess/keyless.h"
+#include "gate/version_1/keyless.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -11,7 +11,7 @@
 #include "drill/cases/body.h"
 #include "drill/cases/judge.h"
 #include "drill/rehearsal/protection.h"
-#include "gate/guess/keyless.h"
+#include "gate/version_1/keyless.h"
 
 #include <stdio.h>
 

@@ -14,9 +14,9 @@
 #include "core/rules/recovery_record.h"
 #include "core/token.h"
 #include "gate/caller/random_key.h"
-#include "gate/edits.h"
 #include "gate/profile_key.h"
 #include "gate/upstream/forward.h"
+#include "gate/upstream/version_1/edits.h"
 #include "store/store.h"
 
 #include <sys/param.h>

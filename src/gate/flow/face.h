@@ -14,7 +14,7 @@
 #include "gate/caller/credential_check.h"
 #include "gate/caller/sender.h"
 #include "gate/problem.h"
-#include "store/logic/repeat/rule.h"
+#include "store/logic/version_1/rule.h"
 #include "store/named.h"
 
 struct intercepted;
@@ -59,7 +59,7 @@ struct request_input {
 	struct task_run job;  /* that its headers name; also in `tasks` if that may remember it */
 	int64_t confirmed_ms; /* Unix time: it is confirmed as a repeat of older writes; or 0 */
 
-	/* With policy_has_named_key(); see gate/flow/keys/named.h. */
+	/* With policy_has_named_key(); see gate/flow/version_1/named.h. */
 	struct {
 		struct named_target target; /* for HTTP, only its account and tenant */
 		uint64_t guessed_tenant;    /* see tenant_digests.guessed */

@@ -14,7 +14,7 @@
 #include "core/token.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/inbox.h"
-#include "gate/flow/keys/named.h"
+#include "gate/flow/version_1/named.h"
 #include "gate/profile_key.h"
 
 #include <stdio.h>

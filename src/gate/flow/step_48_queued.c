@@ -5,8 +5,8 @@
  * wait, its end. Whoever made it is told how it was made, however fast the dispatcher is meanwhile;
  * others how it stands, and where it has ended by the time we look, that end.
  */
-#include "gate/flow/keys/named.h"
 #include "gate/flow/request.h"
+#include "gate/flow/version_1/named.h"
 #include "gate/view/operation_json.h"
 
 #include "base/err.h"

@@ -19,7 +19,7 @@
 #include "gate/background/plan.h"
 #include "gate/flow/declared/delivery.h"
 #include "gate/flow/preview.h"
-#include "gate/flow/repeat/task.h"
+#include "gate/flow/version_1/task.h"
 #include "gate/peers_status.h"
 #include "gate/tap.h"
 #include "gate/upstream/lookup_refusal.h"

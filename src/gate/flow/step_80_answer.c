@@ -8,8 +8,8 @@
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/inbox.h"
-#include "gate/flow/keys/named.h"
 #include "gate/flow/request.h"
+#include "gate/flow/version_1/named.h"
 
 enum { SOCKET_BUFFER = 16384 };
 

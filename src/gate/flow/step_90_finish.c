@@ -7,9 +7,9 @@
  * the log says it all, without anything secret.
  */
 #include "gate/caller/account.h"
-#include "gate/flow/keys/named.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/request.h"
+#include "gate/flow/version_1/named.h"
 #include "gate/view/attempt_note.h"
 
 static void amend_attempt(struct request *request)

@@ -11,7 +11,7 @@
 #include "gate/http/links.h"
 #include "gate/http/problem_protocol.h"
 #include "gate/report/intercepted.h"
-#include "gate/report/keyless_report.h"
+#include "gate/report/version_1/keyless_report.h"
 #include "gate/trailers.h"
 #include "gate/upstream/stored_encoding.h"
 #include "gate/upstream/unmarking.h"

@@ -8,7 +8,7 @@
 
 #include "config/named.h"
 #include "core/text.h"
-#include "gate/flow/keys/named.h"
+#include "gate/flow/version_1/named.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
 #include "gate/http/pass.h"

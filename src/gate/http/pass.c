@@ -21,8 +21,7 @@
 #include "gate/caller/session_binding.h"
 #include "gate/caller/sigv4.h"
 #include "gate/credential/credential.h"
-#include "gate/flow/keys/named.h"
-#include "gate/guess/keyless.h"
+#include "gate/flow/version_1/named.h"
 #include "gate/http/cors.h"
 #include "gate/http/links.h"
 #include "gate/http/pass_internal.h"
@@ -34,6 +33,7 @@
 #include "gate/trailers.h"
 #include "gate/tunnel.h"
 #include "gate/upstream/unmarking.h"
+#include "gate/version_1/keyless.h"
 #include "net/receipt.h"
 
 #include <sys/param.h>

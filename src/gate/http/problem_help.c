@@ -2,8 +2,8 @@
  * The help page: how tokens are used here, and what each problem means. What it says of problems is
  * their table's.
  */
-#include "gate/guess/keyless.h"
 #include "gate/problem.h"
+#include "gate/version_1/keyless.h"
 
 #include "config/settings.h"
 

@@ -8,7 +8,7 @@
 #define GATE_REPORT_INTERCEPTED_H
 
 #include "gate/interception.h"
-#include "store/logic/repeat/rule.h"
+#include "store/logic/version_1/rule.h"
 
 struct request;
 

@@ -8,15 +8,15 @@
 
 #include "gate/caller/names.h"
 #include "gate/flow/secret_path.h"
-#include "gate/guess/call_trace.h"
-#include "gate/guess/keyless.h"
-#include "gate/guess/recent_writes.h"
-#include "gate/guess/request_kind.h"
 #include "gate/headers.h"
 #include "gate/interception.h"
 #include "gate/report/coverage.h"
 #include "gate/report/intercepted.h"
 #include "gate/report/unreachable.h"
+#include "gate/version_1/call_trace.h"
+#include "gate/version_1/keyless.h"
+#include "gate/version_1/recent_writes.h"
+#include "gate/version_1/request_kind.h"
 
 static int64_t digest_of(const struct pass_report *report)
 {

@@ -6,7 +6,7 @@
 #include "core/rules/tool_call.h"
 #include "core/token.h"
 #include "gate/report/coverage.h"
-#include "gate/report/replay_report.h"
+#include "gate/report/version_1/replay_report.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* Lists rejected writes, and those that got another write's result (see rejection.h). */
 #include "gate/report/rejection.h"
 
-#include "gate/flow/keys/named.h"
+#include "gate/flow/version_1/named.h"
 #include "store/outage.h"
 
 enum { HEADER_SHOWN_MAX = 64 };

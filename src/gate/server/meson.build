@@ -1,7 +1,6 @@
 sources += files(
   'changes/changes.c',
   'changes/dropped_hosts.c',
-  'changes/freed.c',
   'changes/index.c',
   'changes/renamed_caps.c',
   'changes/risks.c',
@@ -11,9 +10,10 @@ sources += files(
   'gate.c',
   'generation.c',
   'interception.c',
-  'key_changes.c',
   'projects.c',
   'realms.c',
   'renames.c',
   'routing.c',
+  'version_1/freed.c',
+  'version_1/key_changes.c',
   'worker.c')

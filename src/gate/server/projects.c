@@ -16,9 +16,9 @@
 #include "gate/resource_limits.h"
 #include "gate/server/changes/changes.h"
 #include "gate/server/former_accounts.h"
-#include "gate/server/key_changes.h"
 #include "gate/server/realms.h"
 #include "gate/server/renames.h"
+#include "gate/server/version_1/key_changes.h"
 
 #include <sodium.h>
 #include <stdlib.h>

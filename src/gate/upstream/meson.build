@@ -27,4 +27,5 @@ sources += files(
   'success.c',
   'transport.c',
   'transport_http.c',
-  'unmarking.c')
+  'unmarking.c',
+  'version_1/edits.c')

@@ -3,7 +3,7 @@
  * session its tools, and gains the confirmation tool. The gateway's credential is masked. A poll
  * may show that the MCP task of an earlier call has failed.
  */
-#include "gate/flow/repeat/delivery.h"
+#include "gate/flow/version_1/delivery.h"
 #include "gate/http/pass.h"
 #include "gate/upstream/stream_share.h"
 #include "mcp/protocol/events.h"

@@ -10,9 +10,9 @@
 #include "gate/caller/header_roles.h"
 #include "gate/caller/principal.h"
 #include "gate/caller/tenant.h"
-#include "gate/guess/keyless.h"
-#include "gate/guess/request_kind.h"
 #include "gate/known_keys.h"
+#include "gate/version_1/keyless.h"
+#include "gate/version_1/request_kind.h"
 #include "mcp/protocol/headers.h"
 
 #include <sodium.h>

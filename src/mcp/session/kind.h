@@ -6,7 +6,7 @@
 #include "base/str.h"
 #include "config/mcp.h"
 #include "config/named.h"
-#include "store/logic/repeat/rule.h"
+#include "store/logic/version_1/rule.h"
 
 /* What a tool's definition says. Merging two definitions with | never makes a tool less guarded. */
 enum {
@@ -60,7 +60,7 @@ bool mcp_guard_matches(const struct attach_hello *hello, struct str tool);
 /* --approve ignores case and surrounding spaces, as a server may. `tool` ends in a NUL. */
 bool mcp_approve_matches(const struct attach_hello *hello, struct str tool);
 
-/* tool_name.c */
+/* version_1/tool_name.c */
 enum mcp_name_meaning {
 	NAME_UNCLEAR,
 	NAME_PAYS,

@@ -3,8 +3,8 @@ sources += files(
   'catalog.c',
   'child.c',
   'envelope.c',
-  'http_response.c',
   'http_receipt.c',
+  'http_response.c',
   'hub_call.c',
   'input_end.c',
   'intercepted.c',
@@ -21,4 +21,4 @@ sources += files(
   'server.c',
   'session.c',
   'summary.c',
-  'tool_name.c')
+  'version_1/tool_name.c')

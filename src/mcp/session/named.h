@@ -28,7 +28,7 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 /* Does a tool result have `"ok": false` in its structured content, or as its only text? */
 bool mcp_named_has_failed(struct str result);
 
-/* write/named.c */
+/* write/version_1/named.c */
 /* Applies the rules for named writes to the input of call->request, once its kind is known. */
 void mcp_named_read(struct mcp_call *call);
 /* Describes a version 2 call as version 1 did, if keys of that version live. */

@@ -4,7 +4,7 @@
 #include "core/payload.h"
 #include "gate/caller/random_key.h"
 #include "gate/http/trace.h"
-#include "gate/report/replay_report.h"
+#include "gate/report/version_1/replay_report.h"
 #include "mcp/protocol/recognise.h"
 #include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"

@@ -71,7 +71,7 @@ struct mcp_repeats {
 	bool has_write_tool;
 };
 
-/* repeat.c */
+/* write/version_1/repeat.c */
 /* Fills what the flow needs to match the call: its kind, window, scope and connection. */
 void mcp_repeat_read(struct mcp_call *call);
 /* A random UUID in an argument such as `idempotency_key` that no action declares; or empty. */
@@ -92,7 +92,7 @@ void mcp_repeat_note_answer(struct mcp_call *call);
  */
 void mcp_repeat_note_cancel(struct mcp_session *session, struct str id_key);
 
-/* confirm.c */
+/* write/version_1/confirm.c */
 /* The name of the added tool. */
 const char *mcp_confirm_name(struct mcp_session *session);
 /* Renames the added tool if this page of the server's tools has its name. */
@@ -107,7 +107,7 @@ const struct mcp_held *mcp_confirm_find(const struct mcp_call *call, const struc
 bool mcp_confirm_read(struct mcp_call *call);
 void mcp_confirm_fini(struct mcp_session *session);
 
-/* task.c: for `counterfoil run --task`. */
+/* write/version_1/task.c: for `counterfoil run --task`. */
 int mcp_task_before_claim(struct request *request);
 void mcp_task_write_hold(struct buf *out, struct mcp_call *call, const char *id);
 /* Before its result is sent: adds it to the report of the run that it inherited its task from. */

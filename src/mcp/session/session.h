@@ -8,8 +8,8 @@
 #include "attach/control.h"
 #include "attach/hub.h"
 #include "gate/flow/request.h"
-#include "gate/guess/call_trace.h"
 #include "gate/project.h"
+#include "gate/version_1/call_trace.h"
 #include "mcp/process/scope.h"
 #include "mcp/session/buffers.h"
 #include "mcp/session/kind.h"
@@ -341,7 +341,7 @@ void mcp_decline_note_response(struct mcp_session *session, struct editor *edito
 void mcp_decline_note_round(struct mcp_call *write, struct mcp_call *client);
 void mcp_decline_note_result(const struct mcp_rpc *rpc);
 
-/* trace.c */
+/* write/version_1/trace.c */
 struct mcp_attempt {
 	const struct operation_id *id;
 	const struct call_trace *retried; /* or NULL */

@@ -1,6 +1,6 @@
 /* counterfoil_status and counterfoil_cancel. gate/flow/inquiry.c limits both to the account. */
 #include "gate/flow/inquiry.h"
-#include "gate/flow/repeat/delivery.h"
+#include "gate/flow/version_1/delivery.h"
 #include "gate/view/operation_json.h"
 #include "mcp/tools/tools.h"
 

@@ -6,8 +6,8 @@
 #include "mcp/tools/tools.h"
 
 #include "core/path_mask.h"
-#include "gate/flow/repeat/delivery.h"
-#include "gate/flow/repeat/task.h"
+#include "gate/flow/version_1/delivery.h"
+#include "gate/flow/version_1/task.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
 #include "net/receipt.h"

@@ -5,7 +5,7 @@
 #include "core/rules/tool_call.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/tenant.h"
-#include "gate/flow/repeat/task.h"
+#include "gate/flow/version_1/task.h"
 #include "gate/http/trace.h"
 #include "gate/report/coverage.h"
 #include "mcp/session/intercepted.h"

@@ -2,7 +2,7 @@
 #include "mcp/tools/tools.h"
 
 #include "base/shell_word.h"
-#include "gate/report/keyless_report.h"
+#include "gate/report/version_1/keyless_report.h"
 
 #define NOTICE_FIELD "counterfoil_notice"
 

@@ -1,14 +1,14 @@
 /* Adds the calls of an intercepted server to its run's report and counters. */
 #include "attach/hub.h"
-#include "gate/flow/repeat/task.h"
-#include "gate/flow/repeat/task_scan.h"
+#include "gate/flow/version_1/task.h"
+#include "gate/flow/version_1/task_scan.h"
 #include "gate/report/coverage.h"
 #include "gate/report/declared_report.h"
 #include "gate/report/intercepted.h"
-#include "gate/report/keyless_report.h"
 #include "gate/report/open_writes.h"
 #include "gate/report/rejection.h"
-#include "gate/report/replay_report.h"
+#include "gate/report/version_1/keyless_report.h"
+#include "gate/report/version_1/replay_report.h"
 #include "mcp/session/intercepted.h"
 
 static struct report_item item_of(const struct mcp_session *session, struct str tool)

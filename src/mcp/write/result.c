@@ -4,7 +4,7 @@
  */
 #include "base/shell_word.h"
 #include "gate/flow/declared/wording.h"
-#include "gate/flow/keys/named.h"
+#include "gate/flow/version_1/named.h"
 #include "gate/report/declared_report.h"
 #include "gate/tap.h"
 #include "mcp/protocol/schema.h"

@@ -2,11 +2,11 @@
 #include "proxy/central/sessions.h"
 
 #include "attach/hub.h"
-#include "gate/guess/call_trace.h"
-#include "gate/guess/keyless.h"
-#include "gate/guess/recent_writes.h"
 #include "gate/report/coverage.h"
-#include "gate/report/replay_report.h"
+#include "gate/report/version_1/replay_report.h"
+#include "gate/version_1/call_trace.h"
+#include "gate/version_1/keyless.h"
+#include "gate/version_1/recent_writes.h"
 #include "net/connection.h"
 #include "proxy/central/central.h"
 

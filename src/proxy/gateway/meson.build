@@ -1,1 +1,6 @@
-sources += files('lost_writes.c', 'queries.c', 'runs.c', 'session.c', 'upstreams.c')
+sources += files(
+  'queries.c',
+  'runs.c',
+  'session.c',
+  'upstreams.c',
+  'version_1/lost_writes.c')

@@ -9,9 +9,9 @@
 
 #include "attach/settings.h"
 #include "gate/report/coverage.h"
-#include "proxy/gateway/lost_writes.h"
 #include "proxy/gateway/queries.h"
 #include "proxy/gateway/upstreams.h"
+#include "proxy/gateway/version_1/lost_writes.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

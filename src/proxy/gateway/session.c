@@ -1,12 +1,12 @@
 /* Serves a run's connections as ordinary connections of the first worker (see session.h). */
 #include "proxy/gateway/session.h"
 
-#include "gate/flow/repeat/task_scan.h"
-#include "gate/guess/keyless.h"
+#include "gate/flow/version_1/task_scan.h"
 #include "gate/report/open_writes.h"
-#include "gate/report/replay_report.h"
+#include "gate/report/version_1/replay_report.h"
 #include "gate/run_report.h"
-#include "proxy/gateway/lost_writes.h"
+#include "gate/version_1/keyless.h"
+#include "proxy/gateway/version_1/lost_writes.h"
 
 #include <sodium.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 
 #include "attach/hub.h"
 #include "gate/flow/request.h"
-#include "gate/guess/recent_writes.h"
+#include "gate/version_1/recent_writes.h"
 #include "proxy/protocol.h"
 
 struct run_session;

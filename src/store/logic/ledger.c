@@ -8,8 +8,8 @@
 #include "store/logic/keys/erasure.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/pending/caps.h"
-#include "store/logic/repeat/entry.h"
 #include "store/logic/task_access.h"
+#include "store/logic/version_1/entry.h"
 
 bool ledger_look(struct ledger *ledger, struct store_command *command)
 {

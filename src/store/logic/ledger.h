@@ -233,7 +233,7 @@ int ledger_requests(struct ledger *ledger, struct store_command *command);
 int ledger_read_repeats(struct ledger *ledger, const struct store_command *command,
 			struct store_operation *record);
 
-/* repeat/match.c */
+/* version_1/match.c */
 /* May it match an operation by content, or does --once report its replay? */
 static inline bool claim_is_tracked(const struct store_command *command)
 {

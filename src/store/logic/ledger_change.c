@@ -13,8 +13,8 @@
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/pending/reported.h"
 #include "store/logic/pending/unsent.h"
-#include "store/logic/repeat/entry.h"
 #include "store/logic/rules.h"
+#include "store/logic/version_1/entry.h"
 
 static int settle_missed(struct ledger *ledger, struct store_command *command);
 static int write_answer(struct ledger *ledger, int64_t op, const struct store_answer *answer);

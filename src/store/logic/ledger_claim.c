@@ -17,15 +17,15 @@
 #include "store/logic/keys/definitions.h"
 #include "store/logic/keys/forwarded_keys.h"
 #include "store/logic/keys/freed_keys.h"
-#include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/pending/caps.h"
 #include "store/logic/pending/reported.h"
 #include "store/logic/pending/unsent.h"
-#include "store/logic/repeat/entry.h"
 #include "store/logic/rules.h"
 #include "store/logic/sharing.h"
 #include "store/logic/task_access.h"
+#include "store/logic/version_1/entry.h"
+#include "store/logic/version_1/named_keys.h"
 
 static int claim_new(struct ledger *ledger, struct store_command *command, int64_t now_ms);
 static int claim_pick_up(struct ledger *ledger, struct store_command *command,

@@ -14,12 +14,12 @@
 #include "base/err.h"
 #include "store/logic/hold.h"
 #include "store/logic/keys/declared_keys.h"
-#include "store/logic/keys/former_keys.h"
 #include "store/logic/keys/freed_keys.h"
-#include "store/logic/keys/named_keys.h"
 #include "store/logic/keys/old_keys.h"
 #include "store/logic/pending/caps.h"
 #include "store/logic/sharing.h"
+#include "store/logic/version_1/former_keys.h"
+#include "store/logic/version_1/named_keys.h"
 
 #include <stdlib.h>
 #include <sys/param.h>

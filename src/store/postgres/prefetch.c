@@ -2,7 +2,7 @@
 #include "store/postgres/ledger.h"
 
 #include "store/logic/pending/caps.h"
-#include "store/logic/repeat/entry.h"
+#include "store/logic/version_1/entry.h"
 
 static void want_operation_by(struct pg_ledger *pg, union pg_key name, bool has_rule, bool locks)
 {

@@ -5,7 +5,7 @@ import re
 from harness.walk import section
 
 ROOT = pathlib.Path(__file__).parents[3]
-MODULE = ROOT / 'src/store/logic/repeat'
+MODULE = ROOT / 'src/store/logic/version_1'
 
 
 def documented(page):

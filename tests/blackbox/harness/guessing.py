@@ -13,7 +13,9 @@ from .fault import find_library
 from .gate import BINARY
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3] / 'src'
-FOLDERS = ('core/guess', 'gate/guess', 'gate/flow/repeat', 'gate/http/version_1', 'store/logic/repeat')
+# Shared code calls these files in either version, to set up their state or to ask whether they apply.
+UNWATCHED = {'confirm.c', 'edits.c', 'former_keys.c', 'key_changes.c', 'key_history.c', 'lost_writes.c', 'named.c',
+             'named_keys.c', 'repeat.c', 'replay_report.c', 'step_42_repeat.c', 'tool_name.c', 'trace.c'}
 PUBLIC_FUNCTION = re.compile(r'^(?!static)\w[^\n(;=]*?\b(\w+)\([^;{]*\)\n\{', re.MULTILINE)
 
 
@@ -22,7 +24,7 @@ def functions():
     """By address. A static function is reached only through one of them. Empty if this build cannot be watched."""
     if not find_library('breakpoints'):
         return {}
-    names = {name for folder in FOLDERS for file in (SOURCE / folder).glob('*.c')
+    names = {name for file in SOURCE.rglob('version_1/*.c') if file.name not in UNWATCHED
              for name in PUBLIC_FUNCTION.findall(file.read_text())}
     symbols = subprocess.run(['nm', '--defined-only', BINARY], capture_output=True, text=True, check=True).stdout
     return {address: name for address, kind, name in map(str.split, symbols.splitlines())

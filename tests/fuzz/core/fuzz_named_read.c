@@ -1,9 +1,9 @@
 /* Any bytes as a path, a query and a body. A path cannot outvote a body that says "write". */
 #include "base/buf.h"
 #include "base/err.h"
-#include "core/guess/creation.h"
-#include "core/guess/named_read.h"
-#include "core/guess/sign_in.h"
+#include "core/version_1/creation.h"
+#include "core/version_1/named_read.h"
+#include "core/version_1/sign_in.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

@@ -4,7 +4,7 @@
  */
 #include "base/buf.h"
 #include "base/err.h"
-#include "core/rules/task_marker.h"
+#include "core/rules/version_1/task_marker.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

@@ -1,17 +1,17 @@
 /* The HTTP face of version 1: the common one, with generated keys, tasks and named writes. */
 #include "gate/http/version_1/entry.h"
 
-#include "gate/edits.h"
-#include "gate/flow/repeat/task.h"
-#include "gate/guess/keyless.h"
-#include "gate/guess/request_kind.h"
-#include "gate/guess/task_write.h"
+#include "gate/flow/version_1/task.h"
 #include "gate/http/face.h"
 #include "gate/http/version_1/intercepted_claim.h"
 #include "gate/http/version_1/named_write.h"
 #include "gate/profile_key.h"
-#include "gate/report/keyless_report.h"
+#include "gate/report/version_1/keyless_report.h"
 #include "gate/task_headers.h"
+#include "gate/upstream/version_1/edits.h"
+#include "gate/version_1/keyless.h"
+#include "gate/version_1/request_kind.h"
+#include "gate/version_1/task_write.h"
 
 static void before_step(struct request *request)
 {

@@ -2,10 +2,10 @@
 #include "gate/http/version_1/intercepted_claim.h"
 
 #include "base/err.h"
-#include "gate/flow/repeat/task.h"
-#include "gate/guess/keyless.h"
-#include "gate/guess/recent_writes.h"
-#include "gate/guess/request_kind.h"
+#include "gate/flow/version_1/task.h"
+#include "gate/version_1/keyless.h"
+#include "gate/version_1/recent_writes.h"
+#include "gate/version_1/request_kind.h"
 
 enum { LOST_MAX = 2 * RECENT_WRITES_MAX }; /* the ring's, and as many that are still in flight */
 

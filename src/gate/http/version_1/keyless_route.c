@@ -11,15 +11,15 @@
 #include "gate/http/version_1/keyless_route.h"
 
 #include "config/named.h"
-#include "core/guess/named_read.h"
 #include "core/text.h"
-#include "gate/guess/request_kind.h"
-#include "gate/guess/task_write.h"
+#include "core/version_1/named_read.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
 #include "gate/interception.h"
 #include "gate/tunnel.h"
+#include "gate/version_1/request_kind.h"
+#include "gate/version_1/task_write.h"
 
 enum handling {
 	HANDLE_PROTECT,

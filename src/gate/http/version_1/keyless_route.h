@@ -2,7 +2,7 @@
 #ifndef GATE_HTTP_KEYLESS_ROUTE_H
 #define GATE_HTTP_KEYLESS_ROUTE_H
 
-#include "gate/guess/keyless.h"
+#include "gate/version_1/keyless.h"
 
 /*
  * Starts a request that has no idempotency key header, if without_token affects it. False: route

@@ -1,4 +1,4 @@
-/* The HTTP face's part of a named write with a business key (see gate/flow/keys/named.h). */
+/* The HTTP face's part of a named write with a business key (see gate/flow/version_1/named.h). */
 #ifndef GATE_HTTP_NAMED_WRITE_H
 #define GATE_HTTP_NAMED_WRITE_H
 

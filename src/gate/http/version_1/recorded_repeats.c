@@ -1,18 +1,18 @@
 /* Describes a recorded write so that its repeats are found, and its task knows of it. */
 #include "gate/http/version_1/entry.h"
 
-#include "core/guess/sign_in.h"
+#include "core/version_1/sign_in.h"
 #include "gate/caller/random_key.h"
-#include "gate/edits.h"
 #include "gate/flow/keys/action_intent.h"
-#include "gate/flow/repeat/task.h"
-#include "gate/guess/keyless.h"
-#include "gate/guess/request_digests.h"
-#include "gate/guess/request_key.h"
-#include "gate/guess/request_kind.h"
-#include "gate/guess/task_write.h"
+#include "gate/flow/version_1/task.h"
 #include "gate/http/version_1/intercepted_claim.h"
 #include "gate/operations.h"
+#include "gate/upstream/version_1/edits.h"
+#include "gate/version_1/keyless.h"
+#include "gate/version_1/request_digests.h"
+#include "gate/version_1/request_key.h"
+#include "gate/version_1/request_kind.h"
+#include "gate/version_1/task_write.h"
 
 /* The `id` of a JSON-RPC call, within its body; or empty. */
 static struct str rpc_id(const struct request *request, struct arena *mem)

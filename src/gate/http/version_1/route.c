@@ -1,7 +1,6 @@
 /* Routes a request under a version 1 file, by its patterns, its task and without_token. */
 #include "gate/http/version_1/entry.h"
 
-#include "gate/guess/call_trace.h"
 #include "gate/headers.h"
 #include "gate/http/face.h"
 #include "gate/http/named_route.h"
@@ -9,6 +8,7 @@
 #include "gate/http/version_1/keyless_route.h"
 #include "gate/task_headers.h"
 #include "gate/tunnel.h"
+#include "gate/version_1/call_trace.h"
 
 /* Without an idempotency key, keyless_route() has already taken every write. */
 static void pass(struct worker *worker, struct exchange *exchange, const struct action *action,

@@ -19,7 +19,7 @@
 #include "core/text.h"
 #include "gate/caller/account.h"
 #include "gate/key_declaration.h"
-#include "gate/server/key_changes.h"
+#include "gate/server/version_1/key_changes.h"
 #include "gate/view/summary.h"
 
 #include <inttypes.h>

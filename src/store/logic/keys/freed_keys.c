@@ -2,7 +2,7 @@
 #include "store/logic/keys/freed_keys.h"
 
 #include "base/err.h"
-#include "store/logic/repeat/entry.h"
+#include "store/logic/version_1/entry.h"
 
 enum {
 	LISTED_MAX = 100,		/* a lookup with more hits is inconclusive anyway */

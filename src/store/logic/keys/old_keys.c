@@ -8,7 +8,7 @@
 #include "store/logic/keys/old_keys.h"
 
 #include "base/err.h"
-#include "store/logic/repeat/evidence.h"
+#include "store/logic/version_1/evidence.h"
 #include "json/json.h"
 
 enum { RUN_HOSTS_LISTED = 8 }; /* a run's record leaves out the rest */

@@ -5,7 +5,7 @@
  * found by its origin, a digest of key and request. The first operation of an origin is in the
  * token index, which costs no random write; the rare later ones are found by a scan.
  */
-#include "store/logic/repeat/entry.h"
+#include "store/logic/version_1/entry.h"
 
 enum {
 	REPEATS_MAX = 1024, /* candidates examined; a claim with more is rejected */

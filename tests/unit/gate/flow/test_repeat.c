@@ -1,7 +1,7 @@
 /* Shows each row of the repeat rule, and its invariants for all kinds and facts. */
 #include "gate_test.h"
 
-#include "store/logic/repeat/rule.h"
+#include "store/logic/version_1/rule.h"
 
 enum { KINDS = REPEAT_IDEMPOTENT + 1, SAMPLES = 100000 };
 

@@ -2,7 +2,7 @@
 #include "core/fingerprint/intent.h"
 #include "core/refusal.h"
 #include "gate/caller/sdk.h"
-#include "gate/guess/task_exception.h"
+#include "gate/version_1/task_exception.h"
 #include "mcp/session/kind.h"
 
 #include "words.h"

@@ -1,10 +1,10 @@
 /* Reads, idempotent writes, uploads and sign-ins, which a task tells from other writes. */
 #include "gate/caller/header_check.h"
-#include "gate/flow/repeat/task.h"
-#include "gate/guess/keyless.h"
-#include "gate/guess/request_kind.h"
-#include "gate/guess/task_write.h"
+#include "gate/flow/version_1/task.h"
 #include "gate/interception.h"
+#include "gate/version_1/keyless.h"
+#include "gate/version_1/request_kind.h"
+#include "gate/version_1/task_write.h"
 
 #include "words.h"
 

@@ -1,5 +1,0 @@
-sources += files(
-  'creation.c',
-  'named_read.c',
-  'named_read_model.c',
-  'sign_in.c')
