@@ -1,11 +1,14 @@
 """Shows that tools/tidy finds each breach it promises to find, where it is, and nothing else."""
 import pathlib
+import runpy
 import subprocess
 import sys
 import tempfile
 import unittest
 
 TIDY = pathlib.Path(__file__).resolve().parents[2] / 'tools' / 'tidy'
+RULES = runpy.run_path(str(TIDY))
+ENTRY_POINTS, USES = RULES['ENTRY_POINTS_MAX'], RULES['ENTRY_POINT_USES_MAX']
 GOOD = '/* What it is for. */\n#include "base/str.h"\n\nint one(void)\n{\n\treturn 1;\n}\n'
 OPEN_POINT = 'TO' 'DO'
 
@@ -91,22 +94,32 @@ class Tidy(unittest.TestCase):
         self.assert_finds('src/store/logic/bad.c:8: ledger_alias: use a typed record',
                           'src/store/logic/bad.c:9: alias_put: use a typed record')
 
-    def test_the_core_reaches_guessing_only_through_entry_points(self):
-        self.write('src/meson.build', "subdir('base')\nsubdir('gate')\n")
-        for name in ('guess_kind', 'version_1_route'):
-            self.write(f'src/gate/version_1/{name}.c', GOOD.replace('one(', f'{name}('))
-        self.write('src/gate/flow/good.c', GOOD.replace('1;', 'version_1_route();'))
-        self.write('src/gate/flow/version_1/inside.c', GOOD.replace('1;', 'guess_kind();'))
+    def test_no_layer_gains_an_entry_point_into_version_1(self):
+        for number in range(ENTRY_POINTS + 1):
+            self.write(f'src/base/{number}/version_1/old.c', GOOD.replace('one(', f'old_{number}('))
+        self.write('src/base/version_1/old.h', GOOD.replace('int one(', 'static inline int inlined('))
+        self.write('src/base/version_1/step.c', GOOD.replace('one(', 'step_old_start('))
+        self.write('src/json/calls.c', GOOD + ''.join(f'\told_{n + 1}();\n' for n in range(ENTRY_POINTS)))
+        self.write('src/json/no_use.h', 'int old_0(void);\nstruct old_0 a = b->old_0; /* old_0() */\n')
+        self.write('src/json/own.c', GOOD.replace('int one(', 'static int old_0('))
+        self.write('src/cli/version_1/inside.c', GOOD.replace('one(', 'two(').replace('1;', 'old_0();'))
         self.assert_clean()
-        self.write('src/gate/flow/call.c', GOOD.replace('1;', 'guess_kind();'))
-        self.write('src/gate/http/hook.c', GOOD + 'struct face face = {\n\t.kind = guess_kind,\n};\n')
-        self.assert_finds('src/gate/flow/call.c:6: guess_kind() belongs to the guessing of version 1',
-                          'src/gate/http/hook.c:9: guess_kind() belongs to the guessing of version 1')
+        for use in '\told_0();', '\tinlined();', 'struct face face = {.hook = old_0};', '#define NEW old_0', 'WAITS(old, 0),':
+            self.write('src/cli/new.c', f'{GOOD}{use}\n')
+            self.assert_finds(f'src: {ENTRY_POINTS + 1} entry points into version_1/ folders; at most')
 
-    def test_entry_points_stay_few(self):
-        self.write('src/meson.build', "subdir('base')\nsubdir('gate')\n")
-        self.write('src/gate/version_1/many.c', ''.join(GOOD.replace('one(', f'version_1_{n}(') for n in range(30)))
-        self.assert_finds('src: 30 version_1_* functions')
+    def test_an_entry_point_gains_no_caller(self):
+        self.write('src/base/version_1/old.c', GOOD.replace('one(', 'old('))
+        for number in range(USES):
+            self.write(f'src/json/{number}/call.c', GOOD.replace('1;', 'old();'))
+        self.assert_clean()
+        self.write('src/cli/new.c', GOOD.replace('1;', 'old();'))
+        self.assert_finds(f'src: {USES + 1} uses of entry points')
+
+    def test_the_limits_leave_no_room_for_another_entry_point(self):
+        root = TIDY.parents[1]
+        uses = RULES['entry_point_uses'](RULES['Source'](root, path) for path in root.glob('src/**/*.[ch]'))
+        self.assertEqual((len(dict(uses)), len(uses)), (ENTRY_POINTS, USES))
 
     def test_headers_are_named_with_their_folder(self):
         self.write('src/json/bad.c', GOOD + '#include "json.h"\n#include "nowhere/x.h"\n')
