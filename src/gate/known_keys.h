@@ -3,7 +3,7 @@
 #define GATE_KNOWN_KEYS_H
 
 #include "config/settings.h"
-#include "core/rules/key_definition.h"
+#include "core/rules/declared/definition.h"
 
 struct earlier_definition {
 	const struct earlier_definition *next;

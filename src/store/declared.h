@@ -9,7 +9,7 @@
 #ifndef STORE_DECLARED_H
 #define STORE_DECLARED_H
 
-#include "core/rules/contract.h"
+#include "core/rules/declared/contract.h"
 #include "store/named.h"
 #include "store/record.h"
 

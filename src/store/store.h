@@ -116,7 +116,7 @@ enum {
 
 	STORE_SERVER_UNCLEAR = 25, /* claim: its business key or budget may be another server's */
 
-	STORE_PAUSED = 30, /* claim with is_paused: nothing was recorded */
+	STORE_PAUSED = 30, /* claim with must_not_send: nothing was recorded */
 
 	STORE_TASK_TAKEN = 26, /* claim: see store_task.exclusive; `operation` must not be shown */
 

@@ -1,4 +1,5 @@
 sources += files(
+  'claim_result.c',
   'declared/decide.c',
   'declared/delivery.c',
   'declared/earlier.c',
@@ -23,7 +24,6 @@ sources += files(
   'step_30_recognise.c',
   'step_40_claim.c',
   'step_41_admit.c',
-  'step_41_claim_result.c',
   'step_43_correct.c',
   'step_45_wait.c',
   'step_46_replace.c',

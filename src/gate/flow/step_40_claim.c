@@ -3,7 +3,7 @@
  *
  * The claim is durable before anything is sent, and so is the attempt that it begins. What the
  * rules of the action say of the command is judged in the same transaction: its business
- * identity, its lock, its budget. step_41_claim_result.c interprets the result.
+ * identity, its lock, its budget. claim_result.c interprets the result.
  */
 #include "gate/caller/caller.h"
 #include "gate/flow/request.h"

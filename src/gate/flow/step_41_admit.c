@@ -42,7 +42,7 @@ int step_admit_add_to_claim(struct request *request)
 	if (request->command.claim.declared)
 		request->command.claim.declared->has_left =
 			request->left_while_waiting || request->is_gone;
-	request->command.claim.is_paused =
+	request->command.claim.must_not_send =
 		request->left_while_waiting ||
 		(pause_applies(ticket) &&
 		 !(request->policy.action && request->policy.action->is_outbox));

@@ -56,7 +56,7 @@ static enum step cancel(struct request *request)
 /* One that waited for its end leaves the room first: it will have another to wait for. */
 enum step step_replace_start(struct request *request)
 {
-	if (request->command.claim.is_paused)
+	if (request->command.claim.must_not_send)
 		return STEP_ADMIT;
 	return request->has_waiter ? step_wait_leave(request) : cancel(request);
 }

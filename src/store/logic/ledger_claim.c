@@ -126,7 +126,7 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 		return r;
 	switch (declared->step) {
 	case DECLARED_SEND:
-		if (target && command->claim.is_paused)
+		if (target && command->claim.must_not_send)
 			return STORE_PAUSED;
 		r = target ? declared_keys_cancel(ledger, command, target) : 0;
 		r = r == 0 ? claim_new(ledger, command, ledger->now_ms) : r;
@@ -346,7 +346,7 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 		r = ledger_judge(ledger, command, &plan);
 	if (r != 0)
 		return r;
-	if (command->claim.is_paused && !plan.asks && !plan.must_wait)
+	if (command->claim.must_not_send && !plan.asks && !plan.must_wait)
 		return STORE_PAUSED;
 	record = command->record = arena_alloc(command->mem, sizeof(*record));
 	if (!record)
@@ -523,7 +523,7 @@ static int claim_pick_up(struct ledger *ledger, struct store_command *command,
 		r = judge_retry(ledger, command, record, &rule, &lock, &queues);
 	if (r != 0)
 		return r;
-	if (command->claim.is_paused && before != STATE_UNKNOWN)
+	if (command->claim.must_not_send && before != STATE_UNKNOWN)
 		return STORE_PAUSED;
 	if (queues)
 		return claim_resume(ledger, command, record, &rule);

@@ -4,7 +4,7 @@
  * A definition that is read and written again has the same key, and an index the same bytes.
  */
 #include "base/err.h"
-#include "core/rules/key_definition.h"
+#include "core/rules/declared/definition.h"
 #include "store/definitions.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);

@@ -1,5 +1,5 @@
 /* The table of docs/reference/contract.md, in its order (see contract.h). */
-#include "core/rules/contract.h"
+#include "core/rules/declared/contract.h"
 
 enum contract_verdict contract_decide(const struct contract_facts *facts)
 {

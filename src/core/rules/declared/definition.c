@@ -1,5 +1,5 @@
 /* Writes, reads and compares key definitions. The text is one flat JSON array. */
-#include "core/rules/key_definition.h"
+#include "core/rules/declared/definition.h"
 
 #include "base/hash.h"
 #include "core/text.h"

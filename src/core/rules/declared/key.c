@@ -1,5 +1,5 @@
-/* Digests the business key of a version 2 write (see declared_key.h). */
-#include "core/rules/declared_key.h"
+/* Digests the business key of a version 2 write (see declared/key.h). */
+#include "core/rules/declared/key.h"
 
 #include "base/err.h"
 #include "core/rules/rule_facts.h"

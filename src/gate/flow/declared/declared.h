@@ -7,7 +7,7 @@
 #ifndef GATE_DECLARED_H
 #define GATE_DECLARED_H
 
-#include "core/rules/declared_key.h"
+#include "core/rules/declared/key.h"
 #include "gate/flow/request.h"
 #include "gate/view/search_terms.h"
 #include "store/declared.h"

@@ -4,7 +4,7 @@
 
 #include "base/str.h"
 #include "core/operation.h"
-#include "core/rules/contract.h"
+#include "core/rules/declared/contract.h"
 
 /* Of the request's latest claim. Strings live in the request's memory. */
 struct declared_result {

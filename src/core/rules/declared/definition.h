@@ -14,7 +14,7 @@ enum { DEFINITION_MALFORMED = 1 };
 
 /* The numbers are stored. */
 enum key_format {
-	KEY_FORMAT_DECLARED, /* declared_key.h */
+	KEY_FORMAT_DECLARED, /* declared/key.h */
 	KEY_FORMAT_PLAIN,    /* version 1: rule_facts.h */
 	KEY_FORMAT_NAMED,    /* version 1: named_key.h */
 };
