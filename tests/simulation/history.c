@@ -1,6 +1,6 @@
 /* Runs a script without the gateway and then with it, injects its faults, and shrinks failures. */
+#include "business/business.h"
 #include "contract/contract.h"
-#include "declared/declared.h"
 #include "jobs/job.h"
 
 #include <stdio.h>
@@ -154,8 +154,8 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 		store_begin_history(script->lines->option[LATE_RECEIPTS],
 				    script->lines->option[STORE_SERVER]);
 	}
-	if (script_is_declared(script))
-		declared_start();
+	if (script_is_business(script))
+		business_start();
 	else if (script_is_contract(script))
 		contract_start();
 	else
@@ -182,7 +182,7 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 	static struct write direct[LINES_MAX];
 
 	if (script->lines->option[JOB] || script->lines->option[ONLY] ||
-	    script_is_declared(script) || script_is_contract(script)) {
+	    script_is_business(script) || script_is_contract(script)) {
 		trace_reset(verbosity);
 		play(script, seed, true, counters);
 		return world.violation;

@@ -4,8 +4,8 @@
  * Child processes run the histories in batches and report through shared memory, so the parent can
  * name the seed of one that crashes or hangs.
  */
+#include "business/business.h"
 #include "contract/contract.h"
-#include "declared/declared.h"
 #include "jobs/job.h"
 
 #include <errno.h>
@@ -35,7 +35,8 @@ static const char usage[] =
 	"  --workers       generate such jobs whose requests name their task and attempt\n"
 	"  --fleet         generate such jobs on the proxy listener, behind a load balancer\n"
 	"  --named         generate clients whose runs name some writes with --only\n"
-	"  --declared      generate clients of business keys, budgets, locks and approvals\n"
+	"  --business      generate version 1 clients of business keys, budgets, locks and\n"
+	"                  approvals (alias: --declared)\n"
 	"  --contract      generate clients of a version 2 file, and changes of that file\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
@@ -97,7 +98,7 @@ static const struct client_kind *kind_of(char **argument)
 static void choose_generator(void (*generate)(uint64_t seed, struct script *out))
 {
 	if (options.generate != script_generate)
-		die("use only one of --restarts, --workers, --fleet, --named, --declared and "
+		die("use only one of --restarts, --workers, --fleet, --named, --business and "
 		    "--contract");
 	options.generate = generate;
 }
@@ -127,8 +128,9 @@ static void read_options(char **argument)
 			choose_generator(job_generate_fleet);
 		else if (strcmp(*argument, "--named") == 0)
 			choose_generator(named_generate);
-		else if (strcmp(*argument, "--declared") == 0)
-			choose_generator(declared_generate);
+		else if (strcmp(*argument, "--business") == 0 ||
+			 strcmp(*argument, "--declared") == 0)
+			choose_generator(business_generate);
 		else if (strcmp(*argument, "--contract") == 0)
 			choose_generator(contract_generate);
 		else if (strcmp(*argument, "--exceptions") == 0)

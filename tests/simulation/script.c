@@ -1,6 +1,6 @@
 /* Generates, reads and prints scripts (see script.h). */
+#include "business/business.h"
 #include "contract/contract.h"
-#include "declared/declared.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -266,7 +266,7 @@ static bool read_word(struct str word, struct line *line)
 		return true;
 	}
 	if (line->level == LEVEL_STEP && !line->route) {
-		line->route = route_named(word) ? route_named(word) : declared_route_named(word);
+		line->route = route_named(word) ? route_named(word) : business_route_named(word);
 		if (!line->route)
 			line->route = contract_route_named(word);
 		return line->route;
@@ -316,9 +316,9 @@ static void check_structure(const char *path, const struct script *script)
 			      !(line->route && client_can_use(kind, line->route))))
 			die("%s: a client needs a kind, and a step a route of that kind", path);
 		if (line->route &&
-		    (!route_named(str_from(line->route->name)) != script_is_declared(script) ||
-		     (script_is_declared(script) && kind != script->lines->kind)))
-			die("%s: routes with declared rules need one kind of client, and no other "
+		    (!route_named(str_from(line->route->name)) != script_is_business(script) ||
+		     (script_is_business(script) && kind != script->lines->kind)))
+			die("%s: routes with business rules need one kind of client, and no other "
 			    "routes",
 			    path);
 		if (script->lines->option[ONLY] && (!kind->is_intercepted || line->option[JOB]))

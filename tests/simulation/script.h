@@ -64,11 +64,11 @@ enum option {
 	EXTRAS,		     /* the value selects what a success has besides its item */
 	ONE_PERMIT, /* for a held rewording; 2: the job then returns to its first wording */
 
-	/* of a client with declared rules (see declared/declared.h) */
+	/* of a client with business rules (see business/business.h) */
 	API_KEYS,  /* of the first client: accounts come from the gateway's API keys */
 	RECORD,	   /* likewise: `undeclared: record` */
 	TOOLS,	   /* likewise, with API keys: an action is an MCP tool if it can be */
-	FORMAT,	   /* likewise: of request bodies (see declared/requests.c) */
+	FORMAT,	   /* likewise: of request bodies (see business/requests.c) */
 	LONG_KEYS, /* likewise: keys differ only in their last letter, or its case */
 	INDEX_RUN, /* likewise: SQLite's index leaves memory after so many entries */
 	SDK,	   /* it takes any 2xx for a success */
@@ -91,7 +91,7 @@ enum option {
 	FAIL_EARLY,	/* it returns an error at once, and executes the write later */
 	OUTAGE,		/* it then refuses connections for this long */
 	BAD_SEARCH,
-	/* after its attempt, from APPROVE to PEEK (see declared/interventions.c) */
+	/* after its attempt, from APPROVE to PEEK (see business/interventions.c) */
 	APPROVE, /* by this person */
 	APPROVE_TOO,
 	DENY,

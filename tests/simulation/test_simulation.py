@@ -87,8 +87,8 @@ class Simulation(unittest.TestCase):
                      'probe: absent', 'unnamed: executes again', 'fault: crash', 'restarts its task', 'kind remote'):
             self.assertIn(part, summary)
 
-    def test_declared_rules_hold_without_exceptions(self):
-        summary = self.assert_passes('--declared', '--count', 300)
+    def test_business_rules_hold_without_exceptions(self):
+        summary = self.assert_passes('--business', '--count', 300)
         self.assertNotIn('limit ', summary)
         for part in ('response: reused', 'budget-exceeded', 'lock-held', 'version-mismatch', 'with two approvals',
                      'approval-expired', 'key-reused', 'key-expired', 'after the gateway has left', 'undoes a write',
@@ -132,8 +132,11 @@ class Simulation(unittest.TestCase):
         self.assertEqual(digest('--count', len(alone)), sum(alone) % 2**64)
         self.assertEqual(digest('--count', 60), digest('--count', 60, '--jobs', 3))
 
-    def test_declared_history_does_not_depend_on_its_batch(self):
-        for kind in '--declared', '--contract':
+    def test_the_former_name_of_business_still_works(self):
+        self.assertEqual(digest('--declared', '--count', 3), digest('--business', '--count', 3))
+
+    def test_business_history_does_not_depend_on_its_batch(self):
+        for kind in '--business', '--contract':
             self.assertEqual(digest(kind, '--count', 40), digest(kind, '--count', 40, '--jobs', 3))
 
     def test_printed_script_gives_the_same_history(self):

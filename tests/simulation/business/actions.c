@@ -1,7 +1,7 @@
 /* The declared actions. The gateway's configuration and the checks both follow from this table. */
-#include "declared.h"
+#include "business.h"
 
-static const struct declared_action actions[] = {
+static const struct business_action actions[] = {
 	{{"post", GUARDED, "POST"}, .is_undeclared = true},
 	{{"send", GUARDED, "POST"}},
 	{{"mail", GUARDED, "POST"}, .has_outbox = true},
@@ -43,7 +43,7 @@ static const struct declared_action actions[] = {
 	{{"publish", GUARDED, "POST"}, .approval = AFTER_NEW_POLICY, .has_outbox = true},
 };
 
-const struct endpoint *declared_route_named(struct str name)
+const struct endpoint *business_route_named(struct str name)
 {
 	for (int i = 0; i < COUNT_OF(actions); i++) {
 		if (str_equal(name, str_from(actions[i].route.name)))
@@ -52,16 +52,16 @@ const struct endpoint *declared_route_named(struct str name)
 	return NULL;
 }
 
-bool script_is_declared(const struct script *script)
+bool script_is_business(const struct script *script)
 {
 	const struct line *line = script->lines;
 
 	while (line->level == LEVEL_CLIENT)
 		line++;
-	return line->route && declared_route_named(str_from(line->route->name));
+	return line->route && business_route_named(str_from(line->route->name));
 }
 
-bool is_tool(const struct declared_action *action)
+bool is_tool(const struct business_action *action)
 {
 	return declared.has_tools && !action->route.has_probe && !action->route.deduplicates &&
 	       !action->is_job;
@@ -104,7 +104,7 @@ static const char *approval_change(enum approval_condition approval)
 /* A queued call loses its trace ID, so an argument outside the fingerprint numbers it. */
 #define TOOL_FIELDS "shop: {type: string}, sent: {type: integer, server_assigned: true}"
 
-static const char *with_fields(const char *text, const struct declared_action *action)
+static const char *with_fields(const char *text, const struct business_action *action)
 {
 	ADD(text, "unknown_fields: keep");
 	ADD(text, "fields: {amount: {type: money, currency: currency, required: true},");
@@ -114,7 +114,7 @@ static const char *with_fields(const char *text, const struct declared_action *a
 	return text;
 }
 
-static const char *interface_of(const struct declared_action *action)
+static const char *interface_of(const struct business_action *action)
 {
 	const char *name = action->route.name, *text = text_of("  %s:\n", name).at;
 	const char *result = is_tool(action) ? "/structuredContent" : "";
@@ -144,7 +144,7 @@ static const char *interface_of(const struct declared_action *action)
 	return text;
 }
 
-static const char *declaration_of(const struct declared_action *action)
+static const char *declaration_of(const struct business_action *action)
 {
 	const char *name = action->route.name, *text = interface_of(action);
 	const char *scope = action->is_global ? "global" : "account";
@@ -183,7 +183,7 @@ static const char *declaration_of(const struct declared_action *action)
 	return text;
 }
 
-const char *declared_configuration(void)
+const char *business_configuration(void)
 {
 	const char *accounts = declared.is_project ? "project" : "credential";
 	struct str text = text_of(

@@ -1,5 +1,5 @@
 /* Turns the parts of a request into its bytes. */
-#include "declared.h"
+#include "business.h"
 
 const struct shop shops[SHOP_COUNT] = {
 	{"north", "north", 0},
@@ -16,7 +16,7 @@ const struct shop shops[SHOP_COUNT] = {
 
 void sent_change(struct sent *request, enum part part)
 {
-	const struct declared_action *action = request->action;
+	const struct business_action *action = request->action;
 
 	if ((part == PART_TENANT && (action->lock || action->spends_budget)) ||
 	    part == (action->is_undeclared ? PART_REGION : PART_METHOD) ||

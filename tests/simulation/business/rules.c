@@ -1,5 +1,5 @@
 /* The properties of business keys, budgets and locks, as the upstream sees them. */
-#include "declared.h"
+#include "business.h"
 
 #include <sys/param.h>
 
@@ -40,7 +40,7 @@ bool has_same_lock(const struct sent *a, const struct sent *b)
 /* `unique.for` counts from an operation's first request, which another may have resumed. */
 bool may_have_freed_key(const struct sent *effect)
 {
-	const struct declared_action *action = effect->action;
+	const struct business_action *action = effect->action;
 	bool is_shortened = action->new_unique_ms && declared.policy_changed &&
 			    !(effect->answered && effect->answered < declared.policy_changed);
 

@@ -5,7 +5,7 @@
  * that may be outdated or not theirs to give. Only a resolution and a forced release must be
  * truthful: they wait until the upstream has finished with the operation.
  */
-#include "declared.h"
+#include "business.h"
 
 enum { PATIENCE_MS = 400 };
 
@@ -179,7 +179,7 @@ static bool inspect_upstream(struct intervention *intervention, struct str opera
 }
 
 /* A forced release would reorder a queue, and hide a write from a version. */
-static bool may_release(const struct declared_action *action)
+static bool may_release(const struct business_action *action)
 {
 	return action->lock && !action->queues && !action->has_version;
 }
@@ -236,7 +236,7 @@ static void ask_as_client(struct intervention *intervention, struct client *clie
 {
 	intervention->then = end_client_request;
 	world.pending++;
-	declared_ask(client, method_and_path, on_response, intervention);
+	business_ask(client, method_and_path, on_response, intervention);
 }
 
 static void change_policy(enum reload reload)
@@ -246,7 +246,7 @@ static void change_policy(enum reload reload)
 	trace("operator", "changes the %s", reload == OTHER_URL ? "upstream's URL" : "rules");
 	declared.reload = reload;
 	declared.policy_changed = now();
-	require(gateway_reload(declared_configuration()));
+	require(gateway_reload(business_configuration()));
 }
 
 static void begin(void *argument)
@@ -280,7 +280,7 @@ static void begin(void *argument)
 static bool runs_may_move(void)
 {
 	for (const struct line *line = world.script->lines; line->level; line++) {
-		const struct declared_action *action = (const struct declared_action *)line->route;
+		const struct business_action *action = (const struct business_action *)line->route;
 
 		if (line->level == LEVEL_STEP &&
 		    (!action->unique_ms || action->approval || !line->option[KEYLESS]))

@@ -1,12 +1,12 @@
 /*
- * Histories with declared rules: business keys, budgets, locks, approvals, expiry and purging.
+ * Histories with business rules: business keys, budgets, locks, approvals, expiry and purging.
  *
  * These clients follow no advice. Each attempt line of a script sends one request, which may differ
  * from the last, and a step ends with one more. The upstream enforces no rule. The checks compare
  * what it executes with what was declared, and have no exceptions.
  */
-#ifndef SIMULATION_DECLARED_H
-#define SIMULATION_DECLARED_H
+#ifndef SIMULATION_BUSINESS_H
+#define SIMULATION_BUSINESS_H
 
 #include "world.h"
 
@@ -38,7 +38,7 @@ enum approval_condition {
 /* What NEW_POLICY changes, besides `new_unique_ms`. */
 enum reload { NO_RELOAD, MORE_APPROVALS, OTHER_URL, TWO_APPROVERS, ONLY_OPERATORS };
 
-struct declared_action {
+struct business_action {
 	struct endpoint route;
 	bool is_undeclared, has_outbox;
 	bool is_job;	   /* the upstream returns 202, and the gateway polls */
@@ -75,7 +75,7 @@ struct sent {
 	int number; /* from 1 */
 	struct client *client;
 	const struct line *attempt;
-	const struct declared_action *action;
+	const struct business_action *action;
 	int part[PART_COUNT];
 	int run;   /* of its client */
 	int owner; /* the gateway's account for it */
@@ -104,7 +104,7 @@ struct sent {
 	bool has_freed_key, has_freed_lock; /* by an operator */
 };
 
-extern struct declared_world {
+extern struct business_world {
 	struct sent requests[LINES_MAX];
 	int request_count;
 	bool has_api_keys, has_tools, is_project, records;
@@ -121,14 +121,14 @@ extern struct declared_world {
 
 /* actions.c */
 
-const struct endpoint *declared_route_named(struct str name); /* or NULL */
-bool script_is_declared(const struct script *script);
-const char *declared_configuration(void);
-bool is_tool(const struct declared_action *action);
+const struct endpoint *business_route_named(struct str name); /* or NULL */
+bool script_is_business(const struct script *script);
+const char *business_configuration(void);
+bool is_tool(const struct business_action *action);
 
 /* generate.c */
 
-void declared_generate(uint64_t seed, struct script *out);
+void business_generate(uint64_t seed, struct script *out);
 
 /* outlines.c */
 
@@ -152,9 +152,9 @@ struct str sent_compose(struct sent *request);
 /* clients.c */
 
 /* Starts the gateway and the clients of world.script. */
-void declared_start(void);
+void business_start(void);
 /* Sends a request without a body to the gateway, with the client's credential. */
-void declared_ask(struct client *client, struct str method_and_path, event_fn *on_ready,
+void business_ask(struct client *client, struct str method_and_path, event_fn *on_ready,
 		  void *owner);
 /* The request whose effect the text names; or NULL. */
 struct sent *effect_in(struct str text);

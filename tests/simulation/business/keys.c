@@ -1,5 +1,5 @@
 /* The properties of idempotency keys and responses. Each allows for when the gateway can know. */
-#include "declared.h"
+#include "business.h"
 
 #include <sys/param.h>
 

@@ -3,7 +3,7 @@
  * which can be long after the gateway's timeout. It keeps exactly the promises that are declared:
  * a search shows a write within SETTLE_MS, and its own idempotency keys last for UPSTREAM_KEY_MS.
  */
-#include "declared.h"
+#include "business.h"
 
 #include <sys/param.h>
 
@@ -46,7 +46,7 @@ static void send_status(const struct call *call, int status, const char *headers
 		upstream_send(call->socket, status, headers, body);
 }
 
-static bool has_rules(const struct declared_action *action)
+static bool has_rules(const struct business_action *action)
 {
 	return action->unique_ms || action->lock || action->spends_budget || action->has_outbox;
 }
@@ -57,7 +57,7 @@ static void send_error(const struct call *call, int choice)
 	enum { WITH_ACTION = 5, WITH_RULES = 10 };
 	static const int statuses[ERROR_CHOICES] = {408, 500, 502, 503, 504, 422, 509,
 						    512, 524, 599, 302, 499, 507, 508};
-	const struct declared_action *action = call->request->action;
+	const struct business_action *action = call->request->action;
 	int index = choice % ERROR_CHOICES, status = statuses[index];
 
 	if ((action->is_undeclared && (index == WITH_ACTION || declared.has_tools)) ||
@@ -167,7 +167,7 @@ static void refuse(const struct call *call, bool knows_key)
 {
 	static const int for_now[REFUSAL_CHOICES] = {429, 429, 429, 429, 401, 421, 425};
 	static const int for_good[REFUSAL_CHOICES] = {403, 200, 400, 404, 410, 307, 501};
-	const struct declared_action *action = call->request->action;
+	const struct business_action *action = call->request->action;
 	bool is_final = !call->fault[RATE_LIMIT];
 	int choice = (call->fault[is_final ? FORBIDDEN : RATE_LIMIT] - 1) % REFUSAL_CHOICES;
 	int status = (is_final ? for_good : for_now)[choice];

@@ -1,5 +1,5 @@
 /* Who may approve what, and the property that only the exact approved request is sent. */
-#include "declared.h"
+#include "business.h"
 
 #include "auth/key.h"
 

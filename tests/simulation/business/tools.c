@@ -1,5 +1,5 @@
 /* Declared actions as the tools of a remote MCP server, which the gateway serves over HTTP. */
-#include "declared.h"
+#include "business.h"
 
 struct str tools_request(const struct sent *request)
 {

@@ -1,8 +1,8 @@
 /*
- * Generates scripts with declared rules. An odd seed draws its steps from one theme, so that its
+ * Generates scripts with business rules. An odd seed draws its steps from one theme, so that its
  * writes meet each other. An even seed adds random options to an outline (see outlines.c).
  */
-#include "declared.h"
+#include "business.h"
 
 #include <sys/param.h>
 
@@ -167,7 +167,7 @@ static void add_step(struct generator *generator, const char *route)
 				      49,	 100};
 	struct line *step = add_line(generator, LEVEL_STEP);
 
-	step->route = declared_route_named(str_from(route));
+	step->route = business_route_named(str_from(route));
 	step->option[AMOUNT] = amounts[random_below(&generator->state, COUNT_OF(amounts))];
 	for (int i = random_below(&generator->state, ATTEMPTS_MAX); i >= 0; i--)
 		add_line(generator, LEVEL_ATTEMPT);
@@ -247,7 +247,7 @@ static void follow_outline(uint64_t seed, struct script *out)
 		add_options(&generator, line);
 }
 
-void declared_generate(uint64_t seed, struct script *out)
+void business_generate(uint64_t seed, struct script *out)
 {
 	(seed % 2 ? follow_theme : follow_outline)(seed, out);
 }

@@ -1,11 +1,11 @@
 /* Clients that retry, change a request under its key, reword it and renew their credentials. */
-#include "declared.h"
+#include "business.h"
 
 #include "auth/key.h"
 
 enum { RECONNECT_MS = 10, JUMP_MS = 60000 };
 
-struct declared_world declared;
+struct business_world declared;
 
 static struct sender {
 	struct client *client;
@@ -43,7 +43,7 @@ static struct socket *send_message(struct client *client, struct str method_and_
 	return socket;
 }
 
-void declared_ask(struct client *client, struct str method_and_path, event_fn *on_ready,
+void business_ask(struct client *client, struct str method_and_path, event_fn *on_ready,
 		  void *owner)
 {
 	send_message(client, method_and_path, STR("Content-Length: 0\r\n\r\n"), on_ready, owner);
@@ -81,7 +81,7 @@ static void begin_step(void *argument)
 
 	*next = (struct sent){
 		.client = client,
-		.action = (const struct declared_action *)client->step->route,
+		.action = (const struct business_action *)client->step->route,
 		.part = {[PART_AMOUNT] = option[AMOUNT],
 			 [PART_ITEM] = option[ITEM],
 			 [PART_QUERY] = declared.has_tools ? 0 : option[QUERY],
@@ -275,16 +275,16 @@ static void start_sender(const struct line *line)
 	go_to(sender, line + 1);
 }
 
-void declared_start(void)
+void business_start(void)
 {
 	const struct line *line = world.script->lines;
 	bool is_run = line->kind == &run_client;
 
-	declared = (struct declared_world){.has_api_keys = line->option[API_KEYS] && !is_run,
+	declared = (struct business_world){.has_api_keys = line->option[API_KEYS] && !is_run,
 					   .is_project = is_run,
 					   .records = line->option[RECORD] || is_run};
 	declared.has_tools = declared.has_api_keys && line->option[TOOLS];
-	gateway_set_up(&(struct gateway_setup){declared_configuration(), bank_accept, true});
+	gateway_set_up(&(struct gateway_setup){business_configuration(), bank_accept, true});
 	gateway_start();
 	approvers_start();
 	for (; line->level; line = line_skip(line))

@@ -3,7 +3,7 @@
  * They say nothing about the result: the same properties judge every history.
  * script_from_outline() explains their syntax.
  */
-#include "declared.h"
+#include "business.h"
 
 static const struct {
 	const char *text;
