@@ -140,10 +140,10 @@ static int run_check(const struct command_call *call)
 		printf("%s is valid%s%s\n", file,
 		       is_profile ? " as a profile, whose user supplies the url" : "",
 		       report.warnings ? ", but has WARNINGS" : "");
-	/* For a valid file, an empty stderr means that it has no warnings. */
+	fflush(stdout); /* the verdict stays first where both streams go to one pipe */
 	if (report.lacks_version && !is_profile && !call->options[CHECK_JSON] &&
 	    (r == 0 || has_error(&report, "unique.by")))
-		fputs("note: " NO_VERSION_WHAT "; " NO_VERSION_FIX "\n", r == 0 ? stdout : stderr);
+		fputs("note: " NO_VERSION_WHAT "; " NO_VERSION_FIX "\n", stderr);
 	settings_report_fini(&report);
 	settings_free(settings);
 	return r == 0 ? EXIT_DONE : EXIT_USAGE;

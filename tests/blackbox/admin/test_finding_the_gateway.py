@@ -106,7 +106,7 @@ def test_the_example_points_to_a_short_valid_starter(tmp_path):
     starter = tmp_path / 'gate.yaml'
     starter.write_text(command('config', 'example', '--starter').stdout)
     assert len(starter.read_text().splitlines()) < 25
-    assert command('config', 'check', '--config', starter).stdout.startswith(f'{starter} is valid\n')
+    assert command('config', 'check', '--config', starter).stdout == f'{starter} is valid\n'
 
 
 @pytest.mark.parametrize('sent, shown', [

@@ -108,10 +108,9 @@ def test_a_field_of_an_undescribed_body_gets_a_warning(tmp_path):
 
 def test_check_says_which_rules_apply(tmp_path):
     done = check(tmp_path, UPSTREAM)
-    verdict, note = done.stdout.splitlines()
-    assert (done.returncode, verdict, done.stderr) == (0, 'gate.yaml is valid', '')
-    assert "version 1's rules apply" in note and 'config upgrade' in note
-    assert check(tmp_path, 'version: 1\n' + UPSTREAM).stdout == 'gate.yaml is valid\n'
+    assert (done.returncode, done.stdout) == (0, 'gate.yaml is valid\n')
+    assert "version 1's rules apply" in done.stderr and 'config upgrade' in done.stderr
+    assert check(tmp_path, 'version: 1\n' + UPSTREAM).stderr == ''
     assert 'version' not in check(tmp_path, UPSTREAM, '--json').stdout
 
 

@@ -44,7 +44,7 @@ def test_no_stage_has_warnings(tmp_path, version):
     for configuration in STAGES[version]:
         file.write_text(configuration)
         done = command('config', 'check', file)
-        assert (done.stdout.splitlines()[0], done.stderr) == (f'{file} is valid', '')
+        assert done.stdout == f'{file} is valid\n' and 'warning' not in done.stderr
 
 
 def test_each_stage_adds_protection(start_gate, upstream, version):

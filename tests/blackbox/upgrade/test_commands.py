@@ -1,6 +1,5 @@
 """Scripts that were written for release 0.7.0 get the same exit status and standard output."""
 import json
-import re
 import shlex
 
 import pytest
@@ -12,7 +11,6 @@ from .indexed import unpacked
 from .test_released_readme import EXAMPLES, released_example
 
 pytestmark = [needs_machine, pytest.mark.long]  # it builds the release
-VERSION_NOTE = re.compile(r'(?<=\n)note: the file has no `version`.*\n')  # see the upgrade notes
 API = {'openapi': '3.0.3', 'info': {'title': 'Shop', 'version': '1'}, 'servers': [{'url': 'http://127.0.0.1:9000'}],
        'paths': {'/payments': {'post': {'operationId': 'pay', 'requestBody': {'content': {'application/json': {
            'schema': {'type': 'object', 'required': ['invoice'], 'properties': {'invoice': {'type': 'string'}}}}}}}}}}
@@ -25,7 +23,7 @@ FAILING = ['op list --state wrong', 'op explain absent', 'op cancel {payments} -
 
 def result(program, line, folder):
     done = command(*shlex.split(line), cwd=folder, env={'FAULT_PROGRAM': str(program)})
-    return done.returncode, VERSION_NOTE.sub('', done.stdout)
+    return done.returncode, done.stdout
 
 
 def without_additions(new, old):
