@@ -124,14 +124,14 @@ static void convert_defaults(struct conversion *it)
 
 	if (old->undeclared == SETTINGS_UNDECLARED_PROTECT) {
 		set(it, "undeclared", "record");
-		buf_printf(
-			changes,
-			"undeclared: protect becomes record. A write that matches no "
-			"action is sent every time, even with an idempotency key. "
-			"Declare it, or set undeclared: deny.\n"
-			"Recommended: change that line to `undeclared: keyed`. Every write with an "
-			"idempotency key then stays protected, and stored keys still replay.\n");
+		buf_printf(changes, "undeclared: protect becomes record. A write that matches no "
+				    "action is sent every time, even with an idempotency key. "
+				    "Declare it, or set undeclared: deny.\n");
 	}
+	if (old->undeclared != SETTINGS_UNDECLARED_DENY)
+		buf_printf(changes,
+			   "Recommended: set `undeclared: keyed`. Every write with an idempotency "
+			   "key is then protected, and the stored keys still replay.\n");
 	if (!node_at(it->root, "client_mode"))
 		buf_printf(changes, "client_mode defaults to transparent: a duplicate waits for "
 				    "the first result, and an unsent write never gets 202. Set "
