@@ -1,0 +1,213 @@
+"""`undeclared: keyed` on a listener, and the ways that lead to it. table/test_keyed.py covers the other entrances."""
+import json
+
+import pytest
+
+from harness.gate import command
+from harness.mcp import outcome
+from harness.upstream import Upstream, answer, drop
+from harness.waiting import eventually
+from run.conftest import one_system_root  # noqa: F401
+
+from .table.test_keyed import RENEWED, new_key, start  # noqa: F401
+from .test_local_tools import KEY, shell  # noqa: F401
+
+SHOP = 'Bearer shop-token'
+
+
+@pytest.fixture
+def upstream():
+    yield (server := Upstream())
+    server.stop()
+
+
+def file(upstream, undeclared='keyed', default=(), **more):
+    return json.dumps({'version': 2, 'undeclared': undeclared, 'accounts': {'from': 'credential'}, 'threads': 1,
+                       'upstreams': {'default': {'url': upstream.url, **dict(default)}}, **more})
+
+
+def problem(response):
+    return response.json()['type'].rpartition(':')[2]
+
+
+def warnings(gate):
+    return [line for line in gate.log_lines() if 'idempotency-key-ignored' in line.values()]
+
+
+def test_every_write_method_and_no_read_is_protected(start_gate, upstream):
+    gate = start_gate(None, file(upstream, reads=['POST /search']))
+    for method, path, body, sent in [
+            *((method, f'/{method}', {}, 1) for method in ('POST', 'PUT', 'PATCH', 'DELETE', 'MOVE')),
+            ('GET', '/list', None, 2), ('POST', '/search', {}, 2),
+            ('POST', '/a/graphql', {'query': '{ orders { id } }'}, 2),
+            ('POST', '/b/graphql', {'query': 'mutation { pay { id } }'}, 1)]:
+        for _ in range(2):
+            assert gate.request(method, path, token=path, account=SHOP, json=body).status < 300
+        assert len(upstream.seen(path)) == sent, path
+    [found] = gate.get('/.counterfoil/operations?token=/PUT', account=SHOP).json()['operations']
+    assert found['state'] == 'completed' and not warnings(gate)
+
+
+def test_unusable_key_or_body_is_never_sent_unprotected(start_gate, upstream):
+    gate = start_gate(None, file(upstream, limits={'max_body': '1KiB'}))
+    for keys in [''], ['a', 'b'], ['"open']:
+        assert problem(gate.post('/notes', headers=[('Idempotency-Key', key) for key in keys])) == 'key-malformed'
+    assert gate.post('/notes', 'large', json={'text': 'x' * 2000}).status == 413
+
+    def stream(key, size):
+        with gate.connect() as connection:
+            connection.send(b'POST /notes HTTP/1.1\r\nHost: a\r\nIdempotency-Key: %b\r\n'
+                            b'Transfer-Encoding: chunked\r\n\r\n%x\r\n%b\r\n0\r\n\r\n' % (key, size, b'x' * size))
+            return connection.read_response()
+
+    assert stream(b'large', 2000).status == 413 and not upstream.seen('/notes')
+    assert [stream(b'small', 20).outcome for _ in range(2)] == ['created', 'replayed']
+    assert gate.post('/notes', json={'text': 'x' * 2000}).status == 201 and upstream.effects('/notes') == 2
+
+
+def test_redirect_may_be_followed_with_the_same_key(start_gate, upstream):
+    gate = start_gate(None, file(upstream))
+    upstream.always('/notes', answer(307, [('Location', '/notes/')]))
+    assert [gate.post(path, 'a', account=SHOP).status for path in 2 * ['/notes', '/notes/']] == [307, 201, 307, 201]
+    assert upstream.effects('/notes/') == 1
+
+
+def test_stored_credential_keeps_accounts_apart_as_for_an_action(start_gate, upstream):
+    gate = start_gate(None, file(upstream, accounts={'from': 'key'}, actions={'pay': {'route': 'POST /pay'}},
+                                 default={'credential': {'secret': 'api'}, 'accounts': ['a', 'b']}))
+    assert command('secret', 'set', 'api', '--data', gate.data, stdin='stored-token').returncode == 0
+    keys = [[('Counterfoil-Key', gate.key(account, 'bot')['key'])] for account in 'abc']
+    for path in '/pay', '/notes':
+        assert [gate.post(path, path, headers=key).status for key in 2 * keys] == 2 * [201, 201, 403]
+        first, second = (each.get('Idempotency-Key') for each in upstream.seen(path))
+        assert first is None or first != second
+
+
+def test_reloads_keep_the_stored_keys(start_gate, upstream):
+    gate = start_gate(None, file(upstream))
+    first = gate.post('/notes', 'a')
+    for undeclared, rule, status, effects in [('deny', b'are rejected.', 403, 1), ('record', b'are forwarded', 201, 2),
+                                              ('keyed', b'are protected if', 201, 2)]:
+        gate.reload(file(upstream, undeclared))
+        eventually(lambda: b'match no action ' + rule in gate.get('/.counterfoil/help').body)  # noqa: B023
+        retry = gate.post('/notes', 'a')
+        assert (retry.status, upstream.effects('/notes')) == (status, effects)
+    assert (retry.operation, retry.body) == (first.operation, first.body)
+
+
+@pytest.mark.parametrize('has_api_keys', [False, True])
+def test_upgrade_recommends_it_and_stored_keys_replay(start_gate, upstream, tmp_path, has_api_keys):
+    (tmp_path / 'old.yaml').write_text(old := f'upstreams:\n  default: {{url: "{upstream.url}"}}\n')
+    gate = start_gate(None, old)
+    first = gate.post('/notes', key := new_key(), account=SHOP)
+    upstream.plan('/notes', drop())
+    gate.post('/notes', 'lost', account=SHOP)
+    upgrade = command('config', 'upgrade', tmp_path / 'old.yaml')
+    assert 'keyed' not in upgrade.stdout and '`undeclared: keyed`' in upgrade.stderr
+    gate.stop()
+    new = upgrade.stdout.replace('undeclared: record', 'undeclared: keyed')
+    gate.write_config(new.replace('from: credential', 'from: key') if has_api_keys else new)
+    gate.restart()
+    caller = {'account': SHOP, 'headers': [('Counterfoil-Key', gate.key('shop', 'bot')['key'])] * has_api_keys}
+    retry = gate.post('/notes', key, **caller)
+    assert (retry.outcome, retry.body) == ('replayed', first.body)
+    assert problem(gate.post('/notes', 'lost', **caller)) == 'outcome-unknown'
+    assert problem(gate.post('/v2/notes', key, **caller)) == 'key-reused'
+    assert upstream.effects('/notes') == 2
+
+
+@pytest.mark.parametrize('kind', ['run', 'data', 'wrapped', 'remote'])
+def test_keys_of_version_1_replay(start, kind):  # noqa: F811
+    accounts = {'accounts': {'from': 'key'}} if kind == 'data' else {}
+    job = start(kind)
+    entrance = job.entrance
+    keyed, old = entrance.file, json.loads(json.dumps(entrance.file()))
+    for name, upstream in old.get('upstreams', {}).items():
+        upstream['hosts'] = [entrance.banks[name].host]
+    entrance.file = lambda: old | {'version': 1, 'undeclared': 'protect', **accounts}
+    entrance.restart()
+    first = job.is_sent(key=(key := new_key()), attempt=int(kind != 'data'))
+    entrance.file = keyed
+    entrance.restart()
+    job.is_replayed(first, key=key)
+    job.is_refused('key-reused', key=key, amount=490)
+    job.is_refused('key-reused', key=key, name='memo')
+    job.is_refused('key-reused', key=key, name='pay')
+    job.request(0, key=key, token=RENEWED)
+    job.is_sent(key=key, account='second', token=RENEWED)
+
+
+def test_version_1_file_refuses_it(tmp_path):
+    (tmp_path / 'gate.yaml').write_text('undeclared: keyed\nupstreams: {default: {url: "http://127.0.0.1:1"}}\n')
+    done = command('config', 'check', tmp_path / 'gate.yaml')
+    assert done.returncode != 0 and 'add `version: 2`' in done.stderr
+
+
+@pytest.mark.parametrize('default', [{'profile': 'stripe'},
+                                     {'downstream_key': 'Idempotency-Key', 'downstream_key_for': '1d'}])
+def test_upstreams_key_recovers_a_lost_response(start_gate, upstream, default):
+    gate = start_gate(None, file(upstream, default=default))
+    upstream.plan('/v1/notes', drop())
+    assert [gate.post('/v1/notes', 'a', account=SHOP).status for _ in range(3)] == [504, 201, 201]
+    first, second = (each.get('Idempotency-Key') for each in upstream.seen('/v1/notes'))
+    assert first and first == second
+
+
+def test_outage_pauses_only_the_failing_route(start_gate, upstream):
+    gate = start_gate(None, file(upstream, default={'health': '/health'}, tokens={'max_wait': '20ms'}))
+    for path in '/health', *(f'/orders/{n}/pay' for n in range(3)):
+        upstream.always(path, answer(500))
+    assert [gate.post(f'/orders/{n}/pay', f'k{n}').status for n in range(4)] == [500, 500, 500, 503]
+    assert not upstream.seen('/orders/3/pay')
+    assert gate.post('/notes', 'a').status == gate.post('/orders/3/pay').status == 201
+
+
+def test_record_warns_once_for_each_route(start_gate, upstream):
+    gate = start_gate(None, file(upstream, 'record', actions={'pay': {'route': 'POST /pay'}}))
+    gate.post('/keyless')
+    gate.post('/pay', 'a')
+    gate.get('/read', token='a')
+    for order in range(3):
+        gate.post(f'/v1/orders/ord_{order}/notes?password=hunter', 'private-key-value')
+    for length in range(1, 40):
+        gate.post('/a' * length, 'a')
+    gate.stop()
+    lines = warnings(gate)
+    assert [line['route'] for line in lines] == ['POST /v1/orders/{id1}/notes',
+                                                 *('POST ' + '/a' * n for n in range(1, 32))]
+    assert 'undeclared: keyed' in lines[0]['what'] and 'further routes' in lines[-1]['note']
+    assert 'hunter' not in repr(lines) and 'private-key-value' not in repr(lines)
+
+
+def test_request_tool_and_unlisted_server(shell, upstream):  # noqa: F811
+    options = shell.configure(version=2, undeclared='keyed', upstreams={'default': {'url': upstream.url}},
+                              mcp={'request': ['default']})
+    own, wrapped = shell.attach(*options), shell.connect(*options)
+    for meta in KEY, KEY, {}, {}:
+        own.call('counterfoil_request', meta, method='POST', path='/notes')
+    assert upstream.effects('/notes') == 3
+    assert [outcome(wrapped.call(meta={'io.counterfoil/token': 'b'})) for _ in range(2)] == ['created', 'replayed']
+    assert len(shell.received('tools/call')) == 1
+
+
+def test_drill_counts_a_lost_response_as_held(shell, upstream):  # noqa: F811
+    options = shell.configure(version=2, undeclared='keyed', upstreams={'default': {'url': upstream.url}})
+    done = command('drill', *options, '--yes', '--case', 'lost-response', '--', 'curl', '-sf', '--json', '{}',
+                   '-H', 'Idempotency-Key: a', upstream.url + '/notes', env=shell.variables, cwd=shell.home)
+    assert 'held: 1 accepted, 1 expected' in done.stdout, done
+
+
+@pytest.mark.parametrize('is_listed', [False, True])
+def test_other_host_never_gets_the_result(shell, upstream, request, is_listed):  # noqa: F811
+    # Two projects share a store, or two runs name their hosts with --host.
+    request.addfinalizer((other := Upstream()).stop)
+    results = []
+    for api in upstream, other, upstream:
+        project = shell.home / f'{api.port}.yaml'
+        _, shared = shell.configure(version=2, undeclared='keyed',
+                                    upstreams={'default': {'url': api.url if is_listed else 'http://127.0.0.1:1'}})
+        project.write_text((shell.home / shared).read_text())
+        run = shell.open('--config', project, *([] if is_listed else ['--host', f'127.0.0.1:{api.port}']))
+        results.append(run.curl('-H', 'Idempotency-Key: a', '--json', '{}', api.url + '/notes'))
+        run.end()
+    assert [status for status, _ in results] == [201, 422, 201] and upstream.effects('/notes') == 1
