@@ -412,19 +412,19 @@ static bool has_only_plain_actions(const struct script *script, const struct end
 static void leave_undeclared(uint64_t state, struct script *script)
 {
 	const struct endpoint *route = contract_route_named(STR("by_client_key"));
-	/* A local server's unprotected call waits for as long as its client does. */
-	bool has_timeout = script->lines->kind != &mcp_client;
+	bool may_hang = false; /* an unprotected write would then wait as long as its client does */
 
 	if (!has_only_plain_actions(script, route))
 		return;
+	for (const struct line *line = script->lines; line->level; line++)
+		may_hang |= line->option[OUTAGE] > 0;
 	script->lines->option[FILE_FLAGS] |= KEYED | (random_below(&state, 6) ? NO_ACTION : 0);
 	for (struct line *line = script->lines; line->level; line++) {
 		int *option = line->option;
 
 		if (line->route) {
 			line->route = route;
-			option[KEYLESS] =
-				option[KEYLESS] && !random_below(&state, 3) && has_timeout;
+			option[KEYLESS] = option[KEYLESS] && !random_below(&state, 3) && !may_hang;
 			option[SHARED_KEY] |= random_below(&state, 2);
 			option[DIFFER] = random_below(&state, 6) ? option[DIFFER] : IN_PATH + 1;
 		}
