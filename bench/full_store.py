@@ -22,7 +22,7 @@ from rounds import Sample, print_rounds, take_turns
 from store_files import drop_from_cache, expire_oldest, read_into_cache
 
 REAL_WRITES = 10_000
-EXPLAINS = 10
+EXPLAINS = 5
 PURGE_TIMEOUT_S = 300
 INVOICE = 'invoice-1'
 KEYED = dataclasses.replace(fleet.KEYED, path='/payments/keyed')
