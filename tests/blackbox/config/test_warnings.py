@@ -10,6 +10,7 @@ KEYS = 'from: key'
 
 def configuration(upstream='', accounts='', rules='', route='/a/{id}'):
     return (f'upstreams: {{default: {{url: "http://127.0.0.1:9", {upstream}}}}}\naccounts: {{{accounts}}}\n'
+            'version: 1\n'
             f'actions: {{pay: {{route: "POST {route}", '
             'fields: {sum: {type: money, currency: EUR, required: true}, env: {type: string, required: true}}, '
             f'{rules}}}}}\n')
