@@ -13,7 +13,7 @@ static const struct {
 		 " FROM (" INDEX_ENTRIES("1") ") e WHERE length(e.hash) > 0 GROUP BY 1"},
 	{"tombstone", "SELECT * FROM tombstone"},
 	{"alias", "SELECT * FROM alias"},
-	{"term", "SELECT * FROM term"},
+	{"term", "SELECT hash, op FROM term"},
 	{"rule", "SELECT op, flags, plain_ms, until_ms, lock, fence, version, budget, spends,"
 		 " currency, opens, opens_currency, budget_ms, sent_ms, probe, retries,"
 		 " iif(length(identity), identity, zeroblob(32)) AS identity," IS_SEALED(

@@ -164,8 +164,9 @@ static const char *const migrations[] = {
 	"ALTER TABLE operation ADD COLUMN header_digests BLOB NOT NULL DEFAULT x'';",
 	/* 11: search_catch_up() then writes the blocks again, with their hints */
 	"CREATE TABLE new_term("
-	" hash INTEGER NOT NULL, op INTEGER NOT NULL, PRIMARY KEY(op, hash)) WITHOUT ROWID;"
-	"INSERT OR FAIL INTO new_term SELECT hash, op FROM term ORDER BY op, hash;"
+	/* In any order but the key's, SQLite 3.40's quick_check reports false NULL values. */
+	" op INTEGER NOT NULL, hash INTEGER NOT NULL, PRIMARY KEY(op, hash)) WITHOUT ROWID;"
+	"INSERT OR FAIL INTO new_term SELECT op, hash FROM term ORDER BY op, hash;"
 	"DROP TABLE term;"
 	"ALTER TABLE new_term RENAME TO term;"
 	"DROP INDEX operation_reference;"
@@ -193,7 +194,7 @@ enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 #define INSERT_ATTEMPTS(times) "INSERT OR FAIL INTO attempt VALUES" times(ATTEMPT_VALUES)
 #define PUT_ANSWERS(times)     "INSERT OR REPLACE INTO answer VALUES" times("(?,?,?,?,?,?,?)")
 #define PUT_REQUESTS(times)    "INSERT OR REPLACE INTO request VALUES" times("(?,?,?,?,?,?,?,?)")
-#define PUT_TERMS(times)       "INSERT OR IGNORE INTO term VALUES" times("(?,?)")
+#define PUT_TERMS(times)       "INSERT OR IGNORE INTO term(hash, op) VALUES" times("(?,?)")
 #define INSERT_RULES(times)    "INSERT OR FAIL INTO rule(op, " RULE ") VALUES" times(RULE_VALUES)
 
 #define UPDATE_ROW                                                                                 \

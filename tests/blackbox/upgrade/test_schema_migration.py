@@ -27,7 +27,8 @@ def progress(gate):
 
 def schema(data):
     with contextlib.closing(sqlite3.connect(data / 'counterfoil.db')) as db:
-        assert db.execute('PRAGMA integrity_check').fetchall() == [('ok',)]
+        for check in 'integrity_check', 'quick_check':  # `store migrate` uses the second
+            assert db.execute(f'PRAGMA {check}').fetchall() == [('ok',)]
         return db.execute('PRAGMA user_version').fetchone()[0]
 
 
