@@ -424,7 +424,7 @@ check-simulator: ## check that the fixed seeds find earlier races when their fix
 	tests/simulation/find-undone-fixes $(FIXED_SEEDS)
 
 soak: JOBS = 3
-soak: ## run the long tests, such as repeated crash recovery and the upgrade from 0.6.0
+soak: ## run the long tests, such as repeated crash recovery and upgrades from earlier releases
 	@tools/setup build test postgres
 	$(call build,$(BUILD))
 	$(BLACKBOX) -n $(JOBS) tests/blackbox -m long
