@@ -101,6 +101,10 @@ bool has_same_key(const struct submission *write, const struct submission *reque
 		return false;
 	if (key == BY_CONTENT)
 		return has_same_content_key(write, request, how);
+	/* Version 1 gives each destination of a local server its own idempotency keys. */
+	if (how == CERTAINLY && contract.is_wrapped && write->user != request->user &&
+	    is_version_1(write) && has_flag(write, NO_ACTION, POSSIBLY))
+		return false;
 	if (key == BY_CLIENT_KEY)
 		return write->key == request->key;
 	if (key == BY_HEADER)
