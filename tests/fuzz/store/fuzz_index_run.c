@@ -9,7 +9,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
-enum { BUCKETS = 2048, TAG_SIZE = 4, HINT_SIZE = 12 };
+enum { BUCKETS = 2048 };
 
 static struct sqlite_ledger ledger;
 
