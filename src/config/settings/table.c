@@ -396,8 +396,9 @@ static const struct setting general_rows[] = {
 	 .example = "[/events]",
 	 .help = "Paths at which WebSockets are allowed. No rule applies to their messages. A path "
 		 "must be listed if there is a rule to bypass: an action, a stored credential, an "
-		 "API key's list of actions or `undeclared: deny`. With proxy.listen, an upstream "
-		 "with a stored credential has no WebSockets."},
+		 "API key's list of actions or `undeclared: deny`. An upstream with a stored "
+		 "credential has no WebSockets; in version 1, that applies only with "
+		 "proxy.listen."},
 	{.name = "client_mode",
 	 .kind = KIND_CHOICE,
 	 .at = IN(client_mode),
