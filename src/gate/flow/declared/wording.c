@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "json/scan.h"
 
+#define CANCELLED	"This write was cancelled. Send it again only if it is still wanted."
 #define TELL_USER	"Do not retry it or work around this. Tell the user."
 #define RETRY_UNCHANGED "To get its result, send it again later, unchanged."
 #define OTHER_CALLER	"This write was already submitted by another caller, and may have been made"
@@ -116,8 +117,6 @@ static const char *fixed_lead(enum problem problem)
 		       "you submit it again.";
 	case PROBLEM_WRITE_BLOCKED:
 		return "This write was blocked by an operator. " TELL_USER;
-	case PROBLEM_OPERATION_CANCELLED:
-		return "This write was cancelled. Send it again only if it is still wanted.";
 	case PROBLEM_NOT_SENT:
 		return "This request was not executed. It is safe to send it again later.";
 	case PROBLEM_LOCK_HELD:
@@ -158,6 +157,9 @@ static const char *lead_of(const struct request *request, const struct request_r
 		return lead_by_state(request, result->state);
 	case PROBLEM_OPERATION_FAILED:
 		return lead_by_state(request, STATE_FAILED);
+	case PROBLEM_OPERATION_CANCELLED:
+		return request->declared ? CANCELLED
+					 : CANCELLED " That needs a new idempotency key.";
 	case PROBLEM_KEY_EXPIRED:
 	case PROBLEM_HEADERS_CHANGED:
 		return lead_by_state(request, STATE_UNKNOWN);
