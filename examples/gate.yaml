@@ -371,8 +371,8 @@ graphql: []
 # graphql: [/graphql]
 # Paths at which WebSockets are allowed. No rule applies to their messages. A path must be
 # listed if there is a rule to bypass: an action, a stored credential, an API key's list of
-# actions or `undeclared: deny`. With proxy.listen, an upstream with a stored credential has
-# no WebSockets.
+# actions or `undeclared: deny`. An upstream with a stored credential has no WebSockets; in
+# version 1, that applies only with proxy.listen.
 websockets: []
 # websockets: [/events]
 # How the gateway responds to clients. `native` uses its own status codes and problem
