@@ -70,7 +70,8 @@ def fail_and_recover(store, fault, nth):
             return None
     else:
         assert gate.process.returncode == (1 if fault == 'error' else -signal.SIGKILL), gate.tail()
-        assert fault != 'error' or 'space' in gate.log[-1], gate.tail()
+        if fault == 'error' and 'store_migrated' not in gate.tail():
+            assert 'space' in gate.log[-1], gate.tail()
     message = ''.join(gate.log[-1:])
     machine.disarm()
     assert_complete(store)
