@@ -511,6 +511,11 @@ static bool route_body(struct arrival *it)
 		pass_message(it->worker, it->exchange, ACCESS_BY_METHOD, NULL);
 	} else if (!is_post || is_readable || !it->has_mcp_header || it->call.has_header_key) {
 		return false;
+	} else if (it->settings->protects_keyed) {
+		refuse(it, 413, RPC_INVALID_REQUEST,
+		       "Counterfoil did not send this message, because it cannot read it to look "
+		       "for an idempotency key. Raise limits.max_body, or send it smaller and "
+		       "uncompressed.");
 	} else if (join_session(it) && add_envelope(it)) {
 		pass_unsupported(it);
 	}

@@ -211,3 +211,22 @@ def test_other_host_never_gets_the_result(shell, upstream, request, is_listed): 
         results.append(run.curl('-H', 'Idempotency-Key: a', '--json', '{}', api.url + '/notes'))
         run.end()
     assert [status for status, _ in results] == [201, 422, 201] and upstream.effects('/notes') == 1
+
+
+def test_remote_call_that_is_too_large_to_read_is_not_sent(shell, upstream):  # noqa: F811
+    # Its key would go unnoticed.
+    run = shell.open(*shell.configure(version=2, undeclared='keyed', limits={'max_body': '1KiB'},
+                                      upstreams={'default': {'url': upstream.url}}))
+    call = {'jsonrpc': '2.0', 'id': 1, 'method': 'tools/call',
+            'params': {'name': 'note', 'arguments': {'text': 'x' * 100_000}, '_meta': KEY}}
+    status, _ = run.curl('-H', 'MCP-Protocol-Version: 2025-06-18', '--json', json.dumps(call), upstream.url + '/mcp')
+    assert status == 413 and not upstream.seen('/mcp')
+
+
+def test_cancelled_write_is_told_to_use_a_new_key(start_gate, upstream):
+    gate = start_gate(None, file(upstream))
+    upstream.plan('/notes', answer(429, works=False))
+    refused = gate.post('/notes', 'a')
+    assert command('op', 'cancel', refused.operation, '--why', 'not wanted', '--data', gate.data).returncode == 0
+    assert 'new idempotency key' in gate.post('/notes', 'a').json()['detail']
+    assert gate.post('/notes', 'b').status == 201 and upstream.effects('/notes') == 1
