@@ -176,7 +176,7 @@ def test_check_refuses(tmp_path, text):
 
 def test_check_accepts(tmp_path):
     # Shows that a small good file is good.
-    done = check(tmp_path, 'upstreams: {default: {url: "http://127.0.0.1:9000"}}\n')
+    done = check(tmp_path, 'version: 1\nupstreams: {default: {url: "http://127.0.0.1:9000"}}\n')
     assert done.returncode == 0, done.stderr
     assert done.stderr == ''
 

@@ -132,7 +132,7 @@ def test_check_finds_rules_that_would_not_apply(api, other, tmp_path):
     def check(upstreams=(), **actions):
         options = nested(api, **actions)
         options['upstreams'].update(upstreams)
-        (tmp_path / 'gate.yaml').write_text(yaml(proxy_config(api, **options)))
+        (tmp_path / 'gate.yaml').write_text(yaml({'version': 1, **proxy_config(api, **options)}))
         return command('config', 'check', str(tmp_path / 'gate.yaml')).stderr
 
     assert not check()

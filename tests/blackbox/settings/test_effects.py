@@ -61,7 +61,7 @@ def test_setting(row, column, tmp_path, clock, certs):
             site = stack.enter_context(Site(tmp_path / str(is_control), api, column, edits, clock))
             site.is_control, site.certificates, site.stack = is_control, certs, stack
             if row.says and column in (row.says_at or COLUMNS):
-                checked = command('config', 'check', site.shell.configure(**site.file())[1])
+                checked = command('config', 'check', site.shell.configure(**{'version': 1, **site.file()})[1])
                 assert (row.says in checked.stdout + checked.stderr) != is_control, checked
             else:
                 check_effect(row, site.start())
