@@ -224,7 +224,9 @@ void content_check_response(const struct submission *request)
 {
 	if (request->result && request->result != request && request->result->left)
 		count("content: a result that was not given is replayed");
-	if (!has_problem(request, "outcome-unknown") || content_may_repeat_key(request))
+	/* A request that resumed an operation was sent, not held. */
+	if (!has_problem(request, "outcome-unknown") || content_may_repeat_key(request) ||
+	    request->arrivals)
 		return;
 	for_each_submission (each) {
 		if (each != request && str_equal(each->operation, request->operation) &&
