@@ -220,16 +220,25 @@ void content_check_refusal(const struct submission *request)
 		violate(unwarned, text_of("#%d is no reason to refuse it", write->number));
 }
 
+/* The key of such an operation belongs to the request that was sent last. */
+static bool was_resumed(const struct submission *write)
+{
+	for_each_submission (each) {
+		if (each->arrived > write->arrived && str_equal(each->operation, write->operation))
+			return true;
+	}
+	return false;
+}
+
 void content_check_response(const struct submission *request)
 {
 	if (request->result && request->result != request && request->result->left)
 		count("content: a result that was not given is replayed");
-	/* A request that resumed an operation was sent, not held. */
-	if (!has_problem(request, "outcome-unknown") || content_may_repeat_key(request) ||
-	    request->arrivals)
+	if (!has_problem(request, "outcome-unknown") || content_may_repeat_key(request))
 		return;
 	for_each_submission (each) {
 		if (each != request && str_equal(each->operation, request->operation) &&
+		    !was_resumed(each) &&
 		    (has_lapsed(each, request) || content_has_key_ended(each, request)))
 			violate(dropped, text_of("#%d no longer has the key", each->number));
 	}
