@@ -14,7 +14,7 @@
 
 enum { RUN_LETTERS = 6 };
 
-static void run_case(const struct drill_case *row, const struct scenario *scenario,
+static bool run_case(const struct drill_case *row, const struct scenario *scenario,
 		     struct server *server, struct late *late, struct str run, struct arena *mem,
 		     struct drill_case_result *result);
 
@@ -79,14 +79,14 @@ int drill_run(const struct scenario *scenario, const struct drill_choice *choice
 	char why[SHELL_WHY_MAX];
 	struct server server;
 	struct late late = {0};
-	int r;
+	const char *obstacle;
 
 	result.cases = arena_zalloc(mem, room * sizeof(*result.cases));
 	if (!result.cases || !run.at)
 		return fail(FAIL_MEMORY);
 	if (scenario_is_stdio(scenario))
 		result.target = STR("stdio"); /* the command may contain secrets */
-	r = server_begin(&server, scenario, interrupt, why);
+	obstacle = server_begin(&server, scenario, interrupt, why) == 0 ? NULL : why;
 	for (size_t i = 0; (row = drill_case_at(i)); i++) {
 		struct drill_case_result *of_case = &result.cases[result.case_count];
 
@@ -99,10 +99,11 @@ int drill_run(const struct scenario *scenario, const struct drill_choice *choice
 						      .effects_before = -1,
 						      .effects_after = -1,
 						      .effects_wanted = -1};
-		if (r == 0)
-			run_case(row, scenario, &server, &late, run, mem, of_case);
-		else
-			refuse_case(row, why, mem, of_case);
+		if (obstacle)
+			refuse_case(row, obstacle, mem, of_case);
+		else if (!run_case(row, scenario, &server, &late, run, mem, of_case))
+			obstacle = "not run after a 401; put a valid credential in the scenario's "
+				   "`headers`";
 	}
 	late_check(&late, scenario, mem);
 	server_end(&server);
@@ -129,7 +130,8 @@ static void try_case(const struct drill_case *row, struct bench *bench)
 		bench_error(bench, "the case reached no verdict");
 }
 
-static void run_case(const struct drill_case *row, const struct scenario *scenario,
+/* False: the target rejects the scenario's credential, so later cases would fail for that alone. */
+static bool run_case(const struct drill_case *row, const struct scenario *scenario,
 		     struct server *server, struct late *late, struct str run, struct arena *mem,
 		     struct drill_case_result *result)
 {
@@ -150,6 +152,7 @@ static void run_case(const struct drill_case *row, const struct scenario *scenar
 	result->duration_us = env_monotonic_us(&env_machine) - bench.began_us;
 	pthread_mutex_destroy(&bench.mutex);
 	arena_fini(&bench.mem);
+	return !bench.lacks_credential;
 }
 
 int drill_status(const struct drill_report *report)

@@ -355,6 +355,7 @@ bool bench_write(struct bench *bench, const struct strand *strand, const struct 
 	if (!bench_send(bench, strand, attempt, out_answer))
 		return false;
 	words = judge_words(out_answer, &bench->mem);
+	bench->lacks_credential = out_answer->status == 401 && !attempt->account;
 	if (judge(out_answer) != JUDGED_SUCCESS)
 		return bench_error(bench,
 				   "an ordinary write got %.*s, so the case cannot be evaluated",

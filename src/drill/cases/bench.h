@@ -35,7 +35,8 @@ struct bench {
 	int64_t began_us;
 	unsigned strands;
 	bool is_judged;
-	struct proxy *proxy; /* NULL until it is needed */
+	bool lacks_credential; /* an ordinary write of the first account got 401 */
+	struct proxy *proxy;   /* NULL until it is needed */
 	uint16_t proxy_port;
 	pthread_mutex_t mutex; /* of the events: the proxy tells some from its threads */
 };

@@ -109,6 +109,15 @@ def test_a_target_that_rejects_everything(sandbox, tmp_path):
     assert (drilled.status, len(drilled.of('error'))) == (3, 3), drilled
 
 
+def test_a_missing_api_key_fails_no_case(start_gate, sandbox, tmp_path):
+    starter = command('config', 'example', '--version', '2', '--starter').stdout
+    gate = start_gate(None, starter.replace('http://127.0.0.1:9000', sandbox.url))
+    text = example(tmp_path, 'ticket-gate', [gate.port, gate.admin_port, sandbox.port]).partition('# The drill st')[0]
+    drilled = drill(tmp_path, text + 'settle: 100ms\n')
+    assert (drilled.status, drilled.of('error')) == (3, CASES), drilled
+    assert 'valid credential' in drilled.cases['copies']['seen']
+
+
 @pytest.mark.slow
 def test_with_keys_of_the_gate(start_gate, sandbox, tmp_path):
     # Shows that a revoked key of the gate's own is told no replay, and that keys tell accounts apart.
