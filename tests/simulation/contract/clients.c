@@ -229,6 +229,10 @@ static void retry(struct sender *sender)
 	if (sender->latest->action->has_job && !is_undisturbed() &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 10 * SECOND;
+	/* Another client's write hides a failure, except from a request that waits for it. */
+	if (has_problem(sender->latest, "approval-pending") && sender->latest->action->has_lookup &&
+	    sender->calm_tries > TRIES_MAX / 2)
+		delay = jitter();
 	if (is_paused(sender->latest) || is_cap_refusal(sender->latest))
 		delay = MAX(delay, (int64_t)sender->latest->retry_after_s * SECOND);
 	event_after(delay, send_attempt, sender);
