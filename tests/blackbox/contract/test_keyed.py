@@ -5,6 +5,7 @@ import pytest
 
 from harness.gate import command
 from harness.mcp import outcome
+from harness.rules import said
 from harness.upstream import Upstream, answer, drop
 from harness.waiting import eventually
 from run.conftest import one_system_root  # noqa: F401
@@ -213,14 +214,19 @@ def test_other_host_never_gets_the_result(shell, upstream, request, is_listed): 
     assert [status for status, _ in results] == [201, 422, 201] and upstream.effects('/notes') == 1
 
 
-def test_remote_call_that_is_too_large_to_read_is_not_sent(shell, upstream):  # noqa: F811
+def test_large_remote_call_is_sent_only_when_the_limit_lets_it_be_read(shell, upstream):  # noqa: F811
     # Its key would go unnoticed.
-    run = shell.open(*shell.configure(version=2, undeclared='keyed', limits={'max_body': '1KiB'},
-                                      upstreams={'default': {'url': upstream.url}}))
-    call = {'jsonrpc': '2.0', 'id': 1, 'method': 'tools/call',
-            'params': {'name': 'note', 'arguments': {'text': 'x' * 100_000}, '_meta': KEY}}
-    status, _ = run.curl('-H', 'MCP-Protocol-Version: 2025-06-18', '--json', json.dumps(call), upstream.url + '/mcp')
-    assert status == 413 and not upstream.seen('/mcp')
+    upstream.always('/mcp', said({'jsonrpc': '2.0', 'id': 1, 'result': {'content': []}}))
+    for limit, status, sent in ('1KiB', 413, 0), ('1MiB', 200, 3):
+        run = shell.open(*shell.configure(version=2, undeclared='keyed', limits={'max_body': limit},
+                                          upstreams={'default': {'url': upstream.url}}))
+        for meta in KEY, KEY, {}, {}:
+            call = {'jsonrpc': '2.0', 'id': 1, 'method': 'tools/call',
+                    'params': {'name': 'note', 'arguments': {'text': 'x' * 100_000}, '_meta': meta}}
+            assert run.curl('-H', 'MCP-Protocol-Version: 2025-06-18', '--json', json.dumps(call),
+                            upstream.url + '/mcp')[0] == status
+        run.end()
+        assert sum(each.json()['method'] == 'tools/call' for each in upstream.seen('/mcp')) == sent
 
 
 def test_cancelled_write_is_told_to_use_a_new_key(start_gate, upstream):
