@@ -110,12 +110,15 @@ class Service:
         return sum(int((thread / 'schedstat').read_text().split()[0]) / 1000
                    for thread in threads if (thread / 'comm').read_text().strip() == name)
 
+    def io_counter(self, name: str) -> int:
+        return int(pathlib.Path(f'/proc/{self.pids[0]}/io').read_text().split(f'{name}:')[1].split()[0])
+
     def written_bytes(self) -> int:
         """To files and sockets. The kernel's `write_bytes` would count a whole folio for each changed page."""
-        return int(pathlib.Path(f'/proc/{self.pids[0]}/io').read_text().split('wchar:')[1].split()[0])
+        return self.io_counter('wchar')
 
     def disk_read_bytes(self) -> int:
-        return int(pathlib.Path(f'/proc/{self.pids[0]}/io').read_text().split('read_bytes:')[1].split()[0])
+        return self.io_counter('read_bytes')
 
     def peak_kib(self):
         """The most that was resident; for several processes, the sum of theirs."""
