@@ -107,7 +107,7 @@ upstreams:
     # tokens then need separate data directories.
     # Version 2 only.
     # same_user: true
-    # Answer new declared writes with 503 not-sent while this upstream gives no definite
+    # Answer new protected writes with 503 not-sent while this upstream gives no definite
     # answers. The default is true in version 2 and false in version 1.
     # pause: false
     # Path below url that is tested during a pause, with a GET without credentials. Any

@@ -225,7 +225,9 @@ static void check_default_upstream(struct reading *reading)
 		return; /* a gateway for MCP or runs alone */
 	if (reading->root->place.line == 0)
 		report_add(reading->report, reading->root->place,
-			   "pass --upstream URL or --config FILE", "no upstream is configured");
+			   "pass --config FILE; `counterfoil config example --version 2 --starter` "
+			   "prints one",
+			   "no upstream is configured");
 	else
 		report_add(reading->report, find_place(reading, "upstreams"),
 			   "add upstreams: {default: {url: http://127.0.0.1:9000}}, which may "

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "config/access.h"
 #include "config/settings/values.h"
+#include "config/settings/version.h"
 #include "core/secret.h"
 
 #include <sched.h>
@@ -263,15 +264,19 @@ static void read_choice(struct reading *reading, const struct setting *setting, 
 			const struct node *node)
 {
 	struct str words = str_from(setting->range), word;
-	char mend[MEND_MAX], shown[QUOTE_SIZE];
+	char mend[MEND_MAX] = "", shown[QUOTE_SIZE];
 
 	for (int i = 0; next_word(&words, &word); i++) {
+		size_t used = strlen(mend);
+
 		if (str_equal(node->text, word)) {
 			*member = i;
 			return;
 		}
+		if (!settings_is_version_2(reading->settings) || version_2_has_value(setting, word))
+			snprintf(mend + used, sizeof(mend) - used, "%s %.*s", used ? " |" : "use",
+				 STR_ARG(word));
 	}
-	snprintf(mend, sizeof(mend), "use %s", setting->range);
 	value_report(reading, setting, node->place, mend, "is `%s`, which is not an allowed value",
 		     quote(shown, node->text));
 }

@@ -52,7 +52,7 @@ const struct setting setting_upstream_rows[] = {
 	 .kind = KIND_BOOL,
 	 .at = IN_UPSTREAM(pause),
 	 .example = "false",
-	 .help = "Answer new declared writes with 503 not-sent while this upstream gives no "
+	 .help = "Answer new protected writes with 503 not-sent while this upstream gives no "
 		 "definite answers. The default is true in version 2 and false in version 1."},
 	{.name = UPSTREAM_PREFIX "health",
 	 .kind = KIND_TEXT,

@@ -86,6 +86,16 @@ const char *version_replacement(const char *name)
 	return NULL;
 }
 
+bool version_2_has_value(const struct setting *setting, struct str value)
+{
+	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
+		if (retired[i].value && strcmp(setting->name, retired[i].name) == 0 &&
+		    str_equal(value, str_from(retired[i].value)))
+			return false;
+	}
+	return true;
+}
+
 const char *version_2_default(const char *name)
 {
 	static const char *const defaults[][2] = {

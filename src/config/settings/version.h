@@ -10,6 +10,9 @@ void version_read(struct reading *reading);
 /* For the manual: a setting's default in version 2. NULL: it is the one in its row. */
 const char *version_2_default(const char *name);
 
+/* False for a keyword that only version 1 allows in this setting. */
+bool version_2_has_value(const struct setting *setting, struct str value);
+
 /* Does the file's version have this setting? One that a profile supplies is skipped silently. */
 bool version_admits(struct reading *reading, const struct setting *setting, struct node *key);
 
