@@ -19,3 +19,7 @@ undeclared: keyed
 upstreams:
   default:
     url: http://127.0.0.1:9000
+    # After a 5xx or a lost response, a retry waits for an operator. If the API itself
+    # deduplicates every write by its key, let the gateway resend instead:
+    # downstream_key: Idempotency-Key
+    # downstream_key_for: 23h

@@ -11,7 +11,8 @@ actions:
     route: POST /tickets
     unique: {per: task}   # one ticket for each job
     may_differ: [title]   # a retried pod may reword it
-# Other writes are sent every time. Use `deny` when you add a stored credential or an approval.
+# Other writes are sent every time. With `keyed`, they are sent once for each Idempotency-Key.
+# Use `deny` when you add a stored credential or an approval.
 undeclared: record
 
 # The rest must agree with deployment.yaml.

@@ -195,14 +195,19 @@ static const char starter_version_2[] =
 	"upstreams:\n"
 	"  default:\n"
 	"    url: http://127.0.0.1:9000   # your API\n"
-	"    # same_user: true            # a retry with a renewed token is replayed, not "
-	"refused\n\n"
+	"    # To replay a retry that has a renewed access token, instead of refusing it:\n"
+	"    # same_user: true\n"
+	"    # After a 5xx or a lost response, a retry waits for an operator. If the API itself\n"
+	"    # deduplicates every write by its key, let the gateway resend instead:\n"
+	"    # downstream_key: Idempotency-Key\n"
+	"    # downstream_key_for: 23h\n\n"
 	"# A write without an action is sent once for each Idempotency-Key, or else every time.\n"
 	"undeclared: keyed\n\n"
-	"actions:\n"
-	"  payments:\n"
-	"    route: POST /v1/payments\n"
-	"    unique: {by: [invoice_id]}   # once for each invoice, whatever the idempotency key\n";
+	"# If the API gives these statuses only before it does any work, send their retries:\n"
+	"# statuses: {not_sent: [429, 503]}\n\n"
+	"# An example action, which pays each invoice once, whatever the idempotency key:\n"
+	"# actions:\n"
+	"#   payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}\n";
 
 static const struct command_option example_options[] = {
 	{"--version", "N", VERSION_OPTION_HELP},
@@ -229,8 +234,8 @@ static const struct command command_example = {
 	.name = "config example",
 	.summary = "prints a commented configuration with every setting",
 	.usage = "--version 2 [--starter]",
-	.text = "Both forms protect every write that has an idempotency key. The starter also\n"
-		"shows a business key.\n",
+	.text = "Both forms protect every write that has an idempotency key. The starter's\n"
+		"comments show a business key, and how to recover from a lost response.\n",
 	.options = example_options,
 	.option_count = sizeof(example_options) / sizeof(example_options[0]),
 	.run = run_example,

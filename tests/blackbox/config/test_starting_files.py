@@ -1,9 +1,12 @@
 """The files that a new user starts from: the examples, the packaged file and an OpenAPI import."""
+import re
+
 import pytest
 import yaml
 
 from harness.gate import ROOT, command
 from harness.openapi import STRING, document, operation, record, run_import
+from harness.upstream import drop
 
 UPSTREAM = 'upstreams: {default: {url: "http://127.0.0.1:9000"}}\n'
 PAYMENT = 'actions:\n  payments:\n    route: POST /v1/payments\n    unique: {by: [invoice_id]}\n'
@@ -31,6 +34,11 @@ def protect(directory, *rules, content=API, options=()):
     return run_import(directory, content, '--version', '2', *options, *(f'--protect={rule}' for rule in rules))
 
 
+def pay_four_times(post):
+    attempts = ('a', 'old', 49), (None, 'old', 49), ('b', 'old', 490), ('c', 'renewed', 49)
+    return [post('/v1/payments', key, bearer, invoice_id='7', amount=amount).status for key, bearer, amount in attempts]
+
+
 def check(directory, text, *options):
     (directory / 'gate.yaml').write_text(text)
     return command('config', 'check', 'gate.yaml', *options, cwd=directory)
@@ -49,11 +57,26 @@ def test_a_starting_file_protects_writes(client_of, upstream, tmp_path, source):
     assert [post(other, 'k').outcome for _ in range(2)] == ['created', 'replayed']
     assert (post(other, 'k', 'renewed').status, post(other).status) == (403, 201)
     assert upstream.effects(since=mark) == 2
-    if source in ('starter', 'import'):
-        attempts = ('a', 'old', 49), (None, 'old', 49), ('b', 'old', 490), ('c', 'renewed', 49)
-        assert [post('/v1/payments', token, bearer, invoice_id='7', amount=amount).status
-                for token, bearer, amount in attempts] == [201, 201, 422, 403]
-        assert upstream.effects(since=mark) == 3
+    # Only the import was told that an invoice is paid once. The others must not drop a second instalment.
+    assert (pay_four_times(post), upstream.effects('/v1/payments', since=mark)) == \
+        (([201, 201, 422, 403], 1) if source == 'import' else (4 * [201], 4))
+
+
+def test_the_starters_comments_work(client_of, upstream, tmp_path):
+    starter = command('config', 'example', '--version', '2', '--starter').stdout
+    text = re.sub(r'(?m)^( *)# ( *\w+:)', r'\1\2', starter)
+    assert check(tmp_path, text).stderr == ''
+    post, mark = client_of(text), upstream.mark()
+    assert (pay_four_times(post), upstream.effects(since=mark)) == ([201, 201, 422, 201], 1)
+    upstream.plan('/notes', drop())
+    assert [post('/notes', 'lost').status for _ in range(2)] == [504, 201]
+    assert len({each.get('Idempotency-Key') for each in upstream.seen('/notes', mark)}) == 1
+
+
+def test_mistakes_do_not_lead_to_version_1(tmp_path):
+    errors = check(tmp_path, 'version: 2\nundeclared: key\naccounts: {from: keys}\n' + UPSTREAM).stderr
+    assert re.findall('; use (.*)', errors) == ['pass | deny | record | keyed', 'credential | key | jwt | header']
+    assert '; pass --config FILE; `counterfoil config example --version 2' in command('serve', cwd=tmp_path).stderr
 
 
 @pytest.mark.parametrize('words', ['example', 'example --starter', 'import-openapi api.yaml'])
