@@ -236,3 +236,16 @@ def test_cancelled_write_is_told_to_use_a_new_key(start_gate, upstream):
     assert command('op', 'cancel', refused.operation, '--why', 'not wanted', '--data', gate.data).returncode == 0
     assert 'new idempotency key' in gate.post('/notes', 'a').json()['detail']
     assert gate.post('/notes', 'b').status == 201 and upstream.effects('/notes') == 1
+
+
+def test_business_key_lets_a_stored_failure_be_retried(start_gate, upstream):
+    # The remedy for a client that cannot change its idempotency key.
+    gate = start_gate(None, file(upstream))
+    upstream.plan('/notes', answer(409, works=False))
+    assert [gate.post('/notes', key).status for key in 'aab'] == [409, 409, 201]
+    gate.stop()
+    gate.write_config(file(upstream, actions={
+        'notes': {'route': 'POST /notes', 'unique': {'by': ['header:Idempotency-Key']}}}))
+    gate.restart()
+    assert [gate.post('/notes', key).status for key in 'aab'] == [201, 201, 201]
+    assert upstream.effects('/notes') == 2
