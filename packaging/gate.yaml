@@ -20,6 +20,6 @@ upstreams:
   default:
     url: http://127.0.0.1:9000
     # After a 5xx or a lost response, a retry waits for an operator. If the API itself
-    # deduplicates every write by its key, let the gateway resend instead:
+    # deduplicates every write by its key, let the gateway send that retry:
     # downstream_key: Idempotency-Key
     # downstream_key_for: 23h

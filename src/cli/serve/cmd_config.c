@@ -198,7 +198,7 @@ static const char starter_version_2[] =
 	"    # To replay a retry that has a renewed access token, instead of refusing it:\n"
 	"    # same_user: true\n"
 	"    # After a 5xx or a lost response, a retry waits for an operator. If the API itself\n"
-	"    # deduplicates every write by its key, let the gateway resend instead:\n"
+	"    # deduplicates every write by its key, let the gateway send that retry:\n"
 	"    # downstream_key: Idempotency-Key\n"
 	"    # downstream_key_for: 23h\n\n"
 	"# A write without an action is sent once for each Idempotency-Key, or else every time.\n"

@@ -142,9 +142,10 @@ static bool may_race_with_retry(const struct plan_facts *facts)
 	       !policy_upstream(facts->policy)->is_implicit;
 }
 
+/* Under `undeclared: keyed`, any write without an action may be an edit. */
 static bool needs_retry(const struct plan_facts *facts)
 {
-	return facts->policy->downstream_key.is_retry_only ||
+	return facts->policy->downstream_key.is_retry_only || policy_is_keyed(facts->policy) ||
 	       (profile_key_applies(facts->policy) &&
 		(may_race_with_retry(facts) || is_edit(facts)));
 }

@@ -3,6 +3,7 @@ sources += files(
   'approval_json.c',
   'difference.c',
   'handling.c',
+  'keyed_retry.c',
   'marker_json.c',
   'operation_json.c',
   'repeats_json.c',

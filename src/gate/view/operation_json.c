@@ -12,6 +12,7 @@
 #include "gate/project.h"
 #include "gate/view/approval_json.h"
 #include "gate/view/handling.h"
+#include "gate/view/keyed_retry.h"
 #include "gate/view/marker_json.h"
 #include "gate/view/repeats_json.h"
 #include "store/call_writes.h"
@@ -35,6 +36,7 @@ struct telling {
 	const char *host;		  /* of its upstream; NULL: left out */
 	bool has_downstream_key;
 	bool is_natural;
+	bool awaits_keyed_retry;
 	bool protects_keyed; /* its settings do */
 	bool is_for_caller;
 };
@@ -192,7 +194,8 @@ static bool was_denied(const struct telling *telling)
 static void write_retry(struct json_writer *json, const struct telling *telling)
 {
 	int after_s;
-	enum advice advice = advice_for(telling->operation, telling->is_natural, &after_s);
+	enum advice advice = advice_for(
+		telling->operation, telling->is_natural || telling->awaits_keyed_retry, &after_s);
 
 	if (was_denied(telling))
 		advice = ADVICE_HUMAN;
@@ -727,6 +730,7 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 			is_for_caller ? NULL : operation_reference_warning(find, settings),
 		.host = is_for_caller ? NULL : host_of(settings, &find->operation, host),
 		.is_natural = is_natural(find, settings),
+		.awaits_keyed_retry = keyed_retry_resends(find, settings),
 		.protects_keyed = settings->protects_keyed,
 		.is_for_caller = is_for_caller,
 	};

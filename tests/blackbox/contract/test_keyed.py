@@ -14,6 +14,7 @@ from .table.test_keyed import RENEWED, new_key, start  # noqa: F401
 from .test_local_tools import KEY, shell  # noqa: F401
 
 SHOP = 'Bearer shop-token'
+UPSTREAM_KEYS = [{'profile': 'stripe'}, {'downstream_key': 'Idempotency-Key', 'downstream_key_for': '1d'}]
 
 
 @pytest.fixture
@@ -144,14 +145,40 @@ def test_version_1_file_refuses_it(tmp_path):
     assert done.returncode != 0 and 'add `version: 2`' in done.stderr
 
 
-@pytest.mark.parametrize('default', [{'profile': 'stripe'},
-                                     {'downstream_key': 'Idempotency-Key', 'downstream_key_for': '1d'}])
+@pytest.mark.parametrize('default', UPSTREAM_KEYS)
 def test_upstreams_key_recovers_a_lost_response(start_gate, upstream, default):
     gate = start_gate(None, file(upstream, default=default))
     upstream.plan('/v1/notes', drop())
     assert [gate.post('/v1/notes', 'a', account=SHOP).status for _ in range(3)] == [504, 201, 201]
     first, second = (each.get('Idempotency-Key') for each in upstream.seen('/v1/notes'))
     assert first and first == second
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('default', UPSTREAM_KEYS)
+def test_no_background_resend_undoes_a_later_edit(start_gate, upstream, default):
+    gate = start_gate(None, file(upstream, default=default, actions={'pay': {'route': 'POST /pay'}}))
+    customer = '/v1/customers/cus_1'
+    upstream.plan(customer, answer(503, works=False))
+    assert [gate.post(customer, name, json={'name': name}).status for name in ('old', 'new')] == [503, 201]
+    upstream.plan('/pay', drop())  # an action's resend shows that the earlier one would have been due
+    gate.post('/pay', 'a')
+    eventually(lambda: gate.get('/.counterfoil/operations?token=a').json()['operations'][0]['state'] == 'completed')
+    assert [each.json()['name'] for each in upstream.seen(customer)] == ['old', 'new']
+    assert gate.post(customer, 'old', json={'name': 'old'}).status == 201 and upstream.effects(customer) == 2
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('default, method, is_resent', [
+    (UPSTREAM_KEYS[1], 'PUT', True), (UPSTREAM_KEYS[0], 'POST', True), (UPSTREAM_KEYS[0], 'PUT', False),
+    ({}, 'POST', False), (UPSTREAM_KEYS[1] | {'downstream_key_for': '30001ms', 'timeout': '30s'}, 'POST', False)])
+def test_polling_client_is_told_to_retry_if_that_resends(start_gate, upstream, default, method, is_resent):
+    gate = start_gate(None, file(upstream, default=default, tokens={'max_wait': '20s' if is_resent else '20ms'}))
+    upstream.plan('/notes', drop())
+    status = '/.counterfoil/operations/' + gate.request(method, '/notes', token='a', json={}).operation
+    eventually(lambda: (gate.get(status).json()['retry']['advice'] == 'same_key') == is_resent)
+    assert gate.request(method, '/notes', token='a', json={}).status == (201 if is_resent else 409)
+    assert len(upstream.seen('/notes')) == 1 + is_resent
 
 
 def test_outage_pauses_only_the_failing_route(start_gate, upstream):
