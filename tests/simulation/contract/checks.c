@@ -400,6 +400,18 @@ static bool was_recovered_late(const struct submission *write)
 	       moment() - write->recovered < (int64_t)(contract.key_ms / 2 - ROUNDING_MS) * MS;
 }
 
+/* A write without an action may be an edit, whose late resend could undo a later one. */
+static bool is_resent_without_retry(const struct submission *write)
+{
+	int unused_requests = 0;
+
+	if (!(write->every_file & NO_ACTION) || !write->action->route.deduplicates)
+		return false;
+	for_each_submission (each)
+		unused_requests += each->key == write->key ? 1 - each->arrivals : 0;
+	return unused_requests < 0;
+}
+
 void contract_check_arrival(const struct submission *request)
 {
 	if (is_version_1(request)) {
@@ -412,6 +424,8 @@ void contract_check_arrival(const struct submission *request)
 		violate(forbidden, STR("it lacks a key, reuses one, or was turned away"));
 	if (outlived_its_client(request))
 		violate(forbidden, STR("its client has given up"));
+	if (is_resent_without_retry(request))
+		violate(forbidden, STR("it has no action, and its client has not retried"));
 	background_check_arrival(request);
 	rules_check_arrival(request);
 	if (is_per_content(request))

@@ -1,7 +1,7 @@
 /* The version 2 file, which declares the actions of the script, and its changes. */
 #include "contract.h"
 
-enum { FIRST_RULE_ACTION = 12, FIRST_CONTENT_ACTION = 34 };
+enum { FIRST_RULE_ACTION = 12, FIRST_CONTENT_ACTION = 34, KEYED_ROUTE = 48 };
 
 static const char silent[] = "22. A file is refused only, and always, if it would free live keys";
 
@@ -86,6 +86,8 @@ static const struct contract_action actions[] = {
 	 .for_ms = 1000,
 	 .has_outbox = true},
 	{{"timed_deduplicated", .deduplicates = true}, BY_CONTENT, .for_ms = 1000},
+	/* It is never declared, so its upstream has the `downstream_key`. */
+	[KEYED_ROUTE] = {{"keyed_deduplicated", .deduplicates = true}, BY_CLIENT_KEY},
 };
 
 const struct content_rule content_rules[CONTENT_COUNT] = {
@@ -140,14 +142,14 @@ const struct contract_action *content_action_draw(uint64_t *state, bool is_tool)
 {
 	const struct contract_action *first = &actions[FIRST_CONTENT_ACTION];
 	const struct contract_action *action =
-		first + random_below(state, COUNT_OF(actions) - FIRST_CONTENT_ACTION);
+		first + random_below(state, KEYED_ROUTE - FIRST_CONTENT_ACTION);
 
 	return is_tool && needs_http(action) ? first : action;
 }
 
 bool is_rule_action(const struct contract_action *action)
 {
-	return action >= &actions[FIRST_RULE_ACTION];
+	return action >= &actions[FIRST_RULE_ACTION] && action < &actions[KEYED_ROUTE];
 }
 
 const struct contract_action *deposit_action(void)
@@ -301,6 +303,15 @@ const char *file_host(int flags)
 	return flags & (MOVED | MOVED_UNDECLARED) ? SECOND_HOST : UPSTREAM_HOST;
 }
 
+static const char *upstream_key_setting(void)
+{
+	if (!is_used(&actions[KEYED_ROUTE]))
+		return "";
+	return text_of(", downstream_key: %s, downstream_key_for: 23h",
+		       upstream_key_header(&actions[KEYED_ROUTE]))
+		.at;
+}
+
 const char *file_text(int flags)
 {
 	const char *keyed = flags & VERSION_1 ? "protect" : "keyed";
@@ -324,7 +335,7 @@ const char *file_text(int flags)
 		contract.key_ms, flags & IGNORES_WORKER ? ", ignore_headers: [X-Worker]" : "",
 		flags & TENANT_IN_KEY ? ", tenant_headers: [X-Branch]" : "", file_host(flags),
 		contract.has_tools ? "/" REMOTE_PATH : "", SEND_TIMEOUT_MS, callers,
-		flags & VERSION_1 ? ", hosts: [" UPSTREAM_HOST "]" : "",
+		flags & VERSION_1 ? ", hosts: [" UPSTREAM_HOST "]" : upstream_key_setting(),
 		flags & MOVED ? text_of(", hosts: [" UPSTREAM_HOST ", " SECOND_HOST
 					"], moved_from: 'http://" UPSTREAM_HOST "%s'",
 					contract.has_tools ? "/" REMOTE_PATH : "")
@@ -352,7 +363,7 @@ static bool is_skipped(int flag)
 	if (contract.has_rules && flag & (LINE_IN_KEY | TENANT_IN_KEY))
 		return true;
 	if (flag == NO_ACTION)
-		return !(contract.file & KEYED);
+		return !(contract.file & KEYED) || is_used(&actions[KEYED_ROUTE]);
 	if (flag == VERSION_1)
 		return !(contract.file & VERSION_1);
 	if (flag == MOVED || flag == MOVED_UNDECLARED)

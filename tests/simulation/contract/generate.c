@@ -7,6 +7,7 @@ enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3, REMOVAL_PERCENT =
 enum { RULE_PERCENT = 35, OUTLINE_PERCENT = 25 };
 enum { CONTENT_EVERY = 5, CONTENT_OUTLINE_PERCENT = 40 }; /* one in so many seeds */
 enum { EXTENDED_EVERY = 7, KEYED_EVERY = 3, ROLLOVER_MAX_MS = 300 };
+enum { FIRST_RESEND_MS = 1500 }; /* by then, the gateway has resent an action's lost write */
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
 static const struct frequency {
@@ -419,6 +420,9 @@ static void leave_undeclared(uint64_t state, struct script *script)
 	for (const struct line *line = script->lines; line->level; line++)
 		may_hang |= line->option[OUTAGE] > 0;
 	script->lines->option[FILE_FLAGS] |= KEYED | (random_below(&state, 6) ? NO_ACTION : 0);
+	if ((script->lines->option[FILE_FLAGS] & (NO_ACTION | VERSION_1)) == NO_ACTION &&
+	    !script->lines->kind->calls_tools && state % 3 == 0)
+		route = contract_route_named(STR("keyed_deduplicated"));
 	for (struct line *line = script->lines; line->level; line++) {
 		int *option = line->option;
 
@@ -430,6 +434,11 @@ static void leave_undeclared(uint64_t state, struct script *script)
 		}
 		if (line->level == LEVEL_ATTEMPT && !option[EDIT] && !random_below(&state, 4))
 			option[EDIT] = NO_ACTION;
+		if (line->level == LEVEL_ATTEMPT && route->deduplicates &&
+		    random_below(&state, 2)) {
+			option[LOSE_REQUEST] = 1;
+			option[BACKOFF] += FIRST_RESEND_MS;
+		}
 	}
 }
 
