@@ -181,6 +181,15 @@ def test_polling_client_is_told_to_retry_if_that_resends(start_gate, upstream, d
     assert len(upstream.seen('/notes')) == 1 + is_resent
 
 
+def test_natural_action_lets_a_delete_be_retried(start_gate, upstream):
+    gate = start_gate(None, file(upstream, default={'profile': 'stripe'},
+                                 actions={'remove': {'route': 'DELETE /v1/coupons/{id}', 'natural': True}}))
+    for path, retry, effects in ('/v1/customers/1', 503, 0), ('/v1/coupons/1', 201, 1):
+        upstream.plan(path, answer(503, works=False), answer(201))
+        assert [gate.request('DELETE', path, token=path).status for _ in range(2)] == [503, retry]
+        assert upstream.effects(path) == effects
+
+
 def test_outage_pauses_only_the_failing_route(start_gate, upstream):
     gate = start_gate(None, file(upstream, default={'health': '/health'}, tokens={'max_wait': '20ms'}))
     for path in '/health', *(f'/orders/{n}/pay' for n in range(3)):
