@@ -110,9 +110,12 @@ static bool is_owed_cancellation(const struct submission *write, const struct su
 
 static bool has_failure_of(const struct submission *write, const struct submission *request)
 {
+	/* A local server has no 429, so its rate limit is a failure too. */
+	bool has_failed = write->declined || (contract.is_wrapped && write->is_rate_limited);
+
 	return request->error == write ||
 	       (has_problem(request, "response-not-retained") && has_state(request, "failed") &&
-		write->declined && may_be_erased(write));
+		has_failed && may_be_erased(write));
 }
 
 static void check_is_told(const struct submission *request)
