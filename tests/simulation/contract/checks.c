@@ -89,6 +89,18 @@ static bool has_same_content_key(const struct submission *a, const struct submis
 	return how == POSSIBLY || a == b || some == every;
 }
 
+/*
+ * Version 1 gives each destination of a local server its own idempotency keys. It also stores
+ * another call with the same key apart if that comes from another environment.
+ */
+static bool may_be_stored_apart(const struct submission *write, const struct submission *request)
+{
+	bool is_other_call = memcmp(write->content, request->content, sizeof(write->content)) != 0;
+
+	return contract.is_wrapped && is_version_1(write) && has_flag(write, NO_ACTION, POSSIBLY) &&
+	       (write->user != request->user || (write->token != request->token && is_other_call));
+}
+
 bool has_same_key(const struct submission *write, const struct submission *request,
 		  enum certainty how)
 {
@@ -101,9 +113,7 @@ bool has_same_key(const struct submission *write, const struct submission *reque
 		return false;
 	if (key == BY_CONTENT)
 		return has_same_content_key(write, request, how);
-	/* Version 1 gives each destination of a local server its own idempotency keys. */
-	if (how == CERTAINLY && contract.is_wrapped && write->user != request->user &&
-	    is_version_1(write) && has_flag(write, NO_ACTION, POSSIBLY))
+	if (how == CERTAINLY && may_be_stored_apart(write, request))
 		return false;
 	if (key == BY_CLIENT_KEY)
 		return write->key == request->key;
