@@ -190,6 +190,9 @@ static bool follow_remedy(struct sender *sender)
 	/* Its idempotency key makes it a retry even when there is no business key left to free. */
 	if (is_per_content(request) && request->key && has_problem(request, "request-differs"))
 		draw_key(sender);
+	/* A tool call gets no 401 when another client has let their shared token expire. */
+	if (names(request, "with a valid credential") && sender->calm_tries == TRIES_MAX / 2)
+		sender->client->token++;
 	if (is_denied_access(request))
 		restore_account();
 	else if (request->some_file & VERSION_1)
