@@ -9,6 +9,7 @@
 
 #include "base/env.h"
 #include "core/backoff.h"
+#include "core/fingerprint/header_digests.h"
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/recovery_record.h"
@@ -142,10 +143,19 @@ static bool may_race_with_retry(const struct plan_facts *facts)
 	       !policy_upstream(facts->policy)->is_implicit;
 }
 
-/* Under `undeclared: keyed`, any write without an action may be an edit. */
+/* Any write that `undeclared: keyed` protects may be an edit, also once the file has changed. */
+static bool is_keyed(const struct plan_facts *facts)
+{
+	const struct store_operation *write = facts->operation;
+
+	return policy_is_keyed(facts->policy) ||
+	       (!write->action.len &&
+		header_digests_flags(write->header_digests) & HEADERS_SECTIONS);
+}
+
 static bool needs_retry(const struct plan_facts *facts)
 {
-	return facts->policy->downstream_key.is_retry_only || policy_is_keyed(facts->policy) ||
+	return facts->policy->downstream_key.is_retry_only || is_keyed(facts) ||
 	       (profile_key_applies(facts->policy) &&
 		(may_race_with_retry(facts) || is_edit(facts)));
 }

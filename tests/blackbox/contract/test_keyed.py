@@ -156,11 +156,14 @@ def test_upstreams_key_recovers_a_lost_response(start_gate, upstream, default):
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('default', UPSTREAM_KEYS)
-def test_no_background_resend_undoes_a_later_edit(start_gate, upstream, default):
-    gate = start_gate(None, file(upstream, default=default, actions={'pay': {'route': 'POST /pay'}}))
+@pytest.mark.parametrize('later', ['keyed', 'record'])
+def test_no_background_resend_undoes_a_later_edit(start_gate, upstream, default, later):
+    settings = {'default': default, 'actions': {'pay': {'route': 'POST /pay'}}}
+    gate = start_gate(None, file(upstream, **settings))
     customer = '/v1/customers/cus_1'
     upstream.plan(customer, answer(503, works=False))
     assert [gate.post(customer, name, json={'name': name}).status for name in ('old', 'new')] == [503, 201]
+    gate.reload(file(upstream, later, **settings))
     upstream.plan('/pay', drop())  # an action's resend shows that the earlier one would have been due
     gate.post('/pay', 'a')
     eventually(lambda: gate.get('/.counterfoil/operations?token=a').json()['operations'][0]['state'] == 'completed')
