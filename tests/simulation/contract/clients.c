@@ -232,7 +232,7 @@ static void retry(struct sender *sender)
 	if (sender->latest->action->has_job && !is_undisturbed() &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 10 * SECOND;
-	/* Another client's write hides a failure, except from a request that waits for it. */
+	/* The exception to 21: another write hides a failure from a client that does not wait. */
 	if (has_problem(sender->latest, "approval-pending") && sender->latest->action->has_lookup &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = jitter();

@@ -62,8 +62,21 @@ static bool may_be_given_before(const struct submission *write, const struct sub
 	return false;
 }
 
+/* Can a commit have failed that recorded the write, or that the answer was given? */
+static bool may_have_lost_commit(const struct submission *write, const struct submission *answer)
+{
+	int64_t recorded = answer->ended;
+
+	for (enum trap trap = 0; trap < TRAP_COUNT; trap++) {
+		if (trap != TRAP_FAILED_COMMIT)
+			recorded = MAX(recorded, trap_active_until(trap));
+	}
+	return trap_sprang_between(TRAP_FAILED_COMMIT, MIN(write->began, answer->began),
+				   recorded + 2 * REACTION_MS * MS);
+}
+
 /* The gateway errs towards a retry if its store fails, or another client leaves at that moment. */
-static bool may_be_unrecorded(const struct submission *answer)
+static bool may_be_unrecorded(const struct submission *write, const struct submission *answer)
 {
 	for_each_submission (each) {
 		int64_t left = was_cut_off(each) ? each->ended : each->left;
@@ -77,7 +90,7 @@ static bool may_be_unrecorded(const struct submission *answer)
 		    (each->is_query || answer->is_query || has_same_key(each, answer, POSSIBLY)))
 			return true;
 	}
-	return trap_active_until(TRAP_FAILED_COMMIT) > 0;
+	return may_have_lost_commit(write, answer);
 }
 
 static bool was_given_before(const struct submission *write, const struct submission *request)
@@ -86,7 +99,7 @@ static bool was_given_before(const struct submission *write, const struct submis
 		if (each->result == write && each->is_success &&
 		    is_before(each->answered, request) &&
 		    (has_state(each, "completed") || each->status == 202) &&
-		    !is_other_caller(write, each, POSSIBLY) && !may_be_unrecorded(each))
+		    !is_other_caller(write, each, POSSIBLY) && !may_be_unrecorded(write, each))
 			return true;
 	}
 	return false;
@@ -185,7 +198,7 @@ static bool needs_refusal(const struct submission *write, const struct submissio
 		/* Another call can also have taken the key, or missed its refusal. */
 		if (how == POSSIBLY
 			    ? is_refused && is_before(each->answered, request) &&
-				      !may_be_unrecorded(each)
+				      !may_be_unrecorded(write, each)
 			    : may_have_missed(each, write->revealed) ||
 				      (each->ended >= write->revealed && each->result != write))
 			return false;

@@ -156,6 +156,7 @@ int64_t traps_active_until(void);
 int64_t trap_active_until(enum trap trap);
 /* INT64_MAX: it is not active. */
 int64_t trap_active_since(enum trap trap, int64_t at);
+bool trap_sprang_between(enum trap trap, int64_t from, int64_t until);
 
 /* gateway.c */
 

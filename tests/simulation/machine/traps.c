@@ -3,6 +3,8 @@
 
 #include <sys/param.h>
 
+enum { SPRINGS_MAX = 96 }; /* of one trap: once for each line of a script */
+
 static const char *const descriptions[TRAP_COUNT] = {
 	[TRAP_SLOW_COMMIT] = "a commit is slow",
 	[TRAP_FAILED_COMMIT] = "a commit fails",
@@ -14,7 +16,9 @@ static const char *const descriptions[TRAP_COUNT] = {
 
 static struct {
 	int duration_ms, passes_to_skip;
-	int64_t sprang, ends;
+	int64_t sprang, ends; /* the last time */
+	int64_t springs[SPRINGS_MAX];
+	int spring_count;
 } traps[TRAP_COUNT];
 static int64_t active_until;
 
@@ -40,7 +44,8 @@ int64_t trap_spring(enum trap trap)
 	traps[trap].duration_ms = 0;
 	traps[trap].sprang = now();
 	traps[trap].ends = now() + duration;
-
+	require(traps[trap].spring_count < SPRINGS_MAX);
+	traps[trap].springs[traps[trap].spring_count++] = now();
 	active_until = MAX(active_until, now() + duration);
 	return duration;
 }
@@ -48,6 +53,15 @@ int64_t trap_spring(enum trap trap)
 int64_t trap_active_since(enum trap trap, int64_t at)
 {
 	return at < traps[trap].ends ? traps[trap].sprang : INT64_MAX;
+}
+
+bool trap_sprang_between(enum trap trap, int64_t from, int64_t until)
+{
+	for (int i = 0; i < traps[trap].spring_count; i++) {
+		if (from <= traps[trap].springs[i] && traps[trap].springs[i] <= until)
+			return true;
+	}
+	return false;
 }
 
 int64_t trap_active_until(enum trap trap)
