@@ -7,12 +7,13 @@ import json
 import re
 import shlex
 import types
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import yaml
 
 from harness.gate import ROOT, command
-from harness.upstream import answer, behaviour, drop
+from harness.upstream import Hold, answer, behaviour, drop, held
 from harness.waiting import eventually
 from harness.walk import blocks, section
 
@@ -218,6 +219,18 @@ def test_write_without_an_id_follows_its_content(recipe, upstream):
     for path in '/v1/transfers', '/v1/emails':
         upstream.plan(path, answer(500))
     assert [send('Lost'), send('Lost')] == [['sent', 'sent'], [503, 503]]
+
+
+def test_concurrent_jobs_with_tasks_each_make_their_transfer(recipe, upstream):
+    shop = recipe('A write without an ID')
+    hold = Hold()
+    upstream.plan('/v1/transfers', held(hold))
+    with ThreadPoolExecutor() as pool:
+        first = pool.submit(shop.post, '/v1/transfers', {'Counterfoil-Task': 'job-1'}, {'amount': 5})
+        hold.wait_entered()
+        second = shop.result('/v1/transfers', 'job-2', amount=5)
+        hold.release()
+    assert (first.result().status, second, upstream.effects()) == (201, 'sent', 2)
 
 
 def test_rollback_is_deployed(recipe, upstream):
