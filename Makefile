@@ -177,8 +177,8 @@ test-postgres: build-tests ## store, multi-gateway and black-box tests on Postgr
 	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--cases=2 --one-in=4) \
 		$(POSTGRES_TESTS:%=tests/blackbox/%)
 
-# A sample tests one version of the configuration file.
-VERSIONS ?= $(call one_in,2,1 2)
+# Every sample tests version 2 of the configuration file, and every fourth also version 1.
+VERSIONS ?= $(sort 2 $(call one_in,4,2 2 2 1))
 test-failover: build ## short fault test on Patroni and etcd; takes SEED, KEYS, FAILOVERS, VERSIONS
 	@tools/setup failover
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/failover --capture=no --tb=short \

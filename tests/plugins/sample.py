@@ -3,7 +3,8 @@
 --cases keeps every test function, with at most N of its cases unless it is marked every_case.
 The cases' names decide, so adding a test changes no other function's sample.
 --one-in keeps every Nth test, so each sample takes the same share of each file and each function.
-A sample has one version of the configuration file: 2 if the rotation is even, as in `make test`, and otherwise 1.
+Of the tests that run on both versions of the configuration file, every sample has version 2. A quarter of them also
+run on version 1, except in rotation 0, which `make test` uses.
 """
 import argparse
 import collections
@@ -30,8 +31,12 @@ def pytest_collection_modifyitems(config, items):
         return int.from_bytes(hashlib.sha256(f'{config.option.rotation} {name}'.encode()).digest(), 'big')
 
     functions = collections.defaultdict(list)
-    for item in sorted(of_one_version(items, config.option), key=lambda item: draw(item.nodeid)):
-        functions[item.nodeid.partition('[')[0]].append(item)
+    for item in sorted(items, key=lambda item: draw(item.nodeid)):
+        name = item.nodeid.partition('[')[0]
+        if not any(mark.args == (1,) for mark in item.iter_markers('on_version')):
+            functions[name].append(item)
+        elif has_version_1(name, config.option):
+            functions[f'{name} version 1'].append(item)  # so that it takes no version 2 case's place
     candidates = [item for name in sorted(functions) for item in first_cases(functions[name], config.option.cases)]
     step = min(config.option.one_in, len(candidates)) or 1  # pytest fails a run without tests
     kept = set(candidates[draw('offset') % step::step])
@@ -39,11 +44,11 @@ def pytest_collection_modifyitems(config, items):
     items[:] = [item for item in items if item in kept]
 
 
-def of_one_version(items, option):
+def has_version_1(function: str, option: argparse.Namespace) -> bool:
     if option.one_in == 1 and not option.cases:
-        return items
-    other = 2 if int(option.rotation or '0', 16) % 2 else 1
-    return [item for item in items if not any(mark.args == (other,) for mark in item.iter_markers('on_version'))]
+        return True
+    rotation = int(option.rotation or '0', 16)
+    return rotation != 0 and (hashlib.sha256(function.encode()).digest()[0] + rotation) % 4 == 0
 
 
 def first_cases(cases, limit):

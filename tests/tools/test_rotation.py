@@ -26,7 +26,6 @@ def test_marked(number): pass
 '''
 VERSIONS = '''
 import pytest
-@pytest.mark.every_case
 @pytest.mark.parametrize('version', [pytest.param(n, marks=pytest.mark.on_version(n)) for n in (1, 2)])
 def test_both(version): pass
 '''
@@ -141,13 +140,17 @@ class Pytest(unittest.TestCase):
         self.addCleanup(added.unlink)
         self.assertEqual(self.sample('--cases=1', '0'), ['new', *before])
 
-    def test_a_sample_has_one_version(self):
+    def test_every_sample_has_version_2_and_every_fourth_version_1(self):
+        def both(option, rotation):
+            return [name for name in self.sample(option, rotation) if 'both' in name]
+
         added = self.root / 'test_versions.py'
         added.write_text(VERSIONS)
         self.addCleanup(added.unlink)
-        for option, rotation, cases in [('--cases=1', '0', ['both[2]']), ('--cases=1', 'ab', ['both[1]']),
-                                        ('--one-in=1', '0', ['both[1]', 'both[2]'])]:
-            self.assertEqual([name for name in self.sample(option, rotation) if 'both' in name], cases)
+        self.assertEqual(sorted(both('--cases=1', rotation) for rotation in 'abcd'),
+                         [['both[1]', 'both[2]']] + [['both[2]']] * 3)
+        self.assertEqual(both('--cases=1', '0'), ['both[2]'])
+        self.assertEqual(both('--one-in=1', '0'), ['both[1]', 'both[2]'])
         self.assertEqual(len(set().union(*(self.sample('--one-in=2', rotation) for rotation in HASHES))), 11)
 
     def test_a_sample_is_never_empty(self):
