@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #define DATABASE "counterfoil.db"
-#define NOTE	 "This store was migrated to PostgreSQL. Keep this file. Migration id: "
 
 enum { NOTE_SIZE = 256, SMALL_FILE_MAX = 1024 * 1024, STATEMENT_TIMEOUT_MS = 120000 };
 
@@ -147,7 +146,7 @@ static int reserve(struct migration *migration, char out_note[NOTE_SIZE])
 		PG_VALUES({PG_NAME, migration->source->key}), PG_VALUES(PG(id)));
 	if (r != 0)
 		return r == STORE_ABSENT ? refuse_used_database(migration) : r;
-	snprintf(out_note, NOTE_SIZE, NOTE "%.*s\n", STR_ARG(id));
+	snprintf(out_note, NOTE_SIZE, MIGRATE_NOTE "%.*s\n", STR_ARG(id));
 	pg_send(db, "SET LOCAL search_path = counterfoil", NULL);
 	pg_send(db,
 		"TRUNCATE store, writer, name, operation, answer, attempt, tombstone, alias, rule,"
@@ -161,7 +160,7 @@ static int reserve(struct migration *migration, char out_note[NOTE_SIZE])
 /* Keeps other runs out until the transaction ends. */
 static int find_copy(struct migration *migration, const char *note)
 {
-	struct str id = str_from(note + strlen(NOTE));
+	struct str id = str_from(note + strlen(MIGRATE_NOTE));
 	int r;
 
 	id.len = strcspn(id.at, "\r\n");
@@ -286,7 +285,7 @@ static int run(struct migration *migration, struct migration_report *report)
 	if (migration->directory_fd < 0)
 		return file_error(migration, "open", DATABASE);
 	r = read_note(migration, note);
-	report->was_copied = str_starts_with(str_from(note), STR(NOTE));
+	report->was_copied = str_starts_with(str_from(note), STR(MIGRATE_NOTE));
 	if (r == 0)
 		r = pg_connect(migration->db, options->url);
 	if (r == 0)

@@ -5,6 +5,8 @@
 #include "store/cluster/cluster.h"
 
 #define MIGRATE_ARCHIVE "counterfoil.db.migrated"
+/* Starts the text that takes the database's place. It is stored, so it never changes. */
+#define MIGRATE_NOTE	"This store was migrated to PostgreSQL. Keep this file. Migration id: "
 
 struct migration_report {
 	bool was_copied; /* by an earlier run; the counts are then 0 */

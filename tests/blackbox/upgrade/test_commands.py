@@ -1,4 +1,4 @@
-"""Scripts that were written for release 0.7.0 get the same exit status and standard output."""
+"""Scripts that were written for releases 0.7.0 and 0.8.0 get the same exit status and standard output."""
 import json
 import shlex
 
@@ -11,6 +11,7 @@ from .indexed import unpacked
 from .test_released_readme import EXAMPLES, released_example
 
 pytestmark = [needs_machine, pytest.mark.long]  # it builds the release
+both_releases = pytest.mark.parametrize('release', ['0.7.0', '0.8.0'])
 API = {'openapi': '3.0.3', 'info': {'title': 'Shop', 'version': '1'}, 'servers': [{'url': 'http://127.0.0.1:9000'}],
        'paths': {'/payments': {'post': {'operationId': 'pay', 'requestBody': {'content': {'application/json': {
            'schema': {'type': 'object', 'required': ['invoice'], 'properties': {'invoice': {'type': 'string'}}}}}}}}}}
@@ -36,9 +37,10 @@ def without_additions(new, old):
 
 @pytest.mark.parametrize('line', ['config example --starter', 'config import-openapi api.json', 'config profiles',
                                   'config import-openapi absent.json', 'config check api.json', 'op list --wrong'])
-def test_output_is_the_same(release_0_7_0, tmp_path, line):
+@both_releases
+def test_output_is_the_same(old_program, tmp_path, line):
     (tmp_path / 'api.json').write_text(json.dumps(API))
-    assert result(BINARY, line, tmp_path) == result(release_0_7_0, line, tmp_path)
+    assert result(BINARY, line, tmp_path) == result(old_program, line, tmp_path)
 
 
 @pytest.mark.parametrize('release', ['0.6.0', '0.7.0'])
@@ -50,7 +52,8 @@ def test_examples_are_checked_and_converted_alike(release_0_7_0, tmp_path, relea
         assert result(BINARY, line, tmp_path) == result(release_0_7_0, line, tmp_path), name
 
 
-def test_json_about_a_store_only_gains_fields(release_0_7_0, tmp_path):
+@both_releases
+def test_json_about_a_store_only_gains_fields(old_program, tmp_path):
     def ask(program):
         store.gate.env['FAULT_PROGRAM'] = str(program)
         store.gate.start()
@@ -62,7 +65,7 @@ def test_json_about_a_store_only_gains_fields(release_0_7_0, tmp_path):
         return results
 
     with unpacked(tmp_path) as store:
-        old, new = ask(release_0_7_0), ask(BINARY)
+        old, new = ask(old_program), ask(BINARY)
     assert [query for query in old if old[query][0]] == FAILING
     for query in old:
         assert without_additions(new[query], old[query]) == old[query], query

@@ -13,6 +13,7 @@ foreach file : [
     'test_waiting.c',
     'test_headers.c',
     'test_query.c',
+    'test_stored_formats.c',
     'test_problem.c',
     'upstream/test_ask.c',
     'credential/test_secrets.c',

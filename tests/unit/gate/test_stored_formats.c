@@ -1,0 +1,148 @@
+/*
+ * Pins the phrases that are stored and parsed back, and the numbers that queries spell out.
+ * Earlier releases have stored them, so no expected value here may change.
+ * docs/internals/storage.md lists the phrases.
+ */
+#include "gate_test.h"
+
+#include "core/rules/inquiry.h"
+#include "gate/background/retry_after.h"
+#include "gate/upstream/ask.h"
+#include "gate/view/attempt_note.h"
+#include "store/blocking.h"
+#include "store/cluster/member.h"
+#include "store/history.h"
+#include "store/migrate/migrate.h"
+#include "store/sqlite/ledger.h"
+
+#define TIME	"2023-11-14T22:13:20.000Z"
+#define TIME_MS INT64_C(1700000000000)
+
+static void reasons_keep_their_phrases(void **state)
+{
+	(void)state;
+	assert_string_equal(REASON_UNCONFIRMED, "the response did not match succeeded_when");
+	assert_string_equal(REASON_REPLACED, "replaced by ");
+	assert_string_equal(REASON_LAPSED,
+			    "it did not execute, and is not sent after its `for` has passed");
+	assert_string_equal(ASK_OTHER_AMOUNT, "This request was not sent, because the lookup found "
+					      "its business key with another ");
+	assert_string_equal(INQUIRY_STDERR, " Its last error line: ");
+	assert_true(record_is_replaced(&(struct store_operation){.state = STATE_CANCELLED,
+								 .decided_by = STR("gate"),
+								 .reason = STR("replaced by op")}));
+}
+
+static void waits_and_doubts_keep_their_phrases(void **state)
+{
+	static const char *const stored[] = {
+		"lost; the probe is inconclusive: 500; the write's Retry-After ends at " TIME,
+		"lost; the probe is inconclusive: 500; the probe's Retry-After ends at " TIME,
+	};
+	struct arena mem;
+
+	(void)state;
+	arena_init(&mem, 4096);
+	for (int is_of_probe = 0; is_of_probe < 2; is_of_probe++) {
+		struct str reason = str_from(stored[is_of_probe]);
+		struct retry_after wait = retry_after_read(reason, TIME_MS - 1000);
+		struct str doubted = probe_doubt_write(STR("lost"), STR("500"), &mem);
+
+		assert_int_equal(wait.until_ms, TIME_MS);
+		assert_int_equal(wait.is_of_probe, is_of_probe);
+		assert_text(probe_doubt_read(reason), STR("500"));
+		assert_text(retry_after_write(doubted, wait, &mem), reason);
+	}
+	arena_fini(&mem);
+}
+
+static void notes_keep_their_phrases(void **state)
+{
+	(void)state;
+	assert_string_equal(ATTEMPT_HELD_NOTE, "held by the repeat rule: ");
+	assert_string_equal(ATTEMPT_NO_RESPONSE_NOTE, "rejected with response-not-retained");
+	assert_string_equal(NOTE_REFUSED, "rejected with ");
+	assert_string_equal(NOTE_DIFFERS, "rejected with request-differs: ");
+	assert_string_equal(NOTE_OTHER_FIELDS, "other fields differed, and were discarded");
+	assert_string_equal(NOTE_FOREIGN, "another caller was rejected with ");
+}
+
+static void gateways_and_migrations_keep_their_phrases(void **state)
+{
+	(void)state;
+	assert_string_equal(MEMBER_NAME_SUFFIX, ", reads version 2");
+	assert_non_null(strstr(MEMBER_NAME_REVISION, ", contract revision 2"));
+	assert_string_equal(
+		MIGRATE_NOTE,
+		"This store was migrated to PostgreSQL. Keep this file. Migration id: ");
+}
+
+static void states_and_outcomes_keep_their_numbers(void **state)
+{
+	(void)state;
+	assert_int_equal(STATE_AWAITING_APPROVAL, 1);
+	assert_int_equal(STATE_QUEUED, 2);
+	assert_int_equal(STATE_RUNNING, 3);
+	assert_int_equal(STATE_UNKNOWN, 4);
+	assert_int_equal(STATE_COMPLETED, 5);
+	assert_int_equal(STATE_FAILED, 6);
+	assert_int_equal(STATE_CANCELLED, 7);
+	assert_int_equal(OUTCOME_CREATED, 1);
+	assert_int_equal(OUTCOME_RUNNING, 4);
+	assert_int_equal(OUTCOME_UNKNOWN, 11);
+	assert_int_equal(OUTCOME_NOT_SENT, 12);
+	assert_int_equal(OUTCOMES_REFUSED, 1 << 7 | 1 << 8 | 1 << 9 | 1 << 10 | 1 << 13);
+	assert_int_equal(ACTOR_CALLER, 0);
+	assert_int_equal(ACTOR_DISPATCHER, 1);
+	assert_int_equal(ACTOR_RECONCILER, 2);
+	assert_int_equal(APPROVAL_WAITS, 1);
+	assert_int_equal(DOCUMENT_KEY, 1);
+	assert_int_equal(DOCUMENT_SECRET, 2);
+}
+
+static void flags_keep_their_bits(void **state)
+{
+	(void)state;
+	assert_int_equal(RULE_IDENTITY, 1);
+	assert_int_equal(RULE_DISPATCHED, 32);
+	assert_int_equal(RULE_DECLARED, 1024);
+	assert_int_equal(RULE_EXPIRES, 2048);
+	assert_int_equal(ORIGIN_TRACKED, 1);
+	assert_int_equal(ORIGIN_REPEATED, 16);
+	assert_int_equal(ORIGIN_TASK, 64);
+	assert_int_equal(ORIGIN_ERASED, UINT64_C(1) << 63);
+	assert_int_equal(BLOCKING_KIND_SHIFT, 32);
+	assert_int_equal(BLOCKING_TIME_SHIFT, 35);
+	assert_int_equal(BLOCKING_STALLED, UINT64_C(1) << 35);
+	assert_int_equal(BLOCKING_UNIT_MS, 100);
+	assert_int_equal(BLOCKING_WINDOW, 2);
+	assert_int_equal(BLOCKING_IDEMPOTENT, 3);
+	assert_int_equal(BLOCKING_REPEATED, 4);
+}
+
+static void counters_keep_their_rows(void **state)
+{
+	(void)state;
+	assert_int_equal(COUNTER_INDEXED, 8);
+	assert_int_equal(COUNTER_LAST_OP, 9);
+	assert_int_equal(COUNTER_WAITING, 10);
+	assert_int_equal(COUNTER_SEALED, 11);
+	assert_int_equal(COUNTER_LEGACY, 12);
+	assert_int_equal(COUNTER_RESTORED, 13);
+	assert_int_equal(COUNTER_ACKNOWLEDGED, 14);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(reasons_keep_their_phrases),
+		cmocka_unit_test(waits_and_doubts_keep_their_phrases),
+		cmocka_unit_test(notes_keep_their_phrases),
+		cmocka_unit_test(gateways_and_migrations_keep_their_phrases),
+		cmocka_unit_test(states_and_outcomes_keep_their_numbers),
+		cmocka_unit_test(flags_keep_their_bits),
+		cmocka_unit_test(counters_keep_their_rows),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
