@@ -1318,6 +1318,16 @@ mcp:
       # value. Defaults to `gateway`. One of: gateway | client.
       # Version 2 only.
       # from: client
+  # reminders.send:
+    # route: POST /v1/reminders
+    # unique:
+      # per: content
+      # With per: content, how long a write with an unknown outcome holds its retries. A
+      # later retry is sent, and can make the write twice. Without this setting, retries are
+      # held for unique.for, or else until the write is resolved. It cannot be combined with
+      # probe, lock, budget, job, the outbox or downstream_key. Range: 0s to forever.
+      # Version 2 only.
+      # hold: 0s
   # drafts.create:
     # tool: mail/create_draft
     # unique: {by: [ref]}

@@ -37,6 +37,7 @@ struct declared_lookup {
 		bool holds_key;
 		bool is_freed;	    /* by an operator */
 		bool is_recent;	    /* under `per: content`: a repeated tool call is refused once */
+		bool is_past_hold;  /* it has been unknown for store_declared.hold_ms */
 		bool is_unreported; /* a recent background failure that no client has had */
 		bool is_declared;   /* it has a version 2 business key: `key` */
 		struct hash key;
@@ -73,6 +74,8 @@ struct store_declared {
 
 	bool is_per_content;
 	int64_t settle_ms; /* with that: of the action's probe; or 0 */
+	bool has_hold;	   /* the action has unique.hold, */
+	int64_t hold_ms;   /* of this length */
 
 	enum declared_step step;
 	int64_t seen; /* `found` of the claim that the step was decided from */

@@ -134,6 +134,8 @@ struct store_operation {
 	bool has_declared_key; /* it was claimed under a business key */
 	bool is_per_content, was_repeat_refused;
 	bool has_lapsed_key; /* it is unknown for longer than `for`, and is never resent */
+	bool has_hold;	     /* unique.hold applies to it, if its action still has that setting */
+	bool is_followed;    /* an equal write was claimed while it was unknown */
 
 	struct store_job job;
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */

@@ -62,6 +62,47 @@ static void check_per_content(struct reading *reading, struct action_draft *draf
 		draft->action.unique.for_ms = 0;
 }
 
+/* By now the action has its profile's settings and its upstream's downstream_key. */
+static void check_hold(struct reading *reading, struct action_draft *draft)
+{
+	const struct action *action = &draft->action;
+	const bool is_inherited_key = !draft_gives(draft, "downstream_key");
+	const struct {
+		bool is_given;
+		const char *name, *why, *fix;
+	} excluded[] = {
+		{draft_gives(draft, "probe"), "probe", "a probe finds out whether to send a retry",
+		 "remove hold, or turn the probe off with probe: null if a profile supplies it"},
+		{draft_gives(draft, "lock"), "lock", "an unknown write keeps its lock"},
+		{draft_gives(draft, "budget"), "budget", "an unknown write keeps its budget"},
+		{draft_gives(draft, "job"), "job", "an accepted job may still be running"},
+		{action->is_outbox, "dispatch: outbox",
+		 "the client of a queued write does not retry"},
+		{action_may_resend(action),
+		 is_inherited_key ? "the upstream's downstream_key" : "downstream_key",
+		 "that key already makes a retry safe", "remove hold"},
+	};
+	struct place place = draft_place(draft, "unique.hold");
+
+	if (!action->unique.is_per_content) {
+		report_add(reading->report, place, "remove it",
+			   "unique.hold requires per: content, because a write with an ID or a "
+			   "task is never sent twice");
+		return;
+	}
+	for (size_t i = 0; i < sizeof(excluded) / sizeof(excluded[0]); i++) {
+		if (excluded[i].is_given)
+			report_add(reading->report, place,
+				   excluded[i].fix ? excluded[i].fix : "remove one of them",
+				   "unique.hold cannot be combined with %s, because %s",
+				   excluded[i].name, excluded[i].why);
+	}
+	if (action->unique.for_ms && action->unique.hold_ms > action->unique.for_ms)
+		report_add(reading->report, place, "lower hold, or raise `for`",
+			   "unique.hold is longer than unique.for");
+	draft->action.unique.has_hold = true;
+}
+
 int check_key(struct reading *reading, struct action_draft *draft)
 {
 	struct action *action = &draft->action;
@@ -82,6 +123,8 @@ int check_key(struct reading *reading, struct action_draft *draft)
 	unique->is_per_task = draft_gives(draft, "unique.per") && !unique->is_per_content;
 	if (unique->is_per_content)
 		check_per_content(reading, draft);
+	if (draft_gives(draft, "unique.hold") && !draft_is_refused(draft, "unique.per"))
+		check_hold(reading, draft);
 	if (!draft_gives(draft, "unique.scope"))
 		unique->is_global =
 			!rule_allows_equal_writes(unique) && !rule_is_by_idempotency_key(unique);

@@ -61,6 +61,16 @@ const struct setting setting_matching_rows[] = {
 		 "--task issue-49`. With unique.by, it is sent once for each task and value. "
 		 "`content` is for a write without an ID: an identical request is a retry until a "
 		 "client has been given the result."},
+	{.name = ACTION_PREFIX "unique.hold",
+	 .kind = KIND_DURATION,
+	 .at = IN_ACTION(action.unique.hold_ms),
+	 .range = "0s to forever",
+	 .example = "0s",
+	 .needs_version_2 = true,
+	 .help = "With per: content, how long a write with an unknown outcome holds its retries. "
+		 "A later retry is sent, and can make the write twice. Without this setting, "
+		 "retries are held for unique.for, or else until the write is resolved. It cannot "
+		 "be combined with probe, lock, budget, job, the outbox or downstream_key."},
 	{.name = ACTION_PREFIX "unique.without",
 	 .kind = KIND_PARTS,
 	 .at = IN_ACTION(rules.unique_without),

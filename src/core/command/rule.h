@@ -63,6 +63,8 @@ struct rule_unique {
 	bool is_per_task;    /* then `count` may be 0, and is_global is false */
 	bool is_per_content; /* likewise; `count` is 0, and so is for_ms without `for` */
 	uint64_t without;    /* bit N: the route's parameter N is no part of the key */
+	bool has_hold;	     /* only with is_per_content */
+	int64_t hold_ms;     /* with that: how long an unknown write holds its retries */
 };
 
 /* Can two wanted writes have equal fields, so that a record's fields identify neither? */
