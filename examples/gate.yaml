@@ -1357,6 +1357,12 @@ mcp:
       # Setting it also drops hits that are stored results of other business keys.
       # Version 2 only.
       # values: '[A-Z0-9-]{1,64}'
+    # For this long after a write's first attempt, the gateway itself sends it again
+    # whenever its probe proves it absent, even if the client has gone on. The write then
+    # comes late, so do not use this if a later write may undo it. Requires route, unique
+    # and a probe that can prove absence. Range: 10ms to 365d.
+    # Version 2 only.
+    # finish: 10m
     # fields: {amount: {type: money, currency: EUR, unit: minor}}
     # unknown_fields: keep
     # Limits on each account's new writes of this action, by number or by amount. A write

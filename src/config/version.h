@@ -36,4 +36,7 @@ struct settings;
 /* A setting that release 0.7.0 does not have; or NULL. */
 const char *find_setting_after_0_7(const struct settings *settings);
 
+/* The same for release 0.8.0. */
+const char *find_setting_after_0_8(const struct settings *settings);
+
 #endif

@@ -134,6 +134,7 @@ struct problem_facts {
 	bool is_query;	   /* it answers the status API, so it refuses no write */
 	bool prefers_json; /* error_format: json */
 	const char *lead;  /* what happened, and what the caller should do; NULL: the kind's own */
+	int64_t finish_by_ms; /* the gateway finishes the write until then, without a retry; or 0 */
 };
 
 /* In a version 2 detail, this separates the cause from the remedy. */

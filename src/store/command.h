@@ -132,6 +132,17 @@ struct store_caller {
 	bool met_other_task; /* out: claim, list. `operation` must not be shown */
 };
 
+/* Of a claim, settlement, move or postponement. See logic/pending/unfinished.h. */
+struct store_finish {
+	int64_t for_ms;	     /* the action's `finish`, as it is loaded; or 0 */
+	const char *stop;    /* why the gateway stops finishing the write; or NULL */
+	bool is_first_send;  /* settle: for_ms decides whether the write has `finish` */
+	bool resends;	     /* move by EVENT_RESENT: STORE_LOST unless it is being finished */
+	bool was_not_sent;   /* settle by EVENT_LOST_SIGHT: that resend did not execute */
+	bool has_waiter;     /* a client is about to learn the result, so nothing is logged */
+	bool has_lapsed_key; /* move by EVENT_CANCELLED: the store's own, after `for` */
+};
+
 /* When the gateway next attends to an operation or a notification. */
 struct store_schedule {
 	int64_t next_ms;    /* Unix time; 0: never; INT64_MAX in a postpone: given up */
@@ -278,7 +289,9 @@ struct store_move {
 	bool only_amends;
 	/* move: no event, but queue a suspended write again. See unsent_resume_by_operator(). */
 	bool resumes;
-	const struct cap_request *caps; /* with that: its action's, without amounts; or NULL */
+	/* move: no event, but see unfinished_stop() and unfinished_dismiss(). */
+	bool stops, dismisses;
+	const struct cap_request *caps; /* with `resumes`: its action's, without amounts; or NULL */
 	/* move by EVENT_CANCELLED: it keeps its business key. STORE_OTHER: it is not a version 2
 	 * write, or an older gateway would ignore that. */
 	bool blocks_retries;
@@ -546,7 +559,8 @@ struct store_command {
 	bool spans_accounts; /* STORE_LINK, with_repeats: a duplicate may be of another account */
 	bool with_repeats;   /* find, list: read operation.repeats */
 	enum job_poll poll;  /* postpone of a running job of version 2 */
-	bool makes_due;	     /* out: something has become due, so wake the background thread */
+	struct store_finish finish;
+	bool makes_due; /* out: something has become due, so wake the background thread */
 
 	union {
 		struct store_claim claim;

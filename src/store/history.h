@@ -24,6 +24,9 @@ enum {
  */
 enum { STORE_TERM_DUPLICATE = 2 };
 
+/* The stored term of an operation that has ended with RULE_UNFINISHED. */
+enum { STORE_TERM_UNFINISHED = 4 };
+
 /* A client's request that was not sent, because the operation took effect or may have. */
 static inline bool attempt_is_held(const struct store_attempt *attempt)
 {

@@ -136,6 +136,9 @@ struct store_operation {
 	bool has_lapsed_key; /* it is unknown for longer than `for`, and is never resent */
 	bool has_hold;	     /* unique.hold applies to it, if its action still has that setting */
 	bool is_followed;    /* an equal write was claimed while it was unknown */
+	bool has_finish, is_stopped, is_unfinished, is_proven_absent; /* pending/unfinished.h */
+	bool was_released; /* an operator released its lock */
+	bool was_restored; /* it was first sent before the last restore */
 
 	struct store_job job;
 	int64_t owner;	      /* the gateway that may settle the current attempt; 0 on SQLite */
@@ -181,6 +184,14 @@ static inline bool record_is_suspended(const struct store_operation *record)
 static inline bool record_is_unsent(const struct store_operation *record)
 {
 	return record_awaits_retry(record) || record_is_suspended(record);
+}
+
+/* It has become unknown under `finish`, and that has not ended. A resend may be in flight. */
+static inline bool record_is_finishing(const struct store_operation *record)
+{
+	return record->has_finish && !record->is_stopped && record->was_uncertain &&
+	       !record->job.accepted_ms &&
+	       (record->state == STATE_UNKNOWN || record->state == STATE_RUNNING);
 }
 
 /* A stored format: how the reason begins if another request has taken an unsent write's place. */
@@ -354,6 +365,7 @@ enum notice_event {
 	NOTICE_UNKNOWN = 8,	 /* it is unknown, and no reconciliation is scheduled */
 	NOTICE_RESTORE_HOLD = 9, /* it has no operation */
 	NOTICE_CAP_REACHED = 12, /* nor has this */
+	NOTICE_UNFINISHED = 13,	 /* the gateway could not finish it */
 
 	/* Never stored. */
 	NOTICE_PAUSED = 10,

@@ -577,6 +577,8 @@ int check_rules(struct reading *reading, struct action_draft *draft)
 	if (r == 0 && has_rule(draft, "lookup"))
 		check_inquiry(reading, draft, "lookup");
 	check_task_probe(reading, draft);
+	if (r == 0 && draft->action.finish_ms)
+		check_finish(reading, draft);
 	if (r == 0 && has_rule(draft, "job"))
 		r = check_job(reading, draft);
 	return r;

@@ -9,6 +9,7 @@ sources += files(
   'check_comparison.c',
   'check_credential.c',
   'check_field.c',
+  'check_finish.c',
   'check_inbox.c',
   'check_command.c',
   'check_inquiry.c',

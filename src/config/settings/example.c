@@ -499,6 +499,7 @@ static const struct example_line version_2_lines[] = {
 	{2, "probe:", NULL},
 	{3, "command: [sh, find-payout.sh]", ACTION_PREFIX "probe.command"},
 	{3, "values: '[A-Z0-9-]{1,64}'", ACTION_PREFIX "probe.values"},
+	{2, "finish: 10m", ACTION_PREFIX "finish"},
 	{2, "fields: {amount: {type: money, currency: EUR, unit: minor}}", NULL},
 	{2, "unknown_fields: keep", NULL},
 	{2, "caps:", ACTION_PREFIX "caps"},

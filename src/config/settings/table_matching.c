@@ -87,6 +87,16 @@ const struct setting setting_matching_rows[] = {
 	 .help = "Body and query fields that a retry may change, such as memo or /items/*/note. "
 		 "That retry gets the first result, and its own values are discarded. Requires "
 		 "unique."},
+	{.name = ACTION_PREFIX "finish",
+	 .kind = KIND_DURATION,
+	 .at = IN_ACTION(action.finish_ms),
+	 .range = "10ms to 365d",
+	 .example = "10m",
+	 .needs_version_2 = true,
+	 .help = "For this long after a write's first attempt, the gateway itself sends it again "
+		 "whenever its probe proves it absent, even if the client has gone on. The write "
+		 "then comes late, so do not use this if a later write may undo it. Requires "
+		 "route, unique and a probe that can prove absence."},
 	{.name = ACTION_PREFIX "caps",
 	 .kind = KIND_CAPS,
 	 .at = IN_ACTION(rules.caps),

@@ -286,3 +286,12 @@ const char *find_setting_after_0_7(const struct settings *settings)
 	}
 	return NULL;
 }
+
+const char *find_setting_after_0_8(const struct settings *settings)
+{
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (settings->actions[i].finish_ms)
+			return "finish";
+	}
+	return NULL;
+}

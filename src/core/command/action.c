@@ -86,3 +86,12 @@ bool action_keeps_request(const struct action *action)
 	       (action->lock.count && action->lock.is_queue) || action->probe.get.len ||
 	       action->job.is_declared || action_may_resend(action);
 }
+
+bool action_can_prove_absence(const struct action *action)
+{
+	static const uint64_t none[STATUS_WORDS];
+	const struct rule_inquiry *probe = &action->probe;
+
+	return probe->scan.is_declared ? probe->scan.is_consistent
+				       : memcmp(probe->absent, none, sizeof(none)) != 0;
+}

@@ -158,6 +158,7 @@ struct action {
 	bool is_inherited;	   /* from a profile, and the user's file does not name it */
 	struct str undeclared_as;  /* see core/fingerprint/earlier.h; or empty */
 	struct rule_inquiry probe;
+	int64_t finish_ms; /* how long after its first attempt the gateway sends it; 0: never */
 	struct rule_inquiry lookup;
 	struct rule_job job;
 	struct rule_inbox inbox;
@@ -180,6 +181,9 @@ struct action {
 		bool is_new;	  /* the realm is named after its present URL */
 	} keys;			  /* see gate/server/realms.c */
 };
+
+/* Whether an empty result of its probe can show that a write was not made. */
+bool action_can_prove_absence(const struct action *action);
 
 /* The field of that name; NULL: none is declared. */
 const struct action_field *action_field(const struct action_field *fields, size_t count,

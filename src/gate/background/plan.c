@@ -216,14 +216,6 @@ bool plan_relies_on_key(const struct policy *policy, const struct store_operatio
 		!plan_was_rejected(policy, operation));
 }
 
-static bool can_prove_absence(const struct rule_inquiry *probe)
-{
-	static const uint64_t none[STATUS_WORDS];
-
-	return probe->scan.is_declared ? probe->scan.is_consistent
-				       : memcmp(probe->absent, none, sizeof(none)) != 0;
-}
-
 static const struct rule_inquiry *probe_of(const struct policy *policy)
 {
 	static const struct rule_inquiry none;
@@ -249,7 +241,7 @@ int64_t plan_time_left_ms(const struct policy *policy, const struct store_operat
 		return next_ms;
 	if (!is_scheduled || !probe->get.len)
 		return asked_ms > 0 ? next_ms : -1;
-	if (is_taken || !can_prove_absence(probe))
+	if (is_taken || !action_can_prove_absence(policy->action))
 		return settle_ms > 0 || asked_ms > 0 ? next_ms : -1;
 	if (settle_ms > 0)
 		return MAX(settle_ms, asked_ms);

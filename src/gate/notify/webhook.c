@@ -37,6 +37,8 @@ const char *notify_event_name(enum notice_event event)
 	case NOTICE_RECONCILING:
 	case NOTICE_UNKNOWN:
 		return "operation.unknown";
+	case NOTICE_UNFINISHED:
+		return "operation.unfinished";
 	case NOTICE_RESTORE_HOLD:
 		return "restore.hold";
 	case NOTICE_CAP_REACHED:

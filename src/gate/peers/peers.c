@@ -63,7 +63,8 @@ int peers_open(struct gate *gate, char *why, size_t why_size)
 		return r;
 	gethostname(host, HOST_NAME_MAX);
 	snprintf(peers->name, sizeof(peers->name),
-		 "%s, pid %ld" MEMBER_NAME_REVISION MEMBER_NAME_SUFFIX, host, (long)getpid());
+		 "%s, pid %ld" MEMBER_NAME_REVISION MEMBER_NAME_REVISION_3 MEMBER_NAME_SUFFIX, host,
+		 (long)getpid());
 	peers->member = (struct member){.instance = peers->cluster->instance,
 					.name = str_from(peers->name)};
 	gate->vault = peers->cluster->vault;
@@ -148,6 +149,7 @@ struct peers_status peers_status(const struct gate *gate)
 	status.mismatched = peers->view.mismatched;
 	status.older = peers->view.older;
 	status.up_to_0_7 = peers->view.up_to_0_7;
+	status.up_to_0_8 = peers->view.up_to_0_8;
 	status.is_outdated = peers->view.is_outdated;
 	pthread_mutex_unlock(&peers->lock);
 	return status;

@@ -59,7 +59,8 @@ struct ask {
 	bool is_own;		     /* what was found has a value that only this operation has */
 	bool has_other_amount; /* a lookup found it, but it is no result for this request: see `why`
 				*/
-	bool had_no_turn;      /* not sent: no connection or server was available */
+	bool has_untested_value; /* probe.values keeps an empty result from counting */
+	bool had_no_turn;	 /* not sent: no connection or server was available */
 
 	struct list link; /* the owner's: among those that it may break off */
 

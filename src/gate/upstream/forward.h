@@ -32,9 +32,10 @@ struct forward {
 	bool are_headers_spoiled; /* they could not be put together: nothing is sent */
 	struct str body;
 	bool has_body;
-	bool was_uncertain;  /* an earlier attempt may have executed */
-	bool relays_unknown; /* `overflow` also gets a response that leaves the outcome unknown */
-	struct arena *mem;   /* for the texts of `facts` */
+	bool was_uncertain;   /* an earlier attempt may have executed */
+	bool follows_absence; /* instead: a probe has ruled that out, unless exists_when matches */
+	bool relays_unknown;  /* `overflow` also gets a response that leaves the outcome unknown */
+	struct arena *mem;    /* for the texts of `facts` */
 	const struct env *env;
 	uint64_t account, client_connection; /* see struct call */
 	const char *addresses;		     /* likewise */

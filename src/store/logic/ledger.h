@@ -193,6 +193,7 @@ int ledger_add_notice(struct ledger *ledger, int64_t op, enum notice_event event
 int ledger_noticed(struct ledger *ledger, struct store_command *command);
 /* After a change of `record`; does nothing unless it is unknown and blocks something. */
 int ledger_notify_unknown(struct ledger *ledger, const struct store_operation *record);
+int ledger_notify_unfinished(struct ledger *ledger, const struct store_operation *record);
 int ledger_notify_hold(struct ledger *ledger);
 /* Sets blocks_nothing of a listed one. `row` has its operation's updated_ms and origin.flags. */
 void ledger_describe_notice(const struct ledger *ledger, struct store_notice *notice,
@@ -406,6 +407,8 @@ int ledger_say_resumed(struct ledger *ledger, const struct store_command *comman
 		       const struct store_operation *record);
 int ledger_say_released(struct ledger *ledger, const struct store_command *command,
 			const struct store_operation *record);
+int ledger_say_stopped(struct ledger *ledger, const struct store_command *command,
+		       const struct store_operation *record);
 int ledger_say_erased(struct ledger *ledger, const struct store_command *command,
 		      const struct store_operation *record);
 int ledger_say_amended(struct ledger *ledger, const struct store_command *command,

@@ -57,6 +57,12 @@ enum rule_flag {
 	RULE_HAS_HOLD = 1 << 24,       /* its action had unique.hold when it was claimed */
 
 	RULE_CAPPED = 1 << 26, /* it has shares of caps; see pending/caps.h */
+
+	/* See pending/unfinished.h. */
+	RULE_FINISHES = 1 << 27,      /* it was first sent with `finish` */
+	RULE_STOPPED = 1 << 28,	      /* the gateway has stopped sending it by itself */
+	RULE_UNFINISHED = 1 << 29,    /* the gateway has given it up, and it needs an operator */
+	RULE_PROVEN_ABSENT = 1 << 30, /* no attempt since its last proof of absence has executed */
 };
 
 /* A row of `rule`. */

@@ -246,6 +246,23 @@ static int make_pass(struct load *load, char *why, size_t why_size)
 	return load->index.revision == revision ? give_definitions(load) : STORE_LOST;
 }
 
+static bool has_setting_that_a_peer_lacks(const struct gate *gate, const struct settings *settings,
+					  char *why, size_t why_size)
+{
+	const struct peers_status peers = peers_status(gate);
+	const char *setting = peers.up_to_0_7 ? find_setting_after_0_7(settings) : NULL;
+
+	if (!setting && peers.up_to_0_8)
+		setting = find_setting_after_0_8(settings);
+	if (setting)
+		snprintf(why, why_size,
+			 "a file with %s does not load beside a live gateway of release %s; "
+			 "upgrade every gateway on this database first (the table "
+			 "counterfoil.gateway lists them, and a killed one counts for 8 seconds)",
+			 setting, peers.up_to_0_7 ? "0.7.0" : "0.8.0");
+	return setting != NULL;
+}
+
 int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
 		 size_t why_size)
 {
@@ -260,14 +277,8 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 			 "lists them, and a killed one counts for 8 seconds)");
 		return SETTINGS_WRONG;
 	}
-	if (find_setting_after_0_7(settings) && peers_status(gate).up_to_0_7) {
-		snprintf(why, why_size,
-			 "a file with %s does not load beside a live gateway of release 0.7.0; "
-			 "upgrade every gateway on this database first (the table "
-			 "counterfoil.gateway lists them, and a killed one counts for 8 seconds)",
-			 find_setting_after_0_7(settings));
+	if (has_setting_that_a_peer_lacks(gate, settings, why, why_size))
 		return SETTINGS_WRONG;
-	}
 	load = calloc(1, sizeof(*load));
 	if (load) {
 		load->gate = gate;
