@@ -132,7 +132,7 @@ struct store_operation {
 	bool is_suspended, is_unacknowledged, was_sent_in_background, is_reported;
 	bool is_withdrawn, blocks_retries;
 	bool has_declared_key; /* it was claimed under a business key */
-	bool is_per_content, was_repeat_refused;
+	bool is_per_content, was_repeat_refused, is_reported_twice;
 	bool has_lapsed_key; /* it is unknown for longer than `for`, and is never resent */
 	bool has_hold;	     /* unique.hold applies to it, if its action still has that setting */
 	bool is_followed;    /* an equal write was claimed while it was unknown */

@@ -107,15 +107,16 @@ static enum kind fate(int fd, bool is_sync)
 {
 	char path[4096];
 	enum kind kind;
-	int64_t call, first;
+	int64_t call, first, sync_ms;
 
 	if (!control || !path_of(fd, path, sizeof(path)))
 		return KIND_NONE;
 	call = atomic_fetch_add(&control->calls, 1) + 1;
+	sync_ms = is_sync ? atomic_load(&control->sync_ms) : 0; /* before a test sees this sync */
 	if (is_sync && strstr(path, "-wal"))
 		atomic_fetch_add(&control->log_syncs, 1);
-	if (is_sync && atomic_load(&control->sync_ms))
-		usleep((useconds_t)atomic_load(&control->sync_ms) * 1000);
+	if (sync_ms)
+		usleep((useconds_t)sync_ms * 1000);
 	kind = (enum kind)atomic_load(&control->kind);
 	first = atomic_load(&control->first);
 	if (kind == KIND_NONE || call < first || call - first >= atomic_load(&control->times))

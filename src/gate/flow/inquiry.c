@@ -404,7 +404,7 @@ static void result_reported(struct store_command *note)
 
 static bool gives_success(const struct inquiry *inquiry, const struct store_operation *write)
 {
-	return write->is_per_content && !write->is_reported && write->answer.is_kept &&
+	return write->is_per_content && !write->is_reported_twice && write->answer.is_kept &&
 	       record_is_done(write) &&
 	       inquiry->returns >= (record_is_running_job(write) ? RETURNS_ANY_RESPONSE
 								 : RETURNS_FINAL_RESPONSE) &&

@@ -39,6 +39,7 @@ static void copy_flags(const struct ledger_rule *rule, struct store_operation *r
 	record->is_unacknowledged = rule->flags & RULE_UNACKNOWLEDGED;
 	record->was_sent_in_background = rule->flags & RULE_SENT_IN_BACKGROUND;
 	record->is_reported = rule->flags & RULE_REPORTED;
+	record->is_reported_twice = rule->flags & RULE_REPORTED_TWICE;
 	record->is_withdrawn = rule->flags & RULE_WITHDRAWN;
 	record->blocks_retries = rule->flags & RULE_BLOCKS_RETRIES;
 	record->has_declared_key = rule->flags & RULE_DECLARED;

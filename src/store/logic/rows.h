@@ -55,6 +55,7 @@ enum rule_flag {
 	RULE_RESENT = 1 << 22,	       /* alias_unknown_hold() says when it first became unknown */
 	RULE_FOLLOWED = 1 << 23,       /* an equal write has taken its key while it was unknown */
 	RULE_HAS_HOLD = 1 << 24,       /* its action had unique.hold when it was claimed */
+	RULE_REPORTED_TWICE = 1 << 25, /* so one client's withdrawal leaves RULE_REPORTED */
 
 	RULE_CAPPED = 1 << 26, /* it has shares of caps; see pending/caps.h */
 

@@ -147,6 +147,28 @@ def test_client_that_leaves_during_the_commit_was_given_nothing(start_gate, upst
     assert [result(gate, upstream, wait=60), result(gate, upstream)] == ['replayed', 'sent']
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('other', ['retry', 'query', None])
+def test_client_that_leaves_does_not_undo_anothers_result(start_gate, upstream, other):
+    # The response is larger than the socket buffers, so the sender leaves after the other client has it.
+    gate = start_gate(config=file(upstream) | {'limits': {'max_response': '16MiB'}})
+    upstream.plan('/mail', held(hold := Hold(), answer(201, [('Content-Type', 'text/plain')], b'a' * (8 << 20))))
+    with gate.connect() as sender, concurrent.futures.ThreadPoolExecutor() as pool:
+        sender.send_request('POST', '/mail', {'Authorization': 'Bearer a', 'Content-Type': 'application/json'},
+                            json.dumps(MAIL).encode())
+        hold.wait_entered()
+        retry = pool.submit(send, gate, 60) if other == 'retry' else None
+        gate.wait_gauge('waiters', int(other == 'retry'))
+        hold.release()
+        status, headers = sender.read_head()
+        assert status == 201 and (not retry or retry.result().status == 201)
+        if other == 'query':
+            target = f'/.counterfoil/operations/{dict(headers)["Operation-Id"]}/response'
+            assert gate.get(target, account='Bearer a').status == 201
+    eventually(lambda: sum(line.get('outcome') == 'created' for line in gate.log_lines()))
+    assert result(gate, upstream) == ('sent' if other else 'replayed')
+
+
 WITH_CC = {'fields': {'cc': {'type': 'string', 'default': 'x'}}, 'unknown_fields': 'keep'}
 EDITS = {
     'wider may_differ': ({'may_differ': ['text', 'to']}, 503),

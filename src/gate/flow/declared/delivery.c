@@ -14,6 +14,7 @@
 enum { ENTRIES = 4093 };
 
 #define NOT_WRITTEN INT64_MAX
+#define WITHDRAWN   INT64_C(-1)
 
 struct deliveries {
 	pthread_mutex_t lock;
@@ -67,6 +68,15 @@ static void begin_report(struct request *request, enum client_report report)
 {
 	request->declared->stored_report = report;
 	swap_entry(request, &request->result.id, report, 0, NOT_WRITTEN);
+	swap_entry(request, &request->result.id, report, WITHDRAWN, NOT_WRITTEN);
+}
+
+/* Another request's report, as this one has read it, may be withdrawn or may have been. */
+static bool is_in_doubt(const struct request *request, enum client_report report)
+{
+	int64_t written_us = swap_entry(request, &request->command.operation.id, report, 0, 0);
+
+	return written_us == WITHDRAWN || written_us > request->input.began_us;
 }
 
 /* A request from SQL gets no response. */
@@ -118,7 +128,7 @@ static bool precedes_answer(struct request *request)
 		return own->stored_report != REPORTS_NOTHING;
 	if (!own->stored_report &&
 	    (!(report == REPORTS_REPEAT ? write->was_repeat_refused : write->is_reported) ||
-	     swap_entry(request, &write->id, report, 0, 0) == NOT_WRITTEN))
+	     is_in_doubt(request, report)))
 		return true;
 	swap_entry(request, &write->id, report, NOT_WRITTEN, env_monotonic_us(request->loop->env));
 	return false;
@@ -143,7 +153,7 @@ static void on_stored(struct store_command *find)
 	    (find->result != 0 || !record_is_done(&find->operation)))
 		request->declared->stored_report = find->find.report;
 	else if (find->find.withdraws_report && find->result == 0)
-		swap_entry(request, &request->result.id, find->find.report, NOT_WRITTEN, 0);
+		swap_entry(request, &request->result.id, find->find.report, NOT_WRITTEN, WITHDRAWN);
 	flow_wake(request);
 }
 

@@ -3,7 +3,8 @@
  *
  * The store records that before the response is written, so that the client's next request is a new
  * write on any gateway. The sender's settlement does so, and any other request in STEP_DELIVER.
- * That step also withdraws the record if the client leaves in between.
+ * That step also withdraws the record if the client leaves in between. A request that overlaps
+ * another's report stores its own, which that withdrawal does not undo.
  */
 #ifndef GATE_DECLARED_DELIVERY_H
 #define GATE_DECLARED_DELIVERY_H

@@ -10,7 +10,19 @@ static bool has_unreported_401(const struct store_operation *record)
 	       record->answer.status == 401 && !record->is_reported;
 }
 
-/* The flag that has to change; or 0. */
+/* Counts clients up to two, so that a withdrawal and another client's report commute. */
+static unsigned success_flags(const struct store_operation *record, bool withdraws)
+{
+	unsigned twice = record->is_reported_twice ? RULE_REPORTED_TWICE : 0;
+
+	if (!record->is_reported) /* release 0.8.0 withdraws without clearing `twice` */
+		return withdraws ? 0 : RULE_REPORTED | twice;
+	if (withdraws)
+		return twice ? twice : RULE_REPORTED;
+	return twice ? 0 : RULE_REPORTED_TWICE;
+}
+
+/* The flags that have to change; or 0. */
 static unsigned flag_of(const struct store_operation *record, enum client_report report,
 			bool withdraws)
 {
@@ -22,8 +34,8 @@ static unsigned flag_of(const struct store_operation *record, enum client_report
 	if (report == REPORTS_FAILURE &&
 	    (record_has_unreported_failure(record) || has_unreported_401(record)))
 		return RULE_REPORTED;
-	if (report == REPORTS_SUCCESS && has_success && record->is_reported == withdraws)
-		return RULE_REPORTED;
+	if (report == REPORTS_SUCCESS && has_success)
+		return success_flags(record, withdraws);
 	if (report == REPORTS_REPEAT && has_success && record->was_repeat_refused == withdraws)
 		return RULE_REPEAT_REFUSED;
 	return 0;
