@@ -1325,7 +1325,7 @@ mcp:
       # With per: content, how long a write with an unknown outcome holds its retries. A
       # later retry is sent, and can make the write twice. Without this setting, retries are
       # held for unique.for, or else until the write is resolved. It cannot be combined with
-      # probe, lock, budget, job, the outbox or downstream_key. Range: 0s to forever.
+      # probe, lock, budget, job, the outbox or downstream_key. Range: 0s to 365d.
       # Version 2 only.
       # hold: 0s
   # drafts.create:

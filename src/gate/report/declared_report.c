@@ -5,6 +5,7 @@
  */
 #include "gate/report/declared_report.h"
 
+#include "gate/flow/declared/wording.h"
 #include "gate/report/later_writes.h"
 #include "gate/report/open_writes.h"
 #include "gate/report/rejection.h"
@@ -195,6 +196,8 @@ static const char *way_out(const struct request *request)
 	case PROBLEM_APPROVAL_PENDING:
 		return "Once the write is approved, a retry gets its result";
 	case PROBLEM_OUTCOME_UNKNOWN:
+		if (wording_has_hold(request))
+			return "A retry after unique.hold is sent, and may make a second write";
 		return request->recovers_itself
 			       ? RETRY_ADVICE
 			       : "Check the upstream, and record the outcome with op resolve";

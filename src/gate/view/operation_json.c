@@ -24,6 +24,7 @@
 #include "gate/view/summary.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 /* What there is to tell of one. */
 struct telling {
@@ -191,6 +192,14 @@ static bool was_denied(const struct telling *telling)
 	return telling->find && telling->find->approval.stand == APPROVAL_DENIED;
 }
 
+static bool is_retried_after_hold(const struct telling *telling)
+{
+	const struct store_operation *write = telling->operation;
+
+	return write->state == STATE_UNKNOWN && write->has_hold && !write->is_followed &&
+	       telling->action && telling->action->unique.has_hold;
+}
+
 static void write_retry(struct json_writer *json, const struct telling *telling)
 {
 	int after_s;
@@ -199,6 +208,10 @@ static void write_retry(struct json_writer *json, const struct telling *telling)
 
 	if (was_denied(telling))
 		advice = ADVICE_HUMAN;
+	if (is_retried_after_hold(telling)) {
+		advice = ADVICE_SAME_KEY;
+		after_s = (int)MIN((telling->action->unique.hold_ms + 999) / 1000, INT32_MAX);
+	}
 	json_name(json, "retry");
 	json_open_object(json);
 	json_name(json, "advice");

@@ -44,6 +44,8 @@ static void copy_flags(const struct ledger_rule *rule, struct store_operation *r
 	record->blocks_retries = rule->flags & RULE_BLOCKS_RETRIES;
 	record->has_declared_key = rule->flags & RULE_DECLARED;
 	record->is_per_content = rule->flags & RULE_PER_CONTENT;
+	record->has_hold = rule->flags & RULE_HAS_HOLD;
+	record->is_followed = rule->flags & RULE_FOLLOWED;
 	record->was_repeat_refused = rule->flags & RULE_REPEAT_REFUSED;
 }
 

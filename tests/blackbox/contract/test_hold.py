@@ -9,7 +9,8 @@ from harness.gate import command
 
 NO_HOLD = {'per': 'content', 'hold': '0s'}
 SEARCH = {'get': '/find?op={operation}', 'found': {'status': 200}, 'absent': {'status': 404}}
-MONEY = {'order': {'type': 'string', 'required': True}, 'amount': {'type': 'money', 'currency': 'EUR', 'required': True}}
+MONEY = {'order': {'type': 'string', 'required': True},
+         'amount': {'type': 'money', 'currency': 'EUR', 'required': True}}
 
 
 def file(url: str, upstream: dict[str, Any] | None = None, name: str = 'mail', **action: Any) -> dict[str, Any]:
@@ -39,7 +40,7 @@ def check(tmp_path: Path, **settings: Any) -> tuple[int, str]:
     ("cannot be combined with the upstream's downstream_key", {'upstream': {'downstream_key': 'Idempotency-Key'}}),
     ("cannot be combined with the upstream's downstream_key", {'upstream': {'profile': 'stripe'}}),
     ('cannot be combined with probe', {'upstream': {'profile': 'github'}, 'name': 'comments.create'})])
-def test_hold_is_rejected_where_a_second_write_is_avoidable(tmp_path: Path, error: str, settings: dict[str, Any]) -> None:
+def test_hold_excludes_other_settings(tmp_path: Path, error: str, settings: dict[str, Any]) -> None:
     status, output = check(tmp_path, **settings)
     assert status and f'unique.hold {error}' in output, output
 

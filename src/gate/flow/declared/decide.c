@@ -238,6 +238,7 @@ static bool is_live_content_write(const struct declared_hit *hit)
 /*
  * Under `per: content`, a write keeps its key for a request that arrived before that key ended, or
  * that has its idempotency key. Likewise, a tool call is refused if it arrived before the refusal.
+ * But an unknown write keeps nothing past its `hold`.
  */
 static void judge_by_arrival(struct request *request, struct declared_lookup *lookup)
 {
@@ -245,7 +246,7 @@ static void judge_by_arrival(struct request *request, struct declared_lookup *lo
 	struct declared_hit *hit = &lookup->hit;
 	const struct store_operation *write = hit->record;
 
-	if (!is_live_content_write(hit))
+	if (!is_live_content_write(hit) || hit->is_past_hold)
 		return;
 	hit->holds_key |=
 		arrival->held_key || !operation_id_equal(&arrival->write, &write->id) ||
@@ -355,7 +356,7 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		if (match.has_other_key)
 			*out_reuses |= is_by_key && contract_may_happen(match.hit->write);
 		else if ((!is_by_key || !match.hit->is_declared || match.is_keyed_retry) &&
-			 is_better(&match, out))
+			 !match.hit->is_past_hold && is_better(&match, out))
 			*out = match;
 	}
 	return 0;
@@ -401,9 +402,29 @@ static bool fits_operation(const struct request *request, const struct declared_
 	return hash_equal(&hit->key, &request->declared->key.digest) &&
 	       hash_equal(&hit->record->fingerprint, &request->fingerprint) &&
 	       (!approval->needed || approval->unless_known) &&
+	       (hit->record->has_hold || !action->unique.has_hold) &&
 	       (str_equal(hit->record->token, request->token) ||
 		!(template_has(action->probe.get, STR(TEMPLATE_TOKEN)) ||
 		  template_has(action->job.get, STR(TEMPLATE_TOKEN))));
+}
+
+/* The unknown write that a new one follows; or zero. Its key may lead to one in another task. */
+static struct operation_id find_followed(const struct request *request)
+{
+	const struct store_declared *claim = &request->declared->claim;
+	const struct store_operation *found = NULL;
+
+	for (size_t i = 0; i < claim->count; i++) {
+		const struct declared_hit *hit = &claim->lookups[i].hit;
+
+		if (!hit->record)
+			continue;
+		if (is_by_client_key(&claim->lookups[i])
+			    ? !found && hit->is_past_hold && is_of_action(request, hit->record)
+			    : hit->is_past_hold || hit->record->has_lapsed_key)
+			found = hit->record;
+	}
+	return found ? found->id : (struct operation_id){0};
 }
 
 static void plan_send(struct request *request, const struct declared_match *match)
@@ -422,12 +443,7 @@ static void plan_send(struct request *request, const struct declared_match *matc
 		claim->target = match->hit->record->id;
 		request->follows_absence = match->hit->record->was_uncertain;
 	}
-	for (size_t i = 0; i < claim->count; i++) {
-		const struct store_operation *write = claim->lookups[i].hit.record;
-
-		if (write && write->has_lapsed_key && !is_by_client_key(&claim->lookups[i]))
-			request->decided.follows = claim->follows = write->id;
-	}
+	request->decided.follows = claim->follows = find_followed(request);
 	/* Another action's write stays stored under the idempotency key. */
 	if (keyed && !is_of_action(request, keyed))
 		claim->replayed_key = &request->declared->replayed_key;

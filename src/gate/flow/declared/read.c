@@ -214,6 +214,8 @@ static int read_lookups(struct request *request, struct declared_write *write)
 	struct store_declared *claim = &write->claim;
 
 	claim->is_per_content = action->unique.is_per_content;
+	claim->has_hold = action->unique.has_hold;
+	claim->hold_ms = action->unique.hold_ms;
 	claim->settle_ms = action->probe.get.len ? action->probe.settle_ms : 0;
 	claim->lookups = arena_alloc(request->mem, OWN_LOOKUPS * sizeof(*claim->lookups));
 	if (!claim->lookups)

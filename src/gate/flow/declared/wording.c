@@ -9,22 +9,30 @@
 #include "base/text_file.h"
 #include "json/scan.h"
 
+#include <sys/param.h>
+
 #define CANCELLED	"This write was cancelled. Send it again only if it is still wanted."
 #define TELL_USER	"Do not retry it or work around this. Tell the user."
 #define RETRY_UNCHANGED "To get its result, send it again later, unchanged."
 #define OTHER_CALLER	"This write was already submitted by another caller, and may have been made"
+#define UNKNOWN_LEAD	"This write may have been made. Do not retry it with other arguments"
+#define NOT_BY_ITSELF	"The gateway will not send the write by itself."
 
 static const char *lead_of(const struct request *request, const struct request_result *result);
 static void add_remedy(const struct request *request, struct request_result *result);
+static bool explain_hold(const struct request *request, struct problem_facts *problem);
 
 void wording_complete(const struct request *request, struct request_result *result)
 {
 	struct problem_facts *problem = &result->problem;
 	struct str reason = problem->detail ? request->command.operation.reason : STR("");
+	bool needs_no_operator = request->recovers_itself || request->must_settle;
 
 	if (!problem->problem || problem->is_version_2)
 		return;
 	problem->is_version_2 = true;
+	if (!problem->lead && explain_hold(request, problem))
+		needs_no_operator |= !request->policy.action->unique.hold_ms;
 	if (!problem->lead)
 		problem->lead = lead_of(request, result);
 	/* A stored reason, such as an approver's, is rarely a sentence. */
@@ -33,7 +41,7 @@ void wording_complete(const struct request *request, struct request_result *resu
 	if (problem->problem == PROBLEM_RESPONSE_NOT_RETAINED &&
 	    record_is_erased(&request->command.operation))
 		problem->detail = "An operator has erased its response.";
-	else if (result->has_operation && !request->recovers_itself && !request->must_settle)
+	else if (result->has_operation && !needs_no_operator)
 		add_remedy(request, result);
 }
 
@@ -74,6 +82,55 @@ static const char *lead_by_state(const struct request *request, enum operation_s
 	}
 }
 
+bool wording_has_hold(const struct request *request)
+{
+	return request->declared && request->policy.action->unique.has_hold &&
+	       request->result.state == STATE_UNKNOWN && !request->must_settle &&
+	       (request->is_claimed || request->command.operation.has_hold);
+}
+
+/* Sets the lead and Retry-After of a write whose retry is sent after `hold`; or returns false. */
+static bool explain_hold(const struct request *request, struct problem_facts *problem)
+{
+	const struct store_operation *write = &request->command.operation;
+	int64_t now_ms = env_wall_ms(request->loop->env), hold_ms, end_ms;
+	const char *from = "";
+	char when[25];
+
+	if ((problem->problem != PROBLEM_OUTCOME_UNKNOWN &&
+	     problem->problem != PROBLEM_OUTCOME_UNKNOWN_NOW) ||
+	    !wording_has_hold(request))
+		return false;
+	hold_ms = request->policy.action->unique.hold_ms;
+	end_ms = time_add(request->is_claimed ? now_ms : write->updated_ms, hold_ms);
+	problem->after_s = MAX(request->is_claimed ? problem->after_s : 0,
+			       (int)MIN(MAX((end_ms - now_ms + 999) / 1000, 1), INT32_MAX));
+	time_format(end_ms, when);
+	if (hold_ms)
+		from = arena_printf(request->mem, " in %d s or later (from %s)", problem->after_s,
+				    when)
+			       .at;
+	problem->lead =
+		arena_printf(request->mem,
+			     UNKNOWN_LEAD
+			     ". " NOT_BY_ITSELF
+			     " If you repeat the same request%s, it is sent%s, and may "
+			     "make a second write.",
+			     from ? from : "", write->is_asked ? " after a new approval" : "")
+			.at;
+	return true;
+}
+
+/* A probe alone never sends: it only lets the next retry through. */
+static bool needs_retry_to_be_sent(const struct request *request)
+{
+	const struct policy *policy = &request->policy;
+
+	return !policy_first_look_ms(policy) ||
+	       !(request->command.operation.is_dispatched || policy_has_downstream_key(policy) ||
+		 (policy->action && policy->action->rejects_repeat != REJECTS_NO_REPEAT));
+}
+
 static const char *lead_of_unknown(const struct request *request,
 				   const struct problem_facts *problem)
 {
@@ -86,10 +143,12 @@ static const char *lead_of_unknown(const struct request *request,
 			       .at;
 	else if (request->must_settle || request->step == STEP_FIND_OUT)
 		next = RETRY_UNCHANGED;
-	return arena_printf(
-		       request->mem,
-		       "This write may have been made. Do not retry it with other arguments%s. %s",
-		       request->declared ? "" : " or a new idempotency key", next ? next : "")
+	return arena_printf(request->mem, UNKNOWN_LEAD "%s. %s%s",
+			    request->declared ? "" : " or a new idempotency key", next ? next : "",
+			    problem->problem == PROBLEM_OUTCOME_UNKNOWN &&
+					    needs_retry_to_be_sent(request)
+				    ? " " NOT_BY_ITSELF
+				    : "")
 		.at;
 }
 
@@ -204,7 +263,10 @@ static void add_remedy(const struct request *request, struct request_result *res
 		cause = STR("Its response is not stored");
 	if (!cause.len && problem->problem == PROBLEM_OUTCOME_UNKNOWN && !request->is_claimed &&
 	    !request->is_maker)
-		cause = STR("This retry is held until the outcome is known");
+		cause = request->command.operation.is_per_content &&
+					(request->rules.unique_ms || wording_has_hold(request))
+				? STR("This retry is held")
+				: STR("This retry is held until the outcome is known");
 	operation_id_write(&result->id, id);
 	cause.len -= str_ends_with(cause, STR("."));
 	problem->detail =

@@ -10,6 +10,9 @@
  */
 void wording_complete(const struct request *request, struct request_result *result);
 
+/* Is the request's write unknown, and is its retry sent after the action's `hold`? */
+bool wording_has_hold(const struct request *request);
+
 /* A sentence in `mem` with the parser's reason and position. NULL unless `body` is invalid JSON. */
 const char *wording_json_error(struct str body, struct arena *mem);
 

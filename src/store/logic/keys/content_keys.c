@@ -47,6 +47,19 @@ void content_keys_judge(struct ledger *ledger, const struct store_operation *rec
 		hit->holds_key = now_ms < content_keys_end_ms(record, rule);
 }
 
+/* Without a duration the clock does not matter, even if it was set back. */
+void content_keys_judge_hold(struct ledger *ledger, const struct store_declared *declared,
+			     struct declared_hit *hit)
+{
+	const struct store_operation *record = hit->record;
+
+	hit->is_past_hold =
+		declared->has_hold && record->has_hold && record->state == STATE_UNKNOWN &&
+		(!declared->hold_ms || time_add(record->updated_ms, declared->hold_ms) <=
+					       lapse_now(&ledger->lapse, ledger->env));
+	hit->holds_key &= !hit->is_past_hold;
+}
+
 int content_keys_read_open_end(struct ledger *ledger, const struct store_operation *record,
 			       const struct ledger_rule *rule, int64_t *out_ms)
 {
@@ -71,11 +84,13 @@ int content_keys_read_lapse(struct ledger *ledger, struct store_operation *recor
 	int64_t end_ms;
 	int r;
 
-	if (!record->is_per_content || record->state != STATE_UNKNOWN || !for_ms(record, rule))
+	if (!record->is_per_content || record->state != STATE_UNKNOWN)
+		return 0;
+	record->has_lapsed_key = rule->flags & RULE_FOLLOWED;
+	if (record->has_lapsed_key || !for_ms(record, rule))
 		return 0;
 	r = content_keys_read_open_end(ledger, record, rule, &end_ms);
-	record->has_lapsed_key =
-		rule->flags & RULE_FOLLOWED || end_ms <= lapse_now(&ledger->lapse, ledger->env);
+	record->has_lapsed_key = end_ms <= lapse_now(&ledger->lapse, ledger->env);
 	return r;
 }
 

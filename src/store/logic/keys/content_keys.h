@@ -3,6 +3,7 @@
  *
  * Two equal writes can both be wanted, so the key ends once a client has the result, or with `for`.
  * Each write stores its own `for`, as the distance from its creation to rule.until_ms.
+ * `hold` is not stored: a claim brings the loaded file's, for writes that have RULE_HAS_HOLD.
  */
 #ifndef STORE_LOGIC_CONTENT_KEYS_H
 #define STORE_LOGIC_CONTENT_KEYS_H
@@ -19,6 +20,10 @@ int content_keys_read_open_end(struct ledger *ledger, const struct store_operati
 /* Sets hit->holds_key and hit->is_recent, from the rest of `hit`. */
 void content_keys_judge(struct ledger *ledger, const struct store_operation *record,
 			const struct ledger_rule *rule, struct declared_hit *hit);
+
+/* After that, for a claim: sets hit->is_past_hold, with which the write no longer holds its key. */
+void content_keys_judge_hold(struct ledger *ledger, const struct store_declared *declared,
+			     struct declared_hit *hit);
 
 /* These return 0 or a failure, and do nothing for other writes. */
 

@@ -247,6 +247,8 @@ static int read_hit(struct ledger *ledger, struct store_command *claim, int64_t 
 	r = ledger_read(ledger, op, claim->mem, &hit->record);
 	if (r == 0)
 		r = read_standing(ledger, hit->record, hit);
+	if (r == 0)
+		content_keys_judge_hold(ledger, claim->claim.declared, hit);
 	if (r != 0 || (lookup->kind != LOOKUP_OWN && !hit->holds_key && !hit->is_unreported &&
 		       !hit->record->is_per_content))
 		return r;
