@@ -167,6 +167,22 @@ static void check_pointer(const struct asking *asking, struct str pointer)
 	check_field_name(asking, field);
 }
 
+/* Version 2 advises `unique` first, because `fields` would reject some of today's requests. */
+static void complain_without_fields(const struct asking *asking, struct str name)
+{
+	char fix[QUOTE_SIZE + 128], shown[QUOTE_SIZE];
+
+	snprintf(fix, sizeof(fix),
+		 "if that field identifies the write, add unique: {by: [%s]} to the action",
+		 quote(shown, name));
+	complain(asking, "get",
+		 draft_gives(asking->draft, "unique")
+			 ? "use a field of unique.by or a route parameter, or declare it under "
+			   "fields and add unknown_fields: keep"
+			 : fix,
+		 "uses {%s}, which is not declared", shown);
+}
+
 /* In version 2, these need not be in `fields`. */
 static const struct rule_part *key_part(const struct action *action, struct str name)
 {
@@ -213,6 +229,9 @@ static void check_name(const struct asking *asking, struct str name)
 			 quote(shown, name));
 	else if (field)
 		check_field_name(asking, field);
+	else if (!is_declared && !asking->is_job && !action->has_fields &&
+		 settings_is_version_2(asking->reading->settings))
+		complain_without_fields(asking, name);
 	else if (value_is_pointer(name) && (action->has_fields || !is_declared))
 		check_pointer(asking, name);
 	else if (!is_declared && !asking->is_job)
