@@ -139,6 +139,7 @@ enum report_kind {
 	REPORT_FOLLOWS_UNKNOWN, /* this and the next: one item for each operation */
 	REPORT_FAILED,
 	REPORT_LOCAL_RECORDS, /* a wrapper under --gateway; the run's process adds it */
+	REPORT_SENT_AGAIN,    /* under `per: content`, after a success; one item for each action */
 
 	REPORT_KINDS,
 };
@@ -339,6 +340,10 @@ struct report_lines {
 /* Any thread or process. Leaves out writes in flight unless `has_ended`. */
 void run_report_read(const struct run_report *report, bool has_ended, struct report_lines *out);
 
+/* Whether a more specific line says the same as this one of `shown`. A text report omits it. */
+bool run_report_is_redundant(const struct run_report *report, const struct report_lines *shown,
+			     const struct report_item *line);
+
 /* report_text.c: these write plain text. */
 
 const char *report_kind_name(enum report_kind kind);
@@ -370,8 +375,9 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 
 struct json_writer;
 
-/* One line as an object, with `next` as its advice. */
-void report_write_json(struct json_writer *json, const struct report_item *line, struct str next);
+/* The members of one line's object, with `next` as its advice. */
+void report_write_members(struct json_writer *json, const struct report_item *line,
+			  struct str next);
 
 /*
  * The report as GET /api/runs shows it. Leaves a buffer empty if there is nothing to report.

@@ -38,7 +38,8 @@ static void print_new_lines(struct live_report *live)
 
 		lines[i] = find_line(live, item);
 		if (lines[i].is_printed || live->checks < lines[i].first_check + SETTLE_CHECKS ||
-		    live->checks < live->quiet_until[item->kind])
+		    live->checks < live->quiet_until[item->kind] ||
+		    run_report_is_redundant(&live->link->shared->report, &shown, item))
 			continue;
 		run_summary_print_early(item, live->link, live->data);
 		lines[i].is_printed = true;

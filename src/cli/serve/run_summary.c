@@ -172,6 +172,15 @@ void run_summary_print_early(const struct report_item *item, const struct link *
 	print_item(prefix, item, link, data);
 }
 
+static void print_items(const struct report_lines *shown, const struct report_item *items,
+			size_t count, const struct link *link, const char *data)
+{
+	for (size_t i = 0; i < count; i++) {
+		if (!run_report_is_redundant(&link->shared->report, shown, &items[i]))
+			print_item(INDENT, &items[i], link, data);
+	}
+}
+
 static void print_report(const struct link *link, const char *data)
 {
 	struct report_lines shown;
@@ -179,10 +188,8 @@ static void print_report(const struct link *link, const char *data)
 
 	buf_init(&line, LINE_MAX_BYTES);
 	run_report_read(&link->shared->report, true, &shown);
-	for (size_t i = 0; i < shown.replay_count + shown.sent_count; i++)
-		print_item(INDENT, &shown.replays[i], link, data);
-	for (size_t i = 0; i < shown.count; i++)
-		print_item(INDENT, &shown.lines[i], link, data);
+	print_items(&shown, shown.replays, shown.replay_count + shown.sent_count, link, data);
+	print_items(&shown, shown.lines, shown.count, link, data);
 	if (shown.omitted)
 		buf_printf(&line, "and %llu more. ", (unsigned long long)shown.omitted);
 	else if (!link->shared->report.is_kept && link->shared->counters.writes)
@@ -301,6 +308,8 @@ static void print_remote_lines(const struct json_value *group)
 		struct str method = json_member_str(item, "method"),
 			   host = json_member_str(item, "host");
 
+		if (json_member(item, STR("redundant")))
+			continue;
 		buf_printf(&line, "%.*s%s%.*s%.*s: %.*s. %.*s", STR_ARG(method),
 			   method.len ? " " : "", STR_ARG(host.len ? host : STR("Other writes")),
 			   STR_ARG(json_member_str(item, "path")),

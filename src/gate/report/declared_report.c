@@ -5,13 +5,16 @@
  */
 #include "gate/report/declared_report.h"
 
+#include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/report/later_writes.h"
 #include "gate/report/open_writes.h"
 #include "gate/report/rejection.h"
+#include "gate/report/undeclared.h"
 
-#define FIELD_ADVICE                                                                               \
-	"`by` must have no field that a retry changes. A field in `may_differ` is discarded"
+#define IF_RETRY       "If it is a retry of a write that succeeded, add that to `may_differ`. "
+#define IF_NOTHING     "Only if the first write did nothing, "
+#define FREE_KEY       "use op repeat --free-key"
 #define RENEWAL_ADVICE "If the credential was only renewed, set `same_user: true`"
 
 #define ERROR_CONDITION "{at: /content/0/text, contains: "
@@ -21,9 +24,11 @@ enum { NAMES_MAX = 72, ERROR_QUOTE_MAX = 40 };
 static const char *way_out(const struct request *request);
 static void report_after_unknown(const struct request *request, struct report_item item,
 				 struct run_report *report);
+static void report_after_success(const struct request *request, struct report_item item,
+				 struct run_report *report, struct undeclared_writes *sent);
 
 void declared_report(const struct request *request, const struct report_place *place,
-		     struct run_report *report)
+		     struct run_report *report, struct undeclared_writes *sent)
 {
 	const struct request_result *result = &request->result;
 	const struct action *action = request->policy.action;
@@ -37,6 +42,8 @@ void declared_report(const struct request *request, const struct report_place *p
 	later_writes_withdraw(report, &subject);
 	open_write_report(request, place, report);
 	report_after_unknown(request, item, report);
+	if (request->declared && action->unique.is_per_content)
+		report_after_success(request, item, report, sent);
 	if (note) {
 		snprintf(item.problem, sizeof(item.problem), "%s",
 			 problem_kind(result->problem.problem)->slug);
@@ -66,6 +73,34 @@ static void report_after_unknown(const struct request *request, struct report_it
 		&item.place,
 		arena_printf(request->mem, "Check the upstream for that write, %s", id));
 	run_report_add(report, &item);
+}
+
+/* `sent` gets the business key of each success, which under `per: content` is its content. */
+static void report_after_success(const struct request *request, struct report_item item,
+				 struct run_report *report, struct undeclared_writes *sent)
+{
+	const struct request_result *result = &request->result;
+	int64_t key = hash_to_int(str_of((const char *)&request->declared->key.digest, HASH_SIZE));
+	bool is_done = result->state == STATE_COMPLETED ||
+		       (result->state == STATE_RUNNING && !result->problem.problem);
+	bool is_sent = (request->is_claimed || request->is_maker) &&
+		       (is_done || result->state == STATE_UNKNOWN);
+	bool follows_unknown =
+		!operation_id_equal(&request->decided.follows, &(struct operation_id){0});
+
+	if (!result->has_operation)
+		return;
+	if (undeclared_has(sent, key | 1)) {
+		item.kind = REPORT_SENT_AGAIN;
+		report_place_set_note(&item.place,
+				      request->policy.action->unique.for_ms
+					      ? STR("Its `for` had passed. To stop that, raise it")
+					      : STR(REPEAT_ADVICE));
+		if (is_sent && !follows_unknown)
+			run_report_add(report, &item);
+	} else if (is_done) {
+		undeclared_remember(sent, key | 1);
+	}
 }
 
 void resend_report(const struct request *request, const struct report_place *place,
@@ -143,11 +178,11 @@ static const char *way_out_of_difference(const struct request *request)
 		return "To send this request instead, first cancel the waiting one with op cancel";
 	if (action->unique.is_per_content)
 		return "A retry must be unchanged";
-	if (action->response.failed_when.count)
-		return "Only if the first write did nothing, use op repeat "
-		       "--free-key. " FIELD_ADVICE;
-	return "Only if the first write did nothing, add `failed_when` and use op repeat "
-	       "--free-key. " FIELD_ADVICE;
+	if (str_equal(decided->differing, STR(DECLARED_UNNAMED_FIELDS)))
+		return "A retry must be unchanged. " IF_NOTHING FREE_KEY;
+	return action->response.failed_when.count ? IF_RETRY IF_NOTHING FREE_KEY
+						  : IF_RETRY IF_NOTHING
+		       "add `failed_when` and " FREE_KEY;
 }
 
 static const char *way_out_of_caller(const struct request *request)

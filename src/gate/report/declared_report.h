@@ -8,9 +8,16 @@
 /* The note of an unknown write with request.recovers_itself. */
 #define RETRY_ADVICE "A later retry gets its result only if the gateway can recover it"
 
-/* Once the request has its result, on the report's worker. */
+/* How to stop an identical write that follows a success. */
+#define REPEAT_ADVICE                                                                              \
+	"To stop that, use `unique: {by: [FIELD]}` if it has an ID. Otherwise add `for: 10m` "     \
+	"if it is a message, but not for money or a command"
+
+struct undeclared_writes;
+
+/* Once the request has its result, on the report's worker. `sent` is that of the report's run. */
 void declared_report(const struct request *request, const struct report_place *place,
-		     struct run_report *report);
+		     struct run_report *report, struct undeclared_writes *sent);
 
 /* Likewise, in both versions: names a write that was sent again because its probe found nothing. */
 void resend_report(const struct request *request, const struct report_place *place,

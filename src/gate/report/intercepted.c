@@ -697,7 +697,8 @@ void intercepted_answer(struct request *request)
 	if (is_version_1(request))
 		report_repeats(request);
 	else
-		declared_report(request, &own->item.place, own->interception->report);
+		declared_report(request, &own->item.place, own->interception->report,
+				&own->interception->history->undeclared);
 	resend_report(request, &own->item.place, own->interception->report);
 	unreachable_report_host(request->owner, last_call(request),
 				last_call(request)->lacked_certificate);

@@ -44,6 +44,7 @@ static const struct {
 	[REPORT_OVERTAKEN] = {true},
 	[REPORT_RESENT] = {true},
 	[REPORT_UNDECLARED] = {true},
+	[REPORT_SENT_AGAIN] = {true},
 	[REPORT_CONTENT_REPEAT] = {true},
 	[REPORT_FOLLOWS_UNKNOWN] = {true},
 	[REPORT_FAILED] = {true},
@@ -83,9 +84,12 @@ static void advise(const struct report_item *line, struct buf *out)
 		buf_printf(out, "Ask the gateway's operator");
 }
 
-void remote_report_json(struct json_writer *json, const struct report_item *lines, size_t count,
-			size_t max, uint64_t omitted)
+void remote_report_json(struct json_writer *json, const struct run_report *report,
+			const struct report_lines *shown, bool of_replays, size_t max)
 {
+	const struct report_item *lines = of_replays ? shown->replays : shown->lines;
+	size_t count = of_replays ? shown->replay_count : shown->count;
+	uint64_t omitted = of_replays ? 0 : shown->omitted;
 	struct buf next;
 
 	buf_init(&next, ADVICE_MAX);
@@ -95,7 +99,13 @@ void remote_report_json(struct json_writer *json, const struct report_item *line
 	for (size_t i = 0; i < count && i < max; i++) {
 		buf_clear(&next);
 		advise(&lines[i], &next);
-		report_write_json(json, &lines[i], buf_str(&next));
+		json_open_object(json);
+		report_write_members(json, &lines[i], buf_str(&next));
+		if (run_report_is_redundant(report, shown, &lines[i])) {
+			json_name(json, "redundant");
+			json_boolean(json, true);
+		}
+		json_close_object(json);
 	}
 	for (size_t i = max; i < count; i++)
 		omitted += lines[i].count;

@@ -8,8 +8,11 @@
 /* Whether such a line stays true, whatever the run did on other gateways. */
 bool remote_report_is_final(enum report_kind kind);
 
-/* Writes an object like a run's `attention`, with at most `max` of the lines. */
-void remote_report_json(struct json_writer *json, const struct report_item *lines, size_t count,
-			size_t max, uint64_t omitted);
+/*
+ * Writes an object like a run's `attention`, with at most `max` of the lines or replays of `shown`.
+ * Those that a text report omits have the member `redundant`.
+ */
+void remote_report_json(struct json_writer *json, const struct run_report *report,
+			const struct report_lines *shown, bool of_replays, size_t max);
 
 #endif

@@ -231,10 +231,12 @@ static const struct {
 	[REPORT_DELETED] = {"task_doubtful", UNDONE "a DELETE of its item", .reason = "deleted"},
 	[REPORT_UNDECLARED] =
 		{"repeated", "possible duplicate: sent again unchanged, because it is not declared",
-		 NEXT_TEXT,
-		 "If it has an ID, use `unique: {by: [FIELD]}`, which also stops a "
-		 "repeat after a success",
+		 NEXT_TEXT, "That still sends a repeat after a success. " REPEAT_ADVICE,
 		 "undeclared"},
+	[REPORT_SENT_AGAIN] = {"repeated",
+			       "possible duplicate: sent again unchanged after a success, which "
+			       "`per: content` allows",
+			       .reason = "after_success"},
 	[REPORT_CONTENT_REPEAT] = {"withheld",
 				   "an identical repeat was replayed under `for`, and not sent",
 				   .reason = "for"},
@@ -352,7 +354,7 @@ void report_write_event(const struct report_item *line, struct buf *out)
 	buf_append_str(out, str_from(kinds[line->kind].event));
 	if (line->kind == REPORT_REJECTED || line->kind == REPORT_REFUSED)
 		buf_printf(out, " with %s", line->problem);
-	else if (line->kind == REPORT_REPLAYED)
+	else if (line->kind == REPORT_REPLAYED || line->kind == REPORT_TOLERATED)
 		write_age(line, out);
 	else if (line->kind == REPORT_NOT_SENT)
 		buf_printf(out, ", because %s", cause_of(line)->text);
@@ -681,14 +683,13 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 
 enum { TEXT_MAX = 2048 };
 
-void report_write_json(struct json_writer *json, const struct report_item *line, struct str next)
+void report_write_members(struct json_writer *json, const struct report_item *line, struct str next)
 {
 	char id[OPERATION_ID_TEXT + 1] = "";
 	struct buf text;
 
 	if (!operation_id_equal(&line->id, &(struct operation_id){0}))
 		operation_id_write(&line->id, id);
-	json_open_object(json);
 	json_pair(json, "kind", str_from(report_kind_name(line->kind)));
 	json_name(json, "count");
 	json_integer(json, (int64_t)line->count);
@@ -715,7 +716,6 @@ void report_write_json(struct json_writer *json, const struct report_item *line,
 	json_put_text(json, "text", buf_str(&text));
 	json_put_text(json, "next", next);
 	buf_fini(&text);
-	json_close_object(json);
 }
 
 static void write_lines(struct json_writer *json, const struct report_item *lines, size_t count,
@@ -727,7 +727,9 @@ static void write_lines(struct json_writer *json, const struct report_item *line
 
 		buf_init(&next, TEXT_MAX);
 		report_write_next(&lines[i], run, NULL, &next);
-		report_write_json(json, &lines[i], buf_str(&next));
+		json_open_object(json);
+		report_write_members(json, &lines[i], buf_str(&next));
+		json_close_object(json);
 		buf_fini(&next);
 	}
 	json_close_array(json);

@@ -5,6 +5,8 @@
  */
 #include "gate/run_report.h"
 
+#include "core/name_words.h"
+
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -464,4 +466,55 @@ void run_report_read(const struct run_report *report, bool has_ended, struct rep
 		}
 	}
 	free(items);
+}
+
+/* Whether the lines of this kind count every replay that `replays` counts. */
+static bool covers_replays(const struct report_lines *shown, enum report_kind kind,
+			   const struct report_item *replays)
+{
+	uint64_t count = 0;
+
+	for (const struct report_item *line = shown->lines; line < shown->lines + shown->count;
+	     line++) {
+		if (line->kind == kind &&
+		    (is_suspicion(kind) ? operation_id_equal(&line->id, &replays->id)
+					: line->action == replays->action))
+			count += line->count;
+	}
+	return count >= replays->count;
+}
+
+/* One replay can both differ and be owed to `for`. */
+static bool has_tolerated_line(const struct report_lines *shown, const struct report_item *repeat)
+{
+	for (size_t i = 0; i < shown->count; i++) {
+		if (shown->lines[i].kind == REPORT_TOLERATED &&
+		    operation_id_equal(&shown->lines[i].id, &repeat->id))
+			return covers_replays(shown, REPORT_TOLERATED, repeat);
+	}
+	return false;
+}
+
+bool run_report_is_redundant(const struct run_report *report, const struct report_lines *shown,
+			     const struct report_item *line)
+{
+	static const enum report_kind specific[] = {REPORT_TOLERATED, REPORT_CONTENT_REPEAT,
+						    REPORT_UNDONE, REPORT_OVERTAKEN,
+						    REPORT_DELETED};
+
+	/* The write that a retry waited for has its own line until a client gets its result. */
+	if (line->kind == REPORT_REFUSED)
+		return name_is_among(str_from(line->problem),
+				     "outcome-unknown approval-pending operation-running "
+				     "operation-queued") &&
+		       run_report_find(report, &line->id);
+	if (line->kind == REPORT_CONTENT_REPEAT)
+		return has_tolerated_line(shown, line);
+	if (line->kind != REPORT_REPLAYED || report_place_note(&line->place).len)
+		return false;
+	for (size_t i = 0; i < sizeof(specific) / sizeof(specific[0]); i++) {
+		if (covers_replays(shown, specific[i], line))
+			return true;
+	}
+	return false;
 }

@@ -40,8 +40,18 @@ int64_t undeclared_add(struct undeclared_writes *sent, const struct recorded_wri
 		report_place_set_note(&line->place, buf_str(&rule)); /* if it fits */
 		buf_fini(&rule);
 	}
-	sent->digests[sent->count++ % UNDECLARED_REMEMBERED] = digest;
+	undeclared_remember(sent, digest);
 	return digest;
+}
+
+void undeclared_remember(struct undeclared_writes *sent, int64_t digest)
+{
+	sent->digests[sent->count++ % UNDECLARED_REMEMBERED] = digest;
+}
+
+bool undeclared_has(struct undeclared_writes *sent, int64_t digest)
+{
+	return find(sent, digest) != NULL;
 }
 
 void undeclared_remove(struct undeclared_writes *sent, int64_t digest)

@@ -9,7 +9,7 @@
 
 enum { UNDECLARED_REMEMBERED = 4096 };
 
-/* Digests of a run's newest undeclared writes. Zero it. */
+/* Digests of a run's newest undeclared writes, and of its `per: content` successes. Zero it. */
 struct undeclared_writes {
 	int64_t digests[UNDECLARED_REMEMBERED];
 	size_t count; /* of all writes so far */
@@ -21,6 +21,10 @@ struct undeclared_writes {
  */
 int64_t undeclared_add(struct undeclared_writes *sent, const struct recorded_write *write,
 		       struct report_item *line);
+
+/* For a digest that the caller has made. It must be odd. */
+void undeclared_remember(struct undeclared_writes *sent, int64_t digest);
+bool undeclared_has(struct undeclared_writes *sent, int64_t digest);
 
 /* For a write that had no effect, whose retry is no duplicate. */
 void undeclared_remove(struct undeclared_writes *sent, int64_t digest);

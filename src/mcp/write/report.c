@@ -67,6 +67,12 @@ static struct run_report *report_of(const struct mcp_session *session)
 	return enclosing ? enclosing->report : NULL;
 }
 
+/* Only inside a run. */
+static struct task_history *history_of(const struct mcp_session *session)
+{
+	return session->run ? session->run->history : mcp_task_find_run(session)->history;
+}
+
 /* NULL outside a run, and for a further round of a call, whose first round was counted. */
 static struct run_counters *counters_of(const struct mcp_call *call)
 {
@@ -278,7 +284,8 @@ void mcp_report_declared(struct mcp_call *call)
 	if (call->request->result.has_operation)
 		report_outcome(call, !call->is_closed || call->was_asked);
 	if (!call->has_continued && !call->was_asked) /* a round is no retry */
-		declared_report(call->request, &place, report);
+		declared_report(call->request, &place, report,
+				&history_of(call->session)->undeclared);
 	resend_report(call->request, &place, report);
 	if (call->envelope)
 		coverage_add_route(call->session->run->coverage, &place);

@@ -81,7 +81,7 @@ static void write_report(struct ending *it)
 	declared_drop_error_quotes(&shown);
 	json_writer_init(&json, &it->body);
 	if (shown.count)
-		remote_report_json(&json, shown.lines, shown.count, STORED_LINES, shown.omitted);
+		remote_report_json(&json, &it->tally.report, &shown, false, STORED_LINES);
 	central_sessions_record_end(it->central, &it->agent, (int64_t)it->elapsed_ms,
 				    it->tally.has_jobs, buf_str(&it->body));
 	if (shown.count) /* the client gets the quotes */
@@ -99,9 +99,9 @@ static void write_report(struct ending *it)
 		json_integer(&json, 2);
 	}
 	json_name(&json, "replays");
-	remote_report_json(&json, shown.replays, shown.replay_count, REPORT_LINES_MAX, 0);
+	remote_report_json(&json, &it->tally.report, &shown, true, REPORT_LINES_MAX);
 	json_name(&json, "attention");
-	remote_report_json(&json, shown.lines, shown.count, REPORT_LINES_MAX, shown.omitted);
+	remote_report_json(&json, &it->tally.report, &shown, false, REPORT_LINES_MAX);
 	json_close_object(&json);
 }
 

@@ -131,9 +131,9 @@ def test_run_report(tmp_path, start_gate, upstream, number, is_remote):
         assert '11 writes, 2 replayed' in run.end()
         report = '\n'.join(run.report)
         for line in (r'/pay/\S+: replayed from up to \d+s ago \(2 times\)', r'replayed, although.* in memo\.',
-                     r'request-differs.* in amount\..*`by`.*`may_differ`', r'in dry\..*--free-key',
+                     r'request-differs.* in amount\..*`may_differ`', r'in dry\..*--free-key',
                      r'(?i)in header X-Worker\..*ignore_headers', r'business-key-missing.*invoice',
-                     r'other-caller.*same_user', r'outcome-unknown.*op resolve'):
+                     r'other-caller.*same_user', r'/pay/lost: may have happened.*op show'):
             assert re.search(line, report), report
         assert not re.search('--only|--guard|--once|--idempotent|--exact', report)
     finally:

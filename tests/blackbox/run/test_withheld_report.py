@@ -128,8 +128,10 @@ def tools(request, shell, remote):
     return connect
 
 
-def test_tool_that_was_undone(tools):
-    for names, replays, warnings in ('write typed', 0, 0), ('write typed', 1, 0), ('write', 1, 1):
+def test_tool_that_was_undone(tools, request):
+    # In version 2, the warning takes the place of the replay's line.
+    beside = int('version 2' not in request.node.name)
+    for names, replays, warnings in ('write typed', 0, 0), ('write typed', 1, 0), ('write', beside, 1):
         run, call = tools()
         for name in names.split():
             call(name, invoice='A')

@@ -76,6 +76,9 @@ enum step declared_refuse_for_cap(struct request *request);
 /* Also for an action without `unique`. The response shows nothing of the stored write. */
 enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender);
 
+/* In place of the names of fields that a stored write does not have, as in an XML body. */
+#define DECLARED_UNNAMED_FIELDS "the rest of the body"
+
 /* Sets the names in request->decided. */
 void declared_name_differences(struct request *request, const struct declared_match *match);
 

@@ -163,7 +163,7 @@ static void list_names(const struct differences *list, const char *prefix, size_
 		if (!name.len && !prefix)
 			continue;
 		buf_printf(out, "%s%s", out->len > start ? ", " : "", prefix ? prefix : "");
-		terminal_append(out, name.len ? name : STR("the rest of the body"));
+		terminal_append(out, name.len ? name : STR(DECLARED_UNNAMED_FIELDS));
 	}
 	if (prefix && list->count > DIFFERENCES_NAMED_MAX)
 		buf_printf(out, " and %zu more", list->count - DIFFERENCES_NAMED_MAX);

@@ -68,11 +68,39 @@ def test_undeclared_repeat(start, kind):
     job.is_sent(name='chat', body={'text': 'Hi', 'to': 'ann'})
     summary, report = end(job)
     assert summary == '5 writes' and 'cannot be protected' not in report and '/note:' not in report
-    assert re.search(r'/chat: possible duplicate: sent again unchanged.*per: content.*by: \[FIELD\]', report), report
+    assert re.search(r'/chat: possible duplicate: sent again unchanged.*per: content.*by: \[FIELD\].*`for: 10m`',
+                     report), report
     follow_advice(job, report)
     job.bank.will(500)
     job.request(1, name='chat')
     job.is_refused('outcome-unknown', name='chat')
+
+
+@pytest.mark.parametrize('kind', ['run', 'gateway'])
+def test_repeats_stay_listed_until_they_are_stopped(start, kind):
+    # The printed action still sends five equal messages, and the report says so. Its `for` then stops them.
+    job = start(kind, 'pay')
+
+    def send_five(sent):
+        for number in range(5):
+            job.request(int(number < sent), name='chat', body={'text': 'Hello team'})
+        return end(job)[1]
+    follow_advice(job, send_five(5))
+    report = send_five(5)
+    [line] = re.findall('.*/chat:.*', report)
+    assert re.search(r'/chat: possible duplicate.*\(4 times\).*`for: 10m` if it is a message', line), line
+    [action] = (action for action in job.entrance.file()['actions'].values() if action['route'].endswith('/chat'))
+    action['unique']['for'] = '10m'
+    job.entrance.restart()
+    assert 'duplicate' not in send_five(1)
+
+
+def test_retry_of_a_failure_is_no_repeat(start):
+    job = start('run', 'transfer')
+    job.gets(429)
+    job.is_sent()
+    job.is_sent(text='other')
+    assert 'duplicate' not in end(job)[1]
 
 
 def test_printed_routes(start):
@@ -109,12 +137,48 @@ def test_advice(start, kind):
     summary, report = end(job)
     assert summary == '8 writes, 1 replayed, 4 with a gateway error'
     lines = re.sub(r'\. (See|On the gateway, see) `.*', '', report)
-    for line in (r'/pay: replayed from \w+ ago$', r'/pay: replayed, although.*memo\. The new values were discarded$',
-                 r'/pay: .*amount\. Only if the first write did nothing, add `failed_when`',
-                 r'/checked: .*text\. Only if the first write did nothing, use op repeat',
+    for line in (r'/pay: replayed, although.* from \w+ ago.*memo\. The new values were discarded$',
+                 r'/pay: .*amount\. If it is a retry.*add that to `may_differ`\. Only if the first write did nothing, '
+                 r'add `failed_when` and use op repeat --free-key$',
+                 r'/checked: .*text\. If it is a retry.*Only if the first write did nothing, use op repeat',
                  r"/post: .*only an attempt's first request",
                  r'(?i)other-caller.*(header Authorization|variable API_TOKEN).*same_user: true`$'):
         assert re.search(line, lines, re.M), report
+
+
+@pytest.mark.parametrize('kind', ['run', 'gateway'])
+def test_advice_finishes_a_restarted_job(start, kind):
+    # The field that the line names goes into may_differ, and the restart then gets the first result.
+    job = start(kind, 'post')
+    write = job.is_sent(head='fix-1')
+    end(job)
+    job.is_refused('request-differs', head='fix-2')
+    _, report = end(job)
+    [field] = re.findall(r'It differs in (\w+)\. If it is a retry of a write that succeeded, add that to `may_differ`',
+                         report)
+    job.entrance.actions['post'] = {**ACTIONS['post'], 'may_differ': [field]}
+    job.entrance.restart()
+    job.is_replayed(write, head='fix-3')
+    assert '`by`' not in report
+
+
+@everywhere
+def test_one_line_for_each_event(start, kind):
+    # No two lines lead to the same operation.
+    job = start(kind, 'pay', 'mail', 'refund', tokens={'max_wait': '0s'}, mcp={'wait': '200ms'})
+    job.is_replayed(job.is_sent(), memo='again')
+    job.is_replayed(job.is_sent(name='mail'), name='mail')
+    job.bank.will(500)
+    job.request(1, invoice='lost')
+    job.is_refused('outcome-unknown', invoice='lost')
+    for _ in range(2):
+        job.is_refused('approval-pending', name='refund')
+    _, report = end(job)
+    operations = re.findall(r'op show (\w+)', report)
+    assert len(operations) == len(set(operations)) == 4, report
+    for line in ('/pay: replayed, although', '/mail: an identical repeat', '/pay: may have happened',
+                 '/refund: awaits approval'):
+        assert line in report, report
 
 
 def test_changed_cookie(start):
@@ -166,7 +230,7 @@ def test_approvals(start, kind):
 
 @everywhere
 def test_writes_without_an_id(start, kind):
-    # A dropped repeat, a refused call and a write after an unknown one are named. A wanted repeat is not.
+    # A dropped repeat, a refused call and a write after an equal one are named.
     job = start(kind, 'mail', 'transfer')
     is_tool = 'mcp' in job.entrance.features
     job.is_sent(name='transfer')
@@ -175,8 +239,8 @@ def test_writes_without_an_id(start, kind):
     job.is_sent(name='transfer')
     job.is_replayed(job.is_sent())
     _, report = end(job)
-    assert '/mail: an identical repeat was replayed under `for`' in report and 'duplicate' not in report
-    assert ('/transfer:' in report) == ('refused once' in report) == is_tool, report
+    assert '/mail: an identical repeat was replayed under `for`' in report and report.count('duplicate') == 1
+    assert '/transfer: possible duplicate' in report and ('refused once' in report) == is_tool, report
     job.entrance.actions['mail']['unique']['for'] = '1s'
     job.entrance.restart()
     job.bank.will(500)
