@@ -220,6 +220,7 @@ static void start_once(struct supervisor *it)
 	struct trace *trace = it->trace;
 	bool was_running;
 
+	trace->start_event = trace_count(trace);
 	trace_note(trace, DRILL_AT_CLIENT, "the command starts%s", trace->starts++ ? " again" : "");
 	it->run = fork();
 	if (it->run == 0)

@@ -1,4 +1,5 @@
 /* Says what to change in the file after a case that did not end as once. */
+#include "drill/command/difference.h"
 #include "drill/command/recovered.h"
 #include "drill/command/shape.h"
 #include "drill/command/snippet.h"
@@ -13,18 +14,20 @@ static void put_action(const struct snippet *snippet, const char *sentence)
 }
 
 #define PER_TASK "If no field identifies it, use `unique: {per: task}` and pass --task ID.\n"
-#define PERIOD_COST                                                                                \
-	"`for` also replays an intended repeat, so it suits messages and tickets, but not money "  \
-	"or commands.\n"
 #define OWN_ID                                                                                     \
 	"have the command send an ID that survives a restart, and use `unique: {by: [FIELD]}`.\n"
 #define EQUAL_WRITES                                                                               \
 	"The command makes equal writes on purpose, and `for` would drop them. To cover a "        \
 	"restart,\n" OWN_ID
-#define CHANGED_REPEAT                                                                             \
-	"The repeat was not identical. If only its encoding, a time or a nonce changes, use\n"     \
-	"`unique: {per: content, for: 10m}` with those fields in `may_differ`. Never list a "      \
-	"message's text there.\n"
+#define ONLY_MESSAGES                                                                              \
+	"`for` also replays an intended repeat, so do not use it for money or commands. To cover " \
+	"their restart,\n" OWN_ID
+
+/* A route's writes in one case. */
+struct repeat {
+	const struct route_count *count, *expected;
+	struct repeat_difference difference;
+};
 
 /* `without_id` is the advice of version 2 for a write that no field identifies; or NULL. */
 static void advise_key_or(const struct snippet *snippet, const char *sentence,
@@ -61,34 +64,44 @@ static void advise_key(const struct snippet *snippet, const char *sentence)
 	advise_key_or(snippet, sentence, NULL);
 }
 
-static bool has_changed_repeat(const struct route_count *count, const struct route_count *expected)
+static bool has_changed_repeat(const struct repeat *it)
 {
-	return count->accepted - count->identical > expected->accepted - expected->identical;
+	return it->count->accepted - it->count->identical >
+	       it->expected->accepted - it->expected->identical;
 }
 
 /* Any fault can lead to a restart, so the declaration covers one whenever it can. */
-static const char *declaration_without_id(const struct route_count *count,
-					  const struct route_count *expected)
+static const char *declaration_without_id(const struct repeat *it, struct arena *mem)
 {
-	if (expected->identical)
+	struct str fields = it->difference.fields;
+
+	if (it->expected->identical)
 		return "If no field identifies it, `unique: {per: content}` stops an identical "
 		       "retry.\n" EQUAL_WRITES;
-	if (!has_changed_repeat(count, expected))
-		return "If no field identifies it, use `unique: {per: content, for: 10m}`. Without "
-		       "`for`, a restart can repeat it.\n" PERIOD_COST;
-	if (expected->accepted > 1)
-		return CHANGED_REPEAT "If it is reworded, " OWN_ID;
-	return CHANGED_REPEAT "If it is reworded, use `unique: {per: task}` with its text in "
-			      "`may_differ`, and pass --task ID.\n";
+	if (!has_changed_repeat(it))
+		return "If it is a message or a ticket without an ID, use `unique: {per: content, "
+		       "for: 10m}`.\nFor another write without one, `unique: {per: content}` stops "
+		       "a "
+		       "retry.\n" ONLY_MESSAGES;
+	return arena_printf(
+		       mem,
+		       "If only its encoding or a generated value changes, such as a time or a "
+		       "nonce, use\n`unique: {per: content}` with `may_differ: [%s]`. Never "
+		       "list a message's text there.\nIf it is reworded, %s",
+		       fields.len ? fields.at : "FIELD",
+		       it->expected->accepted > 1
+			       ? OWN_ID
+			       : "use `unique: {per: task}` with its text in `may_differ`, and "
+				 "pass --task ID.\n")
+		.at;
 }
 
 /* A `per: content` write was repeated, or its tool call was refused once. */
-static void advise_content(const struct snippet *snippet, const struct route_count *count,
-			   const struct route_count *expected)
+static void advise_content(const struct snippet *snippet, const struct repeat *it)
 {
 	const char *route = snippet->route.at;
 
-	if (expected->identical) {
+	if (it->expected->identical) {
 		buf_printf(
 			snippet->out,
 			"%s takes a repeat after a delivered result for a new "
@@ -97,9 +110,11 @@ static void advise_content(const struct snippet *snippet, const struct route_cou
 			snippet->request->kind == TRACED_TOOL
 				? "Such a call is refused once, so the command must call again.\n"
 				: "");
-	} else if (has_changed_repeat(count, expected)) {
+	} else if (has_changed_repeat(it)) {
+		const char *declaration = declaration_without_id(it, snippet->mem);
+
 		buf_printf(snippet->out, "%s is identified by its content.\n%s", route,
-			   declaration_without_id(count, expected));
+			   declaration ? declaration : "");
 	} else if (snippet->request->has_period) {
 		buf_printf(snippet->out,
 			   "%s was repeated after its `for` had passed, or in another task. Raise "
@@ -107,9 +122,9 @@ static void advise_content(const struct snippet *snippet, const struct route_cou
 			   route);
 	} else {
 		put_action(snippet, "was repeated after its result was delivered, as in a restart. "
-				    "To replay it, use");
-		buf_printf(snippet->out, MARGIN "  unique: {per: content, for: 10m}\n" PERIOD_COST
-						"For those, " OWN_ID);
+				    "If it is a message or a ticket, use");
+		buf_printf(snippet->out,
+			   MARGIN "  unique: {per: content, for: 10m}\n" ONLY_MESSAGES);
 	}
 }
 
@@ -223,20 +238,19 @@ static void advise_held(const struct snippet *snippet)
 		buf_printf(snippet->out, SNIPPET_WHOLE_URL "\n");
 }
 
-static void advise_twice(const struct snippet *snippet, const struct route_count *count,
-			 const struct route_count *expected, bool was_absent)
+static void advise_twice(const struct snippet *snippet, const struct repeat *it, bool was_absent)
 {
 	if (was_absent)
 		advise_probe(snippet, "was made, but its probe found nothing. Correct the probe, "
 				      "or raise `settle`");
 	else if (snippet->request->is_per_content)
-		advise_content(snippet, count, expected);
+		advise_content(snippet, it);
 	else if (!snippet->request->has_business_key)
 		advise_key_or(
 			snippet,
 			"has no business key, so a restart or a reworded retry repeats it. Add",
-			declaration_without_id(count, expected));
-	else if (count->identical && !snippet->request->is_version_2)
+			declaration_without_id(it, snippet->mem));
+	else if (it->count->identical && !snippet->request->is_version_2)
 		advise_accounts(snippet);
 	else
 		advise_key(snippet, "has a business key that changes on a retry. Choose fields "
@@ -292,18 +306,24 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 			: NULL;
 	bool is_false_hit =
 		probe && probe->finding == PROBE_FOUND && trace->fault == FAULT_ERROR_BEFORE;
+	struct repeat repeat = {count, &route->expected};
 
+	if (ending == CASE_TWICE && has_changed_repeat(&repeat))
+		repeat.difference = difference_of_repeat(trace, route, mem);
+	if (repeat.difference.all.len)
+		buf_printf(out, "The repeat of %s differed in %s.\n", route->name.at,
+			   repeat.difference.all.at);
 	if (ending == CASE_HELD)
 		advise_held(&snippet);
 	else if (request->marking == MARKED_NOTHING &&
 		 (ending == CASE_TWICE || (count->withheld && problem != PROBLEM_OTHER_CALLER)))
-		advise_naming(&snippet, declaration_without_id(count, &route->expected));
+		advise_naming(&snippet, declaration_without_id(&repeat, mem));
 	else if (ending == CASE_TWICE)
-		advise_twice(&snippet, count, &route->expected,
+		advise_twice(&snippet, &repeat,
 			     probe && probe->finding == PROBE_ABSENT &&
 				     trace->fault != FAULT_ERROR_BEFORE);
 	else if (request->is_per_content && problem == PROBLEM_POSSIBLE_REPEAT)
-		advise_content(&snippet, count, &route->expected);
+		advise_content(&snippet, &repeat);
 	else if (problem && !is_false_hit && !(probe && probe->finding >= PROBE_ABSENT))
 		advise_stuck(&snippet, count->withheld);
 	else if (is_false_hit)

@@ -1,6 +1,7 @@
 sources += files(
   'advice.c',
   'describe.c',
+  'difference.c',
   'recovered.c',
   'routes.c',
   'shape.c',

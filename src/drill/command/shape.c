@@ -8,9 +8,10 @@
 
 enum { TEXT_MAX = 64 * 1024, LONG_NUMBER = 4, FIELD_DEPTH_MAX = 3, FIELD_NAME_MAX = 64 };
 
-#define DIGITS "0123456789"
-#define LOWER  "abcdefghijklmnopqrstuvwxyz"
-#define UPPER  "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define FIRST_ITEM "/0" /* of a body that is an array */
+#define DIGITS	   "0123456789"
+#define LOWER	   "abcdefghijklmnopqrstuvwxyz"
+#define UPPER	   "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 static size_t count_of(struct str text, const char *set)
 {
@@ -164,10 +165,11 @@ struct str shape_declared(struct str route, const struct traced_request *const *
 static void add_field(struct str pointer, struct buf *out)
 {
 	struct str name = count_of(pointer, "/") == 1 ? str_from_index(pointer, 1) : pointer;
+	size_t index_digits = str_starts_with(pointer, STR(FIRST_ITEM "/"));
 
 	if (name.len && name.len <= FIELD_NAME_MAX &&
 	    count_of(name, LOWER UPPER DIGITS "/_-") == name.len &&
-	    count_of(name, DIGITS) <
+	    count_of(name, DIGITS) - index_digits <
 		    (name.len < pointer.len && !count_of(name, "_-") ? LONG_NUMBER : 1) &&
 	    !name_is_secret(name) && count_of(buf_str(out), ",") + 1 < SHAPE_FIELDS_MAX)
 		buf_printf(out, "%s%.*s", out->len ? ", " : "", STR_ARG(name));
@@ -212,6 +214,9 @@ struct str shape_fields(const struct traced_request *request, struct arena *mem)
 	buf_init(&out, TEXT_MAX);
 	payload_read(&payload, &scratch);
 	add_members(payload.arguments ? payload.arguments : payload.json, STR(""), &scratch, &out);
+	if (payload.json && payload.json->type == JSON_ARRAY)
+		add_members(json_at(payload.json, STR(FIRST_ITEM)), STR(FIRST_ITEM), &scratch,
+			    &out);
 	if (payload.is_form && !payload.json)
 		add_pairs(payload.body, &scratch, &out);
 	add_pairs(payload.query, &scratch, &out);

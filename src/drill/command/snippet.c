@@ -50,16 +50,26 @@ struct snippet snippet_of(const struct traced_request *request, struct str route
 	};
 }
 
-struct str snippet_scalar(struct str text, struct arena *mem)
+static struct str quote_unless(struct str text, const char *plain, struct arena *mem)
 {
 	struct buf quoted;
 
-	if (str_span(text, WORD "/") && str_span(text, WORD " /.-{}") == text.len &&
+	if (str_span(text, WORD "/") && str_span(text, plain) == text.len &&
 	    !str_ends_with(text, STR(" ")))
 		return text;
 	buf_init(&quoted, TEXT_MAX);
 	import_literal(&quoted, text);
 	return text_take(&quoted, mem);
+}
+
+struct str snippet_scalar(struct str text, struct arena *mem)
+{
+	return quote_unless(text, WORD " /.-{}", mem);
+}
+
+struct str snippet_item(struct str text, struct arena *mem)
+{
+	return quote_unless(text, WORD "/.-*", mem);
 }
 
 struct str snippet_path(const struct snippet *snippet, struct str *out_parameters)

@@ -31,6 +31,9 @@ struct snippet snippet_of(const struct traced_request *request, struct str route
 /* As a scalar, quoted if it must be. */
 struct str snippet_scalar(struct str text, struct arena *mem);
 
+/* Likewise, as an item of a list in brackets. */
+struct str snippet_item(struct str text, struct arena *mem);
+
 /* The setting of its upstream or server that lists it as harmless; NULL if that takes an action. */
 const char *snippet_list(const struct snippet *snippet, enum marking marking);
 struct str snippet_list_entry(const struct snippet *snippet);

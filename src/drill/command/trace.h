@@ -99,6 +99,7 @@ struct trace {
 
 	/* Of the command's last start. */
 	int starts;		    /* its number */
+	size_t start_event;	    /* the index of its first event */
 	int status;		    /* as a shell has it */
 	struct str ending;	    /* such as "exits with status 1: LAST LINE" */
 	struct str gaps, uncovered; /* see run_summary_save_gaps() */

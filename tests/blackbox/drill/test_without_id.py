@@ -116,6 +116,42 @@ def test_reworded_write_needs_an_id(user):
     assert ran.results == ['twice'] and 'If it is reworded, have the command send' in ran.stdout
 
 
+BATCH = [{'sale': 'SALE', 'headers': {'Run-Id': 'NONCE'}, 'pad': {f'p{n}': n for n in range(70)},
+          'steps': [{'trace': 'NONCE'}, {'trace': 'NONCE'}]}]
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('body, case, fields', [
+    ({'sale': 'SALE', 'run_id': 'NONCE'}, 'error-after', ['run_id']),
+    (BATCH, 'error-after', ['/0/headers/Run-Id', '/*/steps/*/trace']),
+    ({'sale': 'SALE', 'run: [id]': 'PROCESS'}, 'restart', ['/run: [id]']),
+], ids=['field', 'array', 'restart'])
+def test_generated_values_are_named(user, body, case, fields):
+    """The field that tells two writes apart is not among them, and listing them stops the retry."""
+    text = json.dumps(body).replace('SALE', "s'$n'").replace('NONCE', "'$$-$n-$1'").replace('PROCESS', "'$$'")
+    script = f"sell() {{ send /v1/payments '{text}'; }}\nfor n in 1 2; do sell first || sell second; done"
+    configure(user, {'unique': CONTENT})
+    ran = user.drill(case, script=script)
+    advice = ran.cases[0]['advice']
+    listed = yaml.safe_load(re.search('`(may_differ: .*?)`', advice)[1])
+    assert ran.results == ['twice'] and sorted(listed['may_differ']) == sorted(fields)
+    assert f'The repeat of {PAY} differed in' in advice and '10m' not in advice
+    configure(user, {'unique': PERIOD, **listed})
+    assert (user.drill(case, script=script).results, user.api.counts()[-1]) == (
+        ['once' if case == 'restart' else 'held'], 2)
+
+
+def test_changing_business_key_is_named(user):
+    configure(user, {'unique': {'by': ['invoice', 'customer']}})
+    ran = user.drill('restart', script=PAYS_TWO.replace('acme', "'$$'"))
+    assert f'The repeat of {PAY} differed in customer.' in ran.stdout
+
+
+def test_init_shows_the_fields_of_an_array(user):
+    script = PAYS_TWO.replace("'{", "'[{").replace("}'", ', "meta": {"run_id": 7}}]\'')
+    assert '/0/invoice, /0/customer, /0/meta/run_id' in user.init(script=script).stdout
+
+
 @pytest.mark.parametrize('unique', [CONTENT, PERIOD])
 def test_file_alone_passes(user, unique):
     configure(user, {'unique': unique})

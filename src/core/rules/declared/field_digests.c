@@ -11,6 +11,7 @@
 #include "base/err.h"
 
 #include <endian.h>
+#include <stdlib.h>
 
 struct totals {
 	uint64_t bytes; /* digest of the request as it came, whatever its action's `fields` */
@@ -174,7 +175,7 @@ static bool merge_items(struct differences *list, struct str name, struct arena 
 	for (size_t i = 0; name.len && i < list->count && i < DIFFERENCES_NAMED_MAX; i++) {
 		if (!str_equal(without_indexes(list->names[i], other), pattern))
 			continue;
-		if (!str_equal(list->names[i], pattern))
+		if (!str_equal(list->names[i], pattern) && !str_equal(list->names[i], name))
 			list->names[i] = arena_str(mem, pattern);
 		return true;
 	}
@@ -276,5 +277,56 @@ int field_digests_compare(struct str stored, const struct field_source *source, 
 		differences_add(it.stored.compared_rest == it.own.compared_rest ? &out->tolerated
 										: &out->changed,
 				STR(""));
+	return r;
+}
+
+/* Comparing two requests */
+
+struct contrast {
+	struct comparing naming;
+	struct buf digests; /* of the fields of one request */
+};
+
+static int compare_digests(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(uint64_t));
+}
+
+static void add_digest(void *context, const struct request_field *field)
+{
+	buf_append(context, &field->exact, sizeof(field->exact));
+}
+
+static void report_if_new(void *context, const struct request_field *field)
+{
+	struct contrast *it = context;
+
+	if (!it->digests.len ||
+	    !bsearch(&field->exact, it->digests.at, it->digests.len / sizeof(uint64_t),
+		     sizeof(uint64_t), compare_digests))
+		report(&it->naming, field, &it->naming.result->changed);
+}
+
+int field_differences(const struct field_source *one, const struct field_source *other,
+		      struct arena *mem, struct differences *out)
+{
+	const struct field_source *both[] = {one, other};
+	struct field_comparison result = {0};
+	struct contrast it = {.naming = {.mem = mem, .result = &result}};
+	int r = 0;
+
+	for (size_t i = 0; i < 2 && r == 0; i++) {
+		buf_init(&it.digests, both[i]->memory_max);
+		r = fields_visit(both[i], add_digest, &it.digests);
+		if (it.digests.len)
+			qsort(it.digests.at, it.digests.len / sizeof(uint64_t), sizeof(uint64_t),
+			      compare_digests);
+		if (r == 0)
+			r = it.digests.is_spoiled ? FAIL_MEMORY
+						  : fields_visit(both[1 - i], report_if_new, &it);
+		buf_fini(&it.digests);
+	}
+	if (r == 0)
+		*out = result.changed;
 	return r;
 }

@@ -41,6 +41,11 @@ int field_digests_make(const struct field_source *source, struct buf *out,
 int field_digests_compare(struct str stored, const struct field_source *source, bool is_same_key,
 			  struct arena *mem, struct field_comparison *out);
 
+/* Names the fields in which two whole requests differ, at any depth. Names live in `mem`. Likewise.
+ */
+int field_differences(const struct field_source *one, const struct field_source *other,
+		      struct arena *mem, struct differences *out);
+
 /* `name` is borrowed. */
 void differences_add(struct differences *list, struct str name);
 
