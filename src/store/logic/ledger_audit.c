@@ -473,6 +473,13 @@ int ledger_say_resumed(struct ledger *ledger, const struct store_command *comman
 	return say_intervention(ledger, command, record, ENTRY_RESOLUTION, "resumed");
 }
 
+int ledger_say_stopped(struct ledger *ledger, const struct store_command *command,
+		       const struct store_operation *record)
+{
+	return say_intervention(ledger, command, record, ENTRY_RESOLUTION,
+				command->move.stops ? "stopped" : "dismissed");
+}
+
 int ledger_say_erased(struct ledger *ledger, const struct store_command *command,
 		      const struct store_operation *record)
 {

@@ -94,7 +94,8 @@ bool ledger_may_need_operator(const struct ledger *ledger, const struct store_op
 {
 	if (record->state == STATE_UNKNOWN)
 		return !ledger_blocks_nothing(ledger, record);
-	return record_is_stalled(record) || record_is_overdue(record, ledger->now_ms);
+	return record->is_unfinished || record_is_stalled(record) ||
+	       record_is_overdue(record, ledger->now_ms);
 }
 
 int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bool is_stalled)

@@ -12,6 +12,7 @@
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/probed_keys.h"
 #include "store/logic/pending/reported.h"
+#include "store/logic/pending/unfinished.h"
 #include "store/logic/pending/unsent.h"
 #include "store/logic/rules.h"
 #include "store/logic/version_1/entry.h"
@@ -71,6 +72,9 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	record->owner = 0;
 	if (record_move(record, command, taken_until(&rule), step.now_ms) != 0)
 		return STORE_LOST;
+	r = unfinished_follow(ledger, command, record, &rule);
+	if (r < 0)
+		return r;
 	declared_keys_retain(record, &rule, 0);
 	step.next = record->state;
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
@@ -108,6 +112,7 @@ static int settle_row(struct ledger *ledger, struct store_command *command,
 	given->job.accepted_ms = record->job.accepted_ms;
 	given->is_unacknowledged = rule.flags & RULE_UNACKNOWLEDGED;
 	given->is_suspended = rule.flags & RULE_SUSPENDED;
+	given->has_finish = rule.flags & RULE_FINISHES;
 	if (operation_is_terminal(step.next))
 		given->expires_ms = record->expires_ms;
 	return ledger_say_settled(ledger, command, record, step.before);
@@ -211,6 +216,8 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 		return STORE_LOST; /* by a claim or a take alone: nothing is sent past its lock */
 	if (is_sent && record->has_lapsed_key)
 		return STORE_LOST;
+	if (command->finish.resends && (!record_is_finishing(record) || record->was_released))
+		return STORE_LOST;
 	if (is_sent && record->state == STATE_UNKNOWN && rule->flags & RULE_LOCK)
 		r = judge_resending(ledger, command, record, rule, out_lock);
 	if (r == 0 && command->move.checks_search)
@@ -297,6 +304,22 @@ static int amend(struct ledger *ledger, struct store_command *command,
 	return r == 0 ? ledger_say_amended(ledger, command, record) : r;
 }
 
+static bool keeps_state(const struct store_move *move)
+{
+	return move->only_amends || move->resumes || move->stops || move->dismisses;
+}
+
+static int intervene(struct ledger *ledger, struct store_command *command,
+		     struct store_operation *record, struct ledger_rule *rule)
+{
+	if (command->move.only_amends)
+		return amend(ledger, command, record, rule);
+	if (command->move.resumes)
+		return unsent_resume_by_operator(ledger, command, record, rule);
+	return command->move.stops ? unfinished_stop(ledger, command, record, rule)
+				   : unfinished_dismiss(ledger, command, record, rule);
+}
+
 static int move(struct ledger *ledger, struct store_command *command)
 {
 	struct ledger_step step = {.now_ms = ledger->now_ms};
@@ -316,10 +339,8 @@ static int move(struct ledger *ledger, struct store_command *command)
 	step.before = record->state;
 	updated_ms = record->updated_ms;
 	r = ledger_read_rule(ledger, step.op, &rule);
-	if (r >= 0 && command->move.only_amends)
-		return amend(ledger, command, record, &rule);
-	if (r >= 0 && command->move.resumes)
-		return unsent_resume_by_operator(ledger, command, record, &rule);
+	if (r >= 0 && keeps_state(&command->move))
+		return intervene(ledger, command, record, &rule);
 	if (r >= 0)
 		r = judge_move(ledger, command, record, &rule, &lock);
 	if (r != 0 || command->move.is_dry_run)
@@ -327,6 +348,8 @@ static int move(struct ledger *ledger, struct store_command *command)
 	r = command->move.event == EVENT_RESENT
 		    ? content_keys_note_resend(ledger, record, &rule, updated_ms)
 		    : reported_note_cancellation(ledger, command, record, &rule);
+	if (r == 0)
+		r = unfinished_follow(ledger, command, record, &rule);
 	if (r < 0)
 		return r;
 	declared_keys_retain(record, &rule, 0);

@@ -38,6 +38,15 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 			  bool *out_changes);
 static int look_for_twin(struct ledger *ledger, struct store_command *command, bool *out_changes);
 
+/* The retry gets the write's result, or may bring it a renewed credential. */
+static int note_retry(struct ledger *ledger, struct store_command *command,
+		      struct store_operation *record, bool *out_changes)
+{
+	return record_awaits_report(record)
+		       ? reported_note_failure(ledger, record, out_changes)
+		       : ledger_renew_credentials(ledger, command, record, out_changes);
+}
+
 /*
  * `only_look`: outside of a transaction; *out_changes says that one is needed, and then
  * nothing has been answered.
@@ -91,8 +100,7 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 							     &(struct ledger_plan){0});
 		r = claim_taken(ledger, command, record);
 		if (r == STORE_EXISTS && claim_repeats(command, record))
-			r = ledger_renew_credentials(ledger, command, record,
-						     only_look ? out_changes : NULL);
+			r = note_retry(ledger, command, record, only_look ? out_changes : NULL);
 		return r < 0 ? r : STORE_EXISTS;
 	}
 	unreachable("a claim goes one of four ways");

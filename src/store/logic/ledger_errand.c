@@ -15,10 +15,12 @@
 #include "base/err.h"
 #include "store/logic/approvals.h"
 #include "store/logic/keys/freed_keys.h"
+#include "store/logic/pending/unfinished.h"
 #include "store/logic/pending/unsent.h"
 #include "store/logic/sharing.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 enum {
 	ROUNDS_MAX = 16, /* of one take, each over STORE_ERRANDS_MAX operations at most */
@@ -282,7 +284,7 @@ static int change_state(struct ledger *ledger, struct store_command *command,
 
 /* The resource has changed since its caller looked: sending it now would be a surprise. */
 static int cancel_outdated(struct ledger *ledger, struct store_command *command,
-			   struct store_operation *record, const struct ledger_rule *rule,
+			   struct store_operation *record, struct ledger_rule *rule,
 			   const struct ledger_lock *lock, int64_t now_ms)
 {
 	char reason[160];
@@ -299,7 +301,9 @@ static int cancel_outdated(struct ledger *ledger, struct store_command *command,
 	record->reason = str_from(reason);
 	record->decided_by = STR("gate");
 	command->take.cancelled[command->take.cancelled_count++] = record->id;
-	r = change_state(ledger, command, record, rule, now_ms);
+	r = record->is_version_2 ? unfinished_mark(ledger, command, record, rule, reason) : 0;
+	if (r == 0)
+		r = change_state(ledger, command, record, rule, now_ms);
 	return r == 0 ? ledger_say_outdated(ledger, record) : r;
 }
 
@@ -398,6 +402,7 @@ static int take_one(struct ledger *ledger, struct store_command *command, int64_
 int ledger_postpone(struct ledger *ledger, struct store_command *command)
 {
 	struct store_operation *record;
+	struct ledger_rule rule;
 	int r = ledger_read_whole(ledger, command, &record);
 
 	if (r != 0)
@@ -405,8 +410,13 @@ int ledger_postpone(struct ledger *ledger, struct store_command *command)
 	command->record = record;
 	if (record_postpone(record, command, ledger->now_ms) != 0)
 		return STORE_LOST;
+	if (record_is_finishing(record)) {
+		r = ledger_read_rule(ledger, id_op(&record->id), &rule);
+		r = r == 0 ? unfinished_follow(ledger, command, record, &rule) : MIN(r, 0);
+	}
 	command->makes_due = record->due_ms && record->due_ms != INT64_MAX;
-	r = ledger_update(ledger, record);
+	if (r == 0)
+		r = ledger_update(ledger, record);
 	if (r == 0 && command->poll && record_is_running_job(record))
 		r = ledger_set_stalled(ledger, record, record->tries >= STALLED_AFTER_POLLS);
 	return r < 0 ? r : ledger_record_attempt(ledger, record, &command->attempt);

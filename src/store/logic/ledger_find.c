@@ -277,6 +277,8 @@ static int read_rules(struct ledger *ledger, struct store_command *command,
 	if (r >= 0 && command->find.by_id)
 		r = ledger_read_request(ledger, id_op(&record->id), command->mem,
 					&command->find.request);
+	if (r == 0 && command->find.by_id && record_is_finishing(record))
+		r = freed_keys_list(ledger, &rule.identity, command->mem, &command->find.request);
 	else if (r > 0)
 		r = 0;
 	return r;

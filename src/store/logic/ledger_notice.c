@@ -11,7 +11,10 @@
 
 #include "base/err.h"
 
-enum { NUMBER_RECONCILING = STORE_NOTICE_UNKNOWN_BASE - 1 };
+enum {
+	NUMBER_RECONCILING = STORE_NOTICE_UNKNOWN_BASE - 1,
+	NUMBER_UNFINISHED = STORE_NOTICE_UNKNOWN_BASE - 2,
+};
 
 int ledger_begin_notices(struct ledger *ledger, const struct store_command *command)
 {
@@ -50,6 +53,12 @@ int ledger_notify_unknown(struct ledger *ledger, const struct store_operation *r
 						   NOTICE_RECONCILING, ledger->now_ms);
 	return ledger->rows->notice_insert(ledger, op, STORE_NOTICE_UNKNOWN_BASE + record->epoch,
 					   NOTICE_UNKNOWN, ledger->now_ms);
+}
+
+int ledger_notify_unfinished(struct ledger *ledger, const struct store_operation *record)
+{
+	return ledger->rows->notice_insert(ledger, id_op(&record->id), NUMBER_UNFINISHED,
+					   NOTICE_UNFINISHED, ledger->now_ms);
 }
 
 int ledger_notify_hold(struct ledger *ledger)

@@ -47,6 +47,11 @@ static void copy_flags(const struct ledger_rule *rule, struct store_operation *r
 	record->has_hold = rule->flags & RULE_HAS_HOLD;
 	record->is_followed = rule->flags & RULE_FOLLOWED;
 	record->was_repeat_refused = rule->flags & RULE_REPEAT_REFUSED;
+	record->has_finish = rule->flags & RULE_FINISHES;
+	record->is_stopped = rule->flags & RULE_STOPPED;
+	record->is_unfinished = rule->flags & RULE_UNFINISHED;
+	record->is_proven_absent = rule->flags & RULE_PROVEN_ABSENT;
+	record->was_released = rule->flags & RULE_RELEASED;
 }
 
 int ledger_put_rule(struct ledger *ledger, struct store_operation *record,
@@ -73,6 +78,8 @@ int ledger_read(struct ledger *ledger, int64_t op, struct arena *mem,
 		copy_flags(&rule, &row);
 		row.is_version_2 = rule.flags & RULE_EXPIRES;
 		row.sent_ms = rule.sent_ms;
+		row.was_restored = engine_is_held(&ledger->engine) ||
+				   (rule.sent_ms && rule.sent_ms <= ledger->engine.restored_ms);
 		r = ledger_unseal_text(ledger, probe_place(op), rule.probe, mem, &row.probe);
 	}
 	if (r == 0)

@@ -400,6 +400,7 @@ static unsigned flags_of(const struct store_command *command)
 			: 0u) |
 	       (command->claim.declared && command->claim.declared->has_hold ? RULE_HAS_HOLD : 0u) |
 	       (command->claim.is_version_2 ? RULE_EXPIRES : 0u) |
+	       (command->finish.for_ms ? RULE_FINISHES : 0u) |
 	       (command->claim.named ? RULE_NAMED : 0u) |
 	       (command->claim.named && command->claim.named->is_attached ? RULE_ATTACHED : 0u) |
 	       (rules->has_lock ? RULE_LOCK : 0u) |

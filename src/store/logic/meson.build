@@ -40,6 +40,7 @@ sources += files(
   'ledger_sweep.c',
   'pending/caps.c',
   'pending/reported.c',
+  'pending/unfinished.c',
   'pending/unsent.c',
   'rules.c',
   'sharing.c',

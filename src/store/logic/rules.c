@@ -83,6 +83,21 @@ bool record_has_unreported_failure(const struct store_operation *record)
 	return record_failed_in_background(record) && !record->is_reported;
 }
 
+/* Under `finish`, the client was told to go on, unless its first probe found a failure. */
+bool record_awaits_report(const struct store_operation *record)
+{
+	return record->is_unfinished && record->state != STATE_UNKNOWN &&
+	       (!record->has_finish || !record->was_uncertain ||
+		(record->state == STATE_FAILED && record->epoch == 1));
+}
+
+bool record_is_stoppable(const struct store_operation *record)
+{
+	return record_is_finishing(record) ||
+	       (record->is_version_2 && record->is_dispatched && record->state == STATE_UNKNOWN &&
+		!record->job.accepted_ms);
+}
+
 /* Only an operator's verdict clears was_uncertain, and a response names nobody who decided. */
 bool record_is_forbidden(const struct store_operation *record)
 {

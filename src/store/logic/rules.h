@@ -54,6 +54,12 @@ bool record_failed_in_background(const struct store_operation *record);
 /* The same, if no client has had that failure. */
 bool record_has_unreported_failure(const struct store_operation *record);
 
+/* Is it unfinished, and would its client's learning that be enough? See pending/unfinished.h. */
+bool record_awaits_report(const struct store_operation *record);
+
+/* Can `op cancel` keep the gateway from sending it, although it may have been made? */
+bool record_is_stoppable(const struct store_operation *record);
+
 /* When a doubtful write stops blocking under --once, as its success would have. */
 int64_t record_once_end_ms(const struct store_operation *record, int64_t retention_ms);
 

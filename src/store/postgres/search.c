@@ -33,6 +33,9 @@ enum { REFUSED_SCAN_MAX = 1024 };
 #define MAY_BE_STALLED \
 	"(state IN (2, 3) AND (origin_flags >> 35 = 1 OR due_ms BETWEEN 1 AND $16" \
 	" OR uncertain <> 0 AND expires_ms <= $16))"
+/* RULE_UNFINISHED. The candidates that have ended have the term 4, STORE_TERM_UNFINISHED. */
+#define IS_UNFINISHED \
+	"(state <> 5 AND (SELECT flags >> 29 & 1 = 1 FROM counterfoil.rule r WHERE r.op = o.op))"
 /* attempt_is_refused() */
 #define HAS_REFUSAL \
 	"(SELECT true FROM counterfoil.attempt a WHERE a.op = o.op AND sends = 0 AND actor = 0" \
@@ -44,7 +47,8 @@ enum { REFUSED_SCAN_MAX = 1024 };
 	" AND $6 IN ('', token) AND $7 IN (0, state) AND $8 IN ('', action)" \
 	" AND created_ms >= $9 AND ($10 = 0 OR created_ms < $10) AND $17 IN ('', fingerprint)" \
 	" AND $11 IN ('', reference, downstream)" \
-	" AND ($16 = 0 OR state = 4 AND NOT " BLOCKS_NOTHING " OR " MAY_BE_STALLED ")" \
+	" AND ($16 = 0 OR state = 4 AND NOT " BLOCKS_NOTHING " OR " MAY_BE_STALLED \
+	"  OR " IS_UNFINISHED ")" \
 	HAS_ATTEMPT("task", "$12") HAS_ATTEMPT("run", "$13") \
 	" AND (cardinality($14) = 0 AND $18 = 0" \
 	"  OR (SELECT true FROM counterfoil.term t WHERE hash = $18 AND t.op = o.op)" \
@@ -76,7 +80,8 @@ static const char *choose_query(const struct store_command *command)
 	if (command->list.filter_blocking)
 		return PAGE(NEWEST("operation", "state = 2") " UNION "
 			NEWEST("operation", "state = 3") " UNION "
-			NEWEST("operation", "state = 4"));
+			NEWEST("operation", "state = 4") " UNION "
+			NEWEST("term", "hash = 4"));
 	if (command->list.filter_refused)
 		return PAGE(NEWEST("attempt", "true")); /* it has only the later attempts */
 	return PAGE(NEWEST("operation", "true"));

@@ -133,6 +133,15 @@ static int add_response(struct ledger *ledger, struct store_command *command, in
 	return r < 0 ? r : ledger_list_response(ledger, command, &row, is_sealed);
 }
 
+static int read_is_unfinished(struct ledger *ledger, int64_t op, bool *out_is_unfinished)
+{
+	struct ledger_rule rule;
+	int r = ledger_read_rule(ledger, op, &rule);
+
+	*out_is_unfinished = rule.flags & RULE_UNFINISHED;
+	return MIN(r, 0);
+}
+
 static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 {
 	struct store_command *command = listing->command;
@@ -163,6 +172,8 @@ static int take_candidate(struct listing *listing, sqlite3_stmt *row)
 		r = ledger->rows->operation_get(ledger, op, NULL, &bare);
 		bare.is_dispatched = bare.due_ms != 0;
 		matches = ledger_may_need_operator(ledger, &bare);
+		if (r == 0 && !matches && bare.state != STATE_COMPLETED)
+			r = read_is_unfinished(ledger, op, &matches);
 	}
 	if (r == 0 && matches)
 		r = command->list.with_responses ? add_response(ledger, command, op)
@@ -244,7 +255,23 @@ static bool needs_scan(const struct listing *listing)
 		return !listing->key.account.len;
 	if (list->filter_reference.len)
 		return list->filter_reference.len == DOWNSTREAM_KEY_TEXT;
-	return !list->filter_term;
+	return list->filter_business && !list->filter_term;
+}
+
+/* The candidates of filter_blocking without a state: pending operations, and unfinished ones. */
+static int next_in_need(const struct listing *listing, int64_t *out_op)
+{
+	struct value_lookup lookup = candidates(listing);
+	int64_t term = STORE_TERM_UNFINISHED, unfinished = 0;
+	int r = values_first(listing->ledger, &lookup, out_op);
+
+	if (r < 0)
+		return r;
+	lookup = look_up(listing, SQL_LIST_TERM, *out_op, values_term_tag(listing->ledger, term),
+			 (struct cell)COL(term));
+	r = values_first(listing->ledger, &lookup, &unfinished);
+	*out_op = MAX(*out_op, unfinished);
+	return r;
 }
 
 /* The next candidate from the most selective index. It is only certain within the window. */
@@ -264,6 +291,8 @@ static int next_hit(struct listing *listing, int64_t *out_op)
 		r = next_with_reference(listing, list->filter_reference, &indexed);
 	} else if (list->filter_term) {
 		r = next_with_term(listing, list->filter_term, &indexed);
+	} else if (!list->filter_business) {
+		return next_in_need(listing, out_op);
 	} else {
 		r = next_with_term(listing, list->filter_business_term, &indexed);
 		search = &listing->business;
@@ -317,7 +346,10 @@ static int take_slice(struct listing *listing)
 {
 	const struct store_list *list = &listing->command->list;
 	bool is_lookup = list->filter_token.len || list->filter_reference.len ||
-			 list->filter_business || list->filter_term;
+			 list->filter_business || list->filter_term ||
+			 (list->filter_blocking &&
+			  (!list->filter_state || operation_is_terminal(list->filter_state)) &&
+			  !list->filter_task.len && !list->filter_run.len);
 	int r;
 
 	listing->until_us = env_monotonic_us(listing->ledger->env) + SLICE_US;

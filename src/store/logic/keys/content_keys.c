@@ -15,6 +15,13 @@ static int64_t for_ms(const struct store_operation *record, const struct ledger_
 	return rule->until_ms - record->created_ms;
 }
 
+/* Its client was told to go on, so it is not expected to fetch the result. */
+static bool was_finished(const struct store_operation *record, const struct ledger_rule *rule)
+{
+	return (rule->flags & (RULE_FINISHES | RULE_STOPPED)) == RULE_FINISHES &&
+	       record->was_uncertain;
+}
+
 int64_t content_keys_end_ms(const struct store_operation *record, const struct ledger_rule *rule)
 {
 	int64_t ms = for_ms(record, rule);
@@ -23,7 +30,7 @@ int64_t content_keys_end_ms(const struct store_operation *record, const struct l
 		ms = ms ? MAX(ms, HOUR_MS) : FORBIDDEN_MS;
 	else if (record->state != STATE_COMPLETED)
 		ms = HOUR_MS;
-	else if (!(rule->flags & RULE_REPORTED))
+	else if (!(rule->flags & RULE_REPORTED) && !was_finished(record, rule))
 		ms = MAX(ms, HOUR_MS);
 	return time_add(record->updated_ms, ms);
 }

@@ -294,6 +294,7 @@ int declared_keys_cancel(struct ledger *ledger, struct store_command *by,
 			 .retention_ms = is_claim ? by->claim.retention_ms : by->move.retention_ms,
 			 .plain_retention_ms = is_claim ? by->claim.plain_retention_ms
 							: by->move.plain_retention_ms},
+		.finish.has_lapsed_key = !is_claim && by->attempt.by != ACTOR_OPERATOR,
 		.operation = {.id = unsent->id,
 			      .epoch = unsent->epoch,
 			      .reason = is_claim ? STR(REASON_REPLACED

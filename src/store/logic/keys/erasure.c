@@ -83,7 +83,8 @@ static int choose_terms(struct ledger *ledger, const struct store_command *comma
 		bool is_declaration = is_recorded(&command->erasure, term);
 
 		r = definitions_include(ledger, term);
-		if (r > 0 || is_declaration || term == STORE_TERM_DUPLICATE)
+		if (r > 0 || is_declaration || term == STORE_TERM_DUPLICATE ||
+		    term == STORE_TERM_UNFINISHED)
 			kept->terms[kept->count++] = term;
 		if (is_declaration)
 			present = 0;

@@ -31,9 +31,11 @@ static unsigned flag_of(const struct store_operation *record, enum client_report
 	if (report == REPORTS_ACCEPTANCE && record->is_unacknowledged &&
 	    operation_is_open(record->state) && !record_is_suspended(record))
 		return RULE_UNACKNOWLEDGED;
-	if (report == REPORTS_FAILURE &&
-	    (record_has_unreported_failure(record) || has_unreported_401(record)))
-		return RULE_REPORTED;
+	if (report == REPORTS_FAILURE)
+		return (record_has_unreported_failure(record) || has_unreported_401(record)
+				? RULE_REPORTED
+				: 0u) |
+		       (record_awaits_report(record) ? RULE_UNFINISHED : 0u);
 	if (report == REPORTS_SUCCESS && has_success)
 		return success_flags(record, withdraws);
 	if (report == REPORTS_REPEAT && has_success && record->was_repeat_refused == withdraws)
@@ -60,7 +62,7 @@ static int toggle(struct ledger *ledger, struct store_operation *record, unsigne
 	return ledger_put_rule(ledger, record, &rule);
 }
 
-static int note_failure(struct ledger *ledger, struct store_operation *record, bool *out_changes)
+int reported_note_failure(struct ledger *ledger, struct store_operation *record, bool *out_changes)
 {
 	return toggle(ledger, record, flag_of(record, REPORTS_FAILURE, false), out_changes);
 }
@@ -97,7 +99,7 @@ int reported_find_401(struct ledger *ledger, struct store_command *claim,
 	if (r < 0 || is_renewed)
 		return r;
 	claim->claim.declared->ended = record;
-	r = note_failure(ledger, record, NULL);
+	r = reported_note_failure(ledger, record, NULL);
 	return r < 0 ? r : STORE_EXISTS;
 }
 
@@ -136,11 +138,12 @@ int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool
 	if (!id_op(&declared->awaited))
 		return 0;
 	r = ledger_read_id(ledger, &declared->awaited, STR(""), claim->mem, &record);
-	/* The request that queued a write gets its 401 anyway. */
-	if (r == 0 && record_awaits_retry(record) && declared->lookups[0].kind == LOOKUP_OWN &&
-	    !declared->has_left) {
+	/* The request that queued a write gets its 401 or cancellation anyway. */
+	if (r == 0 && declared->lookups[0].kind == LOOKUP_OWN && !declared->has_left &&
+	    (record_awaits_retry(record) ||
+	     (record->state == STATE_CANCELLED && record->is_unfinished))) {
 		r = ledger_read_status(ledger, record);
-		return r < 0 ? r : note_failure(ledger, record, out_changes);
+		return r < 0 ? r : reported_note_failure(ledger, record, out_changes);
 	}
 	if (r != 0 || !(record->is_withdrawn || record_failed_in_background(record) ||
 			(record->is_per_content && record_is_done(record) &&
@@ -152,7 +155,7 @@ int reported_find_ended(struct ledger *ledger, struct store_command *claim, bool
 	if (r == 0)
 		r = ledger_count_attempts(ledger, record);
 	if (r == 0 && !declared->has_left)
-		r = note_failure(ledger, record, out_changes);
+		r = reported_note_failure(ledger, record, out_changes);
 	if (r < 0)
 		return r;
 	declared->ended = record;

@@ -21,6 +21,9 @@ enum { UNREPORTED_FAILURE_MS = 60 * 60 * 1000 };
 int reported_note(struct ledger *ledger, struct store_operation *record,
 		  const struct store_find *find, bool *out_changes);
 
+/* The same for REPORTS_FAILURE. */
+int reported_note_failure(struct ledger *ledger, struct store_operation *record, bool *out_changes);
+
 /* After record_move(): marks a cancellation by an operator or a client. 0 or a failure. */
 int reported_note_cancellation(struct ledger *ledger, const struct store_command *move,
 			       struct store_operation *record, struct ledger_rule *rule);

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "store/logic/pending/caps.h"
+#include "store/logic/pending/unfinished.h"
 
 static int await_retry(struct ledger *ledger, struct store_operation *record,
 		       struct ledger_rule *rule);
@@ -14,6 +15,13 @@ static bool is_absent_after_release(const struct store_command *command,
 {
 	return rule->flags & RULE_RELEASED && command->move.event == EVENT_FOUND_NOT_DONE &&
 	       command->attempt.by != ACTOR_OPERATOR;
+}
+
+/* The gateway has stopped sending it, and it has turned out to be absent. */
+static bool is_left_to_retry(const struct store_command *command, const struct ledger_rule *rule)
+{
+	return (rule->flags & (RULE_STOPPED | RULE_DISPATCHED)) == RULE_STOPPED &&
+	       command->attempt.by != ACTOR_CALLER;
 }
 
 int unsent_follow(struct ledger *ledger, struct store_command *command,
@@ -30,6 +38,10 @@ int unsent_follow(struct ledger *ledger, struct store_command *command,
 	if (record->state != STATE_QUEUED || !(rule->flags & RULE_EXPIRES) ||
 	    ledger->engine.has_older_peer)
 		return 0;
+	if (is_left_to_retry(command, rule)) {
+		rule->flags |= RULE_SUSPENDED | RULE_UNACKNOWLEDGED;
+		return await_retry(ledger, record, rule);
+	}
 	if (!(rule->flags & RULE_DISPATCHED))
 		return rule->budget > 0 || rule->flags & RULE_CAPPED
 			       ? await_retry(ledger, record, rule)
@@ -37,6 +49,10 @@ int unsent_follow(struct ledger *ledger, struct store_command *command,
 	if (!is_unauthorized && !is_absent_after_release(command, rule))
 		return 0;
 	r = suspend(ledger, command, record, rule);
+	if (r == 0 && rule->flags & RULE_UNACKNOWLEDGED && command->attempt.by != ACTOR_CALLER)
+		r = unfinished_mark(ledger, command, record, rule,
+				    is_unauthorized ? "the upstream rejected its credential (401)"
+						    : "a probe found nothing after op release");
 	if (r < 0)
 		return r;
 	if (!is_unauthorized || rule->flags & RULE_UNACKNOWLEDGED)
@@ -134,7 +150,10 @@ static int reserve_again(struct ledger *ledger, struct store_operation *record,
 	}
 	if (r < 0 || !(rule->flags & RULE_SUSPENDED))
 		return r;
-	rule->flags = (rule->flags | RULE_DISPATCHED) & ~(unsigned)RULE_SUSPENDED;
+	rule->flags |= RULE_DISPATCHED;
+	rule->flags &= ~(unsigned)(RULE_SUSPENDED | RULE_UNFINISHED);
+	if (!(rule->flags & RULE_FINISHES))
+		rule->flags &= ~(unsigned)RULE_STOPPED;
 	return ledger_set_stalled(ledger, record, false);
 }
 
@@ -146,6 +165,8 @@ int unsent_begin_attempt(struct ledger *ledger, struct store_operation *record,
 
 	if (by == ACTOR_CALLER && before.flags & RULE_DISPATCHED)
 		ledger->waiting--;
+	if (by == ACTOR_CALLER && rule->flags & RULE_STOPPED)
+		rule->flags &= ~(unsigned)RULE_DISPATCHED;
 	rule->flags &= ~(unsigned)(RULE_RELEASED | RULE_SENT_IN_BACKGROUND | RULE_REPORTED |
 				   RULE_REPEAT_REFUSED | RULE_RESENT);
 	if (by == ACTOR_DISPATCHER && rule->flags & RULE_DECLARED)

@@ -3,8 +3,8 @@
  *
  * A write that awaits its client's retry holds no budget, cap, lock or place in a queue. A
  * background write gets there by being *suspended*: after a 401 for its client's credential, or
- * when a probe proves it absent after its lock was released. Its client's retry or an operator
- * resumes it.
+ * when it is absent after its lock was released or the gateway has stopped (see unfinished.h). Its
+ * client's retry or an operator resumes it.
  *
  * The client of an acknowledged write may never retry. After a 401, such a write is suspended but
  * stays the dispatcher's, with its budget, until another write has taken its lock.
