@@ -284,12 +284,19 @@ export function isResolvableJob(operation) {
 	return operation.state === 'running' && Boolean(operation.remedies?.includes('resolve'));
 }
 
+export function sendingNotice(operation) {
+	if (!operation.will_send)
+		return operation.will_send === false ? h('p', {class: 'hint'}, 'The gateway will not send this write by itself.') : null;
+	return h('p', {class: 'notice'}, operation.state === 'queued' ? 'The' : 'If this write is missing, the', ' gateway will send it by itself',
+		operation.finish_by ? ['. Its deadline is ', when(operation.finish_by)] : null, '. Do not make it another way.');
+}
+
 function pendingNotice(operation, context) {
 	const link = isResolvableJob(operation) && context.may('operate') ? h('a', {href: '#/unknown/' + operation.id}, 'Record the job’s outcome') : null;
 
 	if (operation.stalled_by)
 		return h('p', {class: 'notice'}, 'This write needs an operator: ', said(operation.stalled_by), '. ', link);
-	return link && h('p', {class: 'hint'}, link);
+	return link ? h('p', {class: 'hint'}, link) : sendingNotice(operation);
 }
 
 function freeKey(operation, context, done) {
@@ -313,6 +320,12 @@ function decisions(operation, context, done) {
 	if (operation.state === 'queued' || operation.state === 'awaiting_approval')
 		made.push(h('details', {class: 'fold'}, h('summary', null, 'Cancel…'),
 			decisionForm(operation, 'cancel', 'Cancel operation', 'The request will never be sent.', done)));
+	else if (operation.finish_by)
+		made.push(h('details', {class: 'fold'}, h('summary', null, 'Stop finishing…'),
+			decisionForm(operation, 'cancel', 'Stop finishing', 'The gateway will not send this write again. An earlier attempt may have executed.', done)));
+	if (operation.remedies?.includes('dismiss'))
+		made.push(h('details', {class: 'fold'}, h('summary', null, 'Dismiss…'),
+			decisionForm(operation, 'dismiss', 'Dismiss', 'The write leaves the list for operators. Nothing is sent.', done)));
 	if (operation.rules?.lock?.holds)
 		made.push(h('details', {class: 'fold'}, h('summary', null, 'Force-release lock…'),
 			decisionForm(operation, 'release', 'Release lock', 'Other operations can then change the resource while this write may still take effect. The release is audited.', done)));

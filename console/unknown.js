@@ -7,7 +7,7 @@ import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {businessKey, keyCell} from './keys.js';
 import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
-import {allFacts, blocking, hostOf, isResolvableJob, keyedTitle, responseInput, summaryFields, title} from './operations.js';
+import {allFacts, blocking, hostOf, isResolvableJob, keyedTitle, responseInput, sendingNotice, summaryFields, title} from './operations.js';
 
 const ROWS = 200, CARDS = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
@@ -23,7 +23,7 @@ function known(operation) {
 	return [
 		h('p', null, 'Sent ', hostOf(operation) ? ['to ', said(hostOf(operation)), ' '] : null, when(operation.created), '; no definitive response was received. ',
 			operation.due ? ['Next reconciliation attempt: ', when(operation.due), '.'] : 'No automatic reconciliation is scheduled.'),
-		blocking(operation) ? h('p', null, blocking(operation)) : null,
+		blocking(operation) ? h('p', null, blocking(operation)) : null, sendingNotice(operation),
 		last ? h('p', {class: 'consequence'}, said(last.note), ' (', when(last.at), ')') : null,
 	];
 }
@@ -39,7 +39,7 @@ function overview(operations) {
 		h('h2', null, rows.length > CARDS ? `The first ${CARDS} in detail` : 'In detail')] : null;
 }
 
-/* Running jobs and queued writes that need an operator. Their own pages have the buttons. */
+/* The other writes that need an operator. Their own pages have the buttons. */
 function stalledTable(operations, hasMore) {
 	const rows = operations.map((operation) => h('tr', null,
 		h('td', {class: 'request-title'}, h('a', {href: '#/operations/' + operation.id}, title(operation))),
@@ -215,7 +215,7 @@ export const unknown = {
 		}
 
 		async function loadStalled() {
-			const found = await Promise.all(['running', 'queued'].map((name) => fetchPage('/api/operations', 'operations', {...selection, state: name}, CARDS)));
+			const found = await Promise.all(['running', 'queued', 'failed', 'cancelled'].map((name) => fetchPage('/api/operations', 'operations', {...selection, state: name}, CARDS)));
 			const items = found.flatMap((page) => page.items), now = items.map((item) => item.id + item.stalled_by).join();
 
 			if (now !== drawnStalled)

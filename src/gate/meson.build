@@ -2,6 +2,7 @@
 sources += files(
   'gate.h',
   'adoption.c',
+  'background_send.c',
   'caps.c',
   'headers.c',
   'key_declaration.c',

@@ -667,6 +667,8 @@ void problem_write_fields(struct json_writer *json, const struct problem_facts *
 		write_operation(json, "operation", facts->id, facts->state);
 	if (facts->earlier_status)
 		write_earlier(json, facts);
+	if (facts->finish_by_ms)
+		json_put_time(json, "finish_by", facts->finish_by_ms);
 	write_retry(json, facts);
 	write_sdk_fields(json, facts);
 }

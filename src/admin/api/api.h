@@ -226,6 +226,7 @@ void api_permit_repeat(struct api_call *call);
 void api_erase_operation(struct api_call *call);
 void api_release(struct api_call *call);
 void api_send(struct api_call *call);
+void api_dismiss(struct api_call *call);
 
 void api_list_locks(struct api_call *call);
 

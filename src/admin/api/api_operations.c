@@ -14,6 +14,7 @@
 #include "gate/project.h"
 #include "gate/query.h"
 #include "gate/view/operation_json.h"
+#include "store/logic/rules.h"
 
 #include <stdio.h>
 #include <sys/param.h>
@@ -125,6 +126,10 @@ static void answer_lost(struct api_call *call, const struct decision *decision)
 				       "its response and reference cannot be replaced"},
 		[DECISION_SEND] = {PROBLEM_NOT_SENDABLE,
 				   "only a background write that has left its queue can be sent"},
+		[DECISION_STOP] = {PROBLEM_NOT_CANCELLABLE, "it has changed, so check it again"},
+		[DECISION_DISMISS] =
+			{PROBLEM_NOT_RESOLVABLE,
+			 "only one that has ended and needs an operator can be dismissed"},
 	};
 	const struct store_operation *operation = &call->command.operation;
 	char detail[128];
@@ -219,7 +224,13 @@ static void decided(struct store_command *command)
 		return;
 	}
 	api_announce_decision(call, &deciding->decision);
-	api_find_operation(call, &deciding->id, found);
+	/* For the outbox, a success has always meant that the write was not made. */
+	if (deciding->decision.kind == DECISION_STOP && !command->operation.has_finish)
+		api_problem(call, PROBLEM_NOT_CANCELLABLE,
+			    "The operation is unknown, so it may have been made. The gateway will "
+			    "no longer send it by itself. Check the upstream, and use op resolve.");
+	else
+		api_find_operation(call, &deciding->id, found);
 }
 
 static void considered(struct store_command *command)
@@ -237,6 +248,16 @@ static void considered(struct store_command *command)
 	if (decision->response && record_is_erased(&seen.operation)) {
 		api_problem(call, PROBLEM_NOT_RESOLVABLE,
 			    "The operation was erased, so it stores no response.");
+		return;
+	}
+	if (decision->kind == DECISION_CANCEL && record_is_stoppable(&seen.operation))
+		decision->kind = DECISION_STOP;
+	if (decision->kind == DECISION_STOP && decision->blocks_retries) {
+		api_problem(
+			call, PROBLEM_NOT_CANCELLABLE,
+			"Nothing was changed, and the gateway may still send it. Its outcome is "
+			"unknown, so cancel it without --no-retry, check the upstream, and then "
+			"use op resolve.");
 		return;
 	}
 	settings = gate_settings_of(gate, &seen.operation);
@@ -292,6 +313,11 @@ void api_cancel(struct api_call *call)
 void api_send(struct api_call *call)
 {
 	decide(call, DECISION_SEND);
+}
+
+void api_dismiss(struct api_call *call)
+{
+	decide(call, DECISION_DISMISS);
 }
 
 void api_resolve(struct api_call *call)

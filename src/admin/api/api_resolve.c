@@ -190,6 +190,7 @@ static void listed(struct store_command *list)
 	struct api_call *call = api_call_of(list);
 	struct bulk *bulk = call->state;
 
+	api_find_obstacles(call);
 	for (size_t i = 0; list->result == 0 && i < list->list.found_count; i++)
 		bulk->targets[bulk->count++] =
 			(struct target){list->list.found[i].id, list->list.found[i].epoch};

@@ -197,6 +197,15 @@ static const struct api_endpoint endpoints[] = {
 	},
 	{
 		.method = "POST",
+		.path = OPERATION "/dismiss",
+		.power = POWER_OPERATE,
+		.body = API_BODY_OBJECT,
+		.members = why,
+		.handler = api_dismiss,
+		.summary = "take a write that ended unmade off the list for operators",
+	},
+	{
+		.method = "POST",
 		.path = OPERATION "/resolve",
 		.power = POWER_OPERATE,
 		.body = API_BODY_OBJECT,

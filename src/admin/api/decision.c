@@ -20,6 +20,7 @@ static const char *const verbs[] = {
 	[DECISION_CANCEL] = "cancel",	  [DECISION_RESOLVE] = "resolve",
 	[DECISION_RELEASE] = "release",	  [DECISION_REFERENCE] = "reference",
 	[DECISION_RESPONSE] = "response", [DECISION_SEND] = "send",
+	[DECISION_STOP] = "stop",	  [DECISION_DISMISS] = "dismiss",
 };
 
 const char *decision_kind_name(enum decision_kind kind)
@@ -200,6 +201,8 @@ static struct store_command move_of(const struct decision *decision,
 		.move.any_epoch = !decision->has_epoch,
 		.move.answer = decision->answer,
 		.move.resumes = decision->kind == DECISION_SEND,
+		.move.stops = decision->kind == DECISION_STOP,
+		.move.dismisses = decision->kind == DECISION_DISMISS,
 		.move.blocks_retries = decision->blocks_retries,
 		.move.only_amends =
 			decision->kind == DECISION_REFERENCE || decision->kind == DECISION_RESPONSE,
@@ -232,6 +235,10 @@ static const char *deed_of(const struct decision *decision)
 						: "cancelled";
 	if (decision->kind == DECISION_SEND)
 		return "queued it again";
+	if (decision->kind == DECISION_STOP)
+		return "stopped the gateway from sending it";
+	if (decision->kind == DECISION_DISMISS)
+		return "dismissed";
 	if (decision->kind == DECISION_ERASE)
 		return "erased its stored values";
 	if (decision->kind == DECISION_REFERENCE)
@@ -249,7 +256,7 @@ static const char *deed_of(const struct decision *decision)
 /* What an attempt would be told that came upon it now. */
 static enum outcome outcome_of(const struct decision *decision, enum operation_state state)
 {
-	if (decision->kind == DECISION_RELEASE)
+	if (decision->kind == DECISION_RELEASE || decision->kind == DECISION_STOP)
 		return state == STATE_UNKNOWN ? OUTCOME_UNKNOWN : OUTCOME_RUNNING;
 	if (decision->kind == DECISION_SEND)
 		return OUTCOME_QUEUED;

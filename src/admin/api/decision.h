@@ -22,6 +22,8 @@ enum decision_kind {
 	DECISION_PROBE,	    /* to let the probe of an unknown one decide; it is only read */
 	DECISION_SEND,	    /* a suspended one */
 	DECISION_ERASE,	    /* the stored values of a finished one */
+	DECISION_STOP,	    /* to cancel the gateway's own sending of one that may have been made */
+	DECISION_DISMISS,   /* one that has ended unmade, from the list for operators */
 };
 
 struct decision {
@@ -42,7 +44,7 @@ struct decision {
 	struct str job_state;		   /* of that job; or empty */
 };
 
-/* Its verb: "cancel", "resolve", "release", "reference", "response", "send". */
+/* Its verb: "cancel", "resolve", "release", "reference", "response", "send" and so on. */
 const char *decision_kind_name(enum decision_kind kind);
 
 /*

@@ -3,6 +3,7 @@
 
 #include "core/query.h"
 #include "gate/adoption.h"
+#include "gate/background_send.h"
 #include "gate/project.h"
 #include "gate/query.h"
 #include "gate/upstream/transport.h"
@@ -93,9 +94,9 @@ static const char *read_needs_operator(struct str text, struct arena *mem, struc
 {
 	if (!query_unescape(text, true, mem, &text) || !str_equal(text, STR("true")))
 		return "needs_operator must be true, or left out.";
-	if (list->filter_state && !operation_is_open(list->filter_state))
-		return "needs_operator selects pending operations, so state must be unknown, "
-		       "queued, running or left out.";
+	if (list->filter_state == STATE_COMPLETED)
+		return "needs_operator selects no completed operation, so state must be another "
+		       "one or left out.";
 	list->filter_blocking = true;
 	return NULL;
 }
@@ -153,6 +154,9 @@ static const char *obstacle_of(struct gate *gate, const struct store_operation *
 	const struct settings_upstream *upstream =
 		adoption_upstream(gate, settings, operation->upstream);
 
+	if (record_is_finishing(operation) && operation->state == STATE_UNKNOWN)
+		return finish_obstacle(operation_action(settings, operation), operation,
+				       env_wall_ms(gate->env) - OVERDUE_AFTER_MS);
 	if (!record_is_overdue(operation, env_wall_ms(gate->env)))
 		return NULL;
 	if (record_awaits_retry(operation))
@@ -179,8 +183,9 @@ void api_find_obstacles(struct api_call *call)
 		struct store_operation *operation = &command->list.found[i];
 
 		operation->obstacle = obstacle_of(call->admin->gate, operation);
-		if (!command->list.filter_blocking || operation->state == STATE_UNKNOWN ||
-		    operation->obstacle || record_is_stalled(operation))
+		if (!command->list.filter_blocking ||
+		    (operation->state == STATE_UNKNOWN && !record_is_finishing(operation)) ||
+		    operation->obstacle || operation->is_unfinished || record_is_stalled(operation))
 			command->list.found[kept++] = *operation;
 	}
 	command->list.found_count = kept;

@@ -44,23 +44,29 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 	return EXIT_DONE;
 }
 
-/* Release 0.7.0 rejects these filters. */
+/* Release 0.7.0 rejects these filters, and 0.8.0 the last two. */
 static int write_stalled(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
-	long long queued = 0, jobs = 0;
-	int r;
+	static const char *const filters[] = {
+		"queued&needs_operator=true", "running&needs_operator=true",
+		"failed&needs_operator=true", "cancelled&needs_operator=true"};
+	long long total = 0;
+	int r = EXIT_DONE;
 
 	client->quiet_status = 400;
-	r = ask_count(client, "queued&needs_operator=true", &queued);
-	if (r == EXIT_DONE)
-		r = ask_count(client, "running&needs_operator=true", &jobs);
+	for (size_t i = 0; r == EXIT_DONE && i < sizeof(filters) / sizeof(filters[0]); i++) {
+		long long count = 0;
+
+		r = ask_count(client, filters[i], &count);
+		total += count;
+	}
 	client->quiet_status = 0;
-	if (queued + jobs) {
-		op_append_fact(text, "Stalled",
-			       arena_printf(&client->mem, "%lld (see op list --needs-operator)",
-					    queued + jobs));
+	if (total) {
+		op_append_fact(
+			text, "Stalled",
+			arena_printf(&client->mem, "%lld (see op list --needs-operator)", total));
 		json_name(json, "stalled");
-		json_integer(json, queued + jobs);
+		json_integer(json, total);
 	}
 	return client->status == 400 ? EXIT_DONE : r;
 }

@@ -444,6 +444,9 @@ static const struct command command_cancel = {
 	.usage = "OP [--no-retry] --why TEXT [--json]",
 	.text = "Only an operation that is queued or awaiting approval can be cancelled. For an\n"
 		"unknown operation, check the outcome at the upstream and use op resolve.\n\n"
+		"If the gateway is finishing an unknown write, this stops it from sending that\n"
+		"write. The outcome stays unknown, and an attempt in flight may still succeed. It\n"
+		"does the same for an unknown write of the outbox, but then exits with 1.\n\n"
 		"With a version 2 business key, a retry that is waiting gets 403, and a later one\n"
 		"is a new write. --no-retry blocks those too, until op repeat --free-key.\n",
 	.options = cancel_options,
@@ -473,8 +476,9 @@ static const struct command command_send = {
 	.summary = "sends a background write that has left its queue",
 	.usage = "OP --why TEXT [--json]",
 	.text = "A version 2 write leaves its queue after a 401, or if a probe proves it absent\n"
-		"after op release. This queues the stored request again, with its approval and\n"
-		"credential. Only its client's retry can bring a new credential.\n\n"
+		"after op release or after the gateway has stopped sending it. This queues the\n"
+		"stored request again, with its approval and credential. Only its client's retry\n"
+		"can bring a new credential.\n\n"
 		"Check first that the client has not made the write under another key, and that\n"
 		"it would not undo a later write.\n",
 	.options = send_options,
@@ -482,6 +486,33 @@ static const struct command command_send = {
 	.operands_min = 1,
 	.operands_max = 1,
 	.run = run_send,
+};
+
+static const struct command_option dismiss_options[] = {
+	{"--why", "TEXT", "what was done about it, stored with the operation"},
+	ADMIN_OPTIONS,
+};
+
+static int run_dismiss(const struct command_call *call)
+{
+	if (!call->options[0])
+		return command_misused(call->command,
+				       "--why is required: say what was done about the write");
+	return decide_why(call, "/dismiss", call->options[0], false);
+}
+
+static const struct command command_dismiss = {
+	.name = "op dismiss",
+	.summary = "takes a write that ended unmade off the list for operators",
+	.usage = "OP --why TEXT [--json]",
+	.text = "op list --needs-operator shows a background write that failed or was cancelled\n"
+		"by the gateway, because its client may not know. This ends that entry. It sends\n"
+		"nothing, and does not change what a retry gets.\n",
+	.options = dismiss_options,
+	.option_count = sizeof(dismiss_options) / sizeof(dismiss_options[0]),
+	.operands_min = 1,
+	.operands_max = 1,
+	.run = run_dismiss,
 };
 
 /* -- reference --------------------------------------------------------------------- */
@@ -671,19 +702,17 @@ static const struct command command_release = {
 };
 
 static const struct command *const op_commands[] = {
-	&command_list,	     &command_show,
-	&command_op_explain, &command_op_probe,
-	&command_cancel,     &command_send,
-	&command_op_resolve, &command_op_repeat,
-	&command_op_erase,   &command_reference,
-	&command_locks,	     &command_release,
-	&command_runs,	     NULL,
+	&command_list,	   &command_show,	&command_op_explain,
+	&command_op_probe, &command_cancel,	&command_send,
+	&command_dismiss,  &command_op_resolve, &command_op_repeat,
+	&command_op_erase, &command_reference,	&command_locks,
+	&command_release,  &command_runs,	NULL,
 };
 
 const struct command command_op = {
 	.name = "op",
 	.summary = "inspects and manages operations and locks",
-	.usage = "list|show|explain|probe|cancel|send|resolve|repeat|erase|reference|locks|"
-		 "release|runs [OPTIONS]",
+	.usage = "list|show|explain|probe|cancel|send|dismiss|resolve|repeat|erase|reference|"
+		 "locks|release|runs [OPTIONS]",
 	.commands = op_commands,
 };

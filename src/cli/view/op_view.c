@@ -737,6 +737,8 @@ static void append_unknown_advice(const struct json_value *operation, struct are
 			   unblocked_text(unblocked_by));
 		return;
 	}
+	if (op_member(operation, "finish_by")) /* it needs no operator yet */
+		return;
 	if (until.len) {
 		buf_append_str(out, STR("\nIdentical requests are held until "));
 		terminal_append(out, until);

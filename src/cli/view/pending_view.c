@@ -10,6 +10,7 @@ static const struct {
 	{"deny", "To deny it:", "deny", " --why REASON"},
 	{"send", "To send it now:", "op send", " --why REASON"},
 	{"cancel", "To cancel it:", "op cancel", " --why REASON"},
+	{"dismiss", "Once you have dealt with it:", "op dismiss", " --why REASON"},
 	{"resolve", "If it succeeded:", "op resolve", " --happened --why REASON"},
 	{"resolve", "If it ended without effect:", "op resolve", " --did-not --why REASON"},
 };
@@ -26,6 +27,25 @@ static void append_commands(struct str remedy, struct str id, struct str options
 	}
 }
 
+static void append_sending(const struct json_value *operation, struct buf *out)
+{
+	const struct json_value *will_send = op_member(operation, "will_send");
+	struct str deadline = json_member_str(operation, "finish_by");
+
+	if (!will_send)
+		return;
+	if (will_send->type != JSON_TRUE) {
+		buf_append_str(out, STR("The gateway will not send it by itself.\n"));
+		return;
+	}
+	buf_append_str(out, str_equal(json_member_str(operation, "state"), STR("queued"))
+				    ? STR("The gateway will send it by itself")
+				    : STR("If it is missing, the gateway will send it by itself"));
+	buf_append_str(out, deadline.len ? STR(", until ") : STR(""));
+	terminal_append(out, deadline);
+	buf_append_str(out, STR(". Do not make it another way.\n"));
+}
+
 void pending_view(const struct json_value *operation, struct str options, struct buf *out)
 {
 	const struct json_value *remedies = op_member(operation, "remedies");
@@ -40,6 +60,8 @@ void pending_view(const struct json_value *operation, struct str options, struct
 	terminal_append(out, cause.len ? cause : json_member_str(operation, "state"));
 	buf_append_str(out, op_member(operation, "job") ? STR(". Check its job at the upstream.\n")
 							: STR(".\n"));
+	if (!cause.len)
+		append_sending(operation, out);
 	for (size_t i = 0; i < op_count(remedies); i++) {
 		if (remedies->array.items[i]->type == JSON_STRING)
 			append_commands(remedies->array.items[i]->string, id, options, out);

@@ -292,6 +292,8 @@ const char *find_setting_after_0_8(const struct settings *settings)
 	for (size_t i = 0; i < settings->action_count; i++) {
 		if (settings->actions[i].finish_ms)
 			return "finish";
+		if (settings->actions[i].unique.has_hold)
+			return "unique.hold";
 	}
 	return NULL;
 }

@@ -162,6 +162,20 @@ static void take_environment(void *context, const struct waiter *waiter)
 		wanted->environment = waiter->environment;
 }
 
+static void find_waiter(void *context, const struct waiter *waiter)
+{
+	const struct operation_id **wanted = context;
+
+	if (*wanted && operation_id_equal(&waiter->id, *wanted))
+		*wanted = NULL;
+}
+
+bool background_has_waiter(struct background *background, const struct operation_id *id)
+{
+	waiting_visit(&background->gate->waiting, find_waiter, (void *)&id);
+	return id == NULL;
+}
+
 struct generation *background_probing_generation(struct background *background,
 						 struct generation *newest,
 						 const struct store_operation *operation)

@@ -39,6 +39,24 @@ static int64_t now_ms(const struct errand *errand)
 	return background_wall_ms(background_of(errand));
 }
 
+/* It follows a sending that may have acted, and relies on the upstream to deduplicate. */
+static bool is_duplicate(const struct errand *errand)
+{
+	return errand->is_resend && !errand->finish_by_ms;
+}
+
+static bool follows_absence(const struct errand *errand)
+{
+	return errand->finish_by_ms || (!errand->is_resend && errand->operation->was_uncertain &&
+					plan_trusts_absence(&errand->policy, errand->operation));
+}
+
+static void stop_finishing(struct errand *errand, const char *why)
+{
+	errand->stop = why;
+	conclude(errand, EVENT_NOT_SENT, why);
+}
+
 static void begin(struct errand *errand)
 {
 	generation_hold(errand->generation);
@@ -60,7 +78,7 @@ static bool put_back_if_paused(struct errand *errand)
 		.header_digests = errand->operation->header_digests,
 		.key = errand->operation->token,
 	};
-	if (errand->is_resend || !pause_applies(&errand->ticket) ||
+	if (is_duplicate(errand) || !pause_applies(&errand->ticket) ||
 	    pause_admit(&errand->ticket, &retry_ms) == BREAKER_SEND)
 		return false;
 	delay_ms = (now_ms(errand) - errand->ticket.pause->since_ms) / 4;
@@ -79,7 +97,9 @@ static bool stop_if_forbidden(struct errand *errand)
 	if (policy_is_inbox(&errand->policy) ||
 	    access_allows(errand->generation, operation->upstream, operation->account))
 		return false;
-	if (errand->is_resend || operation->was_uncertain)
+	if (errand->finish_by_ms)
+		stop_finishing(errand, why);
+	else if (errand->is_resend || operation->was_uncertain)
 		lost_sight(errand, why);
 	else
 		conclude(errand, EVENT_REFUSED, why);
@@ -99,7 +119,7 @@ void errand_start(struct errand *errand)
 			 errand->operation->was_uncertain ? EVENT_LOST_SIGHT : EVENT_REFUSED,
 			 "not sent: another credential sent this request earlier, and the upstream "
 			 "may have forgotten its idempotency key");
-	else if (!errand->is_resend && has_lookup(errand))
+	else if (!is_duplicate(errand) && has_lookup(errand))
 		look_up(errand);
 	else
 		send_it(errand);
@@ -109,7 +129,8 @@ void errand_start(struct errand *errand)
 static void conclude(struct errand *errand, enum operation_event event, const char *reason)
 {
 	pause_release(&errand->ticket);
-	errand->event = event;
+	errand->stays_unknown = errand->finish_by_ms && event == EVENT_NOT_SENT && !errand->stop;
+	errand->event = errand->stays_unknown ? EVENT_LOST_SIGHT : event;
 	errand->reason = arena_str(&errand->mem, str_from(reason));
 	settle(errand);
 }
@@ -134,12 +155,29 @@ void errand_lose(struct errand *errand, int64_t next_ms, const char *reason)
 	conclude(errand, EVENT_LOST_SIGHT, reason);
 }
 
+/* Each attempt advances the epoch, whereas probes count in `tries`. */
+static int64_t finish_backoff_ms(struct errand *errand)
+{
+	int64_t from_ms = now_ms(errand);
+
+	return MIN(plan_retry_ms(errand->generation->settings, errand->epoch - 1, -1, from_ms,
+				 background_random(background_of(errand))),
+		   from_ms + PLAN_POLL_MAX_MS);
+}
+
 /* Nothing arrived: again a little later, unless that has been said too often. */
 static void not_sent(struct errand *errand, int retry_after_s, const char *why)
 {
 	const struct settings *settings = errand->generation->settings;
 	uint32_t tries = errand->operation->tries ? errand->operation->tries : 1;
 
+	if (errand->finish_by_ms) { /* only its deadline limits the attempts */
+		errand->wait.until_ms =
+			retry_after_end_ms(&errand->policy, retry_after_s, now_ms(errand));
+		errand->next_ms = MAX(finish_backoff_ms(errand), errand->wait.until_ms);
+		conclude(errand, EVENT_NOT_SENT, why);
+		return;
+	}
 	if (!plan_gives_up(settings, tries)) {
 		errand->next_ms = plan_retry_ms(settings, tries, retry_after_s, now_ms(errand),
 						background_random(background_of(errand)));
@@ -159,6 +197,10 @@ static void unauthorized(struct errand *errand, int retry_after_s, const char *w
 {
 	int64_t created_ms = errand->operation->created_ms;
 
+	if (errand->finish_by_ms) {
+		stop_finishing(errand, "the upstream rejected its credential (401)");
+		return;
+	}
 	errand->is_stalled = true;
 	if (now_ms(errand) < time_add(created_ms, errand->policy.plain_retention_ms))
 		put_back(errand,
@@ -282,13 +324,14 @@ static void lost_sight(struct errand *errand, const char *why)
 		retry_after_end_ms(&errand->policy, errand->forward.retry_after_s, facts.now_ms);
 	if (refuses_retry(errand))
 		errand->next_ms = INT64_MAX;
-	else if (errand->is_resend)
+	else if (is_duplicate(errand))
 		errand->next_ms = plan_next_ms(&facts, background_random(background_of(errand)));
 	else if (tap_skipped_ms(background_of(errand)->gate->tap, errand->policy.action,
 				&errand->operation->id))
 		errand->next_ms = facts.now_ms + TAP_SETTLE_MS;
 	else
-		errand->next_ms = plan_first_look_ms(&errand->policy, facts.now_ms);
+		errand->next_ms = MAX(plan_first_look_ms(&errand->policy, facts.now_ms),
+				      errand->finish_by_ms ? finish_backoff_ms(errand) : 0);
 	if (errand->wait.until_ms && errand->next_ms && errand->next_ms != INT64_MAX)
 		errand->next_ms =
 			MAX(errand->is_wished ? 0 : errand->next_ms, errand->wait.until_ms);
@@ -316,7 +359,8 @@ static void forwarded(struct forward *forward)
 		had_no_turn(errand, forward->reason);
 		return;
 	}
-	if (errand->is_resend && event == EVENT_NOT_SENT) /* says nothing about the first attempt */
+	if (is_duplicate(errand) &&
+	    event == EVENT_NOT_SENT) /* says nothing about the first attempt */
 		event = EVENT_LOST_SIGHT;
 	switch (event) {
 	case EVENT_ACCEPTED:
@@ -345,6 +389,10 @@ static void send_it(struct errand *errand)
 {
 	const struct store_request *request = errand->request;
 
+	if (errand->finish_by_ms && now_ms(errand) >= errand->finish_by_ms) {
+		stop_finishing(errand, "its deadline has passed");
+		return;
+	}
 	errand->forward = (struct forward){
 		.policy = &errand->policy,
 		.id = errand->operation->id,
@@ -356,7 +404,9 @@ static void send_it(struct errand *errand)
 		.headers = request->headers,
 		.body = request->body,
 		.has_body = request->has_body,
-		.was_uncertain = errand->is_resend || errand->operation->was_uncertain,
+		.was_uncertain = (errand->is_resend || errand->operation->was_uncertain) &&
+				 !follows_absence(errand),
+		.follows_absence = follows_absence(errand),
 		.mem = &errand->mem,
 		.env = background_of(errand)->gate->env,
 		.ticket = &errand->ticket,
@@ -382,7 +432,7 @@ static enum outcome outcome_of(const struct errand *errand)
 	case EVENT_NOT_SENT:
 		return OUTCOME_NOT_SENT;
 	default:
-		return OUTCOME_UNKNOWN;
+		return errand->stays_unknown ? OUTCOME_NOT_SENT : OUTCOME_UNKNOWN;
 	}
 }
 
@@ -443,7 +493,7 @@ static void settled(struct store_command *command)
 	switch (command->result) {
 	case 0:
 		errand->is_settled = true;
-		if (command->operation.is_suspended)
+		if (command->operation.is_suspended && command->move.is_unauthorized)
 			background_warn(background_of(errand), errand->operation,
 					"the upstream rejected its client's credential (401); "
 					"the client must retry with a valid one");
@@ -459,6 +509,23 @@ static void settled(struct store_command *command)
 		settle_later(errand);
 		return;
 	}
+}
+
+static struct store_finish finish_of(const struct errand *errand)
+{
+	const struct store_operation *operation = errand->operation;
+	const struct action *action = errand->policy.action;
+	bool may_end = errand->event == EVENT_REFUSED || errand->event == EVENT_NOT_SENT;
+
+	return (struct store_finish){
+		.for_ms = action ? action->finish_ms : 0,
+		.stop = errand->stop,
+		.is_first_send = action && !operation->was_uncertain &&
+				 operation->sent_ms == operation->updated_ms,
+		.was_not_sent = errand->stays_unknown,
+		.has_waiter = may_end && operation->is_version_2 &&
+			      background_has_waiter(background_of(errand), &operation->id),
+	};
 }
 
 static void settle(struct errand *errand)
@@ -480,13 +547,16 @@ static void settle(struct errand *errand)
 			},
 		.attempt_number = errand->attempt_number,
 		.move.schedule.next_ms = errand->next_ms,
+		.finish = finish_of(errand),
 	};
 	/* An outbox that gives up stores no response: its last error must not be replayed. */
 	if (errand->is_forwarded && (errand->forward.event == errand->event || errand->is_resend))
 		forward_settlement(&errand->forward, errand->operation->account, command);
 	if (!errand->is_forwarded || errand->forward.event != errand->event)
 		fill_own(errand, command);
-	if (errand->is_resend && !command->operation.reason.len)
+	if (errand->stop)
+		command->operation.reason = errand->reason;
+	if (is_duplicate(errand) && !command->operation.reason.len)
 		command->operation.reason = STR("the upstream responded to a retry");
 	if (errand->event == EVENT_LOST_SIGHT)
 		command->operation.reason = retry_after_write(

@@ -32,6 +32,7 @@ struct errand {
 	bool is_resend;	 /* the operation was unknown: a sending before this one may have acted */
 	bool is_wished;	 /* a resend that its client's retry asked for */
 	bool is_stalled; /* it is put back for a reason that only an operator can remove */
+	int64_t finish_by_ms; /* a resend under `finish`, directly after a proof of absence; or 0 */
 	void *owner;
 	void (*ended)(struct errand *errand); /* once, never inside a call of the owner's */
 
@@ -49,8 +50,10 @@ struct errand {
 	bool is_forwarded;
 	struct arena mem; /* what is found and learned */
 	enum operation_event event;
-	bool is_found;	 /* its look-up found it: nothing is sent */
-	bool is_untried; /* it is put back: nothing was even tried to be sent */
+	bool is_found;	    /* its look-up found it: nothing is sent */
+	bool is_untried;    /* it is put back: nothing was even tried to be sent */
+	bool stays_unknown; /* a resend under `finish` did not execute, and a probe is next */
+	const char *stop;   /* why `finish` ends instead; or NULL */
 	struct retry_after wait;
 	int64_t next_ms; /* when the gate sees to it next, should that be needed */
 	struct store_command command;

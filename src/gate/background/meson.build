@@ -12,6 +12,7 @@ sources += files(
   'probe_check.c',
   'probe_resolution.c',
   'reconciler.c',
+  'reconciler_finish.c',
   'reconciler_job.c',
   'reconciler_resend.c',
   'reconciler_wishes.c',

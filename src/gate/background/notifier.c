@@ -514,6 +514,8 @@ static void deliver_chat(struct notifier *notifier, struct store_notice *notices
 		return;
 	for (size_t i = 0; i < count; i++) {
 		if (notify_group(notices[i].event) == notify_group(notices->event) &&
+		    (notices[i].event == NOTICE_UNFINISHED) ==
+			    (notices->event == NOTICE_UNFINISHED) &&
 		    generation_of(notifier, &notices[i]) == generation_of(notifier, notices))
 			move_up(notices, i, alike++);
 	}

@@ -14,6 +14,7 @@
 #include "core/rules/inquiry.h"
 #include "core/rules/recovery_record.h"
 #include "core/token.h"
+#include "gate/background_send.h"
 #include "gate/caller/random_key.h"
 #include "gate/profile_key.h"
 #include "gate/upstream/forward.h"
@@ -155,7 +156,8 @@ static bool is_keyed(const struct plan_facts *facts)
 
 static bool needs_retry(const struct plan_facts *facts)
 {
-	return facts->policy->downstream_key.is_retry_only || is_keyed(facts) ||
+	return facts->policy->downstream_key.is_retry_only || facts->operation->is_stopped ||
+	       is_keyed(facts) ||
 	       (profile_key_applies(facts->policy) &&
 		(may_race_with_retry(facts) || is_edit(facts)));
 }
@@ -190,8 +192,9 @@ bool plan_may_resend_after_probe(const struct plan_facts *facts)
 	    plan_question(facts->policy, operation, &unused))
 		return false;
 	return facts->is_wished ||
-	       (action->rejects_repeat == REJECTS_SAME_MARKER && !may_race_with_retry(facts) &&
-		operation->epoch < MARKER_ATTEMPTS_MAX && age_ms < MARKER_RESENDS_FOR_MS);
+	       (action->rejects_repeat == REJECTS_SAME_MARKER && !operation->is_stopped &&
+		!may_race_with_retry(facts) && operation->epoch < MARKER_ATTEMPTS_MAX &&
+		age_ms < MARKER_RESENDS_FOR_MS);
 }
 
 bool plan_was_rejected(const struct policy *policy, const struct store_operation *operation)
@@ -202,6 +205,12 @@ bool plan_was_rejected(const struct policy *policy, const struct store_operation
 		       EVENT_REFUSED &&
 	       !outcome_is_inconclusive(answer->status) &&
 	       !forward_stored_invites_retry(policy, answer);
+}
+
+bool plan_trusts_absence(const struct policy *policy, const struct store_operation *operation)
+{
+	return operation->is_version_2 && policy->action && !policy_has_downstream_key(policy) &&
+	       policy->action->rejects_repeat == REJECTS_NO_REPEAT;
 }
 
 /* A 409 usually means that the first attempt is still running. */
@@ -229,7 +238,9 @@ int64_t plan_time_left_ms(const struct policy *policy, const struct store_operat
 {
 	const struct rule_inquiry *probe = probe_of(policy);
 	int64_t asked_ms = retry_after_read(operation->reason, now_ms).until_ms - now_ms;
-	int64_t settle_ms = time_add(operation->updated_ms, probe->settle_ms) - now_ms;
+	int64_t settle_ms =
+		time_add(operation->updated_ms, background_settle_ms(policy->action, operation)) -
+		now_ms;
 	bool is_scheduled = operation->due_ms && operation->due_ms != INT64_MAX;
 	int64_t next_ms =
 		is_scheduled ? MIN(operation->due_ms - now_ms, PLAN_POLL_MAX_MS) : PLAN_RESEND_MS;
@@ -274,7 +285,7 @@ bool plan_absence_counts(const struct plan_facts *facts, int64_t asked_ms, int64
 	int64_t unknown_ms = time_add(facts->operation->updated_ms, facts->gained_ms);
 
 	*out_from_ms = time_add(unknown_ms > facts->trusted_ms ? unknown_ms : facts->trusted_ms,
-				facts->policy->action->probe.settle_ms);
+				background_settle_ms(facts->policy->action, facts->operation));
 	return asked_ms >= *out_from_ms;
 }
 

@@ -58,6 +58,12 @@ bool plan_may_resend(const struct plan_facts *facts);
 /* Did the upstream reject the last attempt, so that another would most likely fare the same? */
 bool plan_was_rejected(const struct policy *policy, const struct store_operation *operation);
 
+/*
+ * After a probe has proved it absent, does the rejection of its next attempt fail the write? Not if
+ * the upstream deduplicates, where a rejection can mean that the first attempt has arrived.
+ */
+bool plan_trusts_absence(const struct policy *policy, const struct store_operation *operation);
+
 /* In version 2: will its downstream key let a resend find out, without waiting for probe.settle? */
 bool plan_relies_on_key(const struct policy *policy, const struct store_operation *operation,
 			int64_t now_ms);

@@ -1,7 +1,7 @@
 /*
  * The reconciler: finds out what became of operations that are unknown.
  *
- *   find ─► ask ─► found, or certainly absent ─► move ─► end
+ *   find ─► ask ─► found, or certainly absent ─► move (or resend, under `finish`) ─► end
  *     │      └─► doubt ─┬─► postpone ─► end
  *     └─────────────────┴─► resend ─► (an errand) ─► end
  *
@@ -222,6 +222,8 @@ static void begin(struct trial *trial)
 	generation_drop(trial->generation);
 	trial->generation = generation;
 	trial->has_other_environment = !own && !trial->resolution;
+	if (!trial_begin_finishing(trial))
+		return;
 	if (!upstream || (operation->action.len && !action && !operation->job.accepted_ms)) {
 		if (trial_yield_to_newer_file(trial))
 			return;
@@ -418,6 +420,8 @@ struct store_command *trial_command(struct trial *trial, enum store_kind kind, s
 			.checks_all_tenants = has_command(trial),
 			.key_term = trial->is_hit_ambiguous ? trial->key_term : 0,
 		};
+	trial->move.finish.has_waiter = kind == STORE_MOVE && operation->is_version_2 &&
+					background_has_waiter(trial->background, &operation->id);
 	trial->move.operation.job = operation->job;
 	if (trial->ask.facts.job_state.len)
 		trial->move.operation.job.state = trial->ask.facts.job_state;
@@ -467,6 +471,7 @@ static void move_absent(struct trial *trial)
 	command->operation.reason = str_from(trial->ask.why);
 	command->operation.decided_by = STR("probe");
 	command->move.schedule.next_ms = background_wall_ms(trial->background);
+	trial_add_stop(trial, command);
 	trial_submit(trial);
 }
 
@@ -565,20 +570,36 @@ static bool is_out_of_attempts(const struct trial *trial)
 	       operation->epoch > trial->generation->settings->outbox.attempts;
 }
 
+/* If the outbox has had all its attempts, the write is left to its client's retry. */
+static void act_on_absence(struct trial *trial)
+{
+	const struct store_operation *operation = &trial->found.operation;
+
+	if (trial_finish(trial))
+		return;
+	if (!trial->stop && operation->is_dispatched &&
+	    plan_trusts_absence(&trial->policy, operation) &&
+	    operation->epoch > trial->generation->settings->outbox.attempts)
+		trial->stop = "the outbox ran out of attempts";
+	move_absent(trial);
+}
+
 static void judge_absence(struct trial *trial)
 {
+	bool is_trusted = plan_trusts_absence(&trial->policy, &trial->found.operation);
+
 	if (trial->found.operation.job.accepted_ms) {
 		trial_postpone_in_vain(trial, "the probe does not find the accepted job");
-	} else if (would_loop(trial)) {
+	} else if (!is_trusted && would_loop(trial)) {
 		trial->why = "the probe finds nothing, and the upstream rejected the retry";
 		doubt(trial);
-	} else if (is_out_of_attempts(trial)) {
+	} else if (!is_trusted && is_out_of_attempts(trial)) {
 		trial->why = "the probe finds nothing, and the outbox ran out of attempts";
 		doubt(trial);
 	} else if (!wait_to_settle(
 			   trial,
 			   "the probe found nothing, which only counts after probe.settle")) {
-		move_absent(trial);
+		act_on_absence(trial);
 	}
 }
 
@@ -624,6 +645,7 @@ void trial_postpone(struct trial *trial, int64_t next_ms)
 			probe_doubt_write(trial->found.operation.reason, settled_doubt(trial),
 					  &trial->move_mem),
 			(struct retry_after){trial->throttled_ms, true}, &trial->move_mem);
+	trial_add_stop(trial, command);
 	trial_submit(trial);
 }
 

@@ -3,6 +3,7 @@
  *
  *   reconciler_wishes.c   which operations are tried, and when there is room for it
  *   reconciler.c          a trial: look, ask, decide
+ *   reconciler_finish.c   `finish`: sending what is absent, or ending that
  *   reconciler_job.c      polling an asynchronous job
  *   reconciler_resend.c   sending again
  */
@@ -37,6 +38,9 @@ struct trial {
 	struct store_command move; /* or postpone, or the look after a doubt */
 	struct arena move_mem;
 	struct errand errand;
+	const char *stop;     /* why the gateway stops sending it by itself; or NULL */
+	int64_t finish_by_ms; /* of its resend under `finish`; or 0 */
+	bool is_yielding;     /* it leaves that decision to another gateway */
 	int lease_tries;
 	struct loop_timer pause;
 	int64_t pause_ms;
@@ -66,6 +70,16 @@ void trial_postpone(struct trial *trial, int64_t next_ms);
 void trial_follow_job(struct trial *trial);
 void trial_found_job(struct trial *trial); /* act on the job's state in trial->ask */
 void trial_await_job(struct trial *trial, const char *why); /* `why` the poll failed; or NULL */
+
+/* These do nothing unless the write is being finished. */
+
+/* Before the probe. False: the trial is left to another gateway, and ends by itself. */
+bool trial_begin_finishing(struct trial *trial);
+/* After the proof of absence. True: the write is sent or postponed, which ends the trial. */
+bool trial_finish(struct trial *trial);
+
+/* Adds trial->stop, if there is a reason for it, to a postponement or a proof of absence. */
+void trial_add_stop(struct trial *trial, struct store_command *command);
 
 /* A due time at which the other gateways get the first turn. */
 int64_t trial_hand_over_ms(struct trial *trial);

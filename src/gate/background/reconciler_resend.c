@@ -1,5 +1,6 @@
 /*
- * Sending again what is unknown, where the service makes one effect of both (see reconciler.c).
+ * Sending again what is unknown, where the service makes one effect of both, or under `finish`
+ * directly after its probe has proved it absent (see reconciler.c).
  *
  * The operation is moved to running first, under an epoch that is ours alone; whether it still has
  * its lock the store says in the same move. Then it is an errand like the dispatcher's.
@@ -17,11 +18,15 @@ static void resent(struct errand *errand)
 		.outcome = errand->outcome,
 		.delivered = -1,
 		.by = ACTOR_RECONCILER,
-		.note = arena_printf(&trial->ask_mem, "sent again: %.*s", STR_ARG(reason)),
+		.note = arena_printf(&trial->ask_mem, "%s: %.*s",
+				     errand->outcome == OUTCOME_NOT_SENT ? "not executed"
+									 : "sent again",
+				     STR_ARG(reason)),
 	};
 
 	trial->outcome = errand->is_settled ? errand->outcome : 0;
-	trial->why = "it was sent again";
+	trial->why = errand->outcome == OUTCOME_NOT_SENT ? "its resend did not execute"
+							 : "it was sent again";
 	if (errand->is_settled)
 		store_note(trial->background->gate->store, &trial->id, &note);
 	trial_end(trial);
@@ -40,6 +45,7 @@ static void prepare_errand(struct trial *trial, uint32_t epoch, uint64_t fence)
 		.fence = fence ? fence : trial->found.view.fence,
 		.is_resend = true,
 		.is_wished = trial->is_wished,
+		.finish_by_ms = trial->finish_by_ms,
 		.owner = trial,
 		.ended = resent,
 	};
@@ -115,7 +121,7 @@ static void may_resend(struct store_command *command)
 	case 0:
 		trial->found.operation.permit = command->operation.permit;
 		prepare_errand(trial, epoch, trial->move.fence);
-		if (!trial_may_still_resend(trial)) {
+		if (!trial->finish_by_ms && !trial_may_still_resend(trial)) {
 			errand_lose(&trial->errand,
 				    background_wall_ms(trial->background) + PLAN_RESEND_MS,
 				    "the upstream may have forgotten the key, so it was not sent");
@@ -150,12 +156,16 @@ void trial_resend(struct trial *trial)
 	struct store_command *command;
 
 	trial->outcome = OUTCOME_RUNNING;
-	trial->why =
-		after_asking(trial, policy_has_downstream_key(&trial->policy)
-					    ? "sent again under its downstream key"
-					    : "sent again (the action is naturally idempotent)");
+	if (trial->finish_by_ms)
+		trial->why = "the probe found nothing, so the gateway sends it again (finish)";
+	else
+		trial->why = after_asking(
+			trial, policy_has_downstream_key(&trial->policy)
+				       ? "sent again under its downstream key"
+				       : "sent again (the action is naturally idempotent)");
 	command = trial_command(trial, STORE_MOVE, may_resend);
 	command->move.event = EVENT_RESENT;
 	command->attempt.sends = true;
+	command->finish.resends = trial->finish_by_ms != 0;
 	trial_submit(trial);
 }

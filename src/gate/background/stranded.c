@@ -4,8 +4,12 @@
  * They are the gate's own to send, or to find out about, but lanes are those of declared upstreams:
  * nobody would ever see to them, and nobody say so. So after a start and after each reload a page
  * each of queued, running and unknown operations is looked through, and the log names some.
+ * The same pass ends the finishing of writes whose action has lost `finish`.
  */
 #include "gate/background/background_internal.h"
+
+#include "gate/background_send.h"
+#include "gate/project.h"
 
 #include <stdlib.h>
 
@@ -30,6 +34,10 @@ static void warn_of(struct background *background, const struct store_operation 
 
 	if (is_the_gates(operation) && !(lane && lane->is_declared))
 		background_warn(background, operation, "its upstream is no longer declared");
+	else if (lane && record_is_finishing(operation) &&
+		 finish_obstacle(operation_action(lane->generation->settings, operation), operation,
+				 background_wall_ms(background)))
+		(void)background_probe(background->gate, &operation->id);
 }
 
 static void finish(struct listing *listing)

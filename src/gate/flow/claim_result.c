@@ -19,6 +19,7 @@
 #include "gate/caller/header_check.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/earlier.h"
+#include "gate/flow/declared/promise.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/keys/claim_server.h"
 #include "gate/flow/keys/client_key.h"
@@ -229,8 +230,8 @@ static enum step await_recovery(struct request *request, enum problem problem)
 	left_ms = plan_time_left_ms(&request->policy, &aged, now_ms);
 	request->probe_doubt = probe_doubt_read(write->reason);
 	/* After a crash, a write is due even if nothing can recover it. */
-	if (!request->probe_doubt.len && step_wait_is_wished(request) && can_find_out(request) &&
-	    write->due_ms &&
+	if (!request->probe_doubt.len && !promise_is_due(request) && step_wait_is_wished(request) &&
+	    can_find_out(request) && write->due_ms &&
 	    (write->due_ms - now_ms < request->wait_until_ms - request->loop->now_ms ||
 	     plan_is_probing(&request->policy, write, now_ms)))
 		return STEP_WAIT;

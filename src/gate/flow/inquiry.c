@@ -429,7 +429,8 @@ static bool report_result(struct inquiry *inquiry)
 		write = &found->list.found[0];
 	}
 	if (inquiry->is_gone ||
-	    !(record_has_unreported_failure(write) || gives_success(inquiry, write)))
+	    !(record_has_unreported_failure(write) || gives_success(inquiry, write) ||
+	      (record_awaits_report(write) && operation_is_terminal(write->state))))
 		return false;
 	note = arena_alloc(inquiry->mem, sizeof(*note));
 	if (!note)

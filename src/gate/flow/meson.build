@@ -4,6 +4,7 @@ sources += files(
   'declared/delivery.c',
   'declared/earlier.c',
   'declared/earlier_version_1.c',
+  'declared/promise.c',
   'declared/read.c',
   'declared/refusal.c',
   'declared/status.c',

@@ -189,7 +189,6 @@ struct request {
 	/* step_80_answer */
 	struct review *review;	 /* see face.review; or NULL */
 	bool recovers_itself;	 /* its version 2 write is unknown, but needs no operator */
-	bool is_finishing;	 /* its own attempt has left the write to `finish` */
 	struct str probe_doubt;	 /* why its probe was inconclusive after `settle`; or empty */
 	char detail[256];	 /* for the problem */
 	bool relays_own_attempt; /* the response is the error that `forward` received */

@@ -203,6 +203,7 @@ static int add_rules(struct request *request, struct store_command *command)
 	request->is_dispatched =
 		action->is_outbox || (request->rules.has_lock && request->rules.lock_queues);
 	command->operation.is_dispatched = request->is_dispatched;
+	command->finish.for_ms = action->finish_ms;
 	if (action->is_outbox)
 		command->operation.state = STATE_QUEUED;
 	r = fill_question(request, action->lookup.get, &request->lookup);

@@ -136,6 +136,7 @@ enum step step_settle_start(struct request *request)
 		.move.schedule.next_ms = next_ms(request),
 		.move.is_untried = request->is_untried,
 		.move.preview = request_preview(request),
+		.finish.for_ms = request->policy.action ? request->policy.action->finish_ms : 0,
 		.operation = claimed(request),
 	};
 	if (request->is_found) {

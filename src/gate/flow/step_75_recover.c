@@ -9,15 +9,31 @@
 
 enum { STORE_SPARE_MS = 1000 };
 
-bool step_recover_is_due(const struct request *request)
+static enum step read_result(struct request *request);
+
+static bool is_worth_probing(const struct request *request)
 {
 	const struct forward *forward = &request->forward;
 
+	return forward->retry_after_s <= 0 &&
+	       (forward->sending != SENDING_ANSWERED || forward->status >= 500 ||
+		forward->status == 408 ||
+		(request->command.operation.has_finish && !forward->is_unconfirmed));
+}
+
+/* The answer depends on whether the gateway will send it, which only the stored write shows. */
+static bool may_be_sent_later(const struct request *request)
+{
+	return request->command.operation.has_finish ||
+	       (request->is_dispatched && !request->input.is_tool_call);
+}
+
+bool step_recover_is_due(const struct request *request)
+{
 	return request->event == EVENT_LOST_SIGHT && policy_is_declared_write(&request->policy) &&
 	       request->policy.action && request->policy.action->probe.get.len &&
-	       !request->is_gone && !request->is_piped && forward->retry_after_s <= 0 &&
-	       (forward->sending != SENDING_ANSWERED || forward->status >= 500 ||
-		forward->status == 408);
+	       !request->is_gone && !request->is_piped &&
+	       (is_worth_probing(request) || may_be_sent_later(request));
 }
 
 static enum step probe(struct request *request)
@@ -26,9 +42,9 @@ static enum step probe(struct request *request)
 	int64_t max_ms = request->policy.settings->tokens.max_wait_ms;
 
 	request->recover_phase = RECOVER_PROBES;
-	if (!step_wait_enter(request) ||
+	if (!is_worth_probing(request) || !step_wait_enter(request) ||
 	    !background_probe(request->worker->gate, &request->result.id))
-		return STEP_ANSWER;
+		return may_be_sent_later(request) ? read_result(request) : STEP_ANSWER;
 	request->waiter.seen_state = STATE_UNKNOWN;
 	waiting_sit(&request->waiter, max_ms && max_ms < wait_ms ? max_ms : wait_ms);
 	return FLOW_WAITS;
@@ -51,6 +67,8 @@ static void on_read(struct store_command *find)
 							  .headers = write->answer.headers,
 							  .body = write->answer.body};
 		request_take_operation(request);
+	} else if (find->result == 0 && may_be_sent_later(request)) {
+		request->command.operation = *write;
 	}
 	flow_wake(request);
 }
@@ -67,6 +85,10 @@ static enum step read_result(struct request *request)
 				       .done = on_read,
 				       .owner = request,
 				       .find.by_id = true,
+				       .find.report = request->command.operation.has_finish &&
+								      !request->is_gone
+							      ? REPORTS_FAILURE
+							      : REPORTS_NOTHING,
 				       .operation.id = request->result.id};
 	gate_ask(&request->worker->station, find);
 	return FLOW_WAITS;

@@ -6,6 +6,7 @@
  * client's socket has taken it all, or the client has gone.
  */
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/declared/promise.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/inbox.h"
 #include "gate/flow/request.h"
@@ -62,7 +63,8 @@ enum step step_answer_start(struct request *request)
 		end_piped(request);
 		return FLOW_WAITS;
 	}
-	relay_upstream_error(request);
+	if (!promise_add_to_answer(request))
+		relay_upstream_error(request);
 	if (settings_is_version_2(request->policy.settings))
 		wording_complete(request, &request->result);
 	else if (!request->result.problem.detail)

@@ -25,7 +25,10 @@ static void write_headers(struct buf *headers, const struct problem_facts *facts
 		buf_printf(headers, "X-Amzn-ErrorType: %s\r\n", problem_kind(facts->problem)->slug);
 	if (facts->problem == PROBLEM_UNAUTHENTICATED)
 		buf_append_str(headers, STR("WWW-Authenticate: Bearer\r\n"));
-	if (problem_retry_after(facts) > 0)
+	if (facts->finish_by_ms)
+		buf_append_str(headers,
+			       STR("Stripe-Should-Retry: false\r\nX-Should-Retry: false\r\n"));
+	else if (problem_retry_after(facts) > 0)
 		buf_printf(headers, "Retry-After: %d\r\n", problem_retry_after(facts));
 }
 

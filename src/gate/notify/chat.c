@@ -222,6 +222,24 @@ static void describe_unknown(struct chat *chat)
 			   : "Check the upstream, then record the outcome.");
 }
 
+static void describe_unfinished(struct chat *chat)
+{
+	const struct notify_message *message = chat->message;
+
+	if (message->count == 1)
+		snprintf(chat->title, sizeof(chat->title), "The gateway could not finish a write");
+	else
+		snprintf(chat->title, sizeof(chat->title),
+			 "The gateway could not finish %zu writes", message->count);
+	chat->link_text = "Review in the console";
+	chat->tag = "warning";
+	append_operation(chat, text_in(chat, message->found->operation.summary, "text"));
+	buf_printf(&chat->details,
+		   "\nIts state is %s, and its client may have gone on. The gateway will not send "
+		   "it by itself.",
+		   operation_state_name(message->found->operation.state));
+}
+
 static void describe_hold(struct chat *chat)
 {
 	snprintf(chat->title, sizeof(chat->title), "Writes are paused after a restore");
@@ -342,6 +360,8 @@ void notify_write_chat(struct notify_message *message)
 	buf_init(&chat.details, DETAILS_MAX);
 	if (group == SETTINGS_NOTIFY_APPROVALS)
 		describe_approval(&chat);
+	else if (message->notice->event == NOTICE_UNFINISHED)
+		describe_unfinished(&chat);
 	else if (group == SETTINGS_NOTIFY_UNKNOWN)
 		describe_unknown(&chat);
 	else if (group == SETTINGS_NOTIFY_PAUSE)

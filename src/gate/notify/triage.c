@@ -14,8 +14,9 @@ enum settings_notify_event notify_group(enum notice_event event)
 		return SETTINGS_NOTIFY_CAPS;
 	if (event == NOTICE_PAUSED || event == NOTICE_RESUMED)
 		return SETTINGS_NOTIFY_PAUSE;
-	return event == NOTICE_RECONCILING || event == NOTICE_UNKNOWN ? SETTINGS_NOTIFY_UNKNOWN
-								      : SETTINGS_NOTIFY_APPROVALS;
+	return event == NOTICE_RECONCILING || event == NOTICE_UNKNOWN || event == NOTICE_UNFINISHED
+		       ? SETTINGS_NOTIFY_UNKNOWN
+		       : SETTINGS_NOTIFY_APPROVALS;
 }
 
 static int64_t after_grace(const struct settings *settings, const struct store_notice *notice,
@@ -68,6 +69,8 @@ int64_t notify_send_ms(const struct settings *settings, const struct store_notic
 		return reconciling_ms(settings, notice, action, now_ms);
 	case NOTICE_UNKNOWN:
 		return unknown_ms(settings, notice, action, now_ms);
+	case NOTICE_UNFINISHED:
+		return notice->state == STATE_COMPLETED ? 0 : now_ms;
 	default: /* A program hears of every decision; people only of what waits for them. */
 		if (settings->notify.format == SETTINGS_NOTIFY_WEBHOOK)
 			return now_ms;

@@ -64,6 +64,7 @@ struct str notify_link(const struct notify_message *message)
 	} else if (group == SETTINGS_NOTIFY_CAPS) {
 		page = "caps";
 	} else if (message->count == 1) {
+		page = message->notice->event == NOTICE_UNFINISHED ? "operations" : page;
 		id[0] = '/';
 		operation_id_write(&message->notice->id, id + 1);
 	}
@@ -124,6 +125,8 @@ static void write_unknown(struct json_writer *json, const struct notify_message 
 	json_pair(json, "upstream", upstream_plain_name(operation->upstream));
 	json_name(json, "reconciling");
 	json_boolean(json, message->notice->event == NOTICE_RECONCILING);
+	if (message->notice->event == NOTICE_UNFINISHED)
+		json_pair(json, "state", str_from(operation_state_name(operation->state)));
 	json->out->is_spoiled |= path.is_spoiled;
 	buf_fini(&path);
 }

@@ -159,7 +159,7 @@ static void apply_conditions(struct forward *forward)
 	if (!facts->is_unknown && !facts->exists)
 		return;
 	forward->invites_retry = false;
-	if (!facts->is_unknown && !forward->was_uncertain) {
+	if (!facts->is_unknown && !forward->was_uncertain && !forward->follows_absence) {
 		*facts = (struct response_facts){.exists = true};
 		forward->event = EVENT_REFUSED;
 		return;

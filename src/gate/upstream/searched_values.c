@@ -37,6 +37,7 @@ bool searched_values_allow_absence(struct ask *ask)
 	}
 	while (value && matches(ask->inquiry->values, value->text, &work))
 		value = value->next;
+	ask->has_untested_value = value != NULL;
 	if (value)
 		ask_doubt(ask, "Nothing was found, but the value of", value->name,
 			  " does not match probe.values. Write it to a test API; if `counterfoil "

@@ -6,6 +6,7 @@ sources += files(
   'keyed_retry.c',
   'marker_json.c',
   'operation_json.c',
+  'pending_json.c',
   'reference_warning.c',
   'repeats_json.c',
   'search_terms.c',

@@ -14,6 +14,7 @@
 #include "gate/view/handling.h"
 #include "gate/view/keyed_retry.h"
 #include "gate/view/marker_json.h"
+#include "gate/view/pending_json.h"
 #include "gate/view/repeats_json.h"
 #include "store/call_writes.h"
 
@@ -332,51 +333,6 @@ static void write_state(struct json_writer *json, const struct store_operation *
 	json_integer(json, operation->attempts);
 }
 
-static const char *unblocked_by(const struct store_operation *operation)
-{
-	if (!operation->blocks_nothing)
-		return NULL;
-	switch (blocking_of(operation).kind) {
-	case BLOCKING_IDEMPOTENT:
-		return "idempotent";
-	case BLOCKING_REPEATED:
-		return "repeated";
-	default:
-		return "repeat_window";
-	}
-}
-
-static void write_blocking(struct json_writer *json, const struct store_operation *operation)
-{
-	int64_t end_ms = blocking_end_ms(operation);
-
-	if (operation->state != STATE_UNKNOWN)
-		return;
-	json_name(json, "needs_operator");
-	json_boolean(json, !operation->blocks_nothing);
-	json_name(json, "blocks_until");
-	if (end_ms == INT64_MAX)
-		json_null(json);
-	else
-		json_time(json, end_ms);
-	json_name(json, "unblocked_by");
-	json_text(json, unblocked_by(operation));
-}
-
-/* The admin API's verbs that end it; NULL if it has ended or its request is in flight. */
-static const char *remedies_of(const struct store_operation *operation)
-{
-	if (operation->state == STATE_AWAITING_APPROVAL)
-		return "[\"approve\",\"deny\",\"cancel\"]";
-	if (operation->state == STATE_QUEUED)
-		return record_is_suspended(operation) && !operation->obstacle
-			       ? "[\"send\",\"cancel\"]"
-			       : "[\"cancel\"]";
-	return operation->state == STATE_UNKNOWN || record_is_running_job(operation)
-		       ? "[\"resolve\"]"
-		       : NULL;
-}
-
 /* An operation without rules does not record its version. */
 static bool is_of_version_2(const struct telling *telling)
 {
@@ -384,38 +340,6 @@ static bool is_of_version_2(const struct telling *telling)
 	       (telling->protects_keyed && !telling->operation->action.len) ||
 	       (telling->action && telling->action->contract != CONTRACT_VERSION_1 &&
 		!record_is_running_job(telling->operation));
-}
-
-static struct str stall_cause(const struct store_operation *operation)
-{
-	if (operation->obstacle)
-		return str_from(operation->obstacle);
-	if (!record_is_suspended(operation))
-		return operation->reason.len ? operation->reason : STR("it has made no progress");
-	if (operation->is_dispatched)
-		return STR("the upstream rejects its client's credential (401)");
-	return str_equal(operation->decided_by, STR("probe"))
-		       ? STR("a probe found nothing after op release, and its client has not "
-			     "retried")
-		       : STR("another write took its lock after a 401, and its client has not "
-			     "retried");
-}
-
-static void write_remedies(struct json_writer *json, const struct store_operation *operation)
-{
-	bool is_stalled = operation->obstacle || record_is_stalled(operation);
-	struct str cause = stall_cause(operation);
-
-	if (!remedies_of(operation) || operation->blocks_nothing)
-		return;
-	json_name(json, "remedies");
-	json_raw(json, str_from(remedies_of(operation)));
-	if (!is_stalled)
-		return;
-	json_name(json, "needs_operator");
-	json_boolean(json, true);
-	cause.len -= str_ends_with(cause, STR("."));
-	json_pair(json, "stalled_by", cause);
 }
 
 static void write_lock(struct json_writer *json, const struct store_rule_view *view)
@@ -583,9 +507,11 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	json_open_object(json);
 	write_identity(json, operation, ids, telling->is_for_caller);
 	write_state(json, operation, ids, telling->is_for_caller);
-	write_blocking(json, operation);
+	blocking_members_json(json, operation);
+	if (!telling->is_for_caller || telling->find)
+		sending_members_json(json, operation, telling->action);
 	if (!telling->is_for_caller && is_of_version_2(telling))
-		write_remedies(json, operation);
+		remedies_members_json(json, operation);
 	if (!telling->is_for_caller)
 		write_task(json, telling);
 	if (!telling->is_for_caller && operation->has_declared_key)

@@ -1,0 +1,118 @@
+/*
+ * `finish`: a trial that has proved its write absent sends it, or ends the finishing.
+ *
+ * Nothing is queued, so no write is sent on the strength of an earlier trial's probe. The end is
+ * stored with the trial's own result, so a write that the last probe finds is still finished.
+ */
+#include "gate/background/reconciler_internal.h"
+
+#include "gate/approval/question.h"
+#include "gate/background/probe_resolution.h"
+#include "gate/background_send.h"
+#include "gate/peers_status.h"
+#include "gate/project.h"
+
+static const char *find_stop(struct trial *trial);
+
+/* A reload during the probe counts. */
+static const struct action *loaded_action(const struct trial *trial)
+{
+	return operation_action(trial->lane->generation->settings, &trial->found.operation);
+}
+
+bool trial_finish(struct trial *trial)
+{
+	const struct store_operation *write = &trial->found.operation;
+	struct background *background = trial->background;
+
+	if (!record_is_finishing(write) || find_stop(trial))
+		return false;
+	trial->finish_by_ms = finish_deadline_ms(loaded_action(trial), write) -
+			      steps_lost_since(&background->steps, write->sent_ms);
+	if (trial->resolution) { /* it stores only a verdict, so leave the send to another trial */
+		trial->why = "the probe found nothing, and the gateway is finishing this write";
+		if (!trial->resolution->is_dry_run)
+			(void)background_probe(background->gate, &trial->id);
+	}
+	if (trial->resolution || background->is_draining || trial->throttled_ms ||
+	    !peers_cache_is_valid(background->gate))
+		trial_postpone(trial, trial_hand_over_ms(trial));
+	else
+		trial_resend(trial);
+	return true;
+}
+
+/* As for the dispatcher, an approval lapses with its rule or its approver's API key. */
+static const char *check_approval(const struct trial *trial)
+{
+	const struct store_command *found = &trial->found;
+	struct store_approval unused;
+	struct arena mem;
+	int judged;
+
+	if (!found->approval.needed)
+		return NULL;
+	arena_init(&mem, BACKGROUND_MEMORY);
+	judged = question_judge(trial->lane->generation->settings, trial->background->gate->callers,
+				&found->operation, &found->find.request, &found->approval, &mem,
+				&unused);
+	arena_fini(&mem);
+	return judged == QUESTION_STANDS ? NULL : "its approval is no longer valid";
+}
+
+static const char *find_obstacle(struct trial *trial)
+{
+	const struct store_operation *write = &trial->found.operation;
+	int64_t now_ms = background_wall_ms(trial->background) +
+			 steps_lost_since(&trial->background->steps, write->sent_ms);
+	const char *why = finish_obstacle(loaded_action(trial), write, now_ms);
+	struct str unused;
+
+	if (!why && trial->policy.action)
+		why = plan_question(&trial->policy, write, &unused);
+	if (!why && trial->ask.status == 401)
+		why = "the upstream rejected the probe's credential (401)";
+	if (!why && trial->ask.has_untested_value)
+		why = "a searched value does not match probe.values";
+	return why ? why : check_approval(trial);
+}
+
+/* Once found, the reason stays, whatever is loaded next. */
+static const char *find_stop(struct trial *trial)
+{
+	if (!trial->stop && record_is_finishing(&trial->found.operation))
+		trial->stop = find_obstacle(trial);
+	return trial->stop;
+}
+
+bool trial_begin_finishing(struct trial *trial)
+{
+	if (!record_is_finishing(&trial->found.operation) || !find_stop(trial) ||
+	    !peers_status(trial->background->gate).is_outdated)
+		return true;
+	trial->stop = NULL; /* the gateway with the newer file decides */
+	trial->is_yielding = true;
+	trial_postpone(trial, trial_hand_over_ms(trial));
+	return false;
+}
+
+void trial_add_stop(struct trial *trial, struct store_command *command)
+{
+	const struct action *action = loaded_action(trial);
+	struct store_attempt *attempt = &command->attempt;
+	struct str note;
+
+	if (trial->is_yielding)
+		return;
+	command->finish.for_ms = action ? action->finish_ms : 0;
+	command->finish.stop = find_stop(trial);
+	if (!command->finish.stop)
+		return;
+	note = arena_printf(command->mem, "%.*s%sthe gateway will not send it, because %s",
+			    STR_ARG(attempt->note), attempt->note.len ? "; " : "",
+			    command->finish.stop);
+	if (note.at)
+		attempt->note = note;
+	if (!attempt->outcome)
+		attempt->outcome = OUTCOME_UNKNOWN;
+}

@@ -1,0 +1,114 @@
+/*
+ * The answer about an unknown write that the gateway will send (see promise.h).
+ *
+ * A client that takes the upstream's error for the result makes the write another way, or hands it
+ * to a person, and the gateway's own send then doubles it.
+ */
+#include "gate/flow/declared/promise.h"
+
+#include "gate/background/retry_after.h"
+#include "gate/background_send.h"
+
+#include <sys/param.h>
+
+#define UNCONFIRMED  "This write is stored, but not confirmed. If it is missing, the gateway will "
+#define NO_OTHER_WAY "Do not make it another way."
+
+/* The earliest time of the next send. */
+static int64_t earliest_ms(const struct request *request, int64_t now_ms)
+{
+	const struct store_operation *write = &request->command.operation;
+	int64_t settled_ms =
+		time_add(write->updated_ms, background_settle_ms(request->policy.action, write));
+
+	if (write->state == STATE_RUNNING)
+		return now_ms;
+	return MAX(MAX(now_ms, settled_ms), retry_after_read(write->reason, now_ms).until_ms);
+}
+
+bool promise_is_due(const struct request *request)
+{
+	const struct store_operation *write = &request->command.operation;
+	int64_t now_ms = env_wall_ms(request->loop->env);
+
+	return record_is_finishing(write) &&
+	       background_will_send(request->policy.action, write, now_ms) &&
+	       earliest_ms(request, now_ms) < finish_deadline_ms(request->policy.action, write);
+}
+
+/* NULL unless the request differs from the write that it met. */
+static const char *lead_of_difference(const struct request *request)
+{
+	if (request->is_maker || request->is_claimed || !request->decided.differing.len)
+		return NULL;
+	return arena_printf(request->mem,
+			    "This request was not stored or sent, because it differs in %.*s from "
+			    "an earlier request with its business key. That one is not confirmed, "
+			    "and may still be sent by the gateway. " NO_OTHER_WAY " Tell the user.",
+			    STR_ARG(request->decided.differing))
+		.at;
+}
+
+static void promise_to_finish(struct request *request)
+{
+	struct problem_facts *problem = &request->result.problem;
+	int64_t now_ms = env_wall_ms(request->loop->env), from_ms = earliest_ms(request, now_ms);
+	char from[25], until[25];
+
+	request->result.outcome = OUTCOME_UNKNOWN;
+	*problem = (struct problem_facts){
+		.problem = PROBLEM_OUTCOME_UNKNOWN,
+		.status = 503,
+		.after_s = (int)MIN((from_ms - now_ms) / 1000 + 1, RETRY_AFTER_LIMIT_S),
+		.finish_by_ms =
+			finish_deadline_ms(request->policy.action, &request->command.operation),
+		.lead = lead_of_difference(request),
+	};
+	time_format(from_ms, from);
+	time_format(problem->finish_by_ms, until);
+	if (!problem->lead)
+		problem->lead = arena_printf(request->mem,
+					     UNCONFIRMED "send it, from %s until %s, or else list "
+							 "it for an operator. " NO_OTHER_WAY
+							 " You can go on without calling again.",
+					     from, until)
+					.at;
+}
+
+/* The sender keeps the upstream's 5xx status, which programs may test. */
+static void promise_to_dispatch(struct request *request)
+{
+	struct problem_facts *problem = &request->result.problem;
+	int status = request->command.operation.answer.status;
+
+	if (status >= 500 && status <= 599 && !request->input.is_tool_call &&
+	    (request->is_maker || request->is_claimed ||
+	     (!request->declared && request->input.is_transparent)))
+		problem->status = status;
+	problem->lead = lead_of_difference(request);
+	if (!problem->lead)
+		problem->lead = UNCONFIRMED "send it. " NO_OTHER_WAY
+					    " To get its result, send it again later, unchanged.";
+}
+
+bool promise_add_to_answer(struct request *request)
+{
+	const struct store_operation *write = &request->command.operation;
+	enum problem problem = request->result.problem.problem;
+	bool is_unknown =
+		problem == PROBLEM_OUTCOME_UNKNOWN || problem == PROBLEM_OUTCOME_UNKNOWN_NOW;
+
+	if (!request->result.has_operation || request->must_settle ||
+	    (!is_unknown && problem != PROBLEM_OPERATION_RUNNING))
+		return false;
+	if (promise_is_due(request))
+		promise_to_finish(request);
+	else if (is_unknown && write->state == STATE_UNKNOWN && !write->has_finish &&
+		 background_will_send(request->policy.action, write,
+				      env_wall_ms(request->loop->env)))
+		promise_to_dispatch(request);
+	else
+		return false;
+	request->recovers_itself = true;
+	return true;
+}
