@@ -346,7 +346,30 @@ static bool has_seen_enough(const struct page *page)
 				 has_candidate ? page->narrow_ms : page->wide_ms);
 }
 
-/* Anything beside the items that is not known to be harmless rules out absence (partial.h). */
+/* Whether absence needs the whole list to be on this page, which nothing else checks. */
+static bool is_only_page(const struct page *page)
+{
+	return page->rule->paging == SCAN_ONE_PAGE && page->response.items->array.count &&
+	       !has_seen_enough(page);
+}
+
+static void check_page_size(const struct page *page, size_t seen)
+{
+	struct str size;
+
+	if (is_only_page(page) &&
+	    partial_may_fill_page(page->scan->inquiry, page->input, page->response.body, seen,
+				  page->scratch, &size) &&
+	    size.len)
+		rule_out_absence(page->scan, "The list fills its page, according to", size,
+				 ". Raise that, filter the list or set scan.paging.");
+}
+
+/*
+ * Anything beside the items that is not known to be harmless rules out absence (partial.h). The
+ * body is checked if the page is empty or the only one; otherwise the paging or the items' ages
+ * tell.
+ */
 static void check_envelope(const struct page *page, size_t seen, bool is_last)
 {
 	const struct rule_scan *rule = page->rule;
@@ -355,6 +378,7 @@ static void check_envelope(const struct page *page, size_t seen, bool is_last)
 	size_t count = inquiry.absent_ignore_count;
 	struct str *ignore = arena_alloc(page->scratch, (count + PAGING_FIELDS) * sizeof(*ignore));
 	struct str field = STR(""), rest = STR("");
+	bool relies_on_end = is_last && is_only_page(page);
 
 	for (size_t i = 0; ignore && i < count; i++)
 		ignore[i] = inquiry.absent_ignore[i];
@@ -366,6 +390,8 @@ static void check_envelope(const struct page *page, size_t seen, bool is_last)
 	inquiry.absent_ignore_count = count;
 	inquiry.absent_empty = rule->items;
 	inquiry.has_absent_empty = true;
+	if (relies_on_end)
+		inquiry.found_at = arena_printf(page->scratch, "%.*s/0", STR_ARG(rule->items));
 	if (!is_last)
 		input.headers = STR("");
 	seen = is_last ? seen : INT32_MAX;
@@ -523,6 +549,14 @@ static bool widen(const struct page *page)
 	return true;
 }
 
+/* An unread page may have an older item with the marker, but any exact one proves the write. */
+static bool shows_own_write(const struct page *page)
+{
+	const struct scan_candidate *candidate = &page->scan->candidate;
+
+	return candidate->is_exact && !candidate->is_tied && !page->input->marker->is_adopted;
+}
+
 bool scan_page(struct scan *scan, const struct inquiry_input *input, struct arena *scratch,
 	       struct inquiry_result *out_result)
 {
@@ -550,11 +584,14 @@ bool scan_page(struct scan *scan, const struct inquiry_input *input, struct aren
 	}
 	progress = scan_pager_advance(&scan->pager, &page.response, scan->mem);
 	check_envelope(&page, seen, progress == SCAN_END);
+	check_page_size(&page, seen);
 	has_ended = progress == SCAN_END || (progress != SCAN_DETACHED && has_seen_enough(&page));
 	if (has_ended && widen(&page))
 		return false;
 	if (has_ended)
 		*out_result = conclude(&page);
+	else if (progress == SCAN_STUCK && shows_own_write(&page))
+		*out_result = found(&page);
 	else if (progress == SCAN_STUCK)
 		*out_result = inconclusive("The list has more pages, and scan.paging cannot "
 					   "request them.");
