@@ -18,7 +18,7 @@ struct request;
 
 /* A client's request that is about to go to its upstream. Probes and lookups are not tapped. */
 struct tapped_call {
-	struct call *call; /* the tap may replace its events */
+	struct call *call; /* the tap may replace its events and its body */
 	struct str headers;
 	struct loop *loop;
 	struct policy policy;
@@ -32,8 +32,11 @@ struct tapped_call {
 struct gate_tap {
 	void (*before_call)(struct gate_tap *tap, const struct tapped_call *tapped); /* any loop */
 	void (*before_step)(struct gate_tap *tap, struct request *request);
-	/* A request to a server on pipes, and its response. False: the tap finishes the request. */
-	bool (*before_tool)(struct mcp_rpc *rpc, struct str line);
+	/*
+	 * A request to a server on pipes, which the tap may replace by one in `mem`, and its
+	 * response. False: the tap finishes the request.
+	 */
+	bool (*before_tool)(struct mcp_rpc *rpc, struct str *line, struct arena *mem);
 	bool (*after_tool)(struct mcp_rpc *rpc, const struct mcp_message *response);
 	/* Whether no attempt of the operation can have reached its upstream. Any loop. */
 	bool (*never_left)(struct gate_tap *tap, const struct operation_id *id);
@@ -43,6 +46,7 @@ struct gate_tap {
 	/* A client gets this tool result in place of the server's. */
 	void (*on_found_result)(struct gate_tap *tap, const struct operation_id *id,
 				struct str result);
+	bool edits_bodies; /* so it needs them whole, whatever the method */
 };
 
 enum { TAP_SETTLE_MS = 1000 };

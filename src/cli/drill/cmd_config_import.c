@@ -112,8 +112,8 @@ const struct command command_config_import = {
 		"  counterfoil config import-openapi api.json --version 2 \\\n"
 		"    --protect 'POST /v1/payments by invoice_id' > counterfoil.yaml\n\n"
 		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', or\n"
-		"'PATTERN per content [for DURATION]'. A PATTERN is a route such as\n"
-		"'POST /orders/{id}/refunds', or op:NAME for an operationId.\n\n"
+		"'PATTERN per content [for DURATION] [hold DURATION]'. A PATTERN is a route such\n"
+		"as 'POST /orders/{id}/refunds', or op:NAME for an operationId.\n\n"
 		"Counts and omissions go to stderr. Exits with status 2 if the document has no\n"
 		"write, or a rule does not fit it. In version 1, every selected write becomes\n"
 		"an action with its fields.\n",

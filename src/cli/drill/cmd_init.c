@@ -4,6 +4,7 @@
 #include "cli/drill/trial.h"
 #include "cli/local_gateway.h"
 #include "config/profiles.h"
+#include "config/settings/values.h"
 
 #include <errno.h>
 #include <libgen.h>
@@ -15,7 +16,10 @@ enum {
 	OPTION_HOST,
 	OPTION_PROFILE,
 	OPTION_PROTECT, /* then the others of enum init_part */
-	OPTION_SAME_USER = OPTION_PROTECT + INIT_COMMAND + 1,
+	OPTION_MARKER = OPTION_PROTECT + INIT_MARKER,
+	OPTION_FINISH = OPTION_PROTECT + INIT_FINISH,
+	OPTION_SAME_USER,
+	OPTION_MAX_WAIT,
 	OPTION_ONLY,
 	OPTION_IDEMPOTENT,
 	OPTION_READ,
@@ -40,6 +44,10 @@ static const struct command_option options[] = {
 	 "the API honours an idempotency key in this header\n"
 	 "or field:NAME, for 1h unless ' for DURATION' follows",
 	 .is_list = true},
+	{"--marker", "FIELD",
+	 "put a unique value in this field, for --search to\n"
+	 "find in a list; per content and per task need it",
+	 .is_list = true},
 	{"--search", "REQUEST",
 	 "finds such a write: 'GET PATH', 'POST PATH JSON' or\n"
 	 "'tool:NAME JSON', with {FIELD} for its values",
@@ -48,7 +56,14 @@ static const struct command_option options[] = {
 	 "a program that finds it, with its arguments; it runs\n"
 	 "in the file's directory, without a shell",
 	 .is_list = true},
+	{"--finish", "DURATION",
+	 "for this long, the gateway itself sends a write\n"
+	 "that the search proves absent",
+	 .is_list = true},
 	{"--same-user", NULL, "a new access token is a renewal, not another caller"},
+	{"--max-wait", "DURATION",
+	 "how long a client waits for an approval or an earlier\n"
+	 "attempt; keep it below the client's timeout"},
 	{"--only", "PATTERN", "protect these writes in a version 1 file", .is_list = true},
 	{"--idempotent", "PATTERN", "repeating these writes is harmless", .is_list = true},
 	{"--read", "PATTERN", "these requests change nothing", .is_list = true},
@@ -84,34 +99,90 @@ static const char *add_answer(struct init_choices *choices, size_t option, struc
 										    : GIVE_HOSTS;
 }
 
+/* Returns false. */
+static bool refuse(const struct command_call *call, size_t option, struct str text,
+		   const char *wrong)
+{
+	command_misused(call->command, "%s `%.*s`: %s", options[option].name,
+			STR_ARG(str_cut(text, VALUE_SHOWN_MAX)), wrong);
+	return false;
+}
+
+static bool is_part(size_t option)
+{
+	return option > OPTION_PROTECT && option <= OPTION_FINISH;
+}
+
+/* The options between the --protect at `index` and the next one. False after a message. */
+static bool read_parts(const struct command_call *call, size_t index, struct init_choices *choices)
+{
+	struct init_rule *rule = &choices->answers[choices->answer_count - 1].rule;
+
+	for (size_t option = OPTION_PROTECT + 1; is_part(option); option++) {
+		for (size_t i = index + 1;
+		     i < call->value_count && call->values[i].option != OPTION_PROTECT; i++) {
+			struct str text = str_from(call->values[i].value);
+			const char *wrong =
+				call->values[i].option == option
+					? init_rule_read(rule,
+							 (enum init_part)(option - OPTION_PROTECT),
+							 text, choices->mem)
+					: NULL;
+
+			if (wrong)
+				return refuse(call, option, text, wrong);
+		}
+	}
+	if (rule->search.settings.len || choices->all.may_ask)
+		return true;
+	if (rule->search.marker.len)
+		return refuse(call, OPTION_MARKER, rule->search.marker,
+			      "add the --search that lists these writes");
+	return !rule->finish.len || choices->has_profiles ||
+	       refuse(call, OPTION_FINISH, rule->finish,
+		      "the gateway sends a write again only if a search proves it absent; add "
+		      "--search");
+}
+
+/* False after a message. */
+static bool read_max_wait(const struct command_call *call, struct init_choices *choices)
+{
+	struct str text = str_from(call->options[OPTION_MAX_WAIT]);
+	const char *wrong = "give a duration such as 3s";
+
+	if (!call->options[OPTION_MAX_WAIT])
+		return true;
+	if (value_duration(text, &(int64_t){0}))
+		wrong = init_file_error(
+			arena_printf(choices->mem, "tokens: {max_wait: %s}", text.at),
+			choices->all.file, choices->mem);
+	choices->all.max_wait = text;
+	return !wrong || refuse(call, OPTION_MAX_WAIT, text, wrong);
+}
+
 /* False after a message. */
 static bool read_answers(const struct command_call *call, struct init_choices *choices)
 {
-	struct init_rule *last = NULL;
+	bool has_rule = false;
 
 	for (size_t i = 0; i < call->value_count; i++) {
 		size_t option = call->values[i].option;
 		struct str text = str_from(call->values[i].value);
 		const char *wrong = NULL;
 
-		if (option == OPTION_PROTECT)
-			last = &choices->answers[choices->answer_count].rule;
+		has_rule |= option == OPTION_PROTECT;
 		if (option == OPTION_PROTECT || option >= OPTION_ONLY)
 			wrong = add_answer(choices, option, text);
-		else if (option > OPTION_PROTECT)
-			wrong = last ? init_rule_read(last,
-						      (enum init_part)(option - OPTION_PROTECT),
-						      text, choices->mem)
-				     : "put it after the --protect that it belongs to";
-		if (wrong) {
-			command_misused(call->command, "%s `%.*s`: %s", options[option].name,
-					STR_ARG(str_cut(text, VALUE_SHOWN_MAX)), wrong);
+		else if (is_part(option) && !has_rule)
+			wrong = "put it after the --protect that it belongs to";
+		if (wrong)
+			return refuse(call, option, text, wrong);
+		if (option == OPTION_PROTECT && !read_parts(call, i, choices))
 			return false;
-		}
 	}
 	choices->all.is_same_user = call->options[OPTION_SAME_USER] != NULL;
 	choices->all.is_version_2 =
-		last || choices->all.is_same_user ||
+		has_rule || choices->all.is_same_user ||
 		(!call->options[OPTION_ONLY] && (choices->all.may_ask || !choices->has_hosts));
 	return true;
 }
@@ -139,6 +210,7 @@ static bool read_options(const struct command_call *call, struct trial *trial,
 				   profile_for_host(str_from(run->targets[i].host.name), &known);
 		char host[HOST_TEXT_SIZE];
 
+		choices->has_profiles |= has_profile;
 		host_write(&run->targets[i].host, 0, host);
 		if (has_profile)
 			trial_add_option(
@@ -238,10 +310,20 @@ static void print_drill(const struct init_writes *all, const char *cases, char *
 	puts(is_shown ? "" : " COMMAND   # yours is not shown: it may hold a secret, or is long");
 }
 
-/* Without a reset, a probe finds the writes of earlier runs, and its cases fail. */
+static size_t count_settings(struct str file, struct str line)
+{
+	size_t count = 0;
+
+	for (; str_contains(file, line); count++)
+		file = str_after(file, line);
+	return count;
+}
+
+/* Without a reset or a marker, a probe finds the writes of earlier runs, and its cases fail. */
 static void print_drills(const struct init_writes *all, struct str file, char *const *command)
 {
-	bool has_probe = str_contains(file, STR("\n    probe:"));
+	bool has_probe = count_settings(file, STR("\n    probe:")) >
+			 count_settings(file, STR("\n    marker:"));
 
 	for (size_t i = 0; i < all->count; i++)
 		has_probe |= all->writes[i].request->has_probe;
@@ -286,7 +368,8 @@ static int discover(const struct command_call *call, const char *file, const cha
 	struct buf text;
 	int status;
 
-	if (!read_options(call, &trial, &choices) || !read_answers(call, &choices))
+	if (!read_options(call, &trial, &choices) || !read_answers(call, &choices) ||
+	    !read_max_wait(call, &choices))
 		return EXIT_USAGE;
 	if (!choices.has_hosts && !choices.answer_count && !choices.all.may_ask)
 		return command_misused(call->command,
@@ -295,6 +378,8 @@ static int discover(const struct command_call *call, const char *file, const cha
 		return command_misused(call->command,
 				       "set HOME, below which the file will keep its records");
 	trace->lists_reads = true;
+	trace->marker_of = call->options[OPTION_MARKER] ? init_choices_marker : NULL;
+	trace->owner = &choices;
 	trial_run(&trial, trace);
 	print_lines(trace->failure);
 	print_lines(trace->gaps);
@@ -310,7 +395,7 @@ static int discover(const struct command_call *call, const char *file, const cha
 	choices.all.data = name_data(&choices.all, folder, mem);
 	is_complete = init_choices_complete(&choices) && !trace->status;
 	buf_init(&text, SETTINGS_FILE_MAX);
-	init_file_write(&choices.all, mem, &text);
+	is_complete &= init_file_write(&choices.all, mem, &text);
 	status = is_complete ? save(file, &text) : save_draft(file, &text);
 	if (status == EXIT_DONE) {
 		print_records(&choices.all, folder, mem);
@@ -360,7 +445,7 @@ static int run(const struct command_call *call)
 
 static const struct command_section sections[] = {
 	{"Options for the --protect before them",
-	 "--may-differ --downstream-key --search --search-command"},
+	 "--may-differ --downstream-key --search --marker --search-command --finish"},
 	{"Version 1 options", "--only",
 	 "A script that gives a host without --protect or --same-user also gets version 1.\n"},
 	{0},
@@ -379,9 +464,12 @@ const struct command command_init = {
 		"    --search 'GET /v1/payments?invoice_id={invoice_id}' -- ./agent\n\n"
 		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', and needs by or\n"
 		"per task. These form the business key. For a write without an ID, it is\n"
-		"'PATTERN per content [for DURATION]'. A PATTERN is a route such as\n"
-		"'POST /orders/*/refunds', tool:NAME for an MCP tool, or op:NAME for a GraphQL,\n"
-		"AWS or JSON-RPC operation.\n\n"
+		"'PATTERN per content [for DURATION] [hold DURATION]'. A PATTERN is a route such\n"
+		"as 'POST /orders/*/refunds', tool:NAME for an MCP tool, or op:NAME for a\n"
+		"GraphQL, AWS or JSON-RPC operation.\n\n"
+		"A write with an unknown outcome waits for an operator. With --search and\n"
+		"--finish, the gateway makes it once instead. With hold, a retry after that time\n"
+		"is sent, and may repeat it.\n\n"
 		"The file has no credential and no value of a field. An existing file is never\n"
 		"overwritten. Test the result with counterfoil drill.\n\n"
 		"Exit status: 0 the file was written, 1 the command failed or does not fit the\n"

@@ -11,26 +11,33 @@
 
 enum { ROUTE_MAX = 64 * 1024, COLUMNS = 4 };
 
-/* Protection wins, as it does in `run`, and then the longer pattern of --protect. NULL: none
- * matches. */
-static const struct init_answer *find_answer(struct init_choices *choices,
-					     const struct traced_request *request)
+static bool matches(const struct init_answer *answer, const struct traced_request *request,
+		    struct arena *mem)
 {
 	struct pattern_subject subject = {
-		.method = request->method, .path = request->path, .mem = choices->mem};
+		.method = request->method, .path = request->path, .mem = mem};
 	struct pattern_subject tool = {.method = STR(PATTERN_TOOL), .path = request->name};
-	const struct init_answer *best = NULL;
 
 	if (request->kind == TRACED_MUTATION || request->kind == TRACED_OPERATION)
 		subject.operations = (struct operation_names){OPERATIONS_ONE, request->name};
-	for (size_t i = 0; i < choices->answer_count; i++) {
-		struct init_answer *answer = &choices->answers[i];
+	return pattern_fit(answer->rule.named.pattern, &subject) == FIT_EXACT ||
+	       (request->kind == TRACED_TOOL &&
+		pattern_fit(answer->rule.named.pattern, &tool) == FIT_EXACT);
+}
 
-		if (pattern_fit(answer->rule.named.pattern, &subject) != FIT_EXACT &&
-		    (request->kind != TRACED_TOOL ||
-		     pattern_fit(answer->rule.named.pattern, &tool) != FIT_EXACT))
+/* Protection wins, as it does in `run`, and then the longer pattern of --protect. NULL: none
+ * matches. */
+static const struct init_answer *find_answer(const struct init_choices *choices,
+					     const struct traced_request *request,
+					     struct arena *mem)
+{
+	const struct init_answer *best = NULL;
+
+	for (size_t i = 0; i < choices->answer_count; i++) {
+		const struct init_answer *answer = &choices->answers[i];
+
+		if (!matches(answer, request, mem))
 			continue;
-		answer->has_matched = true;
 		if (!best || answer->marking < best->marking ||
 		    (choices->all.is_version_2
 			     ? answer->marking == best->marking &&
@@ -40,6 +47,14 @@ static const struct init_answer *find_answer(struct init_choices *choices,
 			best = answer;
 	}
 	return best;
+}
+
+struct str init_choices_marker(const void *owner, const struct traced_request *request,
+			       struct arena *mem)
+{
+	const struct init_answer *answer = find_answer(owner, request, mem);
+
+	return answer ? answer->rule.search.marker : STR("");
 }
 
 /* Where the user's pattern has * or {name} for one segment, the route has a parameter. */
@@ -151,7 +166,10 @@ bool init_choices_list(struct init_choices *choices)
 
 		if (choices->all.trace->events[i].kind != TRACE_SENT)
 			continue;
-		answer = find_answer(choices, request);
+		answer = find_answer(choices, request, choices->mem);
+		for (size_t j = 0; j < choices->answer_count; j++)
+			choices->answers[j].has_matched |=
+				matches(&choices->answers[j], request, choices->mem);
 		if (request->is_local && !answer && !choices->all.is_version_2)
 			continue;
 		if (request->marking == MARKED_READ && !is_chosen_read(choices, request, answer))
@@ -371,8 +389,8 @@ static void ask_options(struct init_write *write, bool has_heading, struct arena
 	/* A memo is what tells two writes without an ID apart. */
 	if (!write->rule.may_differ.len && !write->rule.named.unique.is_per_content)
 		init_rule_ask(&write->rule, INIT_MAY_DIFFER, mem);
-	if (!write->rule.downstream_key.len && !write->request->key &&
-	    write->request->kind != TRACED_TOOL)
+	if (!write->rule.downstream_key.len && !write->request->key && !write->rule.hold.len &&
+	    !write->rule.finish.len && write->request->kind != TRACED_TOOL)
 		init_rule_ask(&write->rule, INIT_DOWNSTREAM_KEY, mem);
 }
 

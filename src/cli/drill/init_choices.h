@@ -14,11 +14,15 @@ struct init_choices {
 		bool has_matched;
 	} answers[COMMAND_VALUES_MAX];
 	size_t answer_count;
-	bool has_hosts;
+	bool has_hosts, has_profiles;
 
 	struct init_writes all;
 	struct init_write **write_of; /* for each event of the trace; or NULL */
 };
+
+/* For trace.marker_of; `owner` is the choices, which it only reads. */
+struct str init_choices_marker(const void *owner, const struct traced_request *request,
+			       struct arena *mem);
 
 /* In this order. False after a message. Incomplete choices can still be written as a draft. */
 bool init_choices_list(struct init_choices *choices);

@@ -44,6 +44,7 @@ struct draft {
 	struct entry entries[WRITTEN_ROUTES_MAX], *end;
 	struct arena *mem;
 	struct buf *out;
+	bool lacks_finish; /* that the user asked for */
 };
 
 static bool is_tool(const struct entry *entry)
@@ -222,34 +223,35 @@ static void write_servers(const struct draft *draft)
 	}
 }
 
-static void write_probe(const struct draft *draft, const struct entry *entry)
+static void write_recovery(struct draft *draft, const struct entry *entry)
 {
-	const struct init_write *write = entry->write;
-	struct searched_writes writes = {draft->all->trace,	write->accepted,
-					 write->accepted_count, entry->snippet.action,
-					 draft->all->file,	buf_str(draft->out)};
-	struct init_rule rule = write->rule;
-	struct str lines = STR(""), route = write->route, unused;
+	struct init_write write = *entry->write;
+	struct init_rule *rule = &write.rule;
+	struct searched_writes writes = {draft->all->trace,    write.accepted,
+					 write.accepted_count, entry->snippet.action,
+					 draft->all->file,     buf_str(draft->out)};
+	bool needs_probe = !write.request->has_probe && !write.request->key &&
+			   !rule->downstream_key.len && !rule->hold.len;
+	bool may_ask = needs_probe && draft->all->may_ask && writes.count;
+	enum search_proof proof = SEARCH_PROVED_NOTHING;
+	struct str lines = STR("");
 
-	if (write->request->kind == TRACED_HTTP)
-		route = arena_printf(draft->mem, "%s %s", write->request->method.at,
-				     snippet_path(&entry->snippet, &unused).at);
-	rule.file = writes.file_name;
+	rule->file = writes.file_name;
 	do {
-		if (rule.search.settings.len && writes.count &&
-		    init_search_run(&rule.search, &writes, draft->mem, &lines) !=
-			    SEARCH_PROVED_NOTHING)
+		if (rule->search.settings.len && writes.count)
+			proof = init_search_run(&rule->search, &writes, draft->mem, &lines);
+		if (proof || !may_ask)
 			break;
-		if (write->request->has_probe || write->request->key || rule.downstream_key.len)
-			break;
-		command_message(
-			"%.*s has no probe, so after a lost response it waits for an operator%s",
-			STR_ARG(route),
-			draft->all->may_ask ? "" : "; see docs/reference/search.md");
-		rule.search = (struct init_search){0};
-	} while (draft->all->may_ask && writes.count &&
-		 init_rule_ask(&rule, INIT_SEARCH, draft->mem));
+		command_message("%s has no probe yet", write.route.at);
+		rule->search = (struct init_search){.marker = rule->search.marker};
+	} while (init_rule_ask(rule, INIT_SEARCH, draft->mem));
 	buf_append_str(draft->out, lines);
+	if (rule->finish.len &&
+	    init_recovery_write_finish(draft->all, &write, proof, draft->mem, draft->out))
+		return;
+	draft->lacks_finish |= rule->finish.len > 0;
+	if (needs_probe && !(rule->finish.len && proof == SEARCH_PROVED_BOTH))
+		init_recovery_advise(&write, proof, draft->mem);
 }
 
 static bool has_client_key(const struct init_write *write)
@@ -263,7 +265,7 @@ static bool has_client_key(const struct init_write *write)
 }
 
 /* The path is part of the key. Version 1 needs its parameters in `by` for that. */
-static void write_rules(const struct draft *draft, const struct entry *entry)
+static void write_rules(struct draft *draft, const struct entry *entry)
 {
 	const struct init_write *write = entry->write;
 	const struct traced_request *request = write->request;
@@ -291,14 +293,14 @@ static void write_rules(const struct draft *draft, const struct entry *entry)
 		init_outcome_write_rejections(request->name, draft->out);
 	if (draft->all->is_version_2) {
 		init_outcome_write(write, draft->out);
-		write_probe(draft, entry);
+		write_recovery(draft, entry);
 	} else if (!request->action.len && !request->key) {
 		snippet_probe(&entry->snippet, "  # ",
 			      key->count ? key->by[key->count - 1].pointer : STR(""));
 	}
 }
 
-static void write_action(const struct draft *draft, const struct entry *entry)
+static void write_action(struct draft *draft, const struct entry *entry)
 {
 	const struct init_write *write = entry->write;
 	const struct traced_request *request = write->request;
@@ -345,7 +347,7 @@ static void write_action(const struct draft *draft, const struct entry *entry)
 	write_rules(draft, entry);
 }
 
-static void write_ignored_headers(const struct draft *draft)
+static void write_tokens(const struct draft *draft)
 {
 	struct str all = STR("");
 
@@ -359,12 +361,17 @@ static void write_ignored_headers(const struct draft *draft)
 						   STR_ARG(name));
 		}
 	}
+	if (all.len || draft->all->max_wait.len)
+		buf_printf(draft->out, "tokens:\n");
+	if (draft->all->max_wait.len)
+		buf_printf(draft->out,
+			   "  max_wait: %.*s   # keep it below the client's own timeout\n",
+			   STR_ARG(draft->all->max_wait));
 	if (all.len)
-		buf_printf(draft->out, "tokens:\n  ignore_headers:   # for every write\n%s",
-			   all.at);
+		buf_printf(draft->out, "  ignore_headers:   # for every write\n%s", all.at);
 }
 
-void init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out)
+bool init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out)
 {
 	struct draft draft = {.all = all, .end = draft.entries, .mem = mem, .out = out};
 	const char *heading = "\nupstreams:\n";
@@ -380,7 +387,7 @@ void init_file_write(const struct init_writes *all, struct arena *mem, struct bu
 		buf_printf(out, HEAD VERSION_2 RECORD, all->data.at);
 	else
 		buf_printf(out, HEAD RECORD ONE_CALLER);
-	write_ignored_headers(&draft);
+	write_tokens(&draft);
 	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
 		if (entry->first != entry || entry->write->request->is_local)
 			continue;
@@ -395,4 +402,5 @@ void init_file_write(const struct init_writes *all, struct arena *mem, struct bu
 					entry->write->request->marking != MARKED_IDEMPOTENT))
 			write_action(&draft, entry);
 	}
+	return !draft.lacks_finish;
 }

@@ -21,12 +21,22 @@ struct init_writes {
 	size_t count;
 	const struct trace *trace;
 	const char *file;
-	struct str data; /* of version 2: the data directory, below the home directory */
+	struct str data;     /* of version 2: the data directory, below the home directory */
+	struct str max_wait; /* a duration; or empty */
 	bool is_version_2, is_same_user, may_ask;
 };
 
-/* Runs the searches too, since each needs the file so far, and may ask for them. */
-void init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out);
+/*
+ * Runs the searches too, since each needs the file so far, and may ask for them. False after a
+ * message: the file lacks a `finish` that the user asked for.
+ */
+bool init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out);
+
+/* init_recovery.c. The first appends to a file that ends with the action. False after a message. */
+bool init_recovery_write_finish(const struct init_writes *all, const struct init_write *write,
+				enum search_proof proof, struct arena *mem, struct buf *out);
+void init_recovery_advise(const struct init_write *write, enum search_proof proof,
+			  struct arena *mem);
 
 /* init_outcome.c: an action's succeeded_when, and a tool's failed_when. */
 void init_outcome_write(const struct init_write *write, struct buf *out);

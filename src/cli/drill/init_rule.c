@@ -3,6 +3,7 @@
 
 #include "cli/command.h"
 #include "config/check/check_command.h"
+#include "config/settings/values.h"
 #include "core/text.h"
 #include "drill/command/snippet.h"
 
@@ -17,6 +18,28 @@ static struct str take_duration(struct str *text)
 
 	*text = str_trim(str_of(text->at, str_index(*text, STR(" for "))));
 	return duration;
+}
+
+/* Removes " hold DURATION" from the end, or from before " for". NULL, or what is wrong. */
+static const char *take_hold(struct init_rule *rule, struct str *text, struct arena *mem)
+{
+	struct str padded = arena_printf(mem, "%.*s ", STR_ARG(*text));
+	struct str before = str_cut(padded, str_index(padded, STR(" hold ")));
+	struct str rest = str_trim(str_after(padded, STR(" hold ")));
+
+	if (before.len == padded.len)
+		return NULL;
+	/* Elsewhere, it may be the name of a field. */
+	if (!str_contains(before, STR(" per content")))
+		return str_span(rest, "0123456789")
+			       ? "`hold` comes after `per content`, and needs it"
+			       : NULL;
+	rule->hold = str_cut(rest, str_find(rest, ' '));
+	*text = arena_printf(mem, "%.*s%.*s", STR_ARG(before),
+			     STR_ARG(str_from_index(rest, rule->hold.len)));
+	return value_duration(rule->hold, &(int64_t){0})
+		       ? NULL
+		       : "after `hold`, give a duration such as 0s";
 }
 
 /* A segment such as {owner} matches as * does. */
@@ -42,8 +65,10 @@ static const char *read_protect(struct init_rule *rule, struct str text, struct 
 {
 	struct str rest = text, pattern, plain, per;
 	bool is_per_task, is_per_content;
-	const char *wrong;
+	const char *wrong = take_hold(rule, &rest, mem);
 
+	if (wrong)
+		return wrong;
 	rule->duration = take_duration(&rest);
 	if (str_ends_with(rest, STR(" content for")))
 		return "after `for`, give a duration such as 10m";
@@ -58,7 +83,8 @@ static const char *read_protect(struct init_rule *rule, struct str text, struct 
 	pattern = str_trim(str_of(rest.at, str_index(rest, STR(" by "))));
 	if (!is_per_task && !is_per_content && (per.len || pattern.len == rest.len))
 		return "it needs `by`, `per task` or `per content`; write PATTERN [by FIELD,...] "
-		       "[per task] [for DURATION], or PATTERN per content [for DURATION]";
+		       "[per task] [for DURATION], or PATTERN per content [for DURATION] "
+		       "[hold DURATION]";
 	plain = without_names(pattern, mem);
 	if (!plain.at)
 		return TOO_LONG;
@@ -116,6 +142,42 @@ static bool is_tool(const struct init_rule *rule)
 	return strcmp(rule->named.pattern, PATTERN_TOOL) == 0;
 }
 
+static const char *read_marker(struct init_rule *rule, struct str text, struct arena *mem)
+{
+	const struct rule_unique *key = &rule->named.unique;
+	struct str pointer = payload_pointer(text, mem);
+
+	if (rule->search.marker.len)
+		return "this write already has one; keep one of them";
+	if (!value_is_member(text) || !value_is_pointer(pointer) || !json_is_utf8(text) ||
+	    str_contains(text, STR(",")) || str_contains(text, STR(" ")) ||
+	    str_starts_with_nocase(text, STR("header:")))
+		return "give one field of the body, as in text or /metadata/ref";
+	for (size_t i = 0; i < key->count; i++) {
+		if (str_equal(key->by[i].pointer, pointer))
+			return "a marker would change the business key at the API; mark another "
+			       "field, or search by the key without a marker";
+	}
+	rule->search.marker = pointer;
+	return NULL;
+}
+
+static const char *read_finish(struct init_rule *rule, struct str text)
+{
+	if (rule->finish.len)
+		return "this write already has one; keep one of them";
+	if (!value_duration(text, &(int64_t){0}))
+		return "give a duration such as 10m";
+	if (is_tool(rule))
+		return "the gateway cannot finish a tool call, whose server ends with its client; "
+		       "remove it";
+	if (rule->search.is_command && rule_allows_equal_writes(&rule->named.unique))
+		return "without a business key in `by`, only --search with --marker can prove a "
+		       "write absent";
+	rule->finish = text;
+	return NULL;
+}
+
 static const char *read_search(struct init_rule *rule, struct str text, bool is_command,
 			       struct arena *mem)
 {
@@ -125,15 +187,64 @@ static const char *read_search(struct init_rule *rule, struct str text, bool is_
 		return is_tool(rule)
 			       ? "search for a tool's write with tool:NAME JSON, or with a command"
 			       : "search for this write with GET PATH, POST PATH JSON or a command";
+	if (is_command && rule->search.marker.len)
+		return "--marker works only with --search; write a program's marker by hand";
+	if (!is_command && !rule->search.marker.len &&
+	    rule_allows_equal_writes(&rule->named.unique))
+		return "with `per content` or `per task`, an equal item may be another write; add "
+		       "--marker FIELD, where the gateway can put a value that the list shows";
 	return init_search_read(text, is_command, mem, &rule->search);
+}
+
+/* The caller frees *out_settings. */
+static const char *parse(struct str text, const char *file,
+			 const struct settings_override *override, struct arena *mem,
+			 struct settings **out_settings)
+{
+	struct settings_report report;
+	struct str wrong = {0};
+	int r;
+
+	settings_report_init(&report);
+	r = settings_parse(text, file ? file : "init", override, out_settings, &report);
+	if (r != 0 && report.count)
+		wrong = arena_printf(mem, "%s; %s", report.errors[0].what, report.errors[0].mend);
+	settings_report_fini(&report);
+	return r != 0 && !wrong.at ? TOO_LONG : wrong.at;
+}
+
+const char *init_file_error(struct str text, const char *file, struct arena *mem)
+{
+	struct settings *settings = NULL;
+	const char *wrong = parse(text, file, &(struct settings_override){.is_background = true},
+				  mem, &settings);
+
+	settings_free(settings);
+	return wrong;
+}
+
+/* What a search becomes at best. Without a search, a profile may have a faster probe. */
+static void write_best_probe(const struct init_rule *rule, struct buf *out)
+{
+	if (rule->search.is_command)
+		buf_printf(out, "    probe:\n%.*s      settle: " INIT_SETTLE "\n",
+			   STR_ARG(rule->search.settings));
+	else if (rule->search.settings.len || rule->finish.len)
+		buf_printf(out,
+			   "    marker: {at: /counterfoil}\n"
+			   "    probe: {%s, scan: {items: /a, consistent: true}, settle: %s}\n",
+			   is_tool(rule) ? "call: list, with: {a: 1}"
+					 : "get: /, found: {status: 200}",
+			   rule->search.settings.len ? INIT_SETTLE : "0s");
+	if (rule->finish.len)
+		buf_printf(out, "    finish: %.*s\n", STR_ARG(rule->finish));
 }
 
 /* Parses a file that has only this rule. */
 static const char *check(const struct init_rule *rule, struct arena *mem)
 {
 	struct settings *settings = NULL;
-	struct settings_report report;
-	const char *wrong = NULL;
+	const char *wrong;
 	struct buf text;
 
 	buf_init(&text, SETTINGS_FILE_MAX);
@@ -142,24 +253,16 @@ static const char *check(const struct init_rule *rule, struct arena *mem)
 		   "mcp_servers: {server: {}}\nactions:\n  write:\n    %s\n",
 		   is_tool(rule) ? "tool: server/write" : "route: POST /");
 	init_rule_write(rule, STR(""), mem, &text);
-	if (rule->search.is_command)
-		buf_printf(&text, "    probe:\n%.*s", STR_ARG(rule->search.settings));
+	write_best_probe(rule, &text);
 	if (rule->ignored_headers.len)
 		buf_printf(&text, "tokens: {ignore_headers: [%.*s]}\n",
 			   STR_ARG(rule->ignored_headers));
-	settings_report_init(&report);
-	if (settings_parse(buf_str(&text), rule->file ? rule->file : "init", NULL, &settings,
-			   &report) != 0)
-		wrong = report.count ? arena_printf(mem, "%s; %s", report.errors[0].what,
-						    report.errors[0].mend)
-					       .at
-				     : TOO_LONG;
-	else if (rule->search.is_command &&
-		 !probe_command_is_installed(settings->actions[0].probe.command,
-					     str_from(getenv("PATH"))))
+	wrong = parse(buf_str(&text), rule->file, NULL, mem, &settings);
+	if (!wrong && rule->search.is_command &&
+	    !probe_command_is_installed(settings->actions[0].probe.command,
+					str_from(getenv("PATH"))))
 		wrong = "its program is missing or not executable; give its path from the file's "
 			"directory, as in ./find";
-	settings_report_fini(&report);
 	settings_free(settings);
 	buf_fini(&text);
 	return wrong;
@@ -180,6 +283,10 @@ const char *init_rule_read(struct init_rule *rule, enum init_part part, struct s
 		wrong = read_may_differ(&next, text, mem);
 	else if (part == INIT_DOWNSTREAM_KEY)
 		wrong = read_downstream_key(&next, text, mem);
+	else if (part == INIT_MARKER)
+		wrong = read_marker(&next, text, mem);
+	else if (part == INIT_FINISH)
+		wrong = read_finish(&next, text);
 	else
 		wrong = read_search(&next, text, part == INIT_COMMAND, mem);
 	wrong = wrong ? wrong : check(&next, mem);
@@ -213,6 +320,13 @@ void init_rule_write(const struct init_rule *rule, struct str parameters, struct
 		buf_printf(out, "by: [%.*s], ", (int)(by.len - strlen(", ")), by.at);
 	if (!key->is_per_content)
 		buf_printf(out, "for: %.*s}\n", STR_ARG(duration));
+	else if (rule->hold.len)
+		buf_printf(out,
+			   "per: content, %s%.*s%shold: %.*s}   # then an unknown write's retry is "
+			   "sent, and may repeat it\n",
+			   rule->duration.len ? "for: " : "",
+			   STR_ARG(rule->duration.len ? duration : STR("")),
+			   rule->duration.len ? ", " : "", STR_ARG(rule->hold));
 	else if (rule->duration.len)
 		buf_printf(out, "per: content, for: %.*s}   # also replays an intended repeat\n",
 			   STR_ARG(duration));

@@ -11,6 +11,7 @@ struct init_rule {
 	struct named_pattern named;	       /* with MARKED_NAMED, it has the key */
 	struct str glob;		       /* of the pattern, with its {names} */
 	struct str duration;		       /* of the key; or empty */
+	struct str hold, finish;	       /* durations; or empty */
 	struct str may_differ, downstream_key; /* the insides of their brackets; or empty */
 	struct str ignored_headers;	       /* the same, for the file's tokens.ignore_headers */
 	struct str key_pointer; /* of a downstream_key in the body, as YAML; or empty */
@@ -20,7 +21,16 @@ struct init_rule {
 	const char *file; /* set it before a command is read, which is looked for beside it */
 };
 
-enum init_part { INIT_PROTECT, INIT_MAY_DIFFER, INIT_DOWNSTREAM_KEY, INIT_SEARCH, INIT_COMMAND };
+/* Read a rule's parts in this order, because the later ones depend on the earlier. */
+enum init_part {
+	INIT_PROTECT,
+	INIT_MAY_DIFFER,
+	INIT_DOWNSTREAM_KEY,
+	INIT_MARKER,
+	INIT_SEARCH,
+	INIT_COMMAND,
+	INIT_FINISH
+};
 
 /*
  * Reads the value of --protect or of an option that belongs to it, and checks it as a file is
@@ -29,9 +39,13 @@ enum init_part { INIT_PROTECT, INIT_MAY_DIFFER, INIT_DOWNSTREAM_KEY, INIT_SEARCH
 const char *init_rule_read(struct init_rule *rule, enum init_part part, struct str text,
 			   struct arena *mem);
 
-/* Appends the lines of an action, except its probe. `by` starts with `parameters`, as "a, b, ". */
+/* Appends the lines of an action, except its probe and `finish`. `by` starts with `parameters`, as
+ * "a, b, ". */
 void init_rule_write(const struct init_rule *rule, struct str parameters, struct arena *mem,
 		     struct buf *out);
+
+/* NULL, or the first error of a file with this text, and its fix. */
+const char *init_file_error(struct str text, const char *file, struct arena *mem);
 
 /* Asks for an optional part until the answer is valid. False: the user gave none. */
 bool init_rule_ask(struct init_rule *rule, enum init_part part, struct arena *mem);

@@ -3,10 +3,12 @@
  *
  * Each proposal is loaded as a file and run by the gateway's own code. `found` is kept only if that
  * finds a written key and no unused one. `absent` is kept only if it also finds every written key.
+ * A scan takes the same steps with markers for keys, and has `consistent` for `absent`.
  */
 #include "cli/drill/init_search.h"
 
 #include "cli/command.h"
+#include "core/query.h"
 #include "core/rules/json_edit.h"
 #include "core/rules/reshape.h"
 #include "core/rules/signed_request.h"
@@ -29,11 +31,13 @@ struct attempt {
 	struct arena mem;
 	struct search_runner runner;
 	const struct action *action;
-	struct str why; /* the first reason to leave out a part */
-	int pause_ms;	/* the next wait for an index that lags */
+	struct str why;	  /* the first reason to leave out a part */
+	int pause_ms;	  /* the next wait for an index that lags */
+	int64_t began_ms; /* when the command started */
 
 	struct search_sample samples[SEARCH_SAMPLES_MAX]; /* of the writes that were found */
 	struct store_request written[SEARCH_SAMPLES_MAX];
+	struct operation_id marked_as[SEARCH_SAMPLES_MAX];
 	struct searched_value *searched[SEARCH_SAMPLES_MAX];
 	struct store_request unused[RULE_PARTS_MAX]; /* each differs from a write in one value */
 	size_t count, unused_count, chosen;
@@ -43,6 +47,7 @@ struct attempt {
 
 	/* The proposal. Each entry of a list follows ", ". */
 	struct search_place place;
+	struct search_scan scan;
 	struct search_response response;
 	struct str fields, from, to, ignored, incomplete, values, lines;
 	bool has_absent, has_leftovers;
@@ -51,8 +56,35 @@ struct attempt {
 const char *init_search_read(struct str text, bool is_command, struct arena *mem,
 			     struct init_search *out)
 {
-	*out = (struct init_search){.is_command = is_command};
-	return search_read(text, is_command, mem, &out->settings);
+	enum search_kind kind = out->marker.len ? SEARCH_SCAN : SEARCH_BY_KEY;
+
+	out->is_command = is_command;
+	return search_read(text, is_command ? SEARCH_COMMAND : kind, mem, &out->settings);
+}
+
+static bool is_scan(const struct attempt *it)
+{
+	return it->search->marker.len > 0;
+}
+
+static const struct json_value *ask_written(struct attempt *it, size_t index)
+{
+	it->runner.operation.id = it->marked_as[index];
+	it->runner.operation.state = STATE_UNKNOWN;
+	it->runner.operation.sent_ms = it->began_ms;
+	return search_runner_ask(&it->runner, &it->written[index]);
+}
+
+/*
+ * A scan looks for the marker of a write that was sent just now. An equal item of an earlier run
+ * would hold an unknown write for some minutes, which says nothing of the list. So it is completed.
+ */
+static const struct json_value *ask_unused(struct attempt *it, size_t index)
+{
+	env_random(&env_machine, &it->runner.operation.id, sizeof(it->runner.operation.id));
+	it->runner.operation.state = is_scan(it) ? STATE_COMPLETED : STATE_UNKNOWN;
+	it->runner.operation.sent_ms = is_scan(it) ? env_wall_ms(&env_machine) : it->began_ms;
+	return search_runner_ask(&it->runner, &it->unused[index]);
 }
 
 /* Returns false. */
@@ -105,16 +137,50 @@ static void write_found(struct attempt *it, struct buf *out)
 
 static void write_absent(struct attempt *it, struct buf *out)
 {
-	buf_printf(out, "      absent:\n");
-	if (!it->action->tool.len)
+	if (!is_scan(it) || it->ignored.len || it->incomplete.len)
+		buf_printf(out, "      absent:\n");
+	if (!it->action->tool.len && !is_scan(it))
 		buf_printf(out, "        status: %d\n", it->unused_status);
-	put_pointer(it, out, "empty", it->place.empty);
+	if (!is_scan(it))
+		put_pointer(it, out, "empty", it->place.empty);
 	if (it->ignored.len)
 		buf_printf(out, "        ignore: [%s]   # the same for every key\n",
 			   it->ignored.at + 2);
 	if (it->incomplete.len)
 		buf_printf(out, "        incomplete: [%s]   # must be zero or false\n",
 			   it->incomplete.at + 2);
+}
+
+static void write_marker(struct attempt *it, struct buf *out)
+{
+	enum traced_marker kind = it->runner.write->marker;
+
+	buf_printf(out, "    marker: {at: %s", search_quote(it->search->marker, &it->mem));
+	if (kind == TRACED_LABEL)
+		buf_printf(out, ", add: %s", search_quote(STR(TRACED_LABEL_TEXT), &it->mem));
+	else if (kind == TRACED_COMMENT)
+		buf_printf(out, ", append: %s", search_quote(STR(TRACED_COMMENT_TEXT), &it->mem));
+	else if (str_contains(str_from_index(it->search->marker, 1), STR("/")))
+		buf_printf(out, ", create: true");
+	buf_printf(out, "}\n");
+}
+
+static void write_scan(struct attempt *it, struct buf *out)
+{
+	static const char *const names[] = {"marker", "id", "created", "updated"};
+	const struct search_scan *scan = &it->scan;
+	const struct str pointers[] = {scan->marker, scan->id, scan->created, scan->updated};
+
+	buf_printf(out, "      scan:\n");
+	put_pointer(it, out, "items", scan->items.at ? scan->items : STR(""));
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (pointers[i].len)
+			put_pointer(it, out, names[i], pointers[i]);
+	}
+	if (scan->is_newest_first)
+		buf_printf(out, "        order: newest_first\n");
+	if (it->has_absent)
+		buf_printf(out, "        consistent: true   # the list shows every write\n");
 }
 
 static bool load_lines(struct attempt *it)
@@ -139,15 +205,20 @@ static bool propose(struct attempt *it)
 		buf_printf(&out, "    unknown_fields: keep\n    fields: {%s}\n", it->fields.at + 2);
 	if (reference.len && !str_equal_nocase(reference, STR("/id")) && !it->action->tool.len)
 		buf_printf(&out, "    response: {reference: \"%s\"}\n", reference.at);
+	if (is_scan(it))
+		write_marker(it, &out);
 	buf_printf(&out, "    probe:\n%.*s", STR_ARG(it->search->settings));
 	write_found(it, &out);
+	if (is_scan(it))
+		write_scan(it, &out);
 	if (it->has_absent && !it->search->is_command)
 		write_absent(it, &out);
 	if (it->values.len)
 		buf_printf(&out, "      values: '%s'   # like those that the search found\n",
 			   it->values.at + 1);
 	if (it->has_absent)
-		buf_printf(&out, "      settle: 2m   # how long a write can take to appear\n");
+		buf_printf(&out, "      settle: " INIT_SETTLE
+				 "   # how long a write can take to appear\n");
 	it->lines = text_take(&out, &it->mem);
 	return it->lines.at && load_lines(it);
 }
@@ -186,89 +257,43 @@ static void read_write(struct attempt *it, const struct traced_request *write)
 	} else if (write->kind == TRACED_MUTATION) {
 		response = reshape_alias(response, alias, write->name, &it->mem);
 	}
+	it->marked_as[it->count] = write->marked_as;
 	key_values_read_payload(&it->runner.policy, request, &it->mem, &payload);
 	ask_read_request(&it->runner.policy, request, &it->mem, &reading);
 	it->samples[it->count] = (struct search_sample){
 		payload.arguments ? payload.arguments : reading.body, response};
 }
 
-/* Where the search's path starts as the write's does, it gets the route's parameters. */
-static void adopt_parameters(struct attempt *it, struct str path)
-{
-	struct str *text = &it->search->settings, pattern = it->action->route.pattern;
-	struct str rest = str_after(*text, STR("\"")), done = str_cut(*text, text->len - rest.len);
-	struct str part, segment;
-
-	while (str_split(&pattern, '/', &part) && str_split(&path, '/', &segment)) {
-		size_t len = str_starts_with(rest, part) ? part.len : segment.len;
-
-		if (!(str_starts_with(rest, part) || str_starts_with(rest, segment)) ||
-		    !str_span(str_from_index(rest, len), "/?\""))
-			break;
-		done = arena_printf(&it->mem, "%.*s%.*s%c", STR_ARG(done), STR_ARG(part),
-				    rest.at[len]);
-		rest = str_from_index(rest, len + 1);
-	}
-	*text = arena_printf(&it->mem, "%.*s%.*s", STR_ARG(done), STR_ARG(rest));
-}
-
-/* The text starts and ends with white space. A %22 is a quote of a search language. */
-static bool has_word(struct str text, struct str word)
-{
-	for (size_t i = 1; i + word.len < text.len; i++) {
-		if (str_starts_with(str_from_index(text, i), word) &&
-		    (!text_is_unreserved(text.at[i - 1]) || (i > 2 && text.at[i - 3] == '%')) &&
-		    !text_is_unreserved(text.at[i + word.len]))
-			return true;
-	}
-	return false;
-}
-
-/* A search that always looks in project 7 would report a write to project 8 as absent. */
-static bool follows_route(struct attempt *it)
-{
-	const struct route *route = &it->action->route;
-	struct str target = it->written->target, path = str_cut(target, str_find(target, '?'));
-	struct str values[ROUTE_SEGMENTS_MAX];
-
-	if (it->search->is_command || !route->parameter_count || !route_values(route, path, values))
-		return true;
-	adopt_parameters(it, path);
-	for (size_t i = 0; i < route->parameter_count; i++) {
-		struct str text = it->search->settings, name = route->parameters[i];
-
-		if (!template_has(text, name) && has_word(text, values[i]))
-			return give_up(it,
-				       arena_printf(&it->mem,
-						    "the search has `%.*s`, which varies in the "
-						    "route. Write {%.*s} for it; if it means "
-						    "something else, test with another value",
-						    STR_ARG(values[i]), STR_ARG(name))
-					       .at);
-	}
-	return true;
-}
-
 static bool prepare(struct attempt *it)
 {
 	struct str rest = it->search->is_command ? STR("") : it->search->settings, literal, name;
+	const struct route *route = &it->action->route;
+	struct str form = STR("");
+	const char *wrong;
 
-	if (it->action->probe.get.len)
-		return give_up(it, "its profile already has one");
-	if (rule_allows_equal_writes(&it->action->unique) || template_names_operation(rest))
+	if (!is_scan(it) &&
+	    (rule_allows_equal_writes(&it->action->unique) || template_names_operation(rest)))
 		return give_up(it,
-			       "only a search by a business key can be tested here. Write a probe "
-			       "for `per task`, `per content` or an idempotency key by hand");
+			       "only a search by a business key or for a --marker can be tested "
+			       "here. Write any other probe by hand");
 	read_write(it, it->runner.write);
+	if (!it->samples->request && it->runner.write->payload.is_form)
+		form = it->written->body;
 	while (template_next(&rest, &literal, &name) && name.len) {
 		struct str pointer = payload_pointer(name, &it->mem);
 
 		if (pointer.len && template_key_part(it->action, name) == SIZE_MAX &&
-		    json_at(it->samples->request, pointer))
+		    (json_at(it->samples->request, pointer) || query_find(form, name, &literal)))
 			declare(it, json_pointer_take(&pointer, &it->mem), "");
 	}
-	it->place.at = str_from(it->search->is_command ? NULL : "");
-	return follows_route(it) && propose(it);
+	it->place.at = str_from(it->search->is_command || is_scan(it) ? NULL : "");
+	if (it->search->is_command)
+		return propose(it);
+	wrong = search_follow_route(&it->search->settings, route, it->written->target, &it->mem);
+	if (!wrong)
+		wrong = search_follow_request(it->search->settings, route->pattern,
+					      it->samples->request, form, &it->mem);
+	return wrong ? give_up(it, wrong) : propose(it);
 }
 
 static bool is_not_found(int status)
@@ -276,7 +301,7 @@ static bool is_not_found(int status)
 	return status == 404 || status == 410 || status == 204;
 }
 
-/* A longer value is surely unused, but the API may reject it, as for a date. */
+/* A longer value is surely unused, but the API may reject it, as for a date. A scan has no part. */
 static bool add_unused(struct attempt *it, const struct rule_part *part)
 {
 	struct store_request *request = &it->unused[it->unused_count];
@@ -285,19 +310,19 @@ static bool add_unused(struct attempt *it, const struct rule_part *part)
 
 	for (int is_longer = 1; is_longer >= 0; is_longer--) {
 		*request = it->written[0];
-		if (!search_runner_vary(&it->runner, part, is_longer, request))
+		if (part && !search_runner_vary(&it->runner, part, is_longer, request))
 			return true;
-		answer = search_runner_ask(&it->runner, request);
+		answer = ask_unused(it, it->unused_count);
 		if (ask->status == 201 || ask->status == 202)
 			return explain(it, "the search seems to be a write, and may have created "
 					   "something. Give one that only reads");
-		if (ask->verdict == INQUIRY_ABSENT || is_not_found(ask->status) ||
+		if (!part || ask->verdict == INQUIRY_ABSENT || is_not_found(ask->status) ||
 		    (ask->status == 200 && !json_member(answer, STR("errors"))))
 			break;
 	}
 	if (it->unused_status != 200) {
 		it->chosen = it->unused_count;
-		it->is_parent_unused = !part->pointer.len && !part->header.len;
+		it->is_parent_unused = part && !part->pointer.len && !part->header.len;
 		it->unused_status = ask->status;
 		it->unused_answer = ask->status == 200 ? answer : NULL;
 	}
@@ -311,6 +336,8 @@ static bool search_unused(struct attempt *it)
 	const struct rule_unique *key = &it->action->unique;
 	struct str rest = it->action->probe.get, literal, name;
 
+	if (is_scan(it))
+		return add_unused(it, NULL);
 	for (size_t i = 0; i < key->count; i++) {
 		if ((it->search->is_command || template_has(rest, key->by[i].name) ||
 		     template_has(rest, key->by[i].pointer)) &&
@@ -340,13 +367,47 @@ static bool is_prose(struct attempt *it, const struct json_value *result)
 			     search_is_equal(search_child(content, 0).value, text)));
 }
 
+/* Sets sample->hit, or returns why the list does not show the write's marker. */
+static const char *look_for_marker(struct attempt *it, struct search_sample *sample)
+{
+	const struct ask *ask = &it->runner.ask;
+	int64_t offset_ms = ask->freshness.clock_offset_ms;
+	const struct search_marked marked = {ask->marker.value, ask->marked_text,
+					     it->began_ms + offset_ms,
+					     env_wall_ms(&env_machine) + offset_ms};
+	const struct json_value *whole = sample->answer;
+	struct search_scan scan;
+
+	if (it->action->tool.len)
+		sample->answer = tool_call_content(whole, &it->mem);
+	scan = search_derive_scan(sample, &marked, &it->mem);
+	sample->answer = whole;
+	if (!request_marker_find(whole, marked.value))
+		return "the list does not show the marker of a write that was just made. The API "
+		       "may ignore that field, or the write may be on a later page";
+	if (!sample->hit)
+		return "the answer has the marker, but no list has an item with the marked text as "
+		       "it was sent. If the API escapes or cuts that text, mark another field";
+	if (it->action->tool.len && json_member(whole, STR("structuredContent")))
+		scan.items = arena_printf(&it->mem, "/structuredContent%.*s", STR_ARG(scan.items));
+	else if (it->action->tool.len && scan.items.len)
+		return "the tool has no structured content, and its text is more than a list";
+	else if (it->action->tool.len)
+		scan.items = STR("/content/0/text");
+	if (!search_hit_has_id(sample))
+		return "the item with the marker lacks the ID that the write returned";
+	it->scan = it->count ? it->scan : scan;
+	it->place = (struct search_place){.empty = it->scan.items, .is_listed = true};
+	return NULL;
+}
+
 /* NULL, or why the answer does not show the write. */
 static const char *look(struct attempt *it, struct search_sample *sample)
 {
 	const struct ask *ask = &it->runner.ask;
 	struct search_place place;
 
-	sample->answer = search_runner_ask(&it->runner, &it->written[it->count]);
+	sample->answer = ask_written(it, it->count);
 	if (it->search->is_command) {
 		sample->hit = json_member(sample->answer, STR("response"));
 		if (ask->verdict == INQUIRY_ABSENT)
@@ -362,6 +423,8 @@ static const char *look(struct attempt *it, struct search_sample *sample)
 	if (it->action->tool.len && is_prose(it, sample->answer))
 		return "the tool answers in prose, and a probe can read only JSON. Use "
 		       "--search-command with a program that looks for the write";
+	if (is_scan(it))
+		return look_for_marker(it, sample);
 	place = search_locate(sample, it->unused_answer, &it->mem);
 	if (it->action->tool.len && !json_member(sample->answer, STR("structuredContent"))) {
 		place.at = STR("/content/0");
@@ -420,8 +483,9 @@ static bool is_found_alone(struct attempt *it, const struct search_sample *sampl
 	struct str list, hit, text;
 	struct json_slot slot;
 
-	if (!inquiry_hit_list(ask->inquiry, sample->answer, &list) || !it->place.empty.at ||
-	    ask->round != ASK_FIRST || json_canonical_str(sample->hit, &it->mem, &hit) != 0 ||
+	if (is_scan(it) || !inquiry_hit_list(ask->inquiry, sample->answer, &list) ||
+	    !it->place.empty.at || ask->round != ASK_FIRST ||
+	    json_canonical_str(sample->hit, &it->mem, &hit) != 0 ||
 	    json_canonical_str(sample->answer, &it->mem, &text) != 0 ||
 	    !json_slot_find(text, list, &it->mem, &slot) || slot.value->array.count < 2)
 		return false;
@@ -449,7 +513,7 @@ static bool finds_written(struct attempt *it)
 	if (!propose(it))
 		return false;
 	for (size_t i = 0; i < it->count; i++) {
-		search_runner_ask(&it->runner, &it->written[i]);
+		ask_written(it, i);
 		if (it->runner.ask.verdict != INQUIRY_FOUND && !is_found_alone(it, &it->samples[i]))
 			return false;
 	}
@@ -497,6 +561,8 @@ static bool prove_found(struct attempt *it)
 	const struct ask *ask = &it->runner.ask;
 	bool is_found;
 
+	if (is_scan(it))
+		return finds_written(it) || explain(it, ask->why);
 	if (fetches_existing(it))
 		return explain(it, "this resource was there before the write. Search for what the "
 				   "write creates, or use --search-command");
@@ -510,7 +576,7 @@ static bool prove_found(struct attempt *it)
 	if (!is_found)
 		return explain(it, ask->why);
 	for (size_t i = 0; i < it->unused_count; i++) {
-		const struct json_value *answer = search_runner_ask(&it->runner, &it->unused[i]);
+		const struct json_value *answer = ask_unused(it, i);
 
 		if (ask->verdict == INQUIRY_FOUND) {
 			it->why = STR("");
@@ -532,10 +598,12 @@ static bool prove_absent(struct attempt *it)
 	if (it->place.is_listed && !it->place.empty.at && it->is_parent_unused)
 		return give_up(it, "an unused key names a parent that does not exist, so no empty "
 				   "list was seen. Add absent.empty by hand");
+	if (is_scan(it) && !it->scan.created.len)
+		return give_up(it, "the items show no creation time, such as `created_at`. If they "
+				   "have one, add scan.created and scan.consistent by hand");
 	it->has_absent = can_be_absent;
 	for (int i = 0; i < EXTRAS_MAX && !it->why.len && propose(it); i++) {
-		const struct json_value *answer =
-			search_runner_ask(&it->runner, &it->unused[it->chosen]);
+		const struct json_value *answer = ask_unused(it, it->chosen);
 		struct str field = ask->field, *list;
 		enum search_extra extra;
 
@@ -573,16 +641,23 @@ static void derive_values(struct attempt *it)
 
 static void state_limits(const struct attempt *it)
 {
-	command_message(
-		"an empty result counts only for values like the %zu tested: the same kinds of "
-		"character, and up to 64 characters or the longest tested. Any other lost write is "
-		"held until you test its value and widen probe.values: '%s'",
-		it->count, it->values.at + 1);
+	if (it->values.len)
+		command_message("an empty result counts only for values like the %zu tested: the "
+				"same kinds of "
+				"character, and up to 64 characters or the longest tested. Any "
+				"other lost write is "
+				"held until you test its value and widen probe.values: '%s'",
+				it->count, it->values.at + 1);
 	command_message(
 		"a record that the search hides, such as a draft or a closed item, still looks "
 		"absent, and can be written twice. Make the search return every state");
-	if (it->place.is_listed && !it->search->is_command && !it->response.reference.len &&
-	    !json_member(it->samples->hit, STR("id")))
+	if (is_scan(it))
+		command_message(
+			"the scan reads one page. If the API cuts a long list without a total or a "
+			"link to the next page, a write can look absent too. Filter the list by "
+			"{since} or {marker}, or add scan.paging");
+	else if (it->place.is_listed && !it->search->is_command && !it->response.reference.len &&
+		 !json_member(it->samples->hit, STR("id")))
 		command_message("the results have no `id`. If the search can also return other "
 				"records, set response.reference to the place of the ID in the "
 				"write's response. Otherwise they hold a lost write");
@@ -593,6 +668,12 @@ static void warn(struct attempt *it)
 	const struct traced_request *write = it->runner.write;
 	struct str embedded = search_embedded_placeholder(it->action->probe.get);
 
+	if (write->marker == TRACED_COMMENT)
+		command_message(
+			"warning: the marker is an HTML comment at the end of `%s`, which readers "
+			"see if that is shown as plain text. If the API limits its length, set "
+			"marker.max_length",
+			it->search->marker.at + 1);
 	if (embedded.len)
 		command_message(
 			"warning: {%.*s} is inside a search language, and is not escaped for "
@@ -621,12 +702,47 @@ static void warn(struct attempt *it)
 			"would refuse. Use --search-command");
 }
 
-static enum search_proof prove(struct attempt *it)
+/* The file has one kind of marker: the first. Other writes go unmarked, and are never scanned for.
+ */
+static bool keep_marked(struct attempt *it, struct searched_writes *writes)
 {
-	if (!it->writes->count)
+	const struct traced_request **marked =
+		arena_alloc(&it->mem, writes->count * sizeof(void *));
+	const char *obstacle = NULL;
+	size_t count = 0;
+
+	for (size_t i = 0; marked && i < writes->count; i++) {
+		const struct traced_request *write = writes->requests[i];
+
+		if (write->marker && (!count || write->marker == marked[0]->marker))
+			marked[count++] = write;
+		else
+			obstacle = write->unmarked ? write->unmarked
+						   : "the field is not sent alike in each";
+	}
+	if (!count)
+		return give_up(it, arena_printf(&it->mem, "no write could carry the marker: %s",
+						obstacle ? obstacle : "")
+					   .at);
+	if (obstacle)
+		command_message(
+			"warning: %.*s: %zu of %zu writes cannot carry the marker, so after "
+			"a lost response such a write waits for an operator: %s",
+			STR_ARG(writes->action), writes->count - count, writes->count, obstacle);
+	writes->requests = marked;
+	writes->count = count;
+	it->runner.write = marked[0];
+	return true;
+}
+
+static enum search_proof prove(struct attempt *it, struct searched_writes *writes)
+{
+	if (!writes->count)
 		give_up(it, "the API accepted none of its writes");
-	if (it->why.len || !load_lines(it) || !prepare(it) || !search_unused(it) ||
-	    !search_written(it) || !prove_found(it))
+	else if (load_lines(it) && it->action->probe.get.len)
+		give_up(it, "its profile already has one");
+	if (it->why.len || (is_scan(it) && !keep_marked(it, writes)) || !prepare(it) ||
+	    !search_unused(it) || !search_written(it) || !prove_found(it))
 		return SEARCH_PROVED_NOTHING;
 	it->has_absent = prove_absent(it);
 	if (it->has_absent || it->search->is_command)
@@ -648,26 +764,24 @@ enum search_proof init_search_run(const struct init_search *search,
 			 "that never arrived needs an operator: "),
 		[SEARCH_PROVED_BOTH] = "the probe worked for both \"found\" and \"absent\""};
 	struct init_search own = *search;
-	struct attempt it = {&own, writes, .pause_ms = FIRST_PAUSE_MS, .runner.mem = &it.mem};
+	struct searched_writes sampled = *writes;
+	struct attempt it = {&own, &sampled, .pause_ms = FIRST_PAUSE_MS, .runner.mem = &it.mem};
 	int64_t now_ms = env_wall_ms(&env_machine);
 	enum search_proof proof;
 	struct str line = {0};
 
 	arena_init(&it.mem, TRACE_PARSE_MEMORY);
 	it.runner.write = writes->count ? writes->requests[0] : NULL;
-	it.runner.operation = (struct store_operation){
-		.state = STATE_UNKNOWN,
-		.sent_ms = now_ms - env_monotonic_ms(&env_machine) + writes->trace->began_us / 1000,
-		.updated_ms = now_ms};
-	env_random(&env_machine, &it.runner.operation.id, sizeof(it.runner.operation.id));
-	proof = search_runner_open(&it.runner) ? prove(&it) : SEARCH_PROVED_NOTHING;
+	it.runner.operation = (struct store_operation){.updated_ms = now_ms};
+	it.began_ms = now_ms - env_monotonic_ms(&env_machine) + writes->trace->began_us / 1000;
+	proof = search_runner_open(&it.runner) ? prove(&it, &sampled) : SEARCH_PROVED_NOTHING;
 	if (!proof && (it.mem.has_hit_ceiling || !it.why.len))
 		it.why = STR("there is not enough memory");
 	str_split(&it.why, '\n', &line);
 	command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof], STR_ARG(line));
 	while (str_split(&it.why, '\n', &line))
 		command_message("%.*s", STR_ARG(line));
-	if (proof && it.values.len)
+	if (proof && (it.values.len || (is_scan(&it) && it.has_absent)))
 		state_limits(&it);
 	*out_lines = proof ? arena_str(mem, it.lines) : STR("");
 	search_runner_close(&it.runner);

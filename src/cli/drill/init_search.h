@@ -4,9 +4,12 @@
 
 #include "drill/command/trace.h"
 
+#define INIT_SETTLE "2m"
+
 struct init_search {
 	struct str settings; /* the probe's request, as lines of YAML; empty: there is no search */
 	bool is_command;
+	struct str marker; /* the pointer to its field, which makes the search a scan; or empty */
 };
 
 enum search_proof { SEARCH_PROVED_NOTHING, SEARCH_PROVED_FOUND, SEARCH_PROVED_BOTH };
@@ -14,7 +17,7 @@ enum search_proof { SEARCH_PROVED_NOTHING, SEARCH_PROVED_FOUND, SEARCH_PROVED_BO
 /*
  * Reads `GET PATH`, `POST PATH JSON` or `tool:NAME JSON`, or else a command line, whose words are
  * split and unquoted as in a shell. Returns NULL, or a phrase that says what is wrong and how to
- * fix it. Results live in `mem`.
+ * fix it. Results live in `mem`. Set out->marker first.
  */
 const char *init_search_read(struct str text, bool is_command, struct arena *mem,
 			     struct init_search *out);

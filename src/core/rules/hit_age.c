@@ -145,6 +145,13 @@ bool hit_time(const struct json_value *value, struct arena *mem, struct instant 
 	return hit_field_time(STR(""), value, mem, out_time);
 }
 
+bool hit_names_creation(struct str name)
+{
+	const struct words words = words_of(name);
+
+	return words_are(creation_names, &words);
+}
+
 static void note_field(struct dating *dating, struct str parent, const struct json_member *member)
 {
 	const struct inquiry_input *input = dating->input;

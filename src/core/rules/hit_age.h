@@ -16,6 +16,9 @@ bool hit_time(const struct json_value *value, struct arena *mem, struct instant 
 bool hit_field_time(struct str name, const struct json_value *value, struct arena *mem,
 		    struct instant *out_time);
 
+/* Whether a field of this name holds a creation time. */
+bool hit_names_creation(struct str name);
+
 /* True if `hit` is clearly older than input->sent_ms; *out_field then points to the time. */
 bool hit_is_older(const struct inquiry_input *input, const struct json_value *hit,
 		  struct arena *mem, struct str *out_field);

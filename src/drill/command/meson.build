@@ -8,6 +8,7 @@ sources += files(
   'snippet.c',
   'tap.c',
   'tap_call.c',
+  'tap_marker.c',
   'tap_tool.c',
   'trace.c',
   'verdict.c',

@@ -298,6 +298,7 @@ bool drill_tap_install(struct drill_tap *tap, struct gate *gate, struct trace *t
 	tap->hooks.never_left = never_left;
 	tap->hooks.after_probe = after_probe;
 	tap->hooks.on_found_result = on_found_result;
+	tap->hooks.edits_bodies = trace->marker_of != NULL;
 	pthread_mutex_init(&tap->lock, NULL);
 	gate->tap = &tap->hooks;
 	errno = pthread_create(&thread, NULL, report_quiet, tap);

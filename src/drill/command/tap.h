@@ -2,6 +2,7 @@
 #ifndef DRILL_COMMAND_TAP_H
 #define DRILL_COMMAND_TAP_H
 
+#include "core/rules/request_marker.h"
 #include "drill/command/describe.h"
 
 enum { TAP_WATCHED_MAX = 1024, TAP_POLL_MS = 5, TAP_CLIENT_WAIT_MS = 3000 };
@@ -42,8 +43,12 @@ bool drill_tap_is_on_route(const struct drill_tap *tap, const struct traced_requ
 /* Counts a write. True: it gets the fault. */
 bool drill_tap_arm(struct drill_tap *tap, struct trace_event *event);
 
+/* tap_marker.c: the body to send, in `mem` or as it was. That of a tool call is its message. */
+struct str drill_tap_mark(struct drill_tap *tap, struct traced_request *request,
+			  const struct marker_request *sent, struct arena *mem);
+
 /* tap_tool.c */
-bool drill_tap_before_tool(struct mcp_rpc *rpc, struct str line);
+bool drill_tap_before_tool(struct mcp_rpc *rpc, struct str *line, struct arena *mem);
 bool drill_tap_after_tool(struct mcp_rpc *rpc, const struct mcp_message *response);
 
 #endif

@@ -334,6 +334,12 @@ static bool begin(struct tapped_write *write)
 	request = describe_request(tapped, &write->mem);
 	write->event = drill_tap_note_sent(write->tap, tapped, &request, &write->mem);
 	write->is_read = request.marking == MARKED_READ;
+	if (write->event && !write->is_read)
+		tapped->call->body = drill_tap_mark(write->tap, &write->event->request,
+						    &(struct marker_request){tapped->call->target,
+									     tapped->headers,
+									     tapped->call->body},
+						    &write->mem);
 	return write->event &&
 	       !(write->is_read && http_line_value(tapped->headers, STR("Upgrade")).len);
 }

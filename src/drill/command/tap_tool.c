@@ -137,17 +137,20 @@ static struct trace_event *begin(struct drill_tap *tap, const struct mcp_rpc *rp
 	return request.marking == MARKED_READ ? NULL : event;
 }
 
-bool drill_tap_before_tool(struct mcp_rpc *rpc, struct str line)
+bool drill_tap_before_tool(struct mcp_rpc *rpc, struct str *line, struct arena *mem)
 {
 	struct drill_tap *tap = tap_of(rpc);
 	struct trace_event *event;
 	struct editor editor;
 
-	if ((!rpc->call && !rpc->is_write) || !span_is(SPAN_AT(line, "method"), "tools/call"))
+	if ((!rpc->call && !rpc->is_write) || !span_is(SPAN_AT(*line, "method"), "tools/call"))
 		return true;
 	editor_init(&editor);
-	rpc->tapped = event = begin(tap, rpc, SPAN_AT(line, "params"), &editor);
+	rpc->tapped = event = begin(tap, rpc, SPAN_AT(*line, "params"), &editor);
 	editor_fini(&editor);
+	if (event)
+		*line = drill_tap_mark(tap, &event->request,
+				       &(struct marker_request){.body = *line}, mem);
 	if (!event || !drill_tap_arm(tap, event))
 		return true;
 	tap->armed_tool = event;

@@ -33,6 +33,12 @@ enum fault {
 /* What the user, a profile or the request's protocol says of it. Its name is no evidence. */
 enum marking { MARKED_NOTHING, MARKED_NAMED, MARKED_IDEMPOTENT, MARKED_READ };
 
+/* How `init` marked a write: in a field that it lacked, in a list or in a text. */
+enum traced_marker { TRACED_UNMARKED, TRACED_BARE, TRACED_LABEL, TRACED_COMMENT };
+enum { TRACED_MARKER_LENGTH = 32 }; /* the default of marker.length */
+#define TRACED_LABEL_TEXT   "counterfoil-{marker}"
+#define TRACED_COMMENT_TEXT "\n\n<!-- counterfoil:{marker} -->"
+
 struct traced_request {
 	enum { TRACED_HTTP, TRACED_MUTATION, TRACED_OPERATION, TRACED_TOOL } kind;
 	struct str route;	 /* "POST /v1/orders/{id}", "op:NAME" or "tool:NAME" */
@@ -60,6 +66,9 @@ struct traced_request {
 	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
 	size_t body_len;
 	int64_t content, key; /* digests of it and of its declared downstream key; or 0 */
+	enum traced_marker marker;
+	struct operation_id marked_as; /* from which that marker's value derives */
+	const char *unmarked;	       /* why it could not carry the wanted marker; or NULL */
 };
 
 struct trace_event {
@@ -85,6 +94,10 @@ struct trace {
 	const struct written_route *route; /* of the write that meets the fault */
 	int ordinal;			   /* which of that route's writes, from 1 */
 	bool lists_reads;
+	/* For `init`, or NULL: where a write gets a marker, or empty. Any thread of the gateway. */
+	struct str (*marker_of)(const void *owner, const struct traced_request *request,
+				struct arena *mem);
+	const void *owner;
 
 	/* Between the gateway and the process that runs the command. */
 	atomic_bool has_fired, is_killed;

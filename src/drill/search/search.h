@@ -7,12 +7,26 @@
 #ifndef DRILL_SEARCH_SEARCH_H
 #define DRILL_SEARCH_SEARCH_H
 
+#include "core/command/action.h"
 #include "json/json.h"
 
 enum { SEARCH_SAMPLES_MAX = 8, SEARCH_TEXT_MAX = 64 * 1024 };
 
+/* A scan looks for a marker, so its request needs no placeholder. */
+enum search_kind { SEARCH_BY_KEY, SEARCH_COMMAND, SEARCH_SCAN };
+
 /* NULL and the probe's request as lines of YAML, or what is wrong. */
-const char *search_read(struct str text, bool is_command, struct arena *mem, struct str *out_lines);
+const char *search_read(struct str text, enum search_kind kind, struct arena *mem,
+			struct str *out_lines);
+
+/*
+ * NULL, or why those lines would miss a write with other values than this one's. The first puts the
+ * route's parameters into *lines where it can. The second takes the write's JSON body or its form.
+ */
+const char *search_follow_route(struct str *lines, const struct route *route, struct str target,
+				struct arena *mem);
+const char *search_follow_request(struct str lines, struct str route, const struct json_value *body,
+				  struct str form, struct arena *mem);
 
 /* As a YAML string. */
 const char *search_quote(struct str text, struct arena *mem);
@@ -34,6 +48,22 @@ struct search_place {
 /* Sets sample->hit. `unused` is a successful answer for an unused key. */
 struct search_place search_locate(struct search_sample *sample, const struct json_value *unused,
 				  struct arena *mem);
+
+/* The marker that a write carried. */
+struct search_marked {
+	struct str value, text;	   /* `text` is the whole string that had it */
+	int64_t from_ms, until_ms; /* the run, by the upstream's clock */
+};
+
+struct search_scan {
+	struct str items;			 /* `at` is NULL if no list shows the marker */
+	struct str marker, id, created, updated; /* pointers into an item; or empty */
+	bool is_newest_first;
+};
+
+/* Sets sample->hit to the item that shows the marked text as it was sent, or to NULL. */
+struct search_scan search_derive_scan(struct search_sample *sample,
+				      const struct search_marked *marked, struct arena *mem);
 
 /* False if the response has an ID from the server, and the hit does not. */
 bool search_hit_has_id(const struct search_sample *sample);

@@ -6,6 +6,7 @@
 #include "core/rules/template.h"
 #include "drill/wire/session.h"
 #include "gate/upstream/key_values.h"
+#include "gate/upstream/marking.h"
 #include "mcp/process/tool_list.h"
 #include "proxy/egress.h"
 #include "proxy/process/roots.h"
@@ -138,6 +139,19 @@ static void stop(struct ask *ask)
 	loop_stop(ask->generation->home->loop);
 }
 
+/* As the claim does. False: the request cannot carry the action's marker. */
+static bool plan_marker(struct search_runner *runner, const struct store_request *request,
+			const struct json_value *body)
+{
+	const struct marker_request sent = {request->target, request->headers, request->body};
+	struct recovery_record plan = {0};
+
+	if (marking_plan(runner->policy.action, &sent, body, STR(""), runner->mem, &plan) != 0)
+		return false;
+	runner->operation.probe = recovery_record_write(&plan, runner->mem);
+	return !plan.unmarked.len;
+}
+
 const struct json_value *search_runner_ask(struct search_runner *runner,
 					   const struct store_request *request)
 {
@@ -158,6 +172,7 @@ const struct json_value *search_runner_ask(struct search_runner *runner,
 			    .verdict = INQUIRY_DOUBT,
 			    .why = "the write lacks a string or number for a placeholder"};
 	if (ask_read_request(ask->policy, request, ask->mem, &reading) != 0 ||
+	    !plan_marker(runner, request, reading.body) ||
 	    key_values_read_payload(ask->policy, request, ask->mem, &payload) != 0 ||
 	    key_values_read(&action->unique, &payload, request->headers, ask->mem, key) != 0 ||
 	    template_fill_question(

@@ -12,7 +12,7 @@ struct search_runner {
 	/* The caller's. */
 	struct arena *mem;
 	const struct traced_request *write; /* a tool is called on its server */
-	struct store_operation operation;
+	struct store_operation operation;   /* its ID decides the marker */
 
 	struct policy policy; /* of the file that was loaded last */
 	struct ask ask;	      /* the last search; its texts stay in `mem` */

@@ -166,11 +166,7 @@ static const char *write_request(struct translation *it, struct str rest)
 	} else {
 		return FORMS;
 	}
-	return wrong || it->has_placeholder
-		       ? wrong
-		       : "it has no placeholder such as {invoice_id}, and an unfiltered list "
-			 "cannot show that a write is absent; add a filter, or use "
-			 "--search-command";
+	return wrong;
 }
 
 static const char *write_command(struct translation *it, struct str text)
@@ -202,7 +198,8 @@ static const char *write_command(struct translation *it, struct str text)
 	return quote ? "a quote is not closed" : count ? NULL : "give a program and its arguments";
 }
 
-const char *search_read(struct str text, bool is_command, struct arena *mem, struct str *out_lines)
+const char *search_read(struct str text, enum search_kind kind, struct arena *mem,
+			struct str *out_lines)
 {
 	struct translation it = {.mem = mem};
 	const char *wrong;
@@ -210,7 +207,12 @@ const char *search_read(struct str text, bool is_command, struct arena *mem, str
 	if (text.len > TEMPLATE_FILLED_MAX || !json_is_utf8(text))
 		return "it must be UTF-8, and at most 8 KiB long";
 	buf_init(&it.out, SEARCH_TEXT_MAX);
-	wrong = is_command ? write_command(&it, text) : write_request(&it, str_trim(text));
+	wrong = kind == SEARCH_COMMAND ? write_command(&it, text)
+				       : write_request(&it, str_trim(text));
+	if (!wrong && kind == SEARCH_BY_KEY && !it.has_placeholder)
+		wrong = "it has no placeholder such as {invoice_id}, and an unfiltered list cannot "
+			"show that a write is absent; add a filter, or use --marker or "
+			"--search-command";
 	text = text_take(&it.out, mem);
 	if (!wrong)
 		*out_lines = text;

@@ -16,6 +16,7 @@
 #include "gate/operations.h"
 #include "gate/policy.h"
 #include "gate/query.h"
+#include "gate/tap.h"
 #include "gate/tunnel.h"
 
 static bool is_operation(const struct named_pattern *named)
@@ -112,6 +113,8 @@ bool named_route_match(struct worker *worker, struct exchange *exchange,
 	const struct http_request *http = &exchange->request;
 	bool has_operations = worker->gate->tap || names_operations(settings, exchange);
 	bool is_post = str_equal(http->method, STR("POST")) && exchange_has_body(exchange);
+	bool is_edited =
+		worker->gate->tap && worker->gate->tap->edits_bodies && exchange_has_body(exchange);
 	bool is_graphql =
 		is_post && settings->named.count &&
 		(text_contains_nocase(http->parts.path, STR("graphql")) ||
@@ -120,7 +123,8 @@ bool named_route_match(struct worker *worker, struct exchange *exchange,
 	exchange->named = NULL;
 	if (tunnel_is_requested(http))
 		return true;
-	if (is_post && (has_operations || is_graphql) && !exchange->is_collecting) {
+	if (((is_post && (has_operations || is_graphql)) || is_edited) &&
+	    !exchange->is_collecting) {
 		pass_peek(worker, exchange, NULL, peek_size(settings, http), route);
 		return false;
 	}

@@ -97,7 +97,7 @@ void mcp_rpc_write(struct mcp_rpc *rpc, struct str line)
 	if (!editor.has_failed && permit_is_valid(rpc->permit)) {
 		if (session->kind == MCP_SERVER_REMOTE)
 			rpc->ticket.has_left = mcp_remote_post(session, line, rpc, NULL);
-		else if (tap && !tap->before_tool(rpc, line))
+		else if (tap && !tap->before_tool(rpc, &line, &editor.mem))
 			rpc->ticket.has_left = true;
 		else
 			mcp_server_send(session, line, &rpc->ticket);

@@ -236,10 +236,10 @@ def test_id_under_another_name_is_pointed_out(user):
     assert 'absent' in probe and 'set response.reference' in said
 
 
-def test_write_without_an_id_gets_no_probe(user):
-    """A hit could be an earlier, equal write."""
-    ran = user.init('--protect', f'{PAY} per content', '--search', SEARCH)
-    assert 'no probe was written' in ran.stderr and '`per content`' in ran.stderr
+def test_write_without_an_id_gets_no_command_probe(user):
+    """An equal record may be another write."""
+    ran = user.init('--protect', f'{PAY} per content', '--search-command', 'true')
+    assert 'no probe was written' in ran.stderr and '--marker' in ran.stderr
 
 
 def test_member_comes_from_its_own_place(user):

@@ -10,11 +10,11 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
-static void read_search(struct str text, bool is_command, struct arena *mem)
+static void read_search(struct str text, enum search_kind kind, struct arena *mem)
 {
 	struct str lines, line;
 
-	if (search_read(text, is_command, mem, &lines))
+	if (search_read(text, kind, mem, &lines))
 		return;
 	for (int count = 1; lines.len && str_split(&lines, '\n', &line); count++)
 		require(count <= 3 && str_span(line, " ") == 6);
@@ -35,6 +35,17 @@ static void derive_values(struct str text, struct arena *mem)
 	matcher_fini(&matcher);
 }
 
+/* Each pointer leads to a value. The marker is one letter, so that inputs have it. */
+static void derive_scan(struct search_sample *sample, struct arena *mem)
+{
+	const struct search_marked marked = {STR("m"), STR("m"), 0, INT64_MAX / 2};
+	struct search_scan scan = search_derive_scan(sample, &marked, mem);
+	const struct str pointers[] = {scan.marker, scan.id, scan.created, scan.updated};
+
+	for (size_t i = 0; sample->hit && i < sizeof(pointers) / sizeof(pointers[0]); i++)
+		require(json_at(sample->hit, pointers[i]));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
 	struct str rest = str_of((const char *)bytes, size), text, line, body;
@@ -46,8 +57,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	if (!str_split(&rest, '\n', &text))
 		return 0;
 	arena_init(&mem, (size_t)256 * 1024 * 1024);
-	read_search(text, false, &mem);
-	read_search(text, true, &mem);
+	read_search(text, SEARCH_BY_KEY, &mem);
+	read_search(text, SEARCH_COMMAND, &mem);
+	read_search(text, SEARCH_SCAN, &mem);
 	search_embedded_placeholder(text);
 	derive_values(text, &mem);
 	for (size_t i = 0; i < 4 && str_split(&rest, '\n', &line); i++)
@@ -58,6 +70,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	search_explain(&sample, place, values[3], &STR("/total"));
 	body = search_derive_response(&sample, 1, values[3], STR(""), STR(""), &mem).body;
 	require(!body.len || response_json(STR("application/json"), body, &mem, NULL));
+	search_follow_request(text, STR("/a"), values[0], text, &mem);
+	derive_scan(&sample, &mem);
 	arena_fini(&mem);
 	return 0;
 }

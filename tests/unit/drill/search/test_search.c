@@ -40,8 +40,9 @@ static void searches_become_settings(void **state)
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct str lines;
-		const char *wrong =
-			search_read(str_from(cases[i][0]), cases[i][0][0] == 's', &mem, &lines);
+		const char *wrong = search_read(
+			str_from(cases[i][0]),
+			cases[i][0][0] == 's' ? SEARCH_COMMAND : SEARCH_BY_KEY, &mem, &lines);
 
 		if (!strstr(wrong ? wrong : lines.at, cases[i][1]))
 			fail_msg("%s: %s", cases[i][0], wrong ? wrong : lines.at);

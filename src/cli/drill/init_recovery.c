@@ -1,0 +1,121 @@
+/*
+ * What an action does after an unknown outcome: writes its `finish`, or names the user's choices.
+ *
+ * Only the user asks for `finish` or `hold`, because a late write can undo a later one, and a
+ * repeated one can do harm.
+ */
+#include "base/shell_word.h"
+#include "cli/command.h"
+#include "cli/drill/init_file.h"
+#include "config/settings/values.h"
+#include "core/rules/inquiry.h"
+
+#define SUGGESTED "10m"
+enum { SUGGESTED_MS = 10 * 60 * 1000 };
+
+bool init_recovery_write_finish(const struct init_writes *all, const struct init_write *write,
+				enum search_proof proof, struct arena *mem, struct buf *out)
+{
+	const char *wrong = NULL;
+	size_t start = out->len;
+
+	buf_printf(out,
+		   "    finish: %.*s   # the gateway sends a missing write, even if its client has "
+		   "gone\n",
+		   STR_ARG(write->rule.finish));
+	if (proof != SEARCH_PROVED_BOTH && !write->request->has_probe)
+		wrong = proof ? "its search cannot prove that a write is absent"
+			      : "it has no probe that could prove a write absent";
+	else
+		wrong = init_file_error(buf_str(out), all->file, mem);
+	if (!wrong)
+		return true;
+	out->len = start;
+	command_message("--finish is refused for %s: %s", write->route.at, wrong);
+	return false;
+}
+
+static bool has_long_period(const struct init_write *write)
+{
+	int64_t ms = 0;
+
+	if (!write->rule.duration.len)
+		return !write->rule.named.unique.is_per_content;
+	return !value_duration(write->rule.duration, &ms) || ms >= SUGGESTED_MS;
+}
+
+/* The user's rule for this route alone, with a period that is long enough for the suggestions. */
+static const char *rule_of(const struct init_write *write, const char *ending, struct arena *mem)
+{
+	const struct rule_unique *key = &write->rule.named.unique;
+	struct str period = has_long_period(write) ? write->rule.duration : STR(SUGGESTED);
+	struct str text = write->route;
+
+	for (size_t i = 0; i < key->count; i++)
+		text = arena_printf(mem, "%.*s%s%.*s", STR_ARG(text), i ? "," : " by ",
+				    STR_ARG(key->by[i].name));
+	text = arena_printf(mem, "%.*s%s%s%.*s%s", STR_ARG(text),
+			    key->is_per_content ? " per content"
+			    : key->is_per_task	? " per task"
+						: "",
+			    period.len ? " for " : "", STR_ARG(period), ending);
+	return text.at ? text.at : "";
+}
+
+/* A guess for the user to adapt: many APIs list their records where they create them. */
+static const char *search_of(const struct init_write *write, struct arena *mem)
+{
+	const struct rule_unique *key = &write->rule.named.unique;
+	struct str text =
+		write->request->kind == TRACED_HTTP
+			? arena_printf(mem, "GET %s", str_after(write->route, STR(" ")).at)
+		: write->request->kind == TRACED_TOOL ? STR("tool:NAME JSON")
+						      : STR("POST PATH JSON");
+	char separator = '?';
+
+	for (size_t i = 0; write->request->kind == TRACED_HTTP && !rule_allows_equal_writes(key) &&
+			   i < key->count;
+	     i++) {
+		if (!key->by[i].pointer.len)
+			continue;
+		text = arena_printf(mem, "%.*s%c%.*s={%.*s}", STR_ARG(text), separator,
+				    STR_ARG(inquiry_last_step(key->by[i].pointer)),
+				    STR_ARG(key->by[i].name));
+		separator = '&';
+	}
+	return text.at ? text.at : "";
+}
+
+void init_recovery_advise(const struct init_write *write, enum search_proof proof,
+			  struct arena *mem)
+{
+	const struct rule_unique *key = &write->rule.named.unique;
+	bool is_tool = write->request->kind == TRACED_TOOL;
+
+	if (proof == SEARCH_PROVED_BOTH) {
+		if (!is_tool)
+			command_message(
+				"%s: a missing write is made only if its client retries. To "
+				"let the gateway make it, unless a late write can do harm, add "
+				"--finish " SUGGESTED "%s",
+				write->route.at,
+				has_long_period(write) ? ""
+						       : " and, in its rule, `for " SUGGESTED "`");
+		return;
+	}
+	command_message(
+		"%s %s an operator. The choices (docs/reference/search.md):", write->route.at,
+		proof ? "cannot be proved absent, so a write that never arrived waits for"
+		      : "has no probe, so after a lost response it waits for");
+	command_message("  if %s search can find it, make it once: --protect %s --search %s%s%s",
+			write->rule.search.settings.len ? "another" : "a",
+			SHELL_WORD(rule_of(write, "", mem)), SHELL_WORD(search_of(write, mem)),
+			rule_allows_equal_writes(key) ? " --marker FIELD" : "",
+			is_tool ? "" : " --finish " SUGGESTED);
+	if (key->is_per_content)
+		command_message("  if losing it is worse than repeating it, and without a search: "
+				"--protect %s",
+				SHELL_WORD(rule_of(write, " hold 0s", mem)));
+	command_message("  %s: keep this rule",
+			key->is_per_content ? "if repeating it is worse" : "otherwise");
+}

@@ -1,0 +1,186 @@
+/*
+ * Derives a scan's settings from a list that shows a marked write (see search.h). The JSON reader's
+ * depth limit bounds each recursion.
+ */
+#include "drill/search/search.h"
+
+#include "core/name_words.h"
+#include "core/rules/hit_age.h"
+#include "core/rules/request_marker.h"
+#include "core/rules/response.h"
+
+enum { RECORD_DEPTH_MAX = 3, SKEW_MS = 60 * 1000 };
+
+struct finder {
+	struct search_sample *sample;
+	const struct search_marked *marked;
+	const struct json_value *items;
+	struct arena *mem;
+};
+
+typedef bool member_test(const struct finder *it, const struct json_member *member);
+
+static bool find_list(struct finder *it, const struct json_value *value, struct str pointer,
+		      struct search_scan *out);
+static struct str find_marker(const struct finder *it, const struct json_value *object);
+static struct str find_member(const struct finder *it, const struct json_value *object,
+			      member_test *test, int depth);
+static member_test is_named_id, is_other_id, is_creation, is_update;
+static bool is_newest_first(const struct finder *it, struct str created);
+
+struct search_scan search_derive_scan(struct search_sample *sample,
+				      const struct search_marked *marked, struct arena *mem)
+{
+	struct finder it = {sample, marked, .mem = mem};
+	struct search_scan scan = {0};
+
+	sample->hit = NULL;
+	if (!find_list(&it, sample->answer, STR(""), &scan))
+		return scan;
+	scan.marker = find_marker(&it, sample->hit);
+	scan.id = find_member(&it, sample->hit, is_named_id, RECORD_DEPTH_MAX);
+	if (!scan.id.len)
+		scan.id = find_member(&it, sample->hit, is_other_id, RECORD_DEPTH_MAX);
+	scan.created = find_member(&it, sample->hit, is_creation, RECORD_DEPTH_MAX);
+	if (!scan.created.len)
+		return scan;
+	scan.updated = find_member(&it, sample->hit, is_update, RECORD_DEPTH_MAX);
+	scan.is_newest_first = is_newest_first(&it, scan.created);
+	return scan;
+}
+
+static struct str enter(const struct finder *it, struct str name, struct str rest)
+{
+	return arena_printf(it->mem, "/%.*s%.*s", STR_ARG(name), STR_ARG(rest));
+}
+
+static bool shows_marker(const struct finder *it, const struct json_value *value)
+{
+	return request_marker_match(value, it->marked->value, it->marked->text) == MARKER_EXACT;
+}
+
+/* Only objects lead to the list, because a position in another list would not last. */
+static bool find_list(struct finder *it, const struct json_value *value, struct str pointer,
+		      struct search_scan *out)
+{
+	struct json_member child;
+
+	for (size_t i = 0; (child = search_child(value, i)).value; i++) {
+		if (!shows_marker(it, child.value))
+			continue;
+		if (value->type == JSON_ARRAY && child.value->type == JSON_OBJECT) {
+			it->items = value;
+			it->sample->hit = child.value;
+			out->items = pointer;
+			return true;
+		}
+		if (value->type == JSON_OBJECT && search_is_name(child.name, it->sample) &&
+		    find_list(it, child.value,
+			      arena_printf(it->mem, "%.*s/%.*s", STR_ARG(pointer),
+					   STR_ARG(child.name)),
+			      out))
+			return true;
+	}
+	return false;
+}
+
+/* It ends at a list, as of labels, in which the marker may have any position. */
+static struct str find_marker(const struct finder *it, const struct json_value *object)
+{
+	struct json_member child;
+
+	for (size_t i = 0; object->type == JSON_OBJECT && (child = search_child(object, i)).value;
+	     i++) {
+		if (shows_marker(it, child.value) && search_is_name(child.name, it->sample))
+			return enter(it, child.name, find_marker(it, child.value));
+	}
+	return STR("");
+}
+
+/* An inner object with an `id` is another resource, such as the author, unless it is the record. */
+static struct str find_member(const struct finder *it, const struct json_value *object,
+			      member_test *test, int depth)
+{
+	struct json_member child;
+
+	for (size_t i = 0; (child = search_child(object, i)).value; i++) {
+		if ((child.value->type == JSON_STRING || child.value->type == JSON_NUMBER) &&
+		    search_is_name(child.name, it->sample) && test(it, &child))
+			return enter(it, child.name, STR(""));
+	}
+	for (size_t i = 0; depth > 1 && (child = search_child(object, i)).value; i++) {
+		struct str inner = STR("");
+
+		if (child.value->type == JSON_OBJECT && search_is_name(child.name, it->sample) &&
+		    (!json_member(child.value, STR("id")) || shows_marker(it, child.value)))
+			inner = find_member(it, child.value, test, depth - 1);
+		if (inner.len)
+			return enter(it, child.name, inner);
+	}
+	return STR("");
+}
+
+static bool is_named_id(const struct finder *it, const struct json_member *member)
+{
+	return str_equal_nocase(member->name, STR("id")) &&
+	       search_contains(it->sample->response, member->value);
+}
+
+/* The response's `id` under another name, or a value that the API chose for this item alone. */
+static bool is_other_id(const struct finder *it, const struct json_member *member)
+{
+	const struct json_value *id = json_member(it->sample->response, STR("id"));
+
+	if (id)
+		return search_contains(id, member->value);
+	for (size_t i = 0; i < it->items->array.count; i++) {
+		if (it->items->array.items[i] != it->sample->hit &&
+		    search_contains(it->items->array.items[i], member->value))
+			return false;
+	}
+	return it->items->array.count > 1 && response_is_set(member->value) &&
+	       search_contains(it->sample->response, member->value) &&
+	       !search_contains(it->sample->request, member->value) &&
+	       !shows_marker(it, member->value);
+}
+
+/* A client could backdate its item with a time that it sends itself. */
+static bool is_time_of_run(const struct finder *it, const struct json_member *member)
+{
+	struct instant time;
+
+	return !json_member(it->sample->request, member->name) &&
+	       !search_contains(it->sample->request, member->value) &&
+	       hit_time(member->value, it->mem, &time) &&
+	       time.latest_ms + SKEW_MS >= it->marked->from_ms &&
+	       time.earliest_ms - SKEW_MS <= it->marked->until_ms;
+}
+
+static bool is_creation(const struct finder *it, const struct json_member *member)
+{
+	return hit_names_creation(member->name) && is_time_of_run(it, member);
+}
+
+static bool is_update(const struct finder *it, const struct json_member *member)
+{
+	const struct words name = words_of(member->name);
+
+	return words_include(" update* modified ", &name) && is_time_of_run(it, member);
+}
+
+static bool is_newest_first(const struct finder *it, struct str created)
+{
+	struct instant before = {0}, time;
+	bool has_step = false;
+
+	for (size_t i = 0; i < it->items->array.count; i++) {
+		const struct json_value *value = json_at(it->items->array.items[i], created);
+
+		if (!value || !hit_time(value, it->mem, &time) ||
+		    (i && time.earliest_ms > before.earliest_ms))
+			return false;
+		has_step |= i && time.earliest_ms < before.earliest_ms;
+		before = time;
+	}
+	return has_step;
+}
