@@ -107,3 +107,16 @@ def test_caps_cost_no_round_trip_and_other_actions_no_statement(cluster, wire, u
     assert (agent.last.status, upstream.effects('/capped')) == (429, WRITES)
     assert not any(each.has(f'{verb} counterfoil.{table}') for each in wire.transactions[first:]
                    for verb in ('INSERT INTO', 'UPDATE') for table in ('operation', 'budget', 'notice', 'alias'))
+
+
+def test_finish_costs_a_healthy_write_no_commit_or_statement(cluster, wire, upstream):
+    probed = {**BY, 'probe': PROBE | {'absent': {'status': 404}}}
+    actions = {'bill': probed, 'finished': {**probed, 'route': 'POST /finished', 'finish': '10m'}}
+    agent = start(cluster, wire, upstream, {'version': 2, 'actions': actions}).agent()
+
+    def transactions(path):
+        return min(([each.statements for each in write(wire, agent, path)] for _ in range(WRITES)),
+                   key=lambda all_of_them: sum(map(len, all_of_them)))
+
+    assert transactions('/finished') == transactions('/bill')
+    assert upstream.effects('/finished') == WRITES

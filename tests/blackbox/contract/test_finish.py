@@ -6,7 +6,9 @@ import re
 import pytest
 
 from harness.clock import stored_seconds
+from harness.gate import command
 from harness.people import Person
+from harness.postgres import ON_POSTGRES
 from harness.rules import op
 from harness.upstream import Hold, answer
 from harness.waiting import eventually
@@ -242,11 +244,11 @@ def test_write_that_cannot_be_proved_absent_gets_the_usual_answer(shop, action, 
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('is_approved', [False, True], ids=['direct', 'approved'])
-@pytest.mark.parametrize('command', [['cancel'], ['resolve', '--did-not']], ids=['cancel', 'did-not'])
-def test_operator_ends_it_and_nothing_is_sent(shop, command, is_approved):
+@pytest.mark.parametrize('words', [['cancel'], ['resolve', '--did-not']], ids=['cancel', 'did-not'])
+def test_operator_ends_it_and_nothing_is_sent(shop, words, is_approved):
     first = approved_and_unknown(shop, 503) if is_approved else promised(shop, 'plain', 503)
-    assert shop.operate(command[0], first, *command[1:]).returncode == 0
-    assert shop.show(first)['state'] == ('unknown' if command == ['cancel'] else 'queued')
+    assert shop.operate(words[0], first, *words[1:]).returncode == 0
+    assert shop.show(first)['state'] == ('unknown' if words == ['cancel'] else 'queued')
     shop.open_search()
     shop.wait(first, state='queued', will_send=False, due=None)
     assert shop.statuses == [503] and not shop.is_listed(first) and not shop.warnings(first)
@@ -275,7 +277,7 @@ def test_finishing_does_not_restart_with_its_clients_retry(shop):
     assert shop.statuses == [503, 500]
 
 
-def test_resolving_by_probe_neither_ends_it_nor_sends_in_a_dry_run(own_shop, clock):
+def test_resolving_by_probe_does_not_end_it(own_shop):
     shop = own_shop({'plain': FINISH | {'probe': PROBE | {'every': '30s'}}})
     first = promised(shop, 'plain', 503)
     shop.open_search()
@@ -313,7 +315,7 @@ def test_deadline_comes_from_the_loaded_file(own_shop):
 
 
 @pytest.mark.parametrize('works', [False, True], ids=['before-the-work', 'after-the-work'])
-def test_gateway_that_is_killed_during_a_resend_probes_again(own_shop, clock, works):
+def test_gateway_that_is_killed_during_a_resend_probes_again(own_shop, works):
     shop = own_shop()
     first = promised(shop, 'plain', 503, {'status': LOST, 'works': works, 'hold': (hold := Hold())})
     shop.open_search()
@@ -410,3 +412,38 @@ def test_pause_delays_the_resend(own_shop, upstream):
     for write in writes:
         shop.wait(write, state='completed')
     assert sorted(each['item'] for each in shop.made) == ['A', 'B', 'C']
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='tests/cluster restores PostgreSQL')
+def test_restore_ends_it_also_after_the_acknowledgement(own_shop):
+    shop = own_shop()
+    first = promised(shop, 'plain', 503)
+    shop.gate.stop()
+    assert command('restore', '--in-place', '--data', shop.gate.data).returncode == 0
+    shop.gate.restart()
+    assert command('restore', '--acknowledge', '--data', shop.gate.data).returncode == 0
+    shop.open_search()
+    shop.wait(first, state='queued', unfinished=True)
+    assert shop.statuses == [503]
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('error, rules, upstream_settings', [
+    ('needs unique', {'unique': None}, {}),
+    ('needs a probe,', {'probe': None}, {}),
+    ('needs a probe that can prove absence', {'probe': {key: PROBE[key] for key in ('get', 'found')}}, {}),
+    ('must be longer than probe.settle', {'probe': PROBE | {'settle': '10m'}}, {}),
+    ('must not exceed unique.for', {'unique': {'by': ['item'], 'for': '9m'}}, {}),
+    ('needs unique.for', ACTIONS['content'] | {'unique': {'per': 'content'}}, {}),
+    ('cannot be combined with the outbox', {'dispatch': 'outbox'}, {}),
+    ('cannot be combined with a downstream_key', {'downstream_key': 'Idempotency-Key'}, {}),
+    ('cannot be combined with a downstream_key', {}, {'downstream_key': 'Idempotency-Key'}),
+    ('cannot be combined with a downstream_key', {}, {'profile': 'stripe'}),
+    ('cannot be combined with rejects_repeat', ACTIONS['content'] | {'rejects_repeat': 'same_marker'}, {}),
+    ('needs a route', {'route': None, 'tool': 'shop/refund', 'probe': None}, {})])
+def test_file_that_could_not_finish_a_write_does_not_load(upstream, tmp_path, error, rules, upstream_settings):
+    settings = file(upstream, {'refund': FINISH | rules}) | {'mcp_servers': {'shop': {}}}
+    settings['upstreams']['default'] |= upstream_settings
+    (tmp_path / 'file').write_text(json.dumps(settings))
+    checked = command('config', 'check', tmp_path / 'file')
+    assert checked.returncode and f'finish {error}' in checked.stderr, checked.stderr

@@ -387,7 +387,7 @@ def test_released_write_awaits_its_retry(case, kind):
     first = release_unknown(case, kind)
     case.probe(404)
     case.wait(first, state='queued', dispatched=False)
-    assert (case.sent, case.is_listed(first)) == (['A', 'B'], first.status == 202)
+    assert (case.sent, case.is_listed(first)) == (['A', 'B'], True)
     assert (case.send(wait=30).status, case.sent, case.is_listed(first)) == (201, ['A', 'B', 'A'], False)
 
 
