@@ -107,6 +107,11 @@ def test_rules_name_writes(tmp_path, server):
         assert [action['route'].split()[1].removeprefix('/v1') for action in actions] == paths
 
 
+def test_an_imported_rule_takes_hold(tmp_path):
+    action, = yaml.safe_load(protect(tmp_path, 'POST /queue per content for 10m hold 0s').stdout)['actions'].values()
+    assert action['unique'] == {'per': 'content', 'for': '10m', 'hold': '0s'}
+
+
 def test_a_rule_that_does_not_fit_is_an_error(tmp_path):
     for done, message in [
         (protect(tmp_path, 'POST /payment by id'), '`POST /payment by id` matches no write'),
