@@ -19,7 +19,7 @@
 enum {
 	MEASURED_MARGIN_MS = 10 * 1000, /* after correcting by Date */
 	PRECISION_MS = 1000,		/* of Date and of most timestamps */
-	PAGING_FIELDS = 2,
+	IGNORED_FIELDS = 3,
 };
 
 /* One response being judged. */
@@ -376,9 +376,11 @@ static void check_envelope(const struct page *page, size_t seen, bool is_last)
 	struct rule_inquiry inquiry = *page->scan->inquiry;
 	struct inquiry_input input = *page->input;
 	size_t count = inquiry.absent_ignore_count;
-	struct str *ignore = arena_alloc(page->scratch, (count + PAGING_FIELDS) * sizeof(*ignore));
+	struct str *ignore = arena_alloc(page->scratch, (count + IGNORED_FIELDS) * sizeof(*ignore));
 	struct str field = STR(""), rest = STR("");
-	bool relies_on_end = is_last && is_only_page(page);
+	/* A list in a text has nothing beside it. */
+	bool relies_on_end = is_last && is_only_page(page) &&
+			     json_at(page->response.body, rule->items) == page->response.items;
 
 	for (size_t i = 0; ignore && i < count; i++)
 		ignore[i] = inquiry.absent_ignore[i];
@@ -386,6 +388,8 @@ static void check_envelope(const struct page *page, size_t seen, bool is_last)
 		ignore[count++] = rule->cursor;
 	if (ignore && rule->more.len)
 		ignore[count++] = rule->more;
+	if (ignore && relies_on_end && str_starts_with(rule->items, STR("/structuredContent")))
+		ignore[count++] = STR("/content"); /* a tool's text presents the same items */
 	inquiry.absent_ignore = ignore;
 	inquiry.absent_ignore_count = count;
 	inquiry.absent_empty = rule->items;
