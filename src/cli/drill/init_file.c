@@ -232,7 +232,8 @@ static void write_recovery(struct draft *draft, const struct entry *entry)
 					 draft->all->file,     buf_str(draft->out)};
 	bool needs_probe = !write.request->has_probe && !write.request->key &&
 			   !rule->downstream_key.len && !rule->hold.len;
-	bool may_ask = needs_probe && draft->all->may_ask && writes.count;
+	bool may_ask = needs_probe && draft->all->may_ask && writes.count &&
+		       (rule->search.marker.len || !rule_allows_equal_writes(&rule->named.unique));
 	enum search_proof proof = SEARCH_PROVED_NOTHING;
 	struct str lines = STR("");
 

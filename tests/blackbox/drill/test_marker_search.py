@@ -272,6 +272,45 @@ def test_tool_is_marked(user: User) -> None:
     assert (user.home / 'ledger').read_text().split('reset\n')[-1].count('\n') == 1
 
 
+class Protocols(Messages):
+    """The board as a GraphQL API, and as a remote MCP server whose results are only text."""
+
+    def do_GET(self) -> None:
+        self.respond(200 if self.path == '/reset' else 405, {})
+
+    do_DELETE = do_GET
+
+    def do_POST(self) -> None:
+        board, call = self.server.board, json.loads(self.rfile.read(int(self.headers['Content-Length'])))
+        if 'query' in call:
+            if 'input' not in call['variables']:
+                return self.respond(200, {'data': {'all': {'nodes': board.items}}})
+            item = board.add(call['variables']['input'])
+            return self.respond(200, {'data': {'say': {'id': item['id'], 'text': item['text']}}})
+        result: Item = {'protocolVersion': '2025-06-18', 'capabilities': {'tools': {}}, 'tools': []}
+        if call['method'] == 'tools/call':
+            value = board.add(call['params']['arguments']) if call['params']['name'] == 'say' else board.items
+            result = {'content': [{'type': 'text', 'text': json.dumps(value)}]}
+        return self.respond(200 if 'id' in call else 202, {'jsonrpc': '2.0', 'id': call.get('id'), 'result': result})
+
+
+MUTATION = {'query': 'mutation ($input: Say!) { say(input: $input) { id text } }', 'variables': {'input': MESSAGE}}
+CALL = {'jsonrpc': '2.0', 'id': 1, 'method': 'tools/call', 'params': {'name': 'say', 'arguments': MESSAGE}}
+
+
+@pytest.mark.parametrize('pattern, marked, search, script', [
+    ('op:say', '/input/text', 'POST /graphql {"query": "{ all(last: 50) { nodes { id text created_at } } }"}',
+     f'post /graphql {shlex.quote(json.dumps(MUTATION))}'),
+    ('tool:say', 'text', 'tool:all {"channel": "{channel}"}',
+     f"post /mcp {shlex.quote(json.dumps(CALL))} -H 'MCP-Protocol-Version: 2025-06-18'")], ids=['mutation', 'tool'])
+def test_drill_passes_without_a_reset(user: User, pattern: str, marked: str, search: str, script: str) -> None:
+    """Equal messages of the earlier runs stay in the list. One is from `init`, and two are from learning the writes."""
+    user.api.RequestHandlerClass, user.api.board = Protocols, Board()
+    user.init('--protect', f'{pattern} per content', '--search', search, '--marker', marked, script=script)
+    ran = user.drill('lost-response error-before', '--strict', script=script)
+    assert ran.results == ['once'] * 2 and user.api.board.count('Canary') == 5
+
+
 def test_terminal_asks_for_the_search(user: User) -> None:
     user.api.RequestHandlerClass, user.api.board = Messages, Board()
     typed(user, ['', '', 'GET /v1/messages'], '--protect', RULE, '--marker', 'text', script=sends())
