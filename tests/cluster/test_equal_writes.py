@@ -1,5 +1,6 @@
 """Writes without an ID, whose retries and intended repeats reach different gateways."""
-from harness.upstream import Hold, held
+import yaml
+from harness.upstream import Hold, answer, held
 
 FILE = {'version': 2, 'accounts': {'from': 'credential'},
         'actions': {'mail': {'route': 'POST /mail', 'unique': {'per': 'content'}}}}
@@ -20,3 +21,32 @@ def test_waiting_retry_gets_its_own_write_although_repeats_follow_at_once(pair, 
     assert [each.outcome for each in repeats.result()] == ['created'] * 10
     assert (retry.result().outcome, retry.result().body) == ('replayed', repeats.result()[0].body)
     assert len(upstream.seen()) == 10
+
+
+def test_one_retry_is_sent_after_the_hold(pair, upstream, background) -> None:
+    unique = {'per': 'content', 'for': '1h', 'hold': '0s'}
+    gateways = pair(**FILE | {'actions': {'mail': {'route': 'POST /mail', 'unique': unique}},
+                              'upstreams': {'default': {'url': upstream.url, 'pause': False}}})
+    for number in range(10):
+        def post(gateway, key: str | None = f'key-{number}', to: int = number):
+            return gateway.post('/mail', key, account='Bearer shop', json={'to': to})
+
+        upstream.plan('/mail', answer(500))
+        unknown = post(gateways[0])
+        retries = [background(post, gateway, *key) for gateway in gateways for key in ((), (None,), (), (None,))]
+        assert len({(each.result().status, each.result().operation) for each in retries}) == 1
+        assert post(gateways[1]).operation == retries[0].result().operation != unknown.operation
+        assert retries[0].result().status == 201 and len(upstream.seen()) == 2 * (number + 1)
+
+
+def test_hold_does_not_load_beside_release_0_8_0(cluster) -> None:
+    gateway = cluster.start(**FILE)
+    cluster.sql('SET counterfoil.schema = 6; INSERT INTO counterfoil.gateway '
+                "SELECT 'old', 'host, pid 7, contract revision 2, reads version 2', '', 0, 1e9, "
+                'counterfoil.clock_ms() + 1e6')
+    gateway.wait_log('config-mismatch')
+    settings = yaml.safe_load(gateway.config_file.read_text())
+    settings['actions']['mail']['unique']['hold'] = '0s'
+    gateway.config_file.write_text(yaml.safe_dump(settings))
+    gateway.signal_reload()
+    gateway.wait_log('a file with unique.hold does not load beside a live gateway of release 0.8.0')

@@ -1,12 +1,20 @@
-"""`unique.hold` beyond the table: what it excludes, edits of the file, restarts and several gateways."""
+"""`unique.hold` beyond the table: what it excludes, edits of the file, crashes and timeouts."""
+import concurrent.futures
 import json
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from harness.gate import command
+from harness.changes import reload
+from harness.gate import Gate, command
+from harness.people import Person
+from harness.upstream import Hold, Upstream, answer, drop, held
 
+from .test_per_content import MAIL, PER_CONTENT, result, send, upstream, wait_state  # noqa: F401
+
+Start = Callable[..., Gate]
 NO_HOLD = {'per': 'content', 'hold': '0s'}
 SEARCH = {'get': '/find?op={operation}', 'found': {'status': 200}, 'absent': {'status': 404}}
 MONEY = {'order': {'type': 'string', 'required': True},
@@ -53,3 +61,81 @@ def test_hold_excludes_other_settings(tmp_path: Path, error: str, settings: dict
 def test_hold_loads(tmp_path: Path, settings: dict[str, Any]) -> None:
     status, output = check(tmp_path, **settings)
     assert not status, output
+
+
+def test_hold_comes_from_the_file_but_only_for_writes_that_had_it(start_gate: Start,
+                                                                  upstream: Upstream) -> None:  # noqa: F811
+    gate = start_gate(config=file(upstream.url, unique=PER_CONTENT))
+    upstream.plan('/mail', drop(), answer(429), drop(), drop())
+    assert [send(gate, to=to).status for to in ('before', 'unsent')] == [504, 429]
+    assert not reload(gate, file(upstream.url, unique=PER_CONTENT | {'hold': '1h'}))
+    first = send(gate)
+    assert first.status == 504 and 3590 < int(first.get('Retry-After')) <= 3600
+    assert send(gate, to='unsent').status == 504
+    assert 3500 < int(send(gate).get('Retry-After')) <= 3601
+    assert 'until the outcome is known' in send(gate, to='before').json()['detail']
+    assert not reload(gate, file(upstream.url, unique=PER_CONTENT))
+    assert 'If you repeat' not in send(gate).json()['detail']
+    assert gate.operation(first.operation, 'Bearer a')['retry']['advice'] == 'human'
+    assert not reload(gate, file(upstream.url))
+    assert gate.operation(first.operation, 'Bearer a')['retry'] == {'advice': 'same_key', 'after': 0}
+    assert [result(gate, upstream, to=to) for to in ('before', 'unsent', 'ada')] == [503, 'sent', 'sent']
+
+
+def test_retry_is_sent_after_a_crash_and_audited(start_gate: Start, upstream: Upstream,  # noqa: F811
+                                                 tmp_path: Path) -> None:
+    gate = start_gate(config=file(upstream.url))
+    upstream.plan('/mail', held(hold := Hold()))
+    with gate.connect() as client:
+        client.send_request('POST', '/mail', {'Authorization': 'Bearer a', 'Content-Type': 'application/json'},
+                            json.dumps(MAIL).encode())
+        hold.wait_entered()
+        running = send(gate)
+        assert running.slug == 'operation-running'
+        gate.kill9()
+    hold.release()
+    gate.restart()
+    wait_state(gate, running, 'unknown')
+    made = send(gate)
+    assert made.status == 201 and len(upstream.seen()) == 2
+    wait_state(gate, running, 'unknown')
+    gate.stop()
+    command('audit', 'export', gate.data, tmp_path / 'log')
+    assert any(made.operation in line and f'follows the equal write {running.operation}' in line
+               for line in (tmp_path / 'log').read_text().splitlines())
+
+
+def test_retry_whose_client_has_left_is_not_sent(start_gate: Start, upstream: Upstream) -> None:  # noqa: F811
+    gate = start_gate(config=file(upstream.url))
+    upstream.plan('/mail', held(hold := Hold(), answer(500)))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        first = pool.submit(send, gate, 60)
+        hold.wait_entered()
+        with gate.connect() as retry:
+            retry.send_request('POST', '/mail', {'Authorization': 'Bearer a', 'Content-Type': 'application/json'},
+                               json.dumps(MAIL).encode())
+            gate.wait_gauge('waiters', 1)
+        hold.release()
+    assert first.result().status == 500
+    gate.wait_gauge('waiters', 0)
+    gate.stop()
+    assert len(upstream.seen()) == 1
+
+
+def test_retries_of_one_write_start_no_pause(start_gate: Start, upstream: Upstream) -> None:  # noqa: F811
+    gate = start_gate(config=file(upstream.url, upstream={'pause': True}))
+    upstream.plan('/mail', *[answer(503)] * 4)
+    assert [send(gate).status for _ in range(5)] == [503] * 4 + [201] and len(upstream.seen('/mail')) == 5
+
+
+def test_followed_write_is_not_resent_once_hold_is_removed(start_gate: Start,
+                                                           upstream: Upstream) -> None:  # noqa: F811
+    gate = start_gate(config=file(upstream.url, approval={'when': 'always'}))
+    upstream.plan('/mail', answer(500))
+    Person(gate).approve((first := send(gate)).operation)
+    wait_state(gate, first, 'unknown')
+    assert send(gate).operation != first.operation
+    assert not reload(gate, file(upstream.url, approval={'when': 'always'}, unique=PER_CONTENT))
+    assert command('op', 'resolve', first.operation, '--did-not', '--why', 'x', '--data', gate.data).returncode == 0
+    wait_state(gate, first, 'cancelled')
+    assert len(upstream.seen('/mail')) == 1
