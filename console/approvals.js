@@ -131,6 +131,11 @@ function differentRequest({different_request: other}) {
 		'. It differs in ', said(other.differs_in), '. Approving sends only the one shown here.') : null;
 }
 
+function identicalWrite({identical_write: write}) {
+	return write ? h('p', {class: 'consequence', role: 'note'}, 'An identical write succeeded ', when(write.at), ' (', operationLink(write.operation), '). ',
+		write.result_given ? 'A client got its result.' : 'No client got its result, so this request may be its retry.', ' Approving makes another write.') : null;
+}
+
 function equals(approval) {
 	if (!approval.alike)
 		return null;
@@ -219,6 +224,7 @@ class Card {
 				approval.class ? h('span', {class: 'chip'}, said(approval.class)) : null),
 			approval.consequence ? h('p', {class: 'consequence'}, said(approval.consequence)) : null,
 			differentRequest(approval),
+			identicalWrite(approval),
 			facts([
 				['Business key', businessKey(approval.operation)],
 				['Destination', destination(approval)],

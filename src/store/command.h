@@ -339,7 +339,16 @@ struct store_find {
 	struct operation_id previous;
 	int64_t previous_ms;
 	struct str previous_shown;
+	/* While a `per: content` write awaits approval: the newest such one with its business key.
+	 */
+	struct store_identical {
+		struct operation_id id; /* zero: none among the last STORE_IDENTICAL_SEARCHED */
+		int64_t completed_ms;
+		bool is_reported;
+	} identical;
 };
+
+enum { STORE_IDENTICAL_SEARCHED = 1000 };
 
 /* The paging of STORE_LIST, STORE_APPROVALS, STORE_LOCKS, STORE_BUDGETS and STORE_CAPS. */
 struct store_page {

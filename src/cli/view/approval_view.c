@@ -120,6 +120,26 @@ static void append_different_request(const struct json_value *approval, struct a
 				     STR_ARG(at), STR_ARG(names)));
 }
 
+static void append_identical_write(const struct json_value *approval, struct arena *mem,
+				   struct buf *out)
+{
+	const struct json_value *write = op_member(approval, "identical_write");
+	const struct json_value *given = op_member(write, "result_given");
+	struct str at = op_member_text(write, "at", mem),
+		   id = op_member_text(write, "operation", mem);
+
+	if (write)
+		op_append_fact(out, "Warning",
+			       arena_printf(mem,
+					    "an identical write succeeded at %.*s (%.*s). %s "
+					    "Approving makes another write.",
+					    STR_ARG(at), STR_ARG(id),
+					    given && given->type == JSON_TRUE
+						    ? "A client got its result."
+						    : "No client got its result, so this request "
+						      "may be its retry."));
+}
+
 /* One that asks the same many times over is asked about once at a time all the same. */
 static void append_alike(const struct json_value *approval, struct arena *mem, struct buf *out)
 {
@@ -261,6 +281,7 @@ void approval_view_show(const struct json_value *approval, struct arena *mem, st
 	append_answers(approval, mem, out);
 	append_alike(approval, mem, out);
 	append_different_request(approval, mem, out);
+	append_identical_write(approval, mem, out);
 	append_headers(approval, mem, out);
 	append_command(approval, mem, out);
 	op_append_fact(out, "Marker",

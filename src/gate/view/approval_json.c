@@ -456,6 +456,20 @@ static void write_different_request(struct json_writer *json, const struct store
 	}
 }
 
+/* Left out unless an identical write without an ID has succeeded. */
+static void write_identical(struct json_writer *json, const struct store_identical *identical)
+{
+	if (!identical->completed_ms)
+		return;
+	json_name(json, "identical_write");
+	json_open_object(json);
+	member_id(json, "operation", &identical->id);
+	json_put_time(json, "at", identical->completed_ms);
+	json_name(json, "result_given");
+	json_boolean(json, identical->is_reported);
+	json_close_object(json);
+}
+
 void approval_found_json(struct json_writer *json, const struct store_command *find,
 			 const struct settings *settings)
 {
@@ -480,6 +494,7 @@ void approval_found_json(struct json_writer *json, const struct store_command *f
 	json_close_array(json);
 	write_previous(json, &telling);
 	write_different_request(json, store_found(find));
+	write_identical(json, &store_found(find)->identical);
 	json_close_object(json);
 }
 

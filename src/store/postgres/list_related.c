@@ -95,6 +95,28 @@ static int read_ids(const struct pg_connection *db, int count, struct arena *mem
 	return 0;
 }
 
+static int read_identical(struct pg_connection *db, const struct store_operation *record,
+			  struct store_identical *out)
+{
+	int64_t flags = 0;
+	int r;
+
+	if (!record->is_per_content || record->state != STATE_AWAITING_APPROVAL)
+		return 0;
+	r = pg_get(db,
+		   "SELECT op, random, updated_ms, r.flags FROM ("
+		   " SELECT op FROM counterfoil.approval WHERE account = $1 AND action = $2"
+		   " AND done = 1 ORDER BY op DESC LIMIT $4) a"
+		   " JOIN counterfoil.rule r USING (op) JOIN counterfoil.operation USING (op)"
+		   " WHERE r.identity = (SELECT identity FROM counterfoil.rule WHERE op = $3)"
+		   " ORDER BY op DESC LIMIT 1",
+		   PG_VALUES(PG(record->account), PG(record->action), PG_NUM(id_op(&record->id)),
+			     PG_NUM(STORE_IDENTICAL_SEARCHED)),
+		   PG_VALUES(PG_ID(out->id), PG(out->completed_ms), PG(flags)));
+	out->is_reported = flags & RULE_REPORTED;
+	return r < 0 ? r : 0;
+}
+
 static int read_similar(struct ledger *ledger, struct store_command *command,
 			const struct store_operation *record)
 {
@@ -108,6 +130,8 @@ static int read_similar(struct ledger *ledger, struct store_command *command,
 		PG_VALUES(PG(command->question->alike), PG(op), PG_NUM(STORE_WAITERS_LISTED)));
 
 	r = read_ids(db, r, command->mem, &command->find.alike, &command->find.alike_count);
+	if (r == 0)
+		r = read_identical(db, record, &command->find.identical);
 	if (r == 0)
 		r = pg_get(db,
 			   "SELECT op, random, updated_ms, shown, a.is_sealed FROM ("
@@ -133,6 +157,7 @@ int pg_list_related(struct ledger *ledger, struct store_command *command,
 	command->find.retries = NULL;
 	command->find.previous = (struct operation_id){0};
 	command->find.previous_ms = 0;
+	command->find.identical = (struct store_identical){0};
 	command->find.previous_shown = STR("");
 	r = read_attempts(ledger, command, op);
 	if (r == 0 && claim_may_retry(record)) {

@@ -443,6 +443,13 @@ const char *const ledger_sql[SQL_STATEMENTS] = {
 		" INDEXED BY approval_done CROSS JOIN operation o ON o.op = a.op"
 		" WHERE a.account = ?1 AND a.action = ?2 AND a.done = 1 AND a.op <> ?3"
 		" ORDER BY a.op DESC LIMIT 1",
+	[SQL_APPROVAL_IDENTICAL] =
+		"SELECT o.op, o.random, o.updated_ms, r.flags FROM (SELECT op FROM approval"
+		" INDEXED BY approval_done WHERE account = ?1 AND action = ?2 AND done = 1"
+		" ORDER BY op DESC LIMIT ?4) a CROSS JOIN rule r ON r.op = a.op"
+		" CROSS JOIN operation o ON o.op = a.op"
+		" WHERE r.identity = (SELECT identity FROM rule WHERE op = ?3)"
+		" ORDER BY a.op DESC LIMIT 1",
 	[SQL_APPROVAL_MARK] = "UPDATE approval SET stand = ?2, done = ?3 WHERE op = ?1",
 	[SQL_APPROVALS_WAITING] = "SELECT op, account FROM operation INDEXED BY operation_open"
 				  " WHERE state = 1 AND state < 5 AND op < ?1 ORDER BY op DESC",

@@ -96,6 +96,22 @@ static int read_previous(struct ledger *ledger, struct store_command *command,
 				  command->mem, &command->find.previous_shown);
 }
 
+static int read_identical(struct ledger *ledger, const struct store_operation *record,
+			  struct store_identical *out)
+{
+	int64_t flags = 0;
+	int r;
+
+	if (!record->is_per_content || record->state != STATE_AWAITING_APPROVAL)
+		return 0;
+	r = sql_get(ledger, SQL_APPROVAL_IDENTICAL,
+		    CELLS(COL(record->account), COL(record->action), NUM(id_op(&record->id)),
+			  NUM(STORE_IDENTICAL_SEARCHED)),
+		    NULL, CELLS(COL(out->id), COL(out->completed_ms), COL(flags)));
+	out->is_reported = flags & RULE_REPORTED;
+	return r < 0 ? r : 0;
+}
+
 int sqlite_list_related(struct ledger *ledger, struct store_command *command,
 			const struct store_operation *record)
 {
@@ -104,6 +120,7 @@ int sqlite_list_related(struct ledger *ledger, struct store_command *command,
 	command->find.alike_count = 0;
 	command->find.previous = (struct operation_id){0};
 	command->find.previous_ms = 0;
+	command->find.identical = (struct store_identical){0};
 	command->find.previous_shown = str_of("", 0);
 	r = read_attempts(ledger, command, id_op(&record->id));
 	if (r == 0)
@@ -111,5 +128,7 @@ int sqlite_list_related(struct ledger *ledger, struct store_command *command,
 	if (r < 0 || !record->is_asked)
 		return r;
 	r = read_alike(ledger, command, id_op(&record->id));
+	if (r == 0)
+		r = read_identical(ledger, record, &command->find.identical);
 	return r == 0 ? read_previous(ledger, command, record) : r;
 }
