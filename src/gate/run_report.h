@@ -140,6 +140,7 @@ enum report_kind {
 	REPORT_FAILED,
 	REPORT_LOCAL_RECORDS, /* a wrapper under --gateway; the run's process adds it */
 	REPORT_SENT_AGAIN,    /* under `per: content`, after a success; one item for each action */
+	REPORT_SHARED_RESULT, /* see declared_result.is_shared; one item for each action */
 
 	REPORT_KINDS,
 };

@@ -368,6 +368,14 @@ static const struct api_endpoint endpoints[] = {
 	},
 	{
 		.method = "GET",
+		.path = "/api/warnings",
+		.power = POWER_LOOK,
+		.handler = api_list_warnings,
+		.summary = "list the actions for which this gateway gave one result to several "
+			   "clients",
+	},
+	{
+		.method = "GET",
 		.path = "/api/restore",
 		.power = POWER_LOOK,
 		.handler = api_show_restore,

@@ -1,5 +1,6 @@
 /* What machines ask of the gate itself: is it there, would it take work, how is it doing. */
 #include "admin/api/api.h"
+#include "gate/flow/declared/delivery.h"
 #include "gate/headers.h"
 #include "gate/peers/peers.h"
 #include "gate/upstream/pauses.h"
@@ -62,6 +63,30 @@ void api_list_pauses(struct api_call *call)
 		json_pair(&json, "health",
 			  str_from(it->breaker.health == HEALTH_PASSING ? "passing" : "failing"));
 		pthread_mutex_unlock(&it->lock);
+		json_close_object(&json);
+	}
+	json_close_array(&json);
+	json_close_object(&json);
+	api_json_end(call, 200, &body);
+}
+
+void api_list_warnings(struct api_call *call)
+{
+	struct shared_results shared[SHARED_ACTIONS_MAX];
+	size_t count = deliveries_list_shared(call->admin->gate->deliveries, shared);
+	struct json_writer json;
+	struct buf body;
+
+	api_json_begin(&json, &body);
+	json_open_object(&json);
+	json_name(&json, "shared_results");
+	json_open_array(&json);
+	for (size_t i = 0; i < count; i++) {
+		json_open_object(&json);
+		json_pair(&json, "action", str_from(shared[i].action));
+		json_put_time(&json, "last", shared[i].last_ms);
+		json_name(&json, "count");
+		json_integer(&json, shared[i].count);
 		json_close_object(&json);
 	}
 	json_close_array(&json);

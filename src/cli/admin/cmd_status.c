@@ -136,6 +136,38 @@ static int write_pauses(struct admin_client *client, struct buf *text, struct js
 	return client->status == 404 ? EXIT_DONE : r;
 }
 
+/* An older gateway has no such endpoint. */
+static int write_warnings(struct admin_client *client, struct buf *text, struct json_writer *json)
+{
+	struct arena *mem = &client->mem;
+	const struct json_value *shared;
+	struct str list;
+	int r;
+
+	client->quiet_status = 404;
+	r = admin_ask(client, "GET", STR("/api/warnings"), STR(""));
+	client->quiet_status = 0;
+	shared = r == EXIT_DONE ? op_member(client->json, "shared_results") : NULL;
+	for (size_t i = 0; i < op_count(shared); i++) {
+		struct str action = op_member_text(shared->array.items[i], "action", mem),
+			   last = op_member_text(shared->array.items[i], "last", mem);
+		long long count = op_member_number(shared->array.items[i], "count");
+
+		op_append_fact(
+			text, "Warning",
+			arena_printf(mem,
+				     "%lld %s to %.*s got another client's result, last at "
+				     "%.*s. If they are separate jobs, give each its own task.",
+				     count, count == 1 ? "request" : "requests", STR_ARG(action),
+				     STR_ARG(last)));
+	}
+	if (op_count(shared) && json_canonical_str(shared, mem, &list) == 0) {
+		json_name(json, "shared_results");
+		json_raw(json, list);
+	}
+	return client->status == 404 ? EXIT_DONE : r;
+}
+
 static int write_report(struct admin_client *client, struct str problem, struct buf *text,
 			struct json_writer *json)
 {
@@ -166,6 +198,8 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 	}
 	if (r == EXIT_DONE)
 		r = write_stalled(client, text, json);
+	if (r == EXIT_DONE)
+		r = write_warnings(client, text, json);
 	json_close_object(json);
 	return r;
 }
@@ -215,7 +249,9 @@ const struct command command_status = {
 		"counts all unknown writes, and `unblocked` counts those that need no action.\n"
 		"`queued` includes `not_sent`, the writes that wait for their client's retry.\n"
 		"`stalled` counts the queued writes and running jobs that need an operator.\n"
-		"During an outage, `paused` lists the upstreams whose writes are not sent.\n\n"
+		"During an outage, `paused` lists the upstreams whose writes are not sent.\n"
+		"`shared_results` lists the `per: content` actions for which this gateway has\n"
+		"given one write's result to several connected clients.\n\n"
 		"Exits 1 and names the problem if the gateway cannot take writes, as when its\n"
 		"disk is full.\n",
 	.options = options,

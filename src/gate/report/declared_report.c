@@ -153,6 +153,16 @@ void declared_report_replay(const struct request *request, struct report_item it
 	item.kind = REPORT_CONTENT_REPEAT;
 	if (request->decided.is_dropped_repeat)
 		run_report_add(report, &item);
+	if (request->decided.is_shared) {
+		struct report_item shared = item;
+
+		shared.kind = REPORT_SHARED_RESULT;
+		report_place_set_note(
+			&shared.place,
+			STR("If they are separate jobs, a write was lost. Give each its "
+			    "own task, with --task or the header Counterfoil-Task"));
+		run_report_add(report, &shared);
+	}
 	if (!request->decided.tolerated.len)
 		return;
 	item.kind = REPORT_TOLERATED;
@@ -214,8 +224,8 @@ static const char *way_out(const struct request *request)
 		return differs_in(request, request->decided.differing,
 				  way_out_of_difference(request));
 	case PROBLEM_POSSIBLE_REPEAT:
-		return "It repeated a call that had succeeded, and was refused once. A further "
-		       "identical call is a second write";
+		return "It repeated a call that had returned a result, and was refused once. "
+		       "A further identical call is sent";
 	case PROBLEM_KEY_REUSED:
 		return "A retry must be unchanged. Only a new write takes a new idempotency key";
 	case PROBLEM_OTHER_CALLER:

@@ -46,6 +46,7 @@ static const struct {
 	[REPORT_UNDECLARED] = {true},
 	[REPORT_SENT_AGAIN] = {true},
 	[REPORT_CONTENT_REPEAT] = {true},
+	[REPORT_SHARED_RESULT] = {true},
 	[REPORT_FOLLOWS_UNKNOWN] = {true},
 	[REPORT_FAILED] = {true},
 };

@@ -240,6 +240,9 @@ static const struct {
 	[REPORT_CONTENT_REPEAT] = {"withheld",
 				   "an identical repeat was replayed under `for`, and not sent",
 				   .reason = "for"},
+	[REPORT_SHARED_RESULT] = {"withheld",
+				  "overlapped an identical write, and both clients got its result",
+				  .reason = "overlap"},
 	[REPORT_FOLLOWS_UNKNOWN] =
 		{"repeated",
 		 "possible duplicate: sent after an equal write whose outcome is "

@@ -31,15 +31,18 @@ static bool go_to(enum step step, enum step *out_step)
 	return false;
 }
 
-/* The face quotes the response. */
+/* The face quotes the response, which may be an error or a declined confirmation. */
 static enum step refuse_once(struct request *request)
 {
 	request_problem(request, PROBLEM_POSSIBLE_REPEAT, NULL);
 	request->result.outcome = OUTCOME_REFUSED;
 	request->result.problem.lead =
-		"This write was already made, so this call was not sent. If it was a retry, do not "
-		"call again. Calling again makes a second write.";
-	request->result.problem.detail = "Do that only if a second one is wanted.";
+		"An identical call already returned a result, so this call was not sent. If it was "
+		"a retry, use that result. Calling again sends the call, and makes a second write "
+		"if "
+		"the first made one.";
+	request->result.problem.detail = "Do that only if a second one is wanted, or if the result "
+					 "says that nothing was done.";
 	return STEP_ANSWER;
 }
 
@@ -133,6 +136,7 @@ bool declared_decide(struct request *request, enum step *out_step)
 	if (match.hit) {
 		request->decided.write = match.hit->record->id;
 		request->decided.written_ms = match.hit->record->created_ms;
+		request->decided.is_keyed_retry = match.is_keyed_retry;
 		request->decided.is_dropped_repeat =
 			claim->is_per_content && request->rules.unique_ms &&
 			facts.write == WRITE_DONE && match.hit->record->is_reported &&

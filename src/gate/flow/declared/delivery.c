@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "gate/flow/declared/declared.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { ENTRIES = 4093 };
@@ -22,6 +23,8 @@ struct deliveries {
 		uint64_t tag;
 		int64_t written_us; /* monotonic */
 	} entries[ENTRIES];
+	struct shared_results shared[SHARED_ACTIONS_MAX];
+	size_t shared_count;
 };
 
 struct deliveries *deliveries_new(void)
@@ -111,11 +114,73 @@ static enum client_report report_of_answer(const struct request *request)
 									   : REPORTS_NOTHING;
 }
 
+size_t deliveries_list_shared(struct deliveries *all, struct shared_results out[SHARED_ACTIONS_MAX])
+{
+	size_t count;
+
+	pthread_mutex_lock(&all->lock);
+	count = all->shared_count;
+	memcpy(out, all->shared, count * sizeof(*out));
+	pthread_mutex_unlock(&all->lock);
+	return count;
+}
+
+/* Returns whether it is the action's first. */
+static bool count_shared(struct deliveries *all, struct str action, int64_t now_ms)
+{
+	struct shared_results first = {.last_ms = now_ms, .count = 1};
+	bool is_first;
+	size_t i = 0;
+
+	snprintf(first.action, sizeof(first.action), "%.*s", STR_ARG(action));
+	pthread_mutex_lock(&all->lock);
+	while (i < all->shared_count && strcmp(all->shared[i].action, first.action) != 0)
+		i++;
+	is_first = i == all->shared_count && i < SHARED_ACTIONS_MAX;
+	if (i < all->shared_count) {
+		all->shared[i].count++;
+		all->shared[i].last_ms = now_ms;
+	} else if (is_first) {
+		all->shared[all->shared_count++] = first;
+	}
+	pthread_mutex_unlock(&all->lock);
+	return is_first;
+}
+
+/*
+ * Another client has the result that this request is about to get. If they are two jobs, one write
+ * is lost. A redelivered job looks the same, so the gateway only warns.
+ */
+static void warn_if_shared(struct request *request)
+{
+	const struct action *action = request->policy.action;
+	struct gate *gate = request->worker->gate;
+	char id[OPERATION_ID_TEXT + 1];
+	struct log_line line;
+
+	if (request->is_claimed || request->is_maker || request->decided.is_keyed_retry ||
+	    request->input.is_tool_call || request->input.sender.task.len ||
+	    !action->unique.is_per_content || action->unique.for_ms)
+		return;
+	request->decided.is_shared = true;
+	if (!count_shared(gate->deliveries, action->name, env_wall_ms(request->loop->env)))
+		return;
+	operation_id_write(&request->result.id, id);
+	log_begin(&line, gate->log, LOG_WARNING, "result-shared");
+	log_str(&line, "action", action->name);
+	log_text(&line, "operation", id);
+	log_text(&line, "what",
+		 "two connected clients sent an identical write, and both got the result of one; "
+		 "if they are separate jobs, give each its own Counterfoil-Task");
+	log_end(&line);
+}
+
 static bool precedes_answer(struct request *request)
 {
 	const struct store_operation *write = &request->command.operation;
 	struct declared_write *own = request->declared;
 	enum client_report report;
+	int64_t written_us;
 
 	/* An unconfirmed commit may say that the client has its result, but it gets an error. */
 	if (request->must_settle)
@@ -130,7 +195,11 @@ static bool precedes_answer(struct request *request)
 	    (!(report == REPORTS_REPEAT ? write->was_repeat_refused : write->is_reported) ||
 	     is_in_doubt(request, report)))
 		return true;
-	swap_entry(request, &write->id, report, NOT_WRITTEN, env_monotonic_us(request->loop->env));
+	written_us = swap_entry(request, &write->id, report, NOT_WRITTEN,
+				env_monotonic_us(request->loop->env));
+	if (report == REPORTS_SUCCESS &&
+	    (write->is_reported || (written_us > 0 && written_us != NOT_WRITTEN)))
+		warn_if_shared(request);
 	return false;
 }
 

@@ -16,6 +16,18 @@
 struct deliveries *deliveries_new(void);
 void deliveries_free(struct deliveries *all);
 
+enum { SHARED_ACTIONS_MAX = 32, SHARED_NAME_SIZE = 128 };
+
+/* The requests of one action that got a result which another connected client also got. */
+struct shared_results {
+	char action[SHARED_NAME_SIZE];
+	int64_t count, last_ms;
+};
+
+/* Since the gateway started, for the first actions that had any. Returns their number. */
+size_t deliveries_list_shared(struct deliveries *all,
+			      struct shared_results out[SHARED_ACTIONS_MAX]);
+
 /* Did the request arrive before this gateway wrote the response that the store has recorded? */
 bool delivery_is_later(const struct request *request, const struct operation_id *id,
 		       enum client_report report);

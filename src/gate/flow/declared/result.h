@@ -17,6 +17,8 @@ struct declared_result {
 
 	/* Only under `per: content`. */
 	bool is_dropped_repeat; /* a client has had the result, so only `for` makes it a replay */
+	bool is_keyed_retry;	/* it has that write's idempotency key */
+	bool is_shared;		/* another connected client got the same result; see delivery.c */
 	struct operation_id follows; /* it is sent after this equal, unknown write; or zero */
 
 	bool is_second_request; /* of its attempt, so `differing` has fields of may_differ */

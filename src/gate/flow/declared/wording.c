@@ -7,6 +7,7 @@
 #include "gate/flow/declared/wording.h"
 
 #include "base/text_file.h"
+#include "core/text.h"
 #include "json/scan.h"
 
 #include <sys/param.h>
@@ -17,6 +18,8 @@
 #define OTHER_CALLER	"This write was already submitted by another caller, and may have been made"
 #define UNKNOWN_LEAD	"This write may have been made. Do not retry it with other arguments"
 #define NOT_BY_ITSELF	"The gateway will not send the write by itself."
+
+enum { LEAD_MAX = 1024, HOUR_MS = 60 * 60 * 1000 };
 
 static const char *lead_of(const struct request *request, const struct request_result *result);
 static void add_remedy(const struct request *request, struct request_result *result);
@@ -60,13 +63,28 @@ static const char *forbid_repeat(const struct request *request, const char *fact
 		.at;
 }
 
+/* A tool may report an error or a declined confirmation as an ordinary result. */
+static bool shows_effect(const struct request *request)
+{
+	const struct store_operation *write = &request->command.operation;
+	const struct action *action = request->policy.action;
+
+	return !request->policy.transport || write->reference.len || write->decided_by.len ||
+	       (action && action->response.succeeded_when.count);
+}
+
 static const char *lead_by_state(const struct request *request, enum operation_state state)
 {
 	struct str reference = request->command.operation.reference;
 
 	switch (state) {
 	case STATE_COMPLETED:
-		return forbid_repeat(request, "This write was already made", reference);
+		return forbid_repeat(
+			request,
+			shows_effect(request)
+				? "This write was already made"
+				: "This write was already sent, and the tool returned a result",
+			reference);
 	case STATE_RUNNING:
 		return forbid_repeat(request, "This write was already accepted, and is in progress",
 				     reference);
@@ -201,6 +219,24 @@ static const char *fixed_lead(enum problem problem)
 	}
 }
 
+/* After content_keys_end_ms(), the client's retry would ask for a second write. */
+static const char *lead_of_approval(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+	struct buf out;
+
+	if (!request->declared || !action->unique.is_per_content)
+		return fixed_lead(PROBLEM_APPROVAL_PENDING);
+	buf_init(&out, LEAD_MAX);
+	buf_printf(&out, "%s Do that within ", fixed_lead(PROBLEM_APPROVAL_PENDING));
+	if (action->unique.for_ms > HOUR_MS)
+		buf_append_duration(&out, action->unique.for_ms);
+	else
+		buf_printf(&out, "an hour");
+	buf_printf(&out, " after the write is made. A later request asks for a second write.");
+	return text_take(&out, request->mem).at;
+}
+
 /* NULL: the request was not sent, and its advice says the rest. */
 static const char *lead_of(const struct request *request, const struct request_result *result)
 {
@@ -219,6 +255,8 @@ static const char *lead_of(const struct request *request, const struct request_r
 	case PROBLEM_OPERATION_CANCELLED:
 		return request->declared ? CANCELLED
 					 : CANCELLED " That needs a new idempotency key.";
+	case PROBLEM_APPROVAL_PENDING:
+		return lead_of_approval(request);
 	case PROBLEM_KEY_EXPIRED:
 	case PROBLEM_HEADERS_CHANGED:
 		return lead_by_state(request, STATE_UNKNOWN);

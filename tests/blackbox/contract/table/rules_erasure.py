@@ -16,7 +16,7 @@ def is_erased(job, **options):
 
 
 def is_gone(job, **options):
-    response = job.is_refused('response-not-retained', 'already made', 'erased', **options)
+    response = job.is_refused('response-not-retained', 'write was already', 'erased', **options)
     assert ADDRESS not in repr(response) and 'op resolve' not in response.text
 
 

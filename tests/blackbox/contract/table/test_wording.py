@@ -18,6 +18,10 @@ ACTIONS = {
     'locked': {'unique': {'by': ['invoice', 'amount']}, 'fields': INVOICE | {'amount': {'type': 'integer'}},
                'lock': {'on': ['invoice']}},
     'keyed': {},
+    'deploy': {'unique': {'per': 'content'}},
+    'confirmed': {'unique': BY_INVOICE, 'failed_when': [{'at': '/message', 'contains': 'Not deployed'}]},
+    'transfer': {'unique': {'per': 'content'}, 'approval': ALWAYS},
+    'newsletter': {'unique': {'per': 'content', 'for': '3h'}, 'approval': ALWAYS},
 }
 pytestmark = pytest.mark.every_case
 
@@ -115,3 +119,34 @@ def test_media_type_and_unreadable_json(gateway):
 def test_unreadable_arguments(gateway):
     message = Job(gateway, 'pay', '').request(0, memo='\ud83d').body['error']['message']
     assert message.startswith('This request was not sent.') and 'column' in message and 'surrogate' in message
+
+
+def test_held_retry_is_told_that_the_gateway_will_not_send_it(gateway) -> None:
+    job = Job(gateway, 'pay', '')
+    job.gets(500)
+    job.is_refused('outcome-unknown', 'The gateway will not send the write by itself.', OPERATOR)
+
+
+@pytest.mark.parametrize('gateway', ['wrapped', 'remote'], indirect=True)
+def test_declined_confirmation_is_not_called_a_write(gateway) -> None:
+    job, declined = Job(gateway, 'deploy', ''), {'message': 'Not deployed.'}
+    job.gets(200, declined)
+    begins(job.is_refused('possible-repeat', 'nothing was done', 'It returned', 'Not deployed.'),
+           'An identical call already returned a result, so this call was not sent.')
+    job.is_sent()
+    job.gets(200, declined, name='pay')
+    begins(job.is_refused('request-differs', name='pay', amount=490), 'This write was already sent, and the tool')
+
+
+@pytest.mark.parametrize('gateway', ['wrapped', 'remote'], indirect=True)
+def test_failed_when_lets_a_declined_call_ask_again(gateway) -> None:
+    job = Job(gateway, 'confirmed', '')
+    job.gets(200, {'message': 'Not deployed.'})
+    job.is_replayed(job.is_sent())
+
+
+def test_pending_approval_without_an_id_says_how_long_its_result_is_kept(gateway) -> None:
+    job = Job(gateway, 'asked', '')
+    assert 'within' not in job.is_refused('approval-pending').text
+    for name, time in ('transfer', 'an hour'), ('newsletter', '3h'):
+        job.is_refused('approval-pending', f'within {time} after the write is made', 'a second write', name=name)

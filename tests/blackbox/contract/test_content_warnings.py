@@ -1,0 +1,98 @@
+"""Under `per: content`, operators learn of a result that two clients shared, and approvers of an identical write."""
+import concurrent.futures
+import json
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from harness.clock import Clock
+from harness.gate import Gate, command
+from harness.people import Person, on_terminal
+from harness.upstream import Hold, Upstream, held
+
+from .test_per_content import FOR_10M, MAIL, file, moves_the_clock, send, upstream, wait_state  # noqa: F401
+
+Start = Callable[..., Gate]
+
+
+def overlap(gate: Gate, server: Upstream, waiters: int, sender_leaves: bool = False, **headers: str) -> None:
+    """One write, and identical requests that wait for it."""
+    headers |= {'Authorization': 'Bearer a', 'Content-Type': 'application/json'}
+    server.plan('/mail', held(hold := Hold()))
+    with gate.connect() as sender, concurrent.futures.ThreadPoolExecutor() as pool:
+        sender.send_request('POST', '/mail', headers, json.dumps(MAIL).encode())
+        hold.wait_entered()
+        if sender_leaves:
+            sender.close()
+        others = [pool.submit(gate.post, '/mail', headers=headers, body=json.dumps(MAIL).encode())
+                  for _ in range(waiters)]
+        gate.wait_gauge('waiters', waiters)
+        hold.release()
+        assert [each.result().status for each in others] == [201] * waiters
+        assert sender_leaves or sender.read_response().status == 201
+
+
+def shared_results(gate: Gate) -> list[tuple[str, int]]:
+    status = command('status', '--json', '--data', gate.data)
+    assert status.returncode == 0, status.stderr
+    return [(each['action'], each['count']) for each in json.loads(status.stdout).get('shared_results', [])]
+
+
+def test_shared_result_is_logged_once_and_counted(start_gate: Start, upstream: Upstream) -> None:  # noqa: F811
+    gate = start_gate(config=file(upstream))
+    overlap(gate, upstream, 2)
+    assert shared_results(gate) == [('mail', 2)]
+    overlap(gate, upstream, 2, sender_leaves=True)
+    assert shared_results(gate) == [('mail', 3)] and len(upstream.seen()) == 2
+    text = command('status', '--data', gate.data).stdout
+    assert "3 requests to mail got another client's result" in text and 'its own task' in text
+    gate.stop()
+    [line] = [each for each in gate.log_lines() if 'result-shared' in each.values()]
+    assert (line['level'], line['action']) == ('warning', 'mail') and 'Counterfoil-Task' in line['what']
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('action, options', [
+    ({}, {'sender_leaves': True}), ({}, {'Counterfoil-Task': 'job-7'}), ({}, {'Idempotency-Key': 'one'}),
+    ({'unique': FOR_10M}, {}), ({'unique': {'by': ['to']}}, {})])
+def test_retry_is_no_shared_result(start_gate: Start, upstream: Upstream,  # noqa: F811
+                                   action: dict[str, Any], options: dict[str, Any]) -> None:
+    gate = start_gate(config=file(upstream, **action))
+    overlap(gate, upstream, 1, **options)
+    assert shared_results(gate) == [] and len(upstream.seen()) == 1
+
+
+def approve(gate: Gate, **fields: str) -> str:
+    pending = send(gate, **fields)
+    Person(gate).approve(pending.operation)
+    wait_state(gate, pending, 'completed')
+    return pending.operation
+
+
+def shown(gate: Gate, operation: str) -> str:
+    return ' '.join(on_terminal(gate, 'approve', operation, say='no\n')[1].split())
+
+
+def test_approver_is_told_of_an_identical_write(start_gate: Start, upstream: Upstream) -> None:  # noqa: F811
+    gate = start_gate(config=file(upstream, approval={'when': 'always'}))
+    first = approve(gate)
+    assert send(gate).status == 201
+    approve(gate, to='bob')
+    assert 'identical_write' not in Person(gate).see(send(gate, to='eve').operation)
+    second = send(gate).operation
+    completed = gate.operation(first, 'Bearer a')['updated']
+    assert Person(gate).see(second)['identical_write'] == {'operation': first, 'at': completed, 'result_given': True}
+    assert f'an identical write succeeded at {completed} ({first}). A client got its result.' in shown(gate, second)
+
+
+@moves_the_clock
+def test_approver_is_told_that_no_client_got_the_result(start_gate: Start, upstream: Upstream,  # noqa: F811
+                                                        clock: Clock) -> None:
+    gate = start_gate(config=file(upstream, approval={'when': 'always'}), env=clock.env)
+    first = approve(gate)
+    clock.advance(3900)
+    late = send(gate).operation
+    assert late != first and Person(gate).see(late)['identical_write']['result_given'] is False
+    assert 'No client got its result, so this request may be its retry.' in shown(gate, late)
+    assert len(upstream.seen()) == 1
