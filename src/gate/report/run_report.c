@@ -499,8 +499,8 @@ bool run_report_is_redundant(const struct run_report *report, const struct repor
 			     const struct report_item *line)
 {
 	static const enum report_kind specific[] = {REPORT_TOLERATED, REPORT_CONTENT_REPEAT,
-						    REPORT_UNDONE, REPORT_OVERTAKEN,
-						    REPORT_DELETED};
+						    REPORT_UNDONE,    REPORT_OVERTAKEN,
+						    REPORT_DELETED,   REPORT_SHARED_RESULT};
 
 	/* The write that a retry waited for has its own line until a client gets its result. */
 	if (line->kind == REPORT_REFUSED)

@@ -21,10 +21,10 @@ MONEY = {'order': {'type': 'string', 'required': True},
          'amount': {'type': 'money', 'currency': 'EUR', 'required': True}}
 
 
-def file(url: str, upstream: dict[str, Any] | None = None, name: str = 'mail', **action: Any) -> dict[str, Any]:
+def file(url: str, server: dict[str, Any] | None = None, name: str = 'mail', **action: Any) -> dict[str, Any]:
     route = {'route': 'POST /mail'} if name == 'mail' else {}
     return {'version': 2, 'undeclared': 'record', 'accounts': {'from': 'credential'},
-            'upstreams': {'default': {'url': url, 'pause': False, **(upstream or {})}},
+            'upstreams': {'default': {'url': url, 'pause': False, **(server or {})}},
             'actions': {name: {**route, 'unique': NO_HOLD, **action}}}
 
 
@@ -45,9 +45,9 @@ def check(tmp_path: Path, **settings: Any) -> tuple[int, str]:
     ('cannot be combined with job', {'job': {'state': '/status', 'completed': ['done'], 'failed': ['failed']}}),
     ('cannot be combined with dispatch: outbox', {'dispatch': 'outbox'}),
     ('cannot be combined with downstream_key', {'downstream_key': {'header': 'Idempotency-Key'}}),
-    ("cannot be combined with the upstream's downstream_key", {'upstream': {'downstream_key': 'Idempotency-Key'}}),
-    ("cannot be combined with the upstream's downstream_key", {'upstream': {'profile': 'stripe'}}),
-    ('cannot be combined with probe', {'upstream': {'profile': 'github'}, 'name': 'comments.create'})])
+    ("cannot be combined with the upstream's downstream_key", {'server': {'downstream_key': 'Idempotency-Key'}}),
+    ("cannot be combined with the upstream's downstream_key", {'server': {'profile': 'stripe'}}),
+    ('cannot be combined with probe', {'server': {'profile': 'github'}, 'name': 'comments.create'})])
 def test_hold_excludes_other_settings(tmp_path: Path, error: str, settings: dict[str, Any]) -> None:
     status, output = check(tmp_path, **settings)
     assert status and f'unique.hold {error}' in output, output
@@ -57,7 +57,7 @@ def test_hold_excludes_other_settings(tmp_path: Path, error: str, settings: dict
 @pytest.mark.parametrize('settings', [
     {}, {'unique': {'per': 'content', 'for': '1m', 'hold': '1m'}}, {'unique': {'per': 'content', 'hold': '90d'}},
     {'approval': {'when': 'always'}},
-    {'upstream': {'profile': 'github'}, 'name': 'comments.create', 'probe': None, 'marker': None}])
+    {'server': {'profile': 'github'}, 'name': 'comments.create', 'probe': None, 'marker': None}])
 def test_hold_loads(tmp_path: Path, settings: dict[str, Any]) -> None:
     status, output = check(tmp_path, **settings)
     assert not status, output
@@ -123,7 +123,7 @@ def test_retry_whose_client_has_left_is_not_sent(start_gate: Start, upstream: Up
 
 
 def test_retries_of_one_write_start_no_pause(start_gate: Start, upstream: Upstream) -> None:  # noqa: F811
-    gate = start_gate(config=file(upstream.url, upstream={'pause': True}))
+    gate = start_gate(config=file(upstream.url, server={'pause': True}))
     upstream.plan('/mail', *[answer(503)] * 4)
     assert [send(gate).status for _ in range(5)] == [503] * 4 + [201] and len(upstream.seen('/mail')) == 5
 
