@@ -142,11 +142,15 @@ static bool explain_hold(const struct request *request, struct problem_facts *pr
 /* A probe alone never sends: it only lets the next retry through. */
 static bool needs_retry_to_be_sent(const struct request *request)
 {
+	const struct store_operation *write = &request->command.operation;
 	const struct policy *policy = &request->policy;
+	const struct action *action = policy->action;
 
+	if (record_is_finishing(write) || (request->is_claimed && action && action->finish_ms))
+		return false;
 	return !policy_first_look_ms(policy) ||
-	       !(request->command.operation.is_dispatched || policy_has_downstream_key(policy) ||
-		 (policy->action && policy->action->rejects_repeat != REJECTS_NO_REPEAT));
+	       !(write->is_dispatched || policy_has_downstream_key(policy) ||
+		 (action && action->rejects_repeat != REJECTS_NO_REPEAT));
 }
 
 static const char *lead_of_unknown(const struct request *request,
