@@ -164,6 +164,8 @@ static bool greet(struct attach_listener *listener, int fd)
 		is_admitted = admit(listener, &guest, &reply);
 		if (reply.status == ATTACH_OK)
 			attach_settings_remember(listener, &guest.hello);
+		if (is_admitted || (reply.status == ATTACH_OK && guest.hello.purpose == ATTACH_RUN))
+			background_wake(listener->gate);
 		is_admitted &= send(fd, &reply, sizeof(reply), MSG_NOSIGNAL) > 0;
 	}
 	sodium_memzero(guest.hello.key, sizeof(guest.hello.key));

@@ -1,6 +1,6 @@
 /*
  * Listens on the control socket, and stops a background gateway that no command has used for
- * mcp.idle, or that a command replaces.
+ * mcp.idle, or that a command replaces. A write that the gateway is going to send counts as use.
  *
  * The socket is opened only once a command asks for it, so the data directory of a gateway that
  * serves only HTTP holds nothing that a backup tool could trip over.
@@ -10,6 +10,8 @@
 #include "attach/record.h"
 #include "auth/session.h"
 #include "base/err.h"
+#include "gate/background/background.h"
+#include "gate/background/pending_sends.h"
 #include "gate/peers/peers.h"
 #include "gate/upstream/pauses.h"
 
@@ -82,6 +84,23 @@ static const char *find_use(struct attach_listener *listener, bool is_stop)
 	return NULL;
 }
 
+static bool is_any(void *context, const struct settings *settings,
+		   const struct store_operation *write)
+{
+	return true;
+}
+
+static bool is_finishing(void *context, const struct settings *settings,
+			 const struct store_operation *write)
+{
+	return record_is_finishing(write);
+}
+
+static bool has_pending(struct gate *gate, pending_send_visit *is_meant)
+{
+	return !background_is_dormant(gate) && pending_sends_find(gate, is_meant, NULL);
+}
+
 const char *attach_idle_stop(struct attach_listener *listener, bool is_stop)
 {
 	const char *use = find_use(listener, is_stop);
@@ -90,6 +109,9 @@ const char *attach_idle_stop(struct attach_listener *listener, bool is_stop)
 		return "it is counterfoil serve";
 	if (use)
 		return use;
+	/* Its successor may lack the file. Other pending sends have no deadline, and can wait. */
+	if (!is_stop && has_pending(listener->gate, is_finishing))
+		return "it is finishing a write";
 	listener->is_stopping = true;
 	raise(SIGTERM);
 	return NULL;
@@ -120,14 +142,15 @@ static bool has_pause(const struct gate *gate)
 static void check_idle(struct attach_listener *listener, int64_t now_ms)
 {
 	struct gate *gate = listener->admin->gate;
+	bool is_due = now_ms - listener->active_ms >= longest_idle_ms(gate);
 
 	if (!gate->overrides.is_background || listener->is_stopping ||
 	    atomic_load(&gate->is_draining))
 		return;
 	if (find_use(listener, false) || sessions_have_link(listener->admin->sessions) ||
-	    has_pause(gate))
+	    has_pause(gate) || (is_due && has_pending(gate, is_any)))
 		listener->active_ms = now_ms;
-	else if (now_ms - listener->active_ms >= longest_idle_ms(gate))
+	else if (is_due)
 		attach_idle_stop(listener, false);
 }
 

@@ -218,7 +218,7 @@ static void consented(struct store_command *command)
 		return;
 	if (command->result == 0 || is_lapsed) {
 		waiting_call(&gate->waiting, &answering->id);
-		background_poke(gate);
+		background_wake(gate);
 	}
 	if (command->result != 0) {
 		answer_refusal(call);
@@ -255,7 +255,7 @@ static void asked_again(struct store_command *command)
 		return;
 	}
 	waiting_call(&gate->waiting, &answering->id);
-	background_poke(gate);
+	background_wake(gate);
 	api_problem(
 		call, PROBLEM_APPROVAL_OTHER,
 		arena_printf(

@@ -64,7 +64,7 @@ static void acknowledged(struct store_command *command)
 
 	if (command->result != STORE_ABSENT && api_failed(call, NULL))
 		return;
-	background_poke(call->admin->gate);
+	background_wake(call->admin->gate);
 	api_json_begin(&json, &body);
 	json_open_object(&json);
 	json_name(&json, "was_held");

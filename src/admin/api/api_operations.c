@@ -168,7 +168,7 @@ void api_announce_decision(struct api_call *call, const struct decision *decisio
 	if (decision->kind != DECISION_RELEASE)
 		waiting_call(&gate->waiting, &command->operation.id);
 	if (command->makes_due)
-		background_poke(gate);
+		background_wake(gate);
 }
 
 /* Other writes have spent the budget that this one returned. */

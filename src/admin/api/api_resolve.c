@@ -5,6 +5,7 @@
 #include "admin/api/api.h"
 
 #include "admin/api/decision.h"
+#include "gate/background/background.h"
 #include "gate/background/probe_resolution.h"
 #include "gate/project.h"
 #include "gate/view/operation_json.h"
@@ -120,8 +121,10 @@ static void start_probe(struct api_call *call)
 
 	bulk->probe = (struct probe_resolution){call->command.operation.id, bulk->is_dry_run, call,
 						probed};
-	if (!bulk->is_dry_run)
+	if (!bulk->is_dry_run) {
 		api_audit_operation(call, "probe_requested", bulk->decision.why);
+		background_wake(call->admin->gate); /* an absent outbox write is then sent */
+	}
 	if (!probe_resolution_start(call->admin->gate, &bulk->probe))
 		report(call, "store_unavailable", NULL);
 }

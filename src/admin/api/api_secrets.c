@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "core/secret.h"
+#include "gate/background/background.h"
 #include "gate/credential/credential.h"
 #include "gate/credential/proxy_ca.h"
 #include "gate/project.h"
@@ -217,6 +218,7 @@ static void kept(struct store_command *command)
 		wipe_request(call);
 		if (r == 0) {
 			log_changed(call, "secret-set");
+			background_wake(call->admin->gate); /* a write may be waiting for it */
 			answer_changed(call, "set", command->keep.document.updated_ms);
 		} else {
 			api_problem(call, PROBLEM_OVERLOADED, NULL);

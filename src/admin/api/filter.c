@@ -3,6 +3,7 @@
 
 #include "core/query.h"
 #include "gate/adoption.h"
+#include "gate/background/background.h"
 #include "gate/background_send.h"
 #include "gate/project.h"
 #include "gate/query.h"
@@ -165,6 +166,8 @@ static const char *obstacle_of(struct gate *gate, const struct store_operation *
 			       : "a probe found nothing, and its client never retried it";
 	if (!upstream)
 		return "no loaded file declares its upstream or MCP server";
+	if (background_is_dormant(gate) && operation->state == STATE_QUEUED)
+		return "the gateway sends nothing until a run or an MCP wrapper uses it";
 	return transport_reaches(gate, settings, (size_t)(upstream - settings->upstreams))
 		       ? NULL
 		       : "its MCP server is not connected";

@@ -340,6 +340,17 @@ void background_poke(struct gate *gate)
 		loop_post(&background->station.loop, &background->poke);
 }
 
+bool background_is_dormant(const struct gate *gate)
+{
+	return atomic_load(&gate->background->is_dormant);
+}
+
+void background_wake(struct gate *gate)
+{
+	atomic_store(&gate->background->is_dormant, false);
+	background_poke(gate);
+}
+
 static void run_wished(struct loop_post *post)
 {
 	struct background *background = list_entry(post, struct background, wished);
@@ -504,6 +515,7 @@ int background_open(struct gate *gate)
 		return fail(FAIL_MEMORY);
 	gate->background = background;
 	background->gate = gate;
+	background->is_dormant = gate->overrides.is_background;
 	list_init(&background->lanes);
 	list_init(&background->tries);
 	list_init(&background->questions);

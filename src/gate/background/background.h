@@ -24,6 +24,14 @@ enum {
 void background_poke(struct gate *gate);
 
 /*
+ * A background gateway starts dormant, because a command that only reads may have started it. It
+ * then probes and polls, but leaves alone each write that it could send. Waking also pokes, and is
+ * for good. Any thread.
+ */
+bool background_is_dormant(const struct gate *gate);
+void background_wake(struct gate *gate);
+
+/*
  * Find out about this unknown operation now: somebody waits in the waiting room, and is called
  * once this try has ended, whatever came of it. Any thread. False: there are too many; nobody
  * will be called for it. With `is_edit`, the waiting retry is an edit, so it may be resent.

@@ -127,7 +127,7 @@ struct background {
 
 	/* pokes, by any thread */
 	struct loop_post poke;
-	atomic_bool is_poked;
+	atomic_bool is_poked, is_dormant;
 
 	/* what the control thread asks for */
 	struct loop_post begin, reload, drain, give_up, stop;

@@ -145,7 +145,7 @@ void dispatcher_look(struct lane *lane)
 		return;
 	}
 	if (lane->background->is_draining || !lane_is_ready(lane) || lane->doubts ||
-	    lane_rests(lane))
+	    lane_rests(lane) || background_is_dormant(lane->background->gate))
 		return;
 	room = room_of(lane);
 	if (!room)

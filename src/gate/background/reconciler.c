@@ -22,6 +22,7 @@
 #include "core/rules/template.h"
 #include "gate/adoption.h"
 #include "gate/background/late_probe.h"
+#include "gate/background_send.h"
 #include "gate/peers_status.h"
 #include "gate/project.h"
 #include "gate/tap.h"
@@ -205,6 +206,18 @@ bool trial_yield_to_newer_file(struct trial *trial)
 	return true;
 }
 
+/* Its probe waits too, because an absence counts only directly before the send. */
+static bool yield_while_dormant(struct trial *trial)
+{
+	if (!background_is_dormant(trial->background->gate) || trial->resolution ||
+	    !(trial_may_still_resend(trial) ||
+	      background_will_send(trial->policy.action, &trial->found.operation,
+				   background_wall_ms(trial->background))))
+		return false;
+	trial_postpone(trial, trial_hand_over_ms(trial));
+	return true;
+}
+
 static void begin(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
@@ -238,6 +251,8 @@ static void begin(struct trial *trial)
 		trial_follow_job(trial);
 		return;
 	}
+	if (yield_while_dormant(trial))
+		return;
 	if (may_use_late_probe(trial))
 		trial->why = late_probe_apply(&trial->policy, trial->background->gate->vault,
 					      &trial->found, &trial->key_term);

@@ -1,0 +1,87 @@
+/* Lists the writes that the gateway is going to send (see pending_sends.h). */
+#include "gate/background/pending_sends.h"
+
+#include "gate/adoption.h"
+#include "gate/background/plan.h"
+#include "gate/background_send.h"
+#include "gate/project.h"
+#include "gate/upstream/transport.h"
+#include "store/blocking.h"
+
+enum { PAGES_MAX = 10000 / STORE_LIST_MAX, PAGE_MEMORY = 64 * 1024 * 1024 };
+
+static bool is_scheduled(const struct store_operation *write)
+{
+	return write->due_ms && write->due_ms != INT64_MAX;
+}
+
+bool write_is_pending_send(const struct settings *settings, const struct store_operation *write,
+			   int64_t now_ms)
+{
+	const struct action *action = operation_action(settings, write);
+	struct policy policy;
+
+	if (background_will_send(action, write, now_ms))
+		return true;
+	if (!action || !write->is_version_2 || write->state != STATE_UNKNOWN ||
+	    !is_scheduled(write) || write->is_stopped || write->has_lapsed_key ||
+	    write->job.accepted_ms)
+		return false;
+	policy = policy_of(settings, action);
+	return !policy.downstream_key.is_retry_only && plan_relies_on_key(&policy, write, now_ms);
+}
+
+/* One that waits for a lock is left out: the lock's holder is pending too, or needs an operator. */
+static bool can_be_sent(struct gate *gate, const struct settings *settings,
+			const struct store_operation *write)
+{
+	const struct settings_upstream *upstream =
+		adoption_upstream(gate, settings, write->upstream);
+
+	if (!upstream || !is_scheduled(write) || record_is_stalled(write) ||
+	    !transport_reaches(gate, settings, (size_t)(upstream - settings->upstreams)))
+		return false;
+	return (write->state == STATE_QUEUED && write->is_dispatched) ||
+	       record_is_finishing(write) ||
+	       write_is_pending_send(settings, write, env_wall_ms(gate->env));
+}
+
+static bool find_in_state(struct gate *gate, enum operation_state state, pending_send_visit *visit,
+			  void *context)
+{
+	struct operation_id before = {0};
+	bool is_found = false, has_more = true;
+
+	for (int page = 0; page < PAGES_MAX && has_more && !is_found; page++) {
+		struct arena mem;
+		struct store_command list = {.kind = STORE_LIST,
+					     .mem = &mem,
+					     .list.filter_state = state,
+					     .page = {.before = before, .limit = STORE_LIST_MAX}};
+
+		arena_init(&mem, PAGE_MEMORY);
+		gate_ask_now(gate->store, &list);
+		for (size_t i = 0; list.result == 0 && i < list.list.found_count && !is_found;
+		     i++) {
+			const struct store_operation *write = &list.list.found[i];
+			const struct settings *settings = gate_settings_of(gate, write);
+
+			is_found = can_be_sent(gate, settings, write) &&
+				   visit(context, settings, write);
+		}
+		has_more = list.result == 0 && list.page.has_more;
+		before = list.page.next_before;
+		arena_fini(&mem);
+	}
+	return is_found;
+}
+
+bool pending_sends_find(struct gate *gate, pending_send_visit *visit, void *context)
+{
+	struct store_stats stats;
+
+	store_stats_read(gate->store, &stats);
+	return !stats.is_held &&
+	       ((stats.open[STATE_UNKNOWN] && find_in_state(gate, STATE_UNKNOWN, visit, context)) ||
+		(stats.open[STATE_QUEUED] && find_in_state(gate, STATE_QUEUED, visit, context)));
+}

@@ -1,0 +1,21 @@
+/* The stored writes that the gateway is going to send without their clients' retries. */
+#ifndef GATE_BACKGROUND_PENDING_SENDS_H
+#define GATE_BACKGROUND_PENDING_SENDS_H
+
+#include "gate/gate.h"
+
+/* background_will_send(), or a version 2 write that is resent under its downstream key. Pure. */
+bool write_is_pending_send(const struct settings *settings, const struct store_operation *write,
+			   int64_t now_ms);
+
+/* `settings` declare its upstream. True ends the search. */
+typedef bool pending_send_visit(void *context, const struct settings *settings,
+				const struct store_operation *write);
+
+/*
+ * Control thread; waits for the store. Visits those that can be sent with the loaded files and the
+ * connected MCP servers, among the newest 10,000 of each state. True: `visit` ended the search.
+ */
+bool pending_sends_find(struct gate *gate, pending_send_visit *visit, void *context);
+
+#endif
