@@ -142,6 +142,13 @@ enum report_kind {
 	REPORT_SENT_AGAIN,    /* under `per: content`, after a success; one item for each action */
 	REPORT_SHARED_RESULT, /* see declared_result.is_shared; one item for each action */
 
+	/* Writes that the gateway sends by itself. One item for each operation. */
+	REPORT_QUEUED,
+	REPORT_FINISHING,
+	REPORT_UNFINISHED,
+	REPORT_ABANDONED, /* it has no `finish`, and left its queue unmade */
+	REPORT_EARLIER,	  /* it was pending when this run began */
+
 	REPORT_KINDS,
 };
 
@@ -150,6 +157,12 @@ enum report_kind {
 #define TASK_EXACT_ADVICE   "For a script, or an agent that resumes, add --exact to the run"
 
 enum report_detail {
+	/* Whether the gateway sends a version 2 write by itself. */
+	DETAIL_MAY_FINISH = -34, /* it has `finish`, and its first attempt has not been judged */
+	DETAIL_WILL_SEND = -32,
+	DETAIL_WILL_NOT_SEND = -30,
+	DETAIL_NEVER_SENDS = -28, /* as is usual, so the text does not say it */
+
 	DETAIL_NEEDS_ATTEMPT = -26, /* a held write whose result the task's next attempt gets */
 
 	/* What would send a replayed write. */
@@ -195,8 +208,9 @@ struct report_item {
 	uint64_t count;
 	struct operation_id id; /* the newest; zero for a kind without operations */
 	union {
-		int64_t content; /* digest of the request; odd */
-		int64_t age_ms;	 /* of the oldest write that a REPORT_REPLAYED item counts */
+		int64_t content;      /* digest of the request; odd */
+		int64_t age_ms;	      /* of the oldest write that a REPORT_REPLAYED item counts */
+		int64_t finish_by_ms; /* of REPORT_FINISHING and DETAIL_MAY_FINISH; or 0 */
 		int64_t once_ms; /* even: --once would have stopped this duplicate, for so long */
 	};
 	union {
@@ -232,10 +246,25 @@ struct run_report {
 	} direct[REPORT_DIRECT_MAX];
 };
 
+static inline bool report_is_background(enum report_kind kind)
+{
+	return kind >= REPORT_QUEUED && kind <= REPORT_EARLIER;
+}
+
+/* One of the four details about sending; or 0. */
+static inline int64_t report_sending(const struct report_item *item)
+{
+	return item->detail >= DETAIL_MAY_FINISH && item->detail <= DETAIL_NEVER_SENDS &&
+			       item->detail % 2 == 0
+		       ? item->detail
+		       : 0;
+}
+
 /* The line of such a write can change without a request. */
 static inline bool report_is_open(enum report_kind kind)
 {
-	return kind == REPORT_UNKNOWN || kind == REPORT_UNAPPROVED || kind == REPORT_DECIDED;
+	return kind == REPORT_UNKNOWN || kind == REPORT_UNAPPROVED || kind == REPORT_DECIDED ||
+	       report_is_background(kind);
 }
 
 static inline bool report_is_direct(enum report_kind kind)
@@ -314,6 +343,17 @@ const struct report_item *run_report_find(const struct run_report *report,
 
 /* Any thread or process. The number of items of this kind. */
 size_t run_report_count(const struct run_report *report, enum report_kind kind);
+
+struct report_finishing {
+	size_t count;
+	int64_t until_ms; /* the last of their deadlines */
+};
+
+/* Any thread or process. The writes from before that time that are being finished, or may be. */
+struct report_finishing run_report_finishing(const struct run_report *report, int64_t before_ms);
+
+/* Likewise. Whether the gateway has yet to send some write. */
+bool run_report_has_pending_send(const struct run_report *report);
 
 /* The next operation whose line is open. False at the end, which resets `*position`. */
 bool run_report_next_unknown(const struct run_report *report, size_t *position,

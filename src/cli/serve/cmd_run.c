@@ -4,6 +4,7 @@
 #include "base/ca_roots.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/run_finish.h"
 #include "cli/serve/run_gateway.h"
 #include "cli/serve/run_options.h"
 #include "cli/serve/run_summary.h"
@@ -297,11 +298,15 @@ static int supervise(char *const *command, struct supervision *run, struct child
 	}
 	status = child_wait(child);
 	run->link.shared->report.has_succeeded = status == 0;
+	run_finish_await(&run->link, child);
 	container_await_writes(&run->container, child, &run->link);
-	if (child->channel >= 0)
+	if (child->channel >= 0) {
 		supervision_report(run);
-	else
+		container_warn_of_sends(&run->container, &run->link);
+		status = run_finish_status(&run->link, status);
+	} else {
 		monitor_end_command(&run->monitor);
+	}
 	container_leave(&run->container, child, &run->link);
 	if (child_has_descendants()) {
 		enclosing_offer_end(&offer);
@@ -413,7 +418,8 @@ const struct command command_run_agent = {
 		"certificates. Hosts that neither the file nor an option names are not "
 		"decrypted.\n\n"
 		"A report goes to stderr. The exit status is the command's, or 126 if it cannot\n"
-		"be executed and 127 if it is not found.\n",
+		"be executed and 127 if it is not found. A local run then waits for the writes\n"
+		"that the gateway is finishing, and exits 1 instead of 0 if one was not made.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.sections = sections,

@@ -87,6 +87,15 @@ void container_await_writes(struct container *container, struct child *child, st
 	container->waits_for_all = link->attach_count > 1;
 }
 
+void container_warn_of_sends(const struct container *container, const struct link *link)
+{
+	if (container->is_entry && attach_peer(link->attach.fd).pid &&
+	    run_report_has_pending_send(&link->shared->report))
+		command_message(
+			"the gateway ends with this container, and then sends its pending "
+			"writes only when a run with the same file and data directory starts");
+}
+
 /* Below process 1, the container may go on, and the gateway then sends and probes. */
 static bool may_stop(const struct container *container, const struct attach_reply *gateway)
 {

@@ -22,6 +22,9 @@ bool container_detect(struct container *container, const char *data);
 /* Once the command has exited. Waits for the run's own writes. */
 void container_await_writes(struct container *container, struct child *child, struct link *link);
 
+/* After the report, whose promise to send a write holds only while the gateway runs. */
+void container_warn_of_sends(const struct container *container, const struct link *link);
+
 /* Ends `link`, waits for the records and stops an unused gateway. Only `container` is required. */
 void container_leave(struct container *container, struct child *child, struct link *link);
 

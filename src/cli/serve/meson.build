@@ -20,6 +20,7 @@ cli_sources += files(
   'live_report.c',
   'mcp_config.c',
   'run_coverage.c',
+  'run_finish.c',
   'run_gateway.c',
   'run_summary.c',
   'run_targets.c',

@@ -199,10 +199,14 @@ static void describe(struct request *request)
 	own->item.route = own->is_idempotent ? 0 : own->write.digest;
 }
 
-static void add(struct intercepted *own, enum report_kind kind)
+static void add(const struct request *request, enum report_kind kind)
 {
-	own->item.kind = kind;
-	run_report_add(own->interception->report, &own->item);
+	const struct intercepted *own = request->input.intercepted;
+	struct report_item item = own->item;
+
+	item.kind = kind;
+	open_write_mark(request, &item);
+	run_report_add(own->interception->report, &item);
 }
 
 static void remember(const struct request *request, struct recent_ring *ring,
@@ -340,7 +344,7 @@ static void begin_write(struct request *request)
 	own->was_unsent = run_report_remove_unsent(own->interception->report, &own->item, false);
 	if (!is_version_1(request)) {
 		if (request->is_claimed)
-			add(own, REPORT_IN_FLIGHT);
+			add(request, REPORT_IN_FLIGHT);
 		return;
 	}
 	if (!has_own_key(request))
@@ -358,7 +362,7 @@ static void begin_write(struct request *request)
 	/* The store has prefixed the key, so the outcome must be recorded as the store has it. */
 	request->did_pick_up |= !str_equal(request->command.operation.token, request->token);
 	list_append(&own->interception->recent->sending, &own->sending.link);
-	add(own, REPORT_IN_FLIGHT);
+	add(request, REPORT_IN_FLIGHT);
 }
 
 /* For report_item.once_ms, which must be even. A replayed token may have expired. */
@@ -410,7 +414,7 @@ static void report_duplicate(const struct request *request)
 	if (task_exception_runs_again(request))
 		return;
 	if (request->result.state == STATE_AWAITING_APPROVAL) {
-		add(own, REPORT_REPEAT_UNAPPROVED);
+		add(request, REPORT_REPEAT_UNAPPROVED);
 	} else if (keyless_may_take_effect(request)) {
 		add_duplicate(request);
 		if (!request->repeat.observed.withheld && is_matched)
@@ -430,7 +434,7 @@ static void lose(const struct request *request, enum report_kind kind)
 {
 	struct intercepted *own = request->input.intercepted;
 
-	add(own, kind);
+	add(request, kind);
 	if (!own->is_idempotent && is_version_1(request))
 		remember(request, &own->interception->recent->lost, own->write);
 }

@@ -11,6 +11,7 @@ sources += files(
   'report_place.c',
   'report_text.c',
   'run_report.c',
+  'sending_text.c',
   'undeclared.c',
   'unreachable.c',
   'version_1/keyless_report.c',

@@ -1,7 +1,11 @@
 /* Keeps the report's line of a write in step with its state (see open_writes.h). */
 #include "gate/report/open_writes.h"
 
+#include "core/path_mask.h"
 #include "core/rules/inquiry.h"
+#include "gate/background/pending_sends.h"
+#include "gate/background_send.h"
+#include "gate/project.h"
 
 bool open_write_is_awaited(const struct request *request)
 {
@@ -40,6 +44,28 @@ bool open_write_count(struct request *request, bool has_result, struct run_count
 	return false;
 }
 
+void open_write_place(const struct settings *settings, const struct store_operation *operation,
+		      struct report_place *out)
+{
+	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
+	struct str host =
+		upstream && upstream->hosts.count ? upstream->hosts.texts[0] : operation->upstream;
+	struct masked_path room;
+	char text[HOST_TEXT_SIZE];
+
+	if (settings_is_version_2(settings) && upstream && !upstream->hosts.count &&
+	    upstream->url.port) {
+		const struct host own = host_of_url(&upstream->url);
+
+		host = str_from(host_write(&own, upstream->url.is_tls ? 443 : 80, text));
+	}
+	snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(operation->method));
+	snprintf(out->host, sizeof(out->host), "%.*s%s", STR_ARG(host),
+		 str_starts_with(operation->path, STR("/")) ? "" : " ");
+	report_place_set_path(out, path_mask_with_ids(operation->path,
+						      origin_path_ids(&operation->origin), &room));
+}
+
 static void describe_failure(const struct store_operation *write, struct report_item *item)
 {
 	char note[HOST_TEXT_SIZE] = "";
@@ -49,6 +75,83 @@ static void describe_failure(const struct store_operation *write, struct report_
 	if (write->answer.status >= 300 && item->place.path[0] == '/')
 		snprintf(note, sizeof(note), "The upstream answered %d", write->answer.status);
 	report_place_set_note(&item->place, str_from(note));
+}
+
+/* A wrapper's write may be under another file than its run's, and then keeps what its call said. */
+static void describe_sending(const struct settings *settings, const struct store_operation *write,
+			     int64_t now_ms, struct report_item *item)
+{
+	if (write->state == STATE_UNKNOWN && !operation_action(settings, write))
+		return;
+	if (write_is_pending_send(settings, write, now_ms))
+		item->detail = DETAIL_WILL_SEND;
+	else if (write->is_dispatched || write->is_stopped || report_is_background(item->kind))
+		item->detail = DETAIL_WILL_NOT_SEND;
+	else
+		item->detail = DETAIL_NEVER_SENDS;
+	if (write->state == STATE_RUNNING && !record_is_finishing(write))
+		item->detail = 0;
+}
+
+/* A write that the gateway began to finish, and that has not been made or passed on. */
+static bool is_left_to_finish(const struct store_operation *write, enum report_kind listed)
+{
+	return write->has_finish && !record_is_done(write) && !record_is_replaced(write) &&
+	       !(write->state == STATE_FAILED && write->is_reported) &&
+	       (write->was_uncertain || write->is_stopped || listed == REPORT_FINISHING ||
+		listed == REPORT_UNFINISHED);
+}
+
+static void describe_finishing(const struct settings *settings, const struct store_operation *write,
+			       struct report_item *item)
+{
+	if (write->state == STATE_FAILED)
+		describe_failure(write, item);
+	else if (record_is_finishing(write))
+		report_place_clear_note(&item->place);
+	else if (write->state == STATE_UNKNOWN || write->state == STATE_RUNNING)
+		report_place_set_note(&item->place, STR("It may have happened"));
+	else
+		report_place_set_note(&item->place, STR("It was not made"));
+	item->kind = record_is_finishing(write) ? REPORT_FINISHING : REPORT_UNFINISHED;
+	item->detail = DETAIL_WILL_NOT_SEND;
+	item->finish_by_ms = finish_deadline_ms(operation_action(settings, write), write);
+}
+
+void open_write_mark(const struct request *request, struct report_item *item)
+{
+	const struct action *action = request->policy.action;
+
+	if (!action || !action->finish_ms ||
+	    (item->kind != REPORT_IN_FLIGHT && item->kind != REPORT_UNKNOWN))
+		return;
+	item->detail = DETAIL_MAY_FINISH;
+	item->finish_by_ms = time_add(env_wall_ms(request->loop->env), action->finish_ms);
+}
+
+/* After the request's own line: what the gateway will do, if the request has read its write. */
+static void report_background(const struct request *request, const struct report_place *place,
+			      struct run_report *report)
+{
+	const struct store_operation *write = &request->command.operation;
+	const struct settings *settings = request->policy.settings;
+	const struct report_item *listed = run_report_find(report, &request->result.id);
+	struct report_item item =
+		listed ? *listed : (struct report_item){.id = write->id, .place = *place};
+
+	if (!operation_id_equal(&write->id, &request->result.id) ||
+	    write->state != request->result.state || !operation_is_open(write->state) ||
+	    write->state == STATE_AWAITING_APPROVAL)
+		return;
+	if (is_left_to_finish(write, item.kind) &&
+	    !(request->is_claimed && write->state == STATE_RUNNING))
+		describe_finishing(settings, write, &item);
+	else if (!listed && write->state == STATE_QUEUED && write->is_dispatched)
+		item.kind = REPORT_QUEUED;
+	if (!report_is_open(item.kind))
+		return;
+	describe_sending(settings, write, env_wall_ms(request->loop->env), &item);
+	run_report_add(report, &item);
 }
 
 void open_write_report(const struct request *request, const struct report_place *place,
@@ -68,8 +171,10 @@ void open_write_report(const struct request *request, const struct report_place 
 		describe_failure(write, &item);
 	else if (write->is_asked && operation_is_open(result->state) && !write->job.accepted_ms)
 		item.kind = REPORT_DECIDED;
+	open_write_mark(request, &item);
 	if (item.kind)
 		run_report_add(report, &item);
+	report_background(request, place, report);
 }
 
 /* A long reason is cut. The operation has all of it. */
@@ -98,7 +203,39 @@ static void note_last_probe(const struct store_command *find, struct report_plac
 	}
 }
 
-void open_write_review(const struct store_command *find, struct run_report *report)
+static void describe_earlier(const struct store_operation *write, struct report_item *item)
+{
+	const char *note = "";
+
+	if (record_is_done(write))
+		note = "It has now been made";
+	else if (operation_is_terminal(write->state) || record_is_unsent(write))
+		note = "It was not made";
+	report_place_set_note(&item->place, str_from(note));
+	item->detail = 0;
+}
+
+/* For a write that is no longer unknown. REPORT_NONE: it needs no line. */
+static enum report_kind kind_after(const struct store_operation *write, enum report_kind listed)
+{
+	bool has_ended = operation_is_terminal(write->state) || record_is_unsent(write);
+
+	if (listed == REPORT_UNAPPROVED || listed == REPORT_DECIDED)
+		return REPORT_DECIDED;
+	if (record_is_done(write) && report_is_background(listed))
+		return listed == REPORT_FINISHING || listed == REPORT_UNFINISHED ? REPORT_UNSEEN
+										 : REPORT_NONE;
+	if (write->state == STATE_COMPLETED)
+		return REPORT_UNSEEN;
+	if (write->is_unfinished && !write->has_finish)
+		return REPORT_ABANDONED;
+	if (has_ended)
+		return REPORT_NONE;
+	return write->state == STATE_QUEUED ? REPORT_QUEUED : listed;
+}
+
+void open_write_review(const struct settings *settings, const struct store_command *find,
+		       int64_t now_ms, struct run_report *report)
 {
 	const struct store_operation *write = &find->operation;
 	const struct report_item *listed = run_report_find(report, &write->id);
@@ -107,20 +244,41 @@ void open_write_review(const struct store_command *find, struct run_report *repo
 	if (!listed || !report_is_open(listed->kind) || write->state == STATE_AWAITING_APPROVAL)
 		return;
 	item = *listed;
+	if (item.detail == DETAIL_MAY_FINISH || write->state != STATE_UNKNOWN)
+		item.detail = 0;
 	if (write->state != STATE_UNKNOWN && write->state != STATE_RUNNING)
 		report_place_clear_note(&item.place);
-	if (write->state == STATE_UNKNOWN) {
+	if (item.kind == REPORT_EARLIER) {
+		describe_earlier(write, &item);
+	} else if (is_left_to_finish(write, item.kind)) {
+		describe_finishing(settings, write, &item);
+	} else if (write->state == STATE_UNKNOWN) {
 		item.kind = REPORT_UNKNOWN;
 		note_last_probe(find, &item.place);
 	} else if (write->state == STATE_FAILED && write->is_dispatched) {
 		describe_failure(write, &item);
-	} else if (item.kind != REPORT_UNKNOWN) {
-		item.kind = REPORT_DECIDED;
-	} else if (write->state == STATE_COMPLETED) {
-		item.kind = REPORT_UNSEEN;
-	} else if (operation_is_terminal(write->state) || record_awaits_retry(write)) {
-		run_report_settle(report, &write->id);
-		return;
+	} else {
+		item.kind = kind_after(write, item.kind);
 	}
-	run_report_add(report, &item);
+	if (operation_is_open(write->state) && report_is_open(item.kind))
+		describe_sending(settings, write, now_ms, &item);
+	if (item.kind)
+		run_report_add(report, &item);
+	else
+		run_report_settle(report, &write->id);
+}
+
+static bool add_earlier(void *report, const struct settings *settings,
+			const struct store_operation *write)
+{
+	struct report_item item = {
+		.kind = REPORT_EARLIER, .id = write->id, .detail = DETAIL_WILL_SEND};
+
+	open_write_place(settings, write, &item.place);
+	return write->is_version_2 && !run_report_add(report, &item);
+}
+
+void open_writes_add_earlier(struct gate *gate, struct run_report *report)
+{
+	(void)pending_sends_find(gate, add_earlier, report);
 }

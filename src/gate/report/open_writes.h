@@ -1,6 +1,6 @@
 /*
- * Reports the version 2 writes that can end without a request: unknown ones, and those that need an
- * approval. Everything runs on the report's worker.
+ * Reports the version 2 writes that can end without a request: unknown ones, those that need an
+ * approval, and those that the gateway sends by itself. Everything runs on the report's worker.
  *
  * A client that closes its connection while it waits is noticed only when the wait ends, and its
  * run may have printed the report by then. So a waiting request counts as if it had left.
@@ -22,6 +22,17 @@ void open_write_report(const struct request *request, const struct report_place 
 		       struct run_report *report);
 
 /* Updates a listed write from a STORE_FIND that succeeded. */
-void open_write_review(const struct store_command *find, struct run_report *report);
+void open_write_review(const struct settings *settings, const struct store_command *find,
+		       int64_t now_ms, struct run_report *report);
+
+/* Marks an item that is in flight or unknown, if its run may have to wait for it. */
+void open_write_mark(const struct request *request, struct report_item *item);
+
+/* Control thread, before any worker has the report: lists the sends that are already pending. */
+void open_writes_add_earlier(struct gate *gate, struct run_report *report);
+
+/* The place of a stored write. Zero `out` first. */
+void open_write_place(const struct settings *settings, const struct store_operation *operation,
+		      struct report_place *out);
 
 #endif

@@ -1,6 +1,8 @@
 /* Chooses the lines and the advice for a remote client (see remote_report.h). */
 #include "gate/report/remote_report.h"
 
+#include "gate/report/sending_text.h"
+
 #define DECLARE "To stop it, the gateway's operator can declare an action with a business key"
 #define ALLOW	"If it is a new write, the gateway's operator can allow it with op repeat"
 
@@ -80,6 +82,7 @@ static void advise(const struct report_item *line, struct buf *out)
 	if (!operation_id_equal(&line->id, &(struct operation_id){0}))
 		buf_printf(out, "%sOn the gateway, see `counterfoil op show %s`",
 			   out->len ? ". " : "", id);
+	report_advise_cancel(line, NULL, out);
 	report_advise_free_key(line, NULL, out);
 	if (!out->len)
 		buf_printf(out, "Ask the gateway's operator");

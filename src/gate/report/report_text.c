@@ -8,6 +8,7 @@
 #include "core/rules/tool_call.h"
 #include "core/text.h"
 #include "gate/report/declared_report.h"
+#include "gate/report/sending_text.h"
 #include "json/json.h"
 
 #define ONLY_COST    "other writes then lose their protection"
@@ -249,6 +250,11 @@ static const struct {
 		 "unknown, and whose key was freed",
 		 .reason = "after_unknown"},
 	[REPORT_FAILED] = {"failed", "failed in the background"},
+	[REPORT_QUEUED] = {"queued", "is queued"},
+	[REPORT_FINISHING] = {"unknown", "is not confirmed", .reason = "finishing"},
+	[REPORT_UNFINISHED] = {"unfinished", "was not finished"},
+	[REPORT_ABANDONED] = {"unsent", "was not made"},
+	[REPORT_EARLIER] = {"earlier", "was pending before this run"},
 	[REPORT_LOCAL_RECORDS] =
 		{"local_records",
 		 "its records stay on this machine, so a retry on another one runs "
@@ -373,6 +379,7 @@ void report_write_event(const struct report_item *line, struct buf *out)
 		buf_append_str(out, STR(" from other runs"));
 	if (line->count > 1 && (line->place.method[0] || line->kind == REPORT_TASK_REPLAYED))
 		buf_printf(out, " (%llu times)", (unsigned long long)line->count);
+	report_write_sending(line, out);
 }
 
 /* The length of the marker for a hidden or cut part that `text` starts with; or 0. */
@@ -681,6 +688,7 @@ void report_write_next(const struct report_item *line, struct str run, const cha
 		advise_by_note(line, data, out);
 	else
 		advise(line, run, data, out);
+	report_advise_cancel(line, data, out);
 	report_advise_free_key(line, data, out);
 }
 
@@ -714,6 +722,7 @@ void report_write_members(struct json_writer *json, const struct report_item *li
 		json_pair(json, "reason", str_from(cause_of(line)->name));
 	else if (kinds[line->kind].reason)
 		json_pair(json, "reason", str_from(kinds[line->kind].reason));
+	report_write_sending_json(json, line);
 	buf_init(&text, TEXT_MAX);
 	report_write_event(line, &text);
 	json_put_text(json, "text", buf_str(&text));

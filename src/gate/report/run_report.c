@@ -8,6 +8,7 @@
 #include "core/name_words.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define TERMINATE(text) ((text)[sizeof(text) - 1] = '\0')
@@ -51,12 +52,15 @@ static bool is_suspicion(enum report_kind kind)
 bool report_is_same_line(const struct report_item *a, const struct report_item *b)
 {
 	bool is_held = a->kind == REPORT_TASK_HELD || a->kind == REPORT_HELD ||
-		       a->kind == REPORT_UNAPPROVED || a->kind == REPORT_DECIDED;
+		       a->kind == REPORT_UNAPPROVED || a->kind == REPORT_DECIDED ||
+		       a->kind == REPORT_FINISHING || a->kind == REPORT_UNFINISHED;
 	bool is_conflict = a->kind == REPORT_KEY_REUSED || a->kind == REPORT_CREDENTIAL_CHANGED;
 
+	if (report_sending(a) != report_sending(b))
+		return false;
 	if (is_suspicion(a->kind))
 		return a->kind == b->kind && a->action == b->action && a->content == b->content;
-	if (a->kind >= REPORT_REPLAYED)
+	if (a->kind >= REPORT_REPLAYED && !report_is_background(a->kind))
 		return a->kind == b->kind && a->action == b->action &&
 		       strncmp(a->problem, b->problem, sizeof(a->problem)) == 0 &&
 		       str_equal(report_place_note(&a->place), report_place_note(&b->place));
@@ -73,11 +77,18 @@ bool report_is_same_line(const struct report_item *a, const struct report_item *
 	       ((!report_is_direct(a->kind) && a->kind != REPORT_REJECTED) ||
 		strncmp(a->program, b->program, sizeof(a->program)) == 0) &&
 	       str_equal(report_place_operation(&a->place), report_place_operation(&b->place)) &&
-	       ((a->kind != REPORT_REJECTED && a->kind != REPORT_UNKNOWN) ||
+	       ((a->kind != REPORT_REJECTED && a->kind != REPORT_UNKNOWN &&
+		 a->kind != REPORT_EARLIER) ||
 		str_equal(report_place_note(&a->place), report_place_note(&b->place))) &&
 	       strncmp(a->place.path, b->place.path, REPORT_PATH_SIZE) == 0 &&
 	       strncmp(a->place.host, b->place.host, HOST_TEXT_SIZE) == 0 &&
 	       strncmp(a->place.method, b->place.method, REPORT_METHOD_SIZE) == 0;
+}
+
+/* A long queue needs no attention, so it must not crowd out the writes that do. */
+static bool is_backlog(enum report_kind kind)
+{
+	return kind == REPORT_QUEUED || kind == REPORT_EARLIER;
 }
 
 /* The index of the item to update, else of a free one; REPORT_ITEMS_MAX if there is no room. */
@@ -99,6 +110,8 @@ static size_t find_slot(const struct run_report *report, const struct report_ite
 			slot = i;
 		of_kind += other->kind == item->kind;
 	}
+	if (is_backlog(item->kind))
+		return of_kind < UNSENT_MAX ? slot : REPORT_ITEMS_MAX;
 	return is_single || of_kind < (is_unsent ? UNSENT_MAX : places) ? slot : REPORT_ITEMS_MAX;
 }
 
@@ -112,7 +125,8 @@ struct report_item *run_report_add(struct run_report *report, const struct repor
 		report->dropped += item->kind != REPORT_IN_FLIGHT && item->place.method[0] &&
 				   item->kind != REPORT_TASK_REPLAYED &&
 				   item->kind != REPORT_TASK_SENT &&
-				   item->kind != REPORT_TASK_UNDONE && !is_suspicion(item->kind);
+				   item->kind != REPORT_TASK_UNDONE && !is_suspicion(item->kind) &&
+				   !is_backlog(item->kind);
 		return NULL;
 	}
 	if (!is_of_operation(item->kind) && report->items[slot].kind)
@@ -245,6 +259,32 @@ size_t run_report_count(const struct run_report *report, enum report_kind kind)
 	for (size_t i = 0; i < used_of(report); i++)
 		count += report->items[i].kind == kind;
 	return count;
+}
+
+struct report_finishing run_report_finishing(const struct run_report *report, int64_t before_ms)
+{
+	struct report_finishing found = {0};
+
+	for (size_t i = 0; i < used_of(report); i++) {
+		const struct report_item *item = &report->items[i];
+		int64_t created_ms = (int64_t)(bytes_to_u64(item->id.bytes) >> 16);
+
+		if (created_ms < before_ms && (item->kind == REPORT_FINISHING ||
+					       (item->kind && item->detail == DETAIL_MAY_FINISH))) {
+			found.count++;
+			found.until_ms = MAX(found.until_ms, item->finish_by_ms);
+		}
+	}
+	return found;
+}
+
+bool run_report_has_pending_send(const struct run_report *report)
+{
+	for (size_t i = 0; i < used_of(report); i++) {
+		if (report->items[i].kind && report->items[i].detail == DETAIL_WILL_SEND)
+			return true;
+	}
+	return false;
 }
 
 bool run_report_next_unknown(const struct run_report *report, size_t *position,
@@ -391,7 +431,7 @@ static void group(struct report_item *items, size_t count, bool has_ended, bool 
 
 		if ((unsigned)item->kind >= REPORT_KINDS || (may_be_spare && !may_have_failed) ||
 		    ((item->kind == REPORT_IN_FLIGHT || item->kind == REPORT_TASK_UNDONE ||
-		      item->kind == REPORT_UNDONE) &&
+		      item->kind == REPORT_UNDONE || is_backlog(item->kind)) &&
 		     !has_ended))
 			item->kind = REPORT_NONE;
 		for (size_t later = i + 1; item->kind && later < count; later++) {

@@ -7,7 +7,6 @@
  * store gives the counts, and the sessions only what cannot have changed elsewhere. Unknown,
  * running and unapproved writes always come from the store, where they may have been resolved.
  */
-#include "core/path_mask.h"
 #include "gate/flow/request.h"
 #include "gate/query.h"
 #include "gate/report/declared_report.h"
@@ -115,28 +114,6 @@ static void ask(struct ending *it, struct store_command command, store_done done
 	gate_ask(&it->worker->station, &it->command);
 }
 
-static void describe(const struct settings *settings, const struct store_operation *operation,
-		     struct report_place *out)
-{
-	const struct settings_upstream *upstream = settings_upstream(settings, operation->upstream);
-	struct str host =
-		upstream && upstream->hosts.count ? upstream->hosts.texts[0] : operation->upstream;
-	struct masked_path room;
-	char text[HOST_TEXT_SIZE];
-
-	if (settings_is_version_2(settings) && upstream && !upstream->hosts.count &&
-	    upstream->url.port) {
-		const struct host own = host_of_url(&upstream->url);
-
-		host = str_from(host_write(&own, upstream->url.is_tls ? 443 : 80, text));
-	}
-	snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(operation->method));
-	snprintf(out->host, sizeof(out->host), "%.*s%s", STR_ARG(host),
-		 str_starts_with(operation->path, STR("/")) ? "" : " ");
-	report_place_set_path(out, path_mask_with_ids(operation->path,
-						      origin_path_ids(&operation->origin), &room));
-}
-
 static void on_reviewed(struct store_command *command);
 
 /* In version 2, the store says how each open write stands by now. */
@@ -161,7 +138,8 @@ static void on_reviewed(struct store_command *command)
 	struct ending *it = list_entry(command, struct ending, command);
 
 	if (command->result == 0)
-		open_write_review(command, &it->tally.report);
+		open_write_review(it->generation->settings, command,
+				  env_wall_ms(it->worker->gate->env), &it->tally.report);
 	review_next(it);
 }
 
@@ -173,7 +151,8 @@ static void describe_next(struct store_command *command)
 		struct report_item *line = &it->stored[it->described++];
 
 		if (command->result == 0)
-			describe(it->generation->settings, &command->operation, &line->place);
+			open_write_place(it->generation->settings, &command->operation,
+					 &line->place);
 		if (command->result == 0 && line->kind == REPORT_TASK_HELD &&
 		    command->operation.action.len && command->operation.state == STATE_COMPLETED)
 			line->detail = command->operation.answer.is_kept ? DETAIL_NEEDS_ATTEMPT
@@ -224,6 +203,8 @@ static void list_row(struct ending *it, const struct store_request_row *row)
 		line.kind = REPORT_UNAPPROVED;
 	else if (row->outcome == OUTCOME_AWAITING_APPROVAL)
 		line.kind = REPORT_DECIDED;
+	else if (it->is_version_2 && it->is_partial && row->state == STATE_QUEUED)
+		line.kind = REPORT_QUEUED; /* the review drops it unless the gateway sends it */
 	if (it->is_partial || !it->tally.has_jobs)
 		it->tally.counters.unapproved += row->state == STATE_AWAITING_APPROVAL;
 	if (line.kind && it->stored_count < REPORT_LINES_MAX)

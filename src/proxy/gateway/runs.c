@@ -9,6 +9,7 @@
 
 #include "attach/settings.h"
 #include "gate/report/coverage.h"
+#include "gate/report/open_writes.h"
 #include "proxy/gateway/queries.h"
 #include "proxy/gateway/upstreams.h"
 #include "proxy/gateway/version_1/lost_writes.h"
@@ -215,6 +216,11 @@ static enum attach_status configure(struct run *run, struct run_shared *shared,
 		shared->is_background = gate->overrides.is_background;
 	if (!shared->has_attached && !run->project->source.is_remembered)
 		coverage_expect_actions(&shared->coverage, run->project->hold->settings);
+	/* Beside another command, they would be that one's. An API key sees only its own writes. */
+	if (!shared->has_attached && shared->is_background && !run->queries.has_key &&
+	    run->runs->hub->session_count == 1 &&
+	    settings_is_version_2(run->project->hold->settings))
+		open_writes_add_earlier(gate, &shared->report);
 	shared->upstream_egress = run->upstreams->egress;
 	shared->has_attached = true;
 	run->coverage = &shared->coverage;

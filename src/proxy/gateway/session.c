@@ -31,7 +31,8 @@ struct run_session {
 	struct request_patterns patterns;
 	struct loop_post start, review, end;
 	int review_fd;
-	bool is_for_wrappers; /* see proxy/process/wrappers.h */
+	atomic_bool has_review; /* from its request until its socket is closed */
+	bool is_for_wrappers;	/* see proxy/process/wrappers.h */
 
 	/* the worker's */
 	unsigned holders; /* the run, and each connection and lookup */
@@ -125,6 +126,13 @@ static enum task_age age_of(const struct store_list *list, struct str run)
 	return TASK_AGE_NEW;
 }
 
+static const struct settings *settings_of(const struct run_session *session)
+{
+	const struct generation *own = session->project->generation;
+
+	return (own ? own : session->hub->worker->generation)->settings;
+}
+
 static void on_found(struct store_command *command)
 {
 	struct lookup *lookup = command->owner;
@@ -141,7 +149,9 @@ static void on_found(struct store_command *command)
 			session->shared->is_reading_task = false;
 	} else if (command->result == 0 &&
 		   (is_version_2(session) || command->operation.is_version_2)) {
-		open_write_review(command, &session->shared->report);
+		open_write_review(settings_of(session), command,
+				  env_wall_ms(session->hub->worker->gate->env),
+				  &session->shared->report);
 	} else if (command->result == 0 && command->operation.state == STATE_COMPLETED) {
 		run_report_resolve(&session->shared->report, &command->operation.id, REPORT_UNSEEN);
 	} else if (command->result == 0 && had_no_effect(&command->operation)) {
@@ -223,6 +233,15 @@ static void look_up_unknown(struct run_session *session)
 	}
 }
 
+/* The run may ask again as soon as the socket closes. */
+static void end_review(struct run_session *session)
+{
+	int fd = session->review_fd;
+
+	session->has_review = false;
+	close(fd);
+}
+
 static void continue_review(struct run_session *session)
 {
 	struct operation_id id;
@@ -233,7 +252,7 @@ static void continue_review(struct run_session *session)
 		if (session->is_reviewing)
 			look_up(session, &id);
 		else
-			close(session->review_fd);
+			end_review(session);
 	}
 }
 
@@ -248,7 +267,7 @@ static void begin_review(struct loop_post *post)
 
 void run_session_review(struct run_session *session, int fd)
 {
-	if (session->review.run) {
+	if (atomic_exchange(&session->has_review, true)) {
 		close(fd);
 		return;
 	}

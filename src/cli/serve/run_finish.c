@@ -1,0 +1,60 @@
+/*
+ * Waits for the writes that the gateway is finishing (see run_finish.h).
+ *
+ * The run's report says which those are, and outlives a gateway that stops. The gateway ends each
+ * by its deadline. The run has a later one of its own, in case no gateway answers.
+ */
+#include "cli/serve/run_finish.h"
+
+#include "cli/command.h"
+
+#include <sys/param.h>
+#include <sys/wait.h>
+
+enum {
+	CHECK_MS = 200,
+	CLAIM_MS = 2000,      /* later writes are those of processes that the command left behind */
+	GRACE_MS = 120 * 1000 /* for a resend that is in flight at the deadline */
+};
+
+static void announce(const struct report_finishing *open)
+{
+	char until[25];
+
+	time_format(open->until_ms, until);
+	command_message("waiting for %zu write%s that the gateway is finishing, until %s at the "
+			"latest; a signal ends the wait",
+			open->count, open->count == 1 ? "" : "s", until);
+}
+
+void run_finish_await(struct link *link, struct child *child)
+{
+	const struct run_report *report = &link->shared->report;
+	int64_t ended_ms = env_wall_ms(&env_machine), now_ms = ended_ms;
+	struct report_finishing open = run_report_finishing(report, ended_ms + CLAIM_MS);
+
+	for (int round = 0; open.count && !child->end_signals && child->channel >= 0 &&
+			    now_ms < time_add(MAX(open.until_ms, ended_ms), GRACE_MS);
+	     round++) {
+		if (round == 1)
+			announce(&open);
+		(void)child_await_second_signal(child, round ? CHECK_MS : 0);
+		(void)link_ask(link, &(struct run_handover){0}, RUN_ASK_REPORT);
+		open = run_report_finishing(report, ended_ms + CLAIM_MS);
+		now_ms = env_wall_ms(&env_machine);
+	}
+}
+
+int run_finish_status(const struct link *link, int status)
+{
+	const struct run_report *report = &link->shared->report;
+	size_t count = run_report_finishing(report, INT64_MAX).count +
+		       run_report_count(report, REPORT_UNFINISHED);
+
+	if (status != 0 || !count)
+		return status;
+	command_message("the command exited 0, but the run fails: %zu write%s with `finish` %s not "
+			"known to have been made",
+			count, count == 1 ? "" : "s", count == 1 ? "is" : "are");
+	return W_EXITCODE(EXIT_NOT_SO, 0);
+}
