@@ -1,11 +1,13 @@
 """The recipes of docs/guide/choose-a-key.md, with the page's files and code. Effects are counted at the upstream."""
 import contextlib
+import email.utils
 import functools
 import importlib
 import itertools
 import json
 import re
 import shlex
+import time
 import types
 from concurrent.futures import ThreadPoolExecutor
 
@@ -218,7 +220,7 @@ def test_write_without_an_id_follows_its_content(recipe, upstream):
     assert [send('Hello'), send('Hello'), send('Hi')] == [['sent', 'sent'], ['sent', 'stored'], ['sent', 'sent']]
     for path in '/v1/transfers', '/v1/emails':
         upstream.plan(path, answer(500))
-    assert [send('Lost'), send('Lost')] == [['sent', 'sent'], [503, 503]]
+    assert [send('Lost'), send('Lost')] == [['sent', 'sent'], [503, 'sent']]
 
 
 def test_concurrent_jobs_with_tasks_each_make_their_transfer(recipe, upstream):
@@ -335,3 +337,16 @@ def test_lost_mail_is_found_by_its_marker_and_not_another_tasks(recipe, upstream
         shop.result('/v1/mails', task, attempt, to='billing@example.com')
         assert (shop.last.status, shop.last.json()['id']) == (201, mails()[-1]['id'])
     assert len(mails()) == 2
+
+
+def test_missing_mail_is_sent_without_a_retry(recipe, upstream, clock, monkeypatch):
+    shop = recipe('Recover a lost response', clock.env)
+    upstream.plan('/v1/mails', answer(503, works=False))
+    upstream.always('/v1/mails', behaviour(lambda exchange: (
+        document(200, data=[]) if exchange.request.method == 'GET' else document(201, id='m1'))(exchange)))
+    shop.result('/v1/mails', 'A', to='billing@example.com')
+    assert shop.last.status == 503 and 'You can go on' in shop.last.json()['message']
+    monkeypatch.setattr(upstream, 'date', lambda: email.utils.formatdate(time.time() + 121, usegmt=True))
+    clock.advance_stored(121)
+    shop.wait_state(shop.last.operation, 'completed')
+    assert [seen.is_effect for seen in upstream.seen() if seen.method == 'POST'] == [False, True]
