@@ -77,9 +77,9 @@ def test_comments_are_made_once(gitea: Gitea, tmp_path: pathlib.Path, query: str
     try:
         with User(tmp_path) as user:
             user.variables.update(API=f'http://127.0.0.1:{upstream.port}', TOKEN=gitea.token)
-            ran = user.run('init', '--host', f'127.0.0.1:{upstream.port}', '--protect', f'POST {ROUTE} per content for 1h',
-                           '--search', f'GET {ROUTE}{query}', '--marker', 'body', '--finish', '10m',
-                           '--', *command_of(comment(tested, 'test')))
+            ran = user.run('init', '--host', f'127.0.0.1:{upstream.port}',
+                           '--protect', f'POST {ROUTE} per content for 1h', '--search', f'GET {ROUTE}{query}',
+                           '--marker', 'body', '--finish', '10m', '--', *command_of(comment(tested, 'test')))
             text = user.file.read_text()
             assert ran.returncode == 0 and 'profile' not in text and 'order:' not in text
             user.file.write_text(text.replace('settle: 2m', 'settle: 3s').replace('timeout: 10m', 'timeout: 10s'))

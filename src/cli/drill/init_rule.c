@@ -224,15 +224,19 @@ const char *init_file_error(struct str text, const char *file, struct arena *mem
 }
 
 /* What a search becomes at best. Without a search, a profile may have a faster probe. */
-static void write_best_probe(const struct init_rule *rule, struct buf *out)
+static void write_best_probe(const struct init_rule *rule, struct arena *mem, struct buf *out)
 {
+	struct str marker = rule->search.marker.len ? snippet_scalar(rule->search.marker, mem)
+						    : STR("/counterfoil");
+
 	if (rule->search.is_command)
 		buf_printf(out, "    probe:\n%.*s      settle: " INIT_SETTLE "\n",
 			   STR_ARG(rule->search.settings));
 	else if (rule->search.settings.len || rule->finish.len)
 		buf_printf(out,
-			   "    marker: {at: /counterfoil}\n"
+			   "    marker: {at: %.*s}\n"
 			   "    probe: {%s, scan: {items: /a, consistent: true}, settle: %s}\n",
+			   STR_ARG(marker),
 			   is_tool(rule) ? "call: list, with: {a: 1}"
 					 : "get: /, found: {status: 200}",
 			   rule->search.settings.len ? INIT_SETTLE : "0s");
@@ -253,7 +257,7 @@ static const char *check(const struct init_rule *rule, struct arena *mem)
 		   "mcp_servers: {server: {}}\nactions:\n  write:\n    %s\n",
 		   is_tool(rule) ? "tool: server/write" : "route: POST /");
 	init_rule_write(rule, STR(""), mem, &text);
-	write_best_probe(rule, &text);
+	write_best_probe(rule, mem, &text);
 	if (rule->ignored_headers.len)
 		buf_printf(&text, "tokens: {ignore_headers: [%.*s]}\n",
 			   STR_ARG(rule->ignored_headers));

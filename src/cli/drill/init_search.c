@@ -673,7 +673,7 @@ static void warn(struct attempt *it)
 			"warning: the marker is an HTML comment at the end of `%s`, which readers "
 			"see if that is shown as plain text. If the API limits its length, set "
 			"marker.max_length",
-			it->search->marker.at + 1);
+			it->search->marker.at);
 	if (embedded.len)
 		command_message(
 			"warning: {%.*s} is inside a search language, and is not escaped for "

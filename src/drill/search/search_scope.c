@@ -86,9 +86,9 @@ static bool has_constant(struct str text, struct str value)
 
 		if (str_starts_with(str_from_index(text, i), value) &&
 		    !text_is_unreserved(text.at[i - 1]) && text.at[i - 1] != '{' &&
-		    !text_is_unreserved(after.at[0]) && !str_span(after, "=:") &&
-		    !str_starts_with(after, STR("\":")) && !str_starts_with(after, STR("}\"")) &&
-		    !follows_paging_name(before))
+		    (!text_is_unreserved(after.at[0]) || str_starts_with(after, STR(".json"))) &&
+		    !str_span(after, "=:") && !str_starts_with(after, STR("\":")) &&
+		    !str_starts_with(after, STR("}\"")) && !follows_paging_name(before))
 			return true;
 	}
 	return false;
@@ -112,7 +112,7 @@ static struct str find_constant(const struct str texts[3], const struct json_val
 				       : arena_printf(mem, "/%zu%s", i, inner.at);
 	}
 	if (value && value->type == JSON_STRING)
-		text = value->string;
+		text = str_trim(value->string);
 	else if (!value || value->type != JSON_NUMBER || json_canonical_str(value, mem, &text) != 0)
 		return text;
 	return (has_constant(texts[0], text) || has_constant(texts[1], text)) &&

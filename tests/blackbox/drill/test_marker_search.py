@@ -78,7 +78,8 @@ class Messages(Handler):
 
 
 def sends(*changes: Item) -> str:
-    return ''.join(f'send /v1/messages {shlex.quote(json.dumps({**MESSAGE, **change}))}\n' for change in changes or [{}])
+    bodies = [json.dumps({**MESSAGE, **change}) for change in changes or [{}]]
+    return ''.join(f'send /v1/messages {shlex.quote(body)}\n' for body in bodies)
 
 
 def init(user: User, board: Board, *options: str, script: str = sends(), rule: str = RULE) -> CompletedProcess[str]:
@@ -168,6 +169,7 @@ def test_list_that_proves_no_absence_holds_the_write(user: User, shape: Item, sc
 NO_PROBE = {
     'constant': ({}, 'GET /v1/messages?channel=canary-1', 'text', 'Write {channel} for it'),
     'encoded constant': ({}, 'GET /v1/messages?q=Canary+%26+co', 'ref', 'Write {text} for it'),
+    'constant in the path': ({}, 'GET /v1/channels/canary-1.json', 'text', 'Write {channel} for it'),
     'no room': ({}, SEARCH[1], '/text/inner', 'no write could carry the marker'),
     'ignored field': pytest.param({'stored': lambda fields: {name: fields[name] for name in MESSAGE}}, SEARCH[1], 'ref',
                                   'may ignore that field', marks=pytest.mark.slow),
@@ -193,7 +195,7 @@ def test_search_that_shows_nothing_is_left_out(user: User, shape: Item, search: 
 def test_constant_in_a_search_by_key(user: User, search: str, is_kept: bool) -> None:
     """A page size may equal a value by chance."""
     init(user, Board(), '--search', f'GET /v1/messages?{search}', rule='POST /v1/messages by channel',
-         script=sends({'channel': 'canary-2', 'team_id': 50, 'copies': 1, 'kind': 'messages'}))
+         script=sends({'channel': 'canary-2', 'team_id': 50, 'copies': 1, 'note': ' ', 'kind': 'messages'}))
     assert ('probe' in action(user)) == is_kept
 
 
@@ -396,6 +398,7 @@ BAD_INPUT = [
     ('per content', '--search "GET /a" --marker a,b', 'one field'),
     ('per content', '--search "GET /a" --marker header:X-Ref', 'one field'),
     ('per content', '--search "GET /a" --marker " "', 'one field'),
+    ('by b', f'{SCAN} --downstream-key field:text', 'idempotency key'),
     ('by text', SCAN, 'business key'),
     ('by b', '--finish 10m', 'add --search'),
     ('by b', f'{SCAN} --finish "10m\nlock: 1"', 'such as 10m'),
