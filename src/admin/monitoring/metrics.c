@@ -147,7 +147,8 @@ static void write_background(const struct gate *gate, struct buf *out)
 		write_labelled(out, "questions_total", "verdict", verdicts[i],
 			       SUM_OF(gate, asked, i));
 	write_number(out, "resent_total", "counter",
-		     "Unknown operations that were resent because the upstream is idempotent.",
+		     "Resends of unknown operations, under finish or because the upstream is "
+"idempotent.",
 		     SUM(gate, resent));
 }
 

@@ -121,6 +121,8 @@ static void may_resend(struct store_command *command)
 	case 0:
 		trial->found.operation.permit = command->operation.permit;
 		prepare_errand(trial, epoch, trial->move.fence);
+		if (trial->finish_by_ms) /* so that it counts as forwarded only if it was */
+			trial->errand.attempt_number = command->operation.attempts;
 		if (!trial->finish_by_ms && !trial_may_still_resend(trial)) {
 			errand_lose(&trial->errand,
 				    background_wall_ms(trial->background) + PLAN_RESEND_MS,

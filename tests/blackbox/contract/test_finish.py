@@ -124,7 +124,7 @@ def test_each_resend_directly_follows_a_proof_of_absence(shop):
     shop.wait(first, state='completed')
     assert shop.events[shop.events.index('absent'):] == ['absent', 500, 'absent', 429, 'absent', LOST, 'absent', 429,
                                                          'absent', 201]
-    assert len(shop.made) == 1
+    assert (len(shop.made), shop.show(first)['forwarded']) == (1, 4)
 
 
 def test_write_that_was_made_directly_after_a_429_is_not_sent(shop):
@@ -253,6 +253,13 @@ def test_operator_ends_it_and_nothing_is_sent(shop, words, is_approved):
     shop.wait(first, state='queued', will_send=False, due=None)
     assert shop.statuses == [503] and not shop.is_listed(first) and not shop.warnings(first)
     assert (shop.send().status, len(shop.made)) == (201, 1)
+
+
+def test_client_cannot_cancel_it_and_hears_that_it_may_be_sent(shop):
+    first = promised(shop, 'plain', 503)
+    refusal = shop.gate.post(f'/.counterfoil/operations/{first.operation}/cancel',
+                             headers=[('Counterfoil-Key', shop.key), ('Authorization', 'Bearer old')])
+    assert refusal.slug == 'not-cancellable' and 'may still send it' in refusal.json()['detail']
 
 
 def test_cancel_during_a_resend_stops_the_next_one(shop):
