@@ -148,7 +148,7 @@ static void write_background(const struct gate *gate, struct buf *out)
 			       SUM_OF(gate, asked, i));
 	write_number(out, "resent_total", "counter",
 		     "Resends of unknown operations, under finish or because the upstream is "
-"idempotent.",
+		     "idempotent.",
 		     SUM(gate, resent));
 }
 

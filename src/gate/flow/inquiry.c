@@ -119,9 +119,12 @@ static bool failed(struct inquiry *inquiry)
 		inquiry->refuse(inquiry, PROBLEM_RESTORE_HOLD, RESTORE_HOLD_DETAIL);
 		return true;
 	case STORE_LOST:
-		inquiry->refuse(inquiry, PROBLEM_NOT_CANCELLABLE,
-			record_is_stoppable(&inquiry->command.operation) ? "It may have been made, and the gateway may still send it. "
-			"Only an operator can stop that." : NULL);
+		inquiry->refuse(
+			inquiry, PROBLEM_NOT_CANCELLABLE,
+			record_is_stoppable(&inquiry->command.operation)
+				? "It may have been made, and the gateway may still send it. "
+				  "Only an operator can stop that."
+				: NULL);
 		return true;
 	default:
 		inquiry->command.operation.state = 0;

@@ -16,7 +16,8 @@ FIELDS = {'item': {'type': 'string', 'required': True}, 'currency': {'type': 'st
 def file(upstream, actions, pause=False, **settings):
     """Each action has a business key and a probe, unless it sets them to None."""
     def action(name, rules):
-        rules = {'route': f'POST /{name}/{{case}}', 'fields': FIELDS, 'unique': {'by': ['item']}, 'probe': PROBE, **rules}
+        rules = {'route': f'POST /{name}/{{case}}', 'fields': FIELDS, 'unique': {'by': ['item']}, 'probe': PROBE,
+                 **rules}
         return {key: value for key, value in rules.items() if value is not None}
 
     return config({'url': upstream.url, **({} if pause else {'pause': False})}, version=2, undeclared='deny',

@@ -36,7 +36,8 @@ ACTIONS = {
 DEADLINE_SECONDS = stored_seconds(5)
 moves_stored_clock = pytest.mark.skipif(DEADLINE_SECONDS < 600, reason='it would wait for minutes')
 PROMISE = (r'This write is stored, but not confirmed\. If it is missing, the gateway will send it, from (\S+) until '
-           r'(\S+), or else list it for an operator\. Do not make it another way\. You can go on without calling again\.')
+           r'(\S+), or else list it for an operator\. Do not make it another way\. '
+           r'You can go on without calling again\.')
 
 
 @pytest.fixture(scope='module')
@@ -53,7 +54,8 @@ def shop(gate, upstream, number):
 def own_shop(start_gate, upstream, number, clock):
     """With a gateway of its own, whose clock the test moves."""
     def start(actions=ACTIONS, **settings):
-        return Shop(start_gate(upstream, json.dumps(file(upstream, actions, **settings)), env=clock.env), upstream, number)
+        gate = start_gate(upstream, json.dumps(file(upstream, actions, **settings)), env=clock.env)
+        return Shop(gate, upstream, number)
     return start
 
 
@@ -76,7 +78,8 @@ def seconds(text):
     return datetime.datetime.fromisoformat(text).timestamp()
 
 
-@pytest.mark.parametrize('plan', [500, 503, 408, 302, LOST, {'status': 503, 'headers': [('Retry-After', '30')]}], ids=str)
+@pytest.mark.parametrize('plan', [500, 503, 408, 302, LOST, {'status': 503, 'headers': [('Retry-After', '30')]}],
+                         ids=str)
 def test_client_and_its_retry_are_told_at_once_that_they_can_go_on(shop, plan):
     shop.open_search()
     first = promised(shop, 'slow', plan)
@@ -137,9 +140,8 @@ def test_write_that_was_made_directly_after_a_429_is_not_sent(shop):
     assert shop.statuses == [503, 429]
 
 
-def test_first_client_gets_the_result_if_the_first_probe_counts(start_gate, upstream, number):
-    shop = Shop(start_gate(upstream, json.dumps(file(upstream, {'plain': FINISH | {'probe': PROBE | {'settle': '0s'}}}))),
-                upstream, number)
+def test_first_client_gets_the_result_if_the_first_probe_counts(own_shop):
+    shop = own_shop({'plain': FINISH | {'probe': PROBE | {'settle': '0s'}}})
     shop.open_search()
     shop.plan('plain', 503)
     assert (shop.send().status, shop.events) == (201, [503, 'absent', 201])

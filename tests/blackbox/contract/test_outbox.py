@@ -63,8 +63,8 @@ def test_write_that_awaits_a_retry_after_a_401_is_listed(shop):
 def test_failure_that_its_client_gets_is_not_listed(shop, status):
     shop.plan('outbox', {'status': status, 'hold': (hold := Hold())})
     with shop.gate.connect() as connection:
-        connection.send_request('POST', shop.path, [('Counterfoil-Key', shop.key), ('Content-Type', 'application/json')],
-                                b'{"item": "A", "amount": 49, "currency": "EUR"}')
+        headers = [('Counterfoil-Key', shop.key), ('Content-Type', 'application/json')]
+        connection.send_request('POST', shop.path, headers, b'{"item": "A", "amount": 49, "currency": "EUR"}')
         hold.wait_entered()
         shop.gate.wait_gauge('waiters', 1)
         hold.release()
@@ -90,12 +90,14 @@ def test_write_whose_lock_has_moved_on_is_listed(shop):
 
 
 def test_list_has_ended_and_pending_writes_in_order_across_pages(shop):
-    writes = [leave(shop, 'outbox', status, item=f'item-{n}') for n, status in enumerate([402, 500, 201, 402, 402, 500])]
+    statuses = [402, 500, 201, 402, 402, 500]
+    writes = [leave(shop, 'outbox', status, item=f'item-{n}') for n, status in enumerate(statuses)]
     for write, state in zip(writes, ['failed', 'unknown', 'completed', 'failed', 'failed', 'unknown']):
         shop.wait(write, state=state)
     listed, cursor = [], []
     while cursor is not None:
-        page = op_json(shop.gate, 'list', '--needs-operator', '--account', f'shop-{shop.number}', '--limit', '2', *cursor)
+        page = op_json(shop.gate, 'list', '--needs-operator', '--account', f'shop-{shop.number}', '--limit', '2',
+                       *cursor)
         listed += [each['id'] for each in page['operations']]
         cursor = page['next'] and ['--cursor', page['next']]
     assert listed == [write.operation for write in reversed(writes) if write is not writes[2]]
@@ -114,6 +116,14 @@ def test_write_that_is_absent_after_its_last_attempt_gives_way_to_a_correction(s
     shop.wait(first, state='queued', will_send=False, needs_operator=True)
     assert (shop.send(amount=48).status, shop.statuses) == (201, [500] * 4 + [201])
     assert [each['amount'] for each in shop.made] == [48] and not shop.is_listed(first)
+
+
+def test_write_whose_resends_do_not_execute_is_left_to_its_client(shop):
+    first = leave(shop, 'outbox', 503, 429, 429, 429)
+    shop.open_search()
+    shop.wait(first, state='unknown', will_send=False, needs_operator=True)
+    assert (shop.send(amount=48).status, shop.statuses) == (201, [503, 429, 429, 429, 201])
+    assert [each['amount'] for each in shop.made] == [48]
 
 
 def test_sender_of_an_unknown_write_is_told_that_it_will_be_sent(shop):
