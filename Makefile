@@ -388,10 +388,11 @@ simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT and a kind, such as NAME
 		$(if $(IS_TIMED),--seconds '$(SECONDS)') $(SCRIPT:%=--script '%') \
 		$(if $(call given,JOBS),--jobs '$(JOBS)') $(if $(RESTARTS),--restarts) \
 		$(if $(WORKERS),--workers) $(if $(FLEET),--fleet) $(if $(NAMED),--named) \
-		$(if $(BUSINESS)$(DECLARED),--business) $(if $(CONTRACT),--contract))
+		$(if $(BUSINESS)$(DECLARED),--business) $(if $(CONTRACT),--contract) \
+		$(if $(FINISH),--finish))
 
 # The kinds of history. A sample has version 2's, and two of version 1's.
-KINDS = $(call one_in,3,plain --restarts --workers --fleet --named --business) --contract
+KINDS = $(call one_in,3,plain --restarts --workers --fleet --named --business) --contract --finish
 # Run a simulator command for each kind, also after one kind has failed.
 each_kind = status=0; for kind in $(KINDS:plain=''); do \
 	echo "simulate $$kind"; $(1) $$kind || status=1; done; exit $$status
@@ -409,6 +410,7 @@ check-simulation: build-sanitized build-tests ## the simulator's fixed seeds; ta
 	$(call fixed_seeds,--named,1000,3000)
 	$(call fixed_seeds,--business,3000,$(FIXED_SEEDS))
 	$(call fixed_seeds,--contract,2000,$(FIXED_SEEDS))
+	$(call fixed_seeds,--finish,1000,$(FIXED_SEEDS))
 	$(call each_kind,$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \
 		--count $(call sampled,100,3000))
 

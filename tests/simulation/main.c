@@ -38,6 +38,8 @@ static const char usage[] =
 	"  --business      generate version 1 clients of business keys, budgets, locks and\n"
 	"                  approvals (alias: --declared)\n"
 	"  --contract      generate clients of a version 2 file, and changes of that file\n"
+	"  --finish        generate such clients whose unknown writes have `finish`, `hold` or\n"
+	"                  the outbox\n"
 	"  --clients KIND  run only the seeds with such clients: http, run, mcp or remote\n"
 	"  --postgres URL  use this database, and DELETE its schema 'counterfoil'\n"
 	"  --exceptions    list the exceptions to the properties, with their caps\n"
@@ -98,8 +100,8 @@ static const struct client_kind *kind_of(char **argument)
 static void choose_generator(void (*generate)(uint64_t seed, struct script *out))
 {
 	if (options.generate != script_generate)
-		die("use only one of --restarts, --workers, --fleet, --named, --business and "
-		    "--contract");
+		die("use only one of --restarts, --workers, --fleet, --named, --business, "
+		    "--contract and --finish");
 	options.generate = generate;
 }
 
@@ -133,6 +135,8 @@ static void read_options(char **argument)
 			choose_generator(business_generate);
 		else if (strcmp(*argument, "--contract") == 0)
 			choose_generator(contract_generate);
+		else if (strcmp(*argument, "--finish") == 0)
+			choose_generator(finish_generate);
 		else if (strcmp(*argument, "--exceptions") == 0)
 			options.lists_exceptions = true;
 		else if (strcmp(*argument, "--forbid") == 0)

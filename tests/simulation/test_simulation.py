@@ -110,6 +110,13 @@ class Simulation(unittest.TestCase):
                      'cap: is listed', 'a retry gets 410', 'fails after a success'):
             self.assertIn(part, summary)
 
+    def test_unknown_writes_are_finished_or_repeated_as_declared(self):
+        summary = self.assert_passes('--finish', '--count', 200)
+        for part in ('finish: resends again', 'is promised to a retry', 'stops a resend',
+                     'command: dismiss', 'file: is changed', 'a tool finds nothing', 'gets the failure',
+                     'hold: a retry is held', 'is sent with its idempotency key'):
+            self.assertIn(part, summary)
+
     def test_retry_with_a_new_key_finishes_a_probed_write(self):
         for case in 'new-key-resumes-probed-write', 'new-key-after-absent-probe':
             history = self.assert_passes('--script', CASES / f'{case}.txt')

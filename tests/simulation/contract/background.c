@@ -37,9 +37,7 @@ static bool is_identical_retry(const struct submission *write, const struct subm
 	       write->every_file == request->some_file && write->some_file == request->every_file;
 }
 
-/* Can a request for its key, other than `except`, have been at the gateway since then? */
-static bool has_client_since(const struct submission *write, int64_t time,
-			     const struct submission *except)
+bool has_client_since(const struct submission *write, int64_t time, const struct submission *except)
 {
 	for_each_submission (each) {
 		if (each != except && may_wait_after(each, time) &&
@@ -59,11 +57,16 @@ static bool may_be_requeued(const struct submission *write)
 	return false;
 }
 
-/* After an unknown attempt, a rejection does not tell whether the write has happened. */
+static bool is_cleared(const struct submission *write)
+{
+	return write->after.is_cleared && write->declined && !write->action->route.deduplicates;
+}
+
+/* After an unknown attempt, a rejection tells whether the write has happened only with a probe. */
 static bool is_only_attempt(const struct submission *write)
 {
 	for_each_submission (each) {
-		if (each->was_unclear && has_same_key(each, write, POSSIBLY))
+		if (each->was_unclear && !is_cleared(each) && has_same_key(each, write, POSSIBLY))
 			return false;
 	}
 	return is_undisturbed() && !(write->some_file & VERSION_1);
@@ -90,7 +93,7 @@ bool was_rejected_before(const struct submission *write, const struct submission
 static bool is_owed_failure(const struct submission *write, const struct submission *request)
 {
 	bool is_background =
-		write->action->has_approval || write->action->has_outbox ||
+		write->action->has_approval || write->action->has_outbox || write->after.resends ||
 		(str_equal(write->outcome, STR("queued")) && write->ended < write->declined);
 
 	if (!is_background || !is_well_before(write->declined, now()) || !is_only_attempt(write) ||
@@ -140,6 +143,7 @@ static bool is_approved(const struct submission *request)
 		    (each == request ||
 		     (has_same_key(each, request, POSSIBLY) && has_same_content(each, request) &&
 		      !is_other_caller(each, request, CERTAINLY) && !each->executed &&
+		      !(each->action->has_hold && each->was_unclear && !each->is_requeued) &&
 		      !each->cancelled.confirmed && !(each->declined && is_only_attempt(each)))))
 			return true;
 	}
@@ -216,7 +220,7 @@ bool background_justifies(const struct submission *request)
 		if (is_refusal(request, 403, "operation-cancelled") && each->cancelled.is_sent &&
 		    !is_before(each->cancelled.confirmed, request))
 			return true;
-		if (!is_dispatched(request->action))
+		if (!is_dispatched(request->action) && !request->action->has_finish)
 			continue;
 		if (has_failure_of(each, request) && !was_told_before(each, request)) {
 			count("background: a retry gets the failure");
@@ -230,4 +234,23 @@ bool background_justifies(const struct submission *request)
 			return !has_earlier_write(request);
 	}
 	return false;
+}
+
+bool background_is_lost(const struct submission *write)
+{
+	bool is_background = write->action->has_approval || write->action->has_outbox;
+	int64_t ended = MAX(write->declined, write->unauthorized);
+
+	if (write->action->has_outbox && !ended && write->arrivals >= OUTBOX_ATTEMPTS)
+		ended = write->arrived - contract.gained;
+	if (!is_background || !ended || write->executed || write->was_job ||
+	    !has_business_key(write) || has_client_since(write, ended, NULL))
+		return false;
+	for_each_submission (each) {
+		if (has_same_key(each, write, POSSIBLY) &&
+		    (each->was_listed || each->cancelled.is_sent || each->after.stopped.is_sent ||
+		     each->freed.is_sent))
+			return false;
+	}
+	return true;
 }

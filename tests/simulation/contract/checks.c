@@ -308,7 +308,7 @@ static bool is_blocked_by(const struct submission *write, const struct submissio
 	}
 	/* Its key can have passed on before it was resolved. */
 	if (is_per_content(write) && write->was_unclear &&
-	    (write->action->for_ms || write->was_job))
+	    (write->action->for_ms || write->action->has_hold || write->was_job))
 		return false;
 	return (is_denied || is_before(write->blocked.confirmed, request)) &&
 	       !is_version_1(write) && has_same_key(write, request, CERTAINLY) &&
@@ -397,7 +397,8 @@ static bool outlived_its_client(const struct submission *request)
 
 	return request->left && now() > request->left + NOTICE_MS * MS &&
 	       traps_active_until() < 0 && !is_dispatched(request->action) &&
-	       !request->action->route.deduplicates;
+	       !request->action->route.deduplicates &&
+	       !(request->action->has_finish && (request->after.began || world.crashed));
 }
 
 /* A version 1 write that was unknown beyond its key's end keeps the key while it is retained. */
@@ -422,7 +423,7 @@ static bool is_resent_without_retry(const struct submission *write)
 	return unused_requests < 0;
 }
 
-void contract_check_arrival(const struct submission *request)
+void contract_check_arrival(struct submission *request)
 {
 	if (is_version_1(request)) {
 		pass_key_on(request);
@@ -438,8 +439,11 @@ void contract_check_arrival(const struct submission *request)
 		violate(forbidden, STR("it has no action, and its client has not retried"));
 	background_check_arrival(request);
 	rules_check_arrival(request);
+	finish_check_arrival(request);
 	if (is_per_content(request))
 		content_check_arrival(request);
+	if (request->action->has_hold)
+		hold_check_arrival(request);
 	for_each_submission (each) {
 		if (is_blocked_by(each, request))
 			violate(forbidden, text_of("an operator has blocked #%d", each->number));
@@ -509,8 +513,8 @@ bool is_refusal(const struct submission *request, int status, const char *proble
 {
 	return has_problem(request, problem) &&
 	       (!request->status || !has_business_key(request) ||
-		(request->status == status &&
-		 (status != 503 || http_header(request->text, "Retry-After").len)));
+		(request->status == status && (status != 503 || is_promise(request) ||
+					       http_header(request->text, "Retry-After").len)));
 }
 
 /* The contract's table, in its order. */
@@ -567,6 +571,11 @@ static bool is_own_failure(const struct submission *request)
 	if (is_refusal(request, 422, "operation-failed") && is_dispatched(request->action) &&
 	    request->arrivals && request->blocked.is_sent)
 		return !request->executed && !request->in_progress;
+	/* A write that the gateway will send again has the status of its upstream's error. */
+	if (has_problem(request, "outcome-unknown") && request->after.lost &&
+	    request->status >= 500 && is_dispatched(request->action) &&
+	    names(request, "the gateway will send it"))
+		return true;
 	if (has_problem(request, "store-unavailable"))
 		return traps_active_until() > 0 || (request->has_older_file && !request->arrivals);
 
@@ -645,8 +654,11 @@ void contract_check_response(struct submission *request)
 	background_check_response(request);
 	probe_check_wait(request);
 	check_store_wait(request);
+	finish_check_response(request);
 	if (is_per_content(request))
 		content_check_response(request);
+	if (request->action->has_hold)
+		hold_check_response(request);
 	if (has_problem(request, "operation-queued"))
 		rules_check_wait(request);
 	if (request->action->is_native && request->status == 202)

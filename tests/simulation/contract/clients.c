@@ -258,7 +258,7 @@ static void take_next_job(struct sender *sender)
 static void end_attempt(void *argument)
 {
 	static const enum option commands[] = {APPROVE, DENY,	  CANCEL, RESOLVE, RELEASE,
-					       SEND,	FREE_KEY, ERASE,  EDIT};
+					       SEND,	FREE_KEY, ERASE,  DISMISS, EDIT};
 	struct sender *sender = argument;
 	struct client *client = sender->client;
 	struct submission *request = sender->latest;
@@ -416,6 +416,8 @@ void contract_start(void)
 	contract = (struct contract_world){.requests = requests,
 					   .file = line->option[FILE_FLAGS],
 					   .some_file = line->option[FILE_FLAGS],
+					   .loads = {{.flags = line->option[FILE_FLAGS]}},
+					   .load_count = 1,
 					   .has_rules = caps_need_amount(),
 					   .has_queues = line->option[QUEUE],
 					   .has_tools = line->kind->calls_tools,

@@ -6,10 +6,13 @@
 
 enum { PATIENCE_MS = 20 };
 
+static const char premature[] = "47. A write that is being finished needs no operator";
+
 struct command {
 	enum option kind;
 	int value, delay_ms;
 	bool accepts_risk;
+	int64_t listed; /* when `--needs-operator` showed its operation; or 0 */
 	int64_t sent;
 	void (*then)(struct command *command, struct str body);
 	struct str id, operation; /* as it was read */
@@ -18,6 +21,7 @@ struct command {
 };
 
 static void begin(void *argument);
+static void note_stop(const struct command *command, bool is_confirmed);
 
 static void on_response(void *argument)
 {
@@ -31,6 +35,9 @@ static void on_response(void *argument)
 	world.pending--;
 	if (http_status(response) == 200)
 		command->then(command, http_body(response));
+	else if (command->kind == CANCEL && str_contains(response, STR("no longer send it")))
+		note_stop(command,
+			  true); /* the outbox's write may have been made, so this is a 409 */
 	else
 		trace("operator", "gets %d for '%s'", http_status(response),
 		      option_name(command->kind));
@@ -84,6 +91,31 @@ static bool forbids_retry(const struct command *command)
 	return command->kind == CANCEL && command->value == WITHOUT_RETRY;
 }
 
+/* `op resolve --did-not` tells the outbox to send the write, but it ends `finish`. */
+static bool stops_resends(const struct command *command)
+{
+	return command->kind == CANCEL || (command->kind == RESOLVE && !command->effect);
+}
+
+static void note_stop(const struct command *command, bool is_confirmed)
+{
+	for_each_submission (each) {
+		struct aftermath *after = &each->after;
+
+		if (!is_listed(command, each))
+			continue;
+		if (!after->stopped.is_sent)
+			after->stopped = (struct command_times){true, now()};
+		if (is_confirmed && !after->stopping &&
+		    (command->kind == CANCEL ||
+		     (each->action->has_finish && had_setting(each, CERTAINLY)))) {
+			trace("operator", "has stopped #%d", each->number);
+			count("command: stops a resend");
+			after->stopping = now();
+		}
+	}
+}
+
 static void inspect_erased(struct command *command, struct str operation)
 {
 	erasure_check_operation(operation);
@@ -92,10 +124,16 @@ static void inspect_erased(struct command *command, struct str operation)
 static void confirm(struct command *command, struct str body)
 {
 	struct command_times *times = times_of(command);
+	bool is_unknown = span_is(SPAN_AT(body, "state"), "unknown") ||
+			  span_is(SPAN_AT(body, "state"), "running");
 
 	trace("operator", "has done '%s' for #%d", option_name(command->kind),
 	      command->first->number);
 	count(text_of("command: %s", option_name(command->kind)).at);
+	if (stops_resends(command))
+		note_stop(command, command->kind == RESOLVE || is_unknown);
+	if (command->kind == CANCEL && is_unknown)
+		return;
 	if (command->kind == CANCEL && !times->confirmed)
 		command->first->cancelling = command->sent;
 	if (command->kind == RELEASE && span_is(SPAN_AT(body, "state"), "unknown"))
@@ -127,6 +165,9 @@ static void send_command(void *argument)
 	command->first->blocked.is_sent |= forbids_retry(command);
 	command->first->is_requeued |=
 		command->kind == SEND || (command->kind == RESOLVE && command->value != BY_PROBE);
+	command->first->after.is_sent_by_operator |= command->kind == SEND;
+	if (stops_resends(command))
+		note_stop(command, false);
 	if (command->kind == RESOLVE) /* which tells the outbox to send it now */
 		command->first->next_send.until = 0;
 	if (command->kind == RESOLVE && command->effect) {
@@ -186,6 +227,18 @@ static void resolve_by_probe(struct command *command)
 	    confirm_probe);
 }
 
+static void note_listed(const struct command *command)
+{
+	for_each_submission (each) {
+		if (!is_listed(command, each))
+			continue;
+		each->was_listed = true;
+		if (is_being_finished(each) && each->after.began < command->listed &&
+		    is_undisturbed())
+			violate(premature, text_of("#%d is being finished", each->number));
+	}
+}
+
 static void examine(struct command *command, struct str operation)
 {
 	struct str state = SPAN_AT(operation, "state");
@@ -202,6 +255,8 @@ static void examine(struct command *command, struct str operation)
 	if (!command->first)
 		return;
 	command->first->examined = command->id;
+	if (command->listed)
+		note_listed(command);
 	for_each_submission (each) {
 		if (each->has_hit && !each->arrivals && is_done && is_listed(command, each))
 			hit = each;
@@ -219,7 +274,7 @@ static void examine(struct command *command, struct str operation)
 		prepare(command, "operations", "cancel",
 			forbids_retry(command) ? STR(",\"no_retry\":true") : STR(""));
 	else if ((kind == RELEASE && is_unknown && command->first->action->lock) ||
-		 (kind == SEND && span_is(state, "queued")) || kind == ERASE)
+		 (kind == SEND && span_is(state, "queued")) || kind == ERASE || kind == DISMISS)
 		prepare(command, "operations", option_name(kind), STR(""));
 	else if (kind == FREE_KEY && has_ended && command->first->action->key != BY_CLIENT_KEY)
 		prepare(command, "operations", "repeat", STR(",\"free_key\":true"));
@@ -260,7 +315,8 @@ void command_start_for(struct str operation, enum option kind, int value)
 {
 	struct command *command = scratch(sizeof(*command));
 
-	*command = (struct command){kind, value, .id = operation};
+	*command = (struct command){kind, value, .id = operation,
+				    .listed = kind == APPROVE ? 0 : now()};
 	later(command, 0, begin);
 }
 

@@ -13,12 +13,6 @@ static const char dropped[] = "35. A write whose content key has ended holds no 
 static const char unwarned[] = "36. A repeated tool call is refused once";
 static const char resent[] = "37. An unknown write is not resent after its key was freed";
 
-/* By when the gateway has heard of an event. A tool call may first need a handshake. */
-static int64_t noticed(int64_t time)
-{
-	return MAX(time, traps_active_until()) + 2 * REACTION_MS * MS;
-}
-
 /* `mcp.wait` or a fault of the store can end a request during the commit of its result. */
 static bool was_cut_off(const struct submission *request)
 {
@@ -131,12 +125,16 @@ bool content_holds_key(const struct submission *write, const struct submission *
 	int64_t period = period_of(write->action, !write->revealed) - ROUNDING_MS * MS;
 	bool was_never_unknown = write->succeeded && is_undisturbed();
 
+	if (hold_may_have_passed(write, request))
+		return false;
 	if (write == request || (shares_idempotency_key(write, request) && !may_be_resumed(write)))
 		return true;
 	if (!write->action->for_ms)
 		return !may_be_given_before(write, request);
 	if (moment() < (was_never_unknown ? write->succeeded : write->sent) + period)
 		return true;
+	if (write->action->has_finish && !was_never_unknown && had_setting(write, POSSIBLY))
+		return false;
 	return (was_never_unknown || (write->recorded && write->recorded < write->sent + period)) &&
 	       !may_be_given_before(write, request);
 }
@@ -146,10 +144,12 @@ bool content_has_key_ended(const struct submission *write, const struct submissi
 	int64_t recorded = write->recorded;
 
 	if (content_may_repeat_key(request) || write->blocked.is_sent ||
-	    !was_given_before(write, request))
+	    !(write->after.resends || was_given_before(write, request)))
 		return false;
 	if (write->succeeded && is_undisturbed() && !contract.gained)
 		recorded = MIN(recorded, noticed(write->succeeded));
+	if (write->after.resends && write->revealed && is_undisturbed() && !contract.gained)
+		recorded = noticed(write->revealed);
 	return !write->action->for_ms ||
 	       (recorded && request->at - recorded - contract.lost >
 				    period_of(write->action, false) + ROUNDING_MS * MS);
@@ -214,7 +214,7 @@ void content_check_arrival(const struct submission *request)
 	for_each_submission (each) {
 		if (each == request || !each->executed || !has_same_key(each, request, CERTAINLY))
 			continue;
-		if (needs_refusal(each, request, CERTAINLY))
+		if (needs_refusal(each, request, CERTAINLY) && !hold_may_have_passed(each, request))
 			violate(unwarned, text_of("it repeats #%d at once", each->number));
 		if (!each->freed.is_sent)
 			count(each->revealed ? "content: a repeat is sent"

@@ -10,12 +10,15 @@
 
 #include "world.h"
 
+#include <sys/param.h>
+
 /* The configuration. Periods are short, because each simulated second costs real time. */
 enum { SEND_TIMEOUT_MS = 100, PROBE_SETTLE_MS = 300, KEY_MS = 2000, STORED_RESPONSE_MAX = 1024 };
 enum { OUTBOX_ATTEMPTS = 3, FAILURES_TO_PAUSE = 3 };
 enum { REQUESTS_MAX = 512, QUEUE_MAX = 16, USER_COUNT = 3, NOBODY = -1 };
 enum { ROUNDING_MS = 3, BUDGET_TOTAL = 4, GIVE_UP_MS = 200, CAP_LIST_COUNT = 6 };
 enum { REACTION_MS = 15 }; /* within which an undisturbed gateway has acted on a message */
+enum { FINISH_MS = 1000, SHORT_FINISH_MS = 450, LONG_FINISH_MS = 600000, HOLD_MS = 250 };
 
 enum key_kind {
 	BY_ITEM,
@@ -44,6 +47,7 @@ struct contract_action {
 	bool forwards_key;     /* `downstream_key.from: client` */
 	int for_ms;	       /* of BY_CONTENT; or 0 */
 	int extra_settle_ms;
+	bool has_finish, has_hold; /* unless the file has NO_SETTING */
 };
 
 /* How a file differs from the plain one. FILE_FLAGS is a sum of these, and EDIT toggles one. */
@@ -60,8 +64,11 @@ enum file_flag {
 	NO_PROBE = 512,
 	ACCOUNT_REMOVED = 1024, /* `accounts` lacks the first client's, and `local` */
 	CAPS_RAISED = 2048,
-	KEYED = 4096,	  /* `undeclared: keyed`, or `protect` in version 1 */
-	NO_ACTION = 8192, /* so that KEYED protects the writes of `by_client_key` */
+	KEYED = 4096,	    /* `undeclared: keyed`, or `protect` in version 1 */
+	NO_ACTION = 8192,   /* so that KEYED protects the writes of `by_client_key` */
+	NO_SETTING = 16384, /* `finish` or `hold` */
+	SHORTER = 32768,    /* SHORT_FINISH_MS, or `hold: 0s` */
+	LONGER = 65536,	    /* LONG_FINISH_MS, unless it is SHORTER or `for` forbids that */
 };
 
 /* The values of RESOLVE. The second forbids the retry of a write that did not happen. */
@@ -71,10 +78,24 @@ enum resolution { WITH_RESPONSE = 1, WITHOUT_RESPONSE, BY_PROBE };
 enum { WITHOUT_RETRY = 2, FOR_GOOD = 2 };
 enum { BAD_SEARCH_COUNT = 8, PLAIN_ITEM_MAX = 2 };
 
+/* The values of RESEND. */
+enum resend_fault {
+	RESEND_FAILS_BEFORE = 1,
+	RESEND_FAILS_AFTER,
+	RESEND_HANGS_BEFORE,
+	RESEND_HANGS_AFTER,
+	RESEND_RATE_LIMITED,
+	RESEND_UNAUTHORIZED,
+	RESEND_DECLINED,
+	RESEND_REFUSED, /* its connection */
+	RESEND_IS_SLOW,
+	RESEND_FAULT_COUNT
+};
+
 /* What fails in an outage. Except in the first, reads work. */
 enum outage_extent { ALL_REQUESTS, ALL_WRITES, ONE_ROUTE, ONE_ACCOUNT, ONE_ITEM };
 
-enum { SYMPTOM_COUNT = 8 };
+enum { SYMPTOM_COUNT = 8, RETRY_AFTER_S = 2 };
 
 struct symptom {
 	const char *name;
@@ -114,6 +135,21 @@ struct command_times {
 	int64_t confirmed;
 };
 
+/* What has followed a write's first arrival that was not rejected. Times are from now(), or 0. */
+struct aftermath {
+	int64_t began, gained; /* that arrival, and contract.gained at that time */
+	int64_t unclear;       /* the last such arrival */
+	int64_t lost;	       /* when the upstream left that one's outcome open */
+	int64_t absent;	       /* when a probe proved that, since the last arrival */
+	bool is_unconfirmed;   /* by a 200 that misses `succeeded_when`; no probe can refute it */
+	bool is_cleared;       /* each arrival was rejected, or proved absent before the next */
+	int resends, refusals; /* that the gateway has made by itself; of its connections */
+	int64_t rejected;      /* when a later arrival first got a 401 or was declined */
+	struct command_times stopped; /* by `op cancel` or `op resolve --did-not` */
+	int64_t stopping;	      /* when that was confirmed */
+	bool is_sent_by_operator;     /* `op send` */
+};
+
 /* One request of a client, and all that was seen of it. Times are from moment(), or 0. */
 struct submission {
 	int number; /* from 1 */
@@ -150,6 +186,8 @@ struct submission {
 	bool was_job;			/* in any of its attempts */
 	int64_t declined, unauthorized; /* when its last arrival got that answer; from now() */
 
+	struct aftermath after;
+
 	/* its lookups */
 	bool may_be_absent;		 /* by the last one */
 	bool has_hit, has_contradiction; /* a hit that may count, with its amount or another */
@@ -174,14 +212,20 @@ struct submission {
 	struct str examined;	       /* its operation, once the operator has read that */
 	bool is_requeued;	       /* an operator may have told the gateway to send it */
 	bool is_risk_accepted;	       /* by `config accept` */
+	bool was_listed;	       /* by `--needs-operator` */
 };
 
 extern struct contract_world {
 	struct submission *requests;
 	int request_count;
 	int file, some_file; /* its flags now, and all that it has had */
-	int64_t removed;     /* when a file last gained ACCOUNT_REMOVED; or 0 */
-	int key_ms;	     /* `unique.for` */
+	struct load {
+		int64_t at; /* from now() */
+		int flags;
+	} loads[REQUESTS_MAX]; /* of each file so far */
+	int load_count;
+	int64_t removed; /* when a file last gained ACCOUNT_REMOVED; or 0 */
+	int key_ms;	 /* `unique.for` */
 	bool has_tools, is_wrapped;
 	bool has_queues;		       /* then an outage and a crash are the only faults */
 	bool has_rules;			       /* then keys neither expire nor change */
@@ -189,7 +233,8 @@ extern struct contract_world {
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
 	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
 	int64_t outage_until, faults_until;
-	int stalled_writes; /* that the operator has sent or cancelled */
+	int64_t refuses_until; /* connections, for RESEND_REFUSED */
+	int stalled_writes;    /* that the operator has sent or cancelled */
 } contract;
 
 #define for_each_submission(each)                                                                  \
@@ -266,18 +311,30 @@ static inline bool is_undisturbed(void)
 	return !world.crashed && traps_active_until() < 0;
 }
 
+/* By when the gateway has heard of an event. A tool call may first need a handshake. */
+static inline int64_t noticed(int64_t time)
+{
+	return MAX(time, traps_active_until()) + 2 * REACTION_MS * MS;
+}
+
 /* file.c */
 
 const struct endpoint *contract_route_named(struct str name); /* or NULL */
 const struct contract_action *contract_action_draw(uint64_t *state, bool is_tool);
 const struct contract_action *rule_action_draw(uint64_t *state, bool is_tool);
 const struct contract_action *content_action_draw(uint64_t *state, bool is_tool);
+const struct contract_action *finish_action_draw(uint64_t *state, bool is_tool);
 bool is_rule_action(const struct contract_action *action);
 /* It opens the budget that the script's actions spend; or NULL. */
 const struct contract_action *deposit_action(void);
 bool script_is_contract(const struct script *script);
 const char *file_text(int flags);
 const char *file_host(int flags);
+/* The duration of `finish` or `hold` in such a file; or -1. */
+int file_duration_ms(const struct contract_action *action, int flags);
+/* The shortest and longest of those that the gateway can have used since then. */
+void file_durations_since(const struct contract_action *action, int64_t from, int64_t until,
+			  int *out_min_ms, int *out_max_ms);
 /* Toggles a flag, by a reload or while the gateway is down. False: try again later. */
 bool file_edit(int flag);
 /* Likewise, and accepts the risk if the file is refused. */
@@ -289,10 +346,11 @@ bool file_accept_unchanged(void);
 /* generate.c */
 
 void contract_generate(uint64_t seed, struct script *out);
+void finish_generate(uint64_t seed, struct script *out);
 
 /* outlines.c */
 
-enum outline_topic { ABOUT_RULES, ABOUT_CONTENT, ABOUT_CAPS, ABOUT_STORAGE };
+enum outline_topic { ABOUT_RULES, ABOUT_CONTENT, ABOUT_CAPS, ABOUT_STORAGE, ABOUT_FINISH };
 
 void contract_outline(uint64_t *state, enum outline_topic topic, struct script *out);
 
@@ -360,6 +418,8 @@ const char *symptom_headers(const struct symptom *symptom);
 
 /* Answers a health check, probe, lookup or poll. */
 void shop_read(struct socket *socket, struct str message);
+/* Returns the structured content for a call of the tool `search`. */
+const char *shop_search_by_tool(struct str call);
 void probe_check_wait(const struct submission *request);
 
 /* rules.c */
@@ -404,6 +464,11 @@ void background_check_arrival(const struct submission *request);
 void background_check_response(const struct submission *request);
 /* Is its response the failure or cancellation of a write that it may be told of? */
 bool background_justifies(const struct submission *request);
+/* Can a request for its key, other than `except`, have been at the gateway since then? */
+bool has_client_since(const struct submission *write, int64_t time,
+		      const struct submission *except);
+/* Has it ended unmade, without a client or an operator knowing? */
+bool background_is_lost(const struct submission *write);
 /* Did the gateway know, before the request, that the upstream had turned the write down? */
 bool was_rejected_before(const struct submission *write, const struct submission *request);
 
@@ -419,6 +484,31 @@ bool is_repeat_refusal(const struct submission *request);
 void content_check_arrival(const struct submission *request);
 void content_check_refusal(const struct submission *request);
 void content_check_response(const struct submission *request);
+
+/* finish.c */
+
+/* Was it first sent under a file with `finish` or `hold`? */
+bool had_setting(const struct submission *write, enum certainty how);
+/* Is it certainly unmade, and the gateway's to send under `finish`? */
+bool is_being_finished(const struct submission *write);
+/* Does its response say that the gateway will send a missing write? */
+bool is_promise(const struct submission *request);
+void finish_note_absence(struct submission *write);
+void finish_check_arrival(struct submission *write);
+/* The upstream has left the outcome of its last arrival open. */
+void finish_expect_resend(struct submission *write);
+void finish_check_response(const struct submission *request);
+/* Can a probe stay inconclusive, so that only its deadline brings a write to the operator? */
+bool finish_may_stay_in_doubt(void);
+/* Was the gateway to finish it, although it is neither made nor listed for an operator? */
+bool finish_is_lost(const struct submission *write);
+
+/* hold.c */
+
+/* Can `hold` have let a request pass this write by now? */
+bool hold_may_have_passed(const struct submission *write, const struct submission *request);
+void hold_check_arrival(const struct submission *request);
+void hold_check_response(const struct submission *request);
 
 /* progress.c */
 
@@ -458,7 +548,7 @@ bool may_rely_on_task(void);
 bool has_earlier_write(const struct submission *request);
 void contract_check_credential(const struct submission *write, struct str message);
 void contract_check_anonymous(struct str message);
-void contract_check_arrival(const struct submission *request);
+void contract_check_arrival(struct submission *request);
 void contract_check_reader(const struct submission *request);
 void contract_check_response(struct submission *request);
 

@@ -2,6 +2,7 @@
 #include "contract.h"
 
 enum { FIRST_RULE_ACTION = 12, FIRST_CONTENT_ACTION = 34, KEYED_ROUTE = 48 };
+enum { FIRST_FINISH_ACTION = KEYED_ROUTE + 1 };
 
 static const char silent[] = "22. A file is refused only, and always, if it would free live keys";
 
@@ -88,6 +89,40 @@ static const struct contract_action actions[] = {
 	{{"timed_deduplicated", .deduplicates = true}, BY_CONTENT, .for_ms = 1000},
 	/* It is never declared, so its upstream has the `downstream_key`. */
 	[KEYED_ROUTE] = {{"keyed_deduplicated", .deduplicates = true}, BY_CLIENT_KEY},
+	/* From FIRST_FINISH_ACTION on */
+	{{"finished", .has_probe = true}, BY_ITEM, .has_finish = true},
+	{{"finished_marked", .has_probe = true, .has_marker = true},
+	 BY_ITEM_IN_ACCOUNT,
+	 .has_finish = true,
+	 .spends_budget = true},
+	{{"finished_approved", .has_probe = true},
+	 BY_ITEM,
+	 .has_finish = true,
+	 .has_approval = true,
+	 .spends_budget = true},
+	{{"finished_locked", .has_probe = true},
+	 BY_ITEM,
+	 .has_finish = true,
+	 .lock = LOCK_REFUSES,
+	 .spends_budget = true},
+	{{"finished_in_turn", .has_probe = true}, BY_ITEM, .has_finish = true, .lock = LOCK_QUEUES},
+	{{"finished_polled", .has_probe = true, .has_marker = true},
+	 BY_ITEM,
+	 .has_finish = true,
+	 .has_job = true},
+	{{"finished_content", .has_probe = true, .has_marker = true},
+	 BY_CONTENT,
+	 .has_finish = true,
+	 .for_ms = FINISH_MS},
+	{{"finished_content_approved", .has_probe = true, .has_marker = true},
+	 BY_CONTENT,
+	 .has_finish = true,
+	 .for_ms = FINISH_MS,
+	 .has_approval = true},
+	{{"queued_and_searched", .has_probe = true}, BY_ITEM, .has_outbox = true},
+	{{"held"}, BY_CONTENT, .has_hold = true},
+	{{"held_timed"}, BY_CONTENT, .has_hold = true, .for_ms = 1000},
+	{{"held_approved"}, BY_CONTENT, .has_hold = true, .has_approval = true},
 };
 
 const struct content_rule content_rules[CONTENT_COUNT] = {
@@ -147,9 +182,21 @@ const struct contract_action *content_action_draw(uint64_t *state, bool is_tool)
 	return is_tool && needs_http(action) ? first : action;
 }
 
+const struct contract_action *finish_action_draw(uint64_t *state, bool is_tool)
+{
+	for (;;) {
+		const struct contract_action *action =
+			&actions[FIRST_FINISH_ACTION +
+				 random_below(state, COUNT_OF(actions) - FIRST_FINISH_ACTION)];
+
+		if (!is_tool || !action->has_finish)
+			return action;
+	}
+}
+
 bool is_rule_action(const struct contract_action *action)
 {
-	return action >= &actions[FIRST_RULE_ACTION] && action < &actions[KEYED_ROUTE];
+	return action >= &actions[FIRST_RULE_ACTION] && action != &actions[KEYED_ROUTE];
 }
 
 const struct contract_action *deposit_action(void)
@@ -170,12 +217,39 @@ bool script_is_contract(const struct script *script)
 	return line->route && contract_route_named(str_from(line->route->name));
 }
 
+int file_duration_ms(const struct contract_action *action, int flags)
+{
+	if (flags & NO_SETTING || !(action->has_finish || action->has_hold))
+		return -1;
+	if (action->has_hold)
+		return flags & SHORTER ? 0 : HOLD_MS;
+	if (flags & SHORTER)
+		return SHORT_FINISH_MS;
+	return flags & LONGER && !action->for_ms ? LONG_FINISH_MS : FINISH_MS;
+}
+
+void file_durations_since(const struct contract_action *action, int64_t from, int64_t until,
+			  int *out_min_ms, int *out_max_ms)
+{
+	*out_min_ms = INT32_MAX;
+	*out_max_ms = -1;
+	for (int i = 0; i < contract.load_count && contract.loads[i].at <= until; i++) {
+		int duration_ms = file_duration_ms(action, contract.loads[i].flags);
+
+		if (i + 1 < contract.load_count && noticed(contract.loads[i + 1].at) < from)
+			continue;
+		*out_min_ms = MIN(*out_min_ms, duration_ms);
+		*out_max_ms = MAX(*out_max_ms, duration_ms);
+	}
+}
+
 #define ADD(text, ...) ((text) = text_of("%s    %s\n", text, text_of(__VA_ARGS__).at).at)
 
 static const char *key_rules(const struct contract_action *action, int flags)
 {
 	const char *text = "", *line = flags & LINE_IN_KEY ? ", line_no" : "";
 	const char *scope = action->key == BY_ITEM_IN_ACCOUNT ? ", scope: account" : "";
+	int duration_ms = file_duration_ms(action, flags);
 
 	if (action->key == BY_CLIENT_KEY)
 		return ADD(text, "retention: forever");
@@ -183,8 +257,10 @@ static const char *key_rules(const struct contract_action *action, int flags)
 		return ADD(text, "unique: {for: %dms, by: [%sitem%s]}", contract.key_ms,
 			   contract.has_tools ? "" : "shop, ", line);
 	if (action->key == BY_CONTENT)
-		ADD(text, "unique: {per: content%s}",
-		    action->for_ms ? text_of(", for: %dms", action->for_ms).at : "");
+		ADD(text, "unique: {per: content%s%s}",
+		    action->for_ms ? text_of(", for: %dms", action->for_ms).at : "",
+		    action->has_hold && duration_ms >= 0 ? text_of(", hold: %dms", duration_ms).at
+							 : "");
 	else if (action->key == BY_HEADER)
 		ADD(text, "unique: {for: %dms, by: ['header:Idempotency-Key']}", contract.key_ms);
 	else if (action->key == BY_TASK)
@@ -232,6 +308,26 @@ static const char *with_rules(const char *text, const struct contract_action *ac
 	return text;
 }
 
+static const char *with_probe(const char *text, const struct contract_action *action,
+			      const char *shop)
+{
+	if (contract.has_tools) {
+		ADD(text,
+		    "probe: {call: search, with: {item: '{item}'}, settle: %dms, every: 100ms,",
+		    settle_ms_of(action));
+		ADD(text, "  found: {at: /structuredContent/data/0},");
+		return ADD(text, "  absent: {empty: /structuredContent/data}}");
+	}
+	ADD(text, "response: {reference: /id}");
+	ADD(text, "probe: {get: '/%s/{%s}?%s', settle: %dms, every: 100ms,", action->route.name,
+	    shop, action->route.has_marker ? "marker={marker}" : "item={item}",
+	    settle_ms_of(action));
+	if (action->rewrites_items)
+		ADD(text, "  values: 'shop-[0-9]|[1-%d]',", PLAIN_ITEM_MAX);
+	ADD(text, "  found: {status: 200, at: /data/0, as: 201},");
+	return ADD(text, "  absent: {status: 200, empty: /data}}");
+}
+
 static const char *declaration_of(const struct contract_action *action, int flags)
 {
 	const char *name = action->route.name;
@@ -266,17 +362,10 @@ static const char *declaration_of(const struct contract_action *action, int flag
 		ADD(text, "fields: {item: {type: integer}}");
 		ADD(text, "unknown_fields: keep");
 	}
-	if (action->route.has_probe && !(flags & NO_PROBE)) {
-		ADD(text, "response: {reference: /id}");
-		ADD(text, "probe: {get: '/%s/{%s}?%s', settle: %dms, every: 100ms,", name, shop,
-		    action->route.has_marker ? "marker={marker}" : "item={item}",
-		    settle_ms_of(action));
-		if (action->rewrites_items)
-			ADD(text, "  values: 'shop-[0-9]|[1-%d]',", PLAIN_ITEM_MAX);
-		ADD(text, "  found: {status: 200, at: /data/0, as: 201},");
-		ADD(text, "  absent: {status: 200, empty: /data}}");
-	}
-	return text;
+	if (action->has_finish && !(flags & NO_SETTING))
+		ADD(text, "finish: %dms", file_duration_ms(action, flags));
+	return action->route.has_probe && !(flags & NO_PROBE) ? with_probe(text, action, shop)
+							      : text;
 }
 
 static bool is_used(const struct contract_action *action)
@@ -403,6 +492,8 @@ static void note_loaded(int flags, bool removes_part)
 {
 	if (flags & ~contract.file & ACCOUNT_REMOVED)
 		contract.removed = moment();
+	require(contract.load_count < COUNT_OF(contract.loads));
+	contract.loads[contract.load_count++] = (struct load){now(), flags};
 	contract.file = flags;
 	contract.some_file |= flags;
 	for_each_submission (each) {

@@ -4,10 +4,14 @@
 #include "gate/background/steps.h"
 
 enum { ATTEMPTS_MAX = 3, EDIT_CHOICES = 10, QUEUE_PERCENT = 3, REMOVAL_PERCENT = 10 };
-enum { RULE_PERCENT = 35, OUTLINE_PERCENT = 25 };
+enum { RULE_PERCENT = 35, OUTLINE_PERCENT = 25, FINISH_OUTLINE_PERCENT = 55 };
 enum { CONTENT_EVERY = 5, CONTENT_OUTLINE_PERCENT = 40 }; /* one in so many seeds */
 enum { EXTENDED_EVERY = 7, KEYED_EVERY = 3, ROLLOVER_MAX_MS = 300 };
 enum { FIRST_RESEND_MS = 1500 }; /* by then, the gateway has resent an action's lost write */
+
+static const struct client_kind *const kinds[] = {&http_client, &http_client,	&http_client,
+						  &http_client, &remote_client, &mcp_client};
+static const int client_counts[] = {1, 1, 1, 2, 2, 2, CLIENTS_MAX};
 
 /* An option is used by `scripts` percent of the scripts, in `lines` percent of their lines. */
 static const struct frequency {
@@ -242,7 +246,10 @@ static void drop_small_steps(struct script *script)
 /* Its keys neither expire nor change, so that the rules meet each other instead. */
 static void keep_keys(struct script *script)
 {
-	enum { HARMLESS = MEMO_MAY_DIFFER | IGNORES_WORKER | HAS_SAME_USER | CAPS_RAISED };
+	enum { SETTINGS = NO_SETTING | SHORTER | LONGER };
+	enum {
+		HARMLESS = MEMO_MAY_DIFFER | IGNORES_WORKER | HAS_SAME_USER | CAPS_RAISED | SETTINGS
+	};
 
 	for (struct line *line = script->lines; line->level; line++) {
 		line->option[FILE_FLAGS] &= HARMLESS;
@@ -304,12 +311,36 @@ static void favour_repeats(uint64_t *state, struct script *script)
 	}
 }
 
+static void add_clients(struct generator *generator, const struct client_kind *kind,
+			const struct contract_action *action, int clients, int file,
+			struct script *script)
+{
+	uint64_t *state = &generator->state;
+
+	for (int i = 0; i < clients; i++) {
+		struct line *client = add_line(generator, LEVEL_CLIENT);
+
+		client->kind = kind;
+		/* Version 1 lets two accounts write one item, which no search by item tells apart.
+		 */
+		if (file & VERSION_1 && action->route.has_probe)
+			client->option[SAME_ACCOUNT] = 1;
+		if (is_per_task(action) && !client->option[TASK] && random_below(state, 20))
+			client->option[TASK] = 1;
+		for (int steps = clients > 1 ? 1 : 1 + random_below(state, 2); steps; steps--) {
+			add_line(generator, LEVEL_STEP)->route = &action->route;
+			for (int left = !i + random_below(state, ATTEMPTS_MAX + 1 - clients); left;
+			     left--)
+				add_line(generator, LEVEL_ATTEMPT);
+		}
+	}
+	script->lines->option[FILE_FLAGS] = file;
+	if (action->key == BY_CONTENT)
+		favour_repeats(state, script);
+}
+
 static void generate(uint64_t seed, struct script *out)
 {
-	static const struct client_kind *const kinds[] = {&http_client,	  &http_client,
-							  &http_client,	  &http_client,
-							  &remote_client, &mcp_client};
-	static const int client_counts[] = {1, 1, 1, 2, 2, 2, CLIENTS_MAX};
 	struct generator generator = {.state = seed, .next = out->lines};
 	uint64_t *state = &generator.state;
 	const struct client_kind *kind = kinds[random_below(state, COUNT_OF(kinds))];
@@ -334,26 +365,7 @@ static void generate(uint64_t seed, struct script *out)
 		add_outline(&generator, is_content ? ABOUT_CONTENT : ABOUT_RULES, out);
 		return;
 	}
-	for (int i = 0; i < clients; i++) {
-		struct line *client = add_line(&generator, LEVEL_CLIENT);
-
-		client->kind = kind;
-		/* Version 1 lets two accounts write one item, which no search by item tells apart.
-		 */
-		if (file & VERSION_1 && action->route.has_probe)
-			client->option[SAME_ACCOUNT] = 1;
-		if (is_per_task(action) && !client->option[TASK] && random_below(state, 20))
-			client->option[TASK] = 1;
-		for (int steps = clients > 1 ? 1 : 1 + random_below(state, 2); steps; steps--) {
-			add_line(&generator, LEVEL_STEP)->route = &action->route;
-			for (int left = !i + random_below(state, ATTEMPTS_MAX + 1 - clients); left;
-			     left--)
-				add_line(&generator, LEVEL_ATTEMPT);
-		}
-	}
-	out->lines->option[FILE_FLAGS] = file;
-	if (action->key == BY_CONTENT)
-		favour_repeats(state, out);
+	add_clients(&generator, kind, action, clients, file, out);
 	if (has_rules)
 		keep_keys(out);
 	else
@@ -449,5 +461,57 @@ void contract_generate(uint64_t seed, struct script *out)
 		extend(seed, out);
 	else if (seed % KEYED_EVERY == 0)
 		leave_undeclared(~seed, out);
+	out->lines->option[STORE_SERVER] |= (int)(seed % 2);
+}
+
+/* Most attempts leave their write unknown, and something then meets the gateway's resend. */
+static void add_unknown_outcome(uint64_t *state, int *option)
+{
+	static const enum option faults[] = {LOSE_REQUEST, LOSE_REQUEST,  FAIL_BEFORE, FAIL_BEFORE,
+					     FAIL_AFTER,   LOSE_RESPONSE, FAIL_EARLY};
+
+	if (random_below(state, 4))
+		option[faults[random_below(state, COUNT_OF(faults))]] = 1 + random_below(state, 3);
+	if (random_below(state, 2)) {
+		option[RESEND] = 1 + random_below(state, RESEND_FAULT_COUNT - 1);
+		option[RESENDS] = random_below(state, 2) * random_below(state, 4);
+	}
+	if (!random_below(state, 8))
+		option[EDIT] = NO_SETTING << random_below(state, 3);
+	if (!random_below(state, 3))
+		option[HESITATE] = random_below(state, 2 * PROBE_SETTLE_MS);
+	if (!random_below(state, 3))
+		option[BACKOFF] = random_below(state, FINISH_MS + PROBE_SETTLE_MS);
+	if (option[CRASH] && random_below(state, 2))
+		option[CRASH] = 10 * PROBE_SETTLE_MS + random_below(state, 100);
+	if (random_below(state, 2))
+		option[RESOLVE] = 0;
+}
+
+void finish_generate(uint64_t seed, struct script *out)
+{
+	static const int settings[] = {0, 0, 0, SHORTER, SHORTER, LONGER, LONGER, NO_SETTING};
+	struct generator generator = {.state = seed, .next = out->lines};
+	uint64_t *state = &generator.state;
+	const struct client_kind *kind = kinds[random_below(state, COUNT_OF(kinds))];
+	const struct contract_action *action = finish_action_draw(state, kind->calls_tools);
+	int clients = client_counts[random_below(state, COUNT_OF(client_counts))];
+	int file = draw_file(state, action) | settings[random_below(state, COUNT_OF(settings))];
+
+	memset(out, 0, sizeof(*out));
+	for (int i = 0; i < COUNT_OF(frequencies); i++)
+		generator.uses[i] = random_below(state, 100) < frequencies[i].scripts;
+	if (random_below(state, 100) < FINISH_OUTLINE_PERCENT) {
+		add_outline(&generator, ABOUT_FINISH, out);
+	} else {
+		add_clients(&generator, kind, action, clients, file, out);
+		for (struct line *line = out->lines; line->level; line++) {
+			if (line->level == LEVEL_ATTEMPT)
+				add_unknown_outcome(state, line->option);
+		}
+		keep_keys(out);
+		if (seed % EXTENDED_EVERY == 0)
+			add_caps(state, out);
+	}
 	out->lines->option[STORE_SERVER] |= (int)(seed % 2);
 }

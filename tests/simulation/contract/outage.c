@@ -1,7 +1,7 @@
 /* An outage of the upstream, and what the gateway may send and refuse because of one. */
 #include "contract.h"
 
-enum { UNKNOWN_MAX = 10, RETRY_AFTER_S = 2 };
+enum { UNKNOWN_MAX = 10 };
 
 static const char needless[] = "23. A pause refuses only new writes to what is failing";
 static const char unbounded[] = "24. An outage leaves at most ten unknown writes";

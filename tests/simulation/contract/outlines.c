@@ -183,6 +183,77 @@ static const char *const storage_outlines[] = {
 	"; step by_item|by_client_key|content|spent|in_turn"
 	"; attempt skip=1 failed_commit|failed_commit=2|uncertain_commit timeout=0|0|50",
 };
+
+#define CALLER   "in_run|by_proxy|worker|worker; step "
+#define FINISHER "client http file=0|0|5|32768|65536|65536 " CALLER
+#define FINISHED "finished|finished_marked|finished_approved|finished_locked|finished_in_turn" \
+		 "|finished_polled|finished_content|finished_content_approved"
+#define MISSING  "; attempt approve lose_request|fail_before|fail_before=3 "
+#define RESENT   "resend=0|1|2|3|4|5|6|7|8|9 resends=0|0|1|4 "
+#define HOLDER   "client http|http|remote|mcp file=0|32768 " CALLER
+#define HELD     "held|held_timed|held_approved keyless=0|1"
+#define UNKNOWN  "; attempt approve lose_request|lose_response|fail_before|fail_after|fail_early "
+
+static const char *const finish_outlines[] = {
+	/* The client goes on, and the gateway's resend meets each fault. */
+	FINISHER FINISHED " give_up" MISSING RESENT,
+	FINISHER FINISHED " give_up" UNKNOWN RESENT "latency=0|0|150|280 bad_search=0|0|1|2|5|8",
+	FINISHER FINISHED " give_up" MISSING RESENT "crash=5|20|1000|3010|3025|3040|3060|3500",
+
+	/* It retries, perhaps with another request. Others want its lock, budget or cap. */
+	FINISHER FINISHED MISSING RESENT "backoff=20|280|330|1100" RETRY " backoff=0|300",
+	"client http file=0|65536 caps=0|1|4; step " FINISHED " amount=2 give_up" MISSING RESENT
+	SAME "item=1 amount=2 give_up=0|1 pause=40|290|320|1100; attempt approve",
+
+	/* The deadline passes during an outage, or while probes fail. */
+	"client http file=0|32768 " CALLER FINISHED " give_up=0|1|1"
+	"; attempt approve outage=200|440|600|990|1100 symptom=1|3|6 extent=0|1 backoff=1200",
+	"client http file=32768; step " FINISHED " give_up" MISSING "bad_search=0|1 resend=1|5|8"
+	" resends=4",
+
+	/* Three unknown writes begin a pause. */
+	"client http file=0|65536|65536; step finished|finished_marked give_up"
+	"; attempt outage=100|500|1500 symptom=1|2|3 extent=0|1; step * item=1 give_up"
+	"; step * item=2 give_up; step * item=3 give_up=0|1",
+
+	/* An operator stops the gateway, which leaves the write to its client's retry. */
+	FINISHER FINISHED "|queued_and_searched|queued_and_searched give_up=0|1|1" MISSING
+	"timeout=0|40 cancel|cancel|cancel=2|resolve|resolve=2 hesitate=0|0|100|295|320|500"
+	" resend=0|0|1|5 backoff=0|700",
+
+	/* The setting is added, changed or removed, and perhaps restored. */
+	"client http file=0|16384|32768|65536 " CALLER FINISHED " give_up" MISSING
+	"edit=16384|16384|32768 hesitate=0|100|295|480 resend=0|1|1|5 resends=0|2"
+	"; step * item=1 differ=2 give_up pause=50|200|550; attempt approve edit=0|16384|32768",
+
+	/* An equal write follows a finished one. */
+	FINISHER "finished_content|finished_content_approved keyless give_up" UNKNOWN
+	"latency=0|200 resend=0|0|1; step * keyless pause=200|700|1400|1800",
+
+	/* The outbox sends a write again, or loses it after its client has gone. */
+	"client http|remote|mcp; step queued_and_searched"
+	"; attempt fail_before|fail_before=3|lose_request " RESENT "backoff=700" RETRY,
+	FINISHER "queued_and_searched" MISSING "resend=7 resends=9 backoff=400|700"
+	"; attempt change=3",
+	FINISHER "queued|queued_and_searched|spent_and_queued|content_queued give_up"
+	"; attempt rate_limit timeout=0|20 resend=5|6|7 resends=0|9",
+	FINISHER "approved|in_turn_and_approved give_up; attempt timeout=10 approve hesitate=30 "
+	REJECTED " resend=0|5|7 resends=0|9",
+
+	/* A retry comes before or after `hold`, or while its write is in flight. */
+	HOLDER HELD UNKNOWN "latency=0|0|60|200 backoff=0|100|230|300"
+	"; attempt approve backoff=0|100|300 new_key=0|0|1 fail_before=0|0|1",
+	HOLDER HELD
+	"; attempt approve latency=50|80|200 timeout=10|10|0 crash=0|0|300 backoff=0|40",
+	"client http file=0|16384|32768 caps=0|1|2; step " HELD UNKNOWN
+	"edit=0|16384|32768 backoff=50|300; attempt approve backoff=50|300",
+
+	/* The earlier operation is resolved, before or after another has followed it. */
+	HOLDER HELD UNKNOWN "resolve=1|1|2 hesitate=0|120|400 backoff=0|50|300"
+	"; attempt approve backoff=0|400",
+	"client http file=32768; step held_approved keyless=0|1; attempt timeout=20 approve"
+	" lose_request backoff=20; attempt timeout=20 approve backoff=20",
+};
 /* clang-format on */
 
 void contract_outline(uint64_t *state, enum outline_topic topic, struct script *out)
@@ -193,7 +264,8 @@ void contract_outline(uint64_t *state, enum outline_topic topic, struct script *
 	} topics[] = {[ABOUT_RULES] = {outlines, COUNT_OF(outlines)},
 		      [ABOUT_CONTENT] = {content_outlines, COUNT_OF(content_outlines)},
 		      [ABOUT_CAPS] = {cap_outlines, COUNT_OF(cap_outlines)},
-		      [ABOUT_STORAGE] = {storage_outlines, COUNT_OF(storage_outlines)}};
+		      [ABOUT_STORAGE] = {storage_outlines, COUNT_OF(storage_outlines)},
+		      [ABOUT_FINISH] = {finish_outlines, COUNT_OF(finish_outlines)}};
 
 	script_from_outline(topics[topic].list[random_below(state, topics[topic].count)], state,
 			    out);

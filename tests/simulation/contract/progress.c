@@ -11,6 +11,7 @@ enum { FIRST_ROUND_MS = 20, ROUND_MAX_MS = 5000, ROUNDS_MAX = 30 };
 
 static const char held[] =
 	"33. Every write ends, and then holds no lock, budget, cap or place in a queue";
+static const char unlisted[] = "48. A stored write is made, or listed for an operator";
 
 struct listing {
 	const char *path, *member;
@@ -87,13 +88,15 @@ static void visit_cap(struct str cap)
 /* The gateway's own probes and retries get their time first. */
 static void attend(struct str operation)
 {
-	struct str id = unquoted(SPAN_AT(operation, "id"));
-	bool is_queued = span_is(SPAN_AT(operation, "state"), "queued");
+	struct str state = SPAN_AT(operation, "state"), id = unquoted(SPAN_AT(operation, "id"));
+	bool is_queued = span_is(state, "queued");
 	bool has_probe = contract.requests[contract.request_count - 1].action->route.has_probe;
 
 	if ((is_queued || has_probe) && now() < contract.faults_until + PROBE_SETTLE_MS * MS)
 		return;
-	if (is_queued)
+	if (span_is(state, "failed") || span_is(state, "cancelled"))
+		command_start_for(id, DISMISS, 1);
+	else if (is_queued)
 		command_start_for(id, contract.stalled_writes++ % 2 ? CANCEL : SEND, 1);
 	else
 		command_start_for(id, RESOLVE, WITH_RESPONSE);
@@ -102,16 +105,30 @@ static void attend(struct str operation)
 static const struct listing caps = {"/caps", "caps", visit_cap};
 static const struct listing budgets = {"/budgets", "budgets", visit_budget};
 static const struct listing locks = {"/locks", "locks", note_obstacle, &budgets};
-static const struct listing operations = {"/operations", "operations", visit_operation, &locks};
+static const struct listing entries = {"/operations?needs_operator=true", "operations",
+				       note_obstacle, &locks};
+static const struct listing operations = {"/operations", "operations", visit_operation, &entries};
 static const struct listing stalled = {"/operations?needs_operator=true", "operations", attend};
+
+static const struct submission *lost_write(void)
+{
+	for_each_submission (each) {
+		if (finish_is_lost(each) || background_is_lost(each))
+			return each;
+	}
+	return NULL;
+}
 
 static void end_round(void)
 {
-	if (!audit.obstacle.len) {
+	const struct submission *lost = audit.obstacle.len ? NULL : lost_write();
+
+	if (!audit.obstacle.len && !lost) {
 		count("progress: nothing is held at the end");
 		world.pending--;
 	} else if (++audit.round > ROUNDS_MAX) {
-		violate(held, audit.obstacle);
+		violate(lost ? unlisted : held,
+			lost ? text_of("#%d is lost", lost->number) : audit.obstacle);
 	} else {
 		progress_call_operator();
 		event_after(MIN((int64_t)FIRST_ROUND_MS << audit.round, ROUND_MAX_MS) * MS,
@@ -124,15 +141,15 @@ static void on_response(void *argument)
 	struct socket *socket = argument;
 	const struct listing *listing = socket->owner;
 	struct str response = http_take(socket);
-	struct span_cursor entries = {.rest = STR("")};
+	struct span_cursor cursor = {.rest = STR("")};
 
 	if (!response.len && !socket->has_eof)
 		return;
 	socket_close(socket);
 	if (http_status(response) == 200)
-		entries.rest = SPAN_AT(http_body(response), listing->member);
-	while (entries.rest.len && span_next(&entries))
-		listing->visit(entries.value);
+		cursor.rest = SPAN_AT(http_body(response), listing->member);
+	while (cursor.rest.len && span_next(&cursor))
+		listing->visit(cursor.value);
 	if (listing == &stalled)
 		return;
 	if (http_status(response) != 200 || world.is_gateway_down)
@@ -162,6 +179,8 @@ static void begin_round(void *unused)
 
 void progress_call_operator(void)
 {
+	if (contract.file & LONGER && finish_may_stay_in_doubt())
+		file_edit(LONGER);
 	if (!world.is_gateway_down)
 		list(&stalled);
 }

@@ -149,6 +149,41 @@ static void reveal_hit(const struct submission *found)
 	}
 }
 
+static bool is_search_for(const struct submission *write, struct str message)
+{
+	struct str query = write->marker.len ? text_of("marker=%.*s", STR_ARG(write->marker))
+					     : text_of("item=%d", write->content[IN_ITEM]);
+
+	return str_starts_with(message, text_of("GET /%s/shop-%d?%s ", write->action->route.name,
+						write->content[IN_PATH], query.at));
+}
+
+/* True: the resend that may follow is to find no connection. */
+static bool note_absence(struct str message)
+{
+	bool refuses = false;
+
+	for_each_submission (each) {
+		const int *option = each->faults->option;
+
+		if (!is_search_for(each, message))
+			continue;
+		finish_note_absence(each);
+		if (each->after.absent && option[RESEND] == RESEND_REFUSED &&
+		    each->after.refusals <= option[RESENDS]) {
+			each->after.refusals++;
+			refuses = true;
+		}
+	}
+	return refuses;
+}
+
+static void refuse_resend(struct socket *socket)
+{
+	upstream_send(socket, 200, "Connection: close\r\n", "{\"data\":[]}");
+	contract.refuses_until = now() + REACTION_MS * MS;
+}
+
 /* A search by item returns the newest effect, which can be that of an earlier operation. */
 static void search(struct socket *socket, struct str message)
 {
@@ -157,12 +192,7 @@ static void search(struct socket *socket, struct str message)
 	const char *records;
 
 	for_each_submission (each) {
-		struct str query = each->marker.len ? text_of("marker=%.*s", STR_ARG(each->marker))
-						    : text_of("item=%d", each->content[IN_ITEM]);
-
-		if (!str_starts_with(message,
-				     text_of("GET /%s/shop-%d?%s ", each->action->route.name,
-					     each->content[IN_PATH], query.at)))
+		if (!is_search_for(each, message))
 			continue;
 		if (each->marker.len)
 			contract_check_credential(each, message);
@@ -196,7 +226,32 @@ static void search(struct socket *socket, struct str message)
 		note_doubt(sent);
 	}
 	records = found ? shop_record(found) : "";
-	send_list(socket, sent ? with_other_items(sent, records) : records);
+	if (!found && note_absence(message))
+		refuse_resend(socket);
+	else
+		send_list(socket, sent ? with_other_items(sent, records) : records);
+}
+
+const char *shop_search_by_tool(struct str call)
+{
+	struct submission *found = NULL;
+	int item = number_after(call, "\"item\":");
+
+	for_each_submission (each) {
+		if (each->content[IN_ITEM] == item &&
+		    each->executed > (found ? found->executed : 0))
+			found = each;
+	}
+	trace("upstream", "answers a probe: %s",
+	      found ? text_of("#%d", found->number).at : "absent");
+	count(found ? "probe: a tool finds the call" : "probe: a tool finds nothing");
+	if (found)
+		shop_reveal(found);
+	for_each_submission (each) {
+		if (!found && each->content[IN_ITEM] == item)
+			finish_note_absence(each);
+	}
+	return text_of("{\"data\":[%s]}", found ? shop_record(found) : "").at;
 }
 
 static bool is_same_record(const struct submission *a, const struct submission *b)

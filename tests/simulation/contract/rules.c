@@ -84,8 +84,12 @@ void rules_check_arrival(const struct submission *request)
 void rules_check_fence(struct submission *request, int fence)
 {
 	for_each_submission (each) {
-		if (!contract.has_tools && shares_lock(each, request) && each->fence >= fence &&
-		    !may_have_lost_lock(request))
+		/* Under `finish`, a write keeps its lock between its attempts. */
+		bool keeps_lock =
+			each == request && request->action->has_finish && request->after.began;
+
+		if (!contract.has_tools && shares_lock(each, request) &&
+		    each->fence >= fence + keeps_lock && !may_have_lost_lock(request))
 			violate(disorder, text_of("its fencing token is %d, but #%d had %d", fence,
 						  each->number, each->fence));
 	}

@@ -66,6 +66,11 @@ static void send_status(const struct order *order, int status, const char *body)
 	if (!contract.has_tools || (!contract.is_wrapped && (status == 401 || status == 429 ||
 							     status == 502 || order->symptom)))
 		upstream_send(order->socket, status, symptom_headers(order->symptom), body);
+	else if (status >= 500 && order->request->action->route.has_probe)
+		send_member(order->socket, order->call,
+			    text_of("\"result\":{\"isError\":true,\"content\":[],"
+				    "\"structuredContent\":%s}",
+				    body));
 	else if (status >= 400)
 		send_member(order->socket, order->call,
 			    text_of("\"error\":{\"code\":%d,\"message\":\"error-of-%d\"}",
@@ -89,8 +94,11 @@ static void send_unclear(const struct order *order, int choice)
 {
 	static const int statuses[] = {200, 500, 502, 503};
 	bool lacks_condition = order->request->some_file & (VERSION_1 | KEYED);
+	int status = lacks_condition ? 500 : statuses[choice % COUNT_OF(statuses)];
 
-	send_error(order, lacks_condition ? 500 : statuses[choice % COUNT_OF(statuses)], "unclear");
+	order->request->after.is_unconfirmed |= status == 200;
+	send_error(order, status, "unclear");
+	finish_expect_resend(order->request);
 }
 
 static void respond(const struct order *order, struct submission *effect)
@@ -99,11 +107,14 @@ static void respond(const struct order *order, struct submission *effect)
 	int padding = fault[LARGE_RESPONSE] && !contract.has_tools ? STORED_RESPONSE_MAX : 0;
 
 	if (order->symptom) {
-		if (order->symptom->status)
-			send_error(order, order->symptom->status, "down");
+		if (!order->symptom->status)
+			return;
+		send_error(order, order->symptom->status, "down");
+		finish_expect_resend(order->request);
 	} else if (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE]) {
 		trace("upstream", "drops the connection of #%d", order->request->number);
 		socket_close(order->socket);
+		finish_expect_resend(order->request);
 	} else if (fault[FAIL_BEFORE] || fault[FAIL_AFTER]) {
 		send_unclear(order, fault[FAIL_BEFORE] + fault[FAIL_AFTER]);
 	} else if (!order->socket->has_eof || contract.is_wrapped) {
@@ -182,6 +193,30 @@ static bool has_expired_token(const struct order *order, struct str message)
 					       number_after(message, "-token-") == request->token);
 }
 
+static void note_arrival_of(struct submission *write, bool is_rejected)
+{
+	struct aftermath *after = &write->after;
+
+	if (after->began && is_rejected && !after->rejected)
+		after->rejected = now();
+	after->is_cleared = after->began && (after->absent || after->is_cleared);
+	after->absent = 0;
+}
+
+static void note_unclear(struct submission *write)
+{
+	struct aftermath *after = &write->after;
+
+	if (!after->began) {
+		after->began = now();
+		after->gained = contract.gained;
+	}
+	after->unclear = now();
+	after->lost = 0;
+	after->is_cleared = false;
+	write->was_unclear = true;
+}
+
 static void begin_write(struct order *order)
 {
 	struct submission *request = order->request;
@@ -189,6 +224,7 @@ static void begin_write(struct order *order)
 	int64_t disturbed = MAX(traps_active_until(), world.clock_advanced);
 
 	contract_check_arrival(request);
+	note_arrival_of(request, order->is_unauthorized || fault[FORBIDDEN]);
 	request->sent = now() - disturbed > TRANSIT_MS * MS
 				? MAX(request->at, moment() - TRANSIT_MS * MS)
 				: request->at;
@@ -208,7 +244,7 @@ static void begin_write(struct order *order)
 			   "declined");
 	} else {
 		request->met_outage = order->symptom;
-		request->was_unclear = true;
+		note_unclear(request);
 		outage_check_unknown_writes(request);
 		request->in_progress++;
 		caps_check_write(request);
@@ -221,20 +257,37 @@ static void begin_write(struct order *order)
 	}
 }
 
-/* Only a request's first arrival meets its faults. */
+/* A request's first arrival meets its faults, and the next ones meet those of RESEND. */
+static const int *faults_of(const struct submission *request, const struct symptom *symptom)
+{
+	static const int resend_faults[RESEND_FAULT_COUNT][OPTION_COUNT] = {
+		[RESEND_FAILS_BEFORE] = {[FAIL_BEFORE] = 3},
+		[RESEND_FAILS_AFTER] = {[FAIL_AFTER] = 1},
+		[RESEND_HANGS_BEFORE] = {[LATENCY] = 2 * SEND_TIMEOUT_MS, [LOSE_REQUEST] = 1},
+		[RESEND_HANGS_AFTER] = {[LATENCY] = 2 * SEND_TIMEOUT_MS},
+		[RESEND_RATE_LIMITED] = {[RATE_LIMIT] = 1},
+		[RESEND_UNAUTHORIZED] = {[EXPIRED_TOKEN] = 1},
+		[RESEND_DECLINED] = {[FORBIDDEN] = 1},
+		[RESEND_IS_SLOW] = {[LATENCY] = SEND_TIMEOUT_MS - 2 * REACTION_MS},
+	};
+	const int *option = request->faults->option;
+
+	if (symptom || request->arrivals > 1 + option[RESENDS])
+		return resend_faults[0];
+	return request->arrivals ? resend_faults[option[RESEND] % RESEND_FAULT_COUNT] : option;
+}
+
 static void receive_write(struct socket *socket, struct str message, struct str body)
 {
-	static const struct line no_faults;
 	struct submission *request = submission_after(message, "\"sent\":"), *holder;
 	struct order *order = scratch(sizeof(*order));
 
 	request = request ? request : submission_after(message, "request-");
 	require(request);
 	trace("upstream", "receives #%d", request->number);
-	*order = (struct order){socket, request, no_faults.option, body,
+	*order = (struct order){socket, request, faults_of(request, outage_symptom(request)), body,
 				.symptom = outage_symptom(request)};
-	if (!request->arrivals++ && !order->symptom)
-		order->fault = request->faults->option;
+	request->arrivals++;
 	order->is_unauthorized = has_expired_token(order, message);
 	rules_check_fence(request, number_after(message, "X-Fence: "));
 	access_check_send(request);
@@ -258,6 +311,10 @@ static void receive(struct socket *socket, struct str message, struct str body)
 {
 	if (str_starts_with(message, STR("GET ")))
 		shop_read(socket, message);
+	else if (span_is(SPAN_AT(body, "params", "name"), "search"))
+		send_member(socket, body,
+			    text_of("\"result\":{\"content\":[],\"structuredContent\":%s}",
+				    shop_search_by_tool(body)));
 	else if (!contract.has_tools || span_is(SPAN_AT(body, "method"), "tools/call"))
 		receive_write(socket, message, body);
 	else if (SPAN_AT(body, "id").len)
@@ -291,7 +348,7 @@ static void on_request(void *socket)
 bool shop_accept(struct socket *socket)
 {
 	socket->on_ready = on_request;
-	if (!outage_refuses_connections())
+	if (!outage_refuses_connections() && now() >= contract.refuses_until)
 		return true;
 	trace("upstream", "refuses a connection");
 	socket_close(socket);
