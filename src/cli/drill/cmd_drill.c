@@ -55,8 +55,8 @@ static const struct command_option options[] = {
 	{"--reset", "COMMAND", "restore the test environment before each case"},
 	{"--check", "COMMAND", "judge each case's final state, instead of the count"},
 	{"--strict", NULL,
-	 "also fail if a retry is held until an operator acts,\n"
-	 "or if a recovered response is incomplete"},
+	 "also fail if a retry is held, if unique.hold allows a\n"
+	 "repeat, or if a recovered response is incomplete"},
 	{"--yes", NULL, "write to hosts beyond loopback without asking"},
 	{"--timeout", "DURATION",
 	 "limit each start of the command (default: 5m, and\n"

@@ -56,6 +56,8 @@ static void isolate_without_keys(struct settings *settings)
 		settings->actions[i].unique.count = 0;
 		settings->actions[i].unique.is_per_task = false;
 		settings->actions[i].unique.is_per_content = false;
+		settings->actions[i].unique.has_hold = false;
+		settings->actions[i].finish_ms = 0;
 		if (settings_is_version_2(settings))
 			settings->actions[i].contract = CONTRACT_IDEMPOTENCY_KEY;
 		settings->actions[i].lookup.get = STR("");

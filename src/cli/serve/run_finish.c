@@ -8,6 +8,7 @@
 
 #include "cli/command.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 #include <sys/wait.h>
 
@@ -27,12 +28,20 @@ static void announce(const struct report_finishing *open)
 			open->count, open->count == 1 ? "" : "s", until);
 }
 
+/* A drill waits for such writes itself, with a shorter `settle`, and judges what was made. */
+static bool is_drilled(void)
+{
+	return getenv(ATTACH_DRILL_VARIABLE) != NULL;
+}
+
 void run_finish_await(struct link *link, struct child *child)
 {
 	const struct run_report *report = &link->shared->report;
 	int64_t ended_ms = env_wall_ms(&env_machine), now_ms = ended_ms;
 	struct report_finishing open = run_report_finishing(report, ended_ms + CLAIM_MS);
 
+	if (is_drilled())
+		return;
 	for (int round = 0; open.count && !child->end_signals && child->channel >= 0 &&
 			    now_ms < time_add(MAX(open.until_ms, ended_ms), GRACE_MS);
 	     round++) {
@@ -51,7 +60,7 @@ int run_finish_status(const struct link *link, int status)
 	size_t count = run_report_finishing(report, INT64_MAX).count +
 		       run_report_count(report, REPORT_UNFINISHED);
 
-	if (status != 0 || !count)
+	if (status != 0 || !count || is_drilled())
 		return status;
 	command_message("the command exited 0, but the run fails: %zu write%s with `finish` %s not "
 			"known to have been made",

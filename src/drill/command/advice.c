@@ -64,8 +64,11 @@ static void advise_key(const struct snippet *snippet, const char *sentence)
 	advise_key_or(snippet, sentence, NULL);
 }
 
+/* A marker makes each write's bytes differ, although its client sent the same. */
 static bool has_changed_repeat(const struct repeat *it)
 {
+	if (it->difference.is_compared && it->count->sent->client_body.len)
+		return it->difference.all.len > 0;
 	return it->count->accepted - it->count->identical >
 	       it->expected->accepted - it->expected->identical;
 }
@@ -193,7 +196,7 @@ static void advise_probe(const struct snippet *snippet, const char *sentence)
 	buf_printf(snippet->out, "%s %s.\n", snippet->route.at, sentence);
 }
 
-static void advise_held(const struct snippet *snippet)
+static void advise_recovery(const struct snippet *snippet)
 {
 	if (snippet->request->is_per_task || snippet->request->is_per_content) {
 		advise_probe(snippet,
@@ -236,6 +239,43 @@ static void advise_held(const struct snippet *snippet)
 	if (snippet->request->kind == TRACED_TOOL &&
 	    snippet->request->path.len > snippet->request->base_len + 1)
 		buf_printf(snippet->out, SNIPPET_WHOLE_URL "\n");
+}
+
+static void advise_held(const struct snippet *snippet)
+{
+	if (snippet->request->has_hold) {
+		advise_probe(snippet,
+			     "holds a retry until `hold` has passed. A later retry is sent, "
+			     "and may repeat the write");
+		buf_printf(snippet->out, "With `hold: 0s`, the first retry is sent.\n");
+		return;
+	}
+	advise_recovery(snippet);
+	choices_write(&snippet->request->choices, "\n", snippet->out);
+}
+
+/* `met_fault`: the missing write is the one that got an error and did not execute. */
+static void advise_missing(const struct snippet *snippet, bool met_fault)
+{
+	const struct traced_request *request = snippet->request;
+
+	if (met_fault && request->is_resent_if_absent) {
+		buf_printf(
+			snippet->out,
+			"%s was not made. The gateway sends it only once its probe has proved it "
+			"absent%s.\n",
+			snippet->route.at,
+			request->kind == TRACED_TOOL ? ", and while a client is connected" : "");
+		return;
+	}
+	buf_printf(snippet->out,
+		   "%s lacks a write that the command never sent again.\nThe command must retry or "
+		   "fail after an error, and a restart must finish what was left.\n",
+		   snippet->route.at);
+	if (met_fault && request->choices.waits)
+		advise_held(snippet);
+	else if (met_fault)
+		choices_write(&request->choices, "\n", snippet->out);
 }
 
 static void advise_twice(const struct snippet *snippet, const struct repeat *it, bool was_absent)
@@ -315,6 +355,11 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 			   repeat.difference.all.at);
 	if (ending == CASE_HELD)
 		advise_held(&snippet);
+	else if (ending == CASE_ALLOWED)
+		advise_probe(&snippet,
+			     "was made twice, because `hold` sends the retry of an unknown "
+			     "write.\nIf a repeat is worse than a loss, remove `hold`. If the "
+			     "API can be searched, use a `marker` and a probe instead");
 	else if (request->marking == MARKED_NOTHING &&
 		 (ending == CASE_TWICE || (count->withheld && problem != PROBLEM_OTHER_CALLER)))
 		advise_naming(&snippet, declaration_without_id(&repeat, mem));
@@ -333,11 +378,9 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 				     count->accepted + count->replayed >= route->expected.accepted))
 		advise_merged(&snippet, &route->expected);
 	else
-		buf_printf(out,
-			   "%s lacks a write that the command never sent again. No setting can add "
-			   "it:\nthe command must retry or fail after an error, and a restart must "
-			   "finish what was left.\n",
-			   route->name.at);
+		advise_missing(&snippet, route == trace->route &&
+						 trace->fault == FAULT_ERROR_BEFORE &&
+						 !routes_fault_was_made(trace));
 	if (probe)
 		buf_printf(out, "  %s\n", probe->text.at);
 	if (is_false_hit ||

@@ -164,6 +164,14 @@ static void describe_http(const struct tapped_call *tapped, struct arena *mem,
 			    : TRACED_OPERATION;
 }
 
+bool describe_is_resent_if_absent(const struct policy *policy)
+{
+	const struct action *action = policy->action;
+
+	return action && settings_is_version_2(policy->settings) &&
+	       (action->finish_ms || action->is_outbox) && action_can_prove_absence(action);
+}
+
 static void describe_rules(const struct policy *policy, struct traced_request *out)
 {
 	const struct action *action = policy->action;
@@ -184,9 +192,11 @@ static void describe_rules(const struct policy *policy, struct traced_request *o
 	out->is_per_content = action->unique.is_per_content;
 	out->has_period = action->unique.for_ms > 0;
 	out->has_probe = action->probe.get.len > 0;
-	out->can_prove_absence = action->probe.scan.is_consistent;
-	for (size_t i = 0; i < STATUS_WORDS && !action->probe.scan.is_declared; i++)
-		out->can_prove_absence |= action->probe.absent[i] != 0;
+	out->can_prove_absence = action_can_prove_absence(action);
+	out->has_hold = action->unique.has_hold;
+	out->has_finish = action->finish_ms > 0;
+	out->is_resent_if_absent = describe_is_resent_if_absent(policy);
+	out->choices = choices_of(action);
 }
 
 struct traced_request describe_request(struct tapped_call *tapped, struct arena *mem)

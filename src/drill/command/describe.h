@@ -10,6 +10,9 @@ struct traced_request describe_request(struct tapped_call *tapped, struct arena 
 struct traced_request describe_local_tool(struct tapped_call *tapped, struct str name,
 					  struct str arguments, struct arena *mem);
 
+/* Whether the gateway sends such a write by itself once a probe has proved it absent. */
+bool describe_is_resent_if_absent(const struct policy *policy);
+
 /* Moves its texts into the trace. */
 void describe_keep(struct trace *trace, struct traced_request *request);
 

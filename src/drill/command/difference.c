@@ -1,8 +1,8 @@
 /*
- * Pairs a route's last write before the fault with the later write that is most like it.
+ * Finds the most alike pair of a route's writes, of which one came before the fault and one after.
  *
- * A second start makes all of its writes again, so only that start's writes are candidates. A new
- * write of the first start may be just as close, and its differences identify it.
+ * Two different writes of one start may share a value that the next start generates anew. Their
+ * difference identifies them and must not be named, so after a restart they are not paired.
  */
 #include "drill/command/difference.h"
 
@@ -11,7 +11,7 @@
 #include "core/text.h"
 #include "drill/command/snippet.h"
 
-enum { CANDIDATES_MAX = 1000, TEXT_MAX = 64 * 1024 };
+enum { PAIRS_MAX = 2000, TEXT_MAX = 64 * 1024 };
 
 static bool is_accepted_on(const struct trace *trace, const struct written_route *route,
 			   size_t index)
@@ -34,6 +34,10 @@ static size_t compare(const struct traced_request *one, const struct traced_requ
 
 	if (one->body_len != one->payload.body.len || other->body_len != other->payload.body.len)
 		return SIZE_MAX;
+	if (one->client_body.len && other->client_body.len) {
+		payloads[0].body = one->client_body;
+		payloads[1].body = other->client_body;
+	}
 	payload_read(&payloads[0], mem);
 	payload_read(&payloads[1], mem);
 	if (field_differences(&sources[0], &sources[1], mem, out) != 0)
@@ -60,36 +64,43 @@ static struct repeat_difference describe(const struct differences *list, bool ha
 		terminal_append(&fields, snippet_item(name, mem));
 	}
 	buf_append_str(&all, list->count > DIFFERENCES_NAMED_MAX ? STR(" and more") : STR(""));
-	return (struct repeat_difference){text_take(&fields, mem), text_take(&all, mem)};
+	return (struct repeat_difference){text_take(&fields, mem), text_take(&all, mem), true};
+}
+
+static bool may_repeat(const struct trace *trace, size_t earlier, size_t later)
+{
+	return earlier == trace->fault_event || later >= trace->start_event;
 }
 
 struct repeat_difference difference_of_repeat(const struct trace *trace,
 					      const struct written_route *route, struct arena *mem)
 {
 	struct repeat_difference closest = {STR(""), STR("")};
-	const struct traced_request *first = NULL;
-	size_t fewest = SIZE_MAX, tried = 0;
+	size_t fewest = SIZE_MAX, pairs = 0;
 
-	for (size_t i = 0; trace->has_fired && i <= trace->fault_event; i++)
-		first = is_accepted_on(trace, route, i) ? &trace->events[i].request : first;
-	for (size_t i = trace->start_event > trace->fault_event ? trace->start_event
-								: trace->fault_event + 1;
-	     first && i < trace_count(trace) && tried < CANDIDATES_MAX; i++) {
+	for (size_t i = trace->fault_event + 1; i < trace_count(trace) && pairs < PAIRS_MAX; i++) {
 		const struct traced_request *later = &trace->events[i].request;
-		struct differences list;
-		struct arena scratch;
-		size_t count;
 
-		if (!is_accepted_on(trace, route, i))
+		if (!trace->has_fired || !is_accepted_on(trace, route, i))
 			continue;
-		tried++;
-		arena_init(&scratch, TRACE_PARSE_MEMORY);
-		count = compare(first, later, &scratch, &list);
-		if (count < fewest) {
-			fewest = count;
-			closest = describe(&list, !str_equal(first->path, later->path), mem);
+		for (size_t j = 0; j <= trace->fault_event; j++) {
+			const struct traced_request *earlier = &trace->events[j].request;
+			struct differences list;
+			struct arena scratch;
+			size_t count;
+
+			if (!is_accepted_on(trace, route, j) || !may_repeat(trace, j, i))
+				continue;
+			pairs++;
+			arena_init(&scratch, TRACE_PARSE_MEMORY);
+			count = compare(earlier, later, &scratch, &list);
+			if (count < fewest) {
+				fewest = count;
+				closest = describe(&list, !str_equal(earlier->path, later->path),
+						   mem);
+			}
+			arena_fini(&scratch);
 		}
-		arena_fini(&scratch);
 	}
 	return closest;
 }

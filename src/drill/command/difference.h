@@ -8,6 +8,7 @@
 struct repeat_difference {
 	struct str fields; /* as may_differ takes them: "run_id, /0/headers/Run" */
 	struct str all;	   /* with what may_differ cannot list: "run_id, its path" */
+	bool is_compared;  /* a repeat was found */
 };
 
 struct repeat_difference difference_of_repeat(const struct trace *trace,

@@ -113,6 +113,25 @@ static bool was_seen(int64_t *set, size_t size, int64_t digest)
 	return is_there;
 }
 
+static bool is_of(const struct trace_event *event, const struct operation_id *id)
+{
+	return !operation_id_equal(id, &(struct operation_id){0}) &&
+	       operation_id_equal(&event->request.operation, id);
+}
+
+bool routes_fault_was_made(const struct trace *trace)
+{
+	const struct trace_event *fault = &trace->events[trace->fault_event];
+
+	for (size_t i = 0; trace->has_fired && i < trace_count(trace); i++) {
+		if (is_accepted(&trace->events[i]) &&
+		    (i == trace->fault_event ||
+		     is_of(&trace->events[i], &fault->request.operation)))
+			return true;
+	}
+	return false;
+}
+
 struct route_count routes_count(const struct written_routes *all, const struct written_route *route,
 				const struct trace *trace)
 {
@@ -134,6 +153,10 @@ struct route_count routes_count(const struct written_routes *all, const struct w
 			count.withheld = event;
 		if (!is_accepted(event) || was_seen(digests, size, event->request.key))
 			continue;
+		if (is_of(event, &trace->follower) && routes_fault_was_made(trace)) {
+			count.allowed++;
+			continue;
+		}
 		count.accepted++;
 		count.effects += count.sent->marking != MARKED_IDEMPOTENT;
 		count.identical += was_seen(digests, size, event->request.content);

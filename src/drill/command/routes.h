@@ -10,6 +10,7 @@ struct route_count {
 	int accepted;  /* those with one downstream key are one write */
 	int effects;   /* of those, the ones that are not marked as idempotent */
 	int identical; /* of those accepted, the ones that repeat another byte for byte */
+	int allowed;   /* besides those accepted: the repeats that `hold` let through */
 	int replayed;
 	bool is_partial; /* the command failed, so it may have had more to write */
 	const struct traced_request *sent; /* the last; or NULL */
@@ -47,6 +48,9 @@ struct route_count routes_count(const struct written_routes *all, const struct w
 /* An accepted write on none of the routes, between a write and *out_replay of it; or NULL. */
 const struct traced_request *routes_find_undoing(const struct trace *trace,
 						 const struct traced_request **out_replay);
+
+/* Whether the upstream accepted some attempt of the write that met the fault. */
+bool routes_fault_was_made(const struct trace *trace);
 
 static inline bool route_needs_approval(const struct route_count *count)
 {

@@ -11,21 +11,25 @@
 #include <errno.h>
 #include <poll.h>
 
-enum { AFTER_SETTLE_MS = 2000, HEADERS_MAX = 1024 * 1024, REQUEST_SHOWN = 1000 };
+enum { AFTER_SETTLE_MS = 2000, RESEND_WAIT_MS = 10000 };
+enum { HEADERS_MAX = 1024 * 1024, REQUEST_SHOWN = 1000 };
 
-/* With a negative `settle_ms`, it is no longer watched. */
-static void watch(struct drill_tap *tap, const struct operation_id *id, int64_t settle_ms)
+/* Without a `policy`, it is no longer watched. */
+static void watch(struct drill_tap *tap, const struct operation_id *id, const struct policy *policy)
 {
+	const struct action *action = policy ? policy->action : NULL;
 	size_t i = 0;
 
 	pthread_mutex_lock(&tap->lock);
 	while (i < tap->watched_count && !operation_id_equal(&tap->watched[i].id, id))
 		i++;
-	if (settle_ms < 0 && i < tap->watched_count) {
+	if (!policy && i < tap->watched_count) {
 		tap->watched[i] = tap->watched[--tap->watched_count];
-	} else if (settle_ms >= 0 && i < TAP_WATCHED_MAX) {
-		tap->watched[i] =
-			(struct watched_operation){*id, env_monotonic_ms(&env_machine), settle_ms};
+	} else if (policy && i < TAP_WATCHED_MAX) {
+		tap->watched[i] = (struct watched_operation){
+			*id, env_monotonic_ms(&env_machine),
+			action && action->probe.get.len ? action->probe.settle_ms : 0,
+			describe_is_resent_if_absent(policy)};
 		tap->watched_count += i == tap->watched_count;
 	}
 	pthread_mutex_unlock(&tap->lock);
@@ -41,7 +45,9 @@ static bool is_pending(struct drill_tap *tap, const struct watched_operation *wa
 									     : watched->settle_ms;
 	struct arena mem;
 
-	if (env_monotonic_ms(&env_machine) > watched->since_ms + settle_ms + AFTER_SETTLE_MS)
+	if (env_monotonic_ms(&env_machine) >
+	    watched->since_ms + settle_ms +
+		    (watched->may_be_resent ? RESEND_WAIT_MS : AFTER_SETTLE_MS))
 		return false;
 	arena_init(&mem, TRACE_PARSE_MEMORY);
 	find.mem = &mem;
@@ -165,20 +171,48 @@ static void supply_key(struct request *request)
 	input->has_fallback_token = true;
 }
 
+static bool met_fault(const struct trace *trace, const struct operation_id *id)
+{
+	return trace->has_fired &&
+	       operation_id_equal(&trace->events[trace->fault_event].request.operation, id);
+}
+
+/* Adds what only the flow knows to a write that has just been sent. */
+static void note_own_write(struct trace *trace, const struct request *request)
+{
+	const struct action *action = request->policy.action;
+	const struct operation_id *follows = &request->decided.follows;
+	bool is_edited = action->marker.at.len || action->downstream_key.field.len;
+
+	if (action->unique.has_hold && !operation_id_equal(follows, &(struct operation_id){0}) &&
+	    met_fault(trace, follows))
+		trace->follower = request->result.id;
+	for (size_t i = trace_count(trace); is_edited && i-- > 0;) {
+		struct traced_request *sent = &trace->events[i].request;
+
+		if (trace->events[i].kind != TRACE_SENT ||
+		    !operation_id_equal(&sent->operation, &request->result.id))
+			continue;
+		if (trace->text_len + request->input.body.len < TRACE_TEXT_SIZE / 2)
+			sent->client_body = trace_copy(trace, request->input.body);
+		return;
+	}
+}
+
 static void before_step(struct gate_tap *hooks, struct request *request)
 {
 	struct drill_tap *tap = list_entry(hooks, struct drill_tap, hooks);
 	const struct request_result *result = &request->result;
-	const struct action *action = request->policy.action;
 	bool is_own = request->is_claimed || request->is_maker || request->forward.transport;
-	int64_t settle_ms = action && action->probe.get.len ? action->probe.settle_ms : 0;
 
 	if (tap->supplies_keys && request->step == STEP_IDENTIFY)
 		supply_key(request);
 	if (result->has_operation && result->state >= STATE_COMPLETED)
-		watch(tap, &result->id, -1);
+		watch(tap, &result->id, NULL);
 	else if (result->has_operation && is_own && request->step != STEP_FINISH)
-		watch(tap, &result->id, settle_ms);
+		watch(tap, &result->id, &request->policy);
+	if (request->step == STEP_SETTLE && request->declared)
+		note_own_write(tap->trace, request);
 	if (result->outcome == OUTCOME_AWAITING_APPROVAL && request->step != STEP_FINISH)
 		note_withheld(tap->trace, request, PROBLEM_APPROVAL_PENDING);
 	else if (request->step == STEP_ANSWER && !request->forward.transport && !request->is_maker)
@@ -186,12 +220,6 @@ static void before_step(struct gate_tap *hooks, struct request *request)
 			      result->state == STATE_UNKNOWN ? PROBLEM_OUTCOME_UNKNOWN
 							     : result->problem.problem);
 	track_wait(tap->trace, request, is_own);
-}
-
-static bool met_fault(const struct trace *trace, const struct operation_id *id)
-{
-	return trace->has_fired &&
-	       operation_id_equal(&trace->events[trace->fault_event].request.operation, id);
 }
 
 static bool never_left(struct gate_tap *hooks, const struct operation_id *id)
@@ -260,7 +288,7 @@ static void after_probe(struct gate_tap *hooks, const struct ask *ask,
 	/* A local server ends with its client. Only a search that may lag is worth the wait. */
 	if (ask->had_no_turn && ask->inquiry->call.len && !never_left(hooks, id) &&
 	    !(last && last->finding == PROBE_TOO_EARLY))
-		watch(tap, id, -1);
+		watch(tap, id, NULL);
 	if (ask->had_no_turn && last)
 		return;
 	if (is_move && conclusion->move.answer.status) {
@@ -268,7 +296,8 @@ static void after_probe(struct gate_tap *hooks, const struct ask *ask,
 		event->request.status = conclusion->move.answer.status;
 		event->request.response = trace_copy(trace, conclusion->move.answer.body);
 		keep_found_body(trace, ask, event);
-	} else if (is_move && conclusion->move.event == EVENT_FOUND_NOT_DONE) {
+	} else if (is_move &&
+		   (conclusion->move.event == EVENT_FOUND_NOT_DONE || conclusion->finish.resends)) {
 		event->finding = PROBE_ABSENT;
 		if (tap_skipped_ms(hooks, ask->policy->action, id))
 			trace->real_settle_ms = ask->inquiry->settle_ms;

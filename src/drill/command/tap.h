@@ -27,6 +27,7 @@ struct drill_tap {
 		struct operation_id id;
 		int64_t since_ms; /* monotonic */
 		int64_t settle_ms;
+		bool may_be_resent;
 	} watched[TAP_WATCHED_MAX];
 	size_t watched_count;
 };

@@ -7,6 +7,7 @@
 #define DRILL_COMMAND_TRACE_H
 
 #include "core/payload.h"
+#include "drill/choices.h"
 #include "drill/report/result.h"
 #include "gate/problem.h"
 
@@ -63,6 +64,10 @@ struct traced_request {
 	bool is_resend; /* by the gateway, so no pattern has marked it */
 	bool is_version_2, has_business_key, is_per_task, has_probe, can_prove_absence;
 	bool is_per_content, has_period; /* has_period: its `unique` has a `for` */
+	bool has_hold, has_finish;
+	bool is_resent_if_absent; /* by the gateway, under `finish` or version 2's outbox */
+	struct choices choices;
+	struct str client_body; /* if the gateway adds a marker or a key to it; or empty */
 	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
 	size_t body_len;
 	int64_t content, key; /* digests of it and of its declared downstream key; or 0 */
@@ -106,9 +111,10 @@ struct trace {
 	atomic_bool awaits_quiet;  /* cleared once no write is in flight or awaits its probe */
 
 	/* Of the write that met the fault. */
-	atomic_size_t probe_event; /* the index of its last probe; or 0 */
-	int64_t real_settle_ms;	   /* which the drill shortened to prove it absent; or 0 */
-	struct str tool_result;	   /* that a client got from its probe; or empty */
+	atomic_size_t probe_event;    /* the index of its last probe; or 0 */
+	int64_t real_settle_ms;	      /* which the drill shortened to prove it absent; or 0 */
+	struct operation_id follower; /* the write that `hold` let follow it; or zero */
+	struct str tool_result;	      /* that a client got from its probe; or empty */
 
 	/* Of the command's last start. */
 	int starts;		    /* its number */

@@ -15,7 +15,8 @@ struct judgement {
 	const struct trace *trace;
 	struct route_count counts[WRITTEN_ROUTES_MAX], others;
 	bool has_twice, has_missing, has_withheld, has_false_value;
-	bool has_content_twice;			       /* which --check does not excuse */
+	bool has_content_twice, has_unfinished; /* which --check does not excuse */
+	bool has_allowed;
 	struct str mismatch;			       /* see recovered_compare() */
 	const struct traced_request *undoing, *undone; /* see routes_find_undoing() */
 };
@@ -72,7 +73,7 @@ static bool is_held(const struct judgement *it)
 		trace->route ? &it->counts[trace->route - trace->routes->routes] : NULL;
 
 	/* Version 2 holds a write without an action only under `undeclared: keyed`. */
-	return count && count->sent &&
+	return count && count->sent && !count->allowed &&
 	       (count->sent->marking == MARKED_NAMED ||
 		(count->sent->is_version_2 && !count->sent->action.len)) &&
 	       count->withheld && count->withheld->problem == PROBLEM_OUTCOME_UNKNOWN &&
@@ -83,7 +84,8 @@ static bool is_held(const struct judgement *it)
 static enum case_ending decide(const struct judgement *it, const struct case_rules *rules)
 {
 	const struct trace *trace = it->trace;
-	bool is_right = rules->has_check ? !rules->check_failure.len && !it->has_content_twice
+	bool is_right = rules->has_check ? !rules->check_failure.len && !it->has_content_twice &&
+						   !it->has_unfinished
 					 : !it->has_twice && !it->has_missing;
 
 	if (is_right && !trace->status)
@@ -110,10 +112,27 @@ static enum case_ending tighten(const struct judgement *it, const struct case_ru
 		return ending;
 	if (it->undoing && it->undone->is_version_2)
 		return CASE_UNDONE;
+	if (it->has_allowed && ending == CASE_ONCE)
+		return CASE_ALLOWED;
 	return it->mismatch.len && (rules->is_strict || it->has_false_value) &&
 			       it->trace->route->request->is_version_2
 		       ? CASE_WRONG
 		       : ending;
+}
+
+static bool may_pass(enum case_ending ending)
+{
+	return ending == CASE_ONCE || ending == CASE_HELD || ending == CASE_ALLOWED;
+}
+
+/* The write that met the fault, if only the gateway could make up for that; or NULL. */
+static const struct traced_request *left_to_gateway(const struct trace *trace)
+{
+	const struct traced_request *write = &trace->events[trace->fault_event].request;
+
+	return trace->has_fired && trace->fault == FAULT_ERROR_BEFORE && write->is_resent_if_absent
+		       ? write
+		       : NULL;
 }
 
 static bool failed_after_recovery(const struct trace *trace)
@@ -153,7 +172,8 @@ static bool is_cause(const struct judgement *it, size_t index, enum case_ending 
 static void write_count(const struct route_count *count, const struct route_count *expected,
 			struct buf *out)
 {
-	buf_printf(out, "%d accepted, %d expected", count->accepted, expected->accepted);
+	buf_printf(out, "%d accepted, %d expected", count->accepted + count->allowed,
+		   expected->accepted);
 	if (count->accepted > expected->accepted && count->effects <= expected->effects)
 		buf_printf(out, ", may repeat");
 	else if (count->accepted <= expected->accepted && count->identical > expected->identical)
@@ -184,21 +204,29 @@ static void write_causes(const struct judgement *it, enum case_ending ending, st
 			if (ending != CASE_MISSING || !is_cause(it, i, ending))
 				advice_write(trace, route, count, CASE_STUCK, mem, advice);
 		}
-		if ((ending == CASE_ONCE || ending == CASE_HELD) &&
-		    is_unchecked_repeat(count, &route->expected)) {
+		if (count->allowed) {
+			buf_printf(seen, "; `hold` allowed a repeat");
+			advice_write(trace, route, count, CASE_ALLOWED, mem, advice);
+		}
+		if (may_pass(ending) && is_unchecked_repeat(count, &route->expected)) {
 			buf_printf(seen, "; warning: %s was repeated", route->name.at);
 			advice_write(trace, route, count, CASE_TWICE, mem, advice);
 		}
 		if (!is_cause(it, i, ending))
 			continue;
 		if (ending == CASE_HELD) {
-			buf_printf(seen, "; the retry waits for an operator");
+			buf_printf(seen, count->sent->has_hold
+						 ? "; the retry waits until `hold` has passed"
+						 : "; the retry waits for an operator");
 		} else if (route != trace->route) {
 			buf_printf(seen, "; %s: ", route->name.at);
 			write_count(count, &route->expected, seen);
 		}
 		advice_write(trace, route, count, ending, mem, advice);
 	}
+	if (ending == CASE_TWICE && is_held(it) && trace->route->request->is_version_2)
+		advice_write(trace, trace->route, &it->counts[trace->route - trace->routes->routes],
+			     CASE_HELD, mem, advice);
 	if (it->others.accepted)
 		buf_printf(seen, "; %d on other routes, such as %s", it->others.accepted,
 			   it->others.sent->route.at);
@@ -217,7 +245,7 @@ static void write_causes(const struct judgement *it, enum case_ending ending, st
 static void write_remarks(const struct judgement *it, enum case_ending ending, struct buf *seen,
 			  struct buf *advice)
 {
-	const char *lead = ending == CASE_ONCE || ending == CASE_HELD ? "; warning:" : ";";
+	const char *lead = may_pass(ending) ? "; warning:" : ";";
 	const struct trace *trace = it->trace;
 
 	if (it->mismatch.len)
@@ -236,6 +264,13 @@ static void write_remarks(const struct judgement *it, enum case_ending ending, s
 			"If it is harmless, give --check a command that tests the final state.\n",
 			it->undone->route.at, it->undoing->route.at);
 	}
+	if (left_to_gateway(trace) && !routes_fault_was_made(trace))
+		buf_printf(seen, "; the gateway did not make it");
+	else if (left_to_gateway(trace))
+		buf_printf(seen, "; the gateway sent it by itself%s",
+			   left_to_gateway(trace)->kind == TRACED_TOOL
+				   ? ", while a client was connected"
+				   : "");
 	if (trace->real_settle_ms) {
 		buf_printf(seen, "; a real run waits ");
 		buf_append_duration(seen, trace->real_settle_ms);
@@ -257,6 +292,7 @@ static const struct {
 } endings[] = {
 	[CASE_ONCE] = {"once", DRILL_PASS},
 	[CASE_HELD] = {"held", DRILL_PASS},
+	[CASE_ALLOWED] = {"allowed", DRILL_PASS},
 	[CASE_TWICE] = {"twice", DRILL_FAIL},
 	[CASE_MISSING] = {"missing", DRILL_FAIL},
 	[CASE_STUCK] = {"stuck", DRILL_FAIL,
@@ -290,6 +326,7 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 		it.has_content_twice |= ending == CASE_TWICE && it.counts[i].sent &&
 					it.counts[i].sent->is_per_content;
 		it.has_missing |= ending == CASE_MISSING;
+		it.has_allowed |= it.counts[i].allowed > 0;
 		it.has_withheld |= it.counts[i].withheld != NULL;
 		own.effects = own.accepted += it.counts[i].accepted;
 		expected.effects = expected.accepted += route->expected.accepted;
@@ -298,6 +335,8 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 		own = it.counts[trace->route - all->routes];
 		expected = trace->route->expected;
 	}
+	it.has_unfinished = left_to_gateway(trace) && left_to_gateway(trace)->has_finish &&
+			    !routes_fault_was_made(trace) && own.accepted < expected.accepted;
 	it.mismatch = recovered_compare(trace, mem, &it.has_false_value);
 	if (trace->has_fired && !rules->has_check)
 		it.undoing = routes_find_undoing(trace, &it.undone);
@@ -314,12 +353,13 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 	if (!advice.len && endings[ending].advice)
 		buf_printf(&advice, "%s\n", endings[ending].advice);
 	result->result = endings[ending].name;
-	result->verdict =
-		ending == CASE_HELD && rules->is_strict ? DRILL_FAIL : endings[ending].verdict;
+	result->verdict = (ending == CASE_HELD || ending == CASE_ALLOWED) && rules->is_strict
+				  ? DRILL_FAIL
+				  : endings[ending].verdict;
 	result->seen = text_take(&seen, mem);
 	result->advice = text_take(&advice, mem);
 	result->effects_before = 0;
-	result->effects_after = own.accepted;
+	result->effects_after = own.accepted + own.allowed;
 	result->effects_wanted = expected.accepted;
 	if (trace->has_no_client && ending == CASE_ONCE) {
 		result->verdict = DRILL_NOT_APPLICABLE;

@@ -11,6 +11,7 @@
 enum case_ending {
 	CASE_ONCE,
 	CASE_HELD,
+	CASE_ALLOWED,
 	CASE_TWICE,
 	CASE_MISSING,
 	CASE_STUCK,

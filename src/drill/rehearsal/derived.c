@@ -128,13 +128,19 @@ static void write_job(const struct node *job, struct buf *out)
 	}
 }
 
-/* The mock upstream tells a POST search from a write by its path. */
-static void write_search(const struct node *search, struct buf *out)
+/*
+ * The mock upstream tells a POST search from a write by its path. It finds any value at once, so
+ * the case that waits for `finish` needs neither the real `settle` nor the tested `values`.
+ */
+static void write_search(const struct node *search, bool is_for_finish, struct buf *out)
 {
-	buf_append_byte(out, '\n');
+	buf_printf(out, "\n%s", is_for_finish ? "      settle: 200ms\n" : "");
 	for (const struct node *key = search->first; key; key = key->next) {
 		struct buf path;
 
+		if (is_for_finish &&
+		    (str_equal(key->text, STR("settle")) || str_equal(key->text, STR("values"))))
+			continue;
 		write_key(out, key, 3);
 		if (!str_equal(key->text, STR("post"))) {
 			write_node(out, key->value, 4);
@@ -171,23 +177,26 @@ static void write_actions(const struct node *actions, bool is_version_2, struct 
 		write_key(out, name, 1);
 		buf_append_byte(out, '\n');
 		for (const struct node *key = name->value->first; key; key = key->next) {
+			bool is_probe = str_equal(key->text, STR("probe"));
+
 			if (is_version_2 && is_of_version_1(key->text))
 				continue; /* a profile supplied it, and the gateway ignores it */
 			if (str_equal(key->text, STR("client_mode")))
 				continue; /* the cases speak the native protocol */
 			if (str_equal(key->text, STR("succeeded_when")))
 				continue; /* it describes the real upstream's responses */
-			if (str_equal(key->text, STR("probe")) && node_at(key->value, "command"))
+			if ((is_probe || str_equal(key->text, STR("finish"))) &&
+			    node_at(name->value, "probe.command"))
 				continue; /* it would search the real upstream */
 			write_key(out, key, 2);
 			if (str_equal(key->text, STR("approval")) && key->value->kind == NODE_MAP)
 				write_approval(key->value, out);
 			else if (str_equal(key->text, STR("job")) && key->value->first)
 				write_job(key->value, out);
-			else if ((str_equal(key->text, STR("probe")) ||
-				  str_equal(key->text, STR("lookup"))) &&
-				 node_at(key->value, "post"))
-				write_search(key->value, out);
+			else if ((is_probe || str_equal(key->text, STR("lookup"))) &&
+				 key->value->first)
+				write_search(key->value, is_probe && node_at(name->value, "finish"),
+					     out);
 			else
 				write_node(out, key->value, 3);
 		}

@@ -10,6 +10,7 @@
 #include "drill/rehearsal/protection.h"
 
 #include "base/err.h"
+#include "drill/choices.h"
 #include "gate/version_1/keyless.h"
 
 #include <stdarg.h>
@@ -243,10 +244,30 @@ static void say_approval(struct saying *saying)
 		      approval->approvers > 1 ? "two approvers have" : "an approver has");
 }
 
+static void say_choices(struct saying *saying)
+{
+	const struct choices choices = choices_of(saying->action);
+	struct buf text;
+
+	buf_init(&text, LINE_MAX_BYTES);
+	if (choices.waits && (choices.can_finish || choices.can_hold)) {
+		choices_write(&choices, " ", &text);
+		lacks(saying, "%.*s", STR_ARG(str_trim(buf_str(&text))));
+	}
+	buf_fini(&text);
+}
+
 static void say_lost_answer(struct saying *saying)
 {
 	const struct action *action = saying->action;
 
+	if (action->unique.has_hold) {
+		lacks(saying,
+		      "After a lost response, a retry is sent once `hold` has passed, and "
+		      "would execute %.*s twice.",
+		      STR_ARG(action->name));
+		return;
+	}
 	if (action_may_resend(action))
 		holds(saying, "After a lost response the request can be resent safely.");
 	if (action->probe.get.len)
@@ -259,6 +280,10 @@ static void say_lost_answer(struct saying *saying)
 	if (!action_may_resend(action) && !action->probe.get.len)
 		lacks(saying, "No probe or downstream key: after a lost response the outcome stays "
 			      "unknown until an operator resolves it.");
+	if (action->finish_ms)
+		holds(saying, "Until `finish` has passed, the gateway sends a write that the probe "
+			      "proves absent.");
+	say_choices(saying);
 }
 
 static void summarise(struct saying *saying)

@@ -207,7 +207,8 @@ static int rehearse(struct rehearsal *rehearsal, const struct action *action, st
 	out_result->cases = arena_zalloc(rehearsal->mem, CASES_MAX * sizeof(*out_result->cases));
 	for (size_t i = 0; out_result->cases && (row = rehearsal_case_at(i)); i++) {
 		if (is_skipped(rehearsal->options, row->name) ||
-		    is_skipped(rehearsal->options, action->name.at))
+		    is_skipped(rehearsal->options, action->name.at) ||
+		    (row->needs_finish && !action->finish_ms))
 			continue;
 		scene.result = &out_result->cases[out_result->case_count++];
 		*scene.result = (struct drill_case_result){.name = row->name,

@@ -13,9 +13,10 @@
 #include "drill/rehearsal/protection.h"
 #include "gate/version_1/keyless.h"
 
+#include <poll.h>
 #include <stdio.h>
 
-enum { COPIES = 5, SLOW_MS = 200, CEILING = 100, SENTENCES_MAX = 2048 };
+enum { COPIES = 5, SLOW_MS = 200, POLL_MS = 50, CEILING = 100, SENTENCES_MAX = 2048 };
 
 /* -- what is said -------------------------------------------------------------------- */
 
@@ -273,6 +274,10 @@ static void run_answer_dropped(struct scene *scene)
 				   "it with `op probe`, and pass --skip answer-dropped");
 		return;
 	}
+	if (scene->action->unique.has_hold && scene_effects(scene, &act) == 2) {
+		scene_pass(scene, "2 effects: `hold` allowed a repeat");
+		return;
+	}
 	if (!scene_wants(scene, &act, 1, "retried after a lost response"))
 		return;
 	if (scene_is_success(&answer))
@@ -283,6 +288,36 @@ static void run_answer_dropped(struct scene *scene)
 	else
 		scene_fail(scene, "the write executed, but the client got %.*s",
 			   STR_ARG(judge_words(&answer, &scene->mem)));
+}
+
+/* Its client sends it once, so only the gateway can make the effect. */
+static void run_request_lost(struct scene *scene)
+{
+	struct target_answer answer;
+	struct act act;
+	bool is_sent;
+
+	if (scene->action->probe.command) {
+		scene_skip(scene, "the probe's command would search the real upstream");
+		return;
+	}
+	if (!scene_act(scene, &act))
+		return;
+	scene_event(scene, DRILL_AT_WIRE, "the next write is lost before it executes");
+	standin_lose_next(scene->stage->standin, true);
+	is_sent = scene_send(scene, &act, &answer) && scene_agree(scene, &answer);
+	for (int ms = 0; is_sent && ms < SCENE_SETTLE_MS && !scene_effects(scene, &act);
+	     ms += POLL_MS)
+		poll(NULL, 0, POLL_MS);
+	standin_lose_next(scene->stage->standin, false);
+	if (is_sent && !scene_effects(scene, &act))
+		scene_error(scene,
+			    "not judged: the write was not made, perhaps because the mock upstream "
+			    "cannot "
+			    "serve this probe; drill a command, and pass --skip request-lost");
+	else if (is_sent && scene_complete(scene, &act, &answer) &&
+		 scene_wants(scene, &act, 1, "retried after the gateway had sent it"))
+		scene_pass(scene, "the gateway sent it by itself: 1 effect");
 }
 
 /* -- rules --------------------------------------------------------------------------- */
@@ -488,6 +523,9 @@ static const struct rehearsal_case cases[] = {
 	{"answer-dropped", "drops the response after the write executes, then retries",
 	 "a write that succeeded but looks failed is the usual cause of duplicates",
 	 run_answer_dropped},
+	{"request-lost", "loses a write before it executes, and does not retry",
+	 "a client that is told to go on relies on the gateway to send it", run_request_lost,
+	 .needs_finish = true},
 };
 
 const struct rehearsal_case *rehearsal_case_at(size_t index)

@@ -9,6 +9,7 @@
 struct rehearsal_case {
 	const char *name, *what, *why;
 	void (*run)(struct scene *scene); /* gives a verdict */
+	bool needs_finish;		  /* other actions get no row for it */
 };
 
 /* NULL past the last one. */

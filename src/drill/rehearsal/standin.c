@@ -21,7 +21,7 @@ struct standin {
 	pthread_mutex_t mutex; /* of all below */
 	struct shelf effects;
 	struct standin_manner manner;
-	bool drops_next;
+	bool drops_next, loses_next;
 	int64_t delay_ms;
 	int writes, jobs; /* in progress; a job runs until it is polled */
 	int most_at_once;
@@ -43,13 +43,15 @@ static int choose_plan(struct sandbox *sandbox, const struct http_request *reque
 	if (is_read(request))
 		return 0;
 	pthread_mutex_lock(&standin->mutex);
-	if (++standin->writes + standin->jobs > standin->most_at_once)
+	out_plan->does_work = !standin->loses_next;
+	standin->writes += out_plan->does_work;
+	if (standin->writes + standin->jobs > standin->most_at_once)
 		standin->most_at_once = standin->writes + standin->jobs;
 	out_plan->delay_ms = standin->delay_ms;
-	out_plan->ending = standin->drops_next ? ENDING_DROP : ENDING_ANSWER;
+	out_plan->ending = standin->drops_next || standin->loses_next ? ENDING_DROP : ENDING_ANSWER;
 	if (standin->drops_next)
 		standin->searches = (struct standin_searches){0};
-	standin->drops_next = false;
+	standin->drops_next = standin->loses_next = false;
 	pthread_mutex_unlock(&standin->mutex);
 	return 0;
 }
@@ -183,6 +185,13 @@ void standin_drop_next(struct standin *standin, bool drops)
 {
 	pthread_mutex_lock(&standin->mutex);
 	standin->drops_next = drops;
+	pthread_mutex_unlock(&standin->mutex);
+}
+
+void standin_lose_next(struct standin *standin, bool loses)
+{
+	pthread_mutex_lock(&standin->mutex);
+	standin->loses_next = loses;
 	pthread_mutex_unlock(&standin->mutex);
 }
 
