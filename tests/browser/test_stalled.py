@@ -6,7 +6,9 @@ from harness.upstream import answer
 from harness.waiting import eventually
 
 ACTIONS = {'deploy': {'route': 'POST /deploy', 'job': {'state': '/status', 'completed': ['done'], 'every': '100ms'}},
-           'mail': {'route': 'POST /mail', 'dispatch': 'outbox', 'client_mode': 'native'}}
+           'mail': {'route': 'POST /mail', 'dispatch': 'outbox', 'client_mode': 'native'},
+           'refund': {'route': 'POST /refund', 'unique': {'by': ['order']}, 'finish': '10m',
+                      'probe': {'get': '/refunds?order={order}', 'found': {'status': 200}, 'absent': {'status': 404}}}}
 
 
 @pytest.fixture
@@ -53,3 +55,29 @@ def test_queued_write_is_sent(page, gate, upstream):
     page.press('Send now')
     eventually(lambda: state() == 'completed')
     assert upstream.effects('/mail') == 1
+
+
+def test_write_that_failed_unheard_is_dismissed(page, gate, upstream):
+    upstream.plan('/mail', answer(402, works=False))
+    state = open_stalled(page, gate, '/mail')
+    page.wait_for('.decisions summary').click()
+    page.write('.decisions input[name=why]', 'sent by hand')
+    page.shot('operation-dismiss')
+    page.press('Dismiss')
+    page.wait_no_text('This write needs an operator')
+    assert (state(), gate.operator('/api/operations?needs_operator=true').json()['operations']) == ('failed', [])
+
+
+def test_finishing_is_shown_and_stopped(page, gate, upstream):
+    upstream.plan('/refund', answer(503, works=False))
+    upstream.always('/refunds', answer(404, works=False))
+    id = gate.post('/refund', 'one', json={'order': 7}, account='Bearer ci').operation
+    page.use_link()
+    page.open(f'operations/{id}')
+    page.wait_text('If this write is missing, the gateway will send it by itself')
+    page.wait_for('.decisions summary').click()
+    page.write('.decisions input[name=why]', 'no longer wanted')
+    page.shot('operation-finishing')
+    page.press('Stop finishing')
+    page.wait_text('The gateway will not send this write by itself')
+    assert gate.operator(f'/api/operations/{id}').json()['will_send'] is False
