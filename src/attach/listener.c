@@ -139,6 +139,18 @@ static bool has_pause(const struct gate *gate)
 	return pause != NULL;
 }
 
+/* A write that changes its state during the search may be missed, so a change counts too. */
+static bool may_have_pending(struct gate *gate)
+{
+	struct store_stats before, after;
+
+	store_stats_read(gate->store, &before);
+	if (before.open[STATE_RUNNING] || has_pending(gate, is_any))
+		return true;
+	store_stats_read(gate->store, &after);
+	return after.changes != before.changes;
+}
+
 static void check_idle(struct attach_listener *listener, int64_t now_ms)
 {
 	struct gate *gate = listener->admin->gate;
@@ -148,7 +160,7 @@ static void check_idle(struct attach_listener *listener, int64_t now_ms)
 	    atomic_load(&gate->is_draining))
 		return;
 	if (find_use(listener, false) || sessions_have_link(listener->admin->sessions) ||
-	    has_pause(gate) || (is_due && has_pending(gate, is_any)))
+	    has_pause(gate) || (is_due && may_have_pending(gate)))
 		listener->active_ms = now_ms;
 	else if (is_due)
 		attach_idle_stop(listener, false);

@@ -77,20 +77,28 @@ static void describe_failure(const struct store_operation *write, struct report_
 	report_place_set_note(&item->place, str_from(note));
 }
 
+static bool is_being_dispatched(const struct store_operation *write)
+{
+	return write->is_dispatched && !write->job.accepted_ms &&
+	       (write->state == STATE_QUEUED || write->state == STATE_RUNNING);
+}
+
 /* A wrapper's write may be under another file than its run's, and then keeps what its call said. */
 static void describe_sending(const struct settings *settings, const struct store_operation *write,
 			     int64_t now_ms, struct report_item *item)
 {
+	bool is_resend = item->detail == DETAIL_WILL_SEND && !write->job.accepted_ms;
+
 	if (write->state == STATE_UNKNOWN && !operation_action(settings, write))
 		return;
-	if (write_is_pending_send(settings, write, now_ms))
+	if (write->state == STATE_RUNNING && !record_is_finishing(write))
+		item->detail = is_being_dispatched(write) || is_resend ? DETAIL_WILL_SEND : 0;
+	else if (write_is_pending_send(settings, write, now_ms))
 		item->detail = DETAIL_WILL_SEND;
 	else if (write->is_dispatched || write->is_stopped || report_is_background(item->kind))
 		item->detail = DETAIL_WILL_NOT_SEND;
 	else
 		item->detail = DETAIL_NEVER_SENDS;
-	if (write->state == STATE_RUNNING && !record_is_finishing(write))
-		item->detail = 0;
 }
 
 /* A write that the gateway began to finish, and that has not been made or passed on. */
@@ -146,7 +154,7 @@ static void report_background(const struct request *request, const struct report
 	if (is_left_to_finish(write, item.kind) &&
 	    !(request->is_claimed && write->state == STATE_RUNNING))
 		describe_finishing(settings, write, &item);
-	else if (!listed && write->state == STATE_QUEUED && write->is_dispatched)
+	else if (!listed && is_being_dispatched(write))
 		item.kind = REPORT_QUEUED;
 	if (!report_is_open(item.kind))
 		return;
@@ -244,7 +252,8 @@ void open_write_review(const struct settings *settings, const struct store_comma
 	if (!listed || !report_is_open(listed->kind) || write->state == STATE_AWAITING_APPROVAL)
 		return;
 	item = *listed;
-	if (item.detail == DETAIL_MAY_FINISH || write->state != STATE_UNKNOWN)
+	if (item.detail == DETAIL_MAY_FINISH || !operation_is_open(write->state) ||
+	    record_is_done(write))
 		item.detail = 0;
 	if (write->state != STATE_UNKNOWN && write->state != STATE_RUNNING)
 		report_place_clear_note(&item.place);
@@ -260,6 +269,8 @@ void open_write_review(const struct settings *settings, const struct store_comma
 	} else {
 		item.kind = kind_after(write, item.kind);
 	}
+	if (item.kind == REPORT_ABANDONED)
+		item.detail = DETAIL_WILL_NOT_SEND;
 	if (operation_is_open(write->state) && report_is_open(item.kind))
 		describe_sending(settings, write, now_ms, &item);
 	if (item.kind)

@@ -79,7 +79,11 @@ class Job:
     def leave_pending(self, name: str) -> str:
         """Returns the report, once the run has ended."""
         if name != 'finish':
-            return self.shell.finish(self.start()).stderr
+            process = self.start('echo ready >&2; read -r line')
+            read_until(process, 'ready')
+            state = 'unknown' if self.api.outage == 503 else 'queued'
+            eventually(lambda: self.shell.ask('op', 'list')['operations'][0]['state'] == state)
+            return self.shell.finish(process, '\n').stderr
         process = self.start_waiting()
         process.terminate()
         return self.shell.finish(process).stderr
@@ -268,6 +272,16 @@ def test_stopped_command_does_not_start_the_wait(job: Job) -> None:
     process.terminate()
     ran = job.shell.finish(process)
     assert ran.returncode == -signal.SIGTERM and 'op cancel' in ran.stderr and 'waiting for' not in ran.stderr
+
+
+def test_write_that_the_dispatcher_is_sending_is_reported(job: Job, api: Api) -> None:
+    job.configure('outbox')
+    api.plan('/write', held(hold := Hold()))
+    process = job.start('read -r line')
+    hold.wait_entered()
+    ran = job.shell.finish(process, '\n')
+    hold.release()
+    assert ran.returncode == 0 and 'is queued; the gateway will send it. ' in ran.stderr
 
 
 def test_outbox_write_that_ends_unmade_is_reported(job: Job, api: Api) -> None:
