@@ -154,3 +154,14 @@ def test_protect_your_api(sandbox, project):
     with serving(re.search(r'^counterfoil (serve .*) &$', page, re.M)[1], project, listen):
         assert walk(page, in_terminal, project) == 7
     assert sandbox.kinds()['tickets'] == 2
+
+
+def test_protect_your_api_probe(sandbox, start_gate):
+    # Shows that the page's probe recovers a payment for a client with further fields and no idempotency key.
+    gate = start_gate(None, blocks(read(GUIDES / 'protect-your-api.md', sandbox), 'config')[-1][1])
+    headers = [('Counterfoil-Key', gate.key('shop', 'desk')['key'])]
+    payment = {'invoice_id': 'INV-1', 'amount': 4900, 'currency': 'EUR'}
+    sandbox.fault('drop')
+    responses = [gate.post('/v1/payments', None, json=payment, headers=headers) for _ in range(2)]
+    assert (responses[-1].status, responses[-1].json()['invoice_id']) == (201, 'INV-1')
+    assert sandbox.kinds()['payments'] == 1

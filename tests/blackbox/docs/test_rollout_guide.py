@@ -8,7 +8,7 @@ from harness.walk import blocks, rollout_stages
 
 
 def declared_stages(guide):
-    _, (_, second) = blocks(guide, 'config')
+    _, (_, second), _ = blocks(guide, 'config')
     second = second.replace('data: /var/lib/counterfoil\n', '')
     third = second + 'actions:\n' + ''.join(f'  {each}\n' for each in re.findall(r'`(\w+: {route: .*?)`', guide))
     return [second.replace(': keyed', ': record'), second, third, third.replace(': keyed', ': deny')]
