@@ -224,16 +224,18 @@ static void retry(struct sender *sender)
 	int64_t faults_until =
 		MAX(MAX(contract.faults_until, contract.outage_until), traps_active_until());
 	int64_t delay = (REMEDY_MS * MS) << MIN(sender->client->tries, 6);
+	const struct contract_action *action = sender->latest->action;
 
 	sender->calm_tries = now() < faults_until ? 0 : sender->calm_tries + 1;
 	if (sender->calm_tries > TRIES_MAX)
 		violate(stuck, text_of("%s makes no progress", sender->client->name));
-	/* A poll whose result was not stored is repeated only after its lease. */
-	if (sender->latest->action->has_job && !is_undisturbed() &&
+	/* A poll waits for its lease if its result was not stored, or an older probe still hung. */
+	if (action->has_job &&
+	    (!is_undisturbed() || (action->route.has_probe && contract.outage_until)) &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 10 * SECOND;
 	/* The exception to 21: another write hides a failure from a client that does not wait. */
-	if (has_problem(sender->latest, "approval-pending") && sender->latest->action->has_lookup &&
+	if (has_problem(sender->latest, "approval-pending") && action->has_lookup &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = jitter();
 	if (is_paused(sender->latest) || is_cap_refusal(sender->latest))

@@ -322,6 +322,8 @@ static const char *with_probe(const char *text, const struct contract_action *ac
 	ADD(text, "probe: {get: '/%s/{%s}?%s', settle: %dms, every: 100ms,", action->route.name,
 	    shop, action->route.has_marker ? "marker={marker}" : "item={item}",
 	    settle_ms_of(action));
+	if (action >= &actions[FIRST_FINISH_ACTION])
+		ADD(text, "  timeout: %dms,", SEND_TIMEOUT_MS);
 	if (action->rewrites_items)
 		ADD(text, "  values: 'shop-[0-9]|[1-%d]',", PLAIN_ITEM_MAX);
 	ADD(text, "  found: {status: 200, at: /data/0, as: 201},");

@@ -14,7 +14,7 @@ static const char displaced[] = "45. A write that is being finished keeps its lo
 static const char untold[] = "46. A client is told whether the gateway will send its write";
 static const char idle[] = "47. A missing write is sent again";
 
-enum { PROBE_MS = 2 * REACTION_MS };
+enum { PROBE_MS = 2 * REACTION_MS, NEXT_LOOK_MS = 250 };
 
 static const struct submission *first_with_key(const struct submission *write)
 {
@@ -200,9 +200,10 @@ static bool is_calm(const struct submission *write)
 	       unclear_writes < FAILURES_TO_PAUSE;
 }
 
+/* Work that becomes due just as the gateway looks for some waits for its next look. */
 static int64_t resend_due(const struct submission *write)
 {
-	return write->after.lost + (settle_ms_of(write->action) + 2 * PROBE_MS) * MS;
+	return write->after.lost + (settle_ms_of(write->action) + NEXT_LOOK_MS + 2 * PROBE_MS) * MS;
 }
 
 static void check_was_resent(void *argument)

@@ -220,6 +220,8 @@ static const char *const finish_outlines[] = {
 	FINISHER FINISHED "|queued_and_searched|queued_and_searched give_up=0|1|1" MISSING
 	"timeout=0|40 cancel|cancel|cancel=2|resolve|resolve=2 hesitate=0|0|100|295|320|500"
 	" resend=0|0|1|5 backoff=0|700",
+	FINISHER FINISHED "|queued_and_searched|queued_and_searched give_up" MISSING
+	"cancel hesitate=0|0|100|280",
 
 	/* The setting is added, changed or removed, and perhaps restored. */
 	"client http file=0|16384|32768|65536 " CALLER FINISHED " give_up" MISSING
@@ -231,8 +233,9 @@ static const char *const finish_outlines[] = {
 	"latency=0|200 resend=0|0|1; step * keyless pause=200|700|1400|1800",
 
 	/* The outbox sends a write again, or loses it after its client has gone. */
+	"client remote|mcp; step queued_and_searched; attempt fail_before backoff=1000",
 	"client http|remote|mcp; step queued_and_searched"
-	"; attempt fail_before|fail_before=3|lose_request " RESENT "backoff=700" RETRY,
+	"; attempt fail_before|fail_before=3|lose_request " RESENT "backoff=1000" RETRY,
 	FINISHER "queued_and_searched" MISSING "resend=7 resends=9 backoff=400|700"
 	"; attempt change=3",
 	FINISHER "queued|queued_and_searched|spent_and_queued|content_queued give_up"

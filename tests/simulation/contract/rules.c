@@ -85,8 +85,8 @@ void rules_check_fence(struct submission *request, int fence)
 {
 	for_each_submission (each) {
 		/* Under `finish`, a write keeps its lock between its attempts. */
-		bool keeps_lock =
-			each == request && request->action->has_finish && request->after.began;
+		bool keeps_lock = each == request && request->action->has_finish &&
+				  (request->after.began || !is_undisturbed());
 
 		if (!contract.has_tools && shares_lock(each, request) &&
 		    each->fence >= fence + keeps_lock && !may_have_lost_lock(request))
