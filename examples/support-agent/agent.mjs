@@ -1,4 +1,4 @@
-// A support agent that makes five writes for one order. Exits with 1 if any of them ends in an error.
+// A support agent that makes five writes for one order. Exits with 1 if it gives up on any of them.
 import { handleOrder } from './script.mjs';
 
 const [sdk, order, ...extra] = process.argv.slice(2);

@@ -4,6 +4,8 @@ version: 2
 data: ${HOME}/.local/state/counterfoil/projects/04fd34728a619e3d
 error_format: json   # some SDKs hide the text of application/problem+json
 undeclared: record   # every other write is sent as it would be without the gateway
+tokens:
+  max_wait: 3s   # keep it below the client's own timeout
 
 upstreams:
   default:
@@ -48,19 +50,37 @@ actions:
         empty: "/data"
       values: '[A-Z0-9-]{1,64}'   # like those that the search found
       settle: 2m   # how long a write can take to appear
+    finish: 10m   # the gateway sends a missing write, even if its client has gone
   messages:
     route: POST /v1/messages
     upstream: api2
-    unique: {per: content}   # a repeat after a delivered result is a new write
+    unique: {per: content, for: 10m}   # also replays an intended repeat
     # Its fields: channel, text
     succeeded_when: [{status: 201, at: /id}]   # any other response below 400 is unknown
     # If such a response can report a failure, or the work ends later, adapt these:
     # failed_when: [{at: /status, is: declined}]
     # job: {get: "/jobs/{response/id}", state: /status, completed: [done], failed: [failed]}
+    unknown_fields: keep
+    fields: {"channel": {type: any}}
+    marker: {at: "/reference"}
+    probe:
+      get: "/v1/messages?channel={channel}"
+      found:
+        status: 200
+        as: 201
+      scan:
+        items: "/data"
+        marker: "/reference"
+        id: "/id"
+        created: "/created_at"
+        consistent: true   # the list shows every write
+      values: '[a-z]{1,64}'   # like those that the search found
+      settle: 2m   # how long a write can take to appear
+    finish: 10m   # the gateway sends a missing write, even if its client has gone
   emails:
     route: POST /v1/emails
     upstream: api3
-    unique: {per: content}   # a repeat after a delivered result is a new write
+    unique: {per: content, for: 10m, hold: 0s}   # then an unknown write's retry is sent, and may repeat it
     # Its fields: to, subject, body
     succeeded_when: [{status: 201, at: /id}]   # any other response below 400 is unknown
     # If such a response can report a failure, or the work ends later, adapt these:
@@ -75,9 +95,25 @@ actions:
     # If such a response can report a failure, or the work ends later, adapt these:
     # failed_when: [{at: /status, is: declined}]
     # job: {get: "/jobs/{response/id}", state: /status, completed: [done], failed: [failed]}
+    unknown_fields: keep
+    fields: {"service": {type: any}}
+    marker: {at: "/reference"}
+    probe:
+      get: "/v1/deployments?service={service}"
+      found:
+        status: 200
+        as: 201
+      scan:
+        items: "/data"
+        marker: "/reference"
+        id: "/id"
+        created: "/created_at"
+        consistent: true   # the list shows every write
+      values: '[a-z]{1,64}'   # like those that the search found
+      settle: 2m   # how long a write can take to appear
   create_issue:
     tool: gitlab/create_issue
-    unique: {per: content}   # a repeat after a delivered result is a new write
+    unique: {per: content, for: 10m, hold: 0s}   # then an unknown write's retry is sent, and may repeat it
     # Its fields: project_id, title
     failed_when:   # an MCP SDK rejected the arguments, so a corrected call is sent
       - {at: /content/0/text, tool_error: "MCP error -32602: Input validation error: Invalid arguments for tool create_issue:*"}

@@ -3,8 +3,10 @@
 /** @typedef {{name: string, input: Record<string, string | number>}} Call */
 /** @typedef {AsyncGenerator<Call, void, string>} Script Yields each tool call, and gets the text of its result. */
 
+const REPEATS_MAX = 3;
+
 /**
- * Makes five writes. Like a careless model, it repeats a call once after an error, whatever the error says.
+ * Makes five writes. Like a model, it repeats a failed call unchanged and at once, unless it is told that it may go on.
  * @param {string} order
  * @returns {Script}
  */
@@ -19,11 +21,19 @@ export async function* handleOrder(order) {
   ];
   for (const call of calls) {
     let result = yield call;
-    if (!createdId(result)) result = yield call;
-    const id = createdId(result);
-    console.log(`${call.name}: ${id ? 'done' : result.trim()}`);
-    if (!id) process.exitCode = 1;
+    for (let repeats = 0; repeats < REPEATS_MAX && !endingOf(result); repeats++) result = yield call;
+    console.log(`${call.name}: ${endingOf(result) ?? `gave up. ${result.trim()}`}`);
+    if (!endingOf(result)) process.exitCode = 1;
   }
+}
+
+/**
+ * @param {string} result
+ * @returns {string | undefined} undefined if the call must be repeated
+ */
+function endingOf(result) {
+  if (createdId(result)) return 'done';
+  return result.includes('You can go on without calling again') ? 'left to the gateway' : undefined;
 }
 
 /**

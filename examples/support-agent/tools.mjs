@@ -2,8 +2,12 @@
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 
-export const TIMEOUT_MS = Number(process.env.TOOL_TIMEOUT_MS ?? 2000);
+export const TIMEOUT_MS = Number(process.env.TOOL_TIMEOUT_MS ?? 5000); // longer than the file's tokens.max_wait
 export const TURNS_MAX = 200;
+
+// This is true only because counterfoil.yaml declares every write.
+export const INSTRUCTIONS = 'Writes pass an idempotency gateway. After a timeout, or while a write is in progress, '
+  + 'repeat the call unchanged until you get a result: that only fetches it, and is not a retry. Never reword such a call.';
 
 export const httpTools = [
   httpTool('refund', 'Refund an order', 'http://127.0.0.1:9201/v1/refunds',
@@ -43,7 +47,20 @@ function httpTool(name, description, url, fields) {
       signal: AbortSignal.timeout(TIMEOUT_MS), // closes the connection, so the gateway sees the timeout
     });
     const body = await response.text();
-    return response.ok ? body : `HTTP ${response.status}: ${body}`; // a refusal's body tells the model what to do
+    return response.ok ? body : `HTTP ${response.status}: ${messageOf(body)}`;
   };
   return { name, description, parameters: z.object(fields), execute };
+}
+
+/**
+ * The gateway's message tells the model what to do. The rest of its error repeats that text for other clients.
+ * @param {string} body
+ * @returns {string}
+ */
+function messageOf(body) {
+  try {
+    return JSON.parse(body).message ?? body;
+  } catch {
+    return body;
+  }
 }

@@ -1,9 +1,11 @@
-"""Runs the example's agent call by call, and injects faults at its APIs."""
+"""Runs the example's agent, with its own script or call by call, and injects faults at its APIs."""
 import contextlib
 import functools
 import json
 import os
 import pathlib
+import re
+import runpy
 import select
 import signal
 import subprocess
@@ -24,7 +26,9 @@ GUIDE = ROOT / 'docs/guide/agents.md'
 GITLAB = ROOT / 'tests/interop/node_modules/@modelcontextprotocol/server-gitlab/dist/index.js'
 API_OF = {'refund': 'refunds', 'post_message': 'messages', 'send_email': 'emails', 'deploy': 'deployments',
           'create_issue': 'issues'}
-SETUPS = DIRECT, WITHOUT_FOR, WITH_FOR = 'direct', 'without-for', 'with-for'
+SETUPS = DIRECT, WITH_FILE = 'direct', 'with-file'
+MOCKS = runpy.run_path(str(EXAMPLE / 'apis.py'))
+Fault, FAULTS = MOCKS['Fault'], MOCKS['FAULTS']
 
 
 def settings_of(text):
@@ -32,12 +36,22 @@ def settings_of(text):
     return {name: value for name, value in yaml.safe_load(text).items() if name != 'data'}
 
 
-def example_settings(setup):
-    settings = settings_of((EXAMPLE / 'counterfoil.yaml').read_text())
-    if setup == WITH_FOR:
-        for action in 'messages', 'emails', 'create_issue':
-            settings['actions'][action]['unique']['for'] = '10m'
+def example_settings():
+    return settings_of((EXAMPLE / 'counterfoil.yaml').read_text())
+
+
+def quick_settings():
+    """The file, with a short `settle` under `finish`. The deployment's must stay longer than a retry waits."""
+    settings = example_settings()
+    for action in settings['actions'].values():
+        if 'finish' in action:
+            action['probe']['settle'] = '5s'  # the first probe must come before it ends
     return settings
+
+
+def patient_settings():
+    """The file, for a test that answers a waiting retry itself and must not race `max_wait`."""
+    return example_settings() | {'tokens': {'max_wait': '60s'}}
 
 
 def arguments(tool, order, wording):
@@ -56,16 +70,16 @@ def id_of(result):
 
 
 class Agent:
-    """One start of the agent. `client` is vercel, openai or python."""
+    """One start of the agent, under `run` if it has `settings`. `client` is vercel, openai or python."""
 
-    def __init__(self, shell, apis, client, setup):
-        self.shell, self.apis, self.client, self.is_protected = shell, apis, client, setup != DIRECT
+    def __init__(self, shell, apis, client, settings):
+        self.shell, self.apis, self.client, self.is_protected = shell, apis, client, bool(settings)
         command = ['node', HERE / 'driven.mjs', client]
         if client == 'python':
             wrapper = 'counterfoil mcp --name gitlab --wrap --'.split() if self.is_protected else []
             command = [ROOT / 'build-interop/env/bin/python', HERE / 'driven.py', *wrapper, 'node', GITLAB]
         if self.is_protected:
-            command = shell.argv(shell.configure(**example_settings(setup)), command)
+            command = shell.argv(shell.configure(**settings), command)
         with shell.wrapper_log.open('w') as log:
             self.process = subprocess.Popen(command, cwd=shell.home, env=shell.variables, text=True,
                                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
@@ -87,22 +101,29 @@ class Agent:
         self.send(*call)
         return self.read()
 
-    def end(self):
+    def handle(self, order):
+        """Runs the example's own script. Returns how it says that each call ended, and what the model got."""
+        print(json.dumps({'order': order}), file=self.process.stdin, flush=True)
+        handled = self.read()
+        return dict(line.split(': ', 1) for line in handled['lines']), handled['results']
+
+    def end(self, status=0):
         """Returns the run's report."""
         self.process.communicate(timeout=WAIT_SECONDS)
-        assert self.process.returncode == 0
+        assert self.process.returncode == status
         return self.shell.wrapper_log.read_text().rpartition('counterfoil: run_')[2]
 
     def effects(self, tool, order):
         """The IDs of the records that the tool's API has made for this order."""
-        return [record['id'] for record in self.apis[API_OF[tool]].records if f'{order}"' in json.dumps(record)]
+        return [record['id'] for record in self.apis[API_OF[tool]].records
+                if re.search(f'{order}[". ]', json.dumps(record))]
 
     @contextlib.contextmanager
     def timed_out(self, tool, order):
         """Inside, the API has made the write and the client has given up. The API answers at the end."""
         self.wait_open_requests(0)  # the gauges lag, and must not show an earlier call
         release = threading.Event()
-        self.apis[API_OF[tool]].faults.append(lambda: 201 if release.wait(2 * WAIT_SECONDS) else 504)
+        self.apis[API_OF[tool]].faults.append(Fault(wait=lambda: release.wait(2 * WAIT_SECONDS)))
         try:
             self.send(tool, order, times_out=True)
             eventually(lambda: self.effects(tool, order), what='the write')
@@ -116,8 +137,7 @@ class Agent:
     def retry_during_write(self, tool, order):
         with self.timed_out(tool, order):
             self.send(tool, order)
-            eventually(lambda: len(self.effects(tool, order)) > 1 or self.is_protected and sample(self, 'waiters'),
-                       what='the retry')
+            self.wait_retry(tool, order)
         return self.read()
 
     def retry_after_write(self, tool, order, wording='Refunded'):
@@ -126,10 +146,21 @@ class Agent:
         self.wait_open_requests(0)
         return self.call(tool, order, wording)
 
-    def retry_after_500(self, tool, order):
-        self.apis[API_OF[tool]].faults.append(lambda: 500)
-        self.call(tool, order)
-        return self.call(tool, order)
+    def timeout(self, tool, order):
+        """A fault for `handle`: the API makes the write, the call times out, and the API answers after the retry."""
+        def wait():
+            self.wait_waiters(0)  # the gauge lags, and must not show an earlier call
+            os.kill(self.pid, signal.SIGUSR2)
+            self.wait_retry(tool, order)
+        return Fault(wait=wait)
+
+    def wait_retry(self, tool, order):
+        eventually(lambda: len(self.effects(tool, order)) > 1 or self.is_protected and sample(self, 'waiters'),
+                   what='the retry')
+
+    def wait_waiters(self, count):
+        if self.is_protected:
+            eventually(lambda: sample(self, 'waiters') == count, what=f'{count} waiting requests')
 
     def wait_open_requests(self, count):
         if self.is_protected:

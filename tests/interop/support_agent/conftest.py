@@ -1,6 +1,5 @@
 """examples/support-agent. These tests use its fixed ports, so they run one at a time under ../conversations/isolate."""
 import pathlib
-import runpy
 import shutil
 
 import pytest
@@ -9,14 +8,14 @@ from conversations.conftest import isolated
 from harness.gate import BINARY, ROOT
 from harness.run import Shell
 from servers import installed
-from support_agent.agents import EXAMPLE
+from support_agent.agents import EXAMPLE, MOCKS
 
 __all__ = ['isolated']
 
 
 @pytest.fixture
 def apis():
-    servers = runpy.run_path(str(EXAMPLE / 'apis.py'))['start']()
+    servers = MOCKS['start']()
     yield servers
     for server in servers.values():
         server.shutdown()

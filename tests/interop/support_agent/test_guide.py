@@ -1,10 +1,13 @@
 """The commands and the code of docs/guide/agents.md."""
+import json
 import re
 import shutil
 
+import yaml
+
 from harness.gate import ROOT
 from harness.walk import blocks, expected_pattern, section
-from support_agent.agents import GUIDE, WITH_FOR, WITHOUT_FOR, example_settings, settings_of
+from support_agent.agents import GUIDE, example_settings, quick_settings, settings_of
 from workers.programs import output
 
 STEPS = [text for _, text in blocks(GUIDE.read_text(), 'try')]
@@ -23,19 +26,27 @@ def written_settings(shell):
 
 def test_commands_lead_to_the_examples_file(shell, apis):
     # Shows that each command prints what the guide says, and that the example's file is the one that init writes.
-    (shell.home / 'counterfoil.yaml').write_text('')
+    file = shell.home / 'counterfoil.yaml'
+    file.write_text('')
     for command, shown in zip(STEPS[0::2], STEPS[1::2], strict=True):
         printed = output(shell, 'bash', '-ec', f'exec 2>&1\n{command}')
         assert expected_pattern(shown).fullmatch(printed), f'{command}\nprints\n{printed}'
-    assert written_settings(shell) == example_settings(WITHOUT_FOR)
+        if 'counterfoil init' in command:
+            assert written_settings(shell) == example_settings()
+            file.write_text(json.dumps({'data': yaml.safe_load(file.read_text())['data'], **quick_settings()}))
 
 
-def test_init_writes_for(shell, apis):
-    # Shows that init also writes the file of the table's last column, here from a run on the other SDK.
+def test_init_writes_the_same_file_on_the_other_sdk(shell, apis):
+    # Shows that the file does not depend on the SDK.
     [command] = [step for step in STEPS if 'counterfoil init' in step]
-    command = re.sub('(messages|emails|create_issue) per content', r'\g<0> for 10m', command)
     output(shell, 'bash', '-ec', command.replace('vercel', 'openai'))
-    assert written_settings(shell) == example_settings(WITH_FOR)
+    assert written_settings(shell) == example_settings()
+
+
+def test_the_instruction_is_the_examples(shell):
+    # Shows that the guide quotes what the example gives its model.
+    program = "console.log((await import('./tools.mjs')).INSTRUCTIONS)"
+    assert f'\n> {output(shell, "node", "--input-type=module", "-e", program)}' in GUIDE.read_text()
 
 
 def test_each_choice_of_step(shell, apis):
@@ -44,7 +55,9 @@ def test_each_choice_of_step(shell, apis):
     wrapper = re.search(r'```js\n(.*?)```', text, re.S)[1].replace('input) {', 'input, callId) {')
     rows = re.findall(r'^\| The tool.*? \| \W*(\w+).*? \| \W*(\w+).*\|$', text, re.M)
     shutil.copytree(ROOT / 'bindings/npm', shell.home / 'node_modules/counterfoil')
-    options = shell.configure(**example_settings(WITHOUT_FOR))
+    settings = example_settings()
+    del settings['actions']['emails']['unique']['for']
+    options = shell.configure(**settings)
 
     def run(task):
         return output(shell, *shell.argv(options, ['node', 'steps.mjs', task])).split()
