@@ -144,11 +144,11 @@ bool content_has_key_ended(const struct submission *write, const struct submissi
 	int64_t recorded = write->recorded;
 
 	if (content_may_repeat_key(request) || write->blocked.is_sent ||
-	    !(write->after.resends || was_given_before(write, request)))
+	    !(was_finished(write) || was_given_before(write, request)))
 		return false;
 	if (write->succeeded && is_undisturbed() && !contract.gained)
 		recorded = MIN(recorded, noticed(write->succeeded));
-	if (write->after.resends && write->revealed && is_undisturbed() && !contract.gained)
+	if (was_finished(write) && is_undisturbed() && !contract.gained)
 		recorded = noticed(write->revealed);
 	return !write->action->for_ms ||
 	       (recorded && request->at - recorded - contract.lost >

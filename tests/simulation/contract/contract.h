@@ -491,6 +491,8 @@ void content_check_response(const struct submission *request);
 bool had_setting(const struct submission *write, enum certainty how);
 /* Is it certainly unmade, and the gateway's to send under `finish`? */
 bool is_being_finished(const struct submission *write);
+/* Has the gateway resent it and learnt of its success, certainly before finishing ended? */
+bool was_finished(const struct submission *write);
 /* Does its response say that the gateway will send a missing write? */
 bool is_promise(const struct submission *request);
 void finish_note_absence(struct submission *write);

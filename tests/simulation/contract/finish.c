@@ -113,6 +113,12 @@ bool is_being_finished(const struct submission *write)
 	       is_last_with_key(write);
 }
 
+bool was_finished(const struct submission *write)
+{
+	return write->after.resends && write->revealed && !write->is_requeued &&
+	       !may_have_ended(write, noticed(write->revealed) - now());
+}
+
 void finish_note_absence(struct submission *write)
 {
 	struct aftermath *after = &write->after;

@@ -80,8 +80,8 @@ void hold_check_response(const struct submission *request)
 	for_each_submission (each) {
 		int min_ms, max_ms;
 
-		if (each == request || each->arrivals != 1 || !each->after.lost ||
-		    !str_equal(each->operation, request->operation) ||
+		if (each == request || each->arrivals != 1 || each->after.stopped.is_sent ||
+		    !each->after.lost || !str_equal(each->operation, request->operation) ||
 		    !had_setting(each, CERTAINLY) || has_other_fingerprint(each, request, POSSIBLY))
 			continue;
 		file_durations_since(each->action, request->began, now(), &min_ms, &max_ms);
