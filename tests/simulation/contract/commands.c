@@ -112,6 +112,7 @@ static void note_stop(const struct command *command, bool is_confirmed)
 			trace("operator", "has stopped #%d", each->number);
 			count("command: stops a resend");
 			after->stopping = now();
+			after->is_resolved = command->kind == RESOLVE;
 		}
 	}
 }

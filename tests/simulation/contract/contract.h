@@ -147,6 +147,7 @@ struct aftermath {
 	int64_t rejected;      /* when a later arrival first got a 401 or was declined */
 	struct command_times stopped; /* by `op cancel` or `op resolve --did-not` */
 	int64_t stopping;	      /* when that was confirmed */
+	bool is_resolved;	      /* by the second, so no resend was in flight */
 	bool is_sent_by_operator;     /* `op send` */
 };
 

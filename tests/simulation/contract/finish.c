@@ -86,7 +86,7 @@ static const char *ending(const struct submission *write, int64_t *out_since)
 	const struct aftermath *after = &write->after;
 
 	*out_since = after->stopped.sent;
-	if (after->stopping && noticed(after->stopping) < now())
+	if (after->stopping && (after->is_resolved || noticed(after->stopping) < now()))
 		return "an operator has stopped it";
 	if (!write->action->has_finish || !had_setting(write, CERTAINLY))
 		return NULL;

@@ -222,6 +222,8 @@ static const char *const finish_outlines[] = {
 	" resend=0|0|1|5 backoff=0|700",
 	FINISHER FINISHED "|queued_and_searched|queued_and_searched give_up" MISSING
 	"cancel hesitate=0|0|100|280",
+	FINISHER "finished_approved|finished_in_turn|finished_content_approved give_up" MISSING
+	"timeout=10 backoff=30; attempt cancel|resolve|resolve hesitate=20|100",
 
 	/* The setting is added, changed or removed, and perhaps restored. */
 	"client http file=0|16384|32768|65536 " CALLER FINISHED " give_up" MISSING
@@ -229,6 +231,7 @@ static const char *const finish_outlines[] = {
 	"; step * item=1 differ=2 give_up pause=50|200|550; attempt approve edit=0|16384|32768",
 
 	/* An equal write follows a finished one. */
+	FINISHER "finished_content keyless give_up" MISSING "; step * keyless pause=1200|1400|1800",
 	FINISHER "finished_content|finished_content_approved keyless give_up" UNKNOWN
 	"latency=0|200 resend=0|0|1; step * keyless pause=200|700|1400|1800",
 
