@@ -122,8 +122,10 @@ bool was_finished(const struct submission *write)
 void finish_note_absence(struct submission *write)
 {
 	struct aftermath *after = &write->after;
+	bool was_taken = after->is_unconfirmed && is_undisturbed() && write->arrivals == 1 &&
+			 after->lost - after->unclear < (SEND_TIMEOUT_MS - REACTION_MS) * MS;
 
-	if (after->began && !write->executed && !(after->is_unconfirmed && is_undisturbed()) &&
+	if (after->began && !write->executed && !was_taken &&
 	    now() - after->unclear >= (settle_ms_of(write->action) - ROUNDING_MS) * MS)
 		after->absent = now();
 }
