@@ -171,7 +171,8 @@ static const char *read_finish(struct init_rule *rule, struct str text)
 	if (is_tool(rule))
 		return "the gateway cannot finish a tool call, whose server ends with its client; "
 		       "remove it";
-	if (rule->search.is_command && rule_allows_equal_writes(&rule->named.unique))
+	if (rule->search.settings.len && !rule->search.marker.len &&
+	    rule_allows_equal_writes(&rule->named.unique))
 		return "without a business key in `by`, only --search with --marker can prove a "
 		       "write absent";
 	rule->finish = text;
@@ -189,10 +190,6 @@ static const char *read_search(struct init_rule *rule, struct str text, bool is_
 			       : "search for this write with GET PATH, POST PATH JSON or a command";
 	if (is_command && rule->search.marker.len)
 		return "--marker works only with --search; write a program's marker by hand";
-	if (!is_command && !rule->search.marker.len &&
-	    rule_allows_equal_writes(&rule->named.unique))
-		return "with `per content` or `per task`, an equal item may be another write; add "
-		       "--marker FIELD, where the gateway can put a value that the list shows";
 	return init_search_read(text, is_command, mem, &rule->search);
 }
 

@@ -271,8 +271,11 @@ static bool prepare(struct attempt *it)
 	struct str form = STR("");
 	const char *wrong;
 
-	if (!is_scan(it) &&
-	    (rule_allows_equal_writes(&it->action->unique) || template_names_operation(rest)))
+	if (!is_scan(it) && rule_allows_equal_writes(&it->action->unique))
+		return give_up(it, "with `per content` or `per task`, an equal item may be another "
+				   "write. Use --search with --marker FIELD, where the gateway can "
+				   "put a value that the list shows");
+	if (!is_scan(it) && template_names_operation(rest))
 		return give_up(it,
 			       "only a search by a business key or for a --marker can be tested "
 			       "here. Write any other probe by hand");

@@ -326,11 +326,16 @@ def test_finish_makes_the_write_without_a_retry(user: User, rule: str, options: 
     """The client gives up at its first error."""
     board = Board()
     ran = init(user, board, '--finish', '10m', *SEARCH, *options, rule=rule, script=sends({'channel': 'canary-2'}))
-    assert action(user)['finish'] == '10m' and 'operator' not in ran.stderr
+    assert (action(user)['finish'], action(user)['timeout']) == ('10m', '4m') and 'operator' not in ran.stderr
     for number, fault in enumerate(['502 before', 'close after'], 3):
         board.faults.append(fault)
         assert run(user, sends({'channel': f'canary-{number}', 'text': fault}).rstrip() + ' || true').returncode == 0
         assert eventually(lambda: board.count(fault)) == 1
+
+
+def test_search_without_a_marker_gives_no_probe(user: User) -> None:
+    ran = init(user, Board(), *SEARCH)
+    assert ran.returncode == 0 and '--marker FIELD' in ran.stderr and 'probe' not in action(user)
 
 
 @pytest.mark.parametrize('search, reason', [(SEARCH[1], 'cannot prove that a write is absent'),
@@ -390,8 +395,7 @@ def test_printed_choices_can_be_pasted(user: User, key: str, settings: list[str]
 
 SCAN = '--search "GET /a" --marker text'
 BAD_INPUT = [
-    ('per content', '--search "GET /a?b={b}"', 'add --marker'),
-    ('per task', '--search "GET /a?b={b}"', 'add --marker'),
+    ('per content for 1h', '--search "GET /a?b={b}" --finish 10m', '--marker'),
     ('per content', '--marker text', 'add the --search'),
     ('per content', f'{SCAN} --marker ref', 'already has one'),
     ('per content', '--marker text --search-command true', 'only with --search'),
