@@ -92,6 +92,8 @@ static struct str unfinished_cause(const struct store_operation *operation)
 		return STR("the gateway could not finish it, and its outcome is unknown");
 	if (operation->state == STATE_QUEUED)
 		return STR("it was not made, and the gateway will not send it by itself");
+	if (operation->is_reported)
+		return STR("it failed in the background, after its client was told to go on");
 	return operation->state == STATE_FAILED
 		       ? STR("it failed in the background, and its client may not know")
 		       : STR("the gateway cancelled it unmade, and its client may not know");

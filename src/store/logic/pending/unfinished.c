@@ -134,6 +134,21 @@ int unfinished_mark(struct ledger *ledger, const struct store_command *command,
 	return r < 0 ? r : ledger_put_rule(ledger, record, rule);
 }
 
+/* Under `per: content`, an equal write may be another one, unless its client knew the failure. */
+int unfinished_supersede(struct ledger *ledger, const struct store_command *claim)
+{
+	struct store_operation *earlier = claim->claim.declared->lookups[0].hit.record;
+	struct ledger_rule rule;
+	int r;
+
+	if (!earlier || !earlier->is_unfinished || operation_is_open(earlier->state) ||
+	    (earlier->is_per_content && !earlier->is_reported))
+		return 0;
+	r = ledger_read_rule(ledger, id_op(&earlier->id), &rule);
+	rule.flags = (rule.flags | RULE_REPORTED) & ~(unsigned)RULE_UNFINISHED;
+	return r == 0 ? ledger_put_rule(ledger, earlier, &rule) : MIN(r, 0);
+}
+
 static int record_decision(struct ledger *ledger, struct store_command *move,
 			   struct store_operation *record, const struct ledger_rule *rule)
 {

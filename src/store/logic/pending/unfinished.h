@@ -8,8 +8,8 @@
  * suspended (see unsent.h). Under `finish` that is final; any other write can be resumed.
  *
  * A write that the gateway gave up is *unfinished*, in whatever state, and needs an operator. The
- * mark goes when the write is sent or made, or when an operator decides. Without `finish`, it also
- * goes when a client learns the result (see reported.h).
+ * mark goes when the write is sent, made or superseded, or when an operator decides. Without
+ * `finish`, it also goes when a client learns the result (see reported.h).
  *
  * All functions need a transaction, and return 0 or a failure unless they say otherwise.
  */
@@ -25,6 +25,9 @@ int unfinished_follow(struct ledger *ledger, const struct store_command *command
 /* Marks `record`, which already has its new state, and tells the operator `why`. */
 int unfinished_mark(struct ledger *ledger, const struct store_command *command,
 		    struct store_operation *record, struct ledger_rule *rule, const char *why);
+
+/* After `claim` has made a new write under the business key of one that has ended unfinished. */
+int unfinished_supersede(struct ledger *ledger, const struct store_command *claim);
 
 /*
  * An operator's move with `stops`, for a write that is being finished or an unknown one of the
