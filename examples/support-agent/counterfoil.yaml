@@ -51,6 +51,7 @@ actions:
       values: '[A-Z0-9-]{1,64}'   # like those that the search found
       settle: 2m   # how long a write can take to appear
     finish: 10m   # the gateway sends a missing write, even if its client has gone
+    timeout: 4m   # so that finish has time after a request hangs
   messages:
     route: POST /v1/messages
     upstream: api2
@@ -77,6 +78,7 @@ actions:
       values: '[a-z]{1,64}'   # like those that the search found
       settle: 2m   # how long a write can take to appear
     finish: 10m   # the gateway sends a missing write, even if its client has gone
+    timeout: 4m   # so that finish has time after a request hangs
   emails:
     route: POST /v1/emails
     upstream: api3

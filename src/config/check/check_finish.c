@@ -28,6 +28,15 @@ static void check_exclusions(struct reading *reading, const struct action_draft 
 		       "remove finish, or set rejects_repeat: never");
 }
 
+static int64_t timeout_ms(const struct reading *reading, const struct action *action)
+{
+	const struct settings *settings = reading->settings;
+
+	return action->timeout_ms || action->upstream >= settings->upstream_count
+		       ? action->timeout_ms
+		       : settings->upstreams[action->upstream].timeout_ms;
+}
+
 static void check_probe(struct reading *reading, const struct action_draft *draft)
 {
 	const struct action *action = &draft->action;
@@ -47,6 +56,12 @@ static void check_probe(struct reading *reading, const struct action_draft *draf
 		reject(reading, draft,
 		       "must be longer than probe.settle, before which no write is sent again",
 		       "raise finish; probe.settle is 2m by default");
+	else if (action->finish_ms - action->probe.settle_ms <= timeout_ms(reading, action))
+		reading_warn(reading, draft_place(draft, "finish"),
+			     "raise finish, or give the action a shorter timeout",
+			     "finish of %s ends before timeout and probe.settle have passed, so a "
+			     "request that hangs is never sent again",
+			     action->name.at);
 }
 
 static void check_duration(struct reading *reading, const struct action_draft *draft)

@@ -173,6 +173,13 @@ def test_definite_failure_is_a_background_failure_until_it_is_dismissed(shop):
     assert (shop.send(amount=48).status, len(shop.made)) == (201, 1)
 
 
+def test_corrected_write_ends_the_entry_of_a_rejected_one(shop):
+    first = promised(shop, 'plain', 503, 422)
+    shop.open_search()
+    shop.wait(first, state='failed', unfinished=True)
+    assert (shop.send(amount=48).status, shop.is_listed(first), len(shop.made)) == (201, False, 1)
+
+
 def test_rejection_that_the_file_calls_a_duplicate_is_not_a_failure(shop):
     """The first attempt has arrived after all."""
     first = promised(shop, 'exists', 503, {'status': 409, 'works': True, 'body': {'error': 'exists'}})
@@ -456,3 +463,12 @@ def test_file_that_could_not_finish_a_write_does_not_load(upstream, tmp_path, er
     (tmp_path / 'file').write_text(json.dumps(settings))
     checked = command('config', 'check', tmp_path / 'file')
     assert checked.returncode and f'finish {error}' in checked.stderr, checked.stderr
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('rules, warns', [({'timeout': '10m'}, True), ({'timeout': '9m'}, False)],
+                         ids=['long', 'short'])
+def test_timeout_that_leaves_no_time_to_finish_is_warned_of(upstream, tmp_path, rules, warns):
+    (tmp_path / 'file').write_text(json.dumps(file(upstream, {'refund': FINISH | rules})))
+    checked = command('config', 'check', tmp_path / 'file')
+    assert (checked.returncode, 'a request that hangs' in checked.stderr) == (0, warns), checked.stderr
