@@ -148,6 +148,21 @@ bool api_read_filter(struct api_call *call, struct str query)
 	return !wrong && api_keep_to_scope(call);
 }
 
+#define DORMANT "the gateway sends nothing until a run or an MCP wrapper uses it"
+
+/* Why the gateway does not send a write that it should; or NULL. */
+static const char *obstacle_of_unknown(const struct gate *gate, const struct action *action,
+				       const struct store_operation *operation)
+{
+	int64_t now_ms = env_wall_ms(gate->env);
+
+	if (background_is_dormant(gate) && background_will_send(action, operation, now_ms))
+		return DORMANT;
+	return record_is_finishing(operation)
+		       ? finish_obstacle(action, operation, now_ms - OVERDUE_AFTER_MS)
+		       : NULL;
+}
+
 /* NULL if the operation only waits for its turn. */
 static const char *obstacle_of(struct gate *gate, const struct store_operation *operation)
 {
@@ -155,9 +170,8 @@ static const char *obstacle_of(struct gate *gate, const struct store_operation *
 	const struct settings_upstream *upstream =
 		adoption_upstream(gate, settings, operation->upstream);
 
-	if (record_is_finishing(operation) && operation->state == STATE_UNKNOWN)
-		return finish_obstacle(operation_action(settings, operation), operation,
-				       env_wall_ms(gate->env) - OVERDUE_AFTER_MS);
+	if (operation->state == STATE_UNKNOWN)
+		return obstacle_of_unknown(gate, operation_action(settings, operation), operation);
 	if (!record_is_overdue(operation, env_wall_ms(gate->env)))
 		return NULL;
 	if (record_awaits_retry(operation))
@@ -167,7 +181,7 @@ static const char *obstacle_of(struct gate *gate, const struct store_operation *
 	if (!upstream)
 		return "no loaded file declares its upstream or MCP server";
 	if (background_is_dormant(gate) && operation->state == STATE_QUEUED)
-		return "the gateway sends nothing until a run or an MCP wrapper uses it";
+		return DORMANT;
 	return transport_reaches(gate, settings, (size_t)(upstream - settings->upstreams))
 		       ? NULL
 		       : "its MCP server is not connected";
