@@ -66,6 +66,9 @@ void pending_view(const struct json_value *operation, struct str options, struct
 		if (remedies->array.items[i]->type == JSON_STRING)
 			append_commands(remedies->array.items[i]->string, id, options, out);
 	}
+	if (op_member(operation, "finish_by"))
+		buf_append_str(out, STR("  After any of these, the gateway does not send it by "
+					"itself.\n"));
 }
 
 void pending_view_list(const struct json_value *operations, struct str options, struct buf *out)

@@ -223,7 +223,8 @@ static void read_unmarked_item(const struct page *page, const struct json_value 
 			"An item resembles the request and is not older, but lacks the "
 			"marker that was sent in",
 			input->marker->rule.at,
-			". The upstream may ignore that field, or an edit removed the marker.");
+			". It may be another writer's (see scan.same). Or the upstream may ignore "
+			"that field, or an edit removed the marker.");
 }
 
 /* An upstream may add to the text, as with generated release notes, if scan.same vouches for it. */
