@@ -571,8 +571,8 @@ mcp:
   # How long a wrapped server may take for a write before its outcome is unknown. Range:
   # 100ms to 24h.
   timeout: 10m
-  # How long a background gateway keeps running without a client, pending work or a console
-  # session. Range: 1s to forever.
+  # How long a background gateway keeps running without a client, a console session, a
+  # pending approval or job, or a write that it will send by itself. Range: 1s to forever.
   idle: 60s
   # Fields of `_meta` in which a host identifies a tool call. An identical call with a known
   # id is a retry.

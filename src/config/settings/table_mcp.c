@@ -107,9 +107,8 @@ const struct setting setting_mcp_rows[] = {
 	 .at = IN(mcp.idle_ms),
 	 .default_value = "60s",
 	 .range = "1s to forever",
-	 .help = "How long a background gateway keeps running without a client, a console session, "
-		 "a "
-		 "pending approval or job, or a write that it will send by itself."},
+	 .help = "How long a background gateway keeps running without a client, a console "
+		 "session, a pending approval or job, or a write that it will send by itself."},
 	{.name = "mcp.call_ids",
 	 .kind = KIND_STRINGS,
 	 .at = IN(mcp.call_ids),

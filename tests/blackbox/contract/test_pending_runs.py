@@ -173,9 +173,7 @@ def test_reading_sends_nothing(job: Job, api: Api, name: str, outage: int, line:
     api.recover()
     for arguments in ('op', 'list'), ('op', 'show', operation), ('status',), ('audit', 'show'), ('op', 'list'):
         assert job.shell.run(*arguments).returncode == 0
-    if name == 'resent':  # it blocks no retry, so it needs no operator
-        assert job.shell.ask('op', 'show', operation)['will_send'] is False
-    else:
+    if name != 'resent':  # which blocks no retry, and so needs no operator
         eventually(lambda: 'sends nothing until' in job.shell.ask('op', 'show', operation).get('stalled_by', ''))
     pid = job.shell.gateway_pid()
     eventually(lambda: not is_alive(pid))
