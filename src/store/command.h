@@ -339,8 +339,7 @@ struct store_find {
 	struct operation_id previous;
 	int64_t previous_ms;
 	struct str previous_shown;
-	/* While a `per: content` write awaits approval: the newest such one with its business key.
-	 */
+	/* While a `per: content` write awaits approval: the newest success with its key. */
 	struct store_identical {
 		struct operation_id id; /* zero: none among the last STORE_IDENTICAL_SEARCHED */
 		int64_t completed_ms;

@@ -646,10 +646,9 @@ static void state_limits(const struct attempt *it)
 {
 	if (it->values.len)
 		command_message("an empty result counts only for values like the %zu tested: the "
-				"same kinds of "
-				"character, and up to 64 characters or the longest tested. Any "
-				"other lost write is "
-				"held until you test its value and widen probe.values: '%s'",
+				"same kinds of character, and up to 64 characters or the longest "
+				"tested. Any other lost write is held until you test its value and "
+				"widen probe.values: '%s'",
 				it->count, it->values.at + 1);
 	command_message(
 		"a record that the search hides, such as a draft or a closed item, still looks "

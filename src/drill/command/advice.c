@@ -84,8 +84,7 @@ static const char *declaration_without_id(const struct repeat *it, struct arena 
 	if (!has_changed_repeat(it))
 		return "If it is a message or a ticket without an ID, use `unique: {per: content, "
 		       "for: 10m}`.\nFor another write without one, `unique: {per: content}` stops "
-		       "a "
-		       "retry.\n" ONLY_MESSAGES;
+		       "a retry.\n" ONLY_MESSAGES;
 	return arena_printf(
 		       mem,
 		       "If only its encoding or a generated value changes, such as a time or a "

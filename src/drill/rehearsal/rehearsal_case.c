@@ -311,10 +311,10 @@ static void run_request_lost(struct scene *scene)
 		poll(NULL, 0, POLL_MS);
 	standin_lose_next(scene->stage->standin, false);
 	if (is_sent && !scene_effects(scene, &act))
-		scene_error(scene,
-			    "not judged: the write was not made, perhaps because the mock upstream "
-			    "cannot "
-			    "serve this probe; drill a command, and pass --skip request-lost");
+		scene_error(
+			scene,
+			"not judged: the write was not made, perhaps because the mock upstream "
+			"cannot serve this probe; drill a command, and pass --skip request-lost");
 	else if (is_sent && scene_complete(scene, &act, &answer) &&
 		 scene_wants(scene, &act, 1, "retried after the gateway had sent it"))
 		scene_pass(scene, "the gateway sent it by itself: 1 effect");

@@ -198,10 +198,10 @@ static inline uint32_t background_random(const struct background *background)
 void background_ask(struct background *background, struct generation *generation, struct ask *ask);
 void background_asked(struct background *background, struct ask *ask);
 
-/* It waits for something that the configuration does not have (any more): say so, within bounds. */
 /* Whether a request of this gateway waits for the operation. */
 bool background_has_waiter(struct background *background, const struct operation_id *id);
 
+/* It waits for something that the configuration does not have (any more): say so, within bounds. */
 void background_warn(struct background *background, const struct store_operation *operation,
 		     const char *what);
 

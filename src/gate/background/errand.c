@@ -359,9 +359,8 @@ static void forwarded(struct forward *forward)
 		had_no_turn(errand, forward->reason);
 		return;
 	}
-	if (is_duplicate(errand) &&
-	    event == EVENT_NOT_SENT) /* says nothing about the first attempt */
-		event = EVENT_LOST_SIGHT;
+	if (is_duplicate(errand) && event == EVENT_NOT_SENT)
+		event = EVENT_LOST_SIGHT; /* it says nothing about the first attempt */
 	switch (event) {
 	case EVENT_ACCEPTED:
 		errand->next_ms =
