@@ -37,8 +37,8 @@ class Completion(unittest.TestCase):
         self.assertEqual(complete('--v'), ['--version'])
 
     def test_sub_commands_and_their_options(self):
-        self.assertEqual(complete('op', ''), ['list', 'show', 'explain', 'probe', 'cancel', 'send', 'resolve',
-                                              'repeat', 'erase', 'reference', 'locks', 'release', 'runs'])
+        self.assertEqual(complete('op', ''), ['list', 'show', 'explain', 'probe', 'cancel', 'send', 'dismiss',
+                                              'resolve', 'repeat', 'erase', 'reference', 'locks', 'release', 'runs'])
         self.assertEqual(complete('config', ''), ['check', 'upgrade', 'accept', 'example', 'profiles', 'schema',
                                                   'import-openapi'])
         self.assertEqual(complete('op', 'resolve', 'op_1', '--h'), ['--help', '--happened'])

@@ -155,7 +155,9 @@ def test_settle_applies_again_after_a_5xx_but_not_after_a_429(own_shop, clock):
     clock.advance_stored(121)
     eventually(lambda: shop.statuses == [503, 429, 500] and shop.events[-1] == 500)
     shop.wait(first, state='unknown')
-    assert 'finish_by' in shop.send().json() and shop.events[-1] == 'absent' and not shop.made
+    # A retry that arrives as the resend ends shares its result, and starts no probe.
+    eventually(lambda: 'finish_by' in shop.send().json() and shop.events[-1] == 'absent')
+    assert shop.statuses == [503, 429, 500] and not shop.made
     clock.advance_stored(121)
     shop.wait(first, state='completed')
     assert len(shop.made) == 1

@@ -101,6 +101,7 @@ action('unique.scope', 'global', API_KEYS, pay(), pay(account='other'), gives='b
 action('unique.ignore_case', True, {}, pay(), pay(invoice='a'), gives='replayed')
 action('unique.per', 'task', {}, says=VERSION_2)
 action('unique.without', ['id'], {'route': 'POST /pay/{id}'}, says=VERSION_2)
+action('unique.hold', '0s', {}, says=VERSION_2)
 action('downstream_key.from', 'client', {'downstream_key': {'header': 'X-Once'}}, says=VERSION_2)
 action('may_differ', ['memo'], {}, says=VERSION_2)
 

@@ -77,6 +77,7 @@ for kind, steps in ('probe', (tool_finds(drop()), call(), call())), ('lookup', (
            not_at=NO_TOOLS)
 action('probe.command', ['true'], {}, says=VERSION_2)
 action('probe.values', '[0-9]+', PROBE, says=VERSION_2)
+action('finish', '10m', PROBE, says=VERSION_2)
 action('probe.settle', '0s', PROBE, finds(MISS), lose(), pay(), writes, gives=2)
 action('probe.every', '100ms', PROBE, finds({}, 500), lose(), searches(4), is_late=True)
 action('probe.give_up', '1s', PROBE | {'probe.every': '100ms'}, finds({}, 500), lose(), wait(1.5),
