@@ -257,8 +257,8 @@ static const char *const finish_outlines[] = {
 	/* The earlier operation is resolved, before or after another has followed it. */
 	HOLDER HELD UNKNOWN "resolve=1|1|2 hesitate=0|120|400 backoff=0|50|300"
 	"; attempt approve backoff=0|400",
-	"client http file=32768; step held_approved keyless=0|1; attempt timeout=20 approve"
-	" lose_request backoff=20; attempt timeout=20 approve backoff=20",
+	("client http file=32768; step held_approved keyless=0|1; attempt timeout=20 approve"
+	 " lose_request backoff=20; attempt timeout=20 approve backoff=20"),
 };
 /* clang-format on */
 
