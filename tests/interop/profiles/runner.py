@@ -23,6 +23,10 @@ def run_cases(profile, cases, driver, directory, version):
     with contextlib.ExitStack() as cleanup:
         relay = Relay()
         cleanup.callback(relay.stop)
+        servers = []  # they stop after the gateways, which may still probe
+        if profile == 'gitea':
+            servers.append(cleanup.enter_context(Gitea('http://gitea.test')))
+            gitea.create_repositories(*servers)
 
         @functools.cache
         def start(has_business_keys):
@@ -33,10 +37,6 @@ def run_cases(profile, cases, driver, directory, version):
 
         gateways = {name: start(version == 2 and write.needs_business_key(script))
                     for name, (write, script) in cases.items()}
-        servers = []
-        if profile == 'gitea':
-            servers.append(cleanup.enter_context(Gitea('http://gitea.test')))
-            gitea.create_repositories(*servers)
 
         def run(write, script, gateway):
             trial = Trial(write, write.api(*servers), relay, gateway, driver)
