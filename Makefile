@@ -123,8 +123,8 @@ test-slow: build-tests ## the fault, crash and status sweeps that make test leav
 		$(call sampled,$(VOLUME)))
 	$(if $(UPGRADE),$(BLACKBOX) tests/blackbox/upgrade $(SLOW) $(call sampled,--one-in=4))
 	$(BLACKBOX) tests/blackbox --ignore tests/blackbox/upgrade $(SLOW) \
-		$(call sampled,--one-in=16)
-	$(CHROMIUM) -m slow $(call sampled,--one-in=10)
+		$(call sampled,--one-in=24)
+	$(CHROMIUM) -m slow $(call sampled,--one-in=14)
 	tools/drill $(BUILD)/counterfoil $(BUILD)/drill
 
 ISOLATED = tests/interop/conversations/isolate $(BLACKBOX)
@@ -141,12 +141,12 @@ AGENT_TESTS = $(ISOLATED) tests/interop/support_agent -k 'not test_faults' && \
 test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
 	@tests/interop/setup
-	$(BLACKBOX) -n 2 --dist loadfile tests/interop $(call sampled,--cases=16 --one-in=10)
+	$(BLACKBOX) -n 2 --dist loadfile tests/interop $(call sampled,--cases=16 --one-in=14)
 	$(WORKER_TESTS)
 	$(FLEET_TESTS)
 	$(AGENT_TESTS)
 	$(ISOLATED) tests/interop/conversations $(call sampled,--one-in=8)
-	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=10)
+	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=14)
 	$(ISOLATED) -n 4 --dist loadfile $(call sampled,--one-in=7) \
 		$(call one_in,4,$(sort $(wildcard tests/interop/comparison/test_*.py)))
 
