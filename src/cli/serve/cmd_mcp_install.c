@@ -7,21 +7,17 @@
 #include "base/err.h"
 #include "base/shell_word.h"
 #include "base/terminal.h"
-#include "base/text_file.h"
 #include "cli/command.h"
+#include "cli/serve/host_entries.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_targets.h"
 #include "cli/serve/stable_program.h"
-#include "config/hosts.h"
 #include "config/version.h"
-#include "mcp/install/document.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
 #include "json/json.h"
 
 #include <stdlib.h>
-#include <strings.h>
-#include <unistd.h>
 
 enum {
 	OPTION_DRY_RUN,
@@ -33,7 +29,6 @@ enum {
 	OPTION_NO_PROFILE,
 	OPTION_SERVER,
 };
-enum { TREE_MEMORY = 1024 * 1024 * 1024, ANSWER_MAX = 16, RUN_OPTIONS_SIZE = 32 * 1024 };
 
 static const struct command_option options[] = {
 	{"--dry-run", NULL, "list the changes without making them"},
@@ -63,7 +58,7 @@ struct installer {
 	unsigned servers[REWRITE_STATUSES];
 	unsigned files, changed_files, failures;
 	bool has_hosts[COMMAND_VALUES_MAX]; /* for each of rewrite.servers */
-	char run_options[RUN_OPTIONS_SIZE]; /* for the remote entries */
+	struct host_remote remote;
 };
 
 static void report_hosts(struct installer *installer, struct str name)
@@ -77,27 +72,6 @@ static void report_hosts(struct installer *installer, struct str name)
 		buf_append_byte(&installer->listing, ' ');
 		terminal_append(&installer->listing, str_from(*word));
 	}
-}
-
-static void report_remote(struct installer *installer, const struct rewrite_entry *entry)
-{
-	char text[HOST_TEXT_SIZE], option[2 * HOST_TEXT_SIZE], *all = installer->run_options;
-	struct str name = str_after(entry->url, STR("://"));
-	struct host host;
-
-	for (const char *end = "/?#"; *end; end++)
-		name.len = str_find(name, *end);
-	while (str_contains(name, STR("@")))
-		name = str_after(name, STR("@"));
-	rewrite_write_bridge(entry, &installer->listing);
-	if (!host_read(name, &host)) {
-		buf_printf(&installer->listing, "    For run, add this entry's --host yourself.\n");
-		return;
-	}
-	host_write(&host, 0, text);
-	snprintf(option, sizeof(option), text[0] == '[' ? "--host '%s' " : "--host %s ", text);
-	if (!strstr(all, option))
-		snprintf(all + strlen(all), RUN_OPTIONS_SIZE - strlen(all), "%s", option);
 }
 
 static void report(void *owner, const struct rewrite_entry *entry)
@@ -123,46 +97,7 @@ static void report(void *owner, const struct rewrite_entry *entry)
 		report_hosts(installer, entry->name);
 	buf_append_byte(out, '\n');
 	if (entry->status == REWRITE_REMOTE && installer->rewrite.program)
-		report_remote(installer, entry);
-}
-
-static enum document_format format_of(const char *path, struct str text)
-{
-	const char *extension = strrchr(path, '.');
-
-	if (extension && strncasecmp(extension, ".json", strlen(".json")) == 0)
-		return DOCUMENT_JSON;
-	if (extension && strcasecmp(extension, ".toml") == 0)
-		return DOCUMENT_TOML;
-	text = text_file_without_bom(text);
-	while (text.len && strchr(" \t\r\n", text.at[0]))
-		text = str_from_index(text, 1);
-	return text.len && strchr("{/", text.at[0]) ? DOCUMENT_JSON : DOCUMENT_TOML;
-}
-
-/* False: a message says why `out` does not hold the new text. */
-static bool rewrite_text(struct installer *installer, const char *path, struct str text,
-			 struct buf *out)
-{
-	struct arena mem;
-	struct document document = {.text = text, .format = format_of(path, text), .mem = &mem};
-	size_t line, column;
-	int r;
-
-	arena_init(&mem, TREE_MEMORY);
-	r = document_read(&document);
-	if (r == 0)
-		r = rewrite_servers(&installer->rewrite, &document, out);
-	arena_fini(&mem);
-	if (r == DOCUMENT_INVALID) {
-		document_position(&document, &line, &column);
-		command_message("%s:%zu:%zu: invalid %s: %s; the file was not changed", path, line,
-				column, document.format == DOCUMENT_TOML ? "TOML" : "JSON",
-				document.error);
-	} else if (r != 0) {
-		command_message("%s is too large to edit; the file was not changed", path);
-	}
-	return r == 0;
+		host_remote_add(&installer->remote, entry, out);
 }
 
 static bool save(struct installer *installer, const char *path, const struct host_file *file,
@@ -222,7 +157,8 @@ static void handle_file(void *owner, const char *host, const char *path)
 	fflush(stdout);
 	if (error)
 		command_message("cannot read %s: %s", path, error);
-	is_saved = !error && rewrite_text(installer, path, buf_str(&file.content), &text) &&
+	is_saved = !error &&
+		   host_entries_rewrite(&installer->rewrite, path, buf_str(&file.content), &text) &&
 		   save(installer, path, &file, buf_str(&text));
 	count_servers(installer, is_saved);
 	if (!is_saved)
@@ -232,18 +168,6 @@ static void handle_file(void *owner, const char *host, const char *path)
 	buf_fini(&installer->listing);
 	buf_fini(&text);
 	host_file_fini(&file);
-}
-
-static bool is_confirmed(unsigned count)
-{
-	char answer[ANSWER_MAX] = "";
-
-	fflush(stdout);
-	fprintf(stderr, "Change %u file%s? [y/N] ", count, count == 1 ? "" : "s");
-	if (!fgets(answer, sizeof(answer), stdin) || !isatty(STDIN_FILENO))
-		fputc('\n', stderr);
-	answer[strcspn(answer, "\r\n")] = '\0';
-	return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
 }
 
 /* The files are read again after the question, because a running host may have rewritten them. */
@@ -257,36 +181,13 @@ static bool handle_found_files(struct installer *installer, bool asks)
 	}
 	if (!asks || !installer->changed_files)
 		return true;
-	if (!is_confirmed(installer->changed_files)) {
+	if (!host_confirm("Change", installer->changed_files, "file")) {
 		command_message("nothing was changed; answer y, pass --yes or name the files");
 		return false;
 	}
 	*installer = (struct installer){.rewrite = installer->rewrite, .is_quiet = true};
 	host_files_find(handle_file, installer);
 	return true;
-}
-
-static bool is_file(const char *path)
-{
-	return access(path, F_OK) == 0;
-}
-
-static void advise_on_remote(const struct installer *installer)
-{
-	const char *config = installer->rewrite.config;
-
-	printf("  %u remote: ", installer->servers[REWRITE_REMOTE]);
-	if (config && file_is_version_2(config, NULL)) {
-		printf("declare each as an upstream (docs/guide/mcp.md), and start the agent with\n"
-		       "    counterfoil run --config ");
-		terminal_print(stdout, str_from(SHELL_WORD(config)));
-		puts(" -- AGENT");
-	} else {
-		printf("start the agent with\n    counterfoil run %s-- AGENT\n",
-		       installer->run_options[0] ? installer->run_options : "--host HOST ");
-	}
-	puts("    For a desktop host or HTTP+SSE, use the mcp-remote entries above.\n"
-	     "    Copy each <VALUE> from the old entry, and run this command again.");
 }
 
 static void print_coverage(const struct installer *installer, bool is_dry_run)
@@ -299,7 +200,7 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 		puts("If the host allows only listed server commands, add the new command lines.");
 	printf("%u of %u servers %sprotected.\n", protected, all, is_dry_run ? "would be " : "");
 	if (remote)
-		advise_on_remote(installer);
+		host_remote_advise(&installer->remote, remote, installer->rewrite.config);
 	if (remote && installer->rewrite.hosts && installer->rewrite.hosts[0])
 		puts("    This command's --profile and --host cannot apply to a remote server.");
 	if (other)
@@ -330,7 +231,7 @@ static int handle_files(const struct command_call *call, struct rewrite rewrite,
 	struct installer installer = {.rewrite = rewrite, .is_preview = is_dry_run};
 	enum stable_update update = STABLE_UNCHANGED;
 
-	installer.rewrite.is_file = is_file;
+	installer.rewrite.is_file = host_is_file;
 	installer.rewrite.report = report;
 	installer.rewrite.owner = &installer;
 	for (size_t i = 0; i < call->operand_count; i++)

@@ -17,6 +17,7 @@ cli_sources += files(
   'cmd_serve.c',
   'cmd_stop.c',
   'container.c',
+  'host_entries.c',
   'live_report.c',
   'mcp_config.c',
   'run_coverage.c',

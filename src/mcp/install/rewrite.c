@@ -474,15 +474,55 @@ static const char *obstacle(const struct editing *editing, const struct server *
 	return NULL;
 }
 
+/* The value of a wrapper's option, also as --name=VALUE; or empty. */
+static struct str option_text(const struct document_node *item, const struct document_node *end,
+			      struct str name)
+{
+	for (; item != end; item = item->next) {
+		struct str rest = str_from_index(item->text, name.len);
+
+		if (str_equal(item->text, name) && item->next != end)
+			return item->next->text;
+		if (str_starts_with(item->text, name) && str_starts_with(rest, STR("=")))
+			return str_from_index(rest, 1);
+	}
+	return STR("");
+}
+
+/* The wrapper may have been written by hand, and be behind `env` or `npx`. */
+static void read_wrapper(const struct server *server, struct rewrite_entry *entry)
+{
+	const struct document_node *first = server->args ? server->args->first : NULL, *dashes;
+	bool wraps = server->mark != NULL;
+
+	while (first && !is_string(first, "mcp"))
+		first = first->next;
+	for (dashes = first; dashes && !is_string(dashes, "--"); dashes = dashes->next)
+		wraps |= is_string(dashes, "--wrap");
+	entry->server = option_text(first, dashes, STR("--name"));
+	entry->config = option_text(first, dashes, STR("--config"));
+	entry->command = wraps && dashes ? dashes->next : NULL;
+	entry->argument = entry->command ? entry->command->next : NULL;
+}
+
 static void visit_server(struct editing *editing, const struct document_node *table,
 			 struct str project)
 {
 	const struct rewrite *rewrite = editing->rewrite;
 	struct rewrite_entry entry = {.name = table->name, .project = project, .table = table};
 	const struct document_node *url = NULL;
+	char name[MCP_NAME_MAX + 1];
 	struct server server;
 
 	entry.reason = read_server(table, &server);
+	derive_name(table->name, name);
+	entry.server = str_from(name);
+	if (!entry.reason && (server.mark || runs_counterfoil(editing, &server))) {
+		read_wrapper(&server, &entry);
+	} else if (!entry.reason) {
+		entry.command = server.command;
+		entry.argument = server.args ? server.args->first : NULL;
+	}
 	if (!rewrite->program && server.mark) {
 		unwrap(editing, &server);
 		entry.change = REWRITE_UNWRAPPED;

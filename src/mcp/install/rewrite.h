@@ -28,7 +28,11 @@ struct rewrite_entry {
 	bool has_hosts; /* it has those of this rewrite */
 	bool is_toml;
 	const struct document_node *table;
-	struct str url; /* with REWRITE_REMOTE; it may hold a secret */
+	struct str url;	   /* with REWRITE_REMOTE; it may hold a secret */
+	struct str server; /* its name in `mcp_servers`; empty if its wrapper has no --name */
+	struct str config; /* the --config that its wrapper had before this rewrite; or empty */
+	/* The server's own command, inside any wrapper, and its first argument. Or NULL. */
+	const struct document_node *command, *argument;
 };
 
 struct rewrite {

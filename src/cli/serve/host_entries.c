@@ -1,0 +1,108 @@
+/* Reads a host's file, and advises on its remote entries (see host_entries.h). */
+#include "cli/serve/host_entries.h"
+
+#include "base/shell_word.h"
+#include "base/terminal.h"
+#include "base/text_file.h"
+#include "cli/command.h"
+#include "config/hosts.h"
+#include "config/version.h"
+#include "mcp/install/document.h"
+
+#include <strings.h>
+#include <unistd.h>
+
+enum { TREE_MEMORY = 1024 * 1024 * 1024, ANSWER_MAX = 16 };
+
+bool host_is_file(const char *path)
+{
+	return access(path, F_OK) == 0;
+}
+
+static enum document_format format_of(const char *path, struct str text)
+{
+	const char *extension = strrchr(path, '.');
+
+	if (extension && strncasecmp(extension, ".json", strlen(".json")) == 0)
+		return DOCUMENT_JSON;
+	if (extension && strcasecmp(extension, ".toml") == 0)
+		return DOCUMENT_TOML;
+	text = text_file_without_bom(text);
+	while (text.len && strchr(" \t\r\n", text.at[0]))
+		text = str_from_index(text, 1);
+	return text.len && strchr("{/", text.at[0]) ? DOCUMENT_JSON : DOCUMENT_TOML;
+}
+
+bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
+			  struct buf *out)
+{
+	struct arena mem;
+	struct document document = {.text = text, .format = format_of(path, text), .mem = &mem};
+	size_t line, column;
+	int r;
+
+	arena_init(&mem, TREE_MEMORY);
+	r = document_read(&document);
+	if (r == 0)
+		r = rewrite_servers(rewrite, &document, out);
+	arena_fini(&mem);
+	if (r == DOCUMENT_INVALID) {
+		document_position(&document, &line, &column);
+		command_message("%s:%zu:%zu: invalid %s: %s; the file was not changed", path, line,
+				column, document.format == DOCUMENT_TOML ? "TOML" : "JSON",
+				document.error);
+	} else if (r != 0) {
+		command_message("%s is too large to edit; the file was not changed", path);
+	}
+	return r == 0;
+}
+
+bool host_confirm(const char *verb, unsigned count, const char *noun)
+{
+	char answer[ANSWER_MAX] = "";
+
+	fflush(stdout);
+	fprintf(stderr, "%s %u %s%s? [y/N] ", verb, count, noun, count == 1 ? "" : "s");
+	if (!fgets(answer, sizeof(answer), stdin) || !isatty(STDIN_FILENO))
+		fputc('\n', stderr);
+	answer[strcspn(answer, "\r\n")] = '\0';
+	return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
+}
+
+void host_remote_add(struct host_remote *remote, const struct rewrite_entry *entry, struct buf *out)
+{
+	char text[HOST_TEXT_SIZE], option[2 * HOST_TEXT_SIZE], *all = remote->run_options;
+	struct str name = str_after(entry->url, STR("://"));
+	struct host host;
+
+	for (const char *end = "/?#"; *end; end++)
+		name.len = str_find(name, *end);
+	while (str_contains(name, STR("@")))
+		name = str_after(name, STR("@"));
+	rewrite_write_bridge(entry, out);
+	if (!host_read(name, &host)) {
+		buf_printf(out, "    For run, add this entry's --host yourself.\n");
+		return;
+	}
+	host_write(&host, 0, text);
+	snprintf(option, sizeof(option), text[0] == '[' ? "--host '%s' " : "--host %s ", text);
+	if (!strstr(all, option))
+		snprintf(all + strlen(all), sizeof(remote->run_options) - strlen(all), "%s",
+			 option);
+}
+
+void host_remote_advise(const struct host_remote *remote, unsigned count, const char *config)
+{
+	printf("  %u remote: ", count);
+	if (config && file_is_version_2(config, NULL)) {
+		printf("declare each as an upstream (docs/guide/mcp.md), and start the agent with\n"
+		       "    counterfoil run --config ");
+		terminal_print(stdout, str_from(SHELL_WORD(config)));
+		puts(" -- AGENT");
+	} else {
+		printf("start the agent with\n    counterfoil run %s-- AGENT\n",
+		       remote->run_options[0] ? remote->run_options : "--host HOST ");
+	}
+	puts("    For a desktop host or HTTP+SSE, use the mcp-remote entries above.\n"
+	     "    Copy each <VALUE> from the old entry, and run this command again.");
+}

@@ -1,0 +1,30 @@
+/* What `mcp init`, `mcp install` and `mcp uninstall` do alike with the files of MCP hosts. */
+#ifndef CLI_SERVE_HOST_ENTRIES_H
+#define CLI_SERVE_HOST_ENTRIES_H
+
+#include "mcp/install/rewrite.h"
+
+enum { HOST_RUN_OPTIONS_SIZE = 32 * 1024 };
+
+/* For rewrite.is_file. */
+bool host_is_file(const char *path);
+
+/* Reads `text` as JSON or TOML, and calls rewrite_servers(). False after a message. */
+bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
+			  struct buf *out);
+
+/* Asks a question such as "Change 2 files?" on standard error. */
+bool host_confirm(const char *verb, unsigned count, const char *noun);
+
+struct host_remote {
+	char run_options[HOST_RUN_OPTIONS_SIZE]; /* a --host for each entry */
+};
+
+/* Notes a remote entry's host, and appends the local entry that can replace it. */
+void host_remote_add(struct host_remote *remote, const struct rewrite_entry *entry,
+		     struct buf *out);
+
+/* Prints how to protect those entries. `config` may be NULL. */
+void host_remote_advise(const struct host_remote *remote, unsigned count, const char *config);
+
+#endif
