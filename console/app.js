@@ -9,6 +9,7 @@ import * as api from './api.js';
 import {TO_RESOLVE, countOf, formatted} from './list.js';
 import {approvals} from './approvals.js';
 import {caps} from './caps.js';
+import {refusedReloads} from './notices.js';
 import {operation} from './operations.js';
 import {operations} from './search.js';
 import {unknown} from './unknown.js';
@@ -87,10 +88,10 @@ async function begin(given) {
 	go();
 }
 
-/* What this user can act on. The overview also reports paused writes, and a gateway that does not respond. */
+/* What this user can act on. The overview also reports paused writes, a refused reload, and a gateway that does not respond. */
 async function firstPage() {
 	try {
-		if ((await api.get('/api/restore', true)).held || (await api.get('/api/pauses', true)).paused.length)
+		if ((await api.get('/api/restore', true)).held || (await api.get('/api/pauses', true)).paused.length || (await refusedReloads()).length)
 			return 'overview';
 		if (may('operate') && await countOf('unknown', TO_RESOLVE))
 			return 'unknown';

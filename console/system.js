@@ -3,7 +3,7 @@
  */
 import {h, replace, said, who, when, moment, state, badge, count, facts, emptyPlace, operationLink, stateName} from './dom.js';
 import {get, query} from './api.js';
-import {capNotices} from './caps.js';
+import {troubleNotices} from './notices.js';
 import {columnsOf, outcomeChart, legend} from './charts.js';
 import {operationTable} from './operations.js';
 import {TO_RESOLVE, countOf, fetchPage, filterForm, formatted, pager, refresher, table} from './list.js';
@@ -63,7 +63,7 @@ export const overview = {
 		async function refresh() {
 			try {
 				const [waiting, doubtful, queued, newest, restore, pauses, capped, duplicates, outcomes] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE), countOf('queued'),
-					get('/api/operations?limit=10', true), get('/api/restore', true), get('/api/pauses', true), capNotices(), duplicatesFigure(), context.session.all_accounts && get('/api/outcomes?hours=24', true)]);
+					get('/api/operations?limit=10', true), get('/api/restore', true), get('/api/pauses', true), troubleNotices(), duplicatesFigure(), context.session.all_accounts && get('/api/outcomes?hours=24', true)]);
 				const unsent = queued && await countUnsent();
 				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are paused after a restore, because writes made since the backup would execute again. ',
 					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null, pauses.paused.map(pauseNotice), capped);

@@ -9,6 +9,10 @@ groups:
       - alert: StoreFailing
         expr: increase(counterfoil_store_failures_total[5m]) > 0
         annotations: {summary: "The store cannot commit and writes are being rejected; check the disk"}
+      - alert: ReloadRefused
+        expr: counterfoil_reload_refused == 1
+        for: 5m
+        annotations: {summary: "The gateway refused its edited configuration and may fail to restart; run counterfoil status"}
       - alert: ConnectionLimitReached
         expr: increase(counterfoil_connections_refused_total[5m]) > 0
         annotations: {summary: "The gateway has reached limits.max_connections"}

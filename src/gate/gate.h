@@ -159,6 +159,12 @@ struct caller_failures {
 	_Atomic uint64_t put_off; /* of them, those that were told to wait */
 };
 
+/* Why the last reload of a file was refused; see server/refused_reload.h. */
+struct refused_reload {
+	int64_t at_ms; /* 0: it was not */
+	char why[1024];
+};
+
 enum { GATE_WARNED_ROUTES_MAX = 32 };
 
 struct gate {
@@ -218,6 +224,7 @@ struct gate {
 	uint64_t interrupted;		/* operations that a former gate left running */
 	uv_signal_t signals[3];		/* TERM, INT, HUP */
 	struct loop_timer reload_timer; /* asked for while the last one is under way */
+	struct refused_reload refused_reload;
 
 	/* the admin listener's to fill */
 	struct server *control_server;	       /* its own, drained last; NULL: none */

@@ -40,6 +40,7 @@ struct project {
 	struct settings_hold *hold; /* the newest */
 	uint64_t number;
 	int64_t digest; /* of its first load, so that a reload keeps its operations */
+	struct refused_reload refused_reload;
 
 	struct generation *generation; /* the first worker's newest */
 	struct loop_post leave;

@@ -35,6 +35,7 @@ def test_rules_are_valid():
     ('GatewayDown', 'up{job="counterfoil"}', '1+0x30 0+0x30'),
     ('GatewayDown', 'up{job="counterfoil"}', '1+0x30'),
     ('StoreFailing', 'counterfoil_store_failures_total', '0+0x30 1+1x30'),
+    ('ReloadRefused', 'counterfoil_reload_refused', '0+0x24 1+0x3 0 1+0x30'),
     ('UnknownOutcomes', 'counterfoil_operations_needing_operator', '0+0x30 1+0x30'),
     ('CapNearlyUsed', 'counterfoil_cap_used{action="pay"}', '79+0x30 80+0x30'),
     ('CapRefusingWrites', 'counterfoil_problems_total{problem="cap-exceeded"}', '0+0x30 1+1x30'),

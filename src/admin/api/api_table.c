@@ -371,8 +371,8 @@ static const struct api_endpoint endpoints[] = {
 		.path = "/api/warnings",
 		.power = POWER_LOOK,
 		.handler = api_list_warnings,
-		.summary = "list the actions for which this gateway gave one result to several "
-			   "clients",
+		.summary = "list this gateway's refused reloads, and the actions for which it gave "
+			   "one result to several clients",
 	},
 	{
 		.method = "GET",

@@ -3,6 +3,7 @@
 #include "gate/flow/declared/delivery.h"
 #include "gate/headers.h"
 #include "gate/peers/peers.h"
+#include "gate/server/refused_reload.h"
 #include "gate/upstream/pauses.h"
 #include "gate/view/operation_json.h"
 #include "store/outage.h"
@@ -70,6 +71,25 @@ void api_list_pauses(struct api_call *call)
 	api_json_end(call, 200, &body);
 }
 
+/* A reason may quote the file, which concerns every account. */
+static void write_refused_reloads(struct json_writer *json, const struct api_call *call)
+{
+	struct refused_file files[REFUSED_FILES_MAX];
+	size_t count = refused_reloads(call->admin->gate, files);
+	bool sees_all = !api_scope(call).len;
+
+	json_name(json, "refused_reloads");
+	json_open_array(json);
+	for (size_t i = 0; i < count; i++) {
+		json_open_object(json);
+		json_put_time(json, "at", files[i].refusal->at_ms);
+		json_put_text(json, "file", str_from(sees_all ? files[i].file : ""));
+		json_put_text(json, "reason", str_from(sees_all ? files[i].refusal->why : ""));
+		json_close_object(json);
+	}
+	json_close_array(json);
+}
+
 void api_list_warnings(struct api_call *call)
 {
 	struct shared_results shared[SHARED_ACTIONS_MAX];
@@ -90,6 +110,7 @@ void api_list_warnings(struct api_call *call)
 		json_close_object(&json);
 	}
 	json_close_array(&json);
+	write_refused_reloads(&json, call);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }

@@ -13,6 +13,7 @@
 #include "gate/background/cap_usage.h"
 #include "gate/peers/peers.h"
 #include "gate/report/version_1/keyless_report.h"
+#include "gate/server/refused_reload.h"
 #include "gate/upstream/pauses.h"
 
 #include <stddef.h>
@@ -190,6 +191,11 @@ static void write_by_upstream(const struct gate *gate, struct buf *out, enum pau
 
 static void write_gauges(const struct gate *gate, struct buf *out)
 {
+	struct refused_file refused[REFUSED_FILES_MAX];
+
+	write_number(out, "reload_refused", "gauge",
+		     "1 from a refused reload of the configuration until a reload succeeds.",
+		     refused_reloads(gate, refused) > 0);
 	write_number(out, "requests_open", "gauge", "Requests in flight.",
 		     SUM(gate, requests_open));
 	write_number(out, "waiters", "gauge", "Requests waiting for another attempt to finish.",

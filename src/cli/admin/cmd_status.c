@@ -1,5 +1,6 @@
 /* counterfoil status: names the gateway that other commands reach, and counts its pending work. */
 #include "cli/admin/admin_call.h"
+#include "gate/server/refused_reload.h"
 
 enum { REPORT_MAX = 64 * 1024, QUEUED_PAGES_MAX = 10 };
 
@@ -136,6 +137,30 @@ static int write_pauses(struct admin_client *client, struct buf *text, struct js
 	return client->status == 404 ? EXIT_DONE : r;
 }
 
+static void write_refused_reloads(const struct json_value *refused, struct arena *mem,
+				  struct buf *text, struct json_writer *json)
+{
+	struct str list;
+
+	for (size_t i = 0; i < op_count(refused); i++) {
+		struct str at = op_member_text(refused->array.items[i], "at", mem),
+			   file = op_member_text(refused->array.items[i], "file", mem),
+			   reason = op_member_text(refused->array.items[i], "reason", mem);
+
+		op_append_fact(
+			text, "Reload",
+			arena_printf(mem, "refused at %.*s. " REFUSED_RELOAD_NEXT, STR_ARG(at)));
+		if (reason.len)
+			op_append_fact(
+				text, "Cause",
+				arena_printf(mem, "%.*s: %.*s", STR_ARG(file), STR_ARG(reason)));
+	}
+	if (op_count(refused) && json_canonical_str(refused, mem, &list) == 0) {
+		json_name(json, "refused_reloads");
+		json_raw(json, list);
+	}
+}
+
 /* An older gateway has no such endpoint. */
 static int write_warnings(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
@@ -147,6 +172,8 @@ static int write_warnings(struct admin_client *client, struct buf *text, struct 
 	client->quiet_status = 404;
 	r = admin_ask(client, "GET", STR("/api/warnings"), STR(""));
 	client->quiet_status = 0;
+	if (r == EXIT_DONE)
+		write_refused_reloads(op_member(client->json, "refused_reloads"), mem, text, json);
 	shared = r == EXIT_DONE ? op_member(client->json, "shared_results") : NULL;
 	for (size_t i = 0; i < op_count(shared); i++) {
 		struct str action = op_member_text(shared->array.items[i], "action", mem),
@@ -251,6 +278,7 @@ const struct command command_status = {
 		"`stalled` counts the queued, failed and cancelled writes and the running jobs\n"
 		"that need an operator.\n"
 		"During an outage, `paused` lists the upstreams whose writes are not sent.\n"
+		"`refused_reloads` has each file whose last reload was refused, and why.\n"
 		"`shared_results` lists the `per: content` actions for which this gateway has\n"
 		"given one write's result to several connected clients.\n\n"
 		"Exits 1 and names the problem if the gateway cannot take writes, as when its\n"

@@ -26,6 +26,7 @@
 #include "gate/restore_hold.h"
 #include "gate/server/changes/changes.h"
 #include "gate/server/realms.h"
+#include "gate/server/refused_reload.h"
 #include "gate/server/renames.h"
 #include "gate/upstream/pauses.h"
 #include "store/postgres/postgres.h"
@@ -311,10 +312,9 @@ int gate_start(struct gate *gate, char *why, size_t why_size)
 
 /* Reloading. */
 
-static void log_report(struct gate *gate, const struct settings_report *report)
+static void refuse_reload(struct gate *gate, const char *why)
 {
-	for (size_t i = 0; i < report->count; i++)
-		log_config_message(gate, LOG_ERROR, "reload-refused", &report->errors[i]);
+	reload_refuse(gate, &gate->refused_reload, gate->config_file, why);
 }
 
 bool gate_is_reloading(struct gate *gate)
@@ -331,6 +331,7 @@ static void put_in_force(struct gate *gate, struct settings_hold *hold)
 	struct settings_hold *old = gate->hold;
 
 	gate->hold = hold;
+	gate->refused_reload.at_ms = 0;
 	memory_limit_apply(gate);
 	for (unsigned i = 0; i < gate->worker_count; i++)
 		require(worker_reload(&gate->workers[i], hold));
@@ -382,25 +383,25 @@ static bool reload(struct gate *gate, struct str server, bool needs_file)
 	}
 	settings_report_init(&report);
 	if (settings_load(gate->config_file, &gate->overrides, &settings, &report) != 0) {
-		log_report(gate, &report);
+		reload_refuse_errors(gate, &report);
 	} else if (settings_reloadable(gate_settings(gate), settings, gate->config_file, &report) !=
 		   0) {
-		log_report(gate, &report);
+		reload_refuse_errors(gate, &report);
 		settings_free(settings);
 	} else if (!settings->upstream_count && !settings->mcp.server_count &&
 		   !gate->overrides.is_background) {
-		log_note(gate->log, LOG_ERROR, "reload-refused", "what",
-			 "no upstream is configured; add upstreams.default");
+		refuse_reload(gate, "no upstream is configured; add upstreams.default");
 		settings_free(settings);
 	} else if (add_implicit(gate, settings, server) != 0) {
+		refuse_reload(gate, "out of memory");
 		settings_free(settings);
 	} else if (vault_reload(gate->vault, &settings->master_key, why, sizeof(why)) != 0) {
-		log_note(gate->log, LOG_ERROR, "reload-refused", "what", why);
+		refuse_reload(gate, why);
 		settings_free(settings);
 	} else if (settings_hold_new(settings, gate->secrets, &hold, why, sizeof(why)) != 0) {
-		log_note(gate->log, LOG_ERROR, "reload-refused", "what", why);
+		refuse_reload(gate, why);
 	} else if (check_keys(gate, settings, why, sizeof(why)) != 0) {
-		log_note(gate->log, LOG_ERROR, "reload-refused", "what", why);
+		refuse_reload(gate, why);
 		settings_hold_drop(hold);
 	} else {
 		put_in_force(gate, hold);

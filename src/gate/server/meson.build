@@ -12,6 +12,7 @@ sources += files(
   'interception.c',
   'projects.c',
   'realms.c',
+  'refused_reload.c',
   'renames.c',
   'routing.c',
   'version_1/freed.c',

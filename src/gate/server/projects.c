@@ -17,6 +17,7 @@
 #include "gate/server/changes/changes.h"
 #include "gate/server/former_accounts.h"
 #include "gate/server/realms.h"
+#include "gate/server/refused_reload.h"
 #include "gate/server/renames.h"
 #include "gate/server/version_1/key_changes.h"
 
@@ -156,6 +157,7 @@ static int publish(struct project *project, struct settings_hold *hold)
 	}
 	settings_hold_drop(project->hold);
 	project->hold = hold;
+	project->refused_reload.at_ms = 0;
 	atomic_fetch_add(&hold->holders, 1);
 	atomic_fetch_add(&project->posts, 1);
 	*update = (struct update){.post.run = run_update, .project = project, .hold = hold};
@@ -248,7 +250,7 @@ static void prune(struct gate *gate)
 void projects_reload(struct gate *gate, const char *file)
 {
 	struct list *link, *after;
-	char why[PROJECT_WHY_SIZE];
+	char why[PROJECT_WHY_SIZE] = "";
 
 	prune(gate);
 	list_for_each (link, after, &gate->projects) {
@@ -256,7 +258,7 @@ void projects_reload(struct gate *gate, const char *file)
 		const char *own = project->source.file;
 
 		if (own && (!file || strcmp(own, file) == 0) && project_reload(project, why) != 0)
-			log_note(gate->log, LOG_ERROR, "reload-refused", "file", own);
+			reload_refuse(gate, &project->refused_reload, own, why);
 	}
 }
 

@@ -1,0 +1,23 @@
+/* The overview's notices of trouble that lasts until an operator acts. */
+import {h, said, moment} from './dom.js';
+import {get} from './api.js';
+import {capNotices} from './caps.js';
+
+/* During a cluster's upgrade, the request may reach a gateway that has no such endpoint. */
+export async function refusedReloads() {
+	const warnings = await get('/api/warnings', true).catch((problem) => (problem.status === 404 ? {} : Promise.reject(problem)));
+
+	return warnings.refused_reloads ?? [];
+}
+
+function reloadNotice({at, file, reason}) {
+	return h('div', {class: 'notice'}, h('b', null, 'The configuration was not reloaded'), ' at ', moment(at),
+		'. The previous settings are still in use. Correct the cause and reload again before any restart.',
+		reason ? h('ul', null, h('li', null, h('code', null, said(file)), ': ', said(reason))) : null);
+}
+
+export async function troubleNotices() {
+	const [reloads, caps] = await Promise.all([refusedReloads(), capNotices()]);
+
+	return [...reloads.map(reloadNotice), caps];
+}
