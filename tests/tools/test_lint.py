@@ -66,7 +66,8 @@ class Lint(unittest.TestCase):
         if not (self.root / 'bin/git').exists():
             (self.root / 'bin/git').symlink_to(shutil.which('git'))
         lines = [line.split() for line in self.lint(*arguments).stdout.splitlines() if line.startswith('--quiet')]
-        return {words[-1]: ('shallow' not in words[-2], words[3].partition('=')[2]) for words in lines}
+        return {name: ('shallow' not in ' '.join(words), words[3].partition('=')[2])
+                for words in lines for name in words if name.startswith('src/')}
 
     def commit_sixty_files(self):
         self.git('init')
@@ -103,7 +104,8 @@ class Lint(unittest.TestCase):
         for number in range(60):
             self.write(f'src/new{number}.c')
         self.assertEqual(len(self.clang_tidy()), 120)
-        skipped = {line.split()[-1] for line in self.lint().stdout.splitlines() if '-clang-analyzer-*' in line}
+        skipped = {name for line in self.lint().stdout.splitlines() if '-clang-analyzer-*' in line
+                   for name in line.split() if name.startswith('src/')}
         self.assertEqual(skipped, {f'src/file{number:02}.c' for number in range(60)})
 
     def test_deep_analyzes_everything_and_adds_the_exempt_sources(self):
