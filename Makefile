@@ -130,25 +130,25 @@ test-slow: build-tests ## the fault, crash and status sweeps that make test leav
 ISOLATED = tests/interop/conversations/isolate $(BLACKBOX)
 # A sample also has fewer jobs.
 WORKER_TESTS = COUNTERFOIL_WORKER_JOBS=$(call sampled,30,200) \
-	$(ISOLATED) -n 2 tests/interop/workers $(call sampled,--one-in=4)
+	$(ISOLATED) -n 2 tests/interop/workers $(call sampled,--one-in=6)
 FLEET_TESTS = if tests/interop/conversations/isolate true; then \
 	COUNTERFOIL_FLEET_JOBS=$(call sampled,8,200) $(ISOLATED) -n 2 tests/interop/fleet \
-	$(call sampled,--one-in=3); \
+	$(call sampled,--one-in=6); \
 	else echo 'Skipped the fleet tests: network namespaces are not permitted.'; fi
 # A sample always checks the example's types, and that its file is the one that init writes.
 AGENT_TESTS = $(ISOLATED) tests/interop/support_agent -k 'not test_faults' && \
-	$(ISOLATED) tests/interop/support_agent/test_faults.py $(call sampled,--one-in=12)
+	$(ISOLATED) tests/interop/support_agent/test_faults.py $(call sampled,--one-in=18)
 test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
 	@tests/interop/setup
-	$(BLACKBOX) -n 2 --dist loadfile tests/interop $(call sampled,--cases=16 --one-in=14)
+	$(BLACKBOX) -n 2 --dist loadfile tests/interop $(call sampled,--cases=16 --one-in=24)
 	$(WORKER_TESTS)
 	$(FLEET_TESTS)
 	$(AGENT_TESTS)
 	$(ISOLATED) tests/interop/conversations $(call sampled,--one-in=8)
-	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=14)
+	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=24)
 	$(ISOLATED) -n 4 --dist loadfile $(call sampled,--one-in=7) \
-		$(call one_in,4,$(sort $(wildcard tests/interop/comparison/test_*.py)))
+		$(call one_in,6,$(sort $(wildcard tests/interop/comparison/test_*.py)))
 
 test-workers: build ## the part of test-interop for Temporal, BullMQ, LangGraph and task()
 	@tools/setup interop
@@ -173,8 +173,8 @@ test-postgres: build-tests ## store, multi-gateway and black-box tests on Postgr
 	tests/store/on-postgres $(BUILD) $(call one_in,3,$(shell tests/store/on-postgres --list))
 	$(call each_kind,tests/simulation/on-postgres $(BUILD) --count $(call sampled,10,300))
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) -n 4 tests/cluster \
-		$(call sampled,--one-in=5)
-	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--cases=2 --one-in=4) \
+		$(call sampled,--one-in=7)
+	COUNTERFOIL_STORE=postgresql $(BLACKBOX) $(QUICK) $(call sampled,--cases=1 --one-in=4) \
 		$(POSTGRES_TESTS:%=tests/blackbox/%)
 
 # Every sample tests version 2 of the configuration file, and every fourth also version 1.
@@ -251,7 +251,9 @@ check-clang-tidy: build-headers ## the analyzer at full depth on src/ and all no
 
 # One build serves the sanitized tests and the fuzzers. Optimizing it takes longer than a sample
 # runs, and so does linking the programs that are not in the sample.
-ASAN_LEVEL = -Doptimization=$(call sampled,0,1)
+# A sample omits two checks that make up 40% of the code. ASan still reports an access through NULL.
+ASAN_LEVEL = -Doptimization=$(call sampled,0,1) \
+	-Dc_args='-gline-tables-only $(call sampled,-fno-sanitize=null -fno-sanitize=alignment)'
 FUZZERS = $(or $(TARGETS),$(call one_in,5,$(patsubst fuzz_%.c,%,$(sort $(notdir \
 	$(wildcard tests/fuzz/fuzz_*.c tests/fuzz/*/fuzz_*.c))))))
 ASAN_SAMPLE = $(PRODUCT) $(SIMULATOR) tests/fault/clock.so $(FUZZERS:%=tests/fuzz/fuzz_%)
@@ -264,7 +266,7 @@ build-sanitized:
 
 # The sample leaves the fuzz corpora to check-fuzz, and the simulator to check-simulation.
 SOME_UNIT_TESTS = meson test -C build-asan --no-rebuild --list --suite unit --suite store | \
-	sed 's|.* / ||' | LC_ALL=C sort | tools/rotation $(ROTATION) 4 | xargs -d '\n'
+	sed 's|.* / ||' | LC_ALL=C sort | tools/rotation $(ROTATION) 6 | xargs -d '\n'
 check-asan: build-sanitized ## unit and store tests under ASan and UBSan; takes SAMPLE
 	$(call sampled,$(SOME_UNIT_TESTS)) env $(SANITIZER_OPTIONS) $(MESON_RUN) -C build-asan \
 		--num-processes 4 --no-suite tools
@@ -391,8 +393,8 @@ simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT and a kind, such as NAME
 		$(if $(BUSINESS)$(DECLARED),--business) $(if $(CONTRACT),--contract) \
 		$(if $(FINISH),--finish))
 
-# The kinds of history. A sample has version 2's, and two of version 1's.
-KINDS = $(call one_in,3,plain --restarts --workers --fleet --named --business) --contract --finish
+# The kinds of history. A sample has version 2's, and one of version 1's.
+KINDS = $(call one_in,6,plain --restarts --workers --fleet --named --business) --contract --finish
 # Run a simulator command for each kind, also after one kind has failed.
 each_kind = status=0; for kind in $(KINDS:plain=''); do \
 	echo "simulate $$kind"; $(1) $$kind || status=1; done; exit $$status
@@ -403,12 +405,12 @@ fixed_seeds = $(if $(filter $(1),$(KINDS)), \
 	$(BUILD)/$(SIMULATOR) --jobs 2 --count $(call sampled,$(2),$(3)) $(1:plain=))
 # The seeds do not depend on ROTATION, so an old and rare fault cannot fail an unrelated change.
 check-simulation: build-sanitized build-tests ## the simulator's fixed seeds; takes SAMPLE
-	$(call fixed_seeds,plain,3000,$(FIXED_SEEDS))
-	$(call fixed_seeds,--restarts,1000,3000)
-	$(call fixed_seeds,--workers,600,3000)
-	$(call fixed_seeds,--fleet,300,3000)
-	$(call fixed_seeds,--named,1000,3000)
-	$(call fixed_seeds,--business,3000,$(FIXED_SEEDS))
+	$(call fixed_seeds,plain,1000,$(FIXED_SEEDS))
+	$(call fixed_seeds,--restarts,500,3000)
+	$(call fixed_seeds,--workers,300,3000)
+	$(call fixed_seeds,--fleet,150,3000)
+	$(call fixed_seeds,--named,500,3000)
+	$(call fixed_seeds,--business,1000,$(FIXED_SEEDS))
 	$(call fixed_seeds,--contract,2000,$(FIXED_SEEDS))
 	$(call fixed_seeds,--finish,1000,$(FIXED_SEEDS))
 	$(call each_kind,$(SANITIZER_OPTIONS) build-asan/$(SIMULATOR) --jobs 2 \

@@ -5,6 +5,7 @@ The cases' names decide, so adding a test changes no other function's sample.
 --one-in keeps every Nth test, so each sample takes the same share of each file and each function.
 Of the tests that run on both versions of the configuration file, every sample has version 2. A quarter of them also
 run on version 1, except in rotation 0, which `make test` uses.
+Of version 1's own suites, a sample has a quarter of the functions, those marked every_case, and one of each file.
 """
 import argparse
 import collections
@@ -37,6 +38,8 @@ def pytest_collection_modifyitems(config, items):
             functions[name].append(item)
         elif has_version_1(name, config.option):
             functions[f'{name} version 1'].append(item)  # so that it takes no version 2 case's place
+    if is_sample(config.option):
+        thin_version_1_suites(functions, config.option)
     candidates = [item for name in sorted(functions) for item in first_cases(functions[name], config.option.cases)]
     step = min(config.option.one_in, len(candidates)) or 1  # pytest fails a run without tests
     kept = set(candidates[draw('offset') % step::step])
@@ -44,11 +47,28 @@ def pytest_collection_modifyitems(config, items):
     items[:] = [item for item in items if item in kept]
 
 
+def is_sample(option: argparse.Namespace) -> bool:
+    return option.one_in > 1 or bool(option.cases)
+
+
+def turns_to_wait(function: str, option: argparse.Namespace) -> int:
+    """0 if the function is in this rotation's quarter."""
+    return (hashlib.sha256(function.encode()).digest()[0] + int(option.rotation or '0', 16)) % 4
+
+
 def has_version_1(function: str, option: argparse.Namespace) -> bool:
-    if option.one_in == 1 and not option.cases:
-        return True
-    rotation = int(option.rotation or '0', 16)
-    return rotation != 0 and (hashlib.sha256(function.encode()).digest()[0] + rotation) % 4 == 0
+    return not is_sample(option) or (int(option.rotation or '0', 16) != 0 and turns_to_wait(function, option) == 0)
+
+
+def thin_version_1_suites(functions: dict[str, list[pytest.Item]], option: argparse.Namespace) -> None:
+    files = collections.defaultdict(list)
+    for name, cases in functions.items():
+        if cases[0].get_closest_marker('version_1_suite') and not first_cases(cases, 0):
+            files[cases[0].path].append((turns_to_wait(name, option), name))
+    for waiting in files.values():
+        for turns, name in sorted(waiting)[1:]:
+            if turns:
+                del functions[name]
 
 
 def first_cases(cases, limit):

@@ -29,6 +29,12 @@ import pytest
 @pytest.mark.parametrize('version', [pytest.param(n, marks=pytest.mark.on_version(n)) for n in (1, 2)])
 def test_both(version): pass
 '''
+OLD_SUITE = '''
+import pytest
+pytestmark = pytest.mark.version_1_suite
+@pytest.mark.every_case
+def test_old_guarantee(): pass
+''' + ''.join(f'def test_old_{number}(): pass\n' for number in range(40))
 
 
 def run(*command, lines=(), cwd=ROOT):
@@ -109,7 +115,7 @@ class Pytest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case\n on_version')
+        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case\n on_version\n version_1_suite')
         (cls.root / 'test_all.py').write_text(TESTS)
         sys.path.insert(0, str(ROOT))
         os.environ['PYTEST_DISABLE_PLUGIN_AUTOLOAD'] = '1'
@@ -152,6 +158,17 @@ class Pytest(unittest.TestCase):
         self.assertEqual(both('--cases=1', '0'), ['both[2]'])
         self.assertEqual(both('--one-in=1', '0'), ['both[1]', 'both[2]'])
         self.assertEqual(len(set().union(*(self.sample('--one-in=2', rotation) for rotation in HASHES))), 11)
+
+    def test_four_samples_cover_a_version_1_suite_and_each_has_every_file(self):
+        for name, text in ('old', OLD_SUITE), ('small', OLD_SUITE.partition('@')[0] + 'def test_alone(): pass'):
+            added = self.root / f'test_{name}.py'
+            added.write_text(text)
+            self.addCleanup(added.unlink)
+        everything = set(self.sample('--one-in=1', '0'))
+        samples = [self.sample('--cases=4', rotation) for rotation in '0123']
+        self.assertEqual(set().union(*samples), everything)
+        self.assertEqual(sum(map(len, samples)), 40 + 4 * 11)
+        self.assertLess({'old_guarantee', 'alone'}, set.intersection(*map(set, samples)))
 
     def test_a_sample_is_never_empty(self):
         self.assertEqual(len(self.sample('--one-in=1000', HASHES[0])), 1)

@@ -1,5 +1,11 @@
-"""Gives the tests that run on both versions of the configuration file their `file_version` parameter."""
+"""Gives the tests that run on both versions of the configuration file their `file_version` parameter.
+
+It also marks the suites of version 1's own features, which a sample thins.
+"""
 import fnmatch
+import functools
+import pathlib
+import re
 
 import pytest
 
@@ -8,12 +14,30 @@ from .versions import Version
 ON_BOTH_VERSIONS = ('blackbox/approvals/*', 'blackbox/audit/*', 'blackbox/durability/*', 'blackbox/recovery/*',
                     'blackbox/config/*profile*', 'blackbox/mcp/test_backup.py', 'cluster/test_backup.py',
                     'cluster/test_migrate.py', 'interop/profiles/*', 'interop/test_gitea_profile.py')
+# What version 1 guesses, and how it declares writes. blackbox/contract tests version 2's counterparts.
+VERSION_1_SUITES = {
+    'blackbox/drill': 'command drill drill_config drill_init drill_reports',
+    'blackbox/fleet': 'advice mcp run writes',
+    'blackbox/idempotency/keyless': '*',
+    'blackbox/mcp': 'approve_option drill errors http_writes rules writes',
+    'blackbox/mcp/repeats': '*',
+    'blackbox/rules': 'actions key_warnings lookup unique',
+    'blackbox/run': '*',
+    'blackbox/upgrade': 'keyless projects repeats task_users tool_calls upgrade',
+    'interop': 'run_jobs run_models',
+    'interop/conversations': 'conversations run',
+}
+# These use version 1's options, but are version 2's only tests of the proxy, the hooks and the command's process.
+SHARED = {'blackbox/run': 'bypass command delivery isolation leftovers node_hook own_settings proxy python_hook '
+                          'remote_mcp_relay roots signed slow_clients store_faults unreachable wrapped_servers'}
+NAMES_VERSION_2 = re.compile(r'version[\W_]{1,5}2\b|Version\.TWO|from contract|--protect\b', re.IGNORECASE)
 
 
 def pytest_configure(config):
     config.addinivalue_line('markers', 'version_1(reason): tests behaviour that version 2 does not have')
     config.addinivalue_line('markers', 'idempotency_keys: on version 2, the harness adds no business keys')
     config.addinivalue_line('markers', 'on_version(number): set by the harness, so that a sample can select one')
+    config.addinivalue_line('markers', 'version_1_suite: set by the harness, so that a sample can thin it')
 
 
 def pytest_generate_tests(metafunc):
@@ -29,6 +53,18 @@ def pytest_collection_modifyitems(items):
     """A single case can be marked version_1 too."""
     items[:] = [item for item in items if not item.get_closest_marker('version_1')
                 or all(mark.args == (1,) for mark in item.iter_markers('on_version'))]
+    for item in items:
+        if is_version_1_suite(item.path):
+            item.add_marker('version_1_suite')
+
+
+@functools.cache
+def is_version_1_suite(path: pathlib.Path) -> bool:
+    """A listed file stops being one when it gains a test of version 2."""
+    def is_in(suites: dict[str, str]) -> bool:
+        return any(path.match(f'tests/{folder}/test_{name}.py') for folder in suites for name in suites[folder].split())
+
+    return is_in(VERSION_1_SUITES) and not is_in(SHARED) and not NAMES_VERSION_2.search(path.read_text())
 
 
 def case(version):
