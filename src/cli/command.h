@@ -144,7 +144,8 @@ extern const struct command command_serve;
 extern const struct command command_run_agent;
 extern const struct command command_init;
 extern const struct command command_mcp;
-extern const struct command command_mcp_install; /* of mcp */
+extern const struct command command_mcp_init; /* of mcp */
+extern const struct command command_mcp_install;
 extern const struct command command_mcp_uninstall;
 extern const struct command command_console;
 extern const struct command command_stop;

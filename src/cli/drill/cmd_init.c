@@ -1,12 +1,12 @@
 /* counterfoil init: runs a command once, lists its writes, and writes a file that names them. */
 #include "base/shell_word.h"
 #include "cli/drill/init_choices.h"
+#include "cli/drill/init_output.h"
 #include "cli/drill/trial.h"
 #include "cli/local_gateway.h"
 #include "config/profiles.h"
 #include "config/settings/values.h"
 
-#include <errno.h>
 #include <libgen.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -233,32 +233,6 @@ static void print_lines(struct str lines)
 		command_message("%.*s", STR_ARG(line));
 }
 
-/* A file that fails its check is written all the same, because another run would write again. */
-static int save(const char *file, const struct buf *text)
-{
-	FILE *out = fopen(file, "wxe");
-	bool is_written = out && fwrite(text->at, 1, text->len, out) == text->len;
-	struct settings *settings = NULL;
-	struct settings_report report;
-	int r;
-
-	if ((out && fclose(out) != 0) || !is_written) {
-		command_message("cannot write %s: %s", file, strerror(errno));
-		if (out)
-			unlink(file);
-		return EXIT_NOT_SO;
-	}
-	settings_report_init(&report);
-	r = settings_parse(buf_str(text), file, &(struct settings_override){.is_background = true},
-			   &settings, &report);
-	settings_report_print(&report, stderr);
-	settings_report_fini(&report);
-	settings_free(settings);
-	if (r != 0)
-		command_message("wrote %s; correct the lines above before you use it", file);
-	return r == 0 ? EXIT_DONE : EXIT_NOT_SO;
-}
-
 /* Spares the user another run. Under the file's own name, a draft would look like protection. */
 static int save_draft(const char *file, const struct buf *text)
 {
@@ -268,7 +242,7 @@ static int save_draft(const char *file, const struct buf *text)
 	snprintf(draft, sizeof(draft), "%s.draft", file);
 	for (int i = 2; i <= DRAFTS_MAX && lstat(draft, &unused) == 0; i++)
 		snprintf(draft, sizeof(draft), "%s.draft%d", file, i);
-	if (save(draft, text) == EXIT_DONE)
+	if (init_output_save(draft, text) == EXIT_DONE)
 		command_message("wrote only a draft, %s. Correct its actions and rename it to %s; "
 				"running init again would repeat these writes",
 				draft, file);
@@ -339,23 +313,16 @@ static void print_drills(const struct init_writes *all, struct str file, char *c
 			 "that restores the test data.");
 }
 
-/* The name is in the file, so its copies share the records. So does a file that replaces it. */
-static struct str name_data(const struct init_writes *all, const char *folder, struct arena *mem)
+static struct str name_data(const struct init_writes *all, struct arena *mem)
 {
 	const struct traced_request *first = all->writes->request;
-	char path[PATH_MAX];
-	struct hasher hasher = hasher_of(str_from(realpath(folder, path)));
 
 	/* A token request in the list is no write. */
 	for (size_t i = 1; i < all->count && first->marking == MARKED_READ &&
 			   all->writes[i - 1].choice == MARKED_READ;
 	     i++)
 		first = all->writes[i].request;
-	hasher_add_part(&hasher, str_from(strrchr(all->file, '/') ? strrchr(all->file, '/') + 1
-								  : all->file));
-	hasher_add_part(&hasher, first->is_local ? first->server : first->host);
-	return arena_printf(mem, LOCAL_PROJECTS "%016llx",
-			    (unsigned long long)hasher_end_number(&hasher));
+	return init_output_name_data(all->file, first->is_local ? first->server : first->host, mem);
 }
 
 static int discover(const struct command_call *call, const char *file, const char *folder,
@@ -375,8 +342,7 @@ static int discover(const struct command_call *call, const char *file, const cha
 		return command_misused(call->command,
 				       GIVE_HOSTS ". For a local MCP server, give --protect");
 	if (choices.all.is_version_2 && !getenv("HOME"))
-		return command_misused(call->command,
-				       "set HOME, below which the file will keep its records");
+		return command_misused(call->command, INIT_OUTPUT_NEEDS_HOME);
 	trace->lists_reads = true;
 	trace->marker_of = call->options[OPTION_MARKER] ? init_choices_marker : NULL;
 	trace->owner = &choices;
@@ -392,11 +358,11 @@ static int discover(const struct command_call *call, const char *file, const cha
 		command_message("no file was written");
 		return EXIT_NOT_SO;
 	}
-	choices.all.data = name_data(&choices.all, folder, mem);
+	choices.all.data = name_data(&choices.all, mem);
 	is_complete = init_choices_complete(&choices) && !trace->status;
 	buf_init(&text, SETTINGS_FILE_MAX);
 	is_complete &= init_file_write(&choices.all, mem, &text);
-	status = is_complete ? save(file, &text) : save_draft(file, &text);
+	status = is_complete ? init_output_save(file, &text) : save_draft(file, &text);
 	if (status == EXIT_DONE) {
 		print_records(&choices.all, folder, mem);
 		print_drills(&choices.all, buf_str(&text), call->program);
@@ -412,7 +378,6 @@ static int run(const struct command_call *call)
 	int status = EXIT_NOT_SO;
 	struct trace *trace;
 	char path[PATH_MAX];
-	struct stat unused;
 	struct arena mem;
 
 	if (!call->program || !call->program[0])
@@ -422,16 +387,10 @@ static int run(const struct command_call *call)
 		return command_misused(call->command,
 				       "--only writes a version 1 file, so it cannot be used with "
 				       "--protect or --same-user; replace it with --protect");
-	if (lstat(file, &unused) == 0)
-		return command_misused(
-			call->command,
-			"%s already exists; move it, or name another file with --output", file);
+	if (init_output_check(call->command, file) != EXIT_DONE)
+		return EXIT_USAGE;
 	snprintf(path, sizeof(path), "%s", file);
 	folder = dirname(path);
-	if (errno != ENOENT || access(folder, W_OK) != 0)
-		return command_misused(call->command,
-				       "cannot write %s: %s; name another file with --output", file,
-				       strerror(errno));
 	arena_init(&mem, TRACE_PARSE_MEMORY);
 	trace = trace_new();
 	if (trace)

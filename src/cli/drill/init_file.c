@@ -372,6 +372,11 @@ static void write_tokens(const struct draft *draft)
 		buf_printf(draft->out, "  ignore_headers:   # for every write\n%s", all.at);
 }
 
+void init_file_write_head(struct str data, struct buf *out)
+{
+	buf_printf(out, VERSION_2 RECORD, data.at);
+}
+
 bool init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out)
 {
 	struct draft draft = {.all = all, .end = draft.entries, .mem = mem, .out = out};
@@ -384,10 +389,11 @@ bool init_file_write(const struct init_writes *all, struct arena *mem, struct bu
 				add_entry(&draft, &all->writes[i]);
 		}
 	}
+	buf_printf(out, HEAD);
 	if (all->is_version_2)
-		buf_printf(out, HEAD VERSION_2 RECORD, all->data.at);
+		init_file_write_head(all->data, out);
 	else
-		buf_printf(out, HEAD RECORD ONE_CALLER);
+		buf_printf(out, RECORD ONE_CALLER);
 	write_tokens(&draft);
 	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
 		if (entry->first != entry || entry->write->request->is_local)

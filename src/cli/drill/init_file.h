@@ -32,6 +32,9 @@ struct init_writes {
  */
 bool init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out);
 
+/* The first settings of a version 2 file. `data` is as in struct init_writes. */
+void init_file_write_head(struct str data, struct buf *out);
+
 /* init_recovery.c. The first appends to a file that ends with the action. False after a message. */
 bool init_recovery_write_finish(const struct init_writes *all, const struct init_write *write,
 				enum search_proof proof, struct arena *mem, struct buf *out);

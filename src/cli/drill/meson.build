@@ -8,6 +8,7 @@ cli_sources += files(
   'init_choices.c',
   'init_file.c',
   'init_outcome.c',
+  'init_output.c',
   'init_recovery.c',
   'init_rule.c',
   'init_search.c',

@@ -444,8 +444,8 @@ static const struct command command_mcp_tools = {
 	.run = run_tools,
 };
 
-static const struct command *const commands[] = {&command_mcp_tools, &command_mcp_install,
-						 &command_mcp_uninstall, NULL};
+static const struct command *const commands[] = {
+	&command_mcp_init, &command_mcp_tools, &command_mcp_install, &command_mcp_uninstall, NULL};
 
 const struct command command_mcp = {
 	.name = "mcp",

@@ -123,16 +123,6 @@ static bool save(struct installer *installer, const char *path, const struct hos
 	return !error;
 }
 
-static void print_listing(const struct installer *installer, const char *host, const char *path)
-{
-	struct str listing = buf_str(&installer->listing);
-
-	terminal_print(stdout, str_from(path));
-	if (host)
-		printf(" (%s)", host);
-	printf("\n%.*s", STR_ARG(listing.len ? listing : STR("  no MCP servers\n")));
-}
-
 /* A file that could not be saved has no protected server that this run can vouch for. */
 static void count_servers(struct installer *installer, bool is_saved)
 {
@@ -164,7 +154,7 @@ static void handle_file(void *owner, const char *host, const char *path)
 	if (!is_saved)
 		installer->failures++;
 	else if (!installer->is_quiet)
-		print_listing(installer, host, path);
+		host_print_listing(host, path, buf_str(&installer->listing));
 	buf_fini(&installer->listing);
 	buf_fini(&text);
 	host_file_fini(&file);

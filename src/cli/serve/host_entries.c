@@ -57,6 +57,14 @@ bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struc
 	return r == 0;
 }
 
+void host_print_listing(const char *host, const char *path, struct str listing)
+{
+	terminal_print(stdout, str_from(path));
+	if (host)
+		printf(" (%s)", host);
+	printf("\n%.*s", STR_ARG(listing.len ? listing : STR("  no MCP servers\n")));
+}
+
 bool host_confirm(const char *verb, unsigned count, const char *noun)
 {
 	char answer[ANSWER_MAX] = "";

@@ -13,6 +13,9 @@ bool host_is_file(const char *path);
 bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
 			  struct buf *out);
 
+/* Prints a file's name, and the lines about its entries. `host` may be NULL. */
+void host_print_listing(const char *host, const char *path, struct str listing);
+
 /* Asks a question such as "Change 2 files?" on standard error. */
 bool host_confirm(const char *verb, unsigned count, const char *noun);
 

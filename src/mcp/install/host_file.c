@@ -111,6 +111,29 @@ void host_files_find(void (*found)(void *owner, const char *host, const char *pa
 	buf_fini(&seen);
 }
 
+void host_file_workspace(const char *path, char out[PATH_MAX])
+{
+	char folder[PATH_MAX], home[PATH_MAX], whole[2 * PATH_MAX];
+	const char *name = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+
+	snprintf(whole, sizeof(whole), "%.*s.", (int)(name - path), path);
+	snprintf(whole, sizeof(whole), "%s/%s", realpath(whole, folder) ? folder : "", name);
+	if (!getenv("HOME") || !realpath(getenv("HOME"), home))
+		home[0] = '\0';
+	for (size_t i = 0; i < sizeof(locations) / sizeof(locations[0]); i++) {
+		size_t end = strlen(whole) - strlen(locations[i].pattern) - 1;
+
+		if (locations[i].directory || end >= PATH_MAX || !end || whole[end] != '/' ||
+		    strcmp(whole + end + 1, locations[i].pattern) != 0)
+			continue;
+		snprintf(out, PATH_MAX, "%.*s", (int)end, whole);
+		if (strcmp(out, home) != 0)
+			return;
+	}
+	if (!getcwd(out, PATH_MAX))
+		snprintf(out, PATH_MAX, "/");
+}
+
 /* Every edition has this layout, also with --user-data-dir. A remote server's files stay there. */
 bool host_file_may_be_synced(const char *path)
 {

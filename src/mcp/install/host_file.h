@@ -15,6 +15,9 @@ enum { HOST_FILE_MAX = 128 * 1024 * 1024 };
  */
 void host_files_find(void (*found)(void *owner, const char *host, const char *path), void *owner);
 
+/* The project that the file belongs to. For a user's own file, that is the working directory. */
+void host_file_workspace(const char *path, char out[PATH_MAX]);
+
 struct host_file {
 	char path[PATH_MAX]; /* without symbolic links, so that a replacement keeps them */
 	struct stat status;

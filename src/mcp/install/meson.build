@@ -1,6 +1,7 @@
 sources += files(
   'bridge.c',
   'document.c',
+  'entry_launch.c',
   'host_file.c',
   'jsonc.c',
   'rewrite.c',

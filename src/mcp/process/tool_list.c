@@ -26,7 +26,7 @@ static const char modern_params[] =
 struct client {
 	pid_t pid;
 	int to_server, from_server, control;
-	bool is_calling;
+	bool is_calling, is_hurried;
 	int64_t until_ms;
 	struct editor editor;
 	struct mcp_framer framer;
@@ -65,8 +65,10 @@ static const char *request(struct client *client, const char *method, struct str
 		ssize_t len;
 
 		if (left_ms <= 0 || !attach_await(client->from_server, (int)left_ms))
-			return client->is_calling
-				       ? "the server did not respond within 2 minutes"
+			return client->is_calling ? "the server did not respond within 2 minutes"
+			       : client->is_hurried
+				       ? "the server did not list its tools in time; if it was "
+					 "still being installed, try again"
 				       : "the server did not list its tools within 2 minutes";
 		len = read(client->from_server, bytes, sizeof(bytes));
 		if (len <= 0)
@@ -170,6 +172,19 @@ const char *mcp_tool_list(char *const *command, struct buf *out)
 
 	if (why)
 		return why;
+	why = list(&client, out);
+	stop(&client);
+	return why;
+}
+
+const char *mcp_tool_list_launch(struct str launch, int limit_ms, struct buf *out)
+{
+	struct client client = {.is_hurried = true};
+	const char *why = start(&client, NULL, launch);
+
+	if (why)
+		return why;
+	client.until_ms = env_monotonic_ms(&env_machine) + limit_ms;
 	why = list(&client, out);
 	stop(&client);
 	return why;

@@ -9,7 +9,10 @@
 /* Appends each definition to `out` as one line, and stops the server. NULL, or what went wrong. */
 const char *mcp_tool_list(char *const *command, struct buf *out);
 
-/* The same for one tools/call, of the server in a record of launch.h. The result is in `mem`. */
+/* The same for the server in a record of launch.h, with a time limit of the caller's. */
+const char *mcp_tool_list_launch(struct str launch, int limit_ms, struct buf *out);
+
+/* Likewise makes one tools/call. The result is in `mem`. */
 const char *mcp_tool_call(struct str launch, struct str params, struct arena *mem,
 			  struct str *out_result);
 

@@ -1,9 +1,11 @@
 /*
- * Fuzzes the JSON and TOML readers and the rewriting of hosts' files. Each rewritten text must be
- * readable, wrapping twice must change nothing, and unwrapping must give the original bytes.
+ * Fuzzes the JSON and TOML readers, the placeholders and the rewriting of hosts' files. Each
+ * rewritten text must be readable, wrapping twice must change nothing, and unwrapping must give the
+ * original bytes.
  */
 #include "base/err.h"
 #include "mcp/install/document.h"
+#include "mcp/install/entry_launch.h"
 #include "mcp/install/rewrite.h"
 
 enum { MEMORY = 256 * 1024 * 1024 };
@@ -27,11 +29,27 @@ static void check_bridge(const struct rewrite_entry *entry)
 	buf_fini(&bridge);
 }
 
+/* A record starts with an absolute directory, and each of its strings ends in a NUL. */
+static void check_launch(const struct rewrite_entry *entry)
+{
+	struct arena mem;
+	struct buf record;
+
+	arena_init(&mem, MEMORY);
+	buf_init(&record, MEMORY);
+	if (!entry_launch_write(entry, STR("/project"), &mem, &record))
+		require(record.at[0] == '/' && record.at[record.len - 1] == '\0');
+	buf_fini(&record);
+	arena_fini(&mem);
+}
+
 static void count_installed(void *owner, const struct rewrite_entry *entry)
 {
 	*(unsigned *)owner += entry->change == REWRITE_UNWRAPPED;
 	if (entry->status == REWRITE_REMOTE)
 		check_bridge(entry);
+	if (entry->command)
+		check_launch(entry);
 }
 
 /* False: the text is invalid. */

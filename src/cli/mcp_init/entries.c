@@ -1,0 +1,171 @@
+/* Collects the servers in hosts' files, and shows what would be started (see servers.h). */
+#include "cli/mcp_init/servers.h"
+
+#include "base/shell_word.h"
+#include "base/terminal.h"
+#include "cli/command.h"
+#include "config/mcp.h"
+#include "core/rules/mask.h"
+#include "core/text.h"
+#include "mcp/install/document.h"
+#include "mcp/install/entry_launch.h"
+#include "mcp/install/host_file.h"
+#include "mcp/process/launch.h"
+
+#include <unistd.h>
+
+struct reading {
+	struct found *found;
+	char workspace[PATH_MAX];
+	struct buf listing;
+};
+
+/* NULL without memory. */
+static struct found_server *add_server(struct found *found, const struct rewrite_entry *entry)
+{
+	struct found_server **link = &found->servers;
+
+	while (*link && !str_equal((*link)->name, entry->server))
+		link = &(*link)->next;
+	if (!*link && (*link = arena_zalloc(&found->editor.mem, sizeof(**link)))) {
+		(*link)->name = editor_copy(&found->editor, entry->server);
+		(*link)->entry_name = editor_copy(&found->editor, entry->name);
+	}
+	if (*link && entry->config.len && !(*link)->config.len)
+		(*link)->config = editor_copy(&found->editor, entry->config);
+	return *link;
+}
+
+/* Placeholders stay as they are written, and whatever looks like a secret is masked. */
+static struct str show_command(const struct rewrite_entry *entry, struct editor *editor)
+{
+	const struct document_node *env = document_member(entry->table, STR("env"));
+	const struct document_node *directory = document_member(entry->table, STR("cwd"));
+	struct str previous = STR("");
+	struct buf line, word;
+
+	buf_init(&line, MCP_LAUNCH_MAX);
+	buf_init(&word, MCP_LAUNCH_MAX);
+	for (const struct document_node *item = env ? env->first : NULL; item; item = item->next)
+		buf_printf(&line, "%.*s=… ", STR_ARG(item->name));
+	for (const struct document_node *item = entry->command; item;
+	     item = item == entry->command ? entry->argument : item->next) {
+		buf_clear(&word);
+		if (mask_hides_item(NULL, previous, false))
+			buf_append_str(&word, STR(MASK_CUT));
+		else
+			mask_value(item->text, PATH_MAX / 2, &word);
+		if (buf_append_byte(&word, '\0') == 0)
+			buf_printf(&line, "%s%s", item == entry->command ? "" : " ",
+				   SHELL_WORD(word.at));
+		previous = item->text;
+	}
+	if (directory && directory->kind == DOCUMENT_STRING)
+		buf_printf(&line, " (in %.*s)", STR_ARG(directory->text));
+	buf_fini(&word);
+	return editor_take(editor, &line);
+}
+
+static bool is_switched(const struct rewrite_entry *entry, const char *name, const char *value)
+{
+	const struct document_node *node = document_member(entry->table, str_from(name));
+
+	return node && node->kind == DOCUMENT_SCALAR && str_equal(node->text, str_from(value));
+}
+
+/* NULL, or why the entry is not started. */
+static const char *read_launch(struct reading *reading, const struct rewrite_entry *entry,
+			       struct found_launch *out)
+{
+	struct editor *editor = &reading->found->editor;
+	struct buf record;
+	const char *why;
+
+	if (entry->status == REWRITE_REMOTE || entry->status == REWRITE_UNPROTECTED ||
+	    !entry->command)
+		return entry->reason;
+	if (!settings_is_server_name(entry->server))
+		return "its wrapper needs a valid --name for rules to apply";
+	if (is_switched(entry, "disabled", "true") || is_switched(entry, "enabled", "false"))
+		return "it is disabled";
+	buf_init(&record, MCP_LAUNCH_MAX);
+	why = entry_launch_write(entry,
+				 entry->project.len ? entry->project : str_from(reading->workspace),
+				 &editor->mem, &record);
+	if (!why && access(record.at, X_OK) != 0)
+		why = "its directory is missing or cannot be entered";
+	out->record = editor_take(editor, &record);
+	out->command = show_command(entry, editor);
+	return why;
+}
+
+static void add_launch(struct reading *reading, struct found_server *server,
+		       const struct found_launch *launch)
+{
+	struct found_launch **link = &server->launches;
+
+	while (*link && !str_equal((*link)->record, launch->record))
+		link = &(*link)->next;
+	if (!*link && (*link = arena_alloc(&reading->found->editor.mem, sizeof(**link)))) {
+		**link = *launch;
+		reading->found->launch_count++;
+	}
+	if (server->launches && !str_equal(server->launches->command, launch->command))
+		buf_printf(&reading->listing,
+			   "    warning: an entry above has this name and another command. They "
+			   "share rules and records, so rename one if it is another server.\n");
+}
+
+static void add_entry(void *owner, const struct rewrite_entry *entry)
+{
+	struct reading *reading = owner;
+	struct found_launch launch = {0};
+	const char *why = read_launch(reading, entry, &launch);
+	struct found_server *server =
+		settings_is_server_name(entry->server) ? add_server(reading->found, entry) : NULL;
+	struct buf *out = &reading->listing;
+
+	buf_printf(out, "  ");
+	terminal_append(out, entry->name);
+	buf_append_str(out, entry->project.len ? STR(" in ") : STR(""));
+	terminal_append(out, entry->project);
+	buf_append_str(out, why ? STR(": skipped (") : STR(": "));
+	terminal_append(out, why ? str_from(why) : launch.command);
+	buf_append_str(out, why ? STR(")\n") : STR("\n"));
+	if (server && why)
+		server->is_incomplete = true;
+	else if (server)
+		add_launch(reading, server, &launch);
+	if (entry->status == REWRITE_REMOTE) {
+		reading->found->remote_count++;
+		host_remote_add(&reading->found->remote, entry, out);
+	}
+}
+
+/* The entries come from a trial installation, so they are those that `mcp install` will wrap. */
+void found_add_file(void *owner, const char *host, const char *path)
+{
+	struct reading reading = {.found = owner};
+	const struct rewrite trial = {.program = "counterfoil",
+				      .is_file = host_is_file,
+				      .report = add_entry,
+				      .owner = &reading};
+	struct host_file file;
+	const char *error = host_file_read(path, &file);
+	struct buf unused;
+
+	buf_init(&unused, 2 * (size_t)HOST_FILE_MAX);
+	buf_init(&reading.listing, HOST_FILE_MAX);
+	host_file_workspace(path, reading.workspace);
+	reading.found->file_count++;
+	fflush(stdout);
+	if (error)
+		command_message("cannot read %s: %s", path, error);
+	if (error || !host_entries_rewrite(&trial, path, buf_str(&file.content), &unused))
+		reading.found->has_failed = true;
+	else
+		host_print_listing(host, path, buf_str(&reading.listing));
+	buf_fini(&reading.listing);
+	buf_fini(&unused);
+	host_file_fini(&file);
+}

@@ -1,0 +1,160 @@
+/*
+ * Lists the tools of several servers at once (see servers.h). Each gets a process of its own, so
+ * one that hangs delays only the end.
+ */
+#include "cli/mcp_init/servers.h"
+
+#include "cli/command.h"
+#include "core/rules/mask.h"
+#include "mcp/process/tool_list.h"
+#include "mcp/protocol/message.h"
+#include "mcp/session/kind.h"
+
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { JOBS_MAX = 8, LIST_SECONDS = 30, STOP_SECONDS = 10 };
+enum { LOG_TAIL = 4096, LOG_LINES = 16, LOG_WIDTH = 200, SECRET_MIN = 8 };
+
+struct job {
+	struct found_server *server; /* NULL: the slot is free */
+	const struct found_launch *launch;
+	pid_t pid;
+	int output, log; /* the definitions, or why there are none; the server's standard error */
+};
+
+/* The alarm ends a write to a server that has stopped reading. */
+static _Noreturn void run_job(const struct job *job)
+{
+	struct buf definitions;
+	const char *why;
+	struct str text;
+
+	alarm(LIST_SECONDS + STOP_SECONDS);
+	dup2(job->log, STDERR_FILENO);
+	buf_init(&definitions, MCP_MESSAGE_MAX);
+	why = mcp_tool_list_launch(job->launch->record, LIST_SECONDS * 1000, &definitions);
+	text = why ? str_from(why) : buf_str(&definitions);
+	_exit(write(job->output, text.at, text.len) != (ssize_t)text.len || why);
+}
+
+/* At most the last `max` bytes. Closes the file. */
+static struct str take_file(int fd, size_t max, struct arena *mem)
+{
+	struct stat status;
+	size_t size = fstat(fd, &status) == 0 ? (size_t)status.st_size : 0;
+	size_t len = size < max ? size : max;
+	char *text = arena_alloc(mem, len + 1);
+	bool is_read = text && pread(fd, text, len, (off_t)(size - len)) == (ssize_t)len;
+
+	close(fd);
+	return is_read ? str_of(text, len) : STR("");
+}
+
+/* A server may repeat a variable or its token option in an error. Paths are no secrets. */
+static bool may_have_secret(struct str line, struct str record)
+{
+	struct str word, previous = STR("");
+	bool is_command = false;
+
+	for (; record.len && str_split(&record, '\0', &word); previous = word) {
+		struct str value = str_after(word, STR("="));
+
+		is_command |= !word.len;
+		if (is_command && mask_hides_item(NULL, previous, false))
+			value = word;
+		if (value.len >= SECRET_MIN && value.at[0] != '/' && str_contains(line, value))
+			return true;
+	}
+	return false;
+}
+
+static void report_failure(const struct job *job, struct str why, struct str log)
+{
+	struct str line;
+	struct buf shown;
+	size_t left = 0;
+
+	command_message("%s: %.*s", job->server->name.at,
+			STR_ARG(why.len ? why : STR("the server did not list its tools in time")));
+	buf_init(&shown, (size_t)2 * LOG_TAIL);
+	for (size_t i = 0; i < log.len; i++)
+		left += log.at[i] == '\n';
+	if (log.len == LOG_TAIL) /* its first line may be the rest of a secret */
+		log = str_after(log, STR("\n"));
+	for (; log.len && str_split(&log, '\n', &line); left -= left > 0) {
+		buf_clear(&shown);
+		mask_text(NULL, line, LOG_WIDTH, &shown);
+		if (left <= LOG_LINES && shown.len && !may_have_secret(line, job->launch->record))
+			command_message("%s: | %.*s", job->server->name.at,
+					STR_ARG(buf_str(&shown)));
+	}
+	buf_fini(&shown);
+	job->server->is_incomplete = true;
+}
+
+static void add_tool(struct found_server *server, struct str definition, struct editor *editor)
+{
+	struct str name = span_text(editor, SPAN_AT(definition, "name"));
+	struct found_tool **link = &server->tools;
+
+	if (!name.len || name.len > MCP_TOOL_NAME_MAX || strcspn(name.at, "*?") < name.len) {
+		command_message("%s: no action can name the tool \"%.*s\"", server->name.at,
+				STR_ARG(str_cut(name, MCP_TOOL_NAME_MAX)));
+		return;
+	}
+	while (*link && !str_equal((*link)->name, name))
+		link = &(*link)->next;
+	if (!*link && (*link = arena_alloc(&editor->mem, sizeof(**link))))
+		**link = (struct found_tool){
+			.name = name,
+			.definition = definition,
+			.title = arena_printf(&editor->mem, "%s/%s", server->name.at, name.at)};
+	if (*link && (*link)->title.at)
+		(*link)->may_write |= (mcp_tool_flags(definition) & TOOL_WRITES) != 0;
+	else
+		editor->has_failed = true;
+}
+
+static void finish(struct job *job, struct editor *editor)
+{
+	struct str output, log, definition;
+	int status = -1;
+
+	if (!job->server)
+		return;
+	if (job->pid > 0)
+		waitpid(job->pid, &status, 0);
+	output = take_file(job->output, MCP_MESSAGE_MAX, &editor->mem);
+	log = take_file(job->log, LOG_TAIL, &editor->mem);
+	if (status != 0)
+		report_failure(job, job->pid > 0 ? output : STR("too many processes or open files"),
+			       log);
+	while (status == 0 && output.len && str_split(&output, '\n', &definition))
+		add_tool(job->server, definition, editor);
+	job->server = NULL;
+}
+
+void found_list_tools(struct found *found)
+{
+	struct job jobs[JOBS_MAX] = {0};
+	size_t count = 0;
+
+	fflush(NULL);
+	for (struct found_server *server = found->servers; server; server = server->next) {
+		for (const struct found_launch *launch = server->launches; launch;
+		     launch = launch->next) {
+			struct job *job = &jobs[count++ % JOBS_MAX];
+
+			finish(job, &found->editor);
+			*job = (struct job){server, launch, -1, memfd_create("tools", MFD_CLOEXEC),
+					    memfd_create("log", MFD_CLOEXEC)};
+			if (job->output >= 0 && job->log >= 0 && (job->pid = fork()) == 0)
+				run_job(job);
+		}
+	}
+	for (size_t i = 0; i < JOBS_MAX; i++)
+		finish(&jobs[(count + i) % JOBS_MAX], &found->editor);
+}

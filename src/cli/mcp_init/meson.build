@@ -1,0 +1,7 @@
+cli_sources += files(
+  'choices.c',
+  'cmd_mcp_init.c',
+  'entries.c',
+  'listing.c',
+  'rules.c',
+)

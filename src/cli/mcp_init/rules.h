@@ -1,0 +1,32 @@
+/* The rules of `counterfoil mcp init`, from its options or from answers on the terminal. */
+#ifndef CLI_MCP_INIT_RULES_H
+#define CLI_MCP_INIT_RULES_H
+
+#include "cli/drill/init_rule.h"
+#include "cli/mcp_init/servers.h"
+
+#define TOOL_RULE_HOLD "1m"
+
+struct tool_rule {
+	struct str glob;  /* for SERVER/TOOL; it ends in a NUL */
+	struct str words; /* after the glob; or empty */
+	struct init_rule key;
+	bool approves;
+};
+
+/* Reads 'SERVER/TOOL [WORDS]'. NULL, or what is wrong and how to fix it. */
+const char *tool_rule_read(struct str text, bool approves, struct arena *mem,
+			   struct tool_rule *out);
+
+/* Gives each matching tool its rule, and checks its fields. False after a message. */
+bool tool_rules_apply(const struct tool_rule *rules, size_t count, struct found *found);
+
+/* A glob that matches this tool, and has only printable ASCII. */
+struct str tool_glob(const struct found_tool *tool, struct arena *mem);
+
+/* choices.c: these list the tools that may write. The first is false after a message. */
+bool tool_choices_ask(struct found *found);
+/* `command` is what the user ran, without a rule. */
+void tool_choices_print_command(struct found *found, struct str command);
+
+#endif

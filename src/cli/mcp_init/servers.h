@@ -1,0 +1,49 @@
+/* The servers in hosts' files, and the tools that they list, for `counterfoil mcp init`. */
+#ifndef CLI_MCP_INIT_SERVERS_H
+#define CLI_MCP_INIT_SERVERS_H
+
+#include "cli/serve/host_entries.h"
+#include "mcp/protocol/span.h"
+
+struct found_tool {
+	struct str name, definition;
+	struct str title; /* SERVER/TOOL */
+	bool may_write;
+	/* What the user chose. */
+	const struct tool_rule *rule; /* that gives its key; NULL: it gets no action */
+	bool needs_approval;
+	struct found_tool *next;
+};
+
+/* One way to start a server. */
+struct found_launch {
+	struct str record;  /* see mcp/process/launch.h; it has secrets */
+	struct str command; /* as it is shown */
+	struct found_launch *next;
+};
+
+/* All entries with one name. */
+struct found_server {
+	struct str name, entry_name; /* in the gateway's file, and in the host's */
+	struct str config;	     /* the file that a wrapper of it already uses; or empty */
+	bool is_incomplete;	     /* an entry's tools are unknown */
+	struct found_launch *launches;
+	struct found_tool *tools;
+	struct found_server *next;
+};
+
+struct found {
+	struct editor editor; /* owns all of it */
+	struct found_server *servers;
+	unsigned file_count, launch_count, remote_count;
+	bool has_failed; /* a file could not be read */
+	struct host_remote remote;
+};
+
+/* entries.c: prints a file's entries, and adds them. `owner` is a struct found. */
+void found_add_file(void *owner, const char *host, const char *path);
+
+/* listing.c: starts each server, adds its tools, and names those that fail. */
+void found_list_tools(struct found *found);
+
+#endif
