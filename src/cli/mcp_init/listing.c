@@ -6,6 +6,7 @@
 
 #include "cli/command.h"
 #include "core/rules/mask.h"
+#include "core/text.h"
 #include "mcp/process/tool_list.h"
 #include "mcp/protocol/message.h"
 #include "mcp/session/kind.h"
@@ -95,12 +96,21 @@ static void report_failure(const struct job *job, struct str why, struct str log
 	job->server->is_incomplete = true;
 }
 
+static bool can_declare(struct str name)
+{
+	for (size_t i = 0; i < name.len; i++) {
+		if (text_is_control(name.at[i]) || strchr("*?\t", name.at[i]))
+			return false;
+	}
+	return name.len && name.len <= MCP_TOOL_NAME_MAX;
+}
+
 static void add_tool(struct found_server *server, struct str definition, struct editor *editor)
 {
 	struct str name = span_text(editor, SPAN_AT(definition, "name"));
 	struct found_tool **link = &server->tools;
 
-	if (!name.len || name.len > MCP_TOOL_NAME_MAX || strcspn(name.at, "*?") < name.len) {
+	if (!can_declare(name)) {
 		command_message("%s: no action can name the tool \"%.*s\"", server->name.at,
 				STR_ARG(str_cut(name, MCP_TOOL_NAME_MAX)));
 		return;

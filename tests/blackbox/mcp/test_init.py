@@ -1,0 +1,222 @@
+"""mcp init on hosts' files in a temporary home directory."""
+import json
+import os
+import pty
+import re
+import subprocess
+import sys
+
+import pytest
+import yaml
+
+from harness.gate import BINARY
+from harness.mcp import SERVER, Client, check_sanitizers, is_alive, outcome
+from harness.waiting import eventually
+from harness.walk import shell
+
+from .test_install import OVERRIDES, write
+
+TOKEN = 'correct-horse-battery'
+DEFAULT = {'per': 'content', 'hold': '1m'}
+PAY = {'name': 'pay', 'inputSchema': {
+    'type': 'object', 'required': ['invoice', 'payee'], '$defs': {'Payee': {'properties': {'id': {}}, 'required': ['id']}},
+    'properties': {'invoice': {}, 'memo': {}, 'payee': {'$ref': '#/$defs/Payee'}}}}
+
+
+class User:
+    def __init__(self, home):
+        self.home, self.project = home, home / 'my project'
+        self.project.mkdir()
+        self.file = self.project / 'counterfoil.yaml'
+        self.env = {**os.environ, **dict.fromkeys(OVERRIDES, ''), 'HOME': str(home), 'COUNTERFOIL_KEY': ''}
+
+    def server(self, name, *tools):
+        """An entry. Its server also has write, typed, search_mail and job, and on a second page the read look."""
+        write(self.home / name / 'tools.json', json.dumps([t if isinstance(t, dict) else {'name': t} for t in tools]))
+        return {'command': sys.executable, 'args': ['-IS', str(SERVER), str(self.home / name)]}
+
+    def add(self, file='.mcp.json', **entries):
+        return write(self.project / file, json.dumps({'mcpServers': entries}))
+
+    def run(self, *arguments, status=0, **options):
+        options = {'cwd': self.project, 'env': self.env, **({} if 'stdin' in options else {'input': ''}), **options}
+        ran = subprocess.run([BINARY.resolve(), *arguments], capture_output=True, text=True, timeout=60, **options)
+        check_sanitizers(ran.stderr)
+        assert ran.returncode == status, ran.stdout + ran.stderr
+        return ran
+
+    def init(self, *arguments, **options):
+        return self.run('mcp', 'init', '--yes', *arguments, **options)
+
+    def written(self):
+        return yaml.safe_load(self.file.read_text())
+
+    def actions(self):
+        return {action['tool']: action for action in self.written()['actions'].values()}
+
+    def methods(self, name):
+        received = self.home / name / 'received'
+        return [json.loads(line)['method'] for line in received.open()] if received.exists() else []
+
+
+@pytest.fixture
+def user(tmp_path):
+    user = User(tmp_path)
+    yield user
+    for token in tmp_path.rglob('admin-token'):
+        user.run('stop', '--data', token.parent)
+
+
+def test_two_commands_protect_the_matching_tools(user):
+    host_file = user.add(hub=user.server('hub', 'create_issue', 'create_branch', 'merge'), notes=user.server('notes'))
+    ran = user.init('--protect', 'hub/create_*', '--approve', 'hub/merge')
+    assert user.methods('hub') == ['initialize', 'notifications/initialized', 'tools/list', 'tools/list']
+    file = user.written()
+    assert (file['undeclared'], file['tokens'], list(file['mcp_servers'])) == (
+        'record', {'max_wait': '5s'}, ['hub', 'notes'])
+    assert {tool: (action['unique'], action.get('approval')) for tool, action in user.actions().items()} == {
+        'hub/create_issue': (DEFAULT, None), 'hub/create_branch': (DEFAULT, None),
+        'hub/merge': (DEFAULT, {'when': 'always'})}
+    assert 'a reworded one runs' in ran.stdout and 'notes: 4 tools that may write are only recorded' in ran.stdout
+    user.run(*ran.stdout.splitlines()[-1].split()[1:], '--yes')
+
+    entry = json.loads(host_file.read_text())['mcpServers']['hub']
+    host = Client([entry['command'], *entry['args']], env=user.env)
+    try:
+        assert [outcome(host.call('create_issue', title='a')) for _ in range(2)] == ['created', 'possible-repeat']
+        assert outcome(host.call('merge', {'io.counterfoil/wait': 0.1}, number=1)) == 'awaiting_approval'
+    finally:
+        host.close()
+    assert user.methods('hub').count('tools/call') == 1
+
+
+def test_nothing_starts_without_consent_and_no_secret_is_shown(user):
+    entry = user.server('hub')
+    user.add(hub={**entry, 'args': [*entry['args'], '--token', TOKEN], 'env': {'API_KEY': TOKEN}})
+    for answer, status in ('', 1), ('n\n', 1), ('y\n', 0):
+        assert not user.file.exists() and not user.methods('hub')
+        ran = user.run('mcp', 'init', '--protect', 'hub/write', input=answer, status=status)
+        assert str(SERVER) in ran.stdout and 'API_KEY=' in ran.stdout and TOKEN not in ran.stdout + ran.stderr
+    text = user.file.read_text()
+    assert TOKEN not in text and 'tokens' not in user.written()
+    assert 'already exists' in user.init('--protect', 'hub/typed', status=2).stderr
+    assert user.file.read_text() == text
+
+
+def test_an_entry_starts_as_its_host_would_start_it(user):
+    script = 'printf "%s|" "$PWD" "$A" "$PORT" "$@" >started; exec "$0" -IS "$SERVER" .'
+    arguments = ['${GIVEN}', '${env:GIVEN}', '${UNSET:-x y}', '${GIVEN:-z}', 'Bearer ${A}', '$GIVEN', '']
+    (user.project / 'sub').mkdir()
+    host_file = user.add('.cursor/mcp.json', hub={
+        'command': '${SH:-/bin/sh}', 'args': ['-c', script, sys.executable, *arguments], 'cwd': 'sub',
+        'env': {'A': '${workspaceFolder}/a', 'PORT': 80, 'SERVER': str(SERVER)}})
+    user.run('mcp', 'install', host_file)
+    user.init('--protect', 'hub/write', '--output', user.file, host_file, cwd=user.home,
+              env={**user.env, 'GIVEN': 'g'})
+    assert (user.project / 'sub/started').read_text().split('|') == [
+        f'{user.project}/sub', f'{user.project}/a', '80', 'g', 'g', 'x y', 'g', 'Bearer ${A}', '$GIVEN', '', '']
+    assert not (user.home / '.local/state').exists()  # no wrapper ran
+
+
+def test_servers_without_tools_are_named_and_listed(user, clock):
+    hanging = {'command': '/bin/sh', 'args': ['-c', 'echo $$ >pid; while :; do echo; sleep 0.05; done']}
+    failing = {'command': '/bin/sh', 'args': ['-c', r'printf "bad $KEY\n\033[2Jno database\n" >&2'], 'env': {'KEY': TOKEN}}
+    user.add(hangs=hanging, fails=failing, asks={'command': 'x', 'args': ['${input:key}']},
+             unset={'command': 'x', 'env': {'A': '${NOT_SET_HERE}'}}, off={**user.server('off'), 'disabled': True},
+             far={'type': 'http', 'url': 'http://127.0.0.1:9/mcp'}, hub=user.server('hub'))
+    with subprocess.Popen([BINARY.resolve(), 'mcp', 'init', '--yes', '--protect', '*/write'], cwd=user.project, text=True,
+                          env={**user.env, **clock.env}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as init:
+        pid = int(eventually(lambda: (user.project / 'pid').exists() and (user.project / 'pid').read_text()))
+        eventually(lambda: user.methods('hub').count('tools/list') == 2)
+        eventually(lambda: clock.advance(5) or init.poll() is not None)
+        output = init.stdout.read()
+    assert init.returncode == 0 and not is_alive(pid) and not user.methods('off'), output
+    assert list(user.written()['mcp_servers']) == ['hangs', 'fails', 'asks', 'unset', False, 'far', 'hub']
+    assert list(user.actions()) == ['hub/write']
+    for expected in ('hangs: the server did not list its tools in time', 'fails: the server exited', r'\x1b[2Jno database',
+                     'asks: skipped (only its host can expand ${input:key}', '${NOT_SET_HERE} has no value',
+                     'mcp-remote', '1 remote: declare each as an upstream', 'hangs: not protected'):
+        assert expected in output
+    assert TOKEN not in output
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('rules, status, error', [
+    (['hub/archiveTask'], 1, 'the nearest is hub/archive_task'),
+    (['hbu/pay'], 1, 'the nearest is hub/pay'),
+    (['hub/archiv_*'], 1, 'the nearest is hub/archive_task'),
+    (['gone/pay'], 1, 'those of gone could not be listed'),
+    (['hub/pay by invioce'], 1, 'no field `invioce`; choose from: invoice, memo, payee'),
+    (['hub/pay by /payee/name'], 1, 'no field `/payee/name`; choose from: id'),
+    (['hub/p* by invoice', 'hub/*y for 1h'], 1, 'give hub/pay different keys'),
+    (['pay'], 2, 'SERVER/TOOL'),
+    (['hub/pay by invoice hold 1m'], 2, '`hold` comes after `per content`'),
+    (['hub/pay for 1m hold 2m'], 2, 'is longer than')])
+def test_a_wrong_rule_writes_no_file(user, rules, status, error):
+    user.add(hub=user.server('hub', PAY, 'archive_task'), gone={'command': '/no/such/server'})
+    assert error in user.init(*(word for rule in rules for word in ('--protect', rule)), status=status).stderr
+    assert not user.file.exists() and bool(user.methods('hub')) == (status == 1)
+
+
+def test_rules_take_keys_and_a_name_outranks_a_pattern(user):
+    user.add(hub=user.server('hub', PAY, {**PAY, 'name': 'pay_later'}))
+    ran = user.init('--protect', 'hub/pay* by invoice,/payee/id', '--approve', 'hub/pay',
+                    '--protect', 'hub/pay_later by memo for 1h', '--protect', 'hub/write for 10m hold 0s',
+                    '--protect', 'hub/typed for 30s', '--protect', 'hub/look')
+    assert {tool: action['unique'] for tool, action in user.actions().items()} == {
+        'hub/pay': {'by': ['invoice', '/payee/id'], 'for': '30d'}, 'hub/pay_later': {'by': ['memo'], 'for': '1h'},
+        'hub/write': {'per': 'content', 'for': '10m', 'hold': '0s'},
+        'hub/typed': {'per': 'content', 'for': '30s', 'hold': '30s'}, 'hub/look': DEFAULT}
+    assert [tool for tool, action in user.actions().items() if 'approval' in action] == ['hub/pay']
+    assert re.findall(r'warning: (.*?)[;,]', ran.stderr) == [
+        'the schema of hub/pay_later does not require the field `memo`', 'hub/look says that it only reads']
+
+
+def test_entries_with_one_name_share_rules(user):
+    user.add(hub=user.server('one', 'create_a'), same=user.server('same'))
+    user.add('.cursor/mcp.json', hub=user.server('two', 'create_b'), same=user.server('same'))
+    ran = user.init('--protect', 'hub/create_*')
+    assert list(user.actions()) == ['hub/create_a', 'hub/create_b'] and ran.stdout.count('another command') == 1
+    assert user.methods('same').count('initialize') == 1
+
+
+def test_a_terminal_is_asked_which_tools(user):
+    user.add(hub=user.server('hub'))
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b'1 9\n2-3\n3, 4\n')
+    ran = user.init(stdin=terminal)
+    os.close(keyboard)
+    os.close(terminal)
+    assert 'from 1 to 4' in ran.stderr and 'hub/look' not in ran.stdout
+    assert {tool: 'approval' in action for tool, action in user.actions().items()} == {
+        'hub/typed': False, 'hub/search_mail': True, 'hub/job': True}
+
+
+def test_names_stay_text_in_the_pasted_command_and_the_file(user):
+    names = ["a'; touch x; '", '$(touch x)', '${HOME}', 'b\u2028  evil: {}', '\x9b2J', 'find by name', 'c[1]', 'é: #', 'get',
+             'Write.', '-d', 'e\\f', '{id}', 'g/h']
+    tools = [{'name': name, 'description': '\x1b]0;x\x07\u202e`touch x`'} for name in names]
+    user.add(**{'My Server/1': user.server('hub', *tools, 'any*', '\x1b[2J\n')})
+    ran = user.init(status=1)
+    assert not user.file.exists() and 'no action can name the tool "any*"' in ran.stderr
+    (user.project / 'counterfoil').symlink_to(BINARY.resolve())
+    pasted = ran.stdout[ran.stdout.index('  counterfoil mcp init'):]
+    output = shell(f'export HOME=\'{user.home}\' {" ".join(f"{name}=" for name in OVERRIDES)}\n{pasted}', user.project)
+    assert not re.search('[\x00-\x09\x0b-\x1f\x9b\u2028\u202e]', ran.stdout + output) and not (user.project / 'x').exists()
+    [server] = user.written()['mcp_servers']
+    assert list(user.actions())[4:] == [f'{server}/{name}'.replace('${', '$${') for name in names]
+    user.run('mcp', 'install', '--yes')
+    assert f'"--name", "{server}"' in (user.project / '.mcp.json').read_text()
+
+
+def test_an_entry_with_another_file_gets_the_actions_to_add(user):
+    entry = user.server('hub', 'merge')
+    user.add(hub=entry)
+    user.init('--protect', 'hub/write')
+    user.add(mail={'command': 'counterfoil', 'args': [
+        'mcp', '--config', str(user.file), '--name=hub', '--wrap', '--', entry['command'], *entry['args']]})
+    ran = user.init('--approve', 'hub/merge', '--output', 'other.yaml')
+    assert f'hub already uses {user.file}' in ran.stdout
+    added = yaml.safe_load(ran.stdout.split('restart the host:\n')[1].split('\n\n')[0])
+    assert added == {name: yaml.safe_load((user.project / 'other.yaml').read_text())[name]
+                     for name in ('tokens', 'mcp_servers', 'actions')}
