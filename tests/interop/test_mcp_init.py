@@ -20,8 +20,8 @@ HOSTS_OWN = ('CLAUDE_CONFIG_DIR', 'CODEX_HOME', 'COPILOT_HOME', 'GEMINI_CLI_HOME
 REQUEST_TIMEOUT = -32001
 ISSUES = '/projects/1/issues'
 CREATED = answer(body=json.dumps({
-    'id': 1, 'iid': 1, 'project_id': 1, 'title': 't', 'description': '', 'state': 'opened', 'assignees': [], 'labels': [],
-    'author': {'id': 1, 'username': 'a', 'name': 'a', 'avatar_url': '', 'web_url': ''}, 'milestone': None,
+    'id': 1, 'iid': 1, 'project_id': 1, 'title': 't', 'description': '', 'state': 'opened', 'assignees': [],
+    'labels': [], 'author': {'id': 1, 'username': 'a', 'name': 'a', 'avatar_url': '', 'web_url': ''}, 'milestone': None,
     'created_at': '', 'updated_at': '', 'closed_at': None, 'web_url': ''}).encode())
 
 

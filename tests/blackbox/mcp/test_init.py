@@ -19,7 +19,8 @@ from .test_install import OVERRIDES, write
 TOKEN = 'correct-horse-battery'
 DEFAULT = {'per': 'content', 'hold': '1m'}
 PAY = {'name': 'pay', 'inputSchema': {
-    'type': 'object', 'required': ['invoice', 'payee'], '$defs': {'Payee': {'properties': {'id': {}}, 'required': ['id']}},
+    'type': 'object', 'required': ['invoice', 'payee'],
+    '$defs': {'Payee': {'properties': {'id': {}}, 'required': ['id']}},
     'properties': {'invoice': {}, 'memo': {}, 'payee': {'$ref': '#/$defs/Payee'}}}}
 
 
@@ -120,12 +121,14 @@ def test_an_entry_starts_as_its_host_would_start_it(user):
 
 def test_servers_without_tools_are_named_and_listed(user, clock):
     hanging = {'command': '/bin/sh', 'args': ['-c', 'echo $$ >pid; while :; do echo; sleep 0.05; done']}
-    failing = {'command': '/bin/sh', 'args': ['-c', r'printf "bad $KEY\n\033[2Jno database\n" >&2'], 'env': {'KEY': TOKEN}}
+    failing = {'command': '/bin/sh', 'args': ['-c', r'printf "bad $KEY\n\033[2Jno database\n" >&2'],
+               'env': {'KEY': TOKEN}}
     user.add(hangs=hanging, fails=failing, asks={'command': 'x', 'args': ['${input:key}']},
              unset={'command': 'x', 'env': {'A': '${NOT_SET_HERE}'}}, off={**user.server('off'), 'disabled': True},
              far={'type': 'http', 'url': 'http://127.0.0.1:9/mcp'}, hub=user.server('hub'))
-    with subprocess.Popen([BINARY.resolve(), 'mcp', 'init', '--yes', '--protect', '*/write'], cwd=user.project, text=True,
-                          env={**user.env, **clock.env}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as init:
+    with subprocess.Popen([BINARY.resolve(), 'mcp', 'init', '--yes', '--protect', '*/write'], cwd=user.project,
+                          text=True, env={**user.env, **clock.env},
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as init:
         pid = int(eventually(lambda: (user.project / 'pid').exists() and (user.project / 'pid').read_text()))
         eventually(lambda: user.methods('hub').count('tools/list') == 2)
         eventually(lambda: clock.advance(5) or init.poll() is not None)
@@ -133,9 +136,10 @@ def test_servers_without_tools_are_named_and_listed(user, clock):
     assert init.returncode == 0 and not is_alive(pid) and not user.methods('off'), output
     assert list(user.written()['mcp_servers']) == ['hangs', 'fails', 'asks', 'unset', False, 'far', 'hub']
     assert list(user.actions()) == ['hub/write']
-    for expected in ('hangs: the server did not list its tools in time', 'fails: the server exited', r'\x1b[2Jno database',
-                     'asks: skipped (only its host can expand ${input:key}', '${NOT_SET_HERE} has no value',
-                     'mcp-remote', '1 remote: declare each as an upstream', 'hangs: not protected'):
+    for expected in ('hangs: the server did not list its tools in time', 'fails: the server exited',
+                     r'\x1b[2Jno database', 'asks: skipped (only its host can expand ${input:key}',
+                     '${NOT_SET_HERE} has no value', 'mcp-remote',
+                     '1 remote: declare each as an upstream', 'hangs: not protected'):
         assert expected in output
     assert TOKEN not in output
 
@@ -193,16 +197,17 @@ def test_a_terminal_is_asked_which_tools(user):
 
 
 def test_names_stay_text_in_the_pasted_command_and_the_file(user):
-    names = ["a'; touch x; '", '$(touch x)', '${HOME}', 'b\u2028  evil: {}', '\x9b2J', 'find by name', 'c[1]', 'é: #', 'get',
-             'Write.', '-d', 'e\\f', '{id}', 'g/h']
+    names = ["a'; touch x; '", '$(touch x)', '${HOME}', 'b\u2028  evil: {}', '\x9b2J', 'find by name', 'c[1]', 'é: #',
+             'get', 'Write.', '-d', 'e\\f', '{id}', 'g/h']
     tools = [{'name': name, 'description': '\x1b]0;x\x07\u202e`touch x`'} for name in names]
     user.add(**{'My Server/1': user.server('hub', *tools, 'any*', '\x1b[2J\n')})
     ran = user.init(status=1)
     assert not user.file.exists() and 'no action can name the tool "any*"' in ran.stderr
     (user.project / 'counterfoil').symlink_to(BINARY.resolve())
     pasted = ran.stdout[ran.stdout.index('  counterfoil mcp init'):]
-    output = shell(f'export HOME=\'{user.home}\' {" ".join(f"{name}=" for name in OVERRIDES)}\n{pasted}', user.project)
-    assert not re.search('[\x00-\x09\x0b-\x1f\x9b\u2028\u202e]', ran.stdout + output) and not (user.project / 'x').exists()
+    output = shell(f'export HOME=\'{user.home}\'; unset {" ".join(OVERRIDES)}\n{pasted}', user.project)
+    assert not re.search('[\x00-\x09\x0b-\x1f\x9b\u2028\u202e]', ran.stdout + output)
+    assert not (user.project / 'x').exists()
     [server] = user.written()['mcp_servers']
     assert list(user.actions())[4:] == [f'{server}/{name}'.replace('${', '$${') for name in names]
     user.run('mcp', 'install', '--yes')
