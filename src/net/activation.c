@@ -117,9 +117,8 @@ int activation_socket(const struct sockaddr *address)
 	return -1;
 }
 
-void activation_notify_ready(void)
+static void notify(const char *message)
 {
-	static const char message[] = "READY=1";
 	const char *path = getenv("NOTIFY_SOCKET");
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	size_t len = path ? strlen(path) : 0;
@@ -136,4 +135,14 @@ void activation_notify_ready(void)
 	(void)sendto(fd, message, strlen(message), MSG_NOSIGNAL, (struct sockaddr *)&address,
 		     (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len));
 	close(fd);
+}
+
+void activation_notify_ready(void)
+{
+	notify("READY=1");
+}
+
+void activation_notify_refused(void)
+{
+	notify("ERRNO=22"); /* EINVAL */
 }

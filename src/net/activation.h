@@ -22,4 +22,7 @@ int activation_socket(const struct sockaddr *address);
 /* Tells the manager at NOTIFY_SOCKET, if any, that the listeners are served (sd_notify(3)). */
 void activation_notify_ready(void);
 
+/* Tells it that starting again with the same settings is useless. See counterfoil.service. */
+void activation_notify_refused(void);
+
 #endif

@@ -164,6 +164,13 @@ static int run(const struct command_call *call)
 	return serve_gateway(call->options[OPTION_CONFIG], &overrides, NULL, NULL);
 }
 
+/* A background gateway, or a drill's, may have inherited another service's NOTIFY_SOCKET. */
+static void report_refusal(const struct settings_override *overrides, serve_prepare *prepare)
+{
+	if (!overrides->is_background && !prepare)
+		activation_notify_refused();
+}
+
 int serve_gateway(const char *file, const struct settings_override *overrides,
 		  serve_prepare *prepare, void *owner)
 {
@@ -174,9 +181,13 @@ int serve_gateway(const char *file, const struct settings_override *overrides,
 	char why[1024] = "";
 	int r;
 
-	if (load(file, overrides, &settings) != 0)
+	if (load(file, overrides, &settings) != 0) {
+		report_refusal(overrides, prepare);
 		return EXIT_USAGE;
+	}
 	r = gate_open(&gate, file, overrides, settings, why, sizeof(why));
+	if (r == FAIL_CONFIG)
+		report_refusal(overrides, prepare);
 	if (r == 0 && prepare)
 		r = prepare(owner, &gate, why, sizeof(why));
 	if (r == 0)

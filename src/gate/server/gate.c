@@ -96,8 +96,8 @@ static int open_store(struct gate *gate, char *why, size_t why_size)
 	int r = is_shared ? peers_open(gate, why, why_size) : open_sqlite(gate, why, why_size);
 	struct log_line line;
 
-	if (r != 0)
-		return r;
+	if (r != 0) /* a database that is down is no fault of the settings */
+		return is_shared ? FAIL_STORE : r;
 	if (gate->interrupted) {
 		log_begin(&line, gate->log, LOG_WARNING, "interrupted-operations");
 		log_int(&line, "unknown", (int64_t)gate->interrupted);
