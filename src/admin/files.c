@@ -2,6 +2,7 @@
 #include "admin/files.h"
 
 #include "base/err.h"
+#include "base/file_owner.h"
 #include "base/permissions.h"
 #include "base/str.h"
 #include "base/text_file.h"
@@ -75,7 +76,7 @@ static int write_whole(const char *path, const char *text, size_t len, char *why
 
 	snprintf(beside, sizeof(beside), "%s.new", path);
 	unlink(beside);
-	fd = open(beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	fd = file_owner_open(AT_FDCWD, beside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return explain(why, why_size, FAIL_IO, "cannot create", beside);
 	if (write(fd, text, len) != (ssize_t)len || fsync(fd) != 0 || rename(beside, path) != 0) {

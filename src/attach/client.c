@@ -12,6 +12,7 @@
 #include "attach/upgrade.h"
 #include "base/env.h"
 #include "base/exec.h"
+#include "base/file_owner.h"
 #include "store/directory.h"
 #include "store/owner.h"
 
@@ -163,7 +164,7 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 	int report[2];
 	pid_t pid;
 
-	if (store_is_another_users(attach->data))
+	if (geteuid() != 0 && store_is_another_users(attach->data))
 		return failed(attach, "none is running, and another user owns the directory");
 	if (choose_settings(attach, &with) != ATTACH_OK)
 		return attach->reply.status;
@@ -174,7 +175,9 @@ static enum attach_status start_gateway(struct attach_client *attach, int direct
 	pid = fork();
 	if (pid == 0) {
 		dup2(report[1], STDOUT_FILENO);
-		exec_gateway(data, &with, directory, is_last_try);
+		/* The owner chooses the settings, and must be able to attach too. */
+		if (file_owner_become(directory) == 0)
+			exec_gateway(data, &with, directory, is_last_try);
 		dprintf(STDOUT_FILENO, "it could not be started (%s)", strerror(errno));
 		_exit(1);
 	}
@@ -233,7 +236,8 @@ enum attach_status attach_connect(struct attach_client *attach)
 	directory = open(attach->data, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	if (directory < 0)
 		return failed(attach, strerror(errno));
-	turn = openat(directory, ATTACH_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	turn = file_owner_open(directory, ATTACH_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC,
+			       0600);
 	if (turn >= 0) {
 		status = connect_or_start(attach, directory, turn);
 		close(turn);

@@ -9,6 +9,7 @@
 #include "attach/client.h"
 #include "attach/remembered.h"
 #include "attach/used_hosts.h"
+#include "base/file_owner.h"
 #include "base/shell_word.h"
 #include "config/mcp.h"
 #include "config/named.h"
@@ -240,8 +241,8 @@ void attach_settings_remember(const struct attach_listener *listener,
 	attach_background_config(listener->hub.data, &last);
 	if (last.upstream[0] && !hello->upstream[0] && strcmp(last.config, hello->config) == 0)
 		return;
-	fd = openat(listener->directory_fd, ATTACH_FILE,
-		    O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	fd = file_owner_open(listener->directory_fd, ATTACH_FILE,
+			     O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0 || !attach_remember(fd, listener->hub.data, hello, names_file(hello)))
 		log_note(listener->gate->log, LOG_WARNING, "control-socket-failed", "what",
 			 "cannot record the configuration file in the data directory");

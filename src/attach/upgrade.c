@@ -76,7 +76,8 @@ static bool is_older(const struct attach_reply *gateway, const struct attach_hel
 static bool may_replace(const struct upgrade *upgrade)
 {
 	return upgrade->attach->may_start && upgrade->turn >= 0 && !upgrade->has_retired &&
-	       !upgrade->has_started && !store_is_another_users(upgrade->attach->data) &&
+	       !upgrade->has_started &&
+	       (geteuid() == 0 || !store_is_another_users(upgrade->attach->data)) &&
 	       release_1_is_background(upgrade->directory);
 }
 

@@ -1,6 +1,8 @@
 /* Creating a directory for data that must survive a power failure. */
 #include "base/directory.h"
 
+#include "base/file_owner.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -8,12 +10,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-int directory_create(const char *path)
+/* `made` is the result of mkdir(). */
+static int sync_parent(const char *path, int made)
 {
 	char parent[PATH_MAX + sizeof("/..")];
 	int fd, error;
 
-	if (mkdir(path, 0700) != 0)
+	if (made != 0)
 		return errno == EEXIST ? 0 : -1;
 	snprintf(parent, sizeof(parent), "%s/..", path);
 	fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -23,4 +26,14 @@ int directory_create(const char *path)
 	close(fd);
 	errno = error;
 	return error && error != EINVAL ? -1 : 0; /* some file systems cannot sync a directory */
+}
+
+int directory_create(const char *path)
+{
+	return sync_parent(path, mkdir(path, 0700));
+}
+
+int directory_create_for_owner(const char *path)
+{
+	return sync_parent(path, file_owner_mkdir(AT_FDCWD, path));
 }

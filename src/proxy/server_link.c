@@ -6,6 +6,7 @@
 #include "proxy/server_link.h"
 
 #include "base/buf.h"
+#include "base/file_owner.h"
 #include "proxy/egress.h"
 
 #include <dirent.h>
@@ -189,8 +190,8 @@ static const char *path_of(const char *data, uint64_t id, char out[PATH_MAX])
 void server_link_create(const char *data, uint64_t id)
 {
 	char path[PATH_MAX];
-	int fd = open(path_of(data, id, path),
-		      O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	int fd = file_owner_open(AT_FDCWD, path_of(data, id, path),
+				 O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 
 	if (fd < 0)
 		return;

@@ -3,6 +3,8 @@
 
 #include "base/directory.h"
 #include "base/err.h"
+#include "base/file_owner.h"
+#include "base/log.h"
 #include "base/permissions.h"
 #include "base/shell_word.h"
 #include "store/store.h"
@@ -119,8 +121,8 @@ static void hide_from_git(const char *path)
 	if (!listing)
 		return;
 	if (is_empty(listing))
-		fd = openat(dirfd(listing), ".gitignore", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-			    0600);
+		fd = file_owner_open(dirfd(listing), ".gitignore",
+				     O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd >= 0 && write(fd, "*\n", 2) != 2)
 		unlinkat(dirfd(listing), ".gitignore", 0);
 	if (fd >= 0)
@@ -141,6 +143,14 @@ int store_make_directory(const char *path, char *why, size_t why_size)
 	return 0;
 }
 
+void store_log_created(struct log *log)
+{
+	log_note(log, LOG_WARNING, "store-created", "what",
+		 "created an empty store, which knows no earlier write; if this gateway had a "
+		 "store, "
+		 "stop it, and check its data and store settings or restore a backup");
+}
+
 int store_lock_directory(const char *path, int *out_fd, char *why, size_t why_size)
 {
 	char name[4096], pid[24];
@@ -151,7 +161,7 @@ int store_lock_directory(const char *path, int *out_fd, char *why, size_t why_si
 		return FAIL_CONFIG;
 	if (snprintf(name, sizeof(name), "%s/lock", path) >= (int)sizeof(name))
 		return refuse(why, why_size, path, ENAMETOOLONG);
-	*out_fd = open(name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	*out_fd = file_owner_open(AT_FDCWD, name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (*out_fd < 0)
 		return refuse(why, why_size, path, errno);
 	if (flock(*out_fd, LOCK_EX | LOCK_NB) != 0)

@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct log;
+
 /* Whether the directory or its lock belongs to neither this user nor root, who owns volumes. */
 bool store_is_another_users(const char *path);
 
@@ -13,5 +15,8 @@ bool store_is_another_users(const char *path);
  * closes *out_fd if it is not negative.
  */
 int store_lock_directory(const char *path, int *out_fd, char *why, size_t why_size);
+
+/* Warns that the store is new, because a retry of an earlier write would be sent again. */
+void store_log_created(struct log *log);
 
 #endif

@@ -5,6 +5,7 @@
 #include "store/owner.h"
 
 #include "base/err.h"
+#include "base/file_owner.h"
 #include "base/list.h"
 #include "base/log.h"
 
@@ -152,21 +153,17 @@ static int claim(struct store_owner *owner, int directory)
 	int flags = O_RDWR | O_NOFOLLOW | O_CLOEXEC;
 	bool is_foreign = false;
 	struct record found;
-	struct stat lock;
 
 	*owner = (struct store_owner){.directory = directory, .stop = {-1, -1}};
-	owner->fd = openat(directory, OWNER_FILE, flags | O_CREAT | O_EXCL, 0600);
+	owner->fd = file_owner_open(directory, OWNER_FILE, flags | O_CREAT | O_EXCL, 0600);
 	if (owner->fd < 0) {
 		is_foreign = find_foreign(directory, &found);
 		if (is_foreign && has_heartbeat(directory, &found))
 			return EEXIST;
-		owner->fd = openat(directory, OWNER_FILE, flags | O_CREAT, 0600);
+		owner->fd = file_owner_open(directory, OWNER_FILE, flags | O_CREAT, 0600);
 	}
 	if (owner->fd < 0 || flock(owner->fd, LOCK_EX | LOCK_NB) != 0)
 		return errno == EWOULDBLOCK ? EEXIST : errno;
-	/* If root's backup is killed, the gateway's user must be able to take over. */
-	if (geteuid() == 0 && fstatat(directory, "lock", &lock, 0) == 0 && lock.st_uid != 0)
-		(void)!fchown(owner->fd, lock.st_uid, lock.st_gid);
 	owner->record = describe_self(directory);
 	owner->record.beat_ms = env_wall_ms(&env_machine);
 	if (getentropy(&owner->record.id, sizeof(owner->record.id)) != 0 ||

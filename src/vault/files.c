@@ -8,6 +8,7 @@
 #include "vault/files.h"
 
 #include "base/err.h"
+#include "base/file_owner.h"
 #include "base/permissions.h"
 
 #include <errno.h>
@@ -49,7 +50,7 @@ int files_open_folder(const char *folder, bool may_make, const struct reason *wh
 	const char *problem;
 	int fd;
 
-	if (may_make && mkdir(folder, 0700) != 0 && errno != EEXIST)
+	if (may_make && file_owner_mkdir(AT_FDCWD, folder) != 0 && errno != EEXIST)
 		return refuse_errno(why, folder, errno);
 	fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
@@ -128,7 +129,8 @@ static int write_beside(int folder, const char *name, struct str bytes, char oth
 
 	require(snprintf(other, NAME_SIZE, "%s.%ld.new", name, (long)getpid()) < NAME_SIZE);
 	unlinkat(folder, other, 0);
-	fd = openat(folder, other, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+	fd = file_owner_open(folder, other, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW,
+			     0600);
 	if (fd < 0)
 		return errno;
 	if (write_all(fd, bytes) != 0)

@@ -2,6 +2,7 @@
 #include "audit/files/disk.h"
 
 #include "base/err.h"
+#include "base/file_owner.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -59,8 +60,8 @@ int disk_group_put(struct disk_group *group, int folder, const char *name, struc
 	require(group->count < DISK_GROUP_MAX);
 	require(snprintf(file->name, sizeof(file->name), "%s", name) < DISK_NAME_SIZE);
 	name_beside(name, beside);
-	file->fd =
-		openat(folder, beside, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
+	file->fd = file_owner_open(folder, beside,
+				   O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
 	if (file->fd < 0)
 		return FAIL_IO;
 	group->count++;

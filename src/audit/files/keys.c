@@ -8,6 +8,7 @@
 
 #include "audit/files/disk.h"
 #include "base/err.h"
+#include "base/file_owner.h"
 #include "base/permissions.h"
 
 #include <errno.h>
@@ -249,7 +250,7 @@ int audit_keys_make(const char *folder, struct vault *vault, uint32_t epoch, con
 {
 	int fd, r;
 
-	if (mkdir(folder, 0700) != 0 && errno != EEXIST)
+	if (file_owner_mkdir(AT_FDCWD, folder) != 0 && errno != EEXIST)
 		return refuse_errno(why, why_size, folder, "", errno);
 	fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
@@ -269,7 +270,7 @@ int audit_keys_write(const char *folder, struct vault *vault, uint32_t epoch, co
 	char name[KEY_NAME_MAX];
 	int fd = -1, r;
 
-	if (mkdir(folder, 0700) == 0 || errno == EEXIST)
+	if (file_owner_mkdir(AT_FDCWD, folder) == 0 || errno == EEXIST)
 		fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
 		return refuse_errno(why, why_size, folder, "", errno);

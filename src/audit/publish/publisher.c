@@ -8,6 +8,7 @@
 
 #include "audit/files/disk.h"
 #include "base/err.h"
+#include "base/file_owner.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -31,7 +32,7 @@ static int make_way(int folder, const char *path)
 		int fd;
 
 		*slash = '\0';
-		if (mkdirat(folder, way, 0700) == 0) {
+		if (file_owner_mkdir(folder, way) == 0) {
 			fd = openat(folder, way, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 			if (fd < 0 || disk_sync_parent(fd) != 0) {
 				if (fd >= 0)

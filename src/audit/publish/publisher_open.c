@@ -232,7 +232,7 @@ int publisher_open(struct publisher *publisher, const char *path, const struct p
 
 	*publisher = (struct publisher){.keys = *keys, .folder.fd = -1};
 	init_buffers(publisher);
-	if (directory_create(path) != 0) {
+	if (directory_create_for_owner(path) != 0) {
 		r = fail_errno(FAIL_IO, errno);
 		return explain(why, why_size, r, path, "cannot be created");
 	}

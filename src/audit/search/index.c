@@ -4,6 +4,7 @@
 #include "audit/files/disk.h"
 #include "audit/files/keys.h"
 #include "base/err.h"
+#include "base/file_owner.h"
 
 #include <endian.h>
 #include <fcntl.h>
@@ -312,7 +313,7 @@ static int write_segment(const struct audit_index *index)
 {
 	int folder, r;
 
-	(void)mkdirat(index->data.fd, "audit-index", 0700);
+	(void)file_owner_mkdir(index->data.fd, "audit-index");
 	folder = openat(index->data.fd, "audit-index", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (folder < 0)
 		return FAIL_IO;

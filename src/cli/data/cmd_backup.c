@@ -1,5 +1,6 @@
 /* counterfoil backup: copies a data directory into one file. See store/sqlite/snapshot.h. */
 #include "base/err.h"
+#include "base/file_owner.h"
 #include "cli/admin/admin_call.h"
 #include "cli/data_place.h"
 #include "store/backup/archive.h"
@@ -160,7 +161,8 @@ static int copy_running(struct archive *archive, int directory, struct admin_cli
 static int copy(const struct command_call *call, struct archive *archive, const char *data,
 		int directory)
 {
-	int lock = openat(directory, "lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0600), r = FAIL_IO;
+	int lock = file_owner_open(directory, "lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+	int r = FAIL_IO;
 	struct store_owner *owner = NULL;
 	struct admin_client client;
 

@@ -55,7 +55,7 @@ static bool is_empty(const char *path)
 
 static int check_target(const char *data, const struct reason *why)
 {
-	if (store_is_another_users(data))
+	if (geteuid() != 0 && store_is_another_users(data))
 		return reason_put(why, "%s belongs to another user: run this command as that user",
 				  data);
 	if (!is_empty(data))

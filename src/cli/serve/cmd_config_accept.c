@@ -3,6 +3,7 @@
  *
  * It leaves a file for the next load, so it needs neither a running gateway nor the store's lock.
  */
+#include "base/file_owner.h"
 #include "cli/command.h"
 #include "gate/server/changes/changes.h"
 #include "json/json.h"
@@ -23,7 +24,8 @@ static const struct command_option options[] = {
 /* The gateway may be another user than the administrator, and must be able to read it. */
 static bool write_acceptance(const char *path, const char *why)
 {
-	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	int fd = file_owner_open(AT_FDCWD, path,
+				 O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 	bool is_written = fd >= 0 && dprintf(fd, "uid:%ld\n%s", (long)getuid(), why) > 0 &&
 			  fchmod(fd, 0644) == 0;
 

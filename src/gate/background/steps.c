@@ -1,6 +1,8 @@
 /* Seeing the wall clock step, by the monotonic one (see steps.h). */
 #include "gate/background/steps.h"
 
+#include "base/file_owner.h"
+
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -50,7 +52,8 @@ static void update_file(struct steps *steps, int64_t ahead_ms, int64_t monotonic
 	struct {
 		int64_t ahead_ms, stepped_ms;
 	} saved = {ahead_ms, 0};
-	int fd = open(steps->file, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	int fd = file_owner_open(AT_FDCWD, steps->file, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW,
+				 0600);
 
 	if (fd < 0)
 		return;

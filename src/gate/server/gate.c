@@ -10,6 +10,7 @@
 #include "gate/background/background.h"
 #include "gate/caller/issuer.h"
 #include "gate/caller/keys.h"
+#include "store/directory.h"
 
 #include "base/err.h"
 #include "config/mcp.h"
@@ -83,11 +84,18 @@ static int open_sqlite(struct gate *gate, char *why, size_t why_size)
 	const struct store_audit audit = gate_audit_options(settings);
 	int r = open_vault(gate, why, why_size);
 	const struct store_options options = {.audit = &audit, .vault = gate->vault};
+	char file[PATH_SIZE];
+	bool is_new;
 
 	if (r != 0)
 		return r;
-	return store_open_sqlite(settings->data.at, &options, gate->env, gate->log, &gate->store,
-				 &gate->interrupted, why, why_size);
+	snprintf(file, sizeof(file), "%s/counterfoil.db", settings->data.at);
+	is_new = access(file, F_OK) != 0;
+	r = store_open_sqlite(settings->data.at, &options, gate->env, gate->log, &gate->store,
+			      &gate->interrupted, why, why_size);
+	if (r == 0 && is_new)
+		store_log_created(gate->log);
+	return r;
 }
 
 static int open_store(struct gate *gate, char *why, size_t why_size)

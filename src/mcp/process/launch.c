@@ -2,6 +2,7 @@
 #include "mcp/process/launch.h"
 
 #include "attach/client.h"
+#include "base/file_owner.h"
 #include "config/version.h"
 #include "mcp/process/scope.h"
 
@@ -15,7 +16,7 @@ static int open_record(const char *data, int64_t scope, int flags)
 	char path[2 * PATH_MAX];
 
 	snprintf(path, sizeof(path), "%s/server-%lld", data, (long long)scope);
-	return open(path, flags | O_CLOEXEC, 0600);
+	return file_owner_open(AT_FDCWD, path, flags | O_CLOEXEC, 0600);
 }
 
 void mcp_launch_save(const char *data, int64_t scope, char *const *command)

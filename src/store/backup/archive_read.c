@@ -1,6 +1,8 @@
 /* Verifies and extracts a backup file (see archive.h). */
 #include "store/backup/archive.h"
 
+#include "base/file_owner.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -129,11 +131,12 @@ static void start_file(struct output *out, struct str name)
 		 str_starts_with(name, STR(ARCHIVE_DATABASE)) ? out->prefix : "", out->name);
 	for (char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
-		(void)mkdirat(out->directory, path, 0700);
+		(void)file_owner_mkdir(out->directory, path);
 		*slash = '/';
 	}
 	out->size = 0;
-	out->fd = openat(out->directory, path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	out->fd = file_owner_open(out->directory, path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+				  0600);
 }
 
 static struct str column(sqlite3_stmt *row, int index)

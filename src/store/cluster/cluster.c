@@ -52,16 +52,22 @@ static void name_instance(struct cluster *cluster)
 	hasher_end(&hasher, &cluster->instance);
 }
 
-static int prepare_database(const char *url, char out_id[ID_MAX], const struct reason *why)
+static int prepare_database(const struct cluster_options *options, char out_id[ID_MAX],
+			    const struct reason *why)
 {
 	struct pg_connection db = {0};
 	struct str id = {0};
-	int r = pg_connect(&db, url);
+	int is_new = 0, r = pg_connect(&db, options->url);
 
 	if (r != 0)
 		return reason_put(why, "cannot connect to PostgreSQL; check the store URL: %s",
 				  db.why);
-	r = pg_migrate(&db);
+	r = pg_get(&db, "SELECT (to_regclass('counterfoil.cluster') IS NULL)::int", NULL,
+		   PG_VALUES(PG(is_new)));
+	if (r == 0)
+		r = pg_migrate(&db);
+	if (r == 0 && is_new)
+		store_log_created(options->log);
 	if (r == 0) { /* before the anchors are compared */
 		pg_begin(&db);
 		pg_mark_restored_if_copied(&db);
@@ -125,7 +131,7 @@ static int open_parts(struct cluster *cluster, const struct reason *why)
 				  "migrate, or use a new data directory",
 				  directory);
 	name_instance(cluster);
-	r = prepare_database(cluster->options.url, id, why);
+	r = prepare_database(&cluster->options, id, why);
 	if (r == 0)
 		r = open_vault(cluster, str_from(id), why);
 	return r == 0 ? shared_audit_open(cluster, why->text, why->size) : r;

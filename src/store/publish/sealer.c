@@ -11,6 +11,7 @@
 
 #include "audit/publish/remote.h"
 #include "base/err.h"
+#include "base/file_owner.h"
 #include "store/owner.h"
 #include "store/publish/courier.h"
 
@@ -75,7 +76,7 @@ static char *locate_anchor(const struct sealer_order *order, struct str anchor)
 static const char *prepare_anchor(const struct sealer *sealer, size_t index)
 {
 	if (sealer->is_restored)
-		(void)mkdir(sealer->anchors[index], 0700);
+		(void)file_owner_mkdir(AT_FDCWD, sealer->anchors[index]);
 	return sealer->anchors[index];
 }
 

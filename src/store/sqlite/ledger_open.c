@@ -8,6 +8,7 @@
 #include "store/sqlite/ledger.h"
 
 #include "base/err.h"
+#include "base/file_owner.h"
 #include "store/sqlite/search_values.h"
 #include "store/sqlite/snapshot.h"
 
@@ -72,7 +73,8 @@ bool ledger_is_in_place(const struct sqlite_ledger *ledger)
  */
 static int find_file(struct sqlite_ledger *ledger)
 {
-	int fd = open(ledger->path, O_RDWR | O_CLOEXEC | (ledger->inode ? 0 : O_CREAT), 0600);
+	int fd = file_owner_open(AT_FDCWD, ledger->path,
+				 O_RDWR | O_CLOEXEC | (ledger->inode ? 0 : O_CREAT), 0600);
 	struct stat opened;
 	int r;
 

@@ -1,6 +1,7 @@
 /* A consistent copy of a database that is in use (see snapshot.h). */
 #include "store/sqlite/snapshot.h"
 
+#include "base/file_owner.h"
 #include "store/sqlite/ledger.h"
 
 #include <fcntl.h>
@@ -90,7 +91,7 @@ static const char *open_copy(struct sqlite_ledger *ledger, struct snapshot *snap
 	(void)unlink(path);
 	if (!has_space(ledger->path))
 		return "The data directory needs free space for a temporary copy of the database.";
-	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	fd = file_owner_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return cannot_write;
 	close(fd);
