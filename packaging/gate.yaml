@@ -5,7 +5,8 @@
 #
 #     counterfoil config check /etc/counterfoil/gate.yaml
 #     systemctl enable --now counterfoil
-#     sudo -u counterfoil counterfoil key create --account shop --agent billing
+#     sudo -u counterfoil counterfoil key create --account shop --agent billing \
+#         --data /var/lib/counterfoil
 #
 # The listen addresses come from counterfoil.socket (127.0.0.1:8080) and
 # counterfoil-admin.socket (127.0.0.1:8081). Change them with `systemctl edit`.

@@ -14,6 +14,8 @@ actions:
 # Other writes are sent every time. With `keyed`, they are sent once for each Idempotency-Key.
 # Use `deny` when you add a stored credential or an approval.
 undeclared: record
+# Older audit entries are deleted. Without this, the log grows until the volume is full.
+audit: {keep: 14d}
 
 # The rest must agree with deployment.yaml.
 proxy:
