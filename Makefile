@@ -66,6 +66,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	bench-drill bench-fleet bench-workers bench-outage bench-maintenance bench-declared \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
+	test-systemd \
 	test-unit test-blackbox test-browser test-workers test-fleet test-agents \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind check-bindings \
@@ -191,6 +192,11 @@ test-failover-full: ## the fault test with 100,000 keys and 20 failovers for eac
 test-packages: deb ## install, use and remove the Debian, Python and npm packages; needs micromamba
 	@tools/setup test packages
 	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/packages
+
+test-systemd: deb ## the manual's steps for the Debian package, under a booted systemd; needs root
+	@tools/setup test systemd
+	tests/systemd/setup build-systemd/root build-deb/counterfoil_*.deb
+	COUNTERFOIL_BINARY=$(BUILD)/counterfoil $(PYTEST) tests/systemd
 
 test-kubernetes: build build-kubernetes/bin/kubectl ## the manifests; needs root and micromamba
 	@tools/setup test postgres kubernetes
@@ -490,7 +496,8 @@ clean: ## remove all build directories
 	rm -rf $(BUILD) build-gcc build-clang build-asan build-tsan build-node \
 		build-deb build-interop tests/interop/node_modules tools/eslint/node_modules \
 		build-lint build-debian build-release bench/peer/node_modules \
-		build-actionlint build-kubernetes build-test-release tests/release/node_modules
+		build-actionlint build-kubernetes build-test-release tests/release/node_modules \
+		build-systemd
 
 # TITLE:PATTERN. A target is listed in the first group that matches it.
 HELP_GROUPS = 'Start here:run|test' 'Build and install:build|install|deb|static|release|clean' \
