@@ -9,6 +9,7 @@ import tempfile
 
 import pytest
 
+from harness.mcp import Client
 from servers import installed, stop_process
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -50,12 +51,33 @@ def direct():
             stop_process(server)
 
 
-@pytest.mark.parametrize('suite, server', list(itertools.product(SUITES, ['remote', 'child'])))
-def test_conformance(start_gateway, direct, suite, server):
+@pytest.fixture(scope='module')
+def tools() -> list[str]:
+    client = Client([installed('node'), FIXTURE])
+    try:
+        client.request('initialize', protocolVersion='2025-11-25', capabilities={},
+                       clientInfo={'name': 'test', 'version': '1'})
+        return [tool['name'] for tool in client.request('tools/list')['tools']]
+    finally:
+        client.close()
+
+
+def declare(server: str, tools: list[str]) -> dict[str, object]:
+    """Scenarios repeat calls that failed or were abandoned, so no retry is held. The suite sends no API key."""
+    return {'version': 2, 'accounts': {'from': 'credential'}, 'undeclared': 'deny', 'mcp': {'max_sessions': 8},
+            'actions': {tool: {'tool': f'{server}/{tool}', 'unique': {'per': 'content', 'hold': '0s'}}
+                        for tool in tools}}
+
+
+@pytest.mark.parametrize('suite, server, version', [
+    *itertools.product(SUITES, ['remote', 'child'], [2]), ('legacy', 'remote', 1)])
+def test_conformance(start_gateway, direct, tools, suite, server, version):
+    """In version 2, every tool has an action."""
     gateway = start_gateway(json.dumps({
         'upstreams': {'fixture': {'url': direct}},
-        'mcp': {'repeat_window': '0s', 'max_sessions': 8},
-        'mcp_servers': {'remote': {'upstream': 'fixture'}, 'child': {'command': [installed('node'), FIXTURE]}}}))
+        'mcp_servers': {'remote': {'upstream': 'fixture'}, 'child': {'command': [installed('node'), FIXTURE]}},
+        **(declare(server, tools) if version == 2 else {'mcp': {'repeat_window': '0s', 'max_sessions': 8}})}))
     results = run(suite, f'http://127.0.0.1:{gateway.port}/.counterfoil/mcp/{server}')
-    assert gateway.operator('/api/operations').json()['operations']
+    operations = gateway.operator('/api/operations').json()['operations']
+    assert operations and (version == 1 or all(each['action'] in tools for each in operations))
     assert {scenario: results[scenario] for scenario in passed_directly(suite, direct) if results[scenario]} == {}
