@@ -39,6 +39,9 @@ int settings_keep_protection(struct settings *settings);
 /* Whether there is anything to undo. */
 bool settings_relax_protection(const struct settings *settings);
 
+/* Whether the file that they came from now has other bytes. False if it is unreadable. Blocks. */
+bool settings_file_has_changed(const struct settings *settings, const char *file);
+
 /* A process-wide setting in which `wanted` differs from a background gateway's; or NULL. */
 const char *settings_conflict(const struct settings *running, const struct settings *wanted);
 

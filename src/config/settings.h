@@ -460,6 +460,7 @@ struct settings {
 	struct {
 		int64_t digest;	  /* of the file's path and the variables that it used */
 		uint64_t content; /* digest of its shared sections and their variables */
+		int64_t text;	  /* digest of the file's bytes */
 		struct str id;	  /* empty until settings_qualify() */
 		bool stores_plain_names;
 		int roots_fd; /* a run's CA file, closed with the settings; or 0 */

@@ -178,6 +178,7 @@ struct gate {
 	struct cors_cache *cors;       /* see http/cors.h */
 	struct pauses *pauses;	       /* see upstream/pauses.h */
 	struct deliveries *deliveries; /* see flow/declared/delivery.h */
+	struct tool_lists *tool_lists; /* see tool_lists.h */
 	struct waiting_room waiting;
 	struct memory_budget memory;
 	struct callers *callers; /* the keys that are in force; keys.h changes them */

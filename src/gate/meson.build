@@ -19,6 +19,7 @@ sources += files(
   'restore_hold.c',
   'station.c',
   'task_headers.c',
+  'tool_lists.c',
   'trailers.c',
   'tunnel.c',
   'waiting.c')

@@ -1,5 +1,6 @@
 /* What machines ask of the gate itself: is it there, would it take work, how is it doing. */
 #include "admin/api/api.h"
+#include "admin/monitoring/idle_rules.h"
 #include "gate/flow/declared/delivery.h"
 #include "gate/headers.h"
 #include "gate/peers/peers.h"
@@ -111,6 +112,8 @@ void api_list_warnings(struct api_call *call)
 	}
 	json_close_array(&json);
 	write_refused_reloads(&json, call);
+	if (!api_scope(call).len)
+		idle_rules_write(call->admin->gate, &json);
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }

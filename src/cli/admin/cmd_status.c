@@ -1,5 +1,6 @@
 /* counterfoil status: names the gateway that other commands reach, and counts its pending work. */
 #include "cli/admin/admin_call.h"
+#include "cli/admin/status_rules.h"
 #include "gate/server/refused_reload.h"
 
 enum { REPORT_MAX = 64 * 1024, QUEUED_PAGES_MAX = 10 };
@@ -192,6 +193,8 @@ static int write_warnings(struct admin_client *client, struct buf *text, struct 
 		json_name(json, "shared_results");
 		json_raw(json, list);
 	}
+	if (r == EXIT_DONE)
+		status_write_rules(client, text, json);
 	return client->status == 404 ? EXIT_DONE : r;
 }
 
@@ -280,7 +283,9 @@ const struct command command_status = {
 		"During an outage, `paused` lists the upstreams whose writes are not sent.\n"
 		"`refused_reloads` has each file whose last reload was refused, and why.\n"
 		"`shared_results` lists the `per: content` actions for which this gateway has\n"
-		"given one write's result to several connected clients.\n\n"
+		"given one write's result to several connected clients.\n"
+		"`unmatched_actions` lists the actions whose tool was not in their MCP server's\n"
+		"last list, and `edited_files` the files in use whose edits are not loaded.\n\n"
 		"Exits 1 and names the problem if the gateway cannot take writes, as when its\n"
 		"disk is full.\n",
 	.options = options,

@@ -4,4 +4,5 @@ cli_sources += files(
   'cmd_console.c',
   'cmd_key.c',
   'cmd_secret.c',
-  'cmd_status.c')
+  'cmd_status.c',
+  'status_rules.c')

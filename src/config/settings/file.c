@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "config/credential_file.h"
 #include "config/profiles.h"
+#include "config/project.h"
 #include "config/settings/empty_sections.h"
 #include "config/settings/table.h"
 #include "config/settings/version.h"
@@ -24,6 +25,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum {
@@ -352,11 +354,30 @@ static int identify(const struct source *source, const struct buf *used, struct 
 	while (rest.len && str_split(&rest, '\0', &entry))
 		sum += (uint64_t)digest_of(entry);
 	settings->project.digest = (int64_t)sum;
+	settings->project.text = digest_of(source->text);
 	if (given && given->is_background && given->upstream)
 		settings->upstreams[0].route = digest_of(settings->upstreams[0].url.text);
 	if (given && given->used_variables)
 		buf_append_str(given->used_variables, buf_str(used));
 	return used->is_spoiled ? fail(FAIL_MEMORY) : 0;
+}
+
+bool settings_file_has_changed(const struct settings *settings, const char *file)
+{
+	struct settings_report unused;
+	struct stat status;
+	struct buf text;
+	bool has_changed;
+
+	if (stat(file, &status) != 0 || !S_ISREG(status.st_mode))
+		return false; /* reading a pipe again could block */
+	settings_report_init(&unused);
+	buf_init(&text, SETTINGS_FILE_MAX + 1);
+	has_changed = file_read(file, SETTINGS_FILE_MAX, &text, &unused) == 0 &&
+		      digest_of(buf_str(&text)) != settings->project.text;
+	buf_fini_wiped(&text);
+	settings_report_fini(&unused);
+	return has_changed;
 }
 
 static int load_tree(const struct source *source, struct arena *tree,

@@ -29,6 +29,7 @@
 #include "gate/server/realms.h"
 #include "gate/server/refused_reload.h"
 #include "gate/server/renames.h"
+#include "gate/tool_lists.h"
 #include "gate/upstream/pauses.h"
 #include "store/postgres/postgres.h"
 
@@ -215,9 +216,10 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 	gate->workers = calloc(gate->worker_count, sizeof(*gate->workers));
 	gate->cors = cors_cache_new();
 	gate->deliveries = deliveries_new();
+	gate->tool_lists = tool_lists_new();
 	gate->pauses = pauses_new(background_poke);
 	if (!gate->log || !gate->workers || !gate->cors || !gate->pauses || !gate->deliveries ||
-	    client_init_process() != 0 || callers_new(&gate->callers) != 0)
+	    !gate->tool_lists || client_init_process() != 0 || callers_new(&gate->callers) != 0)
 		return explain(why, why_size, FAIL_MEMORY, "out of memory");
 	raise_file_limit(gate);
 	memory_limit_apply(gate);
@@ -588,6 +590,7 @@ void gate_close(struct gate *gate)
 	limiter_fini(&gate->limiter);
 	cors_cache_free(gate->cors);
 	deliveries_free(gate->deliveries);
+	tool_lists_free(gate->tool_lists);
 	pauses_free(gate->pauses);
 	free(gate->workers);
 	log_free(gate->log);

@@ -2,6 +2,7 @@
 #include "mcp/session/session.h"
 
 #include "gate/caller/caller.h"
+#include "gate/tool_lists.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"
@@ -293,6 +294,7 @@ void mcp_catalog_init(struct mcp_catalog *catalog)
 	buf_init(&catalog->tools, TOOLS_MAX * sizeof(struct tool));
 	catalog->rpc.done = on_page;
 	buf_init(&catalog->schemas, MCP_MESSAGE_MAX);
+	buf_init(&catalog->names, TOOL_LIST_SIZE);
 	buf_init(&catalog->request, MCP_MESSAGE_MAX);
 	loop_timer_init(&catalog->timeout, on_timeout);
 }
@@ -305,6 +307,7 @@ void mcp_catalog_fini(struct mcp_catalog *catalog)
 	buf_fini(&catalog->schemas);
 	memset(catalog->buckets, 0, sizeof(catalog->buckets));
 	buf_fini(&catalog->tools);
+	buf_fini(&catalog->names);
 	buf_fini(&catalog->request);
 	loop_timer_cancel(&catalog->timeout);
 }

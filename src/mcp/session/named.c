@@ -2,6 +2,7 @@
 #include "mcp/session/named.h"
 
 #include "core/rules/response.h"
+#include "gate/tool_lists.h"
 
 const struct named_pattern *mcp_named_pattern(const struct mcp_session *session, struct str tool,
 					      enum pattern_fit *out_fit)
@@ -36,12 +37,46 @@ bool mcp_only_records(const struct mcp_session *session)
 	       !session->named_route && !session->is_route_guarded;
 }
 
+static bool has_line(struct str lines, struct str wanted)
+{
+	struct str line;
+
+	while (lines.len && str_split(&lines, '\n', &line)) {
+		if (str_equal(line, wanted))
+			return true;
+	}
+	return false;
+}
+
+/* The client's pages and the gateway's own may interleave, so the session's names only grow. */
+static void remember_tools(struct mcp_session *session, struct editor *editor, struct str result)
+{
+	struct span_cursor tool = {.rest = SPAN_AT(result, "tools")};
+	const struct settings *settings = mcp_settings(session);
+	struct str server = str_from(session->hello.name);
+	struct buf *names = &session->catalog.names;
+
+	if (!settings_mcp_server(settings, server) || !span_opens(tool.rest, '['))
+		return;
+	while (!names->is_spoiled && span_next(&tool)) {
+		struct str name = span_text(editor, SPAN_AT(tool.value, "name"));
+
+		if (!has_line(buf_str(names), name))
+			buf_printf(names, "%.*s\n", STR_ARG(name));
+	}
+	if (!span_text(editor, SPAN_AT(result, "nextCursor")).len && !names->is_spoiled &&
+	    !editor->has_failed)
+		tool_lists_put(session->hub->worker->gate->tool_lists, settings, server,
+			       buf_str(names));
+}
+
 void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, struct str result)
 {
 	struct span_cursor tool = {.rest = SPAN_AT(result, "tools")};
 	const struct settings *settings = mcp_settings(session);
 	struct buf notice;
 
+	remember_tools(session, editor, result);
 	if (!(settings->named.has_keys || settings_is_version_2(settings)) || session->is_pooled ||
 	    session->hello.protocol < ATTACH_PROTOCOL_4 || !span_opens(tool.rest, '['))
 		return;

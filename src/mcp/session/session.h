@@ -56,6 +56,7 @@ struct mcp_catalog {
 	struct buf tools;
 	uint16_t buckets[MCP_CATALOG_BUCKETS]; /* by name: a position in `tools`, from 1; or 0 */
 	struct buf schemas; /* of the tools that have defaults or mirror arguments in headers */
+	struct buf names;   /* of the tools in any list so far, for gate/tool_lists.h */
 	struct buf request; /* tools/list, without id and cursor */
 	struct mcp_envelope *envelope; /* of the call that needed the list; or NULL */
 	struct mcp_rpc rpc;
@@ -455,6 +456,8 @@ struct str mcp_mask_child(struct editor *editor, const struct mcp_session *sessi
 struct str mcp_write_summary(struct editor *editor, struct str arguments);
 
 /* negotiate.c */
+/* Removes the revisions that the gateway does not know from a response to server/discover. */
+struct str mcp_hide_newer_versions(struct mcp_call *call, struct str response);
 struct str mcp_version_error(struct editor *editor, struct str requested);
 struct str mcp_add_retry_arguments(struct editor *editor, struct str tool);
 

@@ -1,0 +1,99 @@
+/* Compares the loaded settings with their files and with their servers' tools. */
+#include "admin/monitoring/idle_rules.h"
+
+#include "config/project.h"
+#include "gate/project.h"
+#include "gate/tool_lists.h"
+
+enum { FILES_MAX = 32, UNMATCHED_MAX = 32 };
+
+struct loaded_files {
+	struct loaded_file {
+		const char *path;
+		const struct settings *settings;
+		bool is_in_use; /* otherwise the next command that needs it loads it again */
+	} files[FILES_MAX];
+	size_t count;
+};
+
+static void add_file(struct loaded_files *all, struct loaded_file file)
+{
+	if (!file.path)
+		return;
+	for (size_t i = 0; i < all->count; i++) {
+		if (strcmp(all->files[i].path, file.path) != 0)
+			continue;
+		if (!all->files[i].is_in_use && file.is_in_use)
+			all->files[i] = file;
+		return;
+	}
+	if (all->count < FILES_MAX)
+		all->files[all->count++] = file;
+}
+
+/* Newest first. After a command has left, its file still governs its pending operations. */
+static void find_files(const struct gate *gate, struct loaded_files *out)
+{
+	struct store_stats stats;
+	bool has_work;
+
+	store_stats_read(gate->store, &stats);
+	has_work = stats.open[STATE_QUEUED] || stats.open[STATE_UNKNOWN] ||
+		   stats.open[STATE_AWAITING_APPROVAL];
+	for (struct list *link = gate->projects.previous; link != &gate->projects;
+	     link = link->previous) {
+		struct project *project = list_entry(link, struct project, link);
+
+		add_file(out, (struct loaded_file){project->source.file, project->hold->settings,
+						   has_work || !atomic_load(&project->has_left)});
+	}
+	add_file(out, (struct loaded_file){gate->config_file, gate_settings(gate),
+					   has_work || !gate->overrides.is_background});
+}
+
+static void write_unmatched(const struct gate *gate, const struct loaded_file *file,
+			    struct json_writer *json)
+{
+	char nearest[NEAREST_LENGTH_MAX + 1];
+	size_t count = 0;
+
+	for (size_t i = 0; i < file->settings->action_count && count < UNMATCHED_MAX; i++) {
+		const struct action *action = &file->settings->actions[i];
+
+		if (!action->tool.len ||
+		    !tool_lists_lack(gate->tool_lists, file->settings, action, nearest))
+			continue;
+		json_open_object(json);
+		json_pair(json, "action", action->name);
+		json_pair(json, "server", action->server);
+		json_pair(json, "tool", action->tool);
+		json_put_text(json, "nearest", str_from(nearest));
+		json_pair(json, "file", str_from(file->path));
+		json_close_object(json);
+		count++;
+	}
+}
+
+void idle_rules_write(const struct gate *gate, struct json_writer *json)
+{
+	struct loaded_files all = {0};
+
+	find_files(gate, &all);
+	json_name(json, "unmatched_actions");
+	json_open_array(json);
+	for (size_t i = 0; i < all.count; i++)
+		write_unmatched(gate, &all.files[i], json);
+	json_close_array(json);
+	json_name(json, "edited_files");
+	json_open_array(json);
+	for (const struct loaded_file *file = all.files; file < all.files + all.count; file++) {
+		if (!file->is_in_use || !settings_file_has_changed(file->settings, file->path))
+			continue;
+		json_open_object(json);
+		json_pair(json, "file", str_from(file->path));
+		json_pair(json, "loaded_by",
+			  gate->overrides.is_background ? STR("next_command") : STR("reload"));
+		json_close_object(json);
+	}
+	json_close_array(json);
+}

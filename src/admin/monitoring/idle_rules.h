@@ -1,0 +1,11 @@
+/* Finds the rules that an operator has written, but that protect nothing. Control thread. */
+#ifndef ADMIN_IDLE_RULES_H
+#define ADMIN_IDLE_RULES_H
+
+#include "gate/gate.h"
+#include "json/json.h"
+
+/* Adds `unmatched_actions` and `edited_files` to an open object. Reads each file in use. */
+void idle_rules_write(const struct gate *gate, struct json_writer *json);
+
+#endif
