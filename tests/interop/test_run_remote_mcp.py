@@ -5,6 +5,7 @@ Three Node.js processes serve the tests: the servers, the direct clients and the
 import collections
 import contextlib
 import itertools
+import json
 import pathlib
 import re
 import subprocess
@@ -89,8 +90,8 @@ def is_error(seen):
 
 
 @contextlib.contextmanager
-def started(shell, command, is_protected=False):
-    argv = shell.argv(('--host', 'localhost'), command) if is_protected else command
+def started(shell, command, is_protected=False, options=('--host', 'localhost')):
+    argv = shell.argv(options, command) if is_protected else command
     process = Client(argv, env=shell.variables, cwd=shell.home)
     shell.clients.append(process)
     yield process
@@ -319,3 +320,23 @@ def test_restart_under_version_2_is_replayed(shell, host, servers, stack):
             assert scene.call('create_issue') == CREATED
             assert scene.clients.request('close') is None
     assert scene.state('issues') == ['a']
+
+
+def test_declared_tool_works_if_both_sides_know_a_newer_revision(shell: Shell, servers: Client,
+                                                                 is_protected: bool) -> None:
+    """Directly they agree on it, and the retry is a second issue."""
+    stack = {**TYPICAL[2]._asdict(), 'auth': 'token', 'revisions': ['2099-01-01', MODERN]}
+    url = servers.request('start', **stack)
+    file = shell.home / 'revisions.yaml'
+    file.write_text(json.dumps({
+        'version': 2, 'data': str(shell.data), 'upstreams': {'tracker': {'url': url}},
+        'mcp_servers': {'tracker': {'upstream': 'tracker'}},
+        'actions': {'create': {'tool': 'tracker/create_issue', 'unique': {'by': ['title']}}}}))
+    command = [installed('node'), HERE / 'remote_mcp/clients.mjs']
+    with started(shell, command, is_protected, ('--config', file)) as agent:
+        assert agent.request('connect', url=url, **stack) == 0
+        seen = [agent.request('call', connection=0, name='create_issue', input={'title': title}) for title in 'aba']
+    state = servers.request('state')
+    assert seen[:2] == [CREATED, 'Created issue 2']
+    assert state['revision'] == (MODERN if is_protected else '2099-01-01')
+    assert state['issues'] == list('ab' if is_protected else 'aba')

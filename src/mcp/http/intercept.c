@@ -43,6 +43,7 @@ struct arrival {
 	bool is_declared_twice; /* another entry with that URL has actions, which would be skipped
 				 */
 	bool has_rules;
+	bool limits_version; /* it is a server/discover, and some tools have rules */
 	bool has_mcp_header;
 	enum without_token mode;
 	int64_t url; /* digest; 0 until it is needed */
@@ -190,6 +191,8 @@ static void pass(struct arrival *it, bool may_list_tools)
 	bool offers_tool = it->mode != WITHOUT_TOKEN_OBSERVE && !it->run->server;
 	enum mcp_list_use list = offers_tool ? MCP_LIST_EXTENDED : MCP_LIST_LEARNED;
 
+	if (!may_list_tools)
+		list = it->limits_version ? MCP_LIST_VERSIONS : MCP_LIST_IGNORED;
 	/* Idle streams must leave connections for calls. After a 405, clients go on without one. */
 	if (mcp_listens(&it->call, it->exchange) && !has_room_for_stream(it))
 		respond(it, 405,
@@ -198,8 +201,7 @@ static void pass(struct arrival *it, bool may_list_tools)
 				  "max_connections."));
 	else
 		pass_message(it->worker, it->exchange,
-			     it->is_declared_url ? ACCESS_READ : ACCESS_BY_METHOD,
-			     watch(it, may_list_tools ? list : MCP_LIST_IGNORED));
+			     it->is_declared_url ? ACCESS_READ : ACCESS_BY_METHOD, watch(it, list));
 }
 
 static struct mcp_session *find_session(struct arrival *it, struct str account)
@@ -427,6 +429,8 @@ static bool route_message(struct arrival *it)
 		       (!call->session->has_old_transport || is_handshake);
 	it->has_rules |= !is_supported && ((it->settings->protects_keyed && call->has_header_key) ||
 					   mcp_record_may_hide_key(it->settings, it->body.text));
+	/* A client negotiates only once, so refusing its calls later would be too late. */
+	it->has_rules |= it->limits_version && it->body.newer_version.len;
 	if (it->has_rules && !check_rules(it, is_supported))
 		return true;
 	writes = is_write(call);
@@ -497,6 +501,7 @@ static bool route_body(struct arrival *it)
 	it->call.has_header_key = header(it, it->settings->tokens.header.at).len > 0;
 	it->body.text = is_readable ? text : STR("");
 	mcp_recognise(&it->call.editor, &it->body);
+	it->limits_version = it->has_rules && span_is(it->body.message.method, "server/discover");
 	if (is_post && is_readable)
 		narrow_rules(it);
 	if (it->body.kind == MCP_BODY_MESSAGE || it->body.kind == MCP_BODY_UNSUPPORTED)

@@ -38,6 +38,10 @@ static struct str adapt(struct watch *watch, struct str text)
 		delivery_store(call->session->hub->worker, &failure, &(struct operation_id){0});
 	if (watch->list == MCP_LIST_IGNORED)
 		return text;
+	if (watch->list == MCP_LIST_VERSIONS) {
+		adapted = mcp_hide_newer_versions(call, text);
+		return call->editor.has_failed ? text : adapted;
+	}
 	result = SPAN_AT(text, "result");
 	if (!span_opens(SPAN_AT(result, "tools"), '['))
 		return text;
@@ -59,15 +63,15 @@ static void on_message(void *owner, struct str data)
 static bool on_head(struct pass_filter *filter, int status, struct str lines)
 {
 	struct watch *watch = list_entry(filter, struct watch, filter);
+	bool is_read = status == 200 ? watch->list != MCP_LIST_IGNORED || watch->handle
+				     : status == 400 && watch->list == MCP_LIST_VERSIONS;
 
 	if (watch->shows_transport && (status == 200 || status == 202))
 		watch->call.session->has_old_transport = status == 202;
 	watch->is_stream = sse_is_stream(lines);
 	watch->scope = status == 200 ? MASK_JSON_STRINGS : MASK_ANYWHERE;
 	watch->has_failed = http_line_value(lines, STR("Content-Encoding")).len > 0;
-	return watch->masks ||
-	       (status == 200 && (watch->list != MCP_LIST_IGNORED || watch->handle) &&
-		!watch->has_failed);
+	return watch->masks || (is_read && !watch->has_failed);
 }
 
 static void on_data(struct pass_filter *filter, struct str piece, struct buf *out)
@@ -121,7 +125,7 @@ struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct ex
 		.upstream = exchange->upstream,
 		.list = list,
 		.masks = masks,
-		.shows_transport = learns && request->message.id.len,
+		.shows_transport = learns && list != MCP_LIST_VERSIONS && request->message.id.len,
 		.events = {.on_message = on_message, .owner = watch},
 	};
 	request->session->call_count++;

@@ -96,7 +96,12 @@ bool mcp_intercept(struct worker *worker, struct exchange *exchange, bool is_cla
 bool mcp_scan_body(struct exchange *exchange, struct str coding, const char *refusal);
 
 /* What happens to a tools/list result. An extended one also gains the confirmation tool. */
-enum mcp_list_use { MCP_LIST_IGNORED, MCP_LIST_LEARNED, MCP_LIST_EXTENDED };
+enum mcp_list_use {
+	MCP_LIST_IGNORED,
+	MCP_LIST_LEARNED,
+	MCP_LIST_EXTENDED,
+	MCP_LIST_VERSIONS, /* not of tools: it loses the revisions that the gateway does not know */
+};
 
 /* intercept_response.c. NULL if there is nothing to watch, or no memory. */
 struct pass_filter *mcp_watch_response(const struct mcp_call *request, struct exchange *exchange,

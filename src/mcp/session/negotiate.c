@@ -122,11 +122,27 @@ struct str mcp_adapt_result(struct mcp_call *call, struct str result)
 	return remove_tasks(&call->editor, result, SPAN_PATH("capabilities"));
 }
 
-struct str mcp_adapt_error(struct mcp_call *call, struct str error)
+static struct str adapt_version_error(struct mcp_call *call, struct str error)
 {
-	if (mcp_error_code(&call->editor, error) != RPC_UNSUPPORTED_VERSION ||
-	    mcp_passes_extensions(call->session))
+	if (mcp_error_code(&call->editor, error) != RPC_UNSUPPORTED_VERSION)
 		return error;
 	return span_put(&call->editor, error, SPAN_PATH("data"),
 			adapt_items(call, SPAN_AT(error, "data"), "supported", adapt_version));
+}
+
+struct str mcp_hide_newer_versions(struct mcp_call *call, struct str response)
+{
+	struct str result = SPAN_AT(response, "result"), error = SPAN_AT(response, "error");
+
+	if (result.len)
+		return span_put(&call->editor, response, SPAN_PATH("result"),
+				adapt_items(call, result, "supportedVersions", adapt_version));
+	return error.len ? span_put(&call->editor, response, SPAN_PATH("error"),
+				    adapt_version_error(call, error))
+			 : response;
+}
+
+struct str mcp_adapt_error(struct mcp_call *call, struct str error)
+{
+	return mcp_passes_extensions(call->session) ? error : adapt_version_error(call, error);
 }

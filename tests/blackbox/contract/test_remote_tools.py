@@ -1,14 +1,15 @@
 """Version 2 for MCP over HTTP: an intercepted server, and the gateway's own endpoint."""
 import json
+from collections.abc import Callable
 
 import pytest
 
 from harness.guessing import watch_guessing
 from harness.mcp import operation, text
 from harness.mcp_http import LEGACY, MODERN, Site
-from harness.people import Person
+from harness.people import Person, new_key
 from harness.ports import reserve
-from harness.remote_mcp import RemoteClient, RemoteServer, returns
+from harness.remote_mcp import RemoteClient, RemoteServer, message, returns
 from harness.run import Shell
 from harness.upstream import answer, drop
 from harness.waiting import eventually
@@ -243,3 +244,41 @@ def test_last_round_gets_its_own_failure(site, rule):
     result = client.request('tools/call', name='write', arguments={'ref': 'a', 'rounds': 1},
                             requestState=question['requestState'], inputResponses={'question1': {}}).result()
     assert 'pids' in result['structuredContent'] and operation(result)['state'] != 'completed' and site.effects() == 2
+
+
+def test_newer_revision_is_negotiated_down(start: Callable[..., RemoteClient], remote: RemoteServer) -> None:
+    """The gateway hides it in a result and in the server's own error, even if the server would compress them."""
+    remote.is_compressed = True
+    client = start(revision=MODERN)
+    assert client.greeting['supportedVersions'] == [MODERN]
+
+    refused = RemoteClient(client.run, remote, '2099-01-01').ask('server/discover')
+    [reply] = refused.messages()
+    assert (refused.status, reply['error']['code']) == (400, -32022) and MODERN in reply['error']['data']['supported']
+    assert len(remote.received('server/discover')) == 1
+
+    error = {'code': -32022, 'message': '', 'data': {'supported': ['2099-01-01', LEGACY]}}
+    remote.on('server/discover', answer(400, body=json.dumps(message(id=1, error=error)).encode()))
+    [reply] = client.ask('server/discover').messages()
+    assert reply['error']['data']['supported'] == [LEGACY]
+
+
+def test_status_names_a_tool_that_a_remote_server_lacks(start: Callable[..., RemoteClient], shell: Shell) -> None:
+    start({**BY_TITLE, 'tool': 'tracker/open_ticket'}).tools()
+    assert [(each['tool'], each['nearest']) for each in shell.ask('status')['unmatched_actions']] == [
+        ('open_ticket', None)]
+
+
+def test_serve_shows_idle_rules_only_to_operators_of_all_accounts(site: Site) -> None:
+    """The warnings have the file's path and a tool's name."""
+    site.start(version=2, undeclared='deny', actions={'send': {'tool': 'child/writes', **BY_REF}})
+    site.client('child', key=site.gate.key('shop', 'bot')['key']).call('writes', ref='a')
+    with site.gate.config_file.open('a') as file:
+        file.write('\n# edited\n')
+    warnings = site.gate.operator('/api/warnings').json()
+    assert [each['nearest'] for each in warnings['unmatched_actions']] == ['write']
+    assert [each['loaded_by'] for each in warnings['edited_files']] == ['reload']
+    limited = Person(site.gate, new_key(site.gate, 'approver', 'ann', 'shop')[1]).ask('/api/warnings').json()
+    assert 'shared_results' in limited and not {'unmatched_actions', 'edited_files'} & limited.keys()
+    site.gate.signal_reload()
+    eventually(lambda: not site.gate.operator('/api/warnings').json()['edited_files'])

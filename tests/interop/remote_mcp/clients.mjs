@@ -31,8 +31,8 @@ async function sdkV1(url, credentials) {
   };
 }
 
-async function sdkV2(url, credentials) {
-  const client = new v2.Client(INFO, { capabilities, versionNegotiation: { mode: 'auto' } });
+async function sdkV2(url, credentials, supportedProtocolVersions) {
+  const client = new v2.Client(INFO, { capabilities, supportedProtocolVersions, versionNegotiation: { mode: 'auto' } });
   client.setRequestHandler('elicitation/create', answerQuestion);
   await client.connect(new v2.StreamableHTTPClientTransport(new URL(url), credentials));
   await client.listTools();
@@ -66,11 +66,11 @@ async function signIn(client, url) {
 }
 
 await serveCommands({
-  async connect({ client, url, auth }) {
+  async connect({ client, url, auth, revisions }) {
     const [connect] = CLIENTS[client];
     const credentials = auth === 'oauth' ? await signIn(client, url)
       : { requestInit: { headers: { Authorization: 'Bearer static-token' } } };
-    return connections.push(await connect(url, credentials)) - 1;
+    return connections.push(await connect(url, credentials, revisions)) - 1;
   },
   async call({ connection, name, input }) {
     const call = latestCall = { progress: [], controller: new AbortController() };

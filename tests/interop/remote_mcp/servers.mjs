@@ -32,6 +32,12 @@ function requestOf(context) {
     : { ...context, id: context.requestId, notify: context.sendNotification, closeStream: context.closeSSEStream };
 }
 
+// No SDK serves a future revision yet, so this server treats each that it offers as the current one.
+function readAsModern(request) {
+  const meta = request.body?.params?._meta;
+  if (meta) meta['io.modelcontextprotocol/protocolVersion'] = request.headers['mcp-protocol-version'] = MODERN;
+}
+
 class EventStore {
   events = [];
 
@@ -62,8 +68,15 @@ class Tracker {
     requireToken(app, url, this.tokens, this.state.grants);
     app.all(url.pathname, (request, response) => {
       if (request.body?.method === 'tools/call') this.state.revision = request.get('mcp-protocol-version');
+      if (stack.revisions && request.body?.method === 'server/discover') return this.offer(request.body, response);
+      if (stack.revisions) readAsModern(request);
       return stack.revision === MODERN ? modern(request, response, request.body) : this.serveLegacy(request, response);
     });
+  }
+
+  offer({ id }, response) {
+    const result = { supportedVersions: this.stack.revisions, capabilities: { tools: {} }, resultType: 'complete' };
+    response.json({ jsonrpc: '2.0', id, result: { ...result, ttlMs: 0, cacheScope: 'private' } });
   }
 
   async injectFault(request, response, next) {
