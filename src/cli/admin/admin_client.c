@@ -42,12 +42,23 @@ int admin_wants_json(const struct command_call *call)
 struct str admin_gateway_options(const struct command_call *call, struct arena *mem)
 {
 	static const struct command_option known[] = {ADMIN_OPTIONS};
+	const char *values[OPTION_JSON];
+	char data[PATH_MAX], key_file[PATH_MAX];
 	struct str text = STR("");
 
+	for (size_t i = 0; i < OPTION_JSON; i++)
+		values[i] = option(call, i);
+	/* A background gateway is found from the working directory, which the user may leave. */
+	if (local_gateway_resumed() && realpath(local_gateway_resumed(), data)) {
+		values[OPTION_DATA] = data;
+		values[OPTION_CONFIG] = NULL;
+		if (values[OPTION_KEY_FILE] && realpath(values[OPTION_KEY_FILE], key_file))
+			values[OPTION_KEY_FILE] = key_file;
+	}
 	for (size_t i = 0; i < OPTION_JSON && text.at; i++) {
-		if (option(call, i))
+		if (values[i])
 			text = arena_printf(mem, "%s %s %s", text.at, known[i].name,
-					    SHELL_WORD(option(call, i)));
+					    SHELL_WORD(values[i]));
 	}
 	return text.at ? text : STR("");
 }
