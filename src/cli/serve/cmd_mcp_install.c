@@ -9,9 +9,11 @@
 #include "base/terminal.h"
 #include "cli/command.h"
 #include "cli/serve/host_entries.h"
+#include "cli/serve/install_coverage.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_targets.h"
 #include "cli/serve/stable_program.h"
+#include "cli/serve/uninstall_remains.h"
 #include "config/version.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
@@ -59,6 +61,9 @@ struct installer {
 	unsigned files, changed_files, failures;
 	bool has_hosts[COMMAND_VALUES_MAX]; /* for each of rewrite.servers */
 	struct host_remote remote;
+	struct install_coverage coverage;
+	unsigned file_without_rule, without_rule; /* among REWRITE_PROTECTED */
+	struct uninstall_remains remains;
 };
 
 static void report_hosts(struct installer *installer, struct str name)
@@ -72,6 +77,17 @@ static void report_hosts(struct installer *installer, struct str name)
 		buf_append_byte(&installer->listing, ' ');
 		terminal_append(&installer->listing, str_from(*word));
 	}
+}
+
+static void report_rules(struct installer *installer, const struct rewrite_entry *entry)
+{
+	const char *gap = install_coverage_check(&installer->coverage, &installer->rewrite, entry);
+
+	if (!installer->is_quiet)
+		install_warn_of_replacement(&installer->rewrite, entry);
+	if (gap)
+		buf_printf(&installer->listing, "    Not protected: %s.\n", gap);
+	installer->file_without_rule += gap != NULL;
 }
 
 static void report(void *owner, const struct rewrite_entry *entry)
@@ -98,6 +114,10 @@ static void report(void *owner, const struct rewrite_entry *entry)
 	buf_append_byte(out, '\n');
 	if (entry->status == REWRITE_REMOTE && installer->rewrite.program)
 		host_remote_add(&installer->remote, entry, out);
+	if (installer->rewrite.program)
+		report_rules(installer, entry);
+	if (entry->change == REWRITE_UNWRAPPED)
+		uninstall_remains_add(&installer->remains, entry, out);
 }
 
 static bool save(struct installer *installer, const char *path, const struct host_file *file,
@@ -131,6 +151,8 @@ static void count_servers(struct installer *installer, bool is_saved)
 			installer->file_servers[i];
 		installer->file_servers[i] = 0;
 	}
+	installer->without_rule += is_saved ? installer->file_without_rule : 0;
+	installer->file_without_rule = 0;
 }
 
 static void handle_file(void *owner, const char *host, const char *path)
@@ -175,7 +197,9 @@ static bool handle_found_files(struct installer *installer, bool asks)
 		command_message("nothing was changed; answer y, pass --yes or name the files");
 		return false;
 	}
-	*installer = (struct installer){.rewrite = installer->rewrite, .is_quiet = true};
+	*installer = (struct installer){.rewrite = installer->rewrite,
+					.coverage.settings = installer->coverage.settings,
+					.is_quiet = true};
 	host_files_find(handle_file, installer);
 	return true;
 }
@@ -188,7 +212,13 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 
 	if (installer->changed_files)
 		puts("If the host allows only listed server commands, add the new command lines.");
-	printf("%u of %u servers %sprotected.\n", protected, all, is_dry_run ? "would be " : "");
+	install_coverage_print(&installer->coverage, installer->rewrite.config);
+	printf("%u of %u servers %sprotected.\n", protected - installer->without_rule, all,
+	       is_dry_run ? "would be " : "");
+	if (installer->without_rule)
+		printf("  %u wrapped without a rule: add an action for each tool that must not "
+		       "repeat\n",
+		       installer->without_rule);
 	if (remote)
 		host_remote_advise(&installer->remote, remote, installer->rewrite.config);
 	if (remote && installer->rewrite.hosts && installer->rewrite.hosts[0])
@@ -214,13 +244,15 @@ static void check_servers(struct installer *installer)
 	}
 }
 
-/* `data`: the directory that operator commands must be given; or NULL. */
-static int handle_files(const struct command_call *call, struct rewrite rewrite, const char *data)
+/* `settings` and their `data` directory are those of --config, or NULL. */
+static int handle_files(const struct command_call *call, struct rewrite rewrite,
+			const struct settings *settings, const char *data)
 {
 	bool is_dry_run = call->options[OPTION_DRY_RUN] != NULL;
 	struct installer installer = {.rewrite = rewrite, .is_preview = is_dry_run};
 	enum stable_update update = STABLE_UNCHANGED;
 
+	installer.coverage.settings = settings;
 	installer.rewrite.is_file = host_is_file;
 	installer.rewrite.report = report;
 	installer.rewrite.owner = &installer;
@@ -246,6 +278,7 @@ static int handle_files(const struct command_call *call, struct rewrite rewrite,
 	}
 	if (rewrite.program)
 		print_coverage(&installer, is_dry_run);
+	uninstall_remains_print(&installer.remains);
 	check_servers(&installer);
 	return installer.failures ? EXIT_NOT_SO : EXIT_DONE;
 }
@@ -290,12 +323,19 @@ static int install(const struct command_call *call)
 	struct rewrite rewrite = {
 		.program = program, .config = config ? hello.config : NULL, .approve = patterns};
 	struct hosts hosts = {0};
+	struct settings *settings = NULL;
 	bool is_utf8;
+	int status;
 
 	if (read_hosts(call, &hosts, &rewrite) != EXIT_DONE)
 		return EXIT_USAGE;
-	if (config && mcp_config_read(config, &hello, data) != EXIT_DONE)
+	if (config && mcp_config_read(config, &hello, data) != EXIT_DONE) {
+		if (!host_is_file(config))
+			command_message("to write it from your servers' tools, run `counterfoil "
+					"mcp init --output %s`",
+					SHELL_WORD(config));
 		return EXIT_USAGE;
+	}
 	if (!stable_program_find(program))
 		return EXIT_NOT_SO;
 	is_utf8 = json_is_utf8(str_from(program)) && json_is_utf8(str_from(hello.config));
@@ -305,12 +345,16 @@ static int install(const struct command_call *call)
 		return command_misused(call->command, "hosts need paths and patterns in UTF-8");
 	if (config && file_is_version_2(config, NULL))
 		command_message("only the tools that %s declares as actions are protected", config);
-	return handle_files(call, rewrite, config ? data : NULL);
+	if (config && mcp_config_load(config, &hello, &settings) != EXIT_DONE)
+		return EXIT_USAGE;
+	status = handle_files(call, rewrite, settings, config ? data : NULL);
+	settings_free(settings);
+	return status;
 }
 
 static int uninstall(const struct command_call *call)
 {
-	return handle_files(call, (struct rewrite){0}, NULL);
+	return handle_files(call, (struct rewrite){0}, NULL, NULL);
 }
 
 const struct command command_mcp_install = {
@@ -325,7 +369,8 @@ const struct command command_mcp_install = {
 		"Each server is named after its entry. Comments, order and permissions are kept,\n"
 		"and a second run wraps only new servers. --profile and --host replace those\n"
 		"that an entry has; without them, it keeps its own. Exits 1 if a file cannot be\n"
-		"read, parsed or written; that file is left untouched.\n",
+		"read, parsed or written; that file is left untouched.\n"
+		"The last lines count a server as protected only if a rule applies to it.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
 	.operands_max = COMMAND_OPERANDS_MAX,
@@ -339,7 +384,8 @@ const struct command command_mcp_uninstall = {
 	.text = "Files are found as by mcp install. A file that has not changed since is restored\n"
 		"byte for byte; otherwise the other changes are kept. Servers that were wrapped "
 		"by\n"
-		"hand stay wrapped, and recorded operations are kept.\n",
+		"hand stay wrapped, and recorded operations are kept. It names their directory,\n"
+		"and prints the command that cancels each tool call that is still unsent.\n",
 	.options = options,
 	.option_count = OPTION_YES + 1,
 	.operands_max = COMMAND_OPERANDS_MAX,

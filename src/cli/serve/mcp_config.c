@@ -153,19 +153,42 @@ static void check_approve(const struct settings *settings, const struct attach_h
 	}
 }
 
+static void find_data(const struct settings *settings, const char *file,
+		      char out_data[MCP_CONFIG_DATA_SIZE])
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s", file);
+	if (settings->data.at[0] == '/')
+		snprintf(out_data, MCP_CONFIG_DATA_SIZE, "%s", settings->data.at);
+	else
+		snprintf(out_data, MCP_CONFIG_DATA_SIZE, "%s/%s", dirname(path), settings->data.at);
+}
+
+struct settings *mcp_config_peek(const char *file, char *out_data)
+{
+	const struct settings_override overrides = {.is_background = true};
+	struct settings *settings = NULL;
+	struct settings_report unused;
+	char path[PATH_MAX];
+
+	settings_report_init(&unused);
+	if (realpath(file, path) && settings_load(path, &overrides, &settings, &unused) == 0 &&
+	    out_data)
+		find_data(settings, path, out_data);
+	settings_report_fini(&unused);
+	return settings;
+}
+
 /* `attach` may be NULL. */
 static int read_file(const char *file, struct attach_hello *hello, struct attach_client *attach,
 		     char out_data[MCP_CONFIG_DATA_SIZE])
 {
 	struct settings *settings = NULL;
 	int status = mcp_config_load(file, hello, &settings);
-	char path[PATH_MAX];
 
-	if (status == EXIT_DONE && settings->data.at[0] == '/')
-		snprintf(out_data, MCP_CONFIG_DATA_SIZE, "%s", settings->data.at);
-	else if (status == EXIT_DONE)
-		snprintf(out_data, MCP_CONFIG_DATA_SIZE, "%s/%s",
-			 dirname(memcpy(path, hello->config, sizeof(path))), settings->data.at);
+	if (status == EXIT_DONE)
+		find_data(settings, hello->config, out_data);
 	if (status == EXIT_DONE && attach)
 		require_protocol(attach, settings);
 	if (status == EXIT_DONE && attach && settings_is_version_2(settings))

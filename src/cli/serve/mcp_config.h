@@ -20,6 +20,9 @@ int mcp_config_read(const char *file, struct attach_hello *hello,
 /* The same, but returns the settings, which the caller frees. */
 int mcp_config_load(const char *file, struct attach_hello *hello, struct settings **out_settings);
 
+/* Loads a file without printing its errors. NULL: it does not load. `out_data` may be NULL. */
+struct settings *mcp_config_peek(const char *file, char *out_data);
+
 /*
  * Completes the hello, and chooses and creates the data directory unless attach->data names one.
  * That may point to `configured` afterwards. Returns an exit status, after printing any error.

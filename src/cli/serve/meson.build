@@ -18,6 +18,7 @@ cli_sources += files(
   'cmd_stop.c',
   'container.c',
   'host_entries.c',
+  'install_coverage.c',
   'live_report.c',
   'mcp_config.c',
   'run_coverage.c',
@@ -28,5 +29,6 @@ cli_sources += files(
   'run_task.c',
   'server_proxy.c',
   'stable_program.c',
+  'uninstall_remains.c',
   'unrelated_file.c',
   'version_options.c')

@@ -70,3 +70,13 @@ void rewrite_write_bridge(const struct rewrite_entry *entry, struct buf *out)
 	buf_fini(&env);
 	buf_fini(&inherited);
 }
+
+bool rewrite_runs_bridge(const struct rewrite_entry *entry)
+{
+	bool is_bridge = entry->command && str_ends_with(entry->command->text, STR("mcp-remote"));
+
+	for (const struct document_node *word = entry->argument; word; word = word->next)
+		is_bridge |= str_equal(word->text, STR("mcp-remote")) ||
+			     str_starts_with(word->text, STR("mcp-remote@"));
+	return is_bridge;
+}

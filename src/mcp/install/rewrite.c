@@ -489,6 +489,11 @@ static struct str option_text(const struct document_node *item, const struct doc
 	return STR("");
 }
 
+struct str rewrite_option(const struct rewrite_entry *entry, const char *name)
+{
+	return option_text(entry->options, entry->options_end, str_from(name));
+}
+
 /* The wrapper may have been written by hand, and be behind `env` or `npx`. */
 static void read_wrapper(const struct server *server, struct rewrite_entry *entry)
 {
@@ -499,6 +504,9 @@ static void read_wrapper(const struct server *server, struct rewrite_entry *entr
 		first = first->next;
 	for (dashes = first; dashes && !is_string(dashes, "--"); dashes = dashes->next)
 		wraps |= is_string(dashes, "--wrap");
+	entry->options = first;
+	entry->options_end = dashes;
+	entry->is_installed = server->mark != NULL;
 	entry->server = option_text(first, dashes, STR("--name"));
 	entry->config = option_text(first, dashes, STR("--config"));
 	entry->command = wraps && dashes ? dashes->next : NULL;

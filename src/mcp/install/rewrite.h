@@ -33,6 +33,8 @@ struct rewrite_entry {
 	struct str config; /* the --config that its wrapper had before this rewrite; or empty */
 	/* The server's own command, inside any wrapper, and its first argument. Or NULL. */
 	const struct document_node *command, *argument;
+	const struct document_node *options, *options_end; /* its wrapper's; see rewrite_option() */
+	bool is_installed; /* `mcp install` had wrapped it before this rewrite */
 };
 
 struct rewrite {
@@ -53,7 +55,13 @@ struct rewrite {
 int rewrite_servers(const struct rewrite *rewrite, const struct document *document,
 		    struct buf *out);
 
+/* The value that an option of the entry's wrapper had before this rewrite; or empty. */
+struct str rewrite_option(const struct rewrite_entry *entry, const char *name);
+
 /* Appends a stdio entry for a remote one, with <PLACEHOLDERS> for whatever may be a secret. */
 void rewrite_write_bridge(const struct rewrite_entry *entry, struct buf *out);
+
+/* Whether the entry's server is mcp-remote, as in such an entry. */
+bool rewrite_runs_bridge(const struct rewrite_entry *entry);
 
 #endif

@@ -1,0 +1,118 @@
+/* Compares each entry with the file that its wrapper will use (see install_coverage.h). */
+#include "cli/serve/install_coverage.h"
+
+#include "base/terminal.h"
+#include "cli/local_gateway.h"
+#include "cli/serve/host_entries.h"
+#include "cli/serve/mcp_config.h"
+#include "config/mcp.h"
+
+#include <stdlib.h>
+
+/* Whether the entry will have --profile or --host. */
+static bool has_host_option(const struct rewrite *rewrite, const struct rewrite_entry *entry,
+			    const char *option)
+{
+	if (!entry->has_hosts)
+		return rewrite_option(entry, option).len > 0;
+	for (const char *const *word = rewrite->hosts; *word; word += 2) {
+		if (strcmp(*word, option) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool has_rule(const struct settings *settings, const struct rewrite *rewrite,
+		     const struct rewrite_entry *entry)
+{
+	bool sees_http = has_host_option(rewrite, entry, "--host");
+
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct action *action = &settings->actions[i];
+
+		if (action->tool.len ? str_equal(action->server, entry->server) : sees_http)
+			return true;
+	}
+	if (settings->undeclared == SETTINGS_UNDECLARED_DENY ||
+	    has_host_option(rewrite, entry, "--profile"))
+		return true;
+	return !settings_is_version_2(settings) &&
+	       (settings->undeclared == SETTINGS_UNDECLARED_PROTECT || rewrite->approve[0] ||
+		rewrite_option(entry, "--approve").len || rewrite_option(entry, "--only").len ||
+		rewrite_option(entry, "--guard").len);
+}
+
+static const char *find_gap(const struct settings *settings, const struct rewrite *rewrite,
+			    const struct rewrite_entry *entry)
+{
+	if (!settings)
+		return "its file does not load here; see counterfoil config check";
+	if (!settings_admits_server(settings, entry->server))
+		return "it will not start, because its name resembles that of a declared server";
+	return has_rule(settings, rewrite, entry) ? NULL : "no action names this server";
+}
+
+const char *install_coverage_check(struct install_coverage *coverage, const struct rewrite *rewrite,
+				   const struct rewrite_entry *entry)
+{
+	const struct settings *given = coverage->settings;
+	const struct settings_mcp_server *server =
+		given ? settings_mcp_server(given, entry->server) : NULL;
+	bool is_by_hand = entry->change == REWRITE_KEPT && !entry->is_installed;
+	struct settings *own;
+	const char *gap;
+
+	if (server && server - given->mcp.servers < COVERAGE_SERVERS_MAX)
+		coverage->has_entry[server - given->mcp.servers] = true;
+	if (entry->status != REWRITE_PROTECTED)
+		return NULL;
+	if (!entry->command) /* it serves the gateway's own tools, or is inside a shell's string */
+		return entry->options ? NULL
+				      : "its wrapper's options cannot be read, so check it by hand";
+	if (given && !is_by_hand)
+		return find_gap(given, rewrite, entry);
+	if (!entry->config.len) {
+		coverage->without_file++;
+		return NULL;
+	}
+	own = mcp_config_peek(entry->config.at, NULL);
+	gap = find_gap(own, rewrite, entry);
+	settings_free(own);
+	return gap;
+}
+
+void install_warn_of_replacement(const struct rewrite *rewrite, const struct rewrite_entry *entry)
+{
+	char old[PATH_MAX];
+
+	if (!rewrite->config || entry->change != REWRITE_UPDATED || !entry->config.len ||
+	    !realpath(entry->config.at, old) || strcmp(old, rewrite->config) == 0)
+		return;
+	command_message(
+		"warning: %.*s uses %s, and this replaces it with %s. The old file's rules, "
+		"and records in another data directory, then no longer apply. To keep "
+		"them, add the new actions to the old file, and pass that as --config",
+		STR_ARG(entry->name), old, rewrite->config);
+}
+
+void install_coverage_print(const struct install_coverage *coverage, const char *config)
+{
+	const struct settings *given = coverage->settings;
+
+	for (size_t i = 0; given && i < given->mcp.server_count && i < COVERAGE_SERVERS_MAX; i++) {
+		const struct settings_mcp_server *server = &given->mcp.servers[i];
+
+		if (coverage->has_entry[i] || server->is_remote || server->command.count)
+			continue;
+		terminal_print(stdout, str_from(config));
+		printf(" declares the server %s, but no entry above has that name.\n",
+		       server->name.at);
+	}
+	if (coverage->without_file)
+		printf("Without --config, %u %s version 1, which guesses retries.\n  %s\n",
+		       coverage->without_file,
+		       coverage->without_file == 1 ? "server follows" : "servers follow",
+		       host_is_file(LOCAL_FILE)
+			       ? "To use ./" LOCAL_FILE ", add --config " LOCAL_FILE "."
+			       : "To choose the tools to protect, run counterfoil mcp init.");
+}
