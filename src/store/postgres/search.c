@@ -16,6 +16,11 @@ enum { REFUSED_SCAN_MAX = 1024 };
 #define NEWEST(table, filter) \
 	"(SELECT DISTINCT op FROM counterfoil." table " WHERE " filter \
 	" AND op >= $1 AND op < $2 ORDER BY op DESC LIMIT $3 + 1)"
+/* Without OFFSET, the planner may walk the whole primary key, which is in the page's order. */
+#define FEW(table, filter) \
+	"(SELECT op FROM (SELECT op FROM counterfoil." table " WHERE " filter " OFFSET 0) f" \
+	" WHERE op >= $1 AND op < $2 ORDER BY op DESC LIMIT $3 + 1)"
+#define HAS_DOWNSTREAM "substr(downstream, 1, 7) = substr($11, 1, 7) AND downstream = $11"
 #define IN_ANY_STATE(filter) \
 	NEWEST("operation", "state <> 3 AND " filter) " UNION " \
 	NEWEST("operation", "state = 3 AND " filter)
@@ -64,10 +69,11 @@ static const char *choose_query(const struct store_command *command)
 	if (command->list.filter_token.len)
 		return PAGE(IN_ANY_STATE("token = $6"));
 	if (command->list.filter_reference.len)
-		return PAGE(IN_ANY_STATE("substr(downstream, 1, 7) = substr($11, 1, 7)") " UNION "
-			NEWEST("operation", "sha256(reference) = sha256($11) AND reference <> ''"));
+		return PAGE(FEW("operation", "state <> 3 AND " HAS_DOWNSTREAM) " UNION "
+			NEWEST("operation", "state = 3 AND " HAS_DOWNSTREAM) " UNION "
+			FEW("operation", "sha256(reference) = sha256($11) AND reference <> ''"));
 	if (command->list.filter_business)
-		return PAGE(NEWEST("rule", "flags & 1 <> 0 AND identity = ANY($14)") " UNION "
+		return PAGE(FEW("rule", "flags & 1 <> 0 AND identity = ANY($14)") " UNION "
 			NEWEST("term", "hash = $18"));
 	if (command->list.filter_term)
 		return PAGE(NEWEST("term", "hash = $15"));
