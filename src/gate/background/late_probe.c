@@ -14,6 +14,87 @@
 #include "gate/upstream/key_values.h"
 #include "gate/view/search_terms.h"
 
+#define BY_HAND "use op resolve with --happened or --did-not."
+
+const char *late_probe_find_action(const struct settings *settings,
+				   const struct settings_upstream *upstream,
+				   const struct store_command *found, const struct action **action)
+{
+	const struct store_operation *write = &found->operation;
+	struct policy policy;
+
+	if (write->action.len || !settings_is_version_2(settings))
+		return NULL;
+	if (write->state != STATE_UNKNOWN)
+		return "The write had no action, and its request is no longer stored. Test the "
+		       "probe "
+		       "on a write of its action.";
+	if (!write->is_version_2 || !found->find.request.method.len)
+		return "The write had no action, and `undeclared: keyed` did not store its "
+		       "request. "
+		       "Check the API, and " BY_HAND;
+	if (late_probe_route(settings, upstream, found, action) != 0)
+		return "The file now rejects this request. Check the API, and " BY_HAND;
+	if (!*action || !(*action)->probe.get.len)
+		return "No action with a probe matches this write. Add one and reload, or " BY_HAND;
+	policy = policy_of(settings, *action);
+	return policy_is_declared_write(&policy)
+		       ? NULL
+		       : "The matching action is natural. Check the API, and " BY_HAND;
+}
+
+static const struct action *find_tool(const struct settings *settings, size_t upstream,
+				      struct str tool)
+{
+	for (size_t i = 0; i < settings->action_count; i++) {
+		const struct action *action = &settings->actions[i];
+
+		if (action->upstream == upstream && str_equal(action->tool, tool))
+			return action;
+	}
+	return NULL;
+}
+
+int late_probe_route(const struct settings *settings, const struct settings_upstream *upstream,
+		     const struct store_command *found, const struct action **out_action)
+{
+	const struct store_request *request = &found->find.request;
+	size_t path_len = str_find(request->target, '?'), count = 0;
+	struct http_request head = {
+		.method = request->method,
+		.target = request->target,
+		.parts = {.path = str_of(request->target.at, path_len),
+			  .query = str_from_index(request->target, path_len + 1),
+			  .has_query = path_len < request->target.len},
+		.framing = request->has_body ? HTTP_LENGTH : HTTP_NO_BODY,
+		.length = request->body.len,
+	};
+	const struct routed_request routed = {.head = &head,
+					      .mem = found->mem,
+					      .upstream = (size_t)(upstream - settings->upstreams),
+					      .is_by_host = true,
+					      .body = request->body,
+					      .has_body = request->has_body,
+					      .is_collected = true};
+	struct str lines = request->headers;
+	struct http_field field;
+	enum access unused;
+
+	*out_action = NULL;
+	if (str_equal(request->method, STR(TOOL_CALL_METHOD))) {
+		*out_action =
+			find_tool(settings, routed.upstream, inquiry_last_step(head.parts.path));
+		return 0;
+	}
+	while (http_next_line(&lines, &field))
+		count++;
+	head.fields = arena_alloc(found->mem, (count + 1) * sizeof(field));
+	for (lines = request->headers; head.fields && http_next_line(&lines, &field);)
+		head.fields[head.field_count++] = field;
+	return !request->method.len || !head.fields ||
+	       policy_route(settings, &routed, out_action, &unused) != PROBLEM_NONE;
+}
+
 static bool has_marker(const struct action *action, const struct store_command *found)
 {
 	struct str stored = recovery_record_read(found->operation.probe).marker;
@@ -84,6 +165,15 @@ static int fill(const struct policy *policy, const struct store_command *found,
 		      : r;
 }
 
+int late_probe_read_search(const struct policy *policy, const struct store_command *found,
+			   struct late_search *out)
+{
+	struct fingerprint_command reading = {0};
+	int r = ask_read_request(policy, &found->find.request, found->mem, &reading);
+
+	return r == 0 ? fill(policy, found, &reading, out->parts, &out->question) : r;
+}
+
 const char *late_probe_apply(const struct policy *policy, const struct vault *vault,
 			     struct store_command *found, int64_t *out_key_term)
 {
@@ -98,19 +188,21 @@ const char *late_probe_apply(const struct policy *policy, const struct vault *va
 	    !plan_question(policy, &found->operation, &question))
 		return NULL;
 	if (!request->method.len || ask_read_request(policy, request, found->mem, &reading) != 0)
-		return "The request was not stored, or the action can no longer read it.";
+		return "The request was not stored, or the action can no longer read it. Check the "
+		       "API, and " BY_HAND;
 	if (!downstream_key_is_for(request->key_place, policy_service(policy)) ||
 	    action->upstream != policy->upstream ||
 	    !has_route(action, request->method, reading.path))
 		return "The write had another upstream URL, stored credential or route than its "
-		       "action has now.";
+		       "action has now. Restore that, or " BY_HAND;
 	if ((template_needs_marker(action) && !has_marker(action, found)) ||
 	    !has_searched_keys(policy, found, action->probe.get) ||
 	    !has_searched_keys(policy, found, action->probe.preferred))
 		return "The write did not carry the marker or key that the probe searches for. "
 		       "Search by its fields instead.";
 	if (fill(policy, found, &reading, parts, &question) != 0)
-		return "The request lacks a value that the probe or the business key needs.";
+		return "The request lacks a value that the probe or the business key needs. Search "
+		       "by a field that it has, or " BY_HAND;
 	recovery.profile = action->profile_digest;
 	if (template_set_key(recovery.key, found->mem, &question) == 0 &&
 	    inquiry_mark(&action->probe, policy_service(policy), question, found->mem,

@@ -15,6 +15,7 @@ sources += files(
   'reconciler.c',
   'reconciler_finish.c',
   'reconciler_job.c',
+  'reconciler_keyed.c',
   'reconciler_resend.c',
   'reconciler_wishes.c',
   'retry_after.c',

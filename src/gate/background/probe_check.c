@@ -151,6 +151,10 @@ static const char *prepare(struct probe_check *check, struct str *out_target)
 		return "The operation was erased, with the values that its probe searches for.";
 	if (!upstream && upstream_plain_name(operation->upstream).len < operation->upstream.len)
 		return not_attached;
+	obstacle = upstream ? late_probe_find_action(settings, upstream, &check->found, &action)
+			    : NULL;
+	if (obstacle)
+		return obstacle;
 	if (!action || !upstream || !action->probe.get.len)
 		return "The configuration declares no probe for this operation.";
 	check->policy = policy_of(settings, action);

@@ -244,6 +244,8 @@ static void begin(struct trial *trial)
 		trial_postpone(trial, background_wall_ms(trial->background) + PLAN_STRANDED_MS);
 		return;
 	}
+	if (trial->resolution)
+		trial->why = late_probe_find_action(settings, upstream, &trial->found, &action);
 	trial->policy = policy_of(settings, action);
 	policy_use_upstream(&trial->policy, (size_t)(upstream - settings->upstreams));
 	trial->policy.account = operation->account;
@@ -253,7 +255,7 @@ static void begin(struct trial *trial)
 	}
 	if (yield_while_dormant(trial))
 		return;
-	if (may_use_late_probe(trial))
+	if (!trial->why && may_use_late_probe(trial))
 		trial->why = late_probe_apply(&trial->policy, trial->background->gate->vault,
 					      &trial->found, &trial->key_term);
 	if (trial->why && trial->resolution) {
@@ -540,7 +542,7 @@ static bool wait_to_settle(struct trial *trial, const char *why)
 }
 
 /* A probe by business values also finds the results of earlier operations. */
-static void judge_hit(struct trial *trial)
+void trial_judge_hit(struct trial *trial)
 {
 	const struct store_operation *operation = &trial->found.operation;
 	const struct action *action = trial->policy.action;
@@ -622,7 +624,10 @@ static void judge(struct trial *trial)
 {
 	switch (trial->ask.verdict) {
 	case INQUIRY_FOUND:
-		judge_hit(trial);
+		if (trial->found.operation.action.len)
+			trial_judge_hit(trial);
+		else
+			trial_check_keyed_hit(trial);
 		return;
 	case INQUIRY_ABSENT:
 		judge_absence(trial);

@@ -5,6 +5,7 @@
  *   reconciler.c          a trial: look, ask, decide
  *   reconciler_finish.c   `finish`: sending what is absent, or ending that
  *   reconciler_job.c      polling an asynchronous job
+ *   reconciler_keyed.c    a hit for a write without an action
  *   reconciler_resend.c   sending again
  */
 #ifndef GATE_RECONCILER_INTERNAL_H
@@ -67,6 +68,8 @@ bool trial_may_still_resend(const struct trial *trial);
 /* Each of these ends the trial once its result is recorded. */
 void trial_probe(struct trial *trial);
 void trial_postpone(struct trial *trial, int64_t next_ms);
+void trial_judge_hit(struct trial *trial);
+void trial_check_keyed_hit(struct trial *trial); /* before that, if it had no action */
 void trial_follow_job(struct trial *trial);
 void trial_found_job(struct trial *trial); /* act on the job's state in trial->ask */
 void trial_await_job(struct trial *trial, const char *why); /* `why` the poll failed; or NULL */

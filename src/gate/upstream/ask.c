@@ -204,8 +204,7 @@ static bool is_completed(const struct ask *ask)
 	return ask->operation && ask->operation->state == STATE_COMPLETED;
 }
 
-static const struct json_value *stored_response(struct str headers, struct str body,
-						struct arena *mem)
+const struct json_value *ask_stored_response(struct str headers, struct str body, struct arena *mem)
 {
 	if (!forward_decode(headers, body, ASK_PAGE_MAX, mem, &body))
 		return NULL;
@@ -243,7 +242,7 @@ static bool list_freed(const struct ask *ask, struct inquiry_input *input)
 	input->id_of = ask_result_id;
 	for (const struct freed_result *it = first; ids && it; it = it->next) {
 		const struct json_value *response =
-			stored_response(it->headers, it->body, ask->mem);
+			ask_stored_response(it->headers, it->body, ask->mem);
 
 		*ids++ =
 			response ? ask_result_id(input->action, response, ask->mem) : it->reference;
@@ -324,8 +323,8 @@ static enum inquiry_verdict judge(struct ask *ask, struct inquiry_input input,
 		return doubt(ask,
 			     "the stored request cannot be parsed to compare it with the result");
 	if (input.is_completed && !is_scan)
-		input.response = stored_response(ask->operation->answer.headers,
-						 ask->operation->answer.body, scratch);
+		input.response = ask_stored_response(ask->operation->answer.headers,
+						     ask->operation->answer.body, scratch);
 	if (ask->policy->action->mutation.len && !input.is_completed &&
 	    (!reading.body || graphql_find_mutation(reading.body, scratch, &mutation) != 0))
 		return doubt(ask, "the stored request is not the action's mutation");

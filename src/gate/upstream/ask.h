@@ -135,6 +135,10 @@ enum inquiry_verdict ask_recover(struct ask *ask, struct str item, const struct 
 int ask_read_request(const struct policy *policy, const struct store_request *request,
 		     struct arena *mem, struct fingerprint_command *out_reading);
 
+/* The JSON of a stored response, in `mem`; or NULL. */
+const struct json_value *ask_stored_response(struct str headers, struct str body,
+					     struct arena *mem);
+
 /* The ID of a response, or of a hit, which may lack its envelope. Empty if it shows none. */
 struct str ask_result_id(const struct action *action, const struct json_value *result,
 			 struct arena *mem);
