@@ -2,7 +2,7 @@
 #include "contract.h"
 
 enum { FIRST_RULE_ACTION = 12, FIRST_CONTENT_ACTION = 34, KEYED_ROUTE = 48 };
-enum { FIRST_FINISH_ACTION = KEYED_ROUTE + 1 };
+enum { FIRST_FINISH_ACTION = KEYED_ROUTE + 2 };
 
 static const char silent[] = "22. A file is refused only, and always, if it would free live keys";
 
@@ -89,6 +89,8 @@ static const struct contract_action actions[] = {
 	{{"timed_deduplicated", .deduplicates = true}, BY_CONTENT, .for_ms = 1000},
 	/* It is never declared, so its upstream has the `downstream_key`. */
 	[KEYED_ROUTE] = {{"keyed_deduplicated", .deduplicates = true}, BY_CLIENT_KEY},
+	/* Only cases use it. They declare it after its writes have become unknown. */
+	{{"keyed_searched", .has_probe = true}, BY_CLIENT_KEY},
 	/* From FIRST_FINISH_ACTION on */
 	{{"finished", .has_probe = true}, BY_ITEM, .has_finish = true},
 	{{"finished_marked", .has_probe = true, .has_marker = true},
@@ -196,7 +198,8 @@ const struct contract_action *finish_action_draw(uint64_t *state, bool is_tool)
 
 bool is_rule_action(const struct contract_action *action)
 {
-	return action >= &actions[FIRST_RULE_ACTION] && action != &actions[KEYED_ROUTE];
+	return action >= &actions[FIRST_RULE_ACTION] &&
+	       (action < &actions[KEYED_ROUTE] || action >= &actions[FIRST_FINISH_ACTION]);
 }
 
 const struct contract_action *deposit_action(void)
