@@ -165,7 +165,21 @@ struct refused_reload {
 	char why[1024];
 };
 
-enum { GATE_WARNED_ROUTES_MAX = 32 };
+enum { GATE_WARNED_ROUTES_MAX = 32, GATE_WARNED_ACTIONS_MAX = 256 };
+
+/* The place of a nonzero `subject` among the warned ones; -1 if it had one, or none is left. */
+static inline int gate_note_warning(_Atomic int64_t *warned, int max, int64_t subject)
+{
+	for (int i = 0; i < max; i++) {
+		int64_t found = atomic_load(&warned[i]);
+
+		if (!found && atomic_compare_exchange_strong(&warned[i], &found, subject))
+			return i;
+		if (found == subject)
+			break;
+	}
+	return -1;
+}
 
 struct gate {
 	/* for every thread */
@@ -190,7 +204,8 @@ struct gate {
 	atomic_bool is_behind_proxy;	     /* a request had X-Forwarded-For */
 	atomic_int overdue_acks;     /* responses that count as missed, but may still arrive */
 	_Atomic int64_t late_ack_ms; /* monotonic: when the last of them did; or 0 */
-	_Atomic int64_t warned_routes[GATE_WARNED_ROUTES_MAX]; /* see report/undeclared.h */
+	_Atomic int64_t warned_routes[GATE_WARNED_ROUTES_MAX];	 /* see report/undeclared.h */
+	_Atomic int64_t warned_actions[GATE_WARNED_ACTIONS_MAX]; /* see searched_values.h */
 	atomic_bool is_draining;
 	atomic_uint drained_workers;
 	atomic_uint proxy_arrivals; /* accepted by the proxy listener; a worker may yet get them */

@@ -16,6 +16,7 @@
 #include "gate/profile_key.h"
 #include "gate/tap.h"
 #include "gate/upstream/lookup_refusal.h"
+#include "gate/upstream/searched_values.h"
 
 #include <sys/param.h>
 
@@ -567,6 +568,12 @@ static void settle(struct errand *errand)
 		command->operation.reason = errand->reason;
 		command->operation.obstacle = errand->reason.at;
 	}
+	if (errand->event == EVENT_SUCCEEDED && errand->policy.action &&
+	    errand->policy.action->probe.values)
+		searched_values_check_pattern(
+			background_of(errand)->gate,
+			&(struct sent_write){&errand->policy, errand->operation->id,
+					     errand->operation->token, *errand->request});
 	command->operation.epoch = errand->epoch;
 	command->move.is_untried = errand->is_untried;
 	gate_ask(&background_of(errand)->station, command);

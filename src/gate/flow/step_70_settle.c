@@ -120,6 +120,30 @@ static void note_omitted_cookie(struct request *request, struct store_answer *an
 		answer->headers = lines;
 }
 
+static void check_searched_values(struct request *request)
+{
+	const struct request_input *input = &request->input;
+	const struct action *action = request->policy.action;
+	struct gate *gate = request->worker->gate;
+
+	if (request->declared)
+		searched_values_check_response(action, request->declared->key.parts,
+					       &request->command, gate->log);
+	if (action->probe.values) {
+		const struct sent_write write = {
+			.policy = &request->policy,
+			.id = request->result.id,
+			.token = request->token,
+			.request = {input->method, input->target, buf_str(request_lines(request)),
+				    input->body},
+			.reading = request->reading,
+			.payload = request->declared ? &request->declared->payload : NULL,
+		};
+
+		searched_values_check_pattern(gate, &write);
+	}
+}
+
 enum step step_settle_start(struct request *request)
 {
 	if (request->resends &&
@@ -153,10 +177,9 @@ enum step step_settle_start(struct request *request)
 				retry_after_write(request->command.operation.reason,
 						  asked_wait(request), request->mem);
 	}
-	if (request->declared && request->event == EVENT_SUCCEEDED && !request->settle_pause_ms &&
-	    request->policy.action->probe.get.len)
-		searched_values_check_response(request->policy.action, request->declared->key.parts,
-					       &request->command, request->worker->gate->log);
+	if (request->event == EVENT_SUCCEEDED && !request->settle_pause_ms &&
+	    request->policy.action && request->policy.action->probe.get.len)
+		check_searched_values(request);
 	delivery_add_to_settlement(request);
 	lookup_add_refusal(request->ask, &request->command.move);
 	if (request->has_given_up) {

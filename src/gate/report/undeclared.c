@@ -180,21 +180,6 @@ static void write_rule(const struct recorded_write *write, struct buf *out)
 	buf_printf(out, "%sunique: {per: content}}`", of_profile ? "" : ", ");
 }
 
-/* The route's place among the warned ones; -1 if it already had one, or none is left. */
-static int add_warned_route(struct gate *gate, int64_t route)
-{
-	for (int i = 0; i < GATE_WARNED_ROUTES_MAX; i++) {
-		int64_t found = atomic_load(&gate->warned_routes[i]);
-
-		if (!found &&
-		    atomic_compare_exchange_strong(&gate->warned_routes[i], &found, route))
-			return i;
-		if (found == route)
-			break;
-	}
-	return -1;
-}
-
 void undeclared_warn_of_key(struct gate *gate, const struct recorded_write *write)
 {
 	const struct policy *policy = write->policy;
@@ -212,7 +197,8 @@ void undeclared_warn_of_key(struct gate *gate, const struct recorded_write *writ
 		buf_append_str(&route, str_from(write->place.path));
 	else
 		write_route(&shown, &route);
-	place = add_warned_route(gate, (hash_to_int(upstream) ^ hash_to_int(buf_str(&route))) | 1);
+	place = gate_note_warning(gate->warned_routes, GATE_WARNED_ROUTES_MAX,
+				  (hash_to_int(upstream) ^ hash_to_int(buf_str(&route))) | 1);
 	if (place >= 0) {
 		log_begin(&line, gate->log, LOG_WARNING, "idempotency-key-ignored");
 		log_str(&line, "upstream", upstream);

@@ -12,6 +12,7 @@
 #include "core/rules/template.h"
 #include "core/rules/tool_call.h"
 #include "core/text.h"
+#include "gate/gate.h"
 #include "gate/upstream/key_values.h"
 
 enum { RESPONSE_MAX = 64 * 1024, RESPONSE_MEMORY = 64 * RESPONSE_MAX };
@@ -79,32 +80,99 @@ static bool add_placeholders(const struct ask *ask, struct str template,
 	return true;
 }
 
-bool searched_values_read(const struct ask *ask, struct searched_value **out_first)
+static bool read_values(const struct ask *ask, struct fingerprint_command *reading,
+			struct searched_value **out_first)
 {
 	const struct rule_unique *unique = &ask->policy->action->unique;
 	const struct rule_inquiry *probe = ask->inquiry;
-	struct fingerprint_command reading = {0};
 	struct str parts[RULE_PARTS_MAX];
-	bool is_read = ask_read_request(ask->policy, &ask->request, ask->mem, &reading) == 0;
 	const struct template_values values = {
-		.path = reading.path,
+		.path = reading->path,
 		.token = ask->token,
-		.command = reading.command ? reading.command : reading.body,
+		.command = reading->command ? reading->command : reading->body,
 		.key = ask->key,
 	};
+	bool is_read;
 
-	*out_first = NULL;
-	if (!is_read)
-		return false;
 	if (!probe->command)
 		return (probe->preferred.len &&
 			add_placeholders(ask, probe->preferred, &values, out_first)) ||
 		       add_placeholders(ask, probe->get, &values, out_first);
-	reading.command = NULL; /* a command gets the values as they were sent */
-	is_read = key_values_read_parts(ask->policy, &ask->request, &reading, ask->mem, parts) == 0;
+	reading->command = NULL; /* a command gets the values as they were sent */
+	is_read = key_values_read_parts(ask->policy, &ask->request, reading, ask->mem, parts) == 0;
 	for (size_t i = 0; is_read && i < unique->count; i++)
 		is_read = add(unique->by[i].name, parts[i], ask->mem, out_first);
 	return is_read;
+}
+
+bool searched_values_read(const struct ask *ask, struct searched_value **out_first)
+{
+	struct fingerprint_command reading = {0};
+
+	*out_first = NULL;
+	return ask_read_request(ask->policy, &ask->request, ask->mem, &reading) == 0 &&
+	       read_values(ask, &reading, out_first);
+}
+
+/* The first searched value that probe.values does not cover; or NULL. */
+static const struct searched_value *find_untested(const struct sent_write *write, struct arena *mem)
+{
+	static const struct store_operation without_record;
+	const struct action *action = write->policy->action;
+	struct ask ask = {.inquiry = &action->probe,
+			  .policy = write->policy,
+			  .request = write->request,
+			  .token = write->token,
+			  .operation = &without_record,
+			  .mem = mem};
+	struct fingerprint_command reading = {0};
+	struct searched_value *value = NULL;
+	struct payload payload = {0};
+	size_t work = 0;
+
+	if (write->reading) { /* the rest of it may be unset */
+		reading.path = write->reading->path;
+		reading.body = write->reading->body;
+		reading.command = write->reading->command;
+	} else if (ask_read_request(ask.policy, &ask.request, mem, &reading) != 0 ||
+		   key_values_read_payload(ask.policy, &ask.request, mem, &payload) != 0) {
+		return NULL;
+	}
+	if (key_values_read(&action->unique, write->payload ? write->payload : &payload,
+			    ask.request.headers, mem, ask.key) != 0 ||
+	    !read_values(&ask, &reading, &value))
+		return NULL;
+	while (value && matches(action->probe.values, value->text, &work))
+		value = value->next;
+	return value;
+}
+
+void searched_values_check_pattern(struct gate *gate, const struct sent_write *write)
+{
+	const struct action *action = write->policy->action;
+	const struct searched_value *value;
+	char id[OPERATION_ID_TEXT + 1];
+	struct log_line line;
+	struct arena scratch;
+
+	arena_init(&scratch, write->policy->settings->limits.request_memory);
+	value = find_untested(write, &scratch);
+	if (value && gate_note_warning(gate->warned_actions, GATE_WARNED_ACTIONS_MAX,
+				       hash_to_int(action->name) | 1) >= 0) {
+		operation_id_write(&write->id, id);
+		log_begin(&line, gate->log, LOG_WARNING, "searched_value_untested");
+		log_text(&line, "operation", id);
+		log_str(&line, "action", action->name);
+		log_str(&line, "field", value->name);
+		log_text(&line, "why",
+			 "this value does not match probe.values, a regular expression for the "
+			 "whole "
+			 "value, so the probe cannot prove such a write absent; run op probe on "
+			 "this "
+			 "operation, and if it is found, widen probe.values");
+		log_end(&line);
+	}
+	arena_fini(&scratch);
 }
 
 /* This runs for every write, so it rules out the usual cases without parsing the body. */

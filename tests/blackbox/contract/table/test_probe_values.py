@@ -251,6 +251,17 @@ def test_report_has_the_whole_reason(start):
     assert 'widen probe.values and reload' in ' '.join(run.report)
 
 
+@pytest.mark.parametrize('probe, rules', [(None, {}), (COMMAND, {}), (None, {'dispatch': 'outbox'})])
+def test_value_that_misses_the_pattern_is_logged_once(start, probe, rules):
+    # A glob is a valid pattern that matches no invoice.
+    job = start(probe=probe, rules=rules, values='INV-*')
+    writes = [job.is_sent(invoice=value) for value in ('INV-', 'INV-canary', 'INV-8')]
+    gate = job.entrance.gate
+    gate.stop()
+    line, = (line for line in gate.log_lines() if line['event'] == 'searched_value_untested')
+    assert (line['operation'], line['field']) == (writes[1].operation, 'invoice') and 'canary' not in str(line)
+
+
 def test_changed_value_is_logged(start):
     # Only if the pattern allows it, and without the value.
     job = start(values='[A-Za-z ]+')
