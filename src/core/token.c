@@ -21,6 +21,7 @@ static const char detail_list[] = "The header contains a list. Send a single ide
 				  "quote it if it contains a comma.";
 static const char detail_byte[] = "An idempotency key may contain only visible ASCII characters "
 				  "(0x21 to 0x7e), and no spaces.";
+static const char detail_control[] = "The idempotency key contains a control character. Remove it.";
 static const char detail_quote[] = "The idempotency key contains a quote. Remove it, or quote the "
 				   "key and escape it: \"a\\\"b\".";
 static const char detail_unclosed[] = "The opening quote of the idempotency key is never closed. "
@@ -41,6 +42,11 @@ static int malformed(const char *detail, const char **out_detail)
 static bool is_visible(char c)
 {
 	return c > 0x20 && c < 0x7f;
+}
+
+static bool is_allowed(char c, bool allows_text)
+{
+	return is_visible(c) || (allows_text && (c == ' ' || (unsigned char)c > 0x7f));
 }
 
 bool token_is_fine(struct str text)
@@ -65,13 +71,14 @@ bool token_from_json(const struct json_value *value, struct arena *mem, struct s
 	return true;
 }
 
-static int read_bare(struct str value, struct str *out_token, const char **out_detail)
+static int read_bare(struct str value, bool allows_text, struct str *out_token,
+		     const char **out_detail)
 {
 	if (str_find(value, ',') < value.len)
 		return malformed(detail_list, out_detail);
 	for (size_t i = 0; i < value.len; i++) {
-		if (!is_visible(value.at[i]))
-			return malformed(detail_byte, out_detail);
+		if (!is_allowed(value.at[i], allows_text))
+			return malformed(allows_text ? detail_control : detail_byte, out_detail);
 		if (value.at[i] == '"')
 			return malformed(detail_quote, out_detail);
 	}
@@ -92,14 +99,14 @@ static const char *complaint_about(struct str after)
 }
 
 /* Find the closing quote and check all before it; `value` starts behind the opening one. */
-static int scan_string(struct str value, size_t *out_end, size_t *out_escapes,
+static int scan_string(struct str value, bool allows_text, size_t *out_end, size_t *out_escapes,
 		       const char **out_detail)
 {
 	size_t escapes = 0, i;
 
 	for (i = 0; i < value.len && value.at[i] != '"'; i++) {
-		if (!is_visible(value.at[i]))
-			return malformed(detail_byte, out_detail);
+		if (!is_allowed(value.at[i], allows_text))
+			return malformed(allows_text ? detail_control : detail_byte, out_detail);
 		if (value.at[i] != '\\')
 			continue;
 		i++;
@@ -132,12 +139,12 @@ static int unescape(struct str text, struct arena *mem, struct str *out_token)
 	return 0;
 }
 
-/* A string as in RFC 8941 § 3.3.3, without the spaces that it would allow. */
-static int read_string(struct str value, struct arena *mem, struct str *out_token,
+/* A string as in RFC 8941 § 3.3.3. Its spaces need `allows_text`. */
+static int read_string(struct str value, bool allows_text, struct arena *mem, struct str *out_token,
 		       const char **out_detail)
 {
 	size_t end, escapes;
-	int r = scan_string(value, &end, &escapes, out_detail);
+	int r = scan_string(value, allows_text, &end, &escapes, out_detail);
 
 	if (r != 0)
 		return r;
@@ -152,14 +159,50 @@ static int read_string(struct str value, struct arena *mem, struct str *out_toke
 	return 0;
 }
 
-int token_read(struct str value, struct arena *mem, struct str *out_token, const char **out_detail)
+static int read_value(struct str value, bool allows_text, struct arena *mem, struct str *out_token,
+		      const char **out_detail)
 {
 	value = str_trim(value);
 	if (value.len == 0)
 		return malformed(detail_empty, out_detail);
 	if (value.at[0] == '"')
-		return read_string(str_from_index(value, 1), mem, out_token, out_detail);
-	return read_bare(value, out_token, out_detail);
+		return read_string(str_from_index(value, 1), allows_text, mem, out_token,
+				   out_detail);
+	return read_bare(value, allows_text, out_token, out_detail);
+}
+
+int token_read(struct str value, struct arena *mem, struct str *out_token, const char **out_detail)
+{
+	return read_value(value, false, mem, out_token, out_detail);
+}
+
+int token_read_text(struct str value, struct arena *mem, struct str *out_token,
+		    const char **out_detail)
+{
+	struct str key;
+	int r = read_value(value, true, mem, &key, out_detail);
+
+	if (r != 0)
+		return r;
+	*out_token = token_of_text(key, mem);
+	return out_token->at ? 0 : FAIL_MEMORY;
+}
+
+struct str token_of_text(struct str key, struct arena *mem)
+{
+	for (size_t i = 0; i < key.len; i++) {
+		if (!is_allowed(key.at[i], true))
+			return key;
+	}
+	return !key.len || key.len > TOKEN_MAX || token_is_fine(key)
+		       ? key
+		       : token_scoped(STR("key"), key, mem);
+}
+
+bool token_is_digest(struct str token)
+{
+	return str_starts_with(token, STR("key#")) &&
+	       token.len == STR("key#").len + (size_t)2 * HASH_SIZE;
 }
 
 struct str token_scoped(struct str action, struct str key, struct arena *mem)

@@ -23,6 +23,17 @@ enum { TOKEN_MALFORMED = 1 };
  */
 int token_read(struct str value, struct arena *mem, struct str *out_token, const char **out_detail);
 
+/* The same for version 2, which also takes spaces and non-ASCII bytes: see token_of_text(). */
+int token_read_text(struct str value, struct arena *mem, struct str *out_token,
+		    const char **out_detail);
+
+/*
+ * A key with a space or a non-ASCII byte is stored and shown as "key#" and its SHA-256, in `mem`;
+ * .at is NULL without memory. Any other text, valid or not, is returned as it is.
+ */
+struct str token_of_text(struct str key, struct arena *mem);
+bool token_is_digest(struct str token);
+
 /* Is this text, as it is, a token: 1 to 255 visible ASCII characters? */
 bool token_is_fine(struct str text);
 

@@ -4,6 +4,7 @@
 #include "config/settings.h"
 #include "core/command/timestamp.h"
 #include "core/query.h"
+#include "core/token.h"
 
 enum { LIST_DEFAULT = 50 };
 
@@ -74,7 +75,12 @@ static const char *read_texts(struct str query, bool may_choose_account, struct 
 	const char *wrong = read_filter(query, STR("token"), mem,
 					"token must be a percent-encoded idempotency key.",
 					&command->list.filter_token);
+	struct str stored = token_of_text(command->list.filter_token, mem);
 
+	if (stored.len)
+		command->list.filter_token = stored;
+	else if (command->list.filter_token.len)
+		wrong = "token is too large.";
 	if (!wrong)
 		wrong = read_filter(query, STR("task"), mem,
 				    "task must be a percent-encoded task ID.",

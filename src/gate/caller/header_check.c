@@ -160,8 +160,9 @@ struct header_check header_check_as_stored(struct header_check check)
 
 static enum header_role role_beside_sender(const void *settings, struct header_name name)
 {
-	return sender_is_credential(settings, name) ? HEADER_IGNORED
-						    : role_in_force(settings, name);
+	return sender_is_credential(settings, name) || header_is_skipped(settings, name)
+		       ? HEADER_IGNORED
+		       : role_in_force(settings, name);
 }
 
 static bool senders_differ(const void *settings, struct str stored, struct str given,

@@ -251,3 +251,9 @@ bool header_is_ignored(const struct settings *settings, struct header_name name)
 		       name_cache_get(&cache, name.text, is_vendors_cookie);
 	return has_match(headers, name.kind == HEADER_PREFERENCE ? STR("Prefer") : name.text);
 }
+
+bool header_is_skipped(const struct settings *settings, struct header_name name)
+{
+	return name.kind == HEADER_PLAIN && name_is_among(name.text, VENDOR_SKIPPED_HEADERS) &&
+	       header_role_as_stored(settings, name) == HEADER_UNKNOWN;
+}

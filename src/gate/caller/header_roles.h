@@ -23,6 +23,9 @@ bool header_is_single_use(const struct settings *settings, struct header_name na
  * analytics cookie? */
 bool header_is_ignored(const struct settings *settings, struct header_name name);
 
+/* Is its digest stored, but skipped when a retry is compared with a version 2 write? */
+bool header_is_skipped(const struct settings *settings, struct header_name name);
+
 /* Is it a credential from the query? Its name then starts with "?". */
 bool header_is_parameter(struct header_name name);
 

@@ -300,6 +300,9 @@ static void compare_header(struct comparing *it, struct header_name name, enum h
 	if (change != HEADER_CHANGED && is_per_attempt(name) &&
 	    !is_selected(rules->action, name.text))
 		return;
+	if (!part && header_is_skipped(rules->settings, name) &&
+	    !is_selected(rules->action, name.text))
+		return;
 	if (part ? rules->is_same_key
 		 : header_is_ignored(rules->settings, name) || is_idempotency_key(rules, name.text))
 		return;

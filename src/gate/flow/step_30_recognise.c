@@ -354,6 +354,12 @@ static bool read_key_value(struct request *request, const struct json_value *val
 	const struct action *action = request->policy.action;
 	struct str key = value->type == JSON_STRING ? value->string : STR("");
 
+	if (!action->is_token_scoped && key.len &&
+	    settings_is_version_2(request->policy.settings)) {
+		key = token_of_text(key, request->mem);
+		request->token = token_is_fine(key) ? key : STR("");
+		return request->token.len > 0;
+	}
 	if (!action->is_token_scoped)
 		return token_from_json(value, request->mem, &request->token);
 	if (!key.len && !token_from_json(value, request->mem, &key))

@@ -12,6 +12,7 @@
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
 #include "core/rules/template.h"
+#include "core/token.h"
 #include "gate/caller/access.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/flow/declared/earlier.h"
@@ -280,6 +281,19 @@ static enum step no_longer_let_in(struct request *request, enum problem problem,
 	return request_problem(request, problem, detail);
 }
 
+/* The upstream never sees a key's digest, so a search for it would prove a false absence. */
+static bool searches_by_digest(const struct request *request)
+{
+	const struct action *action = request->policy.action;
+	const struct str token = STR(TEMPLATE_TOKEN);
+
+	return action && token_is_digest(request->token) &&
+	       settings_is_version_2(request->policy.settings) &&
+	       (template_has(action->probe.get, token) ||
+		template_has(action->probe.preferred, token) ||
+		template_has(action->lookup.get, token) || template_has(action->job.get, token));
+}
+
 enum step step_claim_start(struct request *request)
 {
 	const struct settings *settings = request->generation->settings;
@@ -294,6 +308,10 @@ enum step step_claim_start(struct request *request)
 	if (!caller_holds(request->worker->gate, &request->input.caller))
 		return no_longer_let_in(request, PROBLEM_UNAUTHENTICATED,
 					"The credential has expired or was revoked.");
+	if (searches_by_digest(request))
+		return request_problem(request, PROBLEM_KEY_MALFORMED,
+				       "This action searches by the idempotency key, so it may "
+				       "contain only visible ASCII characters, and no spaces.");
 	if (request->input.repeat.match == MATCH_AGAIN && !request->repeat.has_key)
 		return step_repeat_set_key(request);
 	request->command = (struct store_command){

@@ -103,6 +103,8 @@ static enum problem read_key_value(struct request *request, struct str header, s
 					    request->mem);
 		return input->token.at ? PROBLEM_NONE : PROBLEM_OVERLOADED;
 	}
+	if (r == TOKEN_MALFORMED && settings_is_version_2(policy->settings))
+		r = token_read_text(value, request->mem, &input->token, &input->token_detail);
 	if (r == TOKEN_MALFORMED)
 		return PROBLEM_KEY_MALFORMED;
 	return r < 0 ? PROBLEM_OVERLOADED : PROBLEM_NONE;

@@ -262,12 +262,17 @@ static void replace_failed_redirect(struct request *request)
 void http_face_answer(struct request *request)
 {
 	bool is_version_1 = !settings_is_version_2(request->policy.settings);
+	struct exchange *exchange = request->owner;
 
 	replace_failed_redirect(request);
 	if (is_version_1)
 		keyless_explain(request);
 	http_face_adapt_replay(request);
 	intercepted_answer(request);
+	/* A client that retries may never read this response, and then keeps its connection open.
+	 */
+	if (!is_version_1 && request->result.problem.problem == PROBLEM_OUTCOME_UNKNOWN_NOW)
+		exchange->request.is_persistent = false;
 	if (intercepted_is_unreachable(request))
 		exchange_reset(request->owner);
 	else if (request->result.problem.problem)

@@ -22,6 +22,7 @@ static void flush_unsent(struct mcp_session *session, struct mcp_http *http)
 static void read_key(const struct mcp_http *http, struct mcp_call *call)
 {
 	const struct http_request *request = &http->exchange->request;
+	bool allows_text = settings_is_version_2(http->generation->settings);
 
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
@@ -32,7 +33,8 @@ static void read_key(const struct mcp_http *http, struct mcp_call *call)
 		    !str_equal_nocase(field->name, http->generation->settings->tokens.header))
 			continue;
 		if (call->has_header_key ||
-		    token_read(field->value, &call->editor.mem, &key, &detail) != 0)
+		    (allows_text ? token_read_text : token_read)(field->value, &call->editor.mem,
+								 &key, &detail) != 0)
 			key = STR("");
 		call->header_key = editor_copy(&call->editor, key);
 		call->has_header_key = true;

@@ -1,4 +1,5 @@
 /* counterfoil_status and counterfoil_cancel. gate/flow/inquiry.c limits both to the account. */
+#include "core/token.h"
 #include "gate/flow/inquiry.h"
 #include "gate/flow/version_1/delivery.h"
 #include "gate/view/operation_json.h"
@@ -212,7 +213,7 @@ static void with_operation(struct inquiry *inquiry, void (*then)(struct inquiry 
 
 void mcp_status_begin(struct mcp_call *call)
 {
-	struct str key = argument(call, "token"), id = argument(call, "operation");
+	struct str key = argument(call, "token"), id = argument(call, "operation"), text, stored;
 	struct str business_key = argument(call, "business_key");
 	struct status *status =
 		begin(call, SPAN_PATH("operation", "token", "wait",
@@ -241,10 +242,11 @@ void mcp_status_begin(struct mcp_call *call)
 		with_operation(inquiry, find);
 		return;
 	}
-	inquiry->command =
-		(struct store_command){.kind = STORE_LIST,
-				       .page.limit = NEWEST,
-				       .list.filter_token = span_text(&call->editor, key)};
+	text = span_text(&call->editor, key);
+	stored = token_of_text(text, &call->editor.mem);
+	inquiry->command = (struct store_command){.kind = STORE_LIST,
+						  .page.limit = NEWEST,
+						  .list.filter_token = stored.len ? stored : text};
 	inquiry->business_key = span_text(&call->editor, business_key);
 	inquiry->answer = key.len	     ? on_key_listed
 			  : business_key.len ? on_business_key_listed

@@ -60,6 +60,8 @@ static bool read_key(struct mcp_call *call, struct str meta)
 
 		if (!mcp_is_given(places[i]))
 			continue;
+		if (settings_is_version_2(request->generation->settings))
+			key = token_of_text(key, &call->editor.mem);
 		if (!token_is_fine(key) || (has_key && !str_equal(key, request->input.token)))
 			mcp_write_refuse(request, PROBLEM_KEY_MALFORMED, one_key);
 		request->input.token = key;

@@ -1,5 +1,6 @@
 """`undeclared: keyed` on a listener, and the ways that lead to it. table/test_keyed.py covers the other entrances."""
 import json
+import urllib.parse
 
 import pytest
 
@@ -52,7 +53,7 @@ def test_every_write_method_and_no_read_is_protected(start_gate, upstream):
 
 def test_unusable_key_or_body_is_never_sent_unprotected(start_gate, upstream):
     gate = start_gate(None, file(upstream, limits={'max_body': '1KiB'}))
-    for keys in [''], ['a', 'b'], ['"open']:
+    for keys in [''], ['a', 'b'], ['a, b'], ['"open'], ['a\tb'], ['a b' * 86]:
         assert problem(gate.post('/notes', headers=[('Idempotency-Key', key) for key in keys])) == 'key-malformed'
     assert gate.post('/notes', 'large', json={'text': 'x' * 2000}).status == 413
 
@@ -65,6 +66,46 @@ def test_unusable_key_or_body_is_never_sent_unprotected(start_gate, upstream):
     assert stream(b'large', 2000).status == 413 and not upstream.seen('/notes')
     assert [stream(b'small', 20).outcome for _ in range(2)] == ['created', 'replayed']
     assert gate.post('/notes', json={'text': 'x' * 2000}).status == 201 and upstream.effects('/notes') == 2
+
+
+def test_key_may_be_any_text(start_gate, upstream):
+    probe = {'get': '/find?key={token}', 'found': {'status': 200}, 'absent': {'status': 404}}
+    gate = start_gate(None, file(upstream, actions={'pay': {'route': 'POST /pay', 'probe': probe}}))
+    for key in 'order 7', 'order 8', '<b>zo\xeb</b>':
+        first, retry = (gate.post('/notes', each, account=SHOP) for each in (key, f'"{key}"'))
+        assert (first.outcome, retry.outcome) == ('created', 'replayed')
+        assert upstream.last('/notes').get('Idempotency-Key') == key
+        query = urllib.parse.quote(key, encoding='latin-1')
+        [found] = gate.get(f'/.counterfoil/operations?token={query}', account=SHOP).json()['operations']
+        assert found['id'] == first.operation and found['token'].isascii()
+    # The probe would search for the stored digest, and find nothing.
+    assert problem(gate.post('/pay', 'order 9')) == 'key-malformed' and upstream.effects() == 3
+
+
+@pytest.mark.parametrize('kind', ['wrapped', 'remote'])
+def test_tool_calls_key_may_be_any_text(start, kind):  # noqa: F811
+    job = start(kind)
+    job.is_replayed(job.is_sent(key='welcome zo\xeb'), key='welcome zo\xeb')
+    job.is_sent(key='welcome chlo\xeb')
+
+
+def test_renders_request_id_is_compared_only_if_the_file_names_it(start_gate, upstream):
+    unique = {'unique': {'by': ['id']}}
+    gate = start_gate(None, file(upstream, actions={
+        'pay': {'route': 'POST /pay', **unique}, 'named': {'route': 'POST /named', 'headers': ['Rndr-Id'], **unique}}))
+    for path, status in ('/notes', 201), ('/pay', 201), ('/named', 422):
+        assert [gate.post(path, path, json={'id': 1}, headers=[('Rndr-Id', each)]).status for each in 'ab'] == \
+            [201, status]
+        assert upstream.effects(path) == 1
+
+
+def test_connection_closes_after_a_lost_response(start_gate, upstream):
+    gate = start_gate(None, file(upstream))
+    upstream.plan('/notes', drop())
+    with gate.connect() as connection:
+        connection.send(b'POST /notes HTTP/1.1\r\nHost: a\r\nIdempotency-Key: a\r\nContent-Length: 0\r\n\r\n')
+        lost = connection.read_response()
+    assert (lost.status, lost.get('Connection')) == (504, 'close')
 
 
 def test_redirect_may_be_followed_with_the_same_key(start_gate, upstream):
