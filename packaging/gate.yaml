@@ -20,7 +20,19 @@ undeclared: keyed
 upstreams:
   default:
     url: http://127.0.0.1:9000
+    timeout: 10m   # a slower write gets 504, and its outcome is unknown
+    # Repeated 5xx pause new writes. A path that fails when the API does ends that sooner:
+    # health: /health
     # After a 5xx or a lost response, a retry waits for an operator. If the API itself
-    # deduplicates every write by its key, let the gateway send that retry:
+    # deduplicates every write by its key, let the gateway send that retry. The API then
+    # gets other keys, so the retry of a write from before the gateway would run twice.
+    # Add this only when the gateway has run for longer than your clients retry:
     # downstream_key: Idempotency-Key
     # downstream_key_for: 23h
+
+# If your clients' SDK hides the text of application/problem+json errors:
+# error_format: json
+
+# To be told when a write needs an operator, by ntfy, Slack or your own webhook:
+# notify: {format: ntfy, url: "https://ntfy.example.com/on-call"}
+# console: {url: "https://console.example.com"}   # for the links in its messages

@@ -1,17 +1,18 @@
 /* counterfoil console: prints a sign-in link for the web console. */
 #include "cli/command.h"
+#include "cli/data_place.h"
 #include "cli/local_gateway.h"
 
-enum { OPTION_DATA };
+enum { OPTION_DATA, OPTION_CONFIG };
 
 static const struct command_option options[] = {
 	{"--data", "DIR", "data directory (default: see counterfoil help status)"},
+	{"--config", "FILE", "use the data directory of this configuration"},
 };
 
-static int run(const struct command_call *call)
+static int print_link(const char *data)
 {
-	struct attach_client attach = {.data = call->options[OPTION_DATA],
-				       .hello.purpose = ATTACH_CONSOLE_LINK};
+	struct attach_client attach = {.data = data, .hello.purpose = ATTACH_CONSOLE_LINK};
 	const char *user = local_named_directory() ? NULL : local_user_directory(), *config;
 	int status = EXIT_DONE;
 
@@ -36,10 +37,24 @@ static int run(const struct command_call *call)
 	return status;
 }
 
+static int run(const struct command_call *call)
+{
+	struct data_place place;
+	int status;
+
+	if (!call->options[OPTION_CONFIG])
+		return print_link(call->options[OPTION_DATA]);
+	status = data_place_find(call->options[OPTION_CONFIG], call->options[OPTION_DATA], &place);
+	if (status == EXIT_DONE)
+		status = print_link(place.data);
+	data_place_fini(&place);
+	return status;
+}
+
 const struct command command_console = {
 	.name = "console",
 	.summary = "prints a single-use sign-in link for the web console",
-	.usage = "[--data DIR]",
+	.usage = "[--data DIR] [--config FILE]",
 	.text = "The link signs you in as an operator. It is valid for one hour, or until the\n"
 		"gateway is stopped or replaced. The background gateway of run and mcp is\n"
 		"started if needed, and stays up for the link.\n",

@@ -6,9 +6,11 @@
  */
 #include "config/openapi/import_parts.h"
 
+#include "core/rules/inquiry.h"
 #include "core/text.h"
 
 enum { CHOICES_MAX = 400, LISTING_MAX = SETTINGS_FILE_MAX / 2 }; /* bytes */
+enum { DEEPER_MAX = 6 }; /* levels in which a misplaced name is looked for */
 
 /* `*` also matches slashes and literal segments, so a path of the same shape comes first. */
 enum match { MATCH_NONE, MATCH_GLOB, MATCH_SHAPE };
@@ -115,17 +117,146 @@ static void check_neighbours(struct import *import, const struct import_write *w
 	}
 }
 
-/* Adds the field to `choices`, and returns whether the key's part is in it. */
-static bool offers(struct str field, const struct rule_part *part, struct buf *choices)
-{
-	struct str first = str_from_index(part->pointer, 1);
+/* The search of a document for one part of a business key. */
+struct field_search {
+	struct import *import;
+	const struct rule_part *part;
+	struct buf choices; /* the fields among which it is missing */
+	struct str deeper;  /* the pointer of a field with its last name; or empty */
+	bool is_complete;   /* the document allows no other field there */
+};
 
-	if (choices->len < CHOICES_MAX) {
-		buf_append_str(choices, choices->len ? STR(", ") : STR("choose one such as "));
-		import_plain(choices, field, IMPORT_NAME_MAX);
+static void offer(struct field_search *search, struct str parent, struct str field)
+{
+	struct buf *choices = &search->choices;
+
+	if (choices->len >= CHOICES_MAX)
+		return;
+	buf_append_str(choices, choices->len ? STR(", ") : STR("choose one such as "));
+	import_plain(choices, parent, IMPORT_NAME_MAX);
+	buf_append_str(choices, parent.len ? STR("/") : STR(""));
+	import_plain(choices, field, IMPORT_NAME_MAX);
+}
+
+/* Whether the schema has `rest`, an end of the part's pointer. Each call takes one step off it. */
+static bool has_field(struct field_search *search, const struct node *schema, struct str rest)
+{
+	struct import *import = search->import;
+	struct str pointer = search->part->pointer,
+		   parent = str_cut(pointer, pointer.len - rest.len), after;
+	size_t digits = str_span(str_from_index(rest, 1), "0123456789");
+	const struct node *more, *at;
+	struct schema_view view;
+	bool has_step = false, has_any = false;
+
+	import_view(import, schema, NULL, &view);
+	if (digits && view_get(import, &view, "items"))
+		return rest.len == digits + 1 || has_field(search, view_get(import, &view, "items"),
+							   str_from_index(rest, digits + 1));
+	for (size_t i = 0; i < view.count; i++) {
+		for (at = import_keys(import_get(import, view.parts[i], "properties")); at;
+		     at = at->next) {
+			if (!parent.len && str_equal(at->text, search->part->name))
+				return true;
+			if (!text_pointer_enters(rest, at->text, &after))
+				continue;
+			has_step = true;
+			if (!after.len || has_field(search, at->value, after))
+				return true;
+		}
 	}
-	return str_equal(field, part->name) ||
-	       str_equal(field, str_cut(first, str_find(first, '/')));
+	for (size_t i = 0; !has_step && i < view.count; i++) {
+		for (at = import_keys(import_get(import, view.parts[i], "properties")); at;
+		     at = at->next) {
+			offer(search, parent, at->text);
+			has_any = true;
+		}
+	}
+	more = view_get(import, &view, "additionalProperties");
+	search->is_complete &= (has_step || (has_any && (!more || node_is(more, "false")))) &&
+			       !view.is_one_of && !view.is_foreign && !view.is_cut;
+	return false;
+}
+
+/* Sets search->deeper, if the part's last name is exactly `depth` levels below the schema. */
+static void find_deeper(struct field_search *search, const struct node *schema, struct str parent,
+			int depth)
+{
+	struct import *import = search->import;
+	struct schema_view view;
+
+	import_view(import, schema, NULL, &view);
+	for (size_t i = 0; i < view.count; i++) {
+		for (const struct node *at =
+			     import_keys(import_get(import, view.parts[i], "properties"));
+		     at && !search->deeper.len && import->visits < IMPORT_VISITS_MAX;
+		     at = at->next) {
+			struct str pointer;
+
+			if (!depth &&
+			    !str_equal(at->text, inquiry_last_step(search->part->pointer)))
+				continue;
+			pointer = arena_printf(&import->files->mem, "%.*s/%.*s", STR_ARG(parent),
+					       STR_ARG(at->text));
+			if (!depth)
+				search->deeper = pointer;
+			else
+				find_deeper(search, at->value, pointer, depth - 1);
+		}
+	}
+}
+
+static bool has_query_parameter(struct field_search *search, const struct import_write *write)
+{
+	const struct node *owners[] = {write->node, write->item};
+	struct str first = str_from_index(search->part->pointer, 1);
+	struct import *import = search->import;
+
+	for (size_t i = 0; i < sizeof(owners) / sizeof(owners[0]); i++) {
+		for (const struct node *at = import_items(import, owners[i], "parameters"); at;
+		     at = at->next) {
+			const struct node *item = import_resolve(import, at);
+			struct str name = import_text(import, item, "name");
+
+			if (!node_is(import_get(import, item, "in"), "query"))
+				continue;
+			if (str_equal(name, search->part->name) || str_equal(name, first))
+				return true;
+			search->is_complete &=
+				!str_equal(name, str_cut(first, str_find(first, '/')));
+			offer(search, STR(""), name);
+		}
+	}
+	return false;
+}
+
+static void report_missing(struct field_search *search, const struct import_write *write,
+			   const struct node *schema)
+{
+	struct import *import = search->import;
+	struct buf *advice = &search->choices;
+	char shown[QUOTE_SIZE];
+
+	import->visits = 0;
+	for (int depth = 0; depth <= DEEPER_MAX && !search->deeper.len; depth++)
+		find_deeper(search, schema, STR(""), depth);
+	if (search->deeper.len) {
+		buf_clear(advice);
+		buf_append_str(advice, STR("did you mean "));
+		import_plain(advice, search->deeper, CHOICES_MAX);
+		buf_append_byte(advice, '?');
+	}
+	import->files->is_out_of_memory |= buf_append_byte(advice, '\0') != 0;
+	if (search->is_complete && !advice->is_spoiled)
+		report_add(import->report, option, advice->at, "%s %.*s has no field `%s`",
+			   write->method.at, STR_ARG(write->route.pattern),
+			   quote(shown, search->part->name));
+	else
+		import_log(import, "warning", write,
+			   "cannot confirm the field `%.*s` from the document; a request without "
+			   "it gets 422%s%.*s",
+			   STR_ARG(search->part->name),
+			   search->deeper.len ? "; there is one at " : "", STR_ARG(search->deeper));
 }
 
 /* With a misspelled field, every request would get 422. */
@@ -133,54 +264,25 @@ static void check_part(struct import *import, const struct import_write *write,
 		       const struct rule_part *part)
 {
 	const struct import_body body = import_body(import, write);
-	const struct node *owners[] = {write->node, write->item}, *at, *more;
-	size_t parameter;
-	bool is_found = str_starts_with_nocase(part->name, STR("header:")) ||
-			route_parameter(&write->route, part->name, &parameter),
-	     is_complete;
-	struct schema_view view;
+	struct field_search search = {import, part, .is_complete = !body.has_conflict};
 	char shown[QUOTE_SIZE];
-	struct buf choices;
+	size_t parameter;
 
-	if (!is_found &&
-	    str_contains(write->rule->named.text,
+	if (str_starts_with_nocase(part->name, STR("header:")) ||
+	    route_parameter(&write->route, part->name, &parameter))
+		return;
+	if (str_contains(write->rule->named.text,
 			 arena_printf(&import->files->mem, "{%.*s}", STR_ARG(part->name)))) {
 		report_add(import->report, option, "use the name in this path",
 			   "%s %.*s has no parameter `%s`", write->method.at,
 			   STR_ARG(write->route.pattern), quote(shown, part->name));
 		return;
 	}
-	buf_init(&choices, (size_t)2 * CHOICES_MAX);
+	buf_init(&search.choices, (size_t)2 * CHOICES_MAX);
 	import->visits = 0;
-	import_view(import, body.schema, NULL, &view);
-	for (size_t i = 0; i < view.count; i++) {
-		for (at = import_keys(import_get(import, view.parts[i], "properties")); at;
-		     at = at->next)
-			is_found |= offers(at->text, part, &choices);
-	}
-	more = view_get(import, &view, "additionalProperties");
-	is_complete = choices.len && (!more || node_is(more, "false")) && !body.has_conflict &&
-		      !view.is_one_of && !view.is_foreign && !view.is_cut;
-	for (size_t i = 0; i < sizeof(owners) / sizeof(owners[0]); i++) {
-		for (at = import_items(import, owners[i], "parameters"); at; at = at->next) {
-			const struct node *item = import_resolve(import, at);
-
-			if (node_is(import_get(import, item, "in"), "query"))
-				is_found |=
-					offers(import_text(import, item, "name"), part, &choices);
-		}
-	}
-	import->files->is_out_of_memory |= buf_append_byte(&choices, '\0') != 0;
-	if (!is_found && is_complete && !choices.is_spoiled)
-		report_add(import->report, option, choices.at, "%s %.*s has no field `%s`",
-			   write->method.at, STR_ARG(write->route.pattern),
-			   quote(shown, part->name));
-	else if (!is_found)
-		import_log(import, "warning", write,
-			   "cannot confirm the field `%.*s` from the document; a request without "
-			   "it gets 422",
-			   STR_ARG(part->name));
-	buf_fini(&choices);
+	if (!has_field(&search, body.schema, part->pointer) && !has_query_parameter(&search, write))
+		report_missing(&search, write, body.schema);
+	buf_fini(&search.choices);
 }
 
 static void list_others(const struct import *import, struct buf *out)

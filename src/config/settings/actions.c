@@ -244,15 +244,17 @@ static int read_number(struct reading *reading, const struct setting *setting,
 {
 	struct json_number *number = arena_alloc(&reading->settings->mem, sizeof(*number));
 	struct str text = arena_str(&reading->settings->mem, node->text);
-	char shown[QUOTE_SIZE];
+	char shown[QUOTE_SIZE], mend[128];
 	int r;
 
 	if (!number || !text.at)
 		return fail(FAIL_MEMORY);
 	r = json_number_read(text, &json_limits_default, &reading->settings->mem, number);
 	if (r == JSON_REFUSED) {
-		value_report(reading, setting, node->place, "use a number such as 100 or 0.5",
-			     "is `%s`, which is not a number", quote(shown, node->text));
+		snprintf(mend, sizeof(mend),
+			 "use a number without separators or a unit, such as %s", setting->example);
+		value_report(reading, setting, node->place, mend, "is `%s`, which is not a number",
+			     quote(shown, node->text));
 		return 0;
 	}
 	if (r == 0)

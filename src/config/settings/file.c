@@ -552,7 +552,13 @@ static void report_unknown(struct reading *reading, const char *section, const s
 	const char *far = guess_elsewhere(key->text);
 	char mend[256], shown[QUOTE_SIZE];
 
-	if (near.len > 0)
+	if (key->text.len && str_span(key->text, "0123456789") == key->text.len &&
+	    !key->value->text.len)
+		snprintf(mend, sizeof(mend), "write numbers without commas"); /* {max: 5,000} */
+	else if (strcmp(section, "actions.*.caps.*") == 0)
+		snprintf(mend, sizeof(mend),
+			 "a cap has per, and either writes, or amount, max and currency");
+	else if (near.len > 0)
 		snprintf(mend, sizeof(mend), "did you mean %.*s?", STR_ARG(near));
 	else if (!section[0] && key->value->has_anchor)
 		snprintf(mend, sizeof(mend), "start its name with x- if it only defines an anchor");

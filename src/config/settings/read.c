@@ -69,6 +69,9 @@ static bool is_nothing(const struct node *node)
 		str_equal(node->text, STR("null")));
 }
 
+static void list_choices(const struct reading *reading, const struct setting *setting,
+			 char mend[MEND_MAX]);
+
 static const char *sample(const struct setting *setting)
 {
 	return setting->example ? setting->example : setting->default_value;
@@ -84,6 +87,8 @@ static int read_node(struct reading *reading, const struct setting *setting, voi
 	if (setting->kind == KIND_VALUE)
 		return value_read_of_action(reading, setting, member, node);
 	snprintf(mend, sizeof(mend), "use %s, such as %s", setting_type(setting), sample(setting));
+	if (setting->kind == KIND_CHOICE && settings_is_version_2(reading->settings))
+		list_choices(reading, setting, mend); /* the sample is version 1's default */
 	if (is_nothing(node)) {
 		value_report(reading, setting, node->place, mend, "has no value");
 		return 0;
@@ -260,23 +265,34 @@ static bool next_word(struct str *words, struct str *out_word)
 	return true;
 }
 
+static void list_choices(const struct reading *reading, const struct setting *setting,
+			 char mend[MEND_MAX])
+{
+	struct str words = str_from(setting->range), word;
+
+	mend[0] = '\0';
+	while (next_word(&words, &word)) {
+		size_t used = strlen(mend);
+
+		if (!settings_is_version_2(reading->settings) || version_2_has_value(setting, word))
+			snprintf(mend + used, MEND_MAX - used, "%s %.*s", used ? " |" : "use",
+				 STR_ARG(word));
+	}
+}
+
 static void read_choice(struct reading *reading, const struct setting *setting, int *member,
 			const struct node *node)
 {
 	struct str words = str_from(setting->range), word;
-	char mend[MEND_MAX] = "", shown[QUOTE_SIZE];
+	char mend[MEND_MAX], shown[QUOTE_SIZE];
 
 	for (int i = 0; next_word(&words, &word); i++) {
-		size_t used = strlen(mend);
-
 		if (str_equal(node->text, word)) {
 			*member = i;
 			return;
 		}
-		if (!settings_is_version_2(reading->settings) || version_2_has_value(setting, word))
-			snprintf(mend + used, sizeof(mend) - used, "%s %.*s", used ? " |" : "use",
-				 STR_ARG(word));
 	}
+	list_choices(reading, setting, mend);
 	value_report(reading, setting, node->place, mend, "is `%s`, which is not an allowed value",
 		     quote(shown, node->text));
 }

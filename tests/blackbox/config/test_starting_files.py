@@ -64,7 +64,9 @@ def test_a_starting_file_protects_writes(client_of, upstream, tmp_path, source):
 
 def test_the_starters_comments_work(client_of, upstream, tmp_path):
     starter = command('config', 'example', '--version', '2', '--starter').stdout
-    text = re.sub(r'(?m)^( *)# ( *\w+:)', r'\1\2', starter)
+    text = re.sub(r'(?m)^( *)# ( *\w+:)', r'\1\2', starter).replace('https://ntfy.example.com', upstream.url)
+    assert {'error_format', 'notify'} <= set(settings := yaml.safe_load(text))
+    assert {'timeout': '10m', 'health': '/health'}.items() <= settings['upstreams']['default'].items()
     assert check(tmp_path, text).stderr == ''
     post, mark = client_of(text), upstream.mark()
     assert (pay_four_times(post), upstream.effects(since=mark)) == ([201, 201, 422, 201], 1)
@@ -127,6 +129,40 @@ def test_a_rule_that_does_not_fit_is_an_error(tmp_path):
         (run_import(tmp_path, API, '--protect', 'op:pay per task'), '--protect needs --version 2'),
     ]:
         assert (done.returncode, done.stdout) == (2, '') and message in done.stderr
+
+
+def test_every_step_of_a_nested_field_is_checked(tmp_path):
+    lines = {'type': 'array', 'items': record(sku=STRING)}
+    api = document({'/events': operation(record(data=record(attributes=record(unique_id=STRING), lines=lines,
+                                                            extra={'type': 'object'})))})
+    for field, status, message in [
+        ('/data/attributes/unique_id', 0, None), ('data[attributes][unique_id]', 0, None),
+        ('/data/lines/0/sku', 0, None), ('/data/lines/0/skew', 2, 'such as /data/lines/0/sku'),
+        ('/data/attributes/uniqe_id', 2, 'such as /data/attributes/unique_id'),
+        ('unique_id', 2, 'did you mean /data/attributes/unique_id?'),
+        ('/data/unique_id', 2, 'did you mean /data/attributes/unique_id?'),
+        ('/data/extra/id', 0, 'cannot confirm the field'),
+    ]:
+        done = protect(tmp_path, f'POST /events by {field}', content=api)
+        assert done.returncode == status and (message in done.stderr if message else 'warning' not in done.stderr), done
+
+
+def test_advice_for_a_mistake_is_valid_in_version_2(tmp_path):
+    cap = PAYMENT + '    caps:\n      - '
+    for text, advice in [
+        ('undeclared:\n', 'has no value; use pass | deny | record | keyed\n'),
+        (cap + 'max: 5,000\n', 'without separators or a unit, such as 500000'),
+        (cap + '{max: 5,000}\n', 'write numbers without commas'),
+        (cap + '{count: 100, per: day}\n', 'either writes, or amount'),
+    ]:
+        assert advice in check(tmp_path, 'version: 2\n' + UPSTREAM + text).stderr
+
+
+def test_console_finds_the_gateway_of_a_file(start_gate, upstream, tmp_path):
+    gate = start_gate(config=(text := 'version: 2\n' + UPSTREAM.replace('http://127.0.0.1:9000', upstream.url)))
+    (tmp_path / 'served.yaml').write_text(f'{text}data: {gate.data}\n')
+    done = command('console', '--config', tmp_path / 'served.yaml')
+    assert done.returncode == 0 and done.stdout.startswith('http://127.0.0.1:'), done
 
 
 def test_a_field_of_an_undescribed_body_gets_a_warning(tmp_path):
