@@ -8,22 +8,22 @@ const SHOWN = 1000, NOTICES = 3;
 const share = (cap) => Number(cap.used) / Math.max(1, Number(cap.limit));
 const limit = (cap) => `${cap.text.limit} ${cap.currency ?? (cap.limit === 1 ? 'write' : 'writes')} per ${cap.per}`;
 
-/* Those that have refused a write come first, and then the fullest. */
+/* Full caps come first, then those that have refused a write, and then the most used. */
 async function fetchCaps(cursor) {
 	const page = await fetchPage('/api/caps', 'caps', {cursor}, SHOWN);
 
-	page.items.sort((one, other) => other.refused - one.refused || share(other) - share(one));
+	page.items.sort((one, other) => (other.full - one.full) || other.refused - one.refused || share(other) - share(one));
 	return page;
 }
 
 /* During a cluster's upgrade, the request may reach a gateway that has no caps. */
 export async function capNotices() {
 	const page = await fetchCaps().catch((problem) => (problem.status === 404 ? {items: []} : Promise.reject(problem)));
-	const refusing = page.items.filter((cap) => cap.refused);
+	const refusing = page.items.filter((cap) => cap.full ?? cap.refused);
 
 	return refusing.length ? h('div', {class: 'notice'}, refusing.slice(0, NOTICES).map((cap) => h('div', null,
-		'The cap of ', limit(cap), ' on ', h('code', null, said(cap.action)), ' has refused writes from ', who(cap.account), '. It resets ', when(cap.until), '.')),
-	refusing.length > NOTICES ? 'Other caps have refused writes too. ' : null, h('a', {href: '#/caps'}, 'Show all caps')) : null;
+		'The cap of ', limit(cap), ' on ', h('code', null, said(cap.action)), cap.refused ? ' has refused writes from ' : ' is full for ', who(cap.account), '. It resets ', when(cap.until), '.')),
+	refusing.length > NOTICES ? 'Other caps are full too. ' : null, 'To allow more, edit the action’s caps and reload. ', h('a', {href: '#/caps'}, 'Show all caps')) : null;
 }
 
 function capRow(cap) {

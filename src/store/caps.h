@@ -12,6 +12,7 @@ struct store_cap {
 	int64_t until_ms;
 	int after_s; /* only in a refusal: until then, by the store's clock */
 	bool has_refused;
+	bool is_as_refused; /* only in a list: no less is used than at its first refusal */
 };
 
 #endif

@@ -148,6 +148,7 @@ static void write_cap(struct json_writer *json, const struct gate *gate, struct 
 	const struct settings *settings =
 		gate_settings_of(gate, &(struct store_operation){.upstream = use.upstream});
 	const struct cap *cap = cap_find(settings_action(settings, use.action), &use.cap);
+	int64_t stored_limit = use.cap.limit;
 
 	if (!cap)
 		cap = cap_find(settings_action(gate_settings(gate), use.action), &use.cap);
@@ -159,6 +160,9 @@ static void write_cap(struct json_writer *json, const struct gate *gate, struct 
 	cap_write_json(json, &use);
 	json_name(json, "refused");
 	json_boolean(json, use.has_refused);
+	json_name(json, "full");
+	json_boolean(json, use.used >= use.cap.limit ||
+				   (use.is_as_refused && use.cap.limit <= stored_limit));
 	json_close_object(json);
 }
 

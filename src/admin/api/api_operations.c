@@ -192,6 +192,8 @@ static void decided(struct store_command *command)
 		answer_over_budget(call);
 		return;
 	}
+	if (command->result == STORE_OVER_CAP)
+		cap_warn(call->admin->gate->log, command->view.cap, STR(""));
 	if (command->result == STORE_OVER_CAP || command->result == STORE_CAP_AMOUNT) {
 		api_problem(call, PROBLEM_NOT_SENDABLE,
 			    command->result == STORE_OVER_CAP

@@ -1,9 +1,10 @@
 /* counterfoil status: names the gateway that other commands reach, and counts its pending work. */
 #include "cli/admin/admin_call.h"
 #include "cli/admin/status_rules.h"
+#include "gate/caps.h"
 #include "gate/server/refused_reload.h"
 
-enum { REPORT_MAX = 64 * 1024, QUEUED_PAGES_MAX = 10 };
+enum { REPORT_MAX = 64 * 1024, QUEUED_PAGES_MAX = 10, CAP_PAGES_MAX = 50, FULL_CAPS_MAX = 10 };
 
 static const struct command_option options[] = {ADMIN_OPTIONS};
 
@@ -36,13 +37,16 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 	unblocked = all - blocking;
 	if (unblocked <= 0) {
 		op_append_fact(text, "Unknown", arena_printf(&client->mem, "%lld", all));
-		return EXIT_DONE;
+	} else {
+		json_name(json, "unblocked");
+		json_integer(json, unblocked);
+		op_append_fact(text, "Unknown",
+			       arena_printf(&client->mem,
+					    "%lld to resolve (%lld more %s no action)", blocking,
+					    unblocked, unblocked == 1 ? "needs" : "need"));
 	}
-	json_name(json, "unblocked");
-	json_integer(json, unblocked);
-	op_append_fact(text, "Unknown",
-		       arena_printf(&client->mem, "%lld to resolve (%lld more %s no action)",
-				    blocking, unblocked, unblocked == 1 ? "needs" : "need"));
+	if (blocking)
+		op_append_fact(text, "", STR("Run op list --needs-operator to see what to do."));
 	return EXIT_DONE;
 }
 
@@ -138,6 +142,67 @@ static int write_pauses(struct admin_client *client, struct buf *text, struct js
 	return client->status == 404 ? EXIT_DONE : r;
 }
 
+static void write_full_cap(const struct json_value *cap, struct arena *mem, struct buf *text)
+{
+	struct str action = op_member_text(cap, "action", mem),
+		   account = op_member_text(cap, "account", mem),
+		   used = op_member_text(op_member(cap, "text"), "used", mem),
+		   limit = op_member_text(op_member(cap, "text"), "limit", mem),
+		   unit = op_member_text(cap, "currency", mem),
+		   per = op_member_text(cap, "per", mem), until = op_member_text(cap, "until", mem);
+
+	unit = unit.len ? unit : STR("writes");
+	op_append_fact(text, "Cap full",
+		       arena_printf(mem, "%.*s of %.*s: %.*s of %.*s %.*s per %.*s, until %.*s",
+				    STR_ARG(action), STR_ARG(account), STR_ARG(used),
+				    STR_ARG(limit), STR_ARG(unit), STR_ARG(per), STR_ARG(until)));
+}
+
+/* An older gateway has no such endpoint, or does not say which caps are full. */
+static int write_full_caps(struct admin_client *client, struct buf *text, struct json_writer *json)
+{
+	struct arena *mem = &client->mem;
+	struct str next = STR(""), shown;
+	long long count = 0;
+	int r = EXIT_DONE;
+
+	client->quiet_status = 404;
+	for (int page = 0; r == EXIT_DONE && page < CAP_PAGES_MAX && (!page || next.len); page++) {
+		const struct json_value *caps;
+
+		r = admin_ask(
+			client, "GET",
+			arena_printf(mem, "/api/caps%s%.*s", page ? "?cursor=" : "", STR_ARG(next)),
+			STR(""));
+		caps = r == EXIT_DONE ? op_member(client->json, "caps") : NULL;
+		for (size_t i = 0; i < op_count(caps); i++) {
+			const struct json_value *cap = caps->array.items[i],
+						*full = op_member(cap, "full");
+
+			if (!full || full->type != JSON_TRUE || count++ >= FULL_CAPS_MAX)
+				continue;
+			if (count == 1) {
+				json_name(json, "full_caps");
+				json_open_array(json);
+			}
+			write_full_cap(cap, mem, text);
+			if (json_canonical_str(cap, mem, &shown) == 0)
+				json_raw(json, shown);
+		}
+		next = caps ? op_member_text(client->json, "next", mem) : STR("");
+	}
+	client->quiet_status = 0;
+	if (count > FULL_CAPS_MAX)
+		op_append_fact(text, "", arena_printf(mem, "and %lld more", count - FULL_CAPS_MAX));
+	if (count) {
+		op_append_fact(text, "", STR(CAP_FULL_NEXT));
+		json_close_array(json);
+		json_name(json, "full_cap_count");
+		json_integer(json, count);
+	}
+	return client->status == 404 ? EXIT_DONE : r;
+}
+
 static void write_refused_reloads(const struct json_value *refused, struct arena *mem,
 				  struct buf *text, struct json_writer *json)
 {
@@ -229,6 +294,8 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 	if (r == EXIT_DONE)
 		r = write_stalled(client, text, json);
 	if (r == EXIT_DONE)
+		r = write_full_caps(client, text, json);
+	if (r == EXIT_DONE)
 		r = write_warnings(client, text, json);
 	json_close_object(json);
 	return r;
@@ -281,6 +348,7 @@ const struct command command_status = {
 		"`stalled` counts the queued, failed and cancelled writes and the running jobs\n"
 		"that need an operator.\n"
 		"During an outage, `paused` lists the upstreams whose writes are not sent.\n"
+		"`full_caps` lists up to ten of the `full_cap_count` caps that are full.\n"
 		"`refused_reloads` has each file whose last reload was refused, and why.\n"
 		"`shared_results` lists the `per: content` actions for which this gateway has\n"
 		"given one write's result to several connected clients.\n"

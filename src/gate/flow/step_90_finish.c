@@ -7,6 +7,7 @@
  * the log says it all, without anything secret.
  */
 #include "gate/caller/account.h"
+#include "gate/flow/declared/declared.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/request.h"
 #include "gate/flow/version_1/named.h"
@@ -172,9 +173,11 @@ static void log_operation(struct log_line *line, const struct request *request)
 static void log_request(struct request *request)
 {
 	struct log_line line;
+	struct str capped_key;
 
 	if (!request->generation->settings->log.requests)
 		return;
+	capped_key = declared_capped_key(request);
 	request->face->log_begin(request, &line);
 	if (request->policy.action)
 		log_str(&line, "action", request->policy.action->name);
@@ -183,6 +186,8 @@ static void log_request(struct request *request)
 		log_bool(&line, "other_fields", true);
 	if (request->result.problem.problem)
 		log_text(&line, "problem", problem_kind(request->result.problem.problem)->slug);
+	if (capped_key.len)
+		log_str(&line, "business_key", capped_key);
 	if (request->account.len)
 		log_str(&line, "account", account_shown(request->account));
 	if (request->input.caller.agent.len)

@@ -12,6 +12,8 @@
 #include "gate/report/rejection.h"
 #include "gate/report/undeclared.h"
 
+#include <sys/param.h>
+
 #define IF_RETRY       "If it is a retry of a write that succeeded, add that to `may_differ`. "
 #define IF_NOTHING     "Only if the first write did nothing, "
 #define FREE_KEY       "use op repeat --free-key"
@@ -19,9 +21,13 @@
 
 #define ERROR_CONDITION "{at: /content/0/text, contains: "
 
-enum { NAMES_MAX = 72, ERROR_QUOTE_MAX = 40 };
+#define CAPPED_KEY "Its business key is "
+
+enum { NAMES_MAX = 72, ERROR_QUOTE_MAX = 40, CAPPED_KEYS_MAX = 10 };
 
 static const char *way_out(const struct request *request);
+static void report_rejection(const struct request *request, const struct report_place *place,
+			     struct run_report *report);
 static void report_after_unknown(const struct request *request, struct report_item item,
 				 struct run_report *report);
 static void report_after_success(const struct request *request, struct report_item item,
@@ -50,11 +56,42 @@ void declared_report(const struct request *request, const struct report_place *p
 		report_place_set_note(&item.place, str_from(note));
 		run_report_add(report, &item);
 	} else if (rejection_is_result(request)) {
-		rejection_report(&result->problem, place, report);
+		report_rejection(request, place, report);
 	} else if (result->is_replay && !request->is_claimed && !request->left_while_waiting &&
 		   request->decided.verdict != CONTRACT_REPORT_END) {
 		declared_report_replay(request, item, report);
 	}
+}
+
+/* Each business key has its own line, so a runaway loop would crowd out the other rejections. */
+static bool has_room_for_key(const struct run_report *report, struct str key_text)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < MIN(report->used, (size_t)REPORT_ITEMS_MAX); i++) {
+		struct str note = report_place_note(&report->items[i].place);
+
+		if (report->items[i].kind != REPORT_REJECTED)
+			continue;
+		if (str_starts_with(note, key_text))
+			return true;
+		count += str_starts_with(note, STR(CAPPED_KEY));
+	}
+	return count < CAPPED_KEYS_MAX;
+}
+
+static void report_rejection(const struct request *request, const struct report_place *place,
+			     struct run_report *report)
+{
+	struct problem_facts problem = request->result.problem;
+	struct str key = declared_capped_key(request), text = {0};
+
+	if (key.len && problem.detail)
+		text = arena_printf(request->mem, CAPPED_KEY "%.*s. %s", STR_ARG(key),
+				    problem.detail);
+	if (text.at && has_room_for_key(report, str_cut(text, text.len - strlen(problem.detail))))
+		problem.detail = text.at;
+	rejection_report(&problem, place, report);
 }
 
 static void report_after_unknown(const struct request *request, struct report_item item,
@@ -291,6 +328,22 @@ struct str declared_error_advice(struct str result, struct arena *mem)
 		STR_ARG(text));
 }
 
+static void drop_capped_key(struct report_place *place)
+{
+	struct str note = report_place_note(place), rest = STR("");
+	char text[HOST_TEXT_SIZE];
+
+	if (!str_starts_with(note, STR(CAPPED_KEY)))
+		return;
+	for (; note.len; note = str_from_index(note, 1)) { /* the key may contain these words too */
+		if (str_starts_with(note, STR(". The cap of ")))
+			rest = str_from_index(note, 2);
+	}
+	snprintf(text, sizeof(text), "%.*s", STR_ARG(rest));
+	report_place_clear_note(place);
+	report_place_set_note(place, str_from(text));
+}
+
 void declared_drop_error_quotes(struct report_lines *shown)
 {
 	for (size_t i = 0; i < shown->count; i++) {
@@ -299,8 +352,10 @@ void declared_drop_error_quotes(struct report_lines *shown)
 		size_t start = str_index(note, STR(ERROR_CONDITION));
 		char text[2 * HOST_TEXT_SIZE];
 
-		if (start == note.len)
+		if (start == note.len || str_starts_with(note, STR(CAPPED_KEY))) {
+			drop_capped_key(place);
 			continue;
+		}
 		snprintf(text, sizeof(text), "%.*s" ERROR_CONDITION "\"TEXT\"}]`", (int)start,
 			 note.at);
 		report_place_set_note(place, str_from(text));

@@ -35,7 +35,10 @@ void declared_describe_replay(const struct request *request, struct report_item 
 /* The note of a write that this tool result left unknown. Empty unless it has `isError`. */
 struct str declared_error_advice(struct str result, struct arena *mem);
 
-/* Removes the error's words from those notes, because `op erase` does not edit a run's record. */
+/*
+ * Removes the error's words from those notes, and the business key from a cap's, because `op erase`
+ * does not edit a run's record.
+ */
 void declared_drop_error_quotes(struct report_lines *shown);
 
 #endif

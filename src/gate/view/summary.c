@@ -2,6 +2,7 @@
 #include "gate/view/summary.h"
 
 #include "base/err.h"
+#include "base/terminal.h"
 #include "core/name.h"
 #include "core/path_mask.h"
 #include "core/rules/approval.h"
@@ -9,7 +10,7 @@
 #include "core/rules/rule_facts.h"
 #include "gate/name_cache.h"
 
-enum { SUMMARY_MAX = 64 * 1024 };
+enum { SUMMARY_MAX = 64 * 1024, KEY_LINE_MAX = 128 };
 
 struct summary {
 	struct json_writer json;
@@ -110,20 +111,49 @@ static bool is_hidden_in(struct str path, struct str part)
 	return part.len && str_contains(path, part) && path_hides(path, part);
 }
 
+static struct str shown_part(const struct action *action, size_t index, struct str part,
+			     struct str path, struct str shown_path)
+{
+	struct str pointer = action->unique.by[index].pointer;
+	bool is_secret = pointer.len ? rule_is_secret(action, pointer) || is_secret_name(pointer)
+				     : is_hidden_in(path, part) && !str_contains(shown_path, part);
+
+	return is_secret || is_secret_header(&action->unique.by[index]) ? STR(APPROVAL_MASK) : part;
+}
+
+struct str summary_key_line(const struct action *action, struct str path,
+			    const struct str *key_parts, struct arena *mem)
+{
+	struct masked_path room;
+	struct str shown_path = mask_path(action, path, STR(PATH_MASK), &room), line;
+	struct buf text, shown;
+
+	buf_init(&text, SUMMARY_MAX);
+	buf_init(&shown, SUMMARY_MAX);
+	for (size_t i = 0; i < action->unique.count; i++) {
+		const struct rule_part *by = &action->unique.by[i];
+
+		buf_printf(&text, "%s%.*s=", i ? ", " : "", STR_ARG(by->name));
+		mask_value_beside(by->is_idempotency_key
+					  ? STR(APPROVAL_MASK)
+					  : shown_part(action, i, key_parts[i], path, shown_path),
+				  shown_path, KEY_LINE_MAX / action->unique.count, &text);
+	}
+	terminal_append(&shown, buf_str(&text));
+	line = arena_str(mem, buf_str(&shown));
+	buf_fini(&shown);
+	buf_fini(&text);
+	return line.at ? line : STR("");
+}
+
 static void write_business_key(struct summary *summary, const struct action *action,
 			       struct str path, const struct business_key *key)
 {
 	json_name(&summary->json, "business_key");
 	json_open_array(&summary->json);
 	for (size_t i = 0; i < key->count; i++) {
-		struct str pointer = action->unique.by[i].pointer, part = key->parts[i];
+		struct str part = shown_part(action, i, key->parts[i], path, summary->shown_path);
 
-		if (pointer.len
-			    ? rule_is_secret(action, pointer) || is_secret_name(pointer)
-			    : is_hidden_in(path, part) && !str_contains(summary->shown_path, part))
-			part = STR(APPROVAL_MASK);
-		if (is_secret_header(&action->unique.by[i]))
-			part = STR(APPROVAL_MASK);
 		buf_clear(&summary->value);
 		if (str_equal(part, summary->unmasked))
 			buf_append_str(&summary->value, part);

@@ -18,6 +18,13 @@ int summary_of(const struct action *action, struct str path, const struct json_v
 	       const struct str *key_parts, struct arena *mem, struct str *out_json);
 
 /*
+ * A version 2 business key for a log or a report, as in "order=7, item=A", in `mem`. It is masked
+ * like the summary's, also hides an idempotency key, and is short. Empty without `by` or memory.
+ */
+struct str summary_key_line(const struct action *action, struct str path,
+			    const struct str *key_parts, struct arena *mem);
+
+/*
  * Masks a stored summary for display, since 0.3.0 and earlier hid only declared secrets. Always
  * initialises `out`. False: there is nothing to show. `ids` are from operation_path_ids().
  */

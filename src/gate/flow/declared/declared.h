@@ -73,6 +73,12 @@ enum step declared_refuse_cancelled(struct request *request);
 /* After STORE_OVER_CAP or STORE_CAP_AMOUNT, also for an action without `unique`. */
 enum step declared_refuse_for_cap(struct request *request);
 
+/*
+ * The masked business key of a write that a cap refused, as one short line: "order=7, item=A".
+ * Empty for any other request, and without `unique.by`.
+ */
+struct str declared_capped_key(const struct request *request);
+
 /* Also for an action without `unique`. The response shows nothing of the stored write. */
 enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender);
 

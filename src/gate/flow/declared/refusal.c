@@ -7,6 +7,7 @@
 #include "gate/background/background.h"
 #include "gate/caller/header_check.h"
 #include "gate/caps.h"
+#include "gate/view/summary.h"
 
 enum { DETAIL_MAX = 64 * 1024, NAME_SHOWN_MAX = 120 };
 
@@ -266,6 +267,17 @@ static void explain_difference(const struct request *request, const struct decla
 			id);
 }
 
+struct str declared_capped_key(const struct request *request)
+{
+	enum problem problem = request->result.problem.problem;
+
+	if ((problem != PROBLEM_CAP_EXCEEDED && problem != PROBLEM_CAP_AMOUNT) ||
+	    !request->declared)
+		return STR("");
+	return summary_key_line(request->policy.action, request->reading->path,
+				request->declared->key.parts, request->mem);
+}
+
 enum step declared_refuse_for_cap(struct request *request)
 {
 	const struct store_command *claim = &request->command;
@@ -279,6 +291,7 @@ enum step declared_refuse_for_cap(struct request *request)
 							request->mem));
 	request_problem(request, PROBLEM_CAP_EXCEEDED,
 			cap_exceeded_detail(claim->view.cap, request->mem));
+	cap_warn(request->worker->gate->log, claim->view.cap, declared_capped_key(request));
 	request->result.problem.view = &claim->view;
 	request->result.problem.after_s = claim->view.cap->after_s;
 	return STEP_ANSWER;

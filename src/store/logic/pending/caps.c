@@ -364,6 +364,9 @@ int caps_list(struct ledger *ledger, struct store_command *command)
 		struct ledger_budget row = {0};
 
 		r = ledger->rows->budget_get(ledger, keys[out->count], &row);
+		out->caps[out->count].is_as_refused =
+			row.facts.used < 0 &&
+			(row.facts.used & ~HAS_REFUSED) >= out->caps[out->count].used;
 		out->caps[out->count].used = row.facts.used & ~HAS_REFUSED;
 		out->caps[out->count].has_refused = row.facts.used < 0;
 	}
