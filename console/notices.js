@@ -2,6 +2,7 @@
 import {h, said, moment} from './dom.js';
 import {get} from './api.js';
 import {capNotices} from './caps.js';
+import {TO_RESOLVE, countOf, formatted} from './list.js';
 
 /* During a cluster's upgrade, the request may reach a gateway that has no such endpoint. */
 export async function refusedReloads() {
@@ -16,8 +17,13 @@ function reloadNotice({at, file, reason}) {
 		reason ? h('ul', null, h('li', null, h('code', null, said(file)), ': ', said(reason))) : null);
 }
 
-export async function troubleNotices() {
-	const [reloads, caps] = await Promise.all([refusedReloads(), capNotices()]);
+function writesNotice(n) {
+	return n ? h('p', {class: 'notice'}, h('b', null, `${formatted(n)} ${n === 1 ? 'write needs' : 'writes need'} an operator`),
+		', and may never end otherwise. ', h('a', {href: '#/unknown'}, 'Show what to do')) : null;
+}
 
-	return [...reloads.map(reloadNotice), caps];
+export async function troubleNotices() {
+	const [reloads, writes, caps] = await Promise.all([refusedReloads(), countOf(undefined, TO_RESOLVE), capNotices()]);
+
+	return [...reloads.map(reloadNotice), writesNotice(writes), caps];
 }

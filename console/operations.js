@@ -205,6 +205,7 @@ function ruleFacts(rules) {
 
 const UNBLOCKED = {
 	idempotent: 'it is idempotent, so an identical request runs',
+	later_success: 'an equal write succeeded after it, as unique.hold allows',
 	repeat_window: 'the repeat window has passed, so an identical request runs',
 	repeated: 'an operator allowed a repeat, and it is now an operation of its own',
 };

@@ -32,7 +32,14 @@ enum { BLOCKING_KIND_SHIFT = 32, BLOCKING_TIME_SHIFT = 35, BLOCKING_UNIT_MS = 10
 /* The kinds before BLOCKING_WINDOW have no time, and keep this mark in its lowest bit. */
 #define BLOCKING_STALLED (UINT64_C(1) << BLOCKING_TIME_SHIFT)
 
+/* Likewise, under unique.hold; see logic/keys/superseded.h. */
+#define BLOCKING_SUPERSEDED (UINT64_C(1) << 36) /* an equal write succeeded after it */
+#define BLOCKING_FOLLOWS    (UINT64_C(1) << 37) /* it has an alias_followed_write() */
+
 struct store_blocking blocking_of(const struct store_operation *record);
+
+/* It is unknown and needs no operator, but is not purged. Reads state and origin.flags. */
+bool record_is_superseded(const struct store_operation *record);
 
 /*
  * It is a queued write or a running job that may never end without an operator.

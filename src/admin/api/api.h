@@ -125,6 +125,7 @@ bool api_read_filter(struct api_call *call, struct str query);
  * ones that only wait for their turn, so its `approvals` no longer apply.
  */
 void api_find_obstacles(struct api_call *call);
+void admin_find_obstacles(struct gate *gate, struct store_command *command);
 
 /* Selects the operations whose business key is `text`. False without memory. */
 bool api_filter_business_key(const struct gate *gate, struct str text, struct arena *mem,

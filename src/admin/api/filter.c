@@ -189,17 +189,21 @@ static const char *obstacle_of(struct gate *gate, const struct store_operation *
 
 void api_find_obstacles(struct api_call *call)
 {
-	struct store_command *command = &call->command;
+	admin_find_obstacles(call->admin->gate, &call->command);
+}
+
+void admin_find_obstacles(struct gate *gate, struct store_command *command)
+{
 	size_t kept = 0;
 
 	if (command->kind == STORE_FIND && command->result == 0)
-		command->operation.obstacle = obstacle_of(call->admin->gate, &command->operation);
+		command->operation.obstacle = obstacle_of(gate, &command->operation);
 	if (command->kind != STORE_LIST || command->result != 0)
 		return;
 	for (size_t i = 0; i < command->list.found_count; i++) {
 		struct store_operation *operation = &command->list.found[i];
 
-		operation->obstacle = obstacle_of(call->admin->gate, operation);
+		operation->obstacle = obstacle_of(gate, operation);
 		if (!command->list.filter_blocking ||
 		    (operation->state == STATE_UNKNOWN && !record_is_finishing(operation)) ||
 		    operation->obstacle || operation->is_unfinished || record_is_stalled(operation))

@@ -4,6 +4,7 @@
 #include "cli/serve/cmd_serve.h"
 
 #include "admin/admin.h"
+#include "admin/monitoring/operator_warnings.h"
 #include "attach/listener.h"
 #include "base/err.h"
 #include "cli/command.h"
@@ -195,6 +196,7 @@ int serve_gateway(const char *file, const struct settings_override *overrides,
 	central_stop(&proxy);
 	admin_stop(&admin);
 	gate_close(&gate);
+	operator_warnings_free(admin.warnings);
 	if (r != 0)
 		command_message("%s", why);
 	if (r != 0 && overrides->is_background)

@@ -717,6 +717,8 @@ static const char *unblocked_text(struct str unblocked_by)
 		return "this write is idempotent, so an identical request runs";
 	if (str_equal(unblocked_by, STR("repeated")))
 		return "an operator allowed a repeat, and it is now an operation of its own";
+	if (str_equal(unblocked_by, STR("later_success")))
+		return "an equal write succeeded after it, as unique.hold allows";
 	return "the repeat window has passed, so an identical request runs";
 }
 

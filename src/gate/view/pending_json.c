@@ -8,6 +8,8 @@ static const char *unblocked_by(const struct store_operation *operation)
 {
 	if (!operation->blocks_nothing)
 		return NULL;
+	if (record_is_superseded(operation))
+		return "later_success";
 	switch (blocking_of(operation).kind) {
 	case BLOCKING_IDEMPOTENT:
 		return "idempotent";
@@ -99,7 +101,7 @@ static struct str unfinished_cause(const struct store_operation *operation)
 		       : STR("the gateway cancelled it unmade, and its client may not know");
 }
 
-static struct str stall_cause(const struct store_operation *operation)
+struct str stall_cause(const struct store_operation *operation)
 {
 	if (operation->obstacle)
 		return str_from(operation->obstacle);

@@ -16,4 +16,7 @@ void sending_members_json(struct json_writer *json, const struct store_operation
 /* For an operator, of a version 2 write: remedies, and stalled_by if it needs one of them. */
 void remedies_members_json(struct json_writer *json, const struct store_operation *operation);
 
+/* The text of stalled_by. It may be the operation's `reason`. */
+struct str stall_cause(const struct store_operation *operation);
+
 #endif

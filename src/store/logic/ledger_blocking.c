@@ -28,8 +28,16 @@ bool ledger_blocks_nothing(const struct ledger *ledger, const struct store_opera
 	const struct store_blocking blocking = blocking_of(record);
 	int64_t end_ms = blocking_end_ms(record);
 
+	if (record_is_superseded(record))
+		return true;
 	return end_ms != INT64_MAX &&
 	       (blocking.kind != BLOCKING_WINDOW || !blocking.for_ms || end_ms <= ledger->now_ms);
+}
+
+bool record_is_superseded(const struct store_operation *record)
+{
+	return record->state == STATE_UNKNOWN && blocking_of(record).kind < BLOCKING_WINDOW &&
+	       record->origin.flags & BLOCKING_SUPERSEDED;
 }
 
 struct store_blocking blocking_of(const struct store_operation *record)
@@ -101,7 +109,6 @@ bool ledger_may_need_operator(const struct ledger *ledger, const struct store_op
 int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bool is_stalled)
 {
 	struct store_operation row = {0}; /* a recalled record lacks its flags */
-	char id[OPERATION_ID_TEXT + 1];
 	int64_t op = id_op(&record->id);
 	int r = ledger->rows->operation_get(ledger, op, NULL, &row);
 
@@ -109,9 +116,6 @@ int ledger_set_stalled(struct ledger *ledger, struct store_operation *record, bo
 	    is_stalled == ((row.origin.flags & BLOCKING_STALLED) != 0))
 		return r < 0 ? r : 0;
 	record->origin.flags = row.origin.flags ^ BLOCKING_STALLED;
-	operation_id_write(&record->id, id);
-	if (is_stalled)
-		log_note(ledger->log, LOG_WARNING, "operation-needs-operator", "operation", id);
 	return ledger->rows->origin_flags_put(ledger, op, record->origin.flags);
 }
 

@@ -18,6 +18,7 @@
 #include "store/logic/keys/forwarded_keys.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/keys/probed_keys.h"
+#include "store/logic/keys/superseded.h"
 #include "store/logic/pending/caps.h"
 #include "store/logic/pending/reported.h"
 #include "store/logic/pending/unfinished.h"
@@ -140,6 +141,7 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 		r = target ? declared_keys_cancel(ledger, command, target) : 0;
 		r = r == 0 ? claim_new(ledger, command, ledger->now_ms) : r;
 		r = r == 0 ? content_keys_begin(ledger, command) : r;
+		r = r == 0 ? superseded_link(ledger, command) : r;
 		r = r == 0 ? unfinished_supersede(ledger, command) : r;
 		break;
 	case DECLARED_CONTINUE:

@@ -301,7 +301,7 @@ static int cancel_outdated(struct ledger *ledger, struct store_command *command,
 	record->reason = str_from(reason);
 	record->decided_by = STR("gate");
 	command->take.cancelled[command->take.cancelled_count++] = record->id;
-	r = record->is_version_2 ? unfinished_mark(ledger, command, record, rule, reason) : 0;
+	r = record->is_version_2 ? unfinished_mark(ledger, command, record, rule) : 0;
 	if (r == 0)
 		r = change_state(ledger, command, record, rule, now_ms);
 	return r == 0 ? ledger_say_outdated(ledger, record) : r;

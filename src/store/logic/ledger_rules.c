@@ -16,6 +16,7 @@
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/keys/old_keys.h"
+#include "store/logic/keys/superseded.h"
 #include "store/logic/pending/caps.h"
 #include "store/logic/sharing.h"
 #include "store/logic/version_1/former_keys.h"
@@ -572,6 +573,8 @@ int ledger_follow(struct ledger *ledger, const struct ledger_rule *rule,
 		r = ledger_follow_approval(ledger, step);
 	if (r == 0 && rule->flags & RULE_LOCK)
 		r = follow_lock(ledger, rule, step, &command->makes_due);
+	if (r == 0 && rule->flags & RULE_HAS_HOLD && step->next == STATE_COMPLETED)
+		r = superseded_mark(ledger, step->op);
 	return r;
 }
 

@@ -14,6 +14,7 @@ sources += files(
   'keys/old_keys.c',
   'keys/origin.c',
   'keys/probed_keys.c',
+  'keys/superseded.c',
   'ledger.c',
   'ledger_approval.c',
   'ledger_attempt.c',

@@ -30,14 +30,15 @@ enum { REFUSED_SCAN_MAX = 1024 };
 	" FROM counterfoil.attempt a WHERE a.op = o.op))"
 /* ledger_blocks_nothing(), with the numbers of store/blocking.h. */
 #define BLOCKS_NOTHING \
-	"(origin_flags >> 32 & 7 >= 2 AND due_ms IN (0, 9223372036854775807)" \
+	"(origin_flags >> 32 & 7 < 2 AND origin_flags >> 36 & 1 = 1" \
+	" OR origin_flags >> 32 & 7 >= 2 AND due_ms IN (0, 9223372036854775807)" \
 	" AND (accepted_ms = 0 OR origin_flags >> 32 & 7 = 4)" \
 	" AND (origin_flags >> 32 & 7 <> 2 OR origin_flags >> 35 = 0" \
 	"  OR updated_ms + (origin_flags >> 35) * 100 <= $16))"
 /* At least those of record_is_stalled() and record_is_overdue(). */
 #define MAY_BE_STALLED \
-	"(state IN (2, 3) AND (origin_flags >> 35 = 1 OR due_ms BETWEEN 1 AND $16" \
-	" OR uncertain <> 0 AND expires_ms <= $16))"
+	"(state IN (2, 3) AND (origin_flags >> 32 & 7 < 2 AND origin_flags >> 35 & 1 = 1" \
+	" OR due_ms BETWEEN 1 AND $16 OR uncertain <> 0 AND expires_ms <= $16))"
 /* RULE_UNFINISHED. The candidates that have ended have the term 4, STORE_TERM_UNFINISHED. */
 #define IS_UNFINISHED \
 	"(state <> 5 AND (SELECT flags >> 29 & 1 = 1 FROM counterfoil.rule r WHERE r.op = o.op))"

@@ -167,7 +167,7 @@ def test_definite_failure_is_a_background_failure_until_it_is_dismissed(shop):
     first = promised(shop, 'plain', 503, 422)
     shop.open_search()
     shop.wait(first, state='failed')
-    eventually(lambda: shop.warnings(first) == ['it failed in the background'])
+    eventually(lambda: shop.warnings(first) == ['it failed in the background, and its client may not know'])
     assert (shop.send().status, shop.statuses) == (422, [503, 422])
     assert f'counterfoil op dismiss {first.operation}' in op(shop.gate, 'list', '--needs-operator').stderr
     assert shop.operate('dismiss', first).returncode == 0 and not shop.is_listed(first)
@@ -224,10 +224,12 @@ def test_deadline_ends_it_and_tells_the_operator(own_shop, upstream, clock, numb
     eventually(lambda: [(each.json()['type'], each.json()['data']['operation']) for each in upstream.seen(hook)] ==
                [('operation.unfinished', first.operation)])
     assert shop.is_listed(first) and 'finish_by' not in shop.send().json()
+    eventually(lambda: shop.warnings(first) == ['the gateway could not finish it, and its outcome is unknown'])
     shop.open_search()
     clock.advance(120)
     shop.wait(first, state='queued', will_send=False)
-    assert shop.is_listed(first) and shop.statuses == [503] and shop.warnings(first) == ['its deadline has passed']
+    assert shop.is_listed(first) and shop.statuses == [503]
+    eventually(lambda: shop.warnings(first)[1:] == ['it was not made, and the gateway will not send it by itself'])
     assert (shop.send().status, len(shop.made)) == (201, 1) and not shop.is_listed(first)
 
 

@@ -4,6 +4,8 @@
  */
 #include "logged.h"
 
+#include "store/logic/keys/alias.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -256,6 +258,15 @@ static void a_duplicate_of_a_purged_write(void **state)
 	assert_int_equal(number_of("SELECT sum(hash) FROM term"), 2);
 }
 
+static void a_write_that_follows_another(void **state)
+{
+	struct followed_write link;
+	struct alias alias = alias_followed_write(OP, &link);
+
+	assert_int_equal(bytes_to_u64(alias.name.bytes), UINT64_C(0xb2e0435f1604265e));
+	assert_ptr_equal(alias.raw_row.scope, &link.earlier);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -266,6 +277,7 @@ int main(void)
 		LOGGED_ROW(a_permit_that_a_run_has_used),
 		LOGGED_ROW(a_named_key_that_was_freed),
 		LOGGED_ROW(a_duplicate_of_a_purged_write),
+		cmocka_unit_test(a_write_that_follows_another),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

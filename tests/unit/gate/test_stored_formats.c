@@ -116,6 +116,8 @@ static void flags_keep_their_bits(void **state)
 	assert_int_equal(BLOCKING_KIND_SHIFT, 32);
 	assert_int_equal(BLOCKING_TIME_SHIFT, 35);
 	assert_int_equal(BLOCKING_STALLED, UINT64_C(1) << 35);
+	assert_int_equal(BLOCKING_SUPERSEDED, UINT64_C(1) << 36);
+	assert_int_equal(BLOCKING_FOLLOWS, UINT64_C(1) << 37);
 	assert_int_equal(BLOCKING_UNIT_MS, 100);
 	assert_int_equal(BLOCKING_WINDOW, 2);
 	assert_int_equal(BLOCKING_IDEMPOTENT, 3);

@@ -277,6 +277,12 @@ struct alias alias_unknown_hold(int64_t op, struct unknown_hold *record)
 		{&record->op, .scope = &record->since_ms, .connection = &record->settle_ms}};
 }
 
+struct alias alias_followed_write(int64_t op, struct followed_write *record)
+{
+	return (struct alias){operation_name(STR("followed write"), op),
+			      {&record->op, .scope = &record->earlier}};
+}
+
 struct alias alias_place(int64_t op, struct store_place *record)
 {
 	return (struct alias){operation_name(STR("server"), op),

@@ -153,6 +153,12 @@ struct unknown_hold {
 };
 struct alias alias_unknown_hold(int64_t op, struct unknown_hold *record);
 
+/* The unknown write that an operation follows under unique.hold. */
+struct followed_write {
+	int64_t op, earlier;
+};
+struct alias alias_followed_write(int64_t op, struct followed_write *record);
+
 /* When an operator freed an operation's business key. */
 struct freed_key {
 	int64_t op, at_ms;

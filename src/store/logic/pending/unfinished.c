@@ -10,8 +10,8 @@
 
 static unsigned flags_after(const struct store_command *command,
 			    const struct store_operation *record, unsigned flags);
-static const char *why_unfinished(const struct store_command *command,
-				  const struct store_operation *record, unsigned flags);
+static bool is_given_up(const struct store_command *command, const struct store_operation *record,
+			unsigned flags);
 
 /* Unlike record_is_finishing(), it also holds for the step that ends the finishing. */
 static bool was_finishing(const struct store_operation *record, unsigned flags)
@@ -29,14 +29,14 @@ int unfinished_follow(struct ledger *ledger, const struct store_command *command
 		      struct store_operation *record, struct ledger_rule *rule)
 {
 	unsigned stored = rule->flags, flags = stored;
-	const char *why;
+	bool is_unfinished;
 
 	if (!(flags & RULE_EXPIRES))
 		return 0;
 	if (command->finish.is_first_send)
 		flags = command->finish.for_ms ? flags | RULE_FINISHES
 					       : flags & ~(unsigned)RULE_FINISHES;
-	why = why_unfinished(command, record, flags);
+	is_unfinished = is_given_up(command, record, flags);
 	rule->flags = flags_after(command, record, flags);
 	if (record->state == STATE_QUEUED && !(rule->flags & RULE_DISPATCHED))
 		record->due_ms = 0;
@@ -45,8 +45,8 @@ int unfinished_follow(struct ledger *ledger, const struct store_command *command
 	    command->finish.for_ms)
 		record->due_ms = MIN(record->due_ms ? record->due_ms : INT64_MAX,
 				     time_add(rule->sent_ms, command->finish.for_ms));
-	if (why)
-		return unfinished_mark(ledger, command, record, rule, why);
+	if (is_unfinished)
+		return unfinished_mark(ledger, command, record, rule);
 	if (record->state != STATE_UNKNOWN)
 		rule->flags &= ~(unsigned)RULE_UNFINISHED;
 	return rule->flags == stored ? 0 : ledger_put_rule(ledger, record, rule);
@@ -77,53 +77,33 @@ static unsigned flags_after(const struct store_command *command,
 	return flags;
 }
 
-/* NULL unless this step leaves the write unmade, although it was the gateway's to send. */
-static const char *why_unfinished(const struct store_command *command,
-				  const struct store_operation *record, unsigned flags)
+/* This step leaves the write unmade, although it was the gateway's to send. */
+static bool is_given_up(const struct store_command *command, const struct store_operation *record,
+			unsigned flags)
 {
 	enum store_actor by = command->attempt.by;
 
 	if (!(flags & (RULE_DISPATCHED | RULE_UNFINISHED)) && !was_finishing(record, flags))
-		return NULL;
+		return false;
 	if (command->finish.has_lapsed_key)
-		return flags & RULE_FOLLOWED ? NULL : "its `for` passed before it could be sent";
+		return !(flags & RULE_FOLLOWED);
 	if (by == ACTOR_CALLER || by == ACTOR_OPERATOR || record->job.accepted_ms)
-		return NULL;
+		return false;
 	if (record->state == STATE_FAILED)
-		return "it failed in the background";
-	if (!stops(command, record, flags))
-		return NULL;
-	return command->finish.stop ? command->finish.stop : "a probe found nothing";
-}
-
-static void warn(struct ledger *ledger, const struct store_operation *record, const char *why)
-{
-	char id[OPERATION_ID_TEXT + 1];
-	struct log_line line;
-
-	operation_id_write(&record->id, id);
-	log_begin(&line, ledger->log, LOG_WARNING, "operation-needs-operator");
-	log_text(&line, "operation", id);
-	log_text(&line, "state", operation_state_name(record->state));
-	log_text(&line, "why", why);
-	log_text(&line, "what",
-		 "the gateway will not send this write by itself; counterfoil op list "
-		 "--needs-operator shows what to do");
-	log_end(&line);
+		return true;
+	return stops(command, record, flags);
 }
 
 int unfinished_mark(struct ledger *ledger, const struct store_command *command,
-		    struct store_operation *record, struct ledger_rule *rule, const char *why)
+		    struct store_operation *record, struct ledger_rule *rule)
 {
 	bool has_finish = rule->flags & RULE_FINISHES && record->was_uncertain;
 	bool is_heard = command->finish.has_waiter && record->state != STATE_UNKNOWN &&
 			(!has_finish || (record->epoch == 1 && record->state == STATE_FAILED));
 	int r = 0;
 
-	if (!(rule->flags & RULE_UNFINISHED) && !is_heard) {
-		warn(ledger, record, why);
-		r = has_finish ? ledger_notify_unfinished(ledger, record) : 0;
-	}
+	if (!(rule->flags & RULE_UNFINISHED) && !is_heard && has_finish)
+		r = ledger_notify_unfinished(ledger, record);
 	rule->flags |= RULE_UNFINISHED;
 	if (r == 0 && operation_is_terminal(record->state)) { /* no index of states has these */
 		r = ledger->rows->term_insert(ledger, id_op(&record->id), STORE_TERM_UNFINISHED);

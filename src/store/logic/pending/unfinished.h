@@ -22,9 +22,9 @@
 int unfinished_follow(struct ledger *ledger, const struct store_command *command,
 		      struct store_operation *record, struct ledger_rule *rule);
 
-/* Marks `record`, which already has its new state, and tells the operator `why`. */
+/* Marks `record`, which already has its new state. Under `finish`, the operator is notified. */
 int unfinished_mark(struct ledger *ledger, const struct store_command *command,
-		    struct store_operation *record, struct ledger_rule *rule, const char *why);
+		    struct store_operation *record, struct ledger_rule *rule);
 
 /* After `claim` has made a new write under the business key of one that has ended unfinished. */
 int unfinished_supersede(struct ledger *ledger, const struct store_command *claim);

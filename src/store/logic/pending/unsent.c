@@ -50,9 +50,7 @@ int unsent_follow(struct ledger *ledger, struct store_command *command,
 		return 0;
 	r = suspend(ledger, command, record, rule);
 	if (r == 0 && rule->flags & RULE_UNACKNOWLEDGED && command->attempt.by != ACTOR_CALLER)
-		r = unfinished_mark(ledger, command, record, rule,
-				    is_unauthorized ? "the upstream rejected its credential (401)"
-						    : "a probe found nothing after op release");
+		r = unfinished_mark(ledger, command, record, rule);
 	if (r < 0)
 		return r;
 	if (!is_unauthorized || rule->flags & RULE_UNACKNOWLEDGED)

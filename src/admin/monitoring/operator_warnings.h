@@ -1,0 +1,14 @@
+/* Logs one warning for each write that `op list --needs-operator` lists. Control thread. */
+#ifndef ADMIN_OPERATOR_WARNINGS_H
+#define ADMIN_OPERATOR_WARNINGS_H
+
+#include "gate/gate.h"
+
+/* NULL without memory. */
+struct operator_warnings *operator_warnings_start(struct gate *gate);
+
+/* Stop before gate_close(), and free after it: the store may still have a command. NULL is fine. */
+void operator_warnings_stop(struct operator_warnings *warnings);
+void operator_warnings_free(struct operator_warnings *warnings);
+
+#endif

@@ -1,0 +1,18 @@
+/*
+ * Under unique.hold, a success takes the equal unknown writes before it off the operator's list.
+ *
+ * Each claim links its write to the newest of those, so retries form a chain. Only marks are
+ * stored: no state, key or retention changes. Both functions return 0 or a failure.
+ */
+#ifndef STORE_LOGIC_SUPERSEDED_H
+#define STORE_LOGIC_SUPERSEDED_H
+
+#include "store/logic/ledger.h"
+
+/* After `claim` has made its operation. */
+int superseded_link(struct ledger *ledger, struct store_command *claim);
+
+/* After the write `op`, which has RULE_HAS_HOLD, has succeeded. */
+int superseded_mark(struct ledger *ledger, int64_t op);
+
+#endif
