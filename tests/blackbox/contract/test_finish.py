@@ -167,7 +167,6 @@ def test_definite_failure_is_a_background_failure_until_it_is_dismissed(shop):
     first = promised(shop, 'plain', 503, 422)
     shop.open_search()
     shop.wait(first, state='failed')
-    eventually(lambda: shop.warnings(first) == ['it failed in the background, and its client may not know'])
     assert (shop.send().status, shop.statuses) == (422, [503, 422])
     assert f'counterfoil op dismiss {first.operation}' in op(shop.gate, 'list', '--needs-operator').stderr
     assert shop.operate('dismiss', first).returncode == 0 and not shop.is_listed(first)

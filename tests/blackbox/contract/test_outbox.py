@@ -46,7 +46,6 @@ def leave(shop, action, *plans, **options):
 def test_write_that_ends_unmade_is_listed_until_its_client_hears(shop, token, action, plans):
     first = leave(shop, action, *plans, key=token)
     shop.wait(first, state='failed', needs_operator=True, remedies=['dismiss'])
-    eventually(lambda: len(shop.warnings(first)) == 1)
     assert shop.is_listed(first) and json.loads(command('status', '--json', '--data', shop.gate.data).stdout)['stalled']
     assert shop.send(key=token).status >= 400 and shop.statuses == plans
     assert not shop.is_listed(first)

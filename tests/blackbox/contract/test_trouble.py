@@ -9,6 +9,7 @@ import pytest
 from harness.changes import reload
 from harness.clock import Clock
 from harness.gate import Gate, command
+from harness.people import Person
 from harness.periods import within_one_day  # noqa: F401
 from harness.run import Shell
 from harness.upstream import Upstream, answer
@@ -93,6 +94,16 @@ def test_outage_warns_once_for_each_write_and_is_bounded(start_gate: Start, upst
     gate.stop()
     named = [line['operation'] for line in logged(gate, 'operation-needs-operator')]
     assert accounted_for() and len(set(named)) == len(named) <= 20 and set(named) <= stranded | {first}
+
+
+def test_write_that_fails_in_the_background_warns(start_gate: Start, upstream: Upstream) -> None:  # noqa: F811
+    # No pending write remains that would make the gateway read the list.
+    gate = start_gate(config=file(upstream, approval={'when': 'always'}))
+    upstream.plan('/mail', answer(402))
+    Person(gate).approve(failed := send(gate).operation)
+    [line] = eventually(lambda: logged(gate, 'operation-needs-operator'))
+    assert line['state'] == 'failed' and 'its client may not know' in line['why']
+    assert f'op show {failed}' in line['next'] and status(gate)[1]['stalled'] == 1
 
 
 def test_full_cap_shows_until_its_limit_is_raised(start_gate: Start, upstream: Upstream) -> None:  # noqa: F811
