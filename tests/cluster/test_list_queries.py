@@ -15,7 +15,8 @@ def test_refused_retries_need_no_query_for_each_row(cluster, upstream):
             job.shown(paid, 1)
         wire.statements.clear()
         listed = job.gate.operator('/api/operations?refused=true').json()['operations']
-        statements = [text for text in wire.statements if text.startswith('SELECT') and 'counterfoil.attempt' in text]
+        statements = [text for text in wire.statements if text.startswith('SELECT') and 'counterfoil.attempt' in text
+                      and 'hash = 4' not in text]  # the gateway's own search for writes that need an operator
         cluster.stop()
     assert [each['summary']['business_key'] for each in listed] == [[f'INV-{n}'] for n in reversed(range(10))]
     assert len(statements) == 2, statements

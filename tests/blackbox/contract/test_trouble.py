@@ -63,6 +63,20 @@ def test_refused_reload_shows_until_one_succeeds(start_gate: Start, upstream: Up
     assert 'counterfoil_reload_refused 0' in metrics(gate)
 
 
+def test_refused_reload_of_a_run_shows_while_it_runs(upstream: Upstream, tmp_path: Path) -> None:  # noqa: F811
+    shell = Shell(tmp_path)
+    try:
+        run = shell.open(*shell.configure(**file(upstream)))
+        run.curl(f'{upstream.url}/mail', '--json', '{"to": "ada"}')
+        assert shell.run('run', *shell.configure(**file(upstream, unique={'by': ['text']})), '--', 'true').returncode
+        [refusal] = shell.ask('status')['refused_reloads']
+        assert 'config accept' in refusal['reason']
+        run.end()
+        eventually(lambda: 'refused_reloads' not in shell.ask('status'))
+    finally:
+        shell.stop()
+
+
 def listed(gate: Gate) -> set[str]:
     """Checks that the list and the counts, which each store computes in its own way, agree."""
     ids = {each['id'] for each in gate.operator('/api/operations?needs_operator=true').json()['operations']}
