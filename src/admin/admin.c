@@ -5,7 +5,6 @@
 
 #include "admin/files.h"
 #include "admin/monitoring/disk_usage.h"
-#include "admin/monitoring/operator_warnings.h"
 #include "audit/verify/verification.h"
 #include "auth/session.h"
 #include "base/err.h"
@@ -122,8 +121,7 @@ static int make_parts(struct admin *admin)
 	admin->listeners = listeners_new(admin);
 	admin->outcomes = outcomes_new(admin);
 	admin->indexer = indexer_new(admin->gate);
-	admin->warnings = operator_warnings_start(admin->gate);
-	if (!admin->warnings || !admin->indexer || !admin->listeners || !admin->outcomes)
+	if (!admin->indexer || !admin->listeners || !admin->outcomes)
 		return fail(FAIL_MEMORY);
 	admin->disk = disk_survey_new();
 	return admin_verification_new(admin);
@@ -134,7 +132,6 @@ static void free_parts(struct admin *admin)
 	if (admin->sessions)
 		sessions_fini(admin->sessions);
 	free(admin->sessions);
-	operator_warnings_stop(admin->warnings);
 	listeners_free(admin->listeners);
 	outcomes_free(admin->outcomes);
 	indexer_free(admin->indexer);

@@ -42,10 +42,9 @@ struct admin {
 	struct listeners *listeners; /* to /api/events */
 	struct outcomes *outcomes;   /* for /api/outcomes */
 	struct indexer *indexer;
-	struct verification *verification;  /* of the audit log */
-	struct disk_survey *disk;	    /* for the metrics; or NULL */
-	struct operator_warnings *warnings; /* outlives admin_stop(); see its header */
-	struct loop_timer verify_timer;	    /* where it is verified by itself */
+	struct verification *verification; /* of the audit log */
+	struct disk_survey *disk;	   /* for the metrics; or NULL */
+	struct loop_timer verify_timer;	   /* where it is verified by itself */
 };
 
 /*

@@ -8,6 +8,7 @@
 #include "admin/monitoring/operator_warnings.h"
 
 #include "admin/api/api.h"
+#include "base/err.h"
 #include "gate/view/pending_json.h"
 
 #include <stdlib.h>
@@ -175,19 +176,23 @@ static void on_page(struct store_command *command)
 	it->pages = has_more ? it->pages + 1 : 0;
 }
 
-struct operator_warnings *operator_warnings_start(struct gate *gate)
+int operator_warnings_start(struct gate *gate, struct operator_warnings **out, char *why,
+			    size_t why_size)
 {
 	struct operator_warnings *it = calloc(1, sizeof(*it));
 
-	if (!it)
-		return NULL;
+	if (!it) {
+		snprintf(why, why_size, "out of memory");
+		return fail(FAIL_MEMORY);
+	}
 	it->gate = gate;
 	it->changes = UINT64_MAX;
 	arena_init(&it->page, PAGE_MEMORY);
 	loop_timer_init(&it->round_timer, read_page);
 	loop_timer_init(&it->window_timer, end_window);
 	loop_timer_start(&gate->control.loop, &it->round_timer, ROUND_MS);
-	return it;
+	*out = it;
+	return 0;
 }
 
 void operator_warnings_stop(struct operator_warnings *warnings)

@@ -177,6 +177,7 @@ int serve_gateway(const char *file, const struct settings_override *overrides,
 {
 	static struct central proxy;
 	struct settings *settings;
+	struct operator_warnings *warnings = NULL;
 	struct admin admin = {0};
 	struct gate gate;
 	char why[1024] = "";
@@ -192,11 +193,14 @@ int serve_gateway(const char *file, const struct settings_override *overrides,
 	if (r == 0 && prepare)
 		r = prepare(owner, &gate, why, sizeof(why));
 	if (r == 0)
+		r = operator_warnings_start(&gate, &warnings, why, sizeof(why));
+	if (r == 0)
 		r = serve(&gate, &admin, &proxy, why, sizeof(why));
+	operator_warnings_stop(warnings);
 	central_stop(&proxy);
 	admin_stop(&admin);
 	gate_close(&gate);
-	operator_warnings_free(admin.warnings);
+	operator_warnings_free(warnings);
 	if (r != 0)
 		command_message("%s", why);
 	if (r != 0 && overrides->is_background)
