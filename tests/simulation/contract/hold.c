@@ -95,3 +95,24 @@ void hold_check_response(const struct submission *request)
 			violate(overlong, STR("the error does not warn of a second write"));
 	}
 }
+
+/* If no client has learnt the ID, it may be that of any write under `hold`. */
+bool hold_may_have_superseded(struct str operation)
+{
+	bool is_named = false;
+
+	for_each_submission (each)
+		is_named |= str_equal(each->operation, operation);
+	for_each_submission (write) {
+		if (!write->action->has_hold ||
+		    (is_named && !str_equal(write->operation, operation)))
+			continue;
+		for_each_submission (each) {
+			if (each != write && each->executed &&
+			    !str_equal(each->operation, operation) &&
+			    has_same_key(each, write, POSSIBLY))
+				return true;
+		}
+	}
+	return false;
+}

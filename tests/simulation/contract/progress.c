@@ -47,6 +47,11 @@ static void visit_operation(struct str operation)
 {
 	struct str state = SPAN_AT(operation, "state"), id = unquoted(SPAN_AT(operation, "id"));
 
+	if (span_is(SPAN_AT(operation, "unblocked_by"), "later_success") &&
+	    hold_may_have_superseded(id)) {
+		count("hold: a success ends an earlier write's entry");
+		return;
+	}
 	if (span_is(state, "awaiting_approval"))
 		command_start_for(id, APPROVE, 1);
 	if (span_is(state, "awaiting_approval") || span_is(state, "running") ||
