@@ -94,18 +94,23 @@ function payload(approval) {
 
 /* Masks are equal, whatever is behind them. */
 function notCompared(approval) {
-	if (approval.command === null)
+	if (!approval.changed)
 		return 'The body may differ; it is compared only if the action declares fields.';
-	return JSON.stringify(approval.command).includes('••••') ? 'Secret fields may differ; they are not compared.' : null;
+	return JSON.stringify([approval.command, approval.sent]).includes('••••') ? 'Secret fields may differ; they are not compared.' : null;
+}
+
+/* A request with another business key is another write, not a revision of the previous one. */
+function changesSection(approval) {
+	const hasResult = approval.previous?.related && (approval.changed || approval.sent_changed?.length);
+
+	return hasResult ? [h('h3', null, 'Changes'), changes(approval)] : null;
 }
 
 function changes(approval) {
-	if (!approval.previous)
-		return h('p', {class: 'quiet'}, 'Nothing to compare with: this account has no earlier approved request for this action.');
 	const changed = [...(approval.sent_changed ?? []), ...(approval.changed ?? [])];
 
 	if (!changed.length)
-		return h('p', null, approval.command === null ? 'Same destination as the previous request, ' : 'Identical to the previous request, ',
+		return h('p', null, 'The values shown are the same as in the previous request, ',
 			operationLink(approval.previous.operation), ' ', when(approval.previous.at), '. ', notCompared(approval));
 	return [
 		h('div', {class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Changes'}, h('table', {class: 'changes'},
@@ -216,7 +221,7 @@ class Card {
 
 		this.element.setAttribute('aria-labelledby', title);
 		replace(this.details,
-			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary),
+			h('summary', {class: 'row'}, h('h2', {id: title, class: 'summary'}, said(approval.summary ?? approval.action),
 				keyAfter(approval.summary === approval.action ? null : approval.summary, approval.operation)),
 				approval.alike ? h('span', {class: 'chip'}, `+${approval.alike} identical`) : null,
 				h('span', {class: 'quiet'}, requester(approval)), reversibility(approval), this.time),
@@ -238,7 +243,7 @@ class Card {
 				['Operation', operationLink(approval.operation.id)],
 			]),
 			answersSoFar(approval),
-			approval.loadError ? null : [h('h3', null, 'Changes'), changes(approval), h('h3', null, 'Request payload'), payload(approval)],
+			approval.loadError || !this.context.may('decide') ? null : [changesSection(approval), h('h3', null, 'Request payload'), payload(approval)],
 			h('p', {class: 'fingerprint-line'}, h('span', {class: 'quiet'}, 'Fingerprint '), fingerprint(approval.fingerprint)),
 			equals(approval), this.actions);
 		this.close();
@@ -264,7 +269,7 @@ class Card {
 				h('div', {class: 'buttons'}, button('Try again', null, () => this.reload()), deny)];
 		}
 		if (!deny)
-			return h('p', {class: 'quiet'}, 'Your role cannot approve or deny requests.');
+			return h('p', {class: 'quiet'}, 'Your role cannot see a request’s body and fields, or approve or deny it.');
 		if (isTruncated) {
 			return [h('p', {class: 'alert', role: 'alert'}, 'The body is too long to show in full. Check it at its source, and then run ',
 				h('code', null, 'counterfoil approve ' + operation.id), '.'), h('div', {class: 'buttons'}, deny)];
@@ -412,7 +417,7 @@ export const approvals = {
 			if (!cards.size)
 				list.append(emptyPlace('No pending approvals', 'New approval requests appear here automatically.'));
 			if (!isFirst && fresh.length)
-				context.announce(`${count(fresh.length, 'new approval')}: ${fresh[0].summary}`);
+				context.announce(`${count(fresh.length, 'new approval')}: ${fresh[0].summary ?? fresh[0].action}`);
 			isFirst = false;
 		}
 

@@ -21,7 +21,7 @@ enum caller_role {
 	ROLE_APPROVER = 2, /* looks, and answers approvals */
 	ROLE_OPERATOR =
 		3, /* all that a person may do: approvals, unknown ones, locks, keys, secrets */
-	ROLE_AUDITOR = 4, /* looks at everything, the audit log too, and changes nothing */
+	ROLE_AUDITOR = 4, /* sees operations and the audit log, but no body or field */
 	ROLE_COUNT = 5,
 };
 

@@ -17,6 +17,7 @@
 
 #include "admin/admin.h"
 #include "core/caller.h"
+#include "gate/view/operation_json.h"
 #include "json/json.h"
 
 enum {
@@ -173,6 +174,9 @@ void api_find_operation(struct api_call *call, const struct operation_id *id, st
  */
 void api_find_with_preview(struct api_call *call, const struct operation_id *id, store_done done);
 void api_complete_preview(struct api_call *call);
+
+/* Only a role that can approve a request sees its body and fields. */
+enum viewer api_viewer(const struct api_call *call);
 
 /* api_failed() of a command about one operation, or about a list of them. */
 bool api_operation_failed(struct api_call *call);

@@ -67,7 +67,7 @@ static void listed(struct store_command *command)
 		return;
 	filter_by_time(command);
 	api_json_begin(&json, &body);
-	approval_list_json(&json, command, call->admin->gate);
+	approval_list_json(&json, command, call->admin->gate, api_viewer(call));
 	api_json_end(call, 200, &body);
 }
 
@@ -140,7 +140,8 @@ static void found(struct store_command *command)
 		return;
 	api_json_begin(&json, &body);
 	approval_found_json(&json, command,
-			    gate_settings_of(call->admin->gate, &command->operation));
+			    gate_settings_of(call->admin->gate, &command->operation),
+			    api_viewer(call));
 	api_json_end(call, 200, &body);
 }
 

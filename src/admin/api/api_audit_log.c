@@ -264,7 +264,8 @@ static void found_summary(struct store_command *command)
 
 	if (command->result != STORE_ABSENT && api_operation_failed(call))
 		return;
-	if (command->result == 0 && shows_no_secret(&command->operation)) {
+	if (command->result == 0 && api_viewer(call) != VIEWER_AUDITOR &&
+	    shows_no_secret(&command->operation)) {
 		looking->summary = command->operation.summary;
 		summary_salt(call->admin->gate->vault, &command->operation.id, &looking->salt);
 	}

@@ -28,6 +28,11 @@ static struct str preview_stored_request(struct api_call *call)
 	return preview;
 }
 
+enum viewer api_viewer(const struct api_call *call)
+{
+	return role_may(call->caller.role, POWER_DECIDE) ? VIEWER_APPROVER : VIEWER_AUDITOR;
+}
+
 void api_find_with_preview(struct api_call *call, const struct operation_id *id, store_done done)
 {
 	call->command = (struct store_command){

@@ -57,7 +57,7 @@ static void listed(struct store_command *command)
 	api_find_obstacles(call);
 	api_json_begin(&json, &body);
 	json_open_object(&json);
-	operation_list_with_hosts_json(&json, command, call->admin->gate);
+	operation_list_with_hosts_json(&json, command, call->admin->gate, api_viewer(call));
 	if (command->list.with_oldest)
 		write_reach(&json, call);
 	json_close_object(&json);
@@ -93,7 +93,8 @@ static void found(struct store_command *command)
 	api_find_obstacles(call);
 	api_json_begin(&json, &body);
 	operation_found_json(&json, command,
-			     gate_settings_of(call->admin->gate, &command->operation), false);
+			     gate_settings_of(call->admin->gate, &command->operation),
+			     api_viewer(call));
 	api_json_end(call, 200, &body);
 }
 

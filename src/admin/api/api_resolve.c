@@ -65,7 +65,8 @@ static void report(struct api_call *call, const char *result,
 	if (operation && (bulk->is_dry_run || bulk->probes)) {
 		json_name(json, "operation");
 		operation_listed_json(json, operation,
-				      gate_settings_of(call->admin->gate, operation));
+				      gate_settings_of(call->admin->gate, operation),
+				      api_viewer(call));
 	}
 	json_close_object(json);
 	arena_fini(&bulk->step);

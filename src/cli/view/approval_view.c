@@ -8,8 +8,6 @@
 #include "cli/view/op_view.h"
 #include "core/rules/approval.h"
 
-#include <string.h>
-
 enum { MEMBER_WIDTH = 22 }; /* of the command's names; longer ones push their value along */
 
 static const struct json_value *list_of(const struct json_value *object, const char *name)
@@ -237,7 +235,8 @@ static struct str change_text(const struct json_value *change, struct arena *mem
 /* Masks are equal, whatever is behind them. */
 static bool holds_masked(const struct json_value *approval, struct arena *mem)
 {
-	return strstr(json_of(op_member(approval, "command"), mem).at, APPROVAL_MASK) != NULL;
+	return str_contains(json_of(op_member(approval, "command"), mem), STR(APPROVAL_MASK)) ||
+	       str_contains(json_of(op_member(approval, "sent"), mem), STR(APPROVAL_MASK));
 }
 
 static void append_changes(const struct json_value *approval, struct arena *mem, struct buf *out)
@@ -245,20 +244,28 @@ static void append_changes(const struct json_value *approval, struct arena *mem,
 	const struct json_value *previous = op_member(approval, "previous");
 	const struct json_value *changes = list_of(approval, "changed");
 	const struct json_value *sent = list_of(approval, "sent_changed");
+	const struct json_value *related = op_member(previous, "related");
+	bool has_changes = changes->array.count || sent->array.count;
+	bool has_compared_body =
+		changes == op_member(approval, "changed") &&
+		!str_equal(json_of(op_member(approval, "command"), mem), STR("null"));
 
-	if (!previous || previous->type != JSON_OBJECT)
+	if (!previous || previous->type != JSON_OBJECT ||
+	    (related && related->type == JSON_FALSE) || !(has_changes || has_compared_body))
 		return;
 	buf_append_str(out, STR("\nChanges since "));
 	terminal_append(out, op_member_text(previous, "operation", mem));
 	buf_append_str(out, STR(" at "));
 	terminal_append(out, op_member_text(previous, "at", mem));
-	buf_append_str(out,
-		       changes->array.count || sent->array.count ? STR("\n") : STR(": none\n"));
+	if (!has_changes)
+		buf_printf(out, ": none%s",
+			   holds_masked(approval, mem) ? " in the values shown" : "");
+	buf_append_byte(out, '\n');
 	append_list_of_changes(sent, mem, out);
 	append_list_of_changes(changes, mem, out);
 	if (holds_masked(approval, mem))
 		buf_append_str(out, STR("  Secret fields may differ; they are not compared.\n"));
-	if (str_equal(json_of(op_member(approval, "command"), mem), STR("null")))
+	if (!has_compared_body)
 		buf_append_str(out, STR("  The body may differ; it is compared only if the action "
 					"declares fields.\n"));
 }

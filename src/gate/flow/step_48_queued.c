@@ -97,7 +97,8 @@ static bool write_report(struct request *request)
 
 	buf_init(&request->report, REPORT_MAX);
 	json_writer_init(&json, &request->report);
-	operation_found_json(&json, &request->command, request->generation->settings, true);
+	operation_found_json(&json, &request->command, request->generation->settings,
+			     VIEWER_CALLER);
 	if (detail && !request->report.is_spoiled) { /* as a last member; it needs no escapes */
 		request->report.len--;
 		buf_printf(&request->report, ",\"detail\":\"%s\"}", detail);

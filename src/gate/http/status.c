@@ -95,7 +95,7 @@ static void answer_operation(struct inquiry *inquiry)
 	buf_init(&body, STATUS_BODY_MAX);
 	json_writer_init(&json, &body);
 	if (command->kind == STORE_FIND)
-		operation_found_json(&json, command, inquiry->generation->settings, true);
+		operation_found_json(&json, command, inquiry->generation->settings, VIEWER_CALLER);
 	else
 		operation_json(&json, &command->operation, NULL, 0, true);
 	answer(inquiry, JSON_HEADERS, &body);

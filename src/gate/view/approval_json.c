@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "core/fingerprint/coding.h"
+#include "core/name_words.h"
 #include "core/path_mask.h"
 #include "core/rules/approval.h"
 #include "core/rules/mask.h"
@@ -35,6 +36,7 @@ struct telling {
 	const struct store_command *find; /* NULL: of a list */
 	const struct settings *settings;
 	const struct json_value *shown; /* NULL: it cannot be read */
+	enum viewer viewer;
 	struct arena *mem;
 };
 
@@ -133,6 +135,15 @@ static bool mask_shown(const struct telling *telling, const struct json_value *s
 	return is_whole;
 }
 
+/* Leaves only what comes from the configuration, so a new member is hidden by default. */
+static void hide_request(struct json_value *shown)
+{
+	for (size_t i = 0; shown->type == JSON_OBJECT && i < shown->object.count; i++) {
+		if (!name_is_among(shown->object.members[i].name, "class consequence reversible"))
+			shown->object.members[i].value->type = JSON_NULL;
+	}
+}
+
 /*
  * NULL: it is no JSON; or there is no memory, and then nothing is told at all, rather than a
  * question with parts of it left out.
@@ -145,6 +156,8 @@ static const struct json_value *read_kept(struct json_writer *json, const struct
 
 	if (r == 0 && !mask_shown(telling, value, mem))
 		r = FAIL_MEMORY;
+	if (r == 0 && telling && telling->viewer == VIEWER_AUDITOR)
+		hide_request(value);
 	json->out->is_spoiled |= r < 0;
 	return r == 0 ? value : NULL;
 }
@@ -225,7 +238,7 @@ static void write_standing(struct json_writer *json, const struct store_approval
 /* -- in short ---------------------------------------------------------------------- */
 
 void approval_member_json(struct json_writer *json, const struct store_approval *approval,
-			  bool is_for_caller, struct arena *mem)
+			  enum viewer viewer, struct arena *mem)
 {
 	const struct json_value *shown = read_kept(json, NULL, approval->shown, mem);
 
@@ -239,8 +252,9 @@ void approval_member_json(struct json_writer *json, const struct store_approval 
 	json_text(json, approval_stand_name(approval->stand));
 	write_standing(json, approval);
 	json_put_time(json, "asked_at", approval->asked_ms);
-	member_value(json, "summary", approval_part(shown, "summary"), mem);
-	if (!is_for_caller) {
+	member_value(json, "summary",
+		     viewer == VIEWER_AUDITOR ? NULL : approval_part(shown, "summary"), mem);
+	if (viewer != VIEWER_CALLER) {
 		json_put_text(json, "asked_by", approval->asked_by);
 		json_put_text(json, "asked_agent", approval->asked_agent);
 		write_answers(json, approval, mem);
@@ -262,6 +276,8 @@ static void write_destination(struct json_writer *json, const struct telling *te
 	if (telling->find && store_found(telling->find)->request.target.len)
 		target = store_found(telling->find)->request.target;
 	target = shown_target(operation->path, target, telling->mem);
+	if (telling->viewer == VIEWER_AUDITOR)
+		target = str_cut(target, str_find(target, '?'));
 	if (upstream)
 		url = arena_printf(telling->mem, "%.*s%.*s", STR_ARG(upstream->url.text),
 				   STR_ARG(target));
@@ -312,6 +328,10 @@ static void write_amounts(struct json_writer *json, const struct telling *tellin
 	const struct json_value *command = approval_part(telling->shown, "command");
 
 	json_name(json, "amounts");
+	if (telling->viewer == VIEWER_AUDITOR) {
+		json_null(json);
+		return;
+	}
 	json_open_object(json);
 	if (action && command) {
 		const struct action_field body = {.type = FIELD_OBJECT,
@@ -346,6 +366,12 @@ static void write_preview(struct json_writer *json, const struct telling *tellin
 	json_name(json, "body_preview");
 	if (!body.len || !command || command->type != JSON_NULL) {
 		json_null(json);
+		return;
+	}
+	if (telling->viewer == VIEWER_AUDITOR) {
+		json_null(json);
+		json_name(json, "body_truncated");
+		json_boolean(json, false);
 		return;
 	}
 	coding = http_line_value(store_found(telling->find)->request.headers,
@@ -407,6 +433,53 @@ static void write_body(struct json_writer *json, struct telling *telling)
 	write_answers(json, approval, telling->mem);
 }
 
+static bool have_same(const struct json_value *a, const struct json_value *b, struct arena *mem)
+{
+	struct str left, right;
+
+	return a && b && json_canonical_str(a, mem, &left) == 0 &&
+	       json_canonical_str(b, mem, &right) == 0 && str_equal(left, right) &&
+	       !str_contains(left, STR(APPROVAL_MASK));
+}
+
+/* False unless what approvers were shown proves that both have the same business key, or none. */
+static bool is_related(const struct telling *telling, const struct json_value *then)
+{
+	const struct action *action = operation_action(telling->settings, telling->operation);
+	const struct json_value *was = approval_part(then, "command");
+	const struct json_value *is = approval_part(telling->shown, "command");
+	struct str path = json_str_at(then, STR("/sent/target"));
+
+	if (!telling->find->view.has_unique)
+		return true;
+	if (!action || !action->unique.count || action->unique.is_per_task || !was || !is ||
+	    !str_equal(str_cut(path, str_find(path, '?')), telling->operation->path) ||
+	    str_contains(path, STR(PATH_MASK)))
+		return false;
+	for (size_t i = 0; i < action->unique.count; i++) {
+		struct str pointer = action->unique.by[i].pointer;
+
+		if (!pointer.len ||
+		    !have_same(json_at(was, pointer), json_at(is, pointer), telling->mem))
+			return false;
+	}
+	return true;
+}
+
+/* An empty list means that nothing changed, so a part that either request lacks gives null. */
+static void write_changes(struct json_writer *json, const char *name, const char *part,
+			  const struct telling *telling, const struct json_value *then)
+{
+	const struct json_value *from = approval_part(then, part);
+	const struct json_value *to = approval_part(telling->shown, part);
+
+	json_name(json, name);
+	if (from && to && from->type != JSON_NULL && to->type != JSON_NULL)
+		difference_json(json, from, to, telling->mem);
+	else
+		json_null(json);
+}
+
 /* What the last one was that was carried out, and what is other now. */
 static void write_previous(struct json_writer *json, const struct telling *telling)
 {
@@ -415,25 +488,19 @@ static void write_previous(struct json_writer *json, const struct telling *telli
 		read_kept(json, telling, store_found(find)->previous_shown, telling->mem);
 
 	json_name(json, "previous");
-	if (!then) {
+	if (then) {
+		json_open_object(json);
+		member_id(json, "operation", &store_found(find)->previous);
+		json_put_time(json, "at", store_found(find)->previous_ms);
+		member_value(json, "command", approval_part(then, "command"), telling->mem);
+		json_name(json, "related");
+		json_boolean(json, is_related(telling, then));
+		json_close_object(json);
+	} else {
 		json_null(json);
-		json_name(json, "changed");
-		json_null(json);
-		json_name(json, "sent_changed");
-		json_null(json);
-		return;
 	}
-	json_open_object(json);
-	member_id(json, "operation", &store_found(find)->previous);
-	json_put_time(json, "at", store_found(find)->previous_ms);
-	member_value(json, "command", approval_part(then, "command"), telling->mem);
-	json_close_object(json);
-	json_name(json, "changed");
-	difference_json(json, approval_part(then, "command"),
-			approval_part(telling->shown, "command"), telling->mem);
-	json_name(json, "sent_changed");
-	difference_json(json, approval_part(then, "sent"), approval_part(telling->shown, "sent"),
-			telling->mem);
+	write_changes(json, "changed", "command", telling, then);
+	write_changes(json, "sent_changed", "sent", telling, then);
 }
 
 /* Left out unless a different request with the same business key was rejected. */
@@ -471,9 +538,10 @@ static void write_identical(struct json_writer *json, const struct store_identic
 }
 
 void approval_found_json(struct json_writer *json, const struct store_command *find,
-			 const struct settings *settings)
+			 const struct settings *settings, enum viewer viewer)
 {
 	struct telling telling = {
+		.viewer = viewer,
 		.operation = &find->operation,
 		.approval = &find->approval,
 		.find = find,
@@ -483,7 +551,7 @@ void approval_found_json(struct json_writer *json, const struct store_command *f
 
 	json_open_object(json);
 	json_name(json, "operation");
-	operation_found_json(json, find, settings, false);
+	operation_found_json(json, find, settings, viewer);
 	write_body(json, &telling);
 	json_name(json, "alike");
 	json_integer(json, (int64_t)store_found(find)->alike_count);
@@ -526,10 +594,11 @@ static void write_alike(struct json_writer *json, const struct store_command *li
 
 /* Each in memory of its own: together they have more values than one request may. */
 static void write_item(struct json_writer *json, const struct store_command *list, size_t i,
-		       const struct settings *settings)
+		       const struct settings *settings, enum viewer viewer)
 {
 	struct arena mem;
 	struct telling telling = {
+		.viewer = viewer,
 		.operation = &list->list.found[i],
 		.approval = &list->list.approvals[i],
 		.settings = settings,
@@ -540,7 +609,7 @@ static void write_item(struct json_writer *json, const struct store_command *lis
 
 	json_open_object(json);
 	json_name(json, "operation");
-	operation_listed_json(json, telling.operation, settings);
+	operation_listed_json(json, telling.operation, settings, viewer);
 	write_body(json, &telling);
 	write_alike(json, list, i);
 	json_close_object(json);
@@ -550,13 +619,13 @@ static void write_item(struct json_writer *json, const struct store_command *lis
 const char *const approval_cursor_prefixes[APPROVAL_CURSOR_PARTS] = {"", "past-"};
 
 void approval_list_json(struct json_writer *json, const struct store_command *list,
-			const struct gate *gate)
+			const struct gate *gate, enum viewer viewer)
 {
 	json_open_object(json);
 	json_name(json, "approvals");
 	json_open_array(json);
 	for (size_t i = 0; i < list->list.found_count; i++)
-		write_item(json, list, i, gate_settings_of(gate, &list->list.found[i]));
+		write_item(json, list, i, gate_settings_of(gate, &list->list.found[i]), viewer);
 	json_close_array(json);
 	list_next_json(json, list->page.has_more ? &list->page.next_before : NULL,
 		       approval_cursor_prefixes[list->list.is_past]);

@@ -5,6 +5,7 @@
 #define GATE_APPROVAL_JSON_H
 
 #include "config/settings.h"
+#include "gate/view/operation_json.h"
 #include "store/store.h"
 #include "json/json.h"
 
@@ -27,14 +28,14 @@ const struct json_value *approval_part(const struct json_value *of, const char *
  * what it is about; not who may answer, nor, for its caller, who has. null where nobody is asked.
  */
 void approval_member_json(struct json_writer *json, const struct store_approval *approval,
-			  bool is_for_caller, struct arena *mem);
+			  enum viewer viewer, struct arena *mem);
 
 /*
  * The whole of it, of an answered STORE_FIND by id: with what it was the last time, and what is
  * other now.
  */
 void approval_found_json(struct json_writer *json, const struct store_command *find,
-			 const struct settings *settings);
+			 const struct settings *settings, enum viewer viewer);
 
 /* What a cursor begins with, by whether it is past those that wait (store_command.is_past). */
 enum { APPROVAL_CURSOR_PARTS = 2 };
@@ -45,6 +46,6 @@ extern const char *const approval_cursor_prefixes[APPROVAL_CURSOR_PARTS];
  * wait, those on the same page are told (alike, alike_ids); what was last time is not.
  */
 void approval_list_json(struct json_writer *json, const struct store_command *list,
-			const struct gate *gate);
+			const struct gate *gate, enum viewer viewer);
 
 #endif

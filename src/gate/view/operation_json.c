@@ -41,6 +41,7 @@ struct telling {
 	bool awaits_keyed_retry;
 	bool protects_keyed; /* its settings do */
 	bool is_for_caller;
+	enum viewer viewer;
 };
 
 static void member_hash(struct json_writer *json, const char *name, const struct hash *hash)
@@ -236,6 +237,20 @@ struct str operation_path_ids(const struct store_operation *operation, const str
 		   : STR("");
 }
 
+static void write_summary(struct json_writer *json, const struct telling *telling, struct str ids)
+{
+	struct buf summary;
+
+	json_name(json, "summary");
+	if (!summary_mask(telling->operation->summary, ids, &summary))
+		json_null(json);
+	else if (telling->viewer != VIEWER_AUDITOR)
+		json_raw(json, buf_str(&summary));
+	else
+		json_raw(json, STR("{\"text\":null,\"fields\":null,\"business_key\":null}"));
+	buf_fini(&summary);
+}
+
 static void write_identity(struct json_writer *json, const struct store_operation *operation,
 			   struct str ids, bool is_for_caller)
 {
@@ -254,14 +269,6 @@ static void write_identity(struct json_writer *json, const struct store_operatio
 	json_put_text(json, "upstream", upstream_plain_name(operation->upstream));
 	member_hash(json, "fingerprint", &operation->fingerprint);
 	json_put_text(json, "retry_of", operation->retry_of);
-	if (!is_for_caller) {
-		struct buf summary;
-
-		json_name(json, "summary");
-		json_raw(json, summary_mask(operation->summary, ids, &summary) ? buf_str(&summary)
-									       : STR("null"));
-		buf_fini(&summary);
-	}
 }
 
 static void write_http_write(struct json_writer *json, const struct store_operation *write)
@@ -506,6 +513,8 @@ static void tell(struct json_writer *json, const struct telling *telling)
 
 	json_open_object(json);
 	write_identity(json, operation, ids, telling->is_for_caller);
+	if (!telling->is_for_caller)
+		write_summary(json, telling, ids);
 	write_state(json, operation, ids, telling->is_for_caller);
 	blocking_members_json(json, operation);
 	if (!telling->is_for_caller || telling->find)
@@ -529,7 +538,7 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	if (telling->find) {
 		write_downstream_key(json, telling);
 		marker_member_json(json, operation);
-		approval_member_json(json, &telling->find->approval, telling->is_for_caller,
+		approval_member_json(json, &telling->find->approval, telling->viewer,
 				     telling->find->mem);
 		write_rules(json, telling->action, &telling->find->view);
 		if (telling->find->view.can_free_key) {
@@ -561,15 +570,17 @@ void operation_json(struct json_writer *json, const struct store_operation *oper
 		.attempts = attempts,
 		.attempt_count = attempt_count,
 		.is_for_caller = is_for_caller,
+		.viewer = is_for_caller ? VIEWER_CALLER : VIEWER_APPROVER,
 	};
 
 	tell(json, &telling);
 }
 
 void operation_listed_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct settings *settings)
+			   const struct settings *settings, enum viewer viewer)
 {
 	tell(json, &(struct telling){.operation = operation,
+				     .viewer = viewer,
 				     .protects_keyed = settings->protects_keyed,
 				     .action = operation_action(settings, operation)});
 }
@@ -626,9 +637,10 @@ static const char *host_of(const struct settings *settings, const struct store_o
 }
 
 void operation_found_json(struct json_writer *json, const struct store_command *find,
-			  const struct settings *settings, bool is_for_caller)
+			  const struct settings *settings, enum viewer viewer)
 {
 	static const struct store_attempt none;
+	bool is_for_caller = viewer == VIEWER_CALLER;
 	char host[HOST_TEXT_SIZE];
 	const struct telling telling = {
 		.operation = &find->operation,
@@ -644,6 +656,7 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 		.awaits_keyed_retry = keyed_retry_resends(find, settings),
 		.protects_keyed = settings->protects_keyed,
 		.is_for_caller = is_for_caller,
+		.viewer = viewer,
 	};
 
 	tell(json, &telling);
@@ -651,7 +664,7 @@ void operation_found_json(struct json_writer *json, const struct store_command *
 
 /* `gate` is NULL for a caller, who is not shown the upstream's address. */
 static void write_list(struct json_writer *json, const struct store_command *list,
-		       const struct gate *gate, bool is_for_caller)
+		       const struct gate *gate, enum viewer viewer)
 {
 	char host[HOST_TEXT_SIZE];
 
@@ -667,7 +680,8 @@ static void write_list(struct json_writer *json, const struct store_command *lis
 			.protects_keyed = gate && gate_settings_of(gate, operation)->protects_keyed,
 			.host = gate ? host_of(gate_settings_of(gate, operation), operation, host)
 				     : NULL,
-			.is_for_caller = is_for_caller,
+			.is_for_caller = viewer == VIEWER_CALLER,
+			.viewer = viewer,
 		};
 
 		tell(json, &telling);
@@ -683,13 +697,13 @@ static void write_list(struct json_writer *json, const struct store_command *lis
 void operation_list_json(struct json_writer *json, const struct store_command *list,
 			 bool is_for_caller)
 {
-	write_list(json, list, NULL, is_for_caller);
+	write_list(json, list, NULL, is_for_caller ? VIEWER_CALLER : VIEWER_APPROVER);
 }
 
 void operation_list_with_hosts_json(struct json_writer *json, const struct store_command *list,
-				    const struct gate *gate)
+				    const struct gate *gate, enum viewer viewer)
 {
-	write_list(json, list, gate, false);
+	write_list(json, list, gate, viewer);
 }
 
 void list_next_json(struct json_writer *json, const struct operation_id *next, const char *prefix)

@@ -10,6 +10,13 @@
 
 struct masked_path;
 
+/* Who reads an operation or its approval request. */
+enum viewer {
+	VIEWER_AUDITOR, /* gets null for the request's body and fields */
+	VIEWER_CALLER,
+	VIEWER_APPROVER, /* or an operator */
+};
+
 /*
  * The declared IDs in its path, for path_mask_except(). Earlier releases did not record them, so
  * `action`, which may be NULL, supplies those.
@@ -24,16 +31,16 @@ struct str operation_path_ids(const struct store_operation *operation, const str
 void operation_json(struct json_writer *json, const struct store_operation *operation,
 		    const struct store_attempt *attempts, size_t attempt_count, bool is_for_caller);
 
-/* For an operator, as a member of another list. `settings` are the operation's. */
+/* For the admin API, as a member of another list. `settings` are the operation's. */
 void operation_listed_json(struct json_writer *json, const struct store_operation *operation,
-			   const struct settings *settings);
+			   const struct settings *settings, enum viewer viewer);
 
 /*
  * The object with all that an answered find by id knows: attempts, rules, who retried it, and the
  * downstream key where the operation's action has one under `settings`.
  */
 void operation_found_json(struct json_writer *json, const struct store_command *find,
-			  const struct settings *settings, bool is_for_caller);
+			  const struct settings *settings, enum viewer viewer);
 
 /* Members of an open object: "operations": […], "next": cursor or null, of an answered list. */
 void operation_list_json(struct json_writer *json, const struct store_command *list,
@@ -43,7 +50,7 @@ struct gate;
 
 /* Control thread: the same for an operator, with the `host` of each operation's upstream. */
 void operation_list_with_hosts_json(struct json_writer *json, const struct store_command *list,
-				    const struct gate *gate);
+				    const struct gate *gate, enum viewer viewer);
 
 /*
  * The member "next" of a page: where the one after it begins (NULL: there is none, null), behind

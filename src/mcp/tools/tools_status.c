@@ -64,7 +64,7 @@ static struct str describe(struct inquiry *inquiry, struct editor *editor)
 		return span_put(editor, editor_take(editor, &out), SPAN_PATH("next"), STR(""));
 	}
 	if (found->kind == STORE_FIND)
-		operation_found_json(&json, found, inquiry->generation->settings, true);
+		operation_found_json(&json, found, inquiry->generation->settings, VIEWER_CALLER);
 	else
 		operation_json(&json, &found->operation, NULL, 0, true);
 	return span_put(editor, editor_take(editor, &out), SPAN_PATH("result"),

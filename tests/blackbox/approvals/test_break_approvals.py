@@ -51,6 +51,7 @@ def ask(gate, path, token, account, body=None, **more):
 # -- what a person is shown ---------------------------------------------------------
 
 
+@pytest.mark.idempotency_keys
 def test_secret_ones_are_not_called_the_same(gate, path, token, account):
     # Shows that where a secret field is another one, nobody is told that nothing is.
     first = ask(gate, path, token, account, memo='to account 1')
@@ -59,6 +60,7 @@ def test_secret_ones_are_not_called_the_same(gate, path, token, account):
     second = ask(gate, path, token + '-2', account, memo='to account 2')
     page = on_terminal(gate, 'approve', second, say='no\n')[1]
     assert 'Secret fields may differ; they are not compared.' in page and 'to account' not in page
+    assert ': none\n' not in page
     third = ask(gate, path, token + '-3', account)
     assert 'Secret fields' not in on_terminal(gate, 'approve', third, say='no\n')[1]
 

@@ -105,7 +105,7 @@ static void nothing_is_told_of_what_cannot_be_read(void **state)
 	begin(&written, &json);
 	find = a_find(&written.mem);
 	find.approval.shown = STR("{\"command\":");
-	approval_found_json(&json, &find, written.settings);
+	approval_found_json(&json, &find, written.settings, VIEWER_APPROVER);
 	finish(&written);
 	assert_type(written.json, "/summary", JSON_NULL);
 	assert_type(written.json, "/command", JSON_NULL);
@@ -124,7 +124,7 @@ static void whoever_answers_is_told_all(void **state)
 	find.find.previous = an_operation(OTHER).id;
 	find.find.previous_ms = 1769847300250;
 	find.find.previous_shown = STR("{\"command\":{\"amount\":5,\"to\":\"x\"}}");
-	approval_found_json(&json, &find, written.settings);
+	approval_found_json(&json, &find, written.settings, VIEWER_APPROVER);
 	finish(&written);
 	assert_member(written.json, "/operation/id", ID);
 	assert_member(written.json, "/operation/account", "acc");
@@ -164,7 +164,7 @@ static void a_body_without_a_command_is_made_visible(void **state)
 	find = a_find(&written.mem);
 	find.approval.shown = STR("{\"summary\":\"s\",\"command\":null}");
 	find.find.request.body = STR("a=\x1b[2J");
-	approval_found_json(&json, &find, written.settings);
+	approval_found_json(&json, &find, written.settings, VIEWER_APPROVER);
 	finish(&written);
 	assert_type(written.json, "/command", JSON_NULL);
 	assert_type(written.json, "/body_preview", JSON_STRING);
@@ -181,7 +181,7 @@ static void whoever_asked_is_told_how_it_stands(void **state)
 
 	begin(&written, &json);
 	json_open_object(&json);
-	approval_member_json(&json, &approval, true, &written.mem);
+	approval_member_json(&json, &approval, VIEWER_CALLER, &written.mem);
 	json_close_object(&json);
 	finish(&written);
 	assert_member(written.json, "/approval/state", "waiting");
@@ -200,7 +200,7 @@ static void nobody_asked_is_null(void **state)
 
 	begin(&written, &json);
 	json_open_object(&json);
-	approval_member_json(&json, &none, false, &written.mem);
+	approval_member_json(&json, &none, VIEWER_APPROVER, &written.mem);
 	json_close_object(&json);
 	finish(&written);
 	assert_type(written.json, "/approval", JSON_NULL);
@@ -228,7 +228,7 @@ static void equal_ones_of_a_page_name_each_other(void **state)
 	list.page.next_before = found[2].id;
 	gate.hold = &(struct settings_hold){.settings = written.settings};
 	list_init(&gate.projects);
-	approval_list_json(&json, &list, &gate);
+	approval_list_json(&json, &list, &gate, VIEWER_APPROVER);
 	finish(&written);
 	assert_number(written.json, "/approvals/0/alike", 1);
 	assert_member(written.json, "/approvals/0/alike_ids/0", OTHER);

@@ -41,7 +41,7 @@ static void write_found(struct written *written, const struct store_command *fin
 	buf_init(&written->text, 64 * 1024);
 	arena_init(&written->mem, 1024 * 1024);
 	json_writer_init(&json, &written->text);
-	operation_found_json(&json, find, settings, true);
+	operation_found_json(&json, find, settings, VIEWER_CALLER);
 	assert_false(written->text.is_spoiled);
 	written->json = json_from(buf_str(&written->text), &written->mem);
 	settings_report_fini(&report);
