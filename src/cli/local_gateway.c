@@ -83,12 +83,14 @@ static const char *announce(const char *data)
 	return data;
 }
 
-void local_name_unused_file(const char *used)
+bool local_name_unused_file(const char *used)
 {
 	char path[PATH_MAX];
 
-	if (!getenv(ATTACH_DRILL_VARIABLE) && realpath(LOCAL_FILE, path) && strcmp(path, used) != 0)
-		command_message("not using ./" LOCAL_FILE "; to use it, add --config " LOCAL_FILE);
+	if (getenv(ATTACH_DRILL_VARIABLE) || !realpath(LOCAL_FILE, path) || strcmp(path, used) == 0)
+		return false;
+	command_message("not using ./" LOCAL_FILE "; to use it, add --config " LOCAL_FILE);
+	return true;
 }
 
 bool local_has_no_store(const char *data)

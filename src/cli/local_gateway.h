@@ -34,8 +34,8 @@ const char *local_hidden_directory(void);
 /* Whether a command finds `data` without --data or COUNTERFOIL_DATA, whichever gateways run. */
 bool local_is_only_default(const char *data);
 
-/* Names the LOCAL_FILE of the working directory, unless its absolute path is `used`. */
-void local_name_unused_file(const char *used);
+/* Names the working directory's LOCAL_FILE, unless its absolute path is `used`. True: it did. */
+bool local_name_unused_file(const char *used);
 
 /* Does it lack a SQLite store? */
 bool local_has_no_store(const char *data);

@@ -149,6 +149,8 @@ enum report_kind {
 	REPORT_ABANDONED, /* it has no `finish`, and left its queue unmade */
 	REPORT_EARLIER,	  /* it was pending when this run began */
 
+	REPORT_FINISHED, /* it was made under `finish`, and needs no attention; likewise */
+
 	REPORT_KINDS,
 };
 
@@ -374,7 +376,7 @@ struct report_lines {
 	struct report_item lines[REPORT_LINES_MAX];
 	size_t count;
 	uint64_t omitted; /* events that no line counts */
-	struct report_item replays[REPORT_REPLAYS_MAX + 3 * REPORT_ROUTES_MAX];
+	struct report_item replays[REPORT_REPLAYS_MAX + 4 * REPORT_ROUTES_MAX];
 	size_t replay_count, sent_count; /* the writes that were sent again come second */
 };
 

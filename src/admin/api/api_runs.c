@@ -85,6 +85,10 @@ static void write_totals(struct json_writer *json, const struct run_totals *tota
 	json_integer(json, totals->held);
 	json_name(json, "unknown");
 	json_integer(json, totals->unknown);
+	if (totals->unlisted) {
+		json_name(json, "unlisted");
+		json_integer(json, totals->unlisted);
+	}
 	if (totals->duplicates || totals->has_more_duplicates) {
 		json_name(json, "duplicates");
 		json_integer(json, totals->duplicates);

@@ -60,6 +60,10 @@ void run_writes_add_trimmed(const struct json_value *run, struct run_totals *tot
 		totals->replayed += missing;
 	}
 	totals->is_trimmed &= totals->writes != writes;
+	if (writes > totals->writes) {
+		totals->unlisted = writes - totals->writes;
+		totals->writes = writes;
+	}
 }
 
 static bool is_settled(const struct store_requests *writes, const struct run_totals *totals,

@@ -6,6 +6,7 @@
 #include "json/json.h"
 
 struct run_totals {
+	int64_t unlisted; /* of `writes`: counted by its report, but not found in the store */
 	int64_t writes, replayed, held;
 	int64_t unknown;    /* operations that are still unknown */
 	int64_t duplicates; /* writes that repeated an executed one */

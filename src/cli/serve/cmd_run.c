@@ -255,7 +255,7 @@ void supervision_report(struct supervision *run)
 		run_summary_save_gaps(&run->listener, run->suggested_count);
 	else
 		run_summary_print(&run->listener, &run->wrappers, run->suggested_count,
-				  run->shown_data);
+				  run->file_advice, run->shown_data);
 }
 
 void supervision_end(struct supervision *run)
@@ -335,6 +335,18 @@ static int apply_version(const struct supervision *run)
 							    : cannot("prepare the run", errno);
 }
 
+/* Whoever gives a rule of version 1 has chosen that version. */
+static enum file_advice advise_on_file(const struct command_call *call, const char *remembered)
+{
+	if (local_name_unused_file(remembered))
+		return FILE_ADVICE_CONFIG;
+	for (size_t option = OPTION_ONLY; option <= OPTION_OBSERVE; option++) {
+		if (option != OPTION_TASK && call->options[option])
+			return FILE_ADVICE_NONE;
+	}
+	return remembered[0] ? FILE_ADVICE_NONE : FILE_ADVICE_INIT;
+}
+
 static int prepare_local(struct supervision *run, const struct command_call *call)
 {
 	static char configured[MCP_CONFIG_DATA_SIZE];
@@ -355,7 +367,7 @@ static int prepare_local(struct supervision *run, const struct command_call *cal
 		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
 					    run->link.shared, &run->link.attach, configured);
 	if (status == EXIT_DONE && !call->options[OPTION_CONFIG])
-		local_name_unused_file(run->link.attach.hello.config);
+		run->file_advice = advise_on_file(call, run->link.attach.hello.config);
 	return status == EXIT_DONE ? apply_version(run) : status;
 }
 

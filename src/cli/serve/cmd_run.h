@@ -5,6 +5,7 @@
 #include "cli/command.h"
 #include "cli/serve/container.h"
 #include "cli/serve/live_report.h"
+#include "cli/serve/run_summary.h"
 #include "cli/serve/run_task.h"
 #include "proxy/process/monitor.h"
 #include "proxy/process/wrappers.h"
@@ -21,8 +22,9 @@ struct supervision {
 	struct container container;
 	struct task_offer task_offer;
 	struct task_secret secret; /* taken before the first step */
-	size_t suggested_count;	   /* of the first targets, which may get a profile suggested */
-	const char *shown_data;	   /* the --data that the report's commands need; or NULL */
+	enum file_advice file_advice;
+	size_t suggested_count; /* of the first targets, which may get a profile suggested */
+	const char *shown_data; /* the --data that the report's commands need; or NULL */
 };
 
 /* In this order. A result is an exit status, and any error has been printed. */

@@ -9,6 +9,7 @@
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
+#include "cli/local_gateway.h"
 #include "cli/serve/run_coverage.h"
 #include "cli/serve/run_targets.h"
 #include "config/profiles.h"
@@ -65,8 +66,23 @@ static void print_wrappers(struct run_wrappers *wrappers)
 	}
 }
 
+/* The report's lines advise options that a version 2 file rejects. */
+static void advise_init(const struct link *link)
+{
+	struct report_lines shown;
+
+	run_report_read(&link->shared->report, true, &shown);
+	if (shown.count && link->shared->counters.writes)
+		fputs(INDENT
+		      "Without a file, this run followed version 1, and so does the advice below. "
+		      "To declare its writes in a version 2 file instead, use `counterfoil init "
+		      "--host HOST --protect 'POST /PATH by FIELD' -- COMMAND`, and then "
+		      "--config.\n",
+		      stderr);
+}
+
 void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wrappers,
-		       size_t suggested_count, const char *data)
+		       size_t suggested_count, enum file_advice advice, const char *data)
 {
 	const struct link *link = listener->link;
 	const struct attach_task *task = &link->attach.hello.task;
@@ -81,13 +97,20 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 	if (strcmp(task->run, link->shared->id) == 0 && link->shared->task_age) /* not nested */
 		fprintf(stderr, "  Task %s is %s.\n", task->id,
 			link->shared->task_age == TASK_AGE_NEW ? "new to this store" : "resumed");
+	if (advice == FILE_ADVICE_INIT)
+		advise_init(link);
 	print_report(link, data);
 	print_wrappers(wrappers);
 	if (link->shared->counters.requests)
 		print_coverage(listener, has_unmatched);
 	else
-		print_hosts(listener, link->attach.options[ATTACH_PROTOCOL_5] != NULL,
+		print_hosts(listener,
+			    link->attach.options[ATTACH_PROTOCOL_5] || advice == FILE_ADVICE_CONFIG,
 			    buf_str(&brief));
+	if (advice == FILE_ADVICE_CONFIG)
+		fputs(INDENT "No rule of ./" LOCAL_FILE
+			     " applied. To use it, add --config " LOCAL_FILE ".\n",
+		      stderr);
 	buf_fini(&brief);
 }
 

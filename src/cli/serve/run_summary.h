@@ -5,13 +5,16 @@
 #include "proxy/process/listener.h"
 #include "proxy/process/wrappers.h"
 
+/* What a run without --config is told about the file that it lacks. */
+enum file_advice { FILE_ADVICE_NONE, FILE_ADVICE_INIT, FILE_ADVICE_CONFIG };
+
 /*
  * Prints the summary line, the report and, if nothing was intercepted, the hosts. The first
  * `suggested_count` targets may get a profile suggested. `data` is the directory that other
  * commands have to be given; or NULL.
  */
 void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wrappers,
-		       size_t suggested_count, const char *data);
+		       size_t suggested_count, enum file_advice advice, const char *data);
 
 /* The same with --gateway, which it asks for the report. That ends the run there. */
 void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappers *wrappers);

@@ -230,9 +230,11 @@ static enum report_kind kind_after(const struct store_operation *write, enum rep
 
 	if (listed == REPORT_UNAPPROVED || listed == REPORT_DECIDED)
 		return REPORT_DECIDED;
+	if (record_is_done(write) && (listed == REPORT_FINISHING || listed == REPORT_UNFINISHED ||
+				      (write->has_finish && write->was_uncertain)))
+		return REPORT_FINISHED;
 	if (record_is_done(write) && report_is_background(listed))
-		return listed == REPORT_FINISHING || listed == REPORT_UNFINISHED ? REPORT_UNSEEN
-										 : REPORT_NONE;
+		return REPORT_NONE;
 	if (write->state == STATE_COMPLETED)
 		return REPORT_UNSEEN;
 	if (write->is_unfinished && !write->has_finish)
@@ -269,6 +271,8 @@ void open_write_review(const struct settings *settings, const struct store_comma
 	} else {
 		item.kind = kind_after(write, item.kind);
 	}
+	if (item.kind == REPORT_FINISHED)
+		item.action = hash_to_int(write->action) | 1;
 	if (item.kind == REPORT_ABANDONED)
 		item.detail = DETAIL_WILL_NOT_SEND;
 	if (operation_is_open(write->state) && report_is_open(item.kind))

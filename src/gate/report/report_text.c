@@ -253,6 +253,7 @@ static const struct {
 	[REPORT_QUEUED] = {"queued", "is queued"},
 	[REPORT_FINISHING] = {"unknown", "is not confirmed", .reason = "finishing"},
 	[REPORT_UNFINISHED] = {"unfinished", "was not finished"},
+	[REPORT_FINISHED] = {"finished", "was made, and needs no action"},
 	[REPORT_ABANDONED] = {"unsent", "was not made"},
 	[REPORT_EARLIER] = {"earlier", "was pending before this run"},
 	[REPORT_LOCAL_RECORDS] =

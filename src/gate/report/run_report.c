@@ -30,7 +30,7 @@ static size_t used_of(const struct run_report *report)
 static bool is_of_operation(enum report_kind kind)
 {
 	return (kind >= REPORT_UNKNOWN && kind <= REPORT_UNSEEN) || report_is_open(kind) ||
-	       kind == REPORT_FAILED;
+	       kind == REPORT_FAILED || kind == REPORT_FINISHED;
 }
 
 static bool has_operation(const struct report_item *item, const struct operation_id *id)
@@ -376,12 +376,29 @@ static size_t take_routes(struct report_item *items, size_t count, enum report_k
 	return taken;
 }
 
+/* As take_routes(), with one line for each action. They stay in `items` if there is no room. */
+static size_t take_finished(struct report_item *items, size_t count, struct report_item *out)
+{
+	for (size_t i = 0; i < count; i++) {
+		for (size_t later = i + 1; items[i].kind == REPORT_FINISHED && later < count;
+		     later++) {
+			if (!report_is_same_line(&items[i], &items[later]))
+				continue;
+			report_place_merge(&items[i].place, &items[later].place);
+			items[i].count += items[later].count;
+			items[later].kind = REPORT_NONE;
+		}
+	}
+	return take_routes(items, count, REPORT_FINISHED, out);
+}
+
 static void read_replays(const struct run_report *report, struct report_item *items, size_t count,
 			 struct report_lines *out)
 {
 	out->replay_count = take_routes(items, count, REPORT_TASK_REPLAYED, out->replays);
 	out->replay_count +=
 		take_routes(items, count, REPORT_REPLAYED, out->replays + out->replay_count);
+	out->replay_count += take_finished(items, count, out->replays + out->replay_count);
 	for (size_t i = 0; i < REPORT_REPLAYS_MAX; i++) {
 		struct report_item *line = &out->replays[out->replay_count];
 

@@ -81,8 +81,8 @@ static void write_report(struct ending *it)
 	json_writer_init(&json, &it->body);
 	if (shown.count)
 		remote_report_json(&json, &it->tally.report, &shown, false, STORED_LINES);
-	central_sessions_record_end(it->central, &it->agent, (int64_t)it->elapsed_ms,
-				    it->tally.has_jobs, buf_str(&it->body));
+	central_sessions_record_end(it->central, &it->agent, (int64_t)it->elapsed_ms, &it->tally,
+				    buf_str(&it->body));
 	if (shown.count) /* the client gets the quotes */
 		run_report_read(&it->tally.report, true, &shown);
 	buf_clear(&it->body);

@@ -325,14 +325,17 @@ struct worker *central_sessions_tally(struct central *central, const struct work
 }
 
 void central_sessions_record_end(struct central *central, const struct central_agent *agent,
-				 int64_t elapsed_ms, bool has_jobs, struct str attention)
+				 int64_t elapsed_ms, const struct central_tally *tally,
+				 struct str attention)
 {
 	const struct hash identity = identity_of(agent);
 	struct run_record run = record_of(home_of(central, &identity), agent);
 
 	run.ended_ms = run.started_ms;
 	run.started_ms -= elapsed_ms;
-	run.has_jobs = has_jobs;
+	run.has_jobs = tally->has_jobs;
+	run.write_count = (uint32_t)tally->counters.writes;
+	run.replay_count = (uint32_t)tally->counters.replayed;
 	buf_init(&run.report, STORE_DOCUMENT_VALUE_MAX);
 	buf_append_str(&run.report, attention);
 	run_record_save_remote(run);

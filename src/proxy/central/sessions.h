@@ -42,6 +42,7 @@ struct worker *central_sessions_tally(struct central *central, const struct work
 
 /* On the run's own worker. `attention` is JSON, or empty. */
 void central_sessions_record_end(struct central *central, const struct central_agent *agent,
-				 int64_t elapsed_ms, bool has_jobs, struct str attention);
+				 int64_t elapsed_ms, const struct central_tally *tally,
+				 struct str attention);
 
 #endif

@@ -191,7 +191,8 @@ def test_run_waits_until_the_write_is_made(job: Job, api: Api) -> None:
     process = job.start_waiting()
     api.recover()
     ran = job.shell.finish(process)
-    assert (ran.returncode, api.made) == (0, 1) and 'happened, but its client never saw the result' in ran.stderr
+    assert (ran.returncode, api.made) == (0, 1) and 'was made, and needs no action' in ran.stderr
+    assert job.shell.ask('op', 'runs')['runs'][0]['attention'] is None
 
 
 def test_run_waits_for_a_first_attempt_that_its_client_has_left(job: Job, api: Api) -> None:

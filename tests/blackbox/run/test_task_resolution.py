@@ -63,5 +63,5 @@ def test_report_says_whether_the_task_is_known_and_what_it_needs(shell, plain):
     assert report('a')[0] == '  Task a is resumed.'
     plain.plan('/lost', drop())
     for age in 'new to this store', 'resumed':
-        task, unknown = report('b', path='/lost')
+        task, *_, unknown = report('b', path='/lost')
         assert task == f'  Task b is {age}.' and unknown.endswith('op resolve --response')
