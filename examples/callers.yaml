@@ -29,5 +29,5 @@ actions:
   payments.create:
     route: POST /v1/payments
     fields:
-      amount: {type: money, currency: currency, required: true}
+      amount: {type: money, currency: currency, unit: minor, required: true}
       currency: {type: string, required: true}

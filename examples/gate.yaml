@@ -855,7 +855,7 @@ mcp:
   # refunds.create:
     # route: POST /v1/payments/{payment_id}/refunds
     # fields:
-      # amount: {type: money, currency: EUR, required: true, minimum: 1}
+      # amount: {type: money, currency: EUR, unit: minor, required: true, minimum: 1}
     # budget:
       # Field, JSON pointer or route parameter with the ID of the budget to spend from.
       # Another action on the same upstream opens that budget.

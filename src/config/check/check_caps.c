@@ -15,26 +15,6 @@ static int reject(struct reading *reading, const struct cap_draft *item, const c
 	return PART_WRONG;
 }
 
-/* If the API takes whole euros, the default unit would make the cap 100 times too high. */
-static void warn_of_default_unit(struct reading *reading, const struct action_draft *draft,
-				 struct str pointer)
-{
-	const struct action_field body = {.fields = draft->action.fields,
-					  .field_count = draft->action.field_count};
-	const struct action_field *field = &body;
-	const struct node *key = draft->key;
-
-	while (key && pointer.len) {
-		field = action_field_enter(field->fields, field->field_count, &pointer);
-		key = field ? node_key(node_at(key->value, "fields"), field->name) : NULL;
-	}
-	if (key && !key->is_inherited && !node_at(key->value, "unit"))
-		reading_warn_to(WARN_WRAPPER, reading, key->place,
-				"add `unit: minor` if the API takes cents, or else `unit: major`",
-				"%.*s has no `unit`, so a cap of %s counts 4900 as 49.00",
-				STR_ARG(field->name), draft->action.name.at);
-}
-
 static int resolve_amount(struct reading *reading, const struct action_draft *draft,
 			  const struct cap_draft *item, struct cap *cap)
 {
@@ -71,8 +51,6 @@ static int resolve_amount(struct reading *reading, const struct action_draft *dr
 	for (size_t i = 0; i < currency.len; i++)
 		cap->currency[i] = (char)(ascii_lower(currency.at[i]) - 'a' + 'A');
 	cap->amount = naming.part.pointer;
-	if (!draft->action.cap_count || !str_equal(cap[-1].amount, cap->amount))
-		warn_of_default_unit(reading, draft, cap->amount);
 	return 0;
 }
 

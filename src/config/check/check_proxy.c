@@ -4,6 +4,7 @@
 #include "config/mcp.h"
 #include "config/settings/table.h"
 #include "config/settings/values.h"
+#include "config/wrapped_tools.h"
 #include "core/name_words.h"
 #include "core/secret.h"
 
@@ -24,24 +25,19 @@ static void check_required_claims(struct reading *reading)
 			   "issuer can get a token for this audience");
 }
 
-#define SHARE_SERVER                                                                               \
-	"give the server a `command`; see \"Share servers over HTTP\" in docs/guide/mcp.md"
-
 /* Warns of each server with actions that only a wrapper can start. False: there is none. */
 static bool warn_of_wrapped_tools(struct reading *reading, struct place place)
 {
 	const struct settings *settings = reading->settings;
 	bool has_any = false;
 
-	for (size_t i = 0; settings_is_version_2(settings) && i < settings->mcp.server_count; i++) {
+	for (size_t i = 0; i < settings->mcp.server_count; i++) {
 		const struct settings_mcp_server *server = &settings->mcp.servers[i];
 
-		if (!server->has_actions || server->is_remote || server->command.count)
+		if (!settings_needs_wrapper(settings, server))
 			continue;
 		has_any = true;
-		reading_warn(reading, place, SHARE_SERVER,
-			     "the records of the tools of %s stay on each agent's machine, so a "
-			     "retry on another one runs the tool again",
+		reading_warn(reading, place, WRAPPED_TOOLS_FIX, WRAPPED_TOOLS_WHAT,
 			     server->name.at);
 	}
 	return has_any;
@@ -58,7 +54,7 @@ static void check_listener(struct reading *reading)
 		has_hosts |= upstream_has_hosts(&settings->upstreams[i]);
 	if (warn_of_wrapped_tools(reading, place) && !has_hosts)
 		report_add(reading->report, place,
-			   "remove --proxy or proxy.listen, and " SHARE_SERVER,
+			   "remove --proxy or proxy.listen, and " WRAPPED_TOOLS_FIX,
 			   "the proxy has nothing to protect, because a wrapped tool's records "
 			   "stay on the agent's machine");
 	else if (!has_hosts)

@@ -258,7 +258,7 @@ static const struct example_line action_lines[] = {
 	{1, "refunds.create:", NULL},
 	{2, "route: POST /v1/payments/{payment_id}/refunds", NULL},
 	{2, "fields:", NULL},
-	{3, "amount: {type: money, currency: EUR, required: true, minimum: 1}", NULL},
+	{3, "amount: {type: money, currency: EUR, unit: minor, required: true, minimum: 1}", NULL},
 	{2, "budget:", NULL},
 	{3, "of: payment_id", "budget.of"},
 	{3, "amount: amount", "budget.amount"},

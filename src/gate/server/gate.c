@@ -16,6 +16,7 @@
 #include "config/mcp.h"
 #include "config/project.h"
 #include "config/version.h"
+#include "config/wrapped_tools.h"
 #include "gate/adoption.h"
 #include "gate/background/cap_usage.h"
 #include "gate/credential/file.h"
@@ -275,6 +276,24 @@ static void warn_of_version(struct gate *gate)
 		log_config_message(gate, LOG_WARNING, "config-version", &message);
 }
 
+/* With a proxy listener, loading the file says this. A wrapper's own gateway has no reason to. */
+static void warn_of_wrapped_tools(struct gate *gate)
+{
+	const struct settings *settings = gate_settings(gate);
+	char what[256];
+	const struct settings_error message = {
+		.source = gate->config_file, .what = what, .mend = WRAPPED_TOOLS_FIX};
+
+	if (gate->overrides.is_background || settings_has_proxy(settings))
+		return;
+	for (size_t i = 0; i < settings->mcp.server_count; i++) {
+		if (!settings_needs_wrapper(settings, &settings->mcp.servers[i]))
+			continue;
+		snprintf(what, sizeof(what), WRAPPED_TOOLS_WHAT, settings->mcp.servers[i].name.at);
+		log_config_message(gate, LOG_WARNING, "config-warning", &message);
+	}
+}
+
 static void log_warnings(struct gate *gate)
 {
 	const struct settings *settings = gate_settings(gate);
@@ -283,6 +302,7 @@ static void log_warnings(struct gate *gate)
 	     warning = warning->next)
 		log_config_message(gate, LOG_WARNING, "config-warning", &warning->message);
 	warn_of_version(gate);
+	warn_of_wrapped_tools(gate);
 	credentials_warn(settings, gate->secrets, gate->log);
 }
 

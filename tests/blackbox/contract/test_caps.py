@@ -329,9 +329,10 @@ def test_amount_without_a_unit_gets_one_warning(upstream, tmp_path):
     for unit, warnings in ({}, 1), ({'unit': 'minor'}, 0), ({'unit': 'major'}, 0):
         fields = {'order': {'type': 'object', 'fields': {'total': {'type': 'money', 'currency': 'EUR', **unit}}}}
         caps = [EUR | {'amount': '/order/total', 'per': per} for per in ('hour', 'day')]
-        (tmp_path / 'file.yaml').write_text(file(upstream, {'pay': action('pay', fields=fields, caps=caps)}))
-        checked = command('config', 'check', tmp_path / 'file.yaml')
-        assert (checked.returncode, checked.stderr.count('total has no `unit`')) == (0, warnings), checked.stderr
+        for rule in {'caps': caps}, {'caps': [{'writes': 1, 'per': 'day'}]}:
+            (tmp_path / 'file.yaml').write_text(file(upstream, {'pay': action('pay', fields=fields, **rule)}))
+            checked = command('config', 'check', tmp_path / 'file.yaml')
+            assert (checked.returncode, checked.stderr.count('total has no `unit`')) == (0, warnings), checked.stderr
 
 
 def test_guides_file_counts_cents_of_one_currency(start_gate, upstream):

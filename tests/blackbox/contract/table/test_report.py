@@ -282,6 +282,8 @@ def test_serve_names_wrapped_tools(tmp_path, start_gate, upstream):
     assert refused.returncode and 'Share servers over HTTP' in refused.stderr and 'hosts' not in refused.stderr
     gate = start_gate(config=json.dumps(config(upstream, **file)))
     gate.wait_log("the tools of tasks stay on each agent's machine")
+    del file['proxy']
+    start_gate(config=json.dumps(config(upstream, **file))).wait_log("the tools of tasks stay on each agent's machine")
 
 
 @pytest.mark.parametrize('kind', ['gateway', 'run'])
