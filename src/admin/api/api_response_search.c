@@ -1,11 +1,13 @@
 /*
- * Searches the newest stored responses for a value that no index has.
+ * Searches the newest stored responses, and their operations' paths, for a value that no index has.
  *
  * The store reads one small page per command, so writes commit in between. The audit entry leaves
  * the value out, because an operator may have typed a secret.
  */
 #include "admin/api/api.h"
 
+#include "core/path_mask.h"
+#include "core/query.h"
 #include "gate/preview/search.h"
 #include "gate/project.h"
 #include "gate/query.h"
@@ -69,6 +71,23 @@ static void respond(struct api_call *call, const struct response_search *search)
 	api_json_end(call, 200, &body);
 }
 
+/* As an operator sees the path, so a masked segment never matches. */
+static bool has_segment(const struct store_operation *operation, const struct action *action,
+			struct response_search *search)
+{
+	struct masked_path room, ids;
+	struct str segment,
+		path = path_mask_except(operation->path, STR(PATH_MASK),
+					operation_path_ids(operation, action, &ids), &room);
+
+	while (str_split(&path, '/', &segment)) {
+		(void)query_decode(&segment, false, &search->page);
+		if (str_equal(segment, search->value) && !str_contains(segment, STR(PATH_MASK)))
+			return true;
+	}
+	return false;
+}
+
 static void examine(struct response_search *search, const struct gate *gate,
 		    const struct store_operation *operation)
 {
@@ -78,7 +97,7 @@ static void examine(struct response_search *search, const struct gate *gate,
 		preview_search(action, &operation->answer, search->value, &search->read_bytes);
 
 	search->read_count += match != PREVIEW_UNREADABLE;
-	if (match == PREVIEW_FOUND)
+	if (match == PREVIEW_FOUND || has_segment(operation, action, search))
 		search->matches[search->match_count++] = operation->id;
 	else if (operation->state == STATE_UNKNOWN || operation->state == STATE_RUNNING ||
 		 (operation->state == STATE_COMPLETED && match == PREVIEW_UNREADABLE))

@@ -489,8 +489,8 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 				"verify --proof %s --vkey %.*s",
 				report.count, SHELL_WORD(path), STR_ARG(vkey));
 	if (r == EXIT_DONE && inquiry->coverage.mention_count)
-		command_message("the proof omits matches found only in a response; add --responses "
-				"to include them");
+		command_message("the proof omits matches found only in a response or path; add "
+				"--responses to include them");
 	buf_fini(&file);
 	return r;
 }
@@ -570,9 +570,9 @@ const struct command command_op_explain = {
 		"are found in the audit log, by ID, idempotency key or resource ID. The exit\n"
 		"status is 1 if nothing matches.\n\n"
 		"Unless QUERY is an ID or idempotency key, an operator's search also reads the\n"
-		"newest 10,000 stored responses for QUERY as a whole word; with --json, only if\n"
-		"nothing else matches. Masked values never match. A search by ID or idempotency\n"
-		"key also lists identical requests.\n\n"
+		"newest 10,000 stored responses for QUERY as a whole word, and their paths for\n"
+		"it as a whole segment; with --json, only if nothing else matches. Masked values\n"
+		"never match. A search by ID or idempotency key also lists identical requests.\n\n"
 		"--proof waits for the next checkpoint and writes the decrypted audit entries\n"
 		"with their inclusion proofs, and each operation's summary, amount and business\n"
 		"key. It discloses no other entry. Check the file with\n"

@@ -189,8 +189,8 @@ void explain_responses_view(const struct explain_coverage *coverage, struct buf 
 		   (long long)coverage->read_count, coverage->read_count == 1 ? "" : "s");
 	if (coverage->mention_count)
 		buf_printf(out,
-			   "Matches found only in a response, where the value may mean something "
-			   "else: %zu.\n",
+			   "Matches found only in a response or path, where the value may mean "
+			   "something else: %zu.\n",
 			   coverage->mention_count);
 	if (coverage->has_older_responses)
 		buf_printf(

@@ -88,6 +88,13 @@ def test_only_whole_visible_values_match(gate, upstream, token):
     assert gate.operator('/api/responses?search=').status == 400
 
 
+def test_a_whole_visible_path_segment_matches(gate, upstream, token):
+    made = write(gate, upstream, token, said({'ok': True}), f'/contacts/ann%40mail.example/subs/{SECRET}')
+    assert [each['id'] for each in op_json(gate, 'explain', 'ann@mail.example', '--responses')['operations']] == [made['id']]
+    for value in 'mail.example', SECRET, '••••':
+        assert search(gate, value)['matches'] == [], value
+
+
 def test_pages_of_large_responses_miss_and_repeat_nothing(gate, upstream, token, account):
     made = [write(gate, upstream, f'{token}-{n}', said({'password': 'x' * 200_000, 'batch': 'B-1'}), account=account)
             for n in range(9)]
