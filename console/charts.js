@@ -26,6 +26,11 @@ export function outcomeName({outcome, held}) {
 	return {refused: 'rejected', conflict: 'rejected', locked: 'rejected', reused: 'replayed'}[outcome] ?? String(outcome).replace('_', ' ');
 }
 
+/* The API counts a write that the upstream declined as created. A job was created all the same. */
+export function withFailure(request, operation) {
+	return request.outcome === 'created' && operation.state === 'failed' && !operation.job ? {...request, outcome: 'failed'} : request;
+}
+
 export function groupOf({outcome, held, refused}) {
 	return GROUPS.find((group) => group.of.includes(held ? 'held' : refused ? 'refused' : outcome)) ?? GROUPS[2];
 }

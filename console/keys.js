@@ -1,6 +1,7 @@
 /* What identifies a write to an operator, and why its retries were refused. */
 import {h, said, when, badge} from './dom.js';
 
+const ARGUMENTS_SHOWN = 100;
 const REFUSALS = {
 	'request-differs': 'The request differs',
 	'other-caller': 'Another caller',
@@ -15,9 +16,16 @@ const REFUSALS = {
 /* False if the gateway generated it, so that no client knows it. */
 export const isClientKey = (token) => Boolean(token) && !token.startsWith('generated-');
 
+/* The stored arguments of a `per: content` write, which the gateway has masked. Empty if it has none. */
+function argumentsText(summary) {
+	const text = [...Object.entries(summary?.fields ?? {}).filter(([, value]) => value && value !== '••••').map((field) => field.join('=')).join(', ')];
+
+	return text.slice(0, ARGUMENTS_SHOWN).join('') + (text.length > ARGUMENTS_SHOWN ? '…' : '');
+}
+
 /* Its values with any task, content or path that is part of it. Empty if it has none. */
 function keyText({summary, unique_per: per = [], task, path, fingerprint}) {
-	const parts = {task: `task ${task ?? ''}`, content: `content ${fingerprint?.slice(0, 8)}`, path};
+	const parts = {task: `task ${task ?? ''}`, content: argumentsText(summary) || `content ${fingerprint?.slice(0, 8)}`, path};
 
 	return [summary?.business_key?.join(', '), ...per.map((name) => parts[name])].filter(Boolean).join(' · ');
 }

@@ -4,7 +4,7 @@
 import {h, replace, said, when, moment, state, stateName, badge, count, facts, fingerprint, who, operationLink, runLink, field} from './dom.js';
 import {get, post, query} from './api.js';
 import {requestPreview, storedResponse} from './contents.js';
-import {timeline, groupOf, outcomeName} from './charts.js';
+import {timeline, groupOf, outcomeName, withFailure} from './charts.js';
 import {heldCard} from './held.js';
 import {businessKey, isClientKey, keyAfter, keyCell, refusalMark, refusalNotice} from './keys.js';
 import {table} from './list.js';
@@ -114,7 +114,7 @@ export function operationTable(list, label) {
 
 /* The attempts of the task that `list` was filtered by, oldest first, with what each write got. */
 export function attemptTable(list) {
-	const requests = list.flatMap((operation) => (operation.task_requests ?? []).map((request) => ({...request, operation})))
+	const requests = list.flatMap((operation) => (operation.task_requests ?? []).map((request) => ({...withFailure(request, operation), operation})))
 		.reverse().sort((one, other) => one.at.localeCompare(other.at));
 	const rows = [...new Set(requests.map(({run}) => run))].map((run) => {
 		const own = requests.filter((request) => request.run === run);
@@ -135,15 +135,14 @@ function whoAsked(attempt) {
 	return [said(name), attempt.task ? [' (task ', said(attempt.task), attempt.step ? [', step ', said(attempt.step)] : null, ')'] : null];
 }
 
-/* "Created once, replayed 3 times; last requested by …" */
+/* "Completed, replayed 3 times; last requested by …" */
 export function sentence(operation) {
 	const attempts = operation.attempts ?? [];
 	const n = (outcome) => attempts.filter((attempt) => attempt.outcome === outcome && !attempt.refused).length;
 	const asked = attempts.filter((attempt) => attempt.by === 'caller');
 	const last = asked[asked.length - 1];
 	const times = (many) => (operation.attempt_count > attempts.length ? 'at least ' : '') + often(many);
-	const ending = operation.state === 'completed' && !operation.executed_twice.length ? 'Created once' : stateName(operation.state);
-	const parts = [operation.tool_error ? 'The tool returned an error' : ending];
+	const parts = [operation.tool_error ? 'The tool returned an error' : stateName(operation.state)];
 
 	if (n('replayed'))
 		parts.push(`replayed ${times(n('replayed'))}`);
@@ -163,7 +162,7 @@ function eventName(attempt) {
 		return 'decision';
 	if (attempt.refused)
 		return 'refused';
-	return attempt.by === 'reconciler' && attempt.outcome === 'created' && !attempt.handling ? 'found' : outcomeName(attempt);
+	return attempt.by === 'reconciler' && ['created', 'failed'].includes(attempt.outcome) && !attempt.handling ? 'found' : outcomeName(attempt);
 }
 
 function attemptRow(attempt) {
@@ -353,7 +352,7 @@ export const operation = {
 		replace(root, h('p', {class: 'crumb'}, h('a', {href: '#/operations'}, 'Operations')), alert, body);
 
 		function draw(found) {
-			const events = found.attempts ?? [];
+			const events = (found.attempts ?? []).map((attempt) => withFailure(attempt, found));
 			const hidden = Number(found.attempt_count) - events.length;
 			const held = heldCard(found, context, response, () => refresh(false));
 

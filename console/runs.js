@@ -1,7 +1,7 @@
 /* The list of runs, and the page of one: its counts, what needs attention, and its writes in order. */
 import {h, replace, said, who, when, clock, badge, count, emptyPlace, runLink} from './dom.js';
 import {get, query} from './api.js';
-import {outcomeName} from './charts.js';
+import {outcomeName, withFailure} from './charts.js';
 import {heldCard, isAllowed, isPossibleRepeat} from './held.js';
 import {keyCell, refusalAt} from './keys.js';
 import {fetchPage, formatted, pager, refresher, table} from './list.js';
@@ -48,7 +48,7 @@ export const runs = {
 function result(write, operation) {
 	const hasResponse = ['created', 'replayed', 'reused'].includes(write.outcome) && operation.response && operation.method !== 'tools/call';
 
-	return [h('b', null, write.outcome === 'created' && operation.state === 'failed' ? 'failed' : outcomeName(write)),
+	return [h('b', null, outcomeName(withFailure(write, operation))),
 		hasResponse ? h('span', {class: 'quiet'}, ` ${operation.response.status}`) : null,
 		operation.run && operation.run !== write.run && !write.held ? h('div', {class: 'quiet'}, 'from ', runLink(operation.run)) : null];
 }
@@ -78,7 +78,7 @@ function writeList(run, skip, operations) {
 		h('div', {class: 'buttons pager'}, skip ? link('Earlier', skip - PAGE) : null, skip + PAGE < run.writes.length ? link('Later', skip + PAGE) : null),
 		h('p', {class: 'hint'}, run.counts.truncated ? 'Older writes or retries may be missing from the counts. ' : null,
 			run.counts.writes > run.writes.length ? `Only ${formatted(run.writes.length)} of the writes are listed. ` : null,
-			'Rejected, unprotected and purged writes may not be counted. ',
+			'Rejected, unprotected and purged writes are not listed', run.state === 'ended' ? '. ' : ', or counted until the run reports its end. ',
 			h('a', {href: query('#/operations', {run: run.id})}, 'Search this run’s operations'))];
 }
 

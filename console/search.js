@@ -160,7 +160,7 @@ function searchLimit(values, {items, indexed, responses, identical, isPartial}, 
 		items.length && mayMiss ? 'A duplicate under another idempotency key may be missing here. ' : null,
 		items.length ? null : 'The write may still exist, so also look by time. ',
 		identical?.next ? 'Only the newest operations were checked for the same request. ' : null,
-		indexed && items.length > indexed.length ? `Matches found only in a response, where the value may mean something else: ${items.length - indexed.length}. A proof omits them. ` : null,
+		indexed && items.length > indexed.length ? `Matches found only in a response or path, where the value may mean something else: ${items.length - indexed.length}. A proof omits them. ` : null,
 		responses ? responsesRead(values, responses) : offer);
 }
 
@@ -212,6 +212,7 @@ export const operations = {
 				isPartial && items.length ? h('p', {class: 'hint'}, 'Nothing matches exactly. These contain the text:') : null,
 				items.length ? operationTable(items, 'Operations') :
 					emptyPlace('No results', next ? 'No matches on this page. Older operations may match.' : 'No operations match.'),
+				values.executed_twice ? h('p', {class: 'hint'}, 'These are only the duplicates that the gateway marked. Search for a write to compare it with all others.') : null,
 				attemptTable(items),
 				identical?.items.length ? [h('h2', null, 'Other operations with this request'), operationTable(identical.items, 'Identical requests')] : null,
 				values.search ? searchLimit(values, page, context) : null, page.searched ? reach(page.searched) : null);

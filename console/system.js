@@ -29,12 +29,12 @@ async function countUnsent() {
 	return unsent;
 }
 
-/* Each execution after the first counts. */
+/* Each execution after the first counts. Not every write is compared, so a zero would prove nothing. */
 async function duplicatesFigure() {
 	const {operations, next} = await get(query('/api/operations', {executed_twice: true, from: new Date(Date.now() - DAY_MS).toISOString(), limit: 100}), true);
 	const n = operations.filter(({id, executed_twice: others}) => others.some((other) => other < id)).length;
 
-	return figure(n, `${n === 1 ? 'duplicate' : 'duplicates'} in 24 h`, '#/operations?executed_twice=true', n ? 'bad' : 'still', next);
+	return n ? figure(n, `${n === 1 ? 'duplicate' : 'duplicates'} in 24 h`, '#/operations?executed_twice=true', 'bad', next) : null;
 }
 
 function heldFigure({buckets}) {

@@ -90,7 +90,7 @@ def test_approve(page, gate, upstream):
     page.button('Approve…', id)
     shown = page.text_of(f'[data-operation="{id}"]')
     for text in ('Refund', 'pay_1', '31.50', 'Pays the money back', 'Cannot be undone',
-                 'Nothing to compare with', '"amount": 31.50 EUR', 'an unnamed client',
+                 '"amount": 31.50 EUR', 'an unnamed client',
                  'expires in'):
         assert text in shown, text
     page.shot('approval')
@@ -249,7 +249,7 @@ def test_operations_are_found(page, gate, upstream):
     eventually(lambda: gate.operation(id, AGENT)['attempt_count'] == 3)
     # In one step: the list is drawn anew whenever something happens.
     page.driver.execute_script('document.querySelector(`a[title="${arguments[0]}"]`).click()', id)
-    page.wait_text('Created once, replayed twice')
+    page.wait_text('Completed, replayed twice')
     assert 'last requested by' in page.text and 'nightly' in page.text
     assert len(page.all('svg.timeline circle')) == 3
     page.shot('operation')

@@ -294,13 +294,14 @@ static void view_count(const struct json_value *attempts, const char *name, stru
 		op_append_fact(out, name, arena_printf(mem, "%zu", count));
 }
 
-static void view_attempt(const struct json_value *attempt, struct arena *mem, struct buf *out)
+static void view_attempt(const struct json_value *explained, const struct json_value *attempt,
+			 struct arena *mem, struct buf *out)
 {
 	struct str handling = handling_text(attempt);
 
 	append_word(out, "  ", audit_member(attempt, "at"));
 	append_word(out, "  ", arena_printf(mem, "%-12.*s", STR_ARG(handling)));
-	append_word(out, " ", op_view_attempt(attempt, mem));
+	append_word(out, " ", op_view_attempt(explained, attempt, mem));
 	append_word(out, "  credential ", audit_member(attempt, "credential"));
 	if (!str_starts_with(audit_member(attempt, "token"), STR(KEYLESS_KEY_PREFIX)))
 		append_word(out, "  key ", audit_member(attempt, "token"));
@@ -329,7 +330,7 @@ void explanation_view(const struct json_value *explained, struct arena *mem, str
 	view_count(attempts, "Rejected", mem, out);
 	buf_append_str(out, STR("\nTimeline\n"));
 	for (size_t i = 0; i < op_count(attempts); i++)
-		view_attempt(attempts->array.items[i], mem, out);
+		view_attempt(explained, attempts->array.items[i], mem, out);
 	if (unlisted)
 		buf_printf(out,
 			   "  (%lld more are not counted: old probes, or attempts whose audit "

@@ -2,6 +2,7 @@
 #include "cli/view/op_labels.h"
 
 #include "cli/view/op_view.h"
+#include "core/rules/approval.h"
 #include "core/token.h"
 
 enum { FINGERPRINT_SHOWN = 8 };
@@ -33,7 +34,24 @@ struct str op_business_key(const struct json_value *operation, struct arena *mem
 	return values.len ? values : op_whole_key(operation, mem);
 }
 
-struct str op_whole_key(const struct json_value *operation, struct arena *mem)
+/* The stored arguments of a `per: content` write. The gateway has masked them. */
+static struct str arguments_text(const struct json_value *operation, struct arena *mem)
+{
+	const struct json_value *fields = op_member(op_member(operation, "summary"), "fields");
+	struct str text = STR("");
+
+	for (size_t i = 0; fields && fields->type == JSON_OBJECT && i < fields->object.count; i++) {
+		const struct json_member *field = &fields->object.members[i];
+		struct str value = json_str_at(field->value, STR(""));
+
+		if (value.len && !str_equal(value, STR(APPROVAL_MASK)))
+			text = join(text, ", ", join(field->name, "=", value, mem), mem);
+	}
+	return text;
+}
+
+static struct str whole_key(const struct json_value *operation, struct str arguments,
+			    struct arena *mem)
 {
 	struct str per = op_joined_text(op_member(operation, "unique_per"), ",", mem);
 	struct str fingerprint =
@@ -47,16 +65,22 @@ struct str op_whole_key(const struct json_value *operation, struct arena *mem)
 	if (str_contains(per, STR("task")))
 		text = join(text, ",", join(STR("task"), ":", task, mem), mem);
 	if (str_contains(per, STR("content")))
-		text = join(STR("content"), ":", fingerprint, mem);
+		text = arguments.len ? arguments : join(STR("content"), ":", fingerprint, mem);
 	if (str_contains(per, STR("path")))
 		text = join(text, ",", op_member_text(operation, "path", mem), mem);
 	return text;
 }
 
+struct str op_whole_key(const struct json_value *operation, struct arena *mem)
+{
+	return whole_key(operation, arguments_text(operation, mem), mem);
+}
+
+/* Arguments have spaces, which would shift the later columns for a script. */
 struct str op_shown_key(const struct json_value *operation, struct arena *mem)
 {
 	struct str token = op_member_text(operation, "token", mem);
-	struct str key = op_whole_key(operation, mem);
+	struct str key = whole_key(operation, STR(""), mem);
 
 	return key.len && str_starts_with(token, STR(KEYLESS_KEY_PREFIX)) ? key : token;
 }

@@ -197,6 +197,15 @@ static struct str repeats_text(const struct json_value *operation, struct arena 
 	return held ? arena_printf(mem, "%.*s%lld held", STR_ARG(text), held) : text;
 }
 
+/* The API counts a write that the upstream declined as created. A job was created all the same. */
+static struct str outcome_text(const struct json_value *operation, struct str outcome)
+{
+	bool has_failed = str_equal(json_member_str(operation, "state"), STR("failed")) &&
+			  !op_member(operation, "job");
+
+	return has_failed && str_equal(outcome, STR("created")) ? STR("failed") : outcome;
+}
+
 /* Of a job or a remote run. `op runs` lists the local runs. */
 static struct str attempts_text(const struct json_value *operation, struct arena *mem)
 {
@@ -205,12 +214,12 @@ static struct str attempts_text(const struct json_value *operation, struct arena
 
 	for (size_t i = 0; i < op_count(requests); i++) {
 		struct str run = json_member_str(requests->array.items[i], "run");
+		struct str outcome = outcome_text(
+			operation, json_member_str(requests->array.items[i], "outcome"));
 
 		if (!str_starts_with(run, STR("run_")) || str_ends_with(run, STR(RUN_ID_REMOTE)))
-			text = arena_printf(
-				mem, "%.*s%s%.*s %.*s", STR_ARG(text), text.len ? ", " : "",
-				STR_ARG(run),
-				STR_ARG(json_member_str(requests->array.items[i], "outcome")));
+			text = arena_printf(mem, "%.*s%s%.*s %.*s", STR_ARG(text),
+					    text.len ? ", " : "", STR_ARG(run), STR_ARG(outcome));
 	}
 	return text;
 }
@@ -281,7 +290,7 @@ static void add_terminal_row(const struct json_value *operation, struct arena *m
 	struct str state =
 		op_is_unsent(operation, mem) ? STR("not_sent") : state_text(operation, mem);
 	struct str key = op_whole_key(operation, mem);
-	struct str shown_key = op_shown_key(operation, mem);
+	struct str token = op_member_text(operation, "token", mem);
 	const struct str texts[] = {
 		op_member_text(operation, "id", mem),
 		others ? arena_printf(mem, "executed twice%s", others > 1 ? "+" : "") : state,
@@ -297,7 +306,8 @@ static void add_terminal_row(const struct json_value *operation, struct arena *m
 		attempts_text(operation, mem),
 		host_text(operation, mem),
 		op_member_text(operation, "task", mem),
-		str_equal(shown_key, key) ? STR("") : shown_key,
+		str_equal(token, key) || !str_equal(token, op_shown_key(operation, mem)) ? STR("")
+											 : token,
 		op_member_text(operation, "run", mem),
 		is_anonymous(operation, mem) ? STR("") : op_member_text(operation, "account", mem),
 	};
@@ -615,7 +625,8 @@ static bool is_a_decision(const struct json_value *attempt, struct arena *mem)
 	       op_member_text(attempt, "note", mem).len;
 }
 
-static struct str deed_text(const struct json_value *attempt, struct arena *mem)
+static struct str deed_text(const struct json_value *operation, const struct json_value *attempt,
+			    struct arena *mem)
 {
 	struct str deed =
 		op_member_text(attempt, is_a_decision(attempt, mem) ? "note" : "outcome", mem);
@@ -626,7 +637,8 @@ static struct str deed_text(const struct json_value *attempt, struct arena *mem)
 		return STR("held");
 	if (str_equal(deed, STR("refused")))
 		return STR("rejected");
-	return only_asked && str_equal(deed, STR("created")) ? STR("found") : deed;
+	return only_asked && str_equal(deed, STR("created")) ? STR("found")
+							     : outcome_text(operation, deed);
 }
 
 static struct str note_text(const struct json_value *attempt, struct arena *mem)
@@ -638,7 +650,8 @@ static struct str note_text(const struct json_value *attempt, struct arena *mem)
 		       : STR("");
 }
 
-struct str op_view_attempt(const struct json_value *attempt, struct arena *mem)
+struct str op_view_attempt(const struct json_value *operation, const struct json_value *attempt,
+			   struct arena *mem)
 {
 	const struct json_value *delivered = op_member(attempt, "delivered");
 	bool is_unknown = str_equal(op_member_text(attempt, "outcome", mem), STR("unknown"));
@@ -650,7 +663,7 @@ struct str op_view_attempt(const struct json_value *attempt, struct arena *mem)
 
 	return arena_printf(
 		mem, "%.*s: %.*s%.*s%.*s%.*s%.*s%.*s%.*s%s%.*s", STR_ARG(actor_text(attempt, mem)),
-		STR_ARG(deed_text(attempt, mem)),
+		STR_ARG(deed_text(operation, attempt, mem)),
 		STR_ARG(with_word("by", op_member_text(attempt, "agent", mem), mem)),
 		STR_ARG(with_word("task", op_member_text(attempt, "task", mem), mem)),
 		STR_ARG(with_word("step", op_member_text(attempt, "step", mem), mem)),
@@ -683,7 +696,7 @@ static void append_time_line(const struct json_value *operation, struct arena *m
 	for (size_t i = 0; i < listed; i++)
 		count = add_moment(moments, count,
 				   op_member_text(attempts->array.items[i], "at", mem),
-				   op_view_attempt(attempts->array.items[i], mem));
+				   op_view_attempt(operation, attempts->array.items[i], mem));
 	count = add_moment(moments, count, op_member_text(operation, "updated", mem),
 			   arena_printf(mem, "last change; now %.*s", STR_ARG(state)));
 	qsort(moments, count, sizeof(*moments), compare_moments);

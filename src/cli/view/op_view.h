@@ -38,7 +38,8 @@ void op_view_show(const struct json_value *operation, struct str options, struct
 
 /* The two halves of that page: the facts, and the line of one attempt. */
 void op_view_facts(const struct json_value *operation, struct arena *mem, struct buf *out);
-struct str op_view_attempt(const struct json_value *attempt, struct arena *mem);
+struct str op_view_attempt(const struct json_value *operation, const struct json_value *attempt,
+			   struct arena *mem);
 
 /* The length of what may not be an array; a member's integer value, or 0. */
 size_t op_count(const struct json_value *array);
