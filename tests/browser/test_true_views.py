@@ -14,13 +14,15 @@ TEXT = {'type': 'string'}
 ACTIONS = {
     'refund': {'route': 'POST /refund', 'unique': {'by': ['order']}, 'fields': {'order': TEXT, 'reason': TEXT},
                'summary': 'Refund order {order}', 'approval': {'when': 'always'}},
-    'note': {'route': 'POST /note', 'unique': {'per': 'content'}, 'fields': {'password': TEXT, 'title': TEXT, 'text': TEXT}},
+    'note': {'route': 'POST /note', 'unique': {'per': 'content'},
+             'fields': {'password': TEXT, 'title': TEXT, 'text': TEXT}},
 }
 
 
 @pytest.fixture
 def gate(upstream: Upstream, tmp_path: pathlib.Path) -> collections.abc.Iterator[Gate]:
-    running = Gate(tmp_path / 'gate', None, {'version': 2, 'undeclared': 'deny', 'accounts': {'from': 'credential'}, 'actions': ACTIONS,
+    running = Gate(tmp_path / 'gate', None, {'version': 2, 'undeclared': 'deny', 'accounts': {'from': 'credential'},
+                                             'actions': ACTIONS,
                                              'upstreams': {'default': {'url': upstream.url}}}).start()
     yield running
     running.stop()

@@ -15,6 +15,7 @@ from harness.upstream import Upstream, answer, drop
 from harness.waiting import eventually
 
 PLANTED = 'planted'
+HIDDEN = 'command', 'fields', 'amounts', 'sent', 'changed', 'sent_changed'
 ALWAYS = {'when': 'always'}
 TEXT = {'type': 'string'}
 FIELDS = {'invoice': TEXT, 'note': TEXT, 'amount': {'type': 'money', 'currency': 'EUR', 'unit': 'minor'}}
@@ -39,7 +40,8 @@ def upstream() -> collections.abc.Iterator[Upstream]:
 
 @pytest.fixture
 def gate(start_gate: collections.abc.Callable[..., Gate], upstream: Upstream) -> Gate:
-    return start_gate(config={'version': 2, 'undeclared': 'deny', 'accounts': {'from': 'key'}, 'audit': {'checkpoint_interval': '100ms'},
+    return start_gate(config={'version': 2, 'undeclared': 'deny', 'accounts': {'from': 'key'},
+                              'audit': {'checkpoint_interval': '100ms'},
                               'upstreams': {'default': {'url': upstream.url, 'pause': False}}, 'actions': ACTIONS})
 
 
@@ -63,7 +65,7 @@ def members(value: object, path: str = '') -> set[str]:
     """The paths of all members, except for those inside a request's own values."""
     if isinstance(value, list):
         return {name for item in value for name in members(item, path)}
-    if not isinstance(value, dict) or path.rpartition('/')[2] in ('command', 'fields', 'amounts', 'sent', 'changed', 'sent_changed'):
+    if not isinstance(value, dict) or path.rpartition('/')[2] in HIDDEN:
         return set()
     return {name for key, item in value.items() for name in {f'{path}/{key}', *members(item, f'{path}/{key}')}}
 
@@ -105,7 +107,8 @@ def test_no_route_gives_an_auditor_a_planted_body(gate: Gate, upstream: Upstream
         if route.startswith(('/api/operations', '/api/approvals')) and answers['approver'].status == 200:
             assert members(answers['auditor'].json()) >= members(answers['approver'].json()), target
     assert shown['auditor'] == shown['agent'] == set()
-    assert shown['approver'] == {'/api/operations', '/api/operations/{operation}', '/api/approvals', '/api/approvals/{operation}'}
+    assert shown['approver'] == {'/api/operations', '/api/operations/{operation}',
+                                 '/api/approvals', '/api/approvals/{operation}'}
     assert shown['operator'] >= shown['approver'] | {'/api/audit'}
     seen = Person(gate, keys['auditor']).see(operations[1])
     assert (seen['body_preview'], seen['command'], seen['destination']['url']) == (None, None, upstream.url + '/raw')
@@ -137,7 +140,8 @@ def test_declined_write_is_not_called_created(gate: Gate, upstream: Upstream) ->
 
 def test_lists_name_a_write_without_an_id_by_its_arguments(gate: Gate, tmp_path: pathlib.Path) -> None:
     agent = Agent(gate)
-    HttpClient(gate, '', MODERN, agent.key).call('note', pin='pin-4711', password='hunter2', title='Buy milk', text='token=opensesame')
+    HttpClient(gate, '', MODERN, agent.key).call('note', pin='pin-4711', password='hunter2',
+                                                 title='Buy milk', text='token=opensesame')
     erased = agent.send('/note', title='Call Ann')
     agent.send('/plain', title='Not stored')
     assert cli(gate, 'op', 'erase', erased, '--why', 'asked').returncode == 0
@@ -163,11 +167,12 @@ def pay(upstream: Upstream, *invoices: int) -> tuple[str, ...]:
 def test_run_counts_refused_writes_like_its_report(shell: Shell, upstream: Upstream) -> None:
     action = {'route': 'POST /pay', 'unique': {'by': ['invoice']}, 'caps': [{'writes': 1, 'per': 'day'}]}
     file = shell.home / 'file.yaml'
-    file.write_text(json.dumps({'version': 2, 'data': str(shell.home / 'data'), 'upstreams': {'default': {'url': upstream.url}},
-                                'actions': {'pay': action}}))
+    file.write_text(json.dumps({'version': 2, 'data': str(shell.home / 'data'),
+                                'upstreams': {'default': {'url': upstream.url}}, 'actions': {'pay': action}}))
     summary, _ = read_summary(shell.under(('--config', file), pay(upstream, 1, 1, 2, 3)).stderr)
     assert ': 4 writes, 1 replayed' in summary
-    run = eventually(lambda: next((each for each in shell.ask('op', 'runs', '--data', shell.home / 'data')['runs'] if each['ended']), None))
+    [run] = eventually(lambda: [each for each in shell.ask('op', 'runs', '--data', shell.home / 'data')['runs']
+                                if each['ended']])
     assert (run['counts']['writes'], run['counts']['unlisted']) == (4, 3 - upstream.effects('/pay'))
 
 

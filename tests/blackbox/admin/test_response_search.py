@@ -90,7 +90,8 @@ def test_only_whole_visible_values_match(gate, upstream, token):
 
 def test_a_whole_visible_path_segment_matches(gate, upstream, token):
     made = write(gate, upstream, token, said({'ok': True}), f'/contacts/ann%40mail.example/subs/{SECRET}')
-    assert [each['id'] for each in op_json(gate, 'explain', 'ann@mail.example', '--responses')['operations']] == [made['id']]
+    [found] = op_json(gate, 'explain', 'ann@mail.example', '--responses')['operations']
+    assert found['id'] == made['id']
     for value in 'mail.example', SECRET, '••••':
         assert search(gate, value)['matches'] == [], value
 

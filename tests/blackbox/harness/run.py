@@ -145,7 +145,8 @@ def without_system_roots(bundle, copy):
 def read_summary(stderr):
     """The last summary line, and the lines about requests below it, without their indentation."""
     summary, *report = stderr[stderr.rindex('counterfoil: run_'):].splitlines()
-    return summary, [line.strip() for line in report if not line.startswith(('  Task ', '  Without a file, ', '  No rule of ./'))]
+    about_the_run = '  Task ', '  Without a file, ', '  No rule of ./'
+    return summary, [line.strip() for line in report if not line.startswith(about_the_run)]
 
 
 def read_head(sock):
