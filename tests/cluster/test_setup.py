@@ -23,6 +23,13 @@ def test_gateways_set_up_an_empty_database_at_once(cluster, upstream, server):
     assert server.password not in repr([shown, cluster.entries(c), files_of(c.data), checked])
 
 
+def test_only_the_first_gateway_warns_of_an_empty_store(cluster):
+    first, second = cluster.start(), cluster.start()
+    first.wait_log('store-created')
+    second.stop()
+    assert 'store-created' not in [line.get('event') for line in second.log_lines()]
+
+
 def test_tls(cluster, own_server, upstream, tmp_path):
     certs = Certificates(tmp_path / 'certs')
     own_server.tool('stop')

@@ -59,16 +59,6 @@ def test_a_restart_on_a_refused_file(service: Service) -> None:
         service.assert_healthy()
 
 
-def test_the_proxy_socket_returns_after_a_stop(service: Service) -> None:
-    # Shows that starting the service also opens the proxy's socket again, once that is enabled.
-    [enable] = runbook('operating.md', 'Sockets')
-    service.machine.run(enable.replace('sudo systemctl edit', 'sudo systemctl cat'))  # no editor
-    service.stop()
-    service.machine.run('systemctl start counterfoil')
-    assert service.machine.property('SubState', 'counterfoil-proxy.socket') == 'running'
-    service.assert_healthy()
-
-
 def test_the_master_key(service: Service) -> None:
     # Shows that the service starts with only the new key, and that repeating the steps cannot overwrite it.
     create, rewrap, restart = runbook('backup.md', 'Storing the master key')
@@ -99,11 +89,14 @@ def test_backup_and_restore(service: Service) -> None:
 
 @pytest.mark.parametrize('package', ['released'])
 def test_the_upgrade_from_0_8_0(service: Service) -> None:
-    # Shows that the new release replays the old one's writes. That release did not log the store's creation.
+    # Shows that the new release replays the old one's writes, and that an enabled proxy socket opens again.
+    [enable] = runbook('operating.md', 'Sockets')
+    service.machine.run(enable.replace('sudo systemctl edit', 'sudo systemctl cat'))  # no editor
     service.stop()
     service.machine.run(*runbook('operating.md', 'Upgrades'))
     assert '~' not in service.machine.run('dpkg-query --show counterfoil')
-    service.assert_healthy(stores_created=0)
+    assert service.machine.property('SubState', 'counterfoil-proxy.socket') == 'running'
+    service.assert_healthy(stores_created=0)  # 0.8.0 did not log that
 
 
 @pytest.mark.parametrize('package', ['released'])
