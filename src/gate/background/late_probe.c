@@ -27,12 +27,10 @@ const char *late_probe_find_action(const struct settings *settings,
 		return NULL;
 	if (write->state != STATE_UNKNOWN)
 		return "The write had no action, and its request is no longer stored. Test the "
-		       "probe "
-		       "on a write of its action.";
+		       "probe on a write of its action.";
 	if (!write->is_version_2 || !found->find.request.method.len)
 		return "The write had no action, and `undeclared: keyed` did not store its "
-		       "request. "
-		       "Check the API, and " BY_HAND;
+		       "request. Check the API, and " BY_HAND;
 	if (late_probe_route(settings, upstream, found, action) != 0)
 		return "The file now rejects this request. Check the API, and " BY_HAND;
 	if (!*action || !(*action)->probe.get.len)

@@ -166,10 +166,8 @@ void searched_values_check_pattern(struct gate *gate, const struct sent_write *w
 		log_str(&line, "field", value->name);
 		log_text(&line, "why",
 			 "this value does not match probe.values, a regular expression for the "
-			 "whole "
-			 "value, so the probe cannot prove such a write absent; run op probe on "
-			 "this "
-			 "operation, and if it is found, widen probe.values");
+			 "whole value, so the probe cannot prove such a write absent; run op probe "
+			 "on this operation, and if it is found, widen probe.values");
 		log_end(&line);
 	}
 	arena_fini(&scratch);
