@@ -123,7 +123,7 @@ struct field_search {
 	const struct rule_part *part;
 	struct buf choices; /* the fields among which it is missing */
 	struct str deeper;  /* the pointer of a field with its last name; or empty */
-	bool is_complete;   /* the document allows no other field there */
+	bool is_complete;   /* its first step is missing, and the document allows no other */
 };
 
 static void offer(struct field_search *search, struct str parent, struct str field)
@@ -173,7 +173,7 @@ static bool has_field(struct field_search *search, const struct node *schema, st
 		}
 	}
 	more = view_get(import, &view, "additionalProperties");
-	search->is_complete &= (has_step || (has_any && (!more || node_is(more, "false")))) &&
+	search->is_complete &= !parent.len && has_any && (!more || node_is(more, "false")) &&
 			       !view.is_one_of && !view.is_foreign && !view.is_cut;
 	return false;
 }
@@ -254,9 +254,9 @@ static void report_missing(struct field_search *search, const struct import_writ
 	else
 		import_log(import, "warning", write,
 			   "cannot confirm the field `%.*s` from the document; a request without "
-			   "it gets 422%s%.*s",
-			   STR_ARG(search->part->name),
-			   search->deeper.len ? "; there is one at " : "", STR_ARG(search->deeper));
+			   "it gets 422%s%s",
+			   STR_ARG(search->part->name), advice->len > 1 ? "; " : "",
+			   advice->is_spoiled ? "" : advice->at);
 }
 
 /* With a misspelled field, every request would get 422. */

@@ -281,7 +281,10 @@ static enum step no_longer_let_in(struct request *request, enum problem problem,
 	return request_problem(request, problem, detail);
 }
 
-/* The upstream never sees a key's digest, so a search for it would prove a false absence. */
+/*
+ * The upstream never sees a key's digest, so no search finds it. Under a profile, the API decides
+ * which keys are valid, and searched_values_allow_absence() doubts the result instead.
+ */
 static bool searches_by_digest(const struct request *request)
 {
 	const struct action *action = request->policy.action;
@@ -289,6 +292,7 @@ static bool searches_by_digest(const struct request *request)
 
 	return action && token_is_digest(request->token) &&
 	       settings_is_version_2(request->policy.settings) &&
+	       !policy_upstream(&request->policy)->profile.len &&
 	       (template_has(action->probe.get, token) ||
 		template_has(action->probe.preferred, token) ||
 		template_has(action->lookup.get, token) || template_has(action->job.get, token));

@@ -12,6 +12,7 @@
 #include "core/rules/template.h"
 #include "core/rules/tool_call.h"
 #include "core/text.h"
+#include "core/token.h"
 #include "gate/gate.h"
 #include "gate/upstream/key_values.h"
 
@@ -29,6 +30,14 @@ bool searched_values_allow_absence(struct ask *ask)
 	struct searched_value *value;
 	size_t work = 0;
 
+	if (token_is_digest(ask->token) && ask->inquiry == &ask->policy->action->probe &&
+	    (template_has(ask->inquiry->get, STR(TEMPLATE_TOKEN)) ||
+	     template_has(ask->inquiry->preferred, STR(TEMPLATE_TOKEN)))) {
+		ask_doubt(ask,
+			  "Nothing was found, but this idempotency key is stored as a digest, so",
+			  STR("{token}"), " cannot find it. Resolve the operation.");
+		return false;
+	}
 	if (!ask->inquiry->values)
 		return true;
 	if (!searched_values_read(ask, &value)) {

@@ -82,6 +82,18 @@ def test_key_may_be_any_text(start_gate, upstream):
     assert problem(gate.post('/pay', 'order 9')) == 'key-malformed' and upstream.effects() == 3
 
 
+def test_under_a_profile_a_search_for_a_keys_digest_proves_nothing(start_gate, upstream):
+    probe = {'get': '/find?key={token}', 'found': {'status': 200}, 'absent': {'status': 404}, 'settle': '0s'}
+    gate = start_gate(None, file(upstream, default={'profile': 'github', 'pause': False},
+                                 actions={'pay': {'route': 'POST /pay', 'probe': probe}}))
+    upstream.always('/find', answer(404))
+    for key, effects in ('order-7', 2), ('order 8', 3):
+        upstream.plan('/pay', drop())
+        for _ in range(3):
+            gate.post('/pay', key)
+        assert upstream.effects('/pay') == effects
+
+
 @pytest.mark.parametrize('kind', ['wrapped', 'remote'])
 def test_tool_calls_key_may_be_any_text(start, kind):  # noqa: F811
     job = start(kind)
