@@ -272,7 +272,8 @@ class Card {
 			return h('p', {class: 'quiet'}, 'Your role cannot see a request’s body and fields, or approve or deny it.');
 		if (isTruncated) {
 			return [h('p', {class: 'alert', role: 'alert'}, 'The body is too long to show in full. Check it at its source, and then run ',
-				h('code', null, 'counterfoil approve ' + operation.id), '.'), h('div', {class: 'buttons'}, deny)];
+				h('code', null, 'counterfoil approve ' + operation.id), ', with this gateway’s --data if it has one.'),
+			h('div', {class: 'buttons'}, deny)];
 		}
 		return h('div', {class: 'buttons'}, button('Approve…', 'primary', () => this.ask('approve')), deny);
 	}

@@ -68,6 +68,16 @@ void tool_lists_put(struct tool_lists *lists, const struct settings *settings, s
 	pthread_mutex_unlock(&lists->lock);
 }
 
+bool tool_lists_have(struct tool_lists *lists, const struct settings *settings, struct str server)
+{
+	bool has_list;
+
+	pthread_mutex_lock(&lists->lock);
+	has_list = find(lists, key_of(settings, server)) != NULL;
+	pthread_mutex_unlock(&lists->lock);
+	return has_list;
+}
+
 bool tool_lists_lack(struct tool_lists *lists, const struct settings *settings,
 		     const struct action *action, char out_nearest[NEAREST_LENGTH_MAX + 1])
 {

@@ -22,6 +22,8 @@ void tool_lists_free(struct tool_lists *lists);
 void tool_lists_put(struct tool_lists *lists, const struct settings *settings, struct str server,
 		    struct str names);
 
+bool tool_lists_have(struct tool_lists *lists, const struct settings *settings, struct str server);
+
 /* Whether its server has listed tools, but not this action's. `out_nearest` may become empty. */
 bool tool_lists_lack(struct tool_lists *lists, const struct settings *settings,
 		     const struct action *action, char out_nearest[NEAREST_LENGTH_MAX + 1]);

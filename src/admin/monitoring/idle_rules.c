@@ -2,6 +2,7 @@
 #include "admin/monitoring/idle_rules.h"
 
 #include "config/project.h"
+#include "config/wrapped_tools.h"
 #include "gate/project.h"
 #include "gate/tool_lists.h"
 
@@ -74,6 +75,22 @@ static void write_unmatched(const struct gate *gate, const struct loaded_file *f
 	}
 }
 
+static void write_unchecked(const struct gate *gate, const struct loaded_file *file,
+			    struct json_writer *json)
+{
+	for (size_t i = 0; i < file->settings->mcp.server_count && i < UNMATCHED_MAX; i++) {
+		const struct settings_mcp_server *server = &file->settings->mcp.servers[i];
+
+		if (!settings_needs_wrapper(file->settings, server) ||
+		    tool_lists_have(gate->tool_lists, file->settings, server->name))
+			continue;
+		json_open_object(json);
+		json_pair(json, "server", server->name);
+		json_pair(json, "file", str_from(file->path));
+		json_close_object(json);
+	}
+}
+
 void idle_rules_write(const struct gate *gate, struct json_writer *json)
 {
 	struct loaded_files all = {0};
@@ -83,6 +100,11 @@ void idle_rules_write(const struct gate *gate, struct json_writer *json)
 	json_open_array(json);
 	for (size_t i = 0; i < all.count; i++)
 		write_unmatched(gate, &all.files[i], json);
+	json_close_array(json);
+	json_name(json, "unchecked_servers");
+	json_open_array(json);
+	for (size_t i = 0; gate->overrides.is_background && i < all.count; i++)
+		write_unchecked(gate, &all.files[i], json);
 	json_close_array(json);
 	json_name(json, "edited_files");
 	json_open_array(json);

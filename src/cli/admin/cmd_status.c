@@ -353,7 +353,8 @@ const struct command command_status = {
 		"`shared_results` lists the `per: content` actions for which this gateway has\n"
 		"given one write's result to several connected clients.\n"
 		"`unmatched_actions` lists the actions whose tool was not in their MCP server's\n"
-		"last list, and `edited_files` the files in use whose edits are not loaded.\n\n"
+		"last list, `unchecked_servers` the wrapped servers without such a list, and\n"
+		"`edited_files` the files in use whose edits are not loaded.\n\n"
 		"Exits 1 and names the problem if the gateway cannot take writes, as when its\n"
 		"disk is full.\n",
 	.options = options,

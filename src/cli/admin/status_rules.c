@@ -19,6 +19,16 @@ static struct str describe_action(const struct json_value *item, struct arena *m
 		nearest.len ? "; the nearest is " : "", STR_ARG(nearest), STR_ARG(file));
 }
 
+static struct str describe_server(const struct json_value *item, struct arena *mem)
+{
+	struct str server = op_member_text(item, "server", mem);
+
+	return arena_printf(mem,
+			    "the actions of %.*s were not compared with its tools. Run status "
+			    "while its host is open.",
+			    STR_ARG(server));
+}
+
 static struct str describe_file(const struct json_value *item, struct arena *mem)
 {
 	struct str file = op_member_text(item, "file", mem);
@@ -26,22 +36,25 @@ static struct str describe_file(const struct json_value *item, struct arena *mem
 	return arena_printf(mem, "%.*s was edited, and the edit is not in force. %s", STR_ARG(file),
 			    str_equal(op_member_text(item, "loaded_by", mem), STR("reload"))
 				    ? "Reload the gateway with SIGHUP."
-				    : "Restart the MCP host or run that uses it.");
+				    : "Restart the MCP host or run that uses it, once config check "
+				      "accepts the file.");
 }
 
 void status_write_rules(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
 	static const struct {
-		const char *member;
+		const char *member, *label;
 		struct str (*describe)(const struct json_value *item, struct arena *mem);
-	} kinds[] = {{"unmatched_actions", describe_action}, {"edited_files", describe_file}};
+	} kinds[] = {{"unmatched_actions", "Warning", describe_action},
+		     {"unchecked_servers", "Unchecked", describe_server},
+		     {"edited_files", "Warning", describe_file}};
 
 	for (size_t kind = 0; kind < sizeof(kinds) / sizeof(kinds[0]); kind++) {
 		const struct json_value *items = op_member(client->json, kinds[kind].member);
 		struct str list;
 
 		for (size_t i = 0; i < op_count(items); i++)
-			op_append_fact(text, "Warning",
+			op_append_fact(text, kinds[kind].label,
 				       kinds[kind].describe(items->array.items[i], &client->mem));
 		if (op_count(items) && json_canonical_str(items, &client->mem, &list) == 0) {
 			json_name(json, kinds[kind].member);

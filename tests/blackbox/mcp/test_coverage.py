@@ -101,8 +101,9 @@ def test_status_names_a_misspelt_tool_and_an_unloaded_edit(host: Host) -> None:
         return json.loads(run(host, 'status', '--json').stdout)
 
     client.request('tools/list')
-    assert 'unmatched_actions' not in status()
+    assert 'unmatched_actions' not in status() and status()['unchecked_servers'][0]['server'] == 'mail'
     client.request('tools/list', cursor='1')
+    assert 'unchecked_servers' not in status()
     assert status()['unmatched_actions'] == [{'action': 'mail.searchMail', 'server': 'mail', 'tool': 'searchMail',
                                               'nearest': 'search_mail', 'file': str(config[1])}]
     said = run(host, 'status').stdout
