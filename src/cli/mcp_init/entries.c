@@ -16,13 +16,16 @@
 
 struct reading {
 	struct found *found;
+	struct found_file *file;
+	size_t entry_count;
 	char workspace[PATH_MAX];
 	struct buf listing;
 };
 
 /* NULL without memory. */
-static struct found_server *add_server(struct found *found, const struct rewrite_entry *entry)
+static struct found_server *add_server(struct reading *reading, const struct rewrite_entry *entry)
 {
+	struct found *found = reading->found;
 	struct found_server **link = &found->servers;
 
 	while (*link && !str_equal((*link)->name, entry->server))
@@ -31,8 +34,12 @@ static struct found_server *add_server(struct found *found, const struct rewrite
 		(*link)->name = editor_copy(&found->editor, entry->server);
 		(*link)->entry_name = editor_copy(&found->editor, entry->name);
 	}
-	if (*link && entry->config.len && !(*link)->config.len)
+	if (*link && (!(*link)->file || !(*link)->file->config.len))
+		(*link)->file = reading->file;
+	if (*link && !(*link)->config.len && entry->config.len && host_is_file(entry->config.at))
 		(*link)->config = editor_copy(&found->editor, entry->config);
+	if (!reading->file->config.len && entry->config.len && host_is_file(entry->config.at))
+		reading->file->config = editor_copy(&found->editor, entry->config);
 	return *link;
 }
 
@@ -122,9 +129,10 @@ static void add_entry(void *owner, const struct rewrite_entry *entry)
 	struct found_launch launch = {0};
 	const char *why = read_launch(reading, entry, &launch);
 	struct found_server *server =
-		settings_is_server_name(entry->server) ? add_server(reading->found, entry) : NULL;
+		settings_is_server_name(entry->server) ? add_server(reading, entry) : NULL;
 	struct buf *out = &reading->listing;
 
+	reading->entry_count++;
 	buf_printf(out, "  ");
 	terminal_append(out, entry->name);
 	buf_append_str(out, entry->project.len ? STR(" in ") : STR(""));
@@ -145,26 +153,34 @@ static void add_entry(void *owner, const struct rewrite_entry *entry)
 /* The entries come from a trial installation, so they are those that `mcp install` will wrap. */
 void found_add_file(void *owner, const char *host, const char *path)
 {
-	struct reading reading = {.found = owner};
+	struct found *found = owner;
+	struct reading reading = {found, arena_zalloc(&found->editor.mem, sizeof(*reading.file))};
 	const struct rewrite trial = {.program = "counterfoil",
 				      .is_file = host_is_file,
 				      .report = add_entry,
 				      .owner = &reading};
 	struct host_file file;
-	const char *error = host_file_read(path, &file);
 	struct buf unused;
+	const char *error;
 
+	found->has_failed |= !reading.file;
+	if (!reading.file)
+		return;
+	error = host_file_read(path, &file);
 	buf_init(&unused, 2 * (size_t)HOST_FILE_MAX);
 	buf_init(&reading.listing, HOST_FILE_MAX);
 	host_file_workspace(path, reading.workspace);
-	reading.found->file_count++;
+	found->file_count++;
 	fflush(stdout);
 	if (error)
 		command_message("cannot read %s: %s", path, error);
 	if (error || !host_entries_rewrite(&trial, path, buf_str(&file.content), &unused))
-		reading.found->has_failed = true;
+		found->has_failed = true;
 	else
 		host_print_listing(host, path, buf_str(&reading.listing));
+	reading.file->path = editor_copy(&found->editor, str_from(path));
+	reading.file->next = found->files;
+	found->files = reading.entry_count ? reading.file : found->files;
 	buf_fini(&reading.listing);
 	buf_fini(&unused);
 	host_file_fini(&file);

@@ -4,4 +4,5 @@ cli_sources += files(
   'entries.c',
   'listing.c',
   'rules.c',
+  'tool_file.c',
 )

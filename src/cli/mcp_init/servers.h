@@ -22,11 +22,19 @@ struct found_launch {
 	struct found_launch *next;
 };
 
+/* A host's file that has entries. */
+struct found_file {
+	struct str path;
+	struct str config; /* the first that a wrapper in it uses; or empty */
+	struct found_file *next;
+};
+
 /* All entries with one name. */
 struct found_server {
-	struct str name, entry_name; /* in the gateway's file, and in the host's */
-	struct str config;	     /* the file that a wrapper of it already uses; or empty */
-	bool is_incomplete;	     /* an entry's tools are unknown */
+	struct str name, entry_name;   /* in the gateway's file, and in the host's */
+	const struct found_file *file; /* of an entry; preferably one with a config */
+	struct str config;	       /* of its own wrapper; or empty */
+	bool is_incomplete;	       /* an entry's tools are unknown */
 	struct found_launch *launches;
 	struct found_tool *tools;
 	struct found_server *next;
@@ -34,6 +42,7 @@ struct found_server {
 
 struct found {
 	struct editor editor; /* owns all of it */
+	struct found_file *files;
 	struct found_server *servers;
 	unsigned file_count, launch_count, remote_count;
 	bool has_failed; /* a file could not be read */

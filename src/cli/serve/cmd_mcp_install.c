@@ -216,8 +216,9 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 	printf("%u of %u servers %sprotected.\n", protected - installer->without_rule, all,
 	       is_dry_run ? "would be " : "");
 	if (installer->without_rule)
-		printf("  %u wrapped without a rule: add an action for each tool that must not "
-		       "repeat\n",
+		printf("  %u wrapped without a rule: if a tool must not repeat, mcp init prints "
+		       "its "
+		       "action\n",
 		       installer->without_rule);
 	if (remote)
 		host_remote_advise(&installer->remote, remote, installer->rewrite.config);

@@ -13,6 +13,7 @@ enum { NAME_SHOWN_MAX = 80 };
 
 struct expansion {
 	const struct document_node *own; /* the entry's `env`, except while that is expanded */
+	struct str variable; /* that the user can set in place of this value; or empty */
 	struct str workspace;
 	struct arena *mem;
 	struct buf *out;
@@ -23,6 +24,19 @@ static void refuse(struct expansion *expansion, const char *why)
 {
 	if (!expansion->why)
 		expansion->why = why ? why : TOO_LARGE;
+}
+
+static void refuse_placeholder(struct expansion *expansion, struct str name)
+{
+	struct str variable = str_cut(expansion->variable, NAME_SHOWN_MAX);
+
+	refuse(expansion,
+	       arena_printf(expansion->mem, "only its host can expand ${%.*s}; %s%.*s",
+			    STR_ARG(str_cut(name, NAME_SHOWN_MAX)),
+			    variable.len ? "to list its tools, run this command with a value in "
+					 : "write its actions by hand",
+			    STR_ARG(variable))
+		       .at);
 }
 
 static void expand_placeholder(struct expansion *expansion, struct str inside)
@@ -39,11 +53,7 @@ static void expand_placeholder(struct expansion *expansion, struct str inside)
 		buf_append_str(expansion->out, expansion->workspace);
 	else if (!name.len || str_span(name, NAME_BYTES) < name.len ||
 		 str_contains(fallback, STR("${")))
-		refuse(expansion, arena_printf(expansion->mem,
-					       "only its host can expand ${%.*s}; give this "
-					       "command a copy of the file with a value there",
-					       STR_ARG(str_cut(name, NAME_SHOWN_MAX)))
-					  .at);
+		refuse_placeholder(expansion, name);
 	else if (value && (value[0] || !has_fallback))
 		buf_append_str(expansion->out, str_from(value));
 	else if (has_fallback)
@@ -105,11 +115,19 @@ static void write_environment(struct expansion *expansion, const struct document
 	for (const struct document_node *item = env && env->kind == DOCUMENT_TABLE ? env->first
 										   : NULL;
 	     item; item = item->next) {
+		const char *name = arena_str(expansion->mem, item->name).at;
+
 		if (item->kind == DOCUMENT_SCALAR && str_equal(item->text, STR("null")))
 			continue;
+		/* The host would ask the user for it. */
+		if (str_contains(item->text, STR("${input:")) && name && getenv(name))
+			continue;
+		expansion->variable =
+			str_contains(item->text, STR("${input:")) ? item->name : STR("");
 		buf_printf(expansion->out, "%.*s=", STR_ARG(item->name));
 		expand(expansion, item);
 	}
+	expansion->variable = STR("");
 	buf_append_byte(expansion->out, '\0');
 }
 

@@ -214,6 +214,14 @@ def test_names_stay_text_in_the_pasted_command_and_the_file(user):
     assert f'"--name", "{server}"' in (user.project / '.mcp.json').read_text()
 
 
+def printed_lines(ran):
+    return re.search(r'under `actions` in .*\n\n((?:  .*\n)+)', ran.stdout)[1]
+
+
+def printed_actions(ran):
+    return yaml.safe_load(printed_lines(ran))
+
+
 def test_an_entry_with_another_file_gets_the_actions_to_add(user):
     entry = user.server('hub', 'merge')
     user.add(hub=entry)
@@ -221,7 +229,35 @@ def test_an_entry_with_another_file_gets_the_actions_to_add(user):
     user.add(mail={'command': 'counterfoil', 'args': [
         'mcp', '--config', str(user.file), '--name=hub', '--wrap', '--', entry['command'], *entry['args']]})
     ran = user.init('--approve', 'hub/merge', '--output', 'other.yaml')
-    assert f'hub already uses {user.file}' in ran.stdout
-    added = yaml.safe_load(ran.stdout.split('restart the host:\n')[1].split('\n\n')[0])
-    assert added == {name: yaml.safe_load((user.project / 'other.yaml').read_text())[name]
-                     for name in ('tokens', 'mcp_servers', 'actions')}
+    assert f'already uses {user.file}' in ran.stdout and 'max_wait: 5s' in ran.stdout
+    assert 'mcp install --config' not in ran.stdout
+    assert printed_actions(ran) == yaml.safe_load((user.project / 'other.yaml').read_text())['actions']
+
+
+def test_a_second_project_keeps_the_rules_of_the_users_servers(user):
+    shared = write(user.home / '.claude.json', json.dumps({'mcpServers': {'ops': user.server('ops')}}))
+    user.init('--approve', 'ops/write', '--output', user.home / 'first.yaml')
+    user.run('mcp', 'install', '--yes', '--config', user.home / 'first.yaml')
+    before, own = shared.read_text(), user.add(hub=user.server('hub'))
+    user.run(*user.init('--protect', 'hub/write').stdout.splitlines()[-1].split()[1:])
+    assert shared.read_text() == before and str(user.file) in own.read_text()
+
+
+def test_a_second_run_prints_what_to_add_to_the_installed_file(user):
+    user.add(hub=user.server('hub', 'merge'))
+    user.init('--protect', 'hub/write')
+    user.run('mcp', 'install', '--yes', '--config', user.file)
+    text = user.file.read_text()
+    assert '# In place of its action hub.write:' in user.init('--protect', 'hub/write for 1h', status=1).stdout
+    ran = user.init('--protect', 'hub/merge', status=1)
+    assert 'was not changed' in ran.stderr and user.file.read_text() == text
+    user.file.write_text(text + printed_lines(ran))
+    user.run('config', 'check', user.file)
+    assert list(user.actions()) == ['hub/write', 'hub/merge']
+
+
+def test_a_variable_that_the_host_asks_for_can_be_given(user):
+    user.add('.vscode/mcp.json', hub={**user.server('hub'), 'env': {'HUB_TOKEN': '${input:token}'}})
+    assert 'with a value in HUB_TOKEN' in user.init('--protect', 'hub/write', status=1).stdout
+    user.init('--protect', 'hub/write', env={**user.env, 'HUB_TOKEN': 'any'})
+    assert list(user.actions()) == ['hub/write']

@@ -1,0 +1,276 @@
+/* Writes the chosen tools' actions with the functions of `init`, and says what to do next. */
+#include "cli/mcp_init/tool_file.h"
+
+#include "base/shell_word.h"
+#include "base/terminal.h"
+#include "cli/drill/init_file.h"
+#include "cli/drill/init_output.h"
+#include "cli/mcp_init/rules.h"
+#include "cli/serve/mcp_config.h"
+#include "config/mcp.h"
+#include "drill/command/snippet.h"
+
+#include <stdlib.h>
+
+#define HEAD                                                                                       \
+	"# The MCP tools that must not repeat. Apply it with: counterfoil mcp install --config "   \
+	"FILE\n# After an edit, restart the host.\n"
+
+enum { MAX_WAIT_SECONDS = 5 };
+
+struct draft {
+	struct found *found;
+	const char *file;
+	struct buf actions;
+	bool has_approval, has_content_key, has_business_key;
+};
+
+static void write_action(struct draft *draft, const struct found_server *server,
+			 const struct found_tool *tool)
+{
+	struct arena *mem = &draft->found->editor.mem;
+	struct traced_request request = {
+		.kind = TRACED_TOOL, .server = server->name, .name = tool->title};
+	struct snippet snippet = snippet_of(&request, STR(""), mem, &draft->actions);
+	struct str name = snippet.action;
+
+	request.name = tool->name;
+	for (int i = 2; action_is_named_like_method(snippet.action) ||
+			str_contains(buf_str(&draft->actions),
+				     arena_printf(mem, "  %.*s:\n", STR_ARG(snippet.action)));
+	     i++)
+		snippet.action = arena_printf(mem, "%.*s%d", STR_ARG(name), i);
+	snippet_action(&snippet, "  ");
+	init_rule_write(&tool->rule->key, STR(""), mem, &draft->actions);
+	if (tool->needs_approval)
+		buf_printf(&draft->actions, "    approval: {when: always}\n");
+	init_outcome_write_rejections(tool->name, &draft->actions);
+	draft->has_approval |= tool->needs_approval;
+	draft->has_content_key |= tool->rule->key.named.unique.is_per_content;
+	draft->has_business_key |= !tool->rule->key.named.unique.is_per_content;
+}
+
+static void write_file(struct draft *draft, struct str data, struct buf *out)
+{
+	struct found *found = draft->found;
+
+	for (const struct found_server *server = found->servers; server; server = server->next) {
+		for (const struct found_tool *tool = server->tools; tool; tool = tool->next) {
+			if (tool->rule)
+				write_action(draft, server, tool);
+		}
+	}
+	buf_printf(out, HEAD);
+	init_file_write_head(data, out);
+	if (draft->has_approval)
+		buf_printf(
+			out,
+			"tokens:\n  max_wait: %ds   # then a call that awaits approval says so\n",
+			MAX_WAIT_SECONDS);
+	buf_printf(out, "\nmcp_servers:   # the names of the hosts' entries\n");
+	for (const struct found_server *server = found->servers; server; server = server->next)
+		buf_printf(out, "  %.*s: {}%s\n",
+			   STR_ARG(snippet_scalar(server->name, &found->editor.mem)),
+			   server->is_incomplete ? "   # its tools could not be listed" : "");
+	buf_printf(out, "\nactions:\n%.*s", STR_ARG(buf_str(&draft->actions)));
+	out->is_spoiled |= draft->actions.is_spoiled || found->editor.has_failed;
+}
+
+static void print_server(const struct found_server *server)
+{
+	unsigned others = 0;
+
+	for (const struct found_tool *tool = server->tools; tool; tool = tool->next) {
+		others += !tool->rule && tool->may_write;
+		if (!tool->rule)
+			continue;
+		printf("  ");
+		terminal_print(stdout, tool->title);
+		printf(": protected%s\n", tool->needs_approval ? ", and waits for approval" : "");
+	}
+	if (others)
+		printf("  %s: %u tool%s that may write %s only recorded\n", server->name.at, others,
+		       others == 1 ? "" : "s", others == 1 ? "is" : "are");
+	if (server->is_incomplete)
+		printf("  %s: %s\n", server->name.at,
+		       server->tools ? "another entry may have more tools, which have no rule"
+				     : "not protected, because its tools could not be listed");
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+	char first[PATH_MAX], second[PATH_MAX];
+
+	return realpath(a, first) && realpath(b, second) && strcmp(first, second) == 0;
+}
+
+/* A host's file is installed whole, so its other entries count too. Empty if there is none. */
+static struct str file_in_use(const struct found_server *server)
+{
+	return server->config.len ? server->config : server->file->config;
+}
+
+static bool has_rule(const struct found_server *server)
+{
+	const struct found_tool *tool = server->tools;
+
+	while (tool && !tool->rule)
+		tool = tool->next;
+	return tool != NULL;
+}
+
+static void print_line(struct str line)
+{
+	terminal_print(stdout, line);
+	putchar('\n');
+}
+
+/* Prints what an existing file needs for this server's rules. */
+static void print_additions(struct draft *draft, const struct found_server *server,
+			    const char *file)
+{
+	struct settings *old = mcp_config_peek(file, NULL);
+	struct arena *mem = &draft->found->editor.mem;
+
+	buf_clear(&draft->actions);
+	draft->has_approval = false;
+	for (const struct found_tool *tool = server->tools; tool; tool = tool->next) {
+		const struct action *own =
+			old ? settings_tool_action(old, server->name, tool->name) : NULL;
+
+		if (tool->rule && own)
+			buf_printf(&draft->actions, "  # In place of its action %s:\n",
+				   own->name.at);
+		if (tool->rule)
+			write_action(draft, server, tool);
+	}
+	putchar('\n');
+	print_line(arena_printf(mem, "For %s, add this under `actions` in %s:", server->name.at,
+				file));
+	printf("\n%.*s\n", STR_ARG(buf_str(&draft->actions)));
+	if (old && !settings_is_version_2(old))
+		puts("That file needs version 2 first; see counterfoil config upgrade.");
+	if (!old || !settings_mcp_server(old, server->name))
+		printf("Also add `%s: {}` under `mcp_servers`.\n", server->name.at);
+	if (draft->has_approval && (!old || old->tokens.max_wait_ms > MAX_WAIT_SECONDS * 1000LL))
+		printf("Also set `tokens: {max_wait: %ds}`, or a call waits silently for its "
+		       "approval.\n",
+		       MAX_WAIT_SECONDS);
+	if (server->config.len)
+		puts("Then restart the host.");
+	else
+		print_line(arena_printf(
+			mem, "Then quit the host, and run: counterfoil mcp install --config %s %s",
+			SHELL_WORD(file), SHELL_WORD(server->file->path.at)));
+	settings_free(old);
+}
+
+struct str tool_file_command(const struct command_call *call, struct str start, struct arena *mem)
+{
+	for (size_t i = 0; i < call->operand_count; i++)
+		start = arena_printf(mem, "%.*s %s", STR_ARG(start), SHELL_WORD(call->operands[i]));
+	return start;
+}
+
+/* A wrapper has one file, so the command leaves out the hosts' files that use another. */
+static void print_next_step(const struct command_call *call, struct draft *draft)
+{
+	struct arena *mem = &draft->found->editor.mem;
+	struct str start =
+		arena_printf(mem, "  counterfoil mcp install --config %s", SHELL_WORD(draft->file));
+	struct str partial = start;
+	bool has_other_file = false, is_needed = false;
+
+	for (const struct found_file *file = draft->found->files; file; file = file->next) {
+		if (!file->config.len || is_same_file(file->config.at, draft->file)) {
+			partial = arena_printf(mem, "%.*s %s", STR_ARG(partial),
+					       SHELL_WORD(file->path.at));
+			continue;
+		}
+		has_other_file = true;
+		putchar('\n');
+		print_line(arena_printf(mem,
+					"%s already uses %s. Installing the new file there would "
+					"end that one's rules.",
+					file->path.at, file->config.at));
+	}
+	for (const struct found_server *server = draft->found->servers; server;
+	     server = server->next) {
+		struct str used = file_in_use(server);
+
+		if (has_rule(server) && used.len && !is_same_file(used.at, draft->file))
+			print_additions(draft, server, used.at);
+		else
+			is_needed |= has_rule(server);
+	}
+	printf("\nThe new file is not in force%s\n",
+	       is_needed ? " yet. Quit the host, and run:" : ", and you can delete it.");
+	if (is_needed)
+		print_line(has_other_file ? partial : tool_file_command(call, start, mem));
+}
+
+static void print_result(const struct command_call *call, struct draft *draft)
+{
+	struct found *found = draft->found;
+
+	printf("\nWrote ");
+	terminal_print(stdout, str_from(draft->file));
+	puts(":");
+	for (const struct found_server *server = found->servers; server; server = server->next)
+		print_server(server);
+	if (found->remote_count)
+		host_remote_advise(&found->remote, found->remote_count, draft->file);
+	if (draft->has_content_key)
+		puts("\nWithout `by`, only an identical call counts as a retry, so a reworded one "
+		     "runs, as may a repeat that follows a result.\n"
+		     "After a tool's error, a retry runs once `hold` has passed (" TOOL_RULE_HOLD
+		     " by default), even if the first call did its work.");
+	if (draft->has_business_key)
+		puts("\nWith `by`, a tool's error holds the retry until you decide; see "
+		     "counterfoil op list --needs-operator.");
+	print_next_step(call, draft);
+}
+
+static int print_all_additions(struct draft *draft)
+{
+	for (const struct found_server *server = draft->found->servers; server;
+	     server = server->next) {
+		if (has_rule(server))
+			print_additions(draft, server,
+					file_in_use(server).len ? file_in_use(server).at
+								: draft->file);
+	}
+	fflush(stdout);
+	command_message("%s already exists, and was not changed", draft->file);
+	return EXIT_NOT_SO;
+}
+
+static int save(const struct command_call *call, struct draft *draft)
+{
+	struct found *found = draft->found;
+	struct arena *mem = &found->editor.mem;
+	struct buf text;
+	int status;
+
+	buf_init(&text, SETTINGS_FILE_MAX);
+	write_file(draft, init_output_name_data(draft->file, found->servers->name, mem), &text);
+	if (text.is_spoiled)
+		command_message("there are too many tools; no file was written");
+	status = text.is_spoiled ? EXIT_NOT_SO : init_output_save(draft->file, &text);
+	if (status == EXIT_DONE)
+		print_result(call, draft);
+	buf_fini(&text);
+	return status;
+}
+
+int tool_file_write(const struct command_call *call, struct found *found, const char *file,
+		    bool only_adds)
+{
+	struct draft draft = {.found = found, .file = file};
+	int status;
+
+	buf_init(&draft.actions, SETTINGS_FILE_MAX);
+	status = only_adds ? print_all_additions(&draft) : save(call, &draft);
+	buf_fini(&draft.actions);
+	return status;
+}
