@@ -122,6 +122,10 @@ struct attach_hello {
 	/* Protocol 6 */
 	struct attach_sources sources;
 	char own_run[RUN_ID_SIZE]; /* of a wrapper that intercepts its server; or empty */
+
+	/* Protocol 7 */
+	int64_t is_installed;	       /* by `mcp install`, so a host may start it in any project */
+	char directory_path[PATH_MAX]; /* what `directory` is the digest of */
 };
 
 #define ATTACH_HELLO_SIZE_1 offsetof(struct attach_hello, protocol)

@@ -79,7 +79,9 @@ static const struct command_option options[] = {
 	{"--data", "DIR",
 	 "data directory (default: that of --config,\n"
 	 "else ~/.local/state/counterfoil/gate)"},
-	{REWRITE_MARK, NULL, "marks an entry that mcp uninstall unwraps"},
+	{REWRITE_MARK, NULL,
+	 "marks an entry that mcp uninstall unwraps; under\n"
+	 "per: content, each directory has its own writes"},
 };
 
 /* The command line may hold secrets, so only its digest leaves this process. */
@@ -172,6 +174,7 @@ static const char *read_options(const struct command_call *call, bool wraps,
 	else if (wraps)
 		name_by_digest(call->program, hello->name);
 	hello->is_nameless = !name;
+	hello->is_installed = call->options[OPTION_INSTALLED] != NULL;
 	hello->purpose = wraps ? ATTACH_WRAP : ATTACH_TOOLS;
 	snprintf(hello->upstream, sizeof(hello->upstream), "%s", upstream ? upstream : "");
 	return NULL;

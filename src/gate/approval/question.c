@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "config/mcp.h"
 #include "core/rules/approval.h"
+#include "gate/caller/sender.h"
 #include "gate/caller/tenant.h"
 #include "gate/policy.h"
 #include "gate/project.h"
@@ -115,6 +116,13 @@ static void write_tenant_headers(struct json_writer *json, const struct settings
 	}
 }
 
+/* That a tool call belongs to; or empty. */
+static struct str directory_of(const struct action *action, const struct question_request *request)
+{
+	return action->tool.len ? http_line_value(request->lines, STR(SENDER_DIRECTORY_HEADER))
+				: STR("");
+}
+
 /*
  * What the service is told besides the command: the path, the query, and the headers that it acts
  * on. A member "sent" behind the others of `shown`, which is an object with some. 0, FAIL_MEMORY.
@@ -137,6 +145,8 @@ static int add_sent(const struct settings *settings, const struct action *action
 	for (size_t i = 0; i < action->header_count; i++)
 		write_header(&json, action->headers[i], request->lines);
 	write_tenant_headers(&json, settings, action, request->lines);
+	if (directory_of(action, request).len)
+		write_header(&json, STR(SENDER_DIRECTORY_HEADER), request->lines);
 	json_close_object(&json);
 	json_close_object(&json);
 	if (!out.is_spoiled)
@@ -187,6 +197,12 @@ int question_of(const struct policy *policy, const struct question_asker *asker,
 	out->asked_agent = asker->agent;
 	out->unless_known = need.unless_known;
 	approval_alike(asker->account, asker->agent, action->name, fingerprint, &out->alike);
+	if (directory_of(action, request).len) { /* another directory's call is no duplicate */
+		struct hasher hasher = hasher_of(directory_of(action, request));
+
+		hasher_add(&hasher, out->alike.bytes, HASH_SIZE);
+		hasher_end(&hasher, &out->alike);
+	}
 	approval_agent(asker->account, asker->agent, action->name, &out->agent_hash);
 	return fill(policy->settings, action, &policy->settings->upstreams[policy->upstream],
 		    reading, request, mem, out);

@@ -6,7 +6,7 @@
  *
  * The sources of a local server's identity only explain a refusal. They have the kind
  * HEADER_UPSTREAM and a prefix that sorts before any upstream's name, because release 0.7.0
- * compares no entry of that kind, and reads only the last.
+ * compares no entry of that kind, and reads only the last. Its directory is stored likewise.
  */
 #include "gate/caller/sender.h"
 
@@ -28,6 +28,7 @@ enum { ENTRIES_SIZE_MAX = 16 * 1024 * 1024 };
 #define SOURCES_KNOWN	   "#"
 #define SECRET_SOURCE	   "$"
 #define DESTINATION_SOURCE "%"
+#define DIRECTORY	   "&"
 
 struct collection {
 	const struct sender_rules *rules;
@@ -68,8 +69,10 @@ int sender_digests_make(const struct sender_rules *rules, const struct request_s
 	if (sender->attempt.len)
 		add(&it, HEADER_FACT, STR("attempt"), sender->attempt);
 	add_number(&it, HEADER_FACT, STR("destination"), (uint64_t)sender->destination);
-	if (upstream)
+	if (upstream) {
 		add(&it, HEADER_UPSTREAM, upstream->name, STR(""));
+		add_number(&it, HEADER_UPSTREAM, STR(DIRECTORY), (uint64_t)sender->directory);
+	}
 	/* A wrapper of release 0.7.0 sends an identity without its sources. */
 	if (upstream && sender->sources &&
 	    (sender->sources->count || (!sender->destination && !sender->header_count)))
@@ -335,7 +338,9 @@ static void compare_entry(void *context, struct header_name name, enum header_ch
 
 	if (is_user)
 		name.kind = name.kind == HEADER_USER ? HEADER_PLAIN : HEADER_COOKIE;
-	if (name.kind == HEADER_UPSTREAM)
+	if (name.kind == HEADER_UPSTREAM && str_equal(name.text, STR(DIRECTORY)))
+		it->result.is_other_directory = change == HEADER_CHANGED;
+	else if (name.kind == HEADER_UPSTREAM)
 		compare_source(it, name.text);
 	if (name.kind == HEADER_UPSTREAM || (it->is_query && change == HEADER_ADDED) ||
 	    (it->rules->purpose == HEADERS_FOR_ID && change == HEADER_REMOVED) ||

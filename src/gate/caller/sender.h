@@ -24,7 +24,13 @@ struct request_sender {
 	struct str path;     /* of an intercepted tool call, below its server's URL; or empty */
 	int64_t destination; /* of a local MCP server; another one is another caller. Or 0 */
 	const struct attach_sources *sources; /* of that server's identity; or NULL */
+	int64_t directory; /* digest of a wrapped server's working directory; or 0 */
+	/* Its path, if an equal write from another directory is another write; or empty. */
+	struct str own_directory;
 };
+
+/* Stored with such a tool call, for its approver. No server receives it. */
+#define SENDER_DIRECTORY_HEADER "Counterfoil-Directory"
 
 /* A later value outranks an earlier one. */
 enum sender_relation {
@@ -44,6 +50,7 @@ struct sender_comparison {
 	struct header_name selector;   /* one of them that may select a user or tenant; or kind 0 */
 	bool has_other_key;	       /* a part of the key certainly differs */
 	bool is_other_attempt;
+	bool is_other_directory;    /* false if either has none, as before release 0.9.0 */
 	struct differences sources; /* the variables and options that decided the relation */
 };
 

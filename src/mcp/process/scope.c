@@ -252,7 +252,7 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 {
 	uint64_t environment = 0, server = command_digest(command);
 	struct stat status = {0};
-	char directory[PATH_MAX];
+	char *directory = hello->directory_path;
 	struct hasher hasher, of_server;
 
 	hello->command = (int64_t)server;
@@ -260,9 +260,9 @@ void mcp_scope_identify(char *const *command, struct attach_hello *hello)
 	for (char *const *word = command; word[0] && word[1]; word++)
 		mcp_identity_add_argument(hello, str_from(word[0]), str_from(word[1]));
 	hello->destination = (int64_t)((server - (uint64_t)hello->command) | 1);
-	if (!getcwd(directory, sizeof(directory))) { /* deleted, or too deep */
+	if (!getcwd(directory, PATH_MAX)) { /* deleted, or too deep */
 		stat(".", &status);
-		snprintf(directory, sizeof(directory), "%ju:%ju", (uintmax_t)status.st_dev,
+		snprintf(directory, PATH_MAX, "%ju:%ju", (uintmax_t)status.st_dev,
 			 (uintmax_t)status.st_ino);
 	}
 	hasher_init(&hasher);

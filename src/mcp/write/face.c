@@ -12,6 +12,8 @@
 #include "mcp/session/named.h"
 #include "net/receipt.h"
 
+#include <ctype.h>
+
 enum { FIXED_MEMORY = 256 * 1024 };
 
 static void report_delivery(struct loop_task *task)
@@ -289,6 +291,17 @@ bool mcp_write_is_confirmed(const struct mcp_call *call)
 	       (request->command.kind == STORE_CLAIM && request->command.claim.permitted);
 }
 
+/* A path may contain a line break. */
+static void write_directory(struct str path, struct buf *out)
+{
+	if (!path.len)
+		return;
+	buf_append_str(out, STR(SENDER_DIRECTORY_HEADER ": "));
+	for (size_t i = 0; i < path.len; i++)
+		buf_printf(out, iscntrl((unsigned char)path.at[i]) ? "%%%02X" : "%c", path.at[i]);
+	buf_append_str(out, STR("\r\n"));
+}
+
 static void write_lines(const struct request *request, struct buf *out)
 {
 	const struct mcp_call *call = request->owner;
@@ -297,6 +310,7 @@ static void write_lines(const struct request *request, struct buf *out)
 	if (!call->own) {
 		buf_append_str(out, STR("Content-Type: application/json\r\n"));
 		buf_printf(out, MCP_SCOPE_HEADER "%lld\r\n", (long long)mcp_sender_scope(call));
+		write_directory(request->input.sender.own_directory, out);
 		if (policy_reads_body_errors(&request->policy))
 			buf_printf(out, MCP_NAMED_HEADER ": %s\r\n",
 				   policy_has_named_key(&request->policy) ? "key" : "1");

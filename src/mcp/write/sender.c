@@ -35,10 +35,17 @@ static void read_headers(struct mcp_call *call, struct str lines, struct request
 
 static void read_local(struct mcp_call *call, struct request_sender *sender)
 {
-	const struct attach_server *server = &call->session->hello.identity;
+	const struct attach_hello *hello = &call->session->hello;
+	const struct attach_server *server = &hello->identity;
+	const struct action *action = call->request->policy.action;
 
+	/* A host starts one entry in every project, but a job's retry may have another checkout. */
+	if (hello->is_installed && !mcp_enclosing_run(call->session).len && action &&
+	    action->unique.is_per_content)
+		sender->own_directory = editor_copy(&call->editor, str_from(hello->directory_path));
+	sender->directory = hello->directory;
 	sender->destination = (int64_t)server->destination;
-	sender->sources = &call->session->hello.sources;
+	sender->sources = &hello->sources;
 	if (server->secrets)
 		read_headers(call,
 			     arena_printf(&call->editor.mem,

@@ -226,3 +226,25 @@ def test_new_setting_beside_a_busy_0_7_0_gateway_names_that_gateway(shell, api, 
     assert_refused(shell.run('mcp', *named, '--name', 'files', '--wrap', '--', 'true'), cause)
     old.end()
     assert shell.under(named, ['true']).returncode == 0 and runs(BINARY, shell)
+
+
+@pytest.mark.long
+def test_installed_wrapper_keeps_the_content_keys_of_0_8_0(shell, release_0_8_0):
+    """They have no directory, and neither have those of a wrapper that is still the old program."""
+    def call(binary, **arguments):
+        shell.binary = binary
+        client = shell.connect(*file, '--name', 'mail', '--installed')
+        result = client.call(**arguments)
+        client.close()
+        return operation(result).get('problem') or outcome(result)
+
+    file = shell.configure(version=2, mcp_servers={'mail': {}},
+                           actions={'send': {'tool': 'mail/write', 'unique': {'per': 'content', 'for': '1h'}}})
+    lost = {'reply': {'result': {'isError': True, 'content': []}}}
+    assert [call(release_0_8_0, ref='a'), call(release_0_8_0, **lost)] == ['created', 'outcome-unknown']
+    old = shell.gateway_pid()
+    assert shell.run('stop', '--data', shell.data).returncode == 0
+    eventually(lambda: not is_alive(old))
+    assert [call(BINARY, ref='a'), call(BINARY, **lost)] == ['replayed', 'outcome-unknown']
+    assert [call(BINARY, ref='b'), call(release_0_8_0, ref='b')] == ['created', 'replayed']
+    assert runs(BINARY, shell) and shell.effects() == 3

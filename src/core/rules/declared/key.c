@@ -33,6 +33,8 @@ int declared_key_of(const struct rule_unique *unique, const struct declared_requ
 
 		hasher = hasher_of(STR("counterfoil/content-key/1"));
 		hasher_add(&hasher, &content, sizeof(content));
+		if (request->directory)
+			hasher_add_number(&hasher, (uint64_t)request->directory);
 	}
 	hasher_add_part(&hasher, unique->is_global ? STR("") : named->target.account);
 	hasher_add_part(&hasher, rule_allows_equal_writes(unique) ? request->task : STR(""));

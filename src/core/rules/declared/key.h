@@ -13,8 +13,9 @@ struct declared_request {
 	struct named_request named;	   /* its account counts unless the key is global */
 	const struct action_field *fields; /* only these are read from named.command */
 	size_t field_count;
-	struct str task;  /* or empty */
-	uint64_t content; /* under `per: content`: field_sums.compared */
+	struct str task;   /* or empty */
+	uint64_t content;  /* under `per: content`: field_sums.compared */
+	int64_t directory; /* likewise: a digest of the directory that it belongs to; or 0 */
 	const struct str *tenant_headers;
 	size_t tenant_header_count;
 	/* All of a header's lines, joined; empty if it is absent, and NULL without memory. */

@@ -190,6 +190,7 @@ static int compare_declared(struct request *request, struct declared_match *matc
 		  rules.settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL));
 	match->has_other_key |= write->is_per_content && !rules.is_same_key &&
 				(match->fields.changed.count || match->fields.one_sided.count);
+	match->has_other_key |= own->subject.directory && match->sender.is_other_directory;
 	match->is_second_request =
 		own->claim.attempt &&
 		(!match->sender.is_other_attempt ||

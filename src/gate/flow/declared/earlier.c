@@ -143,6 +143,26 @@ static int read_content(const struct declared_write *write, const struct key_def
 	return r;
 }
 
+/*
+ * Only some wrappers have their directory in a content key, and none did before release 0.9.0. So
+ * each also looks under the other form, and decide.c compares the directories.
+ */
+static int look_under_other_form(struct request *request, struct declared_write *write,
+				 const struct rule_unique *unique, struct declared_request subject)
+{
+	struct declared_key key;
+	int r;
+
+	if (!unique->is_per_content || !request->input.sender.directory)
+		return 0;
+	subject.directory = subject.directory ? 0 : request->input.sender.directory;
+	r = declared_key_of(unique, &subject, request->mem, &key);
+	if (r != 0)
+		return r < 0 ? r : 0;
+	return earlier_add_lookup(request, write,
+				  (struct declared_lookup){LOOKUP_BUSINESS_KEY, key.digest});
+}
+
 static int look_under(struct request *request, struct declared_write *write,
 		      const struct key_definition *old)
 {
@@ -173,6 +193,8 @@ static int look_under(struct request *request, struct declared_write *write,
 		return r < 0 ? r : 0;
 	write->is_retyped |=
 		is_retyped(&request->policy.action->unique, &write->key, &old->unique, &key);
+	if (look_under_other_form(request, write, &old->unique, subject) != 0)
+		return FAIL_MEMORY;
 	return earlier_add_lookup(request, write,
 				  (struct declared_lookup){LOOKUP_BUSINESS_KEY, key.digest});
 }
@@ -180,7 +202,8 @@ static int look_under(struct request *request, struct declared_write *write,
 int earlier_add_lookups(struct request *request, struct declared_write *write)
 {
 	const struct action_keys *keys = keys_of(request);
-	int r = 0;
+	int r = look_under_other_form(request, write, &request->policy.action->unique,
+				      write->subject);
 
 	for (const struct earlier_definition *it = keys ? keys->earlier : NULL; r == 0 && it;
 	     it = it->next)

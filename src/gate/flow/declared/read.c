@@ -168,6 +168,9 @@ static int read_subject(struct request *request, struct declared_write *write)
 		.fields = action->fields,
 		.field_count = action->field_count,
 		.task = request->input.sender.task,
+		.directory = request->input.sender.own_directory.len
+				     ? request->input.sender.directory
+				     : 0,
 		.tenant_headers = tenant->texts,
 		.tenant_header_count = tenant->count,
 		.header = read_header,
