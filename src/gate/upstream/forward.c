@@ -208,6 +208,8 @@ static const char *reason_of(const struct forward *forward)
 			       ? "The upstream did not execute the request (see statuses.not_sent)."
 			       : forward->failure;
 	default:
+		if (forward->why_failed)
+			return forward->why_failed;
 		if (forward->facts.exists)
 			return "the resource already exists (exists_when)";
 		if (forward->facts.has_failed)

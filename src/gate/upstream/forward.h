@@ -55,6 +55,7 @@ struct forward {
 	enum operation_event event;
 	bool shows_result;  /* a 303 that points to a resource */
 	bool invites_retry; /* EVENT_NOT_SENT by a refusal that the caller must see, such as 401 */
+	const char *why_failed;	   /* a transport's reason for EVENT_REFUSED; or NULL */
 	struct buf answer_headers; /* end-to-end lines, as they are kept */
 	struct buf first_headers;  /* those that only the first caller gets */
 

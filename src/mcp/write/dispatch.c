@@ -7,10 +7,17 @@
 #include "config/mcp.h"
 #include "core/text.h"
 #include "gate/background/background.h"
+#include "gate/problem.h"
+#include "mcp/tools/tools.h"
 
 #include <stdlib.h>
 
 #define JSON_TYPE "Content-Type: application/json\r\n"
+#define NEEDS_CLIENT                                                                               \
+	"The tool needs input from its client, but an approved call is sent without a client, so " \
+	"another approval will not help. "
+#define NEEDS_CLIENT_REMEDY                                                                        \
+	"If the tool asks for confirmation itself, remove `approval` from its action."
 
 struct job {
 	struct loop_post post;
@@ -28,7 +35,7 @@ struct job {
 	int status;
 	struct str body;
 	const char *failure;
-	bool lacks_server;
+	bool lacks_server, needs_client;
 	bool is_confirmed;
 	struct str writes; /* see store/call_writes.h */
 };
@@ -62,6 +69,11 @@ static void on_response(struct mcp_rpc *rpc, enum sending sending,
 	if (response) {
 		job->status = mcp_response_status(&job->editor, response, &job->body);
 		job->body = editor_copy(&job->editor, job->body);
+		job->needs_client = response->error.len
+					    ? mcp_error_code(&job->editor, response->error) ==
+						      RPC_MISSING_CAPABILITY
+					    : span_is(SPAN_AT(response->result, "resultType"),
+						      "input_required");
 	}
 	go_home(job, job->editor.has_failed ? SENDING_UNCLEAR : sending, rpc->failure);
 }
@@ -118,10 +130,37 @@ static void job_start(struct job *job, struct str tool, struct str arguments)
 	loop_post(&job->hub->worker->station.loop, &job->post);
 }
 
+/* The model reads the response, and an operator the reason. The outcome stays as it is. */
+static void explain_missing_client(struct job *job, struct forward *forward)
+{
+	const char *advice = NEEDS_CLIENT "Tell the user. " FOR_OPERATOR NEEDS_CLIENT_REMEDY;
+	struct editor *editor = &job->editor;
+	struct str body, message;
+
+	if (job->status == MCP_STORED_TOOL_ERROR) {
+		body = mcp_result_add_text(editor, job->body, str_from(advice));
+	} else {
+		message = span_text(editor, SPAN_AT(job->body, "message"));
+		message = arena_printf(&editor->mem, "%.*s\nCounterfoil: %s", STR_ARG(message),
+				       advice);
+		body = message.at ? span_put(editor, job->body, SPAN_PATH("message"),
+					     span_quote(editor, message))
+				  : job->body;
+	}
+	if (!editor->has_failed)
+		job->body = body;
+	forward->failure = forward->why_failed = NEEDS_CLIENT NEEDS_CLIENT_REMEDY;
+}
+
 static void finish_write(struct job *job)
 {
 	struct forward *forward = job->owner;
+	const struct policy *policy = forward->policy;
 
+	forward->why_failed = NULL;
+	if (job->needs_client && settings_is_version_2(policy->settings) && policy->action &&
+	    policy->action->approval.is_declared)
+		explain_missing_client(job, forward);
 	forward->http_status = job->rpc.http_status;
 	if (job->sending == SENDING_ANSWERED &&
 	    !mcp_forward_response(forward, &job->rpc, job->status, job->body))

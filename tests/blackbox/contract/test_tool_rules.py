@@ -5,7 +5,8 @@ import textwrap
 import pytest
 import yaml
 
-from harness.mcp import text
+from harness.mcp import operation, text
+from harness.waiting import eventually
 
 from .test_local_tools import BY_REF, ERROR, FIELDS, configure, shell, verdict, wrap, writes  # noqa: F401
 
@@ -96,6 +97,21 @@ def test_approve_option_prints_its_action(shell):  # noqa: F811
     assert shell.wrapper_log.read_text().count("--approve 'write'") == 1
     assert call({'approve_write': {'tool': 'mail/write', 'unique': {'per': 'content'}}}) == 'undeclared'
     assert 'until the action approve_write has `approval' in shell.wrapper_log.read_text() and not writes(shell)
+
+
+@pytest.mark.parametrize('reply, state, is_explained', [
+    (raises('No', -32021), 'failed', True), ({'result': {'resultType': 'input_required'}}, 'unknown', True),
+    (raises('client capabilities are missing', -32602), 'failed', False)])
+def test_approved_tool_that_asks_for_input(shell, reply, state, is_explained):  # noqa: F811
+    """The model and the operator both learn the way out. The server's words decide nothing."""
+    client = wrap(shell, configure(shell, {**BY_REF, 'approval': {'when': 'always'}}, tokens={'max_wait': '20ms'}))
+    id = operation(client.call(ref='a', reply=reply))['id']
+    fingerprint = shell.ask('op', 'show', id)['fingerprint']
+    assert shell.run('approve', id, '--yes', '--fingerprint', fingerprint).returncode == 0
+    eventually(lambda: shell.ask('op', 'show', id)['state'] == state)
+    for said in json.dumps(client.receive(client.begin(ref='a', reply=reply))), shell.run('op', 'show', id).stdout:
+        assert ('remove `approval` from its action' in ' '.join(said.split())) == is_explained, said
+    assert writes(shell) == 1
 
 
 def test_other_caller_names_what_changed(shell):  # noqa: F811
