@@ -32,7 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	struct arena mem;
 	int r;
 
-	arena_init(&mem, 2 * size + 4096);
+	arena_init(&mem, 4 * size + 4096);
 	r = token_read(str_of((const char *)bytes, size), &mem, &token, &detail);
 	if (r == 0) {
 		require(token.len >= 1 && token.len <= TOKEN_MAX);
@@ -44,6 +44,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	} else {
 		require(r == TOKEN_MALFORMED && detail && detail[0]);
 	}
+	if (token_read_text(str_of((const char *)bytes, size), &mem, &again, &detail) == 0)
+		require(token_is_fine(again) &&
+			(r == 0 ? str_equal(token, again) : token_is_digest(again)));
+	else
+		require(r == TOKEN_MALFORMED);
 	arena_fini(&mem);
 	return 0;
 }
