@@ -177,7 +177,8 @@ static const char *obstacle_of(struct gate *gate, const struct store_operation *
 	if (record_awaits_retry(operation))
 		return record_is_stalled(operation)
 			       ? NULL
-			       : "a probe found nothing, and its client never retried it";
+			       : "a probe found nothing, and no retry has sent it since; a write "
+				 "with another idempotency key may have replaced it";
 	if (!upstream)
 		return "no loaded file declares its upstream or MCP server";
 	if (background_is_dormant(gate) && operation->state == STATE_QUEUED)

@@ -121,7 +121,10 @@ static void warn(struct operator_warnings *it, const struct store_operation *wri
 		snprintf(next, sizeof(next),
 			 "%s the upstream, and run `counterfoil op resolve %s --why REASON` with "
 			 "--happened or --did-not.",
-			 is_reconciled(write) ? "If it stays unknown, check" : "Check", id);
+			 write->has_hold	? "Unless a retry succeeds, check"
+			 : is_reconciled(write) ? "If it stays unknown, check"
+						: "Check",
+			 id);
 	else
 		snprintf(next, sizeof(next), "Run `counterfoil op show %s` for the remedy.", id);
 	log_begin(&line, it->gate->log, LOG_WARNING, "operation-needs-operator");

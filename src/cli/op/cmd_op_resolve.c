@@ -85,6 +85,7 @@ struct bulk {
 	size_t resolved, skipped;
 	bool is_probing;      /* the selection is complete, and its probes run */
 	size_t found, absent; /* by those probes */
+	bool has_keyed;	      /* one of those found had no action */
 	size_t unreferenced;  /* selected operations with a reference_warning */
 	struct str warning;
 	const char *filters[OPT_COUNT]; /* the options, with times in RFC 3339 */
@@ -239,6 +240,9 @@ static void take_probed(struct bulk *bulk, const struct json_value *results)
 		const struct json_value *item = results->array.items[i];
 		struct str verdict = json_member_str(item, "verdict");
 
+		bulk->has_keyed |= str_equal(verdict, STR("found")) &&
+				   op_member(item, "operation") &&
+				   !json_str_at(item, STR("/operation/action")).len;
 		if (str_equal(verdict, STR("found")))
 			bulk->found++;
 		else if (str_equal(verdict, STR("absent")))
@@ -425,6 +429,9 @@ static int print_report(struct bulk *bulk)
 	json_name(&bulk->results, "resolved");
 	json_integer(&bulk->results, (int64_t)bulk->resolved);
 	json_close_object(&bulk->results);
+	if (bulk->has_keyed)
+		command_message("warning: a write that had no action gains no business key. Its "
+				"retry must keep its idempotency key, or it is made again");
 	if (admin_wants_json(bulk->call))
 		return admin_print_document(&bulk->report);
 	if (bulk->is_probing)

@@ -77,6 +77,11 @@ static const char *reason_of(const struct trial *trial)
 	if (!trial->policy.settings)
 		return "its upstream or action is not declared; for a write of run or mcp, start "
 		       "that command again with the same options";
+	if (record_is_superseded(&trial->found.operation))
+		return "it needs no action, because an equal write succeeded after it";
+	if (trial->found.operation.has_hold)
+		return "an action with `hold` has no probe; its client's retry is sent after that "
+		       "time";
 	return trial->policy.action && trial->policy.action->probe.get.len
 		       ? "the request was sent before the probe was declared, or lacks a value for "
 			 "it"

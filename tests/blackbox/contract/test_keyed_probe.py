@@ -87,6 +87,8 @@ def test_each_retry_is_replayed_or_sent_once(open_shop, rules, id_field):
     shop.declare(rules)
     assert [json.loads(shop.operate('probe', each, '--json'))['verdict'] for each in lost] == \
         shop.verdicts(*lost, options=['--dry-run']) == ['found', 'absent', 'found']
+    assert 'must keep its idempotency key' in command('op', 'resolve', '--all', '--probe', '--dry-run', '--data',
+                                                      shop.gate.data).stderr
     assert shop.post('made', 'B').status >= 400 and shop.post('missing', 'C').status >= 400
     assert shop.verdicts(*lost) == ['found', 'absent', 'found']
     for key, ref in 2 * [('made', 'B'), ('missing', 'C'), ('made-too', 'D')]:
