@@ -221,7 +221,8 @@ static void print_result(const struct command_call *call, struct draft *draft)
 	if (found->remote_count)
 		host_remote_advise(&found->remote, found->remote_count, draft->file);
 	if (draft->has_content_key)
-		puts("\nWithout `by`, only an identical call counts as a retry, so a reworded one "
+		puts("\nWithout `by`, only an identical call from the same directory counts as a "
+		     "retry, so a reworded one "
 		     "runs, as may a repeat that follows a result.\n"
 		     "After a tool's error, a retry runs once `hold` has passed (" TOOL_RULE_HOLD
 		     " by default), even if the first call did its work.");
