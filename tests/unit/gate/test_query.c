@@ -85,10 +85,10 @@ static void filters_are_read(void **state)
 	char id[OPERATION_ID_TEXT + 1];
 
 	arena_init(&mem, 4096);
-	assert_null(list("token=a%20b&task=t&action=a.b&reference=p%2F7&state=unknown"
+	assert_null(list("token=a%2Fb&task=t&action=a.b&reference=p%2F7&state=unknown"
 			 "&limit=7&cursor=" ID,
 			 false, &mem, &command));
-	assert_text(command.list.filter_token, STR("a b"));
+	assert_text(command.list.filter_token, STR("a/b"));
 	assert_text(command.list.filter_task, STR("t"));
 	assert_text(command.list.filter_action, STR("a.b"));
 	assert_text(command.list.filter_reference, STR("p/7"));

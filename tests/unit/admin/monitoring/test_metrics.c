@@ -40,6 +40,7 @@ static int set_up(void **state)
 	page->gate.env = &env_machine;
 	page->gate.workers = page->workers;
 	page->gate.worker_count = WORKERS;
+	list_init(&page->gate.projects);
 	waiting_room_init(&page->gate.waiting);
 	buf_init(&page->text, 1024 * 1024);
 	*state = page;
