@@ -109,7 +109,7 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 			    buf_str(&brief));
 	if (advice == FILE_ADVICE_CONFIG)
 		fputs(INDENT "No rule of ./" LOCAL_FILE
-			     " applied. To use it, add --config " LOCAL_FILE ".\n",
+			     " applied. Next time, pass --config " LOCAL_FILE ".\n",
 		      stderr);
 	buf_fini(&brief);
 }

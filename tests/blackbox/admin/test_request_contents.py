@@ -183,4 +183,4 @@ def test_run_without_config_names_the_way_to_a_file(shell: Shell, upstream: Upst
     (shell.home / 'counterfoil.yaml').write_text('version: 2\n')
     for given in options, options[:2]:
         said = shell.under(given, pay(upstream, 2, 2)).stderr
-        assert said.endswith('add --config counterfoil.yaml.\n') and 'counterfoil init' not in said
+        assert said.endswith('pass --config counterfoil.yaml.\n') and 'counterfoil init' not in said
