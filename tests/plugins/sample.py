@@ -6,6 +6,7 @@ The cases' names decide, so adding a test changes no other function's sample.
 Of the tests that run on both versions of the configuration file, every sample has version 2. A quarter of them also
 run on version 1, except in rotation 0, which `make test` uses.
 Of version 1's own suites, a sample has a quarter of the functions, those marked every_case, and one of each file.
+Of the other files that use only version 1, it likewise has half, except in rotation 0.
 """
 import argparse
 import collections
@@ -39,7 +40,9 @@ def pytest_collection_modifyitems(config, items):
         elif has_version_1(name, config.option):
             functions[f'{name} version 1'].append(item)  # so that it takes no version 2 case's place
     if is_sample(config.option):
-        thin_version_1_suites(functions, config.option)
+        thin(functions, config.option, 'version_1_suite', 4)
+    if is_sample(config.option) and int(config.option.rotation or '0', 16) != 0:
+        thin(functions, config.option, 'version_1_file', 2)
     candidates = [item for name in sorted(functions) for item in first_cases(functions[name], config.option.cases)]
     step = min(config.option.one_in, len(candidates)) or 1  # pytest fails a run without tests
     kept = set(candidates[draw('offset') % step::step])
@@ -60,11 +63,11 @@ def has_version_1(function: str, option: argparse.Namespace) -> bool:
     return not is_sample(option) or (int(option.rotation or '0', 16) != 0 and turns_to_wait(function, option) == 0)
 
 
-def thin_version_1_suites(functions: dict[str, list[pytest.Item]], option: argparse.Namespace) -> None:
+def thin(functions: dict[str, list[pytest.Item]], option: argparse.Namespace, marker: str, one_in: int) -> None:
     files = collections.defaultdict(list)
     for name, cases in functions.items():
-        if cases[0].get_closest_marker('version_1_suite') and not first_cases(cases, 0):
-            files[cases[0].path].append((turns_to_wait(name, option), name))
+        if cases[0].get_closest_marker(marker) and not first_cases(cases, 0):
+            files[cases[0].path].append((turns_to_wait(name, option) % one_in, name))
     for waiting in files.values():
         for turns, name in sorted(waiting)[1:]:
             if turns:

@@ -115,7 +115,8 @@ class Pytest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case\n on_version\n version_1_suite')
+        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case\n on_version\n version_1_suite\n'
+                                             ' version_1_file')
         (cls.root / 'test_all.py').write_text(TESTS)
         sys.path.insert(0, str(ROOT))
         os.environ['PYTEST_DISABLE_PLUGIN_AUTOLOAD'] = '1'
@@ -169,6 +170,14 @@ class Pytest(unittest.TestCase):
         self.assertEqual(set().union(*samples), everything)
         self.assertEqual(sum(map(len, samples)), 40 + 4 * 11)
         self.assertLess({'old_guarantee', 'alone'}, set.intersection(*map(set, samples)))
+
+    def test_only_a_rotating_sample_halves_other_version_1_files(self):
+        added = self.root / 'test_halved.py'
+        added.write_text(OLD_SUITE.replace('version_1_suite', 'version_1_file'))
+        self.addCleanup(added.unlink)
+        fixed, odd, even = ({name for name in self.sample('--cases=4', rotation) if 'old' in name}
+                            for rotation in '012')
+        self.assertEqual((len(fixed), odd | even, odd & even), (41, fixed, {'old_guarantee'}))
 
     def test_a_sample_is_never_empty(self):
         self.assertEqual(len(self.sample('--one-in=1000', HASHES[0])), 1)

@@ -30,6 +30,8 @@ VERSION_1_SUITES = {
 # These use version 1's options, but are version 2's only tests of the proxy, the hooks and the command's process.
 SHARED = {'blackbox/run': 'bypass command delivery isolation leftovers node_hook own_settings proxy python_hook '
                           'remote_mcp_relay roots signed slow_clients store_faults unreachable wrapped_servers'}
+# Both versions share most of the code that these test, but their files use only version 1.
+SHARED_FOLDERS = 'accounts admin clients config fleet idempotency mcp proxy rules run upstreams'.split()
 NAMES_VERSION_2 = re.compile(r'version[\W_]{1,5}2\b|Version\.TWO|from contract|--protect\b', re.IGNORECASE)
 
 
@@ -38,6 +40,7 @@ def pytest_configure(config):
     config.addinivalue_line('markers', 'idempotency_keys: on version 2, the harness adds no business keys')
     config.addinivalue_line('markers', 'on_version(number): set by the harness, so that a sample can select one')
     config.addinivalue_line('markers', 'version_1_suite: set by the harness, so that a sample can thin it')
+    config.addinivalue_line('markers', 'version_1_file: set by the harness, so that a rotating sample can halve it')
 
 
 def pytest_generate_tests(metafunc):
@@ -56,6 +59,14 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if is_version_1_suite(item.path):
             item.add_marker('version_1_suite')
+        elif is_version_1_file(item.path) and not item.get_closest_marker('on_version'):
+            item.add_marker('version_1_file')
+
+
+@functools.cache
+def is_version_1_file(path: pathlib.Path) -> bool:
+    return (any(path.match(f'tests/blackbox/{folder}/*.py') for folder in SHARED_FOLDERS)
+            and not NAMES_VERSION_2.search(path.read_text()))
 
 
 @functools.cache
