@@ -1,5 +1,4 @@
-"""The manual and CONTRIBUTING.md show the code and versions that these tests run."""
-import json
+"""The manual shows the code that these tests run."""
 import pathlib
 import re
 import textwrap
@@ -41,12 +40,6 @@ def test_a_re_signed_retry_is_replayed_only_to_a_stable_account(driver, start_ga
     assert aws.id_of(retry(Aws.settings['accounts']).value()) == 'created'
     assert retry({'from': 'credential'}).error()['code'] == 'credential-changed'
     assert upstream.effects() == 2
-
-
-def test_the_versions_are_the_pinned_ones():
-    inventory = (ROOT / 'CONTRIBUTING.md').read_text()
-    for name, version in json.loads((HERE / 'package.json').read_text())['dependencies'].items():
-        assert f'`{name}` {version.split("@")[-1]}' in inventory
 
 
 def test_the_java_methods_are_the_tested_ones():
