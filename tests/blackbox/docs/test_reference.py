@@ -45,6 +45,19 @@ def test_every_metric_and_problem_type_has_a_row(gate):
     assert rows('errors.md') == set(re.findall(r'^counterfoil_problems_total\{\w+="(.*)"', text, re.M))
 
 
+def test_each_command_shows_its_options():
+    # Shows that the common options are described once, and that a command names exactly those of its help text.
+    page = (DOCS / 'reference/cli.md').read_text()
+    manual = (DOCS / 'man/counterfoil.1').read_text().replace('\\-', '-')
+    assert page.count('| `--admin URL` | admin listener URL') == 1
+    sections = dict(re.findall(r'^### (.*?)\n(.*?)(?=^###? )', page, re.M | re.S))
+    commands = dict(re.findall(r'^\.SS (.*?)\n(.*?)(?=^\.S[SH] )', manual, re.M | re.S))
+    assert 'op list' in commands
+    for name, text in commands.items():
+        listed = ' '.join(re.findall(r'^\| `--\S+|^\[Common options.*', sections[name], re.M))
+        assert sorted(re.findall(r'--[\w-]+', listed)) == sorted(re.findall(r'^\.B (--[\w-]+)', text, re.M)), name
+
+
 def test_the_settings_of_version_1_come_last():
     current, old = (DOCS / 'reference/configuration.md').read_text().split('\n## Version 1 settings\n')
     assert '| `without_token` |' in old and 'without_token' not in current and '\n#' not in old
