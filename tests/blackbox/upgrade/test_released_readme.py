@@ -1,4 +1,4 @@
-"""The README, tutorials and example files of releases 0.6.0 and 0.7.0 work unchanged."""
+"""The README, tutorials and example files of releases 0.6.0 to 0.8.0 work unchanged."""
 import contextlib
 import pathlib
 import re
@@ -10,18 +10,21 @@ import pytest
 from harness.gate import BINARY, ROOT, Gate, command
 from harness.ports import reserve
 from harness.postgres import write_key
-from harness.walk import section, shell, walk
+from harness.walk import blocks, section, shell, walk
 
 from .conftest import COMMITS
 
 # The sandbox's payments after each section of the README.
-PAYMENTS = {'0.6.0': {'1.': 0, '2.': 2, '4.': 3}, '0.7.0': {'1.': 0, '2.': 2, '4.': 3, '5.': 5, 'Idempotency': 5}}
+PAYMENTS = {'0.6.0': {'1.': 0, '2.': 2, '4.': 3}, '0.7.0': {'1.': 0, '2.': 2, '4.': 3, '5.': 5, 'Idempotency': 5},
+            '0.8.0': {'1.': 0, '2.': 2, '4.': 3}}
 # These would lead to the developer's own gateway or proxy.
 PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy')
 TUTORIALS = {'tickets': 7, 'payments': 17, 'deployments': 15}  # with the number of their commands
 EXAMPLES = [*TUTORIALS, 'actions', 'approvals', 'audit', 'billing-agent/counterfoil', 'callers', 'credentials',
             'drill/gate', 'gate', 'gitea', 'practice', 'recovery', 'sql/gate', 'stripe', 'workers/counterfoil']
 ADDED_IN_0_7_0 = ['cluster/gate', 'compose/gate', 'fleet/counterfoil']
+ADDED_IN_0_8_0 = ['support-agent/counterfoil']
+PRODUCTION = '\n## Settings for production\n'  # since 0.8.0, a tutorial ends with a file of its own
 
 
 @pytest.fixture(params=PAYMENTS)
@@ -44,7 +47,8 @@ def project(tmp_path, monkeypatch):
 
 @pytest.fixture
 def readme(release, sandbox):
-    text = pathlib.Path(__file__).with_name(f'readme-{release}.txt').read_text()
+    excerpt = pathlib.Path(__file__).with_name(f'readme-{release}.txt')
+    text = excerpt.read_text() if excerpt.exists() else released_file(release, 'README.md')
     if release == '0.6.0':
         text = text.replace('1 replayed\n', '1 replayed\n…\n')  # a report now lists its replays
         text = re.sub(r'restart .* expected', r'\g<0>…', text)  # a drill now adds "needed a second start"
@@ -56,19 +60,22 @@ def install(program, project):
     (project / 'counterfoil').symlink_to(program.resolve())
 
 
+def steps(readme, start):
+    """The section whose heading starts with this text."""
+    return section(readme, re.search(f'^## ({re.escape(start)}.*)', readme, re.M)[1])
+
+
 def follow(readme, start, project):
-    """Runs the section whose heading starts with this text."""
-    steps = section(readme, re.search(f'^## ({re.escape(start)}.*)', readme, re.M)[1])
-    assert walk(steps, lambda script: 'set -e; exec 2>&1\n' + script, project, timeout=180)
+    assert walk(steps(readme, start), lambda script: 'set -e; exec 2>&1\n' + script, project, timeout=180)
 
 
 @contextlib.contextmanager
-def deployed(readme, project):
-    """Runs the README's `serve` command on free ports."""
-    configure, serve = re.search(r'^```sh\n(.*?)^counterfoil (serve .*?)$', readme, re.M | re.S).groups()
+def deployed(readme, project, start='4.', listen='127.0.0.1:0'):
+    """Runs a section's `serve` command on free ports."""
+    configure, serve = re.search(r'^```sh\n(.*?)^counterfoil (serve .*?)$', steps(readme, start), re.M | re.S).groups()
     if not (project / 'gateway.yaml').exists():
         shell(configure, project)
-    with subprocess.Popen([project / 'counterfoil', *serve.split(), '--listen', '127.0.0.1:0',
+    with subprocess.Popen([project / 'counterfoil', *serve.split(), '--listen', listen,
                            '--admin', '127.0.0.1:0'], cwd=project, stdout=subprocess.PIPE, text=True) as gateway:
         try:
             assert '127.0.0.1' in gateway.stdout.readline()
@@ -78,14 +85,19 @@ def deployed(readme, project):
     assert gateway.returncode == 0
 
 
-def released_example(release, name):
-    shown = subprocess.run(['git', 'show', f'{COMMITS[release]}:examples/{name}'], cwd=ROOT, capture_output=True)
+def released_file(release, path):
+    shown = subprocess.run(['git', 'show', f'{COMMITS[release]}:{path}'], cwd=ROOT, capture_output=True)
     if shown.returncode:
         pytest.skip(f'needs commit {COMMITS[release]}; run git fetch --unshallow')
     return shown.stdout.decode()
 
 
-@pytest.mark.parametrize('release', ['0.6.0', pytest.param('0.7.0', marks=pytest.mark.slow)])  # it has an outage
+def released_example(release, name):
+    return released_file(release, f'examples/{name}')
+
+
+@pytest.mark.parametrize('release', ['0.6.0', pytest.param('0.7.0', marks=pytest.mark.slow),  # it has an outage
+                                     '0.8.0'])
 def test_each_invoice_is_paid_once(release, readme, sandbox, project):
     with contextlib.ExitStack() as stack:
         for start, payments in PAYMENTS[release].items():
@@ -129,7 +141,27 @@ def test_a_readers_file_and_payments_outlive_the_upgrade(old_program, readme, sa
     assert pay('INV-7 INV-8 INV-9').startswith(second) and sandbox.kinds()['payments'] == 5
 
 
-@pytest.mark.parametrize('release, name', [*product(PAYMENTS, EXAMPLES), *product(['0.7.0'], ADDED_IN_0_7_0)])
+@pytest.mark.parametrize('release', ['0.8.0'])
+@pytest.mark.parametrize('is_upgraded', [pytest.param(False, marks=pytest.mark.slow),
+                                         pytest.param(True, marks=pytest.mark.long)])
+def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, request):
+    # Shows that "Protect your API" works, and that the starter file and ticket of the old release outlive the upgrade.
+    listen, heading = f'127.0.0.1:{reserve()}', 'Protect your API'
+    readme = readme.replace('127.0.0.1:8080', listen)
+    readme = readme.replace('serve --config', f'serve --upstream {sandbox.url} --config')
+    if is_upgraded:
+        install(request.getfixturevalue('old_program'), project)
+        with deployed(readme, project, heading, listen):
+            follow(readme, heading, project)
+        install(BINARY, project)
+        readme = re.sub(r'counterfoil config example .*\n', '', readme).replace('Outcome: created', 'Outcome: replayed')
+    with deployed(readme, project, heading, listen):
+        follow(readme, heading, project)
+    assert sandbox.kinds()['tickets'] == 1
+
+
+@pytest.mark.parametrize('release, name', [*product(PAYMENTS, EXAMPLES), *product(['0.7.0', '0.8.0'], ADDED_IN_0_7_0),
+                                           *product(['0.8.0'], ADDED_IN_0_8_0)])
 def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, release, name):
     variables = {'STORE_URL': 'postgresql://127.0.0.1/gate', 'SANDBOX_URL': 'http://127.0.0.1:9000',
                  'MASTER_KEY_FILE': write_key(tmp_path / 'master.key')}
@@ -144,7 +176,8 @@ def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, release, 
 
 @pytest.mark.slow
 @pytest.mark.parametrize('name', TUTORIALS)
-def test_a_tutorial_prints_what_it_did(tmp_path, sandbox, release, name):
+@pytest.mark.parametrize('release, part', [*product(PAYMENTS, ['lessons']), ('0.8.0', 'production')])
+def test_a_tutorial_prints_what_it_did(tmp_path, sandbox, release, part, name):
     def read(suffix):
         return released_example(release, name + suffix).replace(':9000', f':{sandbox.port}')
 
@@ -152,9 +185,14 @@ def test_a_tutorial_prints_what_it_did(tmp_path, sandbox, release, name):
         return script.replace(':8080', f':{gate.port}').replace(':8081', f':{gate.admin_port}') \
             .replace('Prefer: wait=10', 'Prefer: wait=25')
 
+    lessons, _, production = read('.md').partition(PRODUCTION)
+    if part == 'lessons':
+        text, file, commands = lessons, read('.yaml'), TUTORIALS[name]
+    else:
+        text, file, commands = production, blocks(production, 'config')[0][1], 1
     install(BINARY, tmp_path)
-    gate = Gate(tmp_path / 'gateway', config=read('.yaml'), data=tmp_path / 'counterfoil-data').start()
+    gate = Gate(tmp_path / 'gateway', config=file, data=tmp_path / 'counterfoil-data').start()
     try:
-        assert walk(read('.md'), localised, tmp_path) >= TUTORIALS[name]
+        assert walk(text, localised, tmp_path) >= commands
     finally:
         gate.stop()

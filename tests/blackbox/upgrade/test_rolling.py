@@ -1,6 +1,6 @@
 """Three gateways on PostgreSQL go from an earlier release to this one, and then to a file that it could not read.
 
-They change one at a time, under load. Release 0.6.0 starts with a version 1 file, and 0.7.0 with a version 2 file.
+They change one at a time, under load. Release 0.6.0 starts with a version 1 file, and later ones with version 2.
 """
 import collections
 import concurrent.futures
@@ -8,14 +8,16 @@ import contextlib
 import itertools
 import json
 import random
+import re
 import threading
+import time
 
 import pytest
 
 from harness.client import Closed
 from harness.gate import BINARY, Gate, command
 from harness.postgres import ON_POSTGRES, store_settings
-from harness.upstream import drop
+from harness.upstream import answer, drop
 from harness.waiting import eventually
 
 pytestmark = [pytest.mark.long,  # it builds the release
@@ -23,8 +25,13 @@ pytestmark = [pytest.mark.long,  # it builds the release
 
 CLIENTS, WRITES_PER_STAGE = 4, 40
 ROUTES = '/tickets', '/payments', '/orders'
-VERSION_2 = 'version: 2\naccounts: {from: credential}\n'
-REFUSALS = {'0.6.0': 'version 2 does not load beside', '0.7.0': 'does not load beside a live gateway of release 0.7.0'}
+ROUTES_OF_0_8_0 = '/messages', '/credits', '/undeclared'
+KEYED_ROUTES = '/tickets', '/undeclared'  # the others rely on their business key
+RULES_OF_0_7_0 = 'version: 2\naccounts: {from: credential}\nundeclared: deny'
+RULES_OF_0_8_0 = 'version: 2\naccounts: {from: key}\nundeclared: keyed'
+REFUSALS = {'0.6.0': 'version 2 does not load beside', '0.7.0': 'does not load beside a live gateway of release 0.7.0',
+            '0.8.0': 'does not load beside a live gateway of release 0.8.0'}
+RELOAD_RESULT = re.compile('"reloaded"|does not load beside')
 FILE = '''
 threads: 1
 {rules}
@@ -41,22 +48,42 @@ actions:
     route: POST /orders
     fields: {{id: {{type: string, required: true}}}}
     unique: {{by: [id], for: 1d, scope: global}}
+{actions}
 store: {store}
 master_key: {{file: {master_key[file]}}}
 '''
+ACTIONS_OF_0_8_0 = '''
+  messages:
+    route: POST /messages
+    unique: {per: content, for: 1h}
+  credits:
+    route: POST /credits
+    unique: {by: [id]}
+    caps: [{writes: 1000000, per: day}]
+  refunds:
+    route: POST /refunds
+    unique: {by: [id]}
+    probe: {get: "/search?id={id}", found: {status: 200}, absent: {status: 404}, settle: 1s, every: 200ms}
+'''
+ADD_HOLD = 'for: 1h}', 'for: 1h, hold: 0s}'
+ADD_FINISH = '    probe:', '    finish: 10m\n    probe:'
 
 
 class Traffic:
     """Clients that send each write to all gateways at once, and retry an earlier one after it."""
 
-    def __init__(self, gateways):
+    def __init__(self, gateways, release):
         self.gateways, self.numbers, self.stopped = gateways, itertools.count(), threading.Event()
         self.finished, self.responses = [], collections.defaultdict(set)
+        self.routes, self.headers = ROUTES, []
+        if release == '0.8.0':  # a cap needs an account that is not a credential
+            self.routes += ROUTES_OF_0_8_0
+            self.headers = [('Counterfoil-Key', gateways[0].key('shop', 'bot')['key'])]
+            eventually(lambda: all(each.get('/', headers=self.headers).status != 401 for each in gateways))
 
     def send(self, gateway, route, name):
-        # Only a ticket keeps its idempotency key. The others rely on their business key.
-        token = name if route == '/tickets' else f'attempt-{next(self.numbers)}'
-        return gateway.post(route, token, json={'id': name}, account='Bearer shop')
+        token = name if route in KEYED_ROUTES else f'attempt-{next(self.numbers)}'
+        return gateway.post(route, token, json={'id': name}, account='Bearer shop', headers=self.headers)
 
     def succeeds(self, gateway, write):
         try:
@@ -72,7 +99,7 @@ class Traffic:
         rng = random.Random(seed)
         with concurrent.futures.ThreadPoolExecutor(len(self.gateways)) as pool:
             while not self.stopped.is_set():
-                write = rng.choice(ROUTES), f'write-{next(self.numbers)}'
+                write = rng.choice(self.routes), f'write-{next(self.numbers)}'
                 eventually(lambda: sum(pool.map(self.succeeds, self.gateways, itertools.repeat(write))))
                 self.finished.append(write)
                 self.succeeds(rng.choice(self.gateways), rng.choice(self.finished))
@@ -94,8 +121,9 @@ class Traffic:
 
 
 @pytest.fixture
-def gateways(rules, tmp_path, api, old_program):
-    text = FILE.format(rules=rules, url=api.url, **store_settings(tmp_path / 'shared'))
+def gateways(release, rules, tmp_path, api, old_program):
+    actions = ACTIONS_OF_0_8_0 if release == '0.8.0' else ''
+    text = FILE.format(rules=rules, actions=actions, url=api.url, **store_settings(tmp_path / 'shared'))
     gateways = [Gate(tmp_path / name, config=text, env={'FAULT_PROGRAM': str(old_program)}) for name in 'abc']
     with contextlib.ExitStack() as stack:
         for gateway in gateways:
@@ -104,42 +132,90 @@ def gateways(rules, tmp_path, api, old_program):
         yield gateways
 
 
-def reload(gateway, text, expected):
+def reload(gateway, text):
+    """The log line that accepts the file, or refuses it because of an older gateway."""
     since = len(gateway.log)
     gateway.reload(text)
-    gateway.wait_log(expected, since)
+    return eventually(lambda: next(filter(RELOAD_RESULT.search, gateway.log[since:]), None), what=gateway.tail)
+
+
+def load(gateway, text):
+    """Repeats the reload, because a gateway takes a moment to notice that the last older one has left."""
+    eventually(lambda: '"reloaded"' in reload(gateway, text), what=gateway.tail)
+
+
+def upgrade(gateway):
+    gateway.stop()
+    gateway.env['FAULT_PROGRAM'] = str(BINARY)
+    gateway.restart()
+
+
+def sent(api):
+    return collections.Counter(json.loads(seen.body)['id'] for seen in api.seen() if seen.method == 'POST')
 
 
 def newer_file(release, file):
     if release == '0.6.0':
         return command('config', 'upgrade', file).stdout
-    return file.read_text().replace('undeclared: deny', 'undeclared: keyed')
+    if release == '0.7.0':
+        return file.read_text().replace('undeclared: deny', 'undeclared: keyed')
+    return file.read_text().replace(*ADD_HOLD).replace(*ADD_FINISH)
 
 
 @pytest.mark.parametrize('release, rules', [('0.6.0', 'undeclared: protect'), ('0.6.0', 'undeclared: record'),
-                                            pytest.param('0.7.0', VERSION_2 + 'undeclared: deny', id='0.7.0')])
+                                            pytest.param('0.7.0', RULES_OF_0_7_0, id='0.7.0'),
+                                            pytest.param('0.8.0', RULES_OF_0_8_0, id='0.8.0')])
 def test_both_releases_and_both_files_execute_each_write_once(gateways, api, release):
-    traffic, unknown = Traffic(gateways), [(route, f'lost-{route[1:]}') for route in ROUTES]
-    for route, name in unknown:
+    traffic, first_day = Traffic(gateways, release), time.gmtime().tm_yday
+    unknown = [(route, f'lost-{route[1:]}') for route in traffic.routes]
+    for gateway, (route, name) in zip(itertools.cycle(gateways), unknown):  # too few on each to start a pause
         api.plan(route, drop())
-        assert traffic.send(gateways[0], route, name).state == 'unknown'
+        assert traffic.send(gateway, route, name).state == 'unknown'
     newer = newer_file(release, gateways[0].config_file)
 
     with traffic.running():
         for gateway in gateways:
             traffic.wait_progress()
-            gateway.stop()
-            gateway.env['FAULT_PROGRAM'] = str(BINARY)
-            gateway.restart()
+            upgrade(gateway)
             if gateway is gateways[0]:
-                reload(gateway, newer, REFUSALS[release])
+                assert REFUSALS[release] in reload(gateway, newer)
         for gateway in gateways:
             traffic.wait_progress()
-            reload(gateway, newer, '"reloaded"')
+            load(gateway, newer)
         traffic.wait_progress()
 
     assert all(map(traffic.succeeds, itertools.cycle(gateways), traffic.finished))
     assert {len(bodies) for bodies in traffic.responses.values()} == {1}
     assert {traffic.send(gateways[1], route, name).state for route, name in unknown} == {'unknown'}
-    effects = collections.Counter(json.loads(seen.body)['id'] for seen in api.seen() if seen.method == 'POST')
+    effects = sent(api)
     assert set(effects.values()) == {1} and len(effects) == len(traffic.finished) + len(unknown)
+
+    if release == '0.8.0':  # both releases counted each credit once, so this cap has room for exactly one more
+        load(gateways[0], newer.replace('writes: 1000000', f'writes: {api.effects("/credits") + 1}'))
+        statuses = [traffic.send(gateways[0], '/credits', name).status for name in ('last', 'too-many')]
+        assert statuses == [201, 429] or time.gmtime().tm_yday != first_day
+
+
+@pytest.mark.parametrize('release, rules', [pytest.param('0.8.0', RULES_OF_0_8_0, id='0.8.0')])
+@pytest.mark.parametrize('setting, edit, route', [('unique.hold', ADD_HOLD, '/messages'),
+                                                  ('finish', ADD_FINISH, '/refunds')], ids=['hold', 'finish'])
+def test_a_new_setting_is_refused_while_both_releases_run(gateways, api, release, setting, edit, route):
+    # Shows also that it loads afterwards, and then makes a new lost write but not one that the old release stored.
+    traffic, first, last = Traffic(gateways, release), gateways[0], gateways[-1]
+    newer = first.config_file.read_text().replace(*edit)
+    api.always('/search', answer(404, works=False))
+    api.plan(route, drop(works=False), drop(works=False))
+    traffic.send(last, route, 'old')
+
+    for gateway in gateways[:-1]:
+        upgrade(gateway)
+    assert f'{setting} {REFUSALS[release]}' in reload(first, newer)
+    upgrade(last)
+    for gateway in gateways:
+        load(gateway, newer)
+
+    traffic.send(first, route, 'new')
+    if setting == 'unique.hold':
+        assert [traffic.send(last, route, name).status for name in ('old', 'new')] == [503, 201]
+    eventually(lambda: api.effects(route) == 1)
+    assert sent(api) == {'old': 1, 'new': 2}
