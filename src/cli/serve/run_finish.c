@@ -7,6 +7,7 @@
 #include "cli/serve/run_finish.h"
 
 #include "cli/command.h"
+#include "cli/serve/run_summary.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -38,10 +39,14 @@ void run_finish_await(struct link *link, struct child *child)
 {
 	const struct run_report *report = &link->shared->report;
 	int64_t ended_ms = env_wall_ms(&env_machine), now_ms = ended_ms;
-	struct report_finishing open = run_report_finishing(report, ended_ms + CLAIM_MS);
+	struct report_finishing open;
 
 	if (is_drilled())
 		return;
+	/* A write that is listed as queued or approved may have become unknown since. */
+	if (link->attach.options[ATTACH_PROTOCOL_7])
+		run_summary_review(link);
+	open = run_report_finishing(report, ended_ms + CLAIM_MS);
 	for (int round = 0; open.count && !child->end_signals && child->channel >= 0 &&
 			    now_ms < time_add(MAX(open.until_ms, ended_ms), GRACE_MS);
 	     round++) {

@@ -30,8 +30,7 @@ static void print_report(const struct link *link, const char *data);
 static void print_coverage(struct proxy_listener *listener, bool has_unmatched);
 static void print_hosts(struct proxy_listener *listener, bool is_version_2, struct str unmatched);
 
-/* Has the gateway look up the open writes once more. One that has stopped is not started. */
-static void review(struct link *link)
+void run_summary_review(struct link *link)
 {
 	struct operation_id unused;
 	size_t position = 0;
@@ -48,7 +47,7 @@ static void count_wrappers(struct run_wrappers *wrappers, struct run_counters *s
 		struct link *link = &wrappers->gateways[i].link;
 		struct run_counters *own = &link->shared->counters;
 
-		review(link);
+		run_summary_review(link);
 		sum->stopped += own->stopped;
 		sum->failed += own->failed;
 		sum->replayed += own->replayed;
@@ -91,7 +90,7 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 
 	buf_init(&brief, SUMMARY_MAX);
 	has_unmatched = run_coverage_report(listener, suggested_count, &brief);
-	review(listener->link);
+	run_summary_review(listener->link);
 	count_wrappers(wrappers, &link->shared->counters);
 	print_counts(link, suggested_count);
 	if (strcmp(task->run, link->shared->id) == 0 && link->shared->task_age) /* not nested */

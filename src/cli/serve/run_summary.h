@@ -19,6 +19,9 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 /* The same with --gateway, which it asks for the report. That ends the run there. */
 void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappers *wrappers);
 
+/* Has the gateway look up the open writes once more. One that has stopped is not started. */
+void run_summary_review(struct link *link);
+
 /* Prints one line of the report while the command still runs. */
 void run_summary_print_early(const struct report_item *item, const struct link *link,
 			     const char *data);

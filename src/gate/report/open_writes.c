@@ -154,6 +154,8 @@ static void report_background(const struct request *request, const struct report
 	if (is_left_to_finish(write, item.kind) &&
 	    !(request->is_claimed && write->state == STATE_RUNNING))
 		describe_finishing(settings, write, &item);
+	else if (write->has_finish && item.detail == DETAIL_MAY_FINISH)
+		return; /* a settlement returns too few fields to tell, so a review decides */
 	else if (!listed && is_being_dispatched(write))
 		item.kind = REPORT_QUEUED;
 	if (!report_is_open(item.kind))

@@ -261,7 +261,7 @@ size_t run_report_count(const struct run_report *report, enum report_kind kind)
 	return count;
 }
 
-struct report_finishing run_report_finishing(const struct run_report *report, int64_t before_ms)
+static struct report_finishing count_finishing(const struct run_report *report, int64_t before_ms)
 {
 	struct report_finishing found = {0};
 
@@ -276,6 +276,18 @@ struct report_finishing run_report_finishing(const struct run_report *report, in
 		}
 	}
 	return found;
+}
+
+struct report_finishing run_report_finishing(const struct run_report *report, int64_t before_ms)
+{
+	for (int tries = 1;; tries++) {
+		unsigned version = report->version;
+		struct report_finishing found = count_finishing(report, before_ms);
+
+		if ((!(version & 1) && version == report->version) || tries == READ_TRIES)
+			return found;
+		usleep(READ_PAUSE_US);
+	}
 }
 
 bool run_report_has_pending_send(const struct run_report *report)

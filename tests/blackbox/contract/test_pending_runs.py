@@ -207,6 +207,31 @@ def test_run_waits_for_a_first_attempt_that_its_client_has_left(job: Job, api: A
     assert (job.shell.finish(process).returncode, api.made) == (0, 1)
 
 
+def test_run_waits_for_a_write_whose_client_left_during_the_first_probe(job: Job, api: Api) -> None:
+    job.configure('finish')
+    api.plan('/found', held(hold := Hold(), answer(503)))
+    process = job.shell.start(job.options, ('sh', '-c', f'{curl(api.url)} & read -r line; kill $!'))
+    hold.wait_entered()
+    print(file=process.stdin, flush=True)
+    read_until(process, 'waiting for 1 write')
+    api.recover()
+    hold.release()
+    assert (job.shell.finish(process).returncode, api.made) == (0, 1)
+
+
+def test_run_waits_for_an_approved_write_that_became_unknown_without_a_client(job: Job, api: Api) -> None:
+    job.configure('finish', approval={'when': 'always'})
+    process = job.start('echo ready >&2; read -r line')
+    read_until(process, 'ready')
+    [request] = job.shell.ask('op', 'list')['operations']
+    job.shell.ask('approve', request['id'], '--yes', '--fingerprint', request['fingerprint'])
+    api.wait_seen('/found')
+    print(file=process.stdin, flush=True)
+    read_until(process, 'waiting for 1 write')
+    api.recover()
+    assert (job.shell.finish(process).returncode, api.made) == (0, 1)
+
+
 def test_waiting_run_replaces_a_killed_gateway(job: Job, api: Api) -> None:
     job.configure('finish')
     process = job.start_waiting()
