@@ -28,7 +28,7 @@ sources += custom_target('vendor-facts',
 libcounterfoil = static_library('counterfoil-core', sources, commit_h,
   include_directories: include,
   dependencies: deps,
-  c_args: fuzz_coverage,
+  c_args: [fuzz_coverage, '-DCOUNTERFOIL_VERSION="' + meson.project_version() + '"'],
   gnu_symbol_visibility: 'hidden')
 
 counterfoil_dep = declare_dependency(

@@ -114,4 +114,8 @@ test('store accounts', executable('test_store_accounts', 'logic/test_accounts.c'
 # Run by on-postgres.
 executable('test_store_postgres', 'postgres/test_postgres.c', dependencies: store_dep)
 
+# Run by tests/cluster.
+executable('later_release', 'postgres/later_release.c',
+  dependencies: [counterfoil_dep, quick_build])
+
 executable('bench_store', 'bench_store.c', dependencies: counterfoil_dep)

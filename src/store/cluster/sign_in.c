@@ -9,6 +9,8 @@
 
 enum { SEALED_MAX = 1024 };
 
+#define COLUMNS "digest, credential, csrf, expires_ms, used_ms"
+
 static struct vault_place place_of(const struct sign_in *row, struct hash *name)
 {
 	struct hasher hasher;
@@ -45,7 +47,7 @@ static int use_link(const struct sign_in_table *table, const struct hash *link)
 	struct sign_in row = {0};
 	int r = pg_get(table->db,
 		       "DELETE FROM counterfoil.sign_in"
-		       " WHERE digest = $1 AND credential = '' RETURNING *",
+		       " WHERE digest = $1 AND credential = '' RETURNING " COLUMNS,
 		       PG_VALUES(PG(*link)), NULL);
 
 	return r == 0 && !read_row(table, 0, &row) ? STORE_ABSENT : r;
@@ -121,7 +123,8 @@ int sign_in_touch(const struct sign_in_table *table, const struct hash *digest)
 int sign_in_load(const struct sign_in_table *table, struct sign_in *out_rows)
 {
 	int count = pg_query(table->db,
-			     "SELECT * FROM counterfoil.sign_in WHERE credential <> '' LIMIT $1",
+			     "SELECT " COLUMNS " FROM counterfoil.sign_in"
+			     " WHERE credential <> '' LIMIT $1",
 			     PG_VALUES(PG(table->max)));
 	int valid = 0;
 

@@ -29,7 +29,7 @@ static const char settings_sql[] =
 	"SELECT count(set_config(name, value, $1 = 1)), CASE $1"
 	" WHEN 1 THEN pg_advisory_xact_lock_shared(" PG_SESSION_MARK ")"
 	" ELSE pg_advisory_lock_shared(" PG_SESSION_MARK ") END FROM (VALUES"
-	" ('counterfoil.schema', $2::text),"
+	" ('counterfoil.schema', $2::text), ('counterfoil.release', '" COUNTERFOIL_VERSION "'),"
 	" ('synchronous_commit', CASE current_setting('synchronous_commit')"
 	"  WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END),"
 	" ('client_min_messages', 'warning'), ('lock_timeout', '2s'),"

@@ -3,6 +3,7 @@
  *
  * pg_send() queues a statement and pg_wait() runs the queue in one round trip. Statements are
  * prepared on first use, except behind a connection pooler. Table names must be schema-qualified.
+ * Name the columns that a statement returns: with `*`, it fails once a later release adds one.
  *
  * Failures leave their reason in `why`, which never contains the password:
  *   FAIL_BUSY       lock timeout, deadlock or lost connection: the transaction can be repeated

@@ -9,7 +9,7 @@ migrations = files(
 )
 
 sources += custom_target('postgres-schema',
-  input: migrations,
+  input: ['schema/compatibility.sql', migrations],
   output: 'postgres_schema.h',
   command: [files('../../../tools/embed-text'), '@INPUT@'],
   capture: true)
@@ -35,6 +35,7 @@ sources += files(
   'search.c',
   'sweep.c',
   'tables.c',
+  'upgrade.c',
   'value.c',
   'writer.c',
 )

@@ -55,8 +55,8 @@ struct pg_options {
 /* Like env_machine, but its wall clock follows the database once a store is opened with it. */
 extern const struct env env_database;
 
-/* Create or upgrade the schema under a lock. 0, or a failure and db->why. */
-int pg_migrate(struct pg_connection *db);
+/* pg_upgrade() to this release's schema. 0, or a failure and db->why. */
+int pg_migrate(struct pg_connection *db, const char *url);
 
 /* Like store_open_sqlite(). Migrates the schema, and leaves live gateways' operations alone. */
 int store_open_postgres(const struct pg_options *options, const struct env *env, struct log *log,

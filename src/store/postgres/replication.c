@@ -149,7 +149,10 @@ int pg_check_replication(struct pg_connection *db, const struct pg_replication_p
 	if (policy->allows_async_replicas)
 		return 0;
 	pg_begin(db);
-	pg_send_read(db, "SELECT * FROM counterfoil.receivers()", NULL, read_receivers, &survey);
+	pg_send_read(db,
+		     "SELECT slot, name, kind, is_connected, is_listed, quorum"
+		     " FROM counterfoil.receivers()",
+		     NULL, read_receivers, &survey);
 	r = pg_commit(db);
 	if (r < 0 || is_safe(&survey))
 		return r;

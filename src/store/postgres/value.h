@@ -48,6 +48,7 @@ struct pg_array {
 #define PG(lvalue)     {PG_TYPE(lvalue), (void *)&(lvalue)}
 #define PG_NUM(value)  {PG_INT64, &(int64_t){(int64_t)(value)}}
 #define PG_STR(value)  {PG_BYTES, (struct str[]){value}}
+#define PG_C_TEXT(text) {PG_TEXT, (struct str[]){str_from(text)}}
 #define PG_ID(lvalue) \
 	{PG_ID_HALF, (void *)(lvalue).bytes}, {PG_ID_HALF, (void *)((lvalue).bytes + 8)}
 #define PG_VALUES(...) ((const struct pg_value[]){__VA_ARGS__, {PG_END, NULL}})

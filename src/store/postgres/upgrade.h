@@ -1,0 +1,31 @@
+/* Brings a database to a release's schema, or checks that the release can use a later one. */
+#ifndef STORE_POSTGRES_UPGRADE_H
+#define STORE_POSTGRES_UPGRADE_H
+
+#include "store/postgres/connection.h"
+
+struct pg_migration {
+	const char *oldest_release; /* that can use the result, such as "0.9.0" */
+	const char *index;	    /* its name, if `sql` is one CREATE INDEX CONCURRENTLY */
+	const char *sql;
+};
+
+struct pg_schema {
+	int version; /* the number of migrations */
+	const struct pg_migration *migrations;
+	const char *compatibility_sql;
+};
+
+/* This release's schema. It borrows `migrations`, which needs room for PG_SCHEMA_VERSION. */
+void pg_schema_init(struct pg_schema *schema, struct pg_migration *migrations);
+
+/*
+ * `db` is connected to `url`. Blocks while it builds an index, and for up to a minute for locks.
+ *   0            the database can be used
+ *   FAIL_CONFIG  its schema needs a later release, or the upgrade would exclude a running gateway
+ *   < 0          another failure; a later call continues the upgrade
+ * A failure's reason is in db->why.
+ */
+int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema);
+
+#endif
