@@ -42,6 +42,8 @@ class Experiment:
             'upstreams': {'default': {'url': f'http://127.0.0.1:{server.sockets[0].getsockname()[1]}'}},
             'threads': 1, 'log': {'requests': False}, 'audit': {'checkpoint_interval': '1s'},
             **FILES[self.clients.version]}
+        if self.clients.version == 2:  # most credits fail at first, which would keep their route paused
+            settings['upstreams']['failing'] = settings['upstreams']['default'] | {'pause': False}
         try:
             for i, port in enumerate(self.clients.ports):
                 directory = self.directory / f'gateway{i}'
@@ -86,6 +88,12 @@ class Experiment:
     async def finish(self):
         self.clients.is_stopping = True
         await self.load
+        if self.database.is_synchronous and (missing := set(self.clients.promised)):
+            async for _ in polls(missing):  # before any retry could make them
+                missing -= self.upstream.responses.keys()
+                if not missing:
+                    break
+            self.note(f'the gateways finished {len(self.clients.promised)} writes that no client retried')
         self.note('retrying every key')
         await self.clients.settle()
 

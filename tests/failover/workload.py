@@ -1,10 +1,11 @@
-"""Clients that retry across gateways, and an upstream that executes everything it receives."""
+"""Clients that retry across gateways, and an upstream that does not deduplicate."""
 import asyncio
 import collections
 import contextlib
 import json
 import random
 import time
+import zlib
 
 from database import DEADLINE_SECONDS
 from harness.client import build
@@ -37,6 +38,10 @@ BUSINESS_ACTIONS = {
     # Several writes have one invoice or receipt. The later ones are replayed for an invoice, and refused for a receipt.
     'invoice': ACTIONS['invoice'] | {'may_differ': ['key']},
     'receipt': {'route': 'POST /receipt', 'unique': {'by': ['receipt']}},
+    # The upstream often fails these. A client that is told that the gateway will finish its write does not retry.
+    'credit': {'route': 'POST /credit', **BY_KEY, 'finish': '1h', 'upstream': 'failing',
+               'probe': {'get': '/credit/{key}', 'found': {'status': 200, 'as': 201}, 'absent': {'status': 404},
+                         'settle': '3s', 'every': '500ms'}},
 }
 FILES = {
     1: {'actions': ACTIONS},
@@ -44,7 +49,9 @@ FILES = {
         'tokens': {'max_wait': '3s'},  # a blocked write must be answered before its client gives up
         'actions': ACTIONS | BUSINESS_ACTIONS | {name: {'route': f'POST /{name}'} for name in ('plain', 'hold')}},
 }
-MIXES = {1: MIX, 2: MIX | {'plain': 44, 'order': 44, 'receipt': 3}}
+MIXES = {1: MIX, 2: MIX | {'plain': 44, 'order': 40, 'receipt': 3, 'credit': 4}}
+# By attempt: whether the upstream executes a credit before it answers 500. Later attempts succeed.
+CREDIT_FAULTS = [[], [True], [False], [False, False], [False, True]]
 REFUSALS = {1: {'lock-held', 'budget-exceeded'}, 2: {'lock-held', 'budget-exceeded', 'request-differs'}}
 
 
@@ -66,29 +73,49 @@ async def until(condition, what):
 async def read_message(reader):
     first, *lines = (await reader.readuntil(b'\r\n\r\n'))[:-4].decode().lower().split('\r\n')
     headers = dict(line.split(': ', 1) for line in lines)
-    return first, headers, await reader.readexactly(int(headers['content-length']))
+    return first, headers, await reader.readexactly(int(headers.get('content-length', 0)))
 
 
 class Upstream:
     def __init__(self):
         self.effects = []
         self.held = {}  # by key: the event that releases the response to POST /hold
+        self.responses = {}  # by key, for probes
+        self.faults = {}  # by key: those that a credit has yet to meet
 
     async def serve(self, reader, writer):
         with contextlib.closing(writer), contextlib.suppress(OSError, EOFError, asyncio.CancelledError):
             while not reader.at_eof():
-                line, headers, body = await read_message(reader)
-                request = json.loads(body)
-                response = json.dumps({'id': request['key'], 'effect': len(self.effects)}).encode()
-                effect = Effect(request, response, int(headers.get('fence', 0)), time.monotonic())
-                self.effects.append(effect)
-                if '/hold' in line:
-                    await self.held.setdefault(request['key'], asyncio.Event()).wait()
-                elif 'lock' in request:
-                    await asyncio.sleep(0.05)
-                effect.end = time.monotonic()
-                writer.write(b'HTTP/1.1 201 Created\r\nContent-Type: application/json\r\n'
-                             b'Content-Length: %d\r\n\r\n%s' % (len(response), response))
+                status, response = await self.answer(*await read_message(reader))
+                writer.write(b'HTTP/1.1 %d X\r\nContent-Type: application/json\r\n'
+                             b'Content-Length: %d\r\n\r\n%s' % (status, len(response), response))
+
+    async def answer(self, line, headers, body):
+        method, path, _ = line.split()
+        if method == 'get':
+            found = self.responses.get(path.rpartition('/')[2])
+            return (200, found) if found else (404, b'{}')
+        request = json.loads(body)
+        if path == '/credit':
+            self.faults.setdefault(request['key'], list(CREDIT_FAULTS[zlib.crc32(body) % len(CREDIT_FAULTS)]))
+        if not self.faults.get(request['key']):
+            return 201, await self.execute(path, headers, request)
+        if self.faults[request['key']].pop(0):
+            await self.execute(path, headers, request)
+        return 500, b'{}'
+
+    async def execute(self, path, headers, request):
+        # Canonical JSON, which is how the gateway stores what a probe finds.
+        response = json.dumps({'effect': len(self.effects), 'id': request['key']}, separators=(',', ':')).encode()
+        effect = Effect(request, response, int(headers.get('fence', 0)), time.monotonic())
+        self.effects.append(effect)
+        self.responses[request['key']] = response
+        if path.startswith('/hold'):
+            await self.held.setdefault(request['key'], asyncio.Event()).wait()
+        elif 'lock' in request:
+            await asyncio.sleep(0.05)
+        effect.end = time.monotonic()
+        return response
 
 
 class Clients:
@@ -98,6 +125,7 @@ class Clients:
         self.generated = 0
         self.quota = 0  # clients slow down once they have generated this many keys
         self.is_stopping = False
+        self.promised = set()  # keys of the writes that a gateway said it would finish
 
     def add(self, kind, **request):
         self.writes.append(Write(f'/{kind}', {'key': f'{kind}-{len(self.writes)}', **request}))
@@ -138,6 +166,8 @@ class Clients:
             reply.status = int(line.split()[1])
             reply.state, reply.operation = headers.get('operation-state'), headers.get('operation-id')
             reply.body = body if reply.status == 201 else json.loads(body).get('type', '').rpartition(':')[2].encode()
+            if b'"finish_by"' in body:
+                self.promised.add(write.request['key'])
         reply.end = time.monotonic()
         write.replies.append(reply)
         return reply
@@ -151,7 +181,9 @@ class Clients:
             else:
                 await self.send(write, home)
             for attempt in range(8):
-                if self.is_stopping or not (write.replies[-1].is_transient or rng.random() < 0.1):
+                if self.is_stopping or write.request['key'] in self.promised:
+                    break
+                if not (write.replies[-1].is_transient or rng.random() < 0.1):
                     break
                 await asyncio.sleep(0.2 * attempt)
                 await self.send(write, rng.choice(self.ports))
@@ -164,7 +196,7 @@ class Clients:
     def have_exercised_every_rule(self):
         seen = {write.path[1:] if reply.status in (201, 202) else reply.body.decode()
                 for write in self.writes for reply in write.replies}
-        return seen >= {*self.mix, *REFUSALS[self.version]}
+        return seen >= {*self.mix, *REFUSALS[self.version]} and (self.version == 1 or self.promised)
 
     async def retry(self, writes):
         """Retries each write until it gets a definite reply."""
