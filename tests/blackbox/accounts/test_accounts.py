@@ -1,4 +1,6 @@
 """Two accounts never see each other's tokens, answers or existence."""
+import pytest
+
 from harness.client import assert_problem
 from harness.upstream import answer
 
@@ -64,6 +66,7 @@ def test_the_credential_goes_on_to_the_service(gate, upstream, path, token, acco
     assert upstream.last(path).all('Authorization') == [account]
 
 
+@pytest.mark.idempotency_keys
 def test_the_credentials_bytes_are_the_account(gate, upstream, path, token, account):
     # Shows that another spelling of a credential is another account, which neither replays nor repeats the write.
     gate.post(path, token, account=account)
@@ -78,6 +81,7 @@ def test_two_credentials_are_refused(gate, upstream, path, token, account):
     assert upstream.seen(path) == []
 
 
+@pytest.mark.idempotency_keys
 def test_a_refusal_of_the_service_is_the_accounts_own(gate, upstream, path, token, account):
     # Shows that a 403 of the service replays to the one who got it and to nobody else.
     upstream.plan(path, answer(403, body=b'who are you'))

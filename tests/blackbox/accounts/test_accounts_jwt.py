@@ -11,6 +11,7 @@ from harness.client import assert_problem
 from harness.gate import command, config
 from harness.tokens import Issuer, accounts, b64
 from harness.upstream import Hold, Upstream, answer, held
+from harness.versions import file_text
 from harness.waiting import eventually
 
 KEYS = '/jwks.json'
@@ -111,7 +112,11 @@ def test_another_account_sees_nothing(gate, upstream, issuer, path, token):
 def test_an_agent_of_the_account_shares_its_tokens(gate, upstream, issuer, path, token):
     # Shows that two agents of one account are one scope of tokens: one effect.
     first = gate.post(path, token, account=issuer.bearer(sub='one'))
-    assert gate.post(path, token, account=issuer.bearer(sub='two')).body == first.body
+    other = gate.post(path, token, account=issuer.bearer(sub='two'))
+    if gate.version.number == 1:
+        assert other.body == first.body
+    else:  # another subject is another caller
+        assert_problem(other, 403, 'other-caller', operation=False)
     assert upstream.effects(path) == 1
 
 
@@ -264,8 +269,7 @@ def test_a_token_waits_while_its_key_is_fetched(fetching_keys, upstream, issuer,
     bearer = issuer.bearer()
     with fetching_keys() as gate, gate.connect() as connection:
         body = b'{"n": 1}'
-        connection.send(f'POST {path} HTTP/1.1\r\nHost: h\r\nIdempotency-Key: {token}\r\n'
-                        f'Authorization: {bearer}\r\nContent-Length: {len(body)}\r\n\r\n'.encode() + body)
+        connection.send_request('POST', path, [*gate.write_lines(token), ('Authorization', bearer)], body)
         assert gate.get('/.counterfoil/help').status in (200, 401)
         assert upstream.effects(path) == 0
         fetching_keys.finish(gate)
@@ -273,6 +277,7 @@ def test_a_token_waits_while_its_key_is_fetched(fetching_keys, upstream, issuer,
     assert upstream.effects(path) == 1
 
 
+@pytest.mark.idempotency_keys
 def test_a_client_that_leaves_while_its_key_is_fetched(fetching_keys, upstream, issuer, path, token):
     # Shows that a client that goes away in the middle of its body, before its caller is known, has no
     # effect and does no harm.
@@ -335,11 +340,11 @@ def test_a_reload_takes_another_source(start_gate, upstream, published, tmp_path
     assert gate.post(path, token, account=new.bearer()).body == first.body
 
 
-def test_a_gate_does_not_start_with_a_file_that_is_no_set(tmp_path, upstream):
+def test_a_gate_does_not_start_with_a_file_that_is_no_set(tmp_path, upstream, file_version):
     # Shows that a file without keys ends the start with a sentence that says which and why.
     file = tmp_path / 'jwks.json'
     file.write_text('{"keys": []}')
-    (tmp_path / 'gate.yaml').write_text(json.dumps(config(upstream.url, accounts=accounts(str(file)))))
+    (tmp_path / 'gate.yaml').write_text(file_text(config(upstream.url, accounts=accounts(str(file))), file_version))
     ended = command('serve', '--config', tmp_path / 'gate.yaml', '--data', tmp_path / 'data',
                     '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0')
     assert ended.returncode != 0 and 'accounts.jwt.jwks' in ended.stderr and str(file) in ended.stderr
@@ -348,11 +353,12 @@ def test_a_gate_does_not_start_with_a_file_that_is_no_set(tmp_path, upstream):
 def test_the_operation_names_the_agent_of_each_attempt(gate, upstream, issuer, path, token):
     # Shows that attempts are kept under the agent of their token.
     first = gate.post(path, token, account=issuer.bearer(sub='deploy-bot'))
-    gate.post(path, token, account=issuer.bearer(sub='other-bot'))
-    bearer = issuer.bearer()
+    second = gate.version.pick('other-bot', 'deploy-bot')  # in version 2, another subject is another caller
+    gate.post(path, token, account=issuer.bearer(sub=second))
+    bearer = issuer.bearer(sub=gate.version.pick('bot', 'deploy-bot'))
     eventually(lambda: len(gate.operation(first.operation, bearer)['attempts']) >= 2)  # replays are noted later
     agents = [attempt['agent'] for attempt in gate.operation(first.operation, bearer)['attempts']]
-    assert agents == ['deploy-bot', 'other-bot']
+    assert agents == ['deploy-bot', second]
 
 
 def test_many_bad_tokens_are_slowed_down(start_gate, config_of_file, upstream, issuer, path, token):
@@ -369,7 +375,7 @@ def test_a_gate_stops_while_keys_are_fetched(fetching_keys, upstream, issuer, pa
     bearer = issuer.bearer()
     # With one worker, the response to the GET shows that the POST has been read.
     with fetching_keys(threads=1) as gate, gate.connect() as connection:
-        connection.send_request('POST', path, [('Idempotency-Key', token), ('Authorization', bearer)], b'{}')
+        connection.send_request('POST', path, [*gate.write_lines(token), ('Authorization', bearer)], b'{}')
         assert gate.get('/.counterfoil/help').status == 200
         gate.terminate()
         assert_problem(connection.read_response('POST'), 503, 'keys-unavailable', operation=False)

@@ -10,6 +10,7 @@ from harness.gate import command, config, files_of
 from harness.people import new_key
 from harness.tokens import AUDIENCE, NAME, Issuer, accounts, b64
 from harness.upstream import Hold, Upstream, answer, held
+from harness.versions import file_text
 from harness.waiting import eventually
 from admin.test_console_api import Listener, session_of, sign_in
 from accounts.test_keys import bearer, in_background
@@ -335,36 +336,31 @@ def test_a_key_that_is_revoked_while_an_order_is_arriving(gate, number):
 
 
 @pytest.mark.parametrize('host', ['127.evil.example', '127.0.0.1.evil.example'])
-def test_a_name_that_begins_like_this_machine(tmp_path, upstream, host):
+def test_a_name_that_begins_like_this_machine(tmp_path, upstream, host, file_version):
     # Shows that no name of another machine is taken for this one where plain http would tell or decide secrets.
     file = tmp_path / 'gate.yaml'
-    file.write_text(config_text(config(upstream, accounts=accounts(f'http://{host}/jwks.json'))))
+    file.write_text(file_text(config(upstream, accounts=accounts(f'http://{host}/jwks.json')), file_version))
     run = command('config', 'check', file)
     assert run.returncode != 0 and 'without TLS' in run.stderr + run.stdout, run
     oauth2 = {'token_url': f'http://{host}/token', 'client_id': 'x'}
-    file.write_text(config_text(config({'url': upstream.url, 'credential': {'secret': 'x', 'oauth2': oauth2}})))
+    file.write_text(file_text(config({'url': upstream.url, 'credential': {'secret': 'x', 'oauth2': oauth2}}), file_version))
     run = command('config', 'check', file)
     assert run.returncode != 0 and 'without TLS' in run.stderr + run.stdout, run
 
 
-def test_a_service_with_the_gates_credential_is_not_shown_the_callers(tmp_path, upstream):
+def test_a_service_with_the_gates_credential_is_not_shown_the_callers(tmp_path, upstream, file_version):
     # Shows that auth.check and a credential of the gate's own do not go together, and what to write.
     both = config({'url': upstream.url, 'credential': 'x'}, auth={'check': {'get': '/me'}})
     file = tmp_path / 'gate.yaml'
-    file.write_text(config_text(both))
+    file.write_text(file_text(both, file_version))
     run = command('config', 'check', file)
     assert run.returncode != 0 and 'auth_check: none' in run.stderr + run.stdout, run
-    file.write_text(config_text(config({'url': upstream.url, 'credential': 'x', 'auth_check': '/me'})))
+    file.write_text(file_text(config({'url': upstream.url, 'credential': 'x', 'auth_check': '/me'}), file_version))
     assert command('config', 'check', file).returncode != 0
     both['upstreams']['default']['auth_check'] = 'none'
-    file.write_text(config_text(both))
+    file.write_text(file_text(both, file_version))
     run = command('config', 'check', file)
     assert run.returncode == 0, run
-
-
-def config_text(value):
-    from harness.gate import yaml
-    return yaml(value)
 
 
 # -- a hostile issuer ---------------------------------------------------------------------

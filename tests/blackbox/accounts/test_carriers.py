@@ -10,6 +10,8 @@ from harness.rules import at_once
 from harness.upstream import answer, created, drop
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.idempotency_keys
+
 LIST = '/.counterfoil/operations'
 
 
@@ -108,7 +110,8 @@ def test_named_carriers_keep_tenants_independent(start_gate, upstream, path, tok
         key = f'{token}-{len(shared)}'
         first = gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=1', **shared})
         assert gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=1', **shared}).outcome == 'replayed'
-        assert gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=2', **shared}).slug == 'headers-changed'
+        changed = gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=2', **shared})
+        assert changed.slug == gate.version.pick('headers-changed', 'other-caller')
         assert gate.get(f'{LIST}/{first.operation}', headers={'X-Who': 'bob', **shared}).status == 404
     assert gate.post(path, f'{token}-0', headers={'X-Who': 'bob'}).outcome == 'created'
     assert upstream.effects(path) == 3

@@ -102,6 +102,7 @@ def test_dispatcher_takes_turns_and_keeps_each_accounts_order(start_gate, upstre
     assert sorted(keys, key=lambda key: key[0]) == sorted(keys)
 
 
+@pytest.mark.idempotency_keys
 def test_one_account_cannot_fill_the_outbox(start_gate, upstream, path, hold):
     gate = start_gate(None, outbox(upstream, path, concurrency=1, max_waiting=16))
     enqueue(gate, path, 'first', 1)
@@ -113,6 +114,7 @@ def test_one_account_cannot_fill_the_outbox(start_gate, upstream, path, hold):
     upstream.wait_seen(path, 17)
 
 
+@pytest.mark.idempotency_keys
 def test_one_account_cannot_fill_the_approval_queue(start_gate, upstream, path):
     action = {'fields': {'n': {'type': 'integer'}}, 'approval': {'when': 'always'}}
     gate = start_gate(None, outbox(upstream, path, action, max_waiting=8))

@@ -9,6 +9,7 @@ import pytest
 from harness.client import Connection, assert_problem, build
 from harness.gate import command, config, files_of
 from harness.upstream import Hold, drop, held
+from harness.versions import OTHER_WRITES
 from harness.waiting import WAIT_SECONDS, eventually
 
 TEXT = {'type': 'string', 'required': True}
@@ -59,6 +60,7 @@ def test_who_has_no_key_is_nobody(gate, upstream, path, token, credential):
     assert gate.get('/.counterfoil/help').status == 200
 
 
+@pytest.mark.idempotency_keys
 def test_the_key_is_asked_before_the_token(gate, path, acme):
     # Shows the order: who, then the token.
     nobody(gate.post(path))
@@ -129,7 +131,7 @@ def test_actions_that_are_listed(gate, number):
         answer = gate.get('/.counterfoil/actions', account=bearer(gate.key(f'acme-{number}', 'bot', **options)))
         return [action['name'] for action in answer.json()['actions']]
 
-    assert sorted(listed()) == sorted(ACTIONS)
+    assert sorted(listed()) == sorted([*ACTIONS, *gate.version.pick([], OTHER_WRITES)])
     assert sorted(listed(actions=['tickets.*'])) == ['tickets.close', 'tickets.create']
     assert listed(actions=['reports.create', 'nothing.*']) == ['reports.create']
 
@@ -219,7 +221,7 @@ def test_revoked_while_it_waits(start_gate, upstream, path, token, what):
 def test_revoked_while_its_body_comes(gate, upstream, path, token, acme):
     # Shows that a key that is revoked while the request is being read claims nothing.
     with gate.connect() as connection:
-        head = build('POST', path, [('Authorization', bearer(acme)), ('Idempotency-Key', token),
+        head = build('POST', path, [('Authorization', bearer(acme)), *gate.write_lines(token),
                                     ('Content-Type', 'application/json'), ('Content-Length', '8')])
         connection.send(head + b'{"n"')
         waiting(gate, 1)

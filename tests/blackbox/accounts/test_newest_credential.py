@@ -5,12 +5,16 @@ from harness.people import Person
 from harness.rules import needed, ruled
 from harness.upstream import answer
 
+pytestmark = pytest.mark.idempotency_keys
+
 
 @pytest.fixture(scope='module')
-def config_of_file(upstream):
+def config_of_file(upstream, file_version):
     action = {'route': 'POST /v1/{name}', 'summary': 'Pay', 'fields': {'to': needed()}, 'approval': {'when': 'always'}}
-    return ruled(upstream, {'payments.create': action}, accounts={'from': 'key'},
-                 outbox={'first_pause': '1m', 'max_pause': '1m'})
+    service = {'url': upstream.url, **file_version.pick({}, {'same_user': True})}
+    return ruled(service, {'payments.create': action}, accounts={'from': 'key'},
+                 outbox={'first_pause': '1m', 'max_pause': '1m'},
+                 **file_version.pick({}, {'tokens': {'ignore_headers': ['X-Board-Key']}}))
 
 
 @pytest.fixture
@@ -48,6 +52,8 @@ def test_a_renewed_credential_ends_the_backoff(gate, upstream, path, token, key)
     Person(gate).approve(operation)
     upstream.wait_seen(path)
     gate.wait_state(operation, 'queued', account=f'Bearer {key}')
+    if gate.version.number == 2:  # the write awaits this retry, which sends it again
+        upstream.plan(path, answer(401, works=False))
     assert pay(gate, path, token, key, 'old').status == 401
     assert pay(gate, path, token, key, 'new').status in (201, 202, 409)
     gate.wait_state(operation, 'completed', account=f'Bearer {key}')

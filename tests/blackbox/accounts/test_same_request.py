@@ -13,6 +13,8 @@ from harness.rules import needed, ruled, said, text
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.idempotency_keys
+
 STATUS = '/.counterfoil/operations'
 SHARED = {'Authorization': 'Bearer application'}
 CHANGED = ('headers-changed', 'credential-changed')
@@ -22,7 +24,7 @@ CHANGED = ('headers-changed', 'credential-changed')
 def config_of_file(upstream):
     return ruled(upstream.url, {
         'pay': {'route': 'POST /v1/{thing}/pay', 'fields': {'invoice': needed(), 'password': text()},
-                'unique': {'by': ['thing', 'invoice']}},
+                'unique': {'by': ['thing', 'invoice'], 'scope': 'account'}},
         'open': {'route': 'POST /v1/{thing}/open', 'unique': {'by': ['thing']}},
         'deploy': {'route': 'POST /v1/{thing}/deploy', 'lock': {'on': ['thing'], 'held': 'refuse'}},
         'build': {'route': 'POST /v1/{thing}/build', 'lock': {'on': ['thing'], 'held': 'queue'}},
@@ -38,6 +40,23 @@ def assert_refused(response, name, slugs=CHANGED):
     if response.slug in CHANGED:
         assert (response.status, problem['retry']['advice']) == (409, 'human')
         assert 'tokens.ignore_' in problem['detail']
+
+
+def assert_differs(response, name):
+    """Version 2's refusal. Another cookie is another caller, and any other header makes another request."""
+    if response.slug == 'other-caller':
+        assert response.status == 403 and response.operation is None and b'op_' not in response.body, response
+        assert 'cookie' in response.json()['detail'].lower()
+    else:
+        assert (response.status, response.slug) == (422, 'request-differs'), response
+    assert name.lower() in response.json()['detail'].lower()
+
+
+def assert_taken(gate, response, name):
+    if gate.version.number == 1:
+        assert_refused(response, name, ['business-key-taken'])
+    else:
+        assert_differs(response, name)
 
 
 def reload(gate, settings):
@@ -86,16 +105,21 @@ def test_invented_names_never_leak_repeat_or_fake_a_write(gate, upstream, path, 
         by_id, by_key = f'{STATUS}/{first.operation}', f'{STATUS}?token={key}'
         for _ in range(2):      # the second replay comes from the cache
             assert gate.post(path, key, headers=alice(), json=body).body == first.body
+        is_other_caller = gate.version.number == 1 or 'Cookie' in carry('')
         for other in ({**base, **carry('bob')}, base):
-            assert_refused(gate.post(path, key, headers=other, json=body), name)
-            assert_refused(gate.post(path, f'new-{key}', headers=other, json=body), name, ['business-key-taken'])
+            gate.version.pick(assert_refused, assert_differs)(gate.post(path, key, headers=other, json=body), name)
+            assert_taken(gate, gate.post(path, f'new-{key}', headers=other, json=body), name)
+            if not is_other_caller:
+                assert gate.get(by_key, headers=other).json()['operations'][0]['id'] == first.operation
+                continue
             assert_refused(gate.get(by_key, headers=other), name)
             conflict = gate.post(path, key, headers=other, json={'invoice': 'other'})
             assert (conflict.slug, conflict.operation) == ('key-reused', None) and b'op_' not in conflict.body
             assert first.operation.encode() not in gate.get(STATUS, headers=other).body
-        for target in (by_id, f'{by_id}/response'):
-            assert_refused(gate.get(target, headers={**base, **carry('bob')}), name)
-        assert_refused(gate.post(f'{by_id}/cancel', headers={**base, **carry('bob')}), name)
+        if is_other_caller:
+            for target in (by_id, f'{by_id}/response'):
+                assert_refused(gate.get(target, headers={**base, **carry('bob')}), name)
+            assert_refused(gate.post(f'{by_id}/cancel', headers={**base, **carry('bob')}), name)
 
         assert gate.post(path, f'own-{key}', headers=alice(), json=body).outcome == 'reused'
         assert gate.get(by_key, headers=alice()).json()['operations'][0]['id'] == first.operation
@@ -114,8 +138,13 @@ def test_a_random_key_survives_invented_headers_and_credential_formats(gate, ups
         scheme, (_, carry) = invent(rng), carrier(rng)
         signed = [{'Authorization': f'{scheme} caller:{signature}'} for signature in 'ab']
         first = gate.post(path, key, headers={**signed[0], **carry('1')})
-        assert gate.post(path, key, headers={**signed[0], **carry('2')}).body == first.body
-        assert gate.get(f'{STATUS}?token={key}', headers=signed[0]).json()['operations'][0]['id'] == first.operation
+        retry, own = gate.post(path, key, headers={**signed[0], **carry('2')}), signed[0]
+        if gate.version.number == 2 and 'Cookie' in carry(''):
+            assert (retry.slug, retry.operation) == ('other-caller', None)
+            own = {**own, **carry('1')}
+        else:
+            assert retry.body == first.body
+        assert gate.get(f'{STATUS}?token={key}', headers=own).json()['operations'][0]['id'] == first.operation
         changed = gate.post(path, key, headers={**signed[1], **carry('1')})
         assert (changed.slug, changed.operation) == ('credential-changed', None)
         assert upstream.effects(path) == n + 1
@@ -127,7 +156,8 @@ def test_known_headers_are_compared_under_a_random_key(gate, upstream, path, nam
     # tests/vectors/word-lists.json has more cases.
     key = str(uuid.uuid4())
     assert gate.post(path, key, headers={**SHARED, name: first}).outcome == 'created'
-    assert_refused(gate.post(path, key, headers={**SHARED, name: second}), name)
+    check = assert_differs if gate.version.number == 2 and name == 'Cookie' else assert_refused
+    check(gate.post(path, key, headers={**SHARED, name: second}), name)
     assert gate.post(path, key, headers={**SHARED, name: first}).outcome == 'replayed'
     assert upstream.effects(path) == 1
 
@@ -181,7 +211,10 @@ def test_a_csrf_token_or_secret_that_may_be_a_login_keeps_callers_apart(gate, up
     # Shows this under a random key, where an unknown header may differ.
     key = str(uuid.uuid4())
     first, other = (gate.post(path, key, headers={**base, name: value.format(who)}) for who in ('ann', 'bob'))
-    assert (first.outcome, other.slug, other.operation) == ('created', 'credential-changed', None)
+    slug = 'credential-changed'
+    if gate.version.number == 2 and base:
+        slug = 'other-caller' if name == 'Cookie' else 'headers-changed'
+    assert (first.outcome, other.slug, other.operation) == ('created', slug, None)
     assert upstream.effects(path) == 1
 
 
@@ -202,7 +235,8 @@ def test_every_cookie_counts_however_many_there_are(gate, path, token):
         return gate.post(path, token, headers={
             **SHARED, 'Cookie': ''.join(f'c{n}=1; ' for n in range(400)) + f'{"z" * 300}={last}'})
 
-    assert [send('a').outcome, send('a').outcome, send('b').slug] == ['created', 'replayed', 'headers-changed']
+    slug = gate.version.pick('headers-changed', 'other-caller')
+    assert [send('a').outcome, send('a').outcome, send('b').slug] == ['created', 'replayed', slug]
 
 
 def test_only_the_same_request_waits_for_a_running_one(gate, upstream, path, token):
@@ -238,6 +272,7 @@ def test_a_failure_that_may_have_executed_blocks_another_credential(gate, upstre
 
 
 @pytest.mark.parametrize('name', ['api_key', 'token', 'user%5Bpassword%5D'])
+@pytest.mark.version_1('with a business key, a token in the query is an ordinary field')
 def test_a_credential_in_the_query_separates_callers_who_share_a_header(gate, upstream, path, name):
     def send(key, user):
         return gate.post(f'{path}/open?{name}={user}', f'{path}-{key}', headers=SHARED)
@@ -284,15 +319,17 @@ def test_a_dry_run_is_not_reused_as_the_write(gate, path, token):
         return gate.post(path + '/pay', f'{token}-{n}', headers=headers, json={'invoice': '1'})
 
     first = send(1, Prefer='tx=rollback', **{'If-Match': 'a'})
-    assert_refused(send(2), 'Prefer', ['business-key-taken'])
-    assert send(3, Prefer='count=exact, tx=rollback').outcome == 'reused'
+    assert_taken(gate, send(2), 'Prefer')
+    same = gate.version.pick({'Prefer': 'count=exact, tx=rollback'}, {'Prefer': 'tx=rollback', 'If-Match': 'a'})
+    assert send(3, **same).outcome == 'reused'
     assert gate.get(f'{STATUS}?token={token}-1').json()['operations'][0]['id'] == first.operation
 
 
 def test_another_tenant_is_not_told_the_operation(gate, path, token):
     gate.post(path, token, headers={**SHARED, 'Stripe-Account': 'a'})
     other = {**SHARED, 'Stripe-Account': 'b'}
-    assert_refused(gate.post(path, token, headers=other), 'Stripe-Account', ['key-reused'])
+    slug = gate.version.pick('key-reused', 'headers-changed')
+    assert_refused(gate.post(path, token, headers=other), 'Stripe-Account', [slug])
     assert_refused(gate.get(f'{STATUS}?token={token}', headers=other), 'Stripe-Account')
 
 
@@ -355,6 +392,7 @@ def test_other_responses_stay_readable(gate, path, token):
         assert gate.get(f'{STATUS}/{first.operation}/response', account=account).body == first.body
 
 
+@pytest.mark.version_1('with a business key, a password in the body is an ordinary field')
 def test_a_business_key_does_not_return_it_either(gate, upstream, path, token):
     path += '/pay'
     upstream.plan(path, said({'id': 'confidential'}, 201))
@@ -391,8 +429,11 @@ def test_an_operator_can_ignore_names_also_for_stored_operations(start_gate, ups
     assert upstream.effects(path) == 1
 
 
-def test_a_stable_account_may_renew_its_credential_but_nothing_else(start_gate, upstream, path, token):
-    gate = start_gate(config=config(upstream, accounts={'from': 'key'}))
+def test_a_stable_account_may_renew_its_credential_but_nothing_else(start_gate, upstream, path, token, file_version):
+    gate = start_gate(config=file_version.pick(
+        config(upstream, accounts={'from': 'key'}),
+        config({'url': upstream.url, 'same_user': True},
+               accounts={'from': 'key', 'credential_headers': ['X-Api-Key']})))
 
     def send(n, branch, **more):
         return gate.post(path, token, headers={

@@ -12,9 +12,11 @@ from harness.people import Person
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.idempotency_keys
+
 FIELDS = {'name': {'type': 'string', 'required': True}}
 ACTIONS = {
-    'unique.create': {'route': 'POST /unique', 'fields': FIELDS, 'unique': {'by': ['name']}},
+    'unique.create': {'route': 'POST /unique', 'fields': FIELDS, 'unique': {'by': ['name'], 'scope': 'account'}},
     'locked.create': {'route': 'POST /locked', 'fields': FIELDS, 'lock': {'on': ['name']}},
     'approved.create': {'route': 'POST /approved', 'fields': FIELDS, 'summary': 'Deploy',
                         'approval': {'when': 'always'}},
@@ -54,7 +56,8 @@ def listed(gate, key, query=''):
 
 def assert_withheld(response, first, status=403):
     shown = f'{response.headers} {response.body}'
-    assert response.status == status and 'outside this API key' in shown, response
+    reason = 'outside the task that this API key' if response.slug == 'other-caller' else 'outside this API key'
+    assert response.status == status and reason in shown, response
     assert first.operation not in shown and 'private-result' not in shown
 
 
@@ -70,10 +73,11 @@ def test_create_and_list(gate):
 
 def test_naming_another_task(gate, upstream, path, token, keys):
     # Neither a label nor a job's headers can name another task.
-    for headers in ([('Counterfoil-Task', 'two')], [('Counterfoil-Task', 'two'), ('Counterfoil-Attempt', '1')],
-                    [('Counterfoil-Task', 'one'), ('Counterfoil-Task', 'two')]):
-        assert gate.post(path, token, account=keys[0], headers=headers).status == 403
-        assert gate.get(path, account=keys[0], headers=headers).status == 403
+    for headers, status in (([('Counterfoil-Task', 'two')], 403),
+                            ([('Counterfoil-Task', 'two'), ('Counterfoil-Attempt', '1')], 403),
+                            ([('Counterfoil-Task', 'one'), ('Counterfoil-Task', 'two')], gate.version.pick(403, 400))):
+        assert gate.post(path, token, account=keys[0], headers=headers).status == status
+        assert gate.get(path, account=keys[0], headers=headers).status == status
     assert upstream.seen(path) == []
     assert gate.post(path, token, account=keys[0], headers={'Counterfoil-Task': 'one'}).outcome == 'created'
 
@@ -116,12 +120,13 @@ def test_idempotency_key(gate, upstream, path, token, keys):
 
 def test_business_key(gate, upstream, token, keys):
     # A business key holds across tasks, but its result stays in its task.
+    taken = gate.version.pick(409, 403)
     mark = upstream.mark()
     upstream.plan('/unique', SECRET)
     first = gate.post('/unique', token, account=keys[0], json=BODY)
-    assert_withheld(gate.post('/unique', token + '-2', account=keys[1], json=BODY), first, 409)
+    assert_withheld(gate.post('/unique', token + '-2', account=keys[1], json=BODY), first, taken)
     job = {'Counterfoil-Task': 'two', 'Counterfoil-Attempt': '1'}
-    assert_withheld(gate.post('/unique', account=keys[1], json=BODY, headers=job), first, 409)
+    assert_withheld(gate.post('/unique', account=keys[1], json=BODY, headers=job), first, taken)
     assert gate.post('/unique', token + '-3', account=keys[0], json=BODY).outcome == 'reused'
     assert upstream.effects('/unique', since=mark) == 1
 
@@ -131,7 +136,8 @@ def test_unsent_write(gate, upstream, token, keys):
     mark = upstream.mark()
     upstream.plan('/unique', answer(429, works=False))
     first = gate.post('/unique', token, account=keys[0], json=BODY)
-    assert_withheld(gate.post('/unique', token, account=keys[1], json=BODY), first)
+    if gate.version.number == 1:  # version 2 would send this as a new write, like the next one
+        assert_withheld(gate.post('/unique', token, account=keys[1], json=BODY), first)
     assert gate.post('/unique', token + '-2', account=keys[1], json=BODY).outcome == 'created'
     assert gate.post('/unique', token, account=keys[0], json=BODY).status >= 400
     assert upstream.effects('/unique', since=mark) == 1
@@ -145,6 +151,7 @@ def test_lock(gate, upstream, token, keys):
     assert second.slug == 'lock-held' and first.operation.encode() not in second.body
 
 
+@pytest.mark.version_1('under per: content, another task makes its own write')
 def test_lost_response(start_gate, upstream, path):
     # Another task's identical request neither gets a lost response nor uses it up.
     gate = start_gate(upstream, config(upstream, accounts={'from': 'key'}, without_token='generate'))
@@ -195,9 +202,11 @@ def test_purge(start_gate, upstream, config_of_file, clock, token):
     eventually(lambda: removals(gate) == [('one', 'expired'), ('one', 'revoked')])
 
 
-def test_proxy_listener(start_gate, upstream):
+def test_proxy_listener(start_gate, upstream, file_version):
     # Each sandbox has its own key. A task's next sandbox gets its results, and another task's does not.
     settings = proxy_config(upstream)
+    if file_version.number == 2:
+        settings['actions'] = {**settings['actions'], 'pay': {'route': 'POST /pay', 'unique': {'per': 'task'}}}
     proxy = Proxy(start_gate(upstream, settings), settings)
     mark = upstream.mark()
     first, restarted, other = (Agent(proxy, proxy.gate.key('acme', 'bot', task=task)) for task in ('one', 'one', 'two'))
@@ -205,39 +214,49 @@ def test_proxy_listener(start_gate, upstream):
     assert (restarted.send('/pay'), restarted.send('/bill')) == (payment, bill)
     assert other.send('/pay', {'Counterfoil-Task': 'one', 'Counterfoil-Attempt': '1'}) == 'forbidden'
     assert other.send('/pay') != payment and other.last.status == 201
-    assert other.send('/bill') == 'business-key-taken' and bill.encode() not in other.last.body
-    assert_withheld(other.last, first.last, 409)
+    assert other.send('/bill') == file_version.pick('business-key-taken', 'other-caller')
+    assert bill.encode() not in other.last.body
+    assert_withheld(other.last, first.last, file_version.pick(409, 403))
     assert (upstream.effects('/pay', since=mark), upstream.effects('/bill', since=mark)) == (2, 1)
 
 
 @pytest.fixture
-def site(tmp_path):
-    site = Site(tmp_path).start(accounts={'from': 'key'})
-    yield site
+def site(tmp_path, file_version):
+    actions = {server: {'tool': f'{server}/write', 'unique': {'by': ['ref']}} for server in ('child', 'local')}
+    site = Site(tmp_path)
+    declared = {'version': 2, 'mcp_servers': {'child': {'command': site.command}, 'local': {}}, 'actions': actions}
+    yield site.start(accounts={'from': 'key'}, **file_version.pick({}, declared))
     site.stop()
 
 
-def test_mcp_endpoint(site):
+def test_mcp_endpoint(site, file_version):
     # Tool calls and the status tool keep to the key's task, also in a shared session.
     one, two = (site.gate.key('acme', 'bot', task=task)['key'] for task in ('one', 'two'))
     first = mcp.operation(site.client(key=one).call(ref='a'))['id']
     client = site.client(key=two)
     assert mcp.operation(client.call(meta={'io.counterfoil/task': 'one'}, ref='b'))['problem'] == 'forbidden'
     repeated = client.call(ref='a')
-    assert mcp.outcome(repeated) == 'forbidden' and first not in json.dumps(repeated)
-    assert 'no operation' in mcp.text(client.call(ref='a', counterfoil_operation=first, counterfoil_retry='again'))
+    assert mcp.outcome(repeated) == file_version.pick('forbidden', 'other-caller') and first not in json.dumps(repeated)
+    if file_version.number == 1:  # only version 1 has these arguments
+        confirmed = client.call(ref='a', counterfoil_operation=first, counterfoil_retry='again')
+        assert 'no operation' in mcp.text(confirmed)
     assert site.client('', key=two).call('counterfoil_status', operation=first)['isError']
     assert not site.client('', key=one).call('counterfoil_status', operation=first).get('isError')
     assert site.effects() == 1
 
 
-def test_local_commands(site):
+def test_local_commands(site, file_version):
     # A run does not start for another task, and a local server's calls belong to the key's.
     key = site.gate.key('acme', 'bot', task='one')['key']
     site.env['COUNTERFOIL_KEY'] = key
     refused = command('run', '--data', site.data, '--task', 'two', '--', 'echo', 'started', env=site.env)
     assert refused.returncode and 'only for another task' in refused.stderr and not refused.stdout, refused
     call = site.connect('--data', site.data, '--name', 'local').call(ref='a')
-    assert listed(site.gate, 'Bearer ' + key) == [mcp.operation(call)['id']]
+    operation = mcp.operation(call)['id']
+    assert [(each['id'], each['task']) for each in site.operations()] == [(operation, 'one')]
+    if file_version.number == 1:
+        assert listed(site.gate, 'Bearer ' + key) == [operation]
+    else:  # an HTTP client lacks the local server's identity
+        assert site.gate.get(OPERATIONS, account='Bearer ' + key).json()['withheld'] == 1
     own = command('run', '--data', site.data, '--task', 'one', '--', 'echo', 'started', env=site.env)
     assert own.stdout == 'started\n'

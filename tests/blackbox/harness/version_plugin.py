@@ -11,7 +11,8 @@ import pytest
 
 from .versions import Version
 
-ON_BOTH_VERSIONS = ('blackbox/approvals/*', 'blackbox/audit/*', 'blackbox/durability/*', 'blackbox/recovery/*',
+ON_BOTH_VERSIONS = ('blackbox/accounts/*', 'blackbox/approvals/*', 'blackbox/audit/*', 'blackbox/durability/*',
+                    'blackbox/proxy/*', 'blackbox/recovery/*',
                     'blackbox/config/*profile*', 'blackbox/mcp/test_backup.py', 'cluster/test_backup.py',
                     'cluster/test_migrate.py', 'interop/profiles/*', 'interop/test_gitea_profile.py')
 # What version 1 guesses, and how it declares writes. blackbox/contract tests version 2's counterparts.
@@ -31,7 +32,7 @@ VERSION_1_SUITES = {
 SHARED = {'blackbox/run': 'bypass command delivery isolation leftovers node_hook own_settings proxy python_hook '
                           'remote_mcp_relay roots signed slow_clients store_faults unreachable wrapped_servers'}
 # Both versions share most of the code that these test, but their files use only version 1.
-SHARED_FOLDERS = 'accounts admin clients config fleet idempotency mcp proxy rules run upstreams'.split()
+SHARED_FOLDERS = 'admin clients fleet idempotency mcp rules run upstreams'.split()
 NAMES_VERSION_2 = re.compile(r'version[\W_]{1,5}2\b|Version\.TWO|from contract|--protect\b', re.IGNORECASE)
 
 
@@ -40,7 +41,7 @@ def pytest_configure(config):
     config.addinivalue_line('markers', 'idempotency_keys: on version 2, the harness adds no business keys')
     config.addinivalue_line('markers', 'on_version(number): set by the harness, so that a sample can select one')
     config.addinivalue_line('markers', 'version_1_suite: set by the harness, so that a sample can thin it')
-    config.addinivalue_line('markers', 'version_1_file: set by the harness, so that a rotating sample can halve it')
+    config.addinivalue_line('markers', 'version_1_file: set by the harness, so that a sample can thin it')
 
 
 def pytest_generate_tests(metafunc):

@@ -26,6 +26,10 @@ class Version(enum.Enum):
     def number(self):
         return 1 if self is Version.ONE else 2
 
+    def pick(self, one, two):
+        """The setting or result of this version, where they differ."""
+        return one if self is Version.ONE else two
+
 
 class Attempts:
     """Numbers the requests of each write, from 0."""
@@ -41,7 +45,16 @@ class Attempts:
 
 def parsed(text):
     import yaml  # the benchmarks and package tests use the harness without it
-    return json.loads(text) if text.startswith('{') else yaml.load(text, yaml.CSafeLoader)
+    if text.startswith('{'):
+        return json.loads(text)
+    # PyYAML would read a lock's key `on` as a boolean.
+    return yaml.load(re.sub(r'(?m)^( *)on:', r'\1"on":', text), yaml.CSafeLoader)
+
+
+def file_text(settings, version):
+    """A file for a command that the test runs without a `Gate`."""
+    text = json.dumps(settings)
+    return text if version is Version.ONE else json.dumps(upgraded(json.loads(text), version))
 
 
 def upgraded(settings, version):

@@ -4,13 +4,14 @@ import pytest
 from harness.client import build
 from harness.gate import head_lines
 from harness.upstream import Hold, answer, held
+from harness.versions import first_replay
 from harness.waiting import eventually
 
 
 def start(gate, path, token, account, body=b'{"n": 1}'):
     """A POST under way, and the connection it came on."""
     connection = gate.connect()
-    connection.send(build('POST', path, head_lines(token, account, json=1), body))
+    connection.send(build('POST', path, head_lines(None, account, gate.write_lines(token), json=1), body))
     return connection
 
 
@@ -46,7 +47,7 @@ def test_history_says_that_the_answer_was_lost(gate, upstream, path, token, acco
     gate.post(path, token, account=account)  # its note comes last
     attempts = wait_attempts(gate, id, account, lambda all: len(all) == 3 and all[0]['delivered'] is not None)
     assert [(a['outcome'], a['delivered']) for a in attempts] == [
-        ('created', False), ('running', True), ('replayed', True)]
+        ('created', False), ('running', True), (first_replay(gate), True)]
     assert [a['delivered'] for a in gate.operation(other, account)['attempts']] == [None]
 
 
@@ -71,7 +72,8 @@ def test_gone_during_the_answer(gate, upstream, path, token, account):
 def test_gone_before_the_body_was_whole(gate, upstream, path, token, account):
     # Shows that an unfinished request is no intention: nothing is sent, and no record is made.
     with gate.connect() as connection:
-        connection.send(build('POST', path, head_lines(token, account, json=1) + [('Content-Length', '100')]))
+        lines = head_lines(None, account, gate.write_lines(token), json=1)
+        connection.send(build('POST', path, lines + [('Content-Length', '100')]))
         connection.send(b'{"n"')
     listed = gate.get(f'/.counterfoil/operations?token={token}', account=account).json()
     assert listed['operations'] == []
@@ -97,7 +99,8 @@ def test_gone_while_waiting(gate, upstream, path, token, account):
     hold.wait_entered()
     for _ in range(5):
         waiter = gate.connect()
-        waiter.send(build('POST', path, head_lines(token, account, {'Prefer': 'wait=10'}, json=1), b'{"n": 1}'))
+        lines = head_lines(None, account, [*gate.write_lines(token), ('Prefer', 'wait=10')], json=1)
+        waiter.send(build('POST', path, lines, b'{"n": 1}'))
         assert not waiter.has_bytes_within(0.05)
         waiter.abort()
     hold.release()

@@ -8,10 +8,13 @@ from harness.gate import config, head_lines
 from harness.people import Person
 from harness.upstream import Hold, Upstream, answer, drop, half, held
 
+pytestmark = pytest.mark.idempotency_keys
+
 SDK = {'User-Agent': 'OpenAI/JS 6.49.0'}
 STRIPE = {'User-Agent': 'Stripe/v1 NodeBindings/23.4.0'}
 JSON = ('Content-Type', 'application/json')
 ERROR = b'{"error": {"code": "from_upstream"}}'
+LOGIN = answer(302, [('Location', '/login')])
 APPROVAL = {'approval': {'when': 'always'}}
 ACTIONS = {name: {'route': f'POST /{name}/{{id}}', **rules} for name, rules in {
     'approved': APPROVAL,
@@ -116,17 +119,23 @@ def test_server_error_is_relayed_to_every_retry(gate, upstream, path, token, sta
     assert upstream.effects(path) == 1
 
 
-@pytest.mark.parametrize('behaviour', [answer(302, [('Location', '/login')]), half(201), half(500)])
+@pytest.mark.parametrize('behaviour', [LOGIN, half(201), half(500)])
 def test_redirect_or_partial_response_is_not_relayed(gate, upstream, number, token, behaviour):
     path = f'/locked/{number}'
     upstream.plan(path, behaviour)
-    for status in (504, 409):
-        assert_problem(gate.post(path, token, headers=SDK), status, 'outcome-unknown')
+    first = gate.post(path, token, headers=SDK)
+    if gate.version.number == 2 and behaviour is LOGIN:  # the request that was sent gets the upstream's response
+        assert (first.status, first.state) == (302, 'unknown')
+    else:
+        assert_problem(first, 504, 'outcome-unknown')
+    assert_problem(gate.post(path, token, headers=SDK), 409, 'outcome-unknown')
     assert upstream.effects(path) == 1
 
 
 def test_failed_write_is_not_a_redirect_that_sdks_follow(gate, upstream, path, token):
     upstream.plan(path, answer(301, [('Location', '/moved')], works=False))
+    if gate.version.number == 2:  # the request that was sent gets the upstream's response
+        assert gate.post(path, token, headers=SDK).status == 301
     for _ in range(2):
         assert '/moved' in assert_problem(gate.post(path, token, headers=SDK), 409, 'operation-failed')['message']
     assert (gate.post(path, token).status, len(upstream.seen(path))) == (301, 1)
@@ -198,7 +207,8 @@ def test_aws_json_protocols(gate, path):
 def test_every_source_of_problems_adds_message_and_error(gate, path):
     for response in (gate.post(path), gate.request('bad', path), gate.admin('/api/operations')):
         problem = response.json()
-        assert problem['message'].startswith(problem['title'])
+        is_for_a_model = gate.version.number == 2 and response.slug == 'key-missing'
+        assert problem['message'].startswith(problem['detail' if is_for_a_model else 'title'])
         assert problem['error']['message'] == problem['message']
         assert problem['type'].endswith(':' + problem['error']['code'])
 

@@ -6,6 +6,8 @@ from harness.rules import ruled
 from harness.tokens import Issuer, accounts
 from harness.upstream import answer, drop
 
+pytestmark = pytest.mark.idempotency_keys
+
 APP, OTHER, EVIL = 'https://app.test', 'https://other.test', 'https://evil.test'
 ALLOW, CREDENTIALS = 'Access-Control-Allow-Origin', 'Access-Control-Allow-Credentials'
 

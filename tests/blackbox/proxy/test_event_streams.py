@@ -8,6 +8,7 @@ from harness.client import assert_problem
 from harness.gate import config
 from harness.rules import ruled
 from harness.upstream import Hold, Paced, behaviour, chunks, drop, held, raw
+from harness.versions import pending
 
 SSE = [('Content-Type', 'text/event-stream; charset=utf-8')]
 HEAD = b'HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n'
@@ -28,7 +29,7 @@ def events(*pieces, then, interval=0):
 
 def open_stream(gate, path, token):
     connection = http.client.HTTPConnection('127.0.0.1', gate.port, timeout=30)
-    connection.request('POST', path, b'', {'Idempotency-Key': token, 'Connection': 'close'})
+    connection.request('POST', path, b'', dict(gate.write_lines(token), Connection='close'))
     return closing(connection.getresponse())
 
 
@@ -58,7 +59,8 @@ def test_broken_stream_never_shows_its_end(gate, upstream, path, token, ending):
         with pytest.raises(http.client.IncompleteRead) as broken:
             stream.read()
     assert broken.value.partial == b''
-    assert_problem(gate.post(path, token, body=b''), 409, 'outcome-unknown')
+    retry = gate.post(path, token, body=b'')
+    assert_problem(retry, pending(retry, 409), 'outcome-unknown')
     assert upstream.effects(path) == 1
 
 
@@ -111,6 +113,7 @@ def test_stream_too_large_to_store_is_delivered_once(gate, upstream, path, token
     assert upstream.effects(path) == 1
 
 
+@pytest.mark.idempotency_keys
 def test_call_command_reads_a_stream(caller, url, upstream, path):
     upstream.plan(path, events(EVENT, DONE, interval=0.05, then=END))
     assert (caller.call(url, {'n': 1}).status, upstream.effects(path)) == (0, 1)

@@ -102,7 +102,7 @@ def test_trailers_are_dropped(gate, upstream, path, token):
     for method in ('POST', 'PUT'):
         headers = [('Transfer-Encoding', 'chunked'), ('Trailer', 'X-Trailer')]
         if method == 'POST':
-            headers.append(('Idempotency-Key', token))
+            headers += gate.write_lines(token)
         with gate.connect() as connection:
             assert connection.request(method, path, headers, body).status == 201
         seen = upstream.last(path)
@@ -124,7 +124,7 @@ def test_expect_100_continue(gate, upstream, path, token, method):
     # Shows that a client that waits for permission to send gets it.
     headers = [('Expect', '100-continue'), ('Content-Length', '5'), ('Content-Type', 'text/plain')]
     if method == 'POST':
-        headers.append(('Idempotency-Key', token))
+        headers += gate.write_lines(token)
     with gate.connect() as connection:
         connection.send(build(method, path, headers))
         assert connection.read_interim() == 100
@@ -133,6 +133,7 @@ def test_expect_100_continue(gate, upstream, path, token, method):
     assert upstream.last(path).body == b'12345'
 
 
+@pytest.mark.idempotency_keys
 def test_expect_100_continue_of_a_refused_one(gate, upstream, path):
     # Shows that a request that is refused by its head is refused without asking for the body.
     headers = [('Expect', '100-continue'), ('Content-Length', '5')]
@@ -168,7 +169,7 @@ def test_pipelined_requests_are_answered_in_order(gate, upstream, path, token):
     for n in range(8):
         if n:
             upstream.plan(f'{path}-{n}', answer(200, body=str(n).encode()))
-        key = [('Idempotency-Key', f'{token}-{n}')] if n % 2 else []
+        key = gate.write_lines(f'{token}-{n}') if n % 2 else []
         requests.append(build('POST' if n % 2 else 'GET', f'{path}-{n}', key, b'' if n % 2 else None))
     with gate.connect() as connection:
         connection.send(b''.join(requests))
@@ -178,7 +179,7 @@ def test_pipelined_requests_are_answered_in_order(gate, upstream, path, token):
 
 def test_a_head_in_single_bytes(gate, upstream, path, token):
     # Shows that how a message is cut into packets makes no difference.
-    data = build('POST', path, [('Idempotency-Key', token), ('Content-Type', 'application/json')], b'{"a": 1}')
+    data = build('POST', path, [*gate.write_lines(token), ('Content-Type', 'application/json')], b'{"a": 1}')
     with gate.connect() as connection:
         for n in range(len(data)):
             connection.send(data[n:n + 1])

@@ -1,6 +1,10 @@
 """Heads as large as the configuration can let them in."""
+import pytest
+
 from harness.client import build
 from harness.gate import config, head_lines
+
+pytestmark = pytest.mark.idempotency_keys
 
 HEAD_MAX = 128 * 1024
 

@@ -9,6 +9,7 @@ import pytest
 
 from harness.client import Closed, Connection, assert_problem, build, chunked
 from harness.gate import config, head_lines
+from harness.rules import MEDIA
 from harness.upstream import Hold, answer, held
 from harness.waiting import eventually, wait_done
 
@@ -86,7 +87,7 @@ def test_an_idle_connection_ends(impatient, clock):
 def test_a_body_that_stops(impatient, clock, upstream, path, token):
     # Shows that a body without progress is cut, nothing is forwarded, and the token is free.
     with impatient.connect() as connection:
-        connection.send(build('POST', path, head_lines(token, headers={'Content-Length': '8'}, json=1)))
+        connection.send(build('POST', path, [*impatient.write_lines(token), *MEDIA, ('Content-Length', '8')]))
         connection.send(b'{"n"')
         elapse(impatient, clock, 2)
         assert connection.read_response().status == 408
@@ -99,7 +100,7 @@ def test_a_body_that_stops(impatient, clock, upstream, path, token):
 def test_a_slow_body_with_progress_is_heard(impatient, clock, path, token):
     # Shows that a body that keeps coming may take longer than body_timeout altogether.
     with clock.paused(), impatient.connect() as connection:
-        connection.send(build('POST', path, head_lines(token, headers={'Content-Length': '8'}, json=1)))
+        connection.send(build('POST', path, [*impatient.write_lines(token), *MEDIA, ('Content-Length', '8')]))
         for byte in b'{"n": 1}':
             connection.send(bytes([byte]))
             elapse(impatient, clock, 0.6)
@@ -161,7 +162,7 @@ def test_a_long_target(gate, upstream, path):
 def test_a_large_body_is_refused_by_its_length(gate, upstream, path, token):
     # Shows that 413 comes at the head already, before a byte of the body was sent.
     with gate.connect() as connection:
-        connection.send(build('POST', path, head_lines(token, headers={'Content-Length': str(MIB + 1)}, json=1)))
+        connection.send(build('POST', path, [*gate.write_lines(token), *MEDIA, ('Content-Length', str(MIB + 1))]))
         assert_problem(connection.read_response('POST'), 413, advice='fix', operation=False)
         assert connection.is_closed_within(8)
     assert upstream.seen(path) == []
@@ -172,7 +173,7 @@ def test_a_large_chunked_body_is_refused_on_the_way(gate, upstream, path, token)
     # Shows that a body without a length is refused when it passes the limit, not at its end.
     sent = 0
     with gate.connect() as connection:
-        connection.send(build('POST', path, head_lines(token, headers={'Transfer-Encoding': 'chunked'}, json=1)))
+        connection.send(build('POST', path, [*gate.write_lines(token), *MEDIA, ('Transfer-Encoding', 'chunked')]))
         try:
             while sent < 64 * MIB and not connection.has_bytes_within(0):
                 connection.send(b'10000\r\n' + b'x' * 65536 + b'\r\n')

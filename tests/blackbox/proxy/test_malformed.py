@@ -10,6 +10,8 @@ import pytest
 from harness.client import Connection, Closed, parse_head
 from harness.waiting import WAIT_SECONDS
 
+pytestmark = pytest.mark.idempotency_keys
+
 SECOND = b'GET /smuggled HTTP/1.1\r\nHost: gate.test\r\n\r\n'
 LINE = b'POST /m HTTP/1.1\r\n'
 HOST = b'Host: gate.test\r\n'

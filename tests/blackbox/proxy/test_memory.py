@@ -9,9 +9,10 @@ import pytest
 
 from harness.burst import JSON, Burst, metric
 from harness.client import assert_problem, build
-from harness.gate import command, config, head_lines, is_sanitized, yaml
+from harness.gate import command, config, head_lines, is_sanitized
 from harness.rules import operations, text
 from harness.upstream import Hold, answer, behaviour, chunks, created, held
+from harness.versions import file_text
 from harness.waiting import eventually
 
 pytestmark = pytest.mark.usefixtures('inspectable')
@@ -73,7 +74,8 @@ def test_bodies_that_fill_the_budget_do_not_reject_each_other(start_gate, upstre
     with contextlib.ExitStack() as stack:
         connections = [stack.enter_context(gate.connect()) for _ in range(9)]
         for n, connection in enumerate(connections):
-            connection.send(build('POST', path, head_lines(f'key-{n}', 'busy', JSON), STRING)[:-1])
+            lines = head_lines(None, 'busy', JSON + gate.write_lines(f'key-{n}'))
+            connection.send(build('POST', path, lines, STRING)[:-1])
             eventually(lambda: metric(gate, 'memory_used_bytes') > (n + 1) * len(STRING))
         gate.process.send_signal(signal.SIGSTOP)
         for connection in connections:
@@ -83,8 +85,10 @@ def test_bodies_that_fill_the_budget_do_not_reject_each_other(start_gate, upstre
     assert 0 < upstream.effects(path) == statuses.count(201) == len(statuses) - statuses.count(503)
 
 
-def test_parse_tree_of_an_undeclared_write_is_freed(start_gate, upstream, path, hold):
-    gate = start_gate(None, config(upstream, threads=1, limits={'memory': '8MiB'}))
+@pytest.mark.idempotency_keys
+def test_parse_tree_of_an_undeclared_write_is_freed(start_gate, upstream, path, hold, file_version):
+    undeclared = file_version.pick('protect', 'keyed')
+    gate = start_gate(None, config(upstream, threads=1, undeclared=undeclared, limits={'memory': '8MiB'}))
     burst = Burst(gate, path, 16, body=array(2000))
     burst.wait_placed(upstream, path)
     hold.release()
@@ -98,6 +102,7 @@ def test_request_larger_than_the_budget_runs_alone(start_gate, upstream, path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize('unsent, probe', [(len(STRING), STRING), (1, b'{}')], ids=['headers', 'all-but-a-byte'])
+@pytest.mark.idempotency_keys
 def test_stalled_senders_leave_room(start_gate, upstream, path, unsent, probe):
     gate = start_gate(None, config(upstream, limits={'memory': '8MiB', 'body_timeout': '10m'}))
     with contextlib.ExitStack() as stack:
@@ -163,8 +168,9 @@ def test_replay_without_memory_is_overload_and_not_a_lost_response(start_gate, u
     assert rejected_keys(burst, upstream, path) == []
 
 
-def test_budget_must_hold_a_body(tmp_path, upstream):
-    (tmp_path / 'gate.yaml').write_text(yaml(config(upstream, limits={'memory': '4MiB', 'max_body': '3MiB'})))
+def test_budget_must_hold_a_body(tmp_path, upstream, file_version):
+    settings = config(upstream, limits={'memory': '4MiB', 'max_body': '3MiB'})
+    (tmp_path / 'gate.yaml').write_text(file_text(settings, file_version))
     done = command('config', 'check', tmp_path / 'gate.yaml')
     assert done.returncode != 0 and 'limits.memory is too small' in done.stderr
 

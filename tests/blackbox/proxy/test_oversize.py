@@ -56,6 +56,7 @@ def test_the_limit_is_exact(start_gate, upstream, path, token):
     assert gate.post(path + '-1', token + '-1').slug == 'response-not-retained'
 
 
+@pytest.mark.idempotency_keys
 def test_a_large_failure(gate, upstream, path, token):
     # Shows that a failure that was too large is known as a failure, and not run again either.
     upstream.plan(path, answer(404, body=CONTENT))

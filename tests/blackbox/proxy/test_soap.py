@@ -7,6 +7,8 @@ from harness.rules import ruled
 from harness.upstream import answer, drop
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.idempotency_keys
+
 V11, V12 = 'http://schemas.xmlsoap.org/soap/envelope/', 'http://www.w3.org/2003/05/soap-envelope'
 HEADERS = {V11: {'Content-Type': 'text/xml; charset=utf-8', 'SOAPAction': '"pay"'},
            V12: {'Content-Type': 'application/soap+xml; action="pay"'}}
@@ -65,6 +67,7 @@ def test_the_fault_for_a_resend_is_withheld(start_gate, upstream, path, token):
     upstream.plan(path, drop())
     upstream.always(path, answer(500, body=envelope(V11, '<s:Fault/>'), works=False))
     id = call(gate, path, token, V11).operation
-    assert call(gate, path, token, V11).status != 500
+    wait = gate.version.pick({}, {'Prefer': 'wait=1'})  # a held retry would wait out the backoff
+    assert call(gate, path, token, V11, **wait).status != 500
     eventually(lambda: gate.operation(id).get('upstream_status') == 500)
     assert call(gate, path, token, V11, Prefer='wait=0').status == 409

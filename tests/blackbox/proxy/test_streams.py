@@ -37,7 +37,7 @@ def stream(media, *pieces, then, interval=0, status=200):
 
 def open_stream(gate, path, token, method='POST'):
     connection = http.client.HTTPConnection('127.0.0.1', gate.port, timeout=30)
-    connection.request(method, path, headers={'Idempotency-Key': token, 'Connection': 'close'})
+    connection.request(method, path, headers=dict(gate.write_lines(token), Connection='close'))
     return closing(connection.getresponse())
 
 
@@ -138,7 +138,7 @@ def test_errors_documents_and_bodies_that_a_rule_reads_are_buffered(start_gate, 
     connections = {path: gate.connect() for path in cases}
     for path, (media, status) in cases.items():
         upstream.plan(path, stream(media, LINE, interval=0.5, then=drop(), status=status))
-        connections[path].send_request('POST', path, {'Idempotency-Key': token + path}, b'')
+        connections[path].send_request('POST', path, gate.write_lines(token + path), b'')
     for connection in connections.values():
         with connection:
             assert connection.read_response().slug == 'outcome-unknown'
@@ -169,6 +169,7 @@ def test_the_gateways_own_clients_get_a_long_stream_with_its_final_state(start_g
     assert (response.state, response.body) == ('completed', LINE * 35)
 
 
+@pytest.mark.idempotency_keys
 def test_call_with_an_explicit_key_reads_a_stream(caller, url, upstream, path, token):
     upstream.plan(path, stream(NDJSON, LINE, then=end()))
     done = command('call', 'POST', url, '--key', token, '--data', '{}', '--wait', '0', '--journal', caller.journal)
@@ -177,7 +178,7 @@ def test_call_with_an_explicit_key_reads_a_stream(caller, url, upstream, path, t
 
 def raw_response(gate, method, path, token=None):
     with gate.connect() as connection:
-        connection.send_request(method, path, {**WANTS_TRAILERS, **({'Idempotency-Key': token} if token else {})}, b'')
+        connection.send_request(method, path, {**WANTS_TRAILERS, **dict(gate.write_lines(token) if token else ())}, b'')
         return connection.read_all()
 
 
@@ -216,6 +217,7 @@ def test_a_grpc_stream_that_fails_reaches_its_caller_whole(gate, upstream, path,
 
 
 @pytest.mark.parametrize('method', ['POST', 'GET'])
+@pytest.mark.idempotency_keys
 def test_http_1_0_sees_an_error_trailer_as_a_broken_connection(gate, upstream, path, token, method):
     upstream.plan(path, stream(NDJSON, LINE, then=end(trailers=b'X-Stream-Error: disk full\r\n')))
     with gate.connect() as connection, pytest.raises(Closed):

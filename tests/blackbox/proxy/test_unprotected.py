@@ -5,6 +5,13 @@ from harness.client import assert_problem
 from harness.gate import config
 from harness.upstream import answer, drop
 
+pytestmark = pytest.mark.idempotency_keys
+
+
+@pytest.fixture(scope='module')
+def config_of_file(upstream, file_version):
+    return file_version.pick(None, config(upstream, undeclared='keyed'))
+
 
 def is_plain(response):
     return not any(n.lower().startswith('operation-') for n, _ in response.headers)
@@ -74,6 +81,7 @@ def test_head_has_the_length_and_no_body(gate, upstream, path):
         assert connection.request('GET', path).status == 200
 
 
+@pytest.mark.version_1('uses protect')
 def test_protect_is_configurable(start_gate, upstream, path, token):
     # Shows that `protect` names the methods: here PUT needs a token, and POST passes.
     gate = start_gate(upstream, config(upstream, protect=['PUT']))
@@ -99,9 +107,10 @@ def test_undeclared_deny(start_gate, upstream, path, token):
     assert gate.get(path).status == 200
 
 
-def test_tokens_not_required(start_gate, upstream, path, token):
+def test_tokens_not_required(start_gate, upstream, path, token, file_version):
     # Shows that with `required: false` a write without a token passes, and one with it is protected.
-    gate = start_gate(upstream, config(upstream, tokens={'required': False}))
+    settings = file_version.pick({'tokens': {'required': False}}, {'undeclared': 'keyed'})
+    gate = start_gate(upstream, config(upstream, **settings))
     assert is_plain(gate.post(path)) and is_plain(gate.post(path))
     assert gate.post(path, token).outcome == 'created'
     assert gate.post(path, token).outcome == 'replayed'
