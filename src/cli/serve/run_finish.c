@@ -11,7 +11,6 @@
 
 #include <stdlib.h>
 #include <sys/param.h>
-#include <sys/wait.h>
 
 enum {
 	CHECK_MS = 200,
@@ -70,5 +69,5 @@ int run_finish_status(const struct link *link, int status)
 	command_message("the command exited 0, but the run fails: %zu write%s with `finish` %s not "
 			"known to have been made",
 			count, count == 1 ? "" : "s", count == 1 ? "is" : "are");
-	return W_EXITCODE(EXIT_NOT_SO, 0);
+	return EXIT_NOT_SO << 8; /* a wait status; musl has no W_EXITCODE() */
 }
