@@ -479,7 +479,10 @@ static void report_outcome(struct request *request)
 		lose(request, REPORT_UNKNOWN);
 		own->item.place = place;
 	} else if (!has_happened) {
-		if (own->has_begun || operation_is_terminal(result->state))
+		if (open_write_fails_run(request, own->interception->report) &&
+		    receipt_poll_left(request->owner))
+			add(request, REPORT_UNFINISHED);
+		else if (own->has_begun || operation_is_terminal(result->state))
 			settle(request);
 	} else if (settle(request) || own->has_begun) {
 		own->awaits_delivery = is_presented;

@@ -137,6 +137,14 @@ void open_write_mark(const struct request *request, struct report_item *item)
 	item->finish_by_ms = time_add(env_wall_ms(request->loop->env), action->finish_ms);
 }
 
+bool open_write_fails_run(const struct request *request, const struct run_report *report)
+{
+	const struct report_item *listed =
+		report->has_succeeded ? run_report_find(report, &request->result.id) : NULL;
+
+	return listed && listed->detail == DETAIL_MAY_FINISH && request->is_claimed;
+}
+
 /* After the request's own line: what the gateway will do, if the request has read its write. */
 static void report_background(const struct request *request, const struct report_place *place,
 			      struct run_report *report)

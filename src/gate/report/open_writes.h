@@ -28,6 +28,9 @@ void open_write_review(const struct settings *settings, const struct store_comma
 /* Marks an item that is in flight or unknown, if its run may have to wait for it. */
 void open_write_mark(const struct request *request, struct report_item *item);
 
+/* For an attempt that made no write: whether a run whose command exited 0 is waiting for it. */
+bool open_write_fails_run(const struct request *request, const struct run_report *report);
+
 /* Control thread, before any worker has the report: lists the sends that are already pending. */
 void open_writes_add_earlier(struct gate *gate, struct run_report *report);
 

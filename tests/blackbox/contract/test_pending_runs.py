@@ -207,6 +207,21 @@ def test_run_waits_for_a_first_attempt_that_its_client_has_left(job: Job, api: A
     assert (job.shell.finish(process).returncode, api.made) == (0, 1)
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize('status', [401, 422, 429])
+def test_first_attempt_that_is_rejected_during_the_wait_fails_the_run(job: Job, api: Api, status: int) -> None:
+    job.configure('finish')
+    api.plan('/write', held(hold := Hold(), answer(status)))
+    process = job.shell.start(job.options, ('sh', '-c', f'{curl(api.url)} & read -r line; kill $!; wait'))
+    hold.wait_entered()
+    print(file=process.stdin, flush=True)
+    read_until(process, 'waiting for 1 write')
+    hold.release()
+    ran = job.shell.finish(process)
+    assert ran.returncode == 1 and FAILS in ran.stderr and len(api.seen('/write')) == 1
+    assert 'was not finished; the gateway will not send it by itself. ' in ran.stderr
+
+
 def test_run_waits_for_a_write_whose_client_left_during_the_first_probe(job: Job, api: Api) -> None:
     job.configure('finish')
     api.plan('/found', held(hold := Hold(), answer(503)))
