@@ -40,10 +40,13 @@ def version_2(cluster):
     cluster.settings.update(FILE)
 
 
+def later_release(url, *migrations):
+    return [BINARY.parent / 'tests/store/later_release', url, *sum(migrations, ())]
+
+
 def upgrade(url, *migrations):
     """Returns the error, or an empty string."""
-    done = subprocess.run([BINARY.parent / 'tests/store/later_release', url, *sum(migrations, ())],
-                          capture_output=True, text=True, timeout=180)
+    done = subprocess.run(later_release(url, *migrations), capture_output=True, text=True, timeout=180)
     assert done.returncode == bool(done.stderr), done
     return done.stderr
 
@@ -164,6 +167,20 @@ def test_interrupted_index_is_built_again(cluster, background):
     assert (schema(cluster), cluster.sql(IS_VALID)) == (before, 'f')
     assert upgrade(cluster.url, INDEX) == ''
     assert (schema(cluster), cluster.sql(IS_VALID)) == (before + 1, 't')
+
+
+def test_index_of_a_killed_gateway_is_awaited(cluster, background):
+    """The server goes on with that build, also beyond the role's statement_timeout."""
+    assert upgrade(cluster.url) == ''
+    before = schema(cluster)
+    with dump_in_progress(cluster):
+        with subprocess.Popen(later_release(f'{cluster.url}?options=-cstatement_timeout%3D3s', INDEX)) as killed:
+            eventually(lambda: cluster.sql(f"SELECT pid {WAITING} 'CREATE INDEX%'"))
+            killed.kill()
+        restarted = background(upgrade, cluster.url, INDEX)
+        eventually(lambda: cluster.sql(f"SELECT pid {WAITING} 'CREATE INDEX%' AND now() - query_start > '4 s'"))
+        assert not cluster.sql(f"SELECT pid {WAITING} 'DROP INDEX%'")
+    assert restarted.result() == '' and (schema(cluster), cluster.sql(IS_VALID)) == (before + 1, 't')
 
 
 def test_failed_migration_changes_nothing(cluster, pair, upstream):

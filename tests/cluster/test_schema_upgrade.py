@@ -105,6 +105,7 @@ def test_releases_do_not_run_together(cluster, release, recording, upstream, bac
     # The old gateway is only paused. When it wakes up after the upgrade, it can do nothing.
     position = cluster.sql("SELECT concat_ws(', ', slot, fence, batch) FROM counterfoil.writer WHERE slot = 1")
     gateway = cluster.start()
+    gateway.wait_log('store_migrated')
     with psycopg.connect(cluster.url, autocommit=True) as db:
         db.execute(as_released)
         with pytest.raises(psycopg.errors.SerializationFailure):

@@ -65,7 +65,7 @@ static int prepare_database(const struct cluster_options *options, char out_id[I
 	r = pg_get(&db, "SELECT (to_regclass('counterfoil.cluster') IS NULL)::int", NULL,
 		   PG_VALUES(PG(is_new)));
 	if (r == 0)
-		r = pg_migrate(&db, options->url);
+		r = pg_migrate(&db, options->url, options->log);
 	if (r == 0 && is_new)
 		store_log_created(options->log);
 	if (r == 0) { /* before the anchors are compared */

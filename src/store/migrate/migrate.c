@@ -289,7 +289,7 @@ static int run(struct migration *migration, struct migration_report *report)
 	if (r == 0)
 		r = pg_connect(migration->db, options->url);
 	if (r == 0)
-		r = pg_migrate(migration->db, options->url);
+		r = pg_migrate(migration->db, options->url, options->log);
 	if (r == 0 && !report->was_copied)
 		r = transfer(migration, note, report);
 	if (r == 0)

@@ -378,7 +378,7 @@ static int join(struct pg_ledger *pg, const struct pg_hooks *hooks)
 	int r = pg_connect(db, pg->owner.url);
 
 	if (r == 0)
-		r = pg_migrate(db, pg->owner.url);
+		r = pg_migrate(db, pg->owner.url, pg->base.log);
 	if (r < 0)
 		return r;
 	r = pg_owner_start(&pg->owner);

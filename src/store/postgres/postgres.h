@@ -56,7 +56,7 @@ struct pg_options {
 extern const struct env env_database;
 
 /* pg_upgrade() to this release's schema. 0, or a failure and db->why. */
-int pg_migrate(struct pg_connection *db, const char *url);
+int pg_migrate(struct pg_connection *db, const char *url, struct log *log);
 
 /* Like store_open_sqlite(). Migrates the schema, and leaves live gateways' operations alone. */
 int store_open_postgres(const struct pg_options *options, const struct env *env, struct log *log,

@@ -31,11 +31,11 @@ void pg_schema_init(struct pg_schema *schema, struct pg_migration *migrations)
 	*schema = (struct pg_schema){PG_SCHEMA_VERSION, migrations, files[0]};
 }
 
-int pg_migrate(struct pg_connection *db, const char *url)
+int pg_migrate(struct pg_connection *db, const char *url, struct log *log)
 {
 	struct pg_migration migrations[PG_SCHEMA_VERSION];
 	struct pg_schema schema;
 
 	pg_schema_init(&schema, migrations);
-	return pg_upgrade(db, url, &schema);
+	return pg_upgrade(db, url, &schema, log);
 }

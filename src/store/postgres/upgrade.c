@@ -38,7 +38,7 @@ static const char bootstrap_sql[] =
  * After the new fence, each gateway must pass refuse_older_gateway() before its next batch.
  */
 static const char pause_gateways_sql[] =
-	"SET LOCAL lock_timeout = '10s';"
+	"SET LOCAL lock_timeout = '10s'; SET LOCAL statement_timeout = 0;"
 	"DO $$ BEGIN EXECUTE (SELECT format('LOCK %s IN SHARE UPDATE EXCLUSIVE MODE',"
 	"  string_agg(format('counterfoil.%I', tablename), ', '))"
 	" FROM pg_tables WHERE schemaname = 'counterfoil'"
@@ -60,10 +60,20 @@ static const char older_gateways_sql[] =
 	" OR string_to_array(coalesce(to_jsonb(o) ->> 'release', '0.9.0'), '.')::integer[]"
 	"  < string_to_array($1, '.')::integer[]";
 
-static int upgrade_step(struct pg_connection *db, const char *url, const struct pg_schema *schema);
+struct upgrade {
+	const char *url;
+	const struct pg_schema *schema;
+	struct log *log;
+	bool is_announced;
+};
 
-int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema)
+static int upgrade_step(struct pg_connection *db, struct upgrade *upgrade);
+static void log_progress(const struct upgrade *upgrade, bool is_done);
+
+int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema,
+	       struct log *log)
 {
+	struct upgrade upgrade = {url, schema, log};
 	int timeout_ms = db->timeout_ms, r = UPGRADE_CONTINUES;
 	int64_t until_ms = 0;
 
@@ -74,7 +84,7 @@ int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema
 			usleep((r == FAIL_BUSY ? BUSY_PAUSE_MS : POLL_MS) * 1000);
 		db->timeout_ms = UPGRADE_WAIT_MS;
 		pg_begin(db);
-		r = upgrade_step(db, url, schema);
+		r = upgrade_step(db, &upgrade);
 		db->timeout_ms = timeout_ms;
 		if (r >= 0) {
 			int committed = pg_commit(db);
@@ -82,6 +92,8 @@ int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema
 			r = committed < 0 ? committed : r;
 		}
 		pg_rollback(db);
+		if (r == 0 && upgrade.is_announced)
+			log_progress(&upgrade, true);
 		if (r <= 0 && (r != FAIL_BUSY || !db->link))
 			return r;
 	} while (r == UPGRADE_CONTINUES || lease_clock_ms() < until_ms);
@@ -89,8 +101,22 @@ int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema
 		 "the upgrade of its schema has waited a minute for %s: start this gateway again "
 		 "when that has ended",
 		 r == FAIL_BUSY ? "a long transaction, such as that of pg_dump"
-				: "another gateway's upgrade");
+				: "an upgrade that another process began");
 	return FAIL_STORE;
+}
+
+/* The events and fields of a SQLite store's migration. */
+static void log_progress(const struct upgrade *upgrade, bool is_done)
+{
+	struct log_line line;
+
+	if (!upgrade->log)
+		return;
+	log_begin(&line, upgrade->log, LOG_WARNING, is_done ? "store_migrated" : "store_migrating");
+	log_int(&line, "schema", upgrade->schema->version);
+	log_int(&line, "percent", is_done ? 100 : 0);
+	log_end(&line);
+	log_flush(upgrade->log);
 }
 
 /* 1, 0 or a failure. */
@@ -157,10 +183,14 @@ static int refuse_older_gateways(struct pg_connection *db, const struct pg_schem
 		if (!hash_equal(&first, &heartbeats)) {
 			snprintf(db->why, sizeof(db->why),
 				 "gateways of an older release are running on this database "
-				 "(schema version %d), and its upgrade needs at least %s: stop "
-				 "them, then start this one; the table counterfoil.gateway lists "
-				 "all gateways",
-				 version, oldest);
+				 "(schema version %d), and its upgrade needs at least %s: %s them, "
+				 "then start this one; the table counterfoil.gateway lists all "
+				 "gateways",
+				 version, oldest,
+				 version >= BASE_VERSION &&
+						 strverscmp(oldest, COUNTERFOIL_VERSION) < 0
+					 ? "first install that release on"
+					 : "stop");
 			return FAIL_CONFIG;
 		}
 		usleep(POLL_MS * 1000);
@@ -170,23 +200,29 @@ static int refuse_older_gateways(struct pg_connection *db, const struct pg_schem
 
 /*
  * 0: it exists. UPGRADE_CONTINUES: it has been built. That cannot happen in a transaction, so it
- * takes a second connection. An interrupted build leaves an invalid index behind.
+ * takes a second connection. The server goes on with the build of a gateway that was killed, and
+ * a build that fails leaves an invalid index behind.
  */
 static int build_index(struct pg_connection *db, const char *url,
 		       const struct pg_migration *migration)
 {
 	struct pg_connection builder = {0};
 	char drop[128];
-	int r = pg_query(
-		db,
-		"SELECT FROM pg_index JOIN pg_class c ON c.oid = indexrelid WHERE"
-		" indisvalid AND relname = $1 AND relnamespace = 'counterfoil'::regnamespace",
-		PG_VALUES(PG_C_TEXT(migration->index)));
+	int r = pg_query(db,
+			 "SELECT FROM pg_stat_progress_create_index"
+			 " WHERE datname = current_database()"
+			 " AND index_relid = to_regclass('counterfoil.' || $1)",
+			 PG_VALUES(PG_C_TEXT(migration->index)));
 
 	if (r != 0)
+		return r < 0 ? r : UPGRADE_ELSEWHERE;
+	r = pg_query(db,
+		     "SELECT FROM pg_index"
+		     " WHERE indisvalid AND indexrelid = to_regclass('counterfoil.' || $1)",
+		     PG_VALUES(PG_C_TEXT(migration->index)));
+	if (r != 0)
 		return r < 0 ? r : 0;
-	/* As a script, this also releases the last query's snapshot, which the build would await.
-	 */
+	/* A script also releases the last query's snapshot, which the build would wait for. */
 	r = pg_script(db, "SET LOCAL idle_in_transaction_session_timeout = 0");
 	if (r < 0)
 		return r;
@@ -194,7 +230,7 @@ static int build_index(struct pg_connection *db, const char *url,
 		 migration->index);
 	r = pg_connect(&builder, url);
 	if (r == 0 && !builder.is_pooled)
-		r = pg_script(&builder, "SET lock_timeout = '60s'");
+		r = pg_script(&builder, "SET lock_timeout = '60s'; SET statement_timeout = 0");
 	if (r == 0)
 		r = pg_script(&builder, drop);
 	if (r == 0)
@@ -235,8 +271,9 @@ static int apply_up_to_next_index(struct pg_connection *db, const struct pg_sche
 	return version < schema->version ? UPGRADE_CONTINUES : 0;
 }
 
-static int upgrade_step(struct pg_connection *db, const char *url, const struct pg_schema *schema)
+static int upgrade_step(struct pg_connection *db, struct upgrade *upgrade)
 {
+	const struct pg_schema *schema = upgrade->schema;
 	bool has_lock = false;
 	int version = -1;
 	int r = pg_get(db, "SELECT pg_try_advisory_xact_lock(hashtext('counterfoil'), 0)", NULL,
@@ -255,11 +292,15 @@ static int upgrade_step(struct pg_connection *db, const char *url, const struct 
 		return r;
 	if (version < 0 || version > schema->version)
 		return check_later_schema(db, schema->version, version);
+	if (version > 0 && !upgrade->is_announced) {
+		upgrade->is_announced = true;
+		log_progress(upgrade, false);
+	}
 	if (!has_lock)
 		return UPGRADE_ELSEWHERE;
 	if (version > 0)
 		r = refuse_older_gateways(db, schema, version);
 	if (r == 0 && schema->migrations[version].index)
-		r = build_index(db, url, &schema->migrations[version]);
+		r = build_index(db, upgrade->url, &schema->migrations[version]);
 	return r == 0 ? apply_up_to_next_index(db, schema, version) : r;
 }

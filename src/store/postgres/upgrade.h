@@ -2,6 +2,7 @@
 #ifndef STORE_POSTGRES_UPGRADE_H
 #define STORE_POSTGRES_UPGRADE_H
 
+#include "base/log.h"
 #include "store/postgres/connection.h"
 
 struct pg_migration {
@@ -24,8 +25,9 @@ void pg_schema_init(struct pg_schema *schema, struct pg_migration *migrations);
  *   0            the database can be used
  *   FAIL_CONFIG  its schema needs a later release, or the upgrade would exclude a running gateway
  *   < 0          another failure; a later call continues the upgrade
- * A failure's reason is in db->why.
+ * A failure's reason is in db->why. `log` may be NULL.
  */
-int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema);
+int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema,
+	       struct log *log);
 
 #endif
