@@ -26,8 +26,8 @@ def headers(key, credential):
     return {'Counterfoil-Key': key, 'Authorization': f'Bearer {credential}', 'X-Board-Key': credential}
 
 
-def pay(gate, path, token, key, credential, to='a'):
-    return gate.post(path, token, headers=headers(key, credential), json={'to': to})
+def pay(gate, path, token, key, credential, to='a', **more):
+    return gate.post(path, token, headers=headers(key, credential) | more, json={'to': to})
 
 
 @pytest.mark.parametrize('how, sent', [
@@ -54,7 +54,7 @@ def test_a_renewed_credential_ends_the_backoff(gate, upstream, path, token, key)
     gate.wait_state(operation, 'queued', account=f'Bearer {key}')
     if gate.version.number == 2:  # the write awaits this retry, which sends it again
         upstream.plan(path, answer(401, works=False))
-    assert pay(gate, path, token, key, 'old').status == 401
+    assert pay(gate, path, token, key, 'old', **gate.version.pick({}, {'Prefer': 'wait=20'})).status == 401
     assert pay(gate, path, token, key, 'new').status in (201, 202, 409)
     gate.wait_state(operation, 'completed', account=f'Bearer {key}')
     assert upstream.last(path).get('Authorization') == 'Bearer new' and upstream.effects(path) == 1
