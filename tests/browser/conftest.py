@@ -16,6 +16,7 @@ from harness.upstream import Upstream       # noqa: E402
 
 from page import Page, start_browser        # noqa: E402
 
+pytest_plugins = ['harness.version_plugin']
 FIELDS = {'amount': {'type': 'money', 'currency': 'currency', 'unit': 'major', 'required': True}, 'currency': needed(),
           'payment_id': needed(), 'note': text()}
 ACTIONS = {

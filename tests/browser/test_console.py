@@ -35,6 +35,7 @@ def key_of(gate, role, **more):
     return new_key(gate, role, f'{role}-ada', all_accounts=True, **more)
 
 
+@pytest.mark.every_case
 def test_link_signs_in_once(page, gate):
     # Shows that the printed link signs one person in, and nobody a second time.
     page.use_link()
@@ -81,6 +82,7 @@ def test_wrong_key_is_told(page):
     assert not page.all('nav a')
 
 
+@pytest.mark.every_case
 def test_approve(page, gate, upstream):
     # Shows that a question arrives by itself, and that pressing approve sends exactly one.
     page.use_link()
@@ -131,6 +133,7 @@ def test_an_approval_request_appears_while_writes_continue(page, gate):
             stop.set()
 
 
+@pytest.mark.every_case
 def test_deny_needs_a_reason(page, gate, upstream):
     # Shows that a denial says why, and that nothing is sent then.
     id = ask(gate, 'deny-1')
@@ -174,6 +177,7 @@ def test_another_answer_first(page, gate, upstream):
     assert upstream.effects('/v1/refunds') == 0
 
 
+@pytest.mark.every_case
 def test_texts_of_agents_stay_texts(page, gate, upstream):
     # Shows that markup stays text, and that what cannot be seen is shown.
     id = ask(gate, 'text-1', note='<img src=x onerror=alert(1)>‮drawkcab​', payment_id='<b>pay</b>')
@@ -198,6 +202,7 @@ def test_equal_questions_are_folded(page, gate):
     page.wait(lambda: page.all(f'[data-operation="{other}"]'), 'the other question')
 
 
+@pytest.mark.every_case
 def test_resolve_an_unknown_one(page, gate, upstream):
     # Shows that a person's word ends an unknown operation, with why and reference.
     id = lose(gate, upstream, 'unknown-1')

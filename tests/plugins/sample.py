@@ -6,7 +6,8 @@ The cases' names decide, so adding a test changes no other function's sample.
 Of the tests that run on both versions of the configuration file, every sample has version 2. A quarter of them also
 run on version 1, except in rotation 0, which `make test` uses.
 Of version 1's own suites, a sample has a quarter of the functions, those marked every_case, and one of each file.
-Of the other files that use only version 1, it likewise has half, except in rotation 0.
+In rotation 0, --cases limits even their marked functions.
+Of the other files that use only version 1, it likewise has half, or a quarter in rotation 0.
 """
 import argparse
 import collections
@@ -41,8 +42,11 @@ def pytest_collection_modifyitems(config, items):
             functions[f'{name} version 1'].append(item)  # so that it takes no version 2 case's place
     if is_sample(config.option):
         thin(functions, config.option, 'version_1_suite', 4)
-    if is_sample(config.option) and int(config.option.rotation or '0', 16) != 0:
-        thin(functions, config.option, 'version_1_file', 2)
+        thin(functions, config.option, 'version_1_file', 4 if is_fixed(config.option) else 2)
+    if config.option.cases and is_fixed(config.option):
+        for cases in functions.values():
+            if cases[0].get_closest_marker('version_1_suite'):
+                del cases[config.option.cases:]
     candidates = [item for name in sorted(functions) for item in first_cases(functions[name], config.option.cases)]
     step = min(config.option.one_in, len(candidates)) or 1  # pytest fails a run without tests
     kept = set(candidates[draw('offset') % step::step])
@@ -54,13 +58,17 @@ def is_sample(option: argparse.Namespace) -> bool:
     return option.one_in > 1 or bool(option.cases)
 
 
+def is_fixed(option: argparse.Namespace) -> bool:
+    return int(option.rotation or '0', 16) == 0
+
+
 def turns_to_wait(function: str, option: argparse.Namespace) -> int:
     """0 if the function is in this rotation's quarter."""
     return (hashlib.sha256(function.encode()).digest()[0] + int(option.rotation or '0', 16)) % 4
 
 
 def has_version_1(function: str, option: argparse.Namespace) -> bool:
-    return not is_sample(option) or (int(option.rotation or '0', 16) != 0 and turns_to_wait(function, option) == 0)
+    return not is_sample(option) or (not is_fixed(option) and turns_to_wait(function, option) == 0)
 
 
 def thin(functions: dict[str, list[pytest.Item]], option: argparse.Namespace, marker: str, one_in: int) -> None:

@@ -2,6 +2,7 @@
 
     test_simulation.py SIMULATOR SCHEDULES_PER_CASE
 """
+import os
 import pathlib
 import subprocess
 import sys
@@ -12,6 +13,9 @@ SIMULATOR = sys.argv.pop(1)
 CASES = pathlib.Path(__file__).parent / 'cases'
 EXCEPTIONS = CASES.with_name('exceptions')
 SCHEDULES_PER_CASE = int(sys.argv.pop(1))
+# `make test` gives each of version 1's cases only one schedule.
+VERSION_2_CASES = ('contract-',)
+IS_FIXED_SAMPLE = os.environ.get('COUNTERFOIL_ROTATION') == '0'
 
 
 def simulate(*arguments):
@@ -31,8 +35,9 @@ class Simulation(unittest.TestCase):
 
     def test_cases_keep_the_properties(self):
         for case in sorted(CASES.iterdir()):
+            is_thinned = IS_FIXED_SAMPLE and not case.name.startswith(VERSION_2_CASES)
             with self.subTest(case.name):
-                self.assert_passes('--script', case, '--count', SCHEDULES_PER_CASE)
+                self.assert_passes('--script', case, '--count', 1 if is_thinned else SCHEDULES_PER_CASE)
 
     def test_cases_that_resemble_an_exception_do_not_need_it(self):
         for case, exception in [('task-new-token-told-to-wait', 'two-tokens'),

@@ -171,13 +171,22 @@ class Pytest(unittest.TestCase):
         self.assertEqual(sum(map(len, samples)), 40 + 4 * 11)
         self.assertLess({'old_guarantee', 'alone'}, set.intersection(*map(set, samples)))
 
-    def test_only_a_rotating_sample_halves_other_version_1_files(self):
+    def test_other_version_1_files_are_halved_and_the_fixed_sample_has_fewer(self):
         added = self.root / 'test_halved.py'
         added.write_text(OLD_SUITE.replace('version_1_suite', 'version_1_file'))
         self.addCleanup(added.unlink)
         fixed, odd, even = ({name for name in self.sample('--cases=4', rotation) if 'old' in name}
                             for rotation in '012')
-        self.assertEqual((len(fixed), odd | even, odd & even), (41, fixed, {'old_guarantee'}))
+        self.assertEqual((len(odd | even), odd & even), (41, {'old_guarantee'}))
+        self.assertTrue({'old_guarantee'} < fixed < even)
+
+    def test_only_the_fixed_sample_limits_the_marked_tests_of_a_version_1_suite(self):
+        added = self.root / 'test_limited.py'
+        added.write_text(TESTS.replace('marked', 'limited') + 'pytestmark = pytest.mark.version_1_suite')
+        self.addCleanup(added.unlink)
+        counts = [sum('limited' in name for name in self.sample(*options))
+                  for options in [('--cases=1', '0'), ('--cases=1', '4'), ('--one-in=1', '0')]]
+        self.assertEqual(counts, [1, 4, 4])
 
     def test_a_sample_is_never_empty(self):
         self.assertEqual(len(self.sample('--one-in=1000', HASHES[0])), 1)

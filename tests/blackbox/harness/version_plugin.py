@@ -17,7 +17,7 @@ ON_BOTH_VERSIONS = ('blackbox/accounts/*', 'blackbox/approvals/*', 'blackbox/aud
                     'cluster/test_migrate.py', 'interop/profiles/*', 'interop/test_gitea_profile.py')
 # What version 1 guesses, and how it declares writes. blackbox/contract tests version 2's counterparts.
 VERSION_1_SUITES = {
-    'blackbox/drill': 'command drill drill_config drill_init drill_reports',
+    'blackbox/drill': 'command drill drill_config drill_init drill_reports init',
     'blackbox/fleet': 'advice mcp run writes',
     'blackbox/idempotency/keyless': '*',
     'blackbox/mcp': 'approve_option drill errors http_writes rules writes',
@@ -32,8 +32,10 @@ VERSION_1_SUITES = {
 SHARED = {'blackbox/run': 'bypass command delivery isolation leftovers node_hook own_settings proxy python_hook '
                           'remote_mcp_relay roots signed slow_clients store_faults unreachable wrapped_servers'}
 # Both versions share most of the code that these test, but their files use only version 1.
-SHARED_FOLDERS = 'admin clients fleet idempotency mcp rules run upstreams'.split()
-NAMES_VERSION_2 = re.compile(r'version[\W_]{1,5}2\b|Version\.TWO|from contract|--protect\b', re.IGNORECASE)
+SHARED_FOLDERS = ('blackbox/admin blackbox/clients blackbox/fleet blackbox/idempotency blackbox/mcp '
+                  'blackbox/mcp/streamable blackbox/rules blackbox/run blackbox/upstreams browser').split()
+NAMES_VERSION_2 = re.compile(r'version[\W_]{1,5}2\b|Version\.TWO|from (contract|harness\.billing)|--protect\b',
+                             re.IGNORECASE)
 
 
 def pytest_configure(config):
@@ -66,7 +68,7 @@ def pytest_collection_modifyitems(items):
 
 @functools.cache
 def is_version_1_file(path: pathlib.Path) -> bool:
-    return (any(path.match(f'tests/blackbox/{folder}/*.py') for folder in SHARED_FOLDERS)
+    return (any(path.match(f'tests/{folder}/*.py') for folder in SHARED_FOLDERS)
             and not NAMES_VERSION_2.search(path.read_text()))
 
 
