@@ -101,15 +101,16 @@ build-tests:
 test-unit: build-tests ## unit, store and tool tests, and the fuzz corpora
 	$(MESON_TEST) -C $(BUILD) --no-suite slow --num-processes $(JOBS)
 
-# Collecting first compiles the tests once. With loadfile, the tests of a file share one gateway.
+# With loadfile, the tests of a file share one gateway. Much of the fixed sample waits for timers,
+# so it needs more workers to keep two cores busy.
+test-blackbox: JOBS = $(if $(filter 0,$(call sampled,$(ROTATION))),12,8)
 test-blackbox: build-tests ## tests of the built program; takes SAMPLE and ROTATION
 	@tools/setup test
-	@$(BLACKBOX) tests/blackbox --collect-only >/dev/null || true
 	$(BLACKBOX) tests/blackbox $(QUICK) $(call sampled,--cases=1)
 
-test-browser: build-tests ## the console and HTML reports in Chromium
+test-browser: build-tests ## the console and HTML reports in Chromium; takes SAMPLE and ROTATION
 	@tools/setup test
-	$(CHROMIUM) -m 'not slow'
+	$(CHROMIUM) -m 'not slow' $(call sampled,--cases=1)
 
 # A sample has one of the most expensive parts: a store test with a large volume, or the upgrade
 # tests that compile release 0.3.0.

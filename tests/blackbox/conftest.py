@@ -54,8 +54,8 @@ from harness.versions import Attempts
 
 pytest_plugins = ['harness.version_plugin']
 numbers = itertools.count(1)
-# Workers take whole files in order. These directories have long files, which must not be left for the end.
-START_FIRST = ('approvals/', 'docs/', 'drill/', 'run/', 'upgrade/', 'upstreams/')
+# Workers take whole files in order. These directories wait the most, so they run beside the unit tests.
+START_FIRST = ('approvals/', 'contract/', 'outage/', 'upgrade/')
 # Here a test's cases are pages and examples, and none stands for another.
 EVERY_CASE = 'docs/'
 CA_VARIABLE = re.compile(r'(SSL_CERT_(FILE|DIR)|_CA_(BUNDLE|CERTS|FILE)|_CAINFO|_CAFILE|_CERT)$', re.IGNORECASE)
