@@ -139,3 +139,25 @@ def test_followed_write_is_not_resent_once_hold_is_removed(start_gate: Start,
     assert command('op', 'resolve', first.operation, '--did-not', '--why', 'x', '--data', gate.data).returncode == 0
     wait_state(gate, first, 'cancelled')
     assert len(upstream.seen('/mail')) == 1
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('text', ['Hello', 'Hi'])
+def test_writes_from_before_and_after_an_edit_are_both_followed(start_gate: Start, upstream: Upstream,  # noqa: F811
+                                                                text: str) -> None:
+    """Each definition of the key leads to one of them. With another text, the second did not follow the first."""
+    gate = start_gate(config=file(upstream.url, approval={'when': 'always'}))
+    approver = Person(gate)
+    upstream.plan('/mail', answer(500), answer(500))
+    approver.approve((first := send(gate)).operation)
+    wait_state(gate, first, 'unknown')
+    assert not reload(gate, file(upstream.url, approval={'when': 'always'}, may_differ=['text']))
+    approver.approve((second := send(gate, text=text)).operation)
+    wait_state(gate, second, 'unknown')
+    approver.approve((third := send(gate)).operation)
+    wait_state(gate, third, 'completed')
+    for unknown in first, second:
+        ran = command('op', 'resolve', unknown.operation, '--did-not', '--why', 'x', '--data', gate.data)
+        assert ran.returncode == 0
+        wait_state(gate, unknown, 'cancelled')
+    assert len(upstream.seen('/mail')) == 3

@@ -412,22 +412,30 @@ static bool fits_operation(const struct request *request, const struct declared_
 		  template_has(action->job.get, STR(TEMPLATE_TOKEN))));
 }
 
-/* The unknown write that a new one follows; or zero. Its key may lead to one in another task. */
+/*
+ * The unknown write that a new one follows; or zero. Its key may lead to one in another task.
+ * After an edit of the file, each definition of the key may lead to one, and the newest counts.
+ */
 static struct operation_id find_followed(const struct request *request)
 {
 	const struct store_declared *claim = &request->declared->claim;
-	const struct store_operation *found = NULL;
+	const struct store_operation *found = NULL, *keyed = NULL;
 
 	for (size_t i = 0; i < claim->count; i++) {
 		const struct declared_hit *hit = &claim->lookups[i].hit;
 
 		if (!hit->record)
 			continue;
-		if (is_by_client_key(&claim->lookups[i])
-			    ? !found && hit->is_past_hold && is_of_action(request, hit->record)
-			    : hit->is_past_hold || hit->record->has_lapsed_key)
+		if (is_by_client_key(&claim->lookups[i])) {
+			if (!keyed && hit->is_past_hold && is_of_action(request, hit->record))
+				keyed = hit->record;
+		} else if ((hit->is_past_hold || hit->record->has_lapsed_key) &&
+			   (!found ||
+			    memcmp(&hit->record->id, &found->id, sizeof(found->id)) > 0)) {
 			found = hit->record;
+		}
 	}
+	found = found ? found : keyed;
 	return found ? found->id : (struct operation_id){0};
 }
 

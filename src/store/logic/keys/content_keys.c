@@ -121,10 +121,13 @@ int content_keys_begin(struct ledger *ledger, struct store_command *claim)
 	if (declared->is_per_content && own_ms && hold.settle_ms > own_ms)
 		r = alias_write(ledger, alias_unknown_hold(hold.op, &hold));
 	for (size_t i = 0; r == 0 && i < declared->count; i++) {
-		struct store_operation *earlier = declared->lookups[i].hit.record;
+		const struct declared_lookup *lookup = &declared->lookups[i];
+		struct store_operation *earlier = lookup->hit.record;
 
-		if (earlier && operation_id_equal(&earlier->id, &declared->follows))
-			return mark_followed(ledger, earlier);
+		if (earlier && (operation_id_equal(&earlier->id, &declared->follows) ||
+				(lookup->kind == LOOKUP_BUSINESS_KEY &&
+				 (lookup->hit.is_past_hold || earlier->has_lapsed_key))))
+			r = mark_followed(ledger, earlier);
 	}
 	return r;
 }
