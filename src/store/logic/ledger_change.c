@@ -345,9 +345,10 @@ static int move(struct ledger *ledger, struct store_command *command)
 		r = judge_move(ledger, command, record, &rule, &lock);
 	if (r != 0 || command->move.is_dry_run)
 		return r;
-	r = command->move.event == EVENT_RESENT
-		    ? content_keys_note_resend(ledger, record, &rule, updated_ms)
-		    : reported_note_cancellation(ledger, command, record, &rule);
+	if (command->move.event != EVENT_RESENT)
+		r = reported_note_cancellation(ledger, command, record, &rule);
+	else if (!command->finish.resends) /* after a proof of absence, `for` starts again */
+		r = content_keys_note_resend(ledger, record, &rule, updated_ms);
 	if (r == 0)
 		r = unfinished_follow(ledger, command, record, &rule);
 	if (r < 0)
