@@ -553,7 +553,8 @@ static bool has_row(const struct submission *write, const struct submission *req
 	if (is_refusal(request, 503, "approval-pending"))
 		return is_open && write->action->has_approval;
 	if (is_refusal(request, 503, "operation-queued"))
-		return is_open && is_dispatched(write->action);
+		return is_open &&
+		       (is_dispatched(write->action) || write->after.is_sent_by_operator);
 	if (is_refusal(request, 410, "response-not-retained"))
 		return write->may_lack_response ||
 		       (may_be_erased(write) &&

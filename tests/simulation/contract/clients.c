@@ -173,6 +173,13 @@ static bool is_stored_as_failure(const struct submission *call)
 	return !call->executed || (call->some_file & VERSION_1 && call->some_file & NO_ACTION);
 }
 
+/* Once `hold` is removed, a write that has left the operator's list still holds its own key. */
+static bool is_held_by_unlisted_write(const struct submission *request)
+{
+	return contract.file & NO_SETTING && has_problem(request, "outcome-unknown") &&
+	       hold_may_have_superseded(request->operation);
+}
+
 /* False: the step has its result, or its write is rightly not this client's to make. */
 static bool follow_remedy(struct sender *sender)
 {
@@ -213,8 +220,9 @@ static bool follow_remedy(struct sender *sender)
 	else if (contract.is_wrapped && has_problem(request, "operation-queued") &&
 		 names(request, "op cancel") && sender->client->tries > RECOVERY_TRIES)
 		command_start(request, CANCEL, 1);
-	else if (!contract.has_rules && (sender->client->tries > RECOVERY_TRIES ||
-					 !(route->has_probe || route->deduplicates)))
+	else if (is_held_by_unlisted_write(request) ||
+		 (!contract.has_rules && (sender->client->tries > RECOVERY_TRIES ||
+					  !(route->has_probe || route->deduplicates))))
 		command_start(request, RESOLVE, WITH_RESPONSE);
 	return true;
 }
@@ -232,6 +240,10 @@ static void retry(struct sender *sender)
 	/* A poll waits for its lease if its result was not stored, or an older probe still hung. */
 	if (action->has_job &&
 	    (!is_undisturbed() || (action->route.has_probe && contract.outage_until)) &&
+	    sender->calm_tries > TRIES_MAX / 2)
+		delay = 10 * SECOND;
+	/* Resends that fail prolong a pause, behind which an approved write is queued. */
+	if (action->has_finish && has_problem(sender->latest, "operation-queued") &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 10 * SECOND;
 	/* The exception to 21: another write hides a failure from a client that does not wait. */

@@ -133,7 +133,10 @@ static void confirm(struct command *command, struct str body)
 	count(text_of("command: %s", option_name(command->kind)).at);
 	if (stops_resends(command))
 		note_stop(command, command->kind == RESOLVE || is_unknown);
-	if (command->kind == CANCEL && is_unknown)
+	/* It has only stopped the resends, and the write may have been resolved since. */
+	if (command->kind == CANCEL &&
+	    (is_unknown || span_is(SPAN_AT(body, "state"), "completed") ||
+	     span_is(SPAN_AT(body, "state"), "queued")))
 		return;
 	if (command->kind == CANCEL && !times->confirmed)
 		command->first->cancelling = command->sent;

@@ -47,21 +47,25 @@ static bool may_be_stopped(const struct submission *write)
 	return false;
 }
 
+/* If the clock was set back, the gateway may not know on which side of that the write began. */
 static bool may_have_ended(const struct submission *write, int64_t margin)
 {
 	const struct submission *first = first_with_key(write);
 	int min_ms, max_ms;
 
 	file_durations_since(write->action, first->began, now(), &min_ms, &max_ms);
-	return may_be_stopped(write) ||
-	       moment() + margin - first->at >= (int64_t)(min_ms - ROUNDING_MS) * MS;
+	return may_be_stopped(write) || moment() + margin + contract.lost - first->at >=
+						(int64_t)(min_ms - ROUNDING_MS) * MS;
 }
 
 /* Why a file has ended it, and since when; or NULL. A file counts once the gateway has used it. */
 static const char *ending_by_file(const struct submission *write, int64_t *out_since)
 {
 	const struct aftermath *after = &write->after;
+	int64_t unknown = after->began + SEND_TIMEOUT_MS * MS;
 
+	if (after->lost)
+		unknown = MIN(unknown, after->lost);
 	for (int i = 0; i < contract.load_count; i++) {
 		bool is_current = i + 1 == contract.load_count;
 		int64_t from = MAX(contract.loads[i].at, after->began);
@@ -73,6 +77,8 @@ static const char *ending_by_file(const struct submission *write, int64_t *out_s
 			deadline -= contract.gained - after->gained;
 		if (!is_current && world.crashed)
 			until -= DOWNTIME_MS * MS;
+		if (!is_current) /* finishing cannot end before the first attempt has */
+			from = MAX(from, unknown);
 		*out_since = duration < 0 ? from : MAX(from, deadline);
 		if (noticed(*out_since) < until)
 			return duration < 0 ? "the setting was removed" : "its deadline has passed";
@@ -335,6 +341,26 @@ bool finish_may_stay_in_doubt(void)
 	return false;
 }
 
+/* Once finishing has ended, a retry can continue or replace the write, and then hears its fate. */
+static bool is_taken_over(const struct submission *write, const struct submission *retry)
+{
+	bool breaks_rule = is_cap_refusal(retry) || has_problem(retry, "budget-exceeded") ||
+			   has_problem(retry, "lock-held");
+
+	return write < retry && (retry->arrivals || retry->denied.is_sent ||
+				 (has_problem(retry, "not-sent") && !is_paused(retry)) ||
+				 (breaks_rule && (!write->arrivals ||
+						  has_other_fingerprint(write, retry, POSSIBLY))));
+}
+
+/* Finishing never restarts for the same operation. */
+static bool may_continue(const struct submission *retry, const struct submission *write)
+{
+	return write < retry && write->after.began && !is_promise(retry) &&
+	       (!write->operation.len || !retry->operation.len ||
+		str_equal(write->operation, retry->operation));
+}
+
 bool finish_is_lost(const struct submission *write)
 {
 	if (!write->action->has_finish ||
@@ -346,7 +372,8 @@ bool finish_is_lost(const struct submission *write)
 
 		if (has_same_key(each, write, POSSIBLY) &&
 		    (each->executed || each->was_job || each->was_listed || is_told ||
-		     each->after.stopped.is_sent || (each > write && each->arrivals)))
+		     each->after.stopped.is_sent || is_taken_over(write, each) ||
+		     may_continue(write, each)))
 			return false;
 	}
 	return true;

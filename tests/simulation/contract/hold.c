@@ -17,6 +17,17 @@ static int64_t unknown_from(const struct submission *write)
 
 	if (world.crashed > write->began || traps_active_until() > write->began)
 		return sent;
+	/* `succeeded_when` cannot be checked on a response that is too large to store. */
+	if (write->faults->option[LARGE_RESPONSE] && !contract.has_tools && write->revealed)
+		from = MIN(from, write->revealed);
+	for_each_submission (each) { /* calls of a local server share its pipe */
+		const int *fault = each->faults->option;
+
+		if (contract.is_wrapped && (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE]) &&
+		    each->after.lost >= write->after.began &&
+		    (!write->revealed || each->after.lost <= write->revealed))
+			from = MIN(from, each->after.lost);
+	}
 	return write->after.lost ? MIN(from, write->after.lost) : from;
 }
 

@@ -50,6 +50,8 @@ static void visit_operation(struct str operation)
 	if (span_is(SPAN_AT(operation, "unblocked_by"), "later_success") &&
 	    hold_may_have_superseded(id)) {
 		count("hold: a success ends an earlier write's entry");
+		if (world.script->lines->option[CAPS]) /* it keeps its share until it is resolved */
+			command_start_for(id, RESOLVE, WITH_RESPONSE);
 		return;
 	}
 	if (span_is(state, "awaiting_approval"))
