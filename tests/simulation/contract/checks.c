@@ -299,15 +299,18 @@ static bool may_be_write_of(const struct submission *write, const struct submiss
 static bool is_blocked_by(const struct submission *write, const struct submission *request)
 {
 	bool is_denied = is_before(write->denied.confirmed, request);
+	bool was_unclear = write->was_unclear;
 
 	for_each_submission (each) {
+		was_unclear |= each->was_unclear && write->operation.len &&
+			       str_equal(each->operation, write->operation);
 		if (has_same_key(write, each, POSSIBLY) &&
 		    (has_other_fingerprint(write, each, POSSIBLY) ||
 		     is_other_caller(write, each, POSSIBLY)))
 			is_denied = false;
 	}
 	/* Its key can have passed on before it was resolved. */
-	if (is_per_content(write) && write->was_unclear &&
+	if (is_per_content(write) && was_unclear &&
 	    (write->action->for_ms || write->action->has_hold || write->was_job))
 		return false;
 	return (is_denied || is_before(write->blocked.confirmed, request)) &&

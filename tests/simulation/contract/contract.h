@@ -277,7 +277,8 @@ static inline bool is_dispatched(const struct contract_action *action)
 /* While it awaited a retry, another write can have taken its idempotency key. */
 static inline bool may_be_resumed(const struct submission *write)
 {
-	return is_dispatched(write->action) && write->arrivals > 1;
+	return (is_dispatched(write->action) || write->after.is_sent_by_operator) &&
+	       write->arrivals > 1;
 }
 
 static inline const char *upstream_key_header(const struct contract_action *action)
