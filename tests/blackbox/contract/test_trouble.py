@@ -143,7 +143,7 @@ def test_full_cap_shows_until_its_limit_is_raised(start_gate: Start, upstream: U
     gate.stop()
     [line] = logged(gate, 'cap-reached')
     assert (line['level'], line['account'], line['cap']) == ('warning', 'acme', '1.00 EUR per day')
-    keys = [each['business_key'] for each in logged(gate, 'request') if 'business_key' in each]
+    keys = sorted(each['business_key'] for each in logged(gate, 'request') if 'business_key' in each)
     assert keys[0] == line['business_key'] and [key[:5] for key in keys] == ['to=bo', 'to=cy', 'to=de']
     assert 'private-' not in ''.join(gate.log) and '\n' not in keys[1] and len(upstream.seen()) == 2
 

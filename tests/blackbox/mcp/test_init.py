@@ -131,7 +131,7 @@ def test_servers_without_tools_are_named_and_listed(user, clock):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as init:
         pid = int(eventually(lambda: (user.project / 'pid').exists() and (user.project / 'pid').read_text()))
         eventually(lambda: user.methods('hub').count('tools/list') == 2)
-        eventually(lambda: clock.advance(5) or init.poll() is not None)
+        eventually(lambda: clock.advance(5) or init.poll() is not None, 120)  # a static program's clock is real
         output = init.stdout.read()
     assert init.returncode == 0 and not is_alive(pid) and not user.methods('off'), output
     assert list(user.written()['mcp_servers']) == ['hangs', 'fails', 'asks', 'unset', False, 'far', 'hub']

@@ -50,7 +50,7 @@ def finish_sends_an_absent_write_without_its_client(job):
 @row('http', **FINISHED)
 def finish_does_not_send_a_write_that_is_found(job):
     first = becomes_unknown(job, LOST)
-    job.bank.found[job.invoice] = [made := {'id': 'pay_found', 'invoice': job.invoice, 'amount': 49}]
+    job.bank.found[job.invoice] = [made := {'id': f'found_{job.invoice}', 'invoice': job.invoice, 'amount': 49}]
     eventually(lambda: job.show(first)['state'] == 'completed')
     assert (job.request(0).body, job.writes()) == (made, 1)
 
