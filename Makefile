@@ -103,7 +103,7 @@ test-unit: build-tests ## unit, store and tool tests, and the fuzz corpora
 
 # With loadfile, the tests of a file share one gateway. Much of the fixed sample waits for timers,
 # so it needs more workers to keep two cores busy.
-test-blackbox: JOBS = $(if $(filter 0,$(call sampled,$(ROTATION))),12,8)
+test-blackbox: JOBS = $(if $(filter 0,$(call sampled,$(ROTATION))),10,8)
 test-blackbox: build-tests ## tests of the built program; takes SAMPLE and ROTATION
 	@tools/setup test
 	$(BLACKBOX) tests/blackbox $(QUICK) $(call sampled,--cases=1)

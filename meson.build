@@ -15,7 +15,7 @@ cc = meson.get_compiler('c')
 
 # The warnings every file is read under. CI adds -Dwerror=true.
 add_project_arguments(cc.get_supported_arguments([
-    '-D_GNU_SOURCE',
+    '-D_GNU_SOURCE', '-pipe',
     '-Wshadow', '-Wconversion', '-Wstrict-prototypes', '-Wmissing-prototypes',
     '-Wformat=2', '-Wvla', '-Wundef', '-Wimplicit-fallthrough', '-Wwrite-strings',
     '-Wno-unused-parameter', '-Wno-missing-field-initializers', '-fno-strict-aliasing',

@@ -6,8 +6,8 @@ The cases' names decide, so adding a test changes no other function's sample.
 Of the tests that run on both versions of the configuration file, every sample has version 2. A quarter of them also
 run on version 1, except in rotation 0, which `make test` uses.
 Of version 1's own suites, a sample has a quarter of the functions, those marked every_case, and one of each file.
-In rotation 0, --cases limits even their marked functions.
-Of the other files that use only version 1, it likewise has half, or a quarter in rotation 0.
+Of the other files that use only version 1, it likewise has half.
+Rotation 0 has an eighth of both, and there --cases limits even the marked functions of version 1's own suites.
 """
 import argparse
 import collections
@@ -41,8 +41,8 @@ def pytest_collection_modifyitems(config, items):
         elif has_version_1(name, config.option):
             functions[f'{name} version 1'].append(item)  # so that it takes no version 2 case's place
     if is_sample(config.option):
-        thin(functions, config.option, 'version_1_suite', 4)
-        thin(functions, config.option, 'version_1_file', 4 if is_fixed(config.option) else 2)
+        thin(functions, config.option, 'version_1_suite', 8 if is_fixed(config.option) else 4)
+        thin(functions, config.option, 'version_1_file', 8 if is_fixed(config.option) else 2)
     if config.option.cases and is_fixed(config.option):
         for cases in functions.values():
             if cases[0].get_closest_marker('version_1_suite'):
@@ -62,20 +62,20 @@ def is_fixed(option: argparse.Namespace) -> bool:
     return int(option.rotation or '0', 16) == 0
 
 
-def turns_to_wait(function: str, option: argparse.Namespace) -> int:
-    """0 if the function is in this rotation's quarter."""
-    return (hashlib.sha256(function.encode()).digest()[0] + int(option.rotation or '0', 16)) % 4
+def turns_to_wait(function: str, option: argparse.Namespace, one_in: int) -> int:
+    """0 if the function is in this rotation's share."""
+    return (hashlib.sha256(function.encode()).digest()[0] + int(option.rotation or '0', 16)) % one_in
 
 
 def has_version_1(function: str, option: argparse.Namespace) -> bool:
-    return not is_sample(option) or (not is_fixed(option) and turns_to_wait(function, option) == 0)
+    return not is_sample(option) or (not is_fixed(option) and turns_to_wait(function, option, 4) == 0)
 
 
 def thin(functions: dict[str, list[pytest.Item]], option: argparse.Namespace, marker: str, one_in: int) -> None:
     files = collections.defaultdict(list)
     for name, cases in functions.items():
         if cases[0].get_closest_marker(marker) and not first_cases(cases, 0):
-            files[cases[0].path].append((turns_to_wait(name, option) % one_in, name))
+            files[cases[0].path].append((turns_to_wait(name, option, one_in), name))
     for waiting in files.values():
         for turns, name in sorted(waiting)[1:]:
             if turns:

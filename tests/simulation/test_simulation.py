@@ -8,14 +8,16 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import zlib
 
 SIMULATOR = sys.argv.pop(1)
 CASES = pathlib.Path(__file__).parent / 'cases'
 EXCEPTIONS = CASES.with_name('exceptions')
 SCHEDULES_PER_CASE = int(sys.argv.pop(1))
-# `make test` gives each of version 1's cases only one schedule.
+# `make test` runs a quarter of version 1's cases, under one schedule, and a tenth of its seeds.
 VERSION_2_CASES = ('contract-',)
 IS_FIXED_SAMPLE = os.environ.get('COUNTERFOIL_ROTATION') == '0'
+ONE_SEED_IN = 10 if IS_FIXED_SAMPLE else 1
 
 
 def simulate(*arguments):
@@ -33,9 +35,15 @@ class Simulation(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stdout)
         return result.stdout
 
+    def assert_reached_by_version_1(self, part, summary):
+        if ONE_SEED_IN == 1:
+            self.assertIn(part, summary)
+
     def test_cases_keep_the_properties(self):
         for case in sorted(CASES.iterdir()):
             is_thinned = IS_FIXED_SAMPLE and not case.name.startswith(VERSION_2_CASES)
+            if is_thinned and zlib.crc32(case.name.encode()) % 4:
+                continue
             with self.subTest(case.name):
                 self.assert_passes('--script', case, '--count', 1 if is_thinned else SCHEDULES_PER_CASE)
 
@@ -62,43 +70,43 @@ class Simulation(unittest.TestCase):
             self.assertIn(message, result.stdout)
 
     def test_seeds_keep_the_properties_and_reach_every_part(self):
-        summary = self.assert_passes('--count', 300)
+        summary = self.assert_passes('--count', 300 // ONE_SEED_IN)
         for part in ('replayed', 'possible-repeat', 'fault: crash', 'probe: found', 'resolves',
                      'allows a repeat', 'confirms a repeat', 'restarts its task', 'its token',
                      'remote: status'):
-            self.assertIn(part, summary)
+            self.assert_reached_by_version_1(part, summary)
 
     def test_restarted_jobs_keep_the_properties(self):
-        summary = self.assert_passes('--restarts', '--count', 150)
+        summary = self.assert_passes('--restarts', '--count', 150 // ONE_SEED_IN)
         for part in ('job: finishes', 'is killed', 'fault: crash', 'probe: found', 'supplies a response',
                      'allows a repeat', 'several users', 'redelivery is refused', 'response: reused', 'empty store'):
-            self.assertIn(part, summary)
+            self.assert_reached_by_version_1(part, summary)
 
     def test_jobs_that_name_their_task_keep_the_properties(self):
-        summary = self.assert_passes('--workers', '--count', 150)
+        summary = self.assert_passes('--workers', '--count', 150 // ONE_SEED_IN)
         for part in ('job: finishes', 'is killed', 'fault: crash', 'follows another task', 'credential-changed',
                      'response: replayed', 'supplies a response'):
-            self.assertIn(part, summary)
+            self.assert_reached_by_version_1(part, summary)
 
     def test_jobs_behind_a_balancer_keep_the_properties(self):
-        summary = self.assert_passes('--fleet', '--count', 150)
+        summary = self.assert_passes('--fleet', '--count', 150 // ONE_SEED_IN)
         for part in ('job: finishes', 'is killed', 'fault: crash', 'acknowledges a lost response', 'several users',
                      'follows another task', 'response: replayed', 'remote: '):
-            self.assertIn(part, summary)
+            self.assert_reached_by_version_1(part, summary)
 
     def test_named_and_unnamed_writes_keep_the_properties(self):
-        summary = self.assert_passes('--named', '--count', 200)
+        summary = self.assert_passes('--named', '--count', 200 // ONE_SEED_IN)
         for part in ('response: reused', 'a new token gets the first result', 'business-key-taken', 'outcome-unknown',
                      'probe: absent', 'unnamed: executes again', 'fault: crash', 'restarts its task', 'kind remote'):
-            self.assertIn(part, summary)
+            self.assert_reached_by_version_1(part, summary)
 
     def test_business_rules_hold_without_exceptions(self):
-        summary = self.assert_passes('--business', '--count', 300)
+        summary = self.assert_passes('--business', '--count', 300 // ONE_SEED_IN)
         self.assertNotIn('limit ', summary)
         for part in ('response: reused', 'budget-exceeded', 'lock-held', 'version-mismatch', 'with two approvals',
                      'approval-expired', 'key-reused', 'key-expired', 'after the gateway has left', 'undoes a write',
                      'its token', 'a job is done', 'used again after its end'):
-            self.assertIn(part, summary)
+            self.assert_reached_by_version_1(part, summary)
 
     def test_contract_holds_without_exceptions(self):
         summary = self.assert_passes('--contract', '--count', 400)

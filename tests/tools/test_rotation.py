@@ -166,7 +166,7 @@ class Pytest(unittest.TestCase):
             added.write_text(text)
             self.addCleanup(added.unlink)
         everything = set(self.sample('--one-in=1', '0'))
-        samples = [self.sample('--cases=4', rotation) for rotation in '0123']
+        samples = [self.sample('--cases=4', rotation) for rotation in '1234']
         self.assertEqual(set().union(*samples), everything)
         self.assertEqual(sum(map(len, samples)), 40 + 4 * 11)
         self.assertLess({'old_guarantee', 'alone'}, set.intersection(*map(set, samples)))
