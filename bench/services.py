@@ -4,6 +4,7 @@ Each service is a process of ours in a session of its own (so that Ctrl-C reache
 alone, which then stops them), on loopback, with its files in the bench's folder. It can say
 how much CPU it has used and how much memory it has needed, its children included.
 """
+import contextlib
 import ctypes
 import http.client
 import os
@@ -106,9 +107,12 @@ class Service:
         return ticks * 1e6 / TICKS
 
     def thread_cpu_us(self, name: str) -> float:
-        threads = pathlib.Path(f'/proc/{self.pids[0]}/task').iterdir()
-        return sum(int((thread / 'schedstat').read_text().split()[0]) / 1000
-                   for thread in threads if (thread / 'comm').read_text().strip() == name)
+        used_ns = 0
+        for thread in pathlib.Path(f'/proc/{self.pids[0]}/task').iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a short-lived thread has ended
+                if (thread / 'comm').read_text().strip() == name:
+                    used_ns += int((thread / 'schedstat').read_text().split()[0])
+        return used_ns / 1000
 
     def io_counter(self, name: str) -> int:
         return int(pathlib.Path(f'/proc/{self.pids[0]}/io').read_text().split(f'{name}:')[1].split()[0])
