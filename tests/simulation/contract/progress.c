@@ -33,10 +33,12 @@ static void note_obstacle(struct str entry)
 		audit.obstacle = text_of("%.*s", STR_ARG(entry));
 }
 
+/* After `op cancel`, an absent write awaits its retry without being listed. */
 static bool is_acknowledged(struct str id)
 {
 	for_each_submission (each) {
 		if (each->action->is_native && each->status == 202 &&
+		    (!each->after.stopping || each->after.is_resolved) &&
 		    str_equal(each->operation, id))
 			return true;
 	}
