@@ -10,7 +10,7 @@ from harness.gate import command
 from harness.people import Person
 from harness.postgres import ON_POSTGRES
 from harness.rules import op
-from harness.upstream import Hold, answer
+from harness.upstream import Hold, answer, held
 from harness.waiting import eventually
 from harness.webhooks import private_file
 
@@ -265,6 +265,18 @@ def test_operator_ends_it_and_nothing_is_sent(shop, words, is_approved):
     shop.wait(first, state='queued', will_send=False, due=None)
     assert shop.statuses == [503] and not shop.is_listed(first) and not shop.warnings(first)
     assert (shop.send().status, len(shop.made)) == (201, 1)
+
+
+def test_cancel_during_a_probe_leaves_it_to_the_next_one(shop, upstream):
+    """That probe proves it absent, but its resend is refused. The write must not wait for the probe's lease."""
+    first = promised(shop, 'plain', 503)
+    upstream.always(f'/found/{shop.number}', held(hold := Hold(), shop.behaviour(shop.search)))
+    hold.wait_entered()
+    assert shop.operate('cancel', first).returncode == 0
+    shop.open_search()
+    hold.release()
+    shop.wait(first, state='queued', will_send=False)
+    assert shop.statuses == [503]
 
 
 def test_client_cannot_cancel_it_and_hears_that_it_may_be_sent(shop):
