@@ -77,8 +77,9 @@ static int no_gate_here(const char *data, bool is_named)
 				data);
 	else
 		command_message(
-			"no gateway is running on %s%s%s; start it with counterfoil serve, or name "
-			"another with --data DIR, COUNTERFOIL_DATA, --config FILE or --admin URL",
+			"no gateway is running on %s%s%s; start it with counterfoil serve, "
+			"counterfoil run or your MCP host, or name another with --data DIR, "
+			"COUNTERFOIL_DATA, --config FILE or --admin URL",
 			data, user ? " or " : "", user ? user : "");
 	if (strcmp(data, LOCAL_DIRECTORY) == 0 && local_hidden_directory())
 		command_message("for the writes of run and mcp, pass --data %s",

@@ -92,6 +92,13 @@ def test_install_warns_before_it_replaces_a_file(host: Host) -> None:
     assert str(config[1]) in file.read_text()
 
 
+def test_status_before_the_first_start_names_the_host(host: Host) -> None:
+    """A user who has only installed the wrappers must not be sent to `serve` alone."""
+    declare(host, {'mail/write': UNIQUE})
+    ran = host.run('status')
+    assert ran.returncode == 1 and 'no gateway is running' in ran.stderr and 'your MCP host' in ran.stderr
+
+
 def test_status_names_a_misspelt_tool_and_an_unloaded_edit(host: Host) -> None:
     """A host lists the tools when it starts. `look` is on the second page."""
     config = declare(host, {'mail/searchMail': APPROVED, 'mail/Write': UNIQUE, 'mail/look': UNIQUE})
