@@ -567,6 +567,15 @@ static bool has_row(const struct submission *write, const struct submission *req
 		str_equal(request->state, STR("cancelled"))); /* the replay of a failure */
 }
 
+static bool was_connection_refused(const struct submission *request)
+{
+	for_each_submission (each) {
+		if (each->after.refusals && has_same_key(each, request, POSSIBLY))
+			return true;
+	}
+	return contract.outage_until;
+}
+
 /* Errors that tell a sender of its own fault, and refuse nothing. */
 static bool is_own_failure(const struct submission *request)
 {
@@ -588,9 +597,9 @@ static bool is_own_failure(const struct submission *request)
 	     str_equal(request->state, STR("cancelled")) &&
 	     !has_problem(request, "approval-denied")))
 		return !request->executed && !request->in_progress;
-	return request->status == 504 &&
-	       (request->arrivals || ((contract.outage_until || request->action->has_lookup) &&
-				      traps_active_until() > 0));
+	return request->status == 504 && (request->arrivals || ((was_connection_refused(request) ||
+								 request->action->has_lookup) &&
+								traps_active_until() > 0));
 }
 
 static bool is_justified(const struct submission *request)

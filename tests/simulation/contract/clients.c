@@ -237,11 +237,14 @@ static void retry(struct sender *sender)
 	sender->calm_tries = now() < faults_until ? 0 : sender->calm_tries + 1;
 	if (sender->calm_tries > TRIES_MAX)
 		violate(stuck, text_of("%s makes no progress", sender->client->name));
-	/* A poll waits for its lease if its result was not stored, or an older probe still hung. */
+	/*
+	 * A poll waits for its lease if its result was not stored, or an older probe still hung.
+	 * The job is then old, so its next polls are far apart too.
+	 */
 	if (action->has_job &&
 	    (!is_undisturbed() || (action->route.has_probe && contract.outage_until)) &&
 	    sender->calm_tries > TRIES_MAX / 2)
-		delay = 10 * SECOND;
+		delay = 30 * SECOND;
 	/* Resends that fail prolong a pause, behind which an approved write is queued. */
 	if (action->has_finish && has_problem(sender->latest, "operation-queued") &&
 	    sender->calm_tries > TRIES_MAX / 2)

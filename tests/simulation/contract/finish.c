@@ -220,6 +220,19 @@ static int64_t resend_due(const struct submission *write)
 	return write->after.lost + (settle_ms_of(write->action) + NEXT_LOOK_MS + 2 * PROBE_MS) * MS;
 }
 
+/* A retry that continues an operation does not reset its attempts. */
+static int attempts_of(const struct submission *write)
+{
+	int attempts = 0;
+
+	for_each_submission (each) {
+		if (each == write ||
+		    (write->operation.len && str_equal(each->operation, write->operation)))
+			attempts += each->arrivals;
+	}
+	return attempts;
+}
+
 static void check_was_resent(void *argument)
 {
 	const struct submission *write = argument;
@@ -228,7 +241,7 @@ static void check_was_resent(void *argument)
 			 is_last_with_key(write);
 
 	/* Later attempts back off for longer than `settle`. */
-	if ((is_queued || is_being_finished(write)) && write->arrivals < OUTBOX_ATTEMPTS &&
+	if ((is_queued || is_being_finished(write)) && attempts_of(write) < OUTBOX_ATTEMPTS &&
 	    write->after.lost && now() >= resend_due(write) && !write->executed &&
 	    !write->in_progress && !write->after.is_cleared && is_calm(write))
 		violate(idle, text_of("#%d has been absent since `settle`", write->number));
@@ -346,8 +359,10 @@ static bool is_taken_over(const struct submission *write, const struct submissio
 {
 	bool breaks_rule = is_cap_refusal(retry) || has_problem(retry, "budget-exceeded") ||
 			   has_problem(retry, "lock-held");
+	bool may_be_claimed = has_problem(retry, "store-unavailable") &&
+			      trap_active_until(TRAP_UNCERTAIN_COMMIT) >= retry->began;
 
-	return write < retry && (retry->arrivals || retry->denied.is_sent ||
+	return write < retry && (retry->arrivals || retry->denied.is_sent || may_be_claimed ||
 				 (has_problem(retry, "not-sent") && !is_paused(retry)) ||
 				 (breaks_rule && (!write->arrivals ||
 						  has_other_fingerprint(write, retry, POSSIBLY))));
