@@ -101,9 +101,7 @@ build-tests:
 test-unit: build-tests ## unit, store and tool tests, and the fuzz corpora
 	$(MESON_TEST) -C $(BUILD) --no-suite slow --num-processes $(JOBS)
 
-# With loadfile, the tests of a file share one gateway. Much of the fixed sample waits for timers,
-# so it needs more workers to keep two cores busy.
-test-blackbox: JOBS = $(if $(filter 0,$(call sampled,$(ROTATION))),10,8)
+# With loadfile, the tests of a file share one gateway.
 test-blackbox: build-tests ## tests of the built program; takes SAMPLE and ROTATION
 	@tools/setup test
 	$(BLACKBOX) tests/blackbox $(QUICK) $(call sampled,--cases=1)

@@ -46,6 +46,7 @@ def find(page, text, *expected):
               [link.text for link in page.all('tbody a.id')] == list(expected), f'the results for {text}')
 
 
+@pytest.mark.slow
 def test_one_box_finds_by_every_name_on_a_phone(page, gate, upstream, tmp_path):
     upstream.plan('/pay', said({'id': 'ch_77'}, 201))
     id = pay(gate, 'first-key', 'INV-77').operation

@@ -18,6 +18,7 @@ def probed(**changes):
             'probe': {name: value for name, value in probe.items() if value}}
 
 
+@pytest.mark.slow
 def test_business_key_and_probe_pass_every_case(user):
     """The two runs that establish the expected writes come first."""
     user.configure(probed())

@@ -92,6 +92,7 @@ def test_a_wrapper_with_its_own_store_uses_the_temporary_one(user):
     assert not (user.home / 'real').exists()
 
 
+@pytest.mark.slow
 def test_version_1_only_warns_about_a_tool_without_an_action(user):
     user.configure({'unique': {'by': ['invoice']}})
     ran = user.drill('restart', script=f'{shlex.join(agent("--name bank --idempotent pay"))}\n{PAYS_TWO}')

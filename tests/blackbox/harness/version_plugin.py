@@ -32,8 +32,9 @@ VERSION_1_SUITES = {
 SHARED = {'blackbox/run': 'bypass command delivery isolation leftovers node_hook own_settings proxy python_hook '
                           'remote_mcp_relay roots signed slow_clients store_faults unreachable wrapped_servers'}
 # Both versions share most of the code that these test, but their files use only version 1.
-SHARED_FOLDERS = ('blackbox/admin blackbox/clients blackbox/fleet blackbox/idempotency blackbox/mcp '
-                  'blackbox/mcp/streamable blackbox/rules blackbox/run blackbox/upstreams browser').split()
+SHARED_FOLDERS = ('blackbox/admin blackbox/clients blackbox/containers blackbox/drill blackbox/fleet '
+                  'blackbox/idempotency blackbox/mcp blackbox/mcp/streamable blackbox/rules blackbox/run '
+                  'blackbox/upstreams browser').split()
 NAMES_VERSION_2 = re.compile(r'version[\W_]{1,5}2\b|Version\.TWO|from (contract|harness\.billing)|--protect\b',
                              re.IGNORECASE)
 
