@@ -250,8 +250,8 @@ void content_check_response(const struct submission *request)
 	if (!has_problem(request, "outcome-unknown") || content_may_repeat_key(request))
 		return;
 	for_each_submission (each) {
-		if (each != request && str_equal(each->operation, request->operation) &&
-		    !was_resumed(each) &&
+		if (each != request && each->operation.len &&
+		    str_equal(each->operation, request->operation) && !was_resumed(each) &&
 		    (has_lapsed(each, request) || content_has_key_ended(each, request)))
 			violate(dropped, text_of("#%d no longer has the key", each->number));
 	}

@@ -323,7 +323,9 @@ static void check_promise(const struct submission *request, const struct submiss
 void finish_check_response(const struct submission *request)
 {
 	const struct submission *write = unknown_write_of(request);
-	bool is_unknown = has_state(request, "unknown") && !request->is_success;
+	/* A wait for a queued write can end just before that becomes unknown. */
+	bool is_unknown = has_state(request, "unknown") && !request->is_success &&
+			  !has_problem(request, "operation-queued");
 	int wait_ms = contract.outage_until ? RETRY_AFTER_S * 1000 : settle_ms_of(request->action);
 
 	if (is_promise(request))
