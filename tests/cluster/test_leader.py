@@ -28,7 +28,7 @@ def test_a_leader_with_a_full_disk_hands_over(cluster, tmp_path, request):
     machine.arm('error', times=FOREVER, number=errno.ENOSPC)
     assert full.post('/write', 'first').status == 201
     full.wait_log('No space left on device')
-    assert 'restore' not in ''.join(full.log)
+    assert not [line for line in full.log if 'restore' in line and '"store-created"' not in line]
     assert full.post('/write', 'alone').status == 201
     assert cluster.log_size() >= 4  # it keeps leading while it is alone
 

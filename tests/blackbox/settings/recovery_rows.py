@@ -127,7 +127,10 @@ SCAN = {'marker.at': '/x', 'probe': {'get': '/find', 'found': {'status': 200}, '
 def lists(*items, **page):
     """An item is its age in seconds, and its fields. 'marker' stands for the write's, and 'later' for a time."""
     def stamp(age):
-        return time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(time.time() - age))
+        moment = int(time.time()) - age
+        if age and moment % 60 == 0:  # the gateway would allow for a time that was rounded to the minute
+            moment -= 1
+        return time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(moment))
 
     def act(exchange):
         values = {'marker': exchange.upstream.last('/pay').json().get('x'), 'later': stamp(-30)}
