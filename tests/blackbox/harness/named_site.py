@@ -85,7 +85,8 @@ class Site:
                              env={'FAULT_PROGRAM': str(self.binary), **(self.clock.env if self.clock else {})})
             self.gate.start()
         elif self.has_api_keys and not self.api_keys:
-            self.runs[''] = self.shell.open(*self.config, *self.options)  # starts the gateway that makes the keys
+            options = [each for each in self.options if each != '--exact']  # this run has no task
+            self.runs[''] = self.shell.open(*self.config, *options)  # starts the gateway that makes the keys
         return self
 
     def version_2(self):
