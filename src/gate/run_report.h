@@ -207,6 +207,7 @@ struct report_place {
 
 struct report_item {
 	enum report_kind kind;
+	uint8_t has_probe_reason; /* as its note; takes padding, so all releases share the layout */
 	uint64_t count;
 	struct operation_id id; /* the newest; zero for a kind without operations */
 	union {

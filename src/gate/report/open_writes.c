@@ -196,8 +196,9 @@ void open_write_report(const struct request *request, const struct report_place 
 }
 
 /* A long reason is cut. The operation has all of it. */
-static void note_last_probe(const struct store_command *find, struct report_place *place)
+static void note_last_probe(const struct store_command *find, struct report_item *item)
 {
+	struct report_place *place = &item->place;
 	int room = HOST_TEXT_SIZE - (int)strnlen(place->host, HOST_TEXT_SIZE) -
 		   (int)sizeof("Last check: .... ");
 
@@ -214,6 +215,7 @@ static void note_last_probe(const struct store_command *find, struct report_plac
 					     "unknown, check the upstream and use op resolve",
 					     STR_ARG(str_cut(why, (size_t)room)),
 					     why.len > (size_t)room ? ".." : ""));
+			item->has_probe_reason = true;
 			return;
 		}
 		if (attempt->sends)
@@ -267,15 +269,17 @@ void open_write_review(const struct settings *settings, const struct store_comma
 	if (item.detail == DETAIL_MAY_FINISH || !operation_is_open(write->state) ||
 	    record_is_done(write))
 		item.detail = 0;
-	if (write->state != STATE_UNKNOWN && write->state != STATE_RUNNING)
+	if (write->state != STATE_UNKNOWN && write->state != STATE_RUNNING) {
 		report_place_clear_note(&item.place);
+		item.has_probe_reason = false;
+	}
 	if (item.kind == REPORT_EARLIER) {
 		describe_earlier(write, &item);
 	} else if (is_left_to_finish(write, item.kind)) {
 		describe_finishing(settings, write, &item);
 	} else if (write->state == STATE_UNKNOWN) {
 		item.kind = REPORT_UNKNOWN;
-		note_last_probe(find, &item.place);
+		note_last_probe(find, &item);
 	} else if (write->state == STATE_FAILED && write->is_dispatched) {
 		describe_failure(write, &item);
 	} else {

@@ -131,6 +131,12 @@ struct report_item *run_report_add(struct run_report *report, const struct repor
 	}
 	if (!is_of_operation(item->kind) && report->items[slot].kind)
 		count += report->items[slot].count;
+	/* A retry that still waits when its run ends must not undo what the review found. */
+	if (item->kind == REPORT_UNKNOWN && report->items[slot].kind == REPORT_UNKNOWN &&
+	    report->items[slot].has_probe_reason && !item->has_probe_reason) {
+		line.place = report->items[slot].place;
+		line.has_probe_reason = true;
+	}
 	if (item->kind == REPORT_TASK_UNDONE && count > 1) /* later ones are withdrawn first */
 		line.id = report->items[slot].id;
 	if ((item->kind == REPORT_UNNAMED || is_about_replays(item->kind)) && count > 1) {

@@ -9,6 +9,7 @@ foreach file : [
     'flow/test_face.c',
     'flow/test_repeat.c',
     'notify/test_triage.c',
+    'report/test_open_writes.c',
     'upstream/test_breaker.c',
     'test_waiting.c',
     'test_headers.c',
