@@ -144,19 +144,20 @@ static void may_resend(struct store_command *command)
 		trial_postpone_in_vain(
 			trial, after_asking(trial, "not sent again (it has lost its lock)"));
 		return;
-	default: /* somebody else decided, or nothing was changed */
-		if (command->result == STORE_LOST && trial->finish_by_ms) {
-			/* After `op cancel` it is still unknown, and needs its next probe. */
-			trial_postpone_in_vain(
-				trial, "not sent again (its finishing ended during the probe)");
-			return;
-		}
+	case STORE_LOST:
+		if (!trial->finish_by_ms) /* somebody else decided */
+			break;
+		/* After `op cancel` it is still unknown, and needs its next probe. */
+		trial_postpone_in_vain(trial,
+				       "not sent again (its finishing ended during the probe)");
+		return;
+	default: /* nothing was changed */
 		if (command->result < 0)
 			lane_rest(trial->lane);
-		trial->outcome = 0;
-		trial_end(trial);
-		return;
+		break;
 	}
+	trial->outcome = 0;
+	trial_end(trial);
 }
 
 void trial_resend(struct trial *trial)
