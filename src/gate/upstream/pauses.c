@@ -154,6 +154,10 @@ void pause_unlock(struct gate *gate, struct upstream_pause *pause)
 		log_begin(&line, gate->log, is_paused ? LOG_WARNING : LOG_INFO,
 			  is_paused ? "upstream-paused" : "upstream-resumed");
 		log_str(&line, "upstream", pause_name(pause));
+		if (is_paused)
+			log_text(&line, "what",
+				 "writes are not sent until the upstream recovers; "
+				 "check it, and then retry those that got not-sent");
 		log_end(&line);
 	}
 	pthread_mutex_unlock(&pause->lock);

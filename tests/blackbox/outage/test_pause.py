@@ -247,7 +247,7 @@ def test_operators_see_the_pause(shop, request):
     assert [shop.metric(name) for name in ('paused', 'pauses_total', 'paused_requests_total')] == [1, 1, 1]
     assert 'writes to default' in shop.operate('status')
     assert json.loads(shop.operate('status', '--json'))['paused'][0]['health'] == 'failing'
-    gate.wait_log('upstream-paused')
+    assert 'retry those that got not-sent' in gate.wait_log('upstream-paused')
     chat.messages()
     shop.recover()
     shop.api.plan('/pay', answer(201), *[answer(502)] * 3)
