@@ -47,9 +47,8 @@ static struct offer print_offer(struct found *found)
 			if (!tool->may_write)
 				continue;
 			if (!offer.count)
-				puts("\nThese tools may write, since they do not say that they "
-				     "only "
-				     "read:");
+				puts("\nThese tools may write, since they do not say "
+				     "that they only read:");
 			offer.tools[offer.count++] = tool;
 			print_tool(tool, offer.count, &found->editor);
 		}

@@ -10,8 +10,6 @@
 #include "config/mcp.h"
 #include "drill/command/snippet.h"
 
-#include <stdlib.h>
-
 #define HEAD                                                                                       \
 	"# The MCP tools that must not repeat. Apply it with: counterfoil mcp install --config "   \
 	"FILE\n# After an edit, restart the host.\n"
@@ -97,13 +95,6 @@ static void print_server(const struct found_server *server)
 				     : "not protected, because its tools could not be listed");
 }
 
-static bool is_same_file(const char *a, const char *b)
-{
-	char first[PATH_MAX], second[PATH_MAX];
-
-	return realpath(a, first) && realpath(b, second) && strcmp(first, second) == 0;
-}
-
 /* A host's file is installed whole, so its other entries count too. Empty if there is none. */
 static struct str file_in_use(const struct found_server *server)
 {
@@ -182,7 +173,7 @@ static void print_next_step(const struct command_call *call, struct draft *draft
 	bool has_other_file = false, is_needed = false;
 
 	for (const struct found_file *file = draft->found->files; file; file = file->next) {
-		if (!file->config.len || is_same_file(file->config.at, draft->file)) {
+		if (!file->config.len || mcp_is_same_file(file->config.at, draft->file)) {
 			partial = arena_printf(mem, "%.*s %s", STR_ARG(partial),
 					       SHELL_WORD(file->path.at));
 			continue;
@@ -198,7 +189,7 @@ static void print_next_step(const struct command_call *call, struct draft *draft
 	     server = server->next) {
 		struct str used = file_in_use(server);
 
-		if (has_rule(server) && used.len && !is_same_file(used.at, draft->file))
+		if (has_rule(server) && used.len && !mcp_is_same_file(used.at, draft->file))
 			print_additions(draft, server, used.at);
 		else
 			is_needed |= has_rule(server);
@@ -222,8 +213,7 @@ static void print_result(const struct command_call *call, struct draft *draft)
 		host_remote_advise(&found->remote, found->remote_count, draft->file);
 	if (draft->has_content_key)
 		puts("\nWithout `by`, only an identical call from the same directory counts as a "
-		     "retry, so a reworded one "
-		     "runs, as may a repeat that follows a result.\n"
+		     "retry,\nso a reworded one runs, as may a repeat that follows a result.\n"
 		     "After a tool's error, a retry runs once `hold` has passed (" TOOL_RULE_HOLD
 		     " by default), even if the first call did its work.");
 	if (draft->has_business_key)

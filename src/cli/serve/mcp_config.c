@@ -331,3 +331,11 @@ void mcp_config_share(const struct attach_client *from, struct attach_client *to
 	hello->environment_len = 0;
 	add_variables(hello, str_of(prepared->environment, prepared->environment_len));
 }
+
+bool mcp_is_same_file(const char *a, const char *b)
+{
+	char first[PATH_MAX], second[PATH_MAX];
+
+	return strcmp(a, b) == 0 ||
+	       (realpath(a, first) && realpath(b, second) && strcmp(first, second) == 0);
+}

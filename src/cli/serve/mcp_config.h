@@ -35,4 +35,7 @@ int mcp_config_prepare(const struct command *command, const char *file,
 /* Gives a second client what mcp_config_prepare() gave the first. */
 void mcp_config_share(const struct attach_client *from, struct attach_client *to);
 
+/* Whether two paths name one file. */
+bool mcp_is_same_file(const char *a, const char *b);
+
 #endif

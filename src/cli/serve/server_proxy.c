@@ -16,26 +16,18 @@ static const char *base_name(const char *path)
 	return slash ? slash + 1 : path;
 }
 
-static bool is_same_file(const char *a, const char *b)
-{
-	char first[PATH_MAX], second[PATH_MAX];
-
-	return strcmp(a, b) == 0 ||
-	       (realpath(a, first) && realpath(b, second) && strcmp(first, second) == 0);
-}
-
 static bool starts_run(char *const *command)
 {
 	return command[1] && strcmp(command[1], "run") == 0 &&
 	       (strcmp(base_name(command[0]), "counterfoil") == 0 ||
-		is_same_file(command[0], "/proc/self/exe"));
+		mcp_is_same_file(command[0], "/proc/self/exe"));
 }
 
 static bool disagree(const struct command_call *a, const struct command_call *b, const char *option)
 {
 	const char *first = command_value(a, option), *second = command_value(b, option);
 
-	return first && second && !is_same_file(first, second);
+	return first && second && !mcp_is_same_file(first, second);
 }
 
 /* A `run` with another gateway or configuration stays the server's command. */
