@@ -12,6 +12,7 @@ import pytest
 
 from harness.gate import command
 from harness.mcp import SERVER, Client, Host, operation, outcome, text
+from harness.postgres import ON_POSTGRES
 from harness.waiting import eventually
 
 from .test_install import OVERRIDES
@@ -181,4 +182,5 @@ def test_uninstall_says_what_remains(host: Host, waiting: tuple[Client, dict[str
     host.stop_gateway()
     run(host, 'mcp', 'install', '--config', 'counterfoil.yaml', file)
     said = run(host, 'mcp', 'uninstall', file).stdout
-    assert 'The records remain' in said and 'A call' not in said and not (host.data / 'gate.json').exists()
+    assert 'The records remain' in said and 'A call' not in said
+    assert ON_POSTGRES or not (host.data / 'gate.json').exists()  # only SQLite can be read without a gateway

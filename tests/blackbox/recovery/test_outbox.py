@@ -119,7 +119,9 @@ def test_again_while_it_is_queued(start_gate, closed, jobs, token, account):
     again = eventually(lambda: (lambda r: r if r.outcome == 'queued' else None)(post(gate, jobs, token, account)))
     assert again.status == pending(again, 202)
     assert again.operation == first.operation
-    assert_problem(post(gate, jobs, token, account, 'other'), 422, differs(first))
+    # The first attempt may begin only now, and a write in flight is not compared.
+    other = eventually(lambda: (r := post(gate, jobs, token, account, 'other')).outcome != 'running' and r)
+    assert_problem(other, 422, differs(first))
 
 
 def test_again_while_it_is_sent(gate, upstream, jobs, token, account):
