@@ -182,7 +182,10 @@ def test_trials_while_writes_fail(shop):
     with shop.clock.paused():
         for wait in (5, 10, 20):
             assert not shop.is_paused() and shop.send().get('Retry-After') == str(wait)
-            shop.clock.advance(wait)
+            checks = len(shop.api.seen('/'))
+            shop.clock.advance(wait)  # which times out a health check in flight, so wait for the next one
+            eventually(lambda checks=checks: len(shop.api.seen('/')) > checks)
+            shop.recover()
 
 
 def test_a_hang_pauses(shop):
