@@ -333,6 +333,7 @@ def delay_search(job, found):
         hold.released.wait(60)
         return 200, {'data': found}
 
+    eventually(lambda: 'inconclusive' in json.dumps(listed(job)))  # or a retry could join the first probe
     hold, job.bank.search = Hold(), search
     return hold
 
