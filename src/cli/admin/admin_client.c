@@ -13,6 +13,7 @@
 #include "base/text_file.h"
 #include "cli/data_place.h"
 #include "cli/local_gateway.h"
+#include "config/version.h"
 #include "core/operation.h"
 
 #include <errno.h>
@@ -68,6 +69,7 @@ struct str admin_gateway_options(const struct command_call *call, struct arena *
 static int no_gate_here(const char *data, bool is_named)
 {
 	const char *user = is_named ? NULL : local_user_directory();
+	char project[PATH_MAX];
 
 	if (user && local_is_deleted(user))
 		data = user;
@@ -75,6 +77,11 @@ static int no_gate_here(const char *data, bool is_named)
 		command_message("the data directory %s was deleted or moved, and its gateway "
 				"rejects writes until it is put back or the gateway is restarted",
 				data);
+	else if (!is_named && file_version_2_data(LOCAL_FILE, project, sizeof(project)))
+		command_message("no gateway is running on %s, the data directory of ./" LOCAL_FILE
+				"; start your MCP host, or give that file to counterfoil run or "
+				"counterfoil serve with --config",
+				project);
 	else
 		command_message(
 			"no gateway is running on %s%s%s; start it with counterfoil serve, "

@@ -100,6 +100,15 @@ def test_status_before_the_first_start_names_the_host(host: Host) -> None:
     assert ran.returncode == 1 and 'no gateway is running' in ran.stderr and 'your MCP host' in ran.stderr
 
 
+def test_status_before_the_first_start_names_the_files_directory(host: Host) -> None:
+    """The file that `mcp init` wrote uses neither default directory, so the error names its own."""
+    data = host.home / 'projects' / 'notes'
+    (host.home / 'counterfoil.yaml').write_text(f'version: 2\ndata: {data}\n')
+    said = run(host, 'status', status=1).stderr
+    assert f'no gateway is running on {data}, the data directory of ./counterfoil.yaml; start your MCP host' in said
+    assert 'counterfoil-data' not in said and not data.exists()
+
+
 def test_status_names_a_misspelt_tool_and_an_unloaded_edit(host: Host) -> None:
     """A host lists the tools when it starts. `look` is on the second page."""
     config = declare(host, {'mail/searchMail': APPROVED, 'mail/Write': UNIQUE, 'mail/look': UNIQUE})
