@@ -210,7 +210,7 @@ bool background_justifies(const struct submission *request)
 	for_each_submission (each) {
 		bool may_have_given_up =
 			(each->is_rate_limited &&
-			 (each->arrivals >= OUTBOX_ATTEMPTS || !is_undisturbed())) ||
+			 (attempts_of(each) >= OUTBOX_ATTEMPTS || !is_undisturbed())) ||
 			contract.outage_until || contract.removed || each->action->has_lookup;
 
 		if (!has_same_key(each, request, POSSIBLY) ||
@@ -226,8 +226,9 @@ bool background_justifies(const struct submission *request)
 			count("background: a retry gets the failure");
 			return true;
 		}
-		/* The request has resumed that write. */
-		if (request->status == 504 && each->arrived > request->at && each->arrivals > 1)
+		/* The request has resumed that write, whose first attempt a crash can have lost. */
+		if ((request->status == 504 || has_error_before_resend(each, request)) &&
+		    each->arrived > request->at && (each->arrivals > 1 || world.crashed))
 			return true;
 		if (is_refusal(request, 422, "operation-failed") && !each->executed &&
 		    may_have_given_up)

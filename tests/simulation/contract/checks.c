@@ -520,6 +520,19 @@ bool is_refusal(const struct submission *request, int status, const char *proble
 					       http_header(request->text, "Retry-After").len)));
 }
 
+/* The calls of a local server share its pipe, so one may be lost before it is read. */
+static bool has_lost_pipe(const struct submission *request)
+{
+	for_each_submission (each) {
+		const int *fault = each->faults->option;
+
+		if (contract.is_wrapped && (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE]) &&
+		    each->after.lost > request->began)
+			return true;
+	}
+	return false;
+}
+
 /* The contract's table, in its order. */
 static bool has_row(const struct submission *write, const struct submission *request)
 {
@@ -545,11 +558,11 @@ static bool has_row(const struct submission *write, const struct submission *req
 		return false;
 	if (is_refusal(request, 503, "operation-running") ||
 	    is_refusal(request, 503, "outcome-unknown"))
-		return is_open && (write != request || write->arrivals ||
+		return is_open && (write != request || write->arrivals || has_lost_pipe(write) ||
 				   is_dispatched(write->action) || traps_active_until() > 0);
 	if (is_refusal(request, 422, "request-differs"))
 		return (write->executed || write->is_accepted || write->has_hit ||
-			is_dispatched(write->action)) &&
+			is_dispatched(write->action) || write->after.is_sent_by_operator) &&
 		       names_difference(write, request);
 	if (has_other_fingerprint(write, request, CERTAINLY))
 		return false;
@@ -576,6 +589,13 @@ static bool was_connection_refused(const struct submission *request)
 	return contract.outage_until;
 }
 
+bool has_error_before_resend(const struct submission *write, const struct submission *request)
+{
+	return has_problem(request, "outcome-unknown") && write->after.lost &&
+	       request->status >= 500 && is_dispatched(request->action) &&
+	       names(request, "the gateway will send it");
+}
+
 /* Errors that tell a sender of its own fault, and refuse nothing. */
 static bool is_own_failure(const struct submission *request)
 {
@@ -584,10 +604,7 @@ static bool is_own_failure(const struct submission *request)
 	if (is_refusal(request, 422, "operation-failed") && is_dispatched(request->action) &&
 	    request->arrivals && request->blocked.is_sent)
 		return !request->executed && !request->in_progress;
-	/* A write that the gateway will send again has the status of its upstream's error. */
-	if (has_problem(request, "outcome-unknown") && request->after.lost &&
-	    request->status >= 500 && is_dispatched(request->action) &&
-	    names(request, "the gateway will send it"))
+	if (has_error_before_resend(request, request))
 		return true;
 	if (has_problem(request, "store-unavailable"))
 		return traps_active_until() > 0 || (request->has_older_file && !request->arrivals);

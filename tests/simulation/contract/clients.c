@@ -14,7 +14,8 @@ static struct sender {
 	struct client *client;
 	struct submission next; /* what it sends if its attempt changes nothing */
 	struct submission *latest;
-	int calm_tries; /* of this step, since the last fault */
+	int calm_tries;	 /* of this step, since the last fault */
+	int64_t retried; /* when it last chose to; from now() */
 } senders[CLIENTS_MAX];
 
 static void send_attempt(void *argument);
@@ -234,7 +235,13 @@ static void retry(struct sender *sender)
 	int64_t delay = (REMEDY_MS * MS) << MIN(sender->client->tries, 6);
 	const struct contract_action *action = sender->latest->action;
 
-	sender->calm_tries = now() < faults_until ? 0 : sender->calm_tries + 1;
+	/* A trap or a resend's fault can come long after the script's last attempt. */
+	if (now() < faults_until ||
+	    sender->retried < MAX(traps_active_until(), contract.resend_faulted))
+		sender->calm_tries = 0;
+	else
+		sender->calm_tries++;
+	sender->retried = now();
 	if (sender->calm_tries > TRIES_MAX)
 		violate(stuck, text_of("%s makes no progress", sender->client->name));
 	/*
@@ -245,8 +252,9 @@ static void retry(struct sender *sender)
 	    (!is_undisturbed() || (action->route.has_probe && contract.outage_until)) &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 30 * SECOND;
-	/* Resends that fail prolong a pause, behind which an approved write is queued. */
-	if (action->has_finish && has_problem(sender->latest, "operation-queued") &&
+	/* Resends that fail prolong a pause, for which an approved or unknown write waits. */
+	if ((action->has_finish || action->has_hold) &&
+	    (has_problem(sender->latest, "operation-queued") || is_promise(sender->latest)) &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 10 * SECOND;
 	/* The exception to 21: another write hides a failure from a client that does not wait. */

@@ -234,8 +234,9 @@ extern struct contract_world {
 	int64_t gained, lost; /* by the wall clock's small steps forward, and by its steps back */
 	bool has_jumped;      /* so far forward that only a restarted gateway believes it */
 	int64_t outage_until, faults_until;
-	int64_t refuses_until; /* connections, for RESEND_REFUSED */
-	int stalled_writes;    /* that the operator has sent or cancelled */
+	int64_t refuses_until;	/* connections, for RESEND_REFUSED */
+	int64_t resend_faulted; /* when a resend last met a fault of RESEND; from now() */
+	int stalled_writes;	/* that the operator has sent or cancelled */
 } contract;
 
 #define for_each_submission(each)                                                                  \
@@ -495,6 +496,8 @@ bool had_setting(const struct submission *write, enum certainty how);
 bool is_being_finished(const struct submission *write);
 /* Has the gateway resent it and learnt of its success, certainly before finishing ended? */
 bool was_finished(const struct submission *write);
+/* Counts those of its operation, because a retry that continues one does not reset them. */
+int attempts_of(const struct submission *write);
 /* Does its response say that the gateway will send a missing write? */
 bool is_promise(const struct submission *request);
 void finish_note_absence(struct submission *write);
@@ -538,6 +541,8 @@ bool is_other_caller(const struct submission *write, const struct submission *re
 		     enum certainty how);
 bool has_other_fingerprint(const struct submission *write, const struct submission *request,
 			   enum certainty how);
+/* Does its response have that write's 5xx, and say that the gateway will send the write again? */
+bool has_error_before_resend(const struct submission *write, const struct submission *request);
 /* Was it refused or replayed, so that it never became a write? */
 bool is_turned_away(const struct submission *request);
 bool is_refusal(const struct submission *request, int status, const char *problem);

@@ -220,8 +220,7 @@ static int64_t resend_due(const struct submission *write)
 	return write->after.lost + (settle_ms_of(write->action) + NEXT_LOOK_MS + 2 * PROBE_MS) * MS;
 }
 
-/* A retry that continues an operation does not reset its attempts. */
-static int attempts_of(const struct submission *write)
+int attempts_of(const struct submission *write)
 {
 	int attempts = 0;
 

@@ -274,6 +274,8 @@ static const int *faults_of(const struct submission *request, const struct sympt
 
 	if (symptom || request->arrivals > 1 + option[RESENDS])
 		return resend_faults[0];
+	if (request->arrivals && option[RESEND])
+		contract.resend_faulted = now();
 	return request->arrivals ? resend_faults[option[RESEND] % RESEND_FAULT_COUNT] : option;
 }
 
