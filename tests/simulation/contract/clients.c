@@ -245,11 +245,10 @@ static void retry(struct sender *sender)
 	if (sender->calm_tries > TRIES_MAX)
 		violate(stuck, text_of("%s makes no progress", sender->client->name));
 	/*
-	 * A poll waits for its lease if its result was not stored, or an older probe still hung.
+	 * A poll waits for its lease if its result was not stored, or an older read still hung.
 	 * The job is then old, so its next polls are far apart too.
 	 */
-	if (action->has_job &&
-	    (!is_undisturbed() || (action->route.has_probe && contract.outage_until)) &&
+	if (action->has_job && (!is_undisturbed() || contract.outage_until) &&
 	    sender->calm_tries > TRIES_MAX / 2)
 		delay = 30 * SECOND;
 	/* Resends that fail prolong a pause, for which an approved or unknown write waits. */
