@@ -124,6 +124,7 @@ def test_drain_serves_a_last_tool_call(start_gate, api, clock, keep, request):
         begin_drain(proxy.gate)
         response = connection.request('POST', '/mcp', [('Content-Type', 'application/json')], json.dumps(call).encode())
     assert response.status == 200 and b'"created"' in response.body and remote.calls() == 1, response.body
+    assert proxy.gate.wait_exit() == 0  # a second SIGTERM, at teardown, would leave the session open
 
 
 @pytest.fixture
