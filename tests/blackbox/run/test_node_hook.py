@@ -509,5 +509,6 @@ def test_only_the_user_can_change_the_hooks(shell, api):
         assert (status.st_uid, stat.S_IMODE(status.st_mode) & 0o066) == (os.geteuid(), 0o044), path
     assert run.secret not in hook.read_text()
     user = {'user': 'nobody'} if os.geteuid() == 0 else {}
-    ran = subprocess.run([NODE, '-e', POST, api.url + '/x'], env=run.env, cwd='/', capture_output=True, **user)
+    env = {**run.env, 'LD_PRELOAD': ''}  # that user may not be able to read the build directory
+    ran = subprocess.run([NODE, '-e', POST, api.url + '/x'], env=env, cwd='/', capture_output=True, **user)
     assert (ran.returncode, ran.stderr, carried(api)) == (0, b'', {'/x': True})
