@@ -66,6 +66,13 @@ struct str admin_gateway_options(const struct command_call *call, struct arena *
 
 /* -- finding the gate -------------------------------------------------------------- */
 
+/* Is the data directory of LOCAL_FILE yet to be created? With a variable in it, nobody can tell. */
+static bool is_project_unused(char path[PATH_MAX])
+{
+	return file_version_2_data(LOCAL_FILE, path, PATH_MAX) && !strstr(path, "${") &&
+	       access(path, F_OK) != 0 && errno == ENOENT;
+}
+
 static int no_gate_here(const char *data, bool is_named)
 {
 	const char *user = is_named ? NULL : local_user_directory();
@@ -77,7 +84,7 @@ static int no_gate_here(const char *data, bool is_named)
 		command_message("the data directory %s was deleted or moved, and its gateway "
 				"rejects writes until it is put back or the gateway is restarted",
 				data);
-	else if (!is_named && file_version_2_data(LOCAL_FILE, project, sizeof(project)))
+	else if (!is_named && is_project_unused(project))
 		command_message("no gateway is running on %s, the data directory of ./" LOCAL_FILE
 				"; start your MCP host, or give that file to counterfoil run or "
 				"counterfoil serve with --config",
