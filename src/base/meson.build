@@ -15,6 +15,7 @@ sources += files(
   'file_owner.c',
   'hash.c',
   'lease.c',
+  'line_wrap.c',
   'log.c',
   'malloc_cache.c',
   'memory.c',

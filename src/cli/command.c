@@ -9,7 +9,7 @@
 
 #include "base/env.h"
 #include "base/err.h"
-#include "base/terminal.h"
+#include "base/line_wrap.h"
 #include "cli/aliases.h"
 #include "cli/suggest.h"
 #include "config/settings/values.h"
@@ -488,9 +488,7 @@ __attribute__((format(printf, 1, 0))) static void print_message(const char *form
 	char message[COMMAND_MESSAGE_MAX];
 
 	vsnprintf(message, sizeof(message), format, arguments);
-	fputs("counterfoil: ", stderr);
-	terminal_print(stderr, str_from(message));
-	fputc('\n', stderr);
+	line_print(stderr, "counterfoil: ", str_from(message));
 }
 
 void command_message(const char *format, ...)

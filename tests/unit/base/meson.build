@@ -1,5 +1,5 @@
-foreach subject : ['block', 'buf', 'env', 'err', 'hash', 'list', 'log', 'malloc_cache', 'memory',
-    'str', 'terminal']
+foreach subject : ['block', 'buf', 'env', 'err', 'hash', 'line_wrap', 'list', 'log',
+    'malloc_cache', 'memory', 'str', 'terminal']
   test('base-' + subject,
     executable('test_base_' + subject, 'test_' + subject + '.c',
       dependencies: unit_dep),

@@ -1,0 +1,80 @@
+/* Breaks a line of prose between words (see line_wrap.h). */
+#include "base/line_wrap.h"
+
+#include "base/terminal.h"
+
+#include <sys/ioctl.h>
+
+enum { HANGING_INDENT = 2, PRINTED_MAX = 16 << 20 };
+
+/* The length of what must stay on one row, at the start of `text`. */
+static size_t unbroken_length(struct str text)
+{
+	size_t len = 0;
+
+	if (str_starts_with(text, STR("counterfoil ")))
+		return text.len;
+	for (; len < text.len && text.at[len] != ' '; len++) {
+		char mark = text.at[len];
+		bool may_open = !len || text.at[len - 1] == '(' || text.at[len - 1] == '=';
+		struct str rest = str_from_index(text, len + 1);
+
+		if ((mark == '`' || (may_open && (mark == '\'' || mark == '"'))) &&
+		    str_find(rest, mark) < rest.len)
+			len += str_find(rest, mark) + 1;
+	}
+	return len;
+}
+
+void line_wrap(struct buf *out, struct str line, size_t columns, size_t indent)
+{
+	for (size_t used = 0; line.len;) {
+		size_t spaces = str_span(line, " ");
+		struct str word = str_from_index(line, spaces);
+		size_t width;
+
+		word.len = unbroken_length(word);
+		width = terminal_width(word);
+		if (columns && used > indent && word.len && used + spaces + width > columns) {
+			buf_printf(out, "\n%*s", (int)indent, "");
+			used = indent;
+		} else {
+			buf_append(out, line.at, spaces);
+			used += spaces;
+		}
+		buf_append_str(out, word);
+		used += width;
+		/* The terminal itself continues a longer word on the next row. */
+		used = columns && used > columns ? (used - 1) % columns + 1 : used;
+		line = str_from_index(line, spaces + word.len);
+	}
+	buf_append_byte(out, '\n');
+}
+
+size_t line_columns(FILE *stream)
+{
+	struct winsize size;
+
+	return ioctl(fileno(stream), TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
+}
+
+void line_print(FILE *stream, const char *prefix, struct str text)
+{
+	struct buf line, rows;
+
+	buf_init(&line, PRINTED_MAX);
+	buf_init(&rows, PRINTED_MAX);
+	buf_append_str(&line, str_from(prefix));
+	terminal_append(&line, text);
+	line_wrap(&rows, buf_str(&line), line_columns(stream),
+		  str_span(buf_str(&line), " ") + HANGING_INDENT);
+	if (line.is_spoiled || rows.is_spoiled) { /* this may be the message about that */
+		fputs(prefix, stream);
+		terminal_print(stream, text);
+		fputc('\n', stream);
+	} else {
+		fwrite(rows.at, 1, rows.len, stream);
+	}
+	buf_fini(&rows);
+	buf_fini(&line);
+}

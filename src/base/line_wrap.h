@@ -1,0 +1,26 @@
+/*
+ * Breaks a line of prose between words, so that it fits a terminal.
+ *
+ * What a user may paste gets no line break, even if it is wider than the terminal: text in
+ * backquotes, single or double quotes, and all that follows the bare word `counterfoil`.
+ */
+#ifndef BASE_LINE_WRAP_H
+#define BASE_LINE_WRAP_H
+
+#include "base/buf.h"
+
+#include <stdio.h>
+
+/* 0 if the stream is no terminal, or one of unknown size. */
+size_t line_columns(FILE *stream);
+
+/*
+ * Appends an escaped line (see terminal.h) and a newline. Its later rows start with `indent`
+ * spaces. With 0 columns, it stays one row.
+ */
+void line_wrap(struct buf *out, struct str line, size_t columns, size_t indent);
+
+/* Escapes and prints a line. In a terminal, its later rows are indented by two more spaces. */
+void line_print(FILE *stream, const char *prefix, struct str text);
+
+#endif
