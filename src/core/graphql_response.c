@@ -28,7 +28,9 @@ static bool has_field_path(const struct json_value *error)
 static enum rpc_result result_of_error(const struct json_value *error)
 {
 	if (has_field_path(error) || has_code(error, STR("internal")) ||
-	    has_code(error, STR("timeout")))
+	    has_code(error, STR("timeout")) ||
+	    response_code_is_server_fault(json_str_at(error, STR("/extensions/code"))) ||
+	    response_code_is_server_fault(json_str_at(error, STR("/type"))))
 		return RPC_INCONCLUSIVE;
 	return has_code(error, STR("throttled")) || has_code(error, STR("rate_limit"))
 		       ? RPC_THROTTLED

@@ -229,9 +229,9 @@ int check_tool(struct reading *reading, struct action_draft *draft)
 	reject(reading, draft, http_only, "cannot be combined with tool");
 	if (!draft_gives(draft, "unknown_fields"))
 		action->keeps_unknown = true;
-	if (!draft_gives(draft, "errors") &&
-	    (draft_gives(draft, "unique") || draft_gives(draft, "lock") ||
-	     draft_gives(draft, "budget") || draft_gives(draft, "caps")))
+	action->has_errors = draft_gives(draft, "errors");
+	if (!action->has_errors && (draft_gives(draft, "unique") || draft_gives(draft, "lock") ||
+				    draft_gives(draft, "budget") || draft_gives(draft, "caps")))
 		action->errors = TOOL_ERRORS_UNKNOWN;
 	draft->rules.probe_as = draft->rules.lookup_as = TOOL_CALL_FOUND;
 	if (draft->tool.len)

@@ -170,6 +170,7 @@ struct action {
 	struct str own_tool;	 /* its name among the gateway's own tools; or empty */
 	const char *collides_with; /* another action or tool with that name; or NULL */
 	int errors;		   /* enum tool_errors */
+	bool has_errors;	   /* the file sets `errors` */
 	bool has_repeat_window;
 	int64_t repeat_window_ms;
 

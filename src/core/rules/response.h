@@ -72,12 +72,23 @@ bool condition_is_undecidable(const struct rule_condition *condition,
 /* Does a condition with `rpc_error` match this JSON-RPC error? They hold for nothing else. */
 bool conditions_match_rpc_error(const struct rule_conditions *conditions, struct str error);
 
-/* Does a JSON response have a top-level `ok` or `success` of false? */
-bool response_denies_success(const struct json_value *response);
-
 #define FUNCTION_ERROR_HEADER "X-Amz-Function-Error"
 /* Under a success status. A refusal had no effect, but any other error may have. */
-enum response_error { RESPONSE_NO_ERROR, RESPONSE_ERROR, RESPONSE_REFUSAL };
+enum response_error {
+	RESPONSE_NO_ERROR,
+	RESPONSE_ERROR,
+	RESPONSE_SERVER_FAULT, /* it denies success, and reports a timeout or a server error */
+	RESPONSE_REFUSAL,
+};
+
+#define REASON_SERVER_FAULT                                                                        \
+	"the response reports a timeout or a server error, which may have followed the write"
+
+/* Does an error code name a timeout or a server error? */
+bool response_code_is_server_fault(struct str code);
+
+/* What a top-level `ok` or `success` of false means. RESPONSE_NO_ERROR if there is none. */
+enum response_error response_denial(const struct json_value *response);
 
 /* `response` is NULL unless the body is JSON. `function_error` is that header's value. */
 enum response_error response_error_of(const struct json_value *response, struct str function_error);

@@ -174,6 +174,8 @@ static void classify(struct forward *forward)
 	struct outcome_response response = {.status = head->status};
 	bool is_natural = policy_is_natural(policy);
 	enum response_error error = error_of_named_write(forward);
+	bool is_server_fault = error == RESPONSE_SERVER_FAULT && !forward->facts.has_failed &&
+			       !forward->has_error_class;
 
 	if (head->status >= 400 || forward->was_uncertain) /* else its headers change nothing */
 		response = read_response(head->status, buf_str(&head->fields),
@@ -185,13 +187,16 @@ static void classify(struct forward *forward)
 	if (error == RESPONSE_ERROR && !response.has_failed &&
 	    (policy_has_named_key(policy) || policy_has_business_key(policy)))
 		response.rpc = forward->rpc = RPC_UNKNOWN; /* its key is neither done nor free */
+	if (is_server_fault)
+		response.rpc = forward->rpc = RPC_UNKNOWN;
 	response.names_failure = forward->facts.names_failure && !is_natural;
 	response.has_rules = has_rules(policy->action) || policy->named_by;
 	response.has_key = policy_has_downstream_key(policy) && !is_natural;
 	response.was_uncertain = forward->was_uncertain;
 	forward->event = outcome_of_response(policy->statuses, &response);
 	if (forward->event == EVENT_LOST_SIGHT && !forward->was_uncertain)
-		forward->failure = outcome_doubt(policy->statuses, &response);
+		forward->failure = is_server_fault ? REASON_SERVER_FAULT
+						   : outcome_doubt(policy->statuses, &response);
 	if (forward->event == EVENT_SUCCEEDED && starts_job(forward))
 		forward->event = EVENT_ACCEPTED;
 	forward->invites_retry = outcome_invites_retry(policy->statuses, &response);

@@ -94,26 +94,21 @@ void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, s
 	session->matched_patterns = UINT64_MAX;
 }
 
-static bool denies_success(struct editor *editor, struct str text)
-{
-	const struct json_value *value = span_parse(editor, text);
-
-	return value && response_denies_success(value);
-}
-
-bool mcp_named_has_failed(struct str result)
+enum response_error mcp_result_denial(struct str result)
 {
 	struct span_cursor block = {.rest = SPAN_AT(result, "content")};
+	enum response_error structured, text = RESPONSE_NO_ERROR;
 	struct editor scratch;
-	bool has_failed;
 
 	if (!str_contains(result, STR("false")))
-		return false;
+		return RESPONSE_NO_ERROR;
 	editor_init(&scratch);
-	has_failed = denies_success(&scratch, SPAN_AT(result, "structuredContent")) ||
-		     (span_next(&block) &&
-		      denies_success(&scratch, span_text(&scratch, SPAN_AT(block.value, "text"))) &&
-		      !span_next(&block));
+	structured = response_denial(span_parse(&scratch, SPAN_AT(result, "structuredContent")));
+	if (span_next(&block))
+		text = response_denial(
+			span_parse(&scratch, span_text(&scratch, SPAN_AT(block.value, "text"))));
+	if (text && span_next(&block))
+		text = RESPONSE_NO_ERROR;
 	editor_fini(&scratch);
-	return has_failed;
+	return structured && text != RESPONSE_SERVER_FAULT ? structured : text;
 }

@@ -2,6 +2,7 @@
 #ifndef MCP_SESSION_NAMED_H
 #define MCP_SESSION_NAMED_H
 
+#include "core/rules/response.h"
 #include "mcp/session/session.h"
 
 /* Stored with a named call's request: "key" if it has one, which its response repeats, or "1". */
@@ -25,8 +26,8 @@ bool mcp_only_records(const struct mcp_session *session);
 /* For each page of tools/list. After the last, the wrapper prints the patterns without a tool. */
 void mcp_named_check_tools(struct mcp_session *session, struct editor *editor, struct str result);
 
-/* Does a tool result have `"ok": false` in its structured content, or as its only text? */
-bool mcp_named_has_failed(struct str result);
+/* As response_denial(), of a tool result's structured content or its only text. */
+enum response_error mcp_result_denial(struct str result);
 
 /* write/version_1/named.c */
 /* Applies the rules for named writes to the input of call->request, once its kind is known. */

@@ -339,16 +339,30 @@ static bool classify_rpc_error(struct forward *forward)
 	return true;
 }
 
+static bool is_declared_failure(const struct forward *forward)
+{
+	const struct action *action = forward->policy->action;
+
+	return forward->facts.has_failed ||
+	       (forward->status == MCP_STORED_TOOL_ERROR && action && action->has_errors &&
+		action->errors == TOOL_ERRORS_FINAL);
+}
+
 void mcp_classify(struct forward *forward)
 {
 	struct str named = http_line_value(forward->headers, STR(MCP_NAMED_HEADER));
-	bool has_failed = named.len && !forward->is_over && forward->status != MCP_STORED_UNCLEAR &&
-			  mcp_named_has_failed(buf_str(&forward->answer_body));
-	bool is_unclear = !classify_rpc_error(forward) && !has_failed &&
-			  leaves_doubt(forward, mcp_named_lines_have_key(forward->headers));
+	enum response_error denial =
+		named.len && !forward->is_over && forward->status != MCP_STORED_UNCLEAR
+			? mcp_result_denial(buf_str(&forward->answer_body))
+			: RESPONSE_NO_ERROR;
+	bool is_server_fault = denial == RESPONSE_SERVER_FAULT && !is_declared_failure(forward);
+	bool is_unclear =
+		!classify_rpc_error(forward) &&
+		(denial ? is_server_fault
+			: leaves_doubt(forward, mcp_named_lines_have_key(forward->headers)));
 
 	forward->invites_retry = forward->status == MCP_STORED_SIGN_IN;
-	if (forward->status == MCP_STORED_RESULT && !forward->facts.has_failed && !has_failed)
+	if (forward->status == MCP_STORED_RESULT && !forward->facts.has_failed && !denial)
 		forward->event = EVENT_SUCCEEDED;
 	else if (forward->invites_retry)
 		forward->event = EVENT_NOT_SENT;
@@ -356,7 +370,10 @@ void mcp_classify(struct forward *forward)
 		forward->event =
 			is_unclear || forward->was_uncertain ? EVENT_LOST_SIGHT : EVENT_REFUSED;
 	if (is_unclear && !forward->failure)
-		forward->failure = "The server's response does not say whether the tool ran.";
+		forward->failure =
+			is_server_fault
+				? REASON_SERVER_FAULT
+				: "The server's response does not say whether the tool ran.";
 }
 
 /* The face does not stream, and sessions end their own calls at shutdown. */

@@ -77,6 +77,7 @@ def check(gate, upstream, path, token, state, **request):
     ({'errors': [ERROR], 'data': {'pay': None, '__typename': 'Mutation'}}, 'unknown'),
     ({'errors': [{**ERROR, 'path': ['pay']}]}, 'unknown'),
     ({'errors': [ERROR, {'extensions': {'code': 'INTERNAL_SERVER_ERROR'}}]}, 'unknown'),
+    ({'errors': [{'extensions': {'code': 'DEADLINE_EXCEEDED'}}]}, 'unknown'),
     ([{'errors': [ERROR]}, {'errors': [ERROR], 'data': None}], 'unknown'),
     ({'data': {'pay': {'id': 1}}}, 'completed'),
     ({'data': {'pay': None}, 'errors': []}, 'completed'),

@@ -127,7 +127,7 @@ void version_1_settle(const struct request *request, struct store_move *move)
 		move->handle = handle_of(request, move->answer.body);
 	else
 		body = read_body(request, &move->answer);
-	move->has_error = body.error == RESPONSE_ERROR;
+	move->has_error = body.error && body.error != RESPONSE_REFUSAL;
 	move->is_named = !is_listed || task->is_named;
 	move->task_memory = is_listed ? memory_of(request, &move->answer, body) : TASK_UNCLEAR;
 }

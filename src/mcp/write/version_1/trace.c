@@ -223,7 +223,7 @@ int mcp_trace_complete(struct mcp_call *call, int status)
 
 	/* A server may report a lost response as a failure, which must not free a key. */
 	if (call->trace && call->request->named && call->trace->is_last_lost &&
-	    call->trace->last_status / 100 != 4 && mcp_named_has_failed(call->response))
+	    call->trace->last_status / 100 != 4 && mcp_result_denial(call->response))
 		return MCP_STORED_UNCLEAR;
 	/* A retry that fails before its first write leaves everything as it was. */
 	if (call->trace && call->trace->is_retry && !call->trace->count)

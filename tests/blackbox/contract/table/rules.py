@@ -29,6 +29,7 @@ BY_INVOICE = {'by': ['invoice']}
 PER_TASK = {'per': 'task', 'by': ['invoice']}
 ALWAYS = {'when': 'always'}
 DECLINED, IF_DECLINED = {'status': 'declined'}, [{'at': '/status', 'is': 'declined'}]
+TIMED_OUT = {'ok': False, 'error': {'type': 'timeout'}}
 PROBED = {'fields': {'invoice': {'type': 'string', 'required': True}, 'amount': {'type': 'integer'}},
           'response': {'reference': '/id'},
           'probe': {'get': '/find?invoice={invoice}', 'found': {'status': 200, 'at': '/data/0', 'as': 201},
@@ -661,6 +662,37 @@ def failure_under_a_success_status_frees_the_key(job):
 def ok_false_is_a_failure(job):
     job.gets(200, {'ok': False})
     job.is_replayed(job.is_sent())
+
+
+@row()
+def ok_false_with_a_timeout_is_unknown(job):
+    for number, error in enumerate([{'type': 'timeout'}, {'status': 500}, 'internal_error']):
+        job.gets(200, {'ok': False, 'error': error}, invoice=(invoice := f'{job.invoice}-{number}'))
+        job.is_refused('outcome-unknown', invoice=invoice)
+    job.gets(200, {'ok': False, 'error': 'invalid_timeout'})
+    job.is_sent()
+
+
+@row('mcp', second={'errors': 'final'})
+def tool_error_with_a_timeout_is_unknown(job):
+    job.gets(400, {'ok': False, 'error': {'type': 'not_found'}})
+    job.gets(500, TIMED_OUT)
+    job.is_refused('outcome-unknown')
+    job.gets(500, TIMED_OUT, name=job.name + '_2')
+    job.is_sent(name=job.name + '_2')
+
+
+@row(failed_when=[{'at': '/error/type', 'is': 'timeout'}])
+def failed_when_outranks_a_timeout(job):
+    job.gets(200, TIMED_OUT)
+    job.is_sent()
+
+
+@row(**PROBED)
+def probe_resolves_ok_false_with_a_timeout(job):
+    job.gets(200, TIMED_OUT)
+    job.bank.found[job.invoice] = []
+    assert succeeds(job, attempt=2).outcome == 'created' and job.writes() == 2
 
 
 @row(succeeded_when=[{'at': '/id'}], failed_when=IF_DECLINED)

@@ -44,7 +44,7 @@ def history(job, first):
 def test_results_equal_those_of_an_action(start, kind, same_user):
     undeclared = start(kind, upstream={'same_user': same_user})
     declared = Job(undeclared.entrance, 'pay', '')
-    firsts = [(201,), (402,), (500,), (200, {'ok': False})]
+    firsts = [(201,), (402,), (500,), (200, {'ok': False}), (200, {'ok': False, 'code': 504})]
     if kind != 'wrapped':  # a local server has no statuses, and loses a response only by exiting
         firsts += [(LOST,), (401,), (429,), (302,)]
     for first in firsts:

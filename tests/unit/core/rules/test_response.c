@@ -185,6 +185,62 @@ static void test_memory(void **state)
 	arena_fini(&mem);
 }
 
+static enum response_error error_of(const char *body)
+{
+	enum response_error error;
+	struct arena mem;
+
+	arena_init(&mem, MEMORY_MAX);
+	error = response_error_of(response_json(STR(""), str_from(body), &mem, NULL), STR(""));
+	arena_fini(&mem);
+	return error;
+}
+
+/* Each counts at the top level and inside `error`, and only beside a denial of success. */
+static void check_denial(const char *members, enum response_error expected)
+{
+	char top[256], inner[256], success[256];
+
+	snprintf(top, sizeof(top), "{\"ok\": false, %s}", members);
+	snprintf(inner, sizeof(inner), "{\"success\": false, \"error\": {%s}}", members);
+	snprintf(success, sizeof(success), "{\"ok\": true, %s}", members);
+	if (error_of(top) != expected || error_of(inner) != expected || error_of(success))
+		fail_msg("%s", members);
+}
+
+static void test_timeout_proves_no_failure(void **state)
+{
+	static const char *const faults[] = {
+		"\"status\": 500",
+		"\"status\": \"503\"",
+		"\"code\": 599",
+		"\"code\": \"ETIMEDOUT\"",
+		"\"code\": \"DEADLINE_EXCEEDED\"",
+		"\"code\": \"upstream_timed_out\"",
+		"\"type\": \"TimeoutError\"",
+		"\"type\": \"server_error\", \"code\": \"invalid_state\"",
+		"\"error\": \"internal_error\"",
+		"\"error\": \"service_unavailable\"",
+	};
+	static const char *const failures[] = {
+		"\"status\": 499",
+		"\"status\": 600",
+		"\"code\": 5003",
+		"\"code\": -500",
+		"\"error\": 500",
+		"\"code\": \"invalid_timeout\"",
+		"\"type\": \"InvalidInternalId\"",
+		"\"error\": \"timeout must be positive\"",
+		"\"message\": \"timeout\"",
+		"\"data\": {\"status\": 500}",
+	};
+
+	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
+		check_denial(faults[i], RESPONSE_SERVER_FAULT);
+	for (size_t i = 0; i < sizeof(failures) / sizeof(failures[0]); i++)
+		check_denial(failures[i], RESPONSE_REFUSAL);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -196,6 +252,7 @@ int main(void)
 		cmocka_unit_test(test_no_value_meets_no_condition),
 		cmocka_unit_test(test_any_condition_is_enough),
 		cmocka_unit_test(test_memory),
+		cmocka_unit_test(test_timeout_proves_no_failure),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
