@@ -9,6 +9,7 @@ struct counting {
 	enum operation_state state;
 	struct arena page;
 	uint64_t count;
+	int64_t finishing; /* those that needs_operator leaves out for that reason */
 };
 
 static void ask(struct api_call *call);
@@ -30,6 +31,16 @@ static bool add_page(struct counting *counting, struct store_command *command)
 	}
 }
 
+static int64_t count_finishing(const struct store_command *page)
+{
+	int64_t count = 0;
+
+	for (size_t i = 0; page->kind == STORE_LIST && !page->result && i < page->list.found_count;
+	     i++)
+		count += record_is_finishing(&page->list.found[i]);
+	return count;
+}
+
 static void counted(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
@@ -37,7 +48,9 @@ static void counted(struct store_command *command)
 	struct json_writer json;
 	struct buf body;
 
+	counting->finishing += count_finishing(command);
 	api_find_obstacles(call);
+	counting->finishing -= count_finishing(command);
 	arena_fini(&counting->page);
 	if (api_operation_failed(call))
 		return;
@@ -49,6 +62,10 @@ static void counted(struct store_command *command)
 	json_open_object(&json);
 	json_name(&json, "count");
 	json_integer(&json, (int64_t)counting->count);
+	if (counting->finishing) {
+		json_name(&json, "finishing");
+		json_integer(&json, counting->finishing);
+	}
 	json_close_object(&json);
 	api_json_end(call, 200, &body);
 }
@@ -72,6 +89,16 @@ static bool has_only_state(struct str query)
 	return true;
 }
 
+/* The store's quick count includes the writes that `finish` or a short hold takes care of. */
+static bool needs_operator_for_all(const struct gate *gate)
+{
+	for (const struct settings *file = NULL; (file = gate_next_settings(gate, file));)
+		for (size_t i = 0; i < file->action_count; i++)
+			if (file->actions[i].finish_ms)
+				return false;
+	return !gate_has_short_hold(gate);
+}
+
 void api_count_operations(struct api_call *call)
 {
 	struct str query = call->exchange->request.parts.query;
@@ -91,7 +118,7 @@ void api_count_operations(struct api_call *call)
 				command->list.filter_term;
 	if (!command->page.filter_account.len && has_only_state(query) &&
 	    (!command->list.filter_blocking || (command->list.filter_state == STATE_UNKNOWN &&
-						!gate_has_short_hold(call->admin->gate)))) {
+						needs_operator_for_all(call->admin->gate)))) {
 		command->kind = command->list.filter_blocking ? STORE_SURVEY : STORE_COUNT_STATES;
 		command->survey = (struct store_survey){0};
 	}

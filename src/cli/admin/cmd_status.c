@@ -25,8 +25,9 @@ static int ask_count(struct admin_client *client, const char *filter, long long 
 /* An older gateway ignores needs_operator, and all its unknown operations need one. */
 static int write_unknown(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
-	long long all = 0, blocking = 0, unblocked;
+	long long all = 0, blocking = 0, finishing, unblocked;
 	int r = ask_count(client, "unknown", &all);
+	struct str counts;
 
 	if (r == EXIT_DONE && all)
 		r = ask_count(client, "unknown&needs_operator=true", &blocking);
@@ -34,17 +35,21 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 		return r;
 	json_name(json, "unknown");
 	json_integer(json, all);
-	unblocked = all - blocking;
-	if (unblocked <= 0) {
-		op_append_fact(text, "Unknown", arena_printf(&client->mem, "%lld", all));
-	} else {
+	finishing = op_member_number(client->json, "finishing");
+	unblocked = all - blocking - finishing;
+	counts = arena_printf(&client->mem, "%lld%s", blocking, unblocked > 0 ? " to resolve" : "");
+	if (finishing)
+		counts = arena_printf(&client->mem, "%lld need%s you, %lld %s being finished",
+				      blocking, blocking == 1 ? "s" : "", finishing,
+				      finishing == 1 ? "is" : "are");
+	if (unblocked > 0) {
 		json_name(json, "unblocked");
 		json_integer(json, unblocked);
-		op_append_fact(text, "Unknown",
-			       arena_printf(&client->mem,
-					    "%lld to resolve (%lld more %s no action)", blocking,
-					    unblocked, unblocked == 1 ? "needs" : "need"));
+		counts =
+			arena_printf(&client->mem, "%.*s (%lld more %s no action)", STR_ARG(counts),
+				     unblocked, unblocked == 1 ? "needs" : "need");
 	}
+	op_append_fact(text, "Unknown", counts);
 	if (blocking)
 		op_append_fact(text, "", STR("Run op list --needs-operator to see what to do."));
 	return EXIT_DONE;
