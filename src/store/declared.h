@@ -18,6 +18,7 @@ enum lookup_kind {
 	LOOKUP_IDEMPOTENCY_KEY, /* the operation that is stored under the client's key */
 	LOOKUP_REPLAYED_KEY,	/* by `hash`: another one that the client's key was used for */
 	LOOKUP_OWN,		/* store_declared.target, which this request made */
+	LOOKUP_SIGNER_KEY,	/* by `hash`: the business key, with a signing key as its account */
 
 	/* By `hash`: the business keys of version 1. */
 	LOOKUP_PLAIN_KEY,
@@ -84,6 +85,7 @@ struct store_declared {
 		follows; /* with DECLARED_SEND: an unknown write that had the key; or zero */
 	/* To note at the target, with caller.credentials, or else at the new operation. */
 	const struct hash *replayed_key; /* or NULL */
+	const struct hash *signer_key;	 /* only for a new operation; or NULL */
 	int64_t first_content;		 /* or 0 */
 	const struct store_operation
 		*known; /* completed; its response is not read again. Or NULL */

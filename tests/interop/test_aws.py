@@ -1,10 +1,12 @@
 """The AWS SDK signs each attempt again, so its retries carry a different Authorization header."""
 import hashlib
 import hmac
+import json
 import re
 
 import pytest
 
+from harness.gate import config
 from harness.people import Person
 from harness.rules import ruled
 from harness.upstream import answer, drop
@@ -45,6 +47,18 @@ def test_a_re_signed_retry_after_a_lost_response_is_not_sent(aws, start_gateway,
     error = aws.write(gateway, 'key', retries=2).error()
     assert (error['status'], error['code']) == (409, 'credential-changed')
     assert upstream.effects() == 1
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('unique', [{'per': 'content'}, {'by': ['QueueUrl']}, {'by': ['QueueUrl'], 'scope': 'account'}],
+                         ids=['content', 'by', 'account'])
+def test_the_sdks_own_retry_of_a_declared_write_is_not_sent(aws, start_gateway, upstream, unique):
+    actions = {'send': {'route': 'POST /', 'operation': 'SendMessage', 'unique': unique}}
+    gateway = start_gateway(json.dumps(config({'url': upstream.url, 'preserve_host': True}, version=2, actions=actions,
+                                              accounts={'from': 'credential'})))
+    upstream.plan('/', aws.failure(500, 'Try again'))
+    error = aws.write(gateway, 'key', retries=2).error()
+    assert (error['status'], error['code'], len(upstream.seen('/'))) == (403, 'other-caller', 1)
 
 
 @pytest.mark.parametrize('settings', [{}, Aws.settings], ids=['default', 'stable-account'])

@@ -40,6 +40,7 @@ enum sender_relation {
 	SENDER_OTHER_DESTINATION,
 	SENDER_OTHER_TASK, /* these two come from the operation, not from digests */
 	SENDER_OTHER_ACCOUNT,
+	SENDER_OTHER_SIGNATURE, /* another account only because the same key signed again */
 };
 
 /* Names point into the digests. */

@@ -238,7 +238,9 @@ static const char *way_out_of_caller(const struct request *request)
 	const char *advice =
 		"Another account, task or user made this write. Ask an operator for its outcome";
 
-	if (decided->relation == SENDER_OTHER_DESTINATION)
+	if (decided->relation == SENDER_OTHER_SIGNATURE)
+		advice = SIGNATURE_ADVICE;
+	else if (decided->relation == SENDER_OTHER_DESTINATION)
 		advice = "If this is a retry, restore the server's earlier value";
 	else if (decided->relation <= SENDER_OTHER_CREDENTIAL &&
 		 policy_upstream(&request->policy)->same_user)

@@ -96,7 +96,8 @@ static void want_declared(struct pg_ledger *pg, const struct store_declared *dec
 		else if (lookup->kind == LOOKUP_FORMER_KEY)
 			pg_want(pg, TABLE_NAME, pg_hash_name(pg, KIND_IDENTITY, &lookup->hash),
 				false);
-		else if (lookup->kind == LOOKUP_REPLAYED_KEY || lookup->kind == LOOKUP_NAMED_KEY)
+		else if (lookup->kind == LOOKUP_REPLAYED_KEY || lookup->kind == LOOKUP_NAMED_KEY ||
+			 lookup->kind == LOOKUP_SIGNER_KEY)
 			want_alias(pg, lookup->hash);
 	}
 }

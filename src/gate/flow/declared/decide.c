@@ -181,7 +181,9 @@ static int compare_declared(struct request *request, struct declared_match *matc
 	match->sender = sender_compare(&rules, stored.sender,
 				       header_digests_split(request->headers.digests).sender);
 	if (is_other_account(request, write))
-		match->sender.relation = SENDER_OTHER_ACCOUNT;
+		match->sender.relation = own->signer.len && match->sender.relation == SENDER_SAME
+						 ? SENDER_OTHER_SIGNATURE
+						 : SENDER_OTHER_ACCOUNT;
 	match->has_other_key =
 		!rules.is_same_key &&
 		((match->fields.has_other_key && !own->is_retyped) || match->sender.has_other_key ||
@@ -227,7 +229,11 @@ static bool is_by_client_key(const struct declared_lookup *lookup)
 static bool has_client_key(const struct store_declared *claim, const struct store_operation *write)
 {
 	for (size_t i = 0; i < claim->count; i++) {
-		if (is_by_client_key(&claim->lookups[i]) && claim->lookups[i].hit.record == write)
+		const struct declared_lookup *lookup = &claim->lookups[i];
+
+		if (lookup->hit.record == write &&
+		    (is_by_client_key(lookup) ||
+		     (lookup->kind == LOOKUP_SIGNER_KEY && str_equal(claim->token, write->token))))
 			return true;
 	}
 	return false;
@@ -424,7 +430,7 @@ static struct operation_id find_followed(const struct request *request)
 	for (size_t i = 0; i < claim->count; i++) {
 		const struct declared_hit *hit = &claim->lookups[i].hit;
 
-		if (!hit->record)
+		if (!hit->record || claim->lookups[i].kind == LOOKUP_SIGNER_KEY)
 			continue;
 		if (is_by_client_key(&claim->lookups[i])) {
 			if (!keyed && hit->is_past_hold && is_of_action(request, hit->record))

@@ -22,9 +22,11 @@ struct declared_write {
 	int64_t content; /* equal for identical requests */
 	struct str generated_token;
 	struct hash replayed_key; /* names the client's idempotency key within the action */
+	struct str signer;	  /* its account without the signature, if that has one; or empty */
 
 	/* earlier.c */
 	size_t lookup_room;
+	struct declared_key signer_key;
 	bool is_retyped; /* digests cannot tell whether a field of its key differs */
 
 	/* decide.c */
@@ -78,6 +80,8 @@ enum step declared_refuse_for_cap(struct request *request);
  * Empty for any other request, and without `unique.by`.
  */
 struct str declared_capped_key(const struct request *request);
+
+#define SIGNATURE_ADVICE "To replay such a retry, use API keys instead"
 
 /* Also for an action without `unique`. The response shows nothing of the stored write. */
 enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender);

@@ -163,6 +163,25 @@ static int look_under_other_form(struct request *request, struct declared_write 
 				  (struct declared_lookup){LOOKUP_BUSINESS_KEY, key.digest});
 }
 
+/* Finds the write that the same access key sent with another signature. Returns 1 if it looks. */
+static int look_under_signer(struct request *request, struct declared_write *write,
+			     const struct rule_unique *unique, struct declared_request subject,
+			     struct declared_key *out_key)
+{
+	int r;
+
+	if (!write->signer.len || unique->is_global ||
+	    !str_equal(subject.named.target.account, request->account))
+		return 0;
+	subject.named.target.account = write->signer;
+	r = declared_key_of(unique, &subject, request->mem, out_key);
+	if (r == 0)
+		r = earlier_add_lookup(
+			request, write,
+			(struct declared_lookup){LOOKUP_SIGNER_KEY, out_key->digest});
+	return r < 0 ? r : !r;
+}
+
 static int look_under(struct request *request, struct declared_write *write,
 		      const struct key_definition *old)
 {
@@ -193,7 +212,8 @@ static int look_under(struct request *request, struct declared_write *write,
 		return r < 0 ? r : 0;
 	write->is_retyped |=
 		is_retyped(&request->policy.action->unique, &write->key, &old->unique, &key);
-	if (look_under_other_form(request, write, &old->unique, subject) != 0)
+	if (look_under_other_form(request, write, &old->unique, subject) != 0 ||
+	    look_under_signer(request, write, &old->unique, subject, &(struct declared_key){0}) < 0)
 		return FAIL_MEMORY;
 	return earlier_add_lookup(request, write,
 				  (struct declared_lookup){LOOKUP_BUSINESS_KEY, key.digest});
@@ -202,9 +222,13 @@ static int look_under(struct request *request, struct declared_write *write,
 int earlier_add_lookups(struct request *request, struct declared_write *write)
 {
 	const struct action_keys *keys = keys_of(request);
-	int r = look_under_other_form(request, write, &request->policy.action->unique,
-				      write->subject);
+	const struct rule_unique *unique = &request->policy.action->unique;
+	int r = look_under_signer(request, write, unique, write->subject, &write->signer_key);
 
+	if (r > 0)
+		write->claim.signer_key = &write->signer_key.digest;
+	if (r >= 0)
+		r = look_under_other_form(request, write, unique, write->subject);
 	for (const struct earlier_definition *it = keys ? keys->earlier : NULL; r == 0 && it;
 	     it = it->next)
 		r = look_under(request, write, &it->definition);

@@ -8,6 +8,7 @@
 #include "core/token.h"
 #include "gate/caller/account.h"
 #include "gate/caller/header_check.h"
+#include "gate/caller/principal.h"
 #include "gate/caller/random_key.h"
 #include "gate/caller/sigv4.h"
 #include "gate/flow/declared/earlier.h"
@@ -152,6 +153,33 @@ static struct named_target target_of(const struct request *request)
 	return target;
 }
 
+/* Under accounts.from: credential, each signature is an account, even that of an SDK's retry. */
+static struct str signer_of(const struct request *request)
+{
+	const struct settings *settings = request->policy.settings;
+	const struct text_list *names = &settings->accounts.credential_headers;
+	struct hasher hasher;
+	struct hash unused;
+	uint64_t key;
+
+	if (settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL ||
+	    !former_account_read(request->account, &unused))
+		return STR("");
+	key = principal_signer(
+		join_header(&request->input.sender, STR("Authorization"), request->mem));
+	if (!key)
+		return STR("");
+	hasher = hasher_of(STR("signer"));
+	hasher_add_number(&hasher, key);
+	for (size_t i = 0; i < names->count; i++) {
+		if (!str_equal_nocase(names->texts[i], STR("Authorization")))
+			hasher_add_part(&hasher, join_header(&request->input.sender,
+							     names->texts[i], request->mem));
+	}
+	return arena_printf(request->mem, "signer %llx",
+			    (unsigned long long)hasher_end_number(&hasher));
+}
+
 static int read_subject(struct request *request, struct declared_write *write)
 {
 	const struct text_list *tenant = &request->policy.settings->accounts.tenant_headers;
@@ -176,7 +204,8 @@ static int read_subject(struct request *request, struct declared_write *write)
 		.header = read_header,
 		.context = request,
 	};
-	return write->subject.named.target.server.at ? 0 : FAIL_MEMORY;
+	write->signer = signer_of(request);
+	return write->subject.named.target.server.at && write->signer.at ? 0 : FAIL_MEMORY;
 }
 
 static int read_digests(struct request *request, struct declared_write *write)

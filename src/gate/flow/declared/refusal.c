@@ -112,6 +112,9 @@ static void advise_caller(const struct request *request, const struct sender_com
 				   ? "If the cookie is no credential, add it to "
 				     "tokens.ignore_cookies. "
 				   : "");
+	else if (sender->relation == SENDER_OTHER_SIGNATURE)
+		buf_printf(out, "Under `accounts.from: credential`, each signature is an "
+				"account. " SIGNATURE_ADVICE ".");
 	else if (sender->relation == SENDER_OTHER_DESTINATION)
 		buf_printf(out,
 			   "If this is a retry, restore the earlier value. Keep a variable that "
@@ -136,6 +139,7 @@ enum step declared_refuse_caller(struct request *request, const struct sender_co
 			"while this server's variables or arguments named another destination",
 		[SENDER_OTHER_TASK] = "outside the task that this API key is bound to",
 		[SENDER_OTHER_ACCOUNT] = "by another account",
+		[SENDER_OTHER_SIGNATURE] = "with the same access key and another signature",
 	};
 	struct buf detail;
 

@@ -108,7 +108,10 @@ struct named_holder {
 };
 struct alias alias_named_key(const struct hash *key, struct named_holder *record);
 
-/* The version 2 write that an idempotency key got as its result, without being stored under it. */
+/*
+ * The version 2 write that an idempotency key got as its result, without being stored under it.
+ * Likewise the newest write of a LOOKUP_SIGNER_KEY.
+ */
 struct alias alias_replayed_key(const struct hash *name, int64_t *op);
 
 /* The newest freed write of a business key that is older than the freed write `before`; 0: any. */

@@ -2,7 +2,7 @@
  * Finds and keeps the writes that have version 2 business keys (see declared_keys.h).
  *
  * A key is the identity in its operation's rule row, so a first write appends rows and adds no
- * alias. Only a later request with another idempotency key or attempt does.
+ * alias. Only a signed one does, or a later request with another idempotency key or attempt.
  */
 #include "store/logic/keys/declared_keys.h"
 
@@ -76,6 +76,7 @@ static int find_operation(struct ledger *ledger, const struct store_command *cla
 		return ledger->rows->find_token(ledger, claim->operation.account,
 						claim->claim.declared->token, out_op);
 	case LOOKUP_REPLAYED_KEY:
+	case LOOKUP_SIGNER_KEY:
 		return alias_read(ledger, alias_replayed_key(&lookup->hash, out_op));
 	case LOOKUP_PLAIN_KEY:
 	case LOOKUP_FORMER_KEY:
@@ -277,6 +278,8 @@ int declared_keys_note(struct ledger *ledger, const struct store_command *claim,
 
 	if (declared->replayed_key)
 		r = alias_write(ledger, alias_replayed_key(declared->replayed_key, &first.op));
+	if (r == 0 && declared->signer_key && declared->step == DECLARED_SEND)
+		r = alias_write(ledger, alias_replayed_key(declared->signer_key, &first.op));
 	if (r == 0 && first.content)
 		r = alias_write(ledger, alias_first_request(first.op, declared->attempt, &first));
 	return r;

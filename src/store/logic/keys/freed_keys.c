@@ -69,7 +69,8 @@ int freed_keys_pass_on(struct ledger *ledger, struct store_command *claim)
 		const struct declared_lookup *lookup = &declared->lookups[i];
 
 		if (lookup->hit.write == WRITE_DONE && !lookup->hit.holds_key &&
-		    lookup->kind != LOOKUP_IDEMPOTENCY_KEY && lookup->kind != LOOKUP_REPLAYED_KEY)
+		    lookup->kind != LOOKUP_IDEMPOTENCY_KEY && lookup->kind != LOOKUP_REPLAYED_KEY &&
+		    lookup->kind != LOOKUP_SIGNER_KEY)
 			r = add_to_list(ledger, key, id_op(&lookup->hit.record->id));
 	}
 	return r < 0 ? r : freed_keys_list(ledger, key, claim->mem, &claim->claim.request);
