@@ -389,6 +389,9 @@ static int write_document(struct import *import, struct buf *out)
 		r = import_find_writes(import);
 	if (r == 0)
 		r = write_upstream(import, out);
+	if (r == 0 && import->options.is_version_2)
+		r = buf_append_str(out, STR("    timeout: 10m   # a slower write gets 504, and its "
+					    "outcome is unknown\n"));
 	if (r == 0)
 		r = import_select_writes(import);
 	if (r == 0 && import->options.is_version_2 && import->write_count)

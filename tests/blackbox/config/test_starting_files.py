@@ -1,4 +1,5 @@
 """The files that a new user starts from: the examples, the packaged file and an OpenAPI import."""
+import concurrent.futures
 import re
 
 import pytest
@@ -6,7 +7,7 @@ import yaml
 
 from harness.gate import ROOT, command
 from harness.openapi import STRING, document, operation, record, run_import
-from harness.upstream import drop
+from harness.upstream import Hold, drop, held
 
 UPSTREAM = 'upstreams: {default: {url: "http://127.0.0.1:9000"}}\n'
 PAYMENT = 'actions:\n  payments:\n    route: POST /v1/payments\n    unique: {by: [invoice_id]}\n'
@@ -22,8 +23,8 @@ API = document({
 
 @pytest.fixture
 def client_of(start_gate, upstream):
-    def serve(text):
-        gate = start_gate(config=text.replace('http://127.0.0.1:9000', upstream.url))
+    def serve(text, **options):
+        gate = start_gate(config=text.replace('http://127.0.0.1:9000', upstream.url), **options)
         key = command('key', 'create', '--account', 'shop', '--agent', 'bot', '--data', gate.data).stdout.strip()
         return lambda path, token=None, bearer='old', **body: gate.post(
             path, token, json=body, headers=[('Counterfoil-Key', key), ('Authorization', f'Bearer {bearer}')])
@@ -145,6 +146,22 @@ def test_every_step_of_a_nested_field_is_checked(tmp_path):
     ]:
         done = protect(tmp_path, f'POST /events by {field}', content=api)
         assert done.returncode == status and (message in done.stderr if message else 'warning' not in done.stderr), done
+
+
+def test_an_imported_file_waits_for_a_slow_write(client_of, upstream, tmp_path, clock):
+    """The default timeout is 30 seconds. A document with a usable server gets the same setting."""
+    with_host = {**API, 'servers': [{'url': 'http://127.0.0.1:9000/v1'}]}
+    assert yaml.safe_load(protect(tmp_path, content=with_host).stdout)['upstreams']['default']['timeout'] == '10m'
+    post = client_of(protect(tmp_path, 'POST /payments by invoice_id').stdout, env=clock.env)
+    hold, mark = Hold(), upstream.mark()
+    upstream.plan('/v1/payments', held(hold))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        first = pool.submit(post, '/v1/payments', invoice_id='7')
+        hold.wait_entered()
+        clock.advance(40)
+        assert post('/v1/payments', invoice_id='8').status == 201
+        hold.release()
+        assert (first.result().status, upstream.effects(since=mark)) == (201, 2)
 
 
 def test_advice_for_a_mistake_is_valid_in_version_2(tmp_path):
