@@ -1,5 +1,6 @@
 # github: GitHub issues, pull requests, reviews and releases: confirms by a marker
 # Hosts: api.github.com, uploads.github.com, *.ghe.com
+# Targets: /input/repositoryId /input/subjectId /input/pullRequestId /input/pullRequestReviewId /input/pullRequestReviewThreadId /input/discussionId /input/issueId /input/projectId /input/ownerId /input/branch/repositoryNameWithOwner /input/branch/id
 #
 # GitHub has no idempotency keys and does not promise that a list shows a write at once, so a
 # missing marker proves nothing.

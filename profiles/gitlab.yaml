@@ -1,5 +1,6 @@
 # gitlab: GitLab issues, merge requests and comments: confirms by a hidden marker
 # Hosts: gitlab.com
+# Targets: /input/noteableId /input/projectPath /input/namespacePath
 #
 # For a self-managed instance, set its URL. GitLab does not promise that a list shows a write at
 # once, so a missing marker proves nothing.

@@ -1,5 +1,6 @@
 # jira: Jira Cloud issues and comments: confirms by a property, never resends (needs a URL)
 # Hosts: *.atlassian.net, api.atlassian.com
+# Targets: /fields/project/key /fields/project/id
 #
 # The URL is https://SITE.atlassian.net, or https://api.atlassian.com for OAuth. Search results can
 # lag, so a missing marker proves nothing. Rate limits have status 429, which needs no setting.

@@ -1,5 +1,6 @@
 # linear: Linear issues and comments: confirms and resends by an ID that the gateway chooses
 # Hosts: api.linear.app
+# Targets: /input/teamId /input/issueId /input/projectId /input/initiativeId /input/parentId
 # Target of commentCreate: {/input/issueId}
 #
 # Both mutations accept a UUID v4 in input.id. Linear does not promise that a query shows a write at

@@ -1,5 +1,6 @@
 # resend: Resend emails: resends with the same idempotency key
 # Hosts: api.resend.com
+# Targets: to
 #
 # Sources:
 #   [1] https://resend.com/docs/dashboard/emails/idempotency-keys

@@ -1,5 +1,6 @@
 # slack: Slack messages: confirms a message by its metadata, never resends
 # Hosts: slack.com, www.slack.com
+# Targets: channel channel_id
 # Target of /api/chat.postEphemeral: {channel}
 # Target of /api/chat.scheduleMessage: {channel}
 #

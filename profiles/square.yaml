@@ -1,5 +1,6 @@
 # square: Square payments, orders, invoices and more: passes on a prompt retry
 # Hosts: connect.squareup.com, connect.squareupsandbox.com
+# Targets: payment_id /order/location_id
 #
 # For the sandbox, set the URL to https://connect.squareupsandbox.com.
 #

@@ -1,5 +1,6 @@
 # stripe: Stripe: resends a POST with the same idempotency key
 # Hosts: api.stripe.com, files.stripe.com, connect.stripe.com, meter-events.stripe.com
+# Targets: payment_intent charge destination
 #
 # Sources:
 #   [1] https://docs.stripe.com/api/idempotent_requests

@@ -46,6 +46,12 @@ struct str profile_baseline_digest(struct str profile, struct str action);
  */
 struct str profile_target(struct str name, const struct action *action);
 
+/*
+ * The body fields that say where a write goes, on the profile's `# Targets:` line, separated by
+ * spaces; or empty. The first that a request has is its target. Only advice depends on them.
+ */
+struct str profile_target_fields(struct str name);
+
 /* The host of its default URL; empty if the user has to give a URL. */
 struct str profile_host(const struct profile *profile);
 

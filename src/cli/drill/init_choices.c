@@ -191,14 +191,6 @@ bool init_choices_list(struct init_choices *choices)
 	return choices->all.count > 0;
 }
 
-/* Version 2 also reads headers and the parts of a multipart body, which a trace does not list. */
-static bool has_untraced_part(const struct init_write *write, struct arena *mem, struct str name)
-{
-	return str_starts_with_nocase(name, STR("header:")) ||
-	       str_contains(write->request->payload.body,
-			    arena_printf(mem, "form-data; name=\"%.*s\"", STR_ARG(name)));
-}
-
 /* The digest of a request's key; 0 after a message. A part that names a parameter loses its
  * pointer. */
 static int64_t read_key(struct init_write *write, const struct traced_request *request,
@@ -216,7 +208,9 @@ static int64_t read_key(struct init_write *write, const struct traced_request *r
 
 		if (part->pointer.len && payload_field(&payload, part->pointer, mem, &value) == 0) {
 			hasher_add_part(&hasher, value);
-		} else if (is_version_2 && has_untraced_part(write, mem, part->name)) {
+		} else if (is_version_2 &&
+			   (str_starts_with_nocase(part->name, STR("header:")) ||
+			    init_has_multipart_field(write->request, part->name, mem))) {
 			hasher_add_part(&hasher, arena_printf(mem, "%p", (const void *)request));
 		} else if (str_contains(write->route,
 					arena_printf(mem, "{%.*s}", STR_ARG(part->name)))) {
@@ -460,11 +454,7 @@ bool init_choices_complete(struct init_choices *choices)
 		}
 		if (is_open && !write->choice)
 			report_undeclared(choices, write);
-		if (write->rule.named.unique.is_per_content && write->rule.may_differ.len)
-			command_message("warning: two requests to %s that differ only in %s count "
-					"as identical. With `per content`, --may-differ suits a "
-					"time or a nonce, but never a message's text",
-					write->route.at, write->rule.may_differ.at);
+		init_fields_check(choices, write);
 	}
 	init_token_advise(&choices->all);
 	if (has_asked && !choices->all.is_same_user &&

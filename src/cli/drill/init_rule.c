@@ -106,6 +106,8 @@ static const char *read_may_differ(struct init_rule *rule, struct str text, stru
 		struct str *list = &rule->may_differ;
 
 		name = str_trim(name);
+		rule->differing =
+			arena_printf(mem, "%.*s%.*s,", STR_ARG(rule->differing), STR_ARG(name));
 		if (str_starts_with_nocase(name, STR("header:"))) {
 			name = str_after(name, STR(":"));
 			list = &rule->ignored_headers;

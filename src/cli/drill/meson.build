@@ -6,6 +6,7 @@ cli_sources += files(
   'command_drill.c',
   'drill_setup.c',
   'init_choices.c',
+  'init_fields.c',
   'init_file.c',
   'init_outcome.c',
   'init_output.c',

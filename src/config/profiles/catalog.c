@@ -131,6 +131,14 @@ struct str profile_target(struct str name, const struct action *action)
 	return template_next(&text, &literal, &field) ? field : STR("");
 }
 
+struct str profile_target_fields(struct str name)
+{
+	struct profile profile;
+
+	return profile_find(name, &profile) ? line_after(profile.text.at, "\n# Targets: ")
+					    : STR("");
+}
+
 struct str profile_host(const struct profile *profile)
 {
 	struct str url = line_after(profile->text.at, "\n    url: https://");

@@ -212,6 +212,8 @@ struct str shape_fields(const struct traced_request *request, struct arena *mem)
 
 	arena_init(&scratch, TRACE_PARSE_MEMORY);
 	buf_init(&out, TEXT_MAX);
+	if (request->client_body.len)
+		payload.body = request->client_body;
 	payload_read(&payload, &scratch);
 	add_members(payload.arguments ? payload.arguments : payload.json, STR(""), &scratch, &out);
 	if (payload.json && payload.json->type == JSON_ARRAY)

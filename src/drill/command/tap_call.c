@@ -9,6 +9,7 @@
 
 #include "drill/command/routes.h"
 #include "gate/flow/request.h"
+#include "gate/headers.h"
 #include "mcp/protocol/events.h"
 #include "mcp/protocol/message.h"
 #include "net/connection.h"
@@ -322,6 +323,31 @@ struct trace_event *drill_tap_note_sent(struct drill_tap *tap, const struct tapp
 	return event;
 }
 
+/* A rule is about the client's fields, so `init` must not see a marker or key of the gateway. */
+static void keep_clients_fields(struct tapped_write *write)
+{
+	const struct action *action = write->tapped.policy.action;
+	const struct exchange *exchange = write->tapped.exchange;
+	struct traced_request *request = &write->event->request;
+	struct trace *trace = write->tap->trace;
+	int64_t key = request->key;
+	struct str coding, body;
+
+	if (!exchange || !action || write->tapped.call->is_streamed ||
+	    !(action->marker.at.len || action->downstream_key.field.len))
+		return;
+	coding = headers_value(&exchange->request, STR("Content-Encoding"));
+	coding = arena_printf(&write->mem, "Content-Encoding: %.*s\r\n", STR_ARG(coding));
+	(void)forward_decode(coding, exchange->body_text, TRACE_BODY_MAX, &write->mem, &body);
+	if (trace->lists_reads) {
+		request->payload.query = trace_copy(trace, exchange->request.parts.query);
+		describe_body(trace, &write->tapped, body, request, &write->mem);
+		request->key = key;
+	} else if (trace->text_len + body.len < TRACE_TEXT_SIZE / 2) {
+		request->client_body = trace_copy(trace, body);
+	}
+}
+
 /* False: its response is of no interest, or the trace is full. */
 static bool begin(struct tapped_write *write)
 {
@@ -334,6 +360,8 @@ static bool begin(struct tapped_write *write)
 	request = describe_request(tapped, &write->mem);
 	write->event = drill_tap_note_sent(write->tap, tapped, &request, &write->mem);
 	write->is_read = request.marking == MARKED_READ;
+	if (write->event)
+		keep_clients_fields(write);
 	if (write->event && !write->is_read)
 		tapped->call->body = drill_tap_mark(write->tap, &write->event->request,
 						    &(struct marker_request){tapped->call->target,
