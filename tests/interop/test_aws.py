@@ -49,7 +49,6 @@ def test_a_re_signed_retry_after_a_lost_response_is_not_sent(aws, start_gateway,
     assert upstream.effects() == 1
 
 
-@pytest.mark.every_case
 @pytest.mark.parametrize('unique', [{'per': 'content'}, {'by': ['QueueUrl']}, {'by': ['QueueUrl'], 'scope': 'account'}],
                          ids=['content', 'by', 'account'])
 def test_the_sdks_own_retry_of_a_declared_write_is_not_sent(aws, start_gateway, upstream, unique):
