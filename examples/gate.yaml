@@ -1353,8 +1353,9 @@ mcp:
       # Version 2 only.
       # command: [sh, find-payout.sh]
       # The values that the search is known to find. An empty result counts as absent only
-      # if every searched value matches in full; for a command, every value of unique.by.
-      # Setting it also drops hits that are stored results of other business keys.
+      # if every searched value matches in full; for a command, every value of unique.by. A
+      # mapping must list exactly those, and there '.*' allows any value. Setting it also
+      # drops hits that are stored results of other business keys.
       # Version 2 only.
       # values: '[A-Z0-9-]{1,64}'
     # For this long after a write's first attempt, the gateway itself sends it again

@@ -39,4 +39,7 @@ const char *find_setting_after_0_7(const struct settings *settings);
 /* The same for release 0.8.0. */
 const char *find_setting_after_0_8(const struct settings *settings);
 
+/* The same for 0.9.0. These change nothing that is stored, so a cluster's peers may lack them. */
+const char *find_setting_after_0_9(const struct settings *settings);
+
 #endif

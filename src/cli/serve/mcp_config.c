@@ -96,6 +96,8 @@ static void require_protocol(struct attach_client *attach, const struct settings
 		attach_require(attach, ATTACH_PROTOCOL_6, find_setting_after_0_7(settings));
 	if (find_setting_after_0_8(settings))
 		attach_require(attach, ATTACH_PROTOCOL_7, find_setting_after_0_8(settings));
+	if (find_setting_after_0_9(settings))
+		attach_require(attach, ATTACH_PROTOCOL_8, find_setting_after_0_9(settings));
 	if (settings->named.has_keys)
 		attach_require(attach, ATTACH_PROTOCOL_4,
 			       settings->accounts.is_project ? "accounts.from: project"

@@ -59,7 +59,7 @@ static void check_value(struct reading *reading, const struct setting *setting,
 			     "use straight quotes and ordinary spaces, or quote the value if it is "
 			     "literal text",
 			     "contains curly quotes or a no-break space");
-	else if (setting->kind != KIND_PATTERN && node->kind == NODE_SCALAR)
+	else if (!setting_has_patterns(setting) && node->kind == NODE_SCALAR)
 		warn_of_value(reading, setting, node);
 }
 
@@ -68,9 +68,10 @@ void check_comparison(struct reading *reading, const struct setting *setting,
 {
 	const char *name = setting_short_name(setting);
 
-	if (setting->kind != KIND_PATTERN && strcmp(name, "is") != 0 && strcmp(name, "in") != 0)
+	if (!setting_has_patterns(setting) && strcmp(name, "is") != 0 && strcmp(name, "in") != 0)
 		return;
 	check_value(reading, setting, node);
 	for (const struct node *item = node->first; item; item = item->next)
-		check_value(reading, setting, item);
+		check_value(reading, setting,
+			    setting->kind == KIND_PATTERNS && item->value ? item->value : item);
 }

@@ -431,15 +431,67 @@ static void check_times(const struct asking *asking)
 			 "is too long: probing would stop before an absent result counts");
 }
 
+/* Whether the probe searches for a client's value of that name, as searched_values_read() does. */
+static bool is_searched(const struct action *action, struct str name)
+{
+	if (action->probe.command)
+		return key_part(action, name);
+	if (str_equal(name, STR(TEMPLATE_OPERATION)) || template_is_marker_name(action, name) ||
+	    (str_equal(name, STR(TEMPLATE_DOWNSTREAM_KEY)) &&
+	     action->downstream_key.from != KEY_FROM_CLIENT))
+		return false;
+	return template_has(action->probe.get, name) || template_has(action->probe.preferred, name);
+}
+
+static void require_pattern(const struct asking *asking, struct str name)
+{
+	char shown[QUOTE_SIZE];
+
+	if (is_searched(&asking->draft->action, name) && !node_key(node_of(asking, "values"), name))
+		complain(asking, "values",
+			 "add it with a pattern for its tested values, or with '.*' for any value",
+			 "lacks `%s`, which the probe searches for", quote(shown, name));
+}
+
+static void check_listed_values(const struct asking *asking)
+{
+	const struct action *action = &asking->draft->action;
+	struct str templates[] = {action->probe.get, action->probe.preferred}, literal, name;
+	char shown[QUOTE_SIZE];
+
+	for (const struct node *key = node_of(asking, "values")->first; key; key = key->next) {
+		if (!is_searched(action, key->text))
+			report_add(
+				asking->reading->report, key->place,
+				action->probe.command
+					? "remove it, or spell it as in unique.by"
+					: "remove it, or spell it as in the search's braces",
+				"probe.values lists `%s`, which is not a client's value that the "
+				"probe searches for",
+				quote(shown, key->text));
+	}
+	for (size_t i = 0; action->probe.command && i < action->unique.count; i++)
+		require_pattern(asking, action->unique.by[i].name);
+	for (size_t i = 0; !action->probe.command && i < 2; i++) {
+		while (template_next(&templates[i], &literal, &name)) {
+			if (!template_has(templates[i], name) &&
+			    (i || !template_has(templates[1], name)))
+				require_pattern(asking, name);
+		}
+	}
+}
+
 static void check_values(const struct asking *asking)
 {
-	asking->inquiry->values = asking->draft->rules.probe_values.pattern;
-	if (asking->inquiry->values && asking->inquiry->command &&
-	    !draft_gives(asking->draft, "unique.by"))
+	if (!has(asking, "values") || !asking->inquiry->values)
+		return;
+	if (asking->inquiry->command && !draft_gives(asking->draft, "unique.by"))
 		complain(
 			asking, "values",
 			"remove it, and let the program fail for a value that it cannot search for",
 			"checks a command's values of unique.by, but the action has none");
+	else if (!asking->inquiry->values->shared && asking->inquiry->get.len)
+		check_listed_values(asking);
 }
 
 void check_inquiry(struct reading *reading, struct action_draft *draft, const char *name)

@@ -239,6 +239,45 @@ static int read_pattern(struct reading *reading, const struct setting *setting,
 	return 0;
 }
 
+/* The matcher cannot decide on text that is not UTF-8, so an entry of '.*' does without it. */
+static int read_patterns(struct reading *reading, const struct setting *setting,
+			 const struct rule_values **member, const struct node *node)
+{
+	struct arena *mem = &reading->settings->mem;
+	struct rule_values *values =
+		arena_zalloc(mem, sizeof(*values) + node->count * sizeof(*values->entries));
+	struct action_field read = {0};
+	char shown[QUOTE_SIZE], name[2 * QUOTE_SIZE];
+	struct setting entry = *setting;
+	int r = values ? 0 : fail(FAIL_MEMORY);
+
+	*member = values;
+	if (r == 0 && node->kind == NODE_SCALAR) {
+		r = read_pattern(reading, setting, &read, node);
+		values->shared = read.pattern;
+	}
+	entry.name = name;
+	for (const struct node *key = node->first; r == 0 && key; key = key->next) {
+		const struct node *value = key->value;
+
+		if (key->is_refused || value->is_refused || read_is_duplicate(reading, node, key))
+			continue;
+		snprintf(name, sizeof(name), "%s for `%s`", setting->name, quote(shown, key->text));
+		read.pattern = NULL;
+		if (value->kind != NODE_SCALAR || yaml_is_null(value))
+			value_report(reading, &entry, value->place,
+				     "give one, such as '[a-z]+', or '.*' for any value",
+				     "is not a regular expression");
+		else if (!str_equal(value->text, STR(".*")))
+			r = read_pattern(reading, &entry, &read, value);
+		values->entries[values->count] =
+			(struct rule_value){arena_str(mem, key->text), read.pattern};
+		if (!values->entries[values->count++].name.at)
+			r = fail(FAIL_MEMORY);
+	}
+	return r;
+}
+
 static int read_number(struct reading *reading, const struct setting *setting,
 		       const struct json_number **member, const struct node *node)
 {
@@ -396,6 +435,8 @@ int value_read_of_action(struct reading *reading, const struct setting *setting,
 		return read_values(reading, setting, member, node);
 	case KIND_PATTERN:
 		return read_pattern(reading, setting, member, node);
+	case KIND_PATTERNS:
+		return read_patterns(reading, setting, member, node);
 	case KIND_NUMBER:
 		return read_number(reading, setting, member, node);
 	default:

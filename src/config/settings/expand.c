@@ -38,7 +38,7 @@ static int trim_lines(struct reading *reading, const struct setting *setting, st
 	int r;
 
 	if (setting->kind == KIND_VALUE || setting->kind == KIND_VALUES ||
-	    setting->kind == KIND_PATTERN)
+	    setting_has_patterns(setting))
 		return 0;
 	r = node_trim_lines(node, is_summary(setting), &reading->settings->mem);
 	for (struct node *item = node->first; r == 0 && item && node->kind == NODE_LIST;
@@ -71,7 +71,7 @@ int expand_setting(struct reading *reading, const struct setting *setting, struc
 	struct expansion expansion = {.surroundings = reading->surroundings,
 				      .mem = &reading->settings->mem,
 				      .report = reading->report,
-				      .keeps_malformed = setting->kind == KIND_PATTERN};
+				      .keeps_malformed = setting_has_patterns(setting)};
 	bool holds_settings = setting->kind == KIND_FIELDS || setting->kind == KIND_ITEM ||
 			      setting->kind == KIND_CONDITIONS || setting->kind == KIND_CAPS ||
 			      (setting->kind == KIND_WHEN && node->kind != NODE_SCALAR);

@@ -33,6 +33,8 @@ static enum node_kind shape_of(const struct setting *setting, const struct node 
 	case KIND_SELECTION:
 	case KIND_STATUS:
 		return node->kind == NODE_LIST ? NODE_LIST : NODE_SCALAR;
+	case KIND_PATTERNS:
+		return node->kind == NODE_MAP ? NODE_MAP : NODE_SCALAR;
 	case KIND_HEADER_NAMES:
 	case KIND_EDITS:
 	case KIND_ROUTES:

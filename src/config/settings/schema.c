@@ -195,6 +195,9 @@ static void write_type(struct json_writer *json, const struct setting *setting)
 	case KIND_POINTERS:
 		write_types(json, setting->name, "string", "array");
 		return;
+	case KIND_PATTERNS:
+		write_types(json, setting->name, "string", "object");
+		return;
 	case KIND_SELECTION:
 		write_types(json, setting->name, "boolean", "array");
 		return;

@@ -33,6 +33,7 @@ enum setting_kind {
 	KIND_VALUE,	 /* const struct json_value * */
 	KIND_VALUES,	 /* struct value_list */
 	KIND_PATTERN,	 /* struct action_field: its pattern */
+	KIND_PATTERNS,	 /* const struct rule_values * */
 	KIND_NUMBER,	 /* const struct json_number * */
 	KIND_SENT,	 /* struct str: the name of a header that the gate itself sends */
 	KIND_STATUS,	 /* uint64_t[8]; a status, or a list of them */
@@ -141,6 +142,11 @@ bool setting_is_section(struct str path);
  */
 bool setting_is_short(const struct setting *setting);
 
+static inline bool setting_has_patterns(const struct setting *setting)
+{
+	return setting->kind == KIND_PATTERN || setting->kind == KIND_PATTERNS;
+}
+
 struct field_list {
 	struct action_field *fields;
 	size_t count;
@@ -199,7 +205,6 @@ struct rules_draft {
 	struct selection unique_ignore_case;
 	struct text_list probe_incomplete, lookup_incomplete, probe_ignore, lookup_ignore;
 	struct text_list probe_command;
-	struct action_field probe_values; /* only its pattern */
 	struct value_list job_completed, job_failed, job_cancelled;
 	struct str lock_version;
 	int lock_held; /* enum draft_held */

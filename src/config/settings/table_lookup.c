@@ -27,6 +27,7 @@ static const char *const type_names[KIND_COUNT_OF] = {
 	[KIND_VALUE] = "a value",
 	[KIND_VALUES] = "a list of values",
 	[KIND_PATTERN] = "a regular expression",
+	[KIND_PATTERNS] = "a regular expression, or a mapping with one for each field",
 	[KIND_NUMBER] = "a number",
 	[KIND_SENT] = "a header name",
 	[KIND_STATUS] = "a status or a list of them",

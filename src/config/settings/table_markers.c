@@ -111,14 +111,14 @@ const struct setting setting_marker_rows[] = {
 		 "this file's directory, reads the write as JSON, and prints `{\"found\": false}` "
 		 "or `{\"found\": true, \"response\": BODY}`."},
 	{.name = ACTION_PREFIX "probe.values",
-	 .kind = KIND_PATTERN,
-	 .at = offsetof(struct action_draft, rules.probe_values),
+	 .kind = KIND_PATTERNS,
+	 .at = IN_ACTION(probe.values),
 	 .example = "'[A-Z0-9-]{1,64}'",
 	 .needs_version_2 = true,
 	 .help = "The values that the search is known to find. An empty result counts as absent "
 		 "only if every searched value matches in full; for a command, every value of "
-		 "unique.by. Setting it also drops hits that are stored results of other business "
-		 "keys."},
+		 "unique.by. A mapping must list exactly those, and there '.*' allows any value. "
+		 "Setting it also drops hits that are stored results of other business keys."},
 	{.name = ACTION_PREFIX "probe.post",
 	 .kind = KIND_QUESTION,
 	 .at = IN_ACTION(probe.post),

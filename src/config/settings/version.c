@@ -297,3 +297,12 @@ const char *find_setting_after_0_8(const struct settings *settings)
 	}
 	return NULL;
 }
+
+const char *find_setting_after_0_9(const struct settings *settings)
+{
+	for (size_t i = 0; i < settings->action_count; i++) {
+		if (settings->actions[i].probe.values && !settings->actions[i].probe.values->shared)
+			return "a mapping in probe.values";
+	}
+	return NULL;
+}

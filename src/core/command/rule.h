@@ -187,6 +187,16 @@ struct rule_command {
 	int64_t environment; /* positive: a digest of the variables, or a constant for serve */
 };
 
+/* An empty result counts only if every searched value matches its pattern in full. */
+struct rule_values {
+	const struct matcher *shared; /* by all values; NULL: each has an entry */
+	size_t count;
+	struct rule_value {
+		struct str name;	       /* a placeholder; for a command, a part of `by` */
+		const struct matcher *pattern; /* NULL allows any bytes */
+	} entries[];
+};
+
 /* A question to the service: is it there? Of `probe` and of `lookup`. */
 struct rule_inquiry {
 	struct str get; /* path and query with {names}, see core/template.h; empty: no such rule */
@@ -219,8 +229,7 @@ struct rule_inquiry {
 
 	const struct rule_command *command; /* or NULL; `get` is then derived from it */
 
-	/* Probe only: an empty result counts only if every searched value matches in full. */
-	const struct matcher *values; /* or NULL */
+	const struct rule_values *values; /* probe only; or NULL */
 };
 
 /* How to follow work that the upstream accepts now and finishes later. */

@@ -73,7 +73,8 @@ static const char *find_obstacle(struct trial *trial)
 	if (!why && trial->ask.status == 401)
 		why = "the upstream rejected the probe's credential (401)";
 	if (!why && trial->ask.has_untested_value)
-		why = "a searched value does not match probe.values";
+		why = arena_printf(&trial->ask_mem, "`%.*s` is untested", STR_ARG(trial->ask.field))
+			      .at;
 	return why ? why : check_approval(trial);
 }
 

@@ -16,13 +16,25 @@
 #include "gate/gate.h"
 #include "gate/upstream/key_values.h"
 
-enum { RESPONSE_MAX = 64 * 1024, RESPONSE_MEMORY = 64 * RESPONSE_MAX };
+#include <stdio.h>
 
-static bool matches(const struct matcher *pattern, struct str text, size_t *work)
+enum { RESPONSE_MAX = 64 * 1024, RESPONSE_MEMORY = 64 * RESPONSE_MAX, WHY_SIZE = 512 };
+
+/* A name without an entry, as of a write from under another file, is untested. */
+static bool matches(const struct rule_values *values, struct str name, struct str text,
+		    size_t *work)
 {
+	const struct matcher *pattern = values->shared;
 	bool is_match = false;
 
-	return matcher_match_whole(pattern, text, work, &is_match) == 0 && is_match;
+	for (size_t i = 0; i < values->count; i++) {
+		if (!str_equal(values->entries[i].name, name))
+			continue;
+		pattern = values->entries[i].pattern;
+		if (!pattern)
+			return true;
+	}
+	return pattern && matcher_match_whole(pattern, text, work, &is_match) == 0 && is_match;
 }
 
 bool searched_values_allow_absence(struct ask *ask)
@@ -45,13 +57,15 @@ bool searched_values_allow_absence(struct ask *ask)
 			  STR("probe.values"), ". Resolve the operation.");
 		return false;
 	}
-	while (value && matches(ask->inquiry->values, value->text, &work))
+	while (value && matches(ask->inquiry->values, value->name, value->text, &work))
 		value = value->next;
 	ask->has_untested_value = value != NULL;
 	if (value)
-		ask_doubt(ask, "Nothing was found, but the value of", value->name,
-			  " does not match probe.values. Write it to a test API; if `counterfoil "
-			  "op probe` finds that write, widen probe.values and reload.");
+		ask_doubt(
+			ask, "Nothing was found, but the value of", value->name,
+			" does not match probe.values. Write it to a test API; if `counterfoil "
+			"op probe` finds it, widen probe.values, then start a new run or send the "
+			"gateway SIGHUP.");
 	return !value;
 }
 
@@ -151,7 +165,7 @@ static const struct searched_value *find_untested(const struct sent_write *write
 			    ask.request.headers, mem, ask.key) != 0 ||
 	    !read_values(&ask, &reading, &value))
 		return NULL;
-	while (value && matches(action->probe.values, value->text, &work))
+	while (value && matches(action->probe.values, value->name, value->text, &work))
 		value = value->next;
 	return value;
 }
@@ -160,7 +174,7 @@ void searched_values_check_pattern(struct gate *gate, const struct sent_write *w
 {
 	const struct action *action = write->policy->action;
 	const struct searched_value *value;
-	char id[OPERATION_ID_TEXT + 1];
+	char id[OPERATION_ID_TEXT + 1], why[WHY_SIZE];
 	struct log_line line;
 	struct arena scratch;
 
@@ -173,10 +187,13 @@ void searched_values_check_pattern(struct gate *gate, const struct sent_write *w
 		log_text(&line, "operation", id);
 		log_str(&line, "action", action->name);
 		log_str(&line, "field", value->name);
-		log_text(&line, "why",
-			 "this value does not match probe.values, a regular expression for the "
-			 "whole value, so the probe cannot prove such a write absent; run op probe "
-			 "on this operation, and if it is found, widen probe.values");
+		snprintf(
+			why, sizeof(why),
+			"the value of `%.*s` does not match probe.values, a regular expression for "
+			"the whole value, so the probe cannot prove such a write absent; run op "
+			"probe on this operation, and if it is found, widen probe.values",
+			STR_ARG(value->name));
+		log_text(&line, "why", why);
 		log_end(&line);
 	}
 	arena_fini(&scratch);
@@ -222,17 +239,18 @@ void searched_values_check_response(const struct action *action, const struct st
 {
 	const struct rule_inquiry *probe = &action->probe;
 	struct str body = settlement->move.answer.body;
-	char id[OPERATION_ID_TEXT + 1];
+	char id[OPERATION_ID_TEXT + 1], why[WHY_SIZE];
 	struct log_line line;
 	size_t work = 0;
 
 	for (size_t i = 0; body.len <= RESPONSE_MAX && i < action->unique.count; i++) {
 		const struct rule_part *part = &action->unique.by[i];
+		bool is_by_name = probe->command || template_has(probe->get, part->name);
+		struct str name = is_by_name ? part->name : part->pointer;
 
-		if (!(probe->command || template_has(probe->get, part->name) ||
-		      template_has(probe->get, part->pointer)) ||
+		if (!(is_by_name || template_has(probe->get, name)) ||
 		    !may_show_other(body, inquiry_last_step(part->pointer), parts[i]) ||
-		    (probe->values && !matches(probe->values, parts[i], &work)) ||
+		    (probe->values && !matches(probe->values, name, parts[i], &work)) ||
 		    !shows_other(action, part, parts[i], body))
 			continue;
 		operation_id_write(&settlement->operation.id, id);
@@ -240,11 +258,12 @@ void searched_values_check_response(const struct action *action, const struct st
 		log_text(&line, "operation", id);
 		log_str(&line, "action", action->name);
 		log_str(&line, "field", part->name);
-		log_text(&line, "why",
-			 "the API returned another value than it was sent, so the probe may miss "
-			 "such a write and let it be sent twice; run op probe on this operation, "
-			 "and "
-			 "if it is not found, exclude such values with probe.values");
+		snprintf(why, sizeof(why),
+			 "the API returned another value of `%.*s` than it was sent, so the probe "
+			 "may miss such a write and let it be sent twice; run op probe on this "
+			 "operation, and if it is not found, exclude such values with probe.values",
+			 STR_ARG(part->name));
+		log_text(&line, "why", why);
 		log_end(&line);
 	}
 }

@@ -229,6 +229,22 @@ def test_new_setting_beside_a_busy_0_7_0_gateway_names_that_gateway(shell, api, 
 
 
 @pytest.mark.long
+def test_values_for_each_field_are_refused_beside_a_busy_0_9_0_gateway(shell, api, release_0_9_0):
+    """Once it is idle, it is replaced."""
+    def declare(values):
+        probe = {'get': '/find?title={title}', 'found': {'status': 200}, 'absent': {'status': 404}, 'values': values}
+        return shell.configure(version=2, upstreams={'default': {'url': api.url}},
+                               actions={'mail': {'route': 'POST /x', 'unique': {'by': ['title']}, 'probe': probe}})
+
+    shell.binary = release_0_9_0
+    old = shell.open(*declare('[a-z]+'))
+    shell.binary, named = BINARY, declare({'title': '.*'})
+    assert_refused(shell.under(named, ['true']), 'from an older release and does not support a mapping in probe.values')
+    old.end()
+    assert shell.under(named, ['true']).returncode == 0 and runs(BINARY, shell)
+
+
+@pytest.mark.long
 def test_installed_wrapper_keeps_the_content_keys_of_0_8_0(shell, release_0_8_0):
     """They have no directory, and neither have those of a wrapper that is still the old program."""
     def call(binary, **arguments):

@@ -327,7 +327,9 @@ static const char *with_probe(const char *text, const struct contract_action *ac
 	    settle_ms_of(action));
 	if (action >= &actions[FIRST_FINISH_ACTION])
 		ADD(text, "  timeout: %dms,", SEND_TIMEOUT_MS);
-	if (action->rewrites_items)
+	if (action->rewrites_items && action->has_broad_search)
+		ADD(text, "  values: {%s: '.*', item: '[1-%d]'},", shop, PLAIN_ITEM_MAX);
+	else if (action->rewrites_items)
 		ADD(text, "  values: 'shop-[0-9]|[1-%d]',", PLAIN_ITEM_MAX);
 	ADD(text, "  found: {status: 200, at: /data/0, as: 201},");
 	return ADD(text, "  absent: {status: 200, empty: /data}}");

@@ -98,6 +98,42 @@ def test_every_value_from_the_client_is_checked(start):
             job.is_sent(**write)
 
 
+@pytest.mark.parametrize('probe', [None, COMMAND], ids=['search', 'command'])
+@pytest.mark.parametrize('name', ENTRANCES)
+def test_mapping_widens_a_pattern_for_a_write_that_is_unknown(start, name, probe):
+    # `.*` also allows a line break.
+    job = start(name, probe, values='[a-z]+')
+    fail(job, invoice='Week 3\né')
+    job.is_refused('outcome-unknown', '`invoice`', invoice='Week 3\né')
+    job.probe['values'] = {'invoice': '.*'}
+    job.entrance.restart()
+    job.is_replayed(job.is_sent(invoice='Week 3\né'), invoice='Week 3\né')
+
+
+def test_each_field_has_its_own_pattern(start):
+    # A plain pattern would allow either kind of value in both places.
+    job = start(values={'/invoice': '[0-9]+', 'shop': '.*', 'header:X-Till': '[a-z]+'},
+                get='/find?i={/invoice}&s={shop}&t={header:X-Till}&o={operation}',
+                rules={'route': 'POST /pay/{shop}', 'unique': {'by': ['/invoice', 'header:X-Till']}})
+    for invoice, till, field in ('a', 'a', '/invoice'), ('1', '1', 'header:X-Till'), ('1', 'a', None):
+        write = {'invoice': invoice, 'suffix': '/%FF%20%C3%A9', 'headers': {'X-Till': till}}
+        lost = fail(job, **write)
+        if field:
+            assert probed(job, lost)['field'] == field
+            job.is_refused('outcome-unknown', f'`{field}`', **write)
+        else:
+            job.is_sent(**write)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('invoice', ['..', 'x' * 9000], ids=['dot segment', 'too long'])
+def test_any_value_does_not_bend_the_search(start, invoice):
+    # The probe cannot run, so the write stays unknown.
+    job = start(values={'invoice': '.*'}, get='/find/{invoice}/all')
+    fail(job, invoice=invoice)
+    job.is_refused('outcome-unknown', invoice=invoice)
+
+
 def test_write_without_an_id(start):
     # Its searched field is checked too. An equal record is neither dropped nor taken for its result.
     job = start(values='[a-z]+', rules={'unique': {'per': 'content'}, 'unknown_fields': 'keep',
@@ -248,7 +284,7 @@ def test_report_has_the_whole_reason(start):
     job.is_refused('outcome-unknown')
     run = job.entrance.run(Sender())
     job.entrance.end_clients()
-    assert 'widen probe.values and reload' in ' '.join(run.report)
+    assert 'start a new run or send the gateway SIGHUP' in ' '.join(run.report)
 
 
 @pytest.mark.parametrize('probe, rules', [(None, {}), (COMMAND, {}), (None, {'dispatch': 'outbox'})])
@@ -260,17 +296,21 @@ def test_value_that_misses_the_pattern_is_logged_once(start, probe, rules):
     gate.stop()
     line, = (line for line in gate.log_lines() if line['event'] == 'searched_value_untested')
     assert (line['operation'], line['field']) == (writes[1].operation, 'invoice') and 'canary' not in str(line)
+    assert '`invoice`' in line['why']
 
 
-def test_changed_value_is_logged(start):
+@pytest.mark.every_case
+@pytest.mark.parametrize('values', ['[A-Za-z ]+', {'invoice': '[A-Za-z ]+'}], ids=['plain', 'mapping'])
+def test_changed_value_is_logged(start, values):
     # Only if the pattern allows it, and without the value.
-    job = start(values='[A-Za-z ]+')
+    job = start(values=values)
     writes = [job.gets(201, {'payment': {'invoice': value.strip().lower()}}, invoice=value)
               for value in ('rent', 'May-1', 'canary ')]
     gate = job.entrance.gate
     gate.wait_log('searched_value_changed')
     line, = (line for line in gate.log_lines() if line['event'] == 'searched_value_changed')
     assert (line['operation'], line['field']) == (writes[2].operation, 'invoice') and 'canary' not in str(line)
+    assert '`invoice`' in line['why']
 
 
 @pytest.mark.every_case
@@ -283,3 +323,54 @@ def test_pattern_that_cannot_work_is_rejected(tmp_path, values, unique, error):
         'actions': {'pay': {'route': 'POST /pay', 'unique': unique, 'probe': {**COMMAND, 'values': values}}}}))
     ran = command('config', 'check', tmp_path / 'file')
     assert ran.returncode and error in ran.stdout + ran.stderr
+
+
+def checked(tmp_path, action, **upstream):
+    (tmp_path / 'file').write_text(json.dumps({
+        'version': 2, 'upstreams': {'default': {'url': 'http://127.0.0.1:1', **upstream}},
+        'actions': {'pay': {'route': 'POST /pay/{shop}', 'unique': {'by': ['invoice']}, **action}}}))
+    ran = command('config', 'check', tmp_path / 'file')
+    return ran.returncode, ran.stdout + ran.stderr
+
+
+KEYED = {**HTTP, 'get': '/find?k={downstream_key}'}
+SCANNED = {'get': '/{shop}/all?since={since}', 'prefer': '/all?i={invoice}', 'found': {'status': 200},
+           'scan': {'items': '/data', 'marker': '/ref'}}
+MAPPINGS = {
+    'exact': (HTTP, {'invoice': '.*'}, {}, None),
+    'missing': (HTTP, {}, {}, 'probe.values lacks `invoice`'),
+    'not searched': (HTTP, {'invoice': 'a', 'shop': 'a'}, {}, 'probe.values lists `shop`'),
+    'other spelling': (HTTP, {'/invoice': 'a'}, {}, "as in the search's braces"),
+    'invalid': (HTTP, {'invoice': '[a-'}, {}, 'probe.values for `invoice` is invalid'),
+    'null': (HTTP, {'invoice': None}, {}, 'probe.values for `invoice` is not a regular expression'),
+    'list': (HTTP, {'invoice': ['a']}, {}, 'probe.values for `invoice` is not a regular expression'),
+    'exempt': ({**HTTP, 'get': '/find?o={operation}'}, {'operation': '.*'}, {}, 'lists `operation`'),
+    'generated key': (KEYED, {}, {'downstream_key': 'Key'}, None),
+    "client's key": (KEYED, {}, {'downstream_key': {'header': 'Key', 'from': 'client'}}, 'lacks `downstream_key`'),
+    'token': ({**HTTP, 'get': '/find?k={token}'}, {}, {}, 'lacks `token`'),
+    'both lists': (SCANNED, {'shop': '.*', 'invoice': 'a'}, {'marker': {'at': '/ref'}}, None),
+    'preferred list': (SCANNED, {'shop': '.*'}, {'marker': {'at': '/ref'}}, 'lacks `invoice`'),
+    'body of a post': ({**HTTP, 'get': None, 'post': '/{shop}/find', 'with': {'i': '{invoice}'}}, {'shop': '.*'}, {},
+                       'lacks `invoice`'),
+    'command': (COMMAND, {'shop': '.*'}, {}, 'lacks `invoice`'),
+}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('probe, values, more, error', MAPPINGS.values(), ids=MAPPINGS)
+def test_mapping_lists_exactly_the_searched_values(tmp_path, probe, values, more, error):
+    # A field without a pattern would otherwise be taken for tested.
+    probe = {name: value for name, value in probe.items() if value}
+    status, said = checked(tmp_path, {'probe': {**probe, 'values': values}, **more})
+    assert (bool(status), said.count(error or 'probe.values')) == (bool(error), bool(error)), said
+
+
+def test_mapping_is_merged_with_a_profile(tmp_path):
+    # Field by field, so a changed search must remove the entry that it no longer has.
+    (tmp_path / 'shop.yaml').write_text(json.dumps({'actions': {'pay': {
+        'route': 'POST /pay/{shop}',
+        'probe': {**HTTP, 'get': '/{shop}/find?i={invoice}', 'values': {'shop': '.*', 'invoice': 'a'}}}}}))
+    for probe, is_valid in [({'values': {'invoice': 'b'}}, True), ({'values': 'b'}, True), ({'get': HTTP['get']}, False),
+                            ({'get': HTTP['get'], 'values': {'shop': None}}, True)]:
+        status, said = checked(tmp_path, {'probe': probe}, profile=str(tmp_path / 'shop.yaml'))
+        assert (status == 0) == is_valid, said
