@@ -49,7 +49,8 @@ struct attempt {
 	struct search_place place;
 	struct search_scan scan;
 	struct search_response response;
-	struct str fields, from, to, ignored, incomplete, values, lines;
+	struct str fields, from, to, ignored, incomplete, lines;
+	struct search_values values;
 	bool has_absent, has_leftovers;
 };
 
@@ -213,9 +214,7 @@ static bool propose(struct attempt *it)
 		write_scan(it, &out);
 	if (it->has_absent && !it->search->is_command)
 		write_absent(it, &out);
-	if (it->values.len)
-		buf_printf(&out, "      values: '%s'   # like those that the search found\n",
-			   it->values.at + 1);
+	buf_append_str(&out, it->values.lines);
 	if (it->has_absent)
 		buf_printf(&out, "      settle: " INIT_SETTLE
 				 "   # how long a write can take to appear\n");
@@ -623,33 +622,20 @@ static bool prove_absent(struct attempt *it)
 	return explain(it, ask->why);
 }
 
-/* Each placeholder gets an alternative, so that a date does not allow its colon in a title. */
-static void derive_values(struct attempt *it)
+/* A 404 may only mean that the API stored the write under another spelling of the list's name. */
+static bool is_absent_by_empty_list(const struct attempt *it)
 {
-	while (it->searched[0]) {
-		struct str texts[SEARCH_SAMPLES_MAX], one;
-
-		for (size_t i = 0; i < it->count; i++) {
-			texts[i] = str_cut(it->searched[i]->text, MATCHER_TEXT_MAX);
-			it->searched[i] = it->searched[i]->next;
-		}
-		one = search_derive_values(texts, it->count, &it->mem);
-		one = arena_printf(&it->mem, "|%.*s", STR_ARG(one));
-		if (!str_contains(it->values, one) &&
-		    (!it->values.len || it->values.len + one.len <= SETTINGS_PATTERN_MAX))
-			it->values = arena_printf(&it->mem, "%.*s%.*s", STR_ARG(it->values),
-						  STR_ARG(one));
-	}
+	return !it->search->is_command && it->place.is_listed && it->place.empty.at &&
+	       it->unused_status == 200;
 }
 
 static void state_limits(const struct attempt *it)
 {
-	if (it->values.len)
-		command_message("an empty result counts only for values like the %zu tested: the "
-				"same kinds of character, and up to 64 characters or the longest "
-				"tested. Any other lost write is held until you test its value and "
-				"widen probe.values: '%s'",
-				it->count, it->values.at + 1);
+	if (it->values.tested.len)
+		command_message("an empty result counts only for %s: the same kinds of character, "
+				"and up to 64 characters or the longest tested. Any other lost "
+				"write is held until you test its value and widen probe.values",
+				it->values.tested.at);
 	command_message(
 		"a record that the search hides, such as a draft or a closed item, still looks "
 		"absent, and can be written twice. Make the search return every state");
@@ -748,7 +734,8 @@ static enum search_proof prove(struct attempt *it, struct searched_writes *write
 		return SEARCH_PROVED_NOTHING;
 	it->has_absent = prove_absent(it);
 	if (it->has_absent || it->search->is_command)
-		derive_values(it);
+		it->values = search_derive_setting(it->searched, it->count, it->action,
+						   is_absent_by_empty_list(it), &it->mem);
 	if (!propose(it) || it->mem.has_hit_ceiling)
 		return SEARCH_PROVED_NOTHING;
 	warn(it);
@@ -783,7 +770,7 @@ enum search_proof init_search_run(const struct init_search *search,
 	command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof], STR_ARG(line));
 	while (str_split(&it.why, '\n', &line))
 		command_message("%.*s", STR_ARG(line));
-	if (proof && (it.values.len || (is_scan(&it) && it.has_absent)))
+	if (proof && (it.values.lines.len || (is_scan(&it) && it.has_absent)))
 		state_limits(&it);
 	*out_lines = proof ? arena_str(mem, it.lines) : STR("");
 	search_runner_close(&it.runner);

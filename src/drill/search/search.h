@@ -28,6 +28,12 @@ const char *search_follow_route(struct str *lines, const struct route *route, st
 const char *search_follow_request(struct str lines, struct str route, const struct json_value *body,
 				  struct str form, struct arena *mem);
 
+/*
+ * Whether the placeholder is a route parameter that only selects a list, as {repo} does in
+ * /repos/{repo}/issues: in the paths of both the write and its probe, and not in `by`.
+ */
+bool search_selects_list(const struct action *action, struct str name);
+
 /* As a YAML string. */
 const char *search_quote(struct str text, struct arena *mem);
 
@@ -86,6 +92,20 @@ struct search_response search_derive_response(const struct search_sample *sample
 
 /* A pattern for texts like these, of which one is not empty. It fits in YAML's single quotes. */
 struct str search_derive_values(const struct str *values, size_t count, struct arena *mem);
+
+struct search_values {
+	struct str lines;  /* probe.values as YAML; empty if no client's value is searched for */
+	struct str tested; /* for a message: each restricted placeholder with an example */
+};
+
+/*
+ * From the searched values of `count` writes; it moves `lists` to their ends. With `frees_lists`,
+ * a parameter that search_selects_list() may have any value, which takes a mapping.
+ */
+struct searched_value;
+struct search_values search_derive_setting(struct searched_value **lists, size_t count,
+					   const struct action *action, bool frees_lists,
+					   struct arena *mem);
 
 /* The member or item at `index`; its value is NULL after the last. An item has no name. */
 struct json_member search_child(const struct json_value *value, size_t index);

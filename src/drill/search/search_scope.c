@@ -64,6 +64,36 @@ const char *search_follow_route(struct str *lines, const struct route *route, st
 	return NULL;
 }
 
+/* Each use of the placeholder is a whole segment of the path, and another segment follows. */
+static bool is_inner_segment(struct str target, struct str name)
+{
+	struct str literal, found;
+	bool is_path = true, is_inner = false;
+
+	while (template_next(&target, &literal, &found)) {
+		is_path = is_path && str_find(literal, '?') == literal.len;
+		if (!str_equal(found, name))
+			continue;
+		is_inner = is_path && str_ends_with(literal, STR("/")) && target.len > 1 &&
+			   target.at[0] == '/' && !strchr("/?#", target.at[1]);
+		if (!is_inner)
+			break;
+	}
+	return is_inner;
+}
+
+bool search_selects_list(const struct action *action, struct str name)
+{
+	for (size_t i = 0; i < action->unique.count; i++) {
+		if (str_equal(action->unique.by[i].name, name))
+			return false;
+	}
+	/* A field of that name would fill the placeholder in the parameter's place. */
+	return !action_field(action->fields, action->field_count, name) &&
+	       is_inner_segment(action->route.pattern, name) &&
+	       is_inner_segment(action->probe.get, name);
+}
+
 /* In `limit=50` or `"page": 1`, a number says nothing of the write. */
 static bool follows_paging_name(struct str before)
 {

@@ -6,7 +6,10 @@
  */
 #include "drill/search/search.h"
 
+#include "config/settings.h"
+#include "core/rules/inquiry.h"
 #include "core/text.h"
+#include "gate/upstream/searched_values.h"
 
 #include <ctype.h>
 #include <sys/param.h>
@@ -92,4 +95,48 @@ struct str search_derive_values(const struct str *values, size_t count, struct a
 		   kinds.has_space && !kinds.has_trailing ? "(?<!\\s)" : "");
 	buf_fini(&kinds.others);
 	return text_take(&out, mem);
+}
+
+/* Each placeholder gets its own pattern, so that a date does not allow its colon in a title. */
+struct search_values search_derive_setting(struct searched_value **lists, size_t count,
+					   const struct action *action, bool frees_lists,
+					   struct arena *mem)
+{
+	static const char like[] = "like those that the search found";
+	struct str either = {0}, entries = {0};
+	struct search_values values = {0};
+	bool needs_mapping = false;
+
+	while (lists[0]) {
+		struct str texts[SEARCH_SAMPLES_MAX], name = lists[0]->name, one;
+		struct str example = inquiry_show(lists[0]->text, mem);
+		struct str key = arena_printf(mem, "        %s: '", search_quote(name, mem));
+		bool is_any = frees_lists && search_selects_list(action, name);
+
+		for (size_t i = 0; i < count; i++) {
+			texts[i] = str_cut(lists[i]->text, MATCHER_TEXT_MAX);
+			lists[i] = lists[i]->next;
+		}
+		if (str_contains(entries, key))
+			continue;
+		needs_mapping |= is_any;
+		one = is_any ? STR(".*") : search_derive_values(texts, count, mem);
+		entries =
+			arena_printf(mem, "%.*s%.*s%.*s'   # %s\n", STR_ARG(entries), STR_ARG(key),
+				     STR_ARG(one), is_any ? "it only selects the list" : like);
+		one = arena_printf(mem, "|%.*s", STR_ARG(one));
+		if (!str_contains(either, one) &&
+		    (!either.len || either.len + one.len <= SETTINGS_PATTERN_MAX))
+			either = arena_printf(mem, "%.*s%.*s", STR_ARG(either), STR_ARG(one));
+		if (!is_any)
+			values.tested = arena_printf(
+				mem, "%.*s%s{%.*s} values like `%.*s`", STR_ARG(values.tested),
+				values.tested.len ? " and " : "", STR_ARG(name), STR_ARG(example));
+	}
+	if (needs_mapping)
+		values.lines = arena_printf(mem, "      values:\n%.*s", STR_ARG(entries));
+	else if (either.len)
+		values.lines =
+			arena_printf(mem, "      values: '%s'   # %s\n", either.at + 1, like);
+	return values;
 }

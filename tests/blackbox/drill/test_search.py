@@ -221,7 +221,7 @@ def test_search_follows_the_route_parameter(user, search, written):
 def test_values_are_those_that_were_tested(user):
     """The drill's write with another kind of value is held."""
     probe, said = init(user, listed)
-    assert probe['values'] == '[a-z0-9-]{1,64}' and probe['values'] in said
+    assert probe['values'] == '[a-z0-9-]{1,64}' and 'only for {invoice} values like `canary-1`' in said
     assert 'prove' not in said and 'draft' in said and 'response.reference' not in said
     ran = user.drill('error-before', '--strict', script=pays('Canary 1'))
     assert (ran.returncode, user.api.runs[-1]) == (1, []) and 'widen probe.values' in ran.stdout
