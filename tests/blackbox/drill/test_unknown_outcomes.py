@@ -173,10 +173,11 @@ def test_marker_is_not_named_as_a_difference(user: User) -> None:
 
 @pytest.mark.parametrize('pay, verdict, effects', [
     ({**FINISH, 'probe': {**PROBE, 'values': 'INV-[0-9]+'}}, 'pass', 1),
+    ({**FINISH, 'probe': {**PROBE, 'values': {'invoice': '.*'}}}, 'pass', 1),
     ({'unique': CONTENT, 'finish': '10m', 'marker': {'at': '/reference'}, 'probe': SCAN}, 'pass', 1),
     ({**FINISH, 'approval': {'when': 'always'}}, 'pass', 1),
     ({**FINISH, 'probe': {'command': ['false']}}, 'not_applicable', None),
-], ids=['probe', 'scan', 'approval', 'command'])
+], ids=['probe', 'mapping', 'scan', 'approval', 'command'])
 def test_file_with_finish(user: User, pay: Settings, verdict: str, effects: int | None) -> None:
     configure(user, pay, undeclared='deny')
     status, cases = rehearse(user)
