@@ -233,7 +233,9 @@ struct run_report {
 	atomic_bool is_kept;   /* a gateway has taken it */
 	atomic_uint version;   /* odd during a change */
 	atomic_int connecting; /* open connections that have carried no request yet */
-	atomic_ullong dropped; /* events that did not fit */
+	atomic_uint
+		dropped_finishing; /* writes under `finish` that wait for a recount; was padding */
+	atomic_ullong dropped;	   /* other events that did not fit */
 	atomic_ullong repeats; /* writes that were sent again, and would not have been stopped */
 	size_t used;	       /* items from here on are free */
 	struct report_item items[REPORT_ITEMS_MAX];
@@ -241,12 +243,19 @@ struct run_report {
 	struct report_item replays[REPORT_REPLAYS_MAX];
 
 	/* Releases up to 0.4.0 neither write nor read what follows. */
-	atomic_bool has_succeeded; /* the command exited with 0; set by the run */
-	atomic_uint direct_used;   /* slots taken; may exceed their number */
+	atomic_bool has_succeeded;	     /* the command exited with 0; set by the run */
+	atomic_bool has_dropped_undelivered; /* takes padding */
+	atomic_uint direct_used;	     /* slots taken; may exceed their number */
 	struct {
 		atomic_bool is_ready; /* from then on, the item does not change */
 		struct report_item item;
 	} direct[REPORT_DIRECT_MAX];
+};
+
+/* The writes under `finish` that a full report has no item for, as the store last counted them. */
+struct report_unlisted {
+	atomic_size_t finishing, unmade;
+	_Atomic int64_t until_ms; /* the last of their deadlines */
 };
 
 static inline bool report_is_background(enum report_kind kind)
@@ -321,7 +330,7 @@ void report_place_set_path(struct report_place *place, struct str masked);
 /* Whether one line of the report counts both. */
 bool report_is_same_line(const struct report_item *a, const struct report_item *b);
 
-/* Replaces the item of the same operation, or counts one more of its line. NULL: no room. */
+/* Replaces the item of the same operation, or counts one more of its line. NULL: it is dropped. */
 struct report_item *run_report_add(struct run_report *report, const struct report_item *item);
 
 /* Makes the advice on a route's replays cover a write that was sent there under another ID. */

@@ -73,6 +73,8 @@ struct run_shared {
 	struct run_coverage coverage; /* protocol 4; the gateway writes it */
 	atomic_bool is_reading_task;  /* likewise; a write that came now could not be compared */
 	bool has_jobs;		      /* likewise; see struct interception */
+
+	struct report_unlisted unlisted; /* likewise, after release 0.9.0 */
 };
 
 #define RUN_SHARED_SIZE_1 (offsetof(struct run_shared, counters.observed) + sizeof(atomic_ullong))

@@ -34,9 +34,19 @@ static bool is_drilled(void)
 	return getenv(ATTACH_DRILL_VARIABLE) != NULL;
 }
 
+/* A recount moves writes from the report's count to the other, so that is read on both sides. */
+static struct report_finishing count_finishing(const struct run_shared *shared, int64_t before_ms)
+{
+	size_t unlisted = shared->unlisted.finishing;
+	struct report_finishing open = run_report_finishing(&shared->report, before_ms);
+
+	open.count += MAX(unlisted, shared->unlisted.finishing);
+	open.until_ms = MAX(open.until_ms, shared->unlisted.until_ms);
+	return open;
+}
+
 void run_finish_await(struct link *link, struct child *child)
 {
-	const struct run_report *report = &link->shared->report;
 	int64_t ended_ms = env_wall_ms(&env_machine), now_ms = ended_ms;
 	struct report_finishing open;
 
@@ -45,7 +55,7 @@ void run_finish_await(struct link *link, struct child *child)
 	/* A write that is listed as queued or approved may have become unknown since. */
 	if (link->attach.options[ATTACH_PROTOCOL_7])
 		run_summary_review(link);
-	open = run_report_finishing(report, ended_ms + CLAIM_MS);
+	open = count_finishing(link->shared, ended_ms + CLAIM_MS);
 	for (int round = 0; open.count && !child->end_signals && child->channel >= 0 &&
 			    now_ms < time_add(MAX(open.until_ms, ended_ms), GRACE_MS);
 	     round++) {
@@ -53,17 +63,17 @@ void run_finish_await(struct link *link, struct child *child)
 			announce(&open);
 		(void)child_await_second_signal(child, round ? CHECK_MS : 0);
 		(void)link_ask(link, &(struct run_handover){0}, RUN_ASK_REPORT);
-		open = run_report_finishing(report, ended_ms + CLAIM_MS);
+		open = count_finishing(link->shared, ended_ms + CLAIM_MS);
 		now_ms = env_wall_ms(&env_machine);
 	}
 }
 
 int run_finish_status(const struct link *link, int status)
 {
-	const struct run_report *report = &link->shared->report;
-	size_t count = run_report_finishing(report, INT64_MAX).count +
-		       run_report_count(report, REPORT_UNFINISHED);
+	const struct run_shared *shared = link->shared;
+	size_t count = count_finishing(shared, INT64_MAX).count;
 
+	count += shared->unlisted.unmade + run_report_count(&shared->report, REPORT_UNFINISHED);
 	if (status != 0 || !count || is_drilled())
 		return status;
 	command_message("the command exited 0, but the run fails: %zu write%s with `finish` %s not "

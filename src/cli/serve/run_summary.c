@@ -212,6 +212,7 @@ static void print_report(const struct link *link, const char *data)
 	run_report_read(&link->shared->report, true, &shown);
 	print_items(&shown, shown.replays, shown.replay_count + shown.sent_count, link, data);
 	print_items(&shown, shown.lines, shown.count, link, data);
+	shown.omitted += link->shared->unlisted.finishing + link->shared->unlisted.unmade;
 	if (shown.omitted)
 		buf_printf(&line, "and %llu more. ", (unsigned long long)shown.omitted);
 	else if (!link->shared->report.is_kept && link->shared->counters.writes)

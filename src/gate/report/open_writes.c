@@ -7,6 +7,8 @@
 #include "gate/background_send.h"
 #include "gate/project.h"
 
+#include <sys/param.h>
+
 bool open_write_is_awaited(const struct request *request)
 {
 	return request->result.has_operation &&
@@ -295,6 +297,26 @@ void open_write_review(const struct settings *settings, const struct store_comma
 		run_report_add(report, &item);
 	else
 		run_report_settle(report, &write->id);
+}
+
+void open_writes_recount(const struct settings *settings, const struct store_list *page,
+			 struct run_report *report, struct report_unlisted *sum)
+{
+	for (size_t i = 0; i < page->found_count; i++) {
+		const struct store_operation *write = &page->found[i];
+		struct report_item item = {.id = write->id};
+
+		if (!is_left_to_finish(write, REPORT_NONE) || run_report_find(report, &write->id))
+			continue;
+		open_write_place(settings, write, &item.place);
+		describe_finishing(settings, write, &item);
+		if (run_report_add(report, &item))
+			continue;
+		sum->finishing += item.kind == REPORT_FINISHING;
+		sum->unmade += item.kind != REPORT_FINISHING;
+		sum->until_ms = MAX(sum->until_ms, item.finish_by_ms);
+		report->dropped_finishing--;
+	}
 }
 
 static bool add_earlier(void *report, const struct settings *settings,

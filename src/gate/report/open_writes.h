@@ -25,6 +25,11 @@ void open_write_report(const struct request *request, const struct report_place 
 void open_write_review(const struct settings *settings, const struct store_command *find,
 		       int64_t now_ms, struct run_report *report);
 
+/* Takes a page of the run's writes. Lists those under `finish` that have no item, or counts them.
+ */
+void open_writes_recount(const struct settings *settings, const struct store_list *page,
+			 struct run_report *report, struct report_unlisted *sum);
+
 /* Marks an item that is in flight or unknown, if its run may have to wait for it. */
 void open_write_mark(const struct request *request, struct report_item *item);
 

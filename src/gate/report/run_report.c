@@ -16,6 +16,7 @@
 enum {
 	PLACES_PER_KIND = 48, /* leaves about half of the items for operations */
 	UNSENT_MAX = 256,
+	NO_SLOT = REPORT_ITEMS_MAX,
 	READ_TRIES = 20,
 	READ_PAUSE_US = 1000,
 };
@@ -91,8 +92,9 @@ static bool is_backlog(enum report_kind kind)
 	return kind == REPORT_QUEUED || kind == REPORT_EARLIER;
 }
 
-/* The index of the item to update, else of a free one; REPORT_ITEMS_MAX if there is no room. */
-static size_t find_slot(const struct run_report *report, const struct report_item *item)
+/* The item to update, else a free one, else NO_SLOT. *out_is_full: its kind may have more. */
+static size_t find_slot(const struct run_report *report, const struct report_item *item,
+			bool *out_is_full)
 {
 	size_t used = used_of(report), slot = used, of_kind = 0;
 	size_t places = is_about_replays(item->kind) || item->kind == REPORT_REPLAYED
@@ -100,6 +102,7 @@ static size_t find_slot(const struct run_report *report, const struct report_ite
 				: PLACES_PER_KIND;
 	bool is_single = is_of_operation(item->kind), is_unsent = item->kind == REPORT_NOT_SENT;
 
+	*out_is_full = false;
 	for (size_t i = 0; i < used; i++) {
 		const struct report_item *other = &report->items[i];
 
@@ -110,23 +113,100 @@ static size_t find_slot(const struct run_report *report, const struct report_ite
 			slot = i;
 		of_kind += other->kind == item->kind;
 	}
-	if (is_backlog(item->kind))
-		return of_kind < UNSENT_MAX ? slot : REPORT_ITEMS_MAX;
-	return is_single || of_kind < (is_unsent ? UNSENT_MAX : places) ? slot : REPORT_ITEMS_MAX;
+	if (is_backlog(item->kind) || is_unsent ? of_kind >= UNSENT_MAX
+						: !is_single && of_kind >= places)
+		return NO_SLOT;
+	*out_is_full = slot == NO_SLOT;
+	return slot;
 }
 
-struct report_item *run_report_add(struct run_report *report, const struct report_item *item)
+static bool is_finishing(const struct report_item *item)
 {
-	size_t slot = find_slot(report, item);
-	struct report_item line = *item;
-	uint64_t count = 1;
+	return item->kind == REPORT_FINISHING || (item->kind && item->detail == DETAIL_MAY_FINISH);
+}
 
-	if (slot == REPORT_ITEMS_MAX) {
+static bool is_undelivered(const struct report_item *item)
+{
+	return item->kind >= REPORT_UNKNOWN && item->kind <= REPORT_UNSEEN;
+}
+
+/* What a decision would have read from this item stays on record. */
+static void drop(struct run_report *report, const struct report_item *item)
+{
+	if (is_undelivered(item))
+		report->has_dropped_undelivered = true;
+	if (is_finishing(item) || item->kind == REPORT_UNFINISHED)
+		report->dropped_finishing++;
+	else
 		report->dropped += item->kind != REPORT_IN_FLIGHT && item->place.method[0] &&
 				   item->kind != REPORT_TASK_REPLAYED &&
 				   item->kind != REPORT_TASK_SENT &&
 				   item->kind != REPORT_TASK_UNDONE && !is_suspicion(item->kind) &&
 				   !is_backlog(item->kind);
+}
+
+/* The last item of a kind that repeats the line of the one before it, which is *out_earlier. */
+static size_t find_repeated(const struct run_report *report, enum report_kind kind,
+			    size_t *out_earlier)
+{
+	size_t later = NO_SLOT;
+
+	for (size_t i = REPORT_ITEMS_MAX; i-- > 0;) {
+		if (report->items[i].kind != kind)
+			continue;
+		*out_earlier = i;
+		if (later != NO_SLOT &&
+		    report_is_same_line(&report->items[i], &report->items[later]))
+			return later;
+		later = i;
+	}
+	return NO_SLOT;
+}
+
+/*
+ * The item that a full report gives up for a new one. Writes that need no action go first. Then
+ * no kind may crowd out another, and no line another of its kind.
+ */
+static size_t make_room(struct run_report *report, const struct report_item *item)
+{
+	size_t counts[REPORT_KINDS] = {0}, earlier = NO_SLOT;
+	size_t slot = find_repeated(report, REPORT_FINISHED, &earlier);
+	enum report_kind most = item->kind;
+	bool has_line = false;
+
+	if (slot != NO_SLOT) {
+		report->items[earlier].count += report->items[slot].count;
+		return slot;
+	}
+	for (size_t i = 0; i < REPORT_ITEMS_MAX; i++) {
+		enum report_kind kind = report->items[i].kind;
+
+		if ((unsigned)kind < REPORT_KINDS && ++counts[kind] > counts[most])
+			most = kind;
+		has_line = has_line || report_is_same_line(&report->items[i], item);
+	}
+	if (counts[most] > counts[item->kind] + 1) {
+		slot = find_repeated(report, most, &earlier);
+		slot = slot == NO_SLOT ? earlier : slot;
+	} else if (!has_line) {
+		slot = find_repeated(report, item->kind, &earlier);
+	}
+	if (slot != NO_SLOT)
+		drop(report, &report->items[slot]);
+	return slot;
+}
+
+struct report_item *run_report_add(struct run_report *report, const struct report_item *item)
+{
+	bool is_full;
+	size_t slot = find_slot(report, item, &is_full);
+	struct report_item line = *item;
+	uint64_t count = 1;
+
+	if (is_full && (slot = make_room(report, item)) != NO_SLOT)
+		report->items[slot].kind = REPORT_NONE;
+	if (slot == NO_SLOT) {
+		drop(report, item);
 		return NULL;
 	}
 	if (!is_of_operation(item->kind) && report->items[slot].kind)
@@ -275,12 +355,12 @@ static struct report_finishing count_finishing(const struct run_report *report, 
 		const struct report_item *item = &report->items[i];
 		int64_t created_ms = (int64_t)(bytes_to_u64(item->id.bytes) >> 16);
 
-		if (created_ms < before_ms && (item->kind == REPORT_FINISHING ||
-					       (item->kind && item->detail == DETAIL_MAY_FINISH))) {
+		if (created_ms < before_ms && is_finishing(item)) {
 			found.count++;
 			found.until_ms = MAX(found.until_ms, item->finish_by_ms);
 		}
 	}
+	found.count += report->dropped_finishing;
 	return found;
 }
 
@@ -505,10 +585,10 @@ bool run_report_has_undelivered(const struct run_report *report, const char *hos
 {
 	struct report_item *items = malloc((REPORT_ITEMS_MAX + REPORT_DIRECT_MAX) * sizeof(*items));
 	size_t count = items ? copy_items(report, items) : 0;
-	bool is_found = !items;
+	bool is_found = !items || report->has_dropped_undelivered;
 
 	for (size_t i = 0; i < count && !is_found; i++)
-		is_found = items[i].kind >= REPORT_UNKNOWN && items[i].kind <= REPORT_UNSEEN &&
+		is_found = is_undelivered(&items[i]) &&
 			   strncmp(items[i].place.host, host, HOST_TEXT_SIZE) == 0;
 	free(items);
 	return is_found;
@@ -522,7 +602,7 @@ void run_report_read(const struct run_report *report, bool has_ended, struct rep
 
 	read_replays(report, items, count, out);
 	out->count = 0;
-	out->omitted = report->dropped + (items ? 0 : used_of(report));
+	out->omitted = report->dropped + report->dropped_finishing + (items ? 0 : used_of(report));
 	merge_blocked(items, count);
 	group(items, count, has_ended, has_ended && !report->has_succeeded, of_kind);
 	share_lines(of_kind, shares);

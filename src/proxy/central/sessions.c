@@ -313,7 +313,7 @@ struct worker *central_sessions_tally(struct central *central, const struct work
 		sum->counters.failed += session->counters.failed;
 		sum->counters.unapproved += session->counters.unapproved;
 		sum->counters.stopped += session->counters.stopped;
-		sum->report.dropped += session->report.dropped;
+		sum->report.dropped += session->report.dropped + session->report.dropped_finishing;
 	}
 	for (size_t i = 0; session && i < session->report.used; i++) {
 		if (sum->report.used < REPORT_ITEMS_MAX)

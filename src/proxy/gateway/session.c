@@ -40,8 +40,10 @@ struct run_session {
 	size_t lookup_position; /* in the report */
 	struct run_record *record;
 	struct hub_report listed;
-	struct loop_timer saving; /* of the report, for the console */
-	bool is_reviewing, has_ended;
+	struct loop_timer saving;	/* of the report, for the console */
+	struct report_unlisted recount; /* so far, during a review */
+	unsigned recounted;		/* the report's dropped_finishing at its start */
+	bool is_reviewing, is_recounting, has_ended;
 	bool has_request[HOST_SLOTS]; /* by the digest of host and port */
 	struct tls_context *tls;      /* NULL until a connection needs it */
 };
@@ -66,6 +68,7 @@ struct lookup {
 static void session_drop(struct run_session *session);
 static void continue_review(struct run_session *session);
 static void look_up_task(struct run_session *session, struct operation_id before);
+static void continue_recount(struct run_session *session, const struct store_command *page);
 
 static void save_report(struct run_session *session)
 {
@@ -139,7 +142,9 @@ static void on_found(struct store_command *command)
 	struct run_session *session = lookup->session;
 	struct generation *generation = lookup->generation;
 
-	if (command->kind == STORE_LIST) {
+	if (command->kind == STORE_LIST && !command->list.filter_task.len) {
+		continue_recount(session, command);
+	} else if (command->kind == STORE_LIST) {
 		if (command->result == 0 && !session->shared->task_age)
 			session->shared->task_age = age_of(&command->list, session->facts.id);
 		if (command->result == 0 && !is_version_2(session) &&
@@ -242,17 +247,58 @@ static void end_review(struct run_session *session)
 	close(fd);
 }
 
+/* A job's writes are not stored under the run, so then all writes since its start count. */
+static void list_writes(struct run_session *session, struct operation_id before)
+{
+	struct store_command command = {.kind = STORE_LIST, .page.limit = STORE_LIST_MAX};
+
+	command.page.before = before;
+	if (session->shared->has_jobs)
+		command.list.filter_from_ms = session->shared->started_ms;
+	else
+		command.list.filter_run = session->facts.id;
+	ask_store(session, &command);
+}
+
+/* Until a recount has ended, the dropped writes count as not made. */
+static void continue_recount(struct run_session *session, const struct store_command *page)
+{
+	struct run_shared *shared = session->shared;
+
+	if (page->result != 0)
+		return;
+	open_writes_recount(settings_of(session), &page->list, &shared->report, &session->recount);
+	if (page->page.has_more) {
+		list_writes(session, page->page.next_before);
+		return;
+	}
+	shared->unlisted.until_ms = session->recount.until_ms;
+	shared->unlisted.unmade = session->recount.unmade;
+	shared->unlisted.finishing = session->recount.finishing;
+	shared->report.dropped_finishing -= session->recounted;
+}
+
+/* It looks up the listed writes. The store then counts those that a full report has dropped. */
 static void continue_review(struct run_session *session)
 {
+	struct run_shared *shared = session->shared;
 	struct operation_id id;
 
 	while (session->is_reviewing && !session->lookups) {
-		session->is_reviewing = run_report_next_unknown(&session->shared->report,
-								&session->lookup_position, &id);
-		if (session->is_reviewing)
-			look_up(session, &id);
-		else
+		if (session->is_recounting) {
+			session->is_reviewing = session->is_recounting = false;
 			end_review(session);
+		} else if (run_report_next_unknown(&shared->report, &session->lookup_position,
+						   &id)) {
+			look_up(session, &id);
+		} else {
+			session->is_recounting = true;
+			session->recount = (struct report_unlisted){0};
+			session->recounted = shared->report.dropped_finishing;
+			if (session->recounted || shared->unlisted.finishing ||
+			    shared->unlisted.unmade)
+				list_writes(session, (struct operation_id){0});
+		}
 	}
 }
 

@@ -99,13 +99,14 @@ def curl(url: str) -> str:
     return f"""curl -s -o /dev/null -H 'Prefer: wait=0' --json '{{"id": 7}}' {url}/write"""
 
 
-def read_until(process: subprocess.Popen, text: str) -> None:
+def read_until(process: subprocess.Popen, text: str) -> str:
     """Bytewise, so that communicate() gets the rest."""
     seen = b''
     while text.encode() not in seen or not seen.endswith(b'\n'):
         byte = process.stderr.buffer.raw.read(1)
         assert byte, seen
         seen += byte
+    return seen.decode()
 
 
 @pytest.fixture
