@@ -20,6 +20,7 @@
 #include <stdarg.h>
 #include <stdbool.h>
 #include <string.h>
+#include <time.h>
 
 enum { LEADING_MAX = 16, TIME_MEMORY = 4096 };
 
@@ -511,19 +512,76 @@ int command_misused(const struct command *command, const char *format, ...)
 	return EXIT_USAGE;
 }
 
-bool command_read_operation(const struct command *command, const char *text,
-			    char out_id[OPERATION_ID_TEXT + 1])
+bool command_is_operation(const char *text, char out_id[OPERATION_ID_TEXT + 1])
 {
+	char whole[OPERATION_ID_TEXT + 1] = "op_000000000000000000";
+	size_t padding = strlen(text) == SHORT_ID_TEXT ? strlen(whole) : 0;
 	struct operation_id id;
 
-	if (!operation_id_read(str_from(text), &id)) {
-		command_misused(command,
-				"invalid operation ID \"%s\": expected op_ followed by 26 letters "
-				"and digits",
-				text);
+	snprintf(whole + padding, sizeof(whole) - padding, "%s", text);
+	if (!operation_id_read(str_from(padding ? whole : text), &id))
 		return false;
+	operation_id_write(&id, whole);
+	memcpy(out_id, whole + padding, sizeof(whole) - padding);
+	return true;
+}
+
+bool command_read_operation(const struct command_call *call, const char *text,
+			    char out_id[OPERATION_ID_TEXT + 1])
+{
+	if (!command_is_operation(text, out_id))
+		command_misused(call->command,
+				"invalid operation ID \"%s\": expected op_ followed by 26 letters "
+				"and digits, or the last 8 of them",
+				text);
+	else if (strlen(out_id) == SHORT_ID_TEXT && command_value(call, "--yes"))
+		command_misused(call->command, "--yes needs the full ID, which `op show %s` prints",
+				out_id);
+	else
+		return true;
+	return false;
+}
+
+void short_id_offer(struct short_id_search *search, struct str id)
+{
+	if (str_ends_with(id, str_from(search->wanted)) &&
+	    !str_equal(id, str_from(search->found[0])))
+		snprintf(search->found[search->found[0][0] != 0], OPERATION_ID_TEXT + 1, "%.*s",
+			 STR_ARG(id));
+}
+
+int short_id_result(const struct short_id_search *search, const char *among,
+		    char out_id[OPERATION_ID_TEXT + 1])
+{
+	if (search->found[1][0]) {
+		command_message("both %s and %s end in %s; give the full ID", search->found[0],
+				search->found[1], search->wanted);
+		return EXIT_USAGE;
 	}
-	operation_id_write(&id, out_id);
+	if (!search->found[0][0]) {
+		command_message("no %s has an ID that ends in %s; check it, or give the full ID "
+				"from `op list | cat`",
+				among, search->wanted);
+		return EXIT_USAGE;
+	}
+	memcpy(out_id, search->found[0], OPERATION_ID_TEXT + 1);
+	return EXIT_DONE;
+}
+
+/* False unless `text` is today or yesterday. Days differ in length, so mktime() subtracts one. */
+static bool read_day(const char *text, int64_t now_ms, int64_t *out_ago_ms)
+{
+	time_t now = (time_t)(now_ms / 1000);
+	int days = strcmp(text, "yesterday") == 0;
+	struct tm day;
+
+	if ((!days && strcmp(text, "today") != 0) || !localtime_r(&now, &day))
+		return false;
+	day = (struct tm){.tm_year = day.tm_year,
+			  .tm_mon = day.tm_mon,
+			  .tm_mday = day.tm_mday - days,
+			  .tm_isdst = -1};
+	*out_ago_ms = now_ms - (int64_t)mktime(&day) * 1000;
 	return true;
 }
 
@@ -541,14 +599,14 @@ bool command_read_time(const struct command_call *call, size_t option, char room
 	arena_fini(&mem);
 	if (is_time)
 		return true;
-	if (value_duration(str_from(text), &ago_ms)) {
+	if (read_day(text, now_ms, &ago_ms) || value_duration(str_from(text), &ago_ms)) {
 		time_format(ago_ms < now_ms ? now_ms - ago_ms : 1, room);
 		*out_time = room;
 		return true;
 	}
 	command_misused(call->command,
-			"invalid time \"%s\": use the form 2026-01-31T09:00:00Z, or a duration "
-			"before now such as 1h",
+			"invalid time \"%s\": use the form 2026-01-31T09:00:00Z, today, yesterday, "
+			"or a duration before now such as 1h",
 			text);
 	return false;
 }

@@ -96,8 +96,9 @@ struct command {
 int command_run(const struct command *command, int count, char *const *words);
 
 /*
- * An option's value as an RFC 3339 time: the value itself, or that of a duration such as 1h before
- * now. NULL if the option is not given. False, after a message, if it is neither.
+ * An option's value as an RFC 3339 time: the value itself, a duration such as 1h before now, or the
+ * local midnight that began today or yesterday. NULL if not given. False, after a message, if
+ * wrong.
  */
 enum { COMMAND_TIME_SIZE = 25 };
 bool command_read_time(const struct command_call *call, size_t option, char room[COMMAND_TIME_SIZE],
@@ -129,12 +130,26 @@ void command_message(const char *format, ...) __attribute__((format(printf, 1, 2
 int command_misused(const struct command *command, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
-/*
- * The id of an operation, as somebody has typed it, in the form in which it is written everywhere.
- * False: it is none; the command was told to be misused.
- */
-bool command_read_operation(const struct command *command, const char *text,
+/* A short ID is the end of an operation's ID, where it has 40 random bits. */
+enum { SHORT_ID_TEXT = 8 };
+
+/* A typed ID or short ID, in its canonical form. False: it is neither. */
+bool command_is_operation(const char *text, char out_id[OPERATION_ID_TEXT + 1]);
+
+/* The same, but false after a usage message. With --yes, a short ID is an error too. */
+bool command_read_operation(const struct command_call *call, const char *text,
 			    char out_id[OPERATION_ID_TEXT + 1]);
+
+struct short_id_search {
+	const char *wanted;		      /* a canonical short ID */
+	char found[2][OPERATION_ID_TEXT + 1]; /* the first IDs that end in it; or empty */
+};
+
+void short_id_offer(struct short_id_search *search, struct str id);
+
+/* EXIT_DONE with the only match, or EXIT_USAGE after a message. `among` is "recent operation". */
+int short_id_result(const struct short_id_search *search, const char *among,
+		    char out_id[OPERATION_ID_TEXT + 1]);
 
 /* Reads up to out->max bytes of a file, or of standard input for "-". False after a message. */
 bool command_read_file(const char *path, struct buf *out);

@@ -2,6 +2,8 @@
 #include "cli/local_gateway.h"
 
 #include "base/directory.h"
+#include "base/shell_word.h"
+#include "base/terminal.h"
 #include "cli/command.h"
 #include "config/settings.h"
 #include "config/version.h"
@@ -19,6 +21,8 @@
 
 #define SERVICE_CONFIG	  "/etc/counterfoil/gate.yaml"
 #define SERVICE_DIRECTORY "/var/lib/counterfoil"
+
+enum { PROJECTS_LISTED_MAX = 8 };
 
 static char resumed[PATH_MAX];
 
@@ -114,6 +118,51 @@ static bool is_running(const char *data)
 	return !is_absent(data, "gate.json") && !is_absent(data, "lock") && !store_rests(data);
 }
 
+static bool is_same_directory(const char *one, const char *other)
+{
+	char paths[2][PATH_MAX];
+
+	return realpath(one, paths[0]) && realpath(other, paths[1]) &&
+	       strcmp(paths[0], paths[1]) == 0;
+}
+
+/* People know a project by its file, but only while that file still names the directory. */
+static void print_project(const char *data)
+{
+	struct attach_hello last;
+	char named[PATH_MAX];
+	bool has_file = attach_background_config(data, &last) &&
+			file_version_2_data(last.config, named, sizeof(named)) && named[0] == '/' &&
+			is_same_directory(named, data);
+
+	fprintf(stderr, "  %s  %s ", is_running(data) ? "running" : "stopped",
+		has_file ? "--config" : "--data");
+	terminal_print(stderr, str_from(SHELL_WORD(has_file ? last.config : data)));
+	fputc('\n', stderr);
+}
+
+void local_list_projects(void)
+{
+	char home[PATH_MAX], pattern[PATH_MAX + 64];
+	size_t len = sizeof(home), listed = 0;
+	glob_t found;
+
+	if (uv_os_homedir(home, &len) != 0)
+		return;
+	snprintf(pattern, sizeof(pattern), "%s" LOCAL_PROJECTS "*", home);
+	if (glob(pattern, 0, NULL, &found) != 0)
+		return;
+	command_message("to select one of your projects, add its option:");
+	for (int wants_running = 1; wants_running >= 0; wants_running--)
+		for (size_t i = 0; i < found.gl_pathc; i++)
+			if (is_running(found.gl_pathv[i]) == wants_running &&
+			    (listed++ < PROJECTS_LISTED_MAX || wants_running))
+				print_project(found.gl_pathv[i]);
+	if (listed > PROJECTS_LISTED_MAX)
+		command_message("all %zu are in ~" LOCAL_PROJECTS, listed);
+	globfree(&found);
+}
+
 /* Warns if the file has a store and LOCAL_DIRECTORY is another directory. True: use the file's. */
 static bool prefers_project(const char *project)
 {
@@ -137,6 +186,9 @@ static const char *find_directory(bool skips_local, const char **out_config)
 	if (local_named_directory())
 		return local_named_directory();
 	project = project_directory();
+	if (project && isatty(STDERR_FILENO) &&
+	    (is_absent(LOCAL_DIRECTORY, ".") || is_same_directory(project, LOCAL_DIRECTORY)))
+		return project;
 	if (!prefers_project(project) && !skips_local && !is_absent(LOCAL_DIRECTORY, "."))
 		return announce(LOCAL_DIRECTORY);
 	if (project)

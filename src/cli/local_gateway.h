@@ -18,8 +18,8 @@ const char *local_user_directory(void);
 /*
  * The data directory of a command that was given none: the named one, or else the first in use of
  * LOCAL_DIRECTORY, a version 2 LOCAL_FILE's, the packaged service's and the per-user one,
- * which is then named on stderr. NULL if none is. *out_config is the packaged service's
- * configuration if it applies, or NULL.
+ * which is named on stderr, except in a terminal beside its file. NULL if none is. *out_config is
+ * the packaged service's configuration if it applies, or NULL.
  *
  * If the first two both exist, it warns, and takes the file's if only that has a running gateway.
  */
@@ -36,6 +36,9 @@ bool local_is_only_default(const char *data);
 
 /* Names the working directory's LOCAL_FILE, unless its absolute path is `used`. True: it did. */
 bool local_name_unused_file(const char *used);
+
+/* Lists this user's data directories on stderr, each with the option that selects it. */
+void local_list_projects(void);
 
 /* Does it lack a SQLite store? */
 bool local_has_no_store(const char *data);

@@ -1,16 +1,23 @@
 /* One question to a running gate, its answer shown (see admin_call.h). */
 #include "cli/admin/admin_call.h"
 
+#include "base/line_wrap.h"
 #include "base/terminal.h"
+#include "cli/view/op_screen.h"
 
-enum { TABLE_BYTES_MAX = 4 * 1024 * 1024, OUTPUT_MAX = 32 * 1024 * 1024 };
+enum { TABLE_BYTES_MAX = 4 * 1024 * 1024, OUTPUT_MAX = 32 * 1024 * 1024, RECENT_PAGES = 10 };
 
-int admin_call(const struct command_call *call, const char *method, struct str target,
-	       struct str body, admin_print *print)
+/* With an `id`, `target` is the part of the path after it. */
+static int call_once(const struct command_call *call, const char *method, char *id,
+		     struct str target, struct str body, admin_print *print)
 {
 	struct admin_client client;
 	int r = admin_client_open(&client, call);
 
+	if (r == EXIT_DONE && id) {
+		r = admin_expand_id(&client, id);
+		target = arena_printf(&client.mem, "/api/operations/%s/%.*s", id, STR_ARG(target));
+	}
 	if (r == EXIT_DONE)
 		r = admin_ask(&client, method, target, body);
 	if (r == EXIT_DONE && admin_wants_json(call))
@@ -21,14 +28,95 @@ int admin_call(const struct command_call *call, const char *method, struct str t
 	return r;
 }
 
+int admin_call(const struct command_call *call, const char *method, struct str target,
+	       struct str body, admin_print *print)
+{
+	return call_once(call, method, NULL, target, body, print);
+}
+
 int admin_call_take_body(const struct command_call *call, struct str target, struct buf *body,
 			 admin_print *print)
 {
-	int r = body->is_spoiled ? command_misused(call->command, "the option values are too long")
-				 : admin_call(call, "POST", target, buf_str(body), print);
+	return admin_call_operation(call, NULL, target, body, print);
+}
 
+int admin_call_operation(const struct command_call *call, const char *operation, struct str verb,
+			 struct buf *body, admin_print *print)
+{
+	char id[OPERATION_ID_TEXT + 1];
+	int r = EXIT_USAGE;
+
+	if (body->is_spoiled)
+		command_misused(call->command, "the option values are too long");
+	else if (!operation || command_read_operation(call, operation, id))
+		r = call_once(call, "POST", operation ? id : NULL, verb, buf_str(body), print);
 	buf_fini(body);
 	return r;
+}
+
+static int search_list(struct admin_client *client, const char *filter,
+		       struct short_id_search *search, bool *out_is_whole)
+{
+	struct str next = STR("");
+	int r = EXIT_DONE;
+
+	for (int page = 0; r == EXIT_DONE && page < RECENT_PAGES && (!page || next.len); page++) {
+		const struct json_value *list;
+
+		r = admin_ask(client, "GET",
+			      arena_printf(&client->mem, "/api/operations?limit=200%s%s%.*s",
+					   filter, page ? "&cursor=" : "", STR_ARG(next)),
+			      STR(""));
+		list = op_member(client->json, "operations");
+		for (size_t k = 0; k < op_count(list); k++)
+			short_id_offer(search, json_member_str(list->array.items[k], "id"));
+		next = op_member_text(client->json, "next", &client->mem);
+	}
+	*out_is_whole = !filter[0] && !next.len;
+	return r;
+}
+
+/* On a busy gateway, a write that waits for a person is soon not among the newest. */
+static int expand(struct admin_client *client, char id[OPERATION_ID_TEXT + 1], bool may_be_key)
+{
+	static const char *const filters[] = {"",
+					      "&needs_operator=true",
+					      "&state=unknown",
+					      "&state=awaiting_approval",
+					      "&state=queued",
+					      NULL};
+	struct short_id_search search = {.wanted = id};
+	struct arena kept = client->mem;
+	bool is_whole = false;
+	int r = EXIT_DONE;
+
+	arena_init(&client->mem, ADMIN_MEMORY_MAX); /* op resolve may search for many IDs */
+	for (size_t i = 0; r == EXIT_DONE && filters[i] && !is_whole; i++)
+		r = search_list(client, filters[i], &search, &is_whole);
+	arena_fini(&client->mem);
+	client->mem = kept;
+	client->json = NULL;
+	if (r != EXIT_DONE || (may_be_key && !search.found[0][0]))
+		return r;
+	return short_id_result(&search, "recent operation", id);
+}
+
+int admin_expand_id(struct admin_client *client, char id[OPERATION_ID_TEXT + 1])
+{
+	bool is_short = strlen(id) == SHORT_ID_TEXT;
+	int r = is_short ? expand(client, id, false) : EXIT_DONE;
+
+	if (r == EXIT_DONE && is_short)
+		command_message("%s is %s", id + OPERATION_ID_TEXT - SHORT_ID_TEXT, id);
+	return r;
+}
+
+int admin_expand_query(struct admin_client *client, const char *query,
+		       char out_id[OPERATION_ID_TEXT + 1])
+{
+	bool is_short = strlen(query) == SHORT_ID_TEXT && command_is_operation(query, out_id);
+
+	return is_short ? expand(client, out_id, true) : EXIT_DONE;
 }
 
 void admin_print_table(struct admin_client *client, const char *name,
@@ -50,6 +138,7 @@ void admin_print_operation(const struct command_call *call, struct admin_client 
 
 	buf_init(&out, OUTPUT_MAX);
 	op_view_show(client->json, admin_gateway_options(call, &client->mem), &client->mem, &out);
+	op_screen_wrap(&out, line_columns(stdout));
 	admin_print_buf(&out);
 }
 

@@ -21,6 +21,18 @@ int admin_call(const struct command_call *call, const char *method, struct str t
 int admin_call_take_body(const struct command_call *call, struct str target, struct buf *body,
 			 admin_print *print);
 
+/* The same, to /api/operations/ID/`verb` for the typed ID or short ID `operation`. */
+int admin_call_operation(const struct command_call *call, const char *operation, struct str verb,
+			 struct buf *body, admin_print *print);
+
+/* Replaces a short `id` with the full one, and names that on stderr. Returns an exit status. */
+int admin_expand_id(struct admin_client *client, char id[OPERATION_ID_TEXT + 1]);
+
+/* Likewise, but silent, for what may also be a key. `out_id` stays short or unset without a match.
+ */
+int admin_expand_query(struct admin_client *client, const char *query,
+		       char out_id[OPERATION_ID_TEXT + 1]);
+
 /* The answer's list `name` as a table on stdout; `none` is said where it is empty. */
 void admin_print_table(struct admin_client *client, const char *name,
 		       const struct table_column *columns, size_t column_count, op_add_row *add_row,

@@ -98,6 +98,7 @@ static int no_gate_here(const char *data, bool is_named)
 	if (strcmp(data, LOCAL_DIRECTORY) == 0 && local_hidden_directory())
 		command_message("for the writes of run and mcp, pass --data %s",
 				SHELL_WORD(local_hidden_directory()));
+	local_list_projects();
 	return EXIT_NOT_SO;
 }
 
@@ -290,11 +291,12 @@ static int check_url(struct admin_client *client, const struct command *command)
 static const char *default_directory(const struct command_call *call, const char **out_config)
 {
 	const char *name = call->command->name;
-	struct operation_id id;
+	char id[OPERATION_ID_TEXT + 1];
 	bool is_search = strcmp(name, "op list") == 0 || strcmp(name, "op runs") == 0 ||
 			 strcmp(name, "op explain") == 0;
-	bool may_skip = is_search || (call->operand_count &&
-				      operation_id_read(str_from(call->operands[0]), &id));
+	bool takes_id = strncmp(call->command->usage, "OP", 2) == 0 || strcmp(name, "approve") == 0;
+	bool may_skip = is_search || (takes_id && call->operand_count &&
+				      command_is_operation(call->operands[0], id));
 
 	return may_skip && !admin_wants_json(call) ? local_gateway_directory(out_config)
 						   : local_default_directory(out_config);
@@ -394,6 +396,8 @@ static int not_reached(const struct admin_client *client, CURLcode code)
 			"cannot reach the gateway's admin listener at %s (%s); is it running? "
 			"Select the gateway with --data DIR, --config FILE or --admin URL",
 			client->url.at, curl_easy_strerror(code));
+	if (code == CURLE_COULDNT_CONNECT)
+		local_list_projects();
 	return EXIT_NOT_SO;
 }
 

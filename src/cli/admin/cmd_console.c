@@ -22,6 +22,7 @@ static int print_link(const char *data)
 		command_message("no gateway was found, so this starts an empty one in %s; select "
 				"another with --data DIR or COUNTERFOIL_DATA",
 				user);
+		local_list_projects();
 		attach.data = user;
 		status = local_make_directory(user);
 	}

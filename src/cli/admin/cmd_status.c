@@ -1,6 +1,8 @@
 /* counterfoil status: names the gateway that other commands reach, and counts its pending work. */
+#include "base/line_wrap.h"
 #include "cli/admin/admin_call.h"
 #include "cli/admin/status_rules.h"
+#include "cli/view/op_screen.h"
 #include "gate/caps.h"
 #include "gate/server/refused_reload.h"
 
@@ -268,8 +270,8 @@ static int write_warnings(struct admin_client *client, struct buf *text, struct 
 	return client->status == 404 ? EXIT_DONE : r;
 }
 
-static int write_report(struct admin_client *client, struct str problem, struct buf *text,
-			struct json_writer *json)
+static int write_report(struct admin_client *client, struct str problem, struct str gateway,
+			struct buf *text, struct json_writer *json)
 {
 	int r;
 
@@ -294,6 +296,10 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 			arena_printf(&client->mem, "%lld", count > unsent ? count - unsent : 0));
 		json_name(json, pending[i].state);
 		json_integer(json, count);
+		if (count && strcmp(pending[i].state, "awaiting_approval") == 0)
+			op_append_fact(text, "",
+				       arena_printf(&client->mem, "Run counterfoil approve%s",
+						    gateway.at));
 		write_unsent(unsent, &client->mem, text, json);
 	}
 	if (r == EXIT_DONE)
@@ -320,7 +326,9 @@ static int run(const struct command_call *call)
 	if (r == EXIT_DONE)
 		r = admin_ask_readiness(&client, &problem);
 	if (r == EXIT_DONE)
-		r = write_report(&client, problem, &text, &json);
+		r = write_report(&client, problem, admin_gateway_options(call, &client.mem), &text,
+				 &json);
+	op_screen_wrap(&text, line_columns(stdout));
 	if (r != EXIT_DONE && problem.len)
 		command_message("%.*s", STR_ARG(problem));
 	if (r == EXIT_DONE && admin_wants_json(call))
@@ -339,7 +347,7 @@ const struct command command_status = {
 	.usage = "[--json]",
 	.text = "Without --data or --config, commands use the directory in COUNTERFOIL_DATA.\n"
 		"Without that, they take the first of these that is in use, and name it on\n"
-		"standard error:\n\n"
+		"standard error, except in a terminal beside its file:\n\n"
 		"  1. ./counterfoil-data, or the `data` of a version 2 ./counterfoil.yaml\n"
 		"  2. the system service's, from /etc/counterfoil/gate.yaml\n"
 		"  3. ~/.local/state/counterfoil/gate, which mcp and run use\n\n"
@@ -347,7 +355,8 @@ const struct command command_status = {
 		"If the service is stopped, 3 comes before 2. Some commands skip 1 if its serve\n"
 		"has stopped and 3 exists: console, op list, op runs, op explain and those that\n"
 		"take one operation's ID. With --json, no command skips it.\n\n"
-		"An unknown write that blocks nothing needs no action. With --json, `unknown`\n"
+		"Of the unknown writes, op list --needs-operator lists those that need you, and\n"
+		"not those that block nothing or are being finished. With --json, `unknown`\n"
 		"counts all unknown writes, and `unblocked` counts those that need no action.\n"
 		"`queued` includes `not_sent`, the writes that wait for their client's retry.\n"
 		"`stalled` counts the queued, failed and cancelled writes and the running jobs\n"

@@ -9,6 +9,7 @@
 #include "cli/audit/audit_here.h"
 
 #include "audit/files/keys.h"
+#include "audit/search/audit_read.h"
 #include "base/log.h"
 #include "cli/command.h"
 #include "gate/peers/peers.h"
@@ -283,4 +284,24 @@ int audit_erase_here(const struct data_place *place, uint32_t epoch, bool prunes
 		*out_is_erased = is_data_key_gone(place, here.vault, epoch);
 	close_here(&here);
 	return status;
+}
+
+static int offer_id(void *search, const struct audit_record *record)
+{
+	short_id_offer(search, audit_member(record->value, "operation"));
+	return 0;
+}
+
+int audit_expand_id(const char *data, struct vault *vault, char id[OPERATION_ID_TEXT + 1])
+{
+	struct short_id_search search = {.wanted = id};
+	struct audit_reading reading = {
+		.data = data, .vault = vault, .on_record = offer_id, .state = &search};
+
+	if (strlen(id) != SHORT_ID_TEXT)
+		return EXIT_DONE;
+	if (audit_read(&reading) == 0)
+		return short_id_result(&search, "operation up to the log's latest checkpoint", id);
+	command_message("%s", reading.why[0] ? reading.why : "out of memory");
+	return EXIT_NOT_SO;
 }

@@ -29,4 +29,7 @@ int audit_erase_here(const struct data_place *place, uint32_t epoch, bool prunes
 /* End the restore hold of a SQLite store. Returns the exit status. */
 int audit_acknowledge_here(const struct data_place *place, const char *why, bool *out_was_held);
 
+/* Replaces a short `id` with the only full one in the published log. Returns an exit status. */
+int audit_expand_id(const char *data, struct vault *vault, char id[OPERATION_ID_TEXT + 1]);
+
 #endif

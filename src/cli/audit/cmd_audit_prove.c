@@ -7,6 +7,7 @@
 #include "audit/search/audit_read.h"
 #include "audit/search/prover.h"
 #include "base/err.h"
+#include "cli/audit/audit_here.h"
 #include "cli/audit/audit_proof.h"
 #include "cli/command.h"
 #include "cli/data_place.h"
@@ -30,7 +31,7 @@ static const struct command_option prove_options[] = {
 struct proving {
 	const char *data, *out;
 	struct vault *vault;
-	struct str operation; /* empty: entry `index` */
+	char operation[OPERATION_ID_TEXT + 1]; /* empty: entry `index` */
 	uint64_t index;
 	struct arena mem;
 	struct {
@@ -48,10 +49,9 @@ struct proving {
 static int collect(void *state, const struct audit_record *record)
 {
 	struct proving *proving = state;
-	bool is_wanted =
-		proving->operation.len
-			? str_equal(audit_member(record->value, "operation"), proving->operation)
-			: record->entry.seq == proving->index;
+	bool is_wanted = proving->operation[0] ? str_equal(audit_member(record->value, "operation"),
+							   str_from(proving->operation))
+					       : record->entry.seq == proving->index;
 	char *copy;
 
 	if (!is_wanted)
@@ -166,7 +166,7 @@ static int find_and_prove(struct proving *proving, const struct checkpoint *sinc
 	struct audit_reading reading = {
 		.data = proving->data,
 		.vault = proving->vault,
-		.query.term = proving->operation,
+		.query.term = str_from(proving->operation),
 		.on_record = collect,
 		.state = proving,
 	};
@@ -186,8 +186,7 @@ static int find_and_prove(struct proving *proving, const struct checkpoint *sinc
 }
 
 /* What is to be proven. EXIT_DONE, or after a message EXIT_USAGE. */
-static int read_wanted(const struct command_call *call, struct proving *proving,
-		       char operation[OPERATION_ID_TEXT + 1])
+static int read_wanted(const struct command_call *call, struct proving *proving)
 {
 	const char *entry = call->options[PROVE_ENTRY];
 
@@ -197,10 +196,8 @@ static int read_wanted(const struct command_call *call, struct proving *proving,
 		return str_to_u64(str_from(entry), INT64_MAX, &proving->index)
 			       ? EXIT_DONE
 			       : command_misused(call->command, "--entry must be a number");
-	if (!command_read_operation(call->command, call->operands[0], operation))
-		return EXIT_USAGE;
-	proving->operation = str_from(operation);
-	return EXIT_DONE;
+	return command_read_operation(call, call->operands[0], proving->operation) ? EXIT_DONE
+										   : EXIT_USAGE;
 }
 
 static bool read_since(const char *path, struct buf *bytes, struct checkpoint *out_checkpoint)
@@ -226,6 +223,8 @@ static int find_in(struct proving *proving, const struct command_call *call,
 		status = data_place_vault(&place, &proving->vault);
 	proving->data = place.data;
 	if (status == EXIT_DONE)
+		status = audit_expand_id(place.data, proving->vault, proving->operation);
+	if (status == EXIT_DONE)
 		status = find_and_prove(proving, since);
 	vault_close(proving->vault);
 	data_place_fini(&place);
@@ -238,10 +237,9 @@ static int run_prove(const struct command_call *call)
 	struct proving proving = {
 		.out = call->options[PROVE_OUT] ? call->options[PROVE_OUT] : ".",
 	};
-	char operation[OPERATION_ID_TEXT + 1];
 	struct checkpoint since;
 	struct buf since_bytes;
-	int status = read_wanted(call, &proving, operation);
+	int status = read_wanted(call, &proving);
 
 	if (status != EXIT_DONE)
 		return status;

@@ -9,8 +9,10 @@
 #include "base/env.h"
 #include "base/err.h"
 #include "base/terminal.h"
+#include "cli/audit/audit_here.h"
 #include "cli/command.h"
 #include "cli/data_place.h"
+#include "cli/local_gateway.h"
 #include "core/command/timestamp.h"
 #include "core/path_mask.h"
 
@@ -43,7 +45,7 @@ enum { EVENTS_MAX = 64, EVENT_TEXT_MAX = 32 };
 
 static const struct command_option show_options[] = {
 	{"--data", "DIR", "data directory; the same as DIR"},
-	{"--op", "OP", "filter by operation ID"},
+	{"--op", "OP", "filter by operation ID, or its last eight characters"},
 	{"--token", "T", "filter by idempotency key"},
 	{"--account", "A", "filter by account"},
 	{"--agent", "A", "filter attempts, decisions and API keys by agent"},
@@ -54,7 +56,7 @@ static const struct command_option show_options[] = {
 	{"--fingerprint", "F", "filter by request fingerprint"},
 	{"--event", "E", "filter by event: attempted, sent, completed, replayed, …"},
 	{"--since", "TIME",
-	 "only entries at or after this time (RFC 3339), or within\na duration such as 1h"},
+	 "only entries since this time: RFC 3339, today,\nyesterday, or a duration such as 1h"},
 	{"--until", "TIME", "only entries before this time"},
 	{"--json", NULL, "print a JSON object for each entry"},
 	{"--config", "FILE", "read the data directory and master_key from this configuration"},
@@ -72,7 +74,8 @@ struct told {
 
 struct show {
 	/* empty: any */
-	struct str op, token, account, agent, credential, task, fingerprint, event, since, until;
+	char op[OPERATION_ID_TEXT + 1];
+	struct str token, account, agent, credential, task, fingerprint, event, since, until;
 	struct str run, reference;
 	bool is_json;
 	struct told told;
@@ -142,7 +145,7 @@ static bool is_wanted(struct show *show, const struct audit_record *record, cons
 
 	if (show->event.len && !has_event(&show->told, value, show->event))
 		return false;
-	return is_in_time(show, time) && is_any_or(show->op, value, "operation") &&
+	return is_in_time(show, time) && is_any_or(str_from(show->op), value, "operation") &&
 	       (is_any_or(show->token, value, "token") ||
 		is_any_or(show->token, value, "request_token")) &&
 	       (is_any_or(show->run, value, "run") || is_any_or(show->run, value, "subject")) &&
@@ -319,7 +322,7 @@ static int read_all(struct show *show, const char *data, struct vault *vault)
 		.data = data, .vault = vault, .on_record = show_record, .state = show};
 	int r;
 
-	reading.query.term = show->op.len ? show->op : show->token;
+	reading.query.term = show->op[0] ? str_from(show->op) : show->token;
 	if (!reading.query.term.len)
 		reading.query.term = show->reference;
 	reading.query.from_ms = timestamp_ms(show->since);
@@ -330,6 +333,8 @@ static int read_all(struct show *show, const char *data, struct vault *vault)
 	r = audit_read(&reading);
 	if (reading.why[0])
 		command_message("%s", reading.why);
+	if (reading.why[0] && access(data, F_OK) != 0)
+		local_list_projects();
 	if (fflush(show->out) != 0)
 		show->has_failed = true;
 	if (r == 0 && !reading.skipped)
@@ -361,6 +366,8 @@ static int run(struct show *show, const char *config, const char *data)
 
 	if (status == EXIT_DONE)
 		status = data_place_vault(&place, &vault);
+	if (status == EXIT_DONE)
+		status = audit_expand_id(place.data, vault, show->op);
 	if (status == EXIT_DONE)
 		status = read_all(show, place.data, vault);
 	vault_close(vault);
@@ -398,7 +405,6 @@ static int run_show(const struct command_call *call)
 			    .is_json = call->options[SHOW_JSON] != NULL,
 			    .out = stdout};
 	const char *data = call->options[SHOW_DATA];
-	char operation[OPERATION_ID_TEXT + 1] = "";
 	struct arena mem;
 	int status = EXIT_USAGE;
 
@@ -407,9 +413,8 @@ static int run_show(const struct command_call *call)
 	if (!data && call->operand_count)
 		data = call->operands[0];
 	if (call->options[SHOW_OP] &&
-	    !command_read_operation(call->command, call->options[SHOW_OP], operation))
+	    !command_read_operation(call, call->options[SHOW_OP], show.op))
 		return EXIT_USAGE;
-	show.op = str_from(operation);
 	arena_init(&mem, SINCE_MEMORY);
 	if (read_time(call, SHOW_SINCE, &mem, &show.since) &&
 	    read_time(call, SHOW_UNTIL, &mem, &show.until))

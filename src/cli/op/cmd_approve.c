@@ -5,20 +5,25 @@
  * refuses it for anything else. Without a person at a terminal there is nobody to show it to; then
  * whoever calls has to name the fingerprint that they mean.
  */
+#include "base/line_wrap.h"
 #include "base/terminal.h"
 #include "cli/admin/admin_call.h"
 #include "cli/command.h"
 #include "cli/view/approval_view.h"
-#include "cli/view/op_view.h"
+#include "cli/view/op_screen.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 enum {
 	BODY_MAX = 64 * 1024,	       /* bytes of an answer */
 	OUTPUT_MAX = 32 * 1024 * 1024, /* bytes shown at once */
-	LINE_MAX_BYTES = 64,	       /* of what is typed */
+	POLL_US = 100000,
+	POLLS_MAX = 30, /* the gateway names an obstacle once a write is overdue by 2 s */
 };
+
+enum { STOPPED = -1 }; /* in place of an exit status: ask about no more requests */
 
 enum { APPROVE_YES, APPROVE_FINGERPRINT, APPROVE_WHY };
 enum { DENY_WHY, DENY_FINGERPRINT };
@@ -51,6 +56,7 @@ static int show(struct admin_client *client, FILE *to)
 
 	buf_init(&out, OUTPUT_MAX);
 	approval_view_show(client->json, &client->mem, &out);
+	op_screen_wrap(&out, line_columns(to));
 	if (out.is_spoiled) {
 		command_message("the approval request is too long to display, so it cannot be "
 				"approved here");
@@ -90,15 +96,21 @@ static int check_fingerprint(struct admin_client *client, const char *wanted)
 /* The one word, typed by somebody. */
 static int ask_person(void)
 {
-	char line[LINE_MAX_BYTES];
+	char *line = NULL;
+	size_t size = 0;
+	int r = EXIT_NOT_SO;
 
 	fflush(stdout);
 	fputs("\nType yes to approve: ", stderr);
-	fflush(stderr);
-	if (fgets(line, sizeof(line), stdin) && strcmp(line, "yes\n") == 0)
-		return EXIT_DONE;
-	command_message("not approved; the request is still pending");
-	return EXIT_NOT_SO;
+	/* All of the line: its rest must not answer the next question. */
+	if (getline(&line, &size, stdin) < 0 || strcmp(line, "stop\n") == 0)
+		r = STOPPED;
+	else if (strcmp(line, "yes\n") == 0)
+		r = EXIT_DONE;
+	free(line);
+	if (r != EXIT_DONE)
+		command_message("not approved; the request is still pending");
+	return r;
 }
 
 static void write_body(struct admin_client *client, const char *why, struct buf *body)
@@ -156,6 +168,10 @@ static int check_approve(const struct command_call *call)
 {
 	bool is_sure = call->options[APPROVE_YES] != NULL;
 
+	if (!call->operand_count &&
+	    (is_sure || call->options[APPROVE_FINGERPRINT] || admin_wants_json(call) ||
+	     !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)))
+		return command_misused(call->command, "approve needs OP");
 	if (is_sure && !call->options[APPROVE_FINGERPRINT])
 		return command_misused(
 			call->command,
@@ -165,6 +181,28 @@ static int check_approve(const struct command_call *call)
 			call->command,
 			"no terminal for the confirmation prompt; use --yes --fingerprint F");
 	return EXIT_DONE;
+}
+
+/* The approval is recorded, so nothing here changes the exit status. */
+static void tell_if_unsent(struct admin_client *client, const char *id)
+{
+	struct str target = arena_printf(&client->mem, "/api/operations/%s", id), cause = STR("");
+
+	for (int polls = 0; polls < POLLS_MAX && !cause.len; polls++) {
+		usleep(polls ? POLL_US : 0);
+		if (admin_ask(client, "GET", target, STR("")) != EXIT_DONE ||
+		    !str_equal(json_member_str(client->json, "state"), STR("queued")))
+			return;
+		cause = json_member_str(client->json, "stalled_by");
+		if (!cause.len && op_member_number(client->json, "tries"))
+			cause = json_member_str(client->json, "reason");
+		if (!cause.len && json_str_at(client->json, STR("/rules/lock/holder")).len)
+			cause = STR("another write has its lock");
+	}
+	command_message(
+		"it cannot be sent yet, and stays queued: %.*s",
+		STR_ARG(cause.len ? cause
+				  : STR("its upstream or MCP server may be unavailable or busy")));
 }
 
 static int approve(const struct command_call *call, struct admin_client *client, const char *id)
@@ -182,40 +220,73 @@ static int approve(const struct command_call *call, struct admin_client *client,
 		r = ask_person();
 	if (r == EXIT_DONE)
 		r = answer(call, client, id, "approve", call->options[APPROVE_WHY]);
+	fflush(stdout);
+	if (r == EXIT_DONE && !admin_wants_json(call))
+		tell_if_unsent(client, id);
+	return r;
+}
+
+/* Oldest first, so that the writes are sent in the order of their requests. */
+static int approve_each(const struct command_call *call, struct admin_client *client)
+{
+	int r = admin_ask_kept(client, "GET",
+			       STR("/api/operations?state=awaiting_approval&limit=200"), STR(""));
+	const struct json_value *waiting = op_member(client->json, "operations");
+	size_t count = r == EXIT_DONE ? op_count(waiting) : 0;
+
+	if (r == EXIT_DONE && !count)
+		command_message("nothing is waiting for approval");
+	if (count && op_member_text(client->json, "next", &client->mem).len)
+		command_message("these are the newest requests; run this again for the others");
+	for (size_t i = 1; i <= count && r != STOPPED; i++) {
+		struct str id = arena_str(&client->mem,
+					  json_member_str(waiting->array.items[count - i], "id"));
+		int result;
+
+		printf("%sRequest %zu of %zu. Press Enter to skip it, or type stop.\n",
+		       i > 1 ? "\n" : "", i, count);
+		result = id.at ? approve(call, client, id.at) : STOPPED;
+		r = result != EXIT_DONE ? result : r;
+	}
 	return r;
 }
 
 static int run_approve(const struct command_call *call)
 {
-	char id[OPERATION_ID_TEXT + 1];
+	char id[OPERATION_ID_TEXT + 1] = "";
 	struct admin_client client;
 	int r = check_approve(call);
 
 	if (r != EXIT_DONE)
 		return r;
-	if (!command_read_operation(call->command, call->operands[0], id))
+	if (call->operand_count && !command_read_operation(call, call->operands[0], id))
 		return EXIT_USAGE;
 	r = admin_client_open(&client, call);
 	if (r == EXIT_DONE)
-		r = approve(call, &client, id);
+		r = admin_expand_id(&client, id);
+	if (r == EXIT_DONE)
+		r = id[0] ? approve(call, &client, id) : approve_each(call, &client);
 	admin_client_close(&client);
-	return r;
+	return r == STOPPED ? EXIT_NOT_SO : r;
 }
 
 const struct command command_approve = {
 	.name = "approve",
-	.summary = "reviews and approves a pending operation",
-	.usage = "OP [--yes --fingerprint F] [--why TEXT] [--json]",
+	.summary = "reviews and approves pending operations",
+	.usage = "[OP] [--yes --fingerprint F] [--why TEXT] [--json]",
 	.text = "Shows the destination, consequence, reversibility, request fields, changes since\n"
 		"the last executed request, requester, expiry and earlier decisions, then prompts\n"
 		"for \"yes\". The approval applies once, to the fingerprint shown. An API key "
 		"cannot\n"
-		"approve its own request. Without a terminal, use --yes --fingerprint F.\n"
+		"approve its own request. Without a terminal, use --yes --fingerprint F, and\n"
+		"the full ID. If the approved write cannot be sent yet, the command says why.\n\n"
+		"In a terminal without OP, it asks about each waiting request, oldest first.\n"
+		"Enter skips one, and \"stop\" or Ctrl-D skips the rest. Both count as not "
+		"recorded.\n\n"
 		"Exit status: 0 approval recorded (more may be required), 1 not recorded,\n"
 		"2 usage error.\n",
 	.options = approve_options,
 	.option_count = sizeof(approve_options) / sizeof(approve_options[0]),
-	.operands_min = 1,
 	.operands_max = 1,
 	.run = run_approve,
 };
@@ -244,9 +315,11 @@ static int run_deny(const struct command_call *call)
 	if (!call->options[DENY_WHY])
 		return command_misused(call->command,
 				       "--why is required: give the requester a reason");
-	if (!command_read_operation(call->command, call->operands[0], id))
+	if (!command_read_operation(call, call->operands[0], id))
 		return EXIT_USAGE;
 	r = admin_client_open(&client, call);
+	if (r == EXIT_DONE)
+		r = admin_expand_id(&client, id);
 	if (r == EXIT_DONE)
 		r = deny(call, &client, id);
 	admin_client_close(&client);

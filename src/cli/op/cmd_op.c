@@ -4,18 +4,16 @@
  * Each asks the running gate over its admin listener; nothing here opens the store, so an
  * operator's decision passes through the same table of moves as everything else.
  */
+#include "base/line_wrap.h"
 #include "cli/admin/admin_call.h"
 #include "cli/command.h"
 #include "cli/suggest.h"
 #include "cli/view/lock_view.h"
-#include "cli/view/op_view.h"
+#include "cli/view/op_screen.h"
 #include "cli/view/pending_view.h"
-#include "cli/view/unknown_view.h"
 
 #include "cli/view/preview_view.h"
 #include <strings.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
 
 enum {
 	LIST_LIMIT_MAX = 200,	       /* operations of one page */
@@ -23,20 +21,6 @@ enum {
 	BODY_MAX = 64 * 1024,	       /* bytes of a decision */
 	OUTPUT_MAX = 32 * 1024 * 1024, /* bytes shown at once */
 };
-
-/* -- what the commands share ------------------------------------------------------- */
-
-/* Ask about one operation, and show the operation that is the answer. */
-static int ask_and_show(const struct command_call *call, const char *method, const char *after_id,
-			struct str body)
-{
-	char id[OPERATION_ID_TEXT + 1], target[128];
-
-	if (!command_read_operation(call->command, call->operands[0], id))
-		return EXIT_USAGE;
-	snprintf(target, sizeof(target), "/api/operations/%s%s", id, after_id);
-	return admin_call(call, method, str_from(target), body, admin_print_operation);
-}
 
 /* -- list -------------------------------------------------------------------------- */
 
@@ -69,8 +53,8 @@ static const struct command_option list_options[] = {
 	{"--business-key", "VALUE", "filter by business key; separate its parts with commas"},
 	{"--run", "RUN", "filter by the agent run of any attempt"},
 	{"--since", "TIME",
-	 "only operations created at or after this time (RFC 3339),\nor within a duration such as "
-	 "1h"},
+	 "only operations created since this time: RFC 3339,\ntoday, yesterday, or a duration such "
+	 "as 1h"},
 	{"--until", "TIME", "only operations created before this time"},
 	{"--limit", "N", "page size, up to 200"},
 	{"--cursor", "CURSOR", "continue from an earlier page"},
@@ -174,6 +158,7 @@ static void tell_remedies(const struct command_call *call, struct admin_client *
 	buf_init(&out, OUTPUT_MAX);
 	pending_view_list(op_member(client->json, "operations"),
 			  admin_gateway_options(call, &client->mem), &out);
+	op_screen_wrap(&out, line_columns(stderr));
 	fflush(stdout);
 	fprintf(stderr, "%.*s", STR_ARG(buf_str(&out)));
 	buf_fini(&out);
@@ -190,17 +175,26 @@ static void tell_next(struct admin_client *client)
 static void print_list(const struct command_call *call, struct admin_client *client)
 {
 	const struct json_value *operations = json_member(client->json, STR("operations"));
-	struct winsize size;
+	bool hides_refusals;
+	const char *const *given = call->options;
+	bool is_about_trouble = given[LIST_NEEDS_OPERATOR] || given[LIST_HELD] ||
+				given[LIST_REFUSED] ||
+				str_equal(str_from(given[LIST_STATE]), STR("unknown"));
 	struct buf out;
 
 	buf_init(&out, OUTPUT_MAX);
 	if (!op_count(operations))
 		command_message("no operations found");
-	else if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || !size.ws_col)
+	else if (!line_columns(stdout))
 		op_view_list(operations, &client->mem, &out);
-	else if (!unknown_view_list(operations, size.ws_col, &client->mem, &out))
-		op_view_list_within(operations, size.ws_col, &client->mem, &out);
+	else
+		op_screen_list(operations, is_about_trouble ? OP_SCREEN_HELD : OP_SCREEN_STATE,
+			       line_columns(stdout), &client->mem, &out);
+	hides_refusals = line_columns(stdout) && op_any_has(operations, "refusals") &&
+			 !str_contains(buf_str(&out), STR("  REFUSED"));
 	admin_print_buf(&out);
+	if (hides_refusals)
+		command_message("some retries were refused; --refused shows why");
 	buf_init(&out, OUTPUT_MAX);
 	op_view_searched(op_member(client->json, "searched"), &out);
 	for (struct str rest = buf_str(&out), line; str_split(&rest, '\n', &line) && line.len;)
@@ -291,6 +285,10 @@ static const struct command command_list = {
 		"RUN]\n"
 		"           [--needs-operator] [--held] [--refused] [--since TIME] [--until TIME]\n"
 		"           [--limit N] [--cursor CURSOR] [--json]",
+	.text = "In a terminal, each write has one row, with the local time and a short ID: the\n"
+		"last eight characters of its ID. A pipe gets all columns and the full IDs.\n\n"
+		"Commands accept a short ID as OP if it is unique among the newest 2,000\n"
+		"operations and as many that wait. --yes needs the full ID.\n",
 	.options = list_options,
 	.option_count = sizeof(list_options) / sizeof(list_options[0]),
 	.run = run_list,
@@ -320,8 +318,10 @@ static int find_only(const struct command_call *call, struct admin_client *clien
 {
 	const struct json_value *found;
 	struct buf target;
-	int r;
+	int r = admin_expand_query(client, call->operands[0], out_id);
 
+	if (r != EXIT_DONE || strlen(out_id) == OPERATION_ID_TEXT)
+		return r;
 	buf_init(&target, TARGET_MAX);
 	buf_append_str(&target, STR("/api/operations?search="));
 	admin_append_encoded(&target, str_from(call->operands[0]));
@@ -332,9 +332,10 @@ static int find_only(const struct command_call *call, struct admin_client *clien
 		return r;
 	found = op_member(client->json, "operations");
 	if (op_count(found) != 1) {
-		command_message("%s stored operation has this key or reference; op explain shows "
+		command_message("%s stored operation has this key or reference%s; op explain shows "
 				"every match, also from the audit log",
-				op_count(found) ? "more than one" : "no");
+				op_count(found) ? "more than one" : "no",
+				out_id[0] ? ", and no recent one has this short ID" : "");
 		return EXIT_USAGE;
 	}
 	snprintf(out_id, OPERATION_ID_TEXT + 1, "%.*s",
@@ -351,7 +352,7 @@ static int run_show(const struct command_call *call)
 	struct admin_client client;
 	int r;
 
-	if (is_id && !command_read_operation(call->command, text, id))
+	if (is_id && !command_read_operation(call, text, id))
 		return EXIT_USAGE;
 	r = admin_client_open(&client, call);
 	if (r == EXIT_DONE && !is_id)
@@ -372,8 +373,8 @@ static const struct command command_show = {
 	.name = "op show",
 	.summary = "shows one operation and its attempts",
 	.usage = "OP [--response] [--json]",
-	.text = "OP is an operation ID, or an idempotency key, business key or reference that\n"
-		"only one operation has.\n\n"
+	.text = "OP is an operation ID, a short ID from op list, or an idempotency key, business\n"
+		"key or reference that only one operation has.\n\n"
 		"Shows the request, state, response, business key, lock, budget and job, and a\n"
 		"timeline of client attempts, gateway activity and operator decisions. With "
 		"--json,\n"
@@ -399,18 +400,8 @@ static const struct command_option cancel_options[] = {
 	ADMIN_OPTIONS,
 };
 
-/* Send a decision that has been written, and let go of it. */
-static int decide(const struct command_call *call, const char *after_id, struct buf *body)
-{
-	int r = body->is_spoiled ? command_misused(call->command, "the option values are too long")
-				 : ask_and_show(call, "POST", after_id, buf_str(body));
-
-	buf_fini(body);
-	return r;
-}
-
 /* A decision that is nothing but its reason. */
-static int decide_why(const struct command_call *call, const char *after_id, const char *why,
+static int decide_why(const struct command_call *call, const char *verb, const char *why,
 		      bool blocks_retries)
 {
 	struct json_writer writer;
@@ -426,7 +417,8 @@ static int decide_why(const struct command_call *call, const char *after_id, con
 		json_boolean(&writer, true);
 	}
 	json_close_object(&writer);
-	return decide(call, after_id, &body);
+	return admin_call_operation(call, call->operands[0], str_from(verb), &body,
+				    admin_print_operation);
 }
 
 static int run_cancel(const struct command_call *call)
@@ -434,7 +426,7 @@ static int run_cancel(const struct command_call *call)
 	if (!call->options[CANCEL_WHY])
 		return command_misused(call->command,
 				       "--why is required: give the reason for cancelling");
-	return decide_why(call, "/cancel", call->options[CANCEL_WHY],
+	return decide_why(call, "cancel", call->options[CANCEL_WHY],
 			  call->options[CANCEL_NO_RETRY] != NULL);
 }
 
@@ -468,7 +460,7 @@ static int run_send(const struct command_call *call)
 	if (!call->options[0])
 		return command_misused(call->command,
 				       "--why is required: say why the write is still wanted");
-	return decide_why(call, "/send", call->options[0], false);
+	return decide_why(call, "send", call->options[0], false);
 }
 
 static const struct command command_send = {
@@ -498,7 +490,7 @@ static int run_dismiss(const struct command_call *call)
 	if (!call->options[0])
 		return command_misused(call->command,
 				       "--why is required: say what was done about the write");
-	return decide_why(call, "/dismiss", call->options[0], false);
+	return decide_why(call, "dismiss", call->options[0], false);
 }
 
 static const struct command command_dismiss = {
@@ -536,7 +528,8 @@ static int run_reference(const struct command_call *call)
 	json_pair(&writer, "reference", str_from(call->operands[1]));
 	json_pair(&writer, "why", str_from(call->options[0]));
 	json_close_object(&writer);
-	return decide(call, "/reference", &body);
+	return admin_call_operation(call, call->operands[0], STR("reference"), &body,
+				    admin_print_operation);
 }
 
 static const struct command command_reference = {
@@ -682,7 +675,7 @@ static int run_release(const struct command_call *call)
 	if (!call->options[RELEASE_WHY])
 		return command_misused(call->command,
 				       "--why is required: explain why releasing the lock is safe");
-	return decide_why(call, "/release", call->options[RELEASE_WHY], false);
+	return decide_why(call, "release", call->options[RELEASE_WHY], false);
 }
 
 static const struct command command_release = {

@@ -24,21 +24,17 @@ static void print_erased(const struct command_call *call, struct admin_client *c
 
 static int run_erase(const struct command_call *call)
 {
-	char id[OPERATION_ID_TEXT + 1], path[128];
 	struct json_writer json;
 	struct buf body;
 
 	if (!call->options[OPT_WHY])
 		return command_misused(call->command, "--why is required: say why it is erased");
-	if (!command_read_operation(call->command, call->operands[0], id))
-		return EXIT_USAGE;
 	buf_init(&body, BODY_MAX);
 	json_writer_init(&json, &body);
 	json_open_object(&json);
 	json_pair(&json, "why", str_from(call->options[OPT_WHY]));
 	json_close_object(&json);
-	snprintf(path, sizeof(path), "/api/operations/%s/erase", id);
-	return admin_call_take_body(call, str_from(path), &body, print_erased);
+	return admin_call_operation(call, call->operands[0], STR("erase"), &body, print_erased);
 }
 
 const struct command command_op_erase = {

@@ -2,6 +2,7 @@
  */
 #include "audit/search/audit_read.h"
 #include "audit/search/evidence.h"
+#include "base/line_wrap.h"
 #include "base/shell_word.h"
 #include "cli/admin/admin_call.h"
 #include "cli/op/explain_summary.h"
@@ -40,6 +41,8 @@ struct match {
 
 struct inquiry {
 	const struct command_call *call;
+	const char *query; /* its operand, or the full ID of that short one */
+	char id[OPERATION_ID_TEXT + 1];
 	struct admin_client client;
 	struct match matches[MATCHES_MAX];
 	size_t count;
@@ -195,7 +198,7 @@ static int find_by(struct inquiry *inquiry, bool in_log, struct str value)
 
 static int find_in_indexes(struct inquiry *inquiry)
 {
-	struct str query = str_from(inquiry->call->operands[0]);
+	struct str query = str_from(inquiry->query);
 	char text[OPERATION_ID_TEXT + 1];
 	struct operation_id id;
 	int r;
@@ -319,7 +322,7 @@ static bool needs_responses(const struct inquiry *inquiry)
 
 static int find_all(struct inquiry *inquiry)
 {
-	struct str query = str_from(inquiry->call->operands[0]);
+	struct str query = str_from(inquiry->query);
 	struct explain_coverage *coverage = &inquiry->coverage;
 	int r = find_in_indexes(inquiry);
 
@@ -410,6 +413,13 @@ static int write_report(struct inquiry *inquiry, struct buf *out)
 	return r;
 }
 
+/* What a screen of 24 has left beside this command's messages. */
+static size_t screen_rows(const struct inquiry *inquiry)
+{
+	return 22U - (inquiry->polls > 0) - (inquiry->log ? 0 : 3) -
+	       (inquiry->call->options[OPT_PROOF] ? 5 : 0);
+}
+
 static int print_report(struct inquiry *inquiry, const struct buf *report)
 {
 	struct json_limits limits = json_limits_default;
@@ -417,6 +427,7 @@ static int print_report(struct inquiry *inquiry, const struct buf *report)
 	const struct json_value *operations;
 	struct json_error error;
 	struct json_value *root;
+	struct str gateway = admin_gateway_options(inquiry->call, mem), rejected = STR("");
 	struct buf out;
 
 	limits.values = SIZE_MAX;
@@ -425,17 +436,23 @@ static int print_report(struct inquiry *inquiry, const struct buf *report)
 		return admin_print_document(report);
 	operations = op_member(root, "operations");
 	buf_init(&out, MEMORY_MAX);
-	explain_summary_view(operations, &inquiry->coverage, mem, &out);
 	if (inquiry->rejected.array.count)
-		buf_printf(&out,
-			   "Requests with this key that were rejected without an operation: %zu "
-			   "(see audit show --token).\n",
-			   inquiry->rejected.array.count);
-	for (size_t i = 0; i < op_count(operations); i++) {
-		buf_append_byte(&out, '\n');
-		explanation_view(operations->array.items[i], mem, &out);
-		pending_view(operations->array.items[i], admin_gateway_options(inquiry->call, mem),
-			     &out);
+		rejected = arena_printf(
+			mem,
+			"Requests with this key that were rejected without an operation: %zu "
+			"(see audit show --token).\n",
+			inquiry->rejected.array.count);
+	if (line_columns(stdout)) {
+		explain_screen(operations, &inquiry->coverage, rejected, gateway,
+			       screen_rows(inquiry), mem, &out);
+	} else {
+		explain_summary_view(operations, &inquiry->coverage, mem, &out);
+		buf_append_str(&out, rejected);
+		for (size_t i = 0; i < op_count(operations); i++) {
+			buf_append_byte(&out, '\n');
+			explanation_view(operations->array.items[i], mem, &out);
+			pending_view(operations->array.items[i], gateway, &out);
+		}
 	}
 	admin_print_buf(&out);
 	return EXIT_DONE;
@@ -503,7 +520,8 @@ static int report_no_match(struct inquiry *inquiry)
 
 	command_message("no operation has this ID, idempotency key, upstream reference, business "
 			"key or searchable value (audit entries after the latest checkpoint were "
-			"not searched)");
+			"not searched)%s",
+			inquiry->id[0] ? "; a short ID finds only a recent one" : "");
 	buf_init(&text, MEMORY_MAX);
 	explain_responses_view(&inquiry->coverage, &text);
 	op_view_searched(inquiry->coverage.searched, &text);
@@ -529,6 +547,10 @@ static int explain(struct inquiry *inquiry, struct buf *report)
 		command_message(
 			"your role cannot read the audit log, so only the store is searched");
 	if (r == EXIT_DONE)
+		r = admin_expand_query(&inquiry->client, inquiry->query, inquiry->id);
+	if (strlen(inquiry->id) == OPERATION_ID_TEXT)
+		inquiry->query = inquiry->id;
+	if (r == EXIT_DONE)
 		r = find_all(inquiry);
 	if (r == EXIT_DONE && !inquiry->count && !inquiry->rejected.array.count)
 		return report_no_match(inquiry);
@@ -543,7 +565,8 @@ static int explain(struct inquiry *inquiry, struct buf *report)
 
 static int run_explain(const struct command_call *call)
 {
-	struct inquiry inquiry = {.call = call, .entries.type = JSON_ARRAY};
+	struct inquiry inquiry = {
+		.call = call, .query = call->operands[0], .entries.type = JSON_ARRAY};
 	size_t len = strlen(call->operands[0]);
 	struct buf report;
 	int r;
@@ -563,12 +586,14 @@ const struct command command_op_explain = {
 	.name = "op explain",
 	.summary = "shows who requested a write and how often it was forwarded",
 	.usage = "QUERY [--account ACCOUNT] [--responses] [--proof FILE] [--json]",
-	.text = "QUERY is an operation ID, idempotency key, upstream resource ID, upstream\n"
-		"idempotency key, business key (separate its parts with commas) or the value\n"
-		"of a searchable field. For each match, shows every request and its sender,\n"
-		"the idempotency key, fingerprint, approvals and result. Purged operations\n"
-		"are found in the audit log, by ID, idempotency key or resource ID. The exit\n"
-		"status is 1 if nothing matches.\n\n"
+	.text = "QUERY is an operation ID, short ID, idempotency key, upstream resource ID,\n"
+		"upstream idempotency key, business key (separate its parts with commas) or the\n"
+		"value of a searchable field. Purged operations are found in the audit log, by\n"
+		"full ID, idempotency key or resource ID. The exit status is 1 if nothing "
+		"matches.\n\n"
+		"A terminal gets the verdict and a short timeline, on one screen. A pipe gets\n"
+		"every request and its sender, the idempotency key, fingerprint, approvals and\n"
+		"result of each match.\n\n"
 		"Unless QUERY is an ID or idempotency key, an operator's search also reads the\n"
 		"newest 10,000 stored responses for QUERY as a whole word, and their paths for\n"
 		"it as a whole segment; with --json, only if nothing else matches. Masked values\n"

@@ -100,12 +100,14 @@ static int write_body(const struct command_call *call, struct buf *out)
 	return r;
 }
 
-static int ask(const struct command_call *call, const char *id, struct str body)
+static int ask(const struct command_call *call, char id[OPERATION_ID_TEXT + 1], struct str body)
 {
 	char target[TARGET_MAX];
 	struct admin_client client;
 	int r = admin_client_open(&client, call);
 
+	if (r == EXIT_DONE)
+		r = admin_expand_id(&client, id);
 	snprintf(target, sizeof(target), "/api/operations/%s/probe", id);
 	if (r == EXIT_DONE)
 		r = admin_ask(&client, "POST", str_from(target), body);
@@ -126,7 +128,7 @@ static int run(const struct command_call *call)
 	struct buf body;
 	int r;
 
-	if (!command_read_operation(call->command, call->operands[0], id))
+	if (!command_read_operation(call, call->operands[0], id))
 		return EXIT_USAGE;
 	buf_init(&body, OUTPUT_MAX);
 	r = write_body(call, &body);

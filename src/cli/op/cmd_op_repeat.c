@@ -45,12 +45,9 @@ static void print_permitted(const struct command_call *call, struct admin_client
 
 static int run_repeat(const struct command_call *call)
 {
-	char id[OPERATION_ID_TEXT + 1], path[128];
 	struct json_writer json;
 	struct buf body;
 
-	if (!command_read_operation(call->command, call->operands[0], id))
-		return EXIT_USAGE;
 	buf_init(&body, BODY_MAX);
 	json_writer_init(&json, &body);
 	json_open_object(&json);
@@ -61,8 +58,7 @@ static int run_repeat(const struct command_call *call)
 		json_boolean(&json, true);
 	}
 	json_close_object(&json);
-	snprintf(path, sizeof(path), "/api/operations/%s/repeat", id);
-	return admin_call_take_body(call, str_from(path), &body, print_permitted);
+	return admin_call_operation(call, call->operands[0], STR("repeat"), &body, print_permitted);
 }
 
 const struct command command_op_repeat = {

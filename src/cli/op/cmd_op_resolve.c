@@ -59,7 +59,8 @@ static const struct command_option resolve_options[] = {
 	{"--all", NULL, "select every unknown operation"},
 	{"--state", "unknown", "the same as --all"},
 	{"--since", "TIME",
-	 "select those created at or after this time (RFC 3339),\nor within a duration such as 1h"},
+	 "select those created since this time: RFC 3339,\ntoday, yesterday, or a duration such as "
+	 "1h"},
 	{"--until", "TIME", "select those created before this time"},
 	{"--action", "NAME", "select by action"},
 	{"--account", "ACCOUNT", "select by account"},
@@ -191,12 +192,9 @@ static bool add_response(const char *path, struct json_writer *json)
 
 static int resolve_one(const struct command_call *call, const char *operation, int64_t epoch)
 {
-	char id[OPERATION_ID_TEXT + 1], path[128];
 	struct json_writer json;
 	struct buf body;
 
-	if (!command_read_operation(call->command, operation, id))
-		return EXIT_USAGE;
 	begin_body(call, false, &json, &body);
 	if (call->options[OPT_RESPONSE] && !add_response(call->options[OPT_RESPONSE], &json)) {
 		buf_fini(&body);
@@ -211,8 +209,7 @@ static int resolve_one(const struct command_call *call, const char *operation, i
 		json_integer(&json, epoch);
 	}
 	json_close_object(&json);
-	snprintf(path, sizeof(path), "/api/operations/%s/resolve", id);
-	return admin_call_take_body(call, str_from(path), &body, admin_print_operation);
+	return admin_call_operation(call, operation, STR("resolve"), &body, admin_print_operation);
 }
 
 static size_t count_of(const struct buf *targets)
@@ -381,8 +378,7 @@ static bool read_ids(struct bulk *bulk, int64_t epoch)
 	char word[LINE_SIZE];
 
 	for (size_t i = 0; is_piped ? scanf("%255s", word) == 1 : i < call->operand_count; i++) {
-		if (!command_read_operation(call->command, is_piped ? word : call->operands[i],
-					    target.id))
+		if (!command_read_operation(call, is_piped ? word : call->operands[i], target.id))
 			return false;
 		if (buf_append(&bulk->given, &target, sizeof(target)) != 0) {
 			command_message("too many operation IDs; use a filter");
@@ -467,9 +463,14 @@ static int resolve_by_key(const struct bulk *bulk)
 static int resolve_many(struct bulk *bulk)
 {
 	bool is_dry_run = bulk->call->options[OPT_DRY_RUN] != NULL;
-	int r = !bulk->call->operand_count ? select_by_filter(bulk)
-					   : send_targets(bulk, &bulk->given, true);
+	int r = EXIT_DONE;
 
+	for (size_t i = 0; r == EXIT_DONE && i < count_of(&bulk->given); i++)
+		r = admin_expand_id(&bulk->client, bulk->given.at + i * sizeof(struct target) +
+							   offsetof(struct target, id));
+	if (r == EXIT_DONE)
+		r = !bulk->call->operand_count ? select_by_filter(bulk)
+					       : send_targets(bulk, &bulk->given, true);
 	if (r != EXIT_DONE)
 		return r;
 	if (is_single_by_key(bulk->call) && !is_dry_run)

@@ -2,10 +2,15 @@
 #include "cli/op/explain_summary.h"
 
 #include "audit/search/audit_read.h"
+#include "base/line_wrap.h"
 #include "base/terminal.h"
-#include "cli/view/op_view.h"
+#include "cli/view/op_labels.h"
+#include "cli/view/op_screen.h"
+#include "cli/view/pending_view.h"
 
 #include <sys/param.h>
+
+enum { IDENTICAL_LISTED_MAX = 2, VERDICT_ROWS_MAX = 12, TIMELINE_ROWS_MAX = 8 };
 
 void explain_coverage_write(const struct explain_coverage *coverage, struct json_writer *json)
 {
@@ -77,7 +82,7 @@ static size_t count_executions(const struct json_value *operations, const struct
 }
 
 static void view_repeats(const struct json_value *operations, const struct json_value *identical,
-			 struct buf *out)
+			 size_t listed_max, struct buf *out)
 {
 	size_t most = 0;
 	const char *how = "";
@@ -103,7 +108,7 @@ static void view_repeats(const struct json_value *operations, const struct json_
 	if (!op_count(identical))
 		return;
 	buf_printf(out, "Other operations with this request:\n");
-	for (size_t i = 0; i < op_count(identical); i++) {
+	for (size_t i = 0; i < MIN(op_count(identical), listed_max); i++) {
 		static const char *const names[] = {"id", "state", "created", "reference"};
 
 		for (size_t n = 0; n < sizeof(names) / sizeof(names[0]); n++) {
@@ -112,6 +117,8 @@ static void view_repeats(const struct json_value *operations, const struct json_
 		}
 		buf_append_byte(out, '\n');
 	}
+	if (op_count(identical) > listed_max)
+		buf_printf(out, "  and %zu more\n", op_count(identical) - listed_max);
 	buf_printf(out, "\nThe query itself matches ");
 }
 
@@ -208,21 +215,33 @@ void explain_responses_view(const struct explain_coverage *coverage, struct buf 
 			   (long long)coverage->unreadable_count);
 }
 
-void explain_summary_view(const struct json_value *operations,
-			  const struct explain_coverage *coverage, struct arena *mem,
-			  struct buf *out)
+static void view_verdict(const struct json_value *operations,
+			 const struct explain_coverage *coverage, size_t listed_max,
+			 struct arena *mem, struct buf *out)
 {
 	bool is_marked = false;
 
 	for (size_t i = 0; i < op_count(operations); i++)
 		is_marked |= op_count(op_member(operations->array.items[i], "executed_twice")) > 0;
 	if (is_marked || coverage->has_read_responses || op_count(&coverage->identical))
-		view_repeats(operations, &coverage->identical, out);
+		view_repeats(operations, &coverage->identical, listed_max, out);
 	view_routes(operations, mem, out);
+}
+
+static void view_gaps(const struct explain_coverage *coverage, bool has_general, struct buf *out)
+{
 	explain_responses_view(coverage, out);
-	op_view_searched(coverage->searched, out);
+	(has_general ? op_view_searched : op_view_oldest)(coverage->searched, out);
 	if (coverage->has_older_operations)
 		buf_printf(out, "Only the newest operations were checked for the same request.\n");
+}
+
+void explain_summary_view(const struct json_value *operations,
+			  const struct explain_coverage *coverage, struct arena *mem,
+			  struct buf *out)
+{
+	view_verdict(operations, coverage, SIZE_MAX, mem, out);
+	view_gaps(coverage, true, out);
 	if (coverage->is_by_name && !coverage->has_read_responses)
 		buf_printf(out, "A search by key or ID misses a duplicate %s.\n%s",
 			   coverage->identical.type == JSON_ARRAY
@@ -231,4 +250,90 @@ void explain_summary_view(const struct json_value *operations,
 			   op_any_has(operations, "expires") /* one is still stored */
 				   ? "Also search by invoice or customer, or add --responses.\n"
 				   : "");
+}
+
+/* Wraps `text` and empties it. Returns at most `rows` of its rows, and subtracts them from *left.
+ */
+static struct str take_rows(struct buf *text, size_t rows, size_t *left, struct arena *mem)
+{
+	size_t width = MAX(line_columns(stdout), 1), used = 0, kept = 0;
+	struct str line;
+	bool is_cut;
+
+	rows = MIN(rows, *left);
+	op_screen_wrap(text, width);
+	for (struct str rest = buf_str(text); rest.len && str_split(&rest, '\n', &line);) {
+		size_t height = (MAX(terminal_width(line), 1) - 1) / width + 1;
+
+		if (used + height + (rest.len > 0) > rows)
+			break;
+		used += height;
+		kept += line.len + 1;
+	}
+	is_cut = kept < text->len && rows;
+	line = arena_printf(mem, "%.*s%s", STR_ARG(str_cut(buf_str(text), kept)),
+			    is_cut ? "… (add | less for the rest)\n" : "");
+	*left -= used + is_cut;
+	buf_clear(text);
+	return line;
+}
+
+static void view_write(const struct json_value *operation, struct arena *mem, struct buf *out)
+{
+	struct str key = op_key_or_arguments(operation, mem), name = op_route_name(operation, mem);
+	const struct json_value *approval = op_member(operation, "approval");
+
+	op_append_fact(out, "Write", arena_printf(mem, "%.*s  %.*s", STR_ARG(name), STR_ARG(key)));
+	if (!op_member(operation, "remedies") || op_member(operation, "stalled_by"))
+		op_append_fact(out, "State", op_state_text(operation, mem));
+	op_append_fact(out, "Reference", json_member_str(operation, "reference"));
+	op_append_fact(out, "Refusals", op_refusals(operation, mem));
+	op_append_fact(out, "Reason", json_member_str(operation, "reason"));
+	if (op_count(op_member(approval, "answers")))
+		op_view_approval(approval, mem, out);
+}
+
+/* The parts get their rows in the order of their importance. */
+void explain_screen(const struct json_value *operations, const struct explain_coverage *coverage,
+		    struct str notes, struct str options, size_t rows, struct arena *mem,
+		    struct buf *out)
+{
+	const struct json_value *only =
+		op_count(operations) == 1 ? operations->array.items[0] : NULL;
+	bool is_whole_in_show = only && op_member(only, "expires");
+	long long unlisted = 0;
+	struct str verdict, gaps, standing, next, write;
+
+	buf_printf(
+		out,
+		"A search can miss a duplicate or an old write: see docs/guide/charged-twice.md\n");
+	if (is_whole_in_show)
+		buf_printf(out, "Details: counterfoil op show %.*s%s\n",
+			   STR_ARG(audit_member(only, "id")), options.at);
+	else
+		buf_printf(out, "For details, add | less to this command.\n");
+	rows -= 3; /* the blank ones */
+	next = take_rows(out, rows, &rows, mem);
+	view_verdict(operations, coverage, IDENTICAL_LISTED_MAX, mem, out);
+	verdict = take_rows(out, VERDICT_ROWS_MAX, &rows, mem);
+	if (op_member(only, "remedies"))
+		pending_view_standing(only, out);
+	standing = take_rows(out, rows, &rows, mem);
+	view_gaps(coverage, false, out);
+	buf_append_str(out, notes);
+	for (size_t i = 0; i < op_count(operations); i++)
+		unlisted += op_member_number(operations->array.items[i], "unlisted");
+	if (unlisted)
+		buf_printf(out, "%lld old probes or unreadable attempts are not counted.\n",
+			   unlisted);
+	gaps = take_rows(out, rows, &rows, mem);
+	if (only)
+		view_write(only, mem, out);
+	else if (op_count(operations))
+		op_screen_list(operations, OP_SCREEN_REFERENCE, line_columns(stdout), mem, out);
+	write = take_rows(out, only && rows > 6 ? rows - 4 : rows, &rows, mem);
+	buf_printf(out, "%.*s%.*s\n%.*s%s", STR_ARG(verdict), STR_ARG(standing), STR_ARG(write),
+		   only ? "\n" : "");
+	op_screen_timeline(only, MIN(rows, TIMELINE_ROWS_MAX), line_columns(stdout), mem, out);
+	buf_printf(out, "\n%.*s%.*s", STR_ARG(gaps), STR_ARG(next));
 }

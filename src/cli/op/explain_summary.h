@@ -29,6 +29,11 @@ void explain_summary_view(const struct json_value *operations,
 			  const struct explain_coverage *coverage, struct arena *mem,
 			  struct buf *out);
 
+/* The whole answer in `rows` rows of a terminal, into an empty `out`. `notes` are more warnings. */
+void explain_screen(const struct json_value *operations, const struct explain_coverage *coverage,
+		    struct str notes, struct str options, size_t rows, struct arena *mem,
+		    struct buf *out);
+
 /* Only the lines about the stored responses. */
 void explain_responses_view(const struct explain_coverage *coverage, struct buf *out);
 

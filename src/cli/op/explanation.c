@@ -3,7 +3,7 @@
 
 #include "audit/search/audit_read.h"
 #include "base/terminal.h"
-#include "cli/view/op_view.h"
+#include "cli/view/op_screen.h"
 #include "core/token.h"
 #include "gate/view/handling.h"
 #include "store/history.h"
@@ -246,42 +246,6 @@ static void append_word(struct buf *out, const char *label, struct str text)
 	terminal_append(out, text);
 }
 
-static void view_approval(const struct json_value *approval, struct arena *mem, struct buf *out)
-{
-	const struct json_value *answers = op_member(approval, "answers");
-	long long needed = op_member_number(approval, "needed"),
-		  given = op_member_number(approval, "given");
-
-	op_append_fact(out, "Approvals",
-		       needed ? arena_printf(mem, "%lld of %lld", given, needed)
-			      : STR("none required"));
-	for (size_t i = 0; i < op_count(answers); i++) {
-		const struct json_value *answer = answers->array.items[i];
-
-		append_word(out, "  ", audit_member(answer, "at"));
-		append_word(out, "  ", audit_member(answer, "verdict"));
-		append_word(out, " by ", audit_member(answer, "agent"));
-		append_word(out, "  credential ", audit_member(answer, "by"));
-		append_word(out, "  reason: ", audit_member(answer, "why"));
-		buf_append_byte(out, '\n');
-	}
-}
-
-/* The JSON values are fixed: its "held" is a first request that waited, and "blocked" any retry. */
-static struct str handling_text(const struct json_value *attempt)
-{
-	if (op_member(attempt, "held"))
-		return STR("held");
-	if (is(attempt, "handling", "held"))
-		return STR("waited");
-	if (!is(attempt, "handling", "blocked"))
-		return audit_member(attempt, "handling");
-	if (is(attempt, "outcome", "running") || is(attempt, "outcome", "queued") ||
-	    is(attempt, "outcome", "awaiting_approval"))
-		return STR("pending");
-	return STR("rejected");
-}
-
 /* Prints how many attempts have `name` as their handling, if any do. */
 static void view_count(const struct json_value *attempts, const char *name, struct arena *mem,
 		       struct buf *out)
@@ -289,7 +253,8 @@ static void view_count(const struct json_value *attempts, const char *name, stru
 	size_t count = 0;
 
 	for (size_t i = 0; i < op_count(attempts); i++)
-		count += str_equal_nocase(handling_text(attempts->array.items[i]), str_from(name));
+		count += str_equal_nocase(op_handling_text(attempts->array.items[i]),
+					  str_from(name));
 	if (count)
 		op_append_fact(out, name, arena_printf(mem, "%zu", count));
 }
@@ -297,12 +262,11 @@ static void view_count(const struct json_value *attempts, const char *name, stru
 static void view_attempt(const struct json_value *explained, const struct json_value *attempt,
 			 struct arena *mem, struct buf *out)
 {
-	struct str handling = handling_text(attempt);
+	struct str handling = op_handling_text(attempt);
 
 	append_word(out, "  ", audit_member(attempt, "at"));
 	append_word(out, "  ", arena_printf(mem, "%-12.*s", STR_ARG(handling)));
 	append_word(out, " ", op_view_attempt(explained, attempt, mem));
-	append_word(out, "  credential ", audit_member(attempt, "credential"));
 	if (!str_starts_with(audit_member(attempt, "token"), STR(KEYLESS_KEY_PREFIX)))
 		append_word(out, "  key ", audit_member(attempt, "token"));
 	append_word(out, "  upstream status ", op_member_text(attempt, "upstream_status", mem));
@@ -319,7 +283,7 @@ void explanation_view(const struct json_value *explained, struct arena *mem, str
 	if (op_member(explained, "purged")->type == JSON_TRUE)
 		op_append_fact(out, "Source",
 			       STR("the audit log; the store has purged this operation"));
-	view_approval(op_member(explained, "approval"), mem, out);
+	op_view_approval(op_member(explained, "approval"), mem, out);
 	op_append_fact(out, "Requests", op_member_text(explained, "requests", mem));
 	op_append_fact(out, "Forwarded", op_member_text(explained, "forwarded", mem));
 	if (op_member_number(explained, "not_executed"))

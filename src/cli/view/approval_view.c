@@ -36,15 +36,18 @@ static void append_deed(const struct json_value *approval, struct arena *mem, st
 {
 	const struct json_value *destination = op_member(approval, "destination");
 	struct str upstream = op_member_text(destination, "upstream", mem);
+	struct str url = op_member_text(destination, "url", mem);
+	struct str action = op_member_text(approval, "action", mem);
+	struct str summary = op_member_text(approval, "summary", mem);
 
-	op_append_fact(out, "Action", op_member_text(approval, "action", mem));
+	op_append_fact(out, "Action", action);
 	op_append_fact(out, "Class", op_member_text(approval, "class", mem));
-	op_append_fact(out, "Summary", op_member_text(approval, "summary", mem));
+	op_append_fact(out, "Summary", str_equal(summary, action) ? STR("") : summary);
 	op_append_fact(out, "Destination",
 		       arena_printf(mem, "%.*s %.*s",
 				    STR_ARG(op_member_text(destination, "method", mem)),
-				    STR_ARG(op_member_text(destination, "url", mem))));
-	op_append_fact(out, "Upstream", upstream);
+				    STR_ARG(url)));
+	op_append_fact(out, "Upstream", str_starts_with(url, upstream) ? STR("") : upstream);
 	op_append_fact(out, "Consequence", op_member_text(approval, "consequence", mem));
 	op_append_fact(out, "Reversible", reversible_text(approval));
 }

@@ -2,6 +2,7 @@ cli_sources += files(
   'approval_view.c',
   'lock_view.c',
   'op_labels.c',
+  'op_screen.c',
   'op_view.c',
   'pending_view.c',
   'preview_view.c',

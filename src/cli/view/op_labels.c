@@ -24,17 +24,7 @@ static bool is_version_2_key(const struct json_value *operation)
 	return op_member(operation, "unique_per") != NULL;
 }
 
-struct str op_business_key(const struct json_value *operation, struct arena *mem)
-{
-	struct str values = key_values(operation, mem);
-
-	if (!is_version_2_key(operation))
-		return str_equal(op_member_text(operation, "state", mem), STR("unknown")) ? values
-											  : STR("");
-	return values.len ? values : op_whole_key(operation, mem);
-}
-
-/* The stored arguments of a `per: content` write. The gateway has masked them. */
+/* The stored arguments of a `per: content` or recorded write. The gateway has masked them. */
 static struct str arguments_text(const struct json_value *operation, struct arena *mem)
 {
 	const struct json_value *fields = op_member(op_member(operation, "summary"), "fields");
@@ -71,9 +61,26 @@ static struct str whole_key(const struct json_value *operation, struct str argum
 	return text;
 }
 
-struct str op_whole_key(const struct json_value *operation, struct arena *mem)
+struct str op_business_key(const struct json_value *operation, struct arena *mem)
 {
-	return whole_key(operation, arguments_text(operation, mem), mem);
+	struct str values = key_values(operation, mem);
+
+	if (!is_version_2_key(operation))
+		return str_equal(op_member_text(operation, "state", mem), STR("unknown")) ? values
+											  : STR("");
+	return values.len ? values : whole_key(operation, arguments_text(operation, mem), mem);
+}
+
+struct str op_key_or_arguments(const struct json_value *operation, struct arena *mem)
+{
+	struct str arguments = arguments_text(operation, mem),
+		   token = json_member_str(operation, "token");
+	struct str text = is_version_2_key(operation) ? whole_key(operation, arguments, mem)
+						      : key_values(operation, mem);
+
+	if (text.len || arguments.len)
+		return text.len ? text : arguments;
+	return str_starts_with(token, STR(KEYLESS_KEY_PREFIX)) ? STR("") : token;
 }
 
 /* Arguments have spaces, which would shift the later columns for a script. */

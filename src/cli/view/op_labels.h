@@ -4,11 +4,11 @@
 
 #include "json/json.h"
 
-/* Its values, as --business-key takes them, or else op_whole_key(). */
+/* Its values, as --business-key takes them, or else its task, content or path. */
 struct str op_business_key(const struct json_value *operation, struct arena *mem);
 
-/* A version 2 business key with its task, content or path: "bob,task:T-1"; or empty. */
-struct str op_whole_key(const struct json_value *operation, struct arena *mem);
+/* Its whole business key ("bob,task:T-1"), or its arguments, or its client's idempotency key. */
+struct str op_key_or_arguments(const struct json_value *operation, struct arena *mem);
 
 /* The client's idempotency key. A generated one gives way to the business key. */
 struct str op_shown_key(const struct json_value *operation, struct arena *mem);

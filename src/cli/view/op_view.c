@@ -24,8 +24,7 @@ enum {
 	UP_TO_REFERENCE = 11,
 	UP_TO_REPEATS = 12,
 	UP_TO_ATTEMPTS = 13,
-	COLUMNS = 15,	 /* of the table */
-	FACT_WIDTH = 13, /* of the names on a page */
+	COLUMNS = 15, /* of the table */
 };
 
 /* Times from then on are `forever`: the gate counts that as a thousand years from now. */
@@ -139,7 +138,7 @@ bool op_is_unsent(const struct json_value *operation, struct arena *mem)
 }
 
 /* An upstream that is not declared is named by its origin. */
-static struct str host_text(const struct json_value *operation, struct arena *mem)
+struct str op_host_text(const struct json_value *operation, struct arena *mem)
 {
 	struct str host = op_member_text(operation, "host", mem);
 	struct str upstream = op_member_text(operation, "upstream", mem);
@@ -157,6 +156,11 @@ static struct str state_text(const struct json_value *operation, struct arena *m
 	if (is_true(op_member(operation, "tool_error")))
 		return STR("tool_error");
 	return op_member_text(operation, "state", mem);
+}
+
+struct str op_state_text(const struct json_value *operation, struct arena *mem)
+{
+	return op_is_unsent(operation, mem) ? STR("not_sent") : state_text(operation, mem);
 }
 
 static struct str row_request(const struct json_value *operation, struct arena *mem)
@@ -207,7 +211,7 @@ static struct str outcome_text(const struct json_value *operation, struct str ou
 }
 
 /* Of a job or a remote run. `op runs` lists the local runs. */
-static struct str attempts_text(const struct json_value *operation, struct arena *mem)
+struct str op_attempts_text(const struct json_value *operation, struct arena *mem)
 {
 	const struct json_value *requests = op_member(operation, "task_requests");
 	struct str text = STR("");
@@ -228,19 +232,19 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 {
 	const struct str texts[COLUMNS] = {
 		op_member_text(operation, "id", mem),
-		op_is_unsent(operation, mem) ? STR("not_sent") : state_text(operation, mem),
+		op_state_text(operation, mem),
 		op_member_text(operation, "created", mem),
 		op_member_text(operation, "forwarded", mem),
 		row_request(operation, mem),
 		op_shown_key(operation, mem),
 		is_anonymous(operation, mem) ? STR("(anonymous)")
 					     : op_member_text(operation, "account", mem),
-		host_text(operation, mem),
+		op_host_text(operation, mem),
 		op_member_text(operation, "run", mem),
 		op_member_text(operation, "task", mem),
 		op_member_text(operation, "reference", mem),
 		repeats_text(operation, mem),
-		attempts_text(operation, mem),
+		op_attempts_text(operation, mem),
 		op_member_text(operation, "upstream_status", mem),
 		op_business_key(operation, mem),
 	};
@@ -274,7 +278,7 @@ size_t op_view_list(const struct json_value *operations, struct arena *mem, stru
 
 		if (repeats_text(operation, mem).len && count < UP_TO_REPEATS)
 			count = UP_TO_REPEATS;
-		if (attempts_text(operation, mem).len)
+		if (op_attempts_text(operation, mem).len)
 			count = UP_TO_ATTEMPTS;
 		if (op_business_key(operation, mem).len || op_member(operation, "upstream_status"))
 			count = COLUMNS;
@@ -282,72 +286,20 @@ size_t op_view_list(const struct json_value *operations, struct arena *mem, stru
 	return op_list_table(operations, columns, count, add_row, mem, out);
 }
 
-static void add_terminal_row(const struct json_value *operation, struct arena *mem,
-			     struct table *table)
+void op_view_oldest(const struct json_value *searched, struct buf *out)
 {
-	size_t others = op_count(op_member(operation, "executed_twice"));
-	long long held = op_member_number(operation, "held");
-	struct str state =
-		op_is_unsent(operation, mem) ? STR("not_sent") : state_text(operation, mem);
-	struct str key = op_whole_key(operation, mem);
-	struct str token = op_member_text(operation, "token", mem);
-	const struct str texts[] = {
-		op_member_text(operation, "id", mem),
-		others ? arena_printf(mem, "executed twice%s", others > 1 ? "+" : "") : state,
-		key,
-		op_refusals(operation, mem),
-		op_route_name(operation, mem),
-		op_member_text(operation, "reference", mem),
-		held ? arena_printf(mem, "%lld", held) : STR(""),
-		arena_printf(mem, "%.*sZ",
-			     STR_ARG(str_cut(op_member_text(operation, "created", mem),
-					     strlen("2000-01-01T00:00")))),
-		op_member_text(operation, "forwarded", mem),
-		attempts_text(operation, mem),
-		host_text(operation, mem),
-		op_member_text(operation, "task", mem),
-		str_equal(token, key) || !str_equal(token, op_shown_key(operation, mem)) ? STR("")
-											 : token,
-		op_member_text(operation, "run", mem),
-		is_anonymous(operation, mem) ? STR("") : op_member_text(operation, "account", mem),
-	};
-
-	table_add(table, texts);
-}
-
-size_t op_view_list_within(const struct json_value *operations, size_t width, struct arena *mem,
-			   struct buf *out)
-{
-	/* A narrow terminal shortens the request, to leave room for the reference. */
-	size_t part = width < 176 ? width / 4 + 1 : 44;
-	const struct table_column by_use[COLUMNS] = {
-		{"OPERATION", 29}, {"STATE", 18},     {"BUSINESS_KEY", part},
-		{"REFUSED", part}, {"REQUEST", part}, {"REFERENCE", 32},
-		{"HELD", 4},	   {"CREATED", 17},   {"FORWARDED", 9},
-		{"ATTEMPTS", 64},  {"HOST", 32},      {"TASK", 32},
-		{"KEY", 36},	   {"RUN", 24},	      {"ACCOUNT", 24},
-	};
-	size_t count = op_count(operations);
-	struct table table;
-
-	if (!count || !table_begin(&table, by_use, COLUMNS, count, mem))
-		return 0;
-	for (size_t i = 0; i < count; i++)
-		add_terminal_row(operations->array.items[i], mem, &table);
-	table_fit(&table, width);
-	table_write(&table, out);
-	return count;
+	if (!op_member(searched, "oldest"))
+		return;
+	buf_append_str(out, STR("Searched back to the oldest stored operation, of "));
+	terminal_append(out, json_member_str(searched, "oldest"));
+	buf_append_str(out, STR(".\n"));
 }
 
 void op_view_searched(const struct json_value *searched, struct buf *out)
 {
 	if (!searched)
 		return;
-	if (op_member(searched, "oldest")) {
-		buf_append_str(out, STR("Searched back to the oldest stored operation, of "));
-		terminal_append(out, json_member_str(searched, "oldest"));
-		buf_append_str(out, STR(".\n"));
-	}
+	op_view_oldest(searched, out);
 	buf_append_str(out, STR("Writes are now kept for "));
 	buf_append_duration(out, op_member_number(searched, "retention_ms"));
 	buf_append_str(out, STR(", or as their business key, action or task requires.\n"
@@ -392,8 +344,7 @@ static void append_http_writes(const struct json_value *writes, struct arena *me
 {
 	for (size_t i = 0; i < op_count(writes); i++) {
 		const struct json_value *write = writes->array.items[i];
-		struct str state =
-			op_is_unsent(write, mem) ? STR("not_sent") : state_text(write, mem);
+		struct str state = op_state_text(write, mem);
 
 		op_append_fact(out, i ? "" : "HTTP writes",
 			       arena_printf(mem, "%.*s  %.*s  %.*s",
@@ -419,16 +370,19 @@ static struct str time_or(const struct json_value *object, const char *name, con
 	return str_compare(at, STR(FOREVER)) > 0 ? str_from(word) : at;
 }
 
-/* What the gate itself did of late, and does next. */
+/* Only a queued write is sent when it is due. For another, the gateway probes or polls first. */
 static void append_tries(const struct json_value *operation, struct arena *mem, struct buf *out)
 {
 	struct str tries = op_member_text(operation, "tries", mem);
+	bool is_retried = str_equal(op_state_text(operation, mem), STR("queued")) &&
+			  !op_member(operation, "stalled_by");
 
 	if (tries.len && !str_equal(tries, STR("0")) && !has_ended(operation, mem) &&
 	    !op_is_unsent(operation, mem))
-		op_append_fact(out, "Auto retries",
+		op_append_fact(out, is_retried ? "Auto retries" : "Checks",
 			       arena_printf(mem, "%.*s in a row", STR_ARG(tries)));
-	op_append_fact(out, "Next retry", op_member_text(operation, "due", mem));
+	op_append_fact(out, is_retried ? "Next retry" : "Next check",
+		       op_member_text(operation, "due", mem));
 }
 
 /* -- what the rules have to do with it --------------------------------------------- */
@@ -509,6 +463,9 @@ static void append_rules(const struct json_value *rules, struct arena *mem, stru
 	if (op_member(op_member(rules, "unique"), "freed"))
 		until = arena_printf(mem, "%.*s, when an operator freed the business key",
 				     STR_ARG(until));
+	else if (until.len)
+		until = arena_printf(mem, "%.*s (its business key blocks duplicates)",
+				     STR_ARG(until));
 	op_append_fact(out, "Reserved", until);
 	append_lock(op_member(rules, "lock"), mem, out);
 	append_budget(op_member(rules, "budget"), mem, out);
@@ -527,6 +484,32 @@ void op_view_summary(const struct json_value *summary, struct arena *mem, struct
 		op_append_fact(
 			out, i ? "" : "Fields",
 			arena_printf(mem, "%.*s: %.*s", STR_ARG(field->name), STR_ARG(value)));
+	}
+}
+
+void op_view_approval(const struct json_value *approval, struct arena *mem, struct buf *out)
+{
+	const struct json_value *answers = op_member(approval, "answers");
+	long long needed = op_member_number(approval, "needed"),
+		  given = op_member_number(approval, "given");
+
+	op_append_fact(out, "Approvals",
+		       needed ? arena_printf(mem, "%lld of %lld", given, needed)
+			      : STR("none required"));
+	for (size_t i = 0; i < op_count(answers); i++) {
+		static const char *const parts[][2] = {{"  ", "at"},
+						       {"  ", "verdict"},
+						       {" by ", "agent"},
+						       {"  credential ", "by"},
+						       {"  reason: ", "why"}};
+
+		for (size_t k = 0; k < sizeof(parts) / sizeof(parts[0]); k++) {
+			struct str text = json_member_str(answers->array.items[i], parts[k][1]);
+
+			buf_append_str(out, str_from(text.len ? parts[k][0] : ""));
+			terminal_append(out, text);
+		}
+		buf_append_byte(out, '\n');
 	}
 }
 
@@ -625,8 +608,8 @@ static bool is_a_decision(const struct json_value *attempt, struct arena *mem)
 	       op_member_text(attempt, "note", mem).len;
 }
 
-static struct str deed_text(const struct json_value *operation, const struct json_value *attempt,
-			    struct arena *mem)
+struct str op_deed_text(const struct json_value *operation, const struct json_value *attempt,
+			struct arena *mem)
 {
 	struct str deed =
 		op_member_text(attempt, is_a_decision(attempt, mem) ? "note" : "outcome", mem);
@@ -641,7 +624,7 @@ static struct str deed_text(const struct json_value *operation, const struct jso
 							     : outcome_text(operation, deed);
 }
 
-static struct str note_text(const struct json_value *attempt, struct arena *mem)
+struct str op_note_text(const struct json_value *attempt, struct arena *mem)
 {
 	struct str note = op_member_text(attempt, "note", mem);
 
@@ -662,15 +645,16 @@ struct str op_view_attempt(const struct json_value *operation, const struct json
 							       : "";
 
 	return arena_printf(
-		mem, "%.*s: %.*s%.*s%.*s%.*s%.*s%.*s%.*s%s%.*s", STR_ARG(actor_text(attempt, mem)),
-		STR_ARG(deed_text(operation, attempt, mem)),
+		mem, "%.*s: %.*s%.*s%.*s%.*s%.*s%.*s%.*s%s%.*s%.*s",
+		STR_ARG(actor_text(attempt, mem)), STR_ARG(op_deed_text(operation, attempt, mem)),
 		STR_ARG(with_word("by", op_member_text(attempt, "agent", mem), mem)),
 		STR_ARG(with_word("task", op_member_text(attempt, "task", mem), mem)),
 		STR_ARG(with_word("step", op_member_text(attempt, "step", mem), mem)),
 		STR_ARG(with_word("request", op_member_text(attempt, "request_id", mem), mem)),
 		STR_ARG(with_word("run", op_member_text(attempt, "run", mem), mem)),
 		STR_ARG(with_word("trace", op_member_text(attempt, "trace_id", mem), mem)),
-		delivery, STR_ARG(note_text(attempt, mem)));
+		delivery, STR_ARG(op_note_text(attempt, mem)),
+		STR_ARG(with_word("credential", op_member_text(attempt, "credential", mem), mem)));
 }
 
 static size_t add_moment(struct moment *moments, size_t count, struct str at, struct str what)
@@ -790,6 +774,8 @@ void op_view_show(const struct json_value *operation, struct str options, struct
 		  struct buf *out)
 {
 	op_view_facts(operation, mem, out);
+	if (op_member_number(op_member(operation, "approval"), "needed"))
+		op_view_approval(op_member(operation, "approval"), mem, out);
 	preview_view_request(operation, mem, out);
 	append_time_line(operation, mem, out);
 	append_left_out(operation, out);

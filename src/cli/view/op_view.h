@@ -12,6 +12,8 @@
 #include "cli/view/table.h"
 #include "json/json.h"
 
+enum { FACT_WIDTH = 13 }; /* of the names on a page */
+
 /*
  * The members of `operations` as a table, newest as the gate ordered them; returns how many
  * there are (0: nothing is written). `mem` is used on the way. Refusals of the buffer show
@@ -19,9 +21,13 @@
  */
 size_t op_view_list(const struct json_value *operations, struct arena *mem, struct buf *out);
 
-/* Likewise, with as many of the most useful columns as fit a terminal's `width`. */
-size_t op_view_list_within(const struct json_value *operations, size_t width, struct arena *mem,
-			   struct buf *out);
+/* Cells of that table, and an attempt's deed and note as its line has them. None is escaped. */
+struct str op_state_text(const struct json_value *operation, struct arena *mem);
+struct str op_host_text(const struct json_value *operation, struct arena *mem);
+struct str op_attempts_text(const struct json_value *operation, struct arena *mem);
+struct str op_deed_text(const struct json_value *operation, const struct json_value *attempt,
+			struct arena *mem);
+struct str op_note_text(const struct json_value *attempt, struct arena *mem);
 
 /* Empty unless it is a tool call. */
 struct str op_tool_name(const struct json_value *operation, struct arena *mem);
@@ -31,6 +37,7 @@ struct str op_route_name(const struct json_value *operation, struct arena *mem);
 
 /* Lines on how far back a search could look. `searched` is that member of a list, or NULL. */
 void op_view_searched(const struct json_value *searched, struct buf *out);
+void op_view_oldest(const struct json_value *searched, struct buf *out); /* only its first line */
 
 /* One operation: its facts, then its time line, oldest first. Commands end in `options`. */
 void op_view_show(const struct json_value *operation, struct str options, struct arena *mem,
@@ -40,6 +47,9 @@ void op_view_show(const struct json_value *operation, struct str options, struct
 void op_view_facts(const struct json_value *operation, struct arena *mem, struct buf *out);
 struct str op_view_attempt(const struct json_value *operation, const struct json_value *attempt,
 			   struct arena *mem);
+
+/* The lines of an operation's `approval`, which may be NULL. */
+void op_view_approval(const struct json_value *approval, struct arena *mem, struct buf *out);
 
 /* The length of what may not be an array; a member's integer value, or 0. */
 size_t op_count(const struct json_value *array);

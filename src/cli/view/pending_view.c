@@ -66,23 +66,29 @@ void pending_view_earlier(const struct json_value *operation, struct buf *out)
 	op_append_fact(out, "Its error", json_member_str(write, "error"));
 }
 
-void pending_view(const struct json_value *operation, struct str options, struct buf *out)
+void pending_view_standing(const struct json_value *operation, struct buf *out)
 {
-	const struct json_value *remedies = op_member(operation, "remedies");
-	struct str id = json_member_str(operation, "id");
 	struct str cause = json_member_str(operation, "stalled_by");
 
-	if (!op_count(remedies))
-		return;
-	buf_append_byte(out, '\n');
 	pending_view_earlier(operation, out);
-	terminal_append(out, id);
+	terminal_append(out, json_member_str(operation, "id"));
 	buf_append_str(out, cause.len ? STR(" needs an operator: ") : STR(" is "));
 	terminal_append(out, cause.len ? cause : json_member_str(operation, "state"));
 	buf_append_str(out, op_member(operation, "job") ? STR(". Check its job at the upstream.\n")
 							: STR(".\n"));
 	if (!cause.len)
 		append_sending(operation, out);
+}
+
+void pending_view(const struct json_value *operation, struct str options, struct buf *out)
+{
+	const struct json_value *remedies = op_member(operation, "remedies");
+	struct str id = json_member_str(operation, "id");
+
+	if (!op_count(remedies))
+		return;
+	buf_append_byte(out, '\n');
+	pending_view_standing(operation, out);
 	for (size_t i = 0; i < op_count(remedies); i++) {
 		if (remedies->array.items[i]->type == JSON_STRING)
 			append_commands(remedies->array.items[i]->string, id, options, out);

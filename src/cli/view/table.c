@@ -66,7 +66,22 @@ static void measure(const struct table *table, size_t widths[TABLE_COLUMNS_MAX])
 	}
 }
 
-void table_fit(struct table *table, size_t width)
+/* Takes one character from the widest column that can give one. False: none can, or they fit. */
+static bool narrow(const struct table *table, size_t last_needed, size_t width, size_t *widths)
+{
+	size_t used = 0, *widest = NULL;
+
+	for (size_t i = 0; i <= last_needed; i++) {
+		size_t least = table->columns[i].width_min;
+
+		used += widths[i] ? widths[i] + GAP : 0;
+		if (least && widths[i] > least && (!widest || widths[i] > *widest))
+			widest = &widths[i];
+	}
+	return used > width + GAP && widest && --*widest;
+}
+
+void table_fit(struct table *table, size_t last_needed, size_t width)
 {
 	size_t widths[TABLE_COLUMNS_MAX] = {0}, count = table->column_count, used = 0, kept = 0;
 	bool has_text[TABLE_COLUMNS_MAX] = {true};
@@ -75,11 +90,16 @@ void table_fit(struct table *table, size_t width)
 	measure(table, widths);
 	for (size_t i = count; i < table->row_count * count; i++)
 		has_text[i % count] |= table->cells[i].len > 0;
+	for (size_t i = 0; i < count; i++)
+		widths[i] *= has_text[i];
+	while (narrow(table, last_needed, width, widths))
+		continue;
 	for (size_t i = 0; i < count; i++) {
-		size_t room = has_text[i] && used < width ? width - used : 0;
+		size_t room = used < width ? width - used : 0;
 
 		if (widths[i] > room)
-			widths[i] = room >= CUT_MIN || !i ? room : 0;
+			widths[i] =
+				(room >= CUT_MIN && table->columns[i].width_min) || !i ? room : 0;
 		used += widths[i] ? widths[i] + GAP : 0;
 		table->column_count -= !widths[i];
 	}

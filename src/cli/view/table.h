@@ -12,11 +12,12 @@
 
 #include <stdbool.h>
 
-enum { TABLE_COLUMNS_MAX = 15 };
+enum { TABLE_COLUMNS_MAX = 16 };
 
 struct table_column {
 	const char *title;
 	size_t width_max; /* characters; a longer text is cut */
+	size_t width_min; /* table_fit() may narrow it to this, for later columns; 0: never */
 };
 
 struct table {
@@ -34,8 +35,11 @@ bool table_begin(struct table *table, const struct table_column *columns, size_t
 /* Add a row: a text for each column. */
 void table_add(struct table *table, const struct str *texts);
 
-/* Drops empty columns, and cuts or drops those beyond `width`. No row may be added afterwards. */
-void table_fit(struct table *table, size_t width);
+/*
+ * Drops empty columns, narrows others until the columns up to `last_needed` fit, and
+ * cuts or drops what is beyond `width`. No row may be added afterwards.
+ */
+void table_fit(struct table *table, size_t last_needed, size_t width);
 
 /* Append all of it. Refusals of the buffer show in out->is_spoiled. */
 void table_write(const struct table *table, struct buf *out);

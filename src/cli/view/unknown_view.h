@@ -4,10 +4,6 @@
 
 #include "cli/view/op_view.h"
 
-/* For a terminal. False, and no output, unless all are unknown and one has a key or a status. */
-bool unknown_view_list(const struct json_value *operations, size_t width, struct arena *mem,
-		       struct buf *out);
-
 /* The results of op resolve --probe. */
 void unknown_view_probed(const struct json_value *results, struct arena *mem, struct buf *out);
 

@@ -106,7 +106,7 @@ def test_key_and_refusal_fit_a_narrow_terminal(job):
     termios.tcsetwinsize(terminal, (24, 80))
     subprocess.run([BINARY, 'op', 'list', '--data', job.gate.data], stdout=terminal, check=True, timeout=WAIT_SECONDS)
     with open(screen) as lines, open(terminal):
-        assert re.search(r'completed +INV-2027-000123 +request-differs', next(lines) + next(lines))
+        assert re.search(r'INV-2027-000123 +completed +request-differs', next(lines) + next(lines))
 
 
 def test_refused_tool_call(shell):  # noqa: F811

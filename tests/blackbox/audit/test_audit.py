@@ -107,7 +107,7 @@ def test_filters(audited, upstream, path, token):
     assert len(shown(audited, '--event', 'completed')) == 2
     assert len(shown(audited, '--since', entries[-1]['time'])) >= 1
     assert shown(audited, '--since', '2999-01-01T00:00:00Z') == []
-    assert command('audit', 'show', audited.data, '--since', 'yesterday').returncode == 2
+    assert command('audit', 'show', audited.data, '--since', 'last week').returncode == 2
 
 
 def test_filters_that_find_nothing(audited, path, token):

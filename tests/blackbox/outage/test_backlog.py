@@ -219,7 +219,7 @@ def test_list_in_a_narrow_terminal(start):
     termios.tcsetwinsize(terminal, (24, 80))
     subprocess.run([BINARY, 'op', 'list', '--data', job.entrance.data], stdout=terminal, check=True, timeout=60)
     with open(screen) as lines, open(terminal):
-        assert re.search(r'INV-2027-000123 +502 +20.*Z', next(lines) + next(lines))
+        assert re.search(r'\d:\d\d .* INV-2027-000123 +unknown +502', next(lines) + next(lines))
 
 
 def test_version_1_compares_a_response_only_by_business_key(start_gate, upstream, tmp_path):

@@ -204,7 +204,7 @@ def test_a_payment_and_its_receipt(bare, shell, plain):
     for width in (1, 40, 200, 80):
         lines = in_terminal(width, shell.binary, 'op', 'list', '--data', bare.data)
         assert len(lines) == 3 and max(map(len, lines)) <= width
-    assert lines[1].split()[:3] == [listed(bare)[0]['id'], 'completed', 'write'] and 'obj_1' in lines[2]
+    assert lines[1].split()[:5:2] == [listed(bare)[0]['id'][-8:], 'write', 'completed'] and 'obj_1' in lines[2]
     assert 'tools/call /mail/write' in op(bare, 'list').stdout
 
 
