@@ -1,7 +1,7 @@
 /*
- * Whether the gateway sends a version 2 write by itself, without its client's retry. Pure.
+ * When the gateway may send a version 2 write by itself. plan_will_send() says whether it does.
+ * Pure.
  *
- * Responses, views and the reconciler all ask here, so that what a client is told is what happens.
  * `action` is the write's action as it is loaded now, or NULL. Times are Unix times.
  */
 #ifndef GATE_BACKGROUND_SEND_H
@@ -9,10 +9,6 @@
 
 #include "core/command/action.h"
 #include "store/record.h"
-
-/* It is queued for the dispatcher, or is unknown and will be sent if it turns out to be missing. */
-bool background_will_send(const struct action *action, const struct store_operation *write,
-			  int64_t now_ms);
 
 /* Until when it is being finished; 0 if it is not, or if its action has lost the setting. */
 int64_t finish_deadline_ms(const struct action *action, const struct store_operation *write);

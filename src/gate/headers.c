@@ -111,9 +111,11 @@ void headers_expose(struct str lines, struct buf *out)
 	struct http_field field;
 
 	if (http_line_find(lines, STR("Access-Control-Allow-Origin"), &field))
-		buf_append_str(out, STR("Access-Control-Expose-Headers: Operation-Id, "
-					"Operation-State, Operation-Outcome, Operation-Expires, "
-					"Idempotent-Replayed, Retry-After, Link\r\n"));
+		buf_append_str(
+			out,
+			STR("Access-Control-Expose-Headers: Operation-Id, "
+			    "Operation-State, Operation-Outcome, Operation-Expires, "
+			    "Idempotent-Replayed, Retry-After, Link, Operation-Will-Send\r\n"));
 }
 
 static bool is_sane(struct str id)

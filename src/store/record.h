@@ -127,6 +127,7 @@ struct store_operation {
 	bool blocks_nothing;	   /* it is unknown, but needs no operator; out: find, list */
 	bool is_version_2;	   /* it has rules, and a version 2 file claimed it; out */
 	const char *obstacle;	   /* why it is stalled, or NULL. In: settle; set by admin */
+	bool will_send;		   /* never stored: see plan_mark() */
 
 	/* Only in version 2; see enum rule_flag. */
 	bool is_suspended, is_unacknowledged, was_sent_in_background, is_reported;
@@ -156,6 +157,12 @@ struct store_operation {
 static inline bool record_is_erased(const struct store_operation *record)
 {
 	return record->origin.flags & ORIGIN_ERASED;
+}
+
+/* The gateway sees to it at `due_ms`. */
+static inline bool record_is_scheduled(const struct store_operation *record)
+{
+	return record->due_ms && record->due_ms != INT64_MAX;
 }
 
 /* It is queued, and only its client's retry sends it. */

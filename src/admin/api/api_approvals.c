@@ -65,6 +65,7 @@ static void listed(struct store_command *command)
 
 	if (api_operation_failed(call))
 		return;
+	api_find_obstacles(call);
 	filter_by_time(command);
 	api_json_begin(&json, &body);
 	approval_list_json(&json, command, call->admin->gate, api_viewer(call));
@@ -138,6 +139,7 @@ static void found(struct store_command *command)
 
 	if (api_operation_failed(call) || is_no_question(call))
 		return;
+	api_find_obstacles(call);
 	api_json_begin(&json, &body);
 	approval_found_json(&json, command,
 			    gate_settings_of(call->admin->gate, &command->operation),

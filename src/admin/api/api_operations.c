@@ -10,6 +10,7 @@
 #include "admin/api/decision.h"
 #include "core/query.h"
 #include "gate/background/background.h"
+#include "gate/background/plan.h"
 #include "gate/caps.h"
 #include "gate/project.h"
 #include "gate/query.h"
@@ -282,7 +283,10 @@ static void considered(struct store_command *command)
 			    "The operation was erased, so it stores no response.");
 		return;
 	}
-	if (decision->kind == DECISION_CANCEL && record_is_stoppable(&seen.operation))
+	settings = gate_settings_of(gate, &seen.operation);
+	if (decision->kind == DECISION_CANCEL && record_is_stoppable(&seen.operation) &&
+	    (seen.operation.is_dispatched || record_is_finishing(&seen.operation) ||
+	     plan_will_send(settings, &seen.operation, &seen.find.request, env_wall_ms(gate->env))))
 		decision->kind = DECISION_STOP;
 	if (decision->kind == DECISION_STOP && decision->blocks_retries) {
 		api_problem(
@@ -292,7 +296,6 @@ static void considered(struct store_command *command)
 			"use op resolve.");
 		return;
 	}
-	settings = gate_settings_of(gate, &seen.operation);
 	if (decision->response)
 		wrong = decision_read_response(decision,
 					       operation_action(settings, &seen.operation),

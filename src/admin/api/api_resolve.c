@@ -6,6 +6,7 @@
 
 #include "admin/api/decision.h"
 #include "gate/background/background.h"
+#include "gate/background/plan.h"
 #include "gate/background/probe_resolution.h"
 #include "gate/project.h"
 #include "gate/view/operation_json.h"
@@ -63,10 +64,12 @@ static void report(struct api_call *call, const char *result,
 	}
 	bulk->warning = bulk->verdict = NULL;
 	if (operation && (bulk->is_dry_run || bulk->probes)) {
+		const struct settings *settings = gate_settings_of(call->admin->gate, operation);
+		struct store_operation shown = *operation;
+
+		plan_mark(settings, &shown, NULL, env_wall_ms(call->admin->gate->env));
 		json_name(json, "operation");
-		operation_listed_json(json, operation,
-				      gate_settings_of(call->admin->gate, operation),
-				      api_viewer(call));
+		operation_listed_json(json, &shown, settings, api_viewer(call));
 	}
 	json_close_object(json);
 	arena_fini(&bulk->step);

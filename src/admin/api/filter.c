@@ -4,6 +4,7 @@
 #include "core/query.h"
 #include "gate/adoption.h"
 #include "gate/background/background.h"
+#include "gate/background/plan.h"
 #include "gate/background_send.h"
 #include "gate/project.h"
 #include "gate/query.h"
@@ -156,7 +157,7 @@ static const char *obstacle_of_unknown(const struct gate *gate, const struct act
 {
 	int64_t now_ms = env_wall_ms(gate->env);
 
-	if (background_is_dormant(gate) && background_will_send(action, operation, now_ms))
+	if (background_is_dormant(gate) && operation->will_send)
 		return DORMANT;
 	return record_is_finishing(operation)
 		       ? finish_obstacle(action, operation, now_ms - OVERDUE_AFTER_MS)
@@ -205,13 +206,18 @@ void admin_find_obstacles(struct gate *gate, struct store_command *command)
 {
 	size_t kept = 0;
 
-	if (command->kind == STORE_FIND && command->result == 0)
+	if (command->kind == STORE_FIND && command->result == 0) {
+		plan_mark(gate_settings_of(gate, &command->operation), &command->operation,
+			  &command->find.request, env_wall_ms(gate->env));
 		command->operation.obstacle = obstacle_of(gate, &command->operation);
+	}
 	if (command->kind != STORE_LIST || command->result != 0)
 		return;
 	for (size_t i = 0; i < command->list.found_count; i++) {
 		struct store_operation *operation = &command->list.found[i];
 
+		plan_mark(gate_settings_of(gate, operation), operation, NULL,
+			  env_wall_ms(gate->env));
 		operation->obstacle = obstacle_of(gate, operation);
 		if (!command->list.filter_blocking || needs_operator(gate, operation))
 			command->list.found[kept++] = *operation;

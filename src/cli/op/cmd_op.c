@@ -438,7 +438,7 @@ static const struct command command_cancel = {
 		"unknown operation, check the outcome at the upstream and use op resolve.\n\n"
 		"If the gateway is finishing an unknown write, this stops it from sending that\n"
 		"write. The outcome stays unknown, and an attempt in flight may still succeed. It\n"
-		"does the same for an unknown write of the outbox, but then exits with 1.\n\n"
+		"does the same for any other write that it would resend, but then exits with 1.\n\n"
 		"With a version 2 business key, a retry that is waiting gets 403, and a later one\n"
 		"is a new write. --no-retry blocks those too, until op repeat --free-key.\n",
 	.options = cancel_options,

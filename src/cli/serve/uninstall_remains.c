@@ -64,8 +64,10 @@ static void print_calls(struct admin_client *client, const char *state, const ch
 	for (size_t i = 0; i < op_count(calls); i++) {
 		struct str tool = op_tool_name(calls->array.items[i], mem),
 			   id = op_member_text(calls->array.items[i], "id", mem);
+		const struct json_value *will_send = op_member(calls->array.items[i], "will_send");
 
-		if (!tool.len)
+		if (!tool.len ||
+		    (will_send ? will_send->type != JSON_TRUE : !strcmp(state, "unknown")))
 			continue;
 		terminal_print(stdout, arena_printf(mem, "  A call of %.*s %s. To cancel it:",
 						    STR_ARG(tool), fact));
@@ -82,7 +84,8 @@ static void print_calls(struct admin_client *client, const char *state, const ch
 
 static int stop_at_pending(void *unused, const struct store_operation *operation)
 {
-	return operation->state == STATE_QUEUED || operation->state == STATE_AWAITING_APPROVAL;
+	return operation->state == STATE_QUEUED || operation->state == STATE_AWAITING_APPROVAL ||
+	       operation->state == STATE_UNKNOWN;
 }
 
 static bool may_have_pending(const char *data)
@@ -109,6 +112,7 @@ static void print_pending(const char *data)
 	if (admin_client_open(&client, &call) == EXIT_DONE) {
 		print_calls(&client, "queued", "is approved or queued, and may still be sent",
 			    data);
+		print_calls(&client, "unknown", "is unknown, and may be sent again", data);
 		print_calls(&client, "awaiting_approval", "awaits approval", data);
 	} else {
 		puts("  Its pending calls could not be listed.");

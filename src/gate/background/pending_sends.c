@@ -3,33 +3,11 @@
 
 #include "gate/adoption.h"
 #include "gate/background/plan.h"
-#include "gate/background_send.h"
 #include "gate/project.h"
 #include "gate/upstream/transport.h"
 #include "store/blocking.h"
 
 enum { PAGES_MAX = 10000 / STORE_LIST_MAX, PAGE_MEMORY = 64 * 1024 * 1024 };
-
-static bool is_scheduled(const struct store_operation *write)
-{
-	return write->due_ms && write->due_ms != INT64_MAX;
-}
-
-bool write_is_pending_send(const struct settings *settings, const struct store_operation *write,
-			   int64_t now_ms)
-{
-	const struct action *action = operation_action(settings, write);
-	struct policy policy;
-
-	if (background_will_send(action, write, now_ms))
-		return true;
-	if (!action || !write->is_version_2 || write->state != STATE_UNKNOWN ||
-	    !is_scheduled(write) || write->is_stopped || write->has_lapsed_key ||
-	    write->job.accepted_ms)
-		return false;
-	policy = policy_of(settings, action);
-	return !policy.downstream_key.is_retry_only && plan_relies_on_key(&policy, write, now_ms);
-}
 
 /* One that waits for a lock is left out: the lock's holder is pending too, or needs an operator. */
 static bool can_be_sent(struct gate *gate, const struct settings *settings,
@@ -38,12 +16,11 @@ static bool can_be_sent(struct gate *gate, const struct settings *settings,
 	const struct settings_upstream *upstream =
 		adoption_upstream(gate, settings, write->upstream);
 
-	if (!upstream || !is_scheduled(write) || record_is_stalled(write) ||
+	if (!upstream || !record_is_scheduled(write) || record_is_stalled(write) ||
 	    !transport_reaches(gate, settings, (size_t)(upstream - settings->upstreams)))
 		return false;
-	return (write->state == STATE_QUEUED && write->is_dispatched) ||
-	       record_is_finishing(write) ||
-	       write_is_pending_send(settings, write, env_wall_ms(gate->env));
+	return record_is_finishing(write) || /* a last trial ends that, and notifies */
+	       plan_will_send(settings, write, NULL, env_wall_ms(gate->env)) != SEND_NEVER;
 }
 
 static bool find_in_state(struct gate *gate, enum operation_state state, pending_send_visit *visit,

@@ -4,10 +4,6 @@
 
 #include "gate/gate.h"
 
-/* background_will_send(), or a version 2 write that is resent under its downstream key. Pure. */
-bool write_is_pending_send(const struct settings *settings, const struct store_operation *write,
-			   int64_t now_ms);
-
 /* `settings` declare its upstream. True ends the search. */
 typedef bool pending_send_visit(void *context, const struct settings *settings,
 				const struct store_operation *write);

@@ -17,6 +17,7 @@
 #include "gate/background_send.h"
 #include "gate/caller/random_key.h"
 #include "gate/profile_key.h"
+#include "gate/project.h"
 #include "gate/upstream/forward.h"
 #include "gate/upstream/version_1/edits.h"
 #include "store/store.h"
@@ -112,8 +113,8 @@ static bool carries_key(const struct plan_facts *facts)
 	const struct policy *policy = facts->policy;
 	const struct store_request *request = facts->request;
 
-	if (downstream_key_is_at(&policy->downstream_key, policy_service(policy),
-				 request->key_place))
+	if (facts->assumes_key || downstream_key_is_at(&policy->downstream_key,
+						       policy_service(policy), request->key_place))
 		return true;
 	return profile_key_applies(policy) && policy->downstream_key.field.len &&
 	       downstream_key_is_at(&(struct rule_downstream_key){0}, policy_service(policy),
@@ -225,6 +226,70 @@ bool plan_relies_on_key(const struct policy *policy, const struct store_operatio
 		!plan_was_rejected(policy, operation));
 }
 
+/* The reconciler's own rules, at the time of its next trial. */
+static enum plan_send next_trial_sends(const struct plan_facts *facts, int64_t settled_ms)
+{
+	const struct store_operation *write = facts->operation;
+	const struct policy *policy = facts->policy;
+	struct str unused;
+	bool can_be_absent = has_probe(facts) && action_can_prove_absence(policy->action) &&
+			     !record_is_unconfirmed(write) &&
+			     !plan_question(policy, write, &unused);
+	bool has_key = plan_may_resend(facts);
+
+	if (can_be_absent && write->is_dispatched && !write->was_released &&
+	    write->epoch <= policy->settings->outbox.attempts &&
+	    (plan_trusts_absence(policy, write) || !plan_was_rejected(policy, write)))
+		return SEND_PLANNED;
+	if (!has_key && !(has_probe(facts) && plan_may_resend_after_probe(facts)))
+		return SEND_NEVER;
+	/* Before probe.settle, an empty search leads to a resend. While a trial runs, the write is
+	 * due at the end of its lease, but no trial is more than PLAN_POLL_MAX_MS after the last.
+	 */
+	if (!can_be_absent ||
+	    (has_key && plan_relies_on_key(policy, write, facts->now_ms) &&
+	     (facts->now_ms < settled_ms ||
+	      (policy->action->probe.settle_ms > PLAN_POLL_MAX_MS &&
+	       retry_after_read(write->reason, facts->now_ms).until_ms < settled_ms))))
+		return SEND_PLANNED;
+	return SEND_IF_INCONCLUSIVE;
+}
+
+enum plan_send plan_will_send(const struct settings *settings, const struct store_operation *write,
+			      const struct store_request *request, int64_t now_ms)
+{
+	const struct action *action = operation_action(settings, write);
+	const struct policy policy = policy_of(settings, action);
+	const struct store_request assumed = {.method = write->method,
+					      .headers = request ? request->headers : STR("")};
+	bool is_loaded = request && request->method.len, is_running = write->state == STATE_RUNNING;
+	int64_t settled_ms = time_add(write->updated_ms, background_settle_ms(action, write));
+
+	if (record_is_finishing(write)) /* a resend in flight may succeed, whatever the time */
+		return !finish_obstacle(action, write, now_ms) &&
+				       (is_running ||
+					MAX(settled_ms,
+					    retry_after_read(write->reason, now_ms).until_ms) <
+						finish_deadline_ms(action, write))
+			       ? SEND_PLANNED
+			       : SEND_NEVER;
+	if (write->job.accepted_ms)
+		return SEND_NEVER;
+	if (write->is_dispatched && (is_running || write->state == STATE_QUEUED))
+		return SEND_PLANNED;
+	if (!write->is_version_2 || !action || write->has_finish || write->has_lapsed_key ||
+	    !(is_running ? write->was_uncertain
+			 : write->state == STATE_UNKNOWN && record_is_scheduled(write)))
+		return SEND_NEVER;
+	return next_trial_sends(
+		&(struct plan_facts){.policy = &policy,
+				     .operation = write,
+				     .request = is_loaded ? request : &assumed,
+				     .now_ms = is_running ? now_ms : MAX(now_ms, write->due_ms),
+				     .assumes_key = !is_loaded},
+		settled_ms);
+}
+
 static const struct rule_inquiry *probe_of(const struct policy *policy)
 {
 	static const struct rule_inquiry none;
@@ -241,7 +306,7 @@ int64_t plan_time_left_ms(const struct policy *policy, const struct store_operat
 	int64_t settle_ms =
 		time_add(operation->updated_ms, background_settle_ms(policy->action, operation)) -
 		now_ms;
-	bool is_scheduled = operation->due_ms && operation->due_ms != INT64_MAX;
+	bool is_scheduled = record_is_scheduled(operation);
 	int64_t next_ms =
 		is_scheduled ? MIN(operation->due_ms - now_ms, PLAN_POLL_MAX_MS) : PLAN_RESEND_MS;
 	bool is_taken = record_is_unconfirmed(operation);

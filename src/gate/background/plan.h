@@ -34,13 +34,34 @@ struct plan_facts {
 	int64_t trusted_ms; /* see struct steps */
 	bool is_wished;	    /* its caller asks for it now */
 	bool is_edit;	    /* that caller's retry is one, perhaps only by its run's --idempotent */
+	bool assumes_key;   /* `request` was not loaded, so it has only a method and some headers */
 };
+
+enum plan_send {
+	SEND_NEVER,
+	SEND_IF_INCONCLUSIVE, /* its probe may first prove it absent, and leave it to its client */
+	SEND_PLANNED,	      /* it is queued or being sent, or is sent if it is missing */
+};
+
+/*
+ * Whether the gateway sends a write by itself, without its client's retry. Responses, views and the
+ * gateway's lifetime all ask here. `request` is the stored one, as far as it was loaded, or NULL.
+ */
+enum plan_send plan_will_send(const struct settings *settings, const struct store_operation *write,
+			      const struct store_request *request, int64_t now_ms);
 
 enum plan_step {
 	PLAN_ASK,     /* its probe */
 	PLAN_RESEND,  /* the same effect, whether it happened or not */
 	PLAN_NOTHING, /* only a person can say */
 };
+
+/* Sets write->will_send for the views, which are in a lower layer. */
+static inline void plan_mark(const struct settings *settings, struct store_operation *write,
+			     const struct store_request *request, int64_t now_ms)
+{
+	write->will_send = plan_will_send(settings, write, request, now_ms) == SEND_PLANNED;
+}
 
 /* How to find out about one that is unknown. */
 enum plan_step plan_first(const struct plan_facts *facts);

@@ -22,7 +22,6 @@
 #include "core/rules/template.h"
 #include "gate/adoption.h"
 #include "gate/background/late_probe.h"
-#include "gate/background_send.h"
 #include "gate/peers_status.h"
 #include "gate/project.h"
 #include "gate/tap.h"
@@ -211,8 +210,8 @@ static bool yield_while_dormant(struct trial *trial)
 {
 	if (!background_is_dormant(trial->background->gate) || trial->resolution ||
 	    !(trial_may_still_resend(trial) ||
-	      background_will_send(trial->policy.action, &trial->found.operation,
-				   background_wall_ms(trial->background))))
+	      plan_will_send(trial->policy.settings, &trial->found.operation,
+			     &trial->found.find.request, background_wall_ms(trial->background))))
 		return false;
 	trial_postpone(trial, trial_hand_over_ms(trial));
 	return true;

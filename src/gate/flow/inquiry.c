@@ -11,6 +11,7 @@
 #include "gate/flow/inquiry.h"
 
 #include "gate/background/background.h"
+#include "gate/background/plan.h"
 #include "gate/caller/access.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/header_check.h"
@@ -19,6 +20,11 @@
 #include "store/logic/rules.h"
 
 enum { HOLDERS_MAX = 50 }; /* of one value, in any action, path and account */
+
+static int64_t now_ms(const struct inquiry *inquiry)
+{
+	return env_wall_ms(inquiry->worker->gate->env);
+}
 
 static void ask(struct inquiry *inquiry, store_done done)
 {
@@ -92,6 +98,8 @@ static void answer(struct inquiry *inquiry)
 		for (size_t i = 0; i < command->list.found_count; i++)
 			conceal(inquiry, &command->list.found[i]);
 	} else {
+		plan_mark(inquiry->generation->settings, &command->operation,
+			  &store_found(command)->request, now_ms(inquiry));
 		inquiry->is_response_withheld = conceal(inquiry, &command->operation);
 	}
 	inquiry->answer(inquiry);
@@ -121,7 +129,10 @@ static bool failed(struct inquiry *inquiry)
 	case STORE_LOST:
 		inquiry->refuse(
 			inquiry, PROBLEM_NOT_CANCELLABLE,
-			record_is_stoppable(&inquiry->command.operation)
+			inquiry->command.operation.was_uncertain &&
+					plan_will_send(inquiry->generation->settings,
+						       &inquiry->command.operation, NULL,
+						       now_ms(inquiry))
 				? "It may have been made, and the gateway may still send it. "
 				  "Only an operator can stop that."
 				: NULL);

@@ -5,6 +5,7 @@
  * wait, its end. Whoever made it is told how it was made, however fast the dispatcher is meanwhile;
  * others how it stands, and where it has ended by the time we look, that end.
  */
+#include "gate/flow/declared/promise.h"
 #include "gate/flow/request.h"
 #include "gate/flow/version_1/named.h"
 #include "gate/view/operation_json.h"
@@ -95,6 +96,7 @@ static bool write_report(struct request *request)
 	const char *detail = named_explain_pending(request);
 	struct json_writer json;
 
+	request->command.operation.will_send = promise_will_send(request) == SEND_PLANNED;
 	buf_init(&request->report, REPORT_MAX);
 	json_writer_init(&json, &request->report);
 	operation_found_json(&json, &request->command, request->generation->settings,

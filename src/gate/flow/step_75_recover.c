@@ -15,7 +15,7 @@ static bool is_worth_probing(const struct request *request)
 {
 	const struct forward *forward = &request->forward;
 
-	return forward->retry_after_s <= 0 &&
+	return request->policy.action->probe.get.len && forward->retry_after_s <= 0 &&
 	       (forward->sending != SENDING_ANSWERED || forward->status >= 500 ||
 		forward->status == 408 ||
 		(request->command.operation.has_finish && !forward->is_unconfirmed));
@@ -24,14 +24,15 @@ static bool is_worth_probing(const struct request *request)
 /* The answer depends on whether the gateway will send it, which only the stored write shows. */
 static bool may_be_sent_later(const struct request *request)
 {
-	return request->command.operation.has_finish ||
-	       (request->is_dispatched && !request->input.is_tool_call);
+	return request->command.operation.has_finish || request->is_dispatched ||
+	       policy_has_downstream_key(&request->policy) ||
+	       request->policy.action->rejects_repeat == REJECTS_SAME_MARKER;
 }
 
 bool step_recover_is_due(const struct request *request)
 {
 	return request->event == EVENT_LOST_SIGHT && policy_is_declared_write(&request->policy) &&
-	       request->policy.action && request->policy.action->probe.get.len &&
+	       request->policy.action && policy_first_look_ms(&request->policy) &&
 	       !request->is_gone && !request->is_piped &&
 	       (is_worth_probing(request) || may_be_sent_later(request));
 }

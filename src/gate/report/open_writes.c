@@ -5,6 +5,7 @@
 #include "core/rules/inquiry.h"
 #include "gate/background/pending_sends.h"
 #include "gate/background_send.h"
+#include "gate/flow/declared/promise.h"
 #include "gate/project.h"
 
 #include <sys/param.h>
@@ -79,24 +80,16 @@ static void describe_failure(const struct store_operation *write, struct report_
 	report_place_set_note(&item->place, str_from(note));
 }
 
-static bool is_being_dispatched(const struct store_operation *write)
-{
-	return write->is_dispatched && !write->job.accepted_ms &&
-	       (write->state == STATE_QUEUED || write->state == STATE_RUNNING);
-}
-
 /* A wrapper's write may be under another file than its run's, and then keeps what its call said. */
 static void describe_sending(const struct settings *settings, const struct store_operation *write,
-			     int64_t now_ms, struct report_item *item)
+			     enum plan_send send, struct report_item *item)
 {
-	bool is_resend = item->detail == DETAIL_WILL_SEND && !write->job.accepted_ms;
-
 	if (write->state == STATE_UNKNOWN && !operation_action(settings, write))
 		return;
-	if (write->state == STATE_RUNNING && !record_is_finishing(write))
-		item->detail = is_being_dispatched(write) || is_resend ? DETAIL_WILL_SEND : 0;
-	else if (write_is_pending_send(settings, write, now_ms))
+	if (send == SEND_PLANNED)
 		item->detail = DETAIL_WILL_SEND;
+	else if (send || (write->state == STATE_RUNNING && !record_is_finishing(write)))
+		item->detail = 0;
 	else if (write->is_dispatched || write->is_stopped || report_is_background(item->kind))
 		item->detail = DETAIL_WILL_NOT_SEND;
 	else
@@ -166,11 +159,12 @@ static void report_background(const struct request *request, const struct report
 		describe_finishing(settings, write, &item);
 	else if (write->has_finish && item.detail == DETAIL_MAY_FINISH)
 		return; /* a settlement returns too few fields to tell, so a review decides */
-	else if (!listed && is_being_dispatched(write))
+	else if (!listed && write->is_dispatched && write->state != STATE_UNKNOWN &&
+		 promise_will_send(request))
 		item.kind = REPORT_QUEUED;
 	if (!report_is_open(item.kind))
 		return;
-	describe_sending(settings, write, env_wall_ms(request->loop->env), &item);
+	describe_sending(settings, write, promise_will_send(request), &item);
 	run_report_add(report, &item);
 }
 
@@ -292,7 +286,9 @@ void open_write_review(const struct settings *settings, const struct store_comma
 	if (item.kind == REPORT_ABANDONED)
 		item.detail = DETAIL_WILL_NOT_SEND;
 	if (operation_is_open(write->state) && report_is_open(item.kind))
-		describe_sending(settings, write, now_ms, &item);
+		describe_sending(settings, write,
+				 plan_will_send(settings, write, &find->find.request, now_ms),
+				 &item);
 	if (item.kind)
 		run_report_add(report, &item);
 	else

@@ -22,13 +22,6 @@ static const char *unblocked_by(const struct store_operation *operation,
 	}
 }
 
-/* A view has no clock. A trial ends the finishing at its deadline, or else it has an obstacle. */
-static bool will_send(const struct store_operation *operation, const struct action *action)
-{
-	return (operation->state == STATE_QUEUED || !operation->obstacle) &&
-	       background_will_send(action, operation, operation->updated_ms);
-}
-
 static bool is_or_was_the_gateways(const struct store_operation *operation)
 {
 	return operation->is_version_2 &&
@@ -47,9 +40,10 @@ void sending_members_json(struct json_writer *json, const struct store_operation
 	}
 	if (deadline_ms)
 		json_put_time(json, "finish_by", deadline_ms);
-	if (record_is_finishing(operation) || is_or_was_the_gateways(operation)) {
+	if (record_is_finishing(operation) || is_or_was_the_gateways(operation) ||
+	    (operation->will_send && operation->is_version_2)) {
 		json_name(json, "will_send");
-		json_boolean(json, will_send(operation, action));
+		json_boolean(json, operation->will_send);
 	}
 }
 

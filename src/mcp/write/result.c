@@ -3,6 +3,7 @@
  * content, so the text always says whether anything ran and what to do next.
  */
 #include "base/shell_word.h"
+#include "gate/flow/declared/promise.h"
 #include "gate/flow/version_1/named.h"
 #include "gate/report/declared_report.h"
 #include "gate/tap.h"
@@ -36,6 +37,10 @@ static struct str metadata(struct mcp_call *call, const struct request_result *r
 		if (!call->request->is_reuse || call->request->input.repeat.match == MATCH_KEY)
 			json_pair(&json, "token", call->request->token);
 		json_pair(&json, "state", str_from(operation_state_name(result->state)));
+	}
+	if (result->has_operation && promise_is_made(call->request)) {
+		json_name(&json, "will_send");
+		json_boolean(&json, true);
 	}
 	if (result->problem.problem) {
 		json_pair(&json, "problem", str_from(kind->slug));

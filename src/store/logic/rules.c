@@ -94,8 +94,7 @@ bool record_awaits_report(const struct store_operation *record)
 bool record_is_stoppable(const struct store_operation *record)
 {
 	return record_is_finishing(record) ||
-	       (record->is_version_2 && record->is_dispatched && record->state == STATE_UNKNOWN &&
-		!record->job.accepted_ms);
+	       (record->is_version_2 && record->state == STATE_UNKNOWN && !record->job.accepted_ms);
 }
 
 /* Only an operator's verdict clears was_uncertain, and a response names nobody who decided. */

@@ -25,6 +25,7 @@ RULES = {
     'outbox': {'probe': PROBE, 'dispatch': 'outbox'},
     'resent': {'downstream_key': {'header': 'X-Key', 'for': '1d'}},
     'sync': {'probe': PROBE},
+    'plain': {},
 }
 SETTINGS = {'version': 2, 'undeclared': 'deny',
             'outbox': {'first_pause': '100ms', 'max_pause': '200ms', 'attempts': 999}}

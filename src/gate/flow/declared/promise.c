@@ -6,7 +6,6 @@
  */
 #include "gate/flow/declared/promise.h"
 
-#include "gate/background/retry_after.h"
 #include "gate/background_send.h"
 
 #include <sys/param.h>
@@ -33,14 +32,25 @@ static int64_t earliest_ms(const struct request *request, int64_t now_ms)
 	return MAX(MAX(now_ms, settled_ms), retry_after_read(write->reason, now_ms).until_ms);
 }
 
+enum plan_send promise_will_send(const struct request *request)
+{
+	struct str agent = request_header(request, STR("User-Agent")); /* see has_drawn_key() */
+	const struct store_request own = {
+		.headers = arena_printf(request->mem, "User-Agent: %.*s\r\n", STR_ARG(agent))};
+
+	return plan_will_send(request->policy.settings, &request->command.operation, &own,
+			      env_wall_ms(request->loop->env));
+}
+
+bool promise_is_made(const struct request *request)
+{
+	return request->result.has_operation && request->result.state == STATE_UNKNOWN &&
+	       !request->must_settle && promise_will_send(request) == SEND_PLANNED;
+}
+
 bool promise_is_due(const struct request *request)
 {
-	const struct store_operation *write = &request->command.operation;
-	int64_t now_ms = env_wall_ms(request->loop->env);
-
-	return record_is_finishing(write) &&
-	       background_will_send(request->policy.action, write, now_ms) &&
-	       earliest_ms(request, now_ms) < finish_deadline_ms(request->policy.action, write);
+	return record_is_finishing(&request->command.operation) && promise_will_send(request);
 }
 
 /* NULL unless the request differs from the write that it met. */
@@ -102,9 +112,18 @@ static void promise_to_dispatch(struct request *request)
 					.at;
 }
 
+/*
+ * Under a downstream key alone, the sender has always got the upstream's own error, which programs
+ * read. There only a header tells.
+ */
+static bool replaces_error(const struct request *request)
+{
+	return request->command.operation.is_dispatched &&
+	       (!request->is_claimed || request->policy.action->probe.get.len);
+}
+
 bool promise_add_to_answer(struct request *request)
 {
-	const struct store_operation *write = &request->command.operation;
 	enum problem problem = request->result.problem.problem;
 	bool is_unknown = problem_is_unknown(problem);
 
@@ -113,9 +132,7 @@ bool promise_add_to_answer(struct request *request)
 		return false;
 	if (promise_is_due(request))
 		promise_to_finish(request);
-	else if (is_unknown && write->state == STATE_UNKNOWN && !write->has_finish &&
-		 background_will_send(request->policy.action, write,
-				      env_wall_ms(request->loop->env)))
+	else if (is_unknown && promise_is_made(request) && replaces_error(request))
 		promise_to_dispatch(request);
 	else
 		return false;

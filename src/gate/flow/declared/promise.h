@@ -2,7 +2,14 @@
 #ifndef GATE_FLOW_DECLARED_PROMISE_H
 #define GATE_FLOW_DECLARED_PROMISE_H
 
+#include "gate/background/plan.h"
 #include "gate/flow/request.h"
+
+/* plan_will_send() for the request's write. */
+enum plan_send promise_will_send(const struct request *request);
+
+/* Whether the answer is about an unknown write that the gateway is going to send. */
+bool promise_is_made(const struct request *request);
 
 /* Whether the gateway finishes the request's write, so that the request need not wait for it. */
 bool promise_is_due(const struct request *request);

@@ -9,6 +9,7 @@
 #include "base/text_file.h"
 #include "core/text.h"
 #include "gate/flow/declared/declared.h"
+#include "gate/flow/declared/promise.h"
 #include "store/blocking.h"
 #include "json/scan.h"
 
@@ -201,18 +202,13 @@ static bool explain_hold(const struct request *request, struct problem_facts *pr
 	return true;
 }
 
-/* A probe alone never sends: it only lets the next retry through. */
-static bool needs_retry_to_be_sent(const struct request *request)
+static const char *who_sends(const struct request *request, const struct problem_facts *problem)
 {
-	const struct store_operation *write = &request->command.operation;
-	const struct policy *policy = &request->policy;
-	const struct action *action = policy->action;
-
-	if (record_is_finishing(write) || (request->is_claimed && action && action->finish_ms))
-		return false;
-	return !policy_first_look_ms(policy) ||
-	       !(write->is_dispatched || policy_has_downstream_key(policy) ||
-		 (action && action->rejects_repeat != REJECTS_NO_REPEAT));
+	if (promise_is_made(request))
+		return " If it is missing, the gateway will send it. Do not make it another way.";
+	return problem->problem == PROBLEM_OUTCOME_UNKNOWN && !promise_will_send(request)
+		       ? " " NOT_BY_ITSELF
+		       : "";
 }
 
 static const char *lead_of_unknown(const struct request *request,
@@ -236,10 +232,7 @@ static const char *lead_of_unknown(const struct request *request,
 					    .at);
 	return arena_printf(request->mem, "%s%s. %s%s", unknown_opening(request, problem),
 			    request->declared ? "" : key, next ? next : "",
-			    problem->problem == PROBLEM_OUTCOME_UNKNOWN &&
-					    needs_retry_to_be_sent(request)
-				    ? " " NOT_BY_ITSELF
-				    : "")
+			    who_sends(request, problem))
 		.at;
 }
 

@@ -30,8 +30,8 @@ int unfinished_mark(struct ledger *ledger, const struct store_command *command,
 int unfinished_supersede(struct ledger *ledger, const struct store_command *claim);
 
 /*
- * An operator's move with `stops`, for a write that is being finished or an unknown one of the
- * dispatcher's. Its state stays. STORE_LOST: it is neither.
+ * An operator's move with `stops`, for a write that is being finished or is unknown in
+ * version 2. Its state stays. STORE_LOST: it is neither.
  */
 int unfinished_stop(struct ledger *ledger, struct store_command *move,
 		    struct store_operation *record, struct ledger_rule *rule);

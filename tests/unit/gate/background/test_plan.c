@@ -344,6 +344,91 @@ static void a_service_does_not_shorten_a_pause(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+enum {
+	KEY = 1 << 0,
+	ON_RETRY = 1 << 1,
+	PROFILE = 1 << 2,
+	SDK_KEY = 1 << 3,
+	OLD_KEY = 1 << 4,
+	OTHER_PLACE = 1 << 5,
+	OUTBOX = 1 << 6,
+	STOPPED = 1 << 7,
+	GIVEN_UP = 1 << 8,
+	REJECTED = 1 << 9,
+	JOB = 1 << 10,
+	VERSION_1 = 1 << 11,
+	RESENT = 1 << 12,
+};
+
+static enum plan_send forecast(struct world world, enum operation_state state, unsigned has)
+{
+	struct store_operation *write = &world.operation;
+
+	if (has & KEY)
+		give_key(&world);
+	world.action.name = write->action = STR("pay");
+	world.action.contract = CONTRACT_BUSINESS_KEY;
+	world.action.downstream_key = world.policy.downstream_key;
+	world.action.downstream_key.is_retry_only = has & ON_RETRY;
+	world.action.downstream_key.is_profiles = has & PROFILE;
+	world.settings.actions = &world.action;
+	world.settings.action_count = 1;
+	if (has & OTHER_PLACE)
+		world.request.key_place = STR("header X-Key https://a.test");
+	if (has & SDK_KEY)
+		world.request.headers = STR("User-Agent: Stripe/v1 PythonBindings/12.0\r\n");
+	write->token = STR("0b1e6f52-7c1d-4a8e-9d3b-5f2a6c4e8d10");
+	write->state = state;
+	write->due_ms = has & GIVEN_UP ? INT64_MAX : has & OLD_KEY ? NOW + HOUR : NOW + 1000;
+	write->is_version_2 = !(has & VERSION_1);
+	write->is_dispatched = has & OUTBOX;
+	write->is_stopped = has & STOPPED;
+	write->was_uncertain = state == STATE_UNKNOWN || has & RESENT;
+	write->epoch = has & REJECTED ? 2 : 1;
+	write->answer.status = has & REJECTED ? 400 : 500;
+	write->job.accepted_ms = has & JOB ? NOW : 0;
+	return plan_will_send(&world.settings, write, &world.request, NOW);
+}
+
+/* Those with a probe are in tests/blackbox/contract/test_will_send.py. */
+static void forecast_follows_the_rules_for_sending(void **state)
+{
+	static const struct {
+		enum operation_state state;
+		unsigned has;
+		enum plan_send send;
+	} rows[] = {
+		{STATE_UNKNOWN, 0, SEND_NEVER},
+		{STATE_UNKNOWN, KEY, SEND_PLANNED},
+		{STATE_UNKNOWN, KEY | REJECTED, SEND_PLANNED},
+		{STATE_UNKNOWN, KEY | ON_RETRY, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | OLD_KEY, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | OTHER_PLACE, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | STOPPED, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | GIVEN_UP, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | JOB, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | VERSION_1, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | PROFILE, SEND_PLANNED},
+		{STATE_UNKNOWN, KEY | PROFILE | SDK_KEY, SEND_NEVER},
+		{STATE_UNKNOWN, KEY | PROFILE | SDK_KEY | OUTBOX, SEND_PLANNED},
+		{STATE_UNKNOWN, OUTBOX, SEND_NEVER},
+		{STATE_UNKNOWN, OUTBOX | KEY | OLD_KEY, SEND_NEVER},
+		{STATE_QUEUED, KEY, SEND_NEVER},
+		{STATE_QUEUED, OUTBOX, SEND_PLANNED},
+		{STATE_RUNNING, KEY, SEND_NEVER},
+		{STATE_RUNNING, KEY | RESENT, SEND_PLANNED},
+		{STATE_RUNNING, OUTBOX, SEND_PLANNED},
+		{STATE_RUNNING, OUTBOX | JOB, SEND_NEVER},
+		{STATE_FAILED, OUTBOX | KEY, SEND_NEVER},
+		{STATE_COMPLETED, OUTBOX | KEY, SEND_NEVER},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		if (forecast(*(struct world *)*state, rows[i].state, rows[i].has) != rows[i].send)
+			fail_msg("row %zu", i);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -372,6 +457,7 @@ int main(void)
 		TEST(the_dispatcher_gives_up_after_its_attempts),
 		TEST(a_service_may_ask_for_a_longer_pause),
 		TEST(a_service_does_not_shorten_a_pause),
+		TEST(forecast_follows_the_rules_for_sending),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
