@@ -29,7 +29,6 @@
 #include "gate/flow/version_1/task.h"
 #include "gate/profile_key.h"
 #include "gate/restore_hold.h"
-#include "gate/tap.h"
 #include "store/logic/rules.h"
 #include "store/outage.h"
 
@@ -223,12 +222,8 @@ static enum step await_recovery(struct request *request, enum problem problem)
 {
 	const struct store_operation *write = &request->command.operation;
 	int64_t now_ms = env_wall_ms(request->loop->env);
-	struct store_operation aged = *write;
-	int64_t left_ms;
+	int64_t left_ms = promise_time_left_ms(request, *write);
 
-	aged.updated_ms -=
-		tap_skipped_ms(request->worker->gate->tap, request->policy.action, &write->id);
-	left_ms = plan_time_left_ms(&request->policy, &aged, now_ms);
 	request->probe_doubt = probe_doubt_read(write->reason);
 	/* After a crash, a write is due even if nothing can recover it. */
 	if (!request->probe_doubt.len && !promise_is_due(request) && step_wait_is_wished(request) &&

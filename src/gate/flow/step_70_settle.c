@@ -18,12 +18,15 @@
 #include "gate/background/background.h"
 #include "gate/background/plan.h"
 #include "gate/flow/declared/delivery.h"
+#include "gate/flow/declared/promise.h"
 #include "gate/flow/preview.h"
 #include "gate/flow/version_1/task.h"
 #include "gate/peers_status.h"
 #include "gate/tap.h"
 #include "gate/upstream/lookup_refusal.h"
 #include "http/response_reader.h"
+
+#include <sys/param.h>
 
 /* Covers a restart of five seconds, its recovery and the reconnection. */
 enum { STORE_WAIT_MS = 10000 };
@@ -240,6 +243,27 @@ static const char *why_unusable(const struct forward *forward)
 	return has_responded ? forward->failure : NULL;
 }
 
+/*
+ * The sender hears the wait that its retry would. It is never shorter than the usual one, in which
+ * an SDK's few retries outlast a brief outage. Counterfoil's own clients poll instead of retrying.
+ */
+static void tell_wait(struct request *request)
+{
+	struct problem_facts *problem = &request->result.problem;
+	struct store_operation write = request->command.operation;
+	int64_t left_s;
+
+	if (asked_wait(request).until_ms)
+		problem->after_s = request->forward.retry_after_s;
+	if (!request->recovers_itself ||
+	    (request->input.token.len && step_stream_has_own_client(request)))
+		return;
+	write.updated_ms = write.sent_ms = env_wall_ms(request->loop->env);
+	write.due_ms = request->command.move.schedule.next_ms;
+	left_s = (promise_time_left_ms(request, write) + 999) / 1000;
+	problem->after_s = (int)MAX(problem_retry_after(problem), left_s);
+}
+
 static enum step tell(struct request *request)
 {
 	if (request->is_found)
@@ -264,8 +288,7 @@ static enum step tell(struct request *request)
 					   policy_first_look_ms(&request->policy);
 		request_problem(request, PROBLEM_OUTCOME_UNKNOWN_NOW,
 				why_unusable(&request->forward));
-		if (asked_wait(request).until_ms)
-			request->result.problem.after_s = request->forward.retry_after_s;
+		tell_wait(request);
 		return step_recover_is_due(request) ? STEP_RECOVER : STEP_ANSWER;
 	}
 }

@@ -10,6 +10,7 @@
 #include "gate/http/cors.h"
 #include "gate/http/face.h"
 #include "gate/http/links.h"
+#include "gate/http/problem_format.h"
 #include "gate/http/problem_protocol.h"
 #include "gate/report/intercepted.h"
 #include "gate/report/version_1/keyless_report.h"
@@ -93,6 +94,19 @@ static void kept_location(const struct request *request, struct buf *out)
 			arena_printf(request->mem, "Location: %.*s\r\n", STR_ARG(location)), out);
 }
 
+/* An SDK would retry at once. After the longest wait that it obeys, its retry waits out the rest.
+ */
+static void fit_wait_to_sdk(struct request *request)
+{
+	struct problem_facts *problem = &request->result.problem;
+	int64_t rest_ms = (int64_t)(problem->after_s - SDK_WAIT_MAX_S) * 1000;
+
+	if (problem->problem == PROBLEM_OUTCOME_UNKNOWN_NOW && request->recovers_itself &&
+	    request->input.waits_by_default && sdk_detect(http_of(request)) && rest_ms > 0 &&
+	    rest_ms <= request->policy.settings->tokens.max_wait_ms)
+		problem->after_s = SDK_WAIT_MAX_S;
+}
+
 static void answer_problem(struct request *request)
 {
 	struct buf lines;
@@ -107,6 +121,7 @@ static void answer_problem(struct request *request)
 		kept_location(request, &lines);
 	request->result.problem.client_mode =
 		request->input.is_transparent ? CLIENT_MODE_TRANSPARENT : CLIENT_MODE_NATIVE;
+	fit_wait_to_sdk(request);
 	operation_headers(request, &lines);
 	cors_permit(request->worker->gate, http_of(request), &lines);
 	problem_detect_protocol(request->policy.settings, request->owner, &request->result.problem);

@@ -6,6 +6,8 @@
 
 #include "http/http.h"
 
+enum { SDK_WAIT_MAX_S = 60 }; /* SDKs ignore a longer Retry-After */
+
 enum problem_syntax { SYNTAX_JSON, SYNTAX_AWS_JSON, SYNTAX_XML, SYNTAX_SOAP, SYNTAX_TEXT };
 
 struct problem_format {

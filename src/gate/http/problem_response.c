@@ -13,7 +13,6 @@
 #include "json/json.h"
 
 enum { RESPONSE_PART_MAX = 256 * 1024 }; /* for the headers, and for the body */
-enum { SDK_WAIT_MAX_S = 60 };		 /* SDKs ignore a longer Retry-After */
 
 static void write_headers(struct buf *headers, const struct problem_facts *facts,
 			  const struct problem_format *format)

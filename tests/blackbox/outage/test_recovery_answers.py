@@ -1,5 +1,6 @@
 """What the sender and the retries of an unknown version 2 write get, and when probes and resends are sent."""
 import json
+import re
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -24,6 +25,9 @@ ACTIONS = {name: {'route': f'POST /{name}/{{case}}', **rules} for name, rules in
     'hasty': {'unique': BY_INVOICE, 'probe': {**PROBE, 'timeout': '100ms'}},
     'graphql': {'unique': BY_INVOICE, 'mutation': 'pay', 'probe': {
         **PROBE, 'found': {**PROBE['found'], 'body': {'data': {'pay': {'id': '{result/id}'}}}}}},
+    'queued-probed': {'unique': BY_INVOICE, 'dispatch': 'outbox', 'probe': PROBE},
+    'finished': {'unique': BY_INVOICE, 'probe': PROBE, 'finish': '10m'},
+    'held': {'unique': {'per': 'content', 'hold': '10m'}},
     'limited': {'unique': BY_INVOICE, 'probe': PROBE},
     'both': {'unique': BY_INVOICE, 'probe': PROBE, 'downstream_key': KEY},
     'strict': {'unique': BY_INVOICE, 'succeeded_when': [{'status': 201}], 'downstream_key': KEY},
@@ -94,6 +98,37 @@ def test_refusal_gives_the_rest_of_settle(write, token, action):
     assert (first.status, first.body, first.get('Retry-After')) == (503, b'down', None)
     assert retry.status == 503 and 100 < int(retry.get('Retry-After')) <= 120
     assert b'operator' not in retry.body and write.count == 1
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('action, fault, seconds', [
+    ('probed', drop(), 120), ('keyed', drop(), 120), ('queued-probed', drop(), 120), ('finished', drop(), 120), ('held', drop(), 600)])
+def test_first_wait_is_the_one_that_a_retry_hears(write, token, action, fault, seconds):
+    # In the header, the JSON and the text. Under `finish` there is no header.
+    write.plan(action, fault).find()
+    options = {'token': token, 'headers': [('User-Agent', 'curl/8.0')]}
+    for response in write.send(wait=5, **options), write.send(**options):
+        wait = response.json()['retry']['after']
+        assert seconds - 20 < wait <= seconds + 1
+        assert response.get('Retry-After') == (None if action == 'finished' else str(wait))
+        assert set(re.findall(r' in (\d+) s', response.json()['detail'])) <= {str(wait)}
+    assert write.count == 1
+
+
+@pytest.mark.parametrize('action', ['quick', 'strict'])
+def test_first_wait_is_never_shortened(write, action):
+    # An SDK's few retries would otherwise end within a brief outage.
+    write.plan(action, drop()).find()
+    assert write.send().get('Retry-After') == '5'
+
+
+@pytest.mark.parametrize('agent, seconds', [('OpenAI/Python 1.99.0', 60), ('counterfoil/0.9.0', 5), ('curl/8.0', 120)])
+def test_first_wait_is_one_that_the_client_can_use(write, token, agent, seconds):
+    # An SDK ignores more than a minute, and its retry waits out the rest. Counterfoil's clients poll.
+    write.plan('probed', drop()).find()
+    first = write.gate.post(write.path, token, json={'invoice': 'INV-7'},
+                            headers=[('Counterfoil-Key', write.key), ('User-Agent', agent)])
+    assert first.get('Retry-After') == str(seconds)
 
 
 def test_refusal_names_the_operator_without_recovery(write):

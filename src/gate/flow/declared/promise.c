@@ -7,6 +7,7 @@
 #include "gate/flow/declared/promise.h"
 
 #include "gate/background_send.h"
+#include "gate/tap.h"
 
 #include <sys/param.h>
 
@@ -51,6 +52,13 @@ bool promise_is_made(const struct request *request)
 bool promise_is_due(const struct request *request)
 {
 	return record_is_finishing(&request->command.operation) && promise_will_send(request);
+}
+
+int64_t promise_time_left_ms(const struct request *request, struct store_operation write)
+{
+	write.updated_ms -=
+		tap_skipped_ms(request->worker->gate->tap, request->policy.action, &write.id);
+	return plan_time_left_ms(&request->policy, &write, env_wall_ms(request->loop->env));
 }
 
 /* NULL unless the request differs from the write that it met. */

@@ -32,6 +32,9 @@ static const char *lead_of(const struct request *request, const struct request_r
 static void add_remedy(const struct request *request, struct request_result *result);
 static bool explain_hold(const struct request *request, struct problem_facts *problem);
 static bool ends_by_itself(const struct request *request, const struct problem_facts *problem);
+static bool is_being_recovered(const struct request *request);
+static int64_t lapse_ms(const struct request *request);
+static int seconds_until(const struct request *request, int64_t end_ms);
 
 void wording_complete(const struct request *request, struct request_result *result)
 {
@@ -46,6 +49,9 @@ void wording_complete(const struct request *request, struct request_result *resu
 	needs_no_operator |= problem->ends_by_itself;
 	if (!problem->lead && explain_hold(request, problem))
 		needs_no_operator |= !request->policy.action->unique.hold_ms;
+	else if (problem->ends_by_itself && problem_is_unknown(problem->problem) &&
+		 !problem->lead && !is_being_recovered(request))
+		problem->after_s = seconds_until(request, lapse_ms(request));
 	if (!problem->lead)
 		problem->lead = lead_of(request, result);
 	/* A stored reason, such as an approver's, is rarely a sentence. */
@@ -227,9 +233,7 @@ static const char *lead_of_unknown(const struct request *request,
 		next = RETRY_UNCHANGED;
 	else if (problem->ends_by_itself)
 		return lead_of_hold(request, problem,
-				    arena_printf(request->mem, IN_SECONDS,
-						 seconds_until(request, lapse_ms(request)))
-					    .at);
+				    arena_printf(request->mem, IN_SECONDS, problem->after_s).at);
 	return arena_printf(request->mem, "%s%s. %s%s", unknown_opening(request, problem),
 			    request->declared ? "" : key, next ? next : "",
 			    who_sends(request, problem))
