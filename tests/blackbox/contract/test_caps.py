@@ -229,6 +229,18 @@ def test_only_a_rename_resets_a_cap(start_gate, upstream, number):
 
 
 @pytest.mark.skipif(ON_POSTGRES, reason="periods follow the database's clock")
+def test_caps_whose_periods_end_together_count_separately(start_gate, upstream, number, clock):
+    """In the day's last hour."""
+    settings = capped(upstream, {'writes': 3, 'per': 'hour'}, {'writes': 4, 'per': 'day'})
+    shop = Account(gate := start_gate(upstream, settings, env=clock.env), upstream, number)
+    gate.stop()
+    clock.advance(-time.time() % DAY + 23 * 3600 + 60)
+    gate.restart()
+    assert (shop.statuses('ABCD'), shop.sent) == ([201, 201, 201, 429], ['A', 'B', 'C'])
+    assert [cap['used'] for cap in gate.operator('/api/caps').json()['caps']] == [3, 3]
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason="periods follow the database's clock")
 def test_write_counts_in_the_period_of_its_claim(start_gate, upstream, number, clock):
     settings = capped(upstream, COUNT | {'per': 'hour'}, EUR | {'max': 200})
     shop = Account(gate := start_gate(upstream, settings, env=clock.env), upstream, number)

@@ -174,6 +174,25 @@ def test_definite_failure_is_a_background_failure_until_it_is_dismissed(shop):
     assert (shop.send(amount=48).status, len(shop.made)) == (201, 1)
 
 
+@moves_stored_clock
+def test_write_that_was_not_made_stays_listed_for_30_days(own_shop, clock):
+    """Its client was told to go on. An ordinary failure beside it shows that a purge has run."""
+    shop = own_shop()
+    first = promised(shop, 'plain', 503, 422)
+    shop.open_search()
+    shop.wait(first, state='failed', unfinished=True)
+    for days in 2, 27, 5:
+        shop.plan('plain', 422)
+        ordinary = shop.send('B')
+        shop.gate.stop()
+        clock.advance(days * 86400)
+        shop.gate.restart()
+        eventually(lambda each=ordinary: shop.gate.operator(f'/api/operations/{each.operation}').status == 404)
+        if days != 5:
+            assert shop.is_listed(first)
+    eventually(lambda: not shop.is_listed(first))
+
+
 def test_corrected_write_ends_the_entry_of_a_rejected_one(shop):
     first = promised(shop, 'plain', 503, 422)
     shop.open_search()

@@ -10,11 +10,13 @@ from harness.upstream import Hold, answer
 from harness.waiting import eventually
 from harness.webhooks import private_file
 
-from .finishing import Shop, file
+from .finishing import PROBE, Shop, file
 
 OUTBOX, NO_WAIT = {'dispatch': 'outbox'}, [('Prefer', 'wait=0')]
 ACTIONS = {'outbox': OUTBOX, 'keyed': OUTBOX | {'unique': None}, 'sync': {},
            'deduplicated': OUTBOX | {'downstream_key': 'Idempotency-Key', 'probe': None},
+           'marked': OUTBOX | {'rejects_repeat': 'same_request', 'marker': {'at': '/marker'}, 'fields': None,
+                               'probe': PROBE | {'get': '/found/{case}?item={marker}'}},
            'versioned': OUTBOX | {'fields': {'item': {'type': 'string'}, 'version': {'type': 'integer'}},
                                   'unknown_fields': 'keep', 'probe': None,
                                   'lock': {'on': ['case'], 'held': 'queue', 'version': 'version'}}}
@@ -107,6 +109,18 @@ def test_rejected_resend_frees_the_business_key(shop):
     shop.open_search()
     shop.wait(first, state='failed')
     assert (shop.send(amount=48).status, shop.statuses) == (201, [503, 422, 201])
+
+
+def test_rejected_resend_stays_unknown_if_the_upstream_rejects_repeats(shop):
+    """The rejection may mean that the first attempt has arrived, so the business key stays taken."""
+    first = leave(shop, 'marked', 503, 422)
+    shop.open_search()
+    eventually(lambda: 422 in shop.events and shop.events[-1] == 'absent' or shop.show(first)['state'] == 'failed')
+    shop.wait(first, state='unknown', will_send=False)
+    assert shop.statuses == [503, 422]
+    shop.plans[:] = [422] * 9  # any retry may resend the stored request
+    assert shop.send(amount=48, headers=NO_WAIT).status == 503
+    assert {request.json()['amount'] for request in shop.upstream.seen(shop.path)} == {49}
 
 
 def test_write_that_is_absent_after_its_last_attempt_gives_way_to_a_correction(shop):
