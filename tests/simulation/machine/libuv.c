@@ -54,6 +54,18 @@ static void read_stream(uv_stream_t *stream, struct socket *socket)
 	stream->read_cb(stream, len ? len : UV_EOF, &buffer);
 }
 
+/* A pipe without a reader has POLLERR, on which libuv stops the watch and reports an error. */
+static void report_poll(uv_poll_t *poll, struct watch *watch)
+{
+	if (watch->socket->is_pipe && !watch->socket->peer->holders &&
+	    !(watch->events & UV_READABLE)) {
+		watch->events = 0;
+		poll->poll_cb(poll, UV_EBADF, 0);
+	} else {
+		poll->poll_cb(poll, 0, ready_events(watch));
+	}
+}
+
 static void dispatch(struct watch *watch)
 {
 	union uv_any_handle *any = watch->handle;
@@ -74,7 +86,7 @@ static void dispatch(struct watch *watch)
 	} else if (any->handle.type == UV_ASYNC) {
 		any->async.async_cb(&any->async);
 	} else if (any->handle.type == UV_POLL) {
-		any->poll.poll_cb(&any->poll, 0, ready_events(watch));
+		report_poll(&any->poll, watch);
 	} else {
 		read_stream(&any->stream, watch->socket);
 	}
