@@ -57,8 +57,7 @@ struct store_definition_change {
 	size_t count;
 };
 
-/* What a claim's settings know. It gets STORE_OUTDATED in place of a write if that is too little.
- */
+/* What a claim's settings know. It gets STORE_OUTDATED if that is too little. */
 struct store_definition_check {
 	int64_t server; /* 0: nothing is checked */
 	int64_t id;	/* of the definition that it stores its key under; or 0 */

@@ -1,5 +1,6 @@
 """Gateways with different definitions of a business key send nothing twice."""
 import psycopg
+import pytest
 
 from harness.changes import result_of
 from harness.waiting import eventually
@@ -18,6 +19,25 @@ def test_race_between_two_files(cluster, upstream, background):
     older, newer = cluster.start(**file('invoice')), cluster.start(**file('invoice', 'part'))
     races = [background(pay, gateway, invoice) for invoice in range(40) for gateway in (older, newer)]
     assert {race.result() for race in races} == {201} and upstream.effects() == 40
+
+
+@pytest.mark.parametrize('old, new', [(['invoice'], ['invoice', 'part']), (['invoice', 'part'], ['invoice']),
+                                      (['invoice'], ['part'])], ids=['added', 'removed', 'replaced'])
+def test_older_file_replays_a_write_of_the_newer_one(cluster, upstream, old, new):
+    older, newer = cluster.start(**file(*old)), cluster.start(**file(*new))
+    made = newer.post('/pay', 'one', json={'invoice': 'A', 'part': 1})
+    keyed, keyless = (older.post('/pay', key, json={'invoice': 'A', 'part': 1}) for key in ('one', None))
+    assert (keyed.status, keyed.body) == (201, made.body)
+    assert keyless.status == (201 if set(old) < set(new) else 503)  # otherwise the older definition has ended
+    assert older.post('/pay', 'one', json={'invoice': 'B', 'part': 2}).slug == 'key-reused'
+    assert upstream.effects() == 1
+
+
+def test_older_file_finds_the_right_one_of_two_parts(cluster, upstream):
+    older, newer = cluster.start(**file('invoice')), cluster.start(**file('invoice', 'part'))
+    made = [gateway.post('/pay', json={'invoice': 'A', 'part': part}) for part, gateway in enumerate((older, newer))]
+    retries = [older.post('/pay', json={'invoice': 'A', 'part': part}) for part in range(2)]
+    assert [each.body for each in retries] == [each.body for each in made] and upstream.effects() == 2
 
 
 def test_version_1_gateway_leaves_new_writes_to_version_2(cluster, upstream):

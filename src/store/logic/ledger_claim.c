@@ -108,19 +108,31 @@ int ledger_claim(struct ledger *ledger, struct store_command *command, bool only
 	unreachable("a claim goes one of four ways");
 }
 
+/* A write may be stored under a newer definition, and would then pass for another business key. */
+static int find_writes(struct ledger *ledger, struct store_command *command)
+{
+	int r = declared_keys_find(ledger, command);
+
+	if (r != STORE_EXISTS || command->claim.declared->lookups[0].kind == LOOKUP_OWN)
+		return r;
+	r = definitions_find_newer(ledger, command, false);
+	return r != 0 ? r : STORE_EXISTS;
+}
+
 /* See store/declared.h. An unsent operation is cancelled first, so that its budget is free. */
 static int claim_declared(struct ledger *ledger, struct store_command *command, bool only_look,
 			  bool *out_changes)
 {
 	const struct store_declared *declared = command->claim.declared;
-	bool has_notes = declared->replayed_key || declared->first_content;
+	bool has_notes =
+		declared->replayed_key || declared->first_content || declared->lists_target;
 	struct store_operation *target;
 	int r;
 
 	*out_changes = false;
 	r = reported_find_ended(ledger, command, only_look ? out_changes : NULL);
 	if (r == 0)
-		r = declared_keys_find(ledger, command);
+		r = find_writes(ledger, command);
 	if (r != 0)
 		return r;
 	target = declared_keys_target(command);

@@ -4,6 +4,7 @@ import json
 import pytest
 
 from harness.changes import accept, reload, result_of
+from harness.client import build
 from harness.gate import command
 from harness.mcp import outcome
 from harness.run import Shell
@@ -53,6 +54,50 @@ def test_part_can_be_added_but_not_removed(start_gate, upstream, old, new, secon
     accept(refusal)
     assert not reload(gate, file(upstream, **old))
     assert [pay(gate, upstream, **request) for request in (second, {}, {'invoice': 'B'})] == ['replayed'] * 3
+
+
+PER_CONTENT = {'unique': {'per': 'content'}}
+REDEFINED = {
+    **{f'adds {name}': (old, new) for name, (old, new, _) in NARROWED.items()},
+    **{f'removes {name}': (new, old) for name, (old, new, _) in NARROWED.items()},
+    'other field': ({}, {'unique': BY_DUE}),
+    'other field and name': ({}, {'unique': BY_DUE, 'name': 'charges'}),
+    'case': ({}, {'unique': BY_INVOICE | {'ignore_case': ['invoice']}}),
+    'type': ({'unique': BY_DUE}, TIMESTAMP),
+    'scope': ({}, {'unique': BY_INVOICE | {'scope': 'global'}}),
+    'to content': ({}, PER_CONTENT),
+    'from content': (PER_CONTENT, {}),
+    'adds unique': ({'unique': None}, {}),
+    'removes unique': ({}, {'unique': None}),
+}
+
+
+@pytest.mark.parametrize('is_first', [False, True], ids=['ends last', 'ends first'])
+@pytest.mark.parametrize('old, new', REDEFINED.values(), ids=REDEFINED)
+def test_request_that_overlaps_an_edit_is_no_reuse_of_its_key(start_gate, upstream, old, new, is_first):
+    """One request's body is still arriving at the reload. An identical one has the new file."""
+    gate = start_gate(config=file(upstream, **old))
+    path, body, before = '/v1/shops/1/pay', json.dumps(FIRST).encode(), upstream.effects()
+    headers = HEADERS | {'Content-Type': 'application/json', 'Idempotency-Key': 'first'}
+    with gate.connect() as slow:
+        head = build('POST', path, headers | {'Expect': '100-continue'}, body, host=f'{slow.host}:{slow.port}')
+        slow.send(head.removesuffix(body))
+        assert slow.read_interim() == 100
+        assert not reload(gate, file(upstream, **new))
+
+        def end():
+            slow.send(body)
+            return slow.read_response()
+
+        def repeat():
+            return gate.post(path, headers=headers, body=body)
+
+        first, second = (end(), repeat()) if is_first else (repeat(), end())
+    assert first.status == 201 or (is_first and first.slug == 'store-unavailable'), first
+    assert second.status == 201 and (first.status != 201 or second.body == first.body), second
+    other = json.dumps(FIRST | {'invoice': 'B', 'due': '2031-01-01T00:00:00Z'}).encode()
+    assert gate.post(path, headers=headers, body=other).slug == 'key-reused'
+    assert upstream.effects() == before + 1
 
 
 def test_retyped_part_does_not_show_another_key(start_gate, upstream):

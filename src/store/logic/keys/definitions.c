@@ -60,17 +60,24 @@ static int add_newer(struct ledger *ledger, struct store_command *command, int64
 
 int definitions_check(struct ledger *ledger, struct store_command *command)
 {
-	struct store_definition_check *check = &command->claim.definitions;
-	const struct definition_index *index = &ledger->definitions;
+	const struct store_definition_check *check = &command->claim.definitions;
 	int r = check->has_origin ? earlier_keys_check_origin(ledger, command) : 0;
 
-	if (!check->server)
-		return r;
-	if (r == 0 && check->has_scoped_key)
+	if (r == 0 && check->server && check->has_scoped_key)
 		r = earlier_keys_check_scoped(ledger, command);
-	if (r == 0 && !ledger->has_definitions)
-		r = read_index(ledger);
-	check->has_ended = check->id != 0;
+	return r == 0 ? definitions_find_newer(ledger, command, true) : r;
+}
+
+int definitions_find_newer(struct ledger *ledger, struct store_command *command, bool reserves_key)
+{
+	struct store_definition_check *check = &command->claim.definitions;
+	const struct definition_index *index = &ledger->definitions;
+	int r;
+
+	if (!check->server)
+		return 0;
+	r = ledger->has_definitions ? 0 : read_index(ledger);
+	check->has_ended = reserves_key && check->id != 0;
 	check->newer_count = 0;
 	for (size_t i = 0; r == 0 && i < index->count; i++) {
 		const struct definition_entry *entry = &index->entries[i];

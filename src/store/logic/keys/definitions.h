@@ -7,6 +7,9 @@
 /* Before a claim starts a write, and after it has locked its keys. */
 int definitions_check(struct ledger *ledger, struct store_command *command);
 
+/* Its part that returns STORE_OUTDATED. Unless the claim reserves a key, its own may have ended. */
+int definitions_find_newer(struct ledger *ledger, struct store_command *command, bool reserves_key);
+
 /* Before the index is replaced. */
 int definitions_change(struct ledger *ledger, const struct store_definition_change *change);
 
