@@ -87,6 +87,7 @@ struct store_declared {
 	const struct hash *replayed_key; /* or NULL */
 	const struct hash *signer_key;	 /* only for a new operation; or NULL */
 	int64_t first_content;		 /* or 0 */
+	bool lists_target; /* with DECLARED_LOOK: it is superseded, but holds this retry */
 	const struct store_operation
 		*known; /* completed; its response is not read again. Or NULL */
 

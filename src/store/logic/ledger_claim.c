@@ -40,10 +40,18 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 			  bool *out_changes);
 static int look_for_twin(struct ledger *ledger, struct store_command *command, bool *out_changes);
 
-/* The retry gets the write's result, or may bring it a renewed credential. */
+/* The retry gets the write's result, or is held by it, and may bring it a renewed credential. */
 static int note_retry(struct ledger *ledger, struct store_command *command,
 		      struct store_operation *record, bool *out_changes)
 {
+	int r = 0;
+
+	if (record_is_superseded(record) && out_changes)
+		*out_changes = true;
+	else if (record_is_superseded(record))
+		r = superseded_unmark(ledger, record);
+	if (r != 0)
+		return r;
 	return record_awaits_report(record)
 		       ? reported_note_failure(ledger, record, out_changes)
 		       : ledger_renew_credentials(ledger, command, record, out_changes);
@@ -164,6 +172,8 @@ static int claim_declared(struct ledger *ledger, struct store_command *command, 
 		if (target)
 			r = ledger_renew_credentials(ledger, command, target,
 						     only_look ? out_changes : NULL);
+		if (r == 0 && target && declared->lists_target)
+			r = superseded_unmark(ledger, target);
 		if (r == 0 && target && has_notes)
 			r = declared_keys_note(ledger, command, target);
 		if (r == 0 && has_notes)

@@ -7,9 +7,10 @@ from typing import Any
 
 import pytest
 
-from harness.changes import reload
+from harness.changes import accept, reload
 from harness.gate import Gate, command
 from harness.people import Person
+from harness.rules import op_json
 from harness.upstream import Hold, Upstream, answer, drop, held
 
 from .test_per_content import MAIL, PER_CONTENT, result, send, upstream, wait_state  # noqa: F401
@@ -139,6 +140,45 @@ def test_followed_write_is_not_resent_once_hold_is_removed(start_gate: Start,
     assert command('op', 'resolve', first.operation, '--did-not', '--why', 'x', '--data', gate.data).returncode == 0
     wait_state(gate, first, 'cancelled')
     assert len(upstream.seen('/mail')) == 1
+
+
+def assert_listed(gate: Gate, operation: str, is_listed: bool) -> None:
+    listed = op_json(gate, 'list', '--needs-operator')['operations']
+    assert [each['id'] for each in listed] == [operation] * is_listed
+    assert op_json(gate, 'show', operation)['needs_operator'] == is_listed
+    assert ('needs no action' in command('status', '--data', gate.data).stdout) != is_listed
+    gate.wait_gauge('operations_needing_operator', int(is_listed))
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('unique', [PER_CONTENT, PER_CONTENT | {'hold': '1h'}, {'by': ['to']}, None],
+                         ids=['no hold', 'longer hold', 'by', 'no unique'])
+def test_write_that_holds_a_retry_is_listed_again(start_gate: Start, upstream: Upstream,  # noqa: F811
+                                                  unique: dict[str, Any] | None) -> None:
+    """An equal write's success took it off the list. After the edit, it holds the retry that has its key."""
+    def mail(key: str, **fields: str) -> Any:
+        return gate.post('/mail', key, account='Bearer a', headers=[('Prefer', 'wait=0')], json=MAIL | fields)
+
+    gate = start_gate(config=file(upstream.url))
+    upstream.plan('/mail', answer(500))
+    unknown, made = mail('first'), mail('second')
+    assert (unknown.status, made.status) == (500, 201)
+    edited = file(upstream.url, unique=unique)
+    if not unique:
+        del edited['actions']['mail']['unique']
+    if refusal := reload(gate, edited):
+        accept(refusal)
+        assert not reload(gate, edited)
+    assert mail('first', to='bob').slug == 'key-reused'
+    assert_listed(gate, unknown.operation, False)
+
+    retry = mail('first')
+    assert (retry.state, retry.operation, len(upstream.seen('/mail'))) == ('unknown', unknown.operation, 2)
+    assert_listed(gate, unknown.operation, True)
+
+    assert not reload(gate, file(upstream.url))
+    assert mail('first').status == 201 and len(upstream.seen('/mail')) == 3
+    assert_listed(gate, unknown.operation, False)
 
 
 @pytest.mark.every_case

@@ -174,13 +174,6 @@ static bool is_stored_as_failure(const struct submission *call)
 	return !call->executed || (call->some_file & VERSION_1 && call->some_file & NO_ACTION);
 }
 
-/* Once `hold` is removed, a write that has left the operator's list still holds its own key. */
-static bool is_held_by_unlisted_write(const struct submission *request)
-{
-	return contract.file & NO_SETTING && has_problem(request, "outcome-unknown") &&
-	       hold_may_have_superseded(request->operation);
-}
-
 /* False: the step has its result, or its write is rightly not this client's to make. */
 static bool follow_remedy(struct sender *sender)
 {
@@ -221,9 +214,8 @@ static bool follow_remedy(struct sender *sender)
 	else if (contract.is_wrapped && has_problem(request, "operation-queued") &&
 		 sender->client->tries > RECOVERY_TRIES)
 		command_start(request, CANCEL, 1);
-	else if (is_held_by_unlisted_write(request) ||
-		 (!contract.has_rules && (sender->client->tries > RECOVERY_TRIES ||
-					  !(route->has_probe || route->deduplicates))))
+	else if (!contract.has_rules && (sender->client->tries > RECOVERY_TRIES ||
+					 !(route->has_probe || route->deduplicates)))
 		command_start(request, RESOLVE, WITH_RESPONSE);
 	return true;
 }

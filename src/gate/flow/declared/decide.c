@@ -14,6 +14,7 @@
 #include "gate/flow/preview.h"
 #include "gate/flow/recognise.h"
 #include "gate/project.h"
+#include "store/blocking.h"
 
 #include <sys/param.h>
 
@@ -120,6 +121,7 @@ bool declared_decide(struct request *request, enum step *out_step)
 	claim->target = claim->follows = (struct operation_id){0};
 	claim->replayed_key = NULL;
 	claim->first_content = 0;
+	claim->lists_target = false;
 
 	for (size_t i = 0; i < claim->count; i++)
 		judge_by_arrival(request, &claim->lookups[i]);
@@ -486,7 +488,9 @@ static bool plan_notes(struct request *request, const struct declared_match *mat
 	if ((is_result || verdict == CONTRACT_WAIT) && operation_is_open(write->state) &&
 	    !own->has_renewed)
 		own->credentials = request->input.caller.credential_lines;
-	return claim->replayed_key || claim->first_content || own->credentials.len;
+	claim->lists_target = verdict == CONTRACT_WAIT && record_is_superseded(write);
+	return claim->replayed_key || claim->first_content || claim->lists_target ||
+	       own->credentials.len;
 }
 
 /* Leaves the command as if the claim had found this operation by its idempotency key. */

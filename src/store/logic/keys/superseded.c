@@ -75,3 +75,10 @@ int superseded_mark(struct ledger *ledger, int64_t op)
 	}
 	return MIN(r, 0);
 }
+
+int superseded_unmark(struct ledger *ledger, struct store_operation *write)
+{
+	write->origin.flags &= ~BLOCKING_SUPERSEDED;
+	write->blocks_nothing = false;
+	return ledger->rows->origin_flags_put(ledger, id_op(&write->id), write->origin.flags);
+}

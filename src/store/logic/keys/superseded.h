@@ -2,7 +2,7 @@
  * Under unique.hold, a success takes the equal unknown writes before it off the operator's list.
  *
  * Each claim links its write to the newest of those, so retries form a chain. Only marks are
- * stored: no state, key or retention changes. Both functions return 0 or a failure.
+ * stored: no state, key or retention changes. All functions return 0 or a failure.
  */
 #ifndef STORE_LOGIC_SUPERSEDED_H
 #define STORE_LOGIC_SUPERSEDED_H
@@ -14,5 +14,9 @@ int superseded_link(struct ledger *ledger, struct store_command *claim);
 
 /* After the write `op`, which has RULE_HAS_HOLD, has succeeded. */
 int superseded_mark(struct ledger *ledger, int64_t op);
+
+/* Lists `write` again, because it holds a retry with its idempotency key after an edit of `hold`.
+ */
+int superseded_unmark(struct ledger *ledger, struct store_operation *write);
 
 #endif
