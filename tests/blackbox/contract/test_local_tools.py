@@ -254,3 +254,21 @@ def test_own_tools(shell, api, undeclared, sent):
     api.default = answer(500)
     lost = client.call('pay', ref='b')
     assert verdict(lost) == 'outcome-unknown' and lost['structuredContent']['status'] == 500
+
+
+def test_waiting_call_of_a_host_that_has_exited_is_not_sent(shell, start_gate):
+    """Under `hold: 0s`, it would be sent as soon as the call that it waits for ends with an error."""
+    gate = start_gate(config={'version': 2, 'undeclared': 'record', 'mcp_servers': {'mail': {}}, 'actions': {
+        'send': {'tool': 'mail/write', 'unique': {'per': 'content', 'hold': '0s'}}}})
+    first, second = (wrap(shell, ['--data', gate.data]) for _ in range(2))
+    arguments = {'ref': 'a', 'hold': True, 'reply': {'result': ERROR}}
+    id = first.begin(**arguments)
+    eventually(lambda: writes(shell))
+    second.begin(**arguments)
+    gate.wait_gauge('waiters', 1)
+    second.shut_down()
+    gate.wait_gauge('waiters', 0)
+    shell.release()
+    assert first.result(id)['isError']
+    gate.stop()
+    assert writes(shell) == 1
