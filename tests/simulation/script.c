@@ -93,6 +93,7 @@ static const struct {
 	[CAPS] = {"caps", LEVEL_CLIENT},
 	[ROLLOVER] = {"rollover", LEVEL_CLIENT},
 	[STORE_SERVER] = {"store_server", LEVEL_CLIENT},
+	[OK_FALSE] = {"ok_false", LEVEL_CLIENT},
 	[IN_RUN] = {"in_run", LEVEL_CLIENT},
 	[BY_PROXY] = {"by_proxy", LEVEL_CLIENT},
 	[NO_API_KEY] = {"no_api_key", LEVEL_CLIENT},

@@ -115,6 +115,7 @@ enum option {
 	CAPS,	      /* likewise: selects its action's caps in contract/caps.c */
 	ROLLOVER,     /* likewise: their period ends this long after the start */
 	STORE_SERVER, /* likewise: a response waits for a failing store, as on PostgreSQL */
+	OK_FALSE,     /* likewise: errors under 200 have `"ok": false`; no `succeeded_when` */
 	IN_RUN,
 	BY_PROXY,
 	NO_API_KEY, /* of its run or wrapper */

@@ -120,7 +120,7 @@ class Simulation(unittest.TestCase):
                      'operation-cancelled', 'is acknowledged', 'is inconclusive', 'nothing is held',
                      'a repeat is sent', 'was not given', 'times out silently', 'possible-repeat',
                      'returns another item', 'a rewritten item', 'cap-exceeded', 'cap-amount', 'in a new period',
-                     'cap: is listed', 'a retry gets 410', 'fails after a success'):
+                     'cap: is listed', 'a retry gets 410', 'fails after a success', 'with ok: false'):
             self.assertIn(part, summary)
 
     def test_unknown_writes_are_finished_or_repeated_as_declared(self):

@@ -352,7 +352,7 @@ static const char *declaration_of(const struct contract_action *action, int flag
 		ADD(text, "max_response: %d", STORED_RESPONSE_MAX);
 	}
 	ADD(text, "failed_when: [{at: %s/status, is: declined}]", result);
-	if (!(flags & VERSION_1))
+	if (!(flags & VERSION_1) && !world.script->lines->option[OK_FALSE])
 		ADD(text, "succeeded_when: [{at: %s/id}]", result);
 	if (action->has_approval)
 		ADD(text, "approval: {when: always, expires: 3s}");

@@ -462,6 +462,7 @@ void contract_generate(uint64_t seed, struct script *out)
 	else if (seed % KEYED_EVERY == 0)
 		leave_undeclared(~seed, out);
 	out->lines->option[STORE_SERVER] |= (int)(seed % 2);
+	out->lines->option[OK_FALSE] = seed % 3 == 0;
 }
 
 /* Most attempts leave their write unknown, and something then meets the gateway's resend. */
@@ -514,4 +515,5 @@ void finish_generate(uint64_t seed, struct script *out)
 			add_caps(state, out);
 	}
 	out->lines->option[STORE_SERVER] |= (int)(seed % 2);
+	out->lines->option[OK_FALSE] = seed % 3 == 0;
 }

@@ -89,16 +89,47 @@ static void send_error(const struct order *order, int status, const char *state)
 			    .at);
 }
 
-/* A 200 leaves the outcome open only because it does not match `succeeded_when`. */
+static bool uses_ok_false(const struct order *order)
+{
+	return world.script->lines->option[OK_FALSE] && !(order->request->some_file & VERSION_1);
+}
+
+static void send_ok_false(const struct order *order, const char *cause)
+{
+	trace("upstream", "returns 200 ok: false with %s for #%d", cause, order->request->number);
+	send_status(
+		order, 200,
+		text_of("{\"ok\":false,%s,\"note\":\"error-of-%d\"}", cause, order->request->number)
+			.at);
+}
+
+/* A 200 leaves the outcome open if it misses `succeeded_when`, or reports a server's fault. */
 static void send_unclear(const struct order *order, int choice)
 {
 	static const int statuses[] = {200, 500, 502, 503};
+	static const char *const causes[] = {"\"status\":504", "\"error\":\"gateway_timeout\"",
+					     "\"error\":{\"code\":\"internal_error\"}"};
 	bool lacks_condition = order->request->some_file & (VERSION_1 | KEYED);
 	int status = lacks_condition ? 500 : statuses[choice % COUNT_OF(statuses)];
 
-	order->request->after.is_unconfirmed |= status == 200;
-	send_error(order, status, "unclear");
+	if (uses_ok_false(order) && choice != 1) {
+		count("upstream: reports a fault with ok: false");
+		send_ok_false(order, causes[order->request->number % COUNT_OF(causes)]);
+	} else {
+		order->request->after.is_unconfirmed |= status == 200;
+		send_error(order, status, "unclear");
+	}
 	finish_expect_resend(order->request);
+}
+
+static void send_decline(const struct order *order)
+{
+	bool has_status = order->fault[FORBIDDEN] == 1;
+
+	if (!has_status && uses_ok_false(order))
+		send_ok_false(order, "\"error\":\"invalid_timeout\"");
+	else
+		send_error(order, has_status || contract.file & KEYED ? 402 : 200, "declined");
 }
 
 static void respond(const struct order *order, struct submission *effect)
@@ -240,8 +271,7 @@ static void begin_write(struct order *order)
 		send_error(order, 429, "busy");
 	} else if (fault[FORBIDDEN]) {
 		request->declined = now();
-		send_error(order, fault[FORBIDDEN] == 1 || contract.file & KEYED ? 402 : 200,
-			   "declined");
+		send_decline(order);
 	} else {
 		request->met_outage = order->symptom;
 		note_unclear(request);
