@@ -2,6 +2,8 @@
 #include "base/progress.h"
 
 #include "base/env.h"
+#include "base/line_wrap.h"
+#include "base/terminal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,7 +13,14 @@
 
 #define ERASE_LINE "\r\033[K"
 
-enum { REDRAW_MS = 100 };
+enum { REDRAW_MS = 100, USUAL_COLUMNS = 80, SHOWN_MAX = 8192 };
+
+static bool can_draw(void)
+{
+	const char *terminal = getenv("TERM");
+
+	return isatty(STDERR_FILENO) && (!terminal || strcmp(terminal, "dumb") != 0);
+}
 
 static void draw(struct progress *progress)
 {
@@ -26,13 +35,7 @@ static void draw(struct progress *progress)
 
 void progress_begin(struct progress *progress, const char *label, uint64_t total)
 {
-	const char *terminal = getenv("TERM");
-
-	*progress = (struct progress){
-		.label = label,
-		.total = total,
-		.is_visible = isatty(STDERR_FILENO) && (!terminal || strcmp(terminal, "dumb") != 0),
-	};
+	*progress = (struct progress){.label = label, .total = total, .is_visible = can_draw()};
 	if (progress->is_visible)
 		draw(progress);
 }
@@ -50,4 +53,18 @@ void progress_end(struct progress *progress)
 	if (progress->is_visible)
 		fputs(ERASE_LINE, stderr);
 	progress->is_visible = false;
+}
+
+bool progress_show(struct str text)
+{
+	size_t columns = line_columns(stderr);
+	struct buf line;
+
+	if (!can_draw())
+		return false;
+	buf_init(&line, SHOWN_MAX);
+	terminal_append_cut(&line, text, (columns ? columns : USUAL_COLUMNS) - 1);
+	fprintf(stderr, ERASE_LINE "%.*s", STR_ARG(buf_str(&line)));
+	buf_fini(&line);
+	return true;
 }

@@ -2,6 +2,8 @@
 #ifndef BASE_PROGRESS_H
 #define BASE_PROGRESS_H
 
+#include "base/str.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -18,5 +20,8 @@ void progress_begin(struct progress *progress, const char *label, uint64_t total
 void progress_add(struct progress *progress, uint64_t amount);
 /* Erase the line, before printing anything else. Safe on a zeroed struct. */
 void progress_end(struct progress *progress);
+
+/* Replaces the line with as much of `text` as fits; an empty one erases it. False: no terminal. */
+bool progress_show(struct str text);
 
 #endif

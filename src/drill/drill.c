@@ -10,6 +10,7 @@
 
 #include "base/env.h"
 #include "base/err.h"
+#include "base/progress.h"
 #include "drill/cases/case.h"
 
 enum { RUN_LETTERS = 6 };
@@ -99,14 +100,19 @@ int drill_run(const struct scenario *scenario, const struct drill_choice *choice
 						      .effects_before = -1,
 						      .effects_after = -1,
 						      .effects_wanted = -1};
+		progress_show(arena_printf(mem, "case %zu of %zu: %s on %.*s", result.case_count,
+					   room - 1, row->name, STR_ARG(scenario->name)));
 		if (obstacle)
 			refuse_case(row, obstacle, mem, of_case);
 		else if (!run_case(row, scenario, &server, &late, run, mem, of_case))
 			obstacle = "not run after a 401; put a valid credential in the scenario's "
 				   "`headers`";
+		if (of_case->verdict == DRILL_NOT_APPLICABLE)
+			of_case->caveats = arena_printf(mem, "%s: %s", row->name, of_case->seen.at);
 	}
 	late_check(&late, scenario, mem);
 	server_end(&server);
+	progress_show(STR(""));
 	*out_result = result;
 	return 0;
 }

@@ -12,6 +12,7 @@
 #include "cli/suggest.h"
 
 #include "base/env.h"
+#include "base/line_wrap.h"
 #include "drill/cases/case.h"
 #include "drill/drill.h"
 #include "drill/rehearsal/rehearsal.h"
@@ -69,7 +70,7 @@ static const struct command_option options[] = {
 
 static void write_plain_table(const struct drill_report *report, struct buf *out)
 {
-	report_table(report, false, out);
+	report_table(report, false, 0, out);
 }
 
 static const struct form {
@@ -176,7 +177,8 @@ static int write_report(const struct drill_report *report, const struct wanted *
 
 	buf_init(&text, REPORT_BYTES_MAX);
 	if (wanted->form->write == write_plain_table && !wanted->file)
-		report_table(report, isatty(STDOUT_FILENO) && !getenv("NO_COLOR"), &text);
+		report_table(report, isatty(STDOUT_FILENO) && !getenv("NO_COLOR"),
+			     line_columns(stdout), &text);
 	else
 		wanted->form->write(report, &text);
 	if (text.is_spoiled) {

@@ -6,6 +6,7 @@
  */
 #include "cli/drill/command_drill.h"
 
+#include "base/progress.h"
 #include "cli/drill/drill_setup.h"
 #include "drill/command/verdict.h"
 
@@ -119,13 +120,16 @@ static struct drill_case_result *add_row(struct plan *plan, const char *name, st
 static void reset_and_run(const struct plan *plan, const struct trial *trial, struct trace *trace)
 {
 	const char *reset = command_value(plan->setup.call, "--reset");
-	struct str failure =
-		reset ? trial_shell(reset, plan->setup.timeout_ms, plan->mem) : STR("");
+	struct str failure;
 
+	if (!progress_show(trial->step))
+		command_message("%.*s", STR_ARG(trial->step));
+	failure = reset ? trial_shell(reset, plan->setup.timeout_ms, plan->mem) : STR("");
 	if (failure.len)
 		trace->failure = arena_printf(plan->mem, "--reset %s", failure.at);
 	else
 		trial_run(trial, trace);
+	progress_show(STR(""));
 }
 
 /* What makes this run unfit to be compared with; or empty. */
@@ -231,9 +235,10 @@ static bool run_baselines(struct plan *plan)
 	struct str flaw = STR("");
 
 	for (int i = 0; i < BASELINES && !flaw.len; i++) {
-		const struct trial trial = drill_setup_trial(&plan->setup, true);
+		struct trial trial = drill_setup_trial(&plan->setup, true);
 
-		command_message("learning the expected writes, run %d of %d", i + 1, BASELINES);
+		trial.step = arena_printf(plan->mem, "learning the expected writes, run %d of %d",
+					  i + 1, BASELINES);
 		trace = plan->baselines[i];
 		reset_and_run(plan, &trial, trace);
 		flaw = find_flaw(plan, trace);
@@ -267,8 +272,8 @@ static bool run_case(struct plan *plan, const struct written_route *route, enum 
 	struct drill_case_result *result = add_case(plan, fault);
 	struct trace *trace = trace_new();
 
-	command_message("case %d of %d: %s%s%s", ++plan->done, plan->total, result->name,
-			route ? " on " : "", route ? route->name.at : "");
+	trial.step = arena_printf(plan->mem, "case %d of %d: %s%s%s", ++plan->done, plan->total,
+				  result->name, route ? " on " : "", route ? route->name.at : "");
 	result->verdict = DRILL_ERROR;
 	result->result = "not judged";
 	result->seen = STR("out of memory");

@@ -7,6 +7,7 @@
 #include "cli/drill/trial.h"
 
 #include "base/err.h"
+#include "base/progress.h"
 #include "cli/serve/cmd_run.h"
 #include "cli/serve/run_summary.h"
 #include "drill/command/recovered.h"
@@ -187,10 +188,17 @@ static bool is_kill_due(const struct trace *trace)
 }
 
 /* The wait can take minutes, so a user whose probe is wrong may prefer to interrupt it. */
-static void announce_wait(const struct trace *trace)
+static void announce_wait(struct str step, const struct trace *trace)
 {
 	const struct trace_event *probe = recovered_last_probe(trace);
+	char text[TAIL_SIZE];
 
+	snprintf(text, sizeof(text), "%.*s: waiting for %s%.*s",
+		 STR_ARG(str_cut(step, str_find(step, ':'))),
+		 probe ? "the probe: " : "a write in flight, or for its probe's `settle`",
+		 STR_ARG(probe ? str_after(probe->text, STR(": ")) : STR("")));
+	if (step.len && progress_show(str_from(text)))
+		return;
 	fputs("  waiting for a write in flight, or for its probe's `settle`\n", stderr);
 	if (probe)
 		command_message("so far: %.*s", STR_ARG(probe->text));
@@ -208,7 +216,7 @@ static void await_quiet(struct supervisor *it)
 			it->trace->is_killed = true;
 		}
 		if (now_ms() > announce_ms) {
-			announce_wait(it->trace);
+			announce_wait(it->trial->step, it->trace);
 			announce_ms = INT64_MAX;
 		}
 	}

@@ -28,6 +28,7 @@ struct trial {
 		TRIAL_CASE,	 /* a command that fails or is killed is started once more */
 	} kind;
 	int64_t timeout_ms; /* of each start; 0: none */
+	struct str step;    /* what the progress line says; or empty */
 };
 
 /* `value` may be NULL. */

@@ -264,6 +264,11 @@ static void write_remarks(const struct judgement *it, enum case_ending ending, s
 			"If it is harmless, give --check a command that tests the final state.\n",
 			it->undone->route.at, it->undoing->route.at);
 	}
+}
+
+static void write_course(const struct trace *trace, enum case_ending ending, struct buf *seen,
+			 struct buf *caveats)
+{
 	if (left_to_gateway(trace) && !routes_fault_was_made(trace))
 		buf_printf(seen, "; the gateway did not make it");
 	else if (left_to_gateway(trace))
@@ -275,6 +280,9 @@ static void write_remarks(const struct judgement *it, enum case_ending ending, s
 		buf_printf(seen, "; a real run waits ");
 		buf_append_duration(seen, trace->real_settle_ms);
 		buf_printf(seen, " (settle)");
+		buf_printf(caveats, "a real run waits ");
+		buf_append_duration(caveats, trace->real_settle_ms);
+		buf_printf(caveats, " (settle) before it sends a missing write again\n");
 	}
 	if (trace->status && ending != CASE_HELD)
 		buf_printf(seen, "; %s, the command %.*s",
@@ -314,7 +322,7 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 	struct judgement it = {trace, .others = routes_count(all, NULL, trace)};
 	struct route_count own = {0}, expected = {0};
 	enum case_ending ending;
-	struct buf seen, advice;
+	struct buf seen, advice, caveats;
 
 	it.has_twice = it.others.identical && it.others.effects > 1;
 	for (size_t i = 0; i < all->count; i++) {
@@ -347,6 +355,11 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 	write_count(&own, &expected, &seen);
 	write_causes(&it, ending, mem, &seen, &advice);
 	write_remarks(&it, ending, &seen, &advice);
+	buf_init(&caveats, TEXT_MAX);
+	if (str_contains(buf_str(&seen), STR("; ")))
+		buf_printf(&caveats, "%s: %.*s\n", endings[ending].name,
+			   STR_ARG(str_after(buf_str(&seen), STR("; "))));
+	write_course(trace, ending, &seen, &caveats);
 	if (rules->has_check)
 		buf_printf(&seen, "; --check %s",
 			   rules->check_failure.len ? rules->check_failure.at : "passes");
@@ -358,12 +371,14 @@ void verdict_judge(const struct trace *trace, const struct case_rules *rules, st
 				  : endings[ending].verdict;
 	result->seen = text_take(&seen, mem);
 	result->advice = text_take(&advice, mem);
+	result->caveats = text_take(&caveats, mem);
 	result->effects_before = 0;
 	result->effects_after = own.accepted + own.allowed;
 	result->effects_wanted = expected.accepted;
 	if (trace->has_no_client && ending == CASE_ONCE) {
 		result->verdict = DRILL_NOT_APPLICABLE;
-		result->seen = STR("the gateway sends this write in the background");
+		result->caveats = result->seen =
+			STR("the gateway sends this write in the background");
 	}
 }
 

@@ -253,6 +253,7 @@ static void say_choices(struct saying *saying)
 	if (choices.waits && (choices.can_finish || choices.can_hold)) {
 		choices_write(&choices, " ", &text);
 		lacks(saying, "%.*s", STR_ARG(str_trim(buf_str(&text))));
+		saying->out->has_choices = true;
 	}
 	buf_fini(&text);
 }

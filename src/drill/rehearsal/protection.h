@@ -14,6 +14,7 @@ struct protection {
 	size_t hold_count;
 	struct str gaps[PROTECTION_LINES_MAX]; /* what nobody sees to */
 	size_t gap_count;
+	bool has_choices; /* the last gap only says how to close the others */
 };
 
 /* 0, and *out_protection with its texts in `mem`; FAIL_MEMORY. */

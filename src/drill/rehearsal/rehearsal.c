@@ -13,6 +13,7 @@
 
 #include "base/env.h"
 #include "base/err.h"
+#include "base/progress.h"
 #include "config/profiles.h"
 #include "config/settings/empty_sections.h"
 #include "drill/rehearsal/protection.h"
@@ -157,6 +158,9 @@ static void run_case(struct scene *scene, const struct rehearsal_case *row, cons
 	bool sends = row != rehearsal_case_at(0) && row != rehearsal_case_at(1);
 
 	scene->began_us = env_monotonic_us(&env_machine);
+	progress_show(arena_printf(&scene->mem, "%s on %s", row->name, scene->action->name.at));
+	if (sends && cannot)
+		scene->result->caveats = arena_printf(scene->out, "not tested: %s", cannot);
 	if (sends && failure.len)
 		scene_error(scene, "%s", failure.at);
 	else if (sends && cannot)
@@ -165,6 +169,7 @@ static void run_case(struct scene *scene, const struct rehearsal_case *row, cons
 		row->run(scene);
 	if (!scene->result->seen.len)
 		scene_error(scene, "the case reached no verdict");
+	progress_show(STR(""));
 	scene->result->duration_us = env_monotonic_us(&env_machine) - scene->began_us;
 }
 
@@ -249,6 +254,7 @@ static int say_undeclared(struct rehearsal *rehearsal, struct drill_scenario_res
 		.why = "an overlooked route has no rules",
 		.verdict = DRILL_NOT_APPLICABLE,
 		.seen = str_from(protection_undeclared(rehearsal->settings)),
+		.caveats = str_from(protection_undeclared(rehearsal->settings)),
 		.effects_before = -1,
 		.effects_after = -1,
 		.effects_wanted = -1};

@@ -54,6 +54,8 @@ static void run_protection(struct scene *scene)
 
 static void run_gaps(struct scene *scene)
 {
+	struct str *caveats = &scene->result->caveats;
+	struct action nameless = *scene->action;
 	struct protection protection;
 	char text[SENTENCES_MAX];
 
@@ -64,6 +66,12 @@ static void run_gaps(struct scene *scene)
 		scene_skip(scene, "%s", text);
 	else
 		scene_pass(scene, "No gaps found.");
+	nameless.name = STR("it");
+	if (protection_of(scene->settings, &nameless, &scene->mem, &protection) != 0)
+		return;
+	for (size_t i = 0; i + protection.has_choices < protection.gap_count; i++)
+		*caveats = arena_printf(scene->out, "%.*s%s\n", STR_ARG(*caveats),
+					protection.gaps[i].at);
 }
 
 /* -- one token ----------------------------------------------------------------------- */
@@ -299,6 +307,7 @@ static void run_request_lost(struct scene *scene)
 
 	if (scene->action->probe.command) {
 		scene_skip(scene, "the probe's command would search the real upstream");
+		scene->result->caveats = STR("not tested: a probe's command");
 		return;
 	}
 	if (!scene_act(scene, &act))
@@ -483,6 +492,8 @@ static void run_approval(struct scene *scene)
 			   approval->is_declared ? "approval is conditional, and the drill "
 						   "generates no samples for conditions"
 						 : "no approval is declared");
+		if (approval->is_declared)
+			scene->result->caveats = STR("not tested: a conditional approval");
 		return;
 	}
 	if (!scene_act(scene, &act) || !scene_send(scene, &act, &answer) ||

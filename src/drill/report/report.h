@@ -10,8 +10,9 @@
 #include "base/buf.h"
 #include "drill/report/result.h"
 
-/* For a terminal: a line for each case, a paragraph for each that did not hold. */
-void report_table(const struct drill_report *report, bool has_colour, struct buf *out);
+/* For people. `columns` are a terminal's; with 0, each case has a line. */
+void report_table(const struct drill_report *report, bool has_colour, size_t columns,
+		  struct buf *out);
 
 /* Test Anything Protocol, version 14: a subtest for each scenario. */
 void report_tap(const struct drill_report *report, struct buf *out);

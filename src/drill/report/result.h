@@ -70,6 +70,7 @@ struct drill_case_result {
 	int64_t duration_us;
 	struct drill_event *events, *last_event;
 	size_t event_count;
+	struct str caveats; /* lines that a summary must keep; alike for each write */
 
 	/* Only in the drill of a command. */
 	const char *result; /* such as "twice"; or NULL */

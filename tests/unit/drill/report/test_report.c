@@ -55,12 +55,12 @@ static void sample_of(struct sample *sample, struct str text)
 
 static void colourless(const struct drill_report *report, struct buf *out)
 {
-	report_table(report, false, out);
+	report_table(report, false, 0, out);
 }
 
 static void coloured(const struct drill_report *report, struct buf *out)
 {
-	report_table(report, true, out);
+	report_table(report, true, 0, out);
 }
 
 /* The whole report, in the arena. */
