@@ -5,11 +5,12 @@
  * another meanwhile, the gate refuses. A card that somebody is answering stays as it is while the
  * page refreshes; its time runs on.
  */
-import {Exact, h, replace, said, who, codeBlock, json, when, moment, count, badge, facts, fingerprint, emptyPlace, operationLink, field, span, state} from './dom.js';
+import {Exact, h, replace, said, saidInParts, who, codeBlock, json, when, moment, count, badge, facts, fingerprint, emptyPlace, operationLink, field, span, state} from './dom.js';
 import {get, post} from './api.js';
 import {block} from './contents.js';
 import {businessKey, keyAfter, keyCell} from './keys.js';
 import {countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
+import {serverAndTool} from './operations.js';
 
 const SOON_S = 120, SHOWN = 25, INDENT_MAX = 16;
 
@@ -30,9 +31,11 @@ function reversibility(approval) {
 }
 
 function destination(approval) {
-	const to = approval.destination ?? {};
+	const to = approval.destination ?? {}, [server, tool] = serverAndTool(approval.operation);
 
-	return h('code', {class: 'destination'}, h('b', null, said(to.method)), ' ', said(to.url ?? to.path ?? to.upstream));
+	if (tool)
+		return ['MCP server ', said(server), `.${approval.action}`.endsWith(`.${tool}`) ? null : [', tool ', h('code', null, said(tool))]];
+	return h('code', {class: 'destination'}, h('b', null, said(to.method)), ' ', saidInParts(to.url ?? to.path ?? to.upstream));
 }
 
 /* Those that the service acts on. */
@@ -230,14 +233,14 @@ class Card {
 				keyAfter(approval.summary === approval.action ? null : approval.summary, approval.operation)),
 				approval.alike ? h('span', {class: 'chip'}, `+${approval.alike} identical`) : null,
 				h('span', {class: 'quiet'}, requester(approval)), reversibility(approval), this.time),
-			h('div', {class: 'chips'}, h('span', {class: 'chip'}, said(approval.action)),
+			h('div', {class: 'chips'}, (approval.summary ?? approval.action).startsWith(approval.action) ? null : h('span', {class: 'chip'}, said(approval.action)),
 				approval.class ? h('span', {class: 'chip'}, said(approval.class)) : null),
 			approval.consequence ? h('p', {class: 'consequence'}, said(approval.consequence)) : null,
 			differentRequest(approval),
 			identicalWrite(approval),
 			earlierUnknown(approval.operation),
 			facts([
-				['Business key', businessKey(approval.operation)],
+				['Business key', businessKey(approval.operation, this.context.may('decide') && 'the request’s content')],
 				['Destination', destination(approval)],
 				['Path and query', approval.sent?.target?.includes('?') ? h('code', null, said(approval.sent.target)) : null],
 				['Headers', headers(approval)],

@@ -1,5 +1,5 @@
 /* What an operation sent and received. The gateway masks both, and returns them only to operators. */
-import {h, replace, said, count} from './dom.js';
+import {h, replace, said, saidInParts, count} from './dom.js';
 import {get} from './api.js';
 
 function lines(text) {
@@ -20,7 +20,7 @@ function contents(preview, label, firstLine, remark) {
 	].filter(Boolean);
 
 	return [
-		block(label, [h('b', null, said(firstLine)), preview.body ? ['\n\n', lines(preview.body)] : null]),
+		block(label, [h('b', null, saidInParts(firstLine)), preview.body ? ['\n\n', lines(preview.body)] : null]),
 		notes.length ? h('p', {class: 'hint'}, notes.join(' ')) : null,
 		preview.headers.length ? h('details', {class: 'fold'}, h('summary', null, 'Headers'),
 			block(label + ' headers', lines(preview.headers.map(({name, value}) => `${name}: ${value}`).join('\n')))) : null,

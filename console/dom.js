@@ -65,6 +65,15 @@ export function said(text, className) {
 	return whole;
 }
 
+/* The same for a key or path, whose line may break after a separator, but not inside a word of usual length. */
+export function saidInParts(text) {
+	const whole = said(text);
+
+	for (const node of [...whole.childNodes].filter((child) => child instanceof Text))
+		node.replaceWith(...(node.data.match(/[^/=&,@ ]{1,32}[/=&,@ ]*|[/=&,@ ]+[^/=&,@ ]{0,32}[/=&,@ ]*/gu) ?? []).flatMap((part, i) => (i ? [h('wbr'), part] : part)));
+	return whole;
+}
+
 /* SHA-256 of nothing: the account of all who show no credential. */
 const NOBODY = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
 

@@ -1,5 +1,5 @@
 /* What identifies a write to an operator, and why its retries were refused. */
-import {h, said, when, badge} from './dom.js';
+import {h, said, saidInParts, when, badge} from './dom.js';
 
 const ARGUMENTS_SHOWN = 100;
 const REFUSALS = {
@@ -24,19 +24,19 @@ function argumentsText(summary) {
 }
 
 /* Its values with any task, content or path that is part of it. Empty if it has none. */
-function keyText({summary, unique_per: per = [], task, path, fingerprint}) {
-	const parts = {task: `task ${task ?? ''}`, content: argumentsText(summary) || `content ${fingerprint?.slice(0, 8)}`, path};
+function keyText({summary, unique_per: per = [], task, path, fingerprint}, content) {
+	const parts = {task: `task ${task ?? ''}`, content: content || argumentsText(summary) || `content ${fingerprint?.slice(0, 8)}`, path};
 
 	return [summary?.business_key?.join(', '), ...per.map((name) => parts[name])].filter(Boolean).join(' · ');
 }
 
-/* Null if it has none. A list shows only its first lines. */
-export function businessKey(operation) {
-	const text = keyText(operation);
+/* Null if it has none. A list shows only its first lines. `content` stands for arguments that the page shows elsewhere. */
+export function businessKey(operation, content) {
+	const text = keyText(operation, content);
 
 	if (operation.erased)
 		return h('span', {class: 'quiet'}, 'erased');
-	return text ? h('span', {class: 'key', title: text}, said(text)) : null;
+	return text ? h('span', {class: 'key', title: text}, saidInParts(text)) : null;
 }
 
 /* To follow a heading, unless that already has the key. */

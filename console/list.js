@@ -7,9 +7,8 @@ const TIMES = [['from', 'From'], ['to', 'Until']];
 
 export const formatted = (n) => n.toLocaleString('en-US');
 
-export async function countOf(state, filter = {}) {
-	return (await get(query('/api/operations/count', {...filter, state}), true)).count;
-}
+export const countsOf = (state, filter) => get(query('/api/operations/count', {...filter, state}), true);
+export const countOf = async (state, filter) => (await countsOf(state, filter)).count;
 
 /* Selects the unknown operations that still block something. */
 export const TO_RESOLVE = {needs_operator: 'true'};

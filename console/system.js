@@ -6,7 +6,7 @@ import {get, query} from './api.js';
 import {troubleNotices} from './notices.js';
 import {columnsOf, outcomeChart, legend} from './charts.js';
 import {operationTable} from './operations.js';
-import {TO_RESOLVE, countOf, fetchPage, filterForm, formatted, pager, refresher, table} from './list.js';
+import {TO_RESOLVE, countOf, countsOf, fetchPage, filterForm, formatted, pager, refresher, table} from './list.js';
 import {verificationPanel} from './verification.js';
 
 const COLUMNS = 48;
@@ -62,13 +62,14 @@ export const overview = {
 
 		async function refresh() {
 			try {
-				const [waiting, doubtful, queued, newest, restore, pauses, capped, duplicates, outcomes] = await Promise.all([countOf('awaiting_approval'), countOf('unknown', TO_RESOLVE), countOf('queued'),
+				const [waiting, {count: doubtful, finishing}, queued, newest, restore, pauses, capped, duplicates, outcomes] = await Promise.all([countOf('awaiting_approval'), countsOf('unknown', TO_RESOLVE), countOf('queued'),
 					get('/api/operations?limit=10', true), get('/api/restore', true), get('/api/pauses', true), troubleNotices(), duplicatesFigure(), context.session.all_accounts && get('/api/outcomes?hours=24', true)]);
 				const unsent = queued && await countUnsent();
 				replace(hold, restore.held ? h('p', {class: 'notice'}, 'New writes are paused after a restore, because writes made since the backup would execute again. ',
 					'An operator must reconcile them, then run ', h('code', null, 'counterfoil restore --acknowledge'), '.') : null, pauses.paused.map(pauseNotice), capped);
 				replace(figures, figure(waiting, waiting === 1 ? 'pending approval' : 'pending approvals', '#/approvals', waiting ? 'ask' : 'still'),
-					figure(doubtful, 'unknown', '#/unknown', doubtful ? 'warn' : 'still'), outcomes ? heldFigure(outcomes) : null, duplicates,
+					figure(doubtful, 'unknown', '#/unknown', doubtful ? 'warn' : 'still'), finishing ? figure(finishing, 'being finished', '#/unknown', 'still') : null,
+					outcomes ? heldFigure(outcomes) : null, duplicates,
 					figure(Math.max(queued - unsent, 0), unsent ? `queued (${formatted(unsent)} more not sent)` : 'queued', '#/operations?state=queued', 'still'));
 				if (outcomes)
 					drawChart(outcomes);

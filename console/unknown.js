@@ -6,11 +6,19 @@ import {get, post, query} from './api.js';
 import {bulkResolver} from './bulk.js';
 import {requestPreview, storedResponse} from './contents.js';
 import {businessKey, keyCell} from './keys.js';
-import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, pager, refresher, table} from './list.js';
-import {allFacts, blocking, hostOf, isResolvableJob, keyedTitle, responseInput, sendingNotice, summaryFields, title} from './operations.js';
+import {TO_RESOLVE, countOf, fetchPage, filterForm, foldedFilter, formatted, pager, refresher, table} from './list.js';
+import {allFacts, blocking, hostOf, isResolvableJob, isToolError, keyedTitle, responseInput, sendingNotice, summaryFields, title, upstreamStatus} from './operations.js';
 
 const ROWS = 200, CARDS = 25;
 const FILTERS = [['token', 'Idempotency key'], ['business_key', 'Business key'], ['action', 'Action'], ['task', 'Task'], ['account', 'Account']];
+
+function whyUnknown(operation) {
+	if (isToolError(operation))
+		return 'the tool returned an error, but may have made the write first';
+	if (!operation.upstream_status)
+		return 'no definitive response was received';
+	return `the response${operation.method === 'tools/call' ? '' : ` (${operation.upstream_status})`} does not show whether the write was made`;
+}
 
 function known(operation) {
 	const notes = (operation.attempts ?? []).filter((attempt) => attempt.note && attempt.outcome !== 'refused' && !attempt.refused && !attempt.held);
@@ -21,7 +29,7 @@ function known(operation) {
 			h('p', {class: 'consequence'}, said(operation.stalled_by ?? `Last reported state: ${operation.job.state ?? 'none'}`))];
 	}
 	return [
-		h('p', null, 'Sent ', hostOf(operation) ? ['to ', said(hostOf(operation)), ' '] : null, when(operation.created), '; no definitive response was received. ',
+		h('p', null, 'Sent ', hostOf(operation) ? ['to ', said(hostOf(operation)), ' '] : null, when(operation.created), `; ${whyUnknown(operation)}. `,
 			operation.due ? ['Next reconciliation attempt: ', when(operation.due), '.'] : 'No automatic reconciliation is scheduled.'),
 		blocking(operation) ? h('p', null, blocking(operation)) : null, sendingNotice(operation),
 		last ? h('p', {class: 'consequence'}, said(last.note), ' (', when(last.at), ')') : null,
@@ -31,11 +39,11 @@ function known(operation) {
 function overview(operations) {
 	const rows = operations.map((operation) => h('tr', null,
 		keyCell(operation, businessKey(operation) ? [] : [operation.token]),
-		h('td', {title: operation.reason}, String(operation.upstream_status ?? '–')),
+		h('td', {title: operation.reason}, String(upstreamStatus(operation) ?? '–')),
 		h('td', {class: 'updated', title: operation.created}, moment(operation.created)),
 		h('td', {class: 'request-title'}, h('a', {href: '#/unknown/' + operation.id}, title(operation)))));
 
-	return rows.length ? [table('Unknown writes', ['Key', 'Status', 'Time', 'Write'], rows),
+	return rows.length > 1 ? [table('Unknown writes', ['Key', 'Status', 'Time', 'Write'], rows),
 		h('h2', null, rows.length > CARDS ? `The first ${CARDS} in detail` : 'In detail')] : null;
 }
 
@@ -47,6 +55,24 @@ function stalledTable(operations, hasMore) {
 
 	return rows.length ? [h('h2', null, 'Stalled writes'), table('Stalled writes', ['Write', 'Key', 'State', 'Cause'], rows),
 		hasMore ? h('p', {class: 'hint'}, h('code', null, 'counterfoil op list --needs-operator'), ' also lists the older ones.') : null] : null;
+}
+
+/* Unknown writes that need no operator. */
+function quietTable(label, operations, describe) {
+	return table(label, ['Write', 'Key', 'Next'], operations.map((operation) => h('tr', null,
+		h('td', {class: 'request-title'}, h('a', {href: '#/operations/' + operation.id}, title(operation))), keyCell(operation), h('td', null, describe(operation)))));
+}
+
+function quietSections(finishing, unblocked, more) {
+	const blocks = unblocked.length === 1 ? 'blocks nothing and needs' : 'block nothing and need';
+
+	return [
+		finishing.length ? [h('h2', null, 'Being finished'), h('p', {class: 'hint'}, 'The gateway checks each, and sends it if it is missing. Do not make it another way.'),
+			quietTable('Being finished', finishing, ({finish_by: end}) => (end ? ['Its deadline is ', when(end), '.'] : null))] : null,
+		unblocked.length ? h('details', {class: 'fold'}, h('summary', null, `${count(unblocked.length, 'other unknown write')} ${blocks} no action`),
+			quietTable('Other unknown writes', unblocked, blocking)) : null,
+		more ? h('p', {class: 'hint'}, 'Older writes that need no action are in ', h('a', {href: more}, 'the list of all unknown ones'), '.') : null,
+	];
 }
 
 function resolveForm(operation, happened, card) {
@@ -182,9 +208,9 @@ export const unknown = {
 		const list = h('div', {class: 'cards', onchange: showSelection}), lead = h('p', {class: 'lead'});
 		const pages = pager('#/unknown', values);
 		const refresh = refresher(alert, load);
-		const bulk = bulkResolver(selection, refresh), others = h('p', {class: 'hint'});
+		const bulk = bulkResolver(selection, refresh), others = h('div');
 		const rows = h('div'), stalled = h('div');
-		let total = 0, drawn = '', drawnStalled = '';
+		let total = 0, drawn = '', drawnStalled = '', drawnQuiet = '';
 
 		replace(root, h('h1', null, 'Unknown'), lead, foldedFilter(filter, filterForm('#/unknown', 'Unknown operations', context, FILTERS)),
 			alert, stalled, context.may('operate') ? bulk.element : null, rows, list, pages.element, others);
@@ -211,7 +237,7 @@ export const unknown = {
 			}
 			list.querySelector('.empty')?.remove();
 			if (!cards.size)
-				list.append(emptyPlace('No unknown outcomes', Object.keys(values).length ? 'None match this filter or page.' : stalled.firstChild ? 'Only the stalled writes above need an operator.' : 'No operations need to be resolved.'));
+				list.append(emptyPlace(others.firstChild ? 'Nothing to resolve' : 'No unknown outcomes', Object.keys(values).length ? 'None match this filter or page.' : stalled.firstChild ? 'Only the stalled writes above need an operator.' : 'No operations need to be resolved.'));
 		}
 
 		async function loadStalled() {
@@ -221,25 +247,36 @@ export const unknown = {
 			if (now !== drawnStalled)
 				replace(stalled, stalledTable(items, found.some((page) => page.next)));
 			drawnStalled = now;
+			return items.length;
+		}
+
+		/* `expected` is their number. Returns that of the listed writes that are being finished. */
+		async function loadQuiet(expected) {
+			const {items = []} = expected > 0 ? await fetchPage('/api/operations', 'operations', {...filter, state: 'unknown'}, ROWS) : {};
+			const quiet = items.filter((item) => !item.needs_operator), finishing = quiet.filter((item) => !item.unblocked_by);
+			const more = items.length === ROWS && quiet.length < expected, now = quiet.map((item) => item.id + item.unblocked_by).join() + more;
+
+			if (now !== drawnQuiet)
+				replace(others, quietSections(finishing, quiet.filter((item) => item.unblocked_by), more && query('#/operations', {...filter, state: 'unknown'})));
+			drawnQuiet = now;
+			return finishing.length;
 		}
 
 		async function load() {
-			await loadStalled();
+			const stalledCount = await loadStalled();
 			const page = await fetchPage('/api/operations', 'operations', {...selection, cursor, state: 'unknown'}, ROWS);
 			const found = await Promise.all(page.items.slice(0, CARDS).map((operation) => get('/api/operations/' + operation.id, true)));
 
-			total = await countOf('unknown', selection);
-			const more = await countOf('unknown', filter) - total;
-
-			replace(others, more > 0 ? [h('a', {href: query('#/operations', {...filter, state: 'unknown'})}, count(more, 'other unknown write')),
-				more === 1 ? ' blocks nothing and needs no action.' : ' block nothing and need no action.'] : null);
+			total = cursor || page.next ? await countOf('unknown', selection) : page.items.length;
+			const finishing = await loadQuiet(await countOf('unknown', filter) - total);
+			const counts = [[total, 'needs you', 'need you'], [stalledCount, 'is stalled', 'are stalled'], [finishing, 'is being finished', 'are being finished']];
 			const listed = page.items.map(({id, upstream_status: status}) => id + status).join();
 
 			if (listed !== drawn)
 				replace(rows, overview(page.items));
 			drawn = listed;
 			place(found.filter((operation) => operation.state === 'unknown'));
-			lead.textContent = total ? `${count(total, 'write')} with an unknown outcome. A write stays here until it is resolved or no longer blocks anything.` : '';
+			lead.textContent = counts.filter(([n]) => n).map(([n, one, many]) => `${formatted(n)} ${n === 1 ? one : many}`).join(', ');
 			pages.show(page.next);
 			showSelection();
 		}
