@@ -60,11 +60,13 @@ static bool pick_remote(const struct command_call *call, const struct tool_rule 
 	tool_rules_pick(rules, call->value_count, found);
 	if (!remote)
 		return true;
+	if (!found->is_brief)
+		putchar('\n');
 	if (guides(call) || count_launches(found, true) < remote)
-		puts("\nReaching a remote server runs the package " MCP_REMOTE_PACKAGE
+		puts("Reaching a remote server runs the package " MCP_REMOTE_PACKAGE
 		     " and needs Node.js.");
 	else
-		puts("\nTo protect a remote server, name it in full in a rule, or run mcp init "
+		puts("To protect a remote server, name it in full in a rule, or run mcp init "
 		     "alone\nin a terminal.");
 	return !guides(call) || remote_choices_ask(found);
 }
@@ -134,6 +136,7 @@ static int declare(const struct command_call *call, const char *file, struct fou
 					       STR_ARG(str_cut(given, RULE_SHOWN_MAX)), wrong);
 	}
 	found->are_files_named = call->operand_count > 0;
+	found->is_brief = call->options[OPTION_YES] && call->value_count && isatty(STDOUT_FILENO);
 	for (size_t i = 0; i < call->operand_count; i++)
 		found_add_file(found, NULL, call->operands[i]);
 	if (!call->operand_count)

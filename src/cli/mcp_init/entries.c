@@ -130,6 +130,7 @@ static void add_entry(void *owner, const struct rewrite_entry *entry)
 	struct found_server *server =
 		settings_is_server_name(entry->server) ? add_server(reading, entry) : NULL;
 	struct buf *out = &reading->listing;
+	size_t start = out->len, end;
 
 	reading->entry_count++;
 	buf_printf(out, "  ");
@@ -139,6 +140,7 @@ static void add_entry(void *owner, const struct rewrite_entry *entry)
 	buf_append_str(out, why ? STR(": skipped (") : STR(": "));
 	terminal_append(out, why ? str_from(why) : launch.command);
 	buf_append_str(out, why ? STR(")\n") : STR("\n"));
+	end = out->len;
 	if (!why && launch.is_unpicked && !reading->found->are_files_named &&
 	    host_file_is_tracked(reading->real_path))
 		buf_printf(out, "    warning: " HOST_FILE_TRACKED "\n");
@@ -146,6 +148,8 @@ static void add_entry(void *owner, const struct rewrite_entry *entry)
 		add_launch(reading, server, &launch);
 	if (server && why && entry->status != REWRITE_NO_SERVER)
 		server->is_incomplete = true;
+	if (reading->found->is_brief && !why && out->len == end)
+		out->len = start;
 }
 
 static void ignore_entry(void *owner, const struct rewrite_entry *entry)
@@ -198,7 +202,7 @@ void found_add_file(void *owner, const char *host, const char *path)
 		command_message("cannot read %s: %s", path, error);
 	if (error || !read_entries(&reading, path, buf_str(&file.content)))
 		found->has_failed = true;
-	else
+	else if (reading.listing.len || !found->is_brief)
 		host_print_listing(host, path, buf_str(&reading.listing));
 	reading.file->path = editor_copy(&found->editor, str_from(path));
 	reading.file->next = found->files;

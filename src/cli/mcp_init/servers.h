@@ -50,6 +50,7 @@ struct found {
 	struct found_server *servers;
 	unsigned file_count;
 	bool are_files_named;
+	bool is_brief;	 /* only the entries with a problem are shown */
 	bool has_failed; /* a file could not be read */
 };
 

@@ -2,7 +2,6 @@
 #include "cli/mcp_init/tool_file.h"
 
 #include "base/shell_word.h"
-#include "base/terminal.h"
 #include "cli/drill/init_file.h"
 #include "cli/drill/init_output.h"
 #include "cli/mcp_init/rules.h"
@@ -12,11 +11,14 @@
 #include "config/settings/values.h"
 #include "drill/command/snippet.h"
 
+#include <unistd.h>
+
 #define HEAD                                                                                       \
 	"# The MCP tools that must not repeat. Apply it with: counterfoil mcp install --config "   \
 	"FILE\n# After an edit, restart the host.\n"
 
 enum { MAX_WAIT_SECONDS = 5 };
+enum group { GROUP_PROTECTED, GROUP_RECORDED, GROUP_UNLISTED, GROUPS };
 
 struct draft {
 	struct found *found;
@@ -24,6 +26,7 @@ struct draft {
 	struct str hold;
 	bool offers_install;
 	struct buf actions;
+	struct str groups[GROUPS]; /* of the result, in a terminal */
 	bool has_approval, has_business_key;
 	bool has_no_hold, has_hold, has_default_hold; /* the last: --hold would change it */
 };
@@ -89,27 +92,44 @@ static void write_file(struct draft *draft, struct str data, struct buf *out)
 	out->is_spoiled |= draft->actions.is_spoiled || found->editor.has_failed;
 }
 
-static void print_server(const struct found_server *server)
+/* A pipe gets a line for each name. A terminal gets one list for each group, with the `brief`. */
+static void add_result(struct draft *draft, enum group group, struct str name, const char *fact,
+		       const char *brief)
 {
+	struct str *list = &draft->groups[group];
+
+	if (isatty(STDOUT_FILENO))
+		*list = arena_printf(&draft->found->editor.mem, "%.*s%s%s%s", STR_ARG(*list),
+				     list->len ? ", " : "", name.at, brief);
+	else
+		host_print("  %s: %s", name.at, fact);
+}
+
+static void add_server(struct draft *draft, const struct found_server *server)
+{
+	static const char *const causes[][2] = {
+		{"another entry may have more tools, which have no rule", " (its other entry)"},
+		{"not protected, because its tools could not be listed", " (no tool list)"},
+		{"not protected, because it is remote and was not picked", " (remote, not picked)"},
+	};
+	size_t cause = server->tools ? 0 : server->is_incomplete ? 1 : 2;
+	char fact[INIT_LINE_SIZE];
 	unsigned others = 0;
 
 	for (const struct found_tool *tool = server->tools; tool; tool = tool->next) {
 		others += !tool->rule && tool->may_write;
-		if (!tool->rule)
-			continue;
-		printf("  ");
-		terminal_print(stdout, tool->title);
-		printf(": protected%s\n", tool->needs_approval ? ", and waits for approval" : "");
+		if (tool->rule)
+			add_result(draft, GROUP_PROTECTED, tool->title,
+				   tool->needs_approval ? "protected, and waits for approval"
+							: "protected",
+				   tool->needs_approval ? " (with approval)" : "");
 	}
+	snprintf(fact, sizeof(fact), "%u tool%s that may write %s only recorded", others,
+		 others == 1 ? "" : "s", others == 1 ? "is" : "are");
 	if (others)
-		printf("  %s: %u tool%s that may write %s only recorded\n", server->name.at, others,
-		       others == 1 ? "" : "s", others == 1 ? "is" : "are");
+		add_result(draft, GROUP_RECORDED, server->name, fact, "");
 	if (server->is_incomplete || server->has_unreached)
-		printf("  %s: %s\n", server->name.at,
-		       server->tools ? "another entry may have more tools, which have no rule"
-		       : server->is_incomplete
-			       ? "not protected, because its tools could not be listed"
-			       : "not protected, because it is remote and was not picked");
+		add_result(draft, GROUP_UNLISTED, server->name, causes[cause][0], causes[cause][1]);
 }
 
 /* A host's file is installed whole, so its other entries count too. Empty if there is none. */
@@ -127,18 +147,11 @@ static bool has_rule(const struct found_server *server)
 	return tool != NULL;
 }
 
-static void print_line(struct str line)
-{
-	terminal_print(stdout, line);
-	putchar('\n');
-}
-
 /* Prints what an existing file needs for this server's rules. */
 static void print_additions(struct draft *draft, const struct found_server *server,
 			    const char *file)
 {
 	struct settings *old = mcp_config_peek(file, NULL);
-	struct arena *mem = &draft->found->editor.mem;
 
 	buf_clear(&draft->actions);
 	draft->has_approval = false;
@@ -153,23 +166,21 @@ static void print_additions(struct draft *draft, const struct found_server *serv
 			write_action(draft, server, tool);
 	}
 	putchar('\n');
-	print_line(arena_printf(mem, "For %s, add this under `actions` in %s:", server->name.at,
-				file));
+	host_print("For %s, add this under `actions` in %s:", server->name.at, file);
 	printf("\n%.*s\n", STR_ARG(buf_str(&draft->actions)));
 	if (old && !settings_is_version_2(old))
 		puts("That file needs version 2 first; see counterfoil config upgrade.");
 	if (!old || !settings_mcp_server(old, server->name))
 		printf("Also add `%s: {}` under `mcp_servers`.\n", server->name.at);
 	if (draft->has_approval && (!old || old->tokens.max_wait_ms > MAX_WAIT_SECONDS * 1000LL))
-		printf("Also set `tokens: {max_wait: %ds}`, or a call waits silently for its "
-		       "approval.\n",
-		       MAX_WAIT_SECONDS);
+		host_print("Also set `tokens: {max_wait: %ds}`, or a call waits silently for its "
+			   "approval.",
+			   MAX_WAIT_SECONDS);
 	if (server->config.len)
 		puts("Then restart the host.");
 	else
-		print_line(arena_printf(
-			mem, "Then quit the host, and run: counterfoil mcp install --config %s %s",
-			SHELL_WORD(file), SHELL_WORD(server->file->path.at)));
+		host_print("Then quit the host, and run: counterfoil mcp install --config %s %s",
+			   SHELL_WORD(file), SHELL_WORD(server->file->path.at));
 	settings_free(old);
 }
 
@@ -204,7 +215,6 @@ static int offer_install(const struct draft *draft)
 	}
 	if (buf_append(&files, &(char *){NULL}, sizeof(char *)) == 0 &&
 	    buf_append(&unreached, &(char *){NULL}, sizeof(char *)) == 0) {
-		putchar('\n');
 		status = mcp_install_offer(draft->file,
 					   &(struct install_offer){(void *)files.at,
 								   found->are_files_named,
@@ -235,11 +245,9 @@ static int take_next_step(const struct command_call *call, struct draft *draft)
 			continue;
 		}
 		has_other_file = true;
-		putchar('\n');
-		print_line(arena_printf(mem,
-					"%s already uses %s. Installing the new file there would "
-					"end that one's rules.",
-					file->path.at, file->config.at));
+		host_print("%s already uses %s. Installing the new file there would "
+			   "end that one's rules.",
+			   file->path.at, file->config.at);
 	}
 	for (const struct found_server *server = draft->found->servers; server;
 	     server = server->next) {
@@ -253,38 +261,45 @@ static int take_next_step(const struct command_call *call, struct draft *draft)
 	status = is_needed && draft->offers_install ? offer_install(draft) : INSTALL_DECLINED;
 	if (status != INSTALL_DECLINED)
 		return status;
-	printf("\nThe new file is not in force%s\n",
+	printf("The new file is not in force%s\n",
 	       is_needed ? " yet. Quit the host, and run:" : ", and you can delete it.");
 	if (is_needed)
-		print_line(has_other_file ? partial : tool_file_command(call, start, mem));
+		host_print("%.*s",
+			   STR_ARG(has_other_file ? partial : tool_file_command(call, start, mem)));
 	return EXIT_DONE;
 }
 
-static void print_result(const struct draft *draft)
+static void print_result(struct draft *draft)
 {
-	struct found *found = draft->found;
+	const struct str *groups = draft->groups;
 
-	printf("\nWrote ");
-	terminal_print(stdout, str_from(draft->file));
-	puts(":");
-	for (const struct found_server *server = found->servers; server; server = server->next)
-		print_server(server);
+	if (!isatty(STDOUT_FILENO))
+		host_print("Wrote %s:", draft->file);
+	for (const struct found_server *server = draft->found->servers; server;
+	     server = server->next)
+		add_server(draft, server);
+	if (groups[GROUP_PROTECTED].len)
+		host_print("Wrote %s. Protected: %s.", draft->file, groups[GROUP_PROTECTED].at);
+	if (groups[GROUP_RECORDED].len)
+		host_print("Not protected: %.*s%sthe other tools of %s, which are only recorded.",
+			   STR_ARG(groups[GROUP_UNLISTED]),
+			   groups[GROUP_UNLISTED].len ? ", and " : "", groups[GROUP_RECORDED].at);
+	else if (groups[GROUP_UNLISTED].len)
+		host_print("Not protected: %s.", groups[GROUP_UNLISTED].at);
 	if (draft->has_no_hold || draft->has_hold)
-		puts("\nOnly an identical call from the same project is a retry, so a reworded one "
+		puts("Only an identical call from the same project is a retry, so a reworded one "
 		     "runs.");
 	if (draft->has_no_hold)
-		puts("A retry after a tool's error is sent, as it is without the gateway.");
+		printf("A retry after a tool's error is sent, %s.\n",
+		       draft->has_hold ? "unless its hold or an approval delays it"
+				       : "as it is without the gateway");
 	if (draft->has_default_hold)
 		puts("A tool's error holds its retry for a minute; with --hold 0s it is sent at "
 		     "once.");
-	else if (draft->has_hold)
-		puts(draft->has_no_hold ? "With an approval or a longer hold, it is refused until "
-					  "the hold has passed."
-					: "After a tool's error, a retry is refused until its hold "
-					  "has passed.");
+	else if (draft->has_hold && !draft->has_no_hold)
+		puts("After a tool's error, a retry is refused until its hold has passed.");
 	if (draft->has_business_key)
-		puts("\nWith `by`, a tool's error holds the retry until you decide; see "
-		     "counterfoil op list --needs-operator.");
+		puts("With `by`, a tool's error holds the retry until you decide; see `op list`.");
 }
 
 static int print_all_additions(struct draft *draft)

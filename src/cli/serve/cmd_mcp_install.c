@@ -10,6 +10,7 @@
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
+#include "cli/local_gateway.h"
 #include "cli/serve/host_entries.h"
 #include "cli/serve/install_coverage.h"
 #include "cli/serve/mcp_config.h"
@@ -24,6 +25,7 @@
 #include "json/json.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 enum {
 	OPTION_DRY_RUN,
@@ -115,7 +117,8 @@ static void report_hosts(struct installer *installer, struct str name)
 	}
 }
 
-static void report_rules(struct installer *installer, const struct rewrite_entry *entry)
+/* True if the entry has a gap other than the lack of a rule. */
+static bool report_rules(struct installer *installer, const struct rewrite_entry *entry)
 {
 	const char *gap = install_coverage_check(&installer->coverage, &installer->rewrite, entry);
 
@@ -124,6 +127,7 @@ static void report_rules(struct installer *installer, const struct rewrite_entry
 	if (gap)
 		buf_printf(&installer->listing, "    Not protected: %s.\n", gap);
 	installer->file_without_rule += gap != NULL;
+	return gap && strcmp(gap, COVERAGE_NO_RULE) != 0;
 }
 
 static void report(void *owner, const struct rewrite_entry *entry)
@@ -135,7 +139,12 @@ static void report(void *owner, const struct rewrite_entry *entry)
 		[REWRITE_UNWRAPPED] = {"unwrapped", "restored"},
 	};
 	struct installer *installer = owner;
+	const struct settings_mcp_server *server =
+		installer->offer ? settings_mcp_server(installer->coverage.settings, entry->server)
+				 : NULL;
+	bool is_amiss = server && server->has_actions && entry->status != REWRITE_PROTECTED;
 	struct buf *out = &installer->listing;
+	size_t start = out->len;
 
 	installer->file_servers[entry->status]++;
 	buf_printf(out, "  ");
@@ -157,7 +166,9 @@ static void report(void *owner, const struct rewrite_entry *entry)
 	    !has_version_2(installer))
 		host_remote_add(&installer->remote, entry, out);
 	if (installer->rewrite.program)
-		report_rules(installer, entry);
+		is_amiss |= report_rules(installer, entry);
+	if (installer->offer && !is_amiss) /* mcp init has said the rest */
+		out->len = start;
 	if (entry->change == REWRITE_UNWRAPPED)
 		uninstall_remains_add(&installer->remains, entry, out);
 }
@@ -219,7 +230,7 @@ static void handle_file(void *owner, const char *host, const char *path)
 	count_servers(installer, is_saved);
 	if (!is_saved)
 		installer->failures++;
-	else if (!installer->is_quiet)
+	else if (!installer->is_quiet && (!installer->offer || installer->listing.len))
 		host_print_listing(host, path, buf_str(&installer->listing));
 	buf_fini(&installer->listing);
 	buf_fini(&text);
@@ -251,7 +262,9 @@ static int handle_found_files(struct installer *installer, bool asks)
 	}
 	if (!asks || !installer->changed_files)
 		return EXIT_DONE;
-	if (!host_confirm(installer->offer ? "Quit the host first. Install it in" : "Change",
+	if (!host_confirm(installer->offer
+				  ? "It wraps your servers. Quit the host first. Install it in"
+				  : "Change",
 			  installer->changed_files, "file")) {
 		if (installer->offer)
 			return INSTALL_DECLINED;
@@ -275,10 +288,9 @@ static void advise_on_remote(const struct installer *installer, unsigned count)
 		       "    If it cannot be converted, declare it as an upstream "
 		       "(docs/guide/mcp.md).\n",
 		       count - installer->under_run);
-	printf("  A server with an upstream is protected only if the agent starts with\n"
-	       "    counterfoil run --config ");
-	terminal_print(stdout, str_from(SHELL_WORD(installer->rewrite.config)));
-	puts(" -- AGENT");
+	puts("  A server with an upstream is protected only if the agent starts with");
+	host_print("    counterfoil run --config %s -- AGENT",
+		   SHELL_WORD(installer->rewrite.config));
 }
 
 static void print_coverage(const struct installer *installer, bool is_dry_run)
@@ -292,11 +304,12 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 	install_coverage_print(&installer->coverage, installer->rewrite.config);
 	printf("%u of %u servers %sprotected.\n", protected - installer->without_rule, all,
 	       is_dry_run ? "would be " : "");
+	if (installer->offer) /* mcp init has named the others */
+		return;
 	if (installer->without_rule)
-		printf("  %u wrapped without a rule: if a tool must not repeat, mcp init prints "
-		       "its "
-		       "action\n",
-		       installer->without_rule);
+		host_print("  %u wrapped without a rule: if a tool must not repeat, mcp init "
+			   "prints its action",
+			   installer->without_rule);
 	if (remote)
 		advise_on_remote(installer, remote);
 	if (remote && installer->rewrite.hosts && installer->rewrite.hosts[0])
@@ -356,8 +369,10 @@ static int handle_files(const struct command_call *call, const struct install_of
 	else
 		printf("Changed %u file%s. Restart the host to apply the change.\n",
 		       installer.changed_files, installer.changed_files == 1 ? "" : "s");
-	if (data && !installer.failures) {
-		printf("For console, op list and approve, pass --data ");
+	if (data && !installer.failures &&
+	    !(offer && mcp_is_same_file(LOCAL_FILE, rewrite.config))) {
+		printf("For console, op list and approve, pass%s--data ",
+		       isatty(STDOUT_FILENO) ? "\n  " : " ");
 		terminal_print(stdout, str_from(SHELL_WORD(data)));
 		putchar('\n');
 	}

@@ -1,13 +1,17 @@
 /* Reads a host's file, and advises on its remote entries (see host_entries.h). */
 #include "cli/serve/host_entries.h"
 
+#include "base/line_wrap.h"
 #include "base/terminal.h"
 #include "base/text_file.h"
 #include "cli/command.h"
 #include "config/hosts.h"
 #include "mcp/install/document.h"
+#include "mcp/install/host_file.h"
 #include "mcp/install/host_settings.h"
 
+#include <stdarg.h>
+#include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
 
@@ -81,12 +85,37 @@ bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struc
 	return r == 0 || r == REWRITE_NO_LIST;
 }
 
+void host_print(const char *format, ...)
+{
+	va_list arguments;
+	char *line;
+	int len;
+
+	va_start(arguments, format);
+	len = vasprintf(&line, format, arguments);
+	va_end(arguments);
+	if (len < 0)
+		return;
+	line_print(stdout, "", str_from(line));
+	free(line);
+}
+
 void host_print_listing(const char *host, const char *path, struct str listing)
 {
-	terminal_print(stdout, str_from(path));
-	if (host)
-		printf(" (%s)", host);
-	printf("\n%.*s", STR_ARG(listing.len ? listing : STR("  no MCP servers\n")));
+	struct str line;
+	struct buf rows;
+
+	host_print("%s%s%s%s", path, host ? " (" : "", host ? host : "", host ? ")" : "");
+	buf_init(&rows, 2 * (size_t)HOST_FILE_MAX);
+	listing = listing.len ? listing : STR("  no MCP servers\n");
+	while (listing.len && str_split(&listing, '\n', &line)) /* an entry to paste stays whole */
+		line_wrap(&rows, line,
+			  str_span(line, " ") > 2 && str_contains(line, STR("\""))
+				  ? 0
+				  : line_columns(stdout),
+			  str_span(line, " ") + 2);
+	fwrite(rows.at, 1, rows.len, stdout);
+	buf_fini(&rows);
 }
 
 bool host_confirm(const char *verb, unsigned count, const char *noun)

@@ -18,6 +18,9 @@ bool host_is_file(const char *path);
 bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struct str text,
 			  struct buf *listing, struct buf *out);
 
+/* Prints one line, escaped. A terminal gets it broken between words. */
+void host_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
 /* Prints a file's name, and the lines about its entries. `host` may be NULL. */
 void host_print_listing(const char *host, const char *path, struct str listing);
 

@@ -1,7 +1,6 @@
 /* Compares each entry with the file that its wrapper will use (see install_coverage.h). */
 #include "cli/serve/install_coverage.h"
 
-#include "base/terminal.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/host_entries.h"
 #include "cli/serve/mcp_config.h"
@@ -49,7 +48,7 @@ static const char *find_gap(const struct settings *settings, const struct rewrit
 		return "its file does not load here; see counterfoil config check";
 	if (!settings_admits_server(settings, entry->server))
 		return "it will not start, because its name resembles that of a declared server";
-	return has_rule(settings, rewrite, entry) ? NULL : "no action names this server";
+	return has_rule(settings, rewrite, entry) ? NULL : COVERAGE_NO_RULE;
 }
 
 const char *install_coverage_check(struct install_coverage *coverage, const struct rewrite *rewrite,
@@ -105,9 +104,8 @@ void install_coverage_print(const struct install_coverage *coverage, const char 
 
 		if (coverage->has_entry[i] || server->is_remote || server->command.count)
 			continue;
-		terminal_print(stdout, str_from(config));
-		printf(" declares the server %s, but no entry above has that name.\n",
-		       server->name.at);
+		host_print("%s declares the server %s, but no entry above has that name.", config,
+			   server->name.at);
 	}
 	if (coverage->without_file)
 		printf("Without --config, %u %s version 1, which guesses retries.\n  %s\n",

@@ -6,6 +6,8 @@
 #include "config/settings.h"
 #include "mcp/install/rewrite.h"
 
+#define COVERAGE_NO_RULE "no action names this server"
+
 enum { COVERAGE_SERVERS_MAX = 256 };
 
 struct install_coverage {

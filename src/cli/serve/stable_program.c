@@ -1,8 +1,8 @@
 /* Names the installed program, or keeps a copy of it up to date (see stable_program.h). */
 #include "cli/serve/stable_program.h"
 
-#include "base/terminal.h"
 #include "cli/command.h"
+#include "cli/serve/host_entries.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -178,8 +178,8 @@ enum stable_update stable_program_update(const char *path, bool is_dry_run)
 	}
 	if (!is_needed)
 		return STABLE_UNCHANGED;
-	printf("%s this program to ", is_dry_run ? "Would copy" : "Copied");
-	terminal_print(stdout, str_from(path));
-	puts(", for the hosts to start.\nRun mcp install again after each upgrade.");
+	host_print("%s this program to %s, for the hosts to start. Run mcp install again after "
+		   "each upgrade.",
+		   is_dry_run ? "Would copy" : "Copied", isatty(STDOUT_FILENO) ? "~" COPY : path);
 	return STABLE_COPIED;
 }

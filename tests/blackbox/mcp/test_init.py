@@ -155,7 +155,7 @@ def test_alone_in_a_terminal_it_offers_to_install(user, installs):
     before = host_file.read_text()
     ran = user.answer(['y', '1 2', '2', installs])
     assert [action['unique']['hold'] for action in user.actions().values()] == ['0s', '1m']
-    assert "A retry after a tool's error is sent, as it is without the gateway.\n" in ran.stdout
+    assert "A retry after a tool's error is sent, unless its hold or an approval delays it.\n" in ran.stdout
     if installs == 'n':
         assert host_file.read_text() == before
         user.run(*ran.stdout.splitlines()[-1].split()[1:], '--yes')
