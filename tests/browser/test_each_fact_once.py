@@ -76,7 +76,8 @@ class TestTools:
         return site.gate
 
     def test_an_approval_shows_its_action_and_arguments_once(self, page, site):
-        site.client('remote', key=site.gate.key('shop', 'bot')['key']).call('write', branch='release-two', method='squash')
+        client = site.client('remote', key=site.gate.key('shop', 'bot')['key'])
+        client.call('write', branch='release-two', method='squash')
         page.use_link()
         page.open('approvals')
         page.button('Approve…')

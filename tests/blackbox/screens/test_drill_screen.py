@@ -25,7 +25,8 @@ def declare(user, has_probes):
         probe = {'get': path + '?title={title}', 'found': {'status': 200, 'at': '/data/0', 'as': 201,
                                                            'body': {'id': 1, 'data': {'made': True}}},
                  'absent': {'status': 200, 'empty': '/data'}}
-        return {'route': f'POST {path}', 'unique': {'by': ['title']}, **({'probe': probe, 'finish': '10m'} if has_probes else {})}
+        return {'route': f'POST {path}', 'unique': {'by': ['title']},
+                **({'probe': probe, 'finish': '10m'} if has_probes else {})}
     user.configure(version=2, accounts={}, actions={name: action(ROUTE.format(name)) for name in WRITES})
 
 
@@ -82,7 +83,8 @@ def test_a_file_names_each_gap_once(user):
 
 def test_an_api_says_what_was_not_tested(user):
     (user.home / 'api.yaml').write_text(yaml.safe_dump({
-        'name': 'open a ticket \u202e' + 'with a long name ' * 4, 'target': user.api.url, 'key': {'header': 'Dedup-Key'},
+        'name': 'open a ticket \u202e' + 'with a long name ' * 4, 'target': user.api.url,
+        'key': {'header': 'Dedup-Key'},
         'write': {'path': '/tickets', 'body': {'title': '{marker}'}}, 'id': '/id', 'settle': '200ms',
         'effects': {'get': '/tickets?title={marker}', 'count': '/data'}}))
     shown = drill(user, 'api.yaml', '--case', 'replay', '--case', 'server-killed')
