@@ -109,6 +109,7 @@ void trial_add_stop(struct trial *trial, struct store_command *command)
 	command->finish.stop = find_stop(trial);
 	if (!command->finish.stop)
 		return;
+	attempt->note.len -= str_ends_with(attempt->note, STR("."));
 	note = arena_printf(command->mem, "%.*s%sthe gateway will not send it, because %s",
 			    STR_ARG(attempt->note), attempt->note.len ? "; " : "",
 			    command->finish.stop);

@@ -204,13 +204,17 @@ static void note_last_probe(const struct store_command *find, struct report_item
 
 		if (attempt->by == ACTOR_RECONCILER && why.len) {
 			why.len -= str_ends_with(why, STR("."));
-			report_place_set_note(
-				place,
-				arena_printf(find->mem,
-					     "Last check: %.*s%s. If it stays "
-					     "unknown, check the upstream and use op resolve",
-					     STR_ARG(str_cut(why, (size_t)room)),
-					     why.len > (size_t)room ? ".." : ""));
+			if (item->kind == REPORT_UNFINISHED) /* keeps the sentences that fit */
+				why = arena_printf(find->mem,
+						   "It may have happened. Last check: %.*s",
+						   STR_ARG(why));
+			else
+				why = arena_printf(find->mem,
+						   "Last check: %.*s%s. If it stays "
+						   "unknown, check the upstream and use op resolve",
+						   STR_ARG(str_cut(why, (size_t)room)),
+						   why.len > (size_t)room ? ".." : "");
+			report_place_set_note(place, why);
 			item->has_probe_reason = true;
 			return;
 		}
@@ -273,6 +277,8 @@ void open_write_review(const struct settings *settings, const struct store_comma
 		describe_earlier(write, &item);
 	} else if (is_left_to_finish(write, item.kind)) {
 		describe_finishing(settings, write, &item);
+		if (item.kind == REPORT_UNFINISHED && write->state == STATE_UNKNOWN)
+			note_last_probe(find, &item);
 	} else if (write->state == STATE_UNKNOWN) {
 		item.kind = REPORT_UNKNOWN;
 		note_last_probe(find, &item);

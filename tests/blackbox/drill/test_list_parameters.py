@@ -111,3 +111,14 @@ def test_other_parameters_stay_restricted(user, rule, search, more, plain):
     write = more.get('script', opens('shop', 'first')).replace('shop', 'Web-App')
     ran, made = fails(user, 'after', write)
     assert (ran.returncode, made) == (1, 1)
+
+
+def test_report_and_explanation_name_the_untested_field(user):
+    """The write is not finished, and the report says why."""
+    init(user, BY_TITLE, '--search', f'GET {ISSUES}?title={{title}}')
+    ran, made = fails(user, 'before', opens('web-app', 'Week 3'))
+    line, = (line for line in ran.stderr.splitlines() if 'was not finished' in line)
+    assert (ran.returncode, made) == (1, 0) and 'It may have happened' in line
+    assert 'the value of `title` does not match probe.values' in line
+    explained = ' '.join(user.run('op', 'explain', *shlex.split(line.split('op show ')[1].strip('`'))).stdout.split())
+    assert 'because `title` is untested' in explained and 'start a new run or send the gateway SIGHUP' in explained
