@@ -370,7 +370,7 @@ def test_mapping_is_merged_with_a_profile(tmp_path):
     (tmp_path / 'shop.yaml').write_text(json.dumps({'actions': {'pay': {
         'route': 'POST /pay/{shop}',
         'probe': {**HTTP, 'get': '/{shop}/find?i={invoice}', 'values': {'shop': '.*', 'invoice': 'a'}}}}}))
-    for probe, is_valid in [({'values': {'invoice': 'b'}}, True), ({'values': 'b'}, True), ({'get': HTTP['get']}, False),
-                            ({'get': HTTP['get'], 'values': {'shop': None}}, True)]:
+    for probe, is_valid in [({'values': {'invoice': 'b'}}, True), ({'values': 'b'}, True),
+                            ({'get': HTTP['get']}, False), ({'get': HTTP['get'], 'values': {'shop': None}}, True)]:
         status, said = checked(tmp_path, {'probe': probe}, profile=str(tmp_path / 'shop.yaml'))
         assert (status == 0) == is_valid, said
