@@ -1,4 +1,5 @@
 /* counterfoil init: runs a command once, lists its writes, and writes a file that names them. */
+#include "base/line_wrap.h"
 #include "base/shell_word.h"
 #include "cli/drill/init_choices.h"
 #include "cli/drill/init_output.h"
@@ -249,7 +250,7 @@ static int save_draft(const char *file, const struct buf *text)
 	return EXIT_NOT_SO;
 }
 
-static void print_records(const struct init_writes *all, const char *folder, struct arena *mem)
+static void print_result(const struct init_writes *all, const char *folder, struct arena *mem)
 {
 	const char *beside = arena_printf(mem, "%s/counterfoil-data", folder).at;
 	const char *own = all->is_version_2
@@ -259,10 +260,20 @@ static void print_records(const struct init_writes *all, const char *folder, str
 		all->is_version_2 && !local_has_no_store(beside) ? beside : local_user_directory();
 	struct stat one, two;
 
-	printf("\nWrote %s. The gateway does not remember the writes of this run.\n"
-	       "The file keeps its records in %s%s.\n",
-	       SHELL_WORD(all->file), SHELL_WORD(own),
-	       all->is_version_2 ? "" : ". Set its `data` to a place that survives a new checkout");
+	putchar('\n');
+	line_print(stdout, "",
+		   arena_printf(mem,
+				"Wrote %s. The gateway does not remember the writes of this run.",
+				SHELL_WORD(all->file)));
+	if (all->notes.is_collecting)
+		init_screen_print(all);
+	/* A version 2 file has that path, and a person need do nothing about it. */
+	if (!all->is_version_2 || !all->notes.is_collecting)
+		line_print(stdout, "",
+			   arena_printf(mem, "The file keeps its records in %s%s.", SHELL_WORD(own),
+					all->is_version_2 ? ""
+							  : ". Set its `data` to a place that "
+							    "survives a new checkout"));
 	if (earlier && !local_has_no_store(earlier) &&
 	    (stat(earlier, &one) != 0 || stat(own, &two) != 0 || one.st_ino != two.st_ino ||
 	     one.st_dev != two.st_dev))
@@ -305,12 +316,10 @@ static void print_drills(const struct init_writes *all, struct str file, char *c
 	print_drill(all,
 		    has_probe ? "--skip lost-response --skip error-before --skip error-after " : "",
 		    command);
-	puts(has_probe ? "The skipped cases test the probe, which would find the writes of earlier "
-			 "runs too.\n"
-			 "To run them, replace the --skip options with --strict and a --reset "
-			 "command that removes those writes."
-		       : "If the command's next run would make other writes, add a --reset command "
-			 "that restores the test data.");
+	puts(has_probe ? "The skipped cases test the probe, and need a --reset "
+			 "(docs/reference/init.md)."
+		       : "If a second run would make other writes, add --reset to restore the test "
+			 "data.");
 }
 
 static struct str name_data(const struct init_writes *all, struct arena *mem)
@@ -343,6 +352,7 @@ static int discover(const struct command_call *call, const char *file, const cha
 				       GIVE_HOSTS ". For a local MCP server, give --protect");
 	if (choices.all.is_version_2 && !getenv("HOME"))
 		return command_misused(call->command, INIT_OUTPUT_NEEDS_HOME);
+	choices.all.notes = (struct init_notes){mem, .is_collecting = line_columns(stdout) > 0};
 	trace->lists_reads = true;
 	trace->marker_of = call->options[OPTION_MARKER] ? init_choices_marker : NULL;
 	trace->owner = &choices;
@@ -356,6 +366,8 @@ static int discover(const struct command_call *call, const char *file, const cha
 	if (trace->failure.len || !init_choices_list(&choices) ||
 	    (trace->status && !choices.all.is_version_2)) {
 		command_message("no file was written");
+		if (choices.all.notes.is_collecting)
+			init_screen_print(&choices.all);
 		return EXIT_NOT_SO;
 	}
 	choices.all.data = name_data(&choices.all, mem);
@@ -364,8 +376,10 @@ static int discover(const struct command_call *call, const char *file, const cha
 	is_complete &= init_file_write(&choices.all, mem, &text);
 	status = is_complete ? init_output_save(file, &text) : save_draft(file, &text);
 	if (status == EXIT_DONE) {
-		print_records(&choices.all, folder, mem);
+		print_result(&choices.all, folder, mem);
 		print_drills(&choices.all, buf_str(&text), call->program);
+	} else if (choices.all.notes.is_collecting) {
+		init_screen_print(&choices.all);
 	}
 	buf_fini(&text);
 	return status;

@@ -3,13 +3,12 @@
 
 #include "base/shell_word.h"
 #include "base/terminal.h"
-#include "cli/view/table.h"
 #include "core/text.h"
 #include "drill/command/shape.h"
 
 #include <sys/param.h>
 
-enum { ROUTE_MAX = 64 * 1024, COLUMNS = 4 };
+enum { ROUTE_MAX = 64 * 1024 };
 
 static bool matches(const struct init_answer *answer, const struct traced_request *request,
 		    struct arena *mem)
@@ -107,6 +106,8 @@ static struct init_write *add_write(struct init_choices *choices,
 		i++;
 	if (i == WRITTEN_ROUTES_MAX)
 		return NULL;
+	write.notes = &all->notes;
+	write.number = (int)i + 1;
 	if (i == all->count)
 		all->writes[all->count++] = write;
 	if (write.choice && (!all->writes[i].choice || write.choice < all->writes[i].choice)) {
@@ -116,31 +117,6 @@ static struct init_write *add_write(struct init_choices *choices,
 	all->writes[i].count++;
 	all->writes[i].largest_body = MAX(all->writes[i].largest_body, request->body_len);
 	return &all->writes[i];
-}
-
-static void print_writes(const struct init_choices *choices)
-{
-	static const struct table_column columns[COLUMNS] = {
-		{"WRITE", 120}, {"HOST", 80}, {"SENT", 8}, {"FIELDS", 80}};
-	struct table table;
-	struct buf text;
-
-	if (!table_begin(&table, columns, COLUMNS, choices->all.count, choices->mem))
-		return;
-	for (size_t i = 0; i < choices->all.count; i++) {
-		const struct init_write *write = &choices->all.writes[i];
-
-		table_add(&table, (struct str[]){write->route,
-						 write->request->is_local ? write->request->server
-									  : write->request->host,
-						 arena_printf(choices->mem, "%d", write->count),
-						 write->fields});
-	}
-	buf_init(&text, SETTINGS_FILE_MAX);
-	table_write(&table, &text);
-	printf("\n%.*s", STR_ARG(buf_str(&text)));
-	buf_fini(&text);
-	fflush(stdout);
 }
 
 /* Version 2 takes a POST, even for a token, as a write unless the file lists it in `reads`. */
@@ -179,12 +155,13 @@ bool init_choices_list(struct init_choices *choices)
 			command_message("the command writes more than %d routes; put * for the "
 					"names in their paths into a pattern",
 					WRITTEN_ROUTES_MAX);
+			choices->all.count = 0; /* their table would hide that message */
 			return false;
 		}
 	}
-	if (choices->all.count)
-		print_writes(choices);
-	else
+	if (!choices->all.notes.is_collecting)
+		init_screen_print(&choices->all);
+	if (!choices->all.count)
 		command_message(
 			"the command made no write that init could see; give it some work, and "
 			"give --host for each host that `counterfoil run -- COMMAND` lists");
@@ -231,18 +208,20 @@ static int64_t read_key(struct init_write *write, const struct traced_request *r
 static void warn_of_repeat(const struct init_write *write)
 {
 	if (!write->rule.named.unique.is_per_content)
-		command_message(
-			"warning: two requests to %s had the same key. The file will not send "
-			"the second, so add a field if both were intended",
-			write->route.at);
+		init_note(write,
+			  "warning: two requests had the same key. The file will not send the "
+			  "second, so add a field if both were intended",
+			  STR(""));
 	else if (write->rule.duration.len)
-		command_message("warning: two requests to %s were identical. The file will not "
-				"send the second, so remove `for` if both were intended",
-				write->route.at);
+		init_note(write,
+			  "warning: two requests were identical. The file will not send the "
+			  "second, so remove `for` if both were intended",
+			  STR(""));
 	else if (write->request->kind == TRACED_TOOL)
-		command_message("warning: two calls of %s were identical. The file refuses the "
-				"second once, so the command must then call again",
-				write->route.at);
+		init_note(write,
+			  "warning: two calls were identical. The file refuses the second once, so "
+			  "the command must then call again",
+			  STR(""));
 }
 
 /* False after a message. */
@@ -297,7 +276,7 @@ static bool ask_key(const struct init_choices *choices, struct init_write *write
 	char line[INIT_LINE_SIZE];
 
 	if (str_contains(write->route, STR("{")))
-		fputs("  Its path is part of the key. If that is enough, give the name in its "
+		fputs("  Its path is part of the key. If that is enough, give the name in "
 		      "braces.\n",
 		      stderr);
 	fputs("  Which fields identify it, and stay the same on a retry?\n", stderr);
@@ -322,8 +301,8 @@ static bool ask_names(struct init_choices *choices, struct init_write *write)
 
 	if (write->request->action.len || !shape_may_have_name(write->route))
 		return true;
-	if (!init_ask("If its path has a name that varies, type the path with * there. (Enter for "
-		      "none)",
+	if (!init_ask("If its path has a name that varies, type the path with * there.\n"
+		      "  (Enter for none)",
 		      line))
 		return false;
 	write->route = apply_glob(write->route, str_trim(str_from(line)), choices->mem);
@@ -362,7 +341,7 @@ static bool ask_choice(struct init_choices *choices, struct init_write *write)
 	print_heading(write);
 	while (i == count) {
 		if (!init_ask("Must it happen only (o)nce, is a repeat (h)armless, does it only "
-			      "(r)ead, or (s)kip it? [s]",
+			      "(r)ead,\n  or (s)kip it? [s]",
 			      line))
 			return false;
 		i = 0;
@@ -409,16 +388,17 @@ static void report_undeclared(const struct init_choices *choices, const struct i
 	const char *rule = arena_printf(choices->mem, "%s per content", write->route.at).at;
 
 	if (choices->all.is_version_2 && rule)
-		command_message("%s is not named, so a retry can repeat it. If it has no ID, use "
-				"--protect %s",
-				write->route.at, SHELL_WORD(rule));
+		init_note(write,
+			  "not named, so a retry can repeat it. If it has no ID, use `per content`",
+			  arena_printf(choices->mem, "--protect %s", SHELL_WORD(rule)));
 	else if (!write->request->marking)
-		command_message("%s is not named, so a retry can repeat it", write->route.at);
+		init_note(write, "not named, so a retry can repeat it", STR(""));
 }
 
 bool init_choices_complete(struct init_choices *choices)
 {
 	bool is_complete = true, may_ask = choices->all.may_ask, has_asked = false;
+	bool is_collecting = choices->all.notes.is_collecting;
 	char line[INIT_LINE_SIZE];
 
 	for (size_t i = 0; i < choices->answer_count; i++) {
@@ -444,19 +424,23 @@ bool init_choices_complete(struct init_choices *choices)
 		list_accepted(choices, write, false);
 		if (!write->accepted_count) /* beside a 2xx, a redirect may lead to a sign-in */
 			list_accepted(choices, write, true);
-		if (may_ask && choices->all.is_version_2 && write->choice == MARKED_NAMED) {
+		/* A rule with a search is taken as complete, so that the result fits a screen. */
+		if (may_ask && choices->all.is_version_2 && write->choice == MARKED_NAMED &&
+		    !write->rule.search.settings.len) {
 			ask_options(write, is_open, choices->mem);
 			has_asked = true;
 		}
 		if (write->choice > MARKED_NAMED && write->request->action.len) {
-			command_message("%s keeps the rules of its profile", write->route.at);
+			init_note(write, "it keeps the rules of its profile", STR(""));
 			write->choice = MARKED_NOTHING;
 		}
 		if (is_open && !write->choice)
 			report_undeclared(choices, write);
 		init_fields_check(choices, write);
 	}
+	choices->all.notes.is_collecting &= !has_asked; /* the next answer depends on this advice */
 	init_token_advise(&choices->all);
+	choices->all.notes.is_collecting = is_collecting;
 	if (has_asked && !choices->all.is_same_user &&
 	    init_ask("\nIs every run the same user, even with a renewed token? [y/N]", line))
 		choices->all.is_same_user = ascii_lower(line[0]) == 'y';

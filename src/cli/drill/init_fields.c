@@ -93,14 +93,13 @@ static bool is_sent(const struct init_choices *choices, const struct init_write 
 	}
 	if (wanted.is_sent)
 		return true;
-	command_message("warning: %s: no request had `%.*s`, so --may-differ has no effect unless "
-			"that is optional. %s %s%s",
-			write->route.at, STR_ARG(name),
-			wanted.nearest.len ? "Did you mean" : "Its fields:",
-			wanted.nearest.len  ? wanted.nearest.at
-			: write->fields.len ? write->fields.at
-					    : "none",
-			wanted.nearest.len ? "?" : "");
+	init_note(write, "warning: no request had %s",
+		  wanted.nearest.len
+			  ? arena_printf(choices->mem, "`%.*s` of --may-differ (did you mean %s?)",
+					 STR_ARG(name), wanted.nearest.at)
+			  : arena_printf(choices->mem, "`%.*s` of --may-differ (its fields: %s)",
+					 STR_ARG(name),
+					 write->fields.len ? write->fields.at : "none"));
 	return false;
 }
 
@@ -114,10 +113,11 @@ static void check_may_differ(const struct init_choices *choices, const struct in
 					    sent.len ? ", " : "", STR_ARG(name));
 	}
 	if (sent.len && write->rule.named.unique.is_per_content)
-		command_message("warning: two requests to %s that differ only in %s count "
-				"as identical. With `per content`, --may-differ suits a "
-				"time or a nonce, but never a message's text",
-				write->route.at, sent.at);
+		init_note(write,
+			  "warning: two requests that differ only in %s count as identical. With "
+			  "`per content`, --may-differ suits a time or a nonce, but never a "
+			  "message's text",
+			  sent);
 }
 
 /* A part may contain the target, or reach it from the body, as /variables/input/id does. */
@@ -150,10 +150,11 @@ static void check_target(const struct init_write *write, struct arena *mem)
 		if (payload_field(&payload, payload_pointer(name, mem), mem, &value) != 0)
 			continue;
 		if (!is_in_key(key, name, mem))
-			command_message("warning: %s: its business key lacks the target `%.*s`, so "
-					"a write to another target counts as a repeat, and is not "
-					"sent. If you want both, add that field to `by`",
-					write->route.at, STR_ARG(name));
+			init_note(
+				write,
+				"warning: `by` lacks the target (%s), so a write to another target "
+				"counts as a repeat, and is not sent. Add it if you want both",
+				name);
 		return;
 	}
 }

@@ -33,7 +33,7 @@ enum { MEBIBYTE = 1024 * 1024 };
 	"accounts: {from: project}\n"
 
 struct entry {
-	const struct init_write *write;
+	struct init_write *write;
 	struct snippet snippet;
 	struct str url;
 	const struct entry *first; /* with this URL; it stands for the upstream */
@@ -77,7 +77,7 @@ static const struct traced_request *find_local(const struct trace *trace, struct
 	return NULL;
 }
 
-static void add_entry(struct draft *draft, const struct init_write *write)
+static void add_entry(struct draft *draft, struct init_write *write)
 {
 	const struct traced_request *request = write->request;
 	struct entry *entry = draft->end++;
@@ -227,13 +227,18 @@ static void write_recovery(struct draft *draft, const struct entry *entry)
 {
 	struct init_write write = *entry->write;
 	struct init_rule *rule = &write.rule;
-	struct searched_writes writes = {draft->all->trace,    write.accepted,
-					 write.accepted_count, entry->snippet.action,
-					 draft->all->file,     buf_str(draft->out)};
 	bool needs_probe = !write.request->has_probe && !write.request->key &&
 			   !rule->downstream_key.len && !rule->hold.len;
-	bool may_ask = needs_probe && draft->all->may_ask && writes.count &&
+	bool may_ask = needs_probe && draft->all->may_ask && write.accepted_count &&
 		       (rule->search.marker.len || !rule_allows_equal_writes(&rule->named.unique));
+	struct searched_writes writes = {draft->all->trace,
+					 write.accepted,
+					 write.accepted_count,
+					 entry->snippet.action,
+					 draft->all->file,
+					 buf_str(draft->out),
+					 &write,
+					 may_ask};
 	enum search_proof proof = SEARCH_PROVED_NOTHING;
 	struct str lines = STR("");
 
@@ -247,9 +252,13 @@ static void write_recovery(struct draft *draft, const struct entry *entry)
 		rule->search = (struct init_search){.marker = rule->search.marker};
 	} while (init_rule_ask(rule, INIT_SEARCH, draft->mem));
 	buf_append_str(draft->out, lines);
+	if (proof)
+		entry->write->recovery = proof == SEARCH_PROVED_BOTH ? "probe" : "found only";
 	if (rule->finish.len &&
-	    init_recovery_write_finish(draft->all, &write, proof, draft->mem, draft->out))
+	    init_recovery_write_finish(draft->all, &write, proof, draft->mem, draft->out)) {
+		entry->write->recovery = "finish";
 		return;
+	}
 	draft->lacks_finish |= rule->finish.len > 0;
 	if (needs_probe && !(rule->finish.len && proof == SEARCH_PROVED_BOTH))
 		init_recovery_advise(&write, proof, draft->mem);
@@ -377,7 +386,7 @@ void init_file_write_head(struct str data, struct buf *out)
 	buf_printf(out, VERSION_2 RECORD, data.at);
 }
 
-bool init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out)
+bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out)
 {
 	struct draft draft = {.all = all, .end = draft.entries, .mem = mem, .out = out};
 	const char *heading = "\nupstreams:\n";

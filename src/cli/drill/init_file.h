@@ -5,6 +5,12 @@
 #include "cli/drill/init_rule.h"
 #include "drill/command/routes.h"
 
+struct init_notes {
+	struct arena *mem;
+	struct init_note *first;
+	bool is_collecting; /* for a terminal; otherwise each is printed at once */
+};
+
 struct init_write {
 	const struct traced_request *request; /* the first */
 	struct str route, fields;
@@ -14,11 +20,15 @@ struct init_write {
 	struct init_rule rule;
 	const struct traced_request **accepted; /* with MARKED_NAMED */
 	size_t accepted_count;
+	struct init_notes *notes;
+	int number;	      /* in the table */
+	const char *recovery; /* for the table, if its search or `finish` decides that; or NULL */
 };
 
 struct init_writes {
 	struct init_write writes[WRITTEN_ROUTES_MAX];
 	size_t count;
+	struct init_notes notes;
 	const struct trace *trace;
 	const char *file;
 	struct str data;     /* of version 2: the data directory, below the home directory */
@@ -30,10 +40,18 @@ struct init_writes {
  * Runs the searches too, since each needs the file so far, and may ask for them. False after a
  * message: the file lacks a `finish` that the user asked for.
  */
-bool init_file_write(const struct init_writes *all, struct arena *mem, struct buf *out);
+bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out);
 
 /* The first settings of a version 2 file. `data` is as in struct init_writes. */
 void init_file_write_head(struct str data, struct buf *out);
+
+/*
+ * init_screen.c: a caveat, which writes with the same `text` share. `detail` replaces its %s.
+ * Without one, it is lines to show below, or options to paste, which need room on the screen.
+ */
+void init_note(const struct init_write *write, const char *text, struct str detail);
+/* Prints the table, and the caveats that were collected. */
+void init_screen_print(const struct init_writes *all);
 
 /* init_recovery.c. The first appends to a file that ends with the action. False after a message. */
 bool init_recovery_write_finish(const struct init_writes *all, const struct init_write *write,

@@ -4,7 +4,6 @@
  * succeeded_when names one member that every accepted response had, and never a value. It prefers
  * the member that later successes are most likely to have, and errors to lack.
  */
-#include "cli/command.h"
 #include "cli/drill/init_file.h"
 #include "core/rules/response.h"
 #include "core/text.h"
@@ -167,13 +166,15 @@ static struct str choose_for_tool(struct choice *whole)
 	if (!text.score || (whole->rank >= RANK_KEY && whole->score >= text.score))
 		return whole->pointer;
 	if (text.rank < RANK_KEY)
-		command_message("warning: the results of %s have no ID, so an error that has %s "
-				"too counts as a success; check its succeeded_when",
-				write->route.at, text.pointer.at);
+		init_note(write,
+			  "warning: the results have no ID, so an error that has %s too counts as "
+			  "a success; check succeeded_when",
+			  text.pointer);
 	else if (!is_always_set(&text, text.pointer))
-		command_message("warning: a result of %s lacks %s, so the file does not count it "
-				"as a success; check its succeeded_when",
-				write->route.at, text.pointer.at);
+		init_note(write,
+			  "warning: a result lacks %s, so the file does not count it as a success; "
+			  "check succeeded_when",
+			  text.pointer);
 	return arena_printf(text.mem, TEXT_POINTER ", json: %s", text.pointer.at);
 }
 
@@ -228,10 +229,10 @@ static void write_success(const struct init_write *write, struct str member, str
 	}
 	buf_printf(out, "]   # any other response below 400 is unknown\n");
 	if (is_weak)
-		command_message(
-			"warning: the responses of %s have no JSON member that shows success, so "
-			"an error with the same status may count as one; check its succeeded_when",
-			write->route.at);
+		init_note(write,
+			  "warning: the responses have no JSON member that shows success, so an "
+			  "error with the same status may count as one; check succeeded_when",
+			  STR(""));
 }
 
 void init_outcome_write(const struct init_write *write, struct buf *out)
@@ -247,8 +248,8 @@ void init_outcome_write(const struct init_write *write, struct buf *out)
 			   "to allow a retry:\n"
 			   "      # - {at: " TEXT_POINTER ", json: /status, in: [400, 429]}\n");
 	if (!write->accepted_count)
-		command_message("warning: no request to %s succeeded, so it has no succeeded_when",
-				write->route.at);
+		init_note(write, "warning: no request succeeded, so the file has no succeeded_when",
+			  STR(""));
 	else if (write->request->kind != TRACED_TOOL)
 		write_success(write, member, &mem, out);
 	else if (member.len)

@@ -5,7 +5,6 @@
  * repeated one can do harm.
  */
 #include "base/shell_word.h"
-#include "cli/command.h"
 #include "cli/drill/init_file.h"
 #include "config/settings/values.h"
 #include "core/rules/inquiry.h"
@@ -13,6 +12,9 @@
 #include <sys/param.h>
 
 #define SUGGESTED "10m"
+#define ADD_FINISH                                                                                 \
+	"a missing write is made only if its client retries. Unless a late one can do harm, add "  \
+	"--finish " SUGGESTED
 enum {
 	SUGGESTED_MS = 10 * 60 * 1000,
 	UPSTREAM_TIMEOUT_S = 10 * 60, /* that init writes without a profile */
@@ -55,7 +57,7 @@ bool init_recovery_write_finish(const struct init_writes *all, const struct init
 	if (!wrong)
 		return true;
 	out->len = start;
-	command_message("--finish is refused for %s: %s", write->route.at, wrong);
+	init_note(write, "--finish is refused: %s", str_from(wrong));
 	return false;
 }
 
@@ -118,28 +120,25 @@ void init_recovery_advise(const struct init_write *write, enum search_proof proo
 
 	if (proof == SEARCH_PROVED_BOTH) {
 		if (!is_tool)
-			command_message(
-				"%s: a missing write is made only if its client retries. To "
-				"let the gateway make it, unless a late write can do harm, add "
-				"--finish " SUGGESTED "%s",
-				write->route.at,
-				has_long_period(write) ? ""
-						       : " and, in its rule, `for " SUGGESTED "`");
+			init_note(write,
+				  has_long_period(write) ? ADD_FINISH
+							 : ADD_FINISH
+					  " and, in its rule, `for " SUGGESTED "`",
+				  STR(""));
 		return;
 	}
-	command_message(
-		"%s %s an operator. The choices (docs/reference/search.md):", write->route.at,
-		proof ? "cannot be proved absent, so a write that never arrived waits for"
-		      : "has no probe, so after a lost response it waits for");
-	command_message("  if %s search can find it, make it once: --protect %s --search %s%s%s",
-			write->rule.search.settings.len ? "another" : "a",
-			SHELL_WORD(rule_of(write, "", mem)), SHELL_WORD(search_of(write, mem)),
-			rule_allows_equal_writes(key) ? " --marker FIELD" : "",
-			is_tool ? "" : " --finish " SUGGESTED);
+	init_note(write,
+		  proof ? "a write that never arrived waits for an operator. Either keep this "
+			  "rule, or try another --search (docs/reference/search.md)"
+			: "no probe, so an unknown outcome waits for an operator. Either keep this "
+			  "rule, or add a --search (docs/reference/search.md)",
+		  arena_printf(mem, "--protect %s --search %s%s%s",
+			       SHELL_WORD(rule_of(write, "", mem)),
+			       SHELL_WORD(search_of(write, mem)),
+			       rule_allows_equal_writes(key) ? " --marker FIELD" : "",
+			       is_tool ? "" : " --finish " SUGGESTED));
 	if (key->is_per_content)
-		command_message("  if losing it is worse than repeating it, and without a search: "
-				"--protect %s",
-				SHELL_WORD(rule_of(write, " hold 0s", mem)));
-	command_message("  %s: keep this rule",
-			key->is_per_content ? "if repeating it is worse" : "otherwise");
+		init_note(write, "if losing it is worse than repeating it, use `hold 0s` instead",
+			  arena_printf(mem, "--protect %s",
+				       SHELL_WORD(rule_of(write, " hold 0s", mem))));
 }

@@ -351,13 +351,13 @@ void init_rule_write(const struct init_rule *rule, struct str parameters, struct
 bool init_rule_ask(struct init_rule *rule, enum init_part part, struct arena *mem)
 {
 	static const char *const questions[] = {
-		[INIT_MAY_DIFFER] = "Which fields may differ on a retry, such as a memo or a time? "
-				    "(with commas; Enter for none)",
+		[INIT_MAY_DIFFER] = "Which fields may differ on a retry, such as a memo or a "
+				    "time?\n  (with commas; Enter for none)",
 		[INIT_DOWNSTREAM_KEY] =
 			"In which header does the API honour an idempotency key? (Enter for none)",
-		[INIT_SEARCH] =
-			"Which search finds it? Type GET PATH, POST PATH JSON, tool:NAME JSON or "
-			"command:PROGRAM,\n  with {FIELD} for a value. (Enter for none)",
+		[INIT_SEARCH] = "Which search finds it? Type GET PATH, POST PATH JSON, tool:NAME "
+				"JSON or\n  "
+				"command:PROGRAM, with {FIELD} for a value. (Enter for none)",
 	};
 	char line[INIT_LINE_SIZE];
 

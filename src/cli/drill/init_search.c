@@ -8,6 +8,7 @@
 #include "cli/drill/init_search.h"
 
 #include "cli/command.h"
+#include "cli/drill/init_file.h"
 #include "core/query.h"
 #include "core/rules/json_edit.h"
 #include "core/rules/reshape.h"
@@ -631,63 +632,71 @@ static bool is_absent_by_empty_list(const struct attempt *it)
 
 static void state_limits(const struct attempt *it)
 {
+	const struct init_write *write = it->writes->write;
+	struct str search = it->action->probe.get;
+
 	if (it->values.tested.len)
-		command_message("an empty result counts only for %s: the same kinds of character, "
-				"and up to 64 characters or the longest tested. Any other lost "
-				"write is held until you test its value and widen probe.values",
-				it->values.tested.at);
-	command_message(
-		"a record that the search hides, such as a draft or a closed item, still looks "
-		"absent, and can be written twice. Make the search return every state");
-	if (is_scan(it))
-		command_message(
-			"the scan reads one page. If the API cuts a long list without a total or a "
-			"link to the next page, a write can look absent too. Filter the list by "
-			"{since} or {marker}, or add scan.paging");
-	else if (it->place.is_listed && !it->search->is_command && !it->response.reference.len &&
-		 !json_member(it->samples->hit, STR("id")))
-		command_message("the results have no `id`. If the search can also return other "
-				"records, set response.reference to the place of the ID in the "
-				"write's response. Otherwise they hold a lost write");
+		init_note(write,
+			  "an empty result counts only for %s. Any other lost write is held until "
+			  "you widen probe.values",
+			  it->values.tested);
+	init_note(write,
+		  "a record that the search hides, such as a draft, a closed item or one on a "
+		  "later page, can be written twice (docs/reference/search.md)",
+		  STR(""));
+	if (is_scan(it) && !template_has(search, STR(TEMPLATE_SINCE)) &&
+	    !template_has(search, STR(TEMPLATE_SINCE_UNIX)) &&
+	    !template_has(search, STR(TEMPLATE_MARKER)))
+		init_note(write,
+			  "the scan reads one page. Filter it by {since}, or add scan.paging",
+			  STR(""));
+	else if (!is_scan(it) && it->place.is_listed && !it->search->is_command &&
+		 !it->response.reference.len && !json_member(it->samples->hit, STR("id")))
+		init_note(write,
+			  "the results have no `id`, so any other record among them holds a lost "
+			  "write. To avoid that, set response.reference",
+			  STR(""));
 }
 
 static void warn(struct attempt *it)
 {
-	const struct traced_request *write = it->runner.write;
+	const struct traced_request *sent = it->runner.write;
+	const struct init_write *write = it->writes->write;
 	struct str embedded = search_embedded_placeholder(it->action->probe.get);
 
-	if (write->marker == TRACED_COMMENT)
-		command_message(
-			"warning: the marker is an HTML comment at the end of `%s`, which readers "
-			"see if that is shown as plain text. If the API limits its length, set "
-			"marker.max_length",
-			it->search->marker.at);
+	if (sent->marker == TRACED_COMMENT)
+		init_note(write,
+			  "warning: in plain text, readers see the marker, an HTML comment. If the "
+			  "API limits the text's length, set marker.max_length",
+			  STR(""));
 	if (embedded.len)
-		command_message(
-			"warning: {%.*s} is inside a search language, and is not escaped for "
-			"it. If probe.values allows a quote or an operator, a write can look "
-			"absent, and is then "
-			"written twice. Prefer an exact filter, or --search-command",
-			STR_ARG(embedded));
+		init_note(write,
+			  "warning: %s is inside a search language, unescaped. If probe.values "
+			  "allows a quote or an operator, a write can be made twice. Prefer an "
+			  "exact filter, or --search-command",
+			  arena_printf(&it->mem, "{%.*s}", STR_ARG(embedded)));
 	if (it->response.missing.len)
-		command_message(
-			"warning: a recovered response will lack %s. Make the search return "
-			"that, or add it to found.body",
-			it->response.missing.at + 2);
+		init_note(write,
+			  "warning: a recovered response will lack %s. Make the search return "
+			  "that, or add it to found.body",
+			  str_from_index(it->response.missing, 2));
 	if (it->has_leftovers)
-		command_message(
-			"warning: several results fit one key, as after an earlier run. The "
-			"probe is then inconclusive, so give the drill a --reset");
-	if (it->search->is_command || write->kind == TRACED_TOOL)
+		init_note(write,
+			  "warning: several results fit one key, as after an earlier run. The "
+			  "probe is then inconclusive, so give the drill a --reset",
+			  STR(""));
+	if (it->search->is_command || sent->kind == TRACED_TOOL)
 		return;
-	if (write->status / 100 != 2 || (write->response.len && !it->samples->response))
-		command_message(
-			"warning: the write's response is a redirect or is not JSON, unlike a "
-			"recovered one");
-	if (signed_by_headers(write->headers, &it->mem))
-		command_message(
-			"warning: the probe repeats the write's signature, which a real API "
-			"would refuse. Use --search-command");
+	if (sent->status / 100 != 2 || (sent->response.len && !it->samples->response))
+		init_note(write,
+			  "warning: the response is a redirect or is not JSON, unlike a recovered "
+			  "one",
+			  STR(""));
+	if (signed_by_headers(sent->headers, &it->mem))
+		init_note(write,
+			  "warning: the probe repeats the write's signature, which a real API "
+			  "would refuse. Use --search-command",
+			  STR(""));
 }
 
 /* The file has one kind of marker: the first. Other writes go unmarked, and are never scanned for.
@@ -713,10 +722,10 @@ static bool keep_marked(struct attempt *it, struct searched_writes *writes)
 						obstacle ? obstacle : "")
 					   .at);
 	if (obstacle)
-		command_message(
-			"warning: %.*s: %zu of %zu writes cannot carry the marker, so after "
-			"a lost response such a write waits for an operator: %s",
-			STR_ARG(writes->action), writes->count - count, writes->count, obstacle);
+		init_note(writes->write,
+			  "warning: %s. After a lost response, such a write waits for an operator",
+			  arena_printf(&it->mem, "%zu of %zu writes cannot carry the marker: %s",
+				       writes->count - count, writes->count, obstacle));
 	writes->requests = marked;
 	writes->count = count;
 	it->runner.write = marked[0];
@@ -767,9 +776,15 @@ enum search_proof init_search_run(const struct init_search *search,
 	if (!proof && (it.mem.has_hit_ceiling || !it.why.len))
 		it.why = STR("there is not enough memory");
 	str_split(&it.why, '\n', &line);
-	command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof], STR_ARG(line));
-	while (str_split(&it.why, '\n', &line))
-		command_message("%.*s", STR_ARG(line));
+	if (!writes->write->notes->is_collecting || (!proof && writes->may_ask)) {
+		command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof],
+				STR_ARG(line));
+		while (str_split(&it.why, '\n', &line))
+			command_message("%.*s", STR_ARG(line));
+	} else if (proof != SEARCH_PROVED_BOTH) {
+		init_note(writes->write,
+			  arena_printf(mem, "%s%.*s", results[proof], STR_ARG(line)).at, it.why);
+	}
 	if (proof && (it.values.lines.len || (is_scan(&it) && it.has_absent)))
 		state_limits(&it);
 	*out_lines = proof ? arena_str(mem, it.lines) : STR("");

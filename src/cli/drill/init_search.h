@@ -22,6 +22,7 @@ enum search_proof { SEARCH_PROVED_NOTHING, SEARCH_PROVED_FOUND, SEARCH_PROVED_BO
 const char *init_search_read(struct str text, bool is_command, struct arena *mem,
 			     struct init_search *out);
 
+struct init_write;
 struct searched_writes {
 	const struct trace *trace;
 	const struct traced_request *const *requests; /* the action's accepted ones, in order */
@@ -29,6 +30,8 @@ struct searched_writes {
 	struct str action;
 	const char *file_name; /* it need not exist yet */
 	struct str file;       /* a valid version 2 file that ends with the lines of that action */
+	const struct init_write *write; /* gets the caveats */
+	bool may_ask;			/* for another search, so a failure is explained at once */
 };
 
 /*

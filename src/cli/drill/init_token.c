@@ -4,7 +4,6 @@
  * The evidence is a value that first appears in a response, and then in a declared write's header.
  * It leads only to advice, because same_user also accepts another user's opaque token.
  */
-#include "cli/command.h"
 #include "cli/drill/init_file.h"
 #include "gate/caller/header_roles.h"
 #include "gate/caller/sender.h"
@@ -13,6 +12,9 @@
 /* The less its place says that a value is a secret, the longer it must be. */
 enum { AUTHORIZATION_MIN = 2, SECRET_MIN = 8, OTHER_HEADER_MIN = 16 };
 enum { VALUES_MAX = 128 };
+
+#define FETCHED	  "it gets its %s, so a restart that fetches another value is refused. "
+#define SAME_USER "use --same-user, or add `same_user: true` to the file's upstream"
 
 /* Neither JSON nor a URL escapes these. */
 #define UNRESERVED "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
@@ -116,15 +118,13 @@ static bool advise(const struct init_writes *all, const struct init_write *write
 
 		if (!issuer)
 			continue;
-		command_message("%s gets its %s %.*s from %s, so a restart that fetches another "
-				"value is refused. %s use --same-user, or add `same_user: true` to "
-				"the file's upstream",
-				write->route.at,
-				it->name.kind == HEADER_COOKIE ? "cookie" : "header",
-				STR_ARG(it->name.text), issuer->route.at,
-				of_credentials ? "If every run is the same user,"
-					       : "If it is one user's access token, list it in "
-						 "accounts.credential_headers. Then");
+		init_note(write,
+			  of_credentials ? FETCHED "If every run is the same user, " SAME_USER
+					 : FETCHED "If it is one user's access token, list it in "
+						   "accounts.credential_headers. Then " SAME_USER,
+			  arena_printf(write->notes->mem, "%s %.*s from %s",
+				       it->name.kind == HEADER_COOKIE ? "cookie" : "header",
+				       STR_ARG(it->name.text), issuer->route.at));
 		return true;
 	}
 	return false;

@@ -12,6 +12,7 @@ cli_sources += files(
   'init_output.c',
   'init_recovery.c',
   'init_rule.c',
+  'init_screen.c',
   'init_search.c',
   'init_token.c',
   'trial.c',

@@ -27,10 +27,10 @@ def init(user, profile, *options, script):
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('name, hint', [
-    ('timestamp', 'Did you mean /event/timestamp?'), ('/events/timestamp', 'Did you mean /event/timestamp?'),
-    ('sent_at', 'Did you mean sentAt?'), ('note', 'Did you mean /lines/*/note?'), ('events', 'Did you mean event?'),
-    ('X-Nonce', 'Did you mean header:X-Nonce?'), ('header:X-Nonse', 'Did you mean header:X-Nonce?'),
-    ('colour', 'Its fields: /event/timestamp, /event/name, lines')])
+    ('timestamp', 'did you mean /event/timestamp?'), ('/events/timestamp', 'did you mean /event/timestamp?'),
+    ('sent_at', 'did you mean sentAt?'), ('note', 'did you mean /lines/*/note?'), ('events', 'did you mean event?'),
+    ('X-Nonce', 'did you mean header:X-Nonce?'), ('header:X-Nonse', 'did you mean header:X-Nonce?'),
+    ('colour', 'its fields: /event/timestamp, /event/name, lines')])
 def test_unknown_name_may_not_differ(user, name, hint):
     """The file is written, because the field may be optional. Nothing claims that such requests are identical."""
     ran = user.init('--protect', 'POST /events per content', '--may-differ', name,
@@ -66,7 +66,7 @@ def test_suggested_pointer_stops_the_duplicate(user):
 def test_argument_of_a_mutation_needs_its_pointer(user):
     ran = init(user, 'github', '--protect', 'op:addPullRequestReview per task', '--may-differ', 'body',
                script=mutates('addPullRequestReview', pullRequestId='PR_1', body='Fine'))
-    assert ran.returncode == 0 and 'Did you mean /input/body?' in ran.stderr
+    assert ran.returncode == 0 and 'did you mean /input/body?' in ran.stderr
 
 
 TARGETS = {
@@ -90,7 +90,7 @@ def test_key_without_its_target_gets_a_warning(user, case):
     pattern = rule.split(' by ')[0].removesuffix(' per task')
     for given in (rule, f'{pattern} by {target} per task', f'{pattern} per content'):
         ran = init(user, case.split()[0], '--protect', given, script=script)
-        assert ran.returncode == 0 and ('lacks' in ran.stderr) == (f'`{target}`' in ran.stderr) == (given == rule)
+        assert ran.returncode == 0 and ('lacks' in ran.stderr) == (f'({target})' in ran.stderr) == (given == rule)
         user.file.unlink()
 
 

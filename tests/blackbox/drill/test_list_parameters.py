@@ -72,7 +72,7 @@ def test_write_to_another_repository_is_finished_once(user, options, restricted)
     """Its name need not even be UTF-8."""
     values, said = init(user, *options)
     assert values == {'owner': '.*', 'repo': '.*', **restricted}
-    assert ('only for {title} values like `first`:' in said) == bool(restricted) and '{repo} values' not in said
+    assert ('only for {title} values like `first`.' in said) == bool(restricted) and '{repo} values' not in said
     for moment, repo, title in ('before', 'web-app', 'lost'), ('after', 'web-app', 'made'), ('before', '%FF%20', 'odd'):
         ran, made = fails(user, moment, opens(repo, title))
         assert (ran.returncode, made) == (0, 1)

@@ -28,9 +28,9 @@ def advised(case):
 def test_printed_option_declares_the_write(user, kind):
     """It is printed only for the write that has no rule."""
     script = WRITES[kind][0] + '\n' + PAYS_TWO
-    [option] = re.findall('use (--protect .*)', user.init(*PROTECT, script=script).stderr)
+    [option] = re.findall('not named.*: (--protect .*)', user.init(*PROTECT, script=script).stderr)
     user.file.unlink()
-    assert 'use --protect' not in user.init(*PROTECT, *shlex.split(option), script=script).stderr
+    assert 'not named' not in user.init(*PROTECT, *shlex.split(option), script=script).stderr
     assert CONTENT in [action['unique'] for action in written(user)['actions'].values()]
     assert user.drill('timeout', '--skip', 'payments', script=script).results == ['once']
     assert len(user.api.runs[-1]) == 3

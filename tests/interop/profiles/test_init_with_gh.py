@@ -36,7 +36,7 @@ def test_advised_target_gives_each_repository_its_issue(tmp_path: pathlib.Path) 
             ran = user.run('init', '--profile', f'github={host}', '--protect', 'op:createIssue by /input/title',
                            '--may-differ', 'body', '--', 'sh', '-ec', CREATE.format('test'))
             assert ran.returncode == 0 and len(account.api.effects) == 1
-            assert '/input/repositoryId' in ran.stderr and 'Did you mean /input/body?' in ran.stderr
+            assert '/input/repositoryId' in ran.stderr and 'did you mean /input/body?' in ran.stderr
 
             user.file.write_text(user.file.read_text().replace('by: [', 'by: [/input/repositoryId, '))
             script = CREATE.format('shop') + CREATE.format('web') + CREATE.format('shop')
