@@ -98,7 +98,7 @@ static bool is_finishing(void *context, const struct settings *settings,
 
 static bool has_pending(struct gate *gate, pending_send_visit *is_meant)
 {
-	return !background_is_dormant(gate) && pending_sends_find(gate, is_meant, NULL);
+	return !background_is_dormant(gate) && pending_sends_find(gate, SIZE_MAX, is_meant, NULL);
 }
 
 const char *attach_idle_stop(struct attach_listener *listener, bool is_stop)

@@ -7,7 +7,7 @@
 #include "gate/upstream/transport.h"
 #include "store/blocking.h"
 
-enum { PAGES_MAX = 10000 / STORE_LIST_MAX, PAGE_MEMORY = 64 * 1024 * 1024 };
+enum { PAGE_MEMORY = 64 * 1024 * 1024 };
 
 /* One that waits for a lock is left out: the lock's holder is pending too, or needs an operator. */
 static bool can_be_sent(struct gate *gate, const struct settings *settings,
@@ -23,13 +23,13 @@ static bool can_be_sent(struct gate *gate, const struct settings *settings,
 	       plan_will_send(settings, write, NULL, env_wall_ms(gate->env)) != SEND_NEVER;
 }
 
-static bool find_in_state(struct gate *gate, enum operation_state state, pending_send_visit *visit,
-			  void *context)
+static bool find_in_state(struct gate *gate, enum operation_state state, size_t limit,
+			  pending_send_visit *visit, void *context)
 {
 	struct operation_id before = {0};
 	bool is_found = false, has_more = true;
 
-	for (int page = 0; page < PAGES_MAX && has_more && !is_found; page++) {
+	for (size_t seen = 0; seen < limit && has_more && !is_found; seen += STORE_LIST_MAX) {
 		struct arena mem;
 		struct store_command list = {.kind = STORE_LIST,
 					     .mem = &mem,
@@ -46,19 +46,21 @@ static bool find_in_state(struct gate *gate, enum operation_state state, pending
 			is_found = can_be_sent(gate, settings, write) &&
 				   visit(context, settings, write);
 		}
-		has_more = list.result == 0 && list.page.has_more;
+		is_found |= list.result != 0;
+		has_more = list.page.has_more;
 		before = list.page.next_before;
 		arena_fini(&mem);
 	}
 	return is_found;
 }
 
-bool pending_sends_find(struct gate *gate, pending_send_visit *visit, void *context)
+bool pending_sends_find(struct gate *gate, size_t limit, pending_send_visit *visit, void *context)
 {
 	struct store_stats stats;
 
 	store_stats_read(gate->store, &stats);
-	return !stats.is_held &&
-	       ((stats.open[STATE_UNKNOWN] && find_in_state(gate, STATE_UNKNOWN, visit, context)) ||
-		(stats.open[STATE_QUEUED] && find_in_state(gate, STATE_QUEUED, visit, context)));
+	return !stats.is_held && ((stats.open[STATE_UNKNOWN] &&
+				   find_in_state(gate, STATE_UNKNOWN, limit, visit, context)) ||
+				  (stats.open[STATE_QUEUED] &&
+				   find_in_state(gate, STATE_QUEUED, limit, visit, context)));
 }

@@ -10,8 +10,9 @@ typedef bool pending_send_visit(void *context, const struct settings *settings,
 
 /*
  * Control thread; waits for the store. Visits those that can be sent with the loaded files and the
- * connected MCP servers, among the newest 10,000 of each state. True: `visit` ended the search.
+ * connected MCP servers, among the newest `limit` of each state.
+ * True: `visit` ended the search, or the store failed, so that one may have been missed.
  */
-bool pending_sends_find(struct gate *gate, pending_send_visit *visit, void *context);
+bool pending_sends_find(struct gate *gate, size_t limit, pending_send_visit *visit, void *context);
 
 #endif

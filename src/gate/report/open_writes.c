@@ -333,5 +333,7 @@ static bool add_earlier(void *report, const struct settings *settings,
 
 void open_writes_add_earlier(struct gate *gate, struct run_report *report)
 {
-	(void)pending_sends_find(gate, add_earlier, report);
+	enum { EXAMINED_MAX = 10000 }; /* the run waits meanwhile */
+
+	(void)pending_sends_find(gate, EXAMINED_MAX, add_earlier, report);
 }

@@ -60,6 +60,12 @@ static struct str describe(struct inquiry *inquiry, struct editor *editor)
 	if (found->kind == STORE_LIST) {
 		json_open_object(&json);
 		operation_list_json(&json, found, true);
+		/* The tool takes no cursor, and a short list would pass for a complete one. */
+		if (found->page.has_more && found->list.found_count < NEWEST)
+			json_pair(&json, "note",
+				  STR("Older operations were not searched, so a write that is "
+				      "missing here may have executed. Ask for it by operation, "
+				      "token or business_key."));
 		json_close_object(&json);
 		return span_put(editor, editor_take(editor, &out), SPAN_PATH("next"), STR(""));
 	}
