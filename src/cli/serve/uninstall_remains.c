@@ -42,13 +42,17 @@ void uninstall_remains_add(struct uninstall_remains *remains, const struct rewri
 				    "calls were not checked.\n");
 		return;
 	}
-	if (!realpath(data, path) || remains->count == REMAINS_DIRECTORIES_MAX)
+	if (!realpath(data, path))
 		return;
 	for (size_t i = 0; i < remains->count; i++) {
 		if (strcmp(remains->directories[i], path) == 0)
 			return;
 	}
-	memcpy(remains->directories[remains->count++], path, strlen(path) + 1);
+	if (remains->count < REMAINS_DIRECTORIES_MAX)
+		memcpy(remains->directories[remains->count++], path, strlen(path) + 1);
+	else
+		buf_printf(listing, "    Its pending calls were not checked: there are too many "
+				    "data directories.\n");
 }
 
 static void print_calls(struct admin_client *client, const char *state, const char *fact,

@@ -200,3 +200,18 @@ def test_uninstall_says_what_remains(host: Host, waiting: tuple[Client, dict[str
     said = run(host, 'mcp', 'uninstall', file).stdout
     assert 'The records remain' in said and 'A call' not in said
     assert ON_POSTGRES or not (host.data / 'gate.json').exists()  # only SQLite can be read without a gateway
+
+
+def test_uninstall_names_the_entry_that_it_did_not_check(host: Host) -> None:
+    """It lists the pending calls of 16 data directories."""
+    entries = {}
+    for number in range(17):
+        (data := host.home / f'data-{number}').mkdir()
+        (config := data.with_suffix('.yaml')).write_text(json.dumps({'version': 2, 'data': str(data), 'mcp_servers': {
+            f'server-{number}': {}}}))
+        file = write_entries(host, **{f'server-{number}': {'command': 'true'}})
+        run(host, 'mcp', 'install', '--config', config, file)
+        entries |= json.loads(file.read_text())['mcpServers']
+    said = run(host, 'mcp', 'uninstall', '--dry-run', write_entries(host, **entries)).stdout
+    assert said.count('The records remain') == 16
+    assert '  server-16: will be unwrapped\n    Its pending calls were not checked' in said
