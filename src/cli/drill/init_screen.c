@@ -113,9 +113,9 @@ static const char *recovery_of(const struct init_write *write, bool is_version_2
 
 void init_screen_print(const struct init_writes *all)
 {
-	static const struct table_column columns[COLUMNS] = {{"#", 8},	     {"RECOVERY", 16},
-							     {"WRITE", 120}, {"HOST", 80},
-							     {"SENT", 8},    {"FIELDS", 80}};
+	static const struct table_column columns[COLUMNS] = {{"#", 8},		{"RECOVERY", 16},
+							     {"WRITE", 120, 1}, {"HOST", 80, 1},
+							     {"SENT", 8},	{"FIELDS", 80, 1}};
 	size_t width = line_columns(stdout), from = width ? 0 : TERMINAL_COLUMNS;
 	struct arena *mem = all->notes.mem;
 	bool shows_hosts = !width;
@@ -138,7 +138,7 @@ void init_screen_print(const struct init_writes *all)
 			table_add(&table, cells + from);
 	}
 	if (width)
-		table_fit(&table, width);
+		table_fit(&table, 0, width);
 	buf_init(&text, SETTINGS_FILE_MAX);
 	table_write(&table, &text);
 	printf("%s%.*s", width ? "" : "\n", STR_ARG(buf_str(&text)));
