@@ -151,6 +151,9 @@ enum report_kind {
 
 	REPORT_FINISHED, /* it was made under `finish`, and needs no attention; likewise */
 
+	/* No line. One item for each business key, which is its note; its host is the action. */
+	REPORT_REPLAYED_KEY,
+
 	REPORT_KINDS,
 };
 
@@ -388,6 +391,8 @@ struct report_lines {
 	uint64_t omitted; /* events that no line counts */
 	struct report_item replays[REPORT_REPLAYS_MAX + 4 * REPORT_ROUTES_MAX];
 	size_t replay_count, sent_count; /* the writes that were sent again come second */
+	struct report_item keys[REPORT_ROUTES_MAX];
+	size_t key_count;
 };
 
 /* Any thread or process. Leaves out writes in flight unless `has_ended`. */

@@ -6,14 +6,18 @@
  */
 #include "cli/serve/run_summary.h"
 
+#include "base/line_wrap.h"
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
+#include "cli/serve/mcp_config.h"
 #include "cli/serve/run_coverage.h"
 #include "cli/serve/run_targets.h"
 #include "config/profiles.h"
+#include "config/version.h"
 #include "core/name_words.h"
+#include "gate/report/replay_text.h"
 #include "vendor_facts.h"
 #include "json/json.h"
 
@@ -72,12 +76,12 @@ static void advise_init(const struct link *link)
 
 	run_report_read(&link->shared->report, true, &shown);
 	if (shown.count && link->shared->counters.writes)
-		fputs(INDENT
-		      "Without a file, this run followed version 1, and so does the advice below. "
-		      "To declare its writes in a version 2 file instead, use `counterfoil init "
-		      "--host HOST --protect 'POST /PATH by FIELD' -- COMMAND`, and then "
-		      "--config.\n",
-		      stderr);
+		line_print(stderr, INDENT,
+			   STR("Without a file, this run followed version 1, and so does the "
+			       "advice below. To declare its writes in a version 2 file instead, "
+			       "use `counterfoil init "
+			       "--host HOST --protect 'POST /PATH by FIELD' -- COMMAND`, and then "
+			       "--config."));
 }
 
 void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wrappers,
@@ -107,9 +111,9 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 			    link->attach.options[ATTACH_PROTOCOL_5] || advice == FILE_ADVICE_CONFIG,
 			    buf_str(&brief));
 	if (advice == FILE_ADVICE_CONFIG)
-		fputs(INDENT "No rule of ./" LOCAL_FILE
-			     " applied. Next time, pass --config " LOCAL_FILE ".\n",
-		      stderr);
+		line_print(stderr, INDENT,
+			   STR("No rule of ./" LOCAL_FILE
+			       " applied. Next time, pass --config " LOCAL_FILE "."));
 	buf_fini(&brief);
 }
 
@@ -156,13 +160,26 @@ static void print_counts(const struct link *link, size_t suggested_count)
 /* Prints and clears it. */
 static void print_line(const char *prefix, struct buf *line)
 {
-	struct buf safe;
-
-	buf_init(&safe, (size_t)4 * LINE_MAX_BYTES);
-	terminal_append(&safe, buf_str(line));
-	fprintf(stderr, "%s%.*s\n", prefix, STR_ARG(buf_str(&safe)));
-	buf_fini(&safe);
+	line_print(stderr, prefix, buf_str(line));
 	buf_clear(line);
+}
+
+/* In a terminal, they replace their line. False: there are none, or this is a pipe. */
+static bool print_rows(struct str rows)
+{
+	size_t columns = line_columns(stderr);
+	struct buf cut;
+	struct str row;
+
+	if (columns <= strlen(INDENT) || !rows.len)
+		return false;
+	buf_init(&cut, LINE_MAX_BYTES);
+	for (; str_split(&rows, '\n', &row) && row.len; buf_clear(&cut)) {
+		terminal_append_cut(&cut, row, columns - strlen(INDENT));
+		fprintf(stderr, INDENT "%.*s\n", STR_ARG(buf_str(&cut)));
+	}
+	buf_fini(&cut);
+	return true;
 }
 
 static void print_item(const char *prefix, const struct report_item *item, const struct link *link,
@@ -176,7 +193,11 @@ static void print_item(const char *prefix, const struct report_item *item, const
 		   place->host[0] ? place->host : "Other writes", place->path);
 	report_write_event(item, &line);
 	buf_append_str(&line, STR(". "));
-	report_write_next(item, str_from(link->shared->id), data, &line);
+	if (item->kind == REPORT_UNMATCHED_ACTION && !link->shared->report.has_succeeded &&
+	    line_columns(stderr))
+		buf_printf(&line, "The command failed, perhaps before it made such a write");
+	else
+		report_write_next(item, str_from(link->shared->id), data, &line);
 	if (link->attach.hello.task.id[0] && !report_place_note(place).len &&
 	    (item->kind == REPORT_UNKNOWN || item->kind == REPORT_IN_FLIGHT))
 		buf_printf(&line, ". To supply its result, use op resolve --response");
@@ -194,31 +215,57 @@ void run_summary_print_early(const struct report_item *item, const struct link *
 	print_item(prefix, item, link, data);
 }
 
-static void print_items(const struct report_lines *shown, const struct report_item *items,
+/* Returns whether some became rows, which name no command. */
+static bool print_items(const struct report_lines *shown, const struct report_item *items,
 			size_t count, const struct link *link, const char *data)
 {
+	bool has_rows = false;
+	struct buf rows;
+
+	buf_init(&rows, LINE_MAX_BYTES);
 	for (size_t i = 0; i < count; i++) {
-		if (!run_report_is_redundant(&link->shared->report, shown, &items[i]))
+		buf_clear(&rows);
+		if (run_report_is_redundant(&link->shared->report, shown, &items[i]))
+			continue;
+		report_write_rows(shown, &items[i], &rows);
+		if (print_rows(buf_str(&rows)))
+			has_rows = true;
+		else
 			print_item(INDENT, &items[i], link, data);
 	}
+	buf_fini(&rows);
+	return has_rows;
+}
+
+/* Would a command that is pasted into this terminal find the directory by itself? */
+static bool is_beside_file(const char *data)
+{
+	char own[PATH_MAX];
+
+	return data && line_columns(stderr) && !local_named_directory() &&
+	       access(LOCAL_DIRECTORY, F_OK) != 0 &&
+	       file_version_2_data(LOCAL_FILE, own, sizeof(own)) && mcp_is_same_file(own, data);
 }
 
 static void print_report(const struct link *link, const char *data)
 {
 	struct report_lines shown;
 	struct buf line;
+	bool has_rows;
 
 	buf_init(&line, LINE_MAX_BYTES);
+	data = is_beside_file(data) ? NULL : data;
 	run_report_read(&link->shared->report, true, &shown);
-	print_items(&shown, shown.replays, shown.replay_count + shown.sent_count, link, data);
-	print_items(&shown, shown.lines, shown.count, link, data);
+	has_rows = print_items(&shown, shown.replays, shown.replay_count + shown.sent_count, link,
+			       data);
+	has_rows |= print_items(&shown, shown.lines, shown.count, link, data);
 	shown.omitted += link->shared->unlisted.finishing + link->shared->unlisted.unmade;
 	if (shown.omitted)
 		buf_printf(&line, "and %llu more. ", (unsigned long long)shown.omitted);
 	else if (!link->shared->report.is_kept && link->shared->counters.writes)
 		buf_append_str(&line, STR("The running gateway is an older release, and does not "
 					  "report lost or repeated writes. "));
-	if (line.len) {
+	if (line.len || has_rows) {
 		buf_printf(&line, "See `counterfoil op list --run %s", link->shared->id);
 		report_end_command(data, &line);
 		print_line(INDENT, &line);
@@ -267,6 +314,7 @@ static void print_hosts(struct proxy_listener *listener, bool is_version_2, stru
 	size_t total = 0, count, width = 0;
 	struct buf line;
 
+	buf_init(&line, LINE_MAX_BYTES);
 	pthread_mutex_lock(&contacts->lock);
 	for (size_t i = 0; i < contacts->count; i++) {
 		if (!name_is_among(str_from(contacts->hosts[i].name), VENDOR_MODEL_HOSTS))
@@ -274,26 +322,27 @@ static void print_hosts(struct proxy_listener *listener, bool is_version_2, stru
 	}
 	count = total < HOSTS_SHOWN ? total : HOSTS_SHOWN;
 	if (count)
-		fprintf(stderr,
-			"  %.*sThe command contacted these hosts. To protect the writes to one, "
-			"%s:\n",
-			STR_ARG(unmatched),
-			is_version_2	       ? "name it in an upstream's `url` or `hosts`"
-			: shared->target_count ? "add its option"
-					       : "add its option to `counterfoil init`");
+		buf_printf(&line,
+			   "%.*sThe command contacted these hosts. To protect the writes to one, "
+			   "%s:",
+			   STR_ARG(unmatched),
+			   is_version_2		  ? "name it in an upstream's `url` or `hosts`"
+			   : shared->target_count ? "add its option"
+						  : "add its option to `counterfoil init`");
 	else if (contacts->count && !shared->counters.writes)
-		fprintf(stderr, "  %.*sThe command contacted only the hosts of model APIs.\n",
-			STR_ARG(unmatched));
+		buf_printf(&line, "%.*sThe command contacted only the hosts of model APIs.",
+			   STR_ARG(unmatched));
 	else if (!shared->target_count && !shared->counters.writes)
-		fputs("  The command contacted no host, or it ignores HTTPS_PROXY and cannot be "
-		      "protected.\n",
-		      stderr);
+		line_print(stderr, INDENT,
+			   STR("The command contacted no host, or it ignores HTTPS_PROXY and "
+			       "cannot be protected."));
 	for (size_t i = 0; i < count; i++) {
 		size_t len = strlen(host_write(hosts[i], 0, text));
 
 		width = len > width ? len : width;
 	}
-	buf_init(&line, LINE_MAX_BYTES);
+	if (line.len)
+		print_line(INDENT, &line);
 	for (size_t i = 0; i < count; i++) {
 		buf_printf(&line, "  %-*s", is_version_2 ? 0 : (int)width + 2,
 			   host_write(hosts[i], 0, text));
@@ -319,8 +368,9 @@ static unsigned long long count_in(const struct json_value *object, const char *
 		       : 0;
 }
 
-static void print_remote_lines(const struct json_value *group)
+static bool print_remote_lines(const struct json_value *group)
 {
+	bool has_rows = false;
 	const struct json_value *items = json_member(group, STR("items"));
 	size_t count = items && items->type == JSON_ARRAY ? items->array.count : 0;
 	struct buf line;
@@ -333,6 +383,10 @@ static void print_remote_lines(const struct json_value *group)
 
 		if (json_member(item, STR("redundant")))
 			continue;
+		if (print_rows(json_member_str(item, "rows"))) {
+			has_rows = true;
+			continue;
+		}
 		buf_printf(&line, "%.*s%s%.*s%.*s: %.*s. %.*s", STR_ARG(method),
 			   method.len ? " " : "", STR_ARG(host.len ? host : STR("Other writes")),
 			   STR_ARG(json_member_str(item, "path")),
@@ -343,12 +397,14 @@ static void print_remote_lines(const struct json_value *group)
 	if (count_in(group, "omitted"))
 		fprintf(stderr, INDENT "and %llu more.\n", count_in(group, "omitted"));
 	buf_fini(&line);
+	return has_rows;
 }
 
 static void print_remote_report(struct link *link, struct run_wrappers *wrappers,
 				const struct json_value *report)
 {
 	struct run_counters *counters = &link->shared->counters;
+	bool has_rows;
 
 	counters->requests = count_in(report, "requests");
 	counters->writes = count_in(report, "writes");
@@ -366,13 +422,15 @@ static void print_remote_report(struct link *link, struct run_wrappers *wrappers
 		wrappers->count = 0;
 	count_wrappers(wrappers, counters);
 	print_counts(link, 0);
-	print_remote_lines(json_member(report, STR("replays")));
-	print_remote_lines(json_member(report, STR("attention")));
+	has_rows = print_remote_lines(json_member(report, STR("replays")));
+	if (print_remote_lines(json_member(report, STR("attention"))) || has_rows)
+		fprintf(stderr, INDENT "On the gateway, see `counterfoil op list --run %s`\n",
+			link->shared->id);
 	if (count_in(report, "partial"))
-		fputs(INDENT
-		      "No one gateway has the whole run in memory, so these are its stored writes. "
-		      "Rejections, warnings and the writes of jobs may be missing.\n",
-		      stderr);
+		line_print(stderr, INDENT,
+			   STR("No one gateway has the whole run in memory, so these are its "
+			       "stored writes. Rejections, warnings and the writes of jobs may be "
+			       "missing."));
 }
 
 void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappers *wrappers)

@@ -11,10 +11,11 @@
 #include "gate/report/open_writes.h"
 #include "gate/report/rejection.h"
 #include "gate/report/undeclared.h"
+#include "gate/view/summary.h"
 
 #include <sys/param.h>
 
-#define IF_RETRY       "If it is a retry of a write that succeeded, add that to `may_differ`. "
+#define IF_FIELD       "Add that to `by` for two writes, or to `may_differ` to retry a success. "
 #define IF_NOTHING     "Only if the first write did nothing, "
 #define FREE_KEY       "use op repeat --free-key"
 #define RENEWAL_ADVICE "If the credential was only renewed, set `same_user: true`"
@@ -173,6 +174,22 @@ static const char *differs_in(const struct request *request, struct str names, c
 	return names.len && text.at ? text.at : advice;
 }
 
+static void report_key(const struct request *request, const struct report_item *replay,
+		       struct run_report *report)
+{
+	const struct action *action = request->policy.action;
+	struct report_item item = {
+		.kind = REPORT_REPLAYED_KEY, .age_ms = replay->age_ms, .action = replay->action};
+
+	snprintf(item.place.host, sizeof(item.place.host), "%.*s",
+		 STR_ARG(str_cut(action->name, NAMES_MAX)));
+	if (request->declared)
+		report_place_set_note(&item.place,
+				      summary_key_line(action, request->reading->path,
+						       request->declared->key.parts, request->mem));
+	run_report_add(report, &item);
+}
+
 void declared_report_replay(const struct request *request, struct report_item item,
 			    struct run_report *report)
 {
@@ -187,6 +204,8 @@ void declared_report_replay(const struct request *request, struct report_item it
 	item.action |= 1;
 	declared_describe_replay(request, &item);
 	run_report_add(report, &item);
+	if (action && settings_is_version_2(request->policy.settings))
+		report_key(request, &item, report);
 	item.kind = REPORT_CONTENT_REPEAT;
 	if (request->decided.is_dropped_repeat)
 		run_report_add(report, &item);
@@ -227,8 +246,8 @@ static const char *way_out_of_difference(const struct request *request)
 		return "A retry must be unchanged";
 	if (str_equal(decided->differing, STR(DECLARED_UNNAMED_FIELDS)))
 		return "A retry must be unchanged. " IF_NOTHING FREE_KEY;
-	return action->response.failed_when.count ? IF_RETRY IF_NOTHING FREE_KEY
-						  : IF_RETRY IF_NOTHING
+	return action->response.failed_when.count ? IF_FIELD IF_NOTHING FREE_KEY
+						  : IF_FIELD IF_NOTHING
 		       "add `failed_when` and " FREE_KEY;
 }
 
@@ -348,6 +367,7 @@ static void drop_capped_key(struct report_place *place)
 
 void declared_drop_error_quotes(struct report_lines *shown)
 {
+	shown->key_count = 0;
 	for (size_t i = 0; i < shown->count; i++) {
 		struct report_place *place = &shown->lines[i].place;
 		struct str note = report_place_note(place);

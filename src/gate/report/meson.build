@@ -8,6 +8,7 @@ sources += files(
   'recorder.c',
   'rejection.c',
   'remote_report.c',
+  'replay_text.c',
   'report_place.c',
   'report_text.c',
   'run_report.c',

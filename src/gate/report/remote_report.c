@@ -1,6 +1,7 @@
 /* Chooses the lines and the advice for a remote client (see remote_report.h). */
 #include "gate/report/remote_report.h"
 
+#include "gate/report/replay_text.h"
 #include "gate/report/sending_text.h"
 
 #define DECLARE "To stop it, the gateway's operator can declare an action with a business key"
@@ -105,6 +106,9 @@ void remote_report_json(struct json_writer *json, const struct run_report *repor
 		advise(&lines[i], &next);
 		json_open_object(json);
 		report_write_members(json, &lines[i], buf_str(&next));
+		buf_clear(&next);
+		report_write_rows(shown, &lines[i], &next);
+		json_put_text(json, "rows", buf_str(&next));
 		if (run_report_is_redundant(report, shown, &lines[i])) {
 			json_name(json, "redundant");
 			json_boolean(json, true);

@@ -8,6 +8,7 @@
 #include "core/rules/tool_call.h"
 #include "core/text.h"
 #include "gate/report/declared_report.h"
+#include "gate/report/replay_text.h"
 #include "gate/report/sending_text.h"
 #include "json/json.h"
 
@@ -335,19 +336,6 @@ const char *report_kind_name(enum report_kind kind)
 	return kinds[kind].name;
 }
 
-static void write_age(const struct report_item *line, struct buf *out)
-{
-	int64_t unit_s = 1, age_s = line->age_ms / 1000;
-
-	if (age_s >= INT64_C(2) * 86400)
-		unit_s = 86400;
-	else if (age_s >= 120)
-		unit_s = age_s >= 7200 ? 3600 : 60;
-	buf_printf(out, " from %s", line->count > 1 ? "up to " : "");
-	buf_append_duration(out, age_s / unit_s * unit_s * 1000);
-	buf_printf(out, " ago");
-}
-
 void report_write_event(const struct report_item *line, struct buf *out)
 {
 	struct str operation = report_place_operation(&line->place);
@@ -365,7 +353,7 @@ void report_write_event(const struct report_item *line, struct buf *out)
 	if (line->kind == REPORT_REJECTED || line->kind == REPORT_REFUSED)
 		buf_printf(out, " with %s", line->problem);
 	else if (line->kind == REPORT_REPLAYED || line->kind == REPORT_TOLERATED)
-		write_age(line, out);
+		report_write_age(line, out);
 	else if (line->kind == REPORT_NOT_SENT)
 		buf_printf(out, ", because %s", cause_of(line)->text);
 	else if (line->kind == REPORT_CONFIRMED &&
@@ -664,7 +652,7 @@ void report_advise_free_key(const struct report_item *line, const char *data, st
 		return;
 	if (line->kind == REPORT_TASK_REPLAYED) {
 		buf_printf(out, ". Its result is");
-		write_age(line, out);
+		report_write_age(line, out);
 		buf_printf(out, ". %.*s", STR_ARG(report_place_note(&line->place)));
 	}
 	operation_id_write(&line->id, id);

@@ -97,7 +97,9 @@ static size_t find_slot(const struct run_report *report, const struct report_ite
 			bool *out_is_full)
 {
 	size_t used = used_of(report), slot = used, of_kind = 0;
-	size_t places = is_about_replays(item->kind) || item->kind == REPORT_REPLAYED
+	size_t places = is_about_replays(item->kind) || item->kind == REPORT_REPLAYED ||
+					item->kind == REPORT_REPLAYED_KEY
+
 				? REPORT_ROUTES_MAX
 				: PLACES_PER_KIND;
 	bool is_single = is_of_operation(item->kind), is_unsent = item->kind == REPORT_NOT_SENT;
@@ -505,6 +507,7 @@ static void read_replays(const struct run_report *report, struct report_item *it
 		terminate(line);
 		out->replay_count += line->count != 0;
 	}
+	out->key_count = take_routes(items, count, REPORT_REPLAYED_KEY, out->keys);
 	out->sent_count =
 		take_routes(items, count, REPORT_TASK_SENT, out->replays + out->replay_count);
 }
@@ -544,7 +547,8 @@ static void group(struct report_item *items, size_t count, bool has_ended, bool 
 		struct report_item *item = &items[i];
 		bool may_be_spare = item->kind == REPORT_NO_REQUEST || item->kind == REPORT_UNUSED;
 
-		if ((unsigned)item->kind >= REPORT_KINDS || (may_be_spare && !may_have_failed) ||
+		if ((unsigned)item->kind >= REPORT_KINDS || item->kind == REPORT_REPLAYED_KEY ||
+		    (may_be_spare && !may_have_failed) ||
 		    ((item->kind == REPORT_IN_FLIGHT || item->kind == REPORT_TASK_UNDONE ||
 		      item->kind == REPORT_UNDONE || is_backlog(item->kind)) &&
 		     !has_ended))

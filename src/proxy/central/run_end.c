@@ -84,8 +84,8 @@ static void write_report(struct ending *it)
 		remote_report_json(&json, &it->tally.report, &shown, false, STORED_LINES);
 	central_sessions_record_end(it->central, &it->agent, (int64_t)it->elapsed_ms, &it->tally,
 				    buf_str(&it->body));
-	if (shown.count) /* the client gets the quotes */
-		run_report_read(&it->tally.report, true, &shown);
+	/* The client gets the quotes and the business keys. */
+	run_report_read(&it->tally.report, true, &shown);
 	buf_clear(&it->body);
 	buf_printf(&it->body,
 		   "{\"partial\":%d,\"requests\":%llu,\"writes\":%llu,\"answered\":%llu,"

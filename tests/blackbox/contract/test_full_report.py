@@ -18,7 +18,8 @@ import json, sys, urllib.error, urllib.request
 url, first_path, has_jobs = sys.argv[1:]
 for number in range(1, %d + 1):
     job = {'Counterfoil-Task': f'job-{number}'} if has_jobs else {}
-    request = urllib.request.Request(url + ('/pay' if number == %d else first_path), json.dumps({'id': number}).encode(),
+    path = '/pay' if number == %d else first_path
+    request = urllib.request.Request(url + path, json.dumps({'id': number}).encode(),
                                      {'Content-Type': 'application/json', 'Prefer': 'wait=0', **job})
     try:
         urllib.request.urlopen(request).read()

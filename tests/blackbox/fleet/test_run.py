@@ -12,7 +12,9 @@ from harness.certs import Certificates
 from harness.client import Connection
 from harness.fleet import ACTIONS, HOST, Agent
 from harness.ports import reserve
+from harness.gate import BINARY
 from harness.run import read_all, read_summary
+from harness.screen import on_screen
 from harness.upstream import Hold, drop, held, reset
 from harness.waiting import eventually
 
@@ -204,3 +206,11 @@ def test_oldest_runs_are_pruned(start):
                 assert connection.read_response().status == 200
     eventually(lambda: not runs(proxy, '?id=n0'))
     assert runs(proxy, '?id=n300')
+
+
+def test_terminal_shows_the_business_key_of_a_replay(start, api, shell):
+    proxy = start(version=2, actions={'pay': {'route': 'POST /pay', 'unique': {'by': ['invoice']}}})
+    command = [BINARY, 'run', *join(shell, proxy), '--', 'curl', '-so/dev/null', '--json', '{"invoice": "A-7"}', PAY]
+    _, second = (on_screen(command, env=shell.variables, cwd=shell.home) for _ in range(2))
+    assert re.fullmatch(r'  replayed  pay  from \w+ ago  invoice=A-7', second.lines[1]) and len(second.rows) == 3
+    assert api.effects() == 1 and 'A-7' not in proxy.gate.operator('/api/runs').body.decode()

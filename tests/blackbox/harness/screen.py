@@ -28,7 +28,7 @@ class Screen:
     @property
     def rows(self):
         """The lines as the terminal breaks them."""
-        return [line[at : at + self.columns] for line in self.lines for at in range(0, len(line) or 1, self.columns)]
+        return [line[at:at + self.columns] for line in self.lines for at in range(0, len(line) or 1, self.columns)]
 
     @property
     def text(self):

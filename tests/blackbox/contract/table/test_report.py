@@ -138,9 +138,9 @@ def test_advice(start, kind):
     assert summary == '8 writes, 1 replayed, 4 with a gateway error'
     lines = re.sub(r'\. (See|On the gateway, see) `.*', '', report)
     for line in (r'/pay: replayed, although.* from \w+ ago.*memo\. The new values were discarded$',
-                 r'/pay: .*amount\. If it is a retry.*add that to `may_differ`\. Only if the first write did nothing, '
+                 r'/pay: .*amount\. Add that to `by`.*`may_differ`.*\. Only if the first write did nothing, '
                  r'add `failed_when` and use op repeat --free-key$',
-                 r'/checked: .*text\. If it is a retry.*Only if the first write did nothing, use op repeat',
+                 r'/checked: .*text\. Add that to .*Only if the first write did nothing, use op repeat',
                  r"/post: .*only an attempt's first request",
                  r'(?i)other-caller.*(header Authorization|variable API_TOKEN).*same_user: true`$'):
         assert re.search(line, lines, re.M), report
@@ -154,12 +154,10 @@ def test_advice_finishes_a_restarted_job(start, kind):
     end(job)
     job.is_refused('request-differs', head='fix-2')
     _, report = end(job)
-    [field] = re.findall(r'It differs in (\w+)\. If it is a retry of a write that succeeded, add that to `may_differ`',
-                         report)
+    [field] = re.findall(r'It differs in (\w+)\. Add that to `by` for two writes, or to `may_differ`', report)
     job.entrance.actions['post'] = {**ACTIONS['post'], 'may_differ': [field]}
     job.entrance.restart()
     job.is_replayed(write, head='fix-3')
-    assert '`by`' not in report
 
 
 @everywhere
