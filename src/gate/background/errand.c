@@ -462,7 +462,8 @@ static void end(struct errand *errand, bool makes_due)
 {
 	struct background *background = background_of(errand);
 
-	waiting_call(&background->gate->waiting, &errand->operation->id);
+	if (!errand->is_resend) /* its trial calls them; a second call could wake the next retry */
+		waiting_call(&background->gate->waiting, &errand->operation->id);
 	if (makes_due)
 		background_look(background);
 	ask_fini(&errand->ask);
