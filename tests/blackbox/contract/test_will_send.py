@@ -5,9 +5,10 @@ import json
 import pytest
 
 from harness.clock import stored_seconds
-from harness.mcp import is_alive
+from harness.mcp import is_alive, operation, text
 from harness.rules import op, op_json
 from harness.run import Shell
+from harness.upstream import answer, drop
 from harness.waiting import eventually
 
 from .finishing import LOST, PROBE, Shop, file
@@ -113,10 +114,10 @@ def test_held_retry_is_told_the_same(leave_unknown, clock, name):
     with clock.paused():
         first, retry = send(), shop.retry()
     for response in first, retry:
-        text = response.json()['detail']
-        assert (response.get('Operation-Will-Send') == 'true', 'the gateway will send it' in text) == (
-            kind.sends == WILL,) * 2, text
-    assert ('will not send the write by itself' in text) == (kind.sends == WILL_NOT), text
+        detail = response.json()['detail']
+        assert (response.get('Operation-Will-Send') == 'true', 'the gateway will send it' in detail) == (
+            kind.sends == WILL,) * 2, detail
+    assert ('will not send the write by itself' in detail) == (kind.sends == WILL_NOT), detail
 
 
 @pytest.mark.every_case
@@ -153,3 +154,20 @@ def test_runs_report_and_gateway_agree(tmp_path, request, name):
         api.recover()
     eventually(lambda: not is_alive(pid))
     assert api.made == will
+
+
+@pytest.mark.parametrize('name, plan', [('key', 500), ('key', LOST), ('probe', LOST)])
+def test_tool_call_is_told_the_same(tmp_path, request, upstream, number, clock, name, plan):
+    request.addfinalizer((shell := Shell(tmp_path)).stop)
+    shell.use(clock)
+    upstream.always(f'/write/{number}', answer(plan) if plan else drop())
+    options = shell.configure(**{key: value for key, value in file(upstream, {'write': KINDS[name].rules}).items()
+                                 if key in ('version', 'upstreams', 'undeclared', 'actions')})
+    client = shell.attach(*options)
+    client.request('tools/list')
+    with clock.paused():
+        result = client.call('write', case=str(number), item='A', amount=49, currency='EUR')
+    will, seconds = name == 'key', 5 if name == 'key' else 120
+    assert result['isError'] and len(upstream.seen(f'/write/{number}')) == 1
+    assert (operation(result).get('will_send', False), 'the gateway will send it' in text(result)) == (will, will)
+    assert f' in {seconds} s' in text(result) and operation(result)['retry']['after'] == seconds

@@ -215,3 +215,15 @@ def test_uninstall_names_the_entry_that_it_did_not_check(host: Host) -> None:
     said = run(host, 'mcp', 'uninstall', '--dry-run', write_entries(host, **entries)).stdout
     assert said.count('The records remain') == 16
     assert '  server-16: will be unwrapped\n    Its pending calls were not checked' in said
+
+
+@pytest.mark.parametrize('rules, is_listed', [({}, False), ({'dispatch': 'outbox'}, True)], ids=['direct', 'outbox'])
+def test_uninstall_lists_an_unknown_call_only_if_it_will_be_sent(host: Host, rules: dict, is_listed: bool) -> None:
+    probe = {'command': ['/bin/false']}
+    config = declare(host, {'mail/write': {'unique': {'by': ['ref']}, 'probe': probe, **rules}})
+    file = write_entries(host, mail={'command': sys.executable, 'args': ['-IS', str(SERVER), str(host.home)]})
+    run(host, 'mcp', 'install', *config, file)
+    client = host.attach(*json.loads(file.read_text())['mcpServers']['mail']['args'][1:])
+    client.call(meta={'io.counterfoil/wait': 0}, ref='a', reply={'result': {'isError': True, 'content': []}})
+    eventually(lambda: json.loads(run(host, 'op', 'list', '--json').stdout)['operations'][0]['state'] == 'unknown')
+    assert ('A call of write is unknown' in run(host, 'mcp', 'uninstall', file).stdout) == is_listed

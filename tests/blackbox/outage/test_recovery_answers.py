@@ -102,7 +102,8 @@ def test_refusal_gives_the_rest_of_settle(write, token, action):
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('action, fault, seconds', [
-    ('probed', drop(), 120), ('keyed', drop(), 120), ('queued-probed', drop(), 120), ('finished', drop(), 120), ('held', drop(), 600)])
+    ('probed', drop(), 120), ('keyed', drop(), 120), ('queued-probed', drop(), 120),
+    ('finished', drop(), 120), ('held', drop(), 600)])
 def test_first_wait_is_the_one_that_a_retry_hears(write, token, action, fault, seconds):
     # In the header, the JSON and the text. Under `finish` there is no header.
     write.plan(action, fault).find()

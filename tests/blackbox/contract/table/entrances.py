@@ -10,6 +10,7 @@ import json
 import pathlib
 import re
 import sys
+import urllib.parse
 
 from harness.client import Connection
 from harness.gate import BINARY, Gate, command
@@ -17,6 +18,7 @@ from harness.mcp import Client, operation
 from harness.ports import reserve
 from harness.remote_mcp import RemoteClient
 from harness.run import Shell
+from harness.waiting import eventually
 
 from .bank import Bank
 
@@ -120,6 +122,18 @@ class Entrance:
         ran = command(*arguments, *data, stdin=stdin, env=self.shell.env)
         assert ran.returncode == 0, ran.stderr
         return ran.stdout
+
+    def wait_for_waiters(self, count):
+        """Until the gateway has read that many retries, and keeps them waiting."""
+        port = urllib.parse.urlsplit(json.loads(self.operate('status', '--json'))['admin']).port
+        key = (self.data / 'admin-token').read_text().strip()
+
+        def waiters():
+            with Connection(port) as connection:
+                metrics = connection.request('GET', '/metrics', {'Authorization': f'Bearer {key}'}).body
+                return int(re.search(rb'^counterfoil_waiters (\d+)', metrics, re.M)[1])
+
+        eventually(lambda: waiters() >= count)
 
     def api_key(self, sender):
         owner = sender.account or 'shop', sender.bound_task

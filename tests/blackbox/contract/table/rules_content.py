@@ -48,6 +48,7 @@ def content_is_replayed_until_its_result_is_given(job):
 def content_in_flight_is_replayed_to_all_who_wait(job):
     finish = job.hold()
     retries = [job.begin() for _ in range(3)]
+    job.entrance.wait_for_waiters(3)
     job.is_sent(amount=50)
     first = finish()
     assert [read().body for read in retries] == [first.body] * 3 and job.writes() == 2
