@@ -298,12 +298,12 @@ static int supervise(char *const *command, struct supervision *run, struct child
 	}
 	status = child_wait(child);
 	run->link.shared->report.has_succeeded = status == 0;
-	run_finish_await(&run->link, child);
+	run_finish_await(&run->link, &run->wrappers, child);
 	container_await_writes(&run->container, child, &run->link);
 	if (child->channel >= 0) {
 		supervision_report(run);
 		container_warn_of_sends(&run->container, &run->link);
-		status = run_finish_status(&run->link, status);
+		status = run_finish_status(&run->link, &run->wrappers, status);
 	} else {
 		monitor_end_command(&run->monitor);
 	}

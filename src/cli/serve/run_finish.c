@@ -45,15 +45,13 @@ static struct report_finishing count_finishing(const struct run_shared *shared, 
 	return open;
 }
 
-void run_finish_await(struct link *link, struct child *child)
+static void await_gateway(struct link *link, bool may_finish, struct child *child, int64_t ended_ms)
 {
-	int64_t ended_ms = env_wall_ms(&env_machine), now_ms = ended_ms;
+	int64_t now_ms = env_wall_ms(&env_machine);
 	struct report_finishing open;
 
-	if (is_drilled())
-		return;
 	/* A write that is listed as queued or approved may have become unknown since. */
-	if (link->attach.options[ATTACH_PROTOCOL_7])
+	if (may_finish)
 		run_summary_review(link);
 	open = count_finishing(link->shared, ended_ms + CLAIM_MS);
 	for (int round = 0; open.count && !child->end_signals && child->channel >= 0 &&
@@ -68,12 +66,37 @@ void run_finish_await(struct link *link, struct child *child)
 	}
 }
 
-int run_finish_status(const struct link *link, int status)
+/* Under --gateway, a run does not wait. */
+static size_t count_local(const struct run_wrappers *wrappers)
 {
-	const struct run_shared *shared = link->shared;
+	return wrappers->data ? wrappers->count : 0;
+}
+
+void run_finish_await(struct link *link, struct run_wrappers *wrappers, struct child *child)
+{
+	int64_t ended_ms = env_wall_ms(&env_machine);
+
+	if (is_drilled())
+		return;
+	await_gateway(link, link->attach.options[ATTACH_PROTOCOL_7], child, ended_ms);
+	for (size_t i = 0; i < count_local(wrappers); i++)
+		await_gateway(&wrappers->gateways[i].link, true, child, ended_ms);
+}
+
+static size_t count_unmade(const struct run_shared *shared)
+{
 	size_t count = count_finishing(shared, INT64_MAX).count;
 
-	count += shared->unlisted.unmade + run_report_count(&shared->report, REPORT_UNFINISHED);
+	return count + shared->unlisted.unmade +
+	       run_report_count(&shared->report, REPORT_UNFINISHED);
+}
+
+int run_finish_status(const struct link *link, const struct run_wrappers *wrappers, int status)
+{
+	size_t count = count_unmade(link->shared);
+
+	for (size_t i = 0; i < count_local(wrappers); i++)
+		count += count_unmade(wrappers->gateways[i].link.shared);
 	if (status != 0 || !count || is_drilled())
 		return status;
 	command_message("the command exited 0, but the run fails: %zu write%s with `finish` %s not "

@@ -8,7 +8,7 @@ from harness.guessing import no_guessing  # noqa: F401
 from harness.mcp import operation, text
 from harness.run import Shell
 from harness.upstream import Upstream, answer
-from harness.waiting import eventually
+from harness.waiting import WAIT_SECONDS, eventually
 from run.conftest import one_system_root  # noqa: F401
 
 BY_REF = {'unique': {'by': ['ref']}}
@@ -272,3 +272,25 @@ def test_waiting_call_of_a_host_that_has_exited_is_not_sent(shell, start_gate):
     assert first.result(id)['isError']
     gate.stop()
     assert writes(shell) == 1
+
+
+@pytest.mark.parametrize('is_elsewhere', [False, True])
+def test_run_fails_if_its_wrappers_write_is_not_finished(shell, api, is_elsewhere):
+    """The resend of an own tool's write is rejected. The wrapper may have another data directory than its run."""
+    probe = {'get': '/found?ref={ref}', 'found': {'status': 200}, 'absent': {'status': 404}, 'settle': '1ms',
+             'every': '100ms'}
+    file = configure(shell, upstreams={'default': {'url': api.url}}, actions={
+        'pay': {'route': 'POST /pay', **BY_REF, 'probe': probe, 'finish': '10m'}})
+    other = shell.home / 'other.yaml'
+    other.write_text(json.dumps({'version': 2, 'data': str(shell.home / 'other')}))
+    options = ('--config', other, '--host', 'api.example.test') if is_elsewhere else file
+    api.plan('/pay', answer(500), answer(422))
+    api.always('/found', answer(503))
+    client = shell.attach(*file, parent=[shell.binary, 'run', *options, '--', 'env', '-u', 'COUNTERFOIL_DATA'])
+    assert verdict(client.call('pay', ref='a')) == 'outcome-unknown'
+    client.process.stdin.close()
+    eventually(lambda: 'waiting for 1 write' in shell.wrapper_log.read_text())
+    api.always('/found', answer(404))
+    assert client.process.wait(WAIT_SECONDS) == 1 and len(api.seen('/pay')) == 2
+    assert 'the run fails: 1 write' in shell.wrapper_log.read_text()
+    shell.run('stop', '--data', shell.home / 'other')
