@@ -29,7 +29,6 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 {
 	long long all = 0, blocking = 0, finishing, unblocked;
 	int r = ask_count(client, "unknown", &all);
-	struct str counts;
 
 	if (r == EXIT_DONE && all)
 		r = ask_count(client, "unknown&needs_operator=true", &blocking);
@@ -39,19 +38,23 @@ static int write_unknown(struct admin_client *client, struct buf *text, struct j
 	json_integer(json, all);
 	finishing = op_member_number(client->json, "finishing");
 	unblocked = all - blocking - finishing;
-	counts = arena_printf(&client->mem, "%lld%s", blocking, unblocked > 0 ? " to resolve" : "");
-	if (finishing)
-		counts = arena_printf(&client->mem, "%lld need%s you, %lld %s being finished",
-				      blocking, blocking == 1 ? "s" : "", finishing,
-				      finishing == 1 ? "is" : "are");
-	if (unblocked > 0) {
+	if (unblocked <= 0) {
+		op_append_fact(text, "Unknown", arena_printf(&client->mem, "%lld", all));
+	} else {
 		json_name(json, "unblocked");
 		json_integer(json, unblocked);
-		counts =
-			arena_printf(&client->mem, "%.*s (%lld more %s no action)", STR_ARG(counts),
-				     unblocked, unblocked == 1 ? "needs" : "need");
+		op_append_fact(text, "Unknown",
+			       arena_printf(&client->mem,
+					    "%lld to resolve (%lld more %s no action)",
+					    all - unblocked, unblocked,
+					    unblocked == 1 ? "needs" : "need"));
 	}
-	op_append_fact(text, "Unknown", counts);
+	if (finishing)
+		op_append_fact(text, "",
+			       arena_printf(&client->mem,
+					    "%lld need%s you, %lld %s being finished.", blocking,
+					    blocking == 1 ? "s" : "", finishing,
+					    finishing == 1 ? "is" : "are"));
 	if (blocking)
 		op_append_fact(text, "", STR("Run op list --needs-operator to see what to do."));
 	return EXIT_DONE;

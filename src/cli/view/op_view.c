@@ -370,19 +370,16 @@ static struct str time_or(const struct json_value *object, const char *name, con
 	return str_compare(at, STR(FOREVER)) > 0 ? str_from(word) : at;
 }
 
-/* Only a queued write is sent when it is due. For another, the gateway probes or polls first. */
+/* What the gate itself did of late, and does next. */
 static void append_tries(const struct json_value *operation, struct arena *mem, struct buf *out)
 {
 	struct str tries = op_member_text(operation, "tries", mem);
-	bool is_retried = str_equal(op_state_text(operation, mem), STR("queued")) &&
-			  !op_member(operation, "stalled_by");
 
 	if (tries.len && !str_equal(tries, STR("0")) && !has_ended(operation, mem) &&
 	    !op_is_unsent(operation, mem))
-		op_append_fact(out, is_retried ? "Auto retries" : "Checks",
+		op_append_fact(out, "Auto retries",
 			       arena_printf(mem, "%.*s in a row", STR_ARG(tries)));
-	op_append_fact(out, is_retried ? "Next retry" : "Next check",
-		       op_member_text(operation, "due", mem));
+	op_append_fact(out, "Next retry", op_member_text(operation, "due", mem));
 }
 
 /* -- what the rules have to do with it --------------------------------------------- */
@@ -463,9 +460,7 @@ static void append_rules(const struct json_value *rules, struct arena *mem, stru
 	if (op_member(op_member(rules, "unique"), "freed"))
 		until = arena_printf(mem, "%.*s, when an operator freed the business key",
 				     STR_ARG(until));
-	else if (until.len)
-		until = arena_printf(mem, "%.*s (its business key blocks duplicates)",
-				     STR_ARG(until));
+
 	op_append_fact(out, "Reserved", until);
 	append_lock(op_member(rules, "lock"), mem, out);
 	append_budget(op_member(rules, "budget"), mem, out);

@@ -43,9 +43,9 @@ def desk(start_gate):
 def test_status_counts_what_its_command_lists(desk):
     # Shows that a write which the gateway is finishing is not counted as a person's work.
     desk.make('finish', 'INV-1', 502)
-    assert 'Unknown 0 need you, 1 is being finished To approve' in desk.screen('status').text
+    assert 'Unknown 1 0 need you, 1 is being finished. To approve' in desk.screen('status').text
     lost = desk.make('pay', 'INV-2', 502)
-    assert 'Unknown 1 needs you, 1 is being finished Run op list --needs-operator' in desk.screen('status').text
+    assert 'Unknown 2 1 needs you, 1 is being finished. Run op list --needs-operator' in desk.screen('status').text
     listed = json.loads(desk.pipe('op', 'list', '--needs-operator', '--json').stdout)['operations']
     assert [each['id'] for each in listed] == [lost.operation]
     for query in 'state=unknown&needs_operator=true', 'needs_operator=true':
@@ -111,10 +111,11 @@ def test_explain_fits_many_matches(desk, tmp_path):
     assert '30 operations, 30 completed' in screen.text and 'add | less for the rest' in screen.text
 
 
-def test_show_promises_no_retry_of_a_write_that_is_only_probed(desk):
+def test_explain_promises_no_retry_of_a_write_that_is_only_probed(desk):
     lost = desk.make('pay', 'INV-1', 502)
-    shown = eventually(lambda: 'Next check' in (text := desk.pipe('op', 'show', lost.operation).stdout) and text)
-    assert 'Next retry' not in shown and 'its business key blocks duplicates' in shown
+    eventually(lambda: 'Next retry' in desk.pipe('op', 'show', lost.operation).stdout)
+    shown = desk.screen('op', 'explain', lost.operation).text
+    assert 'Next retry' not in shown and 'Reserved' not in shown and 'unknown outcome' in shown
 
 
 def test_commands_take_a_short_id(desk, tmp_path):

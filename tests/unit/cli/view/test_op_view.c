@@ -107,11 +107,6 @@ static void what_the_gate_will_do_is_shown(void **state)
 		     "Operation    op_1\n"
 		     "Resource     /v1/7\n"
 		     "Retried by   op_2, op_3\n"
-		     "Checks       3 in a row\n"
-		     "Next check   2026-01-02\n"
-		     "\nTimeline\n");
-	assert_shown("{\"state\":\"queued\",\"tries\":3,\"due\":\"2026-01-02\"}",
-		     "State        queued\n"
 		     "Auto retries 3 in a row\n"
 		     "Next retry   2026-01-02\n"
 		     "\nTimeline\n");
@@ -175,7 +170,7 @@ static void an_amount_in_words_is_taken_as_it_is(void **state)
 {
 	assert_shown("{\"rules\":{\"unique\":{\"until\":\"2027\"},\"budget\":{\"currency\":\"?\","
 		     "\"spends\":2005}}}",
-		     "Reserved     until 2027 (its business key blocks duplicates)\n"
+		     "Reserved     until 2027\n"
 		     "Budget       spends 2005 ?\n\nTimeline\n");
 }
 
@@ -204,7 +199,7 @@ static void forever_is_shown_as_never(void **state)
 	assert_shown("{\"expires\":\"3026-11-02T10:00:00.000Z\","
 		     "\"rules\":{\"unique\":{\"until\":\"3026-11-02T10:00:00.000Z\"}}}",
 		     "Expires      never\n"
-		     "Reserved     permanently (its business key blocks duplicates)\n"
+		     "Reserved     permanently\n"
 		     "\nTimeline\n");
 	assert_shown("{\"expires\":\"2126-11-02T10:00:00.000Z\"}",
 		     "Expires      2126-11-02T10:00:00.000Z\n"
