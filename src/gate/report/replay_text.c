@@ -44,9 +44,7 @@ void report_write_rows(const struct report_lines *shown, const struct report_ite
 		if (key->count > 1)
 			buf_printf(out, " (%llu times)", (unsigned long long)key->count);
 		buf_printf(out, "%s%.*s%s\n", text.len ? "  " : "", STR_ARG(text),
-			   line->kind == REPORT_CONTENT_REPEAT
-				   ? "  identical, so not sent under `for`"
-				   : "");
+			   line->kind == REPORT_CONTENT_REPEAT ? "  identical, within `for`" : "");
 		count += key->count;
 		rows++;
 	}
