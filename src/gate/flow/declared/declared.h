@@ -81,7 +81,7 @@ enum step declared_refuse_for_cap(struct request *request);
  */
 struct str declared_capped_key(const struct request *request);
 
-#define SIGNATURE_ADVICE "To replay such a retry, use API keys instead"
+#define SIGNATURE_ADVICE "To replay such a retry, use API keys or counterfoil run instead"
 
 /* Also for an action without `unique`. The response shows nothing of the stored write. */
 enum step declared_refuse_caller(struct request *request, const struct sender_comparison *sender);

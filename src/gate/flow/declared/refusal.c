@@ -114,7 +114,9 @@ static void advise_caller(const struct request *request, const struct sender_com
 				   : "");
 	else if (sender->relation == SENDER_OTHER_SIGNATURE)
 		buf_printf(out, "Under `accounts.from: credential`, each signature is an "
-				"account. " SIGNATURE_ADVICE ".");
+				"account. " SIGNATURE_ADVICE
+				". To send this one, find the write with op list, and use op "
+				"resolve or op repeat --free-key.");
 	else if (sender->relation == SENDER_OTHER_DESTINATION)
 		buf_printf(out,
 			   "If this is a retry, restore the earlier value. Keep a variable that "

@@ -361,6 +361,9 @@ static const char *lead_of(const struct request *request, const struct request_r
 		return lead_by_state(request, STATE_UNKNOWN);
 	case PROBLEM_OTHER_CALLER:
 	case PROBLEM_CREDENTIAL_CHANGED:
+		if (request->decided.relation == SENDER_OTHER_SIGNATURE)
+			return "This write was already submitted, and may have been "
+			       "made. " CHECK_FIRST;
 		return forbid_repeat(request, OTHER_CALLER, STR(""));
 	case PROBLEM_OUTCOME_UNKNOWN:
 	case PROBLEM_OUTCOME_UNKNOWN_NOW:
