@@ -123,8 +123,7 @@ static bool can_honour(const struct upgrade *upgrade, int protocol, char out[REA
 static void refuse(const struct upgrade *upgrade, const char *why)
 {
 	attach_reply_set(&upgrade->attach->reply, ATTACH_MISCONFIGURED,
-			 "the gateway in %s is from an older release and %s; use another --data "
-			 "directory, or %s",
+			 "the gateway in %s is from an older release and %s; %s",
 			 upgrade->attach->data, why,
 			 release_1_is_background(upgrade->directory)
 				 ? "try again when its runs, MCP servers, writes and approvals "
@@ -138,7 +137,7 @@ static void announce(const struct attach_client *attach)
 
 	snprintf(text, sizeof(text),
 		 "the gateway in %s is from an older release and in use, so that release's rules "
-		 "and reports apply; to use this one now, pass another --data directory",
+		 "and reports apply until its runs and MCP sessions have ended",
 		 attach->data);
 	attach->notify(text);
 }

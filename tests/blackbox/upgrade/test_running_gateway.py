@@ -51,7 +51,8 @@ def runs(program, shell):
 
 
 def assert_refused(ran, cause):
-    assert ran.returncode == 2 and cause in ran.stderr and '--data' in ran.stderr and 'kill' not in ran.stderr
+    assert ran.returncode == 2 and cause in ran.stderr and 'kill' not in ran.stderr
+    assert 'another --data' not in ran.stderr  # there, every retry would be sent again
 
 
 def test_idle_gateway_is_replaced_and_its_results_replay(shell, api, programs):
