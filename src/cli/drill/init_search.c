@@ -644,6 +644,9 @@ static void state_limits(const struct attempt *it)
 		  "a record that the search hides, such as a draft, a closed item or one on a "
 		  "later page, can be written twice (docs/reference/search.md)",
 		  STR(""));
+	if (it->values.has_any)
+		init_note(write, "if the API lowercases a list's name, restrict '.*' in values",
+			  STR(""));
 	if (is_scan(it) && !template_has(search, STR(TEMPLATE_SINCE)) &&
 	    !template_has(search, STR(TEMPLATE_SINCE_UNIX)) &&
 	    !template_has(search, STR(TEMPLATE_MARKER)))

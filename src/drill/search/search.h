@@ -96,6 +96,7 @@ struct str search_derive_values(const struct str *values, size_t count, struct a
 struct search_values {
 	struct str lines;  /* probe.values as YAML; empty if no client's value is searched for */
 	struct str tested; /* for a message: each restricted placeholder with an example */
+	bool has_any;	   /* some placeholder may have any value */
 };
 
 /*

@@ -105,7 +105,6 @@ struct search_values search_derive_setting(struct searched_value **lists, size_t
 	static const char like[] = "like those that the search found";
 	struct str either = {0}, entries = {0};
 	struct search_values values = {0};
-	bool needs_mapping = false;
 
 	while (lists[0]) {
 		struct str texts[SEARCH_SAMPLES_MAX], name = lists[0]->name, one;
@@ -119,11 +118,11 @@ struct search_values search_derive_setting(struct searched_value **lists, size_t
 		}
 		if (str_contains(entries, key))
 			continue;
-		needs_mapping |= is_any;
+		values.has_any |= is_any;
 		one = is_any ? STR(".*") : search_derive_values(texts, count, mem);
-		entries =
-			arena_printf(mem, "%.*s%.*s%.*s'   # %s\n", STR_ARG(entries), STR_ARG(key),
-				     STR_ARG(one), is_any ? "it only selects the list" : like);
+		entries = arena_printf(
+			mem, "%.*s%.*s%.*s'   # %s\n", STR_ARG(entries), STR_ARG(key), STR_ARG(one),
+			is_any ? "a list's name; restrict it if the API respells names" : like);
 		one = arena_printf(mem, "|%.*s", STR_ARG(one));
 		if (!str_contains(either, one) &&
 		    (!either.len || either.len + one.len <= SETTINGS_PATTERN_MAX))
@@ -133,7 +132,7 @@ struct search_values search_derive_setting(struct searched_value **lists, size_t
 				mem, "%.*s%s{%.*s} values like `%.*s`", STR_ARG(values.tested),
 				values.tested.len ? " and " : "", STR_ARG(name), STR_ARG(example));
 	}
-	if (needs_mapping)
+	if (values.has_any)
 		values.lines = arena_printf(mem, "      values:\n%.*s", STR_ARG(entries));
 	else if (either.len)
 		values.lines =
