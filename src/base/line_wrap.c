@@ -3,17 +3,17 @@
 
 #include "base/terminal.h"
 
+#include <ctype.h>
 #include <sys/ioctl.h>
+#include <uniwidth.h>
 
 enum { HANGING_INDENT = 2, PRINTED_MAX = 16 << 20 };
 
-/* The length of what must stay on one row, at the start of `text`. */
-static size_t unbroken_length(struct str text)
+/* The length of the word at the start of `text`, with any quoted spaces. */
+static size_t word_length(struct str text)
 {
 	size_t len = 0;
 
-	if (str_starts_with(text, STR("counterfoil ")))
-		return text.len;
 	for (; len < text.len && text.at[len] != ' '; len++) {
 		char mark = text.at[len];
 		bool may_open = !len || text.at[len - 1] == '(' || text.at[len - 1] == '=';
@@ -26,6 +26,32 @@ static size_t unbroken_length(struct str text)
 	return len;
 }
 
+/* The length of what must stay on one row. In prose, punctuation after a word ends a command. */
+static size_t unbroken_length(struct str text)
+{
+	size_t len = word_length(text);
+
+	while (str_starts_with(text, STR("counterfoil ")) && len < text.len &&
+	       !(strchr(",;.", text.at[len - 1]) && isalnum((unsigned char)text.at[len - 2])))
+		len += 1 + word_length(str_from_index(text, len + 1));
+	return len;
+}
+
+size_t line_width(struct str text)
+{
+	return text.len ? (size_t)u8_width((const uint8_t *)text.at, text.len, "UTF-8") : 0;
+}
+
+void line_cut(struct buf *out, struct str text, size_t columns)
+{
+	size_t start = out->len, characters = columns;
+
+	do {
+		out->len = start;
+		terminal_append_cut(out, text, characters);
+	} while (line_width(str_from_index(buf_str(out), start)) > columns && --characters);
+}
+
 void line_wrap(struct buf *out, struct str line, size_t columns, size_t indent)
 {
 	for (size_t used = 0; line.len;) {
@@ -34,7 +60,7 @@ void line_wrap(struct buf *out, struct str line, size_t columns, size_t indent)
 		size_t width;
 
 		word.len = unbroken_length(word);
-		width = terminal_width(word);
+		width = line_width(word);
 		if (columns && used > indent && word.len && used + spaces + width > columns) {
 			buf_printf(out, "\n%*s", (int)indent, "");
 			used = indent;

@@ -7,6 +7,7 @@
 #include "cli/admin/admin_client.h"
 
 #include "base/curl_exchange.h"
+#include "base/line_wrap.h"
 #include "base/permissions.h"
 #include "base/shell_word.h"
 #include "base/terminal.h"
@@ -49,8 +50,9 @@ struct str admin_gateway_options(const struct command_call *call, struct arena *
 
 	for (size_t i = 0; i < OPTION_JSON; i++)
 		values[i] = option(call, i);
-	/* A background gateway is found from the working directory, which the user may leave. */
-	if (local_gateway_resumed() && realpath(local_gateway_resumed(), data)) {
+	/* A background gateway is found from the working directory, which a script may leave. */
+	if (!line_columns(stdout) && local_gateway_resumed() &&
+	    realpath(local_gateway_resumed(), data)) {
 		values[OPTION_DATA] = data;
 		values[OPTION_CONFIG] = NULL;
 		if (values[OPTION_KEY_FILE] && realpath(values[OPTION_KEY_FILE], key_file))

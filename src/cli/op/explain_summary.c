@@ -263,7 +263,7 @@ static struct str take_rows(struct buf *text, size_t rows, size_t *left, struct 
 	rows = MIN(rows, *left);
 	op_screen_wrap(text, width);
 	for (struct str rest = buf_str(text); rest.len && str_split(&rest, '\n', &line);) {
-		size_t height = (MAX(terminal_width(line), 1) - 1) / width + 1;
+		size_t height = (MAX(line_width(line), 1) - 1) / width + 1;
 
 		if (used + height + (rest.len > 0) > rows)
 			break;
@@ -284,8 +284,10 @@ static void view_write(const struct json_value *operation, struct arena *mem, st
 	const struct json_value *approval = op_member(operation, "approval");
 
 	op_append_fact(out, "Write", arena_printf(mem, "%.*s  %.*s", STR_ARG(name), STR_ARG(key)));
-	if (!op_member(operation, "remedies") || op_member(operation, "stalled_by"))
+	if (!op_count(op_member(operation, "remedies")) || op_member(operation, "stalled_by"))
 		op_append_fact(out, "State", op_state_text(operation, mem));
+	if (op_member(operation, "unblocked_by"))
+		op_append_fact(out, "", STR("It needs no action."));
 	op_append_fact(out, "Reference", json_member_str(operation, "reference"));
 	op_append_fact(out, "Refusals", op_refusals(operation, mem));
 	op_append_fact(out, "Reason", json_member_str(operation, "reason"));
@@ -316,8 +318,7 @@ void explain_screen(const struct json_value *operations, const struct explain_co
 	next = take_rows(out, rows, &rows, mem);
 	view_verdict(operations, coverage, IDENTICAL_LISTED_MAX, mem, out);
 	verdict = take_rows(out, VERDICT_ROWS_MAX, &rows, mem);
-	if (op_member(only, "remedies"))
-		pending_view_standing(only, out);
+	pending_view_next(only, options, out);
 	standing = take_rows(out, rows, &rows, mem);
 	view_gaps(coverage, false, out);
 	buf_append_str(out, notes);

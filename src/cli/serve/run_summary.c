@@ -175,7 +175,7 @@ static bool print_rows(struct str rows)
 		return false;
 	buf_init(&cut, LINE_MAX_BYTES);
 	for (; str_split(&rows, '\n', &row) && row.len; buf_clear(&cut)) {
-		terminal_append_cut(&cut, row, columns - strlen(INDENT));
+		line_cut(&cut, row, columns - strlen(INDENT));
 		fprintf(stderr, INDENT "%.*s\n", STR_ARG(buf_str(&cut)));
 	}
 	buf_fini(&cut);

@@ -39,10 +39,41 @@ static struct str local_time(struct str instant, struct arena *mem)
 	return arena_str(mem, str_from(text));
 }
 
-static void add_row(const struct json_value *operation, struct arena *mem, struct table *table)
+/* The path in a key would fill the column. Only its segments that tell these writes apart stay. */
+static struct str short_key(const struct json_value *operation, const struct json_value *all,
+			    struct arena *mem)
+{
+	struct str key = op_key_or_arguments(operation, mem), segment, theirs;
+	struct str rest = json_member_str(operation, "path");
+	const char *separator = " in ";
+
+	if (!str_ends_with(key, arena_printf(mem, ",%.*s", STR_ARG(rest))))
+		return key;
+	key.len -= rest.len + 1;
+	for (size_t depth = 0; str_split(&rest, '/', &segment); depth++) {
+		bool differs = false;
+
+		for (size_t i = 0; i < op_count(all) && !differs; i++) {
+			struct str path = json_member_str(all->array.items[i], "path");
+
+			for (size_t n = 0; n <= depth && str_split(&path, '/', &theirs); n++)
+				differs = n == depth && !str_equal(theirs, segment) &&
+					  str_equal(json_member_str(all->array.items[i], "action"),
+						    json_member_str(operation, "action"));
+		}
+		if (differs)
+			key = arena_printf(mem, "%.*s%s%.*s", STR_ARG(key), separator,
+					   STR_ARG(segment));
+		separator = differs ? "/" : separator;
+	}
+	return key;
+}
+
+static void add_row(const struct json_value *operation, struct str key, struct arena *mem,
+		    struct table *table)
 {
 	size_t others = op_count(op_member(operation, "executed_twice"));
-	struct str id = json_member_str(operation, "id"), key = op_key_or_arguments(operation, mem);
+	struct str id = json_member_str(operation, "id");
 	struct str state = op_state_text(operation, mem),
 		   token = json_member_str(operation, "token");
 	bool has_only_path = !key.len && !op_tool_name(operation, mem).len &&
@@ -99,7 +130,8 @@ void op_screen_list(const struct json_value *operations, enum op_screen_column l
 	if (!table_begin(&table, columns, TABLE_COLUMNS_MAX, op_count(operations), mem))
 		return;
 	for (size_t i = 0; i < op_count(operations); i++)
-		add_row(operations->array.items[i], mem, &table);
+		add_row(operations->array.items[i],
+			short_key(operations->array.items[i], operations, mem), mem, &table);
 	table_fit(&table, last_needed, width);
 	table_write(&table, out);
 }

@@ -66,7 +66,7 @@ void pending_view_earlier(const struct json_value *operation, struct buf *out)
 	op_append_fact(out, "Its error", json_member_str(write, "error"));
 }
 
-void pending_view_standing(const struct json_value *operation, struct buf *out)
+static void append_standing(const struct json_value *operation, struct buf *out)
 {
 	struct str cause = json_member_str(operation, "stalled_by");
 
@@ -80,15 +80,14 @@ void pending_view_standing(const struct json_value *operation, struct buf *out)
 		append_sending(operation, out);
 }
 
-void pending_view(const struct json_value *operation, struct str options, struct buf *out)
+void pending_view_next(const struct json_value *operation, struct str options, struct buf *out)
 {
 	const struct json_value *remedies = op_member(operation, "remedies");
 	struct str id = json_member_str(operation, "id");
 
 	if (!op_count(remedies))
 		return;
-	buf_append_byte(out, '\n');
-	pending_view_standing(operation, out);
+	append_standing(operation, out);
 	for (size_t i = 0; i < op_count(remedies); i++) {
 		if (remedies->array.items[i]->type == JSON_STRING)
 			append_commands(remedies->array.items[i]->string, id, options, out);
@@ -96,6 +95,13 @@ void pending_view(const struct json_value *operation, struct str options, struct
 	if (op_member(operation, "finish_by"))
 		buf_append_str(out, STR("  After any of these, the gateway does not send it by "
 					"itself.\n"));
+}
+
+void pending_view(const struct json_value *operation, struct str options, struct buf *out)
+{
+	if (op_count(op_member(operation, "remedies")))
+		buf_append_byte(out, '\n');
+	pending_view_next(operation, options, out);
 }
 
 void pending_view_list(const struct json_value *operations, struct str options, struct buf *out)

@@ -7,8 +7,8 @@
 /* Nothing for an operation that has ended, or that has a request in flight. */
 void pending_view(const struct json_value *operation, struct str options, struct buf *out);
 
-/* Its lines above the commands: the state, and whether the gateway will send the write. */
-void pending_view_standing(const struct json_value *operation, struct buf *out);
+/* The same without its empty line. */
+void pending_view_next(const struct json_value *operation, struct str options, struct buf *out);
 
 /* Its warning, if the operation awaits approval after an equal unknown write. */
 void pending_view_earlier(const struct json_value *operation, struct buf *out);

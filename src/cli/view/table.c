@@ -5,6 +5,7 @@
 #include "cli/view/table.h"
 
 #include "base/err.h"
+#include "base/line_wrap.h"
 #include "base/terminal.h"
 
 enum {
@@ -13,14 +14,19 @@ enum {
 	CELL_MAX = 4096, /* bytes of a cell */
 };
 
-static struct str clean(struct str text, size_t width_max, struct arena *mem)
+static size_t width_of(const struct table *table, struct str text)
+{
+	return table->is_fitted ? line_width(text) : terminal_width(text);
+}
+
+static struct str clean(const struct table *table, struct str text, size_t width_max)
 {
 	struct str cell;
 	struct buf out;
 
 	buf_init(&out, CELL_MAX);
-	terminal_append_cut(&out, text, width_max);
-	cell = arena_str(mem, buf_str(&out));
+	(table->is_fitted ? line_cut : terminal_append_cut)(&out, text, width_max);
+	cell = arena_str(table->mem, buf_str(&out));
 	buf_fini(&out);
 	return cell;
 }
@@ -52,7 +58,7 @@ void table_add(struct table *table, const struct str *texts)
 
 	require(table->row_count < table->rows_max);
 	for (size_t i = 0; i < table->column_count; i++)
-		row[i] = clean(texts[i], table->columns[i].width_max, table->mem);
+		row[i] = clean(table, texts[i], table->columns[i].width_max);
 	table->row_count++;
 }
 
@@ -60,7 +66,7 @@ static void measure(const struct table *table, size_t widths[TABLE_COLUMNS_MAX])
 {
 	for (size_t i = 0; i < table->row_count * table->column_count; i++) {
 		size_t *width_max = &widths[i % table->column_count];
-		size_t width = terminal_width(table->cells[i]);
+		size_t width = width_of(table, table->cells[i]);
 
 		*width_max = width > *width_max ? width : *width_max;
 	}
@@ -87,6 +93,7 @@ void table_fit(struct table *table, size_t last_needed, size_t width)
 	bool has_text[TABLE_COLUMNS_MAX] = {true};
 
 	require(width > 0 && count > 0);
+	table->is_fitted = true;
 	measure(table, widths);
 	for (size_t i = count; i < table->row_count * count; i++)
 		has_text[i % count] |= table->cells[i].len > 0;
@@ -105,8 +112,7 @@ void table_fit(struct table *table, size_t last_needed, size_t width)
 	}
 	for (size_t i = 0; i < table->row_count * count; i++)
 		if (widths[i % count])
-			table->cells[kept++] =
-				clean(table->cells[i], widths[i % count], table->mem);
+			table->cells[kept++] = clean(table, table->cells[i], widths[i % count]);
 }
 
 void table_write(const struct table *table, struct buf *out)
@@ -117,7 +123,7 @@ void table_write(const struct table *table, struct buf *out)
 	measure(table, widths);
 	for (size_t i = 0; i < table->row_count * table->column_count; i++) {
 		size_t column = i % table->column_count;
-		size_t blanks = widths[column] - terminal_width(table->cells[i]) + GAP;
+		size_t blanks = widths[column] - width_of(table, table->cells[i]) + GAP;
 
 		buf_append_str(out, table->cells[i]);
 		if (column + 1 < table->column_count)

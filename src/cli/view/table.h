@@ -26,6 +26,7 @@ struct table {
 	struct arena *mem;
 	struct str *cells; /* row by row, cleaned; the titles first */
 	size_t row_count, rows_max;
+	bool is_fitted; /* to a terminal, so widths are its columns instead of characters */
 };
 
 /* For at most `rows` rows; false where `mem` has no room for them. `columns` is borrowed. */

@@ -68,6 +68,25 @@ def test_list_has_one_row_for_each_write(desk):
         assert f'\n{write.operation}  ' in desk.pipe('op', 'list').stdout
 
 
+def test_list_tells_paths_apart_and_fits_wide_characters(desk):
+    desk.make('pay', 'INV-1')
+    assert re.search(r'pay +INV-1 +completed', desk.screen('op', 'list').rows[1])
+    Desk(desk.gate, desk.upstream, 22).make('pay', 'INV-1')
+    desk.make('pay', '支払い' * 15)
+    rows = desk.screen('op', 'list').rows
+    assert 'INV-1 in 22 ' in rows[2] and 'INV-1 in 1 ' in rows[3] and '…' in rows[1]
+    assert max(len(row) + sum(letter in '支払い' for letter in row) for row in rows) <= 80
+
+
+def test_explain_names_the_next_step(desk):
+    lost, waiting = desk.make('pay', 'INV-1', 502), desk.make('ask', 'INV-2')
+    assert f'    counterfoil approve {waiting.operation}' in desk.screen('op', 'explain', waiting.operation).lines
+    screen = desk.screen('op', 'explain', lost.operation)
+    [line] = [line for line in screen.lines if '--did-not' in line]
+    assert len(screen.rows) <= 24 and 'forwarded' in screen.text.partition('EVENT')[2], screen
+    assert desk.screen(*shlex.split(line)[1:]).status == 0 and desk.show(lost)['state'] != 'unknown'
+
+
 def test_list_keeps_what_its_filters_show(desk):
     # Shows a refusal's cause and an unknown write's status, and that a plain list mentions a hidden refusal.
     desk.make('pay', 'INV-1' + ' of May' * 12)

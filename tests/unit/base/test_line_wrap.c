@@ -27,6 +27,7 @@ static void prose_breaks_between_words(void **state)
 	expect("one two three four", 18, "one two three four\n");
 	expect("one two three four", 17, "one two three\n  four\n");
 	expect("  née  café x", 11, "  née  café\n  x\n");
+	expect("支払い 確認 ab", 11, "支払い 確認\n  ab\n");
 	expect("key /dev/shop/issues b", 10, "key\n  /dev/shop/issues b\n");
 	expect("the run's own client's line", 12, "the run's\n  own\n  client's\n  line\n");
 }
@@ -37,6 +38,8 @@ static void commands_stay_whole(void **state)
 	expect("Add 'POST /a by id' to it", 18, "Add\n  'POST /a by id'\n  to it\n");
 	expect("Next: counterfoil run -- ./agent --all", 20,
 	       "Next:\n  counterfoil run -- ./agent --all\n");
+	expect("Run counterfoil serve, or counterfoil run -- ls . -a", 20,
+	       "Run\n  counterfoil serve,\n  or\n  counterfoil run -- ls . -a\n");
 	expect("counterfoil: a `b c d", 16, "counterfoil: a\n  `b c d\n");
 }
 
