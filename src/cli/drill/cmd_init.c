@@ -309,17 +309,22 @@ static void print_drills(const struct init_writes *all, struct str file, char *c
 {
 	bool has_probe = count_settings(file, STR("\n    probe:")) >
 			 count_settings(file, STR("\n    marker:"));
+	bool is_brief;
 
 	for (size_t i = 0; i < all->count; i++)
 		has_probe |= all->writes[i].request->has_probe;
-	puts("Next, in a test environment:");
+	is_brief = has_probe && all->notes.is_collecting;
+	printf("Next, in a test environment%s:\n",
+	       is_brief ? " (the skipped cases test the probe, with a --reset)" : "");
 	print_drill(all,
 		    has_probe ? "--skip lost-response --skip error-before --skip error-after " : "",
 		    command);
-	puts(has_probe ? "The skipped cases test the probe, and need a --reset "
-			 "(docs/reference/init.md)."
-		       : "If a second run would make other writes, add --reset to restore the test "
-			 "data.");
+	if (!is_brief)
+		puts(has_probe ? "The skipped cases test the probe, and need a --reset "
+				 "(docs/reference/init.md)."
+			       : "If a second run would make other writes, add --reset to restore "
+				 "the test "
+				 "data.");
 }
 
 static struct str name_data(const struct init_writes *all, struct arena *mem)

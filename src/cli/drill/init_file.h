@@ -53,6 +53,9 @@ void init_note(const struct init_write *write, const char *text, struct str deta
 /* Prints the table, and the caveats that were collected. */
 void init_screen_print(const struct init_writes *all);
 
+/* Prints the lines below a caveat. Each is cut to one row, unless it has options to paste. */
+void init_print_details(struct str lines, struct arena *mem);
+
 /* init_recovery.c. The first appends to a file that ends with the action. False after a message. */
 bool init_recovery_write_finish(const struct init_writes *all, const struct init_write *write,
 				enum search_proof proof, struct arena *mem, struct buf *out);

@@ -11,7 +11,8 @@
 
 #include <sys/param.h>
 
-#define SUGGESTED "10m"
+#define SUGGESTED   "10m"
+#define TRY_ANOTHER "keep this rule, or try another --search (docs/reference/search.md)"
 #define ADD_FINISH                                                                                 \
 	"a missing write is made only if its client retries. Unless a late one can do harm, add "  \
 	"--finish " SUGGESTED
@@ -121,22 +122,24 @@ void init_recovery_advise(const struct init_write *write, enum search_proof proo
 	if (proof == SEARCH_PROVED_BOTH) {
 		if (!is_tool)
 			init_note(write,
-				  has_long_period(write) ? ADD_FINISH
-							 : ADD_FINISH
+				  write->notes->is_collecting ? "a lost write needs a retry or "
+								"--finish (docs/reference/init.md)"
+				  : has_long_period(write)    ? ADD_FINISH
+							      : ADD_FINISH
 					  " and, in its rule, `for " SUGGESTED "`",
 				  STR(""));
 		return;
 	}
-	init_note(write,
-		  proof ? "a write that never arrived waits for an operator. Either keep this "
-			  "rule, or try another --search (docs/reference/search.md)"
+	init_note(
+		write,
+		proof && write->notes->is_collecting ? TRY_ANOTHER
+		: proof ? "a write that never arrived waits for an operator. Either " TRY_ANOTHER
 			: "no probe, so an unknown outcome waits for an operator. Either keep this "
 			  "rule, or add a --search (docs/reference/search.md)",
-		  arena_printf(mem, "--protect %s --search %s%s%s",
-			       SHELL_WORD(rule_of(write, "", mem)),
-			       SHELL_WORD(search_of(write, mem)),
-			       rule_allows_equal_writes(key) ? " --marker FIELD" : "",
-			       is_tool ? "" : " --finish " SUGGESTED));
+		arena_printf(mem, "--protect %s --search %s%s%s",
+			     SHELL_WORD(rule_of(write, "", mem)), SHELL_WORD(search_of(write, mem)),
+			     rule_allows_equal_writes(key) ? " --marker FIELD" : "",
+			     is_tool ? "" : " --finish " SUGGESTED));
 	if (key->is_per_content)
 		init_note(write, "if losing it is worse than repeating it, use `hold 0s` instead",
 			  arena_printf(mem, "--protect %s",

@@ -62,6 +62,21 @@ void init_note(const struct init_write *write, const char *text, struct str deta
 	note->count++;
 }
 
+void init_print_details(struct str lines, struct arena *mem)
+{
+	size_t width = str_starts_with(lines, STR("--")) ? 0 : line_columns(stderr);
+	struct str line;
+	struct buf row;
+
+	buf_init(&row, SETTINGS_FILE_MAX);
+	for (; lines.len && str_split(&lines, '\n', &line); buf_clear(&row)) {
+		terminal_append_cut(&row, join(STR(" "), " ", str_trim(line), mem),
+				    width ? width : SIZE_MAX);
+		fprintf(stderr, "%.*s\n", STR_ARG(buf_str(&row)));
+	}
+	buf_fini(&row);
+}
+
 static void print_notes(const struct init_writes *all, struct arena *mem)
 {
 	size_t count = 0;
@@ -71,7 +86,7 @@ static void print_notes(const struct init_writes *all, struct arena *mem)
 	for (const struct init_note *it = all->notes.first; it; it = it->next) {
 		struct str subject =
 			arena_printf(mem, "write%s %s", it->count > 1 ? "s" : "", it->numbers.at);
-		struct str inside = it->is_mixed ? it->details : it->first, below = STR(""), line;
+		struct str inside = it->is_mixed ? it->details : it->first, below = STR("");
 
 		if (!str_contains(it->text, STR("%s"))) {
 			below = it->first;
@@ -82,10 +97,7 @@ static void print_notes(const struct init_writes *all, struct arena *mem)
 			   it->text, inside, mem);
 		if (count > NOTES_WITH_OPTIONS_MAX && str_starts_with(below, STR("--")))
 			continue;
-		while (below.len && str_split(&below, '\n', &line)) {
-			terminal_print(stderr, join(STR(" "), " ", str_trim(line), mem));
-			fputc('\n', stderr);
-		}
+		init_print_details(below, mem);
 	}
 }
 

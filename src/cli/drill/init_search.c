@@ -104,8 +104,9 @@ static bool explain(struct attempt *it, const char *why)
 	struct str body = inquiry_show(buf_str(&ask->body), &it->mem);
 	struct str status = arena_printf(&it->mem, "%.0d%s", ask->status, ask->status ? " " : "");
 
-	return give_up(it, arena_printf(&it->mem, "%s\n  search: %.*s\n  answer: %.*s%.*s", why,
-					STR_ARG(target), STR_ARG(status), STR_ARG(body))
+	return give_up(it, arena_printf(&it->mem, "%s\n  search: %.*s\n  answer: %.*s%.*s%s", why,
+					STR_ARG(target), STR_ARG(status), STR_ARG(body),
+					body.len < ask->body.len ? "…" : "")
 				   .at);
 }
 
@@ -669,8 +670,11 @@ static void warn(struct attempt *it)
 
 	if (sent->marker == TRACED_COMMENT)
 		init_note(write,
-			  "warning: in plain text, readers see the marker, an HTML comment. If the "
-			  "API limits the text's length, set marker.max_length",
+			  write->notes->is_collecting
+				  ? "warning: readers may see the marker (docs/reference/search.md)"
+				  : "warning: in plain text, readers see the marker, an HTML "
+				    "comment. If the "
+				    "API limits the text's length, set marker.max_length",
 			  STR(""));
 	if (embedded.len)
 		init_note(write,
@@ -782,7 +786,9 @@ enum search_proof init_search_run(const struct init_search *search,
 	if (!writes->write->notes->is_collecting || (!proof && writes->may_ask)) {
 		command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof],
 				STR_ARG(line));
-		while (str_split(&it.why, '\n', &line))
+		if (writes->write->notes->is_collecting)
+			init_print_details(it.why, &it.mem);
+		while (!writes->write->notes->is_collecting && str_split(&it.why, '\n', &line))
 			command_message("%.*s", STR_ARG(line));
 	} else if (proof != SEARCH_PROVED_BOTH) {
 		init_note(writes->write,

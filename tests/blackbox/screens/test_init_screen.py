@@ -8,7 +8,7 @@ import pytest
 
 from harness.screen import COLUMNS, ROWS, Screen
 
-from .four_writes import COMMENTS, ISSUES, MARKED, PATHS, PULLS, RELEASES, FourWrites, protect, search
+from .four_writes import COMMENTS, ISSUES, MARKED, PATHS, PULLS, RELEASES, Forge, FourWrites, protect, search
 
 DRILL = '  counterfoil drill --config counterfoil.yaml '
 WITHOUT_SEARCHES = [word for path in PATHS for word in protect(path)]
@@ -37,8 +37,8 @@ CASES = {
         [*by_key(ISSUES, 'title'), *protect(COMMENTS), *search(COMMENTS), *MARKED,
          *protect(PULLS, 'per task'), *search(PULLS), *MARKED, *protect(RELEASES, 'per content')],
         ['probe', 'finish', 'finish', 'operator'],
-        ['write 1: an empty result counts only for {title} values', 'write 1: a missing write is made only if',
-         'writes 1, 2, 3: a record that the search hides', 'warning: writes 2, 3: in plain text, readers see',
+        ['write 1: an empty result counts only for {title} values', 'write 1: a lost write needs a retry',
+         'writes 1, 2, 3: a record that the search hides', 'warning: writes 2, 3: readers may see',
          'write 3: the scan reads one page', 'write 4: no probe', 'write 4: if losing it is worse']),
     'searches by key': (
         [*by_key(ISSUES, 'title'), *protect(COMMENTS, 'per content hold 0s'), *by_key(PULLS, 'head'),
@@ -69,6 +69,22 @@ def test_result_fits_one_screen(user: FourWrites, rules: list[str], rows: list[s
     assert recoveries(shown) == rows and [shown.text.count(caveat) for caveat in caveats] == [1] * len(caveats)
     assert all(line.startswith(('  --protect', DRILL)) for line in shown.lines if len(line) > COLUMNS)
     assert sum(line.startswith(DRILL) and line.endswith('-- ./agent') for line in shown.lines) == 1
+
+
+def test_a_search_that_ignores_its_filter_fits(user: FourWrites) -> None:
+    """Its verdict appears once, and the quoted answer takes one row."""
+    class Unfiltered(Forge):
+        def do_GET(self) -> None:
+            self.path = self.path.partition('?tag_name=')[0]
+            super().do_GET()
+
+    user.api.RequestHandlerClass = Unfiltered
+    shown = init(user, [*by_key(RELEASES, 'tag_name'), *by_key(ISSUES, 'title'), *protect(COMMENTS), *search(COMMENTS),
+                        *MARKED, *protect(PULLS), *search(PULLS), '--marker', 'body'])
+    assert shown.status == 0 and len(shown.rows) <= ROWS and recoveries(shown)[3] == 'found only'
+    assert shown.text.count('never arrived') == 1 and 'try another --search' in shown.text
+    [answer] = [line for line in shown.lines if line.startswith('  answer: 200 [')]
+    assert len(answer) == COLUMNS and answer.endswith('…')
 
 
 def test_result_follows_the_questions(user: FourWrites) -> None:

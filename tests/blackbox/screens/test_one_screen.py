@@ -20,7 +20,7 @@ def check_init(user: FourWrites) -> None:
     assert (shown.status, user.made()) == (0, ONCE) and user.file.read_text().count('finish: 10m') == 4
     assert len(shown.rows) <= ROWS and shown.rows == shown.lines and shown.text.startswith('Wrote counterfoil.yaml.')
     assert all(f'{number} finish POST {path} ' in shown.text for number, path in enumerate(PATHS, 1))
-    for caveat in ('all writes: in plain text, readers see', 'all writes: a record that the search hides',
+    for caveat in ('all writes: readers may see the marker', 'all writes: a record that the search hides',
                    'writes 3, 4: the scan reads one page'):
         assert caveat in shown.text and shown.text.count(caveat.partition(': ')[2]) == 1
     assert '  counterfoil drill --config counterfoil.yaml -- ./agent' in shown.lines
