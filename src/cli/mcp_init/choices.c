@@ -1,31 +1,38 @@
 /* Offers remote servers and tools to a user who gave no rule (see rules.h). */
 #include "cli/mcp_init/rules.h"
 
+#include "base/line_wrap.h"
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
 #include "mcp/protocol/message.h"
 
-enum { TITLE_WIDTH = 34, DESCRIPTION_WIDTH = 38 };
+#include <sys/param.h>
+
+enum { NUMBER_WIDTH = 6, TITLE_WIDTH = 34, TITLE_WIDTH_MAX = 52, DESCRIPTION_WIDTH = 38 };
 
 struct offer {
 	struct found_tool **tools;
 	size_t count;
 };
 
-static void print_tool(const struct found_tool *tool, size_t number, struct editor *editor)
+static void print_tool(const struct found_tool *tool, size_t number, size_t title_width,
+		       struct editor *editor)
 {
 	struct str description = span_text(editor, SPAN_AT(tool->definition, "description"));
+	size_t columns = line_columns(stdout), room;
 	struct buf line;
 
 	buf_init(&line, (size_t)4 * INIT_LINE_SIZE);
 	terminal_append(&line, tool->title);
-	while (terminal_width(buf_str(&line)) < TITLE_WIDTH && buf_append_byte(&line, ' ') == 0)
+	while (terminal_width(buf_str(&line)) < title_width && buf_append_byte(&line, ' ') == 0)
 		continue;
 	buf_append_byte(&line, ' ');
 	description = str_from_index(description, str_span(description, " \t\r\n"));
-	terminal_append_cut(&line, str_cut(description, str_find(description, '\n')),
-			    DESCRIPTION_WIDTH);
+	room = columns - MIN(columns, NUMBER_WIDTH + terminal_width(buf_str(&line)));
+	if (!columns || room > 1)
+		terminal_append_cut(&line, str_cut(description, str_find(description, '\n')),
+				    columns ? room : DESCRIPTION_WIDTH);
 	printf("%4zu  %.*s\n", number, STR_ARG(str_trim(buf_str(&line))));
 	buf_fini(&line);
 }
@@ -34,11 +41,15 @@ static void print_tool(const struct found_tool *tool, size_t number, struct edit
 static struct offer print_offer(struct found *found)
 {
 	struct offer offer = {0};
-	size_t all = 0;
+	size_t all = 0, width = TITLE_WIDTH;
 
 	for (const struct found_server *server = found->servers; server; server = server->next) {
-		for (const struct found_tool *tool = server->tools; tool; tool = tool->next)
+		for (const struct found_tool *tool = server->tools; tool; tool = tool->next) {
 			all++;
+			if (tool->is_offered && line_columns(stdout))
+				width = MAX(width,
+					    MIN(terminal_width(tool->title) + 1, TITLE_WIDTH_MAX));
+		}
 	}
 	offer.tools = arena_alloc(&found->editor.mem, (all + 1) * sizeof(struct found_tool *));
 	for (const struct found_server *server = found->servers; offer.tools && server;
@@ -50,7 +61,7 @@ static struct offer print_offer(struct found *found)
 				puts("\nThese tools do not say that they only read, or are safe to "
 				     "repeat:");
 			offer.tools[offer.count++] = tool;
-			print_tool(tool, offer.count, &found->editor);
+			print_tool(tool, offer.count, width, &found->editor);
 		}
 	}
 	fflush(stdout);

@@ -90,6 +90,7 @@ static bool list_tools(const struct command_call *call, const struct tool_rule *
 		return false;
 	}
 	found_list_tools(found);
+	found_print_notes(found);
 	return true;
 }
 

@@ -154,7 +154,8 @@ static struct str explain_bridge(struct str why, struct str *log)
 	return why;
 }
 
-static void report_failure(const struct job *job, struct str why, struct str log)
+static void report_failure(const struct job *job, struct str why, struct str log,
+			   struct found *found)
 {
 	struct str line;
 	struct buf shown;
@@ -164,8 +165,9 @@ static void report_failure(const struct job *job, struct str why, struct str log
 		why = explain_bridge(why, &log);
 	job->server->has_unreached |= job->launch->runs_bridge;
 	log = str_from_index(log, log.len > LOG_TAIL ? log.len - LOG_TAIL : 0);
-	command_message("%s: %.*s", job->server->name.at,
-			STR_ARG(why.len ? why : STR("the server did not list its tools in time")));
+	why = why.len ? why : STR("the server did not list its tools in time");
+	found_note(found, "", job->server->name,
+		   arena_printf(&found->editor.mem, ": %.*s", STR_ARG(why)));
 	buf_init(&shown, (size_t)2 * LOG_TAIL);
 	for (size_t i = 0; i < log.len; i++)
 		left += log.at[i] == '\n';
@@ -191,15 +193,21 @@ static bool can_declare(struct str name)
 	return name.len && name.len <= MCP_TOOL_NAME_MAX;
 }
 
-static void add_tool(struct found_server *server, struct str definition, struct editor *editor)
+static void add_tool(struct found_server *server, struct str definition, struct found *found)
 {
+	struct editor *editor = &found->editor;
 	struct str name = span_text(editor, SPAN_AT(definition, "name"));
 	struct found_tool **link = &server->tools;
 	unsigned flags = mcp_tool_flags(definition);
 
 	if (!can_declare(name)) {
-		command_message("%s: no action can name the tool \"%.*s\"", server->name.at,
-				STR_ARG(str_cut(name, MCP_TOOL_NAME_MAX)));
+		found_note(found,
+			   arena_printf(&editor->mem, "%s: no action can name the tool ",
+					server->name.at)
+				   .at,
+			   arena_printf(&editor->mem, "\"%.*s\"",
+					STR_ARG(str_cut(name, MCP_TOOL_NAME_MAX))),
+			   STR(""));
 		return;
 	}
 	while (*link && !str_equal((*link)->name, name))
@@ -217,7 +225,7 @@ static void add_tool(struct found_server *server, struct str definition, struct 
 	(*link)->is_offered |= flags & TOOL_WRITES && flags & TOOL_NOT_IDEMPOTENT;
 }
 
-static void finish(struct job *job, struct editor *editor)
+static void finish(struct job *job, struct found *found)
 {
 	struct str output, log, definition;
 	int status = -1;
@@ -226,13 +234,13 @@ static void finish(struct job *job, struct editor *editor)
 		return;
 	if (job->pid > 0)
 		waitpid(job->pid, &status, 0);
-	output = take_file(job->output, MCP_MESSAGE_MAX, &editor->mem);
-	log = take_file(job->log, BRIDGE_LOG_MAX, &editor->mem);
+	output = take_file(job->output, MCP_MESSAGE_MAX, &found->editor.mem);
+	log = take_file(job->log, BRIDGE_LOG_MAX, &found->editor.mem);
 	if (status != 0)
 		report_failure(job, job->pid > 0 ? output : STR("too many processes or open files"),
-			       log);
+			       log, found);
 	while (status == 0 && output.len && str_split(&output, '\n', &definition))
-		add_tool(job->server, definition, editor);
+		add_tool(job->server, definition, found);
 	job->server = NULL;
 }
 
@@ -251,7 +259,7 @@ void found_list_tools(struct found *found)
 			if (launch->is_unpicked)
 				continue;
 			count++;
-			finish(job, &found->editor);
+			finish(job, found);
 			*job = (struct job){server, launch, -1, memfd_create("tools", MFD_CLOEXEC),
 					    memfd_create("log", MFD_CLOEXEC)};
 			if (job->output >= 0 && job->log >= 0 && (job->pid = fork()) == 0)
@@ -259,5 +267,5 @@ void found_list_tools(struct found *found)
 		}
 	}
 	for (size_t i = 0; i < JOBS_MAX; i++)
-		finish(&jobs[(count + i) % JOBS_MAX], &found->editor);
+		finish(&jobs[(count + i) % JOBS_MAX], found);
 }

@@ -3,6 +3,7 @@ cli_sources += files(
   'cmd_mcp_init.c',
   'entries.c',
   'listing.c',
+  'notes.c',
   'rules.c',
   'tool_file.c',
 )

@@ -193,7 +193,7 @@ static void report_missing_field(const struct found_tool *tool, const struct rul
 
 /* False after a message. */
 static bool check_field(const struct found_tool *tool, const struct rule_part *part,
-			const struct json_value *root)
+			const struct json_value *root, struct found *found)
 {
 	const struct json_value *schema = resolve(root, root);
 	struct str pointer = part->pointer;
@@ -216,17 +216,18 @@ static bool check_field(const struct found_tool *tool, const struct rule_part *p
 		schema = resolve(root, properties->object.members[i].value);
 	}
 	if (pointer.len || is_optional)
-		command_message("warning: the schema of %s does not %s the field `%.*s`; a call "
-				"without it is refused",
-				tool->title.at, pointer.len ? "confirm" : "require",
-				STR_ARG(part->name));
+		found_note(
+			found, "warning: the schema of ", tool->title,
+			arena_printf(&found->editor.mem,
+				     " does not %s the field `%.*s`; a call without it is refused",
+				     pointer.len ? "confirm" : "require", STR_ARG(part->name)));
 	return true;
 }
 
 /* False after a message. */
 static bool choose_rule(const struct tool_rule *rules, size_t count,
 			const struct found_server *server, struct found_tool *tool,
-			struct editor *editor)
+			struct found *found)
 {
 	const struct tool_rule *rival = NULL;
 	const struct rule_unique *key;
@@ -251,19 +252,19 @@ static bool choose_rule(const struct tool_rule *rules, size_t count,
 		return false;
 	}
 	if (tool->rule && !tool->may_write)
-		command_message("warning: %s says that it only reads, but a rule matches it, so a "
-				"repeated call is refused or replayed",
-				tool->title.at);
+		found_note(found, "warning: ", tool->title,
+			   STR(" says that it only reads, but a rule matches it, so a "
+			       "repeated call is refused or replayed"));
 	else if (tool->rule && !tool->is_offered)
-		command_message(
-			"warning: %s says that it is idempotent, so a retry is harmless; with "
-			"a rule, a wanted repeat may get an old result and change nothing",
-			tool->title.at);
+		found_note(found, "warning: ", tool->title,
+			   STR(" says that it is idempotent, so a retry is harmless; with "
+			       "a rule, a wanted repeat may get an old result and change nothing"));
 	key = tool->rule ? &tool->rule->key.named.unique : NULL;
 	for (size_t i = 0; key && i < key->count; i++)
-		is_valid &=
-			check_field(tool, &key->by[i],
-				    span_parse(editor, SPAN_AT(tool->definition, "inputSchema")));
+		is_valid &= check_field(
+			tool, &key->by[i],
+			span_parse(&found->editor, SPAN_AT(tool->definition, "inputSchema")),
+			found);
 	return is_valid;
 }
 
@@ -287,7 +288,8 @@ bool tool_rules_apply(const struct tool_rule *rules, size_t count, struct found 
 		is_valid &= has_match(&rules[i], found);
 	for (struct found_server *server = found->servers; server; server = server->next) {
 		for (struct found_tool *tool = server->tools; tool; tool = tool->next)
-			is_valid &= choose_rule(rules, count, server, tool, &found->editor);
+			is_valid &= choose_rule(rules, count, server, tool, found);
 	}
+	found_print_notes(found);
 	return is_valid;
 }

@@ -48,6 +48,7 @@ struct found {
 	struct editor editor; /* owns all of it */
 	struct found_file *files;
 	struct found_server *servers;
+	struct found_note *notes; /* that wait to be printed */
 	unsigned file_count;
 	bool are_files_named;
 	bool is_brief;	 /* only the entries with a problem are shown */
@@ -65,5 +66,15 @@ void found_pick(struct found_server *server);
 
 /* listing.c: starts each server, adds its tools, and names those that fail. */
 void found_list_tools(struct found *found);
+
+/*
+ * notes.c: a caveat about a tool or a server. A pipe gets it at once. A terminal gets it from
+ * found_print_notes(), once for all names with the same text around them. It keeps the strings.
+ */
+void found_note(struct found *found, const char *before, struct str name, struct str after);
+void found_print_notes(struct found *found);
+
+/* notes.c: lists the first `max` lines of `names`, as in "mail/send, reply and 9 more". */
+const char *found_names(struct str names, size_t max, struct arena *mem);
 
 #endif

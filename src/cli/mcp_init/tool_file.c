@@ -1,6 +1,7 @@
 /* Writes the chosen tools' actions with the functions of `init`, and says what to do next. */
 #include "cli/mcp_init/tool_file.h"
 
+#include "base/line_wrap.h"
 #include "base/shell_word.h"
 #include "cli/drill/init_file.h"
 #include "cli/drill/init_output.h"
@@ -17,8 +18,8 @@
 	"# The MCP tools that must not repeat. Apply it with: counterfoil mcp install --config "   \
 	"FILE\n# After an edit, restart the host.\n"
 
-enum { MAX_WAIT_SECONDS = 5 };
-enum group { GROUP_PROTECTED, GROUP_RECORDED, GROUP_UNLISTED, GROUPS };
+enum { MAX_WAIT_SECONDS = 5, NAMES_SHOWN_MAX = 32, PROTECTED_ROWS = 3, UNPROTECTED_ROWS = 2 };
+enum group { GROUP_PROTECTED, GROUP_APPROVED, GROUP_RECORDED, GROUP_UNLISTED, GROUPS };
 
 struct draft {
 	struct found *found;
@@ -100,8 +101,8 @@ static void add_result(struct draft *draft, enum group group, struct str name, c
 
 	if (isatty(STDOUT_FILENO))
 		*list = arena_printf(&draft->found->editor.mem, "%.*s%s%s%s", STR_ARG(*list),
-				     list->len ? ", " : "", name.at, brief);
-	else
+				     list->len ? "\n" : "", name.at, brief);
+	else if (fact)
 		host_print("  %s: %s", name.at, fact);
 }
 
@@ -118,16 +119,19 @@ static void add_server(struct draft *draft, const struct found_server *server)
 
 	for (const struct found_tool *tool = server->tools; tool; tool = tool->next) {
 		others += !tool->rule && tool->may_write;
+		if (!tool->rule && tool->may_write)
+			add_result(draft, GROUP_RECORDED, tool->title, NULL, "");
 		if (tool->rule)
-			add_result(draft, GROUP_PROTECTED, tool->title,
+			add_result(draft, tool->needs_approval ? GROUP_APPROVED : GROUP_PROTECTED,
+				   tool->title,
 				   tool->needs_approval ? "protected, and waits for approval"
 							: "protected",
-				   tool->needs_approval ? " (with approval)" : "");
+				   "");
 	}
 	snprintf(fact, sizeof(fact), "%u tool%s that may write %s only recorded", others,
 		 others == 1 ? "" : "s", others == 1 ? "is" : "are");
-	if (others)
-		add_result(draft, GROUP_RECORDED, server->name, fact, "");
+	if (others && !isatty(STDOUT_FILENO))
+		host_print("  %s: %s", server->name.at, fact);
 	if (server->is_incomplete || server->has_unreached)
 		add_result(draft, GROUP_UNLISTED, server->name, causes[cause][0], causes[cause][1]);
 }
@@ -269,23 +273,48 @@ static int take_next_step(const struct command_call *call, struct draft *draft)
 	return EXIT_DONE;
 }
 
+/* Prints what is protected, or what is not, with as many names as fit its rows. */
+static void print_groups(struct draft *draft, bool is_protected)
+{
+	struct str one = draft->groups[is_protected ? GROUP_PROTECTED : GROUP_UNLISTED],
+		   text = STR("");
+	struct str two = draft->groups[is_protected ? GROUP_APPROVED : GROUP_RECORDED];
+	size_t rows = is_protected ? PROTECTED_ROWS : UNPROTECTED_ROWS, used = SIZE_MAX;
+	const char *separator = one.len && two.len ? "; " : "";
+	struct arena *mem = &draft->found->editor.mem;
+	struct buf wrapped;
+
+	buf_init(&wrapped, SETTINGS_FILE_MAX);
+	for (size_t max = NAMES_SHOWN_MAX; max && used > rows; max--) {
+		if (is_protected)
+			text = arena_printf(mem, "Wrote %s. Protected%s%s%s%s%s.", draft->file,
+					    one.len ? ": " : " ", found_names(one, max, mem),
+					    separator, two.len ? "with approval: " : "",
+					    found_names(two, max, mem));
+		else
+			text = arena_printf(mem, "Not protected: %s%s%s%s.",
+					    found_names(one, SIZE_MAX, mem), separator,
+					    found_names(two, max, mem),
+					    two.len ? " (only recorded)" : "");
+		buf_clear(&wrapped);
+		line_wrap(&wrapped, text, line_columns(stdout), 2);
+		for (size_t i = used = 0; i < wrapped.len; i++)
+			used += wrapped.at[i] == '\n';
+	}
+	buf_fini(&wrapped);
+	if (one.len || two.len)
+		line_print(stdout, "", text);
+}
+
 static void print_result(struct draft *draft)
 {
-	const struct str *groups = draft->groups;
-
 	if (!isatty(STDOUT_FILENO))
 		host_print("Wrote %s:", draft->file);
 	for (const struct found_server *server = draft->found->servers; server;
 	     server = server->next)
 		add_server(draft, server);
-	if (groups[GROUP_PROTECTED].len)
-		host_print("Wrote %s. Protected: %s.", draft->file, groups[GROUP_PROTECTED].at);
-	if (groups[GROUP_RECORDED].len)
-		host_print("Not protected: %.*s%sthe other tools of %s, which are only recorded.",
-			   STR_ARG(groups[GROUP_UNLISTED]),
-			   groups[GROUP_UNLISTED].len ? ", and " : "", groups[GROUP_RECORDED].at);
-	else if (groups[GROUP_UNLISTED].len)
-		host_print("Not protected: %s.", groups[GROUP_UNLISTED].at);
+	print_groups(draft, true);
+	print_groups(draft, false);
 	if (draft->has_no_hold || draft->has_hold)
 		puts("Only an identical call from the same project is a retry, so a reworded one "
 		     "runs.");

@@ -299,7 +299,7 @@ static void print_coverage(const struct installer *installer, bool is_dry_run)
 	unsigned remote = installer->servers[REWRITE_REMOTE];
 	unsigned other = installer->servers[REWRITE_UNPROTECTED], all = protected + remote + other;
 
-	if (installer->changed_files)
+	if (installer->changed_files && !installer->offer)
 		puts("If the host allows only listed server commands, add the new command lines.");
 	install_coverage_print(&installer->coverage, installer->rewrite.config);
 	printf("%u of %u servers %sprotected.\n", protected - installer->without_rule, all,
@@ -366,6 +366,9 @@ static int handle_files(const struct command_call *call, const struct install_of
 		puts("Restart the host to apply the change.");
 	else if (is_dry_run || !installer.changed_files)
 		puts(is_dry_run ? "Dry run: nothing was changed." : "Nothing was changed.");
+	else if (offer)
+		puts("Restart the host. If it allows only listed server commands, add the new "
+		     "ones.");
 	else
 		printf("Changed %u file%s. Restart the host to apply the change.\n",
 		       installer.changed_files, installer.changed_files == 1 ? "" : "s");

@@ -1,5 +1,6 @@
 """mcp init and mcp install in a terminal of 80 columns."""
 import json
+import re
 import shutil
 
 import pytest
@@ -11,8 +12,8 @@ from mcp.test_remote_entries import NPX, URL
 from mcp.user import User
 
 ROWS = 12
-PROTECTED = ('Protected: github/create_issue, github/merge_pull_request (with approval), slack/post_message, '
-             'linear/write')
+PROTECTED = ('Protected: github/create_issue, slack/post_message, linear/write; '
+             'with approval: github/merge_pull_request.')
 
 
 @pytest.fixture
@@ -51,8 +52,8 @@ def test_the_result_and_the_installation_fit(user, installs):
     """A program outside a build directory is also copied for the hosts."""
     shown = guide(user, installs, program=shutil.copy(BINARY, user.home / 'download'))
     assert len(result(shown)) <= ROWS and PROTECTED in shown.text
-    assert ('Not protected: wiki (remote, not picked), and the other tools of github, slack, linear, notes, '
-            'which are only recorded.') in shown.text and 'a reworded one runs' in shown.text
+    assert 'Not protected: wiki (remote, not picked); github/write, typed, ' in shown.text
+    assert re.search(r' and \d+ more \(only recorded\)', shown.text) and 'a reworded one runs' in shown.text
     assert (shown.lines[-1] == '3 of 5 servers protected.') == (installs == 'y')
     assert (shown.lines[-1] == '  counterfoil mcp install --config counterfoil.yaml') == (installs == 'n')
     assert ('--wrap' in (user.project / '.mcp.json').read_text()) == (installs == 'y')
@@ -66,6 +67,38 @@ def test_with_options_the_whole_output_fits(user):
     piped = user.init('--output', 'other.yaml', *rules).stdout
     assert '\nWrote other.yaml:\n  github/create_issue: protected\n' in piped and 'notes: ' in piped
     assert '3 of 5 servers protected' in show(user, 'install', '--yes', '--config', 'counterfoil.yaml').text
+
+
+def test_a_caveat_appears_once_with_its_tools(user):
+    deletes = [{'name': f'delete_{name}', 'annotations': {'idempotentHint': True}}
+               for name in ('entities', 'observations', 'relations')]
+    user.add(memory=user.server('memory', *deletes, *(f'create_thing_{n}' for n in range(20))))
+    rules = ('--approve', 'memory/delete_*', '--protect', 'memory/create_*')
+    shown = show(user, 'init', '--yes', *rules)
+    assert len(shown.rows) <= ROWS and shown.text.count('idempotent') == 1
+    assert 'each of memory/delete_entities, delete_observations, delete_relations says' in shown.text
+    assert re.search(r'Protected: memory/create_thing_0, .* and \d+ more; with approval: memory/delete_', shown.text)
+    piped = user.init('--output', 'other.yaml', *rules)
+    assert piped.stderr.count('idempotent') == 3 and piped.stdout.count(': protected') == 23
+
+
+def test_other_caveats_are_grouped_too(user):
+    user.add(hub=user.server('hub', 'pay', 'pay_later', 'a*', 'b*'), one={'command': 'absent'},
+             two={'command': 'absent'})
+    shown = show(user, 'init', '--yes', '--protect', 'hub/pay* by memo', '--protect', '*/look')
+    for caveat in ('the schema of each of hub/pay, pay_later does not', 'each of hub/look, notes/look says',
+                   'hub: no action can name the tool "a*", "b*"', 'one, two: '):
+        assert caveat in shown.text
+
+
+def test_the_picker_has_one_row_for_each_tool(user):
+    names = ('toggle-subscriber-updates', 'x' * 62)
+    user.add(everything=user.server('everything', *({'name': name, 'description': 'Does ' * 30} for name in
+                                                    ('short', *names))))
+    shown = show(user, 'init', '--yes', answers=[('run twice', '1'), ('your approval', '')])
+    described = [line for line in shown.lines if ' Does ' in line]
+    assert len(described) == 2 and len({line.index('Does') for line in described}) == 1
+    assert all(f'everything/{name}' in shown.text for name in names)
 
 
 def test_a_chosen_server_that_stays_unwrapped_is_named(user):
