@@ -92,7 +92,7 @@ export function bulkResolver(filter, onResolved) {
 	function show(total, operations) {
 		ticked = operations;
 		start.hidden = !total;
-		start.textContent = ticked.length ? `Resolve ${ticked.length} selected…` : `Resolve all ${formatted(total)}…`;
+		start.textContent = ticked.length ? `Resolve ${ticked.length} selected…` : total === 1 ? 'Resolve 1 operation…' : `Resolve all ${formatted(total)}…`;
 	}
 	return {element: h('div', null, h('div', {class: 'buttons pager'}, start, status), panel), show};
 }

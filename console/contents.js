@@ -10,20 +10,26 @@ export function block(label, content) {
 	return h('pre', {class: 'code', tabindex: 0, role: 'group', 'aria-label': label}, content);
 }
 
+function maskHint(text) {
+	return text.includes('••••') ? '•••• hides a possible credential.' : null;
+}
+
 function contents(preview, label, firstLine, remark) {
 	const size = count(Number(preview.body_length), 'byte');
+	const headers = preview.headers.map(({name, value}) => `${name}: ${value}`).join('\n');
+	const hint = maskHint(`${firstLine} ${preview.body ?? ''}`), headersHint = hint ? null : maskHint(headers);
 	const notes = [
 		remark,
 		preview.body_omitted ? `The body of ${size} is not shown: ${preview.body_omitted}.` : null,
 		preview.truncated ? `Shortened; the body has ${size}.` : null,
-		JSON.stringify(preview).includes('••••') ? '•••• hides a possible credential.' : null,
+		hint,
 	].filter(Boolean);
 
 	return [
 		block(label, [h('b', null, saidInParts(firstLine)), preview.body ? ['\n\n', lines(preview.body)] : null]),
 		notes.length ? h('p', {class: 'hint'}, notes.join(' ')) : null,
 		preview.headers.length ? h('details', {class: 'fold'}, h('summary', null, 'Headers'),
-			block(label + ' headers', lines(preview.headers.map(({name, value}) => `${name}: ${value}`).join('\n')))) : null,
+			block(label + ' headers', lines(headers)), headersHint ? h('p', {class: 'hint'}, headersHint) : null) : null,
 	];
 }
 

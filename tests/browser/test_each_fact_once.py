@@ -48,7 +48,7 @@ class TestHttp:
         page.wait_text('1 needs you, 1 is being finished')
         assert 'ORDER-7' in page.text_of('[aria-label="Being finished"]') and len(page.all('article')) == 1
         page.wait(lambda: page.text_of('#count-unknown').startswith('1'), 'the badge')
-        page.press('Resolve all 1…')
+        page.press('Resolve 1 operation…')
         page.wait_text('1 operation will be resolved')
         page.open('overview')
         page.wait_text('1\nunknown\n1\nbeing finished')
@@ -59,6 +59,18 @@ class TestHttp:
                 page.wait_text('ORDER-7')
                 page.shot(f'finishing-{name}-{width}')
                 assert not page.driver.execute_script(BROKEN_WORDS) and not page.is_wider_than_screen()
+
+    def test_a_mask_is_explained_only_where_it_is_shown(self, page, gate, upstream):
+        upstream.always(PATH, answer(502, works=False))
+        gate.post(PATH, json={'title': 'Plain'}, account='Bearer ci')
+        page.use_link()
+        page.open('unknown')
+        page.wait_text('What was sent')
+        assert '••••' not in page.text
+        page.click(lambda: next(e for e in page.all('summary') if e.text == 'Headers'), 'the headers')
+        page.wait_text('•••• hides a possible credential.')
+        gate.post(PATH, json={'title': 'Masked', 'password': 'hunter2'}, account='Bearer ci')
+        page.wait(lambda: page.text.count('hides a possible credential') == 2, 'the hint below the body')
 
 
 class TestTools:

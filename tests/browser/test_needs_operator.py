@@ -24,7 +24,7 @@ def test_an_idempotent_write_is_left_out_and_explained(page, gate, upstream):
     assert [card.get_attribute('data-operation') for card in page.all('article')] == [post]
     page.wait(lambda: page.text_of('#count-unknown').startswith('1'), 'the badge')
     page.shot('unknown-unblocked')
-    page.press('Resolve all 1…')
+    page.press('Resolve 1 operation…')
     page.wait_text('1 operation will be resolved')
     page.open(f'operations/{put}')
     page.wait_text('No action is needed: it is idempotent')

@@ -128,7 +128,7 @@ def test_resolving_warns_of_blocked_refunds_and_the_reference_can_follow(page, g
     page.press('Mark as executed…')
     page.wait_text('refunds against it are refused')
     page.press('Back')
-    page.press('Resolve all 1…')
+    page.press('Resolve 1 operation…')
     page.wait_for('select[name=outcome]')
     assert 'refunds against it' not in page.text
     page.write('select[name=outcome]', 'Executed')
