@@ -323,8 +323,7 @@ static void print_drills(const struct init_writes *all, struct str file, char *c
 		puts(has_probe ? "The skipped cases test the probe, and need a --reset "
 				 "(docs/reference/init.md)."
 			       : "If a second run would make other writes, add --reset to restore "
-				 "the test "
-				 "data.");
+				 "the test data.");
 }
 
 static struct str name_data(const struct init_writes *all, struct arena *mem)

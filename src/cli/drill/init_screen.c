@@ -70,8 +70,7 @@ void init_print_details(struct str lines, struct arena *mem)
 
 	buf_init(&row, SETTINGS_FILE_MAX);
 	for (; lines.len && str_split(&lines, '\n', &line); buf_clear(&row)) {
-		terminal_append_cut(&row, join(STR(" "), " ", str_trim(line), mem),
-				    width ? width : SIZE_MAX);
+		line_cut(&row, join(STR(" "), " ", str_trim(line), mem), width ? width : SIZE_MAX);
 		fprintf(stderr, "%.*s\n", STR_ARG(buf_str(&row)));
 	}
 	buf_fini(&row);

@@ -673,8 +673,8 @@ static void warn(struct attempt *it)
 			  write->notes->is_collecting
 				  ? "warning: readers may see the marker (docs/reference/search.md)"
 				  : "warning: in plain text, readers see the marker, an HTML "
-				    "comment. If the "
-				    "API limits the text's length, set marker.max_length",
+				    "comment. If the API limits the text's length, set "
+				    "marker.max_length",
 			  STR(""));
 	if (embedded.len)
 		init_note(write,

@@ -221,7 +221,8 @@ static int approve(const struct command_call *call, struct admin_client *client,
 	if (r == EXIT_DONE)
 		r = answer(call, client, id, "approve", call->options[APPROVE_WHY]);
 	fflush(stdout);
-	if (r == EXIT_DONE && !admin_wants_json(call))
+	/* This can take seconds, which a script should not wait for. */
+	if (r == EXIT_DONE && !admin_wants_json(call) && (!is_sure || isatty(STDERR_FILENO)))
 		tell_if_unsent(client, id);
 	return r;
 }
@@ -279,7 +280,7 @@ const struct command command_approve = {
 		"for \"yes\". The approval applies once, to the fingerprint shown. An API key "
 		"cannot\n"
 		"approve its own request. Without a terminal, use --yes --fingerprint F, and\n"
-		"the full ID. If the approved write cannot be sent yet, the command says why.\n\n"
+		"the full ID. In a terminal, it says if the write cannot be sent yet.\n\n"
 		"In a terminal without OP, it asks about each waiting request, oldest first.\n"
 		"Enter skips one, and \"stop\" or Ctrl-D skips the rest. Both count as not "
 		"recorded.\n\n"

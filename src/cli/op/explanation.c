@@ -267,6 +267,7 @@ static void view_attempt(const struct json_value *explained, const struct json_v
 	append_word(out, "  ", audit_member(attempt, "at"));
 	append_word(out, "  ", arena_printf(mem, "%-12.*s", STR_ARG(handling)));
 	append_word(out, " ", op_view_attempt(explained, attempt, mem));
+	append_word(out, "  credential ", audit_member(attempt, "credential"));
 	if (!str_starts_with(audit_member(attempt, "token"), STR(KEYLESS_KEY_PREFIX)))
 		append_word(out, "  key ", audit_member(attempt, "token"));
 	append_word(out, "  upstream status ", op_member_text(attempt, "upstream_status", mem));

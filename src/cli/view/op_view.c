@@ -5,6 +5,7 @@
 #include "cli/view/op_view.h"
 
 #include "attach/record.h"
+#include "base/line_wrap.h"
 #include "base/terminal.h"
 #include "cli/view/op_labels.h"
 #include "cli/view/pending_view.h"
@@ -640,16 +641,15 @@ struct str op_view_attempt(const struct json_value *operation, const struct json
 							       : "";
 
 	return arena_printf(
-		mem, "%.*s: %.*s%.*s%.*s%.*s%.*s%.*s%.*s%s%.*s%.*s",
-		STR_ARG(actor_text(attempt, mem)), STR_ARG(op_deed_text(operation, attempt, mem)),
+		mem, "%.*s: %.*s%.*s%.*s%.*s%.*s%.*s%.*s%s%.*s", STR_ARG(actor_text(attempt, mem)),
+		STR_ARG(op_deed_text(operation, attempt, mem)),
 		STR_ARG(with_word("by", op_member_text(attempt, "agent", mem), mem)),
 		STR_ARG(with_word("task", op_member_text(attempt, "task", mem), mem)),
 		STR_ARG(with_word("step", op_member_text(attempt, "step", mem), mem)),
 		STR_ARG(with_word("request", op_member_text(attempt, "request_id", mem), mem)),
 		STR_ARG(with_word("run", op_member_text(attempt, "run", mem), mem)),
 		STR_ARG(with_word("trace", op_member_text(attempt, "trace_id", mem), mem)),
-		delivery, STR_ARG(op_note_text(attempt, mem)),
-		STR_ARG(with_word("credential", op_member_text(attempt, "credential", mem), mem)));
+		delivery, STR_ARG(op_note_text(attempt, mem)));
 }
 
 static size_t add_moment(struct moment *moments, size_t count, struct str at, struct str what)
@@ -672,10 +672,17 @@ static void append_time_line(const struct json_value *operation, struct arena *m
 		return;
 	count = add_moment(moments, count, op_member_text(operation, "created", mem),
 			   STR("claimed"));
-	for (size_t i = 0; i < listed; i++)
-		count = add_moment(moments, count,
-				   op_member_text(attempts->array.items[i], "at", mem),
-				   op_view_attempt(operation, attempts->array.items[i], mem));
+	for (size_t i = 0; i < listed; i++) {
+		const struct json_value *attempt = attempts->array.items[i];
+		struct str text = op_view_attempt(operation, attempt, mem);
+
+		if (line_columns(stdout)) /* a pipe gets the credential from op explain */
+			text = arena_printf(
+				mem, "%.*s%.*s", STR_ARG(text),
+				STR_ARG(with_word("credential",
+						  json_member_str(attempt, "credential"), mem)));
+		count = add_moment(moments, count, op_member_text(attempt, "at", mem), text);
+	}
 	count = add_moment(moments, count, op_member_text(operation, "updated", mem),
 			   arena_printf(mem, "last change; now %.*s", STR_ARG(state)));
 	qsort(moments, count, sizeof(*moments), compare_moments);

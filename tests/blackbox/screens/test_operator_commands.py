@@ -117,7 +117,7 @@ def test_explain_fits_whatever_the_history(desk):
     finishing = desk.screen('op', 'explain', desk.make('finish', 'INV-2', 502).operation)
     assert 'Do not make it another way' in finishing.text
     assert max(len(each.rows) for each in (screen, varied, finishing)) <= 24
-    assert 'credential key_' in desk.pipe('op', 'show', paid.operation).stdout
+    assert 'credential key_' in desk.screen('op', 'show', paid.operation).text
     assert desk.pipe('op', 'explain', paid.operation).stdout.count('  replayed  ') >= 70
 
 
