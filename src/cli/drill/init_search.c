@@ -786,10 +786,7 @@ enum search_proof init_search_run(const struct init_search *search,
 	if (!writes->write->notes->is_collecting || (!proof && writes->may_ask)) {
 		command_message("%.*s: %s%.*s", STR_ARG(writes->action), results[proof],
 				STR_ARG(line));
-		if (writes->write->notes->is_collecting)
-			init_print_details(it.why, &it.mem);
-		while (!writes->write->notes->is_collecting && str_split(&it.why, '\n', &line))
-			command_message("%.*s", STR_ARG(line));
+		init_print_details(it.why, &it.mem);
 	} else if (proof != SEARCH_PROVED_BOTH) {
 		init_note(writes->write,
 			  arena_printf(mem, "%s%.*s", results[proof], STR_ARG(line)).at, it.why);
