@@ -119,7 +119,8 @@ def test_rejected_resend_stays_unknown_if_the_upstream_rejects_repeats(shop):
     shop.wait(first, state='unknown', will_send=False)
     assert shop.statuses == [503, 422]
     shop.plans[:] = [422] * 9  # any retry may resend the stored request
-    assert shop.send(amount=48, headers=NO_WAIT).status == 503
+    # Which refusal it gets depends on whether its probe has queued that resend by then.
+    assert shop.send(amount=48, headers=NO_WAIT).slug in ('outcome-unknown', 'operation-running', 'request-differs')
     assert {request.json()['amount'] for request in shop.upstream.seen(shop.path)} == {49}
 
 
