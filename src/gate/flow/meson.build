@@ -11,7 +11,7 @@ sources += files(
   'declared/wording.c',
   'flow.c',
   'inbox.c',
-  'inquiry.c',
+  'status_query.c',
   'keys/action_intent.c',
   'keys/claim_caller.c',
   'keys/claim_server.c',

@@ -1,5 +1,5 @@
 /*
- * The status resource: its routes and responses. gate/flow/inquiry.c finds what they show.
+ * The status resource: its routes and responses. gate/flow/status_query.c finds what they show.
  */
 #include "gate/http/status.h"
 
@@ -7,7 +7,7 @@
 #include "gate/caller/caller.h"
 #include "gate/caller/carriers.h"
 #include "gate/flow/declared/wording.h"
-#include "gate/flow/inquiry.h"
+#include "gate/flow/status_query.h"
 #include "gate/headers.h"
 #include "gate/http/cors.h"
 #include "gate/http/links.h"
@@ -36,7 +36,7 @@ enum {
 #define PREFIX	   "/.counterfoil"
 #define OPERATIONS PREFIX "/operations"
 
-static struct exchange *exchange_of(const struct inquiry *inquiry)
+static struct exchange *exchange_of(const struct status_query *inquiry)
 {
 	return inquiry->owner;
 }
@@ -54,7 +54,7 @@ bool status_is_ours(struct exchange *exchange)
 
 /* Answering. */
 
-static void answer(struct inquiry *inquiry, struct str headers, struct buf *body)
+static void answer(struct status_query *inquiry, struct str headers, struct buf *body)
 {
 	if (body->is_spoiled)
 		exchange_abort(exchange_of(inquiry));
@@ -63,12 +63,12 @@ static void answer(struct inquiry *inquiry, struct str headers, struct buf *body
 	buf_fini(body);
 }
 
-static bool is_query(struct inquiry *inquiry)
+static bool is_query(struct status_query *inquiry)
 {
 	return str_starts_with(exchange_of(inquiry)->request.parts.path, STR(PREFIX));
 }
 
-static void answer_problem(struct inquiry *inquiry, enum problem problem, const char *detail)
+static void answer_problem(struct status_query *inquiry, enum problem problem, const char *detail)
 {
 	const struct store_operation *operation = &inquiry->command.operation;
 	const struct problem_facts facts = {
@@ -86,7 +86,7 @@ static void answer_problem(struct inquiry *inquiry, enum problem problem, const 
 
 #define JSON_HEADERS STR("Content-Type: application/json\r\nCache-Control: no-store\r\n")
 
-static void answer_operation(struct inquiry *inquiry)
+static void answer_operation(struct status_query *inquiry)
 {
 	const struct store_command *command = &inquiry->command;
 	struct json_writer json;
@@ -102,7 +102,7 @@ static void answer_operation(struct inquiry *inquiry)
 }
 
 /* The kept answer, verbatim if the client accepts its encoding. */
-static void answer_response(struct inquiry *inquiry)
+static void answer_response(struct status_query *inquiry)
 {
 	const struct store_operation *operation = &inquiry->command.operation;
 	const struct settings *settings = inquiry->generation->settings;
@@ -157,7 +157,7 @@ static void answer_response(struct inquiry *inquiry)
  * Whoever finds no record has to know whether there would be one: `method` and `path` of a write
  * that brings its token are answered with "protected".
  */
-static void tell_protection(struct inquiry *inquiry, struct json_writer *json)
+static void tell_protection(struct status_query *inquiry, struct json_writer *json)
 {
 	struct arena *mem = inquiry->mem;
 	struct str query = exchange_of(inquiry)->request.parts.query, method, path;
@@ -169,7 +169,7 @@ static void tell_protection(struct inquiry *inquiry, struct json_writer *json)
 	json_boolean(json, policy_would_protect(inquiry->generation->settings, method, path, mem));
 }
 
-static void answer_list(struct inquiry *inquiry)
+static void answer_list(struct status_query *inquiry)
 {
 	struct json_writer json;
 	struct buf body;
@@ -183,7 +183,7 @@ static void answer_list(struct inquiry *inquiry)
 	answer(inquiry, JSON_HEADERS, &body);
 }
 
-static void list(struct inquiry *inquiry)
+static void list(struct status_query *inquiry)
 {
 	struct str query = exchange_of(inquiry)->request.parts.query;
 	const char *wrong;
@@ -198,10 +198,10 @@ static void list(struct inquiry *inquiry)
 		return;
 	}
 	inquiry->answer = answer_list;
-	inquiry_list(inquiry);
+	status_query_list(inquiry);
 }
 
-static void help(struct inquiry *inquiry)
+static void help(struct status_query *inquiry)
 {
 	struct buf body;
 
@@ -252,7 +252,7 @@ static void write_action(struct json_writer *json, const struct settings *settin
 }
 
 /* Those that its caller may do: no use to learn of others by being refused. */
-static void actions(struct inquiry *inquiry)
+static void actions(struct status_query *inquiry)
 {
 	const struct settings *settings = inquiry->generation->settings;
 	struct json_writer json;
@@ -300,7 +300,7 @@ static bool is_reading(struct str method)
 	return str_equal(method, STR("GET")) || str_equal(method, STR("HEAD"));
 }
 
-static void route_operation(struct inquiry *inquiry, struct str verb)
+static void route_operation(struct status_query *inquiry, struct str verb)
 {
 	struct str method = exchange_of(inquiry)->request.method;
 	bool cancels = str_equal(verb, STR("cancel"));
@@ -317,13 +317,13 @@ static void route_operation(struct inquiry *inquiry, struct str verb)
 		inquiry->caller.credential_lines =
 			carriers_renewal(inquiry->generation->settings, NULL, exchange_of(inquiry));
 		if (cancels)
-			inquiry_cancel(inquiry);
+			status_query_cancel(inquiry);
 		else
-			inquiry_find(inquiry, read_wait(exchange_of(inquiry)));
+			status_query_find(inquiry, read_wait(exchange_of(inquiry)));
 	}
 }
 
-static void route(struct inquiry *inquiry)
+static void route(struct status_query *inquiry)
 {
 	struct http_request *request = &exchange_of(inquiry)->request;
 	struct str path = request->parts.path, verb;
@@ -346,7 +346,7 @@ static void route(struct inquiry *inquiry)
 
 static void collected(struct exchange *exchange, const struct http_refusal *refusal)
 {
-	struct inquiry *inquiry = exchange->owner;
+	struct status_query *inquiry = exchange->owner;
 
 	if (refusal)
 		answer_problem(inquiry, problem_of_status(refusal->status), refusal->detail);
@@ -356,10 +356,10 @@ static void collected(struct exchange *exchange, const struct http_refusal *refu
 
 static void gone(struct exchange *exchange)
 {
-	inquiry_gone(exchange->owner);
+	status_query_gone(exchange->owner);
 }
 
-static void start_check(const struct inquiry *inquiry, struct credential_check *check)
+static void start_check(const struct status_query *inquiry, struct credential_check *check)
 {
 	credential_check_describe(check, inquiry->owner);
 	credential_check_start(check);
@@ -367,7 +367,7 @@ static void start_check(const struct inquiry *inquiry, struct credential_check *
 
 static void finished(struct exchange *exchange, enum delivery delivery)
 {
-	struct inquiry *inquiry = exchange->owner;
+	struct status_query *inquiry = exchange->owner;
 	struct generation *generation = inquiry->generation;
 
 	exchange_release(exchange);
@@ -382,9 +382,9 @@ static const struct exchange_events events = {
 
 enum { STATUS_REQUEST_MAX = 16 * 1024 };
 
-static struct inquiry *inquiry_new(struct worker *worker, struct exchange *exchange)
+static struct status_query *inquiry_new(struct worker *worker, struct exchange *exchange)
 {
-	struct inquiry *inquiry = arena_zalloc(&exchange->mem, sizeof(*inquiry));
+	struct status_query *inquiry = arena_zalloc(&exchange->mem, sizeof(*inquiry));
 
 	if (!inquiry) {
 		exchange_abort(exchange);
@@ -407,7 +407,7 @@ static struct inquiry *inquiry_new(struct worker *worker, struct exchange *excha
 }
 
 /* False: it is not let in, and has been told so. */
-static bool identify(struct inquiry *inquiry)
+static bool identify(struct status_query *inquiry)
 {
 	struct problem_facts refusal;
 	enum problem problem =
@@ -425,7 +425,7 @@ static bool identify(struct inquiry *inquiry)
 
 void status_begin(struct worker *worker, struct exchange *exchange)
 {
-	struct inquiry *inquiry = inquiry_new(worker, exchange);
+	struct status_query *inquiry = inquiry_new(worker, exchange);
 
 	if (inquiry && (is_for_all(exchange->request.parts.path) || identify(inquiry)))
 		exchange_collect(exchange, STATUS_REQUEST_MAX);
@@ -435,7 +435,7 @@ void status_refuse_with(struct worker *worker, struct exchange *exchange,
 			const struct problem_facts *facts)
 {
 	struct problem_facts shown = *facts;
-	struct inquiry *inquiry;
+	struct status_query *inquiry;
 
 	intercepted_reject(exchange, facts);
 	inquiry = inquiry_new(worker, exchange);
@@ -447,7 +447,7 @@ void status_refuse_with(struct worker *worker, struct exchange *exchange,
 
 void status_refuse(struct worker *worker, struct exchange *exchange, enum problem problem)
 {
-	struct inquiry *inquiry = inquiry_new(worker, exchange);
+	struct status_query *inquiry = inquiry_new(worker, exchange);
 	const char *detail = problem == PROBLEM_REQUEST_MALFORMED ? POLICY_PATH_DETAIL : NULL;
 
 	if (problem == PROBLEM_UNDECLARED && adoption_is_remote(exchange->adoption))

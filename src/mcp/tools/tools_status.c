@@ -1,6 +1,7 @@
-/* counterfoil_status and counterfoil_cancel. gate/flow/inquiry.c limits both to the account. */
+/* counterfoil_status and counterfoil_cancel. gate/flow/status_query.c limits both to the account.
+ */
 #include "core/token.h"
-#include "gate/flow/inquiry.h"
+#include "gate/flow/status_query.h"
 #include "gate/flow/version_1/delivery.h"
 #include "gate/view/operation_json.h"
 #include "mcp/tools/tools.h"
@@ -8,31 +9,31 @@
 enum { NEWEST = 20 };
 
 struct status {
-	struct inquiry inquiry;
+	struct status_query query;
 	int64_t until_ms; /* monotonic */
 	enum operation_state seen;
 };
 
-static void finish(struct inquiry *inquiry)
+static void finish(struct status_query *query)
 {
-	struct generation *generation = inquiry->generation;
+	struct generation *generation = query->generation;
 
-	mcp_call_free(inquiry->owner);
+	mcp_call_free(query->owner);
 	generation_drop(generation);
 }
 
-static void refuse(struct inquiry *inquiry, enum problem problem, const char *detail)
+static void refuse(struct status_query *query, enum problem problem, const char *detail)
 {
-	struct generation *generation = inquiry->generation;
+	struct generation *generation = query->generation;
 
-	mcp_tools_refuse(inquiry->owner, problem, detail);
+	mcp_tools_refuse(query->owner, problem, detail);
 	generation_drop(generation);
 }
 
-static struct str stored_result(struct inquiry *inquiry, struct editor *editor)
+static struct str stored_result(struct status_query *query, struct editor *editor)
 {
-	const struct store_operation *operation = &inquiry->command.operation;
-	const struct settings *settings = inquiry->generation->settings;
+	const struct store_operation *operation = &query->command.operation;
+	const struct settings *settings = query->generation->settings;
 	const struct settings_upstream *upstream =
 		settings_upstream(settings, upstream_plain_name(operation->upstream));
 	const struct unmarking_request origin = {
@@ -41,17 +42,17 @@ static struct str stored_result(struct inquiry *inquiry, struct editor *editor)
 
 	if (!operation->answer.status || !operation_is_terminal(operation->state))
 		return STR("");
-	if (inquiry->is_response_withheld)
+	if (query->is_response_withheld)
 		return span_quote(editor, str_from(problem_kind(PROBLEM_RESPONSE_WITHHELD)->help));
 	if (str_equal(operation->method, STR(TOOL_CALL_METHOD)))
 		return operation->answer.is_kept ? mcp_json_or_text(editor, operation->answer.body)
 						 : STR("");
-	return mcp_http_result(editor, inquiry->generation, &origin, &operation->answer);
+	return mcp_http_result(editor, query->generation, &origin, &operation->answer);
 }
 
-static struct str describe(struct inquiry *inquiry, struct editor *editor)
+static struct str describe(struct status_query *query, struct editor *editor)
 {
-	const struct store_command *found = &inquiry->command;
+	const struct store_command *found = &query->command;
 	struct json_writer json;
 	struct buf out;
 
@@ -70,87 +71,87 @@ static struct str describe(struct inquiry *inquiry, struct editor *editor)
 		return span_put(editor, editor_take(editor, &out), SPAN_PATH("next"), STR(""));
 	}
 	if (found->kind == STORE_FIND)
-		operation_found_json(&json, found, inquiry->generation->settings, VIEWER_CALLER);
+		operation_found_json(&json, found, query->generation->settings, VIEWER_CALLER);
 	else
 		operation_json(&json, &found->operation, NULL, 0, true);
 	return span_put(editor, editor_take(editor, &out), SPAN_PATH("result"),
-			stored_result(inquiry, editor));
+			stored_result(query, editor));
 }
 
-static void respond(struct inquiry *inquiry)
+static void respond(struct status_query *query)
 {
-	struct mcp_call *call = inquiry->owner;
-	const struct store_operation *operation = &inquiry->command.operation;
-	struct str result = mcp_result_of(&call->editor, describe(inquiry, &call->editor), false);
+	struct mcp_call *call = query->owner;
+	const struct store_operation *operation = &query->command.operation;
+	struct str result = mcp_result_of(&call->editor, describe(query, &call->editor), false);
 
-	if (mcp_result_respond(call, result) && inquiry->command.kind != STORE_LIST &&
-	    operation_is_terminal(operation->state) && !inquiry->is_response_withheld &&
+	if (mcp_result_respond(call, result) && query->command.kind != STORE_LIST &&
+	    operation_is_terminal(operation->state) && !query->is_response_withheld &&
 	    !mcp_call_is_version_2(call))
-		delivery_store(inquiry->worker, &(struct store_receipt){0}, &operation->id);
-	finish(inquiry);
+		delivery_store(query->worker, &(struct store_receipt){0}, &operation->id);
+	finish(query);
 }
 
-static int64_t remaining_ms(struct inquiry *inquiry)
+static int64_t remaining_ms(struct status_query *query)
 {
-	return list_entry(inquiry, struct status, inquiry)->until_ms -
-	       inquiry->worker->station.loop.now_ms;
+	return list_entry(query, struct status, query)->until_ms -
+	       query->worker->station.loop.now_ms;
 }
 
-/* An inquiry ends at the first change, such as an approval. The caller waits for the end. */
-static void on_found(struct inquiry *inquiry)
+/* A status query ends at the first change, such as an approval. The caller waits for the end. */
+static void on_found(struct status_query *query)
 {
-	struct status *status = list_entry(inquiry, struct status, inquiry);
-	enum operation_state state = inquiry->command.operation.state;
+	struct status *status = list_entry(query, struct status, query);
+	enum operation_state state = query->command.operation.state;
 
 	if (state == status->seen || (state != STATE_QUEUED && state != STATE_RUNNING) ||
-	    remaining_ms(inquiry) <= 0) {
-		respond(inquiry);
+	    remaining_ms(query) <= 0) {
+		respond(query);
 		return;
 	}
 	status->seen = state;
-	inquiry->is_leaving = false;
-	inquiry_find(inquiry, remaining_ms(inquiry));
+	query->is_leaving = false;
+	status_query_find(query, remaining_ms(query));
 }
 
-static void find(struct inquiry *inquiry)
+static void find(struct status_query *query)
 {
-	inquiry->answer = on_found;
-	inquiry->returns = RETURNS_FINAL_RESPONSE;
-	inquiry_find(inquiry, remaining_ms(inquiry));
+	query->answer = on_found;
+	query->returns = RETURNS_FINAL_RESPONSE;
+	status_query_find(query, remaining_ms(query));
 }
 
-static void on_key_listed(struct inquiry *inquiry)
+static void on_key_listed(struct status_query *query)
 {
-	if (!inquiry->command.list.found_count) {
-		refuse(inquiry, PROBLEM_NOT_FOUND, "No operation has this idempotency key.");
+	if (!query->command.list.found_count) {
+		refuse(query, PROBLEM_NOT_FOUND, "No operation has this idempotency key.");
 		return;
 	}
-	inquiry->id = inquiry->command.list.found[0].id;
-	find(inquiry);
+	query->id = query->command.list.found[0].id;
+	find(query);
 }
 
 /* Several actions, paths or attempts can have one value, so only a single write is shown in full.
  */
-static void on_business_key_listed(struct inquiry *inquiry)
+static void on_business_key_listed(struct status_query *query)
 {
-	if (inquiry->command.list.found_count == 1)
-		on_key_listed(inquiry);
+	if (query->command.list.found_count == 1)
+		on_key_listed(query);
 	else
-		respond(inquiry);
+		respond(query);
 }
 
-static void start_check(const struct inquiry *inquiry, struct credential_check *check)
+static void start_check(const struct status_query *query, struct credential_check *check)
 {
-	mcp_request_check(inquiry->owner, check);
+	mcp_request_check(query->owner, check);
 }
 
 static void on_gone(struct mcp_call *call)
 {
-	inquiry_gone(call->tool_state);
+	status_query_gone(call->tool_state);
 }
 
 /* The headers that this caller's writes carry to the upstream. False without memory. */
-static bool read_credentials(const struct mcp_call *call, struct inquiry *inquiry)
+static bool read_credentials(const struct mcp_call *call, struct status_query *query)
 {
 	struct str rest = call->credential_lines;
 	struct http_field field, *fields;
@@ -158,11 +159,11 @@ static bool read_credentials(const struct mcp_call *call, struct inquiry *inquir
 
 	while (http_next_line(&rest, &field))
 		count++;
-	fields = arena_alloc(inquiry->mem, (count + 1) * sizeof(*fields));
+	fields = arena_alloc(query->mem, (count + 1) * sizeof(*fields));
 	rest = call->credential_lines;
-	while (fields && http_next_line(&rest, &fields[inquiry->field_count]))
-		inquiry->field_count++;
-	inquiry->fields = fields;
+	while (fields && http_next_line(&rest, &fields[query->field_count]))
+		query->field_count++;
+	query->fields = fields;
 	return fields != NULL;
 }
 
@@ -178,7 +179,7 @@ static struct status *begin(struct mcp_call *call, const char *const *names)
 		mcp_tools_refuse(call, why ? PROBLEM_REQUEST_MALFORMED : PROBLEM_OVERLOADED, why);
 		return NULL;
 	}
-	status->inquiry = (struct inquiry){
+	status->query = (struct status_query){
 		.worker = worker,
 		.generation = mcp_generation(call->session),
 		.mem = &call->request_mem,
@@ -188,12 +189,12 @@ static struct status *begin(struct mcp_call *call, const char *const *names)
 		.refuse = refuse,
 		.start_check = start_check,
 	};
-	if (!read_credentials(call, &status->inquiry)) {
+	if (!read_credentials(call, &status->query)) {
 		mcp_tools_refuse(call, PROBLEM_OVERLOADED, NULL);
 		return NULL;
 	}
 	generation_hold(mcp_generation(call->session));
-	call->tool_state = &status->inquiry;
+	call->tool_state = &status->query;
 	call->on_gone = on_gone;
 	return status;
 }
@@ -206,14 +207,14 @@ static struct str argument(const struct mcp_call *call, const char *name)
 	return mcp_is_given(value) && !span_is(value, "") ? value : STR("");
 }
 
-static void with_operation(struct inquiry *inquiry, void (*then)(struct inquiry *inquiry))
+static void with_operation(struct status_query *query, void (*then)(struct status_query *query))
 {
-	struct mcp_call *call = inquiry->owner;
+	struct mcp_call *call = query->owner;
 
-	if (operation_id_read(span_text(&call->editor, argument(call, "operation")), &inquiry->id))
-		then(inquiry);
+	if (operation_id_read(span_text(&call->editor, argument(call, "operation")), &query->id))
+		then(query);
 	else
-		refuse(inquiry, PROBLEM_REQUEST_MALFORMED,
+		refuse(query, PROBLEM_REQUEST_MALFORMED,
 		       "operation must be the operation id from an earlier response.");
 }
 
@@ -224,40 +225,40 @@ void mcp_status_begin(struct mcp_call *call)
 	struct status *status =
 		begin(call, SPAN_PATH("operation", "token", "wait",
 				      mcp_call_is_version_2(call) ? "business_key" : NULL));
-	struct inquiry *inquiry;
+	struct status_query *query;
 	int64_t wait_ms;
 
 	if (!status)
 		return;
-	inquiry = &status->inquiry;
+	query = &status->query;
 	if (!mcp_read_seconds(&call->editor, argument(call, "wait"), &wait_ms) ||
 	    (key.len && (id.len || !span_opens(key, '"')))) {
-		refuse(inquiry, PROBLEM_REQUEST_MALFORMED,
+		refuse(query, PROBLEM_REQUEST_MALFORMED,
 		       "Give either operation or token as a string, and wait in seconds.");
 		return;
 	}
 	if (business_key.len && (key.len || id.len || !span_opens(business_key, '"'))) {
-		refuse(inquiry, PROBLEM_REQUEST_MALFORMED,
+		refuse(query, PROBLEM_REQUEST_MALFORMED,
 		       "Give business_key as a string, without operation or token.");
 		return;
 	}
-	if (wait_ms > inquiry->generation->settings->tokens.max_wait_ms)
-		wait_ms = inquiry->generation->settings->tokens.max_wait_ms;
+	if (wait_ms > query->generation->settings->tokens.max_wait_ms)
+		wait_ms = query->generation->settings->tokens.max_wait_ms;
 	status->until_ms = call->session->loop->now_ms + wait_ms;
 	if (id.len) {
-		with_operation(inquiry, find);
+		with_operation(query, find);
 		return;
 	}
 	text = span_text(&call->editor, key);
 	stored = token_of_text(text, &call->editor.mem);
-	inquiry->command = (struct store_command){.kind = STORE_LIST,
-						  .page.limit = NEWEST,
-						  .list.filter_token = stored.len ? stored : text};
-	inquiry->business_key = span_text(&call->editor, business_key);
-	inquiry->answer = key.len	     ? on_key_listed
-			  : business_key.len ? on_business_key_listed
-					     : respond;
-	inquiry_list(inquiry);
+	query->command = (struct store_command){.kind = STORE_LIST,
+						.page.limit = NEWEST,
+						.list.filter_token = stored.len ? stored : text};
+	query->business_key = span_text(&call->editor, business_key);
+	query->answer = key.len		   ? on_key_listed
+			: business_key.len ? on_business_key_listed
+					   : respond;
+	status_query_list(query);
 }
 
 void mcp_cancel_begin(struct mcp_call *call)
@@ -265,5 +266,5 @@ void mcp_cancel_begin(struct mcp_call *call)
 	struct status *status = begin(call, SPAN_PATH("operation"));
 
 	if (status)
-		with_operation(&status->inquiry, inquiry_cancel);
+		with_operation(&status->query, status_query_cancel);
 }

@@ -25,10 +25,10 @@ struct hash declared_replayed_key(struct str account, struct str action, struct 
 }
 
 /* One for each present or earlier name of an action. Returns their number; `out` may be NULL. */
-static size_t list_replayed_keys(const struct inquiry *inquiry, struct hash *out)
+static size_t list_replayed_keys(const struct status_query *query, struct hash *out)
 {
-	const struct settings *settings = inquiry->generation->settings;
-	struct str account = inquiry->caller.account, token = inquiry->command.list.filter_token;
+	const struct settings *settings = query->generation->settings;
+	struct str account = query->caller.account, token = query->command.list.filter_token;
 	size_t count = 0;
 
 	for (size_t i = 0; i < settings->action_count; i++) {
@@ -48,39 +48,39 @@ static size_t list_replayed_keys(const struct inquiry *inquiry, struct hash *out
 	return count;
 }
 
-int declared_status_add_filters(struct inquiry *inquiry)
+int declared_status_add_filters(struct status_query *query)
 {
-	struct store_list *list = &inquiry->command.list;
-	size_t count = list->filter_token.len ? list_replayed_keys(inquiry, NULL) : 0;
+	struct store_list *list = &query->command.list;
+	size_t count = list->filter_token.len ? list_replayed_keys(query, NULL) : 0;
 	struct hash *keys;
 
-	if (inquiry->business_key.len)
-		list->filter_term = search_key_term_of_text(inquiry->worker->gate->vault,
-							    inquiry->business_key, inquiry->mem);
+	if (query->business_key.len)
+		list->filter_term = search_key_term_of_text(query->worker->gate->vault,
+							    query->business_key, query->mem);
 	if (!count)
 		return 0;
-	keys = arena_alloc(inquiry->mem, count * sizeof(*keys));
+	keys = arena_alloc(query->mem, count * sizeof(*keys));
 	if (!keys)
 		return FAIL_MEMORY;
 	list->replayed_keys = keys;
-	list->replayed_key_count = list_replayed_keys(inquiry, keys);
+	list->replayed_key_count = list_replayed_keys(query, keys);
 	return 0;
 }
 
-static struct sender_comparison compare(const struct inquiry *inquiry,
+static struct sender_comparison compare(const struct status_query *query,
 					const struct store_operation *write,
 					enum header_purpose purpose)
 {
 	return sender_compare(
-		&(struct sender_rules){inquiry->generation->settings, .purpose = purpose},
+		&(struct sender_rules){query->generation->settings, .purpose = purpose},
 		header_digests_split(write->header_digests).sender,
-		header_digests_split(inquiry->headers.digests).sender);
+		header_digests_split(query->headers.digests).sender);
 }
 
-static bool is_other_tenants(const struct inquiry *inquiry, const struct store_operation *write)
+static bool is_other_tenants(const struct status_query *query, const struct store_operation *write)
 {
 	return header_digests_flags(write->header_digests) & HEADERS_SECTIONS &&
-	       compare(inquiry, write, HEADERS_FOR_RETRY).has_other_key;
+	       compare(query, write, HEADERS_FOR_RETRY).has_other_key;
 }
 
 static bool may_have_happened(const struct store_operation *write)
@@ -89,14 +89,14 @@ static bool may_have_happened(const struct store_operation *write)
 	       !record_awaits_retry(write);
 }
 
-bool declared_status_select(struct inquiry *inquiry)
+bool declared_status_select(struct status_query *query)
 {
-	struct store_list *list = &inquiry->command.list;
+	struct store_list *list = &query->command.list;
 	bool has_write = false;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < list->found_count; i++) {
-		if (is_other_tenants(inquiry, &list->found[i]))
+		if (is_other_tenants(query, &list->found[i]))
 			continue;
 		has_write |= may_have_happened(&list->found[i]);
 		list->approvals[kept] = list->approvals[i];
@@ -107,19 +107,20 @@ bool declared_status_select(struct inquiry *inquiry)
 	return has_write;
 }
 
-bool declared_status_is_others(const struct inquiry *inquiry, const struct store_operation *holder)
+bool declared_status_is_others(const struct status_query *query,
+			       const struct store_operation *holder)
 {
-	const struct action *action = operation_action(inquiry->generation->settings, holder);
-	const struct caller *caller = &inquiry->caller;
-	struct str task = caller_task(caller, inquiry->command.list.filter_task);
+	const struct action *action = operation_action(query->generation->settings, holder);
+	const struct caller *caller = &query->caller;
+	struct str task = caller_task(caller, query->command.list.filter_task);
 
-	if (!action || !may_have_happened(holder) || is_other_tenants(inquiry, holder) ||
+	if (!action || !may_have_happened(holder) || is_other_tenants(query, holder) ||
 	    (action->unique.is_per_task && !str_equal(holder->task, task)) ||
 	    !caller_may_call(caller, action->name) ||
-	    !access_allows(inquiry->generation, holder->upstream, caller->account))
+	    !access_allows(query->generation, holder->upstream, caller->account))
 		return false;
 	if (!str_equal(holder->account, caller->account))
 		return action->unique.is_global;
 	return (caller->task.len && !str_equal(holder->task, caller->task)) ||
-	       compare(inquiry, holder, HEADERS_FOR_LIST).relation != SENDER_SAME;
+	       compare(query, holder, HEADERS_FOR_LIST).relation != SENDER_SAME;
 }

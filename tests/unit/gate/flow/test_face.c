@@ -5,8 +5,8 @@
 #include "gate_test.h"
 
 #include "faulty_store.h"
-#include "gate/flow/inquiry.h"
 #include "gate/flow/request.h"
+#include "gate/flow/status_query.h"
 #include "gate/upstream/transport.h"
 
 #include <unistd.h>
@@ -160,35 +160,35 @@ static const struct request_result *write_once(enum sending sending, struct str 
 	return result_of(call);
 }
 
-static void inquiry_refused(struct inquiry *inquiry, enum problem problem, const char *detail)
+static void query_refused(struct status_query *query, enum problem problem, const char *detail)
 {
-	struct client_call *call = inquiry->owner;
+	struct client_call *call = query->owner;
 
 	call->result.problem.problem = problem;
-	call->result.state = inquiry->command.operation.state;
+	call->result.state = query->command.operation.state;
 	call->is_done = true;
 }
 
-static void inquiry_answered(struct inquiry *inquiry)
+static void query_answered(struct status_query *query)
 {
-	inquiry_refused(inquiry, PROBLEM_NONE, NULL);
+	query_refused(query, PROBLEM_NONE, NULL);
 }
 
-static struct inquiry *inquiry_by(const char *account, struct operation_id id)
+static struct status_query *query_by(const char *account, struct operation_id id)
 {
-	struct inquiry *inquiry = arena_zalloc(&world.mem, sizeof(*inquiry));
+	struct status_query *query = arena_zalloc(&world.mem, sizeof(*query));
 
-	*inquiry = (struct inquiry){
+	*query = (struct status_query){
 		.worker = &world.worker,
 		.generation = world.worker.generation,
 		.mem = &world.mem,
 		.caller = {.account = str_from(account), .role = ROLE_AGENT},
 		.id = id,
 		.owner = arena_zalloc(&world.mem, sizeof(struct client_call)),
-		.answer = inquiry_answered,
-		.refuse = inquiry_refused,
+		.answer = query_answered,
+		.refuse = query_refused,
 	};
-	return inquiry;
+	return query;
 }
 
 static void timed_out(struct loop_timer *timer)
@@ -303,24 +303,24 @@ static void test_disconnect_ends_the_wait_but_not_the_write(void **state)
 static void test_only_the_owner_finds_and_cancels(void **state)
 {
 	struct operation_id id = write_once(SENDING_NEVER_LEFT, STR(""))->id;
-	struct inquiry *other = inquiry_by("bob", id);
-	struct inquiry *find = inquiry_by("alice", id), *cancel = inquiry_by("alice", id);
+	struct status_query *other = query_by("bob", id);
+	struct status_query *find = query_by("alice", id), *cancel = query_by("alice", id);
 
-	inquiry_cancel(other);
+	status_query_cancel(other);
 	assert_int_equal(result_of(other->owner)->problem.problem, PROBLEM_NOT_FOUND);
-	inquiry_find(find, 0);
+	status_query_find(find, 0);
 	assert_int_equal(result_of(find->owner)->state, STATE_QUEUED);
-	inquiry_cancel(cancel);
+	status_query_cancel(cancel);
 	assert_int_equal(result_of(cancel->owner)->state, STATE_CANCELLED);
 }
 
 static void test_expired_credential_leaves_no_waiter_behind(void **state)
 {
-	struct inquiry *inquiry = inquiry_by("alice", write_once(SENDING_NEVER_LEFT, STR(""))->id);
+	struct status_query *query = query_by("alice", write_once(SENDING_NEVER_LEFT, STR(""))->id);
 
-	inquiry_find(inquiry, WAIT_MS);
-	inquiry->caller.expires_ms = 1; /* expires during the first read of the store */
-	assert_int_equal(result_of(inquiry->owner)->problem.problem, PROBLEM_UNAUTHENTICATED);
+	status_query_find(query, WAIT_MS);
+	query->caller.expires_ms = 1; /* expires during the first read of the store */
+	assert_int_equal(result_of(query->owner)->problem.problem, PROBLEM_UNAUTHENTICATED);
 	assert_int_equal(atomic_load(&world.gate.waiting.count), 0);
 }
 

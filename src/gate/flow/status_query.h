@@ -1,16 +1,17 @@
 /*
- * A caller's query about its own operations. Zero it, fill the first part and call inquiry_find(),
- * inquiry_cancel() or inquiry_list() on the worker's loop. Either `answer` or `refuse` follows
- * once, `refuse` possibly inside that call; then the memory may be freed.
+ * A caller's query about its own operations. Zero it, fill the first part and call
+ * status_query_find(), status_query_cancel() or status_query_list() on the worker's loop. Either
+ * `answer` or `refuse` follows once, `refuse` possibly inside that call; then the memory may be
+ * freed.
  */
-#ifndef GATE_FLOW_INQUIRY_H
-#define GATE_FLOW_INQUIRY_H
+#ifndef GATE_FLOW_STATUS_QUERY_H
+#define GATE_FLOW_STATUS_QUERY_H
 
 #include "gate/caller/credential_check.h"
 #include "gate/problem.h"
 #include "http/http.h"
 
-struct inquiry {
+struct status_query {
 	/* the face's to fill */
 	struct worker *worker;
 	struct generation *generation; /* which the face holds */
@@ -25,10 +26,10 @@ struct inquiry {
 	 */
 	enum { RETURNS_NO_RESPONSE, RETURNS_FINAL_RESPONSE, RETURNS_ANY_RESPONSE } returns;
 	void *owner;
-	void (*answer)(struct inquiry *inquiry);
-	void (*refuse)(struct inquiry *inquiry, enum problem problem, const char *detail);
+	void (*answer)(struct status_query *query);
+	void (*refuse)(struct status_query *query, enum problem problem, const char *detail);
 	/* Starts `check` with the caller's credential. Used only with auth.check. */
-	void (*start_check)(const struct inquiry *inquiry, struct credential_check *check);
+	void (*start_check)(const struct status_query *query, struct credential_check *check);
 
 	/* The result. A refusal may name its operation unless operation.state is 0. */
 	struct store_command command;
@@ -45,13 +46,13 @@ struct inquiry {
 };
 
 /* Waits up to `wait_ms` for an open operation to change. */
-void inquiry_find(struct inquiry *inquiry, int64_t wait_ms);
-void inquiry_cancel(struct inquiry *inquiry);
+void status_query_find(struct status_query *query, int64_t wait_ms);
+void status_query_cancel(struct status_query *query);
 
 /* `command` is a STORE_LIST with the caller's filters. */
-void inquiry_list(struct inquiry *inquiry);
+void status_query_list(struct status_query *query);
 
 /* The client has gone: stop waiting. */
-void inquiry_gone(struct inquiry *inquiry);
+void status_query_gone(struct status_query *query);
 
 #endif
