@@ -1,9 +1,9 @@
 /* counterfoil init: runs a command once, lists its writes, and writes a file that names them. */
 #include "base/line_wrap.h"
 #include "base/shell_word.h"
+#include "cli/drill/drill_run.h"
 #include "cli/drill/init_choices.h"
 #include "cli/drill/init_output.h"
-#include "cli/drill/trial.h"
 #include "cli/local_gateway.h"
 #include "config/profiles.h"
 #include "config/settings/values.h"
@@ -189,19 +189,19 @@ static bool read_answers(const struct command_call *call, struct init_choices *c
 }
 
 /* The run gets only the hosts, with the profile of each known one. False after a message. */
-static bool read_options(const struct command_call *call, struct trial *trial,
+static bool read_options(const struct command_call *call, struct drill_run *drill,
 			 struct init_choices *choices)
 {
 	const struct run_shared *run;
-	struct trial given = {0};
+	struct drill_run given = {0};
 
 	for (size_t i = 0; i < call->value_count; i++) {
 		size_t option = call->values[i].option;
 
 		if (option < OPTION_PROTECT || option >= OPTION_ONLY)
-			trial_add_option(&given, options[option].name, call->values[i].value);
+			drill_run_add_option(&given, options[option].name, call->values[i].value);
 	}
-	run = trial_check(&given, call);
+	run = drill_run_check(&given, call);
 	if (!run)
 		return false;
 	choices->has_hosts = run->target_count > 0;
@@ -214,15 +214,15 @@ static bool read_options(const struct command_call *call, struct trial *trial,
 		choices->has_profiles |= has_profile;
 		host_write(&run->targets[i].host, 0, host);
 		if (has_profile)
-			trial_add_option(
-				trial, "--profile",
+			drill_run_add_option(
+				drill, "--profile",
 				arena_printf(choices->mem, "%.*s=%s", STR_ARG(known.name), host)
 					.at);
 		else
-			trial_add_option(trial, "--host",
-					 arena_str(choices->mem, str_from(host)).at);
+			drill_run_add_option(drill, "--host",
+					     arena_str(choices->mem, str_from(host)).at);
 	}
-	trial_add_option(trial, "--observe", NULL);
+	drill_run_add_option(drill, "--observe", NULL);
 	return true;
 }
 
@@ -341,14 +341,14 @@ static struct str name_data(const struct init_writes *all, struct arena *mem)
 static int discover(const struct command_call *call, const char *file, const char *folder,
 		    struct trace *trace, struct arena *mem)
 {
-	struct trial trial = {.command = call->program, .kind = TRIAL_DISCOVERY};
+	struct drill_run drill = {.command = call->program, .kind = DRILL_RUN_DISCOVERY};
 	struct init_choices choices = {
 		.mem = mem, .all = {.trace = trace, .file = file, .may_ask = isatty(STDIN_FILENO)}};
 	bool is_complete;
 	struct buf text;
 	int status;
 
-	if (!read_options(call, &trial, &choices) || !read_answers(call, &choices) ||
+	if (!read_options(call, &drill, &choices) || !read_answers(call, &choices) ||
 	    !read_max_wait(call, &choices))
 		return EXIT_USAGE;
 	if (!choices.has_hosts && !choices.answer_count && !choices.all.may_ask)
@@ -360,7 +360,7 @@ static int discover(const struct command_call *call, const char *file, const cha
 	trace->lists_reads = true;
 	trace->marker_of = call->options[OPTION_MARKER] ? init_choices_marker : NULL;
 	trace->owner = &choices;
-	trial_run(&trial, trace);
+	drill_run_execute(&drill, trace);
 	print_lines(trace->failure);
 	print_lines(trace->gaps);
 	print_lines(trace->uncovered);

@@ -117,18 +117,19 @@ static struct drill_case_result *add_row(struct plan *plan, const char *name, st
 	return row;
 }
 
-static void reset_and_run(const struct plan *plan, const struct trial *trial, struct trace *trace)
+static void reset_and_run(const struct plan *plan, const struct drill_run *drill,
+			  struct trace *trace)
 {
 	const char *reset = command_value(plan->setup.call, "--reset");
 	struct str failure;
 
-	if (!progress_show(trial->step))
-		command_message("%.*s", STR_ARG(trial->step));
-	failure = reset ? trial_shell(reset, plan->setup.timeout_ms, plan->mem) : STR("");
+	if (!progress_show(drill->step))
+		command_message("%.*s", STR_ARG(drill->step));
+	failure = reset ? drill_run_shell(reset, plan->setup.timeout_ms, plan->mem) : STR("");
 	if (failure.len)
 		trace->failure = arena_printf(plan->mem, "--reset %s", failure.at);
 	else
-		trial_run(trial, trace);
+		drill_run_execute(drill, trace);
 	progress_show(STR(""));
 }
 
@@ -235,12 +236,12 @@ static bool run_baselines(struct plan *plan)
 	struct str flaw = STR("");
 
 	for (int i = 0; i < BASELINES && !flaw.len; i++) {
-		struct trial trial = drill_setup_trial(&plan->setup, true);
+		struct drill_run drill = drill_setup_run(&plan->setup, true);
 
-		trial.step = arena_printf(plan->mem, "learning the expected writes, run %d of %d",
+		drill.step = arena_printf(plan->mem, "learning the expected writes, run %d of %d",
 					  i + 1, BASELINES);
 		trace = plan->baselines[i];
-		reset_and_run(plan, &trial, trace);
+		reset_and_run(plan, &drill, trace);
 		flaw = find_flaw(plan, trace);
 	}
 	if (!flaw.len)
@@ -268,11 +269,11 @@ static bool run_case(struct plan *plan, const struct written_route *route, enum 
 	const struct command_call *call = plan->setup.call;
 	const char *check = command_value(call, "--check");
 	struct case_rules rules = {command_value(call, "--strict") != NULL, check != NULL};
-	struct trial trial = drill_setup_trial(&plan->setup, false);
+	struct drill_run drill = drill_setup_run(&plan->setup, false);
 	struct drill_case_result *result = add_case(plan, fault);
 	struct trace *trace = trace_new();
 
-	trial.step = arena_printf(plan->mem, "case %d of %d: %s%s%s", ++plan->done, plan->total,
+	drill.step = arena_printf(plan->mem, "case %d of %d: %s%s%s", ++plan->done, plan->total,
 				  result->name, route ? " on " : "", route ? route->name.at : "");
 	result->verdict = DRILL_ERROR;
 	result->result = "not judged";
@@ -284,11 +285,11 @@ static bool run_case(struct plan *plan, const struct written_route *route, enum 
 	trace->route = route;
 	trace->ordinal = route && fault != FAULT_EARLY_RESTART ? route->last_write : 1;
 	if (!command_value(call, "--timeout"))
-		trial.timeout_ms = SPARE_MS + SLOWDOWN * plan->baselines[0]->duration_us / 1000;
-	reset_and_run(plan, &trial, trace);
+		drill.timeout_ms = SPARE_MS + SLOWDOWN * plan->baselines[0]->duration_us / 1000;
+	reset_and_run(plan, &drill, trace);
 	result->seen = arena_str(plan->mem, trace->failure);
 	if (check && !trace->failure.len)
-		rules.check_failure = trial_shell(check, plan->setup.timeout_ms, plan->mem);
+		rules.check_failure = drill_run_shell(check, plan->setup.timeout_ms, plan->mem);
 	if (!trace->failure.len)
 		verdict_judge(trace, &rules, plan->mem, result);
 	verdict_add_events(trace, plan->mem, result);

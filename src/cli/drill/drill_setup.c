@@ -19,8 +19,8 @@ enum { DEFAULT_TIMEOUT_MS = 5 * 60 * 1000, TASK_KEPT = 200, ANSWER_SIZE = 64, LO
 
 enum option_form { AS_GIVEN, FOR_BASELINE, FOR_CASE };
 
-static void add_option(struct trial *trial, const struct command_option *option, const char *value,
-		       enum option_form form, struct arena *mem)
+static void add_option(struct drill_run *drill, const struct command_option *option,
+		       const char *value, enum option_form form, struct arena *mem)
 {
 	struct named_pattern named;
 	unsigned long long random;
@@ -37,7 +37,7 @@ static void add_option(struct trial *trial, const struct command_option *option,
 				     STR_ARG(str_cut(str_from(value), TASK_KEPT)), random)
 				.at;
 	}
-	trial_add_option(trial, option->name, option->value ? value : NULL);
+	drill_run_add_option(drill, option->name, option->value ? value : NULL);
 }
 
 static bool needs_task(const struct drill_setup *setup)
@@ -49,7 +49,8 @@ static bool needs_task(const struct drill_setup *setup)
 	return false;
 }
 
-static void add_options(const struct drill_setup *setup, enum option_form form, struct trial *trial)
+static void add_options(const struct drill_setup *setup, enum option_form form,
+			struct drill_run *drill)
 {
 	const struct command_call *call = setup->call;
 
@@ -60,31 +61,31 @@ static void add_options(const struct drill_setup *setup, enum option_form form, 
 		if (strcmp(option->name, "--task") == 0 && needs_task(setup))
 			value = "task";
 		if (value && !option->is_list)
-			add_option(trial, option, value, form, setup->mem);
+			add_option(drill, option, value, form, setup->mem);
 		for (size_t j = 0; option->is_list && j < call->value_count; j++) {
 			if (strcmp(call->command->options[call->values[j].option].name,
 				   option->name) == 0)
-				add_option(trial, option, call->values[j].value, form, setup->mem);
+				add_option(drill, option, call->values[j].value, form, setup->mem);
 		}
 	}
 	if (form == FOR_BASELINE && !command_value(call, "--observe") &&
 	    !(setup->settings && settings_is_version_2(setup->settings)))
-		trial_add_option(trial, "--observe", NULL);
+		drill_run_add_option(drill, "--observe", NULL);
 }
 
-struct trial drill_setup_trial(const struct drill_setup *setup, bool is_baseline)
+struct drill_run drill_setup_run(const struct drill_setup *setup, bool is_baseline)
 {
-	struct trial trial = {
+	struct drill_run drill = {
 		.command = setup->call->program,
 		.file = setup->file,
 		.is_remembered = setup->file && !command_value(setup->call, "--config"),
 		.credentials = &setup->credentials,
-		.kind = is_baseline ? TRIAL_BASELINE : TRIAL_CASE,
+		.kind = is_baseline ? DRILL_RUN_BASELINE : DRILL_RUN_CASE,
 		.timeout_ms = setup->timeout_ms,
 	};
 
-	add_options(setup, is_baseline ? FOR_BASELINE : FOR_CASE, &trial);
-	return trial;
+	add_options(setup, is_baseline ? FOR_BASELINE : FOR_CASE, &drill);
+	return drill;
 }
 
 static bool needs_credentials(const struct settings *settings)
@@ -99,7 +100,7 @@ static bool needs_credentials(const struct settings *settings)
 	return needs;
 }
 
-/* A fleet's keys for single tasks are too many to copy into every trial. */
+/* A fleet's keys for single tasks are too many to copy into every drill run. */
 static bool needs_key(const struct store_document *key, struct arena *scratch)
 {
 	struct key_record record;
@@ -197,7 +198,7 @@ int drill_setup_read(struct drill_setup *setup)
 	const struct command *command = setup->call->command;
 	const char *timeout = command_value(setup->call, "--timeout");
 	const struct run_shared *run;
-	struct trial given = {0};
+	struct drill_run given = {0};
 
 	setup->timeout_ms = DEFAULT_TIMEOUT_MS;
 	if (timeout && (!value_duration(str_from(timeout), &setup->timeout_ms) ||
@@ -207,7 +208,7 @@ int drill_setup_read(struct drill_setup *setup)
 	if (version_options_check(setup->call, command_value(setup->call, "--config")) != EXIT_DONE)
 		return EXIT_USAGE;
 	add_options(setup, AS_GIVEN, &given);
-	run = trial_check(&given, setup->call);
+	run = drill_run_check(&given, setup->call);
 	if (!run || read_file(setup, run) != EXIT_DONE)
 		return EXIT_USAGE;
 	if (needs_task(setup))

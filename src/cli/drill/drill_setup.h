@@ -2,13 +2,13 @@
 #ifndef CLI_DRILL_DRILL_SETUP_H
 #define CLI_DRILL_DRILL_SETUP_H
 
-#include "cli/drill/trial.h"
+#include "cli/drill/drill_run.h"
 
 struct drill_setup {
 	const struct command_call *call;
 	struct arena *mem;
 
-	const char *file;	   /* see struct trial */
+	const char *file;	   /* see struct drill_run */
 	struct settings *settings; /* of that file; or NULL */
 	struct stored_credentials credentials;
 	struct str hosts; /* that get the writes, separated by commas */
@@ -21,7 +21,7 @@ int drill_setup_read(struct drill_setup *setup);
 void drill_setup_fini(struct drill_setup *setup);
 
 /* A baseline, or else a case. Each has a task ID of its own. */
-struct trial drill_setup_trial(const struct drill_setup *setup, bool is_baseline);
+struct drill_run drill_setup_run(const struct drill_setup *setup, bool is_baseline);
 
 /* Shows the hosts and `runs`, unless all are on loopback. False: the user has not agreed. */
 bool drill_setup_confirm(const struct drill_setup *setup, struct str runs);

@@ -35,7 +35,7 @@ struct searched_writes {
 };
 
 /*
- * Runs the search once the trial has ended, and prints what it proved, or why not. *out_lines
+ * Runs the search once the drill run has ended, and prints what it proved, or why not. *out_lines
  * continue the action with `probe` and what that needs; they live in `mem`, and are empty if
  * nothing was proved. It may be called again with another search.
  */

@@ -15,6 +15,6 @@ cli_sources += files(
   'init_screen.c',
   'init_search.c',
   'init_token.c',
-  'trial.c',
-  'trial_gateway.c',
+  'drill_run.c',
+  'drill_run_gateway.c',
 )

@@ -1,10 +1,10 @@
 /*
- * The temporary gateway of a trial: a background gateway with a tap, and with settings that reach
- * neither the user's store nor anyone whom the user's gateway informs.
+ * The temporary gateway of a drill run: a background gateway with a tap, and with settings that
+ * reach neither the user's store nor anyone whom the user's gateway informs.
  */
 #include "attach/client.h"
 #include "base/err.h"
-#include "cli/drill/trial.h"
+#include "cli/drill/drill_run.h"
 #include "cli/serve/cmd_serve.h"
 #include "config/mcp.h"
 #include "config/version.h"
@@ -19,8 +19,8 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-struct trial_gateway {
-	const struct trial *trial;
+struct drill_run_gateway {
+	const struct drill_run *drill;
 	struct trace *trace;
 	struct drill_tap tap;
 };
@@ -88,29 +88,30 @@ static int add_credentials(struct gate *gate, const struct stored_credentials *c
 
 static int prepare(void *owner, struct gate *gate, char *why, size_t why_size)
 {
-	struct trial_gateway *own = owner;
+	struct drill_run_gateway *own = owner;
 
 	snprintf(why, why_size, "it lacks memory or disk space");
 	if (!drill_tap_install(&own->tap, gate, own->trace))
 		return FAIL_MEMORY;
-	own->tap.supplies_keys = own->trial->kind != TRIAL_CASE;
-	own->tap.covers_all_tools = own->trial->kind == TRIAL_DISCOVERY ||
-				    (own->trial->file && file_is_version_2(own->trial->file, NULL));
-	return own->trial->credentials
-		       ? add_credentials(gate, own->trial->credentials, why, why_size)
+	own->tap.supplies_keys = own->drill->kind != DRILL_RUN_CASE;
+	own->tap.covers_all_tools = own->drill->kind == DRILL_RUN_DISCOVERY ||
+				    (own->drill->file && file_is_version_2(own->drill->file, NULL));
+	return own->drill->credentials
+		       ? add_credentials(gate, own->drill->credentials, why, why_size)
 		       : 0;
 }
 
-static int serve(const struct trial *trial, const char *data, struct trace *trace)
+static int serve(const struct drill_run *drill, const char *data, struct trace *trace)
 {
-	static void (*const adjust[])(struct settings *) = {[TRIAL_DISCOVERY] = only_record,
-							    [TRIAL_BASELINE] = isolate_without_keys,
-							    [TRIAL_CASE] = isolate};
+	static void (*const adjust[])(struct settings *) = {[DRILL_RUN_DISCOVERY] = only_record,
+							    [DRILL_RUN_BASELINE] =
+								    isolate_without_keys,
+							    [DRILL_RUN_CASE] = isolate};
 	const struct settings_override overrides = {.admin = "127.0.0.1:0",
 						    .data = data,
 						    .is_background = true,
-						    .adjust = adjust[trial->kind]};
-	struct trial_gateway own = {trial, trace};
+						    .adjust = adjust[drill->kind]};
+	struct drill_run_gateway own = {drill, trace};
 	char path[PATH_MAX];
 	sigset_t none;
 
@@ -120,17 +121,17 @@ static int serve(const struct trial *trial, const char *data, struct trace *trac
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	unsetenv("COUNTERFOIL_KEY");
 	unsetenv(TASK_SECRET_VARIABLE);
-	snprintf(path, sizeof(path), "%s", trial->file ? trial->file : "/");
+	snprintf(path, sizeof(path), "%s", drill->file ? drill->file : "/");
 	if (chdir(data) != 0 || !freopen("/dev/null", "w", stderr))
 		return EXIT_NOT_SO;
-	if (trial->is_remembered && dprintf(creat(ATTACH_FILE, 0600), "%s", trial->file) < 0)
+	if (drill->is_remembered && dprintf(creat(ATTACH_FILE, 0600), "%s", drill->file) < 0)
 		return EXIT_NOT_SO;
-	return chdir(dirname(path)) == 0 ? serve_gateway(trial->file, &overrides, prepare, &own)
+	return chdir(dirname(path)) == 0 ? serve_gateway(drill->file, &overrides, prepare, &own)
 					 : EXIT_NOT_SO;
 }
 
 /* The gateway closes its standard output when it is ready, or writes there why it is not. */
-pid_t trial_start_gateway(const struct trial *trial, const char *data, struct trace *trace)
+pid_t drill_run_start_gateway(const struct drill_run *drill, const char *data, struct trace *trace)
 {
 	char why[512] = "the temporary gateway did not start: ";
 	size_t len = strlen(why);
@@ -140,7 +141,7 @@ pid_t trial_start_gateway(const struct trial *trial, const char *data, struct tr
 	if (pid == 0) {
 		dup2(report[1], STDOUT_FILENO);
 		close(report[1]);
-		printf(" (status %d)", serve(trial, data, trace));
+		printf(" (status %d)", serve(drill, data, trace));
 		_exit(fflush(stdout) != 0);
 	}
 	if (pid < 0) {

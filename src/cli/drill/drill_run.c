@@ -1,10 +1,10 @@
 /*
- * Supervises one trial (see trial.h).
+ * Supervises one drill run (see drill_run.h).
  *
- * Each trial has a process of its own, which adopts whatever the command leaves behind. So it can
- * end all of that, even if the drill is killed, and never ends a server that --reset started.
+ * Each drill run has a process of its own, which adopts whatever the command leaves behind. So it
+ * can end all of that, even if the drill is killed, and never ends a server that --reset started.
  */
-#include "cli/drill/trial.h"
+#include "cli/drill/drill_run.h"
 
 #include "base/err.h"
 #include "base/progress.h"
@@ -32,7 +32,7 @@ enum {
 enum { EXIT_SIGNALLED = 128, ANNOUNCE_MS = 5000 };
 
 struct supervisor {
-	const struct trial *trial;
+	const struct drill_run *drill;
 	struct trace *trace;
 	char data[PATH_MAX];
 	int directory;
@@ -83,7 +83,7 @@ static int exit_status(int status)
 	return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SIGNALLED + WTERMSIG(status);
 }
 
-/* False: the trial must end. */
+/* False: the drill run must end. */
 static bool poll_children(struct supervisor *it)
 {
 	int status;
@@ -124,24 +124,24 @@ static void kill_command(struct supervisor *it)
 
 static void exec_run(const struct supervisor *it)
 {
-	const struct trial *trial = it->trial;
+	const struct drill_run *drill = it->drill;
 	int output =
 		openat(it->directory, "output", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	size_t count = 0;
 	const char **words;
 
-	while (trial->command[count])
+	while (drill->command[count])
 		count++;
-	words = calloc(trial->option_count + count + 4, sizeof(*words));
-	if (!words || (trial->kind != TRIAL_DISCOVERY &&
+	words = calloc(drill->option_count + count + 4, sizeof(*words));
+	if (!words || (drill->kind != DRILL_RUN_DISCOVERY &&
 		       (!freopen("/dev/null", "r", stdin) || dup2(output, STDOUT_FILENO) < 0 ||
 			dup2(output, STDERR_FILENO) < 0)))
 		_exit(EXIT_NOT_SO);
 	words[0] = "counterfoil";
 	words[1] = "run";
-	memcpy(words + 2, trial->options, trial->option_count * sizeof(*words));
-	words[2 + trial->option_count] = "--";
-	memcpy(words + 3 + trial->option_count, trial->command, count * sizeof(*words));
+	memcpy(words + 2, drill->options, drill->option_count * sizeof(*words));
+	words[2 + drill->option_count] = "--";
+	memcpy(words + 3 + drill->option_count, drill->command, count * sizeof(*words));
 	mask_signals(SIG_UNBLOCK);
 	if (setenv(ATTACH_DRILL_VARIABLE, it->data, 1) == 0 &&
 	    setenv("COUNTERFOIL_KEEP_GATEWAY", "1", 1) == 0)
@@ -174,7 +174,7 @@ static void note_ending(const struct supervisor *it, bool is_late)
 		last = line.len && !str_starts_with(line, STR("counterfoil: during")) ? line : last;
 	if (is_late)
 		snprintf(text, sizeof(text), "does not end within %lld s (see --timeout)",
-			 (long long)it->trial->timeout_ms / 1000);
+			 (long long)it->drill->timeout_ms / 1000);
 	else
 		snprintf(text, sizeof(text), "exits with status %d%s%.*s", it->trace->status,
 			 last.len ? ": " : "", STR_ARG(str_cut(last, LINE_SHOWN)));
@@ -216,7 +216,7 @@ static void await_quiet(struct supervisor *it)
 			it->trace->is_killed = true;
 		}
 		if (now_ms() > announce_ms) {
-			announce_wait(it->trial->step, it->trace);
+			announce_wait(it->drill->step, it->trace);
 			announce_ms = INT64_MAX;
 		}
 	}
@@ -224,7 +224,7 @@ static void await_quiet(struct supervisor *it)
 
 static void start_once(struct supervisor *it)
 {
-	int64_t until_ms = it->trial->timeout_ms ? now_ms() + it->trial->timeout_ms : INT64_MAX;
+	int64_t until_ms = it->drill->timeout_ms ? now_ms() + it->drill->timeout_ms : INT64_MAX;
 	struct trace *trace = it->trace;
 	bool was_running;
 
@@ -250,14 +250,14 @@ static void start_once(struct supervisor *it)
 	await_quiet(it);
 }
 
-static void supervise(const struct trial *trial, struct trace *trace)
+static void supervise(const struct drill_run *drill, struct trace *trace)
 {
-	struct supervisor it = {.trial = trial, .trace = trace};
+	struct supervisor it = {.drill = drill, .trace = trace};
 	const char *base = getenv("TMPDIR");
 
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
-	if (trial->kind != TRIAL_DISCOVERY)
+	if (drill->kind != DRILL_RUN_DISCOVERY)
 		setpgid(0, 0);
 	snprintf(it.data, sizeof(it.data), "%s/counterfoil-drill-XXXXXX",
 		 base && base[0] == '/' ? base : "/tmp");
@@ -267,10 +267,10 @@ static void supervise(const struct trial *trial, struct trace *trace)
 		return;
 	}
 	it.directory = open(it.data, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	it.gateway = trial_start_gateway(trial, it.data, trace);
+	it.gateway = drill_run_start_gateway(drill, it.data, trace);
 	if (it.gateway)
 		start_once(&it);
-	if (trace->status && trial->kind == TRIAL_CASE && poll_children(&it))
+	if (trace->status && drill->kind == DRILL_RUN_CASE && poll_children(&it))
 		start_once(&it);
 	if (!poll_children(&it) && !trace->failure.len)
 		trace->failure = STR("the temporary gateway was stopped");
@@ -300,7 +300,7 @@ static int await_child(pid_t pid, pid_t target, int ending, int64_t until_ms)
 	return exit_status(status);
 }
 
-void trial_run(const struct trial *trial, struct trace *trace)
+void drill_run_execute(const struct drill_run *drill, struct trace *trace)
 {
 	pid_t pid;
 
@@ -309,7 +309,7 @@ void trial_run(const struct trial *trial, struct trace *trace)
 	trace->began_us = env_monotonic_us(&env_machine);
 	pid = fork();
 	if (pid == 0) {
-		supervise(trial, trace);
+		supervise(drill, trace);
 		_exit(0);
 	}
 	if (pid < 0 || await_child(pid, pid, SIGTERM, INT64_MAX) != 0)
@@ -321,7 +321,7 @@ void trial_run(const struct trial *trial, struct trace *trace)
 	mask_signals(SIG_UNBLOCK);
 }
 
-struct str trial_shell(const char *command, int64_t timeout_ms, struct arena *mem)
+struct str drill_run_shell(const char *command, int64_t timeout_ms, struct arena *mem)
 {
 	int64_t until_ms = now_ms() + timeout_ms;
 	char words[SHELL_WHY_MAX];
@@ -342,20 +342,21 @@ struct str trial_shell(const char *command, int64_t timeout_ms, struct arena *me
 		      : STR("");
 }
 
-void trial_add_option(struct trial *trial, const char *name, const char *value)
+void drill_run_add_option(struct drill_run *drill, const char *name, const char *value)
 {
-	require(trial->option_count + 2 < TRIAL_OPTIONS_MAX);
-	trial->options[trial->option_count++] = name;
+	require(drill->option_count + 2 < DRILL_RUN_OPTIONS_MAX);
+	drill->options[drill->option_count++] = name;
 	if (value)
-		trial->options[trial->option_count++] = value;
+		drill->options[drill->option_count++] = value;
 }
 
-const struct run_shared *trial_check(const struct trial *trial, const struct command_call *given)
+const struct run_shared *drill_run_check(const struct drill_run *drill,
+					 const struct command_call *given)
 {
 	static struct supervision run; /* too large for the stack */
 	struct command_call call;
 
-	if (command_parse(&command_run_agent, (char *const *)trial->options, &call) != EXIT_DONE)
+	if (command_parse(&command_run_agent, (char *const *)drill->options, &call) != EXIT_DONE)
 		return NULL;
 	call.command = given->command;
 	call.program = given->program;
