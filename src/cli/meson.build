@@ -14,6 +14,7 @@ subdir('op')
 subdir('data')
 subdir('serve')
 subdir('drill')
+subdir('init')
 subdir('mcp_init')
 
 # The commands are a library of their own, so that unit tests can take their pieces.

@@ -1,20 +1,7 @@
 cli_sources += files(
-  'cmd_config_import.c',
   'cmd_drill.c',
   'cmd_drill_init.c',
-  'cmd_init.c',
   'command_drill.c',
-  'drill_setup.c',
-  'init_choices.c',
-  'init_fields.c',
-  'init_file.c',
-  'init_outcome.c',
-  'init_output.c',
-  'init_recovery.c',
-  'init_rule.c',
-  'init_screen.c',
-  'init_search.c',
-  'init_token.c',
   'drill_run.c',
   'drill_run_gateway.c',
-)
+  'drill_setup.c')

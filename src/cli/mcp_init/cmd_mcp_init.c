@@ -1,6 +1,6 @@
 /* counterfoil mcp init: writes a file that declares the chosen tools of a host's servers. */
 #include "base/shell_word.h"
-#include "cli/drill/init_output.h"
+#include "cli/init/init_output.h"
 #include "cli/local_gateway.h"
 #include "cli/mcp_init/rules.h"
 #include "cli/mcp_init/tool_file.h"

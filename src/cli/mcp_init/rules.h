@@ -2,7 +2,7 @@
 #ifndef CLI_MCP_INIT_RULES_H
 #define CLI_MCP_INIT_RULES_H
 
-#include "cli/drill/init_rule.h"
+#include "cli/init/init_rule.h"
 #include "cli/mcp_init/servers.h"
 
 #define TOOL_RULE_HOLD	  "1m"

@@ -3,8 +3,8 @@
 
 #include "base/line_wrap.h"
 #include "base/shell_word.h"
-#include "cli/drill/init_file.h"
-#include "cli/drill/init_output.h"
+#include "cli/init/init_file.h"
+#include "cli/init/init_output.h"
 #include "cli/mcp_init/rules.h"
 #include "cli/serve/cmd_mcp_install.h"
 #include "cli/serve/mcp_config.h"

@@ -4,7 +4,7 @@
  * succeeded_when names one member that every accepted response had, and never a value. It prefers
  * the member that later successes are most likely to have, and errors to lack.
  */
-#include "cli/drill/init_file.h"
+#include "cli/init/init_file.h"
 #include "core/rules/response.h"
 #include "core/text.h"
 #include "drill/search/search.h"

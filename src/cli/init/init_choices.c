@@ -1,5 +1,5 @@
 /* Groups the writes, and checks each business key against them (see init_choices.h). */
-#include "cli/drill/init_choices.h"
+#include "cli/init/init_choices.h"
 
 #include "base/shell_word.h"
 #include "base/terminal.h"

@@ -1,5 +1,5 @@
 /* Creates a new file, and never overwrites one (see init_output.h). */
-#include "cli/drill/init_output.h"
+#include "cli/init/init_output.h"
 
 #include "base/hash.h"
 #include "cli/local_gateway.h"

@@ -5,7 +5,7 @@
  * repeated one can do harm.
  */
 #include "base/shell_word.h"
-#include "cli/drill/init_file.h"
+#include "cli/init/init_file.h"
 #include "config/settings/values.h"
 #include "core/rules/inquiry.h"
 

@@ -5,10 +5,10 @@
  * finds a written key and no unused one. `absent` is kept only if it also finds every written key.
  * A scan takes the same steps with markers for keys, and has `consistent` for `absent`.
  */
-#include "cli/drill/init_search.h"
+#include "cli/init/init_search.h"
 
 #include "cli/command.h"
-#include "cli/drill/init_file.h"
+#include "cli/init/init_file.h"
 #include "core/query.h"
 #include "core/rules/json_edit.h"
 #include "core/rules/reshape.h"

@@ -1,6 +1,6 @@
 /* Where `init` and `mcp init` put their file, and where that keeps its records. */
-#ifndef CLI_DRILL_INIT_OUTPUT_H
-#define CLI_DRILL_INIT_OUTPUT_H
+#ifndef CLI_INIT_INIT_OUTPUT_H
+#define CLI_INIT_INIT_OUTPUT_H
 
 #include "base/arena.h"
 #include "cli/command.h"

@@ -1,10 +1,10 @@
 /* Lists the writes of a trace, and takes the user's choice for each from options or the terminal.
  */
-#ifndef CLI_DRILL_INIT_CHOICES_H
-#define CLI_DRILL_INIT_CHOICES_H
+#ifndef CLI_INIT_INIT_CHOICES_H
+#define CLI_INIT_INIT_CHOICES_H
 
 #include "cli/command.h"
-#include "cli/drill/init_file.h"
+#include "cli/init/init_file.h"
 
 struct init_choices {
 	struct arena *mem;

@@ -4,7 +4,7 @@
  * Only the user's choices become rules. Each upstream gets the settings that --host implies, so
  * the command's requests reach it as they did while `init` watched.
  */
-#include "cli/drill/init_file.h"
+#include "cli/init/init_file.h"
 
 #include "cli/command.h"
 #include "config/mcp.h"

@@ -1,8 +1,8 @@
 /* What the user says of a write, in the options of `counterfoil init` or on the terminal. */
-#ifndef CLI_DRILL_INIT_RULE_H
-#define CLI_DRILL_INIT_RULE_H
+#ifndef CLI_INIT_INIT_RULE_H
+#define CLI_INIT_INIT_RULE_H
 
-#include "cli/drill/init_search.h"
+#include "cli/init/init_search.h"
 #include "config/named.h"
 
 enum { INIT_LINE_SIZE = 4096 };

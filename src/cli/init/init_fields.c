@@ -2,7 +2,7 @@
  * Compares a rule with the fields of its recorded requests, for mistakes that a file's check
  * cannot see. Both are only warnings: a field may be optional, and a key may span targets.
  */
-#include "cli/drill/init_choices.h"
+#include "cli/init/init_choices.h"
 #include "config/profiles.h"
 #include "core/nearest.h"
 #include "core/rules/declared/fields.h"

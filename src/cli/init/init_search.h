@@ -1,6 +1,6 @@
 /* Turns the search that a user gives to `counterfoil init` into a probe, by running it. */
-#ifndef CLI_DRILL_INIT_SEARCH_H
-#define CLI_DRILL_INIT_SEARCH_H
+#ifndef CLI_INIT_INIT_SEARCH_H
+#define CLI_INIT_INIT_SEARCH_H
 
 #include "drill/command/trace.h"
 

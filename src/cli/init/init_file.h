@@ -1,8 +1,8 @@
 /* The writes that `counterfoil init` saw, what the user chose for them, and the file for that. */
-#ifndef CLI_DRILL_INIT_FILE_H
-#define CLI_DRILL_INIT_FILE_H
+#ifndef CLI_INIT_INIT_FILE_H
+#define CLI_INIT_INIT_FILE_H
 
-#include "cli/drill/init_rule.h"
+#include "cli/init/init_rule.h"
 #include "drill/command/routes.h"
 
 struct init_notes {

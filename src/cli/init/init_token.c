@@ -4,7 +4,7 @@
  * The evidence is a value that first appears in a response, and then in a declared write's header.
  * It leads only to advice, because same_user also accepts another user's opaque token.
  */
-#include "cli/drill/init_file.h"
+#include "cli/init/init_file.h"
 #include "gate/caller/header_roles.h"
 #include "gate/caller/sender.h"
 #include "mcp/protocol/headers.h"

@@ -1,7 +1,7 @@
 /* counterfoil config import-openapi: like `init`, but it finds the writes in a document. */
 #include "cli/command.h"
 
-#include "cli/drill/init_rule.h"
+#include "cli/init/init_rule.h"
 #include "cli/serve/version_options.h"
 #include "config/openapi/import.h"
 #include "core/text.h"

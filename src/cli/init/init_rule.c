@@ -1,5 +1,5 @@
 /* Reads and checks a write's rules before any real write is made (see init_rule.h). */
-#include "cli/drill/init_rule.h"
+#include "cli/init/init_rule.h"
 
 #include "cli/command.h"
 #include "config/check/check_command.h"

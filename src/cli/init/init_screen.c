@@ -6,7 +6,7 @@
  */
 #include "base/line_wrap.h"
 #include "base/terminal.h"
-#include "cli/drill/init_file.h"
+#include "cli/init/init_file.h"
 #include "cli/view/table.h"
 
 enum { COLUMNS = 6, TERMINAL_COLUMNS = 2, NOTES_WITH_OPTIONS_MAX = 3 };
