@@ -15,6 +15,7 @@ subdir('data')
 subdir('serve')
 subdir('drill')
 subdir('init')
+subdir('mcp')
 subdir('mcp_init')
 
 # The commands are a library of their own, so that unit tests can take their pieces.

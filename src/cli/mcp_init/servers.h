@@ -2,7 +2,7 @@
 #ifndef CLI_MCP_INIT_SERVERS_H
 #define CLI_MCP_INIT_SERVERS_H
 
-#include "cli/serve/host_entries.h"
+#include "cli/mcp/host_entries.h"
 #include "mcp/protocol/span.h"
 
 struct found_tool {

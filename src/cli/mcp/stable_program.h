@@ -4,8 +4,8 @@
  * The path must outlive a package cache or a download, and those can be anywhere. So only a few
  * known directories are trusted, and from all others the program is copied to the home directory.
  */
-#ifndef CLI_SERVE_STABLE_PROGRAM_H
-#define CLI_SERVE_STABLE_PROGRAM_H
+#ifndef CLI_MCP_STABLE_PROGRAM_H
+#define CLI_MCP_STABLE_PROGRAM_H
 
 #include <limits.h>
 #include <stdbool.h>

@@ -4,19 +4,19 @@
  * Each file is replaced whole or left untouched, and a failure does not stop the other files.
  * Arguments and environments may hold secrets, so they are never printed.
  */
-#include "cli/serve/cmd_mcp_install.h"
+#include "cli/mcp/cmd_mcp_install.h"
 
 #include "base/err.h"
 #include "base/shell_word.h"
 #include "base/terminal.h"
 #include "cli/command.h"
 #include "cli/local_gateway.h"
-#include "cli/serve/host_entries.h"
-#include "cli/serve/install_coverage.h"
+#include "cli/mcp/host_entries.h"
+#include "cli/mcp/install_coverage.h"
+#include "cli/mcp/stable_program.h"
+#include "cli/mcp/uninstall_remains.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_targets.h"
-#include "cli/serve/stable_program.h"
-#include "cli/serve/uninstall_remains.h"
 #include "config/mcp.h"
 #include "config/version.h"
 #include "mcp/install/host_file.h"

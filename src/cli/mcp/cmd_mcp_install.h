@@ -1,6 +1,6 @@
 /* `counterfoil mcp install`, as `mcp init` offers it for the file that it has written. */
-#ifndef CLI_SERVE_CMD_MCP_INSTALL_H
-#define CLI_SERVE_CMD_MCP_INSTALL_H
+#ifndef CLI_MCP_CMD_MCP_INSTALL_H
+#define CLI_MCP_CMD_MCP_INSTALL_H
 
 #include <stdbool.h>
 

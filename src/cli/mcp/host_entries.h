@@ -1,6 +1,6 @@
 /* What `mcp init`, `mcp install` and `mcp uninstall` do alike with the files of MCP hosts. */
-#ifndef CLI_SERVE_HOST_ENTRIES_H
-#define CLI_SERVE_HOST_ENTRIES_H
+#ifndef CLI_MCP_HOST_ENTRIES_H
+#define CLI_MCP_HOST_ENTRIES_H
 
 #include "mcp/install/rewrite.h"
 

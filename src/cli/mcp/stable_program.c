@@ -1,8 +1,8 @@
 /* Names the installed program, or keeps a copy of it up to date (see stable_program.h). */
-#include "cli/serve/stable_program.h"
+#include "cli/mcp/stable_program.h"
 
 #include "cli/command.h"
-#include "cli/serve/host_entries.h"
+#include "cli/mcp/host_entries.h"
 
 #include <errno.h>
 #include <fcntl.h>

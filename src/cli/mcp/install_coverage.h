@@ -1,7 +1,7 @@
 /* Decides for `mcp install` whether a rule applies to each wrapped server, and says what is amiss.
  */
-#ifndef CLI_SERVE_INSTALL_COVERAGE_H
-#define CLI_SERVE_INSTALL_COVERAGE_H
+#ifndef CLI_MCP_INSTALL_COVERAGE_H
+#define CLI_MCP_INSTALL_COVERAGE_H
 
 #include "config/settings.h"
 #include "mcp/install/rewrite.h"

@@ -1,5 +1,5 @@
 /* Finds the data directories of unwrapped entries, and asks for their pending tool calls. */
-#include "cli/serve/uninstall_remains.h"
+#include "cli/mcp/uninstall_remains.h"
 
 #include "base/shell_word.h"
 #include "base/terminal.h"

@@ -1,5 +1,5 @@
 /* Prepares a wrapped server's run in the wrapper, and serves it in the supervisor. */
-#include "cli/serve/server_proxy.h"
+#include "cli/mcp/server_proxy.h"
 
 #include "attach/remembered.h"
 #include "cli/serve/mcp_config.h"

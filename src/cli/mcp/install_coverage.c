@@ -1,8 +1,8 @@
 /* Compares each entry with the file that its wrapper will use (see install_coverage.h). */
-#include "cli/serve/install_coverage.h"
+#include "cli/mcp/install_coverage.h"
 
 #include "cli/local_gateway.h"
-#include "cli/serve/host_entries.h"
+#include "cli/mcp/host_entries.h"
 #include "cli/serve/mcp_config.h"
 #include "config/mcp.h"
 

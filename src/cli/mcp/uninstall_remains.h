@@ -1,6 +1,6 @@
 /* Says what `mcp uninstall` leaves behind: mcp-remote entries, records and pending calls. */
-#ifndef CLI_SERVE_UNINSTALL_REMAINS_H
-#define CLI_SERVE_UNINSTALL_REMAINS_H
+#ifndef CLI_MCP_UNINSTALL_REMAINS_H
+#define CLI_MCP_UNINSTALL_REMAINS_H
 
 #include "mcp/install/rewrite.h"
 

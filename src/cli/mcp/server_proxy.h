@@ -3,8 +3,8 @@
  * so does a server command that starts with `counterfoil run`. Either way the server's supervisor
  * serves it, on the wrapper's gateway. Stored calls name the server by the whole command.
  */
-#ifndef CLI_SERVE_SERVER_PROXY_H
-#define CLI_SERVE_SERVER_PROXY_H
+#ifndef CLI_MCP_SERVER_PROXY_H
+#define CLI_MCP_SERVER_PROXY_H
 
 #include "cli/serve/cmd_run.h"
 #include "mcp/process/wrapper.h"

@@ -1,5 +1,5 @@
 /* Reads a host's file, and advises on its remote entries (see host_entries.h). */
-#include "cli/serve/host_entries.h"
+#include "cli/mcp/host_entries.h"
 
 #include "base/line_wrap.h"
 #include "base/terminal.h"

@@ -1,0 +1,8 @@
+cli_sources += files(
+  'cmd_mcp.c',
+  'cmd_mcp_install.c',
+  'host_entries.c',
+  'install_coverage.c',
+  'server_proxy.c',
+  'stable_program.c',
+  'uninstall_remains.c')
