@@ -66,7 +66,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	bench-drill bench-fleet bench-workers bench-outage bench-maintenance bench-declared \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
-	test-systemd \
+	test-systemd uninstall \
 	test-unit test-blackbox test-browser test-workers test-fleet test-agents \
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind check-bindings \
@@ -440,13 +440,13 @@ soak: ## run the long tests, such as repeated crash recovery and upgrades from e
 	$(BLACKBOX) -n $(JOBS) tests/blackbox -m long
 	COUNTERFOIL_STORE=postgresql $(BLACKBOX) tests/blackbox/upgrade -m long -k both_releases
 
-install: build ## install into $(DESTDIR)$(prefix); prefix=/usr/local
-	@meson configure $(BUILD) -Dprefix=$(prefix) >/dev/null
+install: build ## install the program and its manual into $(DESTDIR)$(prefix); prefix=/usr/local
+	@meson configure $(BUILD) -Dprefix="$(prefix)"
 	$(call build,$(BUILD),,,$(PRODUCT))
-	@mkdir -p "$(DESTDIR)$(prefix)" 2>/dev/null; test -w "$(DESTDIR)$(prefix)" || { \
-		echo "install: $(DESTDIR)$(prefix) is not writable: run as root or choose another" \
-			"prefix, as in make install prefix=\$$HOME/.local" >&2; exit 1; }
-	DESTDIR="$(DESTDIR)" meson install -C $(BUILD) --no-rebuild
+	@DESTDIR="$(DESTDIR)" tools/install add "$(prefix)" $(BUILD)
+
+uninstall: ## remove what make install put there; takes the same prefix and DESTDIR
+	@DESTDIR="$(DESTDIR)" tools/install remove "$(prefix)"
 
 deb: build ## package the built program into build-deb/
 	@tools/setup deb
@@ -500,7 +500,7 @@ clean: ## remove all build directories
 		build-systemd
 
 # TITLE:PATTERN. A target is listed in the first group that matches it.
-HELP_GROUPS = 'Start here:run|test' 'Build and install:build|install|deb|static|release|clean' \
+HELP_GROUPS = 'Start here:run|test' 'Build and install:build|.*install|deb|static|release|clean' \
 	'Before a commit:format|docs|lint.*|check-(format|tidy)' 'Test suites:test-.*|soak' \
 	'Simulator and fuzzers:.*(simulat|seeds|fuzz).*' 'Compilers and further checks:check.*' \
 	'Benchmarks:bench.*' 'Other:.*'
