@@ -1,6 +1,7 @@
 """The Python and npm clients, installed from a built package and from a git URL."""
 import json
 import os
+import re
 import shutil
 import sys
 
@@ -61,6 +62,22 @@ def test_npm(source, repository, check_client, tmp_path):
     run('npm', 'install', '--offline', '--no-audit', target, cwd=tmp_path)
     assert (tmp_path / 'node_modules/counterfoil/LICENSE').read_text() == LICENSE
     check_client('node', '--input-type=module', '-e', NODE)
+
+
+@pytest.mark.parametrize('page', ['docs/guide/installation.md', 'bindings/npm/README.md'])
+def test_npm_from_a_checkout_outlives_it(page, repository, tmp_path):
+    # Shows that the documented command copies the library, and that the documented setting keeps the copy.
+    text = (ROOT / page).read_text()
+    [command] = re.findall(r'`(npm install [^`]*)\./bindings/npm`', text)
+    [setting] = re.findall(r"`(\S+)` to your project's `.npmrc`", text)
+    script = "import {send} from 'counterfoil'; console.log(typeof send);"
+    (tmp_path / 'package.json').write_text('{}')
+    run(*command.split(), repository / 'bindings/npm', '--offline', '--no-audit', cwd=tmp_path)
+    repository.rename(tmp_path / 'moved')
+    assert run('node', '--input-type=module', '-e', script, cwd=tmp_path) == 'function\n'
+    (tmp_path / '.npmrc').write_text(setting)
+    run('npm', 'install', '--offline', '--no-audit', cwd=tmp_path)
+    assert run('node', '--input-type=module', '-e', script, cwd=tmp_path) == 'function\n'
 
 
 def test_both_npm_manifests_agree():
