@@ -1,4 +1,4 @@
-"""The README, the two starting guides and "Troubleshooting", followed by a reader who has only the program."""
+"""The README, the tutorial, the two starting guides and "Troubleshooting", followed with only the program."""
 import contextlib
 import json
 import re
@@ -16,6 +16,7 @@ from harness.walk import blocks, section, shell, walk
 
 README = ROOT / 'README.md'
 GUIDES = ROOT / 'docs' / 'guide'
+TUTORIAL = GUIDES / 'tutorial.md'
 VERSION_1 = ROOT / 'docs' / 'version-1' / 'README.md'
 POSTING_SERVER = ROOT / 'tests' / 'blackbox' / 'run' / 'posting_server.py'
 # These would lead to the developer's own gateway, proxy or MCP hosts.
@@ -63,9 +64,9 @@ def serving(arguments, project, listen):
 
 
 @pytest.mark.parametrize('drills', [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_the_readme_pays_once(sandbox, project, drills):
+def test_the_tutorial_pays_once(sandbox, project, drills):
     # Shows that the file of `init` passes a strict drill, serves a central gateway unchanged, and survives an outage.
-    page = (read(README, sandbox) + read(GUIDES / 'outages.md', sandbox)).replace(':8082', f':{reserve()}')
+    page = (read(TUTORIAL, sandbox) + read(GUIDES / 'outages.md', sandbox)).replace(':8082', f':{reserve()}')
 
     def follow(heading):
         assert walk(section(page, heading), in_terminal, project, timeout=180) == 1
@@ -83,9 +84,45 @@ def test_the_readme_pays_once(sandbox, project, drills):
     assert (project / 'counterfoil.yaml').read_text() == file
 
 
+def first_commands(page, heading):
+    return section(page, 'First commands').split(f'### {heading}\n')[1].split('\n### ')[0]
+
+
+def test_the_readme_protects_an_agent(sandbox, project):
+    # Shows that the README's file and first command pay an invoice once.
+    page = read(README, sandbox)
+    [(_, file)] = blocks(page, 'config')
+    (project / 'counterfoil.yaml').write_text(file)
+    steps = first_commands(page, 'Protect your agent')
+    assert (walk(steps, in_terminal, project), sandbox.kinds()['payments']) == (1, 1)
+
+
+def test_the_readme_says_what_each_retry_gets(sandbox, project):
+    # Shows that the rows of the README's table hold for the file above it.
+    [(_, file)] = blocks(read(README, sandbox), 'config')
+    (project / 'counterfoil.yaml').write_text(file)
+
+    def pay(invoice, amount=4900, token='first', seconds=20):
+        body = json.dumps({'invoice_id': invoice, 'amount': amount, 'currency': 'EUR'})
+        return shell(f"counterfoil run --config counterfoil.yaml -- curl -so /dev/null -w '%{{http_code}}' "
+                     f"--max-time {seconds} -H 'Authorization: Bearer {token}' --json '{body}' "
+                     f"{sandbox.url}/v1/payments || true", project).strip()
+
+    assert [pay('A'), pay('A'), pay('A', amount=9900), pay('A', token='second')] == ['201', '201', '422', '403']
+    sandbox.fault('delay=3000')
+    pay('B', seconds=1)
+    assert pay('B') == '201'
+    sandbox.fault('status=402')
+    assert [pay('C'), pay('C')] == ['402', '201']
+    sandbox.fault('status=500;work')
+    assert [pay('D'), pay('D')] == ['500', '503']
+    assert sorted(payment['invoice_id'] for payment in sandbox.list('/v1/payments')) == ['A', 'B', 'C', 'D']
+
+
 def test_the_readme_protects_an_api(sandbox, project):
+    # Shows that the starter file turns two requests into one ticket.
     listen = f'127.0.0.1:{reserve()}'
-    steps = section(README.read_text(), 'Protect your API').replace('127.0.0.1:8080', listen)
+    steps = first_commands(README.read_text(), 'Protect your API').replace('127.0.0.1:8080', listen)
     configure, serve = first_script(steps).split('\ncounterfoil ')
     shell(configure, project)
     with serving(f'{serve} --upstream {sandbox.url}', project, listen):
@@ -93,7 +130,8 @@ def test_the_readme_protects_an_api(sandbox, project):
 
 
 def test_the_readme_installs_as_the_guide_does():
-    assert first_script((GUIDES / 'installation.md').read_text()).startswith(first_script(README.read_text()))
+    commands = first_script(section(README.read_text(), 'First commands'))
+    assert first_script((GUIDES / 'installation.md').read_text()).startswith(commands)
 
 
 def test_troubleshooting(sandbox, project):
@@ -111,7 +149,7 @@ def test_declare_your_writes(sandbox, project):
 def test_a_version_1_file_serves_a_central_gateway(sandbox, project):
     # Shows that two starts of a job make one payment, after the page's edits to the file of `init --only`.
     proxy = f':{reserve()}'
-    steps = read(README, sandbox).replace(':8082', proxy)
+    steps = read(TUTORIAL, sandbox).replace(':8082', proxy)
     init = re.sub("--search '.*?'", '', section(steps, '2. Declare your writes')).replace('--protect', '--only')
     walk(init, in_terminal, project)
     configure, serve = first_script(VERSION_1.read_text()).replace(':8082', proxy).split('\ncounterfoil ')
