@@ -50,4 +50,10 @@ static inline int hash_equal(const struct hash *a, const struct hash *b)
 	return memcmp(a->bytes, b->bytes, HASH_SIZE) == 0;
 }
 
+/* For qsort(), on items that start with a hash. */
+static inline int hash_compare(const void *a, const void *b)
+{
+	return memcmp(a, b, HASH_SIZE);
+}
+
 #endif

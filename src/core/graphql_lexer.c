@@ -188,6 +188,14 @@ struct str graphql_take_name(struct graphql_lexer *lexer)
 	return name;
 }
 
+bool graphql_is_name(struct str text)
+{
+	struct graphql_lexer lexer;
+
+	graphql_lexer_init(&lexer, text);
+	return text.len && graphql_take_name(&lexer).len == text.len;
+}
+
 bool graphql_skip(struct graphql_lexer *lexer, enum graphql_strings strings)
 {
 	static const char openers[] = "{([", closers[] = "})]";

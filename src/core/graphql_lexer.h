@@ -49,6 +49,8 @@ bool graphql_take(struct graphql_lexer *lexer, const char *text);
 /* Take the current token if it is a name; otherwise return an empty string. */
 struct str graphql_take_name(struct graphql_lexer *lexer);
 
+bool graphql_is_name(struct str text);
+
 enum graphql_strings { GRAPHQL_STRINGS_ANYWHERE, GRAPHQL_STRINGS_IN_ARGUMENTS };
 
 /*

@@ -226,3 +226,9 @@ struct str text_take(struct buf *out, struct arena *mem)
 	buf_fini(out);
 	return text;
 }
+
+struct str text_without_port(struct str host)
+{
+	return str_cut(host, str_starts_with(host, STR("[")) ? str_find(host, ']') + 1
+							     : str_find(host, ':'));
+}

@@ -78,4 +78,7 @@ bool text_pointer_enters(struct str pointer, struct str name, struct str *out_re
 /* Moves its text into `mem`, and frees it. `at` is NULL if it was spoiled, or without memory. */
 struct str text_take(struct buf *out, struct arena *mem);
 
+/* The host of HOST[:PORT]. An IPv6 address keeps its brackets. */
+struct str text_without_port(struct str host);
+
 #endif

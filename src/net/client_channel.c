@@ -63,11 +63,6 @@ struct channel *channel_open(struct dialer *dialer, const char *addresses,
 	return channel;
 }
 
-static void free_channel(uv_handle_t *poll)
-{
-	free(poll->data);
-}
-
 void channel_close(struct channel *channel)
 {
 	loop_timer_cancel(&channel->timer);
@@ -79,7 +74,7 @@ void channel_close(struct channel *channel)
 		free(channel);
 		return;
 	}
-	uv_close((uv_handle_t *)&channel->poll, free_channel);
+	uv_close((uv_handle_t *)&channel->poll, free_handle_owner);
 	close(channel->socket);
 }
 

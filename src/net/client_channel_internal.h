@@ -87,4 +87,7 @@ void client_tls_end_output(struct channel *channel);
 void client_tls_close(struct channel *channel);
 void client_tls_free_cache(struct dialer *dialer);
 
+/* A callback for uv_close() that frees `handle->data`. */
+void free_handle_owner(uv_handle_t *handle);
+
 #endif

@@ -78,7 +78,7 @@ static struct watch *watch_new(struct connector *connector, curl_socket_t socket
 	return watch;
 }
 
-static void free_owner(uv_handle_t *handle)
+void free_handle_owner(uv_handle_t *handle)
 {
 	free(handle->data);
 }
@@ -86,7 +86,7 @@ static void free_owner(uv_handle_t *handle)
 static void watch_free(struct watch *watch)
 {
 	list_remove(&watch->link);
-	uv_close((uv_handle_t *)&watch->poll, free_owner);
+	uv_close((uv_handle_t *)&watch->poll, free_handle_owner);
 }
 
 /* Never reports an error, which would abort every transfer. An unwatched attempt times out. */
@@ -228,7 +228,7 @@ void connector_free(struct connector *connector)
 	while (!list_is_empty(&connector->watches))
 		watch_free(list_entry(connector->watches.next, struct watch, link));
 	loop_task_cancel(&connector->collect);
-	uv_close((uv_handle_t *)&connector->timer, free_owner);
+	uv_close((uv_handle_t *)&connector->timer, free_handle_owner);
 }
 
 /*

@@ -91,18 +91,14 @@ static bool remember(struct operator_warnings *it, const struct store_operation 
 	return true;
 }
 
-static bool is_reconciled(const struct store_operation *write)
-{
-	return write->due_ms && write->due_ms != INT64_MAX;
-}
-
 static struct str cause_of(struct store_operation write)
 {
 	write.reason = STR(""); /* it may quote a response */
 	if (write.state != STATE_UNKNOWN || write.obstacle || write.is_unfinished)
 		return stall_cause(&write);
-	return is_reconciled(&write) ? STR("its outcome is unknown, and still being reconciled")
-				     : STR("its outcome is unknown");
+	return record_is_scheduled(&write)
+		       ? STR("its outcome is unknown, and still being reconciled")
+		       : STR("its outcome is unknown");
 }
 
 static void warn(struct operator_warnings *it, const struct store_operation *write)
@@ -121,9 +117,9 @@ static void warn(struct operator_warnings *it, const struct store_operation *wri
 		snprintf(next, sizeof(next),
 			 "%s the upstream, and run `counterfoil op resolve %s --why REASON` with "
 			 "--happened or --did-not.",
-			 write->has_hold	? "Unless a retry succeeds, check"
-			 : is_reconciled(write) ? "If it stays unknown, check"
-						: "Check",
+			 write->has_hold	      ? "Unless a retry succeeds, check"
+			 : record_is_scheduled(write) ? "If it stays unknown, check"
+						      : "Check",
 			 id);
 	else
 		snprintf(next, sizeof(next), "Run `counterfoil op show %s` for the remedy.", id);
@@ -153,7 +149,7 @@ static void end_window(struct loop_timer *timer)
 
 static bool may_end_soon(const struct store_operation *write, int64_t now_ms)
 {
-	return write->state == STATE_UNKNOWN && (is_reconciled(write) || write->has_hold) &&
+	return write->state == STATE_UNKNOWN && (record_is_scheduled(write) || write->has_hold) &&
 	       llabs(now_ms - write->updated_ms) < GRACE_MS;
 }
 

@@ -7,14 +7,6 @@
 #include "base/err.h"
 #include "core/graphql_lexer.h"
 
-static bool is_graphql_name(struct str text)
-{
-	struct graphql_lexer lexer;
-
-	graphql_lexer_init(&lexer, text);
-	return graphql_take_name(&lexer).len == text.len;
-}
-
 static int add_endpoint(struct arena *mem, struct route_list *endpoints, const struct route *route)
 {
 	struct settings_route *routes;
@@ -83,7 +75,7 @@ int check_mutation(struct reading *reading, struct action_draft *draft)
 	if (!action->mutation.len)
 		return 0;
 	action->own_tool = STR(""); /* its fields alone do not make a GraphQL request */
-	if (!is_graphql_name(action->mutation))
+	if (!graphql_is_name(action->mutation))
 		report_add(reading->report, draft_place(draft, "mutation"),
 			   "use one field of the schema's Mutation type, such as issueCreate",
 			   "mutation is `%s`, which is not a GraphQL name",

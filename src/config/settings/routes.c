@@ -87,19 +87,12 @@ static struct str take_word(struct str *rest)
 	return word;
 }
 
-static bool is_name(struct str text)
-{
-	struct graphql_lexer lexer;
-
-	graphql_lexer_init(&lexer, text);
-	return text.len && graphql_take_name(&lexer).len == text.len;
-}
-
 static bool is_exception(struct str text)
 {
 	const struct str prefix = STR(SETTINGS_UNLESS_COMMANDS);
 
-	return is_name(str_from_index(text, str_starts_with(text, prefix) ? prefix.len : 0));
+	return graphql_is_name(
+		str_from_index(text, str_starts_with(text, prefix) ? prefix.len : 0));
 }
 
 /* False unless it is empty, or `unless` and names. `out` has room for all its words. */
@@ -129,7 +122,7 @@ static int read_edit(struct reading *reading, const struct setting *setting,
 	out->unless.texts = arena_alloc(mem, (rest.len / 2 + 1) * sizeof(struct str));
 	if (!text.at || !out->unless.texts)
 		return fail(FAIL_MEMORY);
-	if (!read_unless(rest, &out->unless) || (is_mutation && !is_name(subject))) {
+	if (!read_unless(rest, &out->unless) || (is_mutation && !graphql_is_name(subject))) {
 		value_report(
 			reading, setting, item->place,
 			"write METHOD PATH or `mutation NAME`, optionally followed by `unless` "

@@ -259,12 +259,6 @@ static struct str unshown_outside_body(const struct weighing *weighing)
 	return STR("");
 }
 
-static const struct json_value *field_of(const struct json_value *request, struct str placeholder)
-{
-	return placeholder.at[0] == '/' ? json_at(request, placeholder)
-					: json_member(request, placeholder);
-}
-
 /* The first body field in the query whose value the hit does not show; or empty. */
 static struct str unconfirmed_search(const struct weighing *weighing)
 {
@@ -273,7 +267,7 @@ static struct str unconfirmed_search(const struct weighing *weighing)
 	const struct json_value *request = weighing->input->request;
 
 	while (request && template_next(&query, &literal, &name) && name.len) {
-		const struct json_value *value = field_of(request, name);
+		const struct json_value *value = select_field(request, name);
 
 		if (is_scalar(value) && !evidence_contains(weighing->hit, value, weighing->mem))
 			return name;
@@ -449,7 +443,7 @@ static bool is_fetched_by_field(const struct weighing *weighing)
 	struct str path = path_of(weighing->inquiry->get), literal, name;
 
 	while (request && is_scalar(id) && template_next(&path, &literal, &name) && name.len) {
-		const struct json_value *value = field_of(request, name);
+		const struct json_value *value = select_field(request, name);
 
 		if (is_scalar(value) && match_values(value, id, weighing->mem))
 			return true;

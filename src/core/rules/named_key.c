@@ -10,11 +10,6 @@
 static int digest_field(const struct rule_part *part, const struct named_request *request,
 			struct arena *mem, struct hash *out);
 
-static int compare_digests(const void *a, const void *b)
-{
-	return memcmp(a, b, HASH_SIZE);
-}
-
 int named_key_of(const struct rule_unique *unique, const struct named_request *request,
 		 struct arena *mem, struct hash *out_key, struct str *out_missing)
 {
@@ -33,7 +28,7 @@ int named_key_of(const struct rule_unique *unique, const struct named_request *r
 			return r;
 		}
 	}
-	qsort(fields, count, sizeof(*fields), compare_digests);
+	qsort(fields, count, sizeof(*fields), hash_compare);
 
 	hasher = hasher_of(STR("counterfoil/named-key/1"));
 	hasher_add_part(&hasher, target->account);

@@ -4,10 +4,9 @@
 #include "core/graphql_lexer.h"
 #include "core/text.h"
 
-/* What a key of found.rename selects: a top-level field by name, or any field by pointer. */
-static const struct json_value *source_of(const struct json_value *hit, struct str from)
+const struct json_value *select_field(const struct json_value *object, struct str field)
 {
-	return from.at[0] == '/' ? json_at(hit, from) : json_member(hit, from);
+	return field.at[0] == '/' ? json_at(object, field) : json_member(object, field);
 }
 
 /* Whether the top-level field gets another name, or another field gets its name. */
@@ -21,7 +20,7 @@ static bool is_replaced(const struct json_value *renames, const struct json_valu
 
 		if (str_equal(rename->name, name) ||
 		    (text_pointer_enters(rename->name, name, &rest) && !rest.len) ||
-		    (str_equal(rename->value->string, name) && source_of(hit, rename->name)))
+		    (str_equal(rename->value->string, name) && select_field(hit, rename->name)))
 			return true;
 	}
 	return false;
@@ -67,7 +66,7 @@ const struct json_value *reshape_rename(const struct rule_inquiry *inquiry,
 	}
 	for (size_t i = 0; i < renames->object.count; i++) {
 		const struct json_member *rename = &renames->object.members[i];
-		const struct json_value *value = source_of(hit, rename->name);
+		const struct json_value *value = select_field(hit, rename->name);
 
 		if (value && !add_copy(renamed, rename->value->string, value, mem))
 			return NULL;

@@ -27,4 +27,7 @@ bool reshape_placeholder(struct str text, bool *out_is_request, struct str *out_
 const struct json_value *reshape_select(const struct json_value *response, struct str document,
 					struct arena *mem);
 
+/* A top-level field by its name, or any field by its pointer; or NULL. */
+const struct json_value *select_field(const struct json_value *object, struct str field);
+
 #endif

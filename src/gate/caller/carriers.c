@@ -168,11 +168,6 @@ static int add_query(struct found *found, const struct settings *settings,
 	return found->query.is_spoiled ? FAIL_MEMORY : 0;
 }
 
-static int compare_digests(const void *a, const void *b)
-{
-	return memcmp(a, b, HASH_SIZE);
-}
-
 /* The leading NUL keeps it apart from the digest of any Authorization value. */
 static struct str account_from(struct found *found, struct arena *mem)
 {
@@ -180,7 +175,7 @@ static struct str account_from(struct found *found, struct arena *mem)
 	struct hasher hasher;
 	struct hash hash;
 
-	qsort(found->digests, found->count, sizeof(*found->digests), compare_digests);
+	qsort(found->digests, found->count, sizeof(*found->digests), hash_compare);
 	hasher_init(&hasher);
 	hasher_add(&hasher, "", 1);
 	hasher_add(&hasher, found->digests, found->count * sizeof(*found->digests));

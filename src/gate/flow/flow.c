@@ -181,6 +181,17 @@ void flow_wake_soon(struct request *request)
 	loop_soon(request->loop, &request->soon);
 }
 
+static void end_pause(struct loop_timer *timer)
+{
+	flow_wake(list_entry(timer, struct request, pause));
+}
+
+void flow_wake_after(struct request *request, int64_t ms)
+{
+	loop_timer_init(&request->pause, end_pause);
+	loop_timer_start(request->loop, &request->pause, ms);
+}
+
 static void store_answered(struct store_command *command)
 {
 	struct request *request = command->owner;

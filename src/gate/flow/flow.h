@@ -63,8 +63,9 @@ enum step {
 /* What the waiting step waited for has happened. Never called from inside that step's start. */
 void flow_wake(struct request *request);
 
-/* The same, soon. */
+/* The same, soon, or after `ms` on the timer request->pause. */
 void flow_wake_soon(struct request *request);
+void flow_wake_after(struct request *request, int64_t ms);
 
 /* The steps. `_start` runs on entry, `_finish` when it is woken. */
 enum step step_receive(struct request *request);

@@ -70,11 +70,6 @@ static enum step refuse(struct request *request, int64_t retry_ms)
 	return STEP_ANSWER;
 }
 
-static void poll_again(struct loop_timer *timer)
-{
-	flow_wake(list_entry(timer, struct request, pause));
-}
-
 static enum step admit(struct request *request, bool is_gone)
 {
 	int64_t retry_ms = 0;
@@ -85,8 +80,7 @@ static enum step admit(struct request *request, bool is_gone)
 		return STEP_CLAIM;
 	if (verdict == BREAKER_REFUSE || request->loop->now_ms >= request->admit_until_ms)
 		return refuse(request, retry_ms);
-	loop_timer_init(&request->pause, poll_again);
-	loop_timer_start(request->loop, &request->pause, POLL_MS);
+	flow_wake_after(request, POLL_MS);
 	return FLOW_WAITS;
 }
 

@@ -2,13 +2,8 @@
 #include "gate/http/http_sender.h"
 
 #include "base/err.h"
+#include "core/text.h"
 #include "gate/interception.h"
-
-static struct str without_port(struct str host)
-{
-	return str_cut(host, str_starts_with(host, STR("[")) ? str_find(host, ']') + 1
-							     : str_find(host, ':'));
-}
 
 int http_sender_read(struct request *request, const struct exchange *exchange)
 {
@@ -27,7 +22,7 @@ int http_sender_read(struct request *request, const struct exchange *exchange)
 	input->sender = (struct request_sender){.task = input->task,
 						.attempt = input->run,
 						.headers = headers,
-						.host = without_port(http->host)};
+						.host = text_without_port(http->host)};
 	/* A header that Connection names never reaches the upstream, so it selects no tenant. */
 	for (size_t i = 0; i < http->field_count; i++) {
 		if (!http_is_hop_by_hop(http->fields, searched, http->fields[i].name))

@@ -6,10 +6,9 @@
  */
 #include "gate/peers/internal.h"
 
+#include "base/lease.h"
 #include "gate/adoption.h"
 #include "gate/background/background.h"
-
-#include <time.h>
 
 enum {
 	POLL_MS = 100,
@@ -20,22 +19,14 @@ enum {
 	KEY_USES_MS = 10000,
 };
 
-static int64_t boot_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 bool peers_cache_is_valid(const struct gate *gate)
 {
-	return !gate->peers || boot_ms() < atomic_load(&gate->peers->valid_until_ms);
+	return !gate->peers || lease_clock_ms() < atomic_load(&gate->peers->valid_until_ms);
 }
 
 static int renew_if_due(struct peers *peers)
 {
-	int64_t now_ms = boot_ms();
+	int64_t now_ms = lease_clock_ms();
 	struct member member = peers->member;
 	int r;
 
@@ -98,7 +89,7 @@ static void run_jobs(struct peers *peers)
 
 		if (job->run)
 			next->command->result = job->run(job);
-		job->deadline_ms = boot_ms() + MEMBER_LEASE_MS;
+		job->deadline_ms = lease_clock_ms() + MEMBER_LEASE_MS;
 		if (next->command->result == 0 && !job->is_read)
 			list_append(&peers->unconfirmed, &next->link);
 		else
@@ -116,7 +107,7 @@ static void confirm_jobs(struct peers *peers, bool is_synced)
 		if (is_synced && !job->revision)
 			job->revision = peers->member.revision;
 		if ((is_synced && peers->view.slowest_revision >= job->revision) ||
-		    boot_ms() > job->deadline_ms) {
+		    lease_clock_ms() > job->deadline_ms) {
 			list_remove(link);
 			poller_finish(&job->base);
 		}
@@ -159,9 +150,9 @@ static void wake_waiters(struct peers *peers)
 
 static bool is_due(int64_t *last_ms, int64_t period_ms)
 {
-	if (boot_ms() < *last_ms + period_ms)
+	if (lease_clock_ms() < *last_ms + period_ms)
 		return false;
-	*last_ms = boot_ms();
+	*last_ms = lease_clock_ms();
 	return true;
 }
 

@@ -67,16 +67,9 @@ static bool is_offered(const char *variable)
 	return true;
 }
 
-static bool is_set(const char *name)
-{
-	const char *value = getenv(name);
-
-	return value && value[0];
-}
-
 static void offer_own(const char *name, struct buf *out)
 {
-	if (is_set(name))
+	if (environment_is_set(name))
 		buf_printf(out, "%s=%s%c", name, getenv(name), '\0');
 }
 
@@ -94,7 +87,7 @@ static void describe(const struct environment *environment, struct buf *out)
 	}
 	offer_own(RUN_CONFIG_VARIABLE, out);
 	offer_own(ATTACH_DRILL_VARIABLE, out);
-	if (is_set(KEY))
+	if (environment_is_set(KEY))
 		buf_append(out, KEY "=", sizeof(KEY "="));
 	buf_append_byte(out, '\0');
 }
@@ -179,7 +172,7 @@ static bool ask_ancestors(char out[OFFER_MAX])
 bool enclosing_is_remote(void)
 {
 	char *offer = calloc(1, OFFER_MAX);
-	bool is_remote = (is_set(REMOTE_VARIABLE) && !hooks_have_ended()) ||
+	bool is_remote = (environment_is_set(REMOTE_VARIABLE) && !hooks_have_ended()) ||
 			 (offer && ask_ancestors(offer) &&
 			  procfs_variable(str_of(offer, OFFER_MAX), REMOTE_VARIABLE).len);
 
@@ -189,7 +182,7 @@ bool enclosing_is_remote(void)
 
 static bool is_users(const char *name)
 {
-	return is_set(name) && !environment_is_runs_value(getenv(name));
+	return environment_is_set(name) && !environment_is_runs_value(getenv(name));
 }
 
 /* With roots of its own, a server would reject the run's certificate. A hook can do without. */
@@ -222,7 +215,7 @@ static void prepend(const char *name, const char *first, char separator)
 {
 	char *joined;
 
-	if (!is_set(name)) {
+	if (!environment_is_set(name)) {
 		setenv(name, first, 1);
 	} else if (!strstr(getenv(name), first) &&
 		   asprintf(&joined, "%s%c%s", first, separator, getenv(name)) >= 0) {
@@ -237,7 +230,7 @@ static void restore(const char *name, const char *value, char *const *command, b
 		prepend(name, value, ':');
 	else if (strcmp(name, "NODE_OPTIONS") == 0 && !limits_node(command))
 		prepend(name, value, ' ');
-	else if (strcmp(name, "NODE_OPTIONS") != 0 && !is_set(name) &&
+	else if (strcmp(name, "NODE_OPTIONS") != 0 && !environment_is_set(name) &&
 		 (sets_route || str_starts_with(str_from(name), STR("COUNTERFOIL_"))))
 		setenv(name, value, 1);
 }
@@ -245,7 +238,7 @@ static void restore(const char *name, const char *value, char *const *command, b
 /* A process that still knows its run takes nothing from another one. */
 static bool is_own_run(const char offer[OFFER_MAX])
 {
-	return !is_set("COUNTERFOIL_RUN") ||
+	return !environment_is_set("COUNTERFOIL_RUN") ||
 	       str_equal(procfs_variable(str_of(offer, OFFER_MAX), "COUNTERFOIL_RUN"),
 			 str_from(getenv("COUNTERFOIL_RUN")));
 }
@@ -253,7 +246,8 @@ static bool is_own_run(const char offer[OFFER_MAX])
 enum enclosing_result enclosing_restore(char *const *command)
 {
 	char *offer = calloc(1, OFFER_MAX);
-	bool has_joined = is_set("COUNTERFOIL_RUN") && is_set("COUNTERFOIL_DATA");
+	bool has_joined =
+		environment_is_set("COUNTERFOIL_RUN") && environment_is_set("COUNTERFOIL_DATA");
 	bool is_found = offer && ask_ancestors(offer) && is_own_run(offer);
 	bool sets_route = !has_own_route();
 	enum enclosing_result result = is_found ? ENCLOSING_RESTORED : ENCLOSING_UNCHANGED;
@@ -263,7 +257,7 @@ enum enclosing_result enclosing_restore(char *const *command)
 		*value++ = '\0';
 		if (strcmp(name, KEY) != 0)
 			restore(name, value, command, sets_route && !(has_joined && getenv(name)));
-		else if (!is_set(KEY))
+		else if (!environment_is_set(KEY))
 			result = ENCLOSING_LACKS_KEY;
 	}
 	free(offer);

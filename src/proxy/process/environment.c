@@ -75,7 +75,7 @@ static bool prepend(struct environment *environment, const char *name, struct st
 	return joined.at && put(environment, name, joined);
 }
 
-static bool is_set(const char *variable)
+bool environment_is_set(const char *variable)
 {
 	const char *value = getenv(variable);
 
@@ -110,7 +110,7 @@ static int write_file(struct environment *environment, const char *variable, str
 	buf_init(&roots, ROOTS_MAX);
 	if (!variable)
 		roots_add_usual(&roots);
-	else if (is_set(variable))
+	else if (environment_is_set(variable))
 		roots_add_variable(variable, &roots);
 	else
 		roots_add_users(&roots);
@@ -125,7 +125,7 @@ static bool hides_git_config(const char *variable)
 	const char *value = getenv(variable);
 
 	return strcmp(variable, GIT_ROOTS_VARIABLE) == 0 &&
-	       !is_set("COUNTERFOIL_SAVED_" GIT_ROOTS_VARIABLE) &&
+	       !environment_is_set("COUNTERFOIL_SAVED_" GIT_ROOTS_VARIABLE) &&
 	       (!value || !value[0] || environment_is_runs_value(value));
 }
 
@@ -137,7 +137,8 @@ static bool put_roots(struct environment *environment, struct str ca_pem)
 	for (size_t i = 0; is_done && i < ROOTS_VARIABLES; i++) {
 		const char *variable = roots_variables[i];
 		bool is_gits = hides_git_config(variable);
-		bool has_file = is_gits || is_set(variable) || outlives_run(environment, variable);
+		bool has_file = is_gits || environment_is_set(variable) ||
+				outlives_run(environment, variable);
 		struct str path = file_path(environment, has_file ? variable : USUAL_FILE);
 
 		if (!path.at || !replace(environment, variable, path))
@@ -205,7 +206,7 @@ static bool has_proxy(struct str entry, const struct egress *egress)
 static bool put_no_proxy(struct environment *environment, const char *variable, const char *other,
 			 const struct run_shared *shared)
 {
-	const char *value = getenv(is_set(variable) ? variable : other);
+	const char *value = getenv(environment_is_set(variable) ? variable : other);
 	struct str list = str_from(value ? value : ""), loopback = STR(NO_PROXY_LOOPBACK), entry;
 	struct buf kept;
 	bool is_done;

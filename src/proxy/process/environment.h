@@ -37,6 +37,9 @@ void environment_add_ca(struct environment *environment, struct str ca_pem);
 /* Whether the command's NO_PROXY may take a client past the listener for this host. */
 bool environment_exempts(const struct environment *environment, const struct host *host);
 
+/* Whether this process has the variable, and it is not empty. */
+bool environment_is_set(const char *variable);
+
 /* Whether a proxy or CA variable with this value was set by a run. */
 bool environment_is_runs_value(const char *value);
 

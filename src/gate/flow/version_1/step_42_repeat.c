@@ -168,11 +168,6 @@ static enum step carry_out(struct request *request)
 	unreachable("the rule always decides");
 }
 
-static void pause_over(struct loop_timer *timer)
-{
-	flow_wake(list_entry(timer, struct request, pause));
-}
-
 static int64_t longest_pause_ms(const struct request *request, bool is_open)
 {
 	if (request->input.repeat_kind == REPEAT_IDEMPOTENT)
@@ -227,8 +222,7 @@ static bool pause_for_receipt(struct request *request)
 	if (!is_outdated && repeat->paused_ms >= longest_pause_ms(request, is_open))
 		return false;
 	repeat->paused_ms += pause_ms;
-	loop_timer_init(&request->pause, pause_over);
-	loop_timer_start(request->loop, &request->pause, pause_ms);
+	flow_wake_after(request, pause_ms);
 	return true;
 }
 

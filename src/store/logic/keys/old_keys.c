@@ -8,6 +8,7 @@
 #include "store/logic/keys/old_keys.h"
 
 #include "base/err.h"
+#include "core/text.h"
 #include "store/logic/version_1/evidence.h"
 #include "json/json.h"
 
@@ -114,12 +115,6 @@ static int read_run_hosts(struct ledger *ledger, int64_t op, struct arena *mem, 
 	return out->len ? 0 : STORE_ABSENT;
 }
 
-static struct str name_of(struct str host)
-{
-	return str_cut(host, str_starts_with(host, STR("[")) ? str_find(host, ']') + 1
-							     : str_find(host, ':'));
-}
-
 /* Did its run not intercept `own` at all, or write to another port of that name? */
 static int trace_other_host(struct ledger *ledger, const struct store_operation *record,
 			    struct str hosts, struct str own)
@@ -134,9 +129,9 @@ static int trace_other_host(struct ledger *ledger, const struct store_operation 
 
 		if (newest < 0)
 			return (int)newest;
-		if (str_equal(host, own) || str_equal(host, name_of(own)))
+		if (str_equal(host, own) || str_equal(host, text_without_port(own)))
 			return KEY_UNCLEAR;
-		has_name |= str_equal(name_of(host), name_of(own));
+		has_name |= str_equal(text_without_port(host), text_without_port(own));
 		has_other_write |= newest >= id_op(&record->id);
 	}
 	return count < RUN_HOSTS_LISTED && (!has_name || has_other_write) ? KEY_OTHER_HOST
@@ -161,7 +156,8 @@ static int trace_request(struct ledger *ledger, const struct store_command *clai
 	    (str_equal(hosts, keys->host) && newest > op))
 		return KEY_OWN;
 	r = trace_other_host(ledger, record, hosts, keys->host);
-	if (r == KEY_OTHER_HOST && newest > op && str_contains(hosts, name_of(keys->host)))
+	if (r == KEY_OTHER_HOST && newest > op &&
+	    str_contains(hosts, text_without_port(keys->host)))
 		return KEY_UNCLEAR; /* both have had writes since */
 	return r;
 }
