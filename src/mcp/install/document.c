@@ -18,6 +18,56 @@ int document_read(struct document *document)
 						 : document_read_json(document);
 }
 
+static int read_children(struct document *document, const struct document_syntax *syntax,
+			 struct document_node *parent, unsigned depth)
+{
+	bool is_table = parent->kind == DOCUMENT_TABLE, needs_comma = false;
+	int r = syntax->skip_space(document);
+
+	while (r == 0 && !document_accept(document, is_table ? "}" : "]")) {
+		struct document_node *child = NULL;
+
+		if (!document_rest(document).len)
+			return document_invalid(document, "the file ends too early");
+		if (needs_comma)
+			return document_invalid(document, "expected a comma or a closing bracket");
+		if (is_table)
+			r = syntax->read_member(document, parent, &child);
+		else if (!(child = document_add(document, parent)))
+			r = FAIL_MEMORY;
+		if (r == 0)
+			r = document_read_value(document, syntax, child, depth + 1);
+		if (r == 0)
+			r = syntax->skip_space(document);
+		needs_comma = !document_sees(document, ",");
+		if (r == 0 && !needs_comma) {
+			child->comma = document->at++;
+			r = syntax->skip_space(document);
+		}
+	}
+	return r;
+}
+
+int document_read_value(struct document *document, const struct document_syntax *syntax,
+			struct document_node *node, unsigned depth)
+{
+	int r;
+
+	if (depth > DOCUMENT_DEPTH_MAX)
+		return document_invalid(document, "values are nested too deeply");
+	node->begin = document->at;
+	if (document_sees(document, "{[")) {
+		node->kind = document_sees(document, "{") ? DOCUMENT_TABLE : DOCUMENT_ARRAY;
+		document->at++;
+		r = read_children(document, syntax, node, depth);
+	} else {
+		node->kind = document_sees(document, "\"'") ? DOCUMENT_STRING : DOCUMENT_SCALAR;
+		r = syntax->read_scalar(document, &node->text);
+	}
+	node->end = document->at;
+	return r;
+}
+
 void document_position(const struct document *document, size_t *out_line, size_t *out_column)
 {
 	*out_line = *out_column = 1;

@@ -25,7 +25,6 @@ struct document_node {
 
 	bool is_line;	 /* TOML: a `key = value` line, as opposed to a member of {...} */
 	bool is_defined; /* TOML: a table that may not get another header */
-	bool is_closed;	 /* TOML: written as a value, so nothing may be added to it */
 };
 
 struct document {
@@ -52,9 +51,20 @@ static inline bool document_is_string(const struct document_node *node, const ch
 	return node && node->kind == DOCUMENT_STRING && str_equal(node->text, str_from(text));
 }
 
+/* The parts in which the formats differ. Each returns as document_read(). */
+struct document_syntax {
+	int (*skip_space)(struct document *document);
+	/* Adds a member of {...}, and advances to its value. */
+	int (*read_member)(struct document *document, struct document_node *table,
+			   struct document_node **out_member);
+	int (*read_scalar)(struct document *document, struct str *out_text); /* or a string */
+};
+
 /* For the readers. */
 int document_read_json(struct document *document);
 int document_read_toml(struct document *document);
+int document_read_value(struct document *document, const struct document_syntax *syntax,
+			struct document_node *node, unsigned depth);
 int document_invalid(struct document *document, const char *error);
 /* Advances past `text` if that comes next. */
 bool document_accept(struct document *document, const char *text);

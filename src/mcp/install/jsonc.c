@@ -6,8 +6,6 @@
 #include "mcp/install/document.h"
 #include "json/scan.h"
 
-static int read_value(struct document *document, struct document_node *node, unsigned depth);
-
 static int skip_space(struct document *document)
 {
 	while (document_sees(document, " \t\r\n/")) {
@@ -29,22 +27,6 @@ static int skip_space(struct document *document)
 		}
 	}
 	return 0;
-}
-
-int document_read_json(struct document *document)
-{
-	int r = skip_space(document);
-
-	if (r != 0 || !document_rest(document).len)
-		return r;
-	if (!document_sees(document, "{"))
-		return document_invalid(document, "expected a JSON object");
-	r = read_value(document, document->root, 0);
-	if (r == 0)
-		r = skip_space(document);
-	if (r == 0 && document_rest(document).len)
-		return document_invalid(document, "expected the end of the file");
-	return r;
 }
 
 /* A number or literal, which a comment may follow directly. */
@@ -81,10 +63,15 @@ static int read_scalar(struct document *document, struct str *out_text)
 	return r == 0 && out_text->at ? 0 : FAIL_MEMORY;
 }
 
-static int read_key(struct document *document, struct document_node *member)
+static int read_member(struct document *document, struct document_node *table,
+		       struct document_node **out_member)
 {
+	struct document_node *member = document_add(document, table);
 	int r;
 
+	if (!member)
+		return FAIL_MEMORY;
+	*out_member = member;
 	member->key_begin = member->name_begin = document->at;
 	if (!document_sees(document, "\""))
 		return document_invalid(document, "expected a name in double quotes");
@@ -96,49 +83,19 @@ static int read_key(struct document *document, struct document_node *member)
 	return r == 0 ? skip_space(document) : r;
 }
 
-static int read_children(struct document *document, struct document_node *parent, unsigned depth)
+int document_read_json(struct document *document)
 {
-	bool is_table = parent->kind == DOCUMENT_TABLE;
+	static const struct document_syntax syntax = {skip_space, read_member, read_scalar};
 	int r = skip_space(document);
 
-	while (r == 0 && !document_accept(document, is_table ? "}" : "]")) {
-		struct document_node *child;
-
-		if (!document_rest(document).len)
-			return document_invalid(document, "the file ends too early");
-		if (parent->last && !parent->last->comma)
-			return document_invalid(document, "expected a comma or a closing bracket");
-		child = document_add(document, parent);
-		if (!child)
-			return FAIL_MEMORY;
-		r = is_table ? read_key(document, child) : 0;
-		if (r == 0)
-			r = read_value(document, child, depth + 1);
-		if (r == 0)
-			r = skip_space(document);
-		if (r == 0 && document_sees(document, ",")) {
-			child->comma = document->at++;
-			r = skip_space(document);
-		}
-	}
-	return r;
-}
-
-static int read_value(struct document *document, struct document_node *node, unsigned depth)
-{
-	int r;
-
-	if (depth > DOCUMENT_DEPTH_MAX)
-		return document_invalid(document, "values are nested too deeply");
-	node->begin = document->at;
-	if (document_sees(document, "{[")) {
-		node->kind = document_sees(document, "{") ? DOCUMENT_TABLE : DOCUMENT_ARRAY;
-		document->at++;
-		r = read_children(document, node, depth);
-	} else {
-		node->kind = document_sees(document, "\"") ? DOCUMENT_STRING : DOCUMENT_SCALAR;
-		r = read_scalar(document, &node->text);
-	}
-	node->end = document->at;
+	if (r != 0 || !document_rest(document).len)
+		return r;
+	if (!document_sees(document, "{"))
+		return document_invalid(document, "expected a JSON object");
+	r = document_read_value(document, &syntax, document->root, 0);
+	if (r == 0)
+		r = skip_space(document);
+	if (r == 0 && document_rest(document).len)
+		return document_invalid(document, "expected the end of the file");
 	return r;
 }

@@ -14,8 +14,6 @@
 
 enum { MEMBERS_MAX = 10000, DATE_LENGTH = 10, UTF8_MAX = 4 };
 
-static int read_value(struct document *document, struct document_node *node, unsigned depth);
-
 static void skip(struct document *document, const char *bytes)
 {
 	while (document_sees(document, bytes))
@@ -36,11 +34,12 @@ static bool accept_line_break(struct document *document)
 	return document_accept(document, "\n") || document_accept(document, "\r\n");
 }
 
-static void skip_lines(struct document *document)
+static int skip_lines(struct document *document)
 {
 	do
 		skip_to_line_end(document);
 	while (accept_line_break(document));
+	return 0;
 }
 
 /* Decodes what follows a backslash. Returns the number of bytes in `out`, or -1. */
@@ -131,20 +130,23 @@ static int read_string(struct document *document, struct str *out_text)
 	return decode_string(document, text, &len);
 }
 
-static int read_scalar(struct document *document, struct document_node *node)
+static int read_scalar(struct document *document, struct str *out_text)
 {
-	const char *text = document->text.at + node->begin;
+	size_t begin = document->at;
+	const char *text = document->text.at + begin;
 
+	if (document_sees(document, "\"'"))
+		return read_string(document, out_text);
 	if (document_sees(document, DIGITS "+-")) {
 		skip(document, KEY_BYTES "+.:");
-		if (document->at - node->begin == DATE_LENGTH && text[4] == '-' &&
+		if (document->at - begin == DATE_LENGTH && text[4] == '-' &&
 		    document_accept(document, " "))
 			skip(document, DIGITS "+-.:zZ");
 	} else if (!document_accept(document, "true") && !document_accept(document, "false") &&
 		   !document_accept(document, "inf") && !document_accept(document, "nan")) {
 		return document_invalid(document, "expected a value; put strings in quotes");
 	}
-	node->text = str_of(text, document->at - node->begin);
+	*out_text = str_of(text, document->at - begin);
 	return 0;
 }
 
@@ -193,7 +195,7 @@ static int read_key(struct document *document, struct document_node *table, bool
 		if (r != 0)
 			return r;
 		table = *out_member;
-		if (table->is_closed)
+		if (table->end) /* it was written as a value, so nothing may be added to it */
 			return document_invalid(document, "this key already has a value");
 		if (!document_accept(document, "."))
 			return 0;
@@ -210,8 +212,8 @@ static bool is_unused(const struct document_node *node)
 	return node->kind == DOCUMENT_TABLE && !node->is_defined && !node->first;
 }
 
-static int read_pair(struct document *document, struct document_node *table, unsigned depth,
-		     struct document_node **out_member)
+static int read_member(struct document *document, struct document_node *table,
+		       struct document_node **out_member)
 {
 	size_t key_begin = document->at;
 	struct document_node *member;
@@ -225,61 +227,20 @@ static int read_pair(struct document *document, struct document_node *table, uns
 		return document_invalid(document, "expected = after the key");
 	skip(document, " \t");
 	member->key_begin = key_begin;
-	member->is_line = depth == 0;
 	*out_member = member;
-	return read_value(document, member, depth + 1);
-}
-
-static int read_children(struct document *document, struct document_node *parent, unsigned depth)
-{
-	bool is_table = parent->kind == DOCUMENT_TABLE, needs_comma = false;
-
-	for (skip_lines(document); !document_accept(document, is_table ? "}" : "]");
-	     skip_lines(document)) {
-		struct document_node *item = NULL;
-		int r;
-
-		if (!document_rest(document).len)
-			return document_invalid(document, "the file ends too early");
-		if (needs_comma)
-			return document_invalid(document, "expected a comma or a closing bracket");
-		if (is_table) {
-			r = read_pair(document, parent, depth, &item);
-		} else {
-			item = document_add(document, parent);
-			r = item ? read_value(document, item, depth + 1) : FAIL_MEMORY;
-		}
-		if (r != 0)
-			return r;
-		skip_lines(document);
-		if (item && document_sees(document, ","))
-			item->comma = document->at;
-		needs_comma = !document_accept(document, ",");
-	}
 	return 0;
 }
 
-static int read_value(struct document *document, struct document_node *node, unsigned depth)
+static int read_pair(struct document *document, struct document_node *table)
 {
-	int r;
+	static const struct document_syntax syntax = {skip_lines, read_member, read_scalar};
+	struct document_node *member;
+	int r = read_member(document, table, &member);
 
-	if (depth > DOCUMENT_DEPTH_MAX)
-		return document_invalid(document, "values are nested too deeply");
-	node->begin = document->at;
-	if (document_sees(document, "{[")) {
-		node->kind = document_sees(document, "{") ? DOCUMENT_TABLE : DOCUMENT_ARRAY;
-		document->at++;
-		r = read_children(document, node, depth);
-	} else if (document_sees(document, "\"'")) {
-		node->kind = DOCUMENT_STRING;
-		r = read_string(document, &node->text);
-	} else {
-		node->kind = DOCUMENT_SCALAR;
-		r = read_scalar(document, node);
-	}
-	node->end = document->at;
-	node->is_closed = true;
-	return r;
+	if (r != 0)
+		return r;
+	member->is_line = true;
+	return document_read_value(document, &syntax, member, 1);
 }
 
 /* After the first bracket of [table] or [[array]]. */
@@ -311,11 +272,11 @@ static int read_header(struct document *document, struct document_node **out_tab
 
 int document_read_toml(struct document *document)
 {
-	struct document_node *table = document->root, *unused;
+	struct document_node *table = document->root;
 
 	for (skip_lines(document); document_rest(document).len; skip_lines(document)) {
 		int r = document_accept(document, "[") ? read_header(document, &table)
-						       : read_pair(document, table, 0, &unused);
+						       : read_pair(document, table);
 
 		if (r != 0)
 			return r;
