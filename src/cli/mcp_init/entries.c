@@ -152,10 +152,6 @@ static void add_entry(void *owner, const struct rewrite_entry *entry)
 		out->len = start;
 }
 
-static void ignore_entry(void *owner, const struct rewrite_entry *entry)
-{
-}
-
 static const char *keep_if_needed(void *owner, const struct rewrite_entry *entry)
 {
 	return entry->reason;
@@ -166,7 +162,6 @@ static bool read_entries(struct reading *reading, const char *path, struct str t
 {
 	struct rewrite trial = {.program = "counterfoil",
 				.is_file = host_is_file,
-				.report = ignore_entry,
 				.owner = reading,
 				.keeps_remote = keep_if_needed};
 	struct buf installed, unused;

@@ -49,11 +49,6 @@ static struct remote read_remote(const struct rewrite_entry *entry)
 	return remote;
 }
 
-static const struct document_node *first_of(const struct document_node *table)
-{
-	return table && table->kind == DOCUMENT_TABLE ? table->first : NULL;
-}
-
 /* As in MCP_SHOP_X_API_KEY. With the server's name in it, no two entries share one. */
 static const char *variable_of(const struct editing *editing, const struct rewrite_entry *entry,
 			       const struct document_node *header)
@@ -85,7 +80,8 @@ static bool has_plain_headers(const struct editing *editing, const struct docume
 {
 	size_t count = 0;
 
-	for (const struct document_node *header = first_of(table); header; header = header->next) {
+	for (const struct document_node *header = document_first(table); header;
+	     header = header->next) {
 		if (++count > HEADERS_MAX || header->kind != DOCUMENT_STRING ||
 		    header->key_begin != header->name_begin ||
 		    !editing_has_plain_name(editing, header) ||
@@ -141,7 +137,7 @@ static bool is_restorable(const struct editing *editing, const struct rewrite_en
 	if (!has_plain_headers(editing, remote->headers, false) ||
 	    !has_plain_headers(editing, remote->named, true))
 		return false;
-	for (const struct document_node *header = first_of(remote->headers); header;
+	for (const struct document_node *header = document_first(remote->headers); header;
 	     header = header->next) {
 		if (has_variable_clash(editing, entry, remote, header))
 			return false;
@@ -197,7 +193,7 @@ static void extend_env(struct editing *editing, const struct rewrite_entry *entr
 /* Codex gives a server only the variables that its entry lists. */
 static void list_variables(struct editing *editing, const struct remote *remote)
 {
-	const struct document_node *named = first_of(remote->named);
+	const struct document_node *named = document_first(remote->named);
 
 	buf_append_str(&editing->texts, STR("env_vars = ["));
 	if (remote->token)
@@ -264,10 +260,10 @@ void conversion_end(struct editing *editing, const struct rewrite_entry *entry)
 	const struct remote remote = read_remote(entry);
 	const struct document_node *header;
 
-	for (header = first_of(remote.headers); header; header = header->next)
+	for (header = document_first(remote.headers); header; header = header->next)
 		add_pair(editing, REMOTE_HEADER_OPTION, header->name, ":",
 			 str_from(variable_of(editing, entry, header)));
-	for (header = first_of(remote.named); header; header = header->next)
+	for (header = document_first(remote.named); header; header = header->next)
 		add_pair(editing, REMOTE_HEADER_OPTION, header->name, ":", header->text);
 	if (remote.token)
 		add_pair(editing, REMOTE_HEADER_OPTION, STR("Authorization"), ":Bearer ",
@@ -323,7 +319,7 @@ static void restore_env(struct editing *editing, const struct rewrite_entry *ent
 
 	if (env && name.len)
 		editing_rename(editing, env, name);
-	for (const struct document_node *variable = first_of(env); variable;
+	for (const struct document_node *variable = document_first(env); variable;
 	     previous = variable, variable = variable->next) {
 		struct str header = header_of(entry, variable);
 		bool stays = name.len ? header.len > 0 : !header.len;
@@ -365,6 +361,7 @@ bool conversion_restore(struct editing *editing, const struct rewrite_entry *ent
 	const struct document_node *args = document_member(table, STR("args"));
 	const struct document_node *type = document_member(table, STR("type"));
 	const struct document_node *variables = document_member(table, STR("env_vars"));
+	struct str old_type = recorded(entry, "type");
 
 	while (url && !str_contains(url->text, STR("://")) &&
 	       !str_ends_with(url->text, STR(REWRITE_NO_SECRET)))
@@ -375,9 +372,7 @@ bool conversion_restore(struct editing *editing, const struct rewrite_entry *ent
 	buf_append_str(&editing->texts, editing_slice(editing, url->begin, url->end));
 	editing_replace(editing, command->begin, command->end);
 	if (type && type->end)
-		editing_set_string(editing, type,
-				   recorded(entry, "type").len ? recorded(entry, "type").at
-							       : "http");
+		editing_set_string(editing, type, old_type.len ? old_type.at : "http");
 	restore_env(editing, entry, document_member(table, STR("env")));
 	if (variables && variables->end && recorded(entry, "env_vars").len)
 		restore_member(editing, entry, variables, recorded(entry, "env_vars"));

@@ -81,7 +81,7 @@ void document_position(const struct document *document, size_t *out_line, size_t
 
 struct document_node *document_member(const struct document_node *table, struct str name)
 {
-	struct document_node *member = table && table->kind == DOCUMENT_TABLE ? table->first : NULL;
+	struct document_node *member = document_first(table);
 
 	while (member && !str_equal(member->name, name))
 		member = member->next;

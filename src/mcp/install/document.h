@@ -43,6 +43,12 @@ int document_read(struct document *document);
 /* The line and column of `at`, from 1. */
 void document_position(const struct document *document, size_t *out_line, size_t *out_column);
 
+/* NULL if it is empty, NULL or no table. */
+static inline struct document_node *document_first(const struct document_node *table)
+{
+	return table && table->kind == DOCUMENT_TABLE ? table->first : NULL;
+}
+
 /* The first member of that name. NULL if there is none, or `table` is NULL or no table. */
 struct document_node *document_member(const struct document_node *table, struct str name);
 

@@ -77,17 +77,14 @@ void editing_set_string(struct editing *editing, const struct document_node *nod
 	editing_replace(editing, node->begin, node->end);
 }
 
-bool editing_is_separator(struct str gap)
+bool editing_is_separator(const struct editing *editing, size_t begin, size_t end)
 {
-	while (gap.len && strchr(", \t\r\n", gap.at[0]))
-		gap = str_from_index(gap, 1);
-	return !gap.len;
+	return str_span(editing_slice(editing, begin, end), ", \t\r\n") == end - begin;
 }
 
 void editing_remove_item(struct editing *editing, const struct document_node *item)
 {
-	if (item->next &&
-	    editing_is_separator(editing_slice(editing, item->end, item->next->begin))) {
+	if (item->next && editing_is_separator(editing, item->end, item->next->begin)) {
 		editing_replace(editing, item->begin, item->next->begin);
 		return;
 	}
@@ -108,10 +105,10 @@ void editing_remove_member(struct editing *editing, const struct document_node *
 	if (member->is_line) {
 		editing_replace(editing, gap.at[0] == ' ' ? begin : begin - gap.len, member->end);
 	} else if (previous && comma && comma < begin &&
-		   editing_is_separator(editing_slice(editing, comma, begin))) {
+		   editing_is_separator(editing, comma, begin)) {
 		editing_replace(editing, comma, member->end);
 	} else if (!previous && next > member->end &&
-		   editing_is_separator(editing_slice(editing, member->end, next))) {
+		   editing_is_separator(editing, member->end, next)) {
 		editing_replace(editing, begin, next);
 	} else {
 		editing_replace(editing, begin, member->end);

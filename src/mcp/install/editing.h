@@ -23,8 +23,8 @@ struct str editing_slice(const struct editing *editing, size_t begin, size_t end
 /* The line break and indentation before `at`; a space if something else is on its line. */
 struct str editing_gap_before(const struct editing *editing, size_t at);
 
-/* Whether it has only commas and white space. */
-bool editing_is_separator(struct str gap);
+/* Whether the range has only commas and white space. */
+bool editing_is_separator(const struct editing *editing, size_t begin, size_t end);
 
 /* These append to `texts`. A JSON string is also a TOML string. */
 void editing_add_string(struct editing *editing, const char *text, const char *after);

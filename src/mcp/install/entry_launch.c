@@ -161,9 +161,7 @@ static void write_environment(struct expansion *expansion, const struct document
 		if (**variable)
 			buf_append(expansion->out, *variable, strlen(*variable) + 1);
 	}
-	for (const struct document_node *item = env && env->kind == DOCUMENT_TABLE ? env->first
-										   : NULL;
-	     item; item = item->next) {
+	for (const struct document_node *item = document_first(env); item; item = item->next) {
 		const char *name = arena_str(expansion->mem, item->name).at;
 
 		if (item->kind == DOCUMENT_SCALAR && str_equal(item->text, STR("null")))

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "config/mcp.h"
+#include "core/name_words.h"
 #include "mcp/install/conversion.h"
 #include "mcp/install/host_settings.h"
 #include "mcp/session/kind.h"
@@ -23,9 +24,8 @@ static const char *const filter_names[] = {"includeTools", "enabled_tools", "too
 
 struct server {
 	const struct document_node *table, *command, *args;
-	const struct document_node *mark,
-		*dashes; /* in the args of an installed wrapper; or NULL */
-	bool is_converted;
+	const struct document_node *dashes; /* in the args of a wrapper; or NULL */
+	bool is_installed, is_converted;
 };
 
 /* A key that is no valid name gets a digest, so that two keys never become one name. */
@@ -58,7 +58,7 @@ static void derive_name(struct str key, char out[MCP_NAME_MAX + 1])
 static const struct document_node *find_option(const struct server *server, const char *name,
 					       const char *value)
 {
-	for (const struct document_node *item = server->mark ? server->args->first : NULL;
+	for (const struct document_node *item = server->is_installed ? server->args->first : NULL;
 	     item && item->next != server->dashes; item = item->next) {
 		if (document_is_string(item, name) &&
 		    (!value || document_is_string(item->next, value)))
@@ -94,7 +94,7 @@ static const struct document_node *next_host_item(const struct server *server,
 
 static bool changes_hosts(const struct rewrite *rewrite, const struct server *server)
 {
-	const struct document_node *item = server->mark ? server->args->first : NULL;
+	const struct document_node *item = server->is_installed ? server->args->first : NULL;
 	const char *const *word = rewrite->hosts;
 
 	if (!gets_hosts(rewrite, server))
@@ -188,7 +188,7 @@ static void extend_filters(struct editing *editing, const struct server *server,
 	for (size_t i = 0; i < sizeof(filter_names) / sizeof(filter_names[0]); i++) {
 		const struct document_node *filter = tool_filter(server, filter_names[i]);
 
-		if (!filter || (server->mark && find_before(filter, tool)))
+		if (!filter || (server->is_installed && find_before(filter, tool)))
 			continue;
 		buf_append_str(&editing->texts, STR(", "));
 		editing_add_string(editing, tool, "");
@@ -196,20 +196,18 @@ static void extend_filters(struct editing *editing, const struct server *server,
 	}
 }
 
-static void wrap(struct editing *editing, const struct server *server)
+static void wrap(struct editing *editing, const struct server *server, struct str name)
 {
 	const struct document_node *command = server->command, *args = server->args;
-	char name[MCP_NAME_MAX + 1];
 
-	derive_name(server->table->name, name);
-	extend_filters(editing, server, str_from(name));
+	extend_filters(editing, server, name);
 	editing_add_string(editing, editing->rewrite->program, "");
 	if (args)
 		editing_replace(editing, command->begin, command->end);
 	else
 		editing_add_args_key(editing, command);
 	editing_add_string(editing, "mcp", ", ");
-	editing_add_option(editing, "--name", name);
+	editing_add_option(editing, "--name", name.at);
 	add_missing_options(editing, server);
 	editing_add_string(editing, REWRITE_MARK, ", ");
 	editing_add_option(editing, "--wrap", "--");
@@ -262,7 +260,7 @@ static bool has_added_args(const struct editing *editing, const struct server *s
 	return command->end <= args->key_begin && !server->dashes->next->next &&
 	       str_starts_with(editing_slice(editing, args->begin, args->end),
 			       STR(ADDED_ARGS_OPEN)) &&
-	       editing_is_separator(editing_slice(editing, command->end, args->key_begin));
+	       editing_is_separator(editing, command->end, args->key_begin);
 }
 
 static void restore_filters(struct editing *editing, const struct server *server, struct str name)
@@ -278,8 +276,7 @@ static void restore_filters(struct editing *editing, const struct server *server
 			continue;
 		if (before == filter)
 			editing_remove_item(editing, filter->first);
-		else if (editing_is_separator(
-				 editing_slice(editing, before->end, before->next->begin)))
+		else if (editing_is_separator(editing, before->end, before->next->begin))
 			editing_replace(editing, before->end, before->next->end);
 		else if (before->next->comma)
 			editing_remove_item(editing, before->next);
@@ -306,23 +303,6 @@ static void unwrap(struct editing *editing, const struct server *server)
 	for (const struct document_node *item = server->args->first; item != original->next;
 	     item = item->next)
 		editing_remove_item(editing, item);
-}
-
-static void find_mark(struct server *server)
-{
-	const struct document_node *item = server->args->first, *mark = NULL;
-
-	if (!document_is_string(item, "mcp"))
-		return;
-	for (; item && !document_is_string(item, "--"); item = item->next) {
-		if (document_is_string(item, REWRITE_MARK))
-			mark = item;
-	}
-	if (mark && item && item->next && item->next->kind == DOCUMENT_STRING) {
-		server->mark = mark;
-		server->dashes = item;
-		server->is_converted = find_option(server, CONVERSION_MARK, NULL) != NULL;
-	}
 }
 
 /* Also behind `env`, `sh -c` and the like. */
@@ -365,8 +345,6 @@ static const char *read_server(const struct document_node *table, struct server 
 		return "its args are not a list";
 	if (has_twice(out->command) || has_twice(out->args))
 		return "it has command or args twice";
-	if (out->args)
-		find_mark(out);
 	return NULL;
 }
 
@@ -407,24 +385,19 @@ static const char *obstacle(const struct editing *editing, const struct server *
 	return NULL;
 }
 
-/* The value of a wrapper's option, also as --name=VALUE; or empty. */
-static struct str option_text(const struct document_node *item, const struct document_node *end,
-			      struct str name)
+/* The option may also be written as --name=VALUE. */
+struct str rewrite_option(const struct rewrite_entry *entry, const char *name)
 {
-	for (; item != end; item = item->next) {
-		struct str rest = str_from_index(item->text, name.len);
+	for (const struct document_node *item = entry->options; item != entry->options_end;
+	     item = item->next) {
+		struct str rest = str_from_index(item->text, strlen(name));
 
-		if (str_equal(item->text, name) && item->next != end)
+		if (str_equal(item->text, str_from(name)) && item->next != entry->options_end)
 			return item->next->text;
-		if (str_starts_with(item->text, name) && str_starts_with(rest, STR("=")))
+		if (str_starts_with(item->text, str_from(name)) && str_starts_with(rest, STR("=")))
 			return str_from_index(rest, 1);
 	}
 	return STR("");
-}
-
-struct str rewrite_option(const struct rewrite_entry *entry, const char *name)
-{
-	return option_text(entry->options, entry->options_end, str_from(name));
 }
 
 const struct document_node *rewrite_next_option(const struct rewrite_entry *entry, const char *name,
@@ -438,22 +411,36 @@ const struct document_node *rewrite_next_option(const struct rewrite_entry *entr
 	return NULL;
 }
 
-/* The wrapper may have been written by hand, and be behind `env` or `npx`. */
-static void read_wrapper(const struct server *server, struct rewrite_entry *entry)
+/* A wrapper that was written by hand may be behind `env` or `npx`. */
+static void read_command(const struct editing *editing, struct server *server,
+			 struct rewrite_entry *entry)
 {
-	const struct document_node *first = server->args ? server->args->first : NULL, *dashes;
-	bool wraps = server->mark != NULL;
+	const struct document_node *first = server->args ? server->args->first : NULL;
+	const struct document_node *options = first, *dashes, *inner;
+	bool has_mark = false, wraps = false;
 
-	while (first && !document_is_string(first, "mcp"))
-		first = first->next;
-	for (dashes = first; dashes && !document_is_string(dashes, "--"); dashes = dashes->next)
+	while (options && !document_is_string(options, "mcp"))
+		options = options->next;
+	for (dashes = options; dashes && !document_is_string(dashes, "--"); dashes = dashes->next) {
+		has_mark |= document_is_string(dashes, REWRITE_MARK);
 		wraps |= document_is_string(dashes, "--wrap");
-	entry->options = first;
+	}
+	inner = dashes ? dashes->next : NULL;
+	server->is_installed =
+		has_mark && options == first && inner && inner->kind == DOCUMENT_STRING;
+	if (!server->is_installed && !runs_counterfoil(editing, server)) {
+		entry->command = server->command;
+		entry->argument = first;
+		return;
+	}
+	server->dashes = dashes;
+	server->is_converted = find_option(server, CONVERSION_MARK, NULL) != NULL;
+	entry->is_installed = server->is_installed;
+	entry->options = options;
 	entry->options_end = dashes;
-	entry->is_installed = server->mark != NULL;
-	entry->server = option_text(first, dashes, STR("--name"));
-	entry->config = option_text(first, dashes, STR("--config"));
-	entry->command = wraps && dashes ? dashes->next : NULL;
+	entry->server = rewrite_option(entry, "--name");
+	entry->config = rewrite_option(entry, "--config");
+	entry->command = wraps || server->is_installed ? inner : NULL;
 	entry->argument = entry->command ? entry->command->next : NULL;
 }
 
@@ -461,7 +448,7 @@ static void uninstall(struct editing *editing, const struct server *server,
 		      struct rewrite_entry *entry)
 {
 	entry->reason = "not wrapped by counterfoil mcp install";
-	if (!server->mark)
+	if (!server->is_installed)
 		return;
 	if (server->is_converted && !conversion_restore(editing, entry)) {
 		entry->reason = "its arguments no longer have its URL; restore it by hand";
@@ -497,12 +484,12 @@ static void install(struct editing *editing, struct server *server, struct rewri
 	const char *conflict =
 		rewrite->host ? host_settings_conflict(rewrite->host, entry, mem) : NULL;
 
-	if (server->mark && (conflict || runs_elsewhere(server->table))) {
+	if (server->is_installed && (conflict || runs_elsewhere(server->table))) {
 		entry->reason = conflict ? conflict
 					 : "it runs on another machine, where its wrapper may not "
 					   "start; run mcp uninstall, then install again";
-		server->mark = NULL;
-	} else if (server->mark) {
+		server->is_installed = false;
+	} else if (server->is_installed) {
 		entry->change = update(editing, server) ? REWRITE_UPDATED : REWRITE_KEPT;
 		entry->reason = "already wrapped";
 	} else if (!server->command && conversion_url(server->table) && rewrite->keeps_remote) {
@@ -510,7 +497,7 @@ static void install(struct editing *editing, struct server *server, struct rewri
 	} else if (conflict) {
 		entry->reason = conflict;
 	} else if (!entry->reason && !(entry->reason = obstacle(editing, server))) {
-		wrap(editing, server);
+		wrap(editing, server, entry->server);
 		entry->change = REWRITE_WRAPPED;
 	}
 }
@@ -531,37 +518,31 @@ static void visit_server(struct editing *editing, struct rewrite_entry entry)
 	entry.reason = read_server(entry.table, &server);
 	derive_name(entry.name, name);
 	entry.server = str_from(name);
-	if (!entry.reason && (server.mark || runs_counterfoil(editing, &server))) {
-		read_wrapper(&server, &entry);
-	} else if (!entry.reason) {
-		entry.command = server.command;
-		entry.argument = server.args ? server.args->first : NULL;
-	}
+	if (!entry.reason)
+		read_command(editing, &server, &entry);
 	if (rewrite->program)
 		install(editing, &server, &entry);
 	else
 		uninstall(editing, &server, &entry);
 	entry.is_converted = server.is_converted;
-	entry.has_hosts =
-		(server.mark || entry.change == REWRITE_WRAPPED) && gets_hosts(rewrite, &server);
-	if (!server.mark && entry.reason && strcmp(entry.reason, RUNS_COUNTERFOIL) != 0)
+	entry.has_hosts = (server.is_installed || entry.change == REWRITE_WRAPPED) &&
+			  gets_hosts(rewrite, &server);
+	if (!server.is_installed && entry.reason && strcmp(entry.reason, RUNS_COUNTERFOIL) != 0)
 		entry.status = url ? REWRITE_REMOTE : REWRITE_UNPROTECTED;
 	if (rewrite->host && host_settings_only_adjust(rewrite->host, &entry)) {
 		entry.status = REWRITE_NO_SERVER;
 		entry.reason = "it only has settings for the user's entry";
 	}
-	rewrite->report(rewrite->owner, &entry);
+	if (rewrite->report)
+		rewrite->report(rewrite->owner, &entry);
 }
 
 static void visit_lists(struct editing *editing, const struct document_node *table,
 			struct str project)
 {
-	if (!table || table->kind != DOCUMENT_TABLE)
-		return;
-	for (const struct document_node *list = table->first; list; list = list->next) {
-		if (list->kind != DOCUMENT_TABLE || (!str_equal(list->name, STR("mcpServers")) &&
-						     !str_equal(list->name, STR("mcp_servers")) &&
-						     !str_equal(list->name, STR("servers"))))
+	for (const struct document_node *list = document_first(table); list; list = list->next) {
+		if (list->kind != DOCUMENT_TABLE ||
+		    !name_is_exactly_among(list->name, "mcpServers mcp_servers servers"))
 			continue;
 		editing->has_list = true;
 		for (const struct document_node *entry = list->first; entry; entry = entry->next)

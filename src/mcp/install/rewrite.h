@@ -55,7 +55,7 @@ struct rewrite {
 	const char *config;	    /* --config for every entry; or NULL */
 	const char *const *approve; /* --approve patterns to add, then NULL; or NULL */
 	bool (*is_file)(const char *path);
-	void (*report)(void *owner, const struct rewrite_entry *entry);
+	void (*report)(void *owner, const struct rewrite_entry *entry); /* or NULL */
 	void *owner;
 	/* --profile and --host, each with its value, then NULL. They replace an entry's. Or NULL.
 	 */
