@@ -19,6 +19,7 @@
 #include "cli/serve/run_targets.h"
 #include "config/mcp.h"
 #include "config/version.h"
+#include "core/name_words.h"
 #include "mcp/install/host_file.h"
 #include "mcp/install/rewrite.h"
 #include "mcp/protocol/message.h"
@@ -94,11 +95,8 @@ static const char *keeps_remote(void *owner, const struct rewrite_entry *entry)
 		return "it is remote, and no action names it";
 	if (entry->reason)
 		return entry->reason;
-	for (const char *const *name = installer->offer ? installer->offer->unreached : NULL;
-	     name && *name; name++) {
-		if (str_equal(entry->server, str_from(*name)))
-			return "it is remote, and was not reached";
-	}
+	if (installer->offer && name_is_exactly_among(entry->server, installer->offer->unreached))
+		return "it is remote, and was not reached";
 	return !installer->are_files_named && host_file_is_tracked(installer->real_path)
 		       ? HOST_FILE_TRACKED
 		       : NULL;

@@ -5,9 +5,9 @@
 #include <stdbool.h>
 
 struct install_offer {
-	const char *const *files;     /* the hosts' files, then NULL */
-	bool are_named;		      /* by the user */
-	const char *const *unreached; /* servers whose remote entries stay as they are, then NULL */
+	const char *const *files; /* the hosts' files, then NULL */
+	bool are_named;		  /* by the user */
+	const char *unreached;	  /* servers whose remote entries stay, each after a space */
 };
 
 enum { INSTALL_DECLINED = -1 };

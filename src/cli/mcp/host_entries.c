@@ -2,7 +2,6 @@
 #include "cli/mcp/host_entries.h"
 
 #include "base/line_wrap.h"
-#include "base/terminal.h"
 #include "base/text_file.h"
 #include "cli/command.h"
 #include "config/hosts.h"

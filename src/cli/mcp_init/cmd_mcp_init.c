@@ -27,15 +27,6 @@ static const struct command_option options[] = {
 	{"--output", "FILE", "the file to write (default: counterfoil.yaml)", .alias = "--config"},
 };
 
-static bool has_file_in_use(const struct found *found)
-{
-	const struct found_file *file = found->files;
-
-	while (file && !file->config.len)
-		file = file->next;
-	return file != NULL;
-}
-
 static unsigned count_launches(const struct found *found, bool is_unpicked)
 {
 	unsigned count = 0;
@@ -143,7 +134,7 @@ static int declare(const struct command_call *call, const char *file, struct fou
 	if (!call->operand_count)
 		host_files_find(found_add_file, found);
 	fflush(stdout);
-	only_adds = host_is_file(file) && has_file_in_use(found);
+	only_adds = host_is_file(file) && found->has_file_in_use;
 	if (!only_adds && init_output_check(call->command, file) != EXIT_DONE)
 		return EXIT_USAGE;
 	if (!rules || !list_tools(call, rules, found) || !choose_tools(call, rules, hold, found)) {

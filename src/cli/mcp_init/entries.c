@@ -6,7 +6,6 @@
 #include "cli/command.h"
 #include "config/mcp.h"
 #include "core/rules/mask.h"
-#include "core/text.h"
 #include "mcp/install/document.h"
 #include "mcp/install/entry_launch.h"
 #include "mcp/install/host_settings.h"
@@ -27,6 +26,7 @@ static struct found_server *add_server(struct reading *reading, const struct rew
 {
 	struct found *found = reading->found;
 	struct found_server **link = &found->servers;
+	bool has_config = entry->config.len && host_is_file(entry->config.at);
 
 	while (*link && !str_equal((*link)->name, entry->server))
 		link = &(*link)->next;
@@ -36,10 +36,11 @@ static struct found_server *add_server(struct reading *reading, const struct rew
 	}
 	if (*link && (!(*link)->file || !(*link)->file->config.len))
 		(*link)->file = reading->file;
-	if (*link && !(*link)->config.len && entry->config.len && host_is_file(entry->config.at))
+	if (*link && !(*link)->config.len && has_config)
 		(*link)->config = editor_copy(&found->editor, entry->config);
-	if (!reading->file->config.len && entry->config.len && host_is_file(entry->config.at))
+	if (!reading->file->config.len && has_config)
 		reading->file->config = editor_copy(&found->editor, entry->config);
+	found->has_file_in_use |= has_config;
 	return *link;
 }
 

@@ -58,13 +58,10 @@ struct str tool_hold(const struct found_tool *tool, struct str option)
 
 static bool names_server(const struct tool_rule *rule, const struct found_server *server)
 {
-	const struct str names[] = {server->name, server->entry_name};
-	bool is_named = false;
+	struct str glob = rule->glob, name = server->name, as_in_host = server->entry_name;
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		is_named |=
-			str_starts_with(rule->glob, names[i]) && rule->glob.at[names[i].len] == '/';
-	return is_named;
+	return (str_starts_with(glob, name) && glob.at[name.len] == '/') ||
+	       (str_starts_with(glob, as_in_host) && glob.at[as_in_host.len] == '/');
 }
 
 void tool_rules_pick(const struct tool_rule *rules, size_t count, struct found *found)

@@ -51,8 +51,9 @@ struct found {
 	struct found_note *notes; /* that wait to be printed */
 	unsigned file_count;
 	bool are_files_named;
-	bool is_brief;	 /* only the entries with a problem are shown */
-	bool has_failed; /* a file could not be read */
+	bool has_file_in_use; /* a wrapper already has a config */
+	bool is_brief;	      /* only the entries with a problem are shown */
+	bool has_failed;      /* a file could not be read */
 };
 
 /* entries.c: prints a file's entries, and adds them. `owner` is a struct found. */

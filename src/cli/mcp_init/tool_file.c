@@ -23,9 +23,7 @@ enum group { GROUP_PROTECTED, GROUP_APPROVED, GROUP_RECORDED, GROUP_UNLISTED, GR
 
 struct draft {
 	struct found *found;
-	const char *file;
-	struct str hold;
-	bool offers_install;
+	struct tool_file file;
 	struct buf actions;
 	struct str groups[GROUPS]; /* of the result, in a terminal */
 	bool has_approval, has_business_key;
@@ -43,7 +41,7 @@ static void write_action(struct draft *draft, const struct found_server *server,
 	struct init_rule key = tool->rule->key;
 	int64_t hold_ms = -1;
 
-	key.hold = tool_hold(tool, draft->hold);
+	key.hold = tool_hold(tool, draft->file.hold);
 	value_duration(key.hold, &hold_ms);
 	request.name = tool->name;
 	for (int i = 2; action_is_named_like_method(snippet.action) ||
@@ -62,7 +60,7 @@ static void write_action(struct draft *draft, const struct found_server *server,
 	draft->has_no_hold |= hold_ms == 0;
 	draft->has_hold |= hold_ms > 0;
 	draft->has_default_hold |=
-		tool->rule->has_default_hold && !draft->hold.len && !tool->needs_approval;
+		tool->rule->has_default_hold && !draft->file.hold.len && !tool->needs_approval;
 }
 
 static void write_file(struct draft *draft, struct str data, struct buf *out)
@@ -114,7 +112,6 @@ static void add_server(struct draft *draft, const struct found_server *server)
 		{"not protected, because it is remote and was not picked", " (remote, not picked)"},
 	};
 	size_t cause = server->tools ? 0 : server->is_incomplete ? 1 : 2;
-	char fact[INIT_LINE_SIZE];
 	unsigned others = 0;
 
 	for (const struct found_tool *tool = server->tools; tool; tool = tool->next) {
@@ -128,10 +125,9 @@ static void add_server(struct draft *draft, const struct found_server *server)
 							: "protected",
 				   "");
 	}
-	snprintf(fact, sizeof(fact), "%u tool%s that may write %s only recorded", others,
-		 others == 1 ? "" : "s", others == 1 ? "is" : "are");
 	if (others && !isatty(STDOUT_FILENO))
-		host_print("  %s: %s", server->name.at, fact);
+		host_print("  %s: %u tool%s that may write %s only recorded", server->name.at,
+			   others, others == 1 ? "" : "s", others == 1 ? "is" : "are");
 	if (server->is_incomplete || server->has_unreached)
 		add_result(draft, GROUP_UNLISTED, server->name, causes[cause][0], causes[cause][1]);
 }
@@ -197,36 +193,29 @@ struct str tool_file_command(const struct command_call *call, struct str start, 
 
 static bool may_install(const struct draft *draft, const struct found_file *file)
 {
-	return !file->config.len || mcp_is_same_file(file->config.at, draft->file);
+	return !file->config.len || mcp_is_same_file(file->config.at, draft->file.path);
 }
 
 /* Returns as mcp_install_offer(). */
 static int offer_install(const struct draft *draft)
 {
 	struct found *found = draft->found;
-	struct buf files, unreached;
-	int status = INSTALL_DECLINED;
+	struct arena *mem = &found->editor.mem;
+	const char **files = arena_zalloc(mem, (found->file_count + 1) * sizeof(*files));
+	struct install_offer offer = {files, found->are_files_named, ""};
+	size_t count = 0;
 
-	buf_init(&files, SETTINGS_FILE_MAX);
-	buf_init(&unreached, SETTINGS_FILE_MAX);
-	for (const struct found_file *file = found->files; file; file = file->next) {
+	for (const struct found_file *file = found->files; files && file; file = file->next) {
 		if (may_install(draft, file))
-			buf_append(&files, &file->path.at, sizeof(char *));
+			files[count++] = file->path.at;
 	}
 	for (const struct found_server *server = found->servers; server; server = server->next) {
-		if (server->has_unreached)
-			buf_append(&unreached, &server->name.at, sizeof(char *));
+		if (server->has_unreached && offer.unreached)
+			offer.unreached =
+				arena_printf(mem, "%s %s", offer.unreached, server->name.at).at;
 	}
-	if (buf_append(&files, &(char *){NULL}, sizeof(char *)) == 0 &&
-	    buf_append(&unreached, &(char *){NULL}, sizeof(char *)) == 0) {
-		status = mcp_install_offer(draft->file,
-					   &(struct install_offer){(void *)files.at,
-								   found->are_files_named,
-								   (void *)unreached.at});
-	}
-	buf_fini(&files);
-	buf_fini(&unreached);
-	return status;
+	return files && offer.unreached ? mcp_install_offer(draft->file.path, &offer)
+					: INSTALL_DECLINED;
 }
 
 /*
@@ -236,8 +225,8 @@ static int offer_install(const struct draft *draft)
 static int take_next_step(const struct command_call *call, struct draft *draft)
 {
 	struct arena *mem = &draft->found->editor.mem;
-	struct str start =
-		arena_printf(mem, "  counterfoil mcp install --config %s", SHELL_WORD(draft->file));
+	struct str start = arena_printf(mem, "  counterfoil mcp install --config %s",
+					SHELL_WORD(draft->file.path));
 	struct str partial = start;
 	bool has_other_file = false, is_needed = false;
 	int status;
@@ -257,12 +246,12 @@ static int take_next_step(const struct command_call *call, struct draft *draft)
 	     server = server->next) {
 		struct str used = file_in_use(server);
 
-		if (has_rule(server) && used.len && !mcp_is_same_file(used.at, draft->file))
+		if (has_rule(server) && used.len && !mcp_is_same_file(used.at, draft->file.path))
 			print_additions(draft, server, used.at);
 		else
 			is_needed |= has_rule(server);
 	}
-	status = is_needed && draft->offers_install ? offer_install(draft) : INSTALL_DECLINED;
+	status = is_needed && draft->file.offers_install ? offer_install(draft) : INSTALL_DECLINED;
 	if (status != INSTALL_DECLINED)
 		return status;
 	printf("The new file is not in force%s\n",
@@ -287,7 +276,7 @@ static void print_groups(struct draft *draft, bool is_protected)
 	buf_init(&wrapped, SETTINGS_FILE_MAX);
 	for (size_t max = NAMES_SHOWN_MAX; max && used > rows; max--) {
 		if (is_protected)
-			text = arena_printf(mem, "Wrote %s. Protected%s%s%s%s%s.", draft->file,
+			text = arena_printf(mem, "Wrote %s. Protected%s%s%s%s%s.", draft->file.path,
 					    one.len ? ": " : " ", found_names(one, max, mem),
 					    separator, two.len ? "with approval: " : "",
 					    found_names(two, max, mem));
@@ -309,7 +298,7 @@ static void print_groups(struct draft *draft, bool is_protected)
 static void print_result(struct draft *draft)
 {
 	if (!isatty(STDOUT_FILENO))
-		host_print("Wrote %s:", draft->file);
+		host_print("Wrote %s:", draft->file.path);
 	for (const struct found_server *server = draft->found->servers; server;
 	     server = server->next)
 		add_server(draft, server);
@@ -338,10 +327,10 @@ static int print_all_additions(struct draft *draft)
 		if (has_rule(server))
 			print_additions(draft, server,
 					file_in_use(server).len ? file_in_use(server).at
-								: draft->file);
+								: draft->file.path);
 	}
 	fflush(stdout);
-	command_message("%s already exists, and was not changed", draft->file);
+	command_message("%s already exists, and was not changed", draft->file.path);
 	return EXIT_NOT_SO;
 }
 
@@ -353,10 +342,11 @@ static int save(const struct command_call *call, struct draft *draft)
 	int status;
 
 	buf_init(&text, SETTINGS_FILE_MAX);
-	write_file(draft, init_output_name_data(draft->file, found->servers->name, mem), &text);
+	write_file(draft, init_output_name_data(draft->file.path, found->servers->name, mem),
+		   &text);
 	if (text.is_spoiled)
 		command_message("there are too many tools; no file was written");
-	status = text.is_spoiled ? EXIT_NOT_SO : init_output_save(draft->file, &text);
+	status = text.is_spoiled ? EXIT_NOT_SO : init_output_save(draft->file.path, &text);
 	buf_fini(&text);
 	if (status != EXIT_DONE)
 		return status;
@@ -367,10 +357,7 @@ static int save(const struct command_call *call, struct draft *draft)
 int tool_file_write(const struct command_call *call, struct found *found,
 		    const struct tool_file *file)
 {
-	struct draft draft = {.found = found,
-			      .file = file->path,
-			      .hold = file->hold,
-			      .offers_install = file->offers_install};
+	struct draft draft = {.found = found, .file = *file};
 	int status;
 
 	buf_init(&draft.actions, SETTINGS_FILE_MAX);
