@@ -1,4 +1,5 @@
 /* Routes and validates MCP requests on the worker that accepted them (see http.h). */
+#include "core/name_words.h"
 #include "gate/caller/access.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/headers.h"
@@ -26,14 +27,11 @@ struct str mcp_http_lines(const struct mcp_http *http, struct editor *editor, st
 static struct str unsupported(const struct mcp_http *http, struct editor *editor,
 			      struct str version)
 {
-	struct str error =
-		mcp_error(editor, RPC_UNSUPPORTED_VERSION, "Unsupported protocol version");
+	struct str error = mcp_version_error(editor, version);
 
-	error = span_put(editor, error, SPAN_PATH("data", "requested"), version);
-	return span_put(editor, error, SPAN_PATH("data", "supported"),
-			http->server.len && http->is_modern
-				? STR("[\"" MCP_MODERN "\"]")
-				: STR("[\"" MCP_MODERN "\",\"" MCP_LEGACY "\",\"2025-06-18\"]"));
+	if (!http->server.len || !http->is_modern)
+		return error;
+	return span_put(editor, error, SPAN_PATH("data", "supported"), STR("[\"" MCP_MODERN "\"]"));
 }
 
 static struct str check_modern(const struct mcp_http *http, struct editor *editor)
@@ -59,14 +57,9 @@ static struct str check_modern(const struct mcp_http *http, struct editor *edito
 
 static bool is_legacy_version(struct str version)
 {
-	static const char *const known[] = {"",		  MCP_LEGACY,	"2025-06-18",
-					    "2025-03-26", "2024-11-05", "2024-10-07"};
-
-	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
-		if (str_equal(version, str_from(known[i])))
-			return true;
-	}
-	return false;
+	return !version.len ||
+	       name_is_exactly_among(version,
+				     MCP_LEGACY " 2025-06-18 2025-03-26 2024-11-05 2024-10-07");
 }
 
 /* Returns an error, or nothing. */

@@ -2,6 +2,7 @@
 #include "mcp/install/host_file.h"
 
 #include "base/exec.h"
+#include "proxy/process/roots.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -232,18 +233,6 @@ static bool copy_permissions(const struct host_file *file, int fd)
 	       fchmod(fd, file->status.st_mode & ~(mode_t)S_IFMT) == 0;
 }
 
-static bool write_content(int fd, struct str content)
-{
-	while (content.len) {
-		ssize_t len = write(fd, content.at, content.len);
-
-		if (len < 0)
-			return false;
-		content = str_from_index(content, (size_t)len);
-	}
-	return fsync(fd) == 0;
-}
-
 static bool is_unchanged(const struct host_file *file)
 {
 	const struct stat *old = &file->status;
@@ -268,7 +257,7 @@ const char *host_file_replace(const struct host_file *file, struct str content)
 	fd = mkostemp(temporary, O_CLOEXEC);
 	if (fd < 0)
 		return strerror(errno);
-	if (!copy_permissions(file, fd) || !write_content(fd, content))
+	if (!copy_permissions(file, fd) || !roots_write(fd, content) || fsync(fd) != 0)
 		error = strerror(errno);
 	else if (!is_unchanged(file))
 		error = "another program changed it meanwhile; quit the host and try again";

@@ -2,9 +2,8 @@
 #include "mcp/protocol/headers.h"
 
 #include "base/base64.h"
+#include "core/text.h"
 #include "http/http.h"
-
-#include <sodium.h>
 
 #define ENCODED_START "=?base64?"
 #define ENCODED_END   "?="
@@ -26,29 +25,18 @@ static bool is_encoded(struct str text)
 
 static bool is_plain(struct str text)
 {
-	for (size_t i = 0; i < text.len; i++) {
-		if ((unsigned char)text.at[i] > '~')
-			return false;
-	}
-	return http_is_field_value(text) && str_trim(text).len == text.len && !is_encoded(text);
+	return text_is_ascii(text) && http_is_field_value(text) && str_trim(text).len == text.len &&
+	       !is_encoded(text);
 }
 
 static void write_header(struct buf *out, struct str name, struct str text)
 {
-	size_t size = sodium_base64_ENCODED_LEN(text.len, sodium_base64_VARIANT_ORIGINAL);
-	char *room;
-
 	if (is_plain(text)) {
 		http_write_field(out, name, text);
 		return;
 	}
 	buf_printf(out, "%.*s: " ENCODED_START, STR_ARG(name));
-	room = buf_reserve(out, size);
-	if (!room)
-		return;
-	sodium_bin2base64(room, size, (const uint8_t *)text.at, text.len,
-			  sodium_base64_VARIANT_ORIGINAL);
-	buf_commit(out, size - 1);
+	text_append_base64(out, text);
 	buf_append_str(out, STR(ENCODED_END "\r\n"));
 }
 

@@ -1,8 +1,10 @@
 /* Other JSON-RPC APIs must stay protected, so a message counts only with a sign of MCP. */
 #include "mcp/protocol/recognise.h"
 
+#include "base/text_file.h"
 #include "core/name_words.h"
 #include "core/text.h"
+#include "json/scan.h"
 
 static bool is_core_method(struct editor *editor, struct str method)
 {
@@ -57,11 +59,8 @@ static bool is_supported(const struct mcp_body *body)
 
 static struct str trim_json(struct str text)
 {
-	if (str_starts_with(text, STR("\xef\xbb\xbf"))) /* byte order mark */
-		text = str_from_index(text, 3);
-	while (text.len && text.at[0] && strchr(" \t\r\n", text.at[0]))
-		text = str_from_index(text, 1);
-	while (text.len && text.at[text.len - 1] && strchr(" \t\r\n", text.at[text.len - 1]))
+	text = json_skip_space(text_file_without_bom(text));
+	while (text.len && json_is_space(text.at[text.len - 1]))
 		text.len--;
 	return text;
 }

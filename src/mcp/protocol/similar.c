@@ -6,6 +6,7 @@
  */
 #include "mcp/protocol/similar.h"
 
+#include "core/text.h"
 #include "gate/caller/names.h"
 #include "gate/caller/random_key.h"
 #include "json/scan.h"
@@ -29,12 +30,8 @@ static bool is_container(struct str value)
 
 static bool is_timeout(struct str name)
 {
-	for (size_t i = 0; i < name.len; i++) {
-		if (str_starts_with_nocase(str_from_index(name, i), STR("timeout")) ||
-		    str_starts_with_nocase(str_from_index(name, i), STR("time_out")))
-			return true;
-	}
-	return false;
+	return text_contains_nocase(name, STR("timeout")) ||
+	       text_contains_nocase(name, STR("time_out"));
 }
 
 /* The words of a command line are the one common list of scalars that nobody reorders. */
