@@ -29,7 +29,7 @@ COLUMNS = Migration('0.9.0', '', """DO $$ DECLARE name text; BEGIN
     END LOOP; END $$""")
 INDEX = Migration('0.9.0', 'later_index', 'CREATE INDEX CONCURRENTLY later_index ON counterfoil.operation (created_ms)')
 ADDITIONS = TABLE, COLUMNS, INDEX
-BREAKING = Migration('0.100.0', '', 'CREATE TABLE counterfoil.required (op bigint PRIMARY KEY)')  # as text, it is older
+BREAKING = Migration('0.100.0', '', 'CREATE TABLE counterfoil.required (op bigint PRIMARY KEY)')
 IS_VALID = "SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('counterfoil.later_index')"
 WAITING = "FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock' AND query LIKE "
 INVOICES_MAX = 20000
@@ -250,6 +250,23 @@ def test_release_0_8_0_cannot_use_a_later_schema(cluster, background):
     with other_release(cluster, background, settings, 'host, pid 7, contract revision 2, reads version 2'):
         assert 'its upgrade needs at least 0.9.0' in upgrade(cluster.url, TABLE)
     assert upgrade(cluster.url, TABLE) == ''
+    with psycopg.connect(cluster.url, autocommit=True) as db:
+        db.execute(settings)
+        for statement in OLD_STATEMENTS:
+            with pytest.raises(psycopg.Error, match='upgrade counterfoil'):
+                db.execute(statement)
+
+
+def test_release_0_10_0_comes_after_0_9_0(cluster, upstream, background):
+    """As text it comes before. A migration for 0.9.0 lets this release in, and one for 0.10.0 keeps 0.9.0 out."""
+    assert upgrade(cluster.url, TABLE) == ''
+    gateway = cluster.start()
+    migrations = TABLE, Migration('0.10.0', '', 'SELECT 1'), Migration('0.9.0', '', 'SELECT 1')
+    settings = f"SET counterfoil.schema = {schema(cluster)}; SET counterfoil.release = '0.9.0'"
+    with other_release(cluster, background, settings, 'host, pid 7, contract revision 3'):
+        assert 'its upgrade needs at least 0.10.0' in upgrade(cluster.url, *migrations)
+    assert upgrade(cluster.url, *migrations) == ''
+    assert_shared(gateway, cluster.start(), upstream)
     with psycopg.connect(cluster.url, autocommit=True) as db:
         db.execute(settings)
         for statement in OLD_STATEMENTS:
