@@ -1,4 +1,4 @@
-"""The README, tutorials and example files of releases 0.6.0 to 0.8.0 work unchanged."""
+"""The README, tutorials and example files of releases 0.6.0 to 0.9.0 work unchanged."""
 import contextlib
 import pathlib
 import re
@@ -16,7 +16,8 @@ from .conftest import COMMITS
 
 # The sandbox's payments after each section of the README.
 PAYMENTS = {'0.6.0': {'1.': 0, '2.': 2, '4.': 3}, '0.7.0': {'1.': 0, '2.': 2, '4.': 3, '5.': 5, 'Idempotency': 5},
-            '0.8.0': {'1.': 0, '2.': 2, '4.': 3}}
+            '0.8.0': {'1.': 0, '2.': 2, '4.': 3}, '0.9.0': {'1.': 0, '2.': 2, '4.': 3}}
+SINCE_0_8_0 = ['0.8.0', '0.9.0']
 # These would lead to the developer's own gateway or proxy.
 PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy')
 TUTORIALS = {'tickets': 7, 'payments': 17, 'deployments': 15}  # with the number of their commands
@@ -97,7 +98,7 @@ def released_example(release, name):
 
 
 @pytest.mark.parametrize('release', ['0.6.0', pytest.param('0.7.0', marks=pytest.mark.slow),  # it has an outage
-                                     '0.8.0'])
+                                     *SINCE_0_8_0])
 def test_each_invoice_is_paid_once(release, readme, sandbox, project):
     with contextlib.ExitStack() as stack:
         for start, payments in PAYMENTS[release].items():
@@ -141,7 +142,7 @@ def test_a_readers_file_and_payments_outlive_the_upgrade(old_program, readme, sa
     assert pay('INV-7 INV-8 INV-9').startswith(second) and sandbox.kinds()['payments'] == 5
 
 
-@pytest.mark.parametrize('release', ['0.8.0'])
+@pytest.mark.parametrize('release', SINCE_0_8_0)
 @pytest.mark.parametrize('is_upgraded', [pytest.param(False, marks=pytest.mark.slow),
                                          pytest.param(True, marks=pytest.mark.long)])
 def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, request):
@@ -160,8 +161,9 @@ def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, req
     assert sandbox.kinds()['tickets'] == 1
 
 
-@pytest.mark.parametrize('release, name', [*product(PAYMENTS, EXAMPLES), *product(['0.7.0', '0.8.0'], ADDED_IN_0_7_0),
-                                           *product(['0.8.0'], ADDED_IN_0_8_0)])
+@pytest.mark.parametrize('release, name', [*product(PAYMENTS, EXAMPLES),
+                                           *product(['0.7.0', *SINCE_0_8_0], ADDED_IN_0_7_0),
+                                           *product(SINCE_0_8_0, ADDED_IN_0_8_0)])
 def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, release, name):
     variables = {'STORE_URL': 'postgresql://127.0.0.1/gate', 'SANDBOX_URL': 'http://127.0.0.1:9000',
                  'MASTER_KEY_FILE': write_key(tmp_path / 'master.key')}
@@ -176,7 +178,7 @@ def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, release, 
 
 @pytest.mark.slow
 @pytest.mark.parametrize('name', TUTORIALS)
-@pytest.mark.parametrize('release, part', [*product(PAYMENTS, ['lessons']), ('0.8.0', 'production')])
+@pytest.mark.parametrize('release, part', [*product(PAYMENTS, ['lessons']), *product(SINCE_0_8_0, ['production'])])
 def test_a_tutorial_prints_what_it_did(tmp_path, sandbox, release, part, name):
     def read(suffix):
         return released_example(release, name + suffix).replace(':9000', f':{sandbox.port}')

@@ -9,6 +9,7 @@ import itertools
 import json
 import random
 import re
+import subprocess
 import threading
 import time
 
@@ -31,6 +32,7 @@ RULES_OF_0_7_0 = 'version: 2\naccounts: {from: credential}\nundeclared: deny'
 RULES_OF_0_8_0 = 'version: 2\naccounts: {from: key}\nundeclared: keyed'
 REFUSALS = {'0.6.0': 'version 2 does not load beside', '0.7.0': 'does not load beside a live gateway of release 0.7.0',
             '0.8.0': 'does not load beside a live gateway of release 0.8.0'}
+SINCE_0_8_0 = '0.8.0', '0.9.0'
 RELOAD_RESULT = re.compile('"reloaded"|does not load beside')
 FILE = '''
 threads: 1
@@ -67,6 +69,9 @@ ACTIONS_OF_0_8_0 = '''
 '''
 ADD_HOLD = 'for: 1h}', 'for: 1h, hold: 0s}'
 ADD_FINISH = '    probe:', '    finish: 10m\n    probe:'
+ADD_VALUES = 'every: 200ms}', 'every: 200ms, values: {id: ".*"}}'
+ACTIONS = {'0.8.0': ACTIONS_OF_0_8_0,
+           '0.9.0': ACTIONS_OF_0_8_0.replace('for: 1h}', 'for: 1h, hold: 30m}').replace(*ADD_FINISH)}
 
 
 class Traffic:
@@ -76,7 +81,7 @@ class Traffic:
         self.gateways, self.numbers, self.stopped = gateways, itertools.count(), threading.Event()
         self.finished, self.responses = [], collections.defaultdict(set)
         self.routes, self.headers = ROUTES, []
-        if release == '0.8.0':  # a cap needs an account that is not a credential
+        if release in SINCE_0_8_0:  # a cap needs an account that is not a credential
             self.routes += ROUTES_OF_0_8_0
             self.headers = [('Counterfoil-Key', gateways[0].key('shop', 'bot')['key'])]
             eventually(lambda: all(each.get('/', headers=self.headers).status != 401 for each in gateways))
@@ -122,7 +127,7 @@ class Traffic:
 
 @pytest.fixture
 def gateways(release, rules, tmp_path, api, old_program):
-    actions = ACTIONS_OF_0_8_0 if release == '0.8.0' else ''
+    actions = ACTIONS.get(release, '')
     text = FILE.format(rules=rules, actions=actions, url=api.url, **store_settings(tmp_path / 'shared'))
     gateways = [Gate(tmp_path / name, config=text, env={'FAULT_PROGRAM': str(old_program)}) for name in 'abc']
     with contextlib.ExitStack() as stack:
@@ -159,12 +164,14 @@ def newer_file(release, file):
         return command('config', 'upgrade', file).stdout
     if release == '0.7.0':
         return file.read_text().replace('undeclared: deny', 'undeclared: keyed')
-    return file.read_text().replace(*ADD_HOLD).replace(*ADD_FINISH)
+    if release == '0.8.0':
+        return file.read_text().replace(*ADD_HOLD).replace(*ADD_FINISH)
+    return file.read_text().replace(*ADD_VALUES)
 
 
 @pytest.mark.parametrize('release, rules', [('0.6.0', 'undeclared: protect'), ('0.6.0', 'undeclared: record'),
                                             pytest.param('0.7.0', RULES_OF_0_7_0, id='0.7.0'),
-                                            pytest.param('0.8.0', RULES_OF_0_8_0, id='0.8.0')])
+                                            *(pytest.param(each, RULES_OF_0_8_0, id=each) for each in SINCE_0_8_0)])
 def test_both_releases_and_both_files_execute_each_write_once(gateways, api, release):
     traffic, first_day = Traffic(gateways, release), time.gmtime().tm_yday
     unknown = [(route, f'lost-{route[1:]}') for route in traffic.routes]
@@ -177,8 +184,8 @@ def test_both_releases_and_both_files_execute_each_write_once(gateways, api, rel
         for gateway in gateways:
             traffic.wait_progress()
             upgrade(gateway)
-            if gateway is gateways[0]:
-                assert REFUSALS[release] in reload(gateway, newer)
+            if gateway is gateways[0]:  # the setting that 0.9.0 lacks stores nothing, so it loads beside that release
+                assert REFUSALS.get(release, '"reloaded"') in reload(gateway, newer)
         for gateway in gateways:
             traffic.wait_progress()
             load(gateway, newer)
@@ -190,7 +197,7 @@ def test_both_releases_and_both_files_execute_each_write_once(gateways, api, rel
     effects = sent(api)
     assert set(effects.values()) == {1} and len(effects) == len(traffic.finished) + len(unknown)
 
-    if release == '0.8.0':  # both releases counted each credit once, so this cap has room for exactly one more
+    if release in SINCE_0_8_0:  # both releases counted each credit once, so this cap has room for exactly one more
         load(gateways[0], newer.replace('writes: 1000000', f'writes: {api.effects("/credits") + 1}'))
         statuses = [traffic.send(gateways[0], '/credits', name).status for name in ('last', 'too-many')]
         assert statuses == [201, 429] or time.gmtime().tm_yday != first_day
@@ -219,3 +226,48 @@ def test_a_new_setting_is_refused_while_both_releases_run(gateways, api, release
         assert [traffic.send(last, route, name).status for name in ('old', 'new')] == [503, 201]
     eventually(lambda: api.effects(route) == 1)
     assert sent(api) == {'old': 1, 'new': 2}
+
+
+@pytest.mark.parametrize('release, rules', [pytest.param('0.9.0', RULES_OF_0_8_0, id='0.9.0')])
+def test_both_releases_finish_each_promised_write_once(gateways, api, release):
+    # Shows it for a lost write of each gateway before each restart. No client retries these writes.
+    traffic, promised = Traffic(gateways, release), []
+    with traffic.running():
+        for restarted in gateways:
+            api.always('/search', answer(400, works=False))  # so that no resend takes a planned loss
+            for gateway in gateways:
+                traffic.wait_progress()
+                promised.append(f'refund-{len(promised)}')
+                api.plan('/refunds', drop(works=False))
+                assert 'finish_by' in traffic.send(gateway, '/refunds', promised[-1]).json()
+            api.always('/search', answer(404, works=False))
+            upgrade(restarted)
+            eventually(lambda: api.effects('/refunds') == len(promised))
+
+    for gateway, name in zip(itertools.cycle(gateways), promised):
+        eventually(lambda: traffic.succeeds(gateway, ('/refunds', name)))
+    assert sent(api) == {**dict.fromkeys(promised, 2), **{name: 1 for _, name in traffic.finished}}
+
+
+@pytest.mark.parametrize('release, rules', [pytest.param('0.9.0', RULES_OF_0_8_0, id='0.9.0')])
+def test_both_releases_obey_the_oldest_release_of_a_migration(gateways, api, release):
+    # Shows that one for 0.9.0 lets both in, and one for 0.10.0 keeps 0.9.0 out, although it is the lesser as text.
+    def migrate(*releases):
+        migrations = [word for oldest in releases for word in (oldest, '', 'SELECT 1')]
+        return subprocess.run([BINARY.parent / 'tests/store/later_release', url, *migrations], capture_output=True,
+                              text=True, timeout=180).stderr
+
+    traffic, (new, old, other) = Traffic(gateways, release), gateways
+    url = re.search('^store: (.*)', new.config_file.read_text(), re.M)[1]
+    other.stop()
+    assert migrate('0.9.0') == ''
+    upgrade(new)
+    assert 'its upgrade needs at least 0.10.0' in migrate('0.9.0', '0.10.0')
+    assert traffic.succeeds(old, ('/payments', 'first'))
+
+    old.stop()
+    assert migrate('0.9.0', '0.10.0') == ''
+    assert old.launch().wait_exit() != 0 and 'upgrade counterfoil to at least 0.10.0' in old.tail()
+    upgrade(old)
+    assert all(traffic.succeeds(gateway, ('/payments', name)) for gateway in (new, old) for name in ('first', 'second'))
+    assert sent(api) == {'first': 1, 'second': 1}

@@ -30,10 +30,11 @@ def next_release(tmp_path_factory):
 
 
 @pytest.fixture(params=['same protocol', pytest.param('0.3.0', marks=slow),
-                        pytest.param('0.7.0', marks=pytest.mark.long), pytest.param('0.8.0', marks=pytest.mark.long)])
+                        *(pytest.param(release, marks=pytest.mark.long) for release in ('0.7.0', '0.8.0', '0.9.0'))])
 def programs(request, shell):
     """The old program, which the shell starts with, and the new one."""
-    old = {'0.3.0': 'released', '0.7.0': 'release_0_7_0', '0.8.0': 'release_0_8_0'}.get(request.param)
+    old = {'0.3.0': 'released', '0.7.0': 'release_0_7_0', '0.8.0': 'release_0_8_0',
+           '0.9.0': 'release_0_9_0'}.get(request.param)
     pair = (request.getfixturevalue(old), BINARY) if old else (BINARY, request.getfixturevalue('next_release'))
     if f' {request.param}' in command('--version').stdout:  # the version number has not been raised yet
         pair = pair[0], request.getfixturevalue('next_release')
