@@ -5,6 +5,7 @@ To regenerate version-2-0.8.0.tar.xz, whose keys protect nothing else, run from 
     COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.test_data_of_0_8_0
 """
 import contextlib
+import email.utils
 import json
 import pathlib
 import sqlite3
@@ -17,7 +18,7 @@ from collections.abc import Iterator
 import pytest
 
 from harness.client import Response
-from harness.clock import WALL, Clock
+from harness.clock import RUNNING, WALL, Clock
 from harness.fault import IS_STATIC
 from harness.gate import Gate, command
 from harness.people import Person
@@ -77,10 +78,21 @@ class Shop:
         eventually(lambda: self.op('show', ungiven)['state'] == 'completed')
 
 
-@contextlib.contextmanager
-def serving(home: pathlib.Path, now: int) -> Iterator[Shop]:
+def clock_and_upstream(home: pathlib.Path, now: int) -> tuple[Clock, Upstream]:
+    """The upstream's Date follows the clock, because a stale response proves no write absent."""
+    def date() -> str:
+        nanoseconds = time.monotonic_ns() + clock.fields[RUNNING] + clock.fields[WALL]
+        return email.utils.formatdate(nanoseconds / 1e9, usegmt=True)
+
     clock, upstream = Clock(home), start_upstream()
     clock.fields[WALL] += now * 10 ** 9 - time.time_ns()
+    upstream.date = date
+    return clock, upstream
+
+
+@contextlib.contextmanager
+def serving(home: pathlib.Path, now: int) -> Iterator[Shop]:
+    clock, upstream = clock_and_upstream(home, now)
     upstream.always('/search/unknown', answer(404, works=False))
     gate = Gate(home, env=clock.env, config=json.dumps({
         'version': 2, 'undeclared': 'deny', 'upstreams': {'default': {'url': upstream.url, 'pause': False}},
