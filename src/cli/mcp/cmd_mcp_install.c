@@ -261,7 +261,7 @@ static int handle_found_files(struct installer *installer, bool asks)
 	if (!asks || !installer->changed_files)
 		return EXIT_DONE;
 	if (!host_confirm(installer->offer
-				  ? "It wraps your servers. Quit the host first. Install it in"
+				  ? "Installing wraps servers. Quit the host first. Install it in"
 				  : "Change",
 			  installer->changed_files, "file")) {
 		if (installer->offer)

@@ -58,8 +58,7 @@ static struct offer print_offer(struct found *found)
 			if (!tool->is_offered)
 				continue;
 			if (!offer.count)
-				puts("\nThese tools do not say that they only read, or are safe to "
-				     "repeat:");
+				puts("\nThese tools may write, and are not marked safe to repeat:");
 			offer.tools[offer.count++] = tool;
 			print_tool(tool, offer.count, width, &found->editor);
 		}
