@@ -21,6 +21,18 @@ void report_write_age(const struct report_item *line, struct buf *out)
 	write_rounded(line->age_ms, out);
 }
 
+/* An action's rows count all its replays, so they cannot stand for only those under `for`. */
+static bool has_plain_replays(const struct report_lines *shown, const struct report_item *repeats)
+{
+	for (size_t i = 0; i < shown->replay_count; i++) {
+		const struct report_item *all = &shown->replays[i];
+
+		if (all->kind == REPORT_REPLAYED && all->action == repeats->action)
+			return all->count > repeats->count;
+	}
+	return false;
+}
+
 void report_write_rows(const struct report_lines *shown, const struct report_item *line,
 		       struct buf *out)
 {
@@ -30,6 +42,8 @@ void report_write_rows(const struct report_lines *shown, const struct report_ite
 
 	if ((line->kind != REPORT_REPLAYED && line->kind != REPORT_CONTENT_REPEAT) ||
 	    report_place_note(&line->place).len)
+		return;
+	if (line->kind == REPORT_CONTENT_REPEAT && has_plain_replays(shown, line))
 		return;
 	for (size_t i = 0; i < shown->key_count; i++)
 		width = MAX(width, (int)strlen(shown->keys[i].place.host));

@@ -47,6 +47,24 @@ def test_each_business_key_of_an_action_has_a_row(run):
     assert shown.text.count('`counterfoil op') == 1 and run.api.effects() == 6
 
 
+def test_action_with_both_kinds_of_replay_has_one_row(tmp_path):
+    # A retry with the same idempotency key is a plain replay, and one without a key is replayed under `for`.
+    shell, api = Shell(tmp_path), Upstream()
+    try:
+        options = shell.configure(version=2, upstreams={'default': {'url': api.url}}, actions={
+            'notify': {'route': 'POST /notify', 'unique': {'per': 'content', 'for': '10m'}}})
+        send = f"curl -s -o /dev/null --json '{{}}' {api.url}/notify"
+        script = f'{send} -H "Idempotency-Key: a"; {send} -H "Idempotency-Key: a"; {send}'
+        shown = on_screen([BINARY, 'run', *options, '--', 'sh', '-c', script], env=shell.variables, cwd=tmp_path)
+        print(shown)
+        (row,) = [line for line in shown.lines if 'replayed  notify' in line]
+        assert row.endswith('(2 times)') and 'an identical repeat was replayed under `for`' in shown.text
+        assert api.effects() == 1
+    finally:
+        shell.stop()
+        api.stop()
+
+
 def test_pipe_keeps_its_lines(run):
     report = run('/pay', *invoices(2), *invoices(2), in_terminal=False)
     assert re.search(r'POST \S+/pay: replayed from up to \w+ ago \(2 times\)\. See `counterfoil op show op_', report)
