@@ -104,7 +104,7 @@ static int count_unsent(struct admin_client *client, long long *out_count)
 			      STR(""));
 		operations = r == EXIT_DONE ? op_member(client->json, "operations") : NULL;
 		for (size_t i = 0; i < op_count(operations); i++)
-			*out_count += op_is_unsent(operations->array.items[i], &client->mem);
+			*out_count += op_is_unsent(operations->array.items[i]);
 		next = operations ? op_member_text(client->json, "next", &client->mem) : STR("");
 	}
 	return r;
@@ -186,10 +186,9 @@ static int write_full_caps(struct admin_client *client, struct buf *text, struct
 			STR(""));
 		caps = r == EXIT_DONE ? op_member(client->json, "caps") : NULL;
 		for (size_t i = 0; i < op_count(caps); i++) {
-			const struct json_value *cap = caps->array.items[i],
-						*full = op_member(cap, "full");
+			const struct json_value *cap = caps->array.items[i];
 
-			if (!full || full->type != JSON_TRUE || count++ >= FULL_CAPS_MAX)
+			if (!op_is_true(cap, "full") || count++ >= FULL_CAPS_MAX)
 				continue;
 			if (count == 1) {
 				json_name(json, "full_caps");

@@ -43,7 +43,7 @@ static struct str describe_file(const struct json_value *item, struct arena *mem
 	struct str file = op_member_text(item, "file", mem);
 
 	return arena_printf(mem, "%.*s was edited, and the edit is not in force. %s", STR_ARG(file),
-			    str_equal(op_member_text(item, "loaded_by", mem), STR("reload"))
+			    op_is(item, "loaded_by", "reload")
 				    ? "It takes a reload that succeeds; send the gateway SIGHUP."
 				    : "Restart the MCP host or run that uses it, once config check "
 				      "accepts the file.");

@@ -15,24 +15,12 @@ static const struct command_option options[] = {
 	 .is_list = true, .letter = 'H'},
 	ADMIN_OPTIONS};
 
-static bool has_verdict(struct admin_client *client, const char *verdict)
-{
-	return str_equal(op_member_text(client->json, "verdict", &client->mem), str_from(verdict));
-}
-
-static bool is_true(struct admin_client *client, const char *name)
-{
-	const struct json_value *value = op_member(client->json, name);
-
-	return value && value->type == JSON_TRUE;
-}
-
 /* What the verdict on a completed operation says about its probe. */
 static struct str lesson(struct admin_client *client)
 {
-	if (has_verdict(client, "found"))
+	if (op_is(client->json, "verdict", "found"))
 		return STR("none: the probe finds this completed write");
-	if (has_verdict(client, "skipped"))
+	if (op_is(client->json, "verdict", "skipped"))
 		return STR("none");
 	return STR("none: the probe does not find this completed write, so it would not recover a "
 		   "lost response");
@@ -43,18 +31,18 @@ static struct str next_step(struct admin_client *client)
 {
 	struct str from = op_member_text(client->json, "counts_from", &client->mem);
 
-	if (is_true(client, "completed"))
+	if (op_is_true(client->json, "completed"))
 		return lesson(client);
-	if (has_verdict(client, "found"))
+	if (op_is(client->json, "verdict", "found"))
 		return arena_printf(&client->mem,
 				    "the next automatic probe or retry marks the operation %s, "
 				    "unless the result belongs to another one",
-				    is_true(client, "failed") ? "failed" : "executed");
+				    op_is_true(client->json, "failed") ? "failed" : "executed");
 	if (from.len)
 		return arena_printf(&client->mem,
 				    "none yet: absence counts from %.*s (probe.settle)",
 				    STR_ARG(from));
-	if (has_verdict(client, "absent"))
+	if (op_is(client->json, "verdict", "absent"))
 		return STR("after the next automatic probe or retry, the write can be sent again");
 	return STR("none");
 }
@@ -115,8 +103,9 @@ static int ask(const struct command_call *call, char id[OPERATION_ID_TEXT + 1], 
 		admin_print_json(&client);
 	else if (r == EXIT_DONE)
 		print_report(&client);
-	if (r == EXIT_DONE && (is_true(&client, "completed") ? !has_verdict(&client, "found")
-							     : has_verdict(&client, "skipped")))
+	if (r == EXIT_DONE &&
+	    (op_is_true(client.json, "completed") ? !op_is(client.json, "verdict", "found")
+						  : op_is(client.json, "verdict", "skipped")))
 		r = EXIT_NOT_SO;
 	admin_client_close(&client);
 	return r;

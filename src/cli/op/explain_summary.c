@@ -75,7 +75,7 @@ static size_t count_executions(const struct json_value *operations, const struct
 		const struct json_value *operation = operations->array.items[i];
 
 		count += explain_is_same_request(operation, like) && !is_idempotent(operation) &&
-			 str_equal(audit_member(operation, "state"), STR("completed")) &&
+			 op_is(operation, "state", "completed") &&
 			 op_member_number(operation, "forwarded") > 0;
 	}
 	return count;
@@ -132,8 +132,8 @@ static void view_totals(const struct json_value *operations, struct buf *out)
 
 		forwarded += op_member_number(operation, "forwarded");
 		replayed += op_member_number(operation, "replayed");
-		completed += str_equal(audit_member(operation, "state"), STR("completed"));
-		unknown += str_equal(audit_member(operation, "state"), STR("unknown"));
+		completed += op_is(operation, "state", "completed");
+		unknown += op_is(operation, "state", "unknown");
 	}
 	buf_printf(out, "%zu operation%s, %lld completed", count, count == 1 ? "" : "s", completed);
 	if (unknown)

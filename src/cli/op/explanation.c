@@ -24,11 +24,6 @@ struct merge {
 	int64_t requests, unlisted, counts[HANDLINGS];
 };
 
-static bool is(const struct json_value *object, const char *name, const char *text)
-{
-	return str_equal(audit_member(object, name), str_from(text));
-}
-
 static void put(struct merge *merge, struct str name, const struct json_value *value)
 {
 	struct str text;
@@ -81,7 +76,7 @@ bool explanation_is_logged(const struct json_value *stored, const struct json_va
 	int64_t wanted = op_member_number(stored, "attempt_count");
 	bool has_request = false;
 
-	for (size_t i = op_count(kept); i-- > 0 && !is(kept->array.items[i], "by", "caller");)
+	for (size_t i = op_count(kept); i-- > 0 && !op_is(kept->array.items[i], "by", "caller");)
 		wanted--; /* inconclusive probes have no entry */
 	for (size_t i = 0; i < op_count(entries); i++)
 		has_request |= op_member_number(entries->array.items[i], "attempt") >= wanted;
@@ -101,7 +96,7 @@ static void write_logged_approval(struct merge *merge, const struct json_value *
 	for (size_t i = 0; i < op_count(merge->entries); i++) {
 		const struct json_value *entry = merge->entries->array.items[i];
 
-		if (!is(entry, "type", "approval") || !op_member(entry, "role"))
+		if (!op_is(entry, "type", "approval") || !op_member(entry, "role"))
 			continue;
 		json_open_object(merge->json);
 		copy(merge, entry, "by agent=answerer role why=reason at=time");
@@ -138,10 +133,10 @@ static struct str write_logged_attempt(struct merge *merge, const struct sources
 {
 	struct store_attempt attempt = {
 		.outcome = OUTCOME_UNKNOWN,
-		.sends =
-			is(sources->began, "to", "running") &&
-			(is(sources->began, "type", "claim") || is(sources->began, "type", "send")),
-		.by = is(sources->began, "by", "caller") ? ACTOR_CALLER : ACTOR_OPERATOR,
+		.sends = op_is(sources->began, "to", "running") &&
+			 (op_is(sources->began, "type", "claim") ||
+			  op_is(sources->began, "type", "send")),
+		.by = op_is(sources->began, "by", "caller") ? ACTOR_CALLER : ACTOR_OPERATOR,
 		.note = audit_member(sources->began, "note"),
 	};
 	const char *field =
@@ -149,7 +144,7 @@ static struct str write_logged_attempt(struct merge *merge, const struct sources
 	struct str handling;
 
 	for (int i = OUTCOME_CREATED; i < OUTCOME_COUNT; i++)
-		if (is(sources->ended, field, outcome_name((enum outcome)i)))
+		if (op_is(sources->ended, field, outcome_name((enum outcome)i)))
 			attempt.outcome = (enum outcome)i;
 	handling = str_from(attempt_handling(&attempt, is_first));
 	copy(merge, sources->began,
@@ -179,7 +174,8 @@ static void write_attempt(struct merge *merge, const struct sources *sources, bo
 	copy(merge, sources->began, "token=request_token");
 	copy(merge, sources->ended, "upstream_status=status");
 	json_close_object(merge->json);
-	merge->requests += is(sources->stored ? sources->stored : sources->began, "by", "caller");
+	merge->requests +=
+		op_is(sources->stored ? sources->stored : sources->began, "by", "caller");
 	for (size_t i = 0; i < HANDLINGS; i++)
 		merge->counts[i] += str_equal(handling, str_from(handlings[i]));
 }

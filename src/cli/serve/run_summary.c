@@ -14,6 +14,7 @@
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_coverage.h"
 #include "cli/serve/run_targets.h"
+#include "cli/view/op_view.h"
 #include "config/profiles.h"
 #include "config/version.h"
 #include "core/name_words.h"
@@ -359,24 +360,19 @@ static void print_hosts(struct proxy_listener *listener, bool is_version_2, stru
 
 static unsigned long long count_in(const struct json_value *object, const char *name)
 {
-	const struct json_value *value = json_member(object, str_from(name));
-	int64_t count;
+	int64_t count = op_member_number(object, name);
 
-	return value && value->type == JSON_NUMBER && json_number_to_i64(&value->number, &count) &&
-			       count > 0
-		       ? (unsigned long long)count
-		       : 0;
+	return count > 0 ? (unsigned long long)count : 0;
 }
 
 static bool print_remote_lines(const struct json_value *group)
 {
 	bool has_rows = false;
 	const struct json_value *items = json_member(group, STR("items"));
-	size_t count = items && items->type == JSON_ARRAY ? items->array.count : 0;
 	struct buf line;
 
 	buf_init(&line, LINE_MAX_BYTES);
-	for (size_t i = 0; i < count && i < REPORT_LINES_MAX; i++) {
+	for (size_t i = 0; i < op_count(items) && i < REPORT_LINES_MAX; i++) {
 		const struct json_value *item = items->array.items[i];
 		struct str method = json_member_str(item, "method"),
 			   host = json_member_str(item, "host");

@@ -66,8 +66,7 @@ struct str op_business_key(const struct json_value *operation, struct arena *mem
 	struct str values = key_values(operation, mem);
 
 	if (!is_version_2_key(operation))
-		return str_equal(op_member_text(operation, "state", mem), STR("unknown")) ? values
-											  : STR("");
+		return op_is(operation, "state", "unknown") ? values : STR("");
 	return values.len ? values : whole_key(operation, arguments_text(operation, mem), mem);
 }
 

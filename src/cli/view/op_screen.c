@@ -16,11 +16,6 @@ struct event {
 	size_t count;
 };
 
-static bool is(const struct json_value *object, const char *name, const char *text)
-{
-	return str_equal(json_member_str(object, name), str_from(text));
-}
-
 /* As in ls, an older time is less exact. */
 static struct str local_time(struct str instant, struct arena *mem)
 {
@@ -97,8 +92,9 @@ static void add_row(const struct json_value *operation, struct str key, struct a
 		str_equal(token, key) || str_starts_with(token, STR(KEYLESS_KEY_PREFIX)) ? STR("")
 											 : token,
 		json_member_str(operation, "run"),
-		is(operation, "account", ACCOUNT_ANONYMOUS) ? STR("")
-							    : json_member_str(operation, "account"),
+		op_is(operation, "account", ACCOUNT_ANONYMOUS)
+			? STR("")
+			: json_member_str(operation, "account"),
 	};
 
 	table_add(table, texts);
@@ -141,12 +137,12 @@ struct str op_handling_text(const struct json_value *attempt)
 {
 	if (op_member(attempt, "held"))
 		return STR("held");
-	if (is(attempt, "handling", "held"))
+	if (op_is(attempt, "handling", "held"))
 		return STR("waited");
-	if (!is(attempt, "handling", "blocked"))
+	if (!op_is(attempt, "handling", "blocked"))
 		return json_member_str(attempt, "handling");
-	if (is(attempt, "outcome", "running") || is(attempt, "outcome", "queued") ||
-	    is(attempt, "outcome", "awaiting_approval"))
+	if (op_is(attempt, "outcome", "running") || op_is(attempt, "outcome", "queued") ||
+	    op_is(attempt, "outcome", "awaiting_approval"))
 		return STR("pending");
 	return STR("rejected");
 }

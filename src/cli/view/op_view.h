@@ -70,6 +70,10 @@ void op_append_fact(struct buf *out, const char *name, struct str text);
 /* A member of what may not be an object; NULL: it is not there. */
 const struct json_value *op_member(const struct json_value *object, const char *name);
 
+/* Whether a member is that string, or is true. */
+bool op_is(const struct json_value *object, const char *name, const char *text);
+bool op_is_true(const struct json_value *object, const char *name);
+
 /* The text of a member: a string as it is, null or nothing as "", anything else as JSON. */
 struct str op_member_text(const struct json_value *object, const char *name, struct arena *mem);
 
@@ -77,6 +81,6 @@ struct str op_member_text(const struct json_value *object, const char *name, str
 void op_view_summary(const struct json_value *summary, struct arena *mem, struct buf *out);
 
 /* Its state is queued, but the gateway will not send it: only a client's retry does. */
-bool op_is_unsent(const struct json_value *operation, struct arena *mem);
+bool op_is_unsent(const struct json_value *operation);
 
 #endif

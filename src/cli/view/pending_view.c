@@ -42,7 +42,7 @@ static void append_sending(const struct json_value *operation, struct buf *out)
 		buf_append_str(out, STR("The gateway will not send it by itself.\n"));
 		return;
 	}
-	buf_append_str(out, str_equal(json_member_str(operation, "state"), STR("queued"))
+	buf_append_str(out, op_is(operation, "state", "queued")
 				    ? STR("The gateway will send it by itself")
 				    : STR("If it is missing, the gateway will send it by itself"));
 	buf_append_str(out, deadline.len ? STR(", until ") : STR(""));
