@@ -122,34 +122,29 @@ static void write_unsent(long long count, struct arena *mem, struct buf *text,
 	json_integer(json, count);
 }
 
-/* An older gateway has no such endpoint. */
-static int write_pauses(struct admin_client *client, struct buf *text, struct json_writer *json)
+/* An older gateway has no such endpoint. That is no error, and leaves client->json NULL. */
+static int ask_if_known(struct admin_client *client, struct str target)
 {
-	struct arena *mem = &client->mem;
-	const struct json_value *paused;
-	struct str list;
 	int r;
 
 	client->quiet_status = 404;
-	r = admin_ask(client, "GET", STR("/api/pauses"), STR(""));
+	r = admin_ask(client, "GET", target, STR(""));
 	client->quiet_status = 0;
-	paused = r == EXIT_DONE ? op_member(client->json, "paused") : NULL;
-	for (size_t i = 0; i < op_count(paused); i++) {
-		struct str upstream = op_member_text(paused->array.items[i], "upstream", mem),
-			   since = op_member_text(paused->array.items[i], "since", mem),
-			   health = op_member_text(paused->array.items[i], "health", mem);
-
-		op_append_fact(
-			text, "Paused",
-			arena_printf(mem,
-				     "some or all writes to %.*s, since %.*s (health check %.*s)",
-				     STR_ARG(upstream), STR_ARG(since), STR_ARG(health)));
-	}
-	if (op_count(paused) && json_canonical_str(paused, mem, &list) == 0) {
-		json_name(json, "paused");
-		json_raw(json, list);
-	}
+	if (r != EXIT_DONE)
+		client->json = NULL;
 	return client->status == 404 ? EXIT_DONE : r;
+}
+
+static void write_pause(const struct json_value *pause, struct arena *mem, struct buf *text)
+{
+	struct str upstream = op_member_text(pause, "upstream", mem),
+		   since = op_member_text(pause, "since", mem),
+		   health = op_member_text(pause, "health", mem);
+
+	op_append_fact(text, "Paused",
+		       arena_printf(mem,
+				    "some or all writes to %.*s, since %.*s (health check %.*s)",
+				    STR_ARG(upstream), STR_ARG(since), STR_ARG(health)));
 }
 
 static void write_full_cap(const struct json_value *cap, struct arena *mem, struct buf *text)
@@ -168,7 +163,7 @@ static void write_full_cap(const struct json_value *cap, struct arena *mem, stru
 				    STR_ARG(limit), STR_ARG(unit), STR_ARG(per), STR_ARG(until)));
 }
 
-/* An older gateway has no such endpoint, or does not say which caps are full. */
+/* An older gateway may not say which caps are full. */
 static int write_full_caps(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
 	struct arena *mem = &client->mem;
@@ -176,15 +171,12 @@ static int write_full_caps(struct admin_client *client, struct buf *text, struct
 	long long count = 0;
 	int r = EXIT_DONE;
 
-	client->quiet_status = 404;
 	for (int page = 0; r == EXIT_DONE && page < CAP_PAGES_MAX && (!page || next.len); page++) {
 		const struct json_value *caps;
 
-		r = admin_ask(
-			client, "GET",
-			arena_printf(mem, "/api/caps%s%.*s", page ? "?cursor=" : "", STR_ARG(next)),
-			STR(""));
-		caps = r == EXIT_DONE ? op_member(client->json, "caps") : NULL;
+		r = ask_if_known(client, arena_printf(mem, "/api/caps%s%.*s",
+						      page ? "?cursor=" : "", STR_ARG(next)));
+		caps = op_member(client->json, "caps");
 		for (size_t i = 0; i < op_count(caps); i++) {
 			const struct json_value *cap = caps->array.items[i];
 
@@ -200,7 +192,6 @@ static int write_full_caps(struct admin_client *client, struct buf *text, struct
 		}
 		next = caps ? op_member_text(client->json, "next", mem) : STR("");
 	}
-	client->quiet_status = 0;
 	if (count > FULL_CAPS_MAX)
 		op_append_fact(text, "", arena_printf(mem, "and %lld more", count - FULL_CAPS_MAX));
 	if (count) {
@@ -209,67 +200,46 @@ static int write_full_caps(struct admin_client *client, struct buf *text, struct
 		json_name(json, "full_cap_count");
 		json_integer(json, count);
 	}
-	return client->status == 404 ? EXIT_DONE : r;
+	return r;
 }
 
-static void write_refused_reloads(const struct json_value *refused, struct arena *mem,
-				  struct buf *text, struct json_writer *json)
+static void write_refused_reload(const struct json_value *reload, struct arena *mem,
+				 struct buf *text)
 {
-	struct str list;
+	struct str at = op_member_text(reload, "at", mem),
+		   file = op_member_text(reload, "file", mem),
+		   reason = op_member_text(reload, "reason", mem);
 
-	for (size_t i = 0; i < op_count(refused); i++) {
-		struct str at = op_member_text(refused->array.items[i], "at", mem),
-			   file = op_member_text(refused->array.items[i], "file", mem),
-			   reason = op_member_text(refused->array.items[i], "reason", mem);
-
-		op_append_fact(
-			text, "Reload",
-			arena_printf(mem, "refused at %.*s. " REFUSED_RELOAD_NEXT, STR_ARG(at)));
-		if (reason.len)
-			op_append_fact(
-				text, "Cause",
-				arena_printf(mem, "%.*s: %.*s", STR_ARG(file), STR_ARG(reason)));
-	}
-	if (op_count(refused) && json_canonical_str(refused, mem, &list) == 0) {
-		json_name(json, "refused_reloads");
-		json_raw(json, list);
-	}
+	op_append_fact(text, "Reload",
+		       arena_printf(mem, "refused at %.*s. " REFUSED_RELOAD_NEXT, STR_ARG(at)));
+	if (reason.len)
+		op_append_fact(text, "Cause",
+			       arena_printf(mem, "%.*s: %.*s", STR_ARG(file), STR_ARG(reason)));
 }
 
-/* An older gateway has no such endpoint. */
+static void write_shared_result(const struct json_value *shared, struct arena *mem,
+				struct buf *text)
+{
+	struct str action = op_member_text(shared, "action", mem),
+		   last = op_member_text(shared, "last", mem);
+	long long count = op_member_number(shared, "count");
+
+	op_append_fact(text, "Warning",
+		       arena_printf(mem,
+				    "%lld %s to %.*s got another client's result, last at "
+				    "%.*s. If they are separate jobs, give each its own task.",
+				    count, count == 1 ? "request" : "requests", STR_ARG(action),
+				    STR_ARG(last)));
+}
+
 static int write_warnings(struct admin_client *client, struct buf *text, struct json_writer *json)
 {
-	struct arena *mem = &client->mem;
-	const struct json_value *shared;
-	struct str list;
-	int r;
+	int r = ask_if_known(client, STR("/api/warnings"));
 
-	client->quiet_status = 404;
-	r = admin_ask(client, "GET", STR("/api/warnings"), STR(""));
-	client->quiet_status = 0;
-	if (r == EXIT_DONE)
-		write_refused_reloads(op_member(client->json, "refused_reloads"), mem, text, json);
-	shared = r == EXIT_DONE ? op_member(client->json, "shared_results") : NULL;
-	for (size_t i = 0; i < op_count(shared); i++) {
-		struct str action = op_member_text(shared->array.items[i], "action", mem),
-			   last = op_member_text(shared->array.items[i], "last", mem);
-		long long count = op_member_number(shared->array.items[i], "count");
-
-		op_append_fact(
-			text, "Warning",
-			arena_printf(mem,
-				     "%lld %s to %.*s got another client's result, last at "
-				     "%.*s. If they are separate jobs, give each its own task.",
-				     count, count == 1 ? "request" : "requests", STR_ARG(action),
-				     STR_ARG(last)));
-	}
-	if (op_count(shared) && json_canonical_str(shared, mem, &list) == 0) {
-		json_name(json, "shared_results");
-		json_raw(json, list);
-	}
-	if (r == EXIT_DONE)
-		status_write_rules(client, text, json);
-	return client->status == 404 ? EXIT_DONE : r;
+	status_write_list(client, "refused_reloads", write_refused_reload, text, json);
+	status_write_list(client, "shared_results", write_shared_result, text, json);
+	status_write_rules(client, text, json);
+	return r;
 }
 
 static int write_report(struct admin_client *client, struct str problem, struct str gateway,
@@ -284,7 +254,8 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 		op_append_fact(text, "Problem", problem);
 		json_pair(json, "problem", problem);
 	}
-	r = write_pauses(client, text, json);
+	r = ask_if_known(client, STR("/api/pauses"));
+	status_write_list(client, "paused", write_pause, text, json);
 	if (r == EXIT_DONE)
 		r = write_unknown(client, text, json);
 	for (size_t i = 0; r == EXIT_DONE && i < sizeof(pending) / sizeof(pending[0]); i++) {
