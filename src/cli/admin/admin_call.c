@@ -54,8 +54,8 @@ int admin_call_operation(const struct command_call *call, const char *operation,
 	return r;
 }
 
-static int search_list(struct admin_client *client, const char *filter,
-		       struct short_id_search *search, bool *out_is_whole)
+int admin_visit_recent(struct admin_client *client, const char *filter, admin_visit *visit,
+		       void *state)
 {
 	struct str next = STR("");
 	int r = EXIT_DONE;
@@ -68,12 +68,16 @@ static int search_list(struct admin_client *client, const char *filter,
 					   filter, page ? "&cursor=" : "", STR_ARG(next)),
 			      STR(""));
 		list = op_member(client->json, "operations");
-		for (size_t k = 0; k < op_count(list); k++)
-			short_id_offer(search, json_member_str(list->array.items[k], "id"));
+		for (size_t k = 0; r == EXIT_DONE && k < op_count(list); k++)
+			visit(list->array.items[k], state);
 		next = op_member_text(client->json, "next", &client->mem);
 	}
-	*out_is_whole = !filter[0] && !next.len;
 	return r;
+}
+
+static void offer_id(const struct json_value *operation, void *search)
+{
+	short_id_offer(search, json_member_str(operation, "id"));
 }
 
 /* On a busy gateway, a write that waits for a person is soon not among the newest. */
@@ -91,8 +95,11 @@ static int expand(struct admin_client *client, char id[OPERATION_ID_TEXT + 1], b
 	int r = EXIT_DONE;
 
 	arena_init(&client->mem, ADMIN_MEMORY_MAX); /* op resolve may search for many IDs */
-	for (size_t i = 0; r == EXIT_DONE && filters[i] && !is_whole; i++)
-		r = search_list(client, filters[i], &search, &is_whole);
+	for (size_t i = 0; r == EXIT_DONE && filters[i] && !is_whole; i++) {
+		r = admin_visit_recent(client, filters[i], offer_id, &search);
+		is_whole =
+			!filters[i][0] && !op_member_text(client->json, "next", &client->mem).len;
+	}
 	arena_fini(&client->mem);
 	client->mem = kept;
 	client->json = NULL;

@@ -25,6 +25,12 @@ int admin_call_take_body(const struct command_call *call, struct str target, str
 int admin_call_operation(const struct command_call *call, const char *operation, struct str verb,
 			 struct buf *body, admin_print *print);
 
+typedef void admin_visit(const struct json_value *operation, void *state);
+
+/* Visits up to 2,000 operations, newest first. `filter` is empty, or like "&state=queued". */
+int admin_visit_recent(struct admin_client *client, const char *filter, admin_visit *visit,
+		       void *state);
+
 /* Replaces a short `id` with the full one, and names that on stderr. Returns an exit status. */
 int admin_expand_id(struct admin_client *client, char id[OPERATION_ID_TEXT + 1]);
 

@@ -6,7 +6,7 @@
 #include "gate/caps.h"
 #include "gate/server/refused_reload.h"
 
-enum { REPORT_MAX = 64 * 1024, QUEUED_PAGES_MAX = 10, CAP_PAGES_MAX = 50, FULL_CAPS_MAX = 10 };
+enum { REPORT_MAX = 64 * 1024, CAP_PAGES_MAX = 50, FULL_CAPS_MAX = 10 };
 
 static const struct command_option options[] = {ADMIN_OPTIONS};
 
@@ -87,27 +87,9 @@ static int write_stalled(struct admin_client *client, struct buf *text, struct j
 	return client->status == 400 ? EXIT_DONE : r;
 }
 
-/* Looks at the newest queued operations only. */
-static int count_unsent(struct admin_client *client, long long *out_count)
+static void count_unsent(const struct json_value *operation, void *count)
 {
-	struct str next = STR("");
-	int r = EXIT_DONE;
-
-	for (int page = 0; r == EXIT_DONE && page < QUEUED_PAGES_MAX && (!page || next.len);
-	     page++) {
-		const struct json_value *operations;
-
-		r = admin_ask(client, "GET",
-			      arena_printf(&client->mem,
-					   "/api/operations?state=queued&limit=200%s%.*s",
-					   page ? "&cursor=" : "", STR_ARG(next)),
-			      STR(""));
-		operations = r == EXIT_DONE ? op_member(client->json, "operations") : NULL;
-		for (size_t i = 0; i < op_count(operations); i++)
-			*out_count += op_is_unsent(operations->array.items[i]);
-		next = operations ? op_member_text(client->json, "next", &client->mem) : STR("");
-	}
-	return r;
+	*(long long *)count += op_is_unsent(operation);
 }
 
 static void write_unsent(long long count, struct arena *mem, struct buf *text,
@@ -263,7 +245,7 @@ static int write_report(struct admin_client *client, struct str problem, struct 
 
 		r = ask_count(client, pending[i].state, &count);
 		if (r == EXIT_DONE && count && strcmp(pending[i].state, "queued") == 0)
-			r = count_unsent(client, &unsent);
+			r = admin_visit_recent(client, "&state=queued", count_unsent, &unsent);
 		op_append_fact(
 			text, pending[i].title,
 			arena_printf(&client->mem, "%lld", count > unsent ? count - unsent : 0));
