@@ -6,6 +6,7 @@
 #include "cli/view/op_screen.h"
 
 enum { TABLE_BYTES_MAX = 4 * 1024 * 1024, OUTPUT_MAX = 32 * 1024 * 1024, RECENT_PAGES = 10 };
+enum { DECISION_MAX = 64 * 1024 };
 
 /* With an `id`, `target` is the part of the path after it. */
 static int call_once(const struct command_call *call, const char *method, char *id,
@@ -52,6 +53,25 @@ int admin_call_operation(const struct command_call *call, const char *operation,
 		r = call_once(call, "POST", operation ? id : NULL, verb, buf_str(body), print);
 	buf_fini(body);
 	return r;
+}
+
+int admin_decide(const struct command_call *call, const char *verb, const char *why,
+		 const char *flag, admin_print *print)
+{
+	struct json_writer json;
+	struct buf body;
+
+	buf_init(&body, DECISION_MAX);
+	json_writer_init(&json, &body);
+	json_open_object(&json);
+	if (why)
+		json_pair(&json, "why", str_from(why));
+	if (flag) {
+		json_name(&json, flag);
+		json_boolean(&json, true);
+	}
+	json_close_object(&json);
+	return admin_call_operation(call, call->operands[0], str_from(verb), &body, print);
 }
 
 int admin_visit_recent(struct admin_client *client, const char *filter, admin_visit *visit,

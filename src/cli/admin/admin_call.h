@@ -25,6 +25,10 @@ int admin_call_take_body(const struct command_call *call, struct str target, str
 int admin_call_operation(const struct command_call *call, const char *operation, struct str verb,
 			 struct buf *body, admin_print *print);
 
+/* The same for the first operand. The body has `why` and a true `flag`, unless they are NULL. */
+int admin_decide(const struct command_call *call, const char *verb, const char *why,
+		 const char *flag, admin_print *print);
+
 typedef void admin_visit(const struct json_value *operation, void *state);
 
 /* Visits up to 2,000 operations, newest first. `filter` is empty, or like "&state=queued". */

@@ -397,34 +397,14 @@ static const struct command_option cancel_options[] = {
 	ADMIN_OPTIONS,
 };
 
-/* A decision that is nothing but its reason. */
-static int decide_why(const struct command_call *call, const char *verb, const char *why,
-		      bool blocks_retries)
-{
-	struct json_writer writer;
-	struct buf body;
-
-	buf_init(&body, BODY_MAX);
-	json_writer_init(&writer, &body);
-	json_open_object(&writer);
-	json_name(&writer, "why");
-	json_text(&writer, why);
-	if (blocks_retries) {
-		json_name(&writer, "no_retry");
-		json_boolean(&writer, true);
-	}
-	json_close_object(&writer);
-	return admin_call_operation(call, call->operands[0], str_from(verb), &body,
-				    admin_print_operation);
-}
-
 static int run_cancel(const struct command_call *call)
 {
 	if (!call->options[CANCEL_WHY])
 		return command_misused(call->command,
 				       "--why is required: give the reason for cancelling");
-	return decide_why(call, "cancel", call->options[CANCEL_WHY],
-			  call->options[CANCEL_NO_RETRY] != NULL);
+	return admin_decide(call, "cancel", call->options[CANCEL_WHY],
+			    call->options[CANCEL_NO_RETRY] ? "no_retry" : NULL,
+			    admin_print_operation);
 }
 
 static const struct command command_cancel = {
@@ -457,7 +437,7 @@ static int run_send(const struct command_call *call)
 	if (!call->options[0])
 		return command_misused(call->command,
 				       "--why is required: say why the write is still wanted");
-	return decide_why(call, "send", call->options[0], false);
+	return admin_decide(call, "send", call->options[0], NULL, admin_print_operation);
 }
 
 static const struct command command_send = {
@@ -487,7 +467,7 @@ static int run_dismiss(const struct command_call *call)
 	if (!call->options[0])
 		return command_misused(call->command,
 				       "--why is required: say what was done about the write");
-	return decide_why(call, "dismiss", call->options[0], false);
+	return admin_decide(call, "dismiss", call->options[0], NULL, admin_print_operation);
 }
 
 static const struct command command_dismiss = {
@@ -672,7 +652,8 @@ static int run_release(const struct command_call *call)
 	if (!call->options[RELEASE_WHY])
 		return command_misused(call->command,
 				       "--why is required: explain why releasing the lock is safe");
-	return decide_why(call, "release", call->options[RELEASE_WHY], false);
+	return admin_decide(call, "release", call->options[RELEASE_WHY], NULL,
+			    admin_print_operation);
 }
 
 static const struct command command_release = {

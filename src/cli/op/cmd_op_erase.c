@@ -1,7 +1,6 @@
 /* counterfoil op erase: deletes the values that a finished write has stored. */
 #include "cli/admin/admin_call.h"
 
-enum { BODY_MAX = 64 * 1024 };
 enum { OPT_WHY };
 
 static const struct command_option erase_options[] = {
@@ -24,17 +23,9 @@ static void print_erased(const struct command_call *call, struct admin_client *c
 
 static int run_erase(const struct command_call *call)
 {
-	struct json_writer json;
-	struct buf body;
-
 	if (!call->options[OPT_WHY])
 		return command_misused(call->command, "--why is required: say why it is erased");
-	buf_init(&body, BODY_MAX);
-	json_writer_init(&json, &body);
-	json_open_object(&json);
-	json_pair(&json, "why", str_from(call->options[OPT_WHY]));
-	json_close_object(&json);
-	return admin_call_operation(call, call->operands[0], STR("erase"), &body, print_erased);
+	return admin_decide(call, "erase", call->options[OPT_WHY], NULL, print_erased);
 }
 
 const struct command command_op_erase = {

@@ -1,7 +1,6 @@
 /* counterfoil op repeat: lets the next identical request without a key run as a new write. */
 #include "cli/admin/admin_call.h"
 
-enum { BODY_MAX = 64 * 1024 };
 enum { OPT_WHY, OPT_FREE_KEY };
 
 static const struct command_option repeat_options[] = {
@@ -45,20 +44,8 @@ static void print_permitted(const struct command_call *call, struct admin_client
 
 static int run_repeat(const struct command_call *call)
 {
-	struct json_writer json;
-	struct buf body;
-
-	buf_init(&body, BODY_MAX);
-	json_writer_init(&json, &body);
-	json_open_object(&json);
-	if (call->options[OPT_WHY])
-		json_pair(&json, "why", str_from(call->options[OPT_WHY]));
-	if (call->options[OPT_FREE_KEY]) {
-		json_name(&json, "free_key");
-		json_boolean(&json, true);
-	}
-	json_close_object(&json);
-	return admin_call_operation(call, call->operands[0], STR("repeat"), &body, print_permitted);
+	return admin_decide(call, "repeat", call->options[OPT_WHY],
+			    call->options[OPT_FREE_KEY] ? "free_key" : NULL, print_permitted);
 }
 
 const struct command command_op_repeat = {
