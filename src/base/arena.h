@@ -59,4 +59,8 @@ struct str arena_str(struct arena *arena, struct str text);
 struct str arena_printf(struct arena *arena, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 
+/* Both texts, with `separator` between them unless one is empty. Fails as arena_printf(). */
+struct str arena_join(struct arena *arena, struct str left, const char *separator,
+		      struct str right);
+
 #endif

@@ -71,3 +71,9 @@ struct str arena_printf(struct arena *arena, const char *format, ...)
 	va_end(arguments);
 	return str_of(text, (size_t)length);
 }
+
+struct str arena_join(struct arena *arena, struct str left, const char *separator, struct str right)
+{
+	return arena_printf(arena, "%.*s%s%.*s", STR_ARG(left),
+			    left.len && right.len ? separator : "", STR_ARG(right));
+}
