@@ -109,8 +109,7 @@ static void check_may_differ(const struct init_choices *choices, const struct in
 
 	while (names.len && str_split(&names, ',', &name)) {
 		if (is_sent(choices, write, name) && !str_starts_with_nocase(name, STR("header:")))
-			sent = arena_printf(choices->mem, "%.*s%s%.*s", STR_ARG(sent),
-					    sent.len ? ", " : "", STR_ARG(name));
+			sent = arena_join(choices->mem, sent, ", ", name);
 	}
 	if (sent.len && write->rule.named.unique.is_per_content)
 		init_note(write,

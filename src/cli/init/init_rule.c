@@ -114,9 +114,7 @@ static const char *read_may_differ(struct init_rule *rule, struct str text, stru
 		}
 		if (!name.len || str_contains(name, STR(" ")))
 			return "list the fields with commas between them, as in memo,/lines/*/note";
-		name = snippet_scalar(name, mem);
-		*list = arena_printf(mem, "%.*s%s%.*s", STR_ARG(*list), list->len ? ", " : "",
-				     STR_ARG(name));
+		*list = arena_join(mem, *list, ", ", snippet_scalar(name, mem));
 	}
 	return NULL;
 }

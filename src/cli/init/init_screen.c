@@ -19,12 +19,6 @@ struct init_note {
 	bool is_mixed; /* some detail is not the first */
 };
 
-static struct str join(struct str list, const char *separator, struct str item, struct arena *mem)
-{
-	return arena_printf(mem, "%.*s%s%.*s", STR_ARG(list), list.len ? separator : "",
-			    STR_ARG(item));
-}
-
 static void print_note(const char *prefix, struct str subject, struct str text, struct str detail,
 		       struct arena *mem)
 {
@@ -53,12 +47,12 @@ void init_note(const struct init_write *write, const char *text, struct str deta
 		print_note("counterfoil: ", write->route, str_from(text), detail, mem);
 		return;
 	}
-	note->details = join(note->details, "; ", detail, mem);
+	note->details = arena_join(mem, note->details, "; ", detail);
 	note->is_mixed |= !str_equal(note->first, detail);
 	if (note->last == write->number)
 		return;
 	note->last = write->number;
-	note->numbers = join(note->numbers, ", ", arena_printf(mem, "%d", note->last), mem);
+	note->numbers = arena_join(mem, note->numbers, ", ", arena_printf(mem, "%d", note->last));
 	note->count++;
 }
 
@@ -70,7 +64,8 @@ void init_print_details(struct str lines, struct arena *mem)
 
 	buf_init(&row, SETTINGS_FILE_MAX);
 	for (; lines.len && str_split(&lines, '\n', &line); buf_clear(&row)) {
-		line_cut(&row, join(STR(" "), " ", str_trim(line), mem), width ? width : SIZE_MAX);
+		line_cut(&row, arena_printf(mem, "  %.*s", STR_ARG(str_trim(line))),
+			 width ? width : SIZE_MAX);
 		fprintf(stderr, "%.*s\n", STR_ARG(buf_str(&row)));
 	}
 	buf_fini(&row);

@@ -7,12 +7,6 @@
 
 enum { FINGERPRINT_SHOWN = 8 };
 
-static struct str join(struct str left, const char *separator, struct str right, struct arena *mem)
-{
-	return arena_printf(mem, "%.*s%s%.*s", STR_ARG(left),
-			    left.len && right.len ? separator : "", STR_ARG(right));
-}
-
 static struct str key_values(const struct json_value *operation, struct arena *mem)
 {
 	return op_joined_text(op_member(op_member(operation, "summary"), "business_key"), ",", mem);
@@ -35,7 +29,8 @@ static struct str arguments_text(const struct json_value *operation, struct aren
 		struct str value = json_str_at(field->value, STR(""));
 
 		if (value.len && !str_equal(value, STR(APPROVAL_MASK)))
-			text = join(text, ", ", join(field->name, "=", value, mem), mem);
+			text = arena_join(mem, text, ", ",
+					  arena_join(mem, field->name, "=", value));
 	}
 	return text;
 }
@@ -53,11 +48,12 @@ static struct str whole_key(const struct json_value *operation, struct str argum
 	if (op_member(operation, "erased"))
 		return STR("(erased)");
 	if (str_contains(per, STR("task")))
-		text = join(text, ",", join(STR("task"), ":", task, mem), mem);
+		text = arena_join(mem, text, ",", arena_join(mem, STR("task"), ":", task));
 	if (str_contains(per, STR("content")))
-		text = arguments.len ? arguments : join(STR("content"), ":", fingerprint, mem);
+		text = arguments.len ? arguments
+				     : arena_join(mem, STR("content"), ":", fingerprint);
 	if (str_contains(per, STR("path")))
-		text = join(text, ",", op_member_text(operation, "path", mem), mem);
+		text = arena_join(mem, text, ",", op_member_text(operation, "path", mem));
 	return text;
 }
 
@@ -100,9 +96,9 @@ struct str op_refusals(const struct json_value *operation, struct arena *mem)
 		const struct json_value *refusal = refusals->array.items[i];
 		struct str name = op_member_text(refusal, "problem", mem);
 
-		name = join(name.len ? name : op_member_text(refusal, "outcome", mem), ": ",
-			    op_member_text(refusal, "differs_in", mem), mem);
-		text = join(text, "; ", name, mem);
+		name = arena_join(mem, name.len ? name : op_member_text(refusal, "outcome", mem),
+				  ": ", op_member_text(refusal, "differs_in", mem));
+		text = arena_join(mem, text, "; ", name);
 	}
 	return text;
 }
