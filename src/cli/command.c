@@ -501,6 +501,19 @@ void command_message(const char *format, ...)
 	va_end(arguments);
 }
 
+void command_notify(const char *text)
+{
+	command_message("%s", text);
+}
+
+void command_message_lines(struct str lines)
+{
+	struct str line;
+
+	while (lines.len && str_split(&lines, '\n', &line))
+		command_message("%.*s", STR_ARG(line));
+}
+
 int command_misused(const struct command *command, const char *format, ...)
 {
 	va_list arguments;

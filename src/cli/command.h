@@ -126,7 +126,11 @@ void command_help(const struct command *command, FILE *out);
  */
 void command_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* The same, then how the command is used. Returns EXIT_USAGE. */
+/* The same for a finished text, and for each of several lines. */
+void command_notify(const char *text);
+void command_message_lines(struct str lines);
+
+/* As command_message(), then how the command is used. Returns EXIT_USAGE. */
 int command_misused(const struct command *command, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 

@@ -118,7 +118,7 @@ static bool is_running(const char *data)
 	return !is_absent(data, "gate.json") && !is_absent(data, "lock") && !store_rests(data);
 }
 
-static bool is_same_directory(const char *one, const char *other)
+bool local_is_same_path(const char *one, const char *other)
 {
 	char paths[2][PATH_MAX];
 
@@ -133,7 +133,7 @@ static void print_project(const char *data)
 	char named[PATH_MAX];
 	bool has_file = attach_background_config(data, &last) &&
 			file_version_2_data(last.config, named, sizeof(named)) && named[0] == '/' &&
-			is_same_directory(named, data);
+			local_is_same_path(named, data);
 
 	fprintf(stderr, "  %s  %s ", is_running(data) ? "running" : "stopped",
 		has_file ? "--config" : "--data");
@@ -187,7 +187,7 @@ static const char *find_directory(bool skips_local, const char **out_config)
 		return local_named_directory();
 	project = project_directory();
 	if (project && isatty(STDERR_FILENO) &&
-	    (is_absent(LOCAL_DIRECTORY, ".") || is_same_directory(project, LOCAL_DIRECTORY)))
+	    (is_absent(LOCAL_DIRECTORY, ".") || local_is_same_path(project, LOCAL_DIRECTORY)))
 		return project;
 	if (!prefers_project(project) && !skips_local && !is_absent(LOCAL_DIRECTORY, "."))
 		return announce(LOCAL_DIRECTORY);
@@ -327,14 +327,9 @@ int local_make_directory(const char *data)
 	return EXIT_NOT_SO;
 }
 
-static void show_progress(const char *text)
-{
-	command_message("%s", text);
-}
-
 int local_gateway_ask(struct attach_client *attach)
 {
-	attach->show_progress = show_progress;
+	attach->show_progress = command_notify;
 	snprintf(attach->hello.version, sizeof(attach->hello.version), "%s", command_version);
 	if (attach_connect(attach) == ATTACH_OK)
 		close(attach->fd);

@@ -40,6 +40,9 @@ bool local_name_unused_file(const char *used);
 /* Lists this user's data directories on stderr, each with the option that selects it. */
 void local_list_projects(void);
 
+/* Whether both paths exist, and lead to the same place. */
+bool local_is_same_path(const char *one, const char *other);
+
 /* Does it lack a SQLite store? */
 bool local_has_no_store(const char *data);
 

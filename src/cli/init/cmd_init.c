@@ -226,14 +226,6 @@ static bool read_options(const struct command_call *call, struct drill_run *dril
 	return true;
 }
 
-static void print_lines(struct str lines)
-{
-	struct str line;
-
-	while (lines.len && str_split(&lines, '\n', &line))
-		command_message("%.*s", STR_ARG(line));
-}
-
 /* Spares the user another run. Under the file's own name, a draft would look like protection. */
 static int save_draft(const char *file, const struct buf *text)
 {
@@ -361,9 +353,9 @@ static int discover(const struct command_call *call, const char *file, const cha
 	trace->marker_of = call->options[OPTION_MARKER] ? init_choices_marker : NULL;
 	trace->owner = &choices;
 	drill_run_execute(&drill, trace);
-	print_lines(trace->failure);
-	print_lines(trace->gaps);
-	print_lines(trace->uncovered);
+	command_message_lines(trace->failure);
+	command_message_lines(trace->gaps);
+	command_message_lines(trace->uncovered);
 	if (trace->status)
 		command_message("the command %s, so it may have other writes too",
 				trace->ending.at);

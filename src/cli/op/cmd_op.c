@@ -194,8 +194,7 @@ static void print_list(const struct command_call *call, struct admin_client *cli
 		command_message("some retries were refused; --refused shows why");
 	buf_init(&out, OUTPUT_MAX);
 	op_view_searched(op_member(client->json, "searched"), &out);
-	for (struct str rest = buf_str(&out), line; str_split(&rest, '\n', &line) && line.len;)
-		command_message("%.*s", STR_ARG(line));
+	command_message_lines(buf_str(&out));
 	buf_fini(&out);
 	if (call->options[LIST_NEEDS_OPERATOR])
 		tell_remedies(call, client);

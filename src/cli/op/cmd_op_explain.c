@@ -515,7 +515,6 @@ static int write_proof(struct inquiry *inquiry, const char *path)
 static int report_no_match(struct inquiry *inquiry)
 {
 	struct str gateway = admin_gateway_options(inquiry->call, &inquiry->client.mem);
-	struct str lines, line;
 	struct buf text;
 
 	command_message("no operation has this ID, idempotency key, upstream reference, business "
@@ -525,9 +524,7 @@ static int report_no_match(struct inquiry *inquiry)
 	buf_init(&text, MEMORY_MAX);
 	explain_responses_view(&inquiry->coverage, &text);
 	op_view_searched(inquiry->coverage.searched, &text);
-	lines = buf_str(&text);
-	while (str_split(&lines, '\n', &line) && line.len)
-		command_message("%.*s", STR_ARG(line));
+	command_message_lines(buf_str(&text));
 	buf_fini(&text);
 	command_message("the write may still exist, if its response lacks this value or has "
 			"expired: look for it by time with `counterfoil op list --since 24h%s`, "

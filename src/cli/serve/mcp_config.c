@@ -220,11 +220,6 @@ static void warn(struct str lines)
 		command_message("warning: %.*s", STR_ARG(line));
 }
 
-static void notify(const char *text)
-{
-	command_message("%s", text);
-}
-
 /* Reads the directory's last file with this command's environment. */
 static int use_remembered(struct attach_client *attach, struct attach_hello *last)
 {
@@ -298,7 +293,7 @@ int mcp_config_prepare(const struct command *command, const char *file,
 	struct attach_hello *hello = &attach->hello;
 	const char *key = getenv("COUNTERFOIL_KEY");
 
-	attach->notify = attach->show_progress = notify;
+	attach->notify = attach->show_progress = command_notify;
 	attach->warn = warn;
 	snprintf(hello->version, sizeof(hello->version), "%s", command_version);
 	snprintf(hello->key, sizeof(hello->key), "%s", key ? key : "");
@@ -336,8 +331,5 @@ void mcp_config_share(const struct attach_client *from, struct attach_client *to
 
 bool mcp_is_same_file(const char *a, const char *b)
 {
-	char first[PATH_MAX], second[PATH_MAX];
-
-	return strcmp(a, b) == 0 ||
-	       (realpath(a, first) && realpath(b, second) && strcmp(first, second) == 0);
+	return strcmp(a, b) == 0 || local_is_same_path(a, b);
 }
