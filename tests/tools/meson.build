@@ -1,6 +1,6 @@
 # What is typed, read by bash, or looked at in the finished program.
 python = find_program('/usr/bin/python3', 'python3')
-foreach subject : ['run', 'setup']
+foreach subject : ['run', 'setup', 'static_libraries']
   test('tools-' + subject, python, args: files('test_' + subject + '.py'), suite: 'tools')
 endforeach
 
