@@ -7,7 +7,7 @@
  */
 #include "cli/admin/admin_call.h"
 #include "cli/command.h"
-#include "cli/view/op_labels.h"
+#include "cli/view/op_view.h"
 #include "core/secret.h"
 
 #include "base/text_file.h"
@@ -187,13 +187,27 @@ static const struct command command_set = {
 
 /* -- list -------------------------------------------------------------------------- */
 
+static struct str joined(const struct json_value *list, struct arena *mem)
+{
+	struct str text = STR("");
+
+	for (size_t i = 0; list && list->type == JSON_ARRAY && i < list->array.count; i++) {
+		const struct json_value *item = list->array.items[i];
+
+		if (item->type == JSON_STRING)
+			text = arena_printf(mem, "%.*s%s%.*s", STR_ARG(text), text.len ? ", " : "",
+					    STR_ARG(item->string));
+	}
+	return text;
+}
+
 static void add_row(const struct json_value *secret, struct arena *mem, struct table *table)
 {
 	struct str since = op_member_text(secret, "updated_at", mem);
 	const struct str texts[COLUMNS] = {
 		op_member_text(secret, "name", mem),
 		since.len ? since : STR("not set"),
-		op_joined_text(op_member(secret, "upstreams"), ", ", mem),
+		joined(op_member(secret, "upstreams"), mem),
 	};
 
 	table_add(table, texts);

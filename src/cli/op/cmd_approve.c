@@ -191,7 +191,7 @@ static void tell_if_unsent(struct admin_client *client, const char *id)
 	for (int polls = 0; polls < POLLS_MAX && !cause.len; polls++) {
 		usleep(polls ? POLL_US : 0);
 		if (admin_ask(client, "GET", target, STR("")) != EXIT_DONE ||
-		    !op_is(client->json, "state", "queued"))
+		    !str_equal(json_member_str(client->json, "state"), STR("queued")))
 			return;
 		cause = json_member_str(client->json, "stalled_by");
 		if (!cause.len && op_member_number(client->json, "tries"))

@@ -41,6 +41,8 @@ static const struct table_column columns[COLUMNS] = {
 
 const struct json_value *op_member(const struct json_value *object, const char *name)
 {
+	if (!object || object->type != JSON_OBJECT)
+		return NULL;
 	return json_member(object, str_from(name));
 }
 
@@ -70,6 +72,11 @@ int64_t op_member_number(const struct json_value *object, const char *name)
 		       : 0;
 }
 
+static bool is_true(const struct json_value *value)
+{
+	return value && value->type == JSON_TRUE;
+}
+
 bool op_is(const struct json_value *object, const char *name, const char *text)
 {
 	return str_equal(json_member_str(object, name), str_from(text));
@@ -77,9 +84,7 @@ bool op_is(const struct json_value *object, const char *name, const char *text)
 
 bool op_is_true(const struct json_value *object, const char *name)
 {
-	const struct json_value *value = op_member(object, name);
-
-	return value && value->type == JSON_TRUE;
+	return is_true(op_member(object, name));
 }
 
 static struct str value_text(const struct json_value *value, struct arena *mem)
@@ -116,7 +121,7 @@ struct str op_tool_name(const struct json_value *operation, struct arena *mem)
 {
 	struct str path = op_member_text(operation, "path", mem), name = STR("");
 
-	if (!op_is(operation, "method", TOOL_CALL_METHOD))
+	if (!str_equal(op_member_text(operation, "method", mem), STR(TOOL_CALL_METHOD)))
 		return name;
 	while (path.len)
 		(void)str_split(&path, '/', &name);
@@ -128,6 +133,11 @@ struct str op_route_name(const struct json_value *operation, struct arena *mem)
 	struct str tool = op_tool_name(operation, mem);
 
 	return tool.len ? tool : request_text(operation, mem);
+}
+
+static bool is_anonymous(const struct json_value *operation, struct arena *mem)
+{
+	return str_equal(op_member_text(operation, "account", mem), STR(ACCOUNT_ANONYMOUS));
 }
 
 bool op_is_unsent(const struct json_value *operation)
@@ -153,7 +163,7 @@ struct str op_host_text(const struct json_value *operation, struct arena *mem)
 /* A tool's error does not say what became of the HTTP writes that the call made. */
 static struct str state_text(const struct json_value *operation, struct arena *mem)
 {
-	if (op_is_true(operation, "tool_error"))
+	if (is_true(op_member(operation, "tool_error")))
 		return STR("tool_error");
 	return op_member_text(operation, "state", mem);
 }
@@ -204,7 +214,8 @@ static struct str repeats_text(const struct json_value *operation, struct arena 
 /* The API counts a write that the upstream declined as created. A job was created all the same. */
 static struct str outcome_text(const struct json_value *operation, struct str outcome)
 {
-	bool has_failed = op_is(operation, "state", "failed") && !op_member(operation, "job");
+	bool has_failed = str_equal(json_member_str(operation, "state"), STR("failed")) &&
+			  !op_member(operation, "job");
 
 	return has_failed && str_equal(outcome, STR("created")) ? STR("failed") : outcome;
 }
@@ -236,9 +247,8 @@ static void add_row(const struct json_value *operation, struct arena *mem, struc
 		op_member_text(operation, "forwarded", mem),
 		row_request(operation, mem),
 		op_shown_key(operation, mem),
-		op_is(operation, "account", ACCOUNT_ANONYMOUS)
-			? STR("(anonymous)")
-			: op_member_text(operation, "account", mem),
+		is_anonymous(operation, mem) ? STR("(anonymous)")
+					     : op_member_text(operation, "account", mem),
 		op_host_text(operation, mem),
 		op_member_text(operation, "run", mem),
 		op_member_text(operation, "task", mem),
@@ -256,7 +266,7 @@ size_t op_list_table(const struct json_value *list, const struct table_column *l
 		     size_t column_count, op_add_row *add_row_of, struct arena *mem,
 		     struct buf *out)
 {
-	size_t count = op_count(list);
+	size_t count = list && list->type == JSON_ARRAY ? list->array.count : 0;
 	struct table table;
 
 	if (count == 0 || !table_begin(&table, list_columns, column_count, count, mem))
@@ -326,9 +336,10 @@ static void append_response(const struct json_value *response, struct arena *mem
 
 	if (!status.len)
 		return;
-	op_append_fact(out, "Response",
-		       arena_printf(mem, "%.*s, %.*s bytes%s", STR_ARG(status), STR_ARG(length),
-				    op_is_true(response, "kept") ? "" : ", body not stored"));
+	op_append_fact(
+		out, "Response",
+		arena_printf(mem, "%.*s, %.*s bytes%s", STR_ARG(status), STR_ARG(length),
+			     is_true(op_member(response, "kept")) ? "" : ", body not stored"));
 	op_append_fact(out, "", digest);
 }
 
@@ -387,9 +398,9 @@ static void append_tries(const struct json_value *operation, struct arena *mem, 
 static struct str lock_text(const struct json_value *lock, struct arena *mem)
 {
 	struct str holder = op_member_text(lock, "holder", mem);
-	bool waits = op_is_true(lock, "waits");
+	bool waits = is_true(op_member(lock, "waits"));
 
-	if (op_is_true(lock, "holds"))
+	if (is_true(op_member(lock, "holds")))
 		return STR("owned by this operation");
 	if (holder.len)
 		return arena_printf(mem, "%sowned by %.*s", waits ? "waiting; " : "",
@@ -550,8 +561,7 @@ void op_view_facts(const struct json_value *operation, struct arena *mem, struct
 		struct str text = facts[i].is_time ? time_or(operation, facts[i].name, "never", mem)
 						   : op_member_text(operation, facts[i].name, mem);
 
-		if (strcmp(facts[i].name, "account") == 0 &&
-		    op_is(operation, "account", ACCOUNT_ANONYMOUS))
+		if (strcmp(facts[i].name, "account") == 0 && is_anonymous(operation, mem))
 			text = STR("anonymous (" ACCOUNT_ANONYMOUS ")");
 		op_append_fact(out, facts[i].title, text);
 	}
@@ -599,7 +609,8 @@ static struct str actor_text(const struct json_value *attempt, struct arena *mem
 /* A decision is no attempt: its note says all, what was decided and why. */
 static bool is_a_decision(const struct json_value *attempt, struct arena *mem)
 {
-	return op_is(attempt, "by", "operator") && op_member_text(attempt, "note", mem).len;
+	return str_equal(op_member_text(attempt, "by", mem), STR("operator")) &&
+	       op_member_text(attempt, "note", mem).len;
 }
 
 struct str op_deed_text(const struct json_value *operation, const struct json_value *attempt,
@@ -607,8 +618,8 @@ struct str op_deed_text(const struct json_value *operation, const struct json_va
 {
 	struct str deed =
 		op_member_text(attempt, is_a_decision(attempt, mem) ? "note" : "outcome", mem);
-	bool only_asked =
-		op_is(attempt, "by", "reconciler") && !op_member_text(attempt, "handling", mem).len;
+	bool only_asked = str_equal(op_member_text(attempt, "by", mem), STR("reconciler")) &&
+			  !op_member_text(attempt, "handling", mem).len;
 
 	if (op_member(attempt, "held"))
 		return STR("held");
@@ -631,7 +642,7 @@ struct str op_view_attempt(const struct json_value *operation, const struct json
 			   struct arena *mem)
 {
 	const struct json_value *delivered = op_member(attempt, "delivered");
-	bool is_unknown = op_is(attempt, "outcome", "unknown");
+	bool is_unknown = str_equal(op_member_text(attempt, "outcome", mem), STR("unknown"));
 	const char *got = is_unknown ? "  (client got an error)" : "  (response delivered)";
 	const char *delivery = !delivered		       ? ""
 			       : delivered->type == JSON_TRUE  ? got
@@ -661,7 +672,7 @@ static size_t add_moment(struct moment *moments, size_t count, struct str at, st
 static void append_time_line(const struct json_value *operation, struct arena *mem, struct buf *out)
 {
 	const struct json_value *attempts = op_member(operation, "attempts");
-	size_t listed = op_count(attempts);
+	size_t listed = attempts && attempts->type == JSON_ARRAY ? attempts->array.count : 0;
 	struct moment *moments = arena_alloc(mem, (listed + 2) * sizeof(*moments));
 	struct str state = state_text(operation, mem);
 	size_t count = 0;
@@ -696,12 +707,16 @@ static void append_time_line(const struct json_value *operation, struct arena *m
 
 static void append_left_out(const struct json_value *operation, struct buf *out)
 {
-	long long listed = (long long)op_count(op_member(operation, "attempts"));
-	long long count = op_member_number(operation, "attempt_count");
+	const struct json_value *attempts = op_member(operation, "attempts");
+	const struct json_value *counted = op_member(operation, "attempt_count");
+	int64_t listed =
+		attempts && attempts->type == JSON_ARRAY ? (int64_t)attempts->array.count : 0;
+	int64_t count;
 
-	if (count > listed)
-		buf_printf(out, "  (%lld of %lld attempts are not listed)\n", count - listed,
-			   count);
+	if (counted && counted->type == JSON_NUMBER &&
+	    json_number_to_i64(&counted->number, &count) && count > listed)
+		buf_printf(out, "  (%lld of %lld attempts are not listed)\n",
+			   (long long)(count - listed), (long long)count);
 }
 
 static const char *unblocked_text(struct str unblocked_by)
@@ -723,7 +738,7 @@ static void append_unknown_advice(const struct json_value *operation, struct are
 	struct str unblocked_by = op_member_text(operation, "unblocked_by", mem);
 	struct str until = op_member_text(operation, "blocks_until", mem);
 
-	if (!op_is(operation, "state", "unknown"))
+	if (!str_equal(op_member_text(operation, "state", mem), STR("unknown")))
 		return;
 	if (str_ends_with(op_member_text(operation, "reason", mem), STR(" in time")))
 		buf_printf(out, "\nIf such writes need longer, raise the upstream's `timeout`.\n");

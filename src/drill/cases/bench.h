@@ -132,10 +132,6 @@ void bench_await_effect(struct bench *, const struct strand *);
 /* How many there are, once they are `hoped` or the time to settle is over. */
 bool bench_count(struct bench *, const struct strand *, int64_t hoped, int64_t *out_effects);
 
-/* A copy of `pairs` with the names in their values filled in. */
-bool bench_fill(struct bench *, const struct scenario_pairs *pairs, const struct names *,
-		struct scenario_pairs *out_pairs);
-
 /* The resource is what the write made it; true where the scenario does not look at it. */
 bool bench_resource(struct bench *, const struct strand *, const struct target_answer *);
 

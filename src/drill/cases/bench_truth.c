@@ -110,18 +110,21 @@ bool bench_same(struct bench *bench, const struct target_answer *first,
 
 /* -- the resource -------------------------------------------------------------------- */
 
-bool bench_fill(struct bench *bench, const struct scenario_pairs *pairs, const struct names *names,
-		struct scenario_pairs *out_pairs)
+static bool fill_equals(struct bench *bench, const struct names *names,
+			struct scenario_pairs *out_equals)
 {
-	struct scenario_pair *items = arena_alloc(&bench->mem, (pairs->count + 1) * sizeof(*items));
+	const struct scenario_pairs *equals = &bench->scenario->resource.equals;
+	struct scenario_pair *items =
+		arena_alloc(&bench->mem, (equals->count + 1) * sizeof(*items));
 
-	for (size_t i = 0; items && i < pairs->count; i++) {
-		items[i].name = pairs->items[i].name;
-		items[i].value = names_fill(pairs->items[i].value, names, NAMES_PLAIN, &bench->mem);
+	for (size_t i = 0; items && i < equals->count; i++) {
+		items[i].name = equals->items[i].name;
+		items[i].value =
+			names_fill(equals->items[i].value, names, NAMES_PLAIN, &bench->mem);
 		if (!items[i].value.at)
 			return bench_error(bench, "out of memory");
 	}
-	*out_pairs = (struct scenario_pairs){items, pairs->count};
+	*out_equals = (struct scenario_pairs){items, equals->count};
 	return items ? true : bench_error(bench, "out of memory");
 }
 
@@ -156,7 +159,7 @@ bool bench_resource(struct bench *bench, const struct strand *strand,
 	if (!bench->scenario->resource.get.len || answer->is_summary)
 		return true;
 	names.id = judge_id(answer, bench->scenario->id, &bench->mem);
-	if (!bench_fill(bench, &bench->scenario->resource.equals, &names, &equals))
+	if (!fill_equals(bench, &names, &equals))
 		return false;
 	for (;;) {
 		if (!ask_resource(bench, &names, &found))
