@@ -49,7 +49,12 @@ def test_examples_are_checked_and_converted_alike(release_0_7_0, tmp_path, relea
     line = f'config {verb} example.yaml'
     for name in EXAMPLES:
         (tmp_path / 'example.yaml').write_text(released_example(release, f'{name}.yaml'))
-        assert result(BINARY, line, tmp_path) == result(release_0_7_0, line, tmp_path), name
+        new, old = result(BINARY, line, tmp_path), result(release_0_7_0, line, tmp_path)
+        if (release, name) == ('0.7.0', 'callers') and verb != 'upgrade':
+            # Since 0.9.0, its money field without `unit` gets a warning.
+            assert new[0] == old[0] == 0 and 'warning' in new[1].lower()
+        else:
+            assert new == old, name
 
 
 @both_releases
