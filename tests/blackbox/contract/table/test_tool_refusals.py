@@ -168,6 +168,7 @@ def test_call_that_outlasts_its_wait_and_call_during_a_pause(kind, tmp_path, req
     plan.release()
     assert re.search(r'in progress, since \S+ \([1-9] s ago\)', running.text), running.text
     if kind == 'own':
+        eventually(lambda: job.show(running)['state'] == 'completed')  # or it would break the row of failures
         entrance.banks['default'].always('/', answer(503))
         for invoice in 'abc':
             fails(job, invoice=invoice)
