@@ -144,15 +144,19 @@ static bool is_other_sender(const struct submission *write, const struct submiss
 	       !has_flag(request, HAS_SAME_USER, opposite(how));
 }
 
-/* A write can have continued the unsent operation of an earlier request, which keeps its caller. */
+/*
+ * A write can have continued the unsent operation of an earlier request, which keeps its caller.
+ * `request` itself counts as that one only if the upstream had it first.
+ */
 bool is_other_caller(const struct submission *write, const struct submission *request,
 		     enum certainty how)
 {
 	for_each_submission (each) {
-		bool is_origin = each == write ||
-				 (each != request && !each->executed && each->at < write->arrived &&
-				  has_same_key(each, write, POSSIBLY) &&
-				  !is_other_sender(each, write, CERTAINLY));
+		bool is_earlier = each == request ? each->arrivals && each->arrived < write->arrived
+						  : each->at < write->arrived;
+		bool is_origin = each == write || (is_earlier && !each->executed &&
+						   has_same_key(each, write, POSSIBLY) &&
+						   !is_other_sender(each, write, CERTAINLY));
 
 		if (is_origin && is_other_sender(each, request, how) == (how == POSSIBLY))
 			return how == POSSIBLY;

@@ -136,14 +136,15 @@ void finish_note_absence(struct submission *write)
 		after->absent = now();
 }
 
-/* A client's retry sends the stored request only if that was approved or queued. */
+/* A client's retry sends the stored request only if it was dispatched or is deduplicated. */
 static bool may_be_requested(const struct submission *write, int64_t since)
 {
 	for_each_submission (each) {
 		if (each->after.is_sent_by_operator && has_same_key(each, write, POSSIBLY))
 			return true;
 	}
-	return is_dispatched(write->action) && has_client_since(write, since, write);
+	return (is_dispatched(write->action) || write->action->route.deduplicates) &&
+	       has_client_since(write, since, write);
 }
 
 static void check_resend(struct submission *write)
