@@ -77,6 +77,9 @@ static const char *ending_by_file(const struct submission *write, int64_t *out_s
 			deadline -= contract.gained - after->gained;
 		if (!is_current && world.crashed)
 			until -= DOWNTIME_MS * MS;
+		/* A resend that overlaps the load plans its probe by the earlier file. */
+		if (!is_current && duration >= 0 && after->resends)
+			until -= settle_ms_of(write->action) * MS;
 		if (!is_current) /* finishing cannot end before the first attempt has */
 			from = MAX(from, unknown);
 		*out_since = duration < 0 ? from : MAX(from, deadline);
