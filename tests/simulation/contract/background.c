@@ -248,9 +248,13 @@ bool background_is_lost(const struct submission *write)
 	    !has_business_key(write) || has_client_since(write, ended, NULL))
 		return false;
 	for_each_submission (each) {
+		/* Its client may only have closed its sending side, so it is given the failure. */
+		bool is_read_late = each != write && !each->answered &&
+				    trap_active_until(TRAP_STALL_BEFORE_READ) >= ended;
+
 		if (has_same_key(each, write, POSSIBLY) &&
 		    (each->was_listed || each->cancelled.is_sent || each->after.stopped.is_sent ||
-		     each->freed.is_sent))
+		     each->freed.is_sent || is_read_late))
 			return false;
 	}
 	return true;

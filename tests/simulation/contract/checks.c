@@ -306,8 +306,11 @@ static bool is_blocked_by(const struct submission *write, const struct submissio
 	bool was_unclear = write->was_unclear;
 
 	for_each_submission (each) {
-		was_unclear |= each->was_unclear && write->operation.len &&
-			       str_equal(each->operation, write->operation);
+		/* An unconfirmed claim names no operation, but a retry continues it. */
+		was_unclear |= each->was_unclear &&
+			       (write->operation.len
+					? str_equal(each->operation, write->operation)
+					: !write->arrivals && has_same_key(write, each, POSSIBLY));
 		if (has_same_key(write, each, POSSIBLY) &&
 		    (has_other_fingerprint(write, each, POSSIBLY) ||
 		     is_other_caller(write, each, POSSIBLY)))
