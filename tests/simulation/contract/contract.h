@@ -143,6 +143,7 @@ struct aftermath {
 	int64_t absent;	       /* when a probe proved that, since the last arrival */
 	bool is_unconfirmed;   /* by a 200 that misses `succeeded_when`; no probe can refute it */
 	bool is_cleared;       /* each arrival was rejected, or proved absent before the next */
+	int64_t dropped;       /* when its connection was last closed; a resend does not clear it */
 	int resends, refusals; /* that the gateway has made by itself; of its connections */
 	int64_t rejected;      /* when a later arrival first got a 401 or was declined */
 	struct command_times stopped; /* by `op cancel` or `op resolve --did-not` */

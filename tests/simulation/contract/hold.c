@@ -21,12 +21,11 @@ static int64_t unknown_from(const struct submission *write)
 	if (write->faults->option[LARGE_RESPONSE] && !contract.has_tools && write->revealed)
 		from = MIN(from, write->revealed);
 	for_each_submission (each) { /* calls of a local server share its pipe */
-		const int *fault = each->faults->option;
+		int64_t dropped = each->after.dropped;
 
-		if (contract.is_wrapped && (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE]) &&
-		    each->after.lost >= write->after.began &&
-		    (!write->revealed || each->after.lost <= write->revealed))
-			from = MIN(from, each->after.lost);
+		if (contract.is_wrapped && dropped && dropped >= write->after.began &&
+		    (!write->revealed || dropped <= write->revealed))
+			from = MIN(from, dropped);
 	}
 	return write->after.lost ? MIN(from, write->after.lost) : from;
 }

@@ -145,6 +145,7 @@ static void respond(const struct order *order, struct submission *effect)
 	} else if (fault[LOSE_REQUEST] || fault[LOSE_RESPONSE]) {
 		trace("upstream", "drops the connection of #%d", order->request->number);
 		socket_close(order->socket);
+		order->request->after.dropped = now();
 		finish_expect_resend(order->request);
 	} else if (fault[FAIL_BEFORE] || fault[FAIL_AFTER]) {
 		send_unclear(order, fault[FAIL_BEFORE] + fault[FAIL_AFTER]);
