@@ -364,13 +364,14 @@ static bool is_taken_over(const struct submission *write, const struct submissio
 {
 	bool breaks_rule = is_cap_refusal(retry) || has_problem(retry, "budget-exceeded") ||
 			   has_problem(retry, "lock-held");
+	bool replaces = has_other_fingerprint(write, retry, POSSIBLY) ||
+			write->content[IN_MEMO] != retry->content[IN_MEMO];
 	bool may_be_claimed = has_problem(retry, "store-unavailable") &&
 			      trap_active_until(TRAP_UNCERTAIN_COMMIT) >= retry->began;
 
 	return write < retry && (retry->arrivals || retry->denied.is_sent || may_be_claimed ||
 				 (has_problem(retry, "not-sent") && !is_paused(retry)) ||
-				 (breaks_rule && (!write->arrivals ||
-						  has_other_fingerprint(write, retry, POSSIBLY))));
+				 (breaks_rule && (!write->arrivals || replaces)));
 }
 
 /* Finishing never restarts for the same operation. */

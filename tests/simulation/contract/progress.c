@@ -8,6 +8,8 @@
 
 /* The rounds outlast a pause's 30 seconds, and the lease on a write that a crash has left. */
 enum { FIRST_ROUND_MS = 20, ROUND_MAX_MS = 5000, ROUNDS_MAX = 30 };
+/* After a fault of the store, a job's third failed poll can come just after the last round. */
+enum { LATE_ROUNDS = 4 };
 
 static const char held[] =
 	"33. Every write ends, and then holds no lock, budget, cap or place in a queue";
@@ -138,7 +140,7 @@ static void end_round(void)
 	if (!audit.obstacle.len && !lost) {
 		count("progress: nothing is held at the end");
 		world.pending--;
-	} else if (++audit.round > ROUNDS_MAX) {
+	} else if (++audit.round > ROUNDS_MAX + (is_undisturbed() ? 0 : LATE_ROUNDS)) {
 		violate(lost ? unlisted : held,
 			lost ? text_of("#%d is lost", lost->number) : audit.obstacle);
 	} else {
