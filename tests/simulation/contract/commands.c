@@ -169,7 +169,10 @@ static void send_command(void *argument)
 	command->first->blocked.is_sent |= forbids_retry(command);
 	command->first->is_requeued |=
 		command->kind == SEND || (command->kind == RESOLVE && command->value != BY_PROBE);
-	command->first->after.is_sent_by_operator |= command->kind == SEND;
+	for_each_submission (each) { /* a retry can have continued the operation */
+		if (command->kind == SEND && (each == command->first || is_listed(command, each)))
+			each->after.is_sent_by_operator = true;
+	}
 	if (stops_resends(command))
 		note_stop(command, false);
 	if (command->kind == RESOLVE) /* which tells the outbox to send it now */

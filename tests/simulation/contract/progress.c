@@ -39,9 +39,11 @@ static void note_obstacle(struct str entry)
 static bool is_acknowledged(struct str id)
 {
 	for_each_submission (each) {
+		bool may_be_stopped =
+			each->after.stopping || (each->after.stopped.is_sent && !is_undisturbed());
+
 		if (each->action->is_native && each->status == 202 &&
-		    (!each->after.stopping || each->after.is_resolved) &&
-		    str_equal(each->operation, id))
+		    (!may_be_stopped || each->after.is_resolved) && str_equal(each->operation, id))
 			return true;
 	}
 	return false;
