@@ -14,9 +14,9 @@ WAIT = {'Prefer': 'wait=60'}  # longer than the client's timeout, so only a wake
 
 
 class Cluster:
-    def __init__(self, directory, url, upstream, file_version=Version.ONE, **settings):
+    def __init__(self, directory, url, upstream, file_version=None, **settings):
         self.directory, self.url, self.gateways = directory, url, []
-        self.version, self.attempts = file_version, Attempts()
+        self.version, self.attempts = file_version or Version.default, Attempts()
         self.settings = {'store': url, 'master_key': {'file': write_key(directory / 'master.key')}, 'threads': 1,
                          'upstreams': {'default': {'url': upstream.url}}, 'tokens': {'max_wait': '60s'},
                          'audit': {'checkpoint_interval': '100ms'}, **settings}

@@ -40,7 +40,8 @@ class Gate:
     """
 
     def __init__(self, directory, upstream=None, config=None, options=(), tls=None, preexec=None,
-                 env=None, data=None, version=Version.ONE, attempts=None):
+                 env=None, data=None, version=None, attempts=None):
+        version = version or Version.default
         self.directory = pathlib.Path(directory)
         self.directory.mkdir(parents=True, exist_ok=True)
         self.data = pathlib.Path(data or self.directory / 'data')

@@ -47,6 +47,17 @@ def pytest_configure(config):
     config.addinivalue_line('markers', 'version_1_file: set by the harness, so that a sample can thin it')
 
 
+@pytest.hookimpl(tryfirst=True)  # before any fixture starts a gateway
+def pytest_runtest_setup(item):
+    Version.default = Version.ONE if uses_version_1(item.path) else Version.TWO_BY_IDEMPOTENCY_KEY
+
+
+def uses_version_1(path: pathlib.Path) -> bool:
+    """Is the file in a version_1/ folder, or in its folder's list of files that are yet to be ported?"""
+    unported = path.with_name('unported.txt')
+    return 'version_1' in path.parent.parts[-2:] or (unported.exists() and path.name in unported.read_text().split())
+
+
 def pytest_generate_tests(metafunc):
     test = metafunc.definition
     if 'file_version' not in metafunc.fixturenames or test.get_closest_marker('version_1'):
@@ -61,7 +72,9 @@ def pytest_collection_modifyitems(items):
     items[:] = [item for item in items if not item.get_closest_marker('version_1')
                 or all(mark.args == (1,) for mark in item.iter_markers('on_version'))]
     for item in items:
-        if is_version_1_suite(item.path):
+        if not uses_version_1(item.path):
+            continue
+        if 'version_1' in item.path.parent.parts[-2:] or is_version_1_suite(item.path):
             item.add_marker('version_1_suite')
         elif is_version_1_file(item.path) and not item.get_closest_marker('on_version'):
             item.add_marker('version_1_file')
@@ -88,5 +101,5 @@ def case(version):
 
 @pytest.fixture(scope='module')
 def file_version(request):
-    """For `Gate(version=…)`. Without a parameter, the test's settings are used as they are."""
-    return getattr(request, 'param', Version.ONE)
+    """For `Gate(version=…)`. Settings that have a `version` are used as they are."""
+    return getattr(request, 'param', Version.default)

@@ -31,6 +31,10 @@ class Version(enum.Enum):
         return one if self is Version.ONE else two
 
 
+# Of a gateway whose test names no version. version_plugin.py sets it for each test file.
+Version.default = Version.ONE
+
+
 class Attempts:
     """Numbers the requests of each write, from 0."""
 
