@@ -17,6 +17,7 @@ from harness.postgres import ON_POSTGRES, with_store
 from harness.waiting import WAIT_SECONDS, eventually
 
 SERVER = pathlib.Path(__file__).with_name('mcp_server.py')
+PER_CONTENT = {'unique': {'per': 'content'}}
 
 
 def is_alive(pid):
@@ -126,8 +127,19 @@ class Host:
     def configure(self, **settings):
         """Writes a configuration file and returns the options that select it."""
         file = self.home / 'counterfoil.yaml'
-        file.write_text(with_store(json.dumps({'data': str(self.data), **settings}), self.data))
+        content = with_store(json.dumps({'data': str(self.data), **settings}), self.data)
+        if not file.exists() or file.read_text() != content:  # a wrapper may be reading it
+            file.write_text(content)
         return '--config', file
+
+    def declare(self, action=PER_CONTENT, **settings):
+        """Like configure(), for a version 2 file in which the tool mail/write has `action`."""
+        return self.configure(**{'version': 2, 'undeclared': 'record', 'mcp_servers': {'mail': {}},
+                                 'actions': {'mail.write': {'tool': 'mail/write', **action}}, **settings})
+
+    def wrap(self, *options, action=PER_CONTENT, server=(), parent=(), **settings):
+        """A client of the server `mail`, under the file that declare() writes."""
+        return self.connect(*self.declare(action, **settings), '--name', 'mail', *options, server=server, parent=parent)
 
     def use(self, clock):
         """Call this before the first wrapper or run: the background gateway inherits its environment."""

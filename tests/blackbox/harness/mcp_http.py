@@ -8,7 +8,8 @@ import threading
 
 from harness import mcp_peer
 from harness.gate import Gate
-from harness.mcp import Host
+from harness.mcp import PER_CONTENT, Host
+from harness.versions import Version
 from harness.waiting import WAIT_SECONDS
 
 MODERN, LEGACY = '2026-07-28', '2025-11-25'
@@ -163,7 +164,7 @@ class Site(Host):
         super().__init__(home)
         self.remote = Remote(home)
         self.command = [sys.executable, '-IS', mcp_peer.__file__, str(home)]
-        self.gate = Gate(home / 'gate', config='')
+        self.gate = Gate(home / 'gate', config='{"version": 2}')
         self.data = self.gate.data
 
     def use(self, clock):
@@ -171,6 +172,13 @@ class Site(Host):
         self.gate.env.update(clock.env)
 
     def settings(self, child=None, upstream=None, **more):
+        """Unless they have a `version` or `actions`, each server's tool `write` is declared by its content."""
+        if 'version' not in more and self.gate.version is not Version.ONE:
+            actions = {f'{name}.write': {'tool': f'{name}/write', **PER_CONTENT}
+                       for name in more.get('mcp_servers', ('child', 'remote'))}
+            more = {'version': 2, 'undeclared': 'record', 'accounts': {'from': 'credential'}, 'actions': actions} | more
+            child = {'accounts': 'all', **(child or {})}
+            upstream = {'accounts': 'all', 'pause': False, **(upstream or {})}  # a test may plan many faults
         return json.dumps({
             'threads': 2,
             'upstreams': {'crm': {'url': f'http://127.0.0.1:{self.remote.server_port}/mcp', **(upstream or {})}},
