@@ -13,7 +13,7 @@ import threading
 import urllib.parse
 
 from harness.mcp import Host, check_sanitizers
-from harness.postgres import ON_POSTGRES
+from harness.postgres import ON_POSTGRES, with_store
 from harness.waiting import WAIT_SECONDS, eventually
 from harness.walk import EARLY_LINE
 
@@ -23,11 +23,15 @@ SYSTEM_ROOTS = pathlib.Path('/etc/ssl/certs/ca-certificates.crt')
 
 
 class Shell(Host):
-    """Starts runs in a clean environment, so that the machine's own proxy and CA variables do not matter."""
+    """Starts runs in a clean environment, so that the machine's own proxy and CA variables do not matter.
 
-    def __init__(self, home):
+    With `settings`, a run whose options lead to no file gets a version 2 file with those settings.
+    A run without any option stays without a file.
+    """
+
+    def __init__(self, home, settings=None):
         super().__init__(home)
-        self.processes = []
+        self.processes, self.settings = [], settings
         (home / 'tmp').mkdir()
         self.variables = {name: os.environ[name] for name in INHERITED if name in os.environ}
         self.variables.update(HOME=str(home), TMPDIR=str(home / 'tmp'))
@@ -36,11 +40,23 @@ class Shell(Host):
         super().use(clock)
         self.variables.update(clock.env)
 
+    def declare(self, name='counterfoil', /, **settings):
+        """Writes the version 2 file NAME.yaml, and returns the options that select it."""
+        file = self.home / f'{name}.yaml'
+        new = file.with_suffix('.new')  # a run that is starting may be reading the file
+        new.write_text(with_store(json.dumps({'version': 2, 'data': str(self.data), **settings}), self.data))
+        return '--config', new.replace(file)
+
+    def with_file(self, options):
+        if {'--config', '--data', '--gateway'} & set(options):
+            return options
+        if options and self.settings is not None:
+            return *self.declare('default', **self.settings), *options
+        return (*self.configure(), *options) if ON_POSTGRES else options
+
     def argv(self, options, command):
-        if ON_POSTGRES and not {'--config', '--data', '--gateway'} & set(options):
-            options = (*self.configure(), *options)
         program = self.variables.get('FAULT_PROGRAM', self.binary)
-        return [str(word) for word in (program, 'run', *options, '--', *command)]
+        return [str(word) for word in (program, 'run', *self.with_file(options), '--', *command)]
 
     def start(self, options, command, env=None, **more):
         variables = {**self.variables, **{name: str(value) for name, value in (env or {}).items()}}
