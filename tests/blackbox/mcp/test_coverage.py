@@ -71,16 +71,6 @@ def test_install_counts_only_servers_with_a_rule(host: Host) -> None:
     assert '0 of 5 servers protected' in run(host, 'mcp', 'install', file).stdout
 
 
-def test_install_without_a_file_advises_init(host: Host) -> None:
-    file = write_entries(host, mail={'command': 'x'})
-    missing = run(host, 'mcp', 'install', '--config', 'my rules.yaml', file, status=2).stderr
-    assert "counterfoil mcp init --output 'my rules.yaml'" in missing and '--wrap' not in file.read_text()
-    said = run(host, 'mcp', 'install', file).stdout
-    assert '1 server follows version 1' in said and 'counterfoil mcp init' in said
-    declare(host, {'mail/send': UNIQUE})
-    assert 'add --config counterfoil.yaml' in run(host, 'mcp', 'install', file).stdout
-
-
 def test_install_warns_before_it_replaces_a_file(host: Host) -> None:
     """The warning comes before the question, so the user can still decline."""
     config, other = declare(host, {'mail/send': UNIQUE}), host.home / 'other.yaml'

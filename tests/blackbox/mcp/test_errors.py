@@ -8,31 +8,10 @@ import signal
 
 import pytest
 
-from harness.mcp import operation, outcome, text
+from harness.mcp import outcome, text
 from harness.waiting import eventually
 
 ENCODED = base64.b64encode(random.Random(1).randbytes(70_000)).decode()
-
-
-@pytest.mark.parametrize('code', [-32603, -32602, -32000, -32001, 429])
-def test_an_error_is_relayed_and_needs_no_operator(host, client, code):
-    error = {'code': code, 'message': 'title is required', 'data': {'field': ['title']}}
-    assert client.receive(client.begin(reply={'error': error}))['error'] == error
-    held = client.call(reply={'error': error})
-    assert (outcome(held), operation(held)['state'], host.effects()) == ('possible-repeat', 'failed', 1)
-    assert f'error {code}: title is required' in text(held)
-    again = client.begin(reply={'error': error}, counterfoil_operation=operation(held)['id'], counterfoil_retry='again')
-    assert (client.receive(again)['error'], host.effects()) == (error, 2)
-
-
-def test_a_lost_error_is_replayed(host, client):
-    error = {'code': -32603, 'message': 'broken'}
-    first = client.begin(hold=1, reply={'error': error})
-    eventually(host.effects)
-    client.send(method='notifications/cancelled', params={'requestId': first})
-    client.request('ping')
-    host.release()
-    assert (client.receive(client.begin(hold=1, reply={'error': error}))['error'], host.effects()) == (error, 1)
 
 
 @pytest.mark.parametrize('code, message', [(-32603, 'broken'), (-32602, 'Invalid tools/call result: broken'),

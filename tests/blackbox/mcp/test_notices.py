@@ -10,7 +10,7 @@ from harness.postgres import ON_POSTGRES
 from harness.upstream import Upstream, answer
 from harness.waiting import eventually
 
-from .test_approve_option import approve
+from .approvals import approve
 
 Result = dict[str, Any]
 NOTICE = 'counterfoil_notice'

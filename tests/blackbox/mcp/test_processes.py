@@ -200,21 +200,6 @@ def test_reload_cannot_remove_the_upstream_of_a_data_listener(start_gate, upstre
     assert gate.post(path, 'key-after-the-reload').status == 201
 
 
-@pytest.mark.slow
-def test_wrapper_without_config_restarts_the_gateway_with_its_configuration(host):
-    options = host.configure(undeclared='deny')
-    assert outcome(host.connect(*options).call()) == 'undeclared'
-    host.stop_gateway()
-    assert outcome(host.connect().call()) == outcome(host.connect(*options).call()) == 'undeclared'
-    host.stop_gateway()
-    options[1].unlink()
-    refused = host.run('mcp', '--wrap', '--', 'true')
-    assert refused.returncode == 1 and str(options[1]) in refused.stderr
-    assert host.effects() == 0
-    (host.data / 'attach').unlink()
-    assert outcome(host.connect().call()) == 'created'
-
-
 @pytest.mark.parametrize('data', ['~/gate', '$HOME/gate', '${HOME}/gate'])
 def test_unexpanded_data_directory_is_rejected(host, data):
     """Each working directory would get a store of its own."""

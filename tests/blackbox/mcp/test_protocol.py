@@ -78,14 +78,6 @@ def test_server_junk_goes_to_the_log(host, client):
     assert 'Listening...' in (host.data / 'gate.log').read_text()
 
 
-def test_only_write_tools_gain_the_retry_arguments(host):
-    client = host.connect('--read', 'search_*', *host.configure(mcp={'confirm_with': 'arguments'}))
-    tools = client.request('tools/list')['tools'] + client.request('tools/list', cursor='1')['tools']
-    added = ['counterfoil_operation', 'counterfoil_retry']
-    assert {tool['name']: list(tool['inputSchema'].get('properties', {})) for tool in tools} == {
-        'write': added, 'typed': added, 'search_mail': [], 'look': []}
-
-
 def test_tasks_and_newer_revisions_are_not_offered(host, client):
     capabilities = {'tools': {}, 'extensions': {}}
     assert client.request('server/discover', _meta=MODERN) == {

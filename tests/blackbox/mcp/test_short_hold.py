@@ -9,7 +9,7 @@ from harness.mcp import Client, Host, operation, outcome
 from harness.upstream import Upstream
 from harness.waiting import eventually
 
-from .test_approve_option import approve
+from .approvals import approve
 
 ERROR = {'result': {'isError': True, 'content': [{'type': 'text', 'text': 'not_in_channel'}]}}
 RPC_ERROR = {'error': {'code': -32603, 'message': 'fetch failed'}}

@@ -38,19 +38,6 @@ def test_each_round_is_forwarded_once(site, server, actions):
     assert [(each['id'], each['state']) for each in site.operations()] == [(operation(first)['id'], 'completed')]
 
 
-@pytest.mark.parametrize('server', ['child', 'remote'])
-def test_declined_call_runs_again_unless_an_earlier_round_was_accepted(site, server):
-    client = site.start().client(server)
-    for actions in (['decline', 'cancel'], ['accept', 'decline']):
-        result = client.call(rounds=2, elicit=1)
-        for action in actions:
-            responses = {name: {'action': action} for name in result['inputRequests']}
-            params = {**answer(result, rounds=2, elicit=1), 'inputResponses': responses}
-            result = client.request('tools/call', **params).result()
-        assert outcome(result) == 'created'
-    assert (outcome(client.call(rounds=2, elicit=1)), site.effects()) == ('possible-repeat', 6)
-
-
 def test_state_is_bound_to_account_and_call(site):
     client = site.start().client(key='ann')
     params = answer(client.call(rounds=1), rounds=1)

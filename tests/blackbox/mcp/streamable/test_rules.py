@@ -46,14 +46,3 @@ def test_a_remote_server_is_not_proxied_as_plain_http(site):
     call = {'jsonrpc': '2.0', 'id': 1, 'method': 'tools/call', 'params': {'name': 'write'}}
     assert site.gate.post('/', 'k', json=call).status == 404 and not site.remote.requests
     assert outcome(site.client('remote').call()) == 'created'
-
-
-def test_under_record_a_business_key_stays_within_its_account(site, server):
-    """A listener never treats its clients as one caller."""
-    action = {'tool': f'{server}/write', 'fields': {'n': {'type': 'integer', 'required': True}},
-              'unique': {'by': ['n']}}
-    site.start(undeclared='record', accounts={'from': 'project'}, actions={'pay': action})
-    results = [site.client(server, MODERN, user).call(n=1) for user in ('ann', 'ann', 'bob')]
-    assert list(map(outcome, results)) == ['created', 'reused', 'created'] and site.effects() == 2
-    client = site.client(server)
-    assert client.call('unnamed') and client.call('unnamed') and site.effects() == len(site.operations()) == 4

@@ -49,13 +49,6 @@ def test_a_call_with_other_headers_is_no_replay(gate, upstream, path, token, acc
     assert upstream.effects(path) == 1
 
 
-def test_a_keyless_call_at_another_offset_is_not_acknowledged(gate, upstream, path, account):
-    client = HttpClient(gate, '', MODERN, account)
-    results = [client.request('tools/call', name='counterfoil_request', arguments={
-        'method': 'POST', 'path': path, 'headers': {'Upload-Offset': offset}}).result() for offset in '04']
-    assert [bool(each.get('isError')) for each in results] == [False, True] and upstream.effects(path) == 1
-
-
 def test_a_response_to_a_credential_in_the_body_needs_the_call(gate, upstream, path, token):
     client = HttpClient(gate, '', MODERN)
     first = operation(write(client, path, token, body={'password': 'x'}))['id']

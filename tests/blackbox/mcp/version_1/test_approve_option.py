@@ -7,6 +7,8 @@ import pytest
 from harness.mcp import operation, outcome, text
 from harness.waiting import eventually
 
+from ..approvals import approve, state
+
 SEND = {'mcp_servers': {'mail': {}}, 'actions': {'mail.send': {'tool': 'mail/write'}}}
 
 
@@ -21,16 +23,6 @@ def ask(client, tool='write', **arguments):
     result = client.call(tool, **arguments)
     assert outcome(result) == 'awaiting_approval' and result['isError']
     return operation(result)['id']
-
-
-def state(host, id):
-    return host.console()(f'/api/operations/{id}')['state']
-
-
-def approve(host, id):
-    fingerprint = host.console()(f'/api/operations/{id}')['fingerprint']
-    ran = host.run('approve', id, '--yes', '--fingerprint', fingerprint)
-    assert ran.returncode == 0, ran.stderr
 
 
 def test_a_matching_call_runs_once_after_approval(host):

@@ -15,7 +15,7 @@ from harness.run import Shell
 from harness.upstream import Hold, Upstream, answer, behaviour, drop, held
 from harness.waiting import eventually
 
-SERVER = pathlib.Path(__file__).with_name('http_server.py')
+SERVER = pathlib.Path(__file__).parents[1] / 'http_server.py'
 LIMITED = answer(429, works=False)
 NESTINGS = {
     'options': lambda config, hosts: ('mcp', *config, *hosts, '--wrap', '--'),

@@ -8,7 +8,7 @@ from harness.mcp import outcome
 from harness.mcp_http import LEGACY, MODERN
 from harness.waiting import eventually
 
-from ..repeats.steps import HELD, REPEATABLE, confirm
+from ...version_1.repeats.steps import HELD, REPEATABLE, confirm
 
 
 @pytest.mark.parametrize('version', [MODERN, LEGACY])
