@@ -7,20 +7,9 @@
 #ifndef CONFIG_NAMED_H
 #define CONFIG_NAMED_H
 
-#include "config/settings.h"
-#include "core/request_pattern.h"
+#include "config/named_pattern.h"
 
 enum { NAMED_PATTERNS_MAX = 64 };
-
-/* PATTERN [by FIELD[,FIELD…] [for DURATION]] */
-struct named_pattern {
-	struct str text;	   /* as it was given */
-	const char *pattern;	   /* see core/request_pattern.h */
-	struct rule_unique unique; /* count 0: it has no `by` */
-};
-
-/* Returns NULL, or a phrase that says what is wrong and how to fix it. Results live in `mem`. */
-const char *named_pattern_read(struct str text, struct arena *mem, struct named_pattern *out);
 
 /* Checks `text` and appends it to a list of NUL-terminated strings. Returns likewise. */
 const char *named_list_add(char list[REQUEST_PATTERNS_SIZE], struct str text);

@@ -9,6 +9,7 @@ sources += files(
   'graphql_lexer.c',
   'graphql_mutation.c',
   'grpc_web.c',
+  'inference.c',
   'name_secret.c',
   'name_table.c',
   'name_words.c',

@@ -22,7 +22,8 @@ sources += files(
   'tool_lists.c',
   'trailers.c',
   'tunnel.c',
-  'waiting.c')
+  'waiting.c',
+  'well_known.c')
 
 subdir('view')
 subdir('credential')

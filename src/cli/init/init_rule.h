@@ -3,7 +3,7 @@
 #define CLI_INIT_INIT_RULE_H
 
 #include "cli/init/init_search.h"
-#include "config/named.h"
+#include "config/named_pattern.h"
 
 enum { INIT_LINE_SIZE = 4096 };
 

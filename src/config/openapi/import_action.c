@@ -3,6 +3,7 @@
  */
 #include "config/openapi/import_parts.h"
 
+#include "core/inference.h"
 #include "core/text.h"
 #include "core/version_1/named_read.h"
 

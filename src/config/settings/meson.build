@@ -10,6 +10,7 @@ sources += files(
   'inherit.c',
   'mcp.c',
   'named.c',
+  'named_pattern.c',
   'pattern.c',
   'project.c',
   'quantity.c',

@@ -1,6 +1,6 @@
 /*
  * Recognises a read that is sent as POST by what it is called: its last path segment, X-Amz-Target,
- * AWS `Action` or JSON-RPC method. A sign-in and a model's inference count as reads. Pure.
+ * AWS `Action` or JSON-RPC method. A sign-in counts as a read. Pure.
  */
 #ifndef CORE_VERSION_1_NAMED_READ_H
 #define CORE_VERSION_1_NAMED_READ_H
@@ -33,11 +33,5 @@ enum naming naming_of_query(struct str query);
  */
 enum naming naming_of_body(enum body_kind kind, struct str body, enum naming head,
 			   struct arena *mem);
-
-/* Is it the path of a model's chat, embeddings or token count? Other APIs use such paths too. */
-bool naming_is_model_path(struct str path);
-
-/* Does a POST with this decoded body ask for inference and nothing else? False without memory. */
-bool naming_is_inference(struct str path, struct str body, struct arena *mem);
 
 #endif

@@ -12,6 +12,7 @@
 #include "gate/upstream/rpc.h"
 #include "gate/upstream/version_1/edits.h"
 #include "gate/version_1/request_kind.h"
+#include "gate/well_known.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/recognise.h"
 #include "mcp/session/intercepted.h"

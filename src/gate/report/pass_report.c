@@ -17,6 +17,7 @@
 #include "gate/version_1/keyless.h"
 #include "gate/version_1/recent_writes.h"
 #include "gate/version_1/request_kind.h"
+#include "gate/well_known.h"
 
 static int64_t digest_of(const struct pass_report *report)
 {

@@ -7,6 +7,7 @@
 #include "gate/version_1/request_kind.h"
 
 #include "core/fingerprint/coding.h"
+#include "core/inference.h"
 #include "core/query.h"
 #include "core/text.h"
 #include "core/version_1/named_read.h"
@@ -17,6 +18,7 @@
 #include "gate/upstream/version_1/edits.h"
 #include "gate/version_1/aws_request.h"
 #include "gate/version_1/call_trace.h"
+#include "gate/well_known.h"
 
 static bool is_idempotent(const struct request *request);
 
@@ -53,15 +55,6 @@ bool request_kind_is_exact(const struct request *request)
 	if (!request->policy.is_named || policy_has_named_key(&request->policy))
 		return request->policy.is_named;
 	return !request->policy.is_guarded;
-}
-
-/* With the upstream's base path. */
-static struct str sent_path(const struct exchange *exchange)
-{
-	struct str target = exchange->full_target;
-
-	return exchange->adoption ? str_of(target.at, str_find(target, '?'))
-				  : exchange->request.parts.path;
 }
 
 static enum pattern_kind matching_pattern(struct exchange *exchange)
@@ -273,29 +266,6 @@ bool request_kind_may_be_inference(const struct exchange *exchange)
 	       naming_of_head(exchange) != NAMING_WRITE;
 }
 
-bool request_kind_is_inference(const struct settings *settings, const struct exchange *exchange)
-{
-	struct str coding = headers_value(&exchange->request, STR("Content-Encoding")), body;
-	struct fingerprint_error unused;
-	struct buf decoded;
-	struct arena mem;
-	struct media_type type;
-	bool is_inference;
-
-	arena_init(&mem, settings->limits.request_memory);
-	buf_init(&decoded, 0);
-	is_inference =
-		exchange_is_collected(exchange) && !reads_has_override(&exchange->request, &mem) &&
-		coding_decode(coding, exchange->body_text, settings->limits.max_arguments, &decoded,
-			      &body, &unused) == 0 &&
-		naming_is_inference(sent_path(exchange), body, &mem) &&
-		reads_media_type(&exchange->request, &type) &&
-		(media_type_kind(&type) == BODY_JSON || !reads_form_has_override(body, &mem));
-	buf_fini(&decoded);
-	arena_fini(&mem);
-	return is_inference;
-}
-
 /* A form whose head names no read is a token request, or an AWS query, which never gets 201. */
 bool request_kind_may_create(const struct exchange *exchange)
 {
@@ -305,24 +275,4 @@ bool request_kind_may_create(const struct exchange *exchange)
 		return !naming_is_access_check(sent_path(exchange));
 	return reads_media_type(&exchange->request, &type) && type.type.len &&
 	       media_type_kind(&type) == BODY_JSON && !sign_in_is_path(sent_path(exchange));
-}
-
-static bool is_git(const struct http_request *request, const char *media_type, const char *ending)
-{
-	struct str path = request->parts.path;
-
-	return str_starts_with_nocase(headers_value(request, STR("Content-Type")),
-				      str_from(media_type)) &&
-	       str_ends_with(path, str_from(ending));
-}
-
-bool request_kind_is_git_push(const struct http_request *request)
-{
-	return is_git(request, "application/x-git-receive-pack-request", "/git-receive-pack");
-}
-
-bool request_kind_is_git_read(const struct http_request *request)
-{
-	return is_git(request, "application/x-git-upload-pack-request", "/git-upload-pack") ||
-	       is_git(request, "application/vnd.git-lfs+json", "/objects/batch");
 }

@@ -46,15 +46,7 @@ bool request_kind_is_read(const struct request *request);
 /* Do its method, path and headers fit a request to a model? */
 bool request_kind_may_be_inference(const struct exchange *exchange);
 
-/* For such a request: is its body collected, within limits.max_arguments, and only inference? */
-bool request_kind_is_inference(const struct settings *settings, const struct exchange *exchange);
-
 /* For a read by name: would a 201 show that it was a write? Not for a sign-in. */
 bool request_kind_may_create(const struct exchange *exchange);
-
-bool request_kind_is_git_read(const struct http_request *request);
-
-/* A push names the commit that each ref must be at, so it cannot take effect twice. */
-bool request_kind_is_git_push(const struct http_request *request);
 
 #endif

@@ -8,7 +8,7 @@
 #include "core/name_words.h"
 #include "mcp/install/conversion.h"
 #include "mcp/install/host_settings.h"
-#include "mcp/session/kind.h"
+#include "mcp/protocol/confirm_name.h"
 
 /* The space after the bracket shows that the entry had no `args`, as opposed to an empty one. */
 #define ADDED_ARGS_OPEN "[ \""

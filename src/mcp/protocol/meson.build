@@ -1,4 +1,5 @@
 sources += files(
+  'confirm_name.c',
   'events.c',
   'headers.c',
   'message.c',

@@ -82,12 +82,4 @@ struct mcp_write_name {
 /* For a tool that is known to write, so never NAME_READS. */
 struct mcp_write_name mcp_name_meaning_as_write(struct str name);
 
-enum { CONFIRM_NAME_SIZE = sizeof("counterfoil_confirm_01234567") };
-
-/*
- * Names the tool that confirms a held call: replaces `name`, which is empty at first, with one
- * derived from it and from `text`. Hosts' tool filters store the result.
- */
-void confirm_name_derive(char name[CONFIRM_NAME_SIZE], struct str text);
-
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "core/operation.h"
+#include "mcp/protocol/confirm_name.h"
 #include "mcp/protocol/span.h"
 #include "mcp/session/kind.h"
 

@@ -4,6 +4,7 @@
 #include "core/version_1/creation.h"
 #include "core/version_1/named_read.h"
 #include "core/version_1/sign_in.h"
+#include "core/inference.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 

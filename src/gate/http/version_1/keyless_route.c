@@ -20,6 +20,7 @@
 #include "gate/tunnel.h"
 #include "gate/version_1/request_kind.h"
 #include "gate/version_1/task_write.h"
+#include "gate/well_known.h"
 
 enum handling {
 	HANDLE_PROTECT,

@@ -260,19 +260,3 @@ struct mcp_write_name mcp_name_meaning_as_write(struct str name)
 		return (struct mcp_write_name){NAME_REPLACES_STATE, meaning};
 	return (struct mcp_write_name){meaning, meaning};
 }
-
-enum { DIGEST_BYTES = 4 };
-
-void confirm_name_derive(char name[CONFIRM_NAME_SIZE], struct str text)
-{
-	char digest[2 * DIGEST_BYTES + 1] = "";
-	struct hasher hasher;
-	struct hash hash;
-
-	hasher_init(&hasher);
-	hasher_add_part(&hasher, str_from(name));
-	hasher_add_part(&hasher, text);
-	hasher_end(&hasher, &hash);
-	hex_write(hash.bytes, DIGEST_BYTES, digest);
-	snprintf(name, CONFIRM_NAME_SIZE, "counterfoil_confirm_%s", digest);
-}

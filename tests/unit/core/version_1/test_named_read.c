@@ -1,5 +1,6 @@
 /* Shows which paths, parameters and bodies call a request a read, and which call it a write. */
 #include "core/version_1/named_read.h"
+#include "core/inference.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,11 +1,12 @@
 /*
- * Recognises a request for inference by its path and body together (see named_read.h).
+ * Recognises a request for inference by its path and body together (see inference.h).
  *
  * The body is read leniently, because a prompt may hold half a surrogate pair. If a field that
  * decides is ambiguous, as a duplicate is, the request stays a write.
  */
+#include "core/inference.h"
+
 #include "core/name_words.h"
-#include "core/version_1/named_read.h"
 #include "vendor_facts.h"
 #include "json/json.h"
 

@@ -1,0 +1,57 @@
+/* Recognises model inference and Git's smart HTTP protocol (see well_known.h). */
+#include "gate/well_known.h"
+
+#include "core/fingerprint/coding.h"
+#include "core/inference.h"
+#include "gate/headers.h"
+
+struct str sent_path(const struct exchange *exchange)
+{
+	struct str target = exchange->full_target;
+
+	return exchange->adoption ? str_of(target.at, str_find(target, '?'))
+				  : exchange->request.parts.path;
+}
+
+bool request_kind_is_inference(const struct settings *settings, const struct exchange *exchange)
+{
+	struct str coding = headers_value(&exchange->request, STR("Content-Encoding")), body;
+	struct fingerprint_error unused;
+	struct buf decoded;
+	struct arena mem;
+	struct media_type type;
+	bool is_inference;
+
+	arena_init(&mem, settings->limits.request_memory);
+	buf_init(&decoded, 0);
+	is_inference =
+		exchange_is_collected(exchange) && !reads_has_override(&exchange->request, &mem) &&
+		coding_decode(coding, exchange->body_text, settings->limits.max_arguments, &decoded,
+			      &body, &unused) == 0 &&
+		naming_is_inference(sent_path(exchange), body, &mem) &&
+		reads_media_type(&exchange->request, &type) &&
+		(media_type_kind(&type) == BODY_JSON || !reads_form_has_override(body, &mem));
+	buf_fini(&decoded);
+	arena_fini(&mem);
+	return is_inference;
+}
+
+static bool is_git(const struct http_request *request, const char *media_type, const char *ending)
+{
+	struct str path = request->parts.path;
+
+	return str_starts_with_nocase(headers_value(request, STR("Content-Type")),
+				      str_from(media_type)) &&
+	       str_ends_with(path, str_from(ending));
+}
+
+bool request_kind_is_git_push(const struct http_request *request)
+{
+	return is_git(request, "application/x-git-receive-pack-request", "/git-receive-pack");
+}
+
+bool request_kind_is_git_read(const struct http_request *request)
+{
+	return is_git(request, "application/x-git-upload-pack-request", "/git-upload-pack") ||
+	       is_git(request, "application/vnd.git-lfs+json", "/objects/batch");
+}
