@@ -52,7 +52,7 @@ static const struct endpoint *find_endpoint(struct str path)
 	return NULL;
 }
 
-bool naming_is_model_path(struct str path)
+bool inference_is_path(struct str path)
 {
 	return find_endpoint(path) != NULL;
 }
@@ -122,7 +122,7 @@ static bool may_act(const struct json_value *request, const struct json_value *i
 	       (input->type == JSON_ARRAY && any_item(input, enables_effect));
 }
 
-bool naming_is_inference(struct str path, struct str body, struct arena *mem)
+bool inference_is_request(struct str path, struct str body, struct arena *mem)
 {
 	const struct endpoint *endpoint = find_endpoint(path);
 	const struct json_value *input;

@@ -5,9 +5,9 @@
 #include "base/arena.h"
 
 /* Is it the path of a model's chat, embeddings or token count? Other APIs use such paths too. */
-bool naming_is_model_path(struct str path);
+bool inference_is_path(struct str path);
 
 /* Does a POST with this decoded body ask for inference and nothing else? False without memory. */
-bool naming_is_inference(struct str path, struct str body, struct arena *mem);
+bool inference_is_request(struct str path, struct str body, struct arena *mem);
 
 #endif

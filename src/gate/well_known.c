@@ -13,7 +13,7 @@ struct str sent_path(const struct exchange *exchange)
 				  : exchange->request.parts.path;
 }
 
-bool request_kind_is_inference(const struct settings *settings, const struct exchange *exchange)
+bool well_known_is_inference(const struct settings *settings, const struct exchange *exchange)
 {
 	struct str coding = headers_value(&exchange->request, STR("Content-Encoding")), body;
 	struct fingerprint_error unused;
@@ -28,7 +28,7 @@ bool request_kind_is_inference(const struct settings *settings, const struct exc
 		exchange_is_collected(exchange) && !reads_has_override(&exchange->request, &mem) &&
 		coding_decode(coding, exchange->body_text, settings->limits.max_arguments, &decoded,
 			      &body, &unused) == 0 &&
-		naming_is_inference(sent_path(exchange), body, &mem) &&
+		inference_is_request(sent_path(exchange), body, &mem) &&
 		reads_media_type(&exchange->request, &type) &&
 		(media_type_kind(&type) == BODY_JSON || !reads_form_has_override(body, &mem));
 	buf_fini(&decoded);
@@ -45,12 +45,12 @@ static bool is_git(const struct http_request *request, const char *media_type, c
 	       str_ends_with(path, str_from(ending));
 }
 
-bool request_kind_is_git_push(const struct http_request *request)
+bool well_known_is_git_push(const struct http_request *request)
 {
 	return is_git(request, "application/x-git-receive-pack-request", "/git-receive-pack");
 }
 
-bool request_kind_is_git_read(const struct http_request *request)
+bool well_known_is_git_read(const struct http_request *request)
 {
 	return is_git(request, "application/x-git-upload-pack-request", "/git-upload-pack") ||
 	       is_git(request, "application/vnd.git-lfs+json", "/objects/batch");

@@ -165,7 +165,7 @@ static bool may_be_harmless(const struct import *import, const struct import_wri
 	const struct node *body =
 		import_resolve(import, import_get(import, write->node, "requestBody"));
 
-	return write->is_shared || naming_is_model_path(write->route.pattern) ||
+	return write->is_shared || inference_is_path(write->route.pattern) ||
 	       text_contains_nocase(write->route.pattern, STR("graphql")) ||
 	       import_get(import, import_get(import, body, "content"),
 			  "application/merge-patch+json");

@@ -109,8 +109,8 @@ static bool is_read(const struct tapped_call *tapped, const struct payload *payl
 	       (payload_field(payload, STR("/grant_type"), mem, &unused) == 0 &&
 		(tapped->access != ACCESS_WRITE || settings_is_version_2(settings))) ||
 	       (request_kind_may_be_inference(exchange) &&
-		request_kind_is_inference(settings, exchange)) ||
-	       request_kind_is_git_read(&exchange->request);
+		well_known_is_inference(settings, exchange)) ||
+	       well_known_is_git_read(&exchange->request);
 }
 
 /* A profile lists the PUT and DELETE routes that are not idempotent. */
@@ -138,9 +138,8 @@ static enum marking mark_http(const struct tapped_call *tapped,
 	if (edit == EDIT_UNLISTED && request->profile.len &&
 	    (str_equal(request->method, STR("PUT")) || str_equal(request->method, STR("DELETE"))))
 		edit = EDIT_PLAIN;
-	return edit == EDIT_PLAIN || request_kind_is_git_push(&exchange->request)
-		       ? MARKED_IDEMPOTENT
-		       : MARKED_NOTHING;
+	return edit == EDIT_PLAIN || well_known_is_git_push(&exchange->request) ? MARKED_IDEMPOTENT
+										: MARKED_NOTHING;
 }
 
 static void describe_http(const struct tapped_call *tapped, struct arena *mem,

@@ -40,7 +40,7 @@ static enum report_kind why_unprotected(const struct pass_report *report)
 	const struct policy *policy = report->policy;
 
 	if (report->is_recorded || (policy->action && policy->action->is_natural) ||
-	    settings_is_version_2(policy->settings) || request_kind_is_git_push(http))
+	    settings_is_version_2(policy->settings) || well_known_is_git_push(http))
 		return REPORT_NONE;
 	if ((http->framing == HTTP_LENGTH && http->length > policy->max_body) ||
 	    report->exchange->body_text.len > policy->max_body)

@@ -262,8 +262,7 @@ bool request_kind_is_read(const struct request *request)
 /* Bedrock's SDKs and `curl -d` do not label the body as JSON, so any type will do. */
 bool request_kind_may_be_inference(const struct exchange *exchange)
 {
-	return naming_is_model_path(sent_path(exchange)) &&
-	       naming_of_head(exchange) != NAMING_WRITE;
+	return inference_is_path(sent_path(exchange)) && naming_of_head(exchange) != NAMING_WRITE;
 }
 
 /* A form whose head names no read is a token request, or an AWS query, which never gets 201. */

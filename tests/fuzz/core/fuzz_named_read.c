@@ -30,11 +30,11 @@ static void check_inference(struct str input)
 
 	arena_init(&mem, MEM_MAX);
 	buf_init(&hosted, MEM_MAX);
-	if (naming_is_inference(path, body, &mem)) {
-		require(naming_is_model_path(path));
+	if (inference_is_request(path, body, &mem)) {
+		require(inference_is_path(path));
 		buf_append_str(&hosted, STR("{\"tools\": [{\"type\": \"mcp\"}],"));
 		buf_append_str(&hosted, str_from_index(body, str_find(body, '{') + 1));
-		require(!naming_is_inference(path, buf_str(&hosted), &mem));
+		require(!inference_is_request(path, buf_str(&hosted), &mem));
 	}
 	buf_fini(&hosted);
 	arena_fini(&mem);

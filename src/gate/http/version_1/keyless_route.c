@@ -54,16 +54,16 @@ static enum handling handle_undeclared(const struct policy *policy, struct excha
 	bool may_be_query = access == ACCESS_BY_METHOD && exchange_has_body(exchange) &&
 			    text_contains_nocase(request->parts.path, STR("graphql"));
 
-	if (request_kind_is_git_read(request))
+	if (well_known_is_git_read(request))
 		return HANDLE_READ;
-	if (request_kind_is_git_push(request))
+	if (well_known_is_git_push(request))
 		return HANDLE_BYPASS;
 	if (access == ACCESS_BY_METHOD && pattern == PATTERN_NONE &&
 	    request_kind_may_be_inference(exchange)) {
 		if (!exchange->is_collecting &&
 		    request->length <= policy->settings->limits.max_arguments)
 			return HANDLE_PEEK_PROMPT;
-		if (request_kind_is_inference(policy->settings, exchange))
+		if (well_known_is_inference(policy->settings, exchange))
 			return HANDLE_PRESUMED_READ;
 	}
 	if (may_be_query && !exchange_is_collected(exchange))

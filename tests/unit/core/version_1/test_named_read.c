@@ -160,7 +160,7 @@ static void assert_inference(const struct model_request *rows, size_t count, boo
 		snprintf(body, sizeof(body), "{%s}", rows[i].fields);
 		for (char *quote = strchr(body, '\''); quote; quote = strchr(quote, '\''))
 			*quote = '"';
-		if (naming_is_inference(str_from(rows[i].path), str_from(body), &mem) != wanted)
+		if (inference_is_request(str_from(rows[i].path), str_from(body), &mem) != wanted)
 			fail_msg("%s %s: wanted %d", rows[i].path, body, wanted);
 	}
 	arena_fini(&mem);
