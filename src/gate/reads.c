@@ -391,6 +391,12 @@ static bool resembles_graphql(const struct settings_upstream *upstream, struct s
 	return false;
 }
 
+bool reads_may_match(const struct settings_route *entry, struct str method, struct str path)
+{
+	return str_equal(entry->method, method) && (route_matches(&entry->route, path, NULL) ||
+						    route_is_mistakable(&entry->route, NULL, path));
+}
+
 bool reads_is_graphql(const struct settings_upstream *upstream, struct str path)
 {
 	return graphql_route(upstream, path) || resembles_graphql(upstream, path);

@@ -60,6 +60,9 @@ static inline bool reads_action_applies(const struct settings *settings,
 /* Does `reads` list this method and normalised path, and `graphql` not? */
 bool reads_lists(const struct settings_upstream *upstream, struct str method, struct str path);
 
+/* Is it this entry's method and normalised path, or could a lenient router take it for that? */
+bool reads_may_match(const struct settings_route *entry, struct str method, struct str path);
+
 /* Is this normalised path a `graphql` route, or could a lenient router take it for one? */
 bool reads_is_graphql(const struct settings_upstream *upstream, struct str path);
 

@@ -6,6 +6,8 @@
  */
 #include "drill/command/describe.h"
 
+#include "core/inference.h"
+#include "core/path.h"
 #include "core/text.h"
 #include "drill/command/shape.h"
 #include "gate/operations.h"
@@ -96,7 +98,7 @@ static bool describe_mcp(struct tapped_call *tapped, struct arena *mem, struct t
 	return true;
 }
 
-/* By a pattern, or as a GraphQL query, OAuth token request, model inference or Git fetch. */
+/* A GraphQL query, OAuth token request, model inference or Git fetch. */
 static bool is_read(const struct tapped_call *tapped, const struct payload *payload,
 		    struct arena *mem)
 {
@@ -104,24 +106,59 @@ static bool is_read(const struct tapped_call *tapped, const struct payload *payl
 	struct exchange *exchange = tapped->exchange;
 	struct str unused;
 
-	return request_kind_pattern(exchange) == PATTERN_READ ||
-	       reads_is_graphql_query(settings, exchange) ||
+	return reads_is_graphql_query(settings, exchange) ||
 	       (payload_field(payload, STR("/grant_type"), mem, &unused) == 0 &&
 		(tapped->access != ACCESS_WRITE || settings_is_version_2(settings))) ||
-	       (request_kind_may_be_inference(exchange) &&
+	       (str_equal(exchange->request.method, STR("POST")) &&
+		inference_is_path(sent_path(exchange)) &&
 		well_known_is_inference(settings, exchange)) ||
 	       well_known_is_git_read(&exchange->request);
 }
 
+/* Does `creates` list it, or a route that a lenient router could take it for? */
+static bool may_create(const struct settings_upstream *upstream, const struct http_request *http,
+		       struct arena *mem)
+{
+	struct fingerprint_error unused;
+	struct str path;
+
+	if (path_normalise(http->parts.path, mem, &path, &unused) != 0)
+		return upstream->creates.count > 0;
+	for (size_t i = 0; i < upstream->creates.count; i++) {
+		if (reads_may_match(&upstream->creates.routes[i], http->method, path))
+			return true;
+	}
+	return false;
+}
+
 /* A profile lists the PUT and DELETE routes that are not idempotent. */
+static bool may_repeat(const struct tapped_call *tapped, const struct traced_request *request,
+		       struct arena *mem)
+{
+	const struct policy *policy = &tapped->policy;
+	struct exchange *exchange = tapped->exchange;
+	enum edit_kind edit = EDIT_UNLISTED;
+
+	if (!settings_is_version_2(policy->settings))
+		edit = edits_classify_exchange(policy, exchange,
+					       request_kind_matches_idempotent(exchange));
+	if (edit != EDIT_UNLISTED)
+		return edit == EDIT_PLAIN;
+	return request->profile.len &&
+	       (str_equal(request->method, STR("PUT")) ||
+		str_equal(request->method, STR("DELETE"))) &&
+	       !may_create(policy_upstream(policy), &exchange->request, mem);
+}
+
 static enum marking mark_http(const struct tapped_call *tapped,
 			      const struct traced_request *request, struct arena *mem)
 {
 	const struct policy *policy = &tapped->policy;
 	struct exchange *exchange = tapped->exchange;
-	enum pattern_kind pattern = exchange ? request_kind_pattern(exchange) : PATTERN_NONE;
-	enum edit_kind edit;
+	enum pattern_kind pattern = PATTERN_NONE;
 
+	if (exchange && !settings_is_version_2(policy->settings))
+		pattern = request_kind_pattern(exchange);
 	if (tapped->access == ACCESS_READ ||
 	    (tapped->access != ACCESS_WRITE && request_method_is_safe(request->method)))
 		return MARKED_READ;
@@ -132,14 +169,11 @@ static enum marking mark_http(const struct tapped_call *tapped,
 		return policy->action->is_natural ? MARKED_IDEMPOTENT : MARKED_NAMED;
 	if (!exchange)
 		return MARKED_NOTHING;
-	if (is_read(tapped, &request->payload, mem))
+	if (pattern == PATTERN_READ || is_read(tapped, &request->payload, mem))
 		return MARKED_READ;
-	edit = edits_classify_exchange(policy, exchange, request_kind_matches_idempotent(exchange));
-	if (edit == EDIT_UNLISTED && request->profile.len &&
-	    (str_equal(request->method, STR("PUT")) || str_equal(request->method, STR("DELETE"))))
-		edit = EDIT_PLAIN;
-	return edit == EDIT_PLAIN || well_known_is_git_push(&exchange->request) ? MARKED_IDEMPOTENT
-										: MARKED_NOTHING;
+	return may_repeat(tapped, request, mem) || well_known_is_git_push(&exchange->request)
+		       ? MARKED_IDEMPOTENT
+		       : MARKED_NOTHING;
 }
 
 static void describe_http(const struct tapped_call *tapped, struct arena *mem,

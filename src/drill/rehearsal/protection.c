@@ -153,8 +153,6 @@ static bool needs_key(const struct saying *saying)
 
 static void say_token(struct saying *saying)
 {
-	enum without_token mode = keyless_mode_of(saying->settings, saying->action);
-
 	if (saying->action->is_natural)
 		holds(saying,
 		      "No idempotency key is needed: the request is inherently idempotent.");
@@ -165,7 +163,8 @@ static void say_token(struct saying *saying)
 	else if (saying->action->contract == CONTRACT_BUSINESS_KEY && !needs_key(saying))
 		holds(saying, "No idempotency key is needed. A different request with the same "
 			      "business key is rejected.");
-	else if (!needs_key(saying) && mode != WITHOUT_TOKEN_OBSERVE)
+	else if (!needs_key(saying) &&
+		 keyless_mode_of(saying->settings, saying->action) != WITHOUT_TOKEN_OBSERVE)
 		holds(saying, "Each idempotency key executes at most once. Without a key, only an "
 			      "identical request is recognised as a retry.");
 	else if (needs_key(saying))

@@ -93,7 +93,8 @@ static void run_key_missing(struct scene *scene)
 		scene_skip(scene, "the action needs no idempotency key");
 		return;
 	}
-	if (keyless_generates(keyless_mode_of(scene->settings, scene->action))) {
+	if (!settings_is_version_2(scene->settings) &&
+	    keyless_generates(keyless_mode_of(scene->settings, scene->action))) {
 		scene_skip(scene, "without_token lets the gateway generate a key");
 		return;
 	}

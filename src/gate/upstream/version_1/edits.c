@@ -172,13 +172,6 @@ static bool has_exception(struct inspection *inspection, const struct settings_r
 
 /* Routes */
 
-static bool may_match(const struct inspection *inspection, const struct settings_route *entry)
-{
-	return str_equal(entry->method, inspection->method) &&
-	       (route_matches(&entry->route, inspection->path, NULL) ||
-		route_is_mistakable(&entry->route, NULL, inspection->path));
-}
-
 static bool has_override(struct inspection *inspection)
 {
 	return reads_form_has_override(inspection->form, &inspection->mem) ||
@@ -192,13 +185,14 @@ static enum edit_kind classify_route(struct inspection *inspection, bool is_list
 
 	for (size_t i = 0; i < upstream->creates.count; i++) {
 		if (!reads_is_safe_method(inspection->method) &&
-		    may_match(inspection, &upstream->creates.routes[i]))
+		    reads_may_match(&upstream->creates.routes[i], inspection->method,
+				    inspection->path))
 			return EDIT_CREATES;
 	}
 	for (size_t i = 0; i < upstream->edits.count; i++) {
 		const struct settings_route *edit = &upstream->edits.routes[i];
 
-		if (!may_match(inspection, edit))
+		if (!reads_may_match(edit, inspection->method, inspection->path))
 			continue;
 		if (has_exception(inspection, edit) || has_override(inspection))
 			return EDIT_CREATES;
