@@ -40,8 +40,8 @@ static bool is_edit(const struct plan_facts *facts)
 		.is_listed = facts->is_edit,
 	};
 
-	return !facts->policy->action && stored->method.len &&
-	       edits_classify(facts->policy, &request) == EDIT_PLAIN;
+	return !settings_is_version_2(facts->policy->settings) && !facts->policy->action &&
+	       stored->method.len && edits_classify(facts->policy, &request) == EDIT_PLAIN;
 }
 
 static bool has_probe(const struct plan_facts *facts)
@@ -145,20 +145,22 @@ static bool may_race_with_retry(const struct plan_facts *facts)
 	       !policy_upstream(facts->policy)->is_implicit;
 }
 
-/* Any write that `undeclared: keyed` protects may be an edit, also once the file has changed. */
-static bool is_keyed(const struct plan_facts *facts)
+/* In version 2, any write without an action may be an edit, also once the file has changed. */
+static bool may_be_edit(const struct plan_facts *facts)
 {
 	const struct store_operation *write = facts->operation;
 
-	return policy_is_keyed(facts->policy) ||
-	       (!write->action.len &&
+	if (policy_is_keyed(facts->policy))
+		return true;
+	return !write->action.len &&
+	       ((settings_is_version_2(facts->policy->settings) && !facts->policy->action) ||
 		header_digests_flags(write->header_digests) & HEADERS_SECTIONS);
 }
 
 static bool needs_retry(const struct plan_facts *facts)
 {
 	return facts->policy->downstream_key.is_retry_only || facts->operation->is_stopped ||
-	       is_keyed(facts) ||
+	       may_be_edit(facts) ||
 	       (profile_key_applies(facts->policy) &&
 		(may_race_with_retry(facts) || is_edit(facts)));
 }
