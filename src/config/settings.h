@@ -286,6 +286,7 @@ enum settings_error_format { SETTINGS_ERRORS_PROBLEM, SETTINGS_ERRORS_JSON };
 struct settings {
 	uint32_t version;   /* of the file */
 	bool lacks_version; /* so version 1 applies by default */
+	bool is_built_in;   /* they are the built-in version 2 file's */
 
 	/* Listeners and files. A reload cannot change these. */
 	struct settings_address listen; /* the data listener */
@@ -503,6 +504,11 @@ struct settings_override {
 	const char *store;    /* --store */
 	bool is_background;   /* --background: no data listener, so no upstream is needed */
 	bool hides_link;      /* --no-sign-in-link */
+	enum {
+		BUILT_IN_NOWHERE,     /* without a file, version 1's defaults apply */
+		BUILT_IN_FOR_GATEWAY, /* the built-in version 2 file applies instead */
+		BUILT_IN_FOR_ALL,     /* also to the commands that attach without a file */
+	} built_in;
 	const struct settings_run_upstream *run_upstreams;
 	size_t run_upstream_count;
 	struct str environment;	    /* NAME=value, each with a NUL; `at` NULL: this process's */

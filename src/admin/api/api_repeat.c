@@ -31,6 +31,14 @@ static const char *why_key_stays(const struct store_command *command)
 	return NULL;
 }
 
+static bool sends_retries(const struct api_call *call, const struct store_operation *operation)
+{
+	const struct settings *settings = gate_settings_of(call->admin->gate, operation);
+
+	return operation->is_version_2 ||
+	       (settings_is_version_2(settings) && !settings->is_built_in);
+}
+
 static void permitted(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
@@ -68,9 +76,7 @@ static void permitted(struct store_command *command)
 		json_pair(&json, "allows", STR("business_key"));
 	else if (command->operation.origin.flags & ORIGIN_TASK)
 		json_pair(&json, "scope", STR("task"));
-	if (command->frees_key && !command->permit &&
-	    (command->operation.is_version_2 ||
-	     settings_is_version_2(gate_settings_of(call->admin->gate, &command->operation)))) {
+	if (command->frees_key && !command->permit && sends_retries(call, &command->operation)) {
 		json_name(&json, "sends_retries");
 		json_boolean(&json, true);
 	}

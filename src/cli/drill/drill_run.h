@@ -20,6 +20,7 @@ struct drill_run {
 	char *const *command;
 	const char *file;   /* the configuration's absolute path; or NULL */
 	bool is_remembered; /* it is the data directory's last one, and not in `options` */
+	bool is_built_in;   /* without a file, the command gets the built-in version 2 file */
 	const struct stored_credentials *credentials; /* or NULL */
 	enum {
 		DRILL_RUN_DISCOVERY, /* writes are only recorded; the command has the terminal */

@@ -64,9 +64,12 @@ static void isolate_without_keys(struct settings *settings)
 	}
 }
 
+/* Only in the flow does a write keep its profile's action, which init reports. */
 static void only_record(struct settings *settings)
 {
 	isolate_without_keys(settings);
+	for (size_t i = 0; i < settings->action_count; i++)
+		settings->actions[i].is_key_optional = false;
 	settings->undeclared = SETTINGS_UNDECLARED_RECORD;
 }
 
@@ -107,10 +110,12 @@ static int serve(const struct drill_run *drill, const char *data, struct trace *
 							    [DRILL_RUN_BASELINE] =
 								    isolate_without_keys,
 							    [DRILL_RUN_CASE] = isolate};
-	const struct settings_override overrides = {.admin = "127.0.0.1:0",
-						    .data = data,
-						    .is_background = true,
-						    .adjust = adjust[drill->kind]};
+	const struct settings_override overrides = {
+		.admin = "127.0.0.1:0",
+		.data = data,
+		.is_background = true,
+		.built_in = drill->is_built_in ? BUILT_IN_FOR_ALL : BUILT_IN_FOR_GATEWAY,
+		.adjust = adjust[drill->kind]};
 	struct drill_run_gateway own = {drill, trace};
 	char path[PATH_MAX];
 	sigset_t none;

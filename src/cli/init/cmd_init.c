@@ -222,7 +222,6 @@ static bool read_options(const struct command_call *call, struct drill_run *dril
 			drill_run_add_option(drill, "--host",
 					     arena_str(choices->mem, str_from(host)).at);
 	}
-	drill_run_add_option(drill, "--observe", NULL);
 	return true;
 }
 
@@ -348,6 +347,9 @@ static int discover(const struct command_call *call, const char *file, const cha
 				       GIVE_HOSTS ". For a local MCP server, give --protect");
 	if (choices.all.is_version_2 && !getenv("HOME"))
 		return command_misused(call->command, INIT_OUTPUT_NEEDS_HOME);
+	drill.is_built_in = choices.all.is_version_2;
+	if (!choices.all.is_version_2)
+		drill_run_add_option(&drill, "--observe", NULL);
 	choices.all.notes = (struct init_notes){mem, .is_collecting = line_columns(stdout) > 0};
 	trace->lists_reads = true;
 	trace->marker_of = call->options[OPTION_MARKER] ? init_choices_marker : NULL;

@@ -35,6 +35,8 @@ enum {
 };
 
 /* What one load is made of. */
+#define BUILT_IN_FILE "version: 2\nundeclared: record\n"
+
 struct source {
 	struct str text;
 	const char *name; /* NULL: there is no file */
@@ -45,6 +47,11 @@ struct source {
 
 static int load_tree(const struct source *source, struct arena *tree,
 		     struct settings_report *report, struct settings **out_settings);
+
+static bool is_built_in(const struct source *source)
+{
+	return !source->name && source->overrides && source->overrides->built_in;
+}
 
 int settings_load(const char *file, const struct settings_override *overrides,
 		  struct settings **out_settings, struct settings_report *report)
@@ -58,7 +65,7 @@ int settings_load(const char *file, const struct settings_override *overrides,
 	arena_init(&tree, TREE_MEMORY_MAX);
 	if (file)
 		r = file_read(file, SETTINGS_FILE_MAX, &text, report);
-	source.text = buf_str(&text);
+	source.text = is_built_in(&source) ? STR(BUILT_IN_FILE) : buf_str(&text);
 	if (r == 0)
 		r = load_tree(&source, &tree, report, out_settings);
 	arena_fini(&tree);
@@ -258,12 +265,13 @@ static int make_tree(const struct source *source, struct surroundings *surroundi
 
 	if (source->text.len > SETTINGS_FILE_MAX)
 		return report_too_large(report, source->name);
-	if (!source->name) {
+	if (!source->name && !source->text.len) {
 		root = node_new(tree, NODE_MAP, nowhere, STR(""));
 		if (!root)
 			return fail(FAIL_MEMORY);
 	} else {
-		r = yaml_read(source->text, source->name, tree, report, &root);
+		r = yaml_read(source->text, source->name ? source->name : "the built-in file", tree,
+			      report, &root);
 		if (r != 0)
 			return r;
 	}
@@ -396,6 +404,7 @@ static int load_tree(const struct source *source, struct arena *tree,
 	if (!settings)
 		return fail(FAIL_MEMORY);
 	arena_init(&settings->mem, SETTINGS_MEMORY_MAX);
+	settings->is_built_in = is_built_in(source);
 	reading.warnings_tail = &settings->warnings;
 	surround(source, &surroundings);
 	r = make_tree(source, &surroundings, tree, report, &reading.root,

@@ -156,7 +156,8 @@ static void raise_file_limit(struct gate *gate)
 
 static int load_no_settings(struct gate *gate)
 {
-	const struct settings_override overrides = {.is_background = true};
+	const struct settings_override overrides = {.is_background = true,
+						    .built_in = BUILT_IN_FOR_GATEWAY};
 	struct settings_report report;
 	int r;
 
