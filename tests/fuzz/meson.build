@@ -37,6 +37,7 @@ fuzz_targets = [
   'core/field_digests',
   'core/form_tree',
   'core/graphql',
+  'core/inference',
   'core/key_definition',
   'core/marker',
   'core/marker_filter',

@@ -1,10 +1,8 @@
 /* Any bytes as a path, a query and a body. A path cannot outvote a body that says "write". */
-#include "base/buf.h"
 #include "base/err.h"
 #include "core/version_1/creation.h"
 #include "core/version_1/named_read.h"
 #include "core/version_1/sign_in.h"
-#include "core/inference.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
@@ -17,26 +15,6 @@ static void check_body(enum body_kind kind, struct str body)
 	arena_init(&mem, MEM_MAX);
 	if (naming_of_body(kind, body, NAMING_NONE, &mem) == NAMING_WRITE)
 		require(naming_of_body(kind, body, NAMING_READ, &mem) == NAMING_WRITE);
-	arena_fini(&mem);
-}
-
-/* The first line is the path. No field of the body can cancel a hosted tool that precedes it. */
-static void check_inference(struct str input)
-{
-	struct str path = str_cut(input, str_find(input, '\n'));
-	struct str body = str_from_index(input, path.len);
-	struct arena mem;
-	struct buf hosted;
-
-	arena_init(&mem, MEM_MAX);
-	buf_init(&hosted, MEM_MAX);
-	if (inference_is_request(path, body, &mem)) {
-		require(inference_is_path(path));
-		buf_append_str(&hosted, STR("{\"tools\": [{\"type\": \"mcp\"}],"));
-		buf_append_str(&hosted, str_from_index(body, str_find(body, '{') + 1));
-		require(!inference_is_request(path, buf_str(&hosted), &mem));
-	}
-	buf_fini(&hosted);
 	arena_fini(&mem);
 }
 
@@ -71,7 +49,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	require(!sign_in_is_name(input) || size > 0);
 	check_body(BODY_FORM, input);
 	check_body(BODY_JSON, input);
-	check_inference(input);
 	check_task(input);
 	return 0;
 }

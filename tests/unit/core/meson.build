@@ -22,6 +22,7 @@ foreach file : [
     'test_backoff.c',
     'test_caller.c',
     'test_graphql_lexer.c',
+    'test_inference.c',
     'test_operation.c',
     'test_outcome.c',
     'test_path_mask.c',
