@@ -1,6 +1,7 @@
 foreach file : [
     'background/test_background.c',
     'background/test_plan.c',
+    'background/test_plan_undeclared.c',
     'background/test_steps.c',
     'caller/test_account.c',
     'caller/test_body_fields.c',
