@@ -305,6 +305,13 @@ def config(upstream, **sections):
     return {'upstreams': {'default': default}, **sections}
 
 
+def config_file(directory, upstream, **sections):
+    """Writes the same as a version 2 file, for a command that the test starts itself. Returns its path."""
+    file = pathlib.Path(directory) / 'gateway.yaml'
+    file.write_text(json_module.dumps({'version': 2, **config(upstream, **sections)}))
+    return file
+
+
 def head_lines(token=None, account=None, headers=(), json=None):
     """The header lines `Gate.request()` sends, for tests that write their own requests."""
     lines = list(headers.items()) if isinstance(headers, dict) else list(headers)

@@ -1,7 +1,7 @@
 """A client that sends no idempotency key, and that can wait for a response or leave without it."""
 import json
 
-from .gate import head_lines
+from .gate import config, head_lines
 from .upstream import Hold, held
 from .waiting import eventually
 
@@ -51,6 +51,12 @@ class Keyless:
     @property
     def effects(self):
         return self.upstream.effects(self.path)
+
+
+def by_content(upstream, **sections):
+    """Settings in which the content of each POST to /v1/NAME is its business key."""
+    return config(upstream, version=2, accounts={'from': 'credential'},
+                  actions={'write': {'route': 'POST /v1/{name}', 'unique': {'per': 'content'}}}, **sections)
 
 
 def assert_ran(response):

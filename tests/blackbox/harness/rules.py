@@ -29,8 +29,8 @@ def needed(**more):
     return text(required=True, **more)
 
 
-def money():
-    return {'amount': {'type': 'money', 'currency': 'currency', 'required': True, 'minimum': 1},
+def money(**more):
+    return {'amount': {'type': 'money', 'currency': 'currency', 'required': True, 'minimum': 1, **more},
             'currency': needed()}
 
 

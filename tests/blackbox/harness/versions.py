@@ -69,7 +69,7 @@ def upgraded(settings, version):
     actions.update(settings.pop('x-version-2-actions', {}))
     for upstream in settings['upstreams'].values():
         upstream.setdefault('pause', False)  # one test's faults would pause the next test's writes
-        if 'credential' in upstream:
+        if upstream.keys() & {'credential', 'client_certificate'}:
             upstream.setdefault('accounts', 'all')
     profile = settings['upstreams'].get('default', {}).get('profile')
     if not profile:
