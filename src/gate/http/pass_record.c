@@ -146,6 +146,21 @@ static void add_run(struct request *request, struct recorded_write *write)
 		intercepted_name_operation(request->owner, request->input.body, &write->place);
 }
 
+/* Becomes the fingerprint, by which operators see that one request was executed twice. */
+static void hash_content(struct pass_record *record, struct hash *out)
+{
+	const struct request *request = &record->request;
+	struct hasher hasher = hasher_of(request->input.method);
+	const struct hash large = hasher_result(&record->bytes);
+
+	hasher_add_part(&hasher, request->input.target);
+	header_digests_hash(&request->headers, 1u << HEADER_UNKNOWN | 1u << HEADER_CREDENTIAL,
+			    &hasher);
+	hasher_add_part(&hasher, record->is_large ? str_of((const char *)large.bytes, HASH_SIZE)
+						  : request->input.body);
+	hasher_end(&hasher, out);
+}
+
 /* In version 2, only a run that prints a report compares its writes. */
 static struct recording *begin_compared(struct pass_record *record, struct recorded_write write)
 {
@@ -201,7 +216,9 @@ void pass_record_begin(struct pass_record *record)
 		write.attempt.task = exchange->job.task;
 	if (exchange->job.attempt.len)
 		write.attempt.run = exchange->job.attempt;
-	if (!settings_is_version_2(request->policy.settings))
+	if (settings_is_version_2(request->policy.settings))
+		hash_content(record, &write.content);
+	else
 		version_1_record(request, record->is_large ? &record->bytes : NULL, &digests,
 				 &write);
 	if (settings_is_version_2(request->policy.settings) && write.run &&
