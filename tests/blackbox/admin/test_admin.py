@@ -4,7 +4,7 @@ import re
 import pytest
 
 from harness.client import assert_problem
-from harness.gate import command
+from harness.gate import command, config_file
 from harness.metrics import samples
 from harness.upstream import drop
 from harness.waiting import eventually
@@ -166,7 +166,7 @@ def test_a_body_is_one_object(gate, path, token, body):
 
 def test_an_open_address_needs_tls(upstream, tmp_path):
     # Shows that the admin listener does not leave this machine by mistake.
-    done = command('serve', '--upstream', upstream.url, '--listen', '127.0.0.1:0',
+    done = command('serve', '--config', config_file(tmp_path, upstream), '--listen', '127.0.0.1:0',
                    '--admin', '0.0.0.0:0', '--data', tmp_path / 'data')
     assert done.returncode == 2
     assert 'admin' in done.stderr.lower()

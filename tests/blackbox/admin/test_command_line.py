@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from harness.gate import BINARY, command
+from harness.gate import BINARY, command, config_file
 
 
 def test_version():
@@ -64,19 +64,6 @@ def test_help_is_grouped_by_job():
     assert 'MCP' in text.splitlines()[2] and max(map(len, text.splitlines())) <= 80
 
 
-@pytest.mark.parametrize('name', ['run', 'mcp', 'drill'])
-def test_help_lists_the_options_that_version_2_rejects_last(name, tmp_path):
-    (tmp_path / 'file.yaml').write_text('version: 2\n')
-    current, old = command('help', name).stdout.split('\nVersion 1 options:\n')
-    options = re.findall(r'^  (--\S+)( [A-Z]+)?', old, re.M)
-    assert len(options) > 5
-    for option, value in options:
-        values = {'': [], ' DURATION': ['1m'], ' PATTERN': ['tool:pay']}[value]
-        done = command(name, '--config', tmp_path / 'file.yaml', option, *values,
-                       *['--wrap'] * (name == 'mcp'), '--', 'true')
-        assert 'is a version 2 file' in done.stderr and option not in current
-
-
 @pytest.mark.parametrize('words', ['serve', 'stop', 'drill -- sh agent.sh', 'run --data data -- true',
                                    'mcp --data data --wrap -- cat'])
 def test_a_file_that_is_not_given_is_named_and_not_read(words, tmp_path):
@@ -113,7 +100,7 @@ def test_serve_with_a_port_that_is_taken(upstream, tmp_path):
     # Shows that a port in use is an error with the address in it, not a crash or a wait.
     with socket.create_server(('127.0.0.1', 0)) as taken:
         port = taken.getsockname()[1]
-        done = command('serve', '--upstream', upstream.url, '--listen', f'127.0.0.1:{port}',
+        done = command('serve', '--config', config_file(tmp_path, upstream), '--listen', f'127.0.0.1:{port}',
                        '--admin', '127.0.0.1:0', '--data', tmp_path / 'data')
     assert done.returncode == 1 and str(port) in done.stderr
 
@@ -123,13 +110,14 @@ upstreams:
   default: {url: http://127.0.0.1:9000, tmeout: 1s}
 tokens:
   retention: soon
-  required: perhaps
+  tombstones: perhaps
 limits:
   max_body: -1
 undeclared: maybe
 lisen: 127.0.0.1:8080
+version: 2
 """
-WRONG_AT = {2: 'tmeout', 4: 'retention', 5: 'required', 7: 'max_body', 8: 'undeclared', 9: 'lisen'}
+WRONG_AT = {2: 'tmeout', 4: 'retention', 5: 'tombstones', 7: 'max_body', 8: 'undeclared', 9: 'lisen'}
 
 
 def check(tmp_path, text):
@@ -164,19 +152,19 @@ def test_serve_says_the_same(tmp_path):
     'upstreams: {default: {url: http://127.0.0.1:9}}\nupstreams: {}\n',
     'upstreams: {default: {url: http://127.0.0.1:9}}\ntokens: {retention: 1h, retention: 2h}\n',
     'upstreams: {default: {url: http://127.0.0.1:9}}\nlimits: [1, 2]\n',
-    'upstreams: {default: {url: http://127.0.0.1:9}}\nprotect: POST\n',
+    'upstreams: {default: {url: http://127.0.0.1:9}}\nreads: POST\n',
     'a: &a [*a, *a]\n', '\t: x\n', 'upstreams: {default: {url: http://user:pass@127.0.0.1:9}}\n',
 ])
 def test_check_refuses(tmp_path, text):
     # Shows that files that are no configuration are refused with a message, never a crash.
-    done = check(tmp_path, text)
+    done = check(tmp_path, f'version: 2\n{text}' if ':' in text else text)
     assert done.returncode in (1, 2), done
     assert 'some.yaml' in done.stderr
 
 
 def test_check_accepts(tmp_path):
     # Shows that a small good file is good.
-    done = check(tmp_path, 'version: 1\nupstreams: {default: {url: "http://127.0.0.1:9000"}}\n')
+    done = check(tmp_path, 'version: 2\nupstreams: {default: {url: "http://127.0.0.1:9000"}}\n')
     assert done.returncode == 0, done.stderr
     assert done.stderr == ''
 
@@ -194,9 +182,9 @@ def test_check_as_json(tmp_path):
 
 def test_the_example_is_good(tmp_path):
     # Shows that the example passes its own check, and that it speaks of the contract's settings.
-    example = command('config', 'example')
+    example = command('config', 'example', '--version', '2')
     assert example.returncode == 0
-    for word in ('upstreams', 'retention', 'tombstones', 'max_body', 'max_response', 'protect', 'undeclared'):
+    for word in ('upstreams', 'retention', 'tombstones', 'max_body', 'max_response', 'actions', 'undeclared'):
         assert word in example.stdout
     assert check(tmp_path, example.stdout).returncode == 0
 
@@ -223,7 +211,7 @@ def test_check_loads_certificates(tmp_path, certs, wrong):
     if wrong in files:
         files[wrong] = tmp_path / 'broken.pem'
         files[wrong].write_text('no PEM\n')
-    done = check(tmp_path, 'upstreams: {default: {url: http://127.0.0.1:9000}}\n'
+    done = check(tmp_path, 'version: 2\nupstreams: {default: {url: http://127.0.0.1:9000}}\n'
                  f'admin_tls: {{certificate: {files["certificate"]}, key: {files["key"]}}}\n')
     assert done.returncode == (0 if wrong == 'neither' else 2), done
     assert ('broken.pem' in done.stderr) == (wrong != 'neither')
@@ -237,6 +225,6 @@ def test_check_a_directory(tmp_path):
 
 def test_a_data_directory_that_cannot_be_made(upstream, tmp_path):
     # Shows that it is said what to make, and that this is a message and no failure of the store.
-    done = command('serve', '--upstream', upstream.url, '--data', tmp_path / 'absent' / 'data')
+    done = command('serve', '--config', config_file(tmp_path, upstream), '--data', tmp_path / 'absent' / 'data')
     assert done.returncode == 1 and 'create its parent directory' in done.stderr
     assert '"failure"' not in done.stderr

@@ -8,7 +8,6 @@ import pytest
 from approvals.test_notify import KEY, secret_file
 from harness.changes import reload
 from harness.gate import command
-from harness.keyless import Keyless
 from harness.people import Person, cli, person
 from harness.periods import within_one_day  # noqa: F401
 from harness.postgres import ON_POSTGRES, sql, store_settings
@@ -102,11 +101,9 @@ def assert_nothing_remains(gate, write):
     assert verified.returncode == 0, verified
 
 
-@pytest.mark.every_case
-@pytest.mark.parametrize('version', [1, 2])
-def test_no_view_or_row_has_the_values(start_gate, api, version):
+def test_no_view_or_row_has_the_values(start_gate, api):
     # The write has an approval, a lock, a probe, and a response too large for PostgreSQL's operation row.
-    gate = start_gate(None, file(api, version, approval={'when': 'always', 'summary': 'Pay {email}'},
+    gate = start_gate(None, file(api, approval={'when': 'always', 'summary': 'Pay {email}'},
                                  lock={'on': ['email']}, probe=PROBE))
     api.plan('/pay', answer(201, [('Content-Type', 'application/json'), ('X-Customer', EMAIL)],
                             json.dumps(RESULT | {'terms': 'x ' * 5000}).encode()))
@@ -243,21 +240,6 @@ def test_changed_file_still_sees_the_key(start_gate, api):
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('is_erased_first', [True, False])
-def test_version_1_key_moves_to_version_2(start_gate, api, is_erased_first):
-    # Without the summary, which shows how such a key was made.
-    gate = start_gate(None, file(api, 1))
-    write = pay(gate, 'first')
-    if is_erased_first:
-        erase(gate, write)
-    assert 'config accept' in reload(gate, file(api, unique={'by': ['email']}))
-    assert not reload(gate, file(api, name='renamed', unique={'by': ['order', 'email']}))
-    erase(gate, write)
-    gate.stop()
-    assert pay(gate.restart()).status == 410 and api.effects('/pay') == 1
-
-
-@pytest.mark.every_case
 @pytest.mark.parametrize('result', [RESULT, {}], ids=['reference', 'none'])
 @pytest.mark.parametrize('probe', [PROBE, None], ids=['declared', 'late'])
 def test_probe_does_not_take_an_erased_result(start_gate, api, probe, result):
@@ -281,19 +263,6 @@ def test_erased_result_of_another_key_holds_a_write(start_gate, api):
     erase(gate, pay(gate))
     assert [pay(gate, order='order', wait=60).state for _ in range(2)] == ['unknown'] * 2
     assert api.effects('/pay') == 2
-
-
-def test_version_1_write_without_a_key(start_gate, api):
-    # It still stops a possible repeat, but no longer stores that request.
-    gate = start_gate(api, {'without_token': 'generate', 'upstreams': {'default': {'url': api.url}}, 'actions': {
-        'pay': {'route': 'POST /pay', 'repeatable': False}}, 'audit': AUDIT})
-    client = Keyless(gate, api, CLIENT, '/pay')
-    write = client.write(name=EMAIL)
-    assert client.write(name=EMAIL).slug == 'possible-repeat'
-    eventually(lambda: EMAIL in op(gate, 'show', write.operation))
-    erase(gate, write)
-    assert client.write(name=EMAIL).slug == 'possible-repeat' and client.effects == 1
-    assert_nothing_remains(gate, write)
 
 
 def test_backup_has_the_values_of_its_time(start_gate, api, tmp_path):

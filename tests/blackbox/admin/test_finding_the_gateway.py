@@ -15,7 +15,7 @@ ACTIONS = {'paint': {'route': 'POST /paint', 'fields': {'colour': needed(enum=['
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
-    return ruled(upstream, ACTIONS, undeclared='protect')
+    return ruled(upstream, ACTIONS)
 
 
 def ids(done):
@@ -102,10 +102,10 @@ def test_call_takes_json_but_no_data_directory(gate, upstream, path, token, tmp_
 
 
 def test_the_example_points_to_a_short_valid_starter(tmp_path):
-    assert 'config example --starter' in command('config', 'example').stdout.splitlines()[0]
+    assert 'example --version 2 --starter' in command('config', 'example', '--version', '2').stdout.splitlines()[0]
     starter = tmp_path / 'gate.yaml'
-    starter.write_text(command('config', 'example', '--starter').stdout)
-    assert len(starter.read_text().splitlines()) < 25
+    starter.write_text(command('config', 'example', '--version', '2', '--starter').stdout)
+    assert len(starter.read_text().splitlines()) < 40
     assert command('config', 'check', '--config', starter).stdout == f'{starter} is valid\n'
 
 

@@ -13,7 +13,7 @@ from harness.waiting import eventually
 ACTIONS = {
     'pay': {'route': 'POST /pay', 'summary': 'Pay {amount} for {invoice}',
             'fields': {**money(), 'invoice': needed(), 'card': text(secret=True)},
-            'unique': {'by': ['invoice'], 'for': 'forever'}, 'response': {'reference': '/id'}},
+            'unique': {'by': ['invoice'], 'scope': 'account', 'for': 'forever'}, 'response': {'reference': '/id'}},
     'file': {'route': 'POST /file', 'fields': {'repo': needed(), 'title': needed()},
              'unique': {'by': ['repo', 'title'], 'ignore_case': ['repo'], 'scope': 'global', 'for': '1d'}},
     'refund': {'route': 'POST /refund', 'fields': {'n': {'type': 'integer'}}, 'approval': {'when': 'always'}},
@@ -26,11 +26,11 @@ BULK = '/api/operations/resolve'
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
-    return ruled(upstream, ACTIONS, undeclared='protect', audit={'checkpoint_interval': '1s'})
+    return ruled(upstream, ACTIONS, undeclared='keyed', audit={'checkpoint_interval': '1s'})
 
 
-def pay(gate, key, invoice, **options):
-    return gate.post('/pay', key, json={'amount': 4900, 'currency': 'EUR', 'invoice': invoice, 'card': 'card-secret'},
+def pay(gate, key, invoice, amount=4900, **options):
+    return gate.post('/pay', key, json={'amount': amount, 'currency': 'EUR', 'invoice': invoice, 'card': 'card-secret'},
                      **options)
 
 
@@ -66,7 +66,8 @@ def test_explain_by_every_name_with_evidence(gate, upstream, token, account, tmp
     id = pay(gate, token, 'INV-1', account=account).operation
     assert pay(gate, token, 'INV-1', account=account).outcome == 'replayed'
     assert pay(gate, token + '-new', 'INV-1', account=account).outcome == 'reused'
-    assert pay(gate, token, 'INV-2', account=account).outcome == 'conflict'
+    assert pay(gate, token, 'INV-1', 4901, account=account).slug == 'request-differs'
+    assert pay(gate, token, 'INV-2', account=account).slug == 'key-reused'
     proof = tmp_path / 'proof.json'
     done = op(gate, 'explain', 'INV-1', '--proof', proof)
     assert done.returncode == 0, done.stderr
@@ -100,9 +101,10 @@ def test_business_keys(gate, token):
     assert listed(gate, '--business-key', 'INV-shared') == ids[::-1]
     plain, comma = (gate.post('/file', f'{token}-{len(title)}', json={'repo': 'Web', 'title': title}).operation
                     for title in ('Slow', 'Slow, again'))
-    assert listed(gate, '--business-key', 'WEB,Slow') == [plain]
-    assert listed(gate, '--business-key', '["web", "Slow, again"]') == [comma]
+    assert listed(gate, '--business-key', 'Web,Slow') == [plain]
+    assert listed(gate, '--business-key', '["Web", "Slow, again"]') == [comma]
     assert listed(gate, '--business-key', 'Web,slow') == []
+    assert [found['id'] for found in op_json(gate, 'explain', 'WEB')['operations']] == [plain, comma]
 
 
 @pytest.mark.slow

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from harness.gate import config, program
+from harness.gate import config, config_file, program
 from harness.upstream import answer, drop
 from harness.waiting import WAIT_SECONDS, eventually
 
@@ -71,8 +71,9 @@ def test_a_log_nobody_reads(start_gate, upstream, path, token):
     import subprocess
     from harness.gate import BINARY, ADDRESS
     data = start_gate(upstream).directory / 'other'
-    process = subprocess.Popen([str(BINARY), 'serve', '--upstream', upstream.url, '--listen', '127.0.0.1:0',
-                                '--admin', '127.0.0.1:0', '--data', str(data)],
+    file = config_file(data.parent, upstream, accounts={'from': 'credential'})
+    process = subprocess.Popen([str(BINARY), 'serve', '--config', file,
+                                '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0', '--data', str(data)],
                                stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     try:
         from harness.client import Connection
@@ -89,7 +90,7 @@ def test_without_standard_files(tmp_path, upstream, inspectable):
     # Shows that a gate started without stdin, stdout and stderr writes its log into no socket or pipe of its own.
     data = tmp_path / 'data'
     gate = subprocess.Popen(
-        ['bash', '-c', 'exec "$0" "$@" <&- >&- 2>&-', program(), 'serve', '--upstream', upstream.url,
+        ['bash', '-c', 'exec "$0" "$@" <&- >&- 2>&-', program(), 'serve', '--config', config_file(tmp_path, upstream),
          '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0', '--data', data])
     try:
         eventually(lambda: (data / 'gate.json').exists() or gate.poll() is not None)

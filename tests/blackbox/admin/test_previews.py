@@ -7,7 +7,6 @@ import threading
 
 import pytest
 
-from harness.clock import stored_seconds
 from harness.gate import files_of
 from harness.people import person
 from harness.postgres import ON_POSTGRES, sql, store_settings
@@ -118,7 +117,7 @@ def test_declared_secrets_are_masked_also_when_the_gateway_sends(start, upstream
         assert json.loads(preview_of(gate, id)['body']) == {'name': 'ann', 'memo': MASK}
 
 
-def test_after_a_crash_only_the_same_request_supplies_the_preview(start, upstream, path):
+def test_after_a_crash_the_stored_request_supplies_the_preview(start, upstream, path):
     gate = start()
     upstream.plan(path, held(hold := Hold()))
     threading.Thread(target=told, args=(gate, path, 'a'), kwargs={'json': {'to': 'ann'}}).start()
@@ -127,10 +126,9 @@ def test_after_a_crash_only_the_same_request_supplies_the_preview(start, upstrea
     hold.release()
     id = gate.restart().operator('/api/operations').json()['operations'][0]['id']
     gate.wait_state(id, 'unknown')
-    assert gate.post(path, 'a', json={'to': 'bob'}).status == 422 and preview_of(gate, id) is None
-    assert gate.post(path, 'a', json={'to': 'ann'}).state == 'unknown'
+    assert gate.post(path, 'a', json={'to': 'bob'}).status == 422
     preview = preview_of(gate, id)
-    assert (preview['source'], json.loads(preview['body']), upstream.effects(path)) == ('retry', {'to': 'ann'}, 1)
+    assert (preview['source'], json.loads(preview['body']), upstream.effects(path)) == ('request', {'to': 'ann'}, 1)
 
 
 def test_it_is_encrypted_unlogged_and_purged_and_successes_have_none(start, upstream, path):
@@ -149,21 +147,6 @@ def test_it_is_encrypted_unlogged_and_purged_and_successes_have_none(start, upst
     gate.restart()
     eventually(lambda: gate.operator(f'/api/operations/{id}').status == 404)
     assert stored(gate, 'preview') == stored(gate, 'notice') == 0
-
-
-@pytest.mark.parametrize('requests', [True, False])
-def test_a_held_request_follows_the_setting_and_is_purged(start_gate, upstream, clock, requests):
-    seconds = stored_seconds(4)
-    gate = start_gate(config=ruled(upstream, ACTIONS, without_token='generate', preview={'requests': requests},
-                                   tokens={'retention': f'{seconds}s'}, repeat_window=f'{seconds}s'), env=clock.env)
-    id = gate.post('/declared', json={'name': 'ann', 'memo': 'hunter2'}).operation
-    assert gate.post('/declared', json={'name': 'ann', 'memo': 'hunter2'}).slug == 'possible-repeat'
-    shown = gate.operator(f'/api/operations/{id}')
-    assert ('held_requests' in shown.json()) == requests and b'hunter2' not in shown.body
-    if requests:
-        clock.advance_stored(seconds + 1)
-        eventually(lambda: gate.operator(f'/api/operations/{id}').status == 404)
-    assert stored(gate, 'preview') == 0
 
 
 def test_it_can_be_turned_off(start, upstream, path):

@@ -20,7 +20,7 @@ GZIP = [('Content-Encoding', 'gzip')]
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
     actions = {'admit': {'route': 'POST /admit', 'fields': {'diagnosis': text(secret=True)}}}
-    return ruled(upstream, actions, undeclared='protect', audit={'checkpoint_interval': '1s'})
+    return ruled(upstream, actions, undeclared='keyed', audit={'checkpoint_interval': '1s'})
 
 
 def located(url, status=201):
@@ -136,27 +136,29 @@ def test_responses_can_be_searched_although_an_index_matches(gate, upstream, tok
     assert op(gate, 'explain', 'INV-own', '--responses').stdout.count(': 1 operation, 1 completed') == 2
 
 
-def test_tool_results_are_found(gate, tmp_path, request):
+def test_tool_results_are_found(tmp_path, request):
     host = Host(tmp_path)
     request.addfinalizer(host.stop)
-    client = host.connect('--name', 'shop', '--data', gate.data)
+    actions = {'order': {'tool': 'shop/create_order', 'unique': {'per': 'content'}}}
+    client = host.connect('--name', 'shop', *host.configure(version=2, mcp_servers={'shop': {}}, actions=actions))
     order = json.dumps({'id': 'ord_1', 'invoice': 'INV-tool', 'password': 'swordfish'}, indent=1)
     client.call('create_order', reply={'result': {'content': [{'type': 'text', 'text': order}]}})
     client.call('create_order', reply={'result': {'content': [{'type': 'text', 'text': 'Paid INV-tool.'}],
                                                   'structuredContent': {'id': 'ord_2'}}})
-    assert [found['reference'] for found in op_json(gate, 'explain', 'INV-tool')['operations']] == ['ord_1', 'ord_2']
-    assert search(gate, 'swordfish')['matches'] == []
+    assert [found['reference'] for found in op_json(host, 'explain', 'INV-tool')['operations']] == ['ord_1', 'ord_2']
+    assert op(host, 'explain', 'swordfish').returncode == 1
     client.call('create_order', reply={'result': {'content': [{'type': 'text', 'text': order}]}})
-    shown = eventually(lambda: 'Held ' in (printed := op(gate, 'explain', 'ord_1').stdout) and printed)
+    shown = eventually(lambda: 'possible-repeat' in (printed := op(host, 'explain', 'ord_1').stdout) and printed)
     assert 'blocked' not in shown.lower() and host.effects() == 2
 
 
 def test_a_payment_made_twice_under_run_is_found_after_the_gateway_has_exited(upstream, tmp_path, request):
     shell = Shell(tmp_path)
     request.addfinalizer(shell.stop)
+    options = shell.configure(version=2, upstreams={'default': {'url': upstream.url}})
     for number, invoice in enumerate(('INV-7', 'INV-7', 'INV-8'), 1):
         upstream.plan('/payments', said({'id': f'pay_{number}', 'invoice': invoice}, 201))
-        shell.under(('--host', '127.0.0.1'), ('curl', '-sd', f'invoice={invoice}', upstream.url + '/payments'))
+        shell.under(options, ('curl', '-sd', f'invoice={invoice}', upstream.url + '/payments'))
     assert upstream.effects('/payments') == 3
     assert shell.run('stop').returncode == 0
     for value in ('INV-7', 'pay_1', 'pay_2'):
@@ -166,3 +168,16 @@ def test_a_payment_made_twice_under_run_is_found_after_the_gateway_has_exited(up
     assert shell.run('op', 'explain', 'pay_3').stdout.startswith('1 operation, 1 completed')
     newest = shell.run('op', 'list').stdout.splitlines()[1].split()
     assert (newest[8], newest[-1]) == (f'127.0.0.1:{upstream.port}', 'pay_3')
+
+
+@pytest.mark.parametrize('size', [1, 2000], ids=['small', 'over max_body'])
+def test_recorded_writes_are_the_same_request_only_if_nothing_differs(start_gate, upstream, path, size):
+    gate = start_gate(config=ruled(upstream, {}, undeclared='record', limits={'max_body': '1KiB'}))
+    first = {'method': 'POST', 'target': path, 'body': b'a' * size}
+    changes = [{}, {'body': b'b' * size}, {'target': path + '?b'}, {'method': 'PATCH'}, {'headers': {'X-Shop': 'b'}},
+               {}]
+    for change in changes:
+        assert gate.request(**first | change).status == 201
+    eventually(lambda: len(op_json(gate, 'list', '--state', 'completed')['operations']) == len(changes))
+    newest = op_json(gate, 'list')['operations'][0]['id']
+    assert op(gate, 'explain', newest).stdout.startswith('The same request was executed twice.')

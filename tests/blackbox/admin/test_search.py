@@ -6,24 +6,25 @@ import urllib.parse
 
 import pytest
 
-from harness.gate import command, files_of
+from harness.gate import command, config_file, files_of
 from harness.rules import money, needed, op, op_json, ruled, said, text
 from harness.upstream import answer, drop
 from harness.waiting import eventually
 
 ACTIONS = {
     'pay': {'route': 'POST /pay', 'summary': 'Pay {amount} for {invoice}', 'response': {'reference': '/id'},
-            'fields': {**money(), 'invoice': needed(), 'customer': text(searchable=True), 'card': text(secret=True),
+            'fields': {**money(unit='minor'), 'invoice': needed(), 'customer': text(searchable=True),
+                       'card': text(secret=True),
                        'lines': {'type': 'array', 'items': {'type': 'object', 'fields': {
                            'sku': {'type': 'integer', 'searchable': True}, 'note': text()}}}},
-            'unique': {'by': ['invoice'], 'for': 'forever'}},
+            'unique': {'by': ['invoice'], 'scope': 'account', 'for': 'forever'}},
     'close': {'route': 'POST /orders/{order}/close', 'unique': {'by': ['order'], 'for': '1d'}},
 }
 
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
-    return ruled(upstream, ACTIONS, undeclared='protect', audit={'checkpoint_interval': '1s'})
+    return ruled(upstream, ACTIONS, undeclared='keyed', audit={'checkpoint_interval': '1s'})
 
 
 def pay(gate, key, invoice, account=None, **fields):
@@ -92,9 +93,7 @@ def test_pages_of_several_indexes_miss_and_repeat_nothing(gate, upstream):
     ({'type': 'object', 'secret': True, 'fields': {'a': text(searchable=True)}}, 'remove secret or searchable'),
     ({'type': 'object', 'searchable': True}, 'does not support searchable')])
 def test_what_cannot_be_searchable(tmp_path, upstream, field, complaint):
-    file = tmp_path / 'gate.yaml'
-    file.write_text(json.dumps({'upstreams': {'default': {'url': upstream.url}},
-                                'actions': {'a': {'route': 'POST /a', 'fields': {'f': field}}}}))
+    file = config_file(tmp_path, upstream, actions={'a': {'route': 'POST /a', 'fields': {'f': field}}})
     checked = command('config', 'check', file)
     assert checked.returncode == 2 and complaint in checked.stderr
 

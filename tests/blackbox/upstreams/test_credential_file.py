@@ -20,9 +20,9 @@ class Mounted:
         self.folder, self.api, self.file = folder, api, folder / 'token'
         self.file.symlink_to('..data/token')
 
-    def start(self, start_gate, version=2, **credential):
+    def start(self, start_gate, **credential):
         upstream = {'url': self.api.url, 'accounts': 'all', 'credential': {'file': str(self.file), **credential}}
-        self.gate = start_gate(config=config(upstream, version=version, accounts={'from': 'key'}, undeclared='deny',
+        self.gate = start_gate(config=config(upstream, version=2, accounts={'from': 'key'}, undeclared='deny',
                                              actions={'pay': {'route': 'POST /pay'}}))
         self.gate.secrets |= {FIRST, SECOND}
         self.key = 'Bearer ' + self.gate.key('shop', 'bot')['key']
@@ -57,11 +57,10 @@ def mounted(tmp_path):
     api.stop()
 
 
-@pytest.mark.parametrize('version', [1, 2])
-def test_rotation_under_load(start_gate, mounted, version):
+def test_rotation_under_load(start_gate, mounted):
     # Shows that each write carries a whole token however the file is replaced, and that replays survive.
     mounted.swap(FIRST)
-    mounted.start(start_gate, version)
+    mounted.start(start_gate)
     first, done = mounted.pay('first'), threading.Event()
 
     def write(name):

@@ -215,10 +215,3 @@ def test_credential_stays_at_its_host_and_base_path(start_gate, upstream, token)
         assert gate.get(target, account=agent, headers={'Host': 'api.test'}).status in (400, 502)
     assert not upstream.seen(since=mark)
     assert gate.get('/a..b?c=/../', account=agent, headers={'Host': 'api.test'}).status == 200
-
-
-def test_nothing_changes_without_the_proxy(start_gate, upstream, path):
-    """A reverse proxy relays the response as it is."""
-    gate = start_gate(upstream, ruled({'url': upstream.url, 'credential': 'shared'}, {}, accounts={'from': 'key'}))
-    upstream.plan(path, answer(200, body=ECHO))
-    assert gate.get(path, account=prepare(gate)).body == ECHO

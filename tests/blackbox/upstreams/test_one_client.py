@@ -68,7 +68,7 @@ def route(request, start_gate, certs):
                 threading.Thread(target=server.proxy.serve_forever, args=[0.02], daemon=True).start()
                 stack.callback(server.proxy.shutdown)
                 settings['proxy'] = f'{proxy}://127.0.0.1:{server.proxy.server_address[1]}'
-            return start_gate(config=config(settings, threads=1)), server
+            return start_gate(config=config(settings, threads=1, undeclared='keyed')), server
         yield start
 
 

@@ -122,8 +122,7 @@ def test_questions_have_it_too(gate, upstream, number, token, account):
     upstream.always(find, said({'data': [{'id': 'obj_1', 'name': f'n{number}'}]}, works=False))
     upstream.plan(f'/v1/probed/{number}', drop())
     lost = write(gate, 'probed', number, token, account)
-    assert lost.state == 'unknown'
-    gate.wait_state(lost.operation, 'completed', account=account)
+    assert (lost.status, lost.state) == (201, 'completed')
     assert write(gate, 'found', number, token + '-b', account).outcome == 'reused'
     asked = upstream.seen(find)
     assert len(asked) >= 2

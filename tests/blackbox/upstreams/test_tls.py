@@ -152,7 +152,7 @@ def test_new_certificates_without_a_restart(start_gate, upstream, certs):
 def test_operators_over_tls_on_every_address(tmp_path, certs):
     # Shows that `op` finds a gate whose admin listener is on all addresses, and trusts its certificate.
     file = tmp_path / 'gate.yaml'
-    file.write_text(yaml({'listen': '127.0.0.1:0', 'admin': '0.0.0.0:0', 'data': tmp_path / 'data',
+    file.write_text(yaml({'version': 2, 'listen': '127.0.0.1:0', 'admin': '0.0.0.0:0', 'data': tmp_path / 'data',
                           'admin_tls': {'certificate': certs.certificate, 'key': certs.key},
                           'upstreams': {'default': {'url': 'http://127.0.0.1:9'}}}))
     gate = subprocess.Popen([BINARY, 'serve', '--config', file], stdout=subprocess.PIPE,
