@@ -4,9 +4,15 @@ import concurrent.futures
 import pytest
 
 from harness.client import assert_problem
+from harness.gate import config
 from harness.upstream import Hold, answer, drop, held
 
 SECRET = b'this-is-only-for-the-one-who-made-it'
+
+
+@pytest.fixture(scope='module')
+def config_of_file(upstream):
+    return config(upstream, undeclared='keyed')
 
 
 def assert_conflict(response, operation, state):

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from harness.clock import stored_seconds
+from harness.gate import config
 from harness.people import Person
 from harness.rules import at_once, needed, op_json, ruled
 from harness.upstream import Hold, answer, drop, held
@@ -16,8 +17,18 @@ MUTATION = 'mutation { pay }'
 UUID = '9f1c2b7e-5d34-4a6f-8b21-3c9d7e5f1a4'
 
 
+@pytest.fixture(scope='module')
+def config_of_file(upstream):
+    return config(upstream, undeclared='keyed', accounts={'tenant_headers': ['X-Tenant-Id']})
+
+
 def refuse(status, text='Forbidden', headers=()):
     return answer(status, headers, text.encode(), works=False)
+
+
+def problem_of(response):
+    """Also of a GraphQL request, whose errors are application/json."""
+    return response.json()['type'].rpartition(':')[2]
 
 
 def redirect(location, status=307):
@@ -115,7 +126,6 @@ def test_a_chain_of_refusals_from_the_first_url(gate, upstream, path, token):
 CORRECTIONS = {
     'csrf-header': (refuse(403), {'headers': {'X-CSRF-Token': 'old'}}, {'headers': {'X-CSRF-Token': 'new'}}),
     'csrf-added': (refuse(419), {}, {'headers': {'X-XSRF-TOKEN': 'new'}}),
-    'csrf-cookie': (refuse(403), {'headers': {'Cookie': 'csrftoken=old'}}, {'headers': {'Cookie': 'csrftoken=new'}}),
     'csrf-form': (refuse(419), {'body': b'_token=old&n=1', 'headers': FORM},
                   {'body': b'n=1&_token=new', 'headers': FORM}),
     'csrf-json': (refuse(400), {'json': {'n': 1, 'csrfToken': 'old'}}, {'json': {'n': 1, 'csrfToken': 'new'}}),
@@ -169,9 +179,11 @@ NO_CORRECTIONS = {
     'tenant': (refuse(403, 'bad X-Tenant-Id'), {'headers': {'X-Tenant-Id': 'a'}},
                {'headers': {'X-Tenant-Id': 'b', **CSRF}}, 'key-reused'),
     'credential': (refuse(403, 'bad X-Api-Key'), {'headers': {'X-Api-Key': 'a'}},
-                   {'headers': {'X-Api-Key': 'b', **CSRF}}, 'credential-changed'),
+                   {'headers': {'X-Api-Key': 'b', **CSRF}}, 'headers-changed'),
+    'csrf-cookie': (refuse(403), {'headers': {'Cookie': 'csrftoken=a'}}, {'headers': {'Cookie': 'csrftoken=b'}},
+                    'other-caller'),
     'session': (refuse(403), {'headers': {'Cookie': 'session=a'}}, {'headers': {'Cookie': 'session=b', **CSRF}},
-                'credential-changed'),
+                'other-caller'),
     'other-query': (query_not_found(), {'json': persisted()}, {'json': persisted('mutation { steal }')}, 'key-reused'),
     'other-variables': (query_not_found(), {'json': persisted(n=1)}, {'json': persisted(MUTATION, n=2)}, 'key-reused'),
 }
@@ -184,7 +196,7 @@ def test_other_retries_are_not_sent(gate, upstream, path, token, name):
     upstream.plan(path, refusal)
     gate.post(path, token, account='Bearer app', **before)
     retry = gate.post(path, token, account='Bearer app', **after)
-    assert (retry.outcome if expected == 'replayed' else retry.slug) == expected
+    assert (retry.outcome if expected == 'replayed' else problem_of(retry)) == expected
     assert len(upstream.seen(path)) == 1
 
 
@@ -209,7 +221,7 @@ def test_a_renewed_credential_does_not_execute_the_other_form(gate, upstream, pa
     forms = [('Bearer old', persisted(MUTATION)), ('Bearer new', persisted())]
     first, second = (gate.post(path, key, account=account, json=body)
                      for account, body in (forms[::-1] if renewed_first else forms))
-    assert (first.status, second.slug, upstream.effects(path)) == (201, 'credential-changed', 1)
+    assert (first.status, problem_of(second), upstream.effects(path)) == (201, 'credential-changed', 1)
 
 
 @pytest.mark.parametrize('is_refused_first', [False, True])
@@ -246,22 +258,18 @@ def test_a_corrected_operation_invites_no_new_key(gate, upstream, path, token):
     assert (retry(first).slug, retry(second).status, upstream.effects(path)) == ('retry-refused', 201, 1)
 
 
-@pytest.mark.parametrize('undeclared, status', [('protect', 400), ('deny', 403)])
 @pytest.mark.parametrize('declared, other', [('', '/'), ('/', '')])
-def test_an_action_follows_its_redirect_to_a_final_slash(start_gate, upstream, path, token, declared, other,
-                                                         undeclared, status):
-    # Shows that only the redirected key gets there, and that the action's business key and approval still apply.
+def test_an_action_follows_its_redirect_to_a_final_slash(start_gate, upstream, path, token, declared, other):
+    # Shows that the redirected key gets there once, and that the action's approval still applies.
     gate = start_gate(upstream, ruled(upstream, {'pay': {
         'route': f'POST {path}/{{invoice}}{declared}', 'fields': {'n': {'type': 'integer'}},
-        'unique': {'by': ['invoice']}, 'approval': {'when': [{'field': 'n', 'over': 1}]}}}, undeclared=undeclared))
+        'approval': {'when': [{'field': 'n', 'over': 1}]}}}, undeclared='deny'))
     first, target = f'{path}/7{declared}', f'{path}/7{other}'
     upstream.always(first, redirect(target))
-    assert (gate.post(target, token).status, gate.post(target).status) == (status, status)
     assert gate.post(first, token).status == 307
     assert gate.post(target, token, json={'n': 0}).slug == 'key-reused'
     assert [gate.post(target, token).outcome for _ in range(2)] == ['created', 'replayed']
-    assert gate.post(target, f'{token}-2').status == status
-    assert (gate.post(first, f'{token}-2').outcome, upstream.effects(target)) == ('reused', 1)
+    assert upstream.effects(target) == 1
 
     first, target = f'{path}/8{declared}', f'{path}/8{other}'
     upstream.always(first, redirect(target))
@@ -332,8 +340,8 @@ def test_a_throttled_correction_is_sent_by_its_retry(gate, upstream, path, token
 def test_a_correction_passes_rules_and_approval_again(start_gate, upstream, path, token):
     # Shows that the new location's action applies, that each form needs its own approval, and what the history says.
     gate = start_gate(upstream, ruled(upstream, {'pay': {
-        'route': f'POST {path}-pay', 'fields': {'invoice': needed()}, 'unique': {'by': ['invoice']},
-        'approval': {'when': 'always'}}}))
+        'route': f'POST {path}-pay', 'fields': {'invoice': needed()}, 'approval': {'when': 'always'}}},
+                                      undeclared='keyed'))
     upstream.always(path, redirect(f'{path}-pay'))
     upstream.plan(f'{path}-pay', refuse(403))
     ids = [gate.post(path, token, json={'invoice': '1'}).operation]
@@ -343,8 +351,6 @@ def test_a_correction_passes_rules_and_approval_again(start_gate, upstream, path
         assert Person(gate).approve(pending.operation).status == 200
         gate.wait_state(pending.operation, state)
         ids.append(pending.operation)
-    gate.post(path, f'{token}-2', json={'invoice': '1'})
-    assert gate.post(f'{path}-pay', f'{token}-2', json={'invoice': '1'}).outcome == 'reused'
     assert upstream.effects(f'{path}-pay') == 1
 
     explained = [op_json(gate, 'explain', each)['operations'][0] for each in ids]

@@ -6,9 +6,15 @@ import pathlib
 import pytest
 
 from harness.client import assert_problem
+from harness.gate import config
 
 VECTORS = pathlib.Path(__file__).resolve().parents[2] / 'vectors' / 'fingerprint.json'
 PAIRS = json.loads(VECTORS.read_text())['requests']
+
+
+@pytest.fixture(scope='module')
+def config_of_file(upstream):
+    return config(upstream, undeclared='keyed')
 
 
 def body_of(side):

@@ -2,6 +2,7 @@
 import datetime
 import re
 
+from harness.gate import config
 from harness.upstream import answer, echo, interim
 
 OPERATION_ID = re.compile(r'op_[0-9A-HJKMNP-TV-Z]{26}')
@@ -73,8 +74,9 @@ def test_a_write_without_a_body(gate, upstream, path, token):
     assert upstream.last(path).body == b''
 
 
-def test_patch_is_protected_too(gate, upstream, path, token):
-    # Shows that PATCH needs a token by default, and is replayed as POST is.
+def test_patch_is_protected_too(start_gate, upstream, path, token):
+    # Shows that PATCH needs a token under an action, and is replayed as POST is.
+    gate = start_gate(config=config(upstream, actions={'edit': {'route': f'PATCH {path}'}}))
     assert gate.request('PATCH', path, json={'n': 1}).slug == 'key-missing'
     first = gate.request('PATCH', path, token=token, json={'n': 1})
     again = gate.request('PATCH', path, token=token, json={'n': 1})

@@ -16,7 +16,7 @@ def test_only_the_same_request_of_the_same_account_is_replayed(gate, upstream, p
         retry = gate.post(path, token, account=account)
         assert (retry.outcome, retry.status, retry.body) == ('replayed', first.status, first.body)
     assert gate.post(path, token, account=account, json={'n': 2}).slug == 'key-reused'
-    assert gate.post(path, token, account=account, headers={'Stripe-Account': 'other'}).slug == 'key-reused'
+    assert gate.post(path, token, account=account, headers={'Stripe-Account': 'other'}).slug == 'headers-changed'
     assert gate.post(path, token, account=account).body == first.body
     assert upstream.effects(path) == 1
     # The other tenant's request is not in the history that the first one can read.

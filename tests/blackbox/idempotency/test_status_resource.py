@@ -5,10 +5,16 @@ import re
 import pytest
 
 from harness.client import assert_problem, assert_retry
+from harness.gate import config
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
 ID = re.compile(r'op_[0-9A-HJKMNP-TV-Z]{26}')
+
+
+@pytest.fixture(scope='module')
+def config_of_file(upstream):
+    return config(upstream, undeclared='keyed')
 
 
 def listed(gate, account, query=''):
@@ -190,7 +196,7 @@ def test_help(gate, upstream):
     page = gate.get('/.counterfoil/help')
     assert page.status == 200
     text = page.body.decode().lower()
-    for word in ('idempotency-key', '24h', 'post', 'patch', 'key-missing', 'key-malformed', 'key-reused',
+    for word in ('idempotency-key', '24h', 'key-missing', 'key-malformed', 'key-reused',
                  'operation-running', 'outcome-unknown', 'not-sent', 'key-expired', 'response-not-retained'):
         assert word in text or (word == '24h' and '24 h' in text), word
     assert upstream.seen('/.counterfoil/help') == []

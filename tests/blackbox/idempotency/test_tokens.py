@@ -7,15 +7,9 @@ MALFORMED = {
     'empty': b'',
     'blank': b'   ',
     'empty string': b'""',
-    'blank string': b'" "',
     'too long': b'a' * 256,
     'too long, quoted': b'"' + b'a' * 256 + b'"',
-    'space inside': b'two words',
     'tab inside': b'two\twords',
-    'space inside, quoted': b'"two words"',
-    'bytes over ASCII': b'caf\xc3\xa9',
-    'bytes over ASCII, quoted': b'"caf\xc3\xa9"',
-    'latin-1': b'caf\xe9',
     'open quote': b'"abc',
     'closing quote alone': b'abc"',
     'quote inside': b'"a"b"',
@@ -24,6 +18,14 @@ MALFORMED = {
     'list': b'"abc", "def"',
     'bare list': b'abc, def',
     'parameters after a string': b'"abc" "def"',
+}
+UNUSUAL = {
+    'blank string': b'" "',
+    'space inside': b'two words',
+    'space inside, quoted': b'"two words"',
+    'bytes over ASCII': b'caf\xc3\xa9',
+    'bytes over ASCII, quoted': b'"caf\xc3\xa9"',
+    'latin-1': b'caf\xe9',
 }
 CONTROL = {'NUL': b'a\x00b', 'escape character': b'a\x1bb', 'bell': b'\x07', 'delete': b'a\x7fb',
            'vertical tab': b'a\x0bb'}
@@ -114,3 +116,10 @@ def test_case_counts(gate, upstream, path, token):
                                                   ('Content-Type', 'application/json')])
     assert lower.outcome == 'replayed'
     assert upstream.effects(path) == 2
+
+
+@pytest.mark.parametrize('value', UNUSUAL.values(), ids=UNUSUAL.keys())
+def test_spaces_and_other_bytes(gate, upstream, path, account, value):
+    # Shows that such a key identifies its retries like any other.
+    assert [post(gate, path, value, account=account).outcome for _ in range(2)] == ['created', 'replayed']
+    assert upstream.effects(path) == 1

@@ -108,7 +108,7 @@ class Town:
     def post(self, token):
         name = token.rpartition('~')[0]
         path, body = self.commands[name]
-        response = told(self.gate, path, token, account=ACCOUNT, json=body)
+        response = told(self.gate, path, token, account=ACCOUNT, json=body, headers={'Prefer': 'wait=0'})
         if response is not None:
             with self.lock:
                 self.told[name].append(response)
@@ -305,7 +305,7 @@ def test_a_long_line_outlives_kills(start_gate, upstream, tmp_path):
     try:
         for n in range(250):
             town.add('jobs', f'job{n}', env='one')
-            assert town.post(f'job{n}~a').status == 202
+            assert town.post(f'job{n}~a').state in ('queued', 'running')
         for _ in range(4):
             time.sleep(0.05 + dice.random() * 0.1)
             gate.kill9()

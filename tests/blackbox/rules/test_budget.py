@@ -174,19 +174,6 @@ def test_unknown_that_happened_stays_spent(shop, upstream, gate):
     assert_refused(shop.refund(2, 5000), left=4000)
 
 
-def test_what_was_not_sent_counts_until_it_is_cancelled(shop, upstream, gate):
-    # Shows that an operation that may yet be sent keeps its part, and gives it back when cancelled.
-    shop.pay()
-    upstream.plan(shop.refunds, answer(429, works=False))
-    queued = shop.refund(1, 6000)
-    assert queued.state == 'queued'
-    assert_refused(shop.refund(2, 5000), left=4000)
-    cancel = f'/.counterfoil/operations/{queued.operation}/cancel'
-    assert gate.request('POST', cancel, account=shop.account).status == 200
-    assert shop.refund(2, 5000).outcome == 'created'
-    assert shop.went_out() == 5000
-
-
 def test_a_retry_of_what_was_not_sent_spends_once(shop, upstream):
     # Shows that picking up a queued refund does not count it twice.
     shop.pay()

@@ -19,8 +19,9 @@ FIELDS = {
 KEY_IN_BODY = {'token': {'from': 'body', 'pointer': '/key'}}
 ACTIONS = {
     'shown': {'fields': FIELDS, 'unknown_fields': 'keep', 'approval': {'when': 'always'}},
-    'orders': {'fields': FIELDS, 'unknown_fields': 'keep', 'unique': {'by': ['/metadata/invoice']},
+    'orders': {'fields': FIELDS, 'unknown_fields': 'keep',
                'approval': {'when': [{'field': 'live', 'is': True}, {'field': 'count', 'over': 10}]}},
+    'once': {'fields': FIELDS, 'unique': {'by': ['/metadata/invoice']}},
     'payments': {'fields': money(), 'opens_budget': {'id': 'response/id', 'amount': 'amount'}},
     'refunds': {'fields': {'payment': needed(), **money()}, 'budget': {'of': 'payment', 'amount': 'amount'}},
     'locked': {'fields': {'site': needed(), 'version': {'type': 'integer'}},
@@ -90,36 +91,36 @@ def test_an_ambiguous_or_invalid_form_is_not_sent(send, sent, status, body):
 
 
 def test_other_charsets_are_accepted_only_for_ascii(send, sent):
-    assert send('/orders', 'a=1', media=FORM + '; charset=utf-7').status == 415
+    assert send('/orders', 'a=1&count=1&live=0', media=FORM + '; charset=utf-7').status == 415
     assert send('/orders', 'a=%C3%A9', media=FORM + '; charset=ISO-8859-1').status == 400
-    assert send('/orders', 'a=1', media=FORM + '; charset=ISO-8859-1').status == 201
-    assert sent() == ['a=1']
+    assert send('/orders', 'a=1&count=1&live=0', media=FORM + '; charset=ISO-8859-1').status == 201
+    assert sent() == ['a=1&count=1&live=0']
 
 
 def test_a_retry_may_use_another_notation(send, sent, token):
-    first = send('/orders', 'count=1&tags[]=a&tags[]=b', token)
-    assert send('/orders', 'tags%5B0%5D=a&tags%5B1%5D=b&count=1', token).body == first.body
-    assert send('/orders', 'count=1&tags[]=b&tags[]=a', token).status == 422
+    first = send('/orders', 'live=0&count=1&tags[]=a&tags[]=b', token)
+    assert send('/orders', 'tags%5B0%5D=a&tags%5B1%5D=b&live=0&count=1', token).body == first.body
+    assert send('/orders', 'live=0&count=1&tags[]=b&tags[]=a', token).status == 422
     assert len(sent()) == 1
 
 
 def test_approval_conditions(send, sent):
-    assert [send('/orders', body).status for body in ('count=11', 'live=1', 'count=10')] == [202, 202, 201]
-    assert sent() == ['count=10']
+    bodies = 'count=11&live=0', 'count=10&live=1', 'count=10&live=0'
+    assert [send('/orders', body).status for body in bodies] == [202, 202, 201]
+    assert sent() == ['count=10&live=0']
 
 
 def test_a_business_key_covers_forms_and_json(send, sent):
-    first = send('/orders', 'metadata[invoice]=in_1')
-    assert send('/orders', 'metadata%5Binvoice%5D=in%5F1').body == first.body
-    send('/orders', '{"metadata": {"invoice": "in_1"}}', media='application/json')
+    first = send('/once', 'metadata[invoice]=in_1')
+    assert send('/once', 'metadata%5Binvoice%5D=in%5F1').body == first.body
+    send('/once', '{"metadata": {"invoice": "in_1"}}', media='application/json')
     assert len(sent()) == 1
 
 
 def test_an_empty_string_is_not_a_business_key(send, sent):
-    for _ in range(2):
-        send('/orders', 'metadata[invoice]=')
-        send('/orders', '{"metadata": {"invoice": ""}}', media='application/json')
-    assert len(sent()) == 4
+    assert send('/once', 'metadata[invoice]=').slug == 'business-key-missing'
+    assert send('/once', '{"metadata": {"invoice": ""}}', media='application/json').slug == 'business-key-missing'
+    assert not sent()
 
 
 def test_budget(upstream, send, sent):

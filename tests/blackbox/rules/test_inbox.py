@@ -220,7 +220,8 @@ def test_not_taken_is_delivered_again(gate, upstream, hook, id, senders):
 
 def checked(tmp_path, inbox):
     file = tmp_path / 'gate.yaml'
-    file.write_text(ruled('http://127.0.0.1:9', {'events.pay': {'route': 'POST /hooks/pay', 'inbox': inbox}}))
+    file.write_text(ruled('http://127.0.0.1:9', {'events.pay': {'route': 'POST /hooks/pay', 'inbox': inbox}},
+                          version=2))
     return command('config', 'check', file)
 
 

@@ -335,7 +335,7 @@ def test_who_waits_is_told_at_once_that_the_version_moved(gate, upstream, deploy
     holder.release()
     waiting.join(20)
     assert answers and answers[0].slug == 'operation-cancelled', answers
-    assert answers[0].json()['detail'].startswith('the lock was at version ')
+    assert 'Reason: the lock was at version ' in answers[0].json()['detail']
     waiting.join(30)
 
 

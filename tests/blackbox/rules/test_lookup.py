@@ -116,11 +116,11 @@ def test_a_service_that_is_away_is_asked_again_later(desk, upstream):
 
 
 def test_without_its_parts_nothing_is_asked(desk):
-    # Shows that a command without the identity is sent as it is.
+    # Shows that a command without the identity is refused.
     desk.tell(THING)
     for n in range(2):
-        assert desk.post(f'-{n}', event=None).outcome == 'created'
-    assert (desk.asked(), desk.sent()) == (0, 2)
+        assert desk.post(f'-{n}', event=None).slug == 'business-key-missing'
+    assert (desk.asked(), desk.sent()) == (0, 0)
 
 
 def test_a_crowd(desk, upstream):

@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 import pytest
 
-from harness.client import assert_problem
+from harness.client import PROBLEM
 from harness.people import Person
 from harness.rules import ruled, said
 from harness.upstream import drop
@@ -29,7 +29,7 @@ BY_VARIABLE = 'mutation Pay($i: PayInput!) { payInvoice(input: $i) { id } }'
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
-    return ruled(upstream, ACTIONS)
+    return ruled(upstream, ACTIONS, undeclared='keyed')
 
 
 @pytest.fixture
@@ -90,7 +90,8 @@ def test_a_compressed_mutation_meets_the_rules(gate, sent, token):
     {'query': 'mutation { other }', 'documentId': 'pay'},
 ])
 def test_a_request_that_might_hide_the_mutation_is_rejected(gate, sent, token, body):
-    assert_problem(gate.post('/graphql', token, json=body), 400, 'mutation-ambiguous', operation=False)
+    response = gate.post('/graphql', token, json=body)
+    assert (response.status, response.json()['type']) == (400, PROBLEM + 'mutation-ambiguous')
     assert sent() == []
 
 
@@ -100,7 +101,6 @@ SMALL = json.dumps({'query': BY_VARIABLE, 'variables': {'i': {'invoice': 'A', 'a
 @pytest.mark.parametrize('method, target, media, body', [
     ('GET', '/graphql?query=' + quote(PAY), None, None),
     ('PUT', '/graphql', 'application/json', json.dumps({'query': PAY})),
-    ('POST', '/graphql/', 'application/json', json.dumps({'query': PAY})),
     ('POST', '/GraphQL', 'application/json', json.dumps({'query': PAY})),
     ('POST', '/graphql?query=' + quote(PAY), 'application/json', SMALL),
     ('POST', '/graphql?variables=' + quote('{"i":{"amount":500}}'), 'application/json', SMALL),
@@ -148,7 +148,7 @@ def test_response_rules_and_business_keys_hold_under_an_alias(gate, upstream, se
     booked = book('2', 'y:')
     assert gate.operation(booked.operation, account)['reference'] == 'b1'
     assert book('3', 'y:').outcome == 'reused'
-    assert book('4').outcome == 'reused'
+    assert book('4').outcome == 'conflict'  # the stored response has another alias
     assert len(sent()) == 2
 
 
@@ -173,3 +173,7 @@ def test_an_action_guards_its_api_under_any_upstream_name(start_gate, upstream, 
 def test_a_deeply_nested_mutation_is_told_the_limits(gate, sent, token, depth):
     response = gate.post('/graphql', token, json={'query': PAY.replace('500', '[' * depth + '500' + ']' * depth)})
     assert response.status == 400 and 'levels deep' in response.json()['detail'] and sent() == []
+
+
+def test_a_final_slash_has_the_same_action(gate, sent, token):
+    assert (gate.post('/graphql/', token, json={'query': PAY}).outcome, sent()) == ('awaiting_approval', [])

@@ -24,7 +24,7 @@ ACTIONS = {
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
-    return ruled(upstream, ACTIONS, **LISTS)
+    return ruled(upstream, ACTIONS, **LISTS, undeclared='keyed')
 
 
 @pytest.fixture
@@ -72,20 +72,18 @@ def test_a_read_needs_no_key_and_is_never_replayed(gate, sent, token, read):
     post({**QUERY, 'extensions': {'persistedQuery': {'sha256Hash': 'ab'}}}),
     post({**QUERY, 'documentId': 'ab'}), post({**QUERY, 'Query': 'mutation { b }'}),
     post(QUERY, target='/graphql' + BY_GET), post(QUERY, target='/graphql?doc_id=1'),
-    post(MUTATION, 'application/graphql'), post(QUERY, 'text/plain'), post(QUERY, target='/graphql/'),
+    post(MUTATION, 'application/graphql'), post(QUERY, 'text/plain'), post(MUTATION, target='/graphql/'),
     get('/graphql' + BY_GET), get('/GraphQL/' + BY_GET), get('/graphql' + BY_GET + '&query=%7Ba%7D'),
     get('/graphql?id=7'), {**post(MUTATION), 'method': 'GET'},
     post({}, target='/rpc/wipe'), {**post({}, target='/search'), 'method': 'PATCH'},
 ])
-def test_a_possible_write_needs_a_key_and_runs_once(gate, sent, token, write):
-    assert gate.request(**write).json()['type'].endswith(':key-missing')
+def test_a_possible_write_runs_once_for_its_key(gate, sent, token, write):
     first, second = (gate.request(**write, token=token) for _ in range(2))
     assert first.status < 300 and second.body == first.body
     assert [seen.body for seen in sent()] == [write.get('body', b'')]
 
 
 @pytest.mark.parametrize('rejected', [
-    post(b'{"query": "{ a }", "query": "mutation { b }"}'),
     post({}, target='/rpc/WIPE'), post({}, target='/search?_method=DELETE'),
     post({}, target='/search', **{'X-HTTP-Method-Override': 'DELETE'}),
     post(b'a=1&%5Fmethod=delete', FORM, '/search'), post({'_method': 'DELETE'}, target='/search'),
@@ -112,9 +110,9 @@ def test_a_mutation_by_get_is_not_resent_after_a_lost_response(gate, upstream, s
     assert len(sent()) == 2
 
 
-def test_an_oversized_body_is_rejected(start_gate, upstream, sent):
-    gate = start_gate(config=ruled(upstream, ACTIONS, **LISTS, limits={'max_body': '1KiB'}))
-    assert gate.post('/graphql', json={'query': '{ a }' + ' ' * 2000}).status == 413
+def test_an_oversized_body_is_rejected(start_gate, upstream, sent, token):
+    gate = start_gate(config=ruled(upstream, ACTIONS, **LISTS, undeclared='keyed', limits={'max_body': '1KiB'}))
+    assert gate.post('/graphql', token, json={'query': '{ a }' + ' ' * 2000}).status == 413
     assert not sent()
 
 
@@ -122,7 +120,7 @@ def test_an_oversized_body_is_rejected(start_gate, upstream, sent):
 @pytest.mark.parametrize('restriction', ['deny', 'api-key'])
 def test_restrictions_on_writes_cover_mutations(start_gate, upstream, sent, token, restriction):
     gate = start_gate(config=ruled(upstream, ACTIONS, **LISTS, accounts={'from': 'key'},
-                                   undeclared='deny' if restriction == 'deny' else 'protect'))
+                                   undeclared='deny' if restriction == 'deny' else 'keyed'))
     account = 'Bearer ' + gate.key('acme', 'bot', actions=['rpc.*'] if restriction == 'api-key' else None)['key']
     assert gate.request(**post(QUERY)).status == 401
     for write in (post(MUTATION), get('/graphql' + BY_GET)):
@@ -145,3 +143,8 @@ def test_an_optional_upgrade_falls_back(gate, sent, token, protocol):
     headers = {'Connection': 'Upgrade, HTTP2-Settings', 'Upgrade': protocol, 'HTTP2-Settings': 'AAMAAABk'}
     assert gate.post('/orders', token, headers=headers).status == 201
     assert [seen.get('Upgrade') for seen in sent()] == [None]
+
+
+def test_a_repeated_query_field_is_no_read(gate, sent, token):
+    assert gate.request(**post(b'{"query": "{ a }", "query": "mutation { b }"}'), token=token).status == 400
+    assert not sent()

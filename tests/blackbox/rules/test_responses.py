@@ -137,7 +137,7 @@ def test_imperfect_json_is_read(upstream, send, number, body, coding, status, st
 def test_unreadable_json_is_no_success(upstream, send, number, body, coding):
     # Shows that the outcome is unknown if failed_when cannot be evaluated, and only then.
     path, unreadable = f'/v1/once/{number}', answer(200, headers=[*MEDIA, ('Content-Encoding', coding)], body=body)
-    assert send(path, unreadable).slug == 'outcome-unknown'
+    assert send(path, unreadable).state == 'unknown'
     assert (send(path, created(), '-2').state, upstream.effects(path)) == ('unknown', 1)
     assert send(f'/v1/words/{number}', unreadable, '-3').state == 'completed'
 

@@ -18,7 +18,8 @@ MANY = 200
 
 def actions():
     return {
-        'tickets.create': {'route': 'POST /v1/tickets/{book}', 'fields': FIELDS, 'unique': BY},
+        'tickets.create': {'route': 'POST /v1/tickets/{book}', 'fields': FIELDS, 'may_differ': ['title'],
+                           'unique': {**BY, 'scope': 'account'}},
         'notes.create': {'route': 'POST /v1/notes/{book}', 'fields': FIELDS, 'unique': BY},
         'briefs.create': {'route': 'POST /v1/briefs/{book}', 'fields': FIELDS,
                           'unique': {'by': ['/project'], 'for': '3s'}},
@@ -42,7 +43,7 @@ def ticket(event='evt-1', **more):
 
 
 def open_ticket(gate, target, token, account, event='evt-1', wait=None, **more):
-    headers = {'Prefer': f'wait={wait}'} if wait else {}
+    headers = {'Prefer': f'wait={wait or 0}'}
     return gate.post(target, token, account=account, json=ticket(event, **more), headers=headers,
                      timeout=40)
 
@@ -52,14 +53,6 @@ def assert_reused(response, first):
     assert (response.outcome, response.state) == ('reused', 'completed'), response
     assert response.operation == first.operation
     assert response.one('Idempotent-Replayed') == 'true'
-
-
-def test_a_duplicate_with_other_fields_is_logged(gate, tickets, token, account):
-    # Shows that only the request whose content was not executed is marked.
-    *_, last = [open_ticket(gate, tickets, f'{token}-{n}', account, number=amount)
-                for n, amount in enumerate((49, 49, 490))]
-    eventually(lambda: sorted(line.get('other_fields', False) for line in gate.log_lines()
-                              if line.get('operation') == last.operation) == [False, False, True])
 
 
 def test_hundreds_of_tokens_are_one_effect(gate, upstream, tickets, token, account):
@@ -92,7 +85,7 @@ def test_those_that_wait_get_the_answer(gate, upstream, tickets, token, account)
 
 
 def test_the_identity_alone_counts(gate, upstream, tickets, token, account):
-    # Shows that the rest of the command need not agree: another title is the same ticket.
+    # Shows that a field in may_differ need not agree: another title is the same ticket.
     first = open_ticket(gate, tickets, token, account, title='Valve sticks')
     assert first.outcome == 'created'
     assert_reused(open_ticket(gate, tickets, token + '-2', account, title='VALVE STICKS!'), first)
@@ -100,14 +93,14 @@ def test_the_identity_alone_counts(gate, upstream, tickets, token, account):
     assert upstream.effects(tickets) == 2
 
 
-def test_nothing_is_kept_of_the_second_token(gate, upstream, tickets, token, account):
-    # Shows that the token of a reuse stays free for something else.
+def test_the_second_token_is_bound_too(gate, upstream, tickets, token, account):
+    # Shows that the token of a reuse finds the write, and serves for no other.
     first = open_ticket(gate, tickets, token, account)
     assert_reused(open_ticket(gate, tickets, token + '-2', account), first)
     listed = gate.get(f'/.counterfoil/operations?token={token}-2', account=account).json()
-    assert listed['operations'] == []
-    assert open_ticket(gate, tickets, token + '-2', account, 'evt-9').outcome == 'created'
-    assert upstream.effects(tickets) == 2
+    assert [each['id'] for each in listed['operations']] == [first.operation]
+    assert open_ticket(gate, tickets, token + '-2', account, 'evt-9').slug == 'key-reused'
+    assert upstream.effects(tickets) == 1
 
 
 def test_the_first_one_tells_of_the_second(gate, tickets, token, account):
@@ -123,7 +116,7 @@ def test_its_own_token_still_replays(gate, upstream, tickets, token, account):
     first = open_ticket(gate, tickets, token, account)
     again = open_ticket(gate, tickets, token, account)
     assert (again.outcome, again.body) == ('replayed', first.body)
-    assert_problem(open_ticket(gate, tickets, token, account, title='other'), 422, 'key-reused')
+    assert_problem(open_ticket(gate, tickets, token, account, number=7), 422, 'request-differs')
     assert upstream.effects(tickets) == 1
 
 
@@ -173,14 +166,14 @@ def test_what_was_not_sent_gives_way_to_another_wording(gate, upstream, tickets,
     # Shows that one which was not sent, and which only its own caller would send, does not keep off
     # for ever whoever comes with other words: those are sent, once, and the first is told so.
     upstream.plan(tickets, answer(429, works=False))
-    first = open_ticket(gate, tickets, token, account, title='Disk full')
+    first = open_ticket(gate, tickets, token, account, number=1)
     assert first.state == 'queued'
-    second = open_ticket(gate, tickets, token + '-2', account, title='The disk is full')
+    second = open_ticket(gate, tickets, token + '-2', account, number=2)
     assert (second.outcome, second.status) == ('created', 201), second
-    again = open_ticket(gate, tickets, token, account, title='Disk full')
-    assert again.slug == 'operation-cancelled', again
+    again = open_ticket(gate, tickets, token, account, number=1)
+    assert again.slug == 'request-differs', again
     assert 'business key' in gate.operation(first.operation, account)['reason']
-    assert_reused(open_ticket(gate, tickets, token + '-3', account, title='Disk full'), second)
+    assert_reused(open_ticket(gate, tickets, token + '-3', account, number=2), second)
     assert upstream.effects(tickets) == 1
 
 
@@ -201,11 +194,11 @@ def test_unknown_holds_it(gate, upstream, tickets, token, account):
     first = open_ticket(gate, tickets, token, account)
     for n in range(2):
         second = open_ticket(gate, tickets, f'{token}-{n}', account)
-        assert_problem(second, 409, 'outcome-unknown')
+        assert_problem(second, 503, 'outcome-unknown')
         assert second.operation == first.operation
     assert upstream.effects(tickets) == 1
     resolve(gate, first.operation, 'did-not', '--no-retry')
-    assert open_ticket(gate, tickets, token + '-9', account).outcome == 'created'
+    assert open_ticket(gate, tickets, token + '-9', account).slug == 'write-blocked'
 
 
 def test_the_window_ends(gate, upstream, number, token, account):
@@ -237,10 +230,10 @@ def test_it_is_kept_as_long_as_it_counts(gate, tickets, token, account):
 
 @pytest.mark.parametrize('body', [{'project': 'apollo'}, {'project': 'apollo', 'source_event_id': None}])
 def test_without_all_its_parts_there_is_no_identity(gate, upstream, tickets, token, account, body):
-    # Shows that the rule does not apply where a part is absent or null.
+    # Shows that a request is refused where a part is absent or null.
     for n in range(2):
-        assert gate.post(tickets, f'{token}-{n}', account=account, json=body).outcome == 'created'
-    assert upstream.effects(tickets) == 2
+        assert gate.post(tickets, f'{token}-{n}', account=account, json=body).slug == 'business-key-missing'
+    assert upstream.effects(tickets) == 0
 
 
 def test_other_accounts_have_their_own(gate, upstream, tickets, token, account):
