@@ -266,7 +266,7 @@ def test_nothing_left(upstream, path, wish, speaker):
 @pytest.mark.parametrize('fault', [fixed(504), drop()], ids=['504', 'dropped'])
 def test_a_gate_that_does_not_protect_it(upstream, start_gate, path, wish, speaker, fault):
     # Shows that a write which a gate passes unprotected is not sent again because the gate has no record of it.
-    gate = start_gate(None, f'upstreams:\n  default: {{url: "{upstream.url}"}}\nprotect: [PATCH]\nundeclared: pass\n')
+    gate = start_gate(None, f'upstreams:\n  default: {{url: "{upstream.url}"}}\nundeclared: pass\n')
     upstream.plan(path, fault)
     wish['url'] = f'http://127.0.0.1:{gate.port}{path}'
     for _ in range(2):
@@ -278,7 +278,7 @@ def test_a_gate_that_does_not_protect_it(upstream, start_gate, path, wish, speak
 @by_name
 def test_killed_in_front_of_a_gate_that_does_not_protect_it(upstream, start_gate, path, wish, speaker):
     # Shows that a gate says itself that it keeps no record of such a write, so that nothing is sent again.
-    gate = start_gate(None, f'upstreams:\n  default: {{url: "{upstream.url}"}}\nprotect: [PATCH]\nundeclared: pass\n')
+    gate = start_gate(None, f'upstreams:\n  default: {{url: "{upstream.url}"}}\nundeclared: pass\n')
     wish['url'] = f'http://127.0.0.1:{gate.port}{path}'
     hold = Hold()
     upstream.plan(path, held(hold, fixed()))

@@ -92,10 +92,10 @@ def test_the_journal_is_private(caller, gate, url):
 
 
 def test_task_and_step_go_along(caller, gate, upstream, url, path):
-    """The gate and the service are told which step it is."""
+    """The gate and the service are told which step it is, and only the gate which task."""
     done = caller.call(url, BODY, task='night run', step='ticket 7')
     seen = upstream.seen(path)[0]
-    assert (seen.get('Counterfoil-Task'), seen.get('Counterfoil-Step')) == ('night run', 'ticket 7')
+    assert (seen.get('Counterfoil-Task'), seen.get('Counterfoil-Step')) == (None, 'ticket 7')
     attempt = gate.operation(done['operation'])['attempts'][0]
     assert (attempt['task'], attempt['step']) == ('night run', 'ticket 7')
 
@@ -210,7 +210,7 @@ def test_under_another_credential_nothing_is_sent_again(caller, start_gate, upst
     assert upstream.effects(path) == 1
 
 
-PASSES = 'upstreams:\n  default: {{url: "{}"}}\nprotect: [PATCH]\nundeclared: pass\n'
+PASSES = 'upstreams:\n  default: {{url: "{}"}}\nundeclared: pass\n'
 
 
 @pytest.mark.parametrize('fault', [drop(), answer(504)], ids=['dropped', '504'])

@@ -164,7 +164,7 @@ def test_a_stream_has_the_outcome_that_the_gateway_stored(send, upstream, url, p
 def test_a_business_key_of_another_account_is_refused(send, gate, upstream, url, path, token, account):
     assert gate.post(path + '/unique', token, account=account).outcome == 'created'
     result = send(url + '/unique', headers={'Authorization': 'Bearer other'}, wait=20)
-    assert (*summary(result), result['status']) == ('refused', 'new', 'stop', 409)
+    assert (*summary(result), result['status']) == ('refused', 'new', 'human', 403)
     assert upstream.effects(path + '/unique') == 1
 
 

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from harness.gate import BINARY, is_sanitized
-from harness.mcp import outcome
+from harness.mcp import PER_CONTENT, outcome
 from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 from harness.sandboxes import BELOW_INIT, BELOW_SHELL, GVISOR, PID_1, Containers, Namespace
@@ -47,15 +47,17 @@ def hold(upstream, path):
 
 
 @pytest.fixture
-def hosts(upstream):
-    return '--host', f'127.0.0.1:{upstream.port}'
+def file(containers, upstream):
+    """The options that name it."""
+    return containers.declare(upstreams={'default': {'url': upstream.url}}, mcp_servers={'mail': {}}, actions={
+        'write': {'route': 'POST /v1/{name}', **PER_CONTENT}, 'mail': {'tool': 'mail/write', **PER_CONTENT}})
 
 
 @pytest.fixture
-def begin(containers, hosts, bare, hold):
+def begin(containers, file, bare, hold):
     """begin(*words before curl): a container whose write has reached the upstream."""
     def start(*before):
-        process = containers.start(hosts, (*before, 'curl', '-sd', 'a=1', bare))
+        process = containers.start(file, (*before, 'curl', '-sd', 'a=1', bare))
         hold.wait_entered()
         return process
     return start
@@ -86,9 +88,9 @@ def test_sigterm(containers, place, begin, hold):
 
 @pytest.mark.parametrize('place', [BELOW_SHELL, BELOW_WORKER], ids=repr)
 @pytest.mark.parametrize('is_nested', [False, True])
-def test_script_entry_point(containers, begin, hold, hosts, is_nested):
+def test_script_entry_point(containers, begin, hold, file, is_nested):
     # A run below a script waits too, and also for the write of a run inside it.
-    process = begin(*((BINARY, 'run', *hosts, '--') if is_nested else ()), *IMPATIENT)
+    process = begin(*((BINARY, 'run', *file, '--') if is_nested else ()), *IMPATIENT)
     print(file=process.stdin, flush=True)
     await_notice(process)
     hold.release()
@@ -118,54 +120,55 @@ def test_long_lived_container_is_not_delayed(containers, begin):
     assert '1 still in flight' in ran.stderr and 'waiting' not in ran.stderr
 
 
-def test_gateway_outside(containers, begin, hosts):
+def test_gateway_outside(containers, begin, file):
     # A gateway that outlives the container is neither waited for nor stopped.
-    assert containers.run(*Shell.argv(containers, hosts, ['true'])[1:]).returncode == 0
+    assert containers.run(*Shell.argv(containers, file, ['true'])[1:]).returncode == 0
     ran = containers.finish(begin(*IMPATIENT), '\n')
     assert '1 still in flight' in ran.stderr and 'waiting' not in ran.stderr
     assert (containers.data / 'gate.sock').exists()
 
 
 @pytest.mark.skipif(not ON_POSTGRES, reason='only PostgreSQL is shared')
-def test_write_of_another_gateway(containers, begin, hosts):
+def test_write_of_another_gateway(containers, begin, file):
     # A write that another container has in flight on the same database does not delay the exit.
     begin()
     other = containers.home / 'other'
-    ran = containers.under((*containers.configure(), '--data', other, *hosts), ['true'], seconds=15)
+    ran = containers.under((*file, '--data', other), ['true'], seconds=15)
     assert ran.returncode == 0, ran.stderr
 
 
-def test_command_is_not_found(containers, hosts):
+def test_command_is_not_found(containers, file):
     # The run still ends its record.
-    assert containers.under(hosts, ['./missing']).returncode == 127
+    assert containers.under(file, ['./missing']).returncode == 127
     assert records(containers) == [[], ['ended']]
 
 
 @pytest.mark.parametrize('place', [PID_1, BELOW_INIT], ids=repr)
-def test_mcp(containers, place):
+def test_mcp(containers, place, file):
     # A tool call outlasts its wrapper's SIGTERM, and the next container gets its result.
     parent = place.wrap((), containers.home, {})
-    client = containers.connect(parent=parent)
+    client = containers.connect(*file, '--name', 'mail', parent=parent)
     client.begin(hold=True)
     eventually(containers.effects)
     place.signal(client.process, signal.SIGTERM)
     eventually(lambda: 'waiting up to' in containers.wrapper_log.read_text())
     containers.release()
     assert client.wait_exit() == 0
-    client = containers.connect(parent=parent)
+    client = containers.connect(*file, '--name', 'mail', parent=parent)
     assert outcome(client.call(hold=True)) == 'replayed' and containers.effects() == 1
     assert client.close() == 0
     assert records(containers) == [['completed'], ['ended'] * 2]
 
 
 @pytest.mark.parametrize('place', [Namespace('no-proc', '--tmpfs', '/proc')], ids=repr)
-def test_missing_proc(containers, place, hosts):
+def test_missing_proc(containers, place, file):
     # Both commands name the cause.
     if is_sanitized():
         pytest.skip('a sanitizer needs /proc')
-    ran = containers.under(hosts, ['true'])
+    ran = containers.under(file, ['true'])
     assert ran.returncode == 1 and '/proc is missing' in ran.stderr
-    assert containers.connect(parent=place.wrap((), containers.home, {})).wait_exit() == 1
+    client = containers.connect(*file, '--name', 'mail', parent=place.wrap((), containers.home, {}))
+    assert client.wait_exit() == 1
     assert '/proc is missing' in containers.wrapper_log.read_text()
 
 
@@ -177,10 +180,10 @@ def start_in(containers, *argv):
 
 
 @pytest.mark.parametrize('place', [BELOW_INIT], ids=repr)
-def test_approval_in_its_own_container(containers, upstream, hosts, path, bare, hold):
+def test_approval_in_its_own_container(containers, upstream, path, bare, hold):
     # The container of `approve` stays until the approved write has its response.
-    options = containers.configure(upstreams={'default': {'url': upstream.url, 'hosts': [hosts[1]]}},
-                                   actions={'deploy': {'route': f'POST {path}', 'approval': {'when': 'always'}}})
+    options = containers.declare(upstreams={'default': {'url': upstream.url}}, undeclared='deny', client_mode='auto',
+                                 actions={'deploy': {'route': f'POST {path}', 'approval': {'when': 'always'}}})
     asked = containers.under(options, ('curl', '-so', '/dev/null', '-w', '%header{operation-id}', '--json', '{}',
                                        '-H', 'Idempotency-Key: deploy-1', '-H', 'Prefer: respond-async, wait=0', bare))
     fingerprint = containers.console()(f'/api/approvals/{asked.stdout}')['fingerprint']
@@ -193,16 +196,16 @@ def test_approval_in_its_own_container(containers, upstream, hosts, path, bare, 
 
 
 @pytest.mark.parametrize('place', [BELOW_SHELL], ids=repr)
-def test_gateway_stays_for_an_unknown_write(containers, upstream, hosts, path, bare):
+def test_gateway_stays_for_an_unknown_write(containers, upstream, file, path, bare):
     # The container may go on, and the gateway's probes with it.
     upstream.plan(path, drop())
-    containers.under(hosts, ('curl', '-sd', 'a=1', bare))
+    containers.under(file, ('curl', '-sd', 'a=1', bare))
     assert (containers.data / 'gate.sock').exists()
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize('place', [GVISOR], ids=repr)
-def test_session_leader_in_gvisor(containers, hosts):
+def test_session_leader_in_gvisor(containers, file):
     # An init process such as dumb-init gives its command a new session.
-    process = start_in(containers, 'tini', '--', 'setsid', '-w', *Shell.argv(containers, hosts, ['echo', 'hi']))
+    process = start_in(containers, 'tini', '--', 'setsid', '-w', *Shell.argv(containers, file, ['echo', 'hi']))
     assert containers.finish(process).stdout == 'hi\n'

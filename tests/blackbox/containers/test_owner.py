@@ -14,12 +14,12 @@ from harness.sandboxes import GVISOR, HOST, PID_1, Containers, Namespace
 from harness.upstream import Hold, held
 from harness.waiting import WAIT_SECONDS
 
-from .test_places import start
+from .test_places import declare, start
 
 pytestmark = pytest.mark.skipif(ON_POSTGRES, reason='gateways may share PostgreSQL')
 
 BEAT, ID, BOOT, MACHINE = 0, 8, 32, 72  # offsets in the record of store/owner.c
-TASK = ('--task', 'import-42', '--exact')
+TASK = ('--task', 'import-42')
 
 
 @pytest.fixture
@@ -43,9 +43,10 @@ def test_another_network_is_refused(shell, upstream):
         return subprocess.run(other.wrap([shell.binary, *arguments], shell.home, {}), env=shell.variables, input='',
                               text=True, capture_output=True, timeout=WAIT_SECONDS)
 
-    run = ('run', '--host', f'127.0.0.1:{upstream.port}', '--', 'echo', 'started')
+    file = declare(shell, upstream, mcp_servers={'cat': {}})
+    run = ('run', *file, '--', 'echo', 'started')
     assert shell.run(*run).returncode == 0
-    for refused in inside(*run), inside('mcp', '--wrap', '--', 'cat'):
+    for refused in inside(*run), inside('mcp', *file, '--name', 'cat', '--wrap', '--', 'cat'):
         assert refused.returncode and not refused.stdout
         assert 'another network namespace' in refused.stderr and '--data' in refused.stderr
     assert inside('stop').returncode == 0

@@ -33,9 +33,17 @@ def containers(request, tmp_path):
     shell.stop()
 
 
+def declare(containers, upstream, **settings):
+    """The options for a file in which /v1/NAME is sent once for each task, and a longer path until it has a result."""
+    actions = {'task': {'route': 'POST /v1/{name}', 'unique': {'per': 'task'}},
+               'short': {'route': 'POST /v1/{name}/{a}', 'unique': {'per': 'content'}},
+               'long': {'route': 'POST /v1/{name}/{a}/{b}', 'unique': {'per': 'content'}}}
+    return containers.declare(upstreams={'default': {'url': upstream.url}}, actions=actions, **settings)
+
+
 def start(containers, upstream, options, *paths):
-    host = f'127.0.0.1:{upstream.port}'
-    return containers.start(('--host', host, *options), (sys.executable, '-ISc', JOB, host, *paths))
+    job = sys.executable, '-ISc', JOB, f'127.0.0.1:{upstream.port}', *paths
+    return containers.start((*declare(containers, upstream), *options), job)
 
 
 def give_up(process, hold):
@@ -47,6 +55,7 @@ def give_up(process, hold):
 @pytest.mark.every_case
 def test_lost_response_and_intended_repeat(containers, upstream, path):
     # The retry of a lost response is replayed, and a repeat after a delivered response is sent.
+    path += '/note'
     upstream.plan(path, held(hold := Hold()))
     process = start(containers, upstream, (), path + '!', path, path + '/again', path + '/again')
     give_up(process, hold)
@@ -59,7 +68,7 @@ def test_lost_response_and_intended_repeat(containers, upstream, path):
 @pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key there')
 def test_restarted_task(containers, upstream, path):
     # The first container's command exits during a write. The second one gets that write's response.
-    task = ('--task', 'import-42', '--exact')
+    task = ('--task', 'import-42')
     upstream.plan(path, held(hold := Hold()))
     first = start(containers, upstream, task, path + '!')
     give_up(first, hold)

@@ -9,13 +9,13 @@ import tempfile
 import pytest
 
 from harness.gate import BINARY
-from harness.mcp import SERVER, Client, outcome
+from harness.mcp import PER_CONTENT, SERVER, Client, outcome
 from harness.postgres import ON_POSTGRES
 from harness.sandboxes import PID_1, Containers, Place
 from harness.upstream import Hold, held
 from harness.waiting import WAIT_SECONDS
 
-from .test_places import give_up, start
+from .test_places import declare, give_up, start
 
 pytestmark = pytest.mark.skipif(ON_POSTGRES, reason='the test database belongs to another user')
 
@@ -76,7 +76,7 @@ def test_started_twice(pod, upstream, path, mode, inside):
         give_up(process, hold)
         hold.release()
         assert pod.finish(process).stdout.split() == ['201'] * 3
-        assert pod.finish(start(pod, upstream, ('--task', 'import-42', '--exact'), path)).stdout == '201\n'
+        assert pod.finish(start(pod, upstream, ('--task', 'import-42'), path)).stdout == '201\n'
         assert [upstream.effects(each) for each in (lost, again, path)] == [1, 2, 1]
         pod.succeed('stop')
         assert not [file for file in pod.volume.iterdir() if file.stat().st_mode & 0o077]
@@ -87,8 +87,9 @@ def test_other_commands(pod, upstream):
     # `mcp`, the operator's commands and `serve` each work on a volume that has just been mounted.
     pod.mount(0o2770)
     server = shutil.copy(SERVER, pod.home)
-    client = Client(pod.command('mcp', '--wrap', '--', sys.executable, '-IS', server, pod.home), env=pod.variables,
-                    cwd=pod.home)
+    file = pod.declare(mcp_servers={'mail': {}}, actions={'write': {'tool': 'mail/write', **PER_CONTENT}})
+    wrapper = pod.command('mcp', *file, '--name', 'mail', '--wrap', '--', sys.executable, '-IS', server, pod.home)
+    client = Client(wrapper, env=pod.variables, cwd=pod.home)
     pod.clients.append(client)
     assert outcome(client.call()) == 'created'
     client.close()
@@ -101,7 +102,7 @@ def test_other_commands(pod, upstream):
     pod.mount(0o2770)
     pod.succeed('restore', 'saved', '--data', pod.data)
     pod.mount(0o2770)
-    argv = pod.command('serve', '--upstream', upstream.url, '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0')
+    argv = pod.command('serve', *declare(pod, upstream), '--listen', '127.0.0.1:0', '--admin', '127.0.0.1:0')
     pod.processes.append(subprocess.Popen(argv, env=pod.variables, stdout=subprocess.PIPE, text=True))
     assert 'admin on' in pod.processes[-1].stdout.readline()
 
@@ -112,14 +113,14 @@ def test_a_directory_that_others_control(pod, upstream, owner, group, mode):
     # Nothing is created where another user could replace it.
     pod.mount(mode)
     os.chown(pod.volume, owner, group)
-    ran = pod.run('run', '--host', f'127.0.0.1:{upstream.port}', '--', 'true')
+    ran = pod.run('run', *declare(pod, upstream), '--', 'true')
     assert ran.returncode and 'other user' in ran.stderr and not list(pod.volume.iterdir())
 
 
 def test_a_world_writable_empty_dir(pod, upstream):
     # Only its pod can reach an emptyDir. On a host, any user could replace the files in such a directory.
-    arguments = 'run', '--host', f'127.0.0.1:{upstream.port}', '--', 'true'
     pod.mount(0o2777)
+    arguments = 'run', *declare(pod, upstream), '--', 'true'
     if os.readlink('/proc/self/ns/pid') == 'pid:[4026531836]':
         assert 'use a new directory inside it' in pod.run(*arguments).stderr
     for _ in range(2):
@@ -133,7 +134,7 @@ def test_another_users_record(pod, upstream, name, mode):
     pod.mount(0o2770)
     (pod.volume / name).touch(mode)
     os.chown(pod.volume / name, STRANGER, -1)
-    assert 'belongs to another user' in pod.run('run', '--host', f'127.0.0.1:{upstream.port}', '--', 'true').stderr
+    assert 'belongs to another user' in pod.run('run', *declare(pod, upstream), '--', 'true').stderr
 
 
 @pytest.mark.parametrize('mode, problem', [(0o644, ''), (0o440, ''), (0o400, 'set fsGroup'), (0o666, 'other users')])
@@ -149,8 +150,7 @@ def test_master_key_in_a_secret(pod, upstream, mode, problem):
     mounted = ['unshare', '-m', 'sh', '-c', 'mount -o bind,ro "$0" "$0" && exec "$@"', secret]
     if subprocess.run([*mounted, 'true'], capture_output=True).returncode:
         pytest.skip('the sandbox with a read-only mount cannot start')
-    ran = pod.run('run', *pod.configure(master_key={'file': str(key)}), '--host', f'127.0.0.1:{upstream.port}', '--',
-                  'true', parent=mounted)
+    ran = pod.run('run', *declare(pod, upstream, master_key={'file': str(key)}), '--', 'true', parent=mounted)
     assert bool(ran.returncode) == bool(problem) and problem in ran.stderr, ran.stderr
     assert 'permissions-open' not in (pod.data / 'gate.log').read_text()
 
@@ -161,7 +161,7 @@ def test_modes_that_cannot_be_changed(pod, upstream, path):
         pod.mount(0o770)
         for file in pod.volume.rglob('*'):
             os.chown(file, 0, -1)
-        assert pod.finish(start(pod, upstream, ('--task', 'import-42', '--exact'), path)).stdout == '201\n'
+        assert pod.finish(start(pod, upstream, ('--task', 'import-42'), path)).stdout == '201\n'
         pod.succeed('op', 'list')
         pod.succeed('stop')
     assert upstream.effects(path) == 1
