@@ -9,9 +9,8 @@ from .steps import action, call, lose, other_job, pay, reply, sent, shown, stall
 
 NO_KEY = {'unique': None}
 API_KEYS = {'/accounts.from': 'key'}
-INVALID, REUSED = 'command-invalid', 'key-reused'
-VERSION_2 = 'version: 2'
-NO_TOOLS = ('serve', 'serve-task')  # tool calls have their own endpoint there, which takes no task
+INVALID, REUSED, DIFFERS = 'command-invalid', 'key-reused', 'request-differs'
+NO_TOOLS = ('serve',)  # tool calls have their own endpoint there
 
 
 def field(type, **more):
@@ -31,37 +30,31 @@ RPC_KEY = {'unique.by': ['/params/invoice'],
            'fields.params': {'type': 'object', 'fields': {'invoice': {'type': 'string'}}}}
 TYPED = NO_KEY | field('integer')
 
-action('route', 'POST /pay', {}, pay(), pay(memo=1), gives='replayed', other='POST /other')
+action('route', 'POST /pay', {}, pay(), pay(), gives='replayed', other='POST /other')
 action('summary', 'Pays {invoice}', field('string'), pay(), shown('Pays '))
 action('upstream', 'second', {'/upstreams.second': lambda site: {'url': site.api.url, 'preserve_host': True}},
        pay(), shown('"upstream": "second'))
 action('mutation', 'charge', {'/graphql': ['/pay']}, reply({'data': {'charge': {'id': 1}}}), pay(body=MUTATION),
        other_job, pay(body=MUTATION), gives='replayed', other='refund')
 action('operation', 'charge', RPC_KEY, pay(body=RPC), pay(body=RPC | {'id': 2}), gives='replayed', other='refund')
-action('tool', 'shop/pay', {}, call(), call(memo=1), gives='replayed', other='shop/other', api='tool', not_at=NO_TOOLS)
+action('tool', 'shop/pay', {}, call(), call(), gives='replayed', other='shop/other', api='tool', not_at=NO_TOOLS)
 action('fields', {'x': {'type': 'integer'}}, {}, pay(x='text'), gives=INVALID)
 action('unknown_fields', 'refuse', field('string'), pay(y=1), gives=INVALID, other='keep')
 action('optional_body', True, TYPED, pay(body=b'', headers={'Content-Type': ''}), gives='sent')
 action('other_bodies', True, TYPED, pay(body=b'<a/>', headers={'Content-Type': 'text/xml'}), gives='sent')
 action('lenient', True, TYPED, pay('POST /pay?x=2', x=1), gives='sent')
 action('if_invalid', 'forward', TYPED, pay(x='text'), gives='sent')
-action('headers', ['Accept-Language'], {}, pay(key='k'), pay(key='k', headers={'Accept-Language': 'de'}), gives=REUSED)
+action('headers', ['Accept-Language'], NO_KEY, pay(key='k'), pay(key='k', headers={'Accept-Language': 'de'}),
+       gives=REUSED)
 action('max_body', 30, {}, pay(memo='m' * 30), gives='body-too-large')
 action('max_response', 10, {}, *second(), gives='response-not-retained')
 action('retention', '1s', NO_KEY | {'/tokens.tombstones': '100ms'}, pay(key='k'), wait(1.5), other_job, pay(key='k'),
        gives='sent')
 action('timeout', '100ms', {}, stalls('/pay', {}), pay(), lambda site: status(site) >= 500)
-action('dispatch', 'outbox', {}, pay(), status, gives=202)
-action('client_mode', 'transparent', {'dispatch': 'outbox'}, pay(), status, gives=201)
-for name in 'natural', 'assume_natural':
-    action(name, True, NO_KEY, lose(key=''), pay(key=''), gives='sent')
+action('dispatch', 'outbox', NO_KEY, pay(), status, gives=202)
+action('client_mode', 'transparent', NO_KEY | {'dispatch': 'outbox'}, pay(headers={'Prefer': ''}), status, gives=201)
+action('natural', True, NO_KEY, lose(key=''), pay(key=''), gives='sent')
 
-KEYLESS = NO_KEY | {'/without_token': 'generate'}
-action('without_token', 'refuse', KEYLESS, pay(key=''), gives='key-missing')
-action('without_token', 'refuse', {'/without_token': 'generate'}, pay(key=''), gives='key-missing')
-action('repeat_window', '1s', KEYLESS, pay(key=''), lambda site: wait(1.5)(site) or site.pay(key=''), gives='sent',
-       is_late=True)
-action('repeatable', True, KEYLESS, *second(key=''), gives='sent')
 
 IN_BODY = {'token.from': 'body', 'token.pointer': '/x', 'fields.y.type': 'string', **field('string', required=True)}
 REUSES_X = pay(key='', x='k', y='1'), pay(key='', x='k', y='2', invoice='B')
@@ -70,7 +63,7 @@ action('token.from', 'body', IN_BODY | {'token.pointer': lambda site: None if si
 action('token.pointer', '/x', IN_BODY, *REUSES_X, gives=REUSED, other='/y')
 action('token.header', 'X-Once', {}, pay(key='', headers={'X-Once': 'k'}),
        pay(key='', headers={'X-Once': 'k'}, invoice='B'), gives=REUSED)
-action('token.scope', 'action', IN_BODY | {'/actions.other.route': 'POST /other'}, pay('POST /other', key='k'),
+action('token.scope', 'action', NO_KEY | IN_BODY | {'/actions.other.route': 'POST /other'}, pay('POST /other', key='k'),
        pay(key='', x='k'), gives='sent')
 
 # Fields
@@ -95,23 +88,26 @@ action('fields.*.searchable', True, field('string'), pay(x='needle'),
 
 # Business keys, locks and budgets
 
-action('unique.by', ['invoice'], field('integer'), pay(x=1), pay(x=2), gives='replayed', other=['x'])
+action('unique.by', ['invoice'], field('integer'), pay(x=1), pay(x=2), gives=DIFFERS, other=['x'])
 action('unique.for', '1s', {}, pay(), wait(1.5), pay(memo=1), gives='sent')
-action('unique.scope', 'global', API_KEYS, pay(), pay(account='other'), gives='business-key-taken')
+action('unique.scope', 'account', API_KEYS, pay(), pay(account='other'), gives='sent')
 action('unique.ignore_case', True, {}, pay(), pay(invoice='a'), gives='replayed')
-action('unique.per', 'task', {}, says=VERSION_2)
-action('unique.without', ['id'], {'route': 'POST /pay/{id}'}, says=VERSION_2)
-action('unique.hold', '0s', {}, says=VERSION_2)
-action('downstream_key.from', 'client', {'downstream_key': {'header': 'X-Once'}}, says=VERSION_2)
-action('may_differ', ['memo'], {}, says=VERSION_2)
+action('unique.per', 'content', {'unique.by': lambda site: ['invoice'] if site.is_control else None}, *second(),
+       gives='sent')
+action('unique.without', ['id'], {'route': 'POST /pay/{id}'}, pay('POST /pay/1'), pay('POST /pay/2'), gives='replayed')
+action('unique.hold', '0s', {'unique': {'per': 'content'}}, lose(), pay(), gives='sent')
+action('may_differ', ['memo'], {}, pay(), pay(memo=1), gives='replayed')
+action('downstream_key.from', 'client', {'downstream_key': {'header': 'Idempotency-Key'}}, pay(key='own-key'),
+       sent('Idempotency-Key: own-key'))
 
 LOCK = {'lock.on': ['x'], **field('string', required=True), 'fields.y': {'type': 'integer', 'default': 0}}
 OTHER_LOCK = {'/actions.other': {'route': 'POST /other', 'fields': {'invoice': {'type': 'string', 'required': True}},
                                  'lock': {'on': ['invoice'], 'resource': 'site'}}}
 action('lock.on', ['x'], LOCK, lose(x='a'), pay(x='a', y=1, invoice='B'), gives='lock-held', other=['y'])
 action('lock.resource', 'site', LOCK | OTHER_LOCK, lose(x='A'), pay('POST /other'), gives='lock-held')
-action('lock.scope', 'global', LOCK | API_KEYS, lose(x='a'), pay(x='a', account='other'), gives='lock-held')
-action('lock.held', 'queue', LOCK, lose(x='a'), pay(x='a', invoice='B'), gives='queued')
+action('lock.scope', 'global', LOCK | API_KEYS, lose(x='a'), pay(x='a', invoice='B', account='other'),
+       gives='lock-held')
+action('lock.held', 'queue', LOCK, lose(x='a'), pay(x='a', invoice='B'), gives='operation-queued')
 action('lock.version', 'y', LOCK, pay(x='a', y=3), gives='version-mismatch')
 action('lock.fencing', 'X-Fence', LOCK, pay(x='a'), sent('X-Fence: '))
 
@@ -132,10 +128,10 @@ action('budget.of', 'invoice', SPENDER, *OVERDRAWS, gives='budget-exceeded', oth
 action('budget.amount', 'x', SPENDER, *OVERDRAWS, gives='budget-exceeded', other='y')
 action('budget.if_unknown', 'allow', SPENDER, pay(x=1, y=1), gives='sent')
 CAPS = [{'writes': 1, 'per': 'day'}]
-action('caps', CAPS, {}, says=VERSION_2)
+action('caps', CAPS, API_KEYS, pay(), pay(invoice='B'), gives='cap-exceeded')
 for name, value, error in (('writes', 0, '1 to'), ('per', 'week', 'week'), ('amount', 'x', 'either writes or'),
                            ('max', 5, 'either writes or'), ('currency', 'EUR', 'either writes or')):
-    action(f'caps.*.{name}', value, {'caps': CAPS, '/version': 2}, says=error)  # contract/test_caps.py has the effects
+    action(f'caps.*.{name}', value, {'caps': CAPS, **API_KEYS}, says=error)  # contract/test_caps.py has the effects
 
 # Outcomes
 
@@ -146,9 +142,7 @@ for name, code, result in ('not_sent', 500, 'queued'), ('unknown', 400, 'unknown
     action(f'statuses.{name}', [code], {}, reply({}, code), pay(), state, gives=result)
 for name, result in ('failed', 'failed'), ('unknown', 'unknown'), ('exists', 'failed'), ('not_sent', 'queued'):
     action(f'{name}_when', CONDITION, {}, *DECLINED, gives=result)
-action('succeeded_when', CONDITION, {}, says=VERSION_2)
-for name, value in ('json', '/id'), ('rpc_error', 'Busy*'):
-    action(f'failed_when.*.{name}', value, {'failed_when': CONDITION}, says=VERSION_2)
+action('succeeded_when', [{'at': '/id'}], {}, *DECLINED, gives='unknown')
 for name, value, other in ('at', '/state', '/other'), ('is', 'declined', 'no'), ('in', ['declined'], ['no']), \
                           ('contains', 'clin', 'no'):
     action(f'failed_when.*.{name}', value, {'failed_when': CONDITION}, *DECLINED, gives='failed', other=other)
@@ -170,7 +164,7 @@ action('errors', 'final', {}, tool_fails, call(), state, gives='failed', api='to
 
 # Approvals
 
-ASKS, PENDING = {'approval.when': 'always', **API_KEYS}, 'awaiting_approval'
+ASKS, PENDING = {'approval.when': 'always', **API_KEYS}, 'approval-pending'
 
 
 def admin(site, path, body=None, key=None):
@@ -203,7 +197,7 @@ action('approval.when.*.currency', 'USD', field('money', currency='y') | {
 action('approval.when.*.first_use', 'agent', API_KEYS | field('string') | {
     'approval.when': lambda site: [{'field': 'x', 'is': 'b'} if site.is_control else {}]}, pay(x='a'), gives=PENDING)
 for name, value in ('approvers', 2), ('by.roles', ['operator']), ('by.accounts', ['finance']):
-    action(f'approval.{name}', value, ASKS, pay(), approve, state, gives=PENDING)
+    action(f'approval.{name}', value, ASKS, pay(), approve, state, gives='awaiting_approval')
 action('approval.expires', '1s', ASKS, pay(), wait(1.5), state, gives='cancelled', is_late=True)
 for name in 'summary', 'consequence', 'class':
     action(f'approval.{name}', 'costly', ASKS, pay(), approver_sees('costly'))

@@ -5,7 +5,7 @@ import time
 from harness.remote_mcp import returns
 from harness.upstream import drop
 
-from .action_rows import MUTATION, NO_TOOLS, VERSION_2, field
+from .action_rows import MUTATION, NO_TOOLS, field
 from .steps import (WAIT, action, body, call, finds, lose, operation, pay, reply, respond, searches, sent, stalls,
                     state,
                     status, until, wait, writes)
@@ -75,9 +75,8 @@ BY_TOOL = {'with': {'invoice': '{invoice}'}, 'found': {'at': '/structuredContent
 for kind, steps in ('probe', (tool_finds(drop()), call(), call())), ('lookup', (tool_finds(), call())):
     action(f'{kind}.call', 'find', INVOICE | {kind: BY_TOOL}, *steps, sent('"find"', '/mcp'), other='other', api='tool',
            not_at=NO_TOOLS)
-action('probe.command', ['true'], {}, says=VERSION_2)
-action('probe.values', '[0-9]+', PROBE, says=VERSION_2)
-action('finish', '10m', PROBE, says=VERSION_2)
+action('finish', '10m', PROBE | {'probe.settle': '1m'}, finds(MISS), lose(), lambda site: 'finish_by' in body(site),
+       not_at=['run'])  # a run would wait for it
 action('probe.settle', '0s', PROBE, finds(MISS), lose(), pay(), writes, gives=2)
 action('probe.every', '100ms', PROBE, finds({}, 500), lose(), searches(4), is_late=True)
 action('probe.give_up', '1s', PROBE | {'probe.every': '100ms'}, finds({}, 500), lose(), wait(1.5),

@@ -31,10 +31,10 @@ class Row:
         return self.beside | {self.setting: value}
 
 
-def rows_of(prefix):
+def rows_of(prefix, rows=ROWS):
     def add(setting, value, beside, *steps, **more):
         beside = {path[1:] if path.startswith('/') else ACTION + path: each for path, each in beside.items()}
-        ROWS.append(Row(prefix + setting, value, beside, steps, **more))
+        rows.append(Row(prefix + setting, value, beside, steps, **more))
     return add
 
 

@@ -1,7 +1,7 @@
-"""Each setting of an action or upstream has its effect in a version 1 file, or `config check` says that it has none.
+"""Each setting of an action or upstream has its effect, or `config check` says that it has none.
 
-A row runs with `undeclared: record`, in a task and on the proxy listener. It runs again without its setting, and must
-then give another result. The program's JSON Schema supplies the list, so a new setting fails here until it has a row.
+A row runs under `run` and on both listeners of `serve`. It runs again without its setting, and must then give
+another result. The program's JSON Schema supplies the list, so a new setting fails here until it has a row.
 """
 import contextlib
 import json
@@ -17,9 +17,31 @@ from harness.waiting import eventually
 from . import action_rows, recovery_rows, upstream_rows  # noqa: F401
 from .steps import ROWS
 
-COLUMNS = ('run', 'serve', 'plain-task', 'serve-task', 'proxy')
-QUICK = {(ACTION + 'inbox.id', 'plain-task')}
+COLUMNS = ('run', 'serve', 'proxy')
+# contract/ tests these with their servers and programs.
+ELSEWHERE = {ACTION + name for name in ('failed_when.*.json', 'failed_when.*.rpc_error', 'probe.command',
+                                        'probe.values')}
+# version_1/ has their rows.
+RETIRED = {*(ACTION + name for name in ('assume_natural', 'repeat_window', 'repeatable', 'without_token')),
+           *(UPSTREAM + name for name in ('creates', 'edits', 'without_token'))}
 QUICK_EVERY = 97  # of the cells, so that `make test` has some of each column
+
+
+class Version2Site(Site):
+    """Its clients do not wait for a pending write, unless they ask to."""
+
+    def file(self):
+        file = {'version': 2, 'undeclared': 'record', **super().file()}
+        if 'run' not in self.traits:
+            file.setdefault('accounts', {}).setdefault('from', 'credential')
+        for upstream in file['upstreams'].values():
+            upstream.setdefault('pause', False)
+            if upstream.keys() & {'credential', 'client_certificate'}:
+                upstream.setdefault('accounts', 'all')
+        return file
+
+    def begin(self, route='POST /pay', headers=(), *arguments, **options):
+        return super().begin(route, {'Prefer': 'wait=0', **dict(headers)}, *arguments, **options)
 
 
 def settings_in(schema, path):
@@ -41,27 +63,31 @@ def test_every_setting_has_a_row():
              UPSTREAM[:-1]: schema['properties']['upstreams']['additionalProperties'],
              ACTION + 'fields.*': schema['$defs']['field']}
     settings = {each for path, root in roots.items() for each in settings_in(root, path)} - set(roots)
-    assert len(settings) > 200 and sorted(settings - {row.setting for row in ROWS}) == []
+    assert len(settings) > 200 and sorted(settings - {row.setting for row in ROWS} - ELSEWHERE - RETIRED) == []
 
 
-CELLS = [(row, column) for row in ROWS for column in COLUMNS if column not in row.not_at]
+def cells(rows, columns):
+    pairs = [(row, column) for row in rows for column in columns if column not in row.not_at]
+    return [pytest.param(row, column, id=f'{row.setting.replace(".pay", "").replace(".default", "")}-{column}',
+                         marks=pytest.mark.slow if number % QUICK_EVERY else pytest.mark.every_case)
+            for number, (row, column) in enumerate(pairs)]
 
 
-@pytest.mark.parametrize('row, column', [
-    pytest.param(row, column, id=f'{row.setting.replace(".pay", "").replace(".default", "")}-{column}',
-                 marks=pytest.mark.every_case if number % QUICK_EVERY == 0 or (row.setting, column) in QUICK
-                 else pytest.mark.slow)
-    for number, (row, column) in enumerate(CELLS)])
+@pytest.mark.parametrize('row, column', cells(ROWS, COLUMNS))
 def test_setting(row, column, tmp_path, clock, certs):
+    check_row(Version2Site, row, column, tmp_path, clock, certs)
+
+
+def check_row(site_type, row, column, tmp_path, clock, certs):
     for is_control, value in (False, row.value), (True, row.other):
         with contextlib.ExitStack() as stack:
             api = start_api(row.api, certs)
             stack.callback(api.stop)
             edits = (TOOL if row.api == 'tool' else {}) | row.edits(value)
-            site = stack.enter_context(Site(tmp_path / str(is_control), api, column, edits, clock))
+            site = stack.enter_context(site_type(tmp_path / str(is_control), api, column, edits, clock))
             site.is_control, site.certificates, site.stack = is_control, certs, stack
-            if row.says and column in (row.says_at or COLUMNS):
-                checked = command('config', 'check', site.shell.configure(**{'version': 1, **site.file()})[1])
+            if row.says and (not row.says_at or column in row.says_at):
+                checked = command('config', 'check', site.shell.configure(**site.file())[1])
                 assert (row.says in checked.stdout + checked.stderr) != is_control, checked
             else:
                 check_effect(row, site.start())

@@ -6,13 +6,12 @@ from harness.run import UserProxy
 from harness.upstream import Hold, Upstream, answer, drop, held
 from harness.webhooks import private_file
 
-from .action_rows import API_KEYS, CONDITION, DECLINED, INVALID, KEYLESS, NO_KEY, VERSION_2, admin, field
+from .action_rows import API_KEYS, CONDITION, DECLINED, INVALID, field
 from .recovery_rows import RETRY, UNKNOWN
 from .steps import (U, finds, lose, pay, reply, respond, sent, stalls, status, upstream,
                     wait, writes)
 
-RECORD = ('run', 'serve')
-LISTENER = ('serve', 'serve-task')
+LISTENER = ('serve',)
 
 
 def url(path='', host='127.0.0.1'):
@@ -41,17 +40,23 @@ def pay_before_move(site):
     site.start(moved)
 
 
+def replays_after_move(site):
+    """Without moved_from, the file is not loaded."""
+    try:
+        pay_before_move(site)
+        return site.pay() == 'replayed'
+    except AssertionError as error:
+        assert 'would free 1 live key' in str(error)
+        return False
+
+
 MOVED = {U + 'url': OTHER_URL, U + 'preserve_host': True}
-upstream('moved_from', url(), MOVED, pay_before_move, pay(), gives='replayed', not_at=['serve-task'],
-         says='still calls the old host', says_at=['plain-task'])
-upstream('moved_from', url(), MOVED | NO_KEY, pay_before_move, pay(), gives='replayed', not_at=['run', 'serve'],
-         says='moved_from has no effect', says_at=['plain-task', 'proxy'])
-upstream('base_paths', ['/v2'], {}, pay('POST /v2/pay'), pay('POST /v2/pay', memo=1), gives='replayed')
-upstream('base_paths', ['/v2'], {}, pay(), pay('POST /v2/pay'), gives='replayed',
-         says='each base path has its own', says_at=[*RECORD, 'proxy'])
-upstream('profile', 'stripe', {}, lose('POST /v1/customers', key='k'), pay('POST /v1/customers', key='k'),
+upstream('moved_from', url(), MOVED, replays_after_move)
+upstream('base_paths', ['/v2'], {}, pay('POST /v2/pay'), pay('POST /v2/pay'), gives='replayed')
+upstream('same_user', True, API_KEYS, pay(), pay(headers={'Authorization': 'Bearer renewed'}), gives='replayed')
+upstream('profile', 'stripe', {'/undeclared': 'keyed'}, lose('POST /v1/customers', key='k'),
+         pay('POST /v1/customers', key='k'),
          pay('POST /v1/customers', key='k'), gives='replayed')
-upstream('same_user', True, {}, says=VERSION_2)
 
 # Connections
 
@@ -114,9 +119,8 @@ upstream('health', '/up', {U + 'pause': True}, outage, sent('GET', '/up'), is_la
 # Writes
 
 OTHER = {'route': 'POST /other', 'key': ''}
-GENERATES = {'/without_token': 'generate'}
-upstream('without_token', 'refuse', KEYLESS, pay(key=''), gives='key-missing')
-upstream('client_mode', 'transparent', {'dispatch': 'outbox'}, pay(), status, gives=201)
+upstream('client_mode', 'transparent', {'unique': None, 'dispatch': 'outbox'}, pay(headers={'Prefer': ''}), status,
+         gives=201)
 upstream('currency_digits', {'EUR': 0}, field('money', currency='EUR', unit='major'), pay(x=1.5), gives=INVALID)
 upstream('downstream_key', 'X-Once', {}, lose(), RETRY, writes, gives=2)
 upstream('downstream_key_for', '2s', {U + 'downstream_key': 'X-Once', U + 'timeout': '1s'},
@@ -124,14 +128,8 @@ upstream('downstream_key_for', '2s', {U + 'downstream_key': 'X-Once', U + 'timeo
          pay(), gives=UNKNOWN)
 for name, result in ('failed', 'failed'), ('unknown', 'unknown'), ('not_sent', 'queued'):
     upstream(f'{name}_when', CONDITION, {}, *DECLINED, gives=result)
-upstream('reads', ['POST /other'], GENERATES, pay(**OTHER), is_recorded, gives=False)
-upstream('graphql', ['/other'], GENERATES, pay(**OTHER, body={'query': '{ a }'}), is_recorded, gives=False)
-upstream('edits', ['POST /other'], GENERATES, lose(**OTHER), pay(**OTHER), gives='sent', not_at=RECORD)
-upstream('edits', ['POST /other'], {}, pay(**OTHER), pay(**OTHER), pay(),
-         lambda site: admin(site, '/operations?executed_twice=true')['operations'], gives=[],
-         not_at=['plain-task', 'serve-task', 'proxy'])
-upstream('creates', ['PUT /other'], GENERATES, lose('PUT /other', key=''), pay('PUT /other', key=''), gives=UNKNOWN,
-         says='creates has no effect', says_at=RECORD)
+upstream('reads', ['POST /other'], {}, pay(**OTHER), is_recorded, gives=False)
+upstream('graphql', ['/other'], {}, pay(**OTHER, body={'query': '{ a }'}), is_recorded, gives=False)
 upstream('websockets', ['/live'], {'approval.when': 'always'}, pay('GET /live', key='', body=b'', headers={
     'Connection': 'Upgrade', 'Upgrade': 'websocket', 'Sec-WebSocket-Version': '13',
     'Sec-WebSocket-Key': 'A' * 22 + '=='}),
@@ -169,7 +167,7 @@ upstream('credential.as', 'basic', STORED, set_secret, pay(), sent('Authorizatio
 upstream('credential.header', 'X-Secret', STORED | {U + 'credential.as': 'header'}, set_secret, pay(),
          sent('X-Secret: ann'), other='X-Other')
 upstream('credential.allow_unauthenticated', False, STORED | {'/accounts': None}, says='callers are unauthenticated',
-         other=True, not_at=['proxy'])
+         other=True, not_at=['run', 'proxy'])
 upstream('credential.oauth2.token_url', url('/token'), OAUTH, *FETCHES, sent('Bearer issued'), other=url('/find'))
 upstream('credential.oauth2.client_id', 'own', OAUTH | {U + 'credential.oauth2.auth': 'post'}, *FETCHES,
          sent('client_id=own', '/token'), other='other')
