@@ -5,6 +5,7 @@ The cases' names decide, so adding a test changes no other function's sample.
 --one-in keeps every Nth test, so each sample takes the same share of each file and each function.
 Of the tests that run on both versions of the configuration file, every sample has version 2. A quarter of them also
 run on version 1, except in rotation 0, which `make test` uses.
+Likewise, a test that runs with both kinds of key is in every sample with business keys.
 Of version 1's own suites, a sample has a quarter of the functions, those marked every_case, and one of each file.
 Of the other files that use only version 1, it likewise has half.
 Rotation 0 has a sixteenth of both, and there --cases limits even the marked functions of version 1's own suites.
@@ -36,10 +37,10 @@ def pytest_collection_modifyitems(config, items):
     functions = collections.defaultdict(list)
     for item in sorted(items, key=lambda item: draw(item.nodeid)):
         name = item.nodeid.partition('[')[0]
-        if not any(mark.args == (1,) for mark in item.iter_markers('on_version')):
+        if not is_second_case(item):
             functions[name].append(item)
-        elif has_version_1(name, config.option):
-            functions[f'{name} version 1'].append(item)  # so that it takes no version 2 case's place
+        elif has_second_case(name, config.option):
+            functions[f'{name} version 1'].append(item)  # so that it takes no first case's place
     if is_sample(config.option):
         thin(functions, config.option, 'version_1_suite', 16 if is_fixed(config.option) else 4)
         thin(functions, config.option, 'version_1_file', 16 if is_fixed(config.option) else 2)
@@ -67,7 +68,12 @@ def turns_to_wait(function: str, option: argparse.Namespace, one_in: int) -> int
     return (hashlib.sha256(function.encode()).digest()[0] + int(option.rotation or '0', 16)) % one_in
 
 
-def has_version_1(function: str, option: argparse.Namespace) -> bool:
+def is_second_case(item: pytest.Item) -> bool:
+    return (bool(item.get_closest_marker('second_kind_of_key'))
+            or any(mark.args == (1,) for mark in item.iter_markers('on_version')))
+
+
+def has_second_case(function: str, option: argparse.Namespace) -> bool:
     return not is_sample(option) or (not is_fixed(option) and turns_to_wait(function, option, 4) == 0)
 
 

@@ -1,5 +1,4 @@
 """Accounts from headers that something in front of the gate sets: believed of some, and of nobody else."""
-import json
 
 import pytest
 
@@ -32,9 +31,9 @@ def test_the_account_is_the_header(gate, upstream, path, token, account):
     # and so do the headers.
     first = gate.post(path, token, headers=named(), account=account)
     again = gate.post(path, token, headers=named(agent='other'), account=account + '-2')
-    if gate.version.number == 2:  # the caller is the account together with its credential
-        assert_problem(again, 403, 'other-caller', operation=False)
-        again = gate.post(path, token, headers=named(agent='other'), account=account)
+    # The caller is the account together with its credential.
+    assert_problem(again, 403, 'other-caller', operation=False)
+    again = gate.post(path, token, headers=named(agent='other'), account=account)
     assert first.outcome == 'created' and again.outcome == 'replayed' and again.body == first.body
     seen = upstream.last(path)
     assert seen.get('Authorization') == account and seen.all('X-Account') == ['acme']

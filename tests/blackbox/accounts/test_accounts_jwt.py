@@ -113,10 +113,8 @@ def test_an_agent_of_the_account_shares_its_tokens(gate, upstream, issuer, path,
     # Shows that two agents of one account are one scope of tokens: one effect.
     first = gate.post(path, token, account=issuer.bearer(sub='one'))
     other = gate.post(path, token, account=issuer.bearer(sub='two'))
-    if gate.version.number == 1:
-        assert other.body == first.body
-    else:  # another subject is another caller
-        assert_problem(other, 403, 'other-caller', operation=False)
+    # Another subject is another caller.
+    assert_problem(other, 403, 'other-caller', operation=False)
     assert upstream.effects(path) == 1
 
 
@@ -353,12 +351,11 @@ def test_a_gate_does_not_start_with_a_file_that_is_no_set(tmp_path, upstream, fi
 def test_the_operation_names_the_agent_of_each_attempt(gate, upstream, issuer, path, token):
     # Shows that attempts are kept under the agent of their token.
     first = gate.post(path, token, account=issuer.bearer(sub='deploy-bot'))
-    second = gate.version.pick('other-bot', 'deploy-bot')  # in version 2, another subject is another caller
-    gate.post(path, token, account=issuer.bearer(sub=second))
-    bearer = issuer.bearer(sub=gate.version.pick('bot', 'deploy-bot'))
+    gate.post(path, token, account=issuer.bearer(sub='deploy-bot'))
+    bearer = issuer.bearer(sub='deploy-bot')
     eventually(lambda: len(gate.operation(first.operation, bearer)['attempts']) >= 2)  # replays are noted later
     agents = [attempt['agent'] for attempt in gate.operation(first.operation, bearer)['attempts']]
-    assert agents == ['deploy-bot', second]
+    assert agents == ['deploy-bot', 'deploy-bot']
 
 
 def test_many_bad_tokens_are_slowed_down(start_gate, config_of_file, upstream, issuer, path, token):

@@ -111,7 +111,7 @@ def test_named_carriers_keep_tenants_independent(start_gate, upstream, path, tok
         first = gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=1', **shared})
         assert gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=1', **shared}).outcome == 'replayed'
         changed = gate.post(path, key, headers={'X-Who': 'alice', 'Cookie': 'n=2', **shared})
-        assert changed.slug == gate.version.pick('headers-changed', 'other-caller')
+        assert changed.slug == 'other-caller'
         assert gate.get(f'{LIST}/{first.operation}', headers={'X-Who': 'bob', **shared}).status == 404
     assert gate.post(path, f'{token}-0', headers={'X-Who': 'bob'}).outcome == 'created'
     assert upstream.effects(path) == 3

@@ -131,7 +131,7 @@ def test_actions_that_are_listed(gate, number):
         answer = gate.get('/.counterfoil/actions', account=bearer(gate.key(f'acme-{number}', 'bot', **options)))
         return [action['name'] for action in answer.json()['actions']]
 
-    assert sorted(listed()) == sorted([*ACTIONS, *gate.version.pick([], OTHER_WRITES)])
+    assert sorted(listed()) == sorted([*ACTIONS, *OTHER_WRITES])
     assert sorted(listed(actions=['tickets.*'])) == ['tickets.close', 'tickets.create']
     assert listed(actions=['reports.create', 'nothing.*']) == ['reports.create']
 

@@ -9,12 +9,12 @@ pytestmark = pytest.mark.idempotency_keys
 
 
 @pytest.fixture(scope='module')
-def config_of_file(upstream, file_version):
+def config_of_file(upstream):
     action = {'route': 'POST /v1/{name}', 'summary': 'Pay', 'fields': {'to': needed()}, 'approval': {'when': 'always'}}
-    service = {'url': upstream.url, **file_version.pick({}, {'same_user': True})}
+    service = {'url': upstream.url, 'same_user': True}
     return ruled(service, {'payments.create': action}, accounts={'from': 'key'},
                  outbox={'first_pause': '1m', 'max_pause': '1m'},
-                 **file_version.pick({}, {'tokens': {'ignore_headers': ['X-Board-Key']}}))
+                 tokens={'ignore_headers': ['X-Board-Key']})
 
 
 @pytest.fixture
@@ -52,9 +52,9 @@ def test_a_renewed_credential_ends_the_backoff(gate, upstream, path, token, key)
     Person(gate).approve(operation)
     upstream.wait_seen(path)
     gate.wait_state(operation, 'queued', account=f'Bearer {key}')
-    if gate.version.number == 2:  # the write awaits this retry, which sends it again
-        upstream.plan(path, answer(401, works=False))
-    assert pay(gate, path, token, key, 'old', **gate.version.pick({}, {'Prefer': 'wait=20'})).status == 401
+    # The write awaits this retry, which sends it again.
+    upstream.plan(path, answer(401, works=False))
+    assert pay(gate, path, token, key, 'old', Prefer='wait=20').status == 401
     assert pay(gate, path, token, key, 'new').status in (201, 202, 409)
     gate.wait_state(operation, 'completed', account=f'Bearer {key}')
     assert upstream.last(path).get('Authorization') == 'Bearer new' and upstream.effects(path) == 1

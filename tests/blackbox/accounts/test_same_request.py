@@ -3,13 +3,12 @@ import concurrent.futures
 import gzip
 import json
 import random
-import urllib.parse
 import uuid
 
 import pytest
 
 from harness.gate import command, config
-from harness.rules import needed, ruled, said, text
+from harness.rules import needed, ruled, text
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
@@ -43,20 +42,13 @@ def assert_refused(response, name, slugs=CHANGED):
 
 
 def assert_differs(response, name):
-    """Version 2's refusal. Another cookie is another caller, and any other header makes another request."""
+    """Another cookie is another caller, and any other header makes another request."""
     if response.slug == 'other-caller':
         assert response.status == 403 and response.operation is None and b'op_' not in response.body, response
         assert 'cookie' in response.json()['detail'].lower()
     else:
         assert (response.status, response.slug) == (422, 'request-differs'), response
     assert name.lower() in response.json()['detail'].lower()
-
-
-def assert_taken(gate, response, name):
-    if gate.version.number == 1:
-        assert_refused(response, name, ['business-key-taken'])
-    else:
-        assert_differs(response, name)
 
 
 def reload(gate, settings):
@@ -105,10 +97,10 @@ def test_invented_names_never_leak_repeat_or_fake_a_write(gate, upstream, path, 
         by_id, by_key = f'{STATUS}/{first.operation}', f'{STATUS}?token={key}'
         for _ in range(2):      # the second replay comes from the cache
             assert gate.post(path, key, headers=alice(), json=body).body == first.body
-        is_other_caller = gate.version.number == 1 or 'Cookie' in carry('')
+        is_other_caller = 'Cookie' in carry('')
         for other in ({**base, **carry('bob')}, base):
-            gate.version.pick(assert_refused, assert_differs)(gate.post(path, key, headers=other, json=body), name)
-            assert_taken(gate, gate.post(path, f'new-{key}', headers=other, json=body), name)
+            assert_differs(gate.post(path, key, headers=other, json=body), name)
+            assert_differs(gate.post(path, f'new-{key}', headers=other, json=body), name)
             if not is_other_caller:
                 assert gate.get(by_key, headers=other).json()['operations'][0]['id'] == first.operation
                 continue
@@ -139,7 +131,7 @@ def test_a_random_key_survives_invented_headers_and_credential_formats(gate, ups
         signed = [{'Authorization': f'{scheme} caller:{signature}'} for signature in 'ab']
         first = gate.post(path, key, headers={**signed[0], **carry('1')})
         retry, own = gate.post(path, key, headers={**signed[0], **carry('2')}), signed[0]
-        if gate.version.number == 2 and 'Cookie' in carry(''):
+        if 'Cookie' in carry(''):
             assert (retry.slug, retry.operation) == ('other-caller', None)
             own = {**own, **carry('1')}
         else:
@@ -156,7 +148,7 @@ def test_known_headers_are_compared_under_a_random_key(gate, upstream, path, nam
     # tests/vectors/word-lists.json has more cases.
     key = str(uuid.uuid4())
     assert gate.post(path, key, headers={**SHARED, name: first}).outcome == 'created'
-    check = assert_differs if gate.version.number == 2 and name == 'Cookie' else assert_refused
+    check = assert_differs if name == 'Cookie' else assert_refused
     check(gate.post(path, key, headers={**SHARED, name: second}), name)
     assert gate.post(path, key, headers={**SHARED, name: first}).outcome == 'replayed'
     assert upstream.effects(path) == 1
@@ -212,7 +204,7 @@ def test_a_csrf_token_or_secret_that_may_be_a_login_keeps_callers_apart(gate, up
     key = str(uuid.uuid4())
     first, other = (gate.post(path, key, headers={**base, name: value.format(who)}) for who in ('ann', 'bob'))
     slug = 'credential-changed'
-    if gate.version.number == 2 and base:
+    if base:
         slug = 'other-caller' if name == 'Cookie' else 'headers-changed'
     assert (first.outcome, other.slug, other.operation) == ('created', slug, None)
     assert upstream.effects(path) == 1
@@ -235,8 +227,7 @@ def test_every_cookie_counts_however_many_there_are(gate, path, token):
         return gate.post(path, token, headers={
             **SHARED, 'Cookie': ''.join(f'c{n}=1; ' for n in range(400)) + f'{"z" * 300}={last}'})
 
-    slug = gate.version.pick('headers-changed', 'other-caller')
-    assert [send('a').outcome, send('a').outcome, send('b').slug] == ['created', 'replayed', slug]
+    assert [send('a').outcome, send('a').outcome, send('b').slug] == ['created', 'replayed', 'other-caller']
 
 
 def test_only_the_same_request_waits_for_a_running_one(gate, upstream, path, token):
@@ -271,25 +262,6 @@ def test_a_failure_that_may_have_executed_blocks_another_credential(gate, upstre
     assert (gate.post(path, key, account='b').slug, upstream.effects(path)) == ('credential-changed', 1)
 
 
-@pytest.mark.parametrize('name', ['api_key', 'token', 'user%5Bpassword%5D'])
-@pytest.mark.version_1('with a business key, a token in the query is an ordinary field')
-def test_a_credential_in_the_query_separates_callers_who_share_a_header(gate, upstream, path, name):
-    def send(key, user):
-        return gate.post(f'{path}/open?{name}={user}', f'{path}-{key}', headers=SHARED)
-
-    first = send(1, 'alice')
-    by_key, by_id = f'{STATUS}?token={path}-1', f'{STATUS}/{first.operation}/response'
-    shown = urllib.parse.unquote(name)
-    assert (send(1, 'bob').slug, send(1, 'bob').operation) == ('key-reused', None)
-    assert_refused(send(2, 'bob'), shown, ['business-key-taken'])
-    for target in (by_key, f'{by_key}&{name}=bob', f'{by_id}?{name}=bob'):
-        assert_refused(gate.get(target, headers=SHARED), shown)
-
-    assert [send(key, 'alice').outcome for key in (1, 3)] == ['replayed', 'reused']
-    assert gate.get(f'{by_key}&{name}=alice', headers=SHARED).json()['operations'][0]['id'] == first.operation
-    assert gate.get(by_id, headers=SHARED).body == first.body
-
-
 def test_an_operator_can_ignore_a_query_parameter(start_gate, upstream, path):
     gate = start_gate(config=ruled(upstream.url, {}, tokens={'ignore_headers': ['card_token']}))
     first = gate.post(f'{path}?card_token=1&page_token=1&key=a', 'k', headers=SHARED)
@@ -319,8 +291,8 @@ def test_a_dry_run_is_not_reused_as_the_write(gate, path, token):
         return gate.post(path + '/pay', f'{token}-{n}', headers=headers, json={'invoice': '1'})
 
     first = send(1, Prefer='tx=rollback', **{'If-Match': 'a'})
-    assert_taken(gate, send(2), 'Prefer')
-    same = gate.version.pick({'Prefer': 'count=exact, tx=rollback'}, {'Prefer': 'tx=rollback', 'If-Match': 'a'})
+    assert_differs(send(2), 'Prefer')
+    same = {'Prefer': 'tx=rollback', 'If-Match': 'a'}
     assert send(3, **same).outcome == 'reused'
     assert gate.get(f'{STATUS}?token={token}-1').json()['operations'][0]['id'] == first.operation
 
@@ -328,8 +300,7 @@ def test_a_dry_run_is_not_reused_as_the_write(gate, path, token):
 def test_another_tenant_is_not_told_the_operation(gate, path, token):
     gate.post(path, token, headers={**SHARED, 'Stripe-Account': 'a'})
     other = {**SHARED, 'Stripe-Account': 'b'}
-    slug = gate.version.pick('key-reused', 'headers-changed')
-    assert_refused(gate.post(path, token, headers=other), 'Stripe-Account', [slug])
+    assert_refused(gate.post(path, token, headers=other), 'Stripe-Account', ['headers-changed'])
     assert_refused(gate.get(f'{STATUS}?token={token}', headers=other), 'Stripe-Account')
 
 
@@ -392,16 +363,6 @@ def test_other_responses_stay_readable(gate, path, token):
         assert gate.get(f'{STATUS}/{first.operation}/response', account=account).body == first.body
 
 
-@pytest.mark.version_1('with a business key, a password in the body is an ordinary field')
-def test_a_business_key_does_not_return_it_either(gate, upstream, path, token):
-    path += '/pay'
-    upstream.plan(path, said({'id': 'confidential'}, 201))
-    outcomes = [gate.post(path, f'{token}-{n}', json={'invoice': '1', 'password': password})
-                for n, password in enumerate(['alice', 'bob', 'alice'])]
-    assert [each.outcome for each in outcomes] == ['created', 'refused', 'reused']
-    assert b'confidential' not in outcomes[1].body and upstream.effects(path) == 1
-
-
 def test_readable_anonymous_responses_are_logged_once_and_can_be_denied(start_gate, upstream, path):
     gate = start_gate(config=config(upstream))
     first, _ = [gate.post(path, key) for key in 'ab']
@@ -429,11 +390,9 @@ def test_an_operator_can_ignore_names_also_for_stored_operations(start_gate, ups
     assert upstream.effects(path) == 1
 
 
-def test_a_stable_account_may_renew_its_credential_but_nothing_else(start_gate, upstream, path, token, file_version):
-    gate = start_gate(config=file_version.pick(
-        config(upstream, accounts={'from': 'key'}),
-        config({'url': upstream.url, 'same_user': True},
-               accounts={'from': 'key', 'credential_headers': ['X-Api-Key']})))
+def test_a_stable_account_may_renew_its_credential_but_nothing_else(start_gate, upstream, path, token):
+    gate = start_gate(config=config({'url': upstream.url, 'same_user': True},
+                                    accounts={'from': 'key', 'credential_headers': ['X-Api-Key']}))
 
     def send(n, branch, **more):
         return gate.post(path, token, headers={

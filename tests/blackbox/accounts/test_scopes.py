@@ -30,16 +30,8 @@ def write(gate, path, key, account, **options):
     return gate.post(path, f'key-{path}-{key}', account=account, json={'name': 'a'}, **options)
 
 
-def unlisted_tenant(gate):
-    """Only version 1 has a built-in list of tenant headers."""
-    return gate.version.pick('key-reused', 'headers-changed')
-
-
-def assert_taken(gate, response):
-    if gate.version.number == 1:
-        assert_rejected(response, 'business-key-taken')
-    else:
-        assert_rejected(response, 'other-caller', (403,))
+def assert_taken(response):
+    assert_rejected(response, 'other-caller', (403,))
 
 
 def assert_rejected(response, slug, statuses=(409, 423)):
@@ -51,7 +43,7 @@ def assert_rejected(response, slug, statuses=(409, 423)):
 def test_a_key_never_replays_across_tenants(gate, upstream, path, header):
     # tests/vectors/word-lists.json has more cases.
     assert write(gate, path, 1, ALICE, headers={header: 'A'}).outcome == 'created'
-    slug = 'key-reused' if header == 'X-Book' else unlisted_tenant(gate)
+    slug = 'key-reused' if header == 'X-Book' else 'headers-changed'
     for headers in ({header: 'B'}, {}, [(header, 'A'), (header, 'B')]):
         assert write(gate, path, 1, ALICE, headers=headers).slug == slug
     assert write(gate, path, 1, ALICE, headers={header.lower(): 'A', 'User-Agent': 'new'}).outcome == 'replayed'
@@ -65,11 +57,10 @@ def test_a_similar_header_may_change_between_retries(gate, upstream, path):
     assert upstream.effects(path) == 1
 
 
-@pytest.mark.parametrize('header, slug', [('X-MyCompany-Token', 'credential-changed'),
-                                          ('X-Identity', 'headers-changed'), ('X-Transaction', 'headers-changed')])
-def test_another_header_is_compared_but_selects_no_tenant(gate, upstream, path, header, slug):
+@pytest.mark.parametrize('header', ['X-MyCompany-Token', 'X-Identity', 'X-Transaction'])
+def test_another_header_is_compared_but_selects_no_tenant(gate, upstream, path, header):
     assert write(gate, path, 1, ALICE, headers={header: '1'}).outcome == 'created'
-    assert write(gate, path, 1, ALICE, headers={header: '2'}).slug == gate.version.pick(slug, 'headers-changed')
+    assert write(gate, path, 1, ALICE, headers={header: '2'}).slug == 'headers-changed'
     assert upstream.effects(path) == 1
 
 
@@ -96,7 +87,7 @@ def test_the_credential_check_gets_the_tenant_but_not_the_operation(start_gate, 
 def test_an_unsent_operation_keeps_its_tenant(gate, upstream, path):
     upstream.plan(path, answer(429, works=False))
     write(gate, path, 1, ALICE, headers={'Stripe-Account': 'A'})
-    assert write(gate, path, 1, ALICE, headers={'Stripe-Account': 'B'}).slug == unlisted_tenant(gate)
+    assert write(gate, path, 1, ALICE, headers={'Stripe-Account': 'B'}).slug == 'headers-changed'
     assert upstream.effects(path) == 0
 
 
@@ -104,10 +95,7 @@ def test_a_business_key_never_replays_across_tenants(gate, upstream, number):
     path = f'/own/{number}'
     write(gate, path, 1, ALICE, headers={'Stripe-Account': 'A'})
     other = write(gate, path, 2, ALICE, headers={'Stripe-Account': 'B'})
-    if gate.version.number == 1:
-        assert_taken(gate, other)
-    else:
-        assert (other.status, other.slug) == (422, 'request-differs')
+    assert (other.status, other.slug) == (422, 'request-differs')
     assert write(gate, path, 3, ALICE, headers={'Stripe-Account': 'A'}).outcome == 'reused'
     assert upstream.effects(path) == 1
 
@@ -117,7 +105,7 @@ def test_a_global_business_key_has_one_effect(gate, upstream, number):
     responses = at_once(8, lambda n: write(gate, path, n, f'{ALICE}-{n}'))
     [winner] = [n for n, each in enumerate(responses) if each.status == 201]
     for each in responses[:winner] + responses[winner + 1:]:
-        assert_taken(gate, each)
+        assert_taken(each)
     assert write(gate, path, 'again', f'{ALICE}-{winner}').outcome == 'reused'
     assert upstream.effects(path) == 1
 
@@ -128,10 +116,7 @@ def test_a_rejected_credential_does_not_keep_a_global_business_key(gate, upstrea
     assert write(gate, path, 1, ALICE).status == 401
     assert write(gate, path, 1, BOB).outcome == 'created'
     retry = write(gate, path, 1, ALICE)
-    if gate.version.number == 1:
-        assert retry.state == 'cancelled'
-    else:
-        assert_taken(gate, retry)
+    assert_taken(retry)
     assert upstream.effects(path) == 1
 
 
@@ -157,9 +142,9 @@ def test_switching_to_global_keeps_what_the_account_holds(start_gate, upstream, 
     write(gate, lock, 1, ALICE)
     gate.kill9()
     gate.write_config(settings(upstream))
-    if gate.version.number == 2:  # only the lock's scope may change while the business key lives
-        assert gate.launch().wait_exit() == 1 and 'has lost a part of its key: scope: account' in gate.tail()
-        gate.write_config(settings(upstream, key_scope='account'))
+    # Only the lock's scope may change while the business key lives.
+    assert gate.launch().wait_exit() == 1 and 'has lost a part of its key: scope: account' in gate.tail()
+    gate.write_config(settings(upstream, key_scope='account'))
     gate.restart()
     assert write(gate, unique, 2, ALICE).outcome == 'reused'
     assert write(gate, lock, 2, ALICE).slug == 'lock-held'

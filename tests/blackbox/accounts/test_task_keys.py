@@ -4,12 +4,11 @@ import json
 import pytest
 
 from harness import mcp
-from harness.client import build
 from harness.fleet import Agent, Proxy, proxy_config
-from harness.gate import command, config, head_lines
+from harness.gate import command, config
 from harness.mcp_http import Site
 from harness.people import Person
-from harness.upstream import Hold, answer, drop, held
+from harness.upstream import answer, drop
 from harness.waiting import eventually
 
 pytestmark = pytest.mark.idempotency_keys
@@ -75,7 +74,7 @@ def test_naming_another_task(gate, upstream, path, token, keys):
     # Neither a label nor a job's headers can name another task.
     for headers, status in (([('Counterfoil-Task', 'two')], 403),
                             ([('Counterfoil-Task', 'two'), ('Counterfoil-Attempt', '1')], 403),
-                            ([('Counterfoil-Task', 'one'), ('Counterfoil-Task', 'two')], gate.version.pick(403, 400))):
+                            ([('Counterfoil-Task', 'one'), ('Counterfoil-Task', 'two')], 400)):
         assert gate.post(path, token, account=keys[0], headers=headers).status == status
         assert gate.get(path, account=keys[0], headers=headers).status == status
     assert upstream.seen(path) == []
@@ -120,7 +119,7 @@ def test_idempotency_key(gate, upstream, path, token, keys):
 
 def test_business_key(gate, upstream, token, keys):
     # A business key holds across tasks, but its result stays in its task.
-    taken = gate.version.pick(409, 403)
+    taken = 403
     mark = upstream.mark()
     upstream.plan('/unique', SECRET)
     first = gate.post('/unique', token, account=keys[0], json=BODY)
@@ -135,9 +134,7 @@ def test_unsent_write(gate, upstream, token, keys):
     # Another task cannot send an unsent write, which does not keep its business key either.
     mark = upstream.mark()
     upstream.plan('/unique', answer(429, works=False))
-    first = gate.post('/unique', token, account=keys[0], json=BODY)
-    if gate.version.number == 1:  # version 2 would send this as a new write, like the next one
-        assert_withheld(gate.post('/unique', token, account=keys[1], json=BODY), first)
+    gate.post('/unique', token, account=keys[0], json=BODY)
     assert gate.post('/unique', token + '-2', account=keys[1], json=BODY).outcome == 'created'
     assert gate.post('/unique', token, account=keys[0], json=BODY).status >= 400
     assert upstream.effects('/unique', since=mark) == 1
@@ -149,24 +146,6 @@ def test_lock(gate, upstream, token, keys):
     first = gate.post('/locked', token, account=keys[0], json=BODY)
     second = gate.post('/locked', token + '-2', account=keys[1], json=BODY)
     assert second.slug == 'lock-held' and first.operation.encode() not in second.body
-
-
-@pytest.mark.version_1('under per: content, another task makes its own write')
-def test_lost_response(start_gate, upstream, path):
-    # Another task's identical request neither gets a lost response nor uses it up.
-    gate = start_gate(upstream, config(upstream, accounts={'from': 'key'}, without_token='generate'))
-    one, two, _ = keys_of(gate)
-    hold = Hold()
-    upstream.plan(path, held(hold, SECRET))
-    with gate.connect() as connection:
-        connection.send(build('POST', path, head_lines(account=one), b'a'))
-        hold.wait_entered()
-    hold.release()
-    gate.wait_state(listed(gate, one)[0], 'completed', account=one)
-    other = gate.request('POST', path, account=two, body=b'a')
-    retry = gate.request('POST', path, account=one, body=b'a')
-    assert retry.outcome == 'replayed' and upstream.effects(path) == 1
-    assert_withheld(other, retry)
 
 
 def test_recorded_write(start_gate, upstream, path):
@@ -202,11 +181,10 @@ def test_purge(start_gate, upstream, config_of_file, clock, token):
     eventually(lambda: removals(gate) == [('one', 'expired'), ('one', 'revoked')])
 
 
-def test_proxy_listener(start_gate, upstream, file_version):
+def test_proxy_listener(start_gate, upstream):
     # Each sandbox has its own key. A task's next sandbox gets its results, and another task's does not.
     settings = proxy_config(upstream)
-    if file_version.number == 2:
-        settings['actions'] = {**settings['actions'], 'pay': {'route': 'POST /pay', 'unique': {'per': 'task'}}}
+    settings['actions'] = {**settings['actions'], 'pay': {'route': 'POST /pay', 'unique': {'per': 'task'}}}
     proxy = Proxy(start_gate(upstream, settings), settings)
     mark = upstream.mark()
     first, restarted, other = (Agent(proxy, proxy.gate.key('acme', 'bot', task=task)) for task in ('one', 'one', 'two'))
@@ -214,38 +192,35 @@ def test_proxy_listener(start_gate, upstream, file_version):
     assert (restarted.send('/pay'), restarted.send('/bill')) == (payment, bill)
     assert other.send('/pay', {'Counterfoil-Task': 'one', 'Counterfoil-Attempt': '1'}) == 'forbidden'
     assert other.send('/pay') != payment and other.last.status == 201
-    assert other.send('/bill') == file_version.pick('business-key-taken', 'other-caller')
+    assert other.send('/bill') == 'other-caller'
     assert bill.encode() not in other.last.body
-    assert_withheld(other.last, first.last, file_version.pick(409, 403))
+    assert_withheld(other.last, first.last, 403)
     assert (upstream.effects('/pay', since=mark), upstream.effects('/bill', since=mark)) == (2, 1)
 
 
 @pytest.fixture
-def site(tmp_path, file_version):
+def site(tmp_path):
     actions = {server: {'tool': f'{server}/write', 'unique': {'by': ['ref']}} for server in ('child', 'local')}
     site = Site(tmp_path)
-    declared = {'version': 2, 'mcp_servers': {'child': {'command': site.command}, 'local': {}}, 'actions': actions}
-    yield site.start(accounts={'from': 'key'}, **file_version.pick({}, declared))
+    yield site.start(version=2, accounts={'from': 'key'}, actions=actions,
+                     mcp_servers={'child': {'command': site.command}, 'local': {}})
     site.stop()
 
 
-def test_mcp_endpoint(site, file_version):
+def test_mcp_endpoint(site):
     # Tool calls and the status tool keep to the key's task, also in a shared session.
     one, two = (site.gate.key('acme', 'bot', task=task)['key'] for task in ('one', 'two'))
     first = mcp.operation(site.client(key=one).call(ref='a'))['id']
     client = site.client(key=two)
     assert mcp.operation(client.call(meta={'io.counterfoil/task': 'one'}, ref='b'))['problem'] == 'forbidden'
     repeated = client.call(ref='a')
-    assert mcp.outcome(repeated) == file_version.pick('forbidden', 'other-caller') and first not in json.dumps(repeated)
-    if file_version.number == 1:  # only version 1 has these arguments
-        confirmed = client.call(ref='a', counterfoil_operation=first, counterfoil_retry='again')
-        assert 'no operation' in mcp.text(confirmed)
+    assert mcp.outcome(repeated) == 'other-caller' and first not in json.dumps(repeated)
     assert site.client('', key=two).call('counterfoil_status', operation=first)['isError']
     assert not site.client('', key=one).call('counterfoil_status', operation=first).get('isError')
     assert site.effects() == 1
 
 
-def test_local_commands(site, file_version):
+def test_local_commands(site):
     # A run does not start for another task, and a local server's calls belong to the key's.
     key = site.gate.key('acme', 'bot', task='one')['key']
     site.env['COUNTERFOIL_KEY'] = key
@@ -254,9 +229,7 @@ def test_local_commands(site, file_version):
     call = site.connect('--data', site.data, '--name', 'local').call(ref='a')
     operation = mcp.operation(call)['id']
     assert [(each['id'], each['task']) for each in site.operations()] == [(operation, 'one')]
-    if file_version.number == 1:
-        assert listed(site.gate, 'Bearer ' + key) == [operation]
-    else:  # an HTTP client lacks the local server's identity
-        assert site.gate.get(OPERATIONS, account='Bearer ' + key).json()['withheld'] == 1
+    # An HTTP client lacks the local server's identity.
+    assert site.gate.get(OPERATIONS, account='Bearer ' + key).json()['withheld'] == 1
     own = command('run', '--data', site.data, '--task', 'one', '--', 'echo', 'started', env=site.env)
     assert own.stdout == 'started\n'

@@ -153,7 +153,6 @@ def test_sent_byte_for_byte(gate, upstream, somebody, book, token, account):
 @pytest.mark.parametrize('name, asked, not_asked', [
     ('over', {'amount': 100001}, {'amount': 100000}),
     ('is', {'place': 'production'}, {'place': 'staging'}),
-    pytest.param('is', {'place': 'production'}, {}, marks=pytest.mark.version_1('a missing field does not ask')),
     ('in', {'place': 'us'}, {'place': 'uk'}),
     ('matches', {'invoice': 'x-17'}, {'invoice': 'y-17'}),
     ('matches', {'invoice': 'x-17'}, {'invoice': 'y-17', 'place': 'x-17'}),
@@ -251,6 +250,7 @@ def test_prefer_wait_is_told_of_a_denial(gate, upstream, somebody, book, token, 
     assert upstream.seen(path) == []
 
 
+@pytest.mark.business_keys
 def test_reuse_of_what_waits(gate, upstream, somebody, book, token, account):
     # Shows that the same business identity under another token meets the question that waits.
     path = book('unique')

@@ -127,8 +127,6 @@ def test_a_field_that_is_matched_as_it_reads(gate, upstream, token, account):
 
 @pytest.mark.parametrize('target, value', [
     ('any', {'place': 'staging'}), ('list', {'place': 8}),
-    *(pytest.param(*case, marks=pytest.mark.version_1('a missing field does not ask'))
-      for case in [('any', {}), ('list', {'place': None}), ('text?p=production&laces=1', {'n': 1})]),
     ('text', {'place': 'productions'}),
     ('kept', {'place': 'x', 'places': 'production', 'within': {'place': 'x'}}),
     ('over', {'amount': 100}), ('over', {'amount': 0}), ('route/staging', {}), ('below/x', None), ('alway', {}),

@@ -107,10 +107,9 @@ def test_a_summary_that_would_show_a_credential_is_left_out(start, chat, upstrea
 
 
 @both_formats
-def test_long_text_is_cut(start, chat, upstream, file_version):
+def test_long_text_is_cut(start, chat, upstream):
     lose(start(), upstream, '/v1/' + '%3C%26.a%C3%A9' * 300)
-    action = 'Action: other.two\n' if file_version.number == 2 else ''
-    assert f'…\n{action}Operation: op_' in chat.messages()[0].text
+    assert '…\nAction: other.two\nOperation: op_' in chat.messages()[0].text
 
 
 def test_a_burst_becomes_one_summary(start, chat, upstream):
@@ -272,6 +271,7 @@ def test_a_webhook_gets_the_new_events_only_on_request(start, chat, upstream, tm
 ])
 def test_configuration_reports_name_the_fix_but_not_the_url(tmp_path, notify, wanted):
     file = tmp_path / 'gate.yaml'
-    file.write_text(json.dumps({'upstreams': {'default': {'url': 'http://127.0.0.1:9'}}, 'notify': notify}))
+    file.write_text(json.dumps({'version': 2, 'upstreams': {'default': {'url': 'http://127.0.0.1:9'}},
+                                'notify': notify}))
     checked = command('config', 'check', file)
     assert wanted in checked.stdout + checked.stderr and 's3cret' not in checked.stdout + checked.stderr

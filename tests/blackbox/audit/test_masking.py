@@ -141,7 +141,7 @@ def test_an_earlier_release_has_the_same_stored_path(gateway, start_gate, upstre
     with contextlib.closing(sqlite3.connect(gateway.data / 'counterfoil.db')) as db, db:
         assert db.execute('SELECT CAST(path AS TEXT) FROM operation').fetchall() == [(path,)]
         db.execute('UPDATE operation SET origin_flags = origin_flags & 255')  # it did not record the IDs
-    actions = {'refund': {'route': 'POST /orders/{order}/refunds'}}
+    actions = {'refund': {'route': 'POST /orders/{order}/refunds', 'unique': {'by': ['order']}}}
     gateway = start_gate(config=config(upstream, actions=actions), data=gateway.data)
     assert gateway.get(f'/.counterfoil/operations/{operation}').json()['path'] == path
     assert f'"{path}"' in ask(gateway, 'op', 'list', '--json')
@@ -150,8 +150,6 @@ def test_an_earlier_release_has_the_same_stored_path(gateway, start_gate, upstre
 def test_a_route_does_not_reveal_a_secret(gateway):
     paths = {f'/in/{SECRET}/{ORDER}': f'/in/••••/{ORDER}', f'/any/hooks/{SECRET}': '/any/hooks/••••',
              f'/any/{ORDER}/{TOKEN}': f'/any/{ORDER}/••••', f'/any/bot1:{SECRET}/send': '/any/••••/send'}
-    if gateway.version.number == 1:  # in version 2, an undeclared write has no operation
-        paths[f'/undeclared/{SECRET}?'] = '/undeclared/••••'
     for number, (path, shown) in enumerate(paths.items()):
         operation = gateway.post(path, f'k{number}', json={}).operation
         assert gateway.get(f'/.counterfoil/operations/{operation}').json()['path'] == shown
@@ -159,3 +157,10 @@ def test_a_route_does_not_reveal_a_secret(gateway):
     view = gateway.operator(f'/api/approvals/{held.operation}').json()
     assert (view['sent']['target'], view['summary']) == (f'/orders/{ORDER}/••••', f'Void “{ORDER}”')
     assert view['destination']['url'].endswith(view['sent']['target']) and SECRET not in json.dumps(view)
+
+
+@pytest.mark.idempotency_keys
+def test_the_path_of_an_undeclared_write_is_masked(start_gate, upstream):
+    gateway = start_gate(config=config(upstream, undeclared='keyed'))
+    operation = gateway.post(f'/undeclared/{SECRET}?', 'k', json={}).operation
+    assert gateway.operation(operation)['path'] == '/undeclared/••••'

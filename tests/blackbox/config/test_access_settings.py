@@ -30,13 +30,13 @@ def test_errors(tmp_path):
             (text(2, 'credential: {file: a}'), 'needs `accounts`'),
             (text(2, 'client_certificate: a.pem'), 'needs `accounts`'),
             (text(2, rest=MAIL), 'server mail has a stored credential'),
-            (text(1, 'accounts: payroll'), 'neither a list nor `all`'),
-            (text(1, 'accounts: null'), 'has no value'),
-            (text(1, 'accounts: {a: b}'), 'is a mapping'),
-            (text(1, 'accounts: [all]'), 'without brackets'),
-            (text(1, 'accounts: ["payroll:*"]'), 'exact names'),
-            (text(1, rest='mcp_servers: {a: {upstream: default, accounts: [a]}}'), 'move `accounts`'),
-            (text(1, 'credential: {secret: a, file: a}'), 'both secret and file')]:
+            (text(2, 'accounts: payroll'), 'neither a list nor `all`'),
+            (text(2, 'accounts: null'), 'has no value'),
+            (text(2, 'accounts: {a: b}'), 'is a mapping'),
+            (text(2, 'accounts: [all]'), 'without brackets'),
+            (text(2, 'accounts: ["payroll:*"]'), 'exact names'),
+            (text(2, rest='mcp_servers: {a: {upstream: default, accounts: [a]}}'), 'move `accounts`'),
+            (text(2, 'credential: {secret: a, file: a}'), 'both secret and file')]:
         done = run(tmp_path, 'check', content)
         assert done.returncode != 0 and message in done.stderr, content
 
@@ -44,19 +44,11 @@ def test_errors(tmp_path):
 def test_warnings(tmp_path):
     # Shows that a risky file still loads, and that each remedy ends its warning.
     for content, message in [
-            (text(1, 'credential: a'), ''),
-            (text(1, 'credential: a', OTHER), 'several stored credentials'),
-            (text(1, 'credential: a', rest=MAIL), 'several stored credentials'),
-            (text(1, 'credential: a, accounts: [a]', OTHER.replace('}', ', accounts: all}')), ''),
-            (text(1, 'hosts: [a.test]', OTHER.replace('b.test', 'a.test/b')), 'lends its credential'),
+            (text(2, 'credential: a, accounts: all'), ''),
+            (text(2, 'credential: a, accounts: [a]', OTHER.replace('}', ', accounts: all}')), ''),
             (text(2, 'accounts: [a]', ', twin: {url: "http://a.test"}'), 'through twin'),
-            (text(1, 'accounts: [a]').replace('from: key', 'from: credential'), 'digest'),
-            (text(1, 'credential: {file: /nonexistent}'), 'is missing'),
-            (text(1, rest=refund('')), 'without approval'),
-            (text(1, rest=refund('required: true, nullable: true')), 'without approval'),
-            (text(1, rest=refund('required: true')), ''),
-            (text(1, rest=refund('default: 0')), ''),
-            (text(1, rest=refund('', '{field: amount, is: null}')), ''),
+            (text(2, 'accounts: [a]').replace('from: key', 'from: credential'), 'digest'),
+            (text(2, 'credential: {file: /nonexistent}, accounts: all'), 'is missing'),
             (text(2, rest=refund('')), '')]:
         done = run(tmp_path, 'check', content)
         assert done.returncode == 0 and (message in done.stderr if message else not done.stderr), content
@@ -72,7 +64,7 @@ def test_upgrade_keeps_access_as_it_was(tmp_path):
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('version, field, statuses', [
-    (1, '', [201, 202, 201, 201]), (2, '', [201, 202, 202, 202]), (2, 'default: 0', [201, 202, 201, 202])])
+    (2, '', [201, 202, 202, 202]), (2, 'default: 0', [201, 202, 201, 202])])
 def test_approval_of_a_missing_field(start_gate, upstream, version, field, statuses):
     # Shows that version 2 asks about an absent or null field, unless a default stands in for it.
     gate = start_gate(config=text(version, rest=refund('nullable: true, ' + field), url=upstream.url))

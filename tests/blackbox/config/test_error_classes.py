@@ -9,14 +9,14 @@ from harness.rules import MEDIA, ruled, said
 from harness.upstream import answer
 
 CLASSES = {
-    'client_mode': 'transparent', 'without_token': 'generate', 'graphql': ['/graphql'],
+    'client_mode': 'transparent', 'graphql': ['/graphql'],
     'failed_when': [{'at': '/ok', 'is': False}, {'at': '/errors/0/type', 'in': ['FORBIDDEN', 'UNPROCESSABLE']}],
     'unknown_when': [{'at': '/error', 'is': 'fatal_error'}],
     'not_sent_when': [{'status': 403, 'header': 'X-RateLimit-Remaining', 'is': 0},
                       {'at': '/errors/0/message', 'contains': 'too quickly'},
                       {'at': '/error', 'is': 'slow_down'}],
 }
-ACTIONS = {'notes.create': {'route': 'POST /notes/{id}', 'repeatable': True, 'failed_when': [{'at': '/declined'}],
+ACTIONS = {'notes.create': {'route': 'POST /notes/{id}', 'failed_when': [{'at': '/declined'}],
                             'not_sent_when': [{'at': '/error', 'is': 'busy'}]}}
 QUOTA = [*MEDIA, ('X-RateLimit-Remaining', '0')]
 ONE, TWO = 'mutation { a { id } }', 'mutation { a { id } b { id } }'
@@ -24,7 +24,8 @@ ONE, TWO = 'mutation { a { id } }', 'mutation { a { id } b { id } }'
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
-    return ruled({'url': upstream.url, **CLASSES}, ACTIONS)
+    return ruled({'url': upstream.url, **CLASSES},
+                 {**ACTIONS, 'once': {'route': 'POST /once/{id}', 'unique': {'by': ['id']}}}, undeclared='keyed')
 
 
 def error(*path, type='FORBIDDEN', message='no'):
@@ -39,8 +40,8 @@ def attempt_twice(gate, upstream, path, token, first, body):
     return responses[0], len(upstream.seen(path, mark))
 
 
-@pytest.mark.parametrize('prefix', ['/notes', '/undeclared'])
-@pytest.mark.parametrize('status, body, state, with_key, without_key', [
+@pytest.mark.parametrize('prefix', ['/notes', '/undeclared', '/once'])
+@pytest.mark.parametrize('status, body, state, by_key, by_business_key', [
     (200, {'ok': False, 'error': 'no_channel'}, 'failed', 1, 2),
     (200, {'ok': False, 'error': 'fatal_error'}, 'unknown', 1, 1),
     (400, {'ok': False, 'error': 'fatal_error'}, 'unknown', 1, 1),
@@ -49,12 +50,12 @@ def attempt_twice(gate, upstream, path, token, first, body):
     (429, {'ok': False}, 'queued', 2, 2),
     (500, {'ok': False, 'error': 'slow_down'}, 'unknown', 1, 1),
 ])
-def test_a_class_decides_whether_the_retry_runs(gate, upstream, token, number, prefix, status, body, state, with_key,
-                                                without_key):
+def test_a_class_decides_whether_the_retry_runs(gate, upstream, token, number, prefix, status, body, state, by_key,
+                                                by_business_key):
     """The client gets the upstream's own response in each class."""
-    for key, attempts in (token, with_key), (None, without_key):
-        first, sent = attempt_twice(gate, upstream, f'{prefix}/{number}{bool(key)}', key, said(body, status), {})
-        assert (first.status, first.json(), first.state, sent) == (status, body, state, attempts)
+    first, sent = attempt_twice(gate, upstream, f'{prefix}/{number}', token, said(body, status), {})
+    assert (first.status, first.json(), first.state) == (status, body, state)
+    assert sent == (by_business_key if prefix == '/once' else by_key)
 
 
 @pytest.mark.parametrize('first, state, attempts', [
@@ -95,9 +96,8 @@ def test_a_graphql_refusal_counts_only_if_nothing_can_have_executed(gate, upstre
 def test_mistakes_are_named(tmp_path):
     (tmp_path / 'gate.yaml').write_text(ruled({
         'url': 'http://127.0.0.1:9', 'failed_when': [{'status': 403, 'at': '/a'}],
-        'not_sent_when': [{'header': 'Retry-After'}, {'status': 403, 'header': 'A', 'at': '/a'}, {'status': 403}],
-        'edits': ['PATCH /a if b', 'PATCH /a unless', 'PATCH /a unless /b', 'mutation a.b', 'updateIssue']}, {}))
+        'not_sent_when': [{'header': 'Retry-After'}, {'status': 403, 'header': 'A', 'at': '/a'}, {'status': 403}]},
+        {}, version=2))
     errors = json.loads(command('config', 'check', 'gate.yaml', '--json', cwd=tmp_path).stdout)['errors']
-    expected = ['only allowed in not_sent_when', 'needs a status', 'both `at` and `header`', 'has no `at`',
-                *['is not an edit'] * 4, 'not a method followed by a path']
+    expected = ['only allowed in not_sent_when', 'needs a status', 'both `at` and `header`', 'has no `at`']
     assert len(errors) == len(expected) and all(text in error['what'] for text, error in zip(expected, errors))

@@ -3,18 +3,18 @@ import json
 
 import pytest
 
-from harness.gate import Gate
+from harness.gate import Gate, config
 from harness.rules import MEDIA, said
-from harness.upstream import answer, behaviour, drop
+from harness.upstream import answer, behaviour
 from harness.waiting import eventually
 
 OTHER = {'id': 1, 'body': 'Looks good.', 'tag_name': 'v1', 'url': 'other'}
-UNDECLARED = pytest.mark.version_1('the write is undeclared')
 
 
 @pytest.fixture(scope='module')
 def gate(tmp_path_factory, upstream, file_version):
-    gate = Gate(tmp_path_factory.mktemp('github'), upstream, options=['--profile', 'github'],
+    gate = Gate(tmp_path_factory.mktemp('github'),
+                config=config({'url': upstream.url, 'profile': 'github'}, undeclared='keyed'),
                 version=file_version).start()
     yield gate
     gate.stop()
@@ -101,8 +101,7 @@ def test_a_recovered_mutation_has_only_the_selected_fields(gate, upstream, token
     assert len(items) == 2
 
 
-@pytest.mark.parametrize('name', ['createIssue', 'createPullRequest',
-                                  pytest.param('createDiscussion', marks=UNDECLARED)])
+@pytest.mark.parametrize('name', ['createIssue', 'createPullRequest', 'createDiscussion'])
 @pytest.mark.parametrize('error, states', [
     ({'type': 'UNPROCESSABLE', 'message': 'was submitted too quickly'}, ['queued', 'completed']),
     ({'type': 'RATE_LIMITED', 'message': 'API rate limit exceeded'}, ['queued', 'completed']),
@@ -124,17 +123,3 @@ def test_graphql_errors_are_classified_by_their_type(gate, upstream, token, name
 def test_a_rate_limit_is_not_stored_as_the_result(gate, upstream, repo, token, status, headers, body, retry):
     upstream.plan(repo + '/issues', answer(status, headers=[*MEDIA, *headers], body=json.dumps(body).encode()))
     assert [gate.post(repo + '/issues', token, json={'title': 'Leak'}).status for _ in range(2)] == [status, retry]
-
-
-@pytest.mark.parametrize('method, path, body, runs', [
-    ('PATCH', '/issues/7', {'state': 'closed'}, 2), ('POST', '/issues/7/labels', {'labels': ['bug']}, 2),
-    ('POST', None, mutation('closeIssue', issueId='I_1'), 2), ('POST', None, mutation('mergePullRequest'), 2),
-    ('POST', '/actions/runs/1/rerun', {}, 1), ('POST', None, mutation('createRepository'), 1)])
-@pytest.mark.version_1("only version 1 reads a profile's edits")
-def test_only_the_retry_of_an_edit_runs(gate, upstream, repo, method, path, body, runs):
-    path, mark = repo + path if path else '/graphql', upstream.mark()
-    upstream.always(path, said({'data': {'edit': {}}}))
-    upstream.plan(path, drop())
-    for _ in range(2):
-        gate.request(method, path, json=body)
-    assert upstream.effects(path, since=mark) == runs

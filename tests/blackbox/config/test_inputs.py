@@ -67,7 +67,7 @@ CASES = {
     'default-capital': (approval('boolean, default: True', 'is: true'), [Step({}, HELD)], 0),
     'failed-when-capital': fails('is: False', [False, 'False'], True),
     'failed-when-no': fails('in: [no, Null]', [False, 'no', None], True),
-    'failed-when-quoted': fails('is: "False"', ['False'], False),
+    'failed-when-quoted': fails('is: "False"', ['False'], None),
     'jobs:cancel': ('approval: {when: always}', [Step({}, HELD), Step({}, SENT, suffix='led')], 1),
     '$batch': ('approval: {when: always}', [Step({}, HELD)], 0),
     'errors-empty-list': (
@@ -77,7 +77,7 @@ CASES = {
          Step({'invoice': 'A2'}, FAILED, ok({'errors': ['declined']}))], 2),
     'unique-empty': (
         'fields: {title: {type: string}, event: {type: string}}, unique: {by: [event]}',
-        [Step({'title': 'Door jams', 'event': ''}, SENT), Step({'title': 'Lamp out', 'event': ''}, SENT)], 2),
+        [Step({'title': 'Door jams', 'event': ''}, {'slug': 'business-key-missing'})], 0),
     'form-payment': (
         'fields: {amount: {type: money, currency: currency}, currency: {type: string}}, '
         'approval: {when: [{field: amount, over: 100000}]}',
@@ -118,7 +118,8 @@ CASES = {
 def config_of_file(upstream):
     actions = ''.join(f'  action{index}: {{route: "POST /{name}", {rules}}}\n'
                       for index, (name, (rules, _, _)) in enumerate(CASES.items()) if rules)
-    return f'upstreams: {{default: {{url: "{upstream.url}"}}}}\nactions:\n{actions}'
+    return (f'version: 2\nundeclared: keyed\nclient_mode: auto\naccounts: {{from: credential}}\n'
+            f'upstreams: {{default: {{url: "{upstream.url}"}}}}\nactions:\n{actions}')
 
 
 @pytest.mark.parametrize('name', CASES)
@@ -145,7 +146,7 @@ def test_anonymous_caller_cannot_list_an_api_key_callers_operations(gate, path, 
 def test_rule_that_cannot_work_is_rejected_with_the_fix(tmp_path, text, fix):
     # tests/unit/config/check/test_fixes.c has the full table.
     file = tmp_path / 'gate.yaml'
-    file.write_text(f'upstreams:\n  default: {{url: "http://127.0.0.1:9"}}\n{text}\n')
+    file.write_text(f'version: 2\nupstreams:\n  default: {{url: "http://127.0.0.1:9"}}\n{text}\n')
     result = command('config', 'check', '--json', file)
     [error] = json.loads(result.stdout)['errors']
     assert result.returncode == 2

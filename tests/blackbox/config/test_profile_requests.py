@@ -6,7 +6,7 @@ import re
 import pytest
 
 from harness.client import chunked
-from harness.gate import ROOT, Gate
+from harness.gate import ROOT, Gate, config
 from harness.rules import said
 from harness.upstream import behaviour, drop
 from harness.waiting import eventually
@@ -58,8 +58,9 @@ def routes_of(name):
 def serve(tmp_path, upstream, file_version):
     gates = []
 
-    def start(name):
-        gates.append(Gate(tmp_path, upstream, options=['--profile', name], version=file_version).start())
+    def start(name, **sections):
+        settings = config({'url': upstream.url, 'profile': name}, **sections)
+        gates.append(Gate(tmp_path, config=settings, version=file_version).start())
         return gates[-1]
     upstream.forget()
     yield start
@@ -76,7 +77,7 @@ def test_every_request_reaches_the_api(serve, upstream, name):
             ('', {'Content-Type': JSON}, json.dumps(document).encode()) for document in DOCUMENTS]
         for number, (suffix, headers, body) in enumerate(variants):
             mark = upstream.mark()
-            key = f'key-{mark}' if gate.version.number == 2 else None  # without one, it would be undeclared
+            key = f'key-{mark}'  # without one, it would be undeclared
             response = gate.post(path + suffix, key, account=f'Bearer {number}', headers=headers, body=body)
             if (response.status, upstream.effects(since=mark)) != (201, 1):
                 rejected.append((path + suffix, headers, body[:60], response.status, response.body[:200]))
@@ -113,11 +114,10 @@ def test_a_key_in_the_header_serves_where_the_body_has_none(serve, upstream, tok
     assert [gate.post('/v2/orders', token).outcome for _ in range(2)] == ['created', 'replayed']
 
 
-@pytest.mark.parametrize('path', [
-    '/v1/refunds', pytest.param('/v1/customers', marks=pytest.mark.version_1('the write is undeclared'))])
+@pytest.mark.parametrize('path', ['/v1/refunds', '/v1/customers'])
 @pytest.mark.idempotency_keys
 def test_any_key_that_the_api_accepts_identifies_retries(serve, upstream, path):
-    gate = serve('stripe')
+    gate = serve('stripe', undeclared='keyed')
     keys = ['order 1, café', 'order 1, café', 'order 2, café', 'k' * 256]
     assert [gate.post(path, key).outcome for key in keys] == ['created', 'replayed', 'created', 'created']
     assert upstream.effects() == 3
@@ -134,11 +134,13 @@ def test_a_forwarded_request_is_still_deduplicated(serve, upstream, token):
 
 
 @pytest.mark.parametrize('error, state', [('channel_not_found', 'failed'), ('fatal_error', 'unknown')])
+@pytest.mark.business_keys
 def test_slack_errors_under_status_200(serve, upstream, error, state):
     upstream.plan('/api/chat.postMessage', said({'ok': False, 'error': error}))
     assert serve('slack').post('/api/chat.postMessage', json={'channel': 'C1', 'text': 'x'}).state == state
 
 
+@pytest.mark.business_keys
 def test_a_linear_validation_error_reaches_the_client(serve, upstream):
     refusal = {'data': None, 'errors': [{'message': 'Invalid argument', 'extensions': {'type': 'invalid input'}}]}
     upstream.plan('/graphql', said(refusal))
@@ -159,11 +161,11 @@ def test_a_rule_on_one_zendesk_path_closes_the_other(start_gate, upstream, token
 @pytest.mark.idempotency_keys
 def test_a_large_body_without_a_key_reaches_the_api(serve, upstream, name, path, is_chunked):
     gate = serve(name)
-    for size, outcome in ((1 << 20, None), (1, None if path == '/markdown' or gate.version.number == 2 else 'created')):
+    for size in 1 << 20, 1:
         body = json.dumps({'query': f'mutation {{ {CREATE} }}', 'text': 'x' * size}).encode()
         headers = {'Content-Type': JSON, **({'Transfer-Encoding': 'chunked'} if is_chunked else {})}
         response = gate.post(path, headers=headers, body=chunked(body[:9], body[9:]) if is_chunked else body)
-        assert (response.status, response.outcome) == (201, outcome)
+        assert (response.status, response.outcome) == (201, None)
         assert upstream.last(path).json()['text'] == 'x' * size
     assert upstream.effects() == 2
 
@@ -199,6 +201,7 @@ def test_an_action_replaces_only_the_same_mutation_of_a_profile(start_gate, upst
 @pytest.mark.parametrize('mutation, parent, steps', [
     ('createIssue', 'repositoryId', ['issue']), ('createPullRequest', 'repositoryId', ['pullRequest']),
     ('addComment', 'subjectId', ['commentEdge', 'node'])])
+@pytest.mark.business_keys
 def test_a_github_mutation_is_found_on_a_later_page(serve, upstream, mutation, parent, steps):
     """Another writer has made an equal item."""
     made = []
@@ -225,6 +228,7 @@ def test_a_github_mutation_is_found_on_a_later_page(serve, upstream, mutation, p
     assert result['url'] == 'mine' and len(made) == 1
 
 
+@pytest.mark.business_keys
 def test_a_rejected_github_pull_request_can_be_sent_again(serve, upstream):
     upstream.plan('/graphql', said({'data': {'createPullRequest': None},
                                     'errors': [{'type': 'UNPROCESSABLE', 'path': ['createPullRequest']}]}))

@@ -4,7 +4,8 @@ import json
 import pytest
 
 from harness.gate import ROOT, command
-from harness.upstream import answer, drop
+from harness.rules import said
+from harness.upstream import answer
 from harness.waiting import eventually
 
 pytestmark = pytest.mark.idempotency_keys
@@ -41,6 +42,10 @@ def serve(start_gate, upstream, own):
 
 
 def check(tmp_path, text):
+    return check_profile(tmp_path, text + '\nversion: 2\n')
+
+
+def check_profile(tmp_path, text):
     (tmp_path / 'gate.yaml').write_text(text)
     return json.loads(command('config', 'check', 'gate.yaml', '--json', cwd=tmp_path).stdout)
 
@@ -62,31 +67,20 @@ def test_a_profile_and_its_printed_copy_load_without_warnings(tmp_path, name):
     assert printed == (ROOT / 'profiles' / f'{name}.yaml').read_text()
     (tmp_path / 'copy.yaml').write_text(printed)
     result = check(tmp_path, f'upstreams:\n  default: {{url: "http://127.0.0.1:9", profile: {name}}}\n'
-                             '  copy: {url: "http://127.0.0.1:10", profile: copy.yaml, hosts: [copy.test]}\n')
+                             '  copy: {url: "http://copy.test", profile: copy.yaml, hosts: [copy.test]}\n')
     assert (result['errors'], result.get('warnings')) == ([], None)
-    assert check(tmp_path, printed)['errors'] == []
+    assert check_profile(tmp_path, printed)['errors'] == []
 
 
 def test_config_check_accepts_a_profile_without_a_url(tmp_path):
     printed = command('config', 'profiles', 'gitea').stdout
-    [error] = check(tmp_path, printed + '  wrong: {route: 5}\n')['errors']
+    [error] = check_profile(tmp_path, printed + '  wrong: {route: 5}\n')['errors']
     assert 'route' in error['what']
     assert 'no url' in check(tmp_path, 'upstreams: {default: {timeout: 5s}}\n')['errors'][0]['what']
 
 
-@pytest.mark.version_1('a command without a file follows version 1')
-def test_serve_needs_no_file(start_gate, upstream):
-    gate = start_gate(upstream, options=['--profile', 'resend'])
-    upstream.plan('/emails', drop())
-    email = {'subject': 'Hello'}
-    assert gate.post('/emails', json=email).status >= 500
-    assert eventually(lambda: gate.post('/emails', json=email).status == 201)
-    assert len({request.get('Idempotency-Key') for request in upstream.seen('/emails')}) == 1
-
-
 @pytest.mark.parametrize('arguments, message', [
-    (['serve', '--profile', 'gitea'], '--upstream URL'),
-    (['serve', '--profile', 'strpie'], 'did you mean stripe?'),
+    (['config', 'profiles', 'strpie'], 'did you mean stripe?'),
     (['config', 'profiles', 'nothing-like-it'], 'use one of adyen, '),
 ])
 def test_a_mistake_on_the_command_line_names_the_fix(arguments, message):
@@ -118,26 +112,21 @@ def test_overriding_a_key_header_without_its_lifetime_warns(tmp_path):
     assert [(warning['line'], '24h' in warning['what']) for warning in result['warnings']] == [(2, True)]
 
 
-@pytest.mark.version_1('uses without_token')
-def test_a_profile_brings_repeat_detection_and_transparent_mode(serve, upstream, token):
-    gate, mark = serve(client_mode='auto', without_token='auto'), upstream.mark()
-    assert [gate.post('/notes').status for _ in range(2)] == [201, 201]
-    assert gate.post('/orders').status == 201
-    assert gate.post('/orders').slug == 'possible-repeat'
-    assert gate.post('/search').operation is None
-    assert upstream.effects(since=mark) == 4
+def test_a_profile_brings_reads_and_transparent_mode(serve, upstream, token):
+    gate = serve(client_mode='auto', undeclared='keyed')
+    assert gate.post('/search', token).operation is None
     upstream.plan('/other', answer(502, body=b'from the upstream'))
     assert gate.post('/other', token).body == b'from the upstream'
 
 
-@pytest.mark.version_1('uses without_token')
 def test_the_users_settings_win_and_null_removes(serve, upstream, token):
-    gate = serve({'downstream_key': 'X-Mine', 'reads': None}, client_mode='native', without_token='refuse',
+    gate = serve({'downstream_key': 'X-Mine', 'reads': None}, client_mode='native', undeclared='keyed',
                  actions={'notes.create': None, 'orders.create': {'response': False}})
-    assert gate.post('/search').slug == 'key-missing'
+    assert gate.post('/search', token + '3').outcome == 'created'
     assert action_of(gate, gate.post('/notes', token)) is None
+    upstream.plan('/orders', said({'data': {'id': 'default'}}))
     order = gate.operation(gate.post('/orders', token + '2').operation)
-    assert (order['action'], order.get('reference')) == ('orders.create', None)
+    assert (order['action'], order.get('reference')) == ('orders.create', 'default')
     assert upstream.last('/orders').get('X-Mine') and not upstream.last('/orders').get('X-Key')
 
 
@@ -148,7 +137,7 @@ def test_the_users_settings_win_and_null_removes(serve, upstream, token):
 ])
 def test_a_rule_of_the_users_makes_the_action_strict(serve, upstream, token, override):
     gate, mark = serve(actions={'orders.create': override}), upstream.mark()
-    assert gate.post({1: '/orders/', 2: '/Orders'}[gate.version.number], token).status == 400
+    assert gate.post('/Orders', token).status == 400
     assert gate.post('/orders?item=1', token).status == 400
     assert gate.post('/orders', token, body=b'item').status == 415
     assert upstream.seen(since=mark) == []
@@ -193,7 +182,8 @@ def test_a_reload_reads_the_profile_again(serve, own, token):
 
 def test_the_drill_tests_a_configuration_with_profiles(tmp_path, own):
     profiled = {'url': 'http://127.0.0.1:9', 'profile': str(own)}
-    (tmp_path / 'gate.yaml').write_text(json.dumps({'upstreams': {'default': profiled, 'second': profiled},
+    (tmp_path / 'gate.yaml').write_text(json.dumps({'version': 2,
+                                                    'upstreams': {'default': profiled, 'second': profiled},
                                                     'actions': {'mine': {'route': 'POST /notes'}}}))
     done = command('drill', '--config', tmp_path / 'gate.yaml', seconds=120)
     assert (done.returncode, 'orders.create' in done.stdout, ' 0 failed' in done.stdout) == (0, True, True), done

@@ -39,7 +39,7 @@ def test_every_kind_of_secret_file(start_gate, upstream, tmp_path, path, token, 
 
 def test_utf16_is_rejected_with_the_fix(upstream, tmp_path, path):
     file = private_file(tmp_path / 'secret', SECRET.encode('utf-16'))
-    (tmp_path / 'gate.yaml').write_text(ruled(upstream, inbox(file)))
+    (tmp_path / 'gate.yaml').write_text(ruled(upstream, inbox(file), version=2))
     assert 'save it as UTF-8' in command('config', 'check', tmp_path / 'gate.yaml').stderr
     assert 'save it as UTF-8' in Caller(tmp_path).call(upstream.url + path, more=['--credential-file', file]).stderr
     assert not upstream.seen(path)

@@ -7,6 +7,9 @@ import pytest
 from harness.gate import command
 
 CONFIG = """
+version: 2
+accounts: {from: credential}
+client_mode: auto
 tokens:
   # retention: 7d
 limits: {max_body: 10 MB}

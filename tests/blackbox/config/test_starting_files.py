@@ -82,16 +82,6 @@ def test_mistakes_do_not_lead_to_version_1(tmp_path):
     assert '; pass --config FILE; `counterfoil config example --version 2' in command('serve', cwd=tmp_path).stderr
 
 
-@pytest.mark.parametrize('words', ['example', 'example --starter', 'import-openapi api.yaml'])
-def test_without_the_option_there_is_only_a_hint(tmp_path, words):
-    (tmp_path / 'api.yaml').write_text(yaml.safe_dump(API))
-    plain, one, three = (command('config', *words.split(), *more, cwd=tmp_path)
-                         for more in ([], ['--version', '1'], ['--version', '3']))
-    assert (plain.returncode, plain.stdout) == (0, one.stdout) and yaml.safe_load(one.stdout).get('version', 1) == 1
-    assert '--version 2' in plain.stderr and '--version' not in one.stderr
-    assert (three.returncode, three.stdout) == (2, '')
-
-
 @pytest.mark.parametrize('server', ['/v1', 'http://127.0.0.1:9000/v1'])
 def test_rules_name_writes(tmp_path, server):
     for rules, paths in [
@@ -127,7 +117,6 @@ def test_a_rule_that_does_not_fit_is_an_error(tmp_path):
         (protect(tmp_path, 'POST /emails/{name} by name'), '/emails/{id} has no parameter `name`'),
         (protect(tmp_path, 'op:send per task'), 'would also catch requests to `/queue#purge`'),
         (protect(tmp_path, content=document({})), 'no write operations'),
-        (run_import(tmp_path, API, '--protect', 'op:pay per task'), '--protect needs --version 2'),
     ]:
         assert (done.returncode, done.stdout) == (2, '') and message in done.stderr
 
@@ -185,29 +174,3 @@ def test_console_finds_the_gateway_of_a_file(start_gate, upstream, tmp_path):
 def test_a_field_of_an_undescribed_body_gets_a_warning(tmp_path):
     done = protect(tmp_path, 'POST /emails/* by to')
     assert done.returncode == 0 and 'cannot confirm the field `to`' in done.stderr
-
-
-def test_check_says_which_rules_apply(tmp_path):
-    done = check(tmp_path, UPSTREAM)
-    assert (done.returncode, done.stdout) == (0, 'gate.yaml is valid\n')
-    assert "version 1's rules apply" in done.stderr and 'config upgrade' in done.stderr
-    assert check(tmp_path, 'version: 1\n' + UPSTREAM).stderr == ''
-    assert 'version' not in check(tmp_path, UPSTREAM, '--json').stdout
-
-
-@pytest.mark.parametrize('field', ['invoice_id', '/invoice/id'])
-def test_an_undeclared_key_field_suggests_version_2(tmp_path, field):
-    text = UPSTREAM + PAYMENT.replace('invoice_id', field)
-    errors = check(tmp_path, text).stderr
-    assert '; add `version: 2`' in errors and 'config upgrade' in errors
-    assert 'version' not in check(tmp_path, 'version: 1\n' + text).stderr
-    assert check(tmp_path, 'version: 2\n' + text).returncode == 0
-
-
-def test_serve_says_which_rules_apply_to_a_business_key(start_gate, upstream):
-    text = UPSTREAM.replace('http://127.0.0.1:9000', upstream.url) + PAYMENT + FIELDS
-    gate = start_gate(config=text)
-    assert 'config upgrade' in gate.wait_log('config-version', seconds=30)
-    gate.reload('version: 1\n' + text)
-    gate.stop()
-    assert sum('config-version' in line for line in gate.log) == 1

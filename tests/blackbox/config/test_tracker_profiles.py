@@ -3,9 +3,9 @@ import json
 
 import pytest
 
-from harness.gate import ROOT, Gate, command
+from harness.gate import ROOT, Gate, command, config
 from harness.rules import ruled, said
-from harness.upstream import answer, behaviour, drop
+from harness.upstream import answer, behaviour
 from harness.waiting import eventually
 
 from .trackers import LOST_REQUEST, LOST_RESPONSE, JiraComments, LinearIssues, linear_error
@@ -17,7 +17,8 @@ MERGE_REQUESTS = '/api/v4/projects/1/merge_requests'  # its action is not in the
 def serve_profile(name):
     @pytest.fixture(scope='module')
     def serve(tmp_path_factory, upstream, file_version):
-        gate = Gate(tmp_path_factory.mktemp(name), upstream, options=['--profile', name], version=file_version).start()
+        settings = config({'url': upstream.url, 'profile': name}, undeclared='keyed')
+        gate = Gate(tmp_path_factory.mktemp(name), config=settings, version=file_version).start()
         yield gate
         gate.stop()
     return serve
@@ -27,12 +28,13 @@ jira, linear = serve_profile('jira'), serve_profile('linear')
 
 
 @pytest.mark.parametrize('base, body', [('/rest/api/2', 'text'), ('/ex/jira/c-1/rest/api/3', {'type': 'doc'})])
+@pytest.mark.business_keys
 def test_a_jira_comment_is_found_among_later_ones(jira, upstream, number, base, body):
     """The client's text and its own property reach Jira unchanged."""
     path, own = f'{base}/issue/OPS-{number}/comment', {'key': 'sd.public.comment', 'value': {'internal': True}}
     api = JiraComments(upstream, path, LOST_RESPONSE)
-    if jira.version.number == 2:  # it probes once before it answers
-        upstream.plan(path, behaviour(lambda exchange: api.serve(exchange)), answer(500, works=False))
+    # It probes once before it answers.
+    upstream.plan(path, behaviour(lambda exchange: api.serve(exchange)), answer(500, works=False))
     assert jira.post(path, json={'body': body, 'properties': [own]}).status == 504
     for _ in range(120):
         api.add(body=body)
@@ -41,19 +43,8 @@ def test_a_jira_comment_is_found_among_later_ones(jira, upstream, number, base, 
     assert (api.items[0]['body'], api.items[0]['properties'][0]) == (body, own)
 
 
-@pytest.mark.parametrize('update, attempts', [({'labels': [{'add': 'x'}]}, 2), ({'comment': [{'add': {}}]}, 1)])
-@pytest.mark.parametrize('method, suffix', [('PUT', ''), ('POST', '/transitions')])
-@pytest.mark.version_1("only version 1 reads a profile's edits")
-def test_a_jira_edit_runs_again_unless_it_adds_a_comment(jira, upstream, number, method, suffix, update, attempts):
-    path = f'/rest/api/3/issue/OPS-{number}{suffix}'
-    upstream.plan(path, drop())
-    for _ in range(2):
-        jira.request(method, path, json={'update': update})
-    assert upstream.effects(path) == attempts
-
-
 def create_issue(gate, title, token=None):
-    wait = {'Prefer': 'wait=1'} if gate.version.number == 2 else {}  # a held retry would wait out the backoff
+    wait = {'Prefer': 'wait=1'}  # a held retry would wait out the backoff
     return gate.post('/graphql', token, account=f'Bearer {title}', headers=wait,
                      json={'query': CREATE, 'variables': {'input': {'title': str(title)}}})
 
@@ -64,6 +55,7 @@ def create_issue(gate, title, token=None):
     ([LOST_RESPONSE, (400, linear_error('Sign in', 'authentication error', 'AUTHENTICATION_ERROR'))], False),
     ([LOST_REQUEST, (400, linear_error('Slow down', 'ratelimited', 'RATELIMITED'))], True),
 ])
+@pytest.mark.business_keys
 def test_a_linear_issue_is_resent_and_ends_as_its_real_result(linear, upstream, number, faults, shows_items):
     """Neither the conflict of a resend nor its refusal fails the write."""
     api, states = LinearIssues(upstream, '/graphql', *faults), []
@@ -89,7 +81,7 @@ def test_a_linear_issue_is_resent_without_its_client(linear, upstream, number):
     (200, linear_error('No', 'forbidden', 'FORBIDDEN'), 'failed'),
     (400, linear_error('Oops', 'internal error', 'INTERNAL_SERVER_ERROR'), 'unknown'),
 ])
-@pytest.mark.version_1('the write is undeclared')
+@pytest.mark.idempotency_keys
 def test_linear_errors_on_an_undeclared_mutation(linear, upstream, token, status, refusal, state):
     upstream.plan('/graphql', said(refusal, status))
     response = linear.post('/graphql', token, json={'query': 'mutation { projectCreate(input: {}) { success } }'})
@@ -161,7 +153,7 @@ def test_an_action_on_the_full_path_wins_over_a_base_path(configure, token):
     ('linear', {'issues.create': {'failed_whem': None}}, False),
 ])
 def test_an_override_of_an_earlier_version_still_loads(tmp_path, profile, actions, is_valid):
-    (tmp_path / 'gate.yaml').write_text(ruled({'profile': profile}, actions))
+    (tmp_path / 'gate.yaml').write_text(ruled({'profile': profile}, actions, version=2))
     assert json.loads(command('config', 'check', 'gate.yaml', '--json', cwd=tmp_path).stdout)['ok'] == is_valid
 
 

@@ -6,7 +6,12 @@ import pytest
 from harness.gate import Gate, command
 from harness.rules import said
 
-UPSTREAM = 'upstreams: {default: {url: "${UPSTREAM:-http://127.0.0.1:9}"}}\n'
+UPSTREAM = '''version: 2
+accounts: {from: credential}
+client_mode: auto
+undeclared: keyed
+upstreams: {default: {url: "${UPSTREAM:-http://127.0.0.1:9}"}}
+'''
 
 
 class GateWithConfiguredData(Gate):
@@ -25,7 +30,7 @@ def check(directory, text, **env):
 def test_variables_reach_rules_and_leave_templates_alone(start_gate, upstream, path, ending):
     gate = start_gate(config=UPSTREAM + '''
 data: ${OVERRIDDEN_BY_THE_OPTION}
-tokens: {required: "${NOT_SET:-true}"}
+preview: {requests: "${NOT_SET:-true}"}
 actions:
   pay:
     route: POST ${ROUTE}
@@ -86,7 +91,7 @@ def test_literally_named_data_directory_is_not_abandoned(tmp_path):
 
 @pytest.mark.parametrize('text, message', [
     ('data: ${NOT_SET}', 'NOT_SET is not set'),
-    ('protect: ["${NOT_SET}"]', 'NOT_SET is not set'),
+    ('reads: ["${NOT_SET}"]', 'NOT_SET is not set'),
     ('actions: {a: {route: POST /a, upstream: "${NOT_SET}"}}', 'NOT_SET is not set'),
     ('data: ${NOT_SET:-}', 'is empty'),
     ('actions: {a: {route: POST /a, failed_when: [{at: /s, is: "${NOT_SET:-}"}]}}', 'expands to nothing'),
@@ -104,10 +109,9 @@ def test_mistakes_are_reported_once(tmp_path, text, message):
 
 
 def test_imported_document_cannot_read_the_environment(tmp_path):
-    schema = {'type': 'object', 'properties': {'a': {'type': 'string', 'default': '${SECRET}'}}}
-    operation = {'requestBody': {'required': True, 'content': {'application/json': {'schema': schema}}}}
     file = tmp_path / 'api.json'
     file.write_text(json.dumps({'openapi': '3.0.3', 'servers': [{'url': 'http://127.0.0.1:9/${SECRET}'}],
-                                'paths': {'/a': {'post': operation}}}))
-    output = command('config', 'import-openapi', file, env={'SECRET': 'x'}).stdout
-    assert output.count('${SECRET}') == output.count('$${SECRET}') == 1
+                                'paths': {'/a': {'post': {'summary': 'Pay ${SECRET}'}}}}))
+    done = command('config', 'import-openapi', file, '--version', '2', '--protect', 'POST /a per content',
+                   env={'SECRET': 'x'})
+    assert done.returncode == 0 and 'Pay $(SECRET)' in done.stdout and '${SECRET}' not in done.stdout

@@ -8,11 +8,12 @@ from harness.gate import command
 KEYS = 'from: key'
 
 
-def configuration(upstream='', accounts='', rules='', route='/a/{id}'):
+def configuration(upstream='', accounts='from: credential', rules='', route='/a/{id}'):
     return (f'upstreams: {{default: {{url: "http://127.0.0.1:9", {upstream}}}}}\naccounts: {{{accounts}}}\n'
-            'version: 1\n'
+            'version: 2\nundeclared: deny\n'
             f'actions: {{pay: {{route: "POST {route}", '
-            'fields: {sum: {type: money, currency: EUR, required: true}, env: {type: string, required: true}}, '
+            'fields: {sum: {type: money, currency: EUR, unit: minor, required: true}, '
+            'env: {type: string, required: true}}, '
             f'{rules}}}}}\n')
 
 
@@ -26,7 +27,7 @@ def when(test):
 
 @pytest.mark.parametrize('risky, remedy, fix', [
     (when("matches: '/admin/'"), when("matches: '[/]admin/'"), '[/]'),
-    ({'upstream': 'credential: s'}, {'accounts': KEYS}, 'accounts.from'),
+    ({'upstream': 'credential: s, accounts: all'}, {'accounts': KEYS}, 'accounts.from'),
 ])
 def test_check_warns_until_the_risk_is_addressed(tmp_path, risky, remedy, fix):
     # tests/unit/config/check/test_reports.c has more cases.
@@ -56,7 +57,7 @@ def test_literal_text_gets_no_warning(tmp_path, literal):
 
 
 def test_start_up_and_reload_log_warnings(start_gate):
-    gate = start_gate(config=configuration(upstream='credential: s'))
+    gate = start_gate(config=configuration(upstream='credential: s, accounts: all'))
     line = json.loads(gate.wait_log('anyone who can reach', seconds=30))
     assert (line['level'], line['event']) == ('warning', 'config-warning')
     gate.reload(configuration(rules='lock: {on: [id]}'))

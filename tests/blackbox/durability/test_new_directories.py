@@ -4,7 +4,7 @@ import pytest
 from audit.test_audit import verify
 from harness.caller import Caller
 from harness.fault import Machine, needs_machine
-from harness.gate import command, config, is_static
+from harness.gate import command, config_file, config, is_static
 from harness.waiting import eventually
 
 pytestmark = needs_machine
@@ -45,7 +45,8 @@ def test_data_directory(start_gate, upstream, tmp_path, home):
 def test_parents_of_a_runs_data_directory(tmp_path, home):
     machine = record_syncs(tmp_path, home)
     data = home / 'state' / 'data'
-    done = command('run', '--data', data, '--host', 'api.test', '--', 'true', env=machine.env)
+    file = config_file(tmp_path, 'http://127.0.0.1:9')
+    done = command('run', '--config', file, '--data', data, '--', 'true', env=machine.env)
     command('stop', '--data', data)
     assert done.returncode == 0, done
     assert 'state' in machine.names('')

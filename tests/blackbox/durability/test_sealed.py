@@ -130,7 +130,7 @@ def test_stolen_directory_without_its_master_key_opens_nothing(told, hold, tmp_p
     stolen = tmp_path / 'stolen'
     shutil.copytree(told.data, stolen)
     (stolen / 'keys' / 'master.key').unlink()
-    for asked in (['serve', '--upstream', 'http://127.0.0.1:9', '--listen', '127.0.0.1:0', '--admin',
+    for asked in (['serve', '--config', told.config_file, '--listen', '127.0.0.1:0', '--admin',
                    '127.0.0.1:0', '--data', stolen], ['audit', 'show', stolen], ['vault', 'show', '--data', stolen]):
         done = command(*asked)
         assert done.returncode == 1, done.stdout
@@ -216,7 +216,7 @@ def test_lost_or_older_keys_are_refused(start_gate, upstream, path, token):
 def test_wrong_settings_are_said(upstream, tmp_path):
     # Shows that a key in two places is an error with its line, before anything is made.
     file = tmp_path / 'two.yaml'
-    file.write_text(ruled(upstream, {}, master_key={'file': '/k', 'credential': 'c'}))
+    file.write_text(ruled(upstream, {}, version=2, master_key={'file': '/k', 'credential': 'c'}))
     done = command('config', 'check', file)
     assert done.returncode == 2
     assert 'master_key has more than one source' in done.stderr + done.stdout

@@ -67,11 +67,12 @@ def test_a_deadline_outlasts_a_pause(start_gate, clock, upstream, path, token):
 def test_a_run_shares_the_clock_with_its_gateway_but_not_with_its_command(tmp_path, clock):
     shell = Shell(tmp_path)
     shell.use(clock)
+    file = shell.declare(upstreams={'default': {'url': 'http://127.0.0.1:9'}})
     try:
-        shell.open()
+        shell.open(*file)
         assert clock.fields[STARTS] == 2
         clock.advance(HOUR)
-        assert int(shell.under((), ['date', '+%s']).stdout) <= time.time()
+        assert int(shell.under(file, ['date', '+%s']).stdout) <= time.time()
     finally:
         shell.stop()
 

@@ -1,4 +1,4 @@
-"""Gives the tests that run on both versions of the configuration file their `file_version` parameter.
+"""Gives tests their `file_version` parameter, if they run with both kinds of key or on both versions of the file.
 
 It also marks the suites of version 1's own features, which a sample thins.
 """
@@ -11,18 +11,16 @@ import pytest
 
 from .versions import Version
 
-ON_BOTH_VERSIONS = ('blackbox/accounts/*', 'blackbox/approvals/*', 'blackbox/audit/*', 'blackbox/durability/*',
-                    'blackbox/proxy/*', 'blackbox/recovery/*',
-                    'blackbox/config/*profile*', 'blackbox/mcp/test_backup.py', 'cluster/test_backup.py',
+ON_BOTH_KEYS = ('blackbox/accounts/*', 'blackbox/approvals/*', 'blackbox/audit/*', 'blackbox/durability/*',
+                'blackbox/proxy/*', 'blackbox/recovery/*', 'blackbox/config/*profile*')
+ON_BOTH_VERSIONS = ('blackbox/mcp/test_backup.py', 'cluster/test_backup.py',
                     'cluster/test_migrate.py', 'interop/profiles/*', 'interop/test_gitea_profile.py')
 # What version 1 guesses, and how it declares writes. blackbox/contract tests version 2's counterparts.
 VERSION_1_SUITES = {
     'blackbox/drill': 'command drill drill_config drill_init drill_reports init',
     'blackbox/fleet': 'advice mcp run writes',
-    'blackbox/idempotency/keyless': '*',
     'blackbox/mcp': 'approve_option drill errors http_writes rules writes',
     'blackbox/mcp/repeats': '*',
-    'blackbox/rules': 'actions key_warnings lookup unique',
     'blackbox/run': '*',
     'blackbox/upgrade': 'keyless projects repeats task_users tool_calls upgrade',
     'interop': 'run_jobs run_models',
@@ -42,6 +40,8 @@ NAMES_VERSION_2 = re.compile(r'version[\W_]{1,5}2\b|Version\.TWO|from (contract|
 def pytest_configure(config):
     config.addinivalue_line('markers', 'version_1(reason): tests behaviour that version 2 does not have')
     config.addinivalue_line('markers', 'idempotency_keys: on version 2, the harness adds no business keys')
+    config.addinivalue_line('markers', 'business_keys: runs only with the business keys that the harness adds')
+    config.addinivalue_line('markers', 'second_kind_of_key: set by the harness, so that a sample can thin it')
     config.addinivalue_line('markers', 'on_version(number): set by the harness, so that a sample can select one')
     config.addinivalue_line('markers', 'version_1_suite: set by the harness, so that a sample can thin it')
     config.addinivalue_line('markers', 'version_1_file: set by the harness, so that a sample can thin it')
@@ -62,9 +62,23 @@ def pytest_generate_tests(metafunc):
     test = metafunc.definition
     if 'file_version' not in metafunc.fixturenames or test.get_closest_marker('version_1'):
         return
-    if any(fnmatch.fnmatch(str(test.path), f'*/tests/{pattern}') for pattern in ON_BOTH_VERSIONS):
-        two = Version.TWO_BY_IDEMPOTENCY_KEY if test.get_closest_marker('idempotency_keys') else Version.TWO
-        metafunc.parametrize('file_version', [case(Version.ONE), case(two)], indirect=True)
+    keeps_its_keys = test.get_closest_marker('idempotency_keys')
+    if is_among(test.path, ON_BOTH_VERSIONS):
+        cases = [case(Version.ONE), case(Version.TWO_BY_IDEMPOTENCY_KEY if keeps_its_keys else Version.TWO)]
+    elif is_among(test.path, ON_BOTH_KEYS) and not uses_version_1(test.path):
+        cases = []
+        if not test.get_closest_marker('business_keys'):
+            cases.append(pytest.param(Version.TWO_BY_IDEMPOTENCY_KEY, id='by_idempotency_key',
+                                      marks=[] if keeps_its_keys else pytest.mark.second_kind_of_key))
+        if not keeps_its_keys:
+            cases.append(pytest.param(Version.TWO, id='by_business_key'))
+    else:
+        return
+    metafunc.parametrize('file_version', cases, indirect=True)
+
+
+def is_among(path: pathlib.Path, patterns: tuple[str, ...]) -> bool:
+    return any(fnmatch.fnmatch(str(path), f'*/tests/{pattern}') for pattern in patterns)
 
 
 def pytest_collection_modifyitems(items):

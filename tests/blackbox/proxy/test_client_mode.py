@@ -124,7 +124,7 @@ def test_redirect_or_partial_response_is_not_relayed(gate, upstream, number, tok
     path = f'/locked/{number}'
     upstream.plan(path, behaviour)
     first = gate.post(path, token, headers=SDK)
-    if gate.version.number == 2 and behaviour is LOGIN:  # the request that was sent gets the upstream's response
+    if behaviour is LOGIN:  # the request that was sent gets the upstream's response
         assert (first.status, first.state) == (302, 'unknown')
     else:
         assert_problem(first, 504, 'outcome-unknown')
@@ -134,8 +134,8 @@ def test_redirect_or_partial_response_is_not_relayed(gate, upstream, number, tok
 
 def test_failed_write_is_not_a_redirect_that_sdks_follow(gate, upstream, path, token):
     upstream.plan(path, answer(301, [('Location', '/moved')], works=False))
-    if gate.version.number == 2:  # the request that was sent gets the upstream's response
-        assert gate.post(path, token, headers=SDK).status == 301
+    # The request that was sent gets the upstream's response.
+    assert gate.post(path, token, headers=SDK).status == 301
     for _ in range(2):
         assert '/moved' in assert_problem(gate.post(path, token, headers=SDK), 409, 'operation-failed')['message']
     assert (gate.post(path, token).status, len(upstream.seen(path))) == (301, 1)
@@ -207,7 +207,7 @@ def test_aws_json_protocols(gate, path):
 def test_every_source_of_problems_adds_message_and_error(gate, path):
     for response in (gate.post(path), gate.request('bad', path), gate.admin('/api/operations')):
         problem = response.json()
-        is_for_a_model = gate.version.number == 2 and response.slug == 'key-missing'
+        is_for_a_model = response.slug == 'key-missing'
         assert problem['message'].startswith(problem['detail' if is_for_a_model else 'title'])
         assert problem['error']['message'] == problem['message']
         assert problem['type'].endswith(':' + problem['error']['code'])

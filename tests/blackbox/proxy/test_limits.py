@@ -214,8 +214,10 @@ def test_a_compressed_bomb(gate, upstream, path, token):
     assert upstream.seen(path) == []
 
 
-def test_a_deep_document(gate, upstream, path, token):
+@pytest.mark.idempotency_keys
+def test_a_deep_document(start_gate, upstream, path, token):
     # Shows that a million brackets are compared by their bytes, not recursed into.
+    gate = start_gate(config=config(upstream, undeclared='keyed'))
     response = gate.post(path, token, body=b'[' * 1000000, headers={'Content-Type': 'application/json'})
     assert response.status == 201 and upstream.last(path).length == 1000000
 

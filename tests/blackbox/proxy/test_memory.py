@@ -86,9 +86,8 @@ def test_bodies_that_fill_the_budget_do_not_reject_each_other(start_gate, upstre
 
 
 @pytest.mark.idempotency_keys
-def test_parse_tree_of_an_undeclared_write_is_freed(start_gate, upstream, path, hold, file_version):
-    undeclared = file_version.pick('protect', 'keyed')
-    gate = start_gate(None, config(upstream, threads=1, undeclared=undeclared, limits={'memory': '8MiB'}))
+def test_parse_tree_of_an_undeclared_write_is_freed(start_gate, upstream, path, hold):
+    gate = start_gate(None, config(upstream, threads=1, undeclared='keyed', limits={'memory': '8MiB'}))
     burst = Burst(gate, path, 16, body=array(2000))
     burst.wait_placed(upstream, path)
     hold.release()

@@ -29,7 +29,7 @@ each_body = pytest.mark.parametrize('headers, body', BODIES.values(), ids=BODIES
 
 
 @pytest.fixture(scope='module')
-def config_of_file(upstream, file_version):
+def config_of_file(upstream):
     fields = {'a': needed()}
     return ruled(upstream, {
         'plain.create': {'route': 'POST /plain'},
@@ -39,7 +39,7 @@ def config_of_file(upstream, file_version):
         'lenient.create': {'route': 'POST /lenient', 'lenient': True},
         'other.create': {'route': 'POST /other', 'fields': fields, 'other_bodies': True},
         'cafe.create': {'route': 'POST /caf%C3%A9', 'fields': fields},
-    }, graphql=['/graphql'], undeclared=file_version.pick('protect', 'keyed'))
+    }, graphql=['/graphql'], undeclared='keyed')
 
 
 @each_body
@@ -90,8 +90,6 @@ def test_a_retry_may_be_compressed_or_signed_again(gate, upstream, path, token):
 
 @each_body
 def test_an_unreadable_graphql_request_is_never_sent(gate, upstream, token, headers, body):
-    if gate.version.number == 1:  # `undeclared: keyed` does not protect a write without an idempotency key
-        assert gate.post('/graphql', headers=headers, body=body).slug == 'key-missing'
     assert gate.post('/graphql', token, headers=headers, body=body).status in (400, 415)
     assert upstream.seen('/graphql') == []
 
@@ -118,8 +116,8 @@ def test_a_uuid_that_may_be_hidden_in_the_body_is_shared_with_nobody(gate, upstr
 
 
 @pytest.mark.parametrize('method', ['GET', 'POST'])
-def test_targets_that_nginx_relays(start_gate, nginx, upstream, path, token, method, file_version):
-    gate = start_gate(upstream, ruled(upstream, {}, undeclared=file_version.pick('protect', 'keyed')))
+def test_targets_that_nginx_relays(start_gate, nginx, upstream, path, token, method):
+    gate = start_gate(upstream, ruled(upstream, {}, undeclared='keyed'))
     for n, end in enumerate([b'?q={"a":"<b>"}', b'?q=caf\xc3\xa9', b'?q=\xe9&r=100%', b'/caf\xc3\xa9', b'/\xff"<>',
                              b'/a%0Ab%09', b'//a;b|c']):
         target, mark = path.encode() + end, upstream.mark()

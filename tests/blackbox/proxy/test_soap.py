@@ -67,7 +67,7 @@ def test_the_fault_for_a_resend_is_withheld(start_gate, upstream, path, token):
     upstream.plan(path, drop())
     upstream.always(path, answer(500, body=envelope(V11, '<s:Fault/>'), works=False))
     id = call(gate, path, token, V11).operation
-    wait = gate.version.pick({}, {'Prefer': 'wait=1'})  # a held retry would wait out the backoff
+    wait = {'Prefer': 'wait=1'}  # a held retry would wait out the backoff
     assert call(gate, path, token, V11, **wait).status != 500
     eventually(lambda: gate.operation(id).get('upstream_status') == 500)
     assert call(gate, path, token, V11, Prefer='wait=0').status == 409

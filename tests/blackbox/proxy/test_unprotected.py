@@ -9,8 +9,8 @@ pytestmark = pytest.mark.idempotency_keys
 
 
 @pytest.fixture(scope='module')
-def config_of_file(upstream, file_version):
-    return file_version.pick(None, config(upstream, undeclared='keyed'))
+def config_of_file(upstream):
+    return config(upstream, undeclared='keyed')
 
 
 def is_plain(response):
@@ -81,15 +81,6 @@ def test_head_has_the_length_and_no_body(gate, upstream, path):
         assert connection.request('GET', path).status == 200
 
 
-@pytest.mark.version_1('uses protect')
-def test_protect_is_configurable(start_gate, upstream, path, token):
-    # Shows that `protect` names the methods: here PUT needs a token, and POST passes.
-    gate = start_gate(upstream, config(upstream, protect=['PUT']))
-    assert gate.request('PUT', path).slug == 'key-missing'
-    assert is_plain(gate.post(path)) and is_plain(gate.post(path))
-    assert upstream.effects(path) == 2
-
-
 def test_undeclared_pass(start_gate, upstream, path):
     # Shows that with `undeclared: pass` writes that match no action pass without a token.
     gate = start_gate(upstream, config(upstream, undeclared='pass'))
@@ -107,10 +98,9 @@ def test_undeclared_deny(start_gate, upstream, path, token):
     assert gate.get(path).status == 200
 
 
-def test_tokens_not_required(start_gate, upstream, path, token, file_version):
-    # Shows that with `required: false` a write without a token passes, and one with it is protected.
-    settings = file_version.pick({'tokens': {'required': False}}, {'undeclared': 'keyed'})
-    gate = start_gate(upstream, config(upstream, **settings))
+def test_tokens_not_required(start_gate, upstream, path, token):
+    # Shows that with `undeclared: keyed` a write without a token passes, and one with it is protected.
+    gate = start_gate(upstream, config(upstream, undeclared='keyed'))
     assert is_plain(gate.post(path)) and is_plain(gate.post(path))
     assert gate.post(path, token).outcome == 'created'
     assert gate.post(path, token).outcome == 'replayed'

@@ -20,14 +20,8 @@ ACTIONS = {'orders.create': {'route': 'POST /orders'}}
 
 
 @pytest.fixture(scope='module')
-def undeclared(file_version):
-    """Protects writes without an action, which would forbid tunnels at unlisted paths."""
-    return file_version.pick('protect', 'keyed')
-
-
-@pytest.fixture(scope='module')
-def config_of_file(upstream, file_version):
-    return file_version.pick(None, ruled(upstream, {}, websockets=['/v1/{name}']))
+def config_of_file(upstream):
+    return ruled(upstream, {}, websockets=['/v1/{name}'])
 
 
 def echo(exchange):
@@ -77,11 +71,11 @@ def test_bytes_flow_both_ways_and_survive_a_half_close(gate, upstream, path):
     assert upstream.last(path).get('Sec-WebSocket-Key') == HANDSHAKE['Sec-WebSocket-Key']
 
 
-def test_tls_on_both_sides(start_gate, undeclared, certs, path):
+def test_tls_on_both_sides(start_gate, certs, path):
     upstream = Upstream(tls=certs.server())
     try:
         upstream.plan(path, ECHO)
-        gate = start_gate(config=config({'url': upstream.url, 'ca_file': str(certs.ca)}, undeclared=undeclared, tls={
+        gate = start_gate(config=config({'url': upstream.url, 'ca_file': str(certs.ca)}, undeclared='keyed', tls={
             'certificate': str(certs.certificate), 'key': str(certs.key)}), tls=certs.client())
         with open_tunnel(gate, path) as connection:
             for _ in range(20):
@@ -119,11 +113,11 @@ def test_other_upgrades_are_rejected(gate, upstream, path, token, method, header
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('rule', ['actions', 'deny', 'credential', 'limited key'])
-def test_only_listed_routes_bypass_a_rule(start_gate, undeclared, upstream, path, rule):
+def test_only_listed_routes_bypass_a_rule(start_gate, upstream, path, rule):
     credential = {'credential': {'secret': 'api', 'allow_unauthenticated': True}} if rule == 'credential' else {}
     gate = start_gate(config=ruled(
         {'url': upstream.url, **credential}, ACTIONS if rule == 'actions' else {}, websockets=[path + '/{room}'],
-        undeclared='deny' if rule == 'deny' else undeclared,
+        undeclared='deny' if rule == 'deny' else 'keyed',
         accounts={'from': 'key' if rule == 'limited key' else 'credential'}))
     headers = {}
     if rule == 'credential':
@@ -131,7 +125,7 @@ def test_only_listed_routes_bypass_a_rule(start_gate, undeclared, upstream, path
     if rule == 'limited key':
         assert gate.get(path + '/a', headers=HANDSHAKE).status == 401
         headers = {'Authorization': 'Bearer ' + gate.key('acme', actions=['orders.*'])['key']}
-    is_masked = rule == 'credential' and gate.version.number == 2  # which rules out even a listed path
+    is_masked = rule == 'credential'  # which rules out even a listed path
     mark = upstream.mark()
     for target in (path, path + '/a/b', path + '/..', path + '/%2e%2e%2forders', *[path + '/a'] * is_masked):
         problem = assert_problem(gate.get(target, headers={**HANDSHAKE, **headers}), 501, 'upgrade-unsupported',
@@ -152,8 +146,8 @@ def test_a_protected_request_is_never_a_handshake(start_gate, upstream, path):
     assert upstream.seen(path) == []
 
 
-def test_tunnels_leave_connections_for_writes(start_gate, undeclared, upstream, path, token):
-    gate = start_gate(config=config({'url': upstream.url, 'max_connections': 4}, threads=1, undeclared=undeclared))
+def test_tunnels_leave_connections_for_writes(start_gate, upstream, path, token):
+    gate = start_gate(config=config({'url': upstream.url, 'max_connections': 4}, threads=1, undeclared='keyed'))
     upstream.always(path, ECHO)
     with open_tunnel(gate, path), open_tunnel(gate, path):
         assert gate.get(path, headers=HANDSHAKE).slug == 'overloaded'
@@ -162,11 +156,11 @@ def test_tunnels_leave_connections_for_writes(start_gate, undeclared, upstream, 
     eventually(lambda: gate.get(path, headers=HANDSHAKE).status == 426)
 
 
-def test_only_its_own_idle_timeout_closes_a_quiet_tunnel(start_gate, undeclared, clock, upstream, path):
+def test_only_its_own_idle_timeout_closes_a_quiet_tunnel(start_gate, clock, upstream, path):
     upstream.always(path, ECHO)
-    gate = start_gate(config=config({'url': upstream.url, 'timeout': '2s'}, undeclared=undeclared, limits={
+    gate = start_gate(config=config({'url': upstream.url, 'timeout': '2s'}, undeclared='keyed', limits={
         'idle_timeout': '1s', 'body_timeout': '1s', 'stream_timeout': '1s'}), env=clock.env)
-    strict = start_gate(config=config(upstream, undeclared=undeclared, limits={'websocket_idle_timeout': '3s'}),
+    strict = start_gate(config=config(upstream, undeclared='keyed', limits={'websocket_idle_timeout': '3s'}),
                         env=clock.env)
     with clock.paused():
         quiet, limited = open_tunnel(gate, path), open_tunnel(strict, path)
@@ -176,9 +170,9 @@ def test_only_its_own_idle_timeout_closes_a_quiet_tunnel(start_gate, undeclared,
         assert_echoes(quiet)
 
 
-def test_reload_revocation_and_shutdown(start_gate, undeclared, upstream, path):
+def test_reload_revocation_and_shutdown(start_gate, upstream, path):
     sections = {'accounts': {'from': 'key'}, 'websockets': [path], 'limits': {'drain_timeout': '1h'},
-                'undeclared': undeclared}
+                'undeclared': 'keyed'}
     gate = start_gate(config=ruled(upstream, {}, **sections))
     keys = [gate.key('acme') for _ in range(2)]
     for each in (path, path + '/unlisted'):

@@ -120,13 +120,12 @@ def test_a_name_that_a_reload_changed(start_gate, upstream, token, account, how,
     first = post(gate, token, account)
     assert first.slug == 'outcome-unknown'
     reload(gate, named(after))
-    refusal = {1: 'outcome-unknown', 2: 'other-caller'}[gate.version.number]
-    eventually(lambda: post(gate, token, account).slug == refusal)
+    eventually(lambda: post(gate, token, account).slug == 'other-caller')
     gate.wait_state(first.operation, 'unknown', account=account)
     upstream.always(PATH, answer(201))
     upstream.always(FIND, said({'data': []}, works=False))
     sent, asked = len(upstream.seen(PATH)), len(upstream.seen(FIND))
-    assert post(gate, token, account).slug == refusal
+    assert post(gate, token, account).slug == 'other-caller'
     stays_at(upstream, sent)
     stays_at(upstream, asked, FIND, 0.1)
     assert len({seen.get('Authorization') for seen in upstream.seen()}) == 1
@@ -212,7 +211,7 @@ def test_a_key_and_a_number_of_the_callers(start_gate, upstream, token, account)
     assert list(sent) == ['x-other']
 
 
-@pytest.mark.version_1('version 2 finds a renamed action by its route')
+@pytest.mark.idempotency_keys
 def test_what_was_put_back_was_not_tried(start_gate, upstream, token, account):
     # Shows that being taken up without its declaration is none of an operation's tries: only what was
     # sent and did not arrive is.
@@ -220,7 +219,7 @@ def test_what_was_put_back_was_not_tried(start_gate, upstream, token, account):
     upstream.always(PATH, answer(429, works=False))
     first = post(gate, token, account)
     upstream.wait_seen(PATH)
-    reload(gate, settings(upstream, dispatch='outbox').replace('things.create', 'things.make'))
+    reload(gate, ruled(upstream, {}, undeclared='record'))
     gate.wait_log('its action is no longer declared')
     document = eventually(lambda: (lambda d: d if d['state'] == 'queued' else None)(
         gate.operation(first.operation, account)))

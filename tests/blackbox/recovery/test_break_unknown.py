@@ -239,7 +239,7 @@ class Agent:
 
 
 @pytest.mark.slow
-@pytest.mark.version_1("with a business key, version 2 relays the upstream's errors without advice")
+@pytest.mark.idempotency_keys
 def test_agents_that_follow_advice(start_gate, upstream, token, account):
     # Shows that agents which do what `retry.advice` says and nothing else, new tokens included, have one
     # effect each, while a person closes some of what is unknown for good.

@@ -9,7 +9,6 @@ from harness.gate import Gate, command
 from harness.keyed_api import LOSE_REQUEST, LOSE_RESPONSE, KeyedApi, key_of
 from harness.people import Person
 from harness.rules import at_once, op_json, said
-from harness.upstream import drop
 from harness.waiting import eventually
 
 pytestmark = pytest.mark.idempotency_keys
@@ -21,10 +20,9 @@ ROUTES = [('stripe', '/v1/refunds'), ('stripe', '/v1/customers'), ('paypal', REF
           ('paypal', '/v1/payments/payouts'), ('square', '/v2/refunds'), ('adyen', '/v71/payments'),
           ('resend', '/emails'), ('zendesk', '/api/v2/tickets')]
 SOME = ROUTES[1:4]
-# Routes without an action in the profile, which only version 1 protects by itself.
+# Routes without an action in the profile.
 UNDECLARED = {'stripe': ['POST /v1/customers', 'POST /v1/coupons', 'POST /v1/prices', 'DELETE /v1/coupons/{id}'],
               'adyen': ['POST /v71/payments/details']}
-EDIT = pytest.mark.version_1("only version 1 reads a profile's edits")
 OLD, NEW = 'Bearer old', 'Bearer new'
 
 
@@ -100,7 +98,7 @@ def test_any_key_and_body_arrive_unchanged(shared, api, key, profile, path):
 def test_a_resend_that_fails_is_reported_as_the_api_did(shared, api, key, profile, path):
     api.fail(key, LOSE_RESPONSE, 429, LOSE_REQUEST, 409)
     gate, statuses = shared(profile), []
-    wait = {'Prefer': 'wait=4'} if gate.version.number == 2 else {}  # a held retry would wait out the backoff
+    wait = {'Prefer': 'wait=4'}  # a held retry would wait out the backoff
     eventually(lambda: statuses.append(write(gate, path, key, headers=wait).status) or statuses[-1] == 200)
     assert set(statuses) <= {504, 429, 409, 200} and statuses.count(409) <= 1 and api.count(key) == 1
 
@@ -133,13 +131,6 @@ def test_concurrent_retries_of_a_refusal_make_one_operation(shared, api, key):
     assert (len(api.seen(key)), api.count(key)) == (2, 1)
 
 
-@pytest.mark.version_1('protects a write without any key')
-def test_a_key_is_derived_for_a_client_without_one(shared, api):
-    gate = shared('paypal')
-    response = gate.post('/v2/checkout/orders')
-    assert api.count(gate.operation(response.operation)['downstream_key']) == 1
-
-
 def test_only_a_post_has_the_upstreams_key(shared, api, key):
     gate = shared('stripe')
     api.fail(key, LOSE_RESPONSE)
@@ -150,19 +141,8 @@ def test_only_a_post_has_the_upstreams_key(shared, api, key):
     assert len(api.seen(key)) == 1
 
 
-@pytest.mark.parametrize('profile, path', [('stripe', '/v1/customers/cus_2'), ('adyen', '/v71/storedPaymentMethods/1')])
-@EDIT
-def test_the_retry_of_a_delete_gets_the_apis_response(shared, api, key, profile, path):
-    api.fail(key, LOSE_RESPONSE, 404)
-    responses = [shared(profile).request('DELETE', path, token=key) for _ in range(2)]
-    assert [response.status for response in responses] == [504, 404]
-    assert (responses[1].json(), responses[1].state) == ({'error': 404}, 'unknown')
-
-
 @pytest.mark.parametrize('profile, method, path, body', [
-    ('square', 'POST', '/v2/refunds', True), ('stripe', 'DELETE', '/v2/core/event_destinations/1', False),
-    pytest.param('stripe', 'POST', '/v1/customers/cus_1', False, marks=EDIT),
-    pytest.param('stripe', 'DELETE', '/v1/subscriptions/sub_1', False, marks=EDIT)])
+    ('square', 'POST', '/v2/refunds', True), ('stripe', 'DELETE', '/v2/core/event_destinations/1', False)])
 def test_some_writes_are_resent_only_for_their_client(shared, api, key, profile, method, path, body):
     gate = shared(profile)
     request = {'json': {'idempotency_key': key}} if body else {'token': key}
@@ -192,16 +172,6 @@ def test_an_error_reaches_the_client_and_is_recorded_for_what_it_is(shared, api,
     response = write(shared(profile), path, key)
     assert (response.status, response.json(), response.state) == (status, body, state)
     assert write(shared(profile), path, key).state == ('failed' if state == 'failed' else 'completed')
-
-
-@pytest.mark.parametrize('ticket, effects', [({'status': 'solved'}, 2), ({'comment': {'body': 'Hello'}}, 1)])
-@EDIT
-def test_a_zendesk_update_is_repeated_only_without_a_comment(shared, api, key, ticket, effects):
-    path = f'/api/v2/tickets/{key}.json'
-    api.server.plan(path, drop())
-    for _ in range(2):
-        shared('zendesk').request('PUT', path, json={'ticket': ticket})
-    assert api.server.effects(path) == effects
 
 
 @pytest.mark.slow
@@ -243,7 +213,7 @@ def test_rules_count_a_retry_once(start_gate, api, key):
                          json={'payment_intent': payment['id'], 'amount': amount, 'currency': 'EUR'})
     api.fail(key, 400, LOSE_RESPONSE)
     assert [refund(key, 60).status for _ in range(3)] == [400, 504, 200]
-    assert refund(key, 60, NEW).slug == {1: 'business-key-taken', 2: 'other-caller'}[gate.version.number]
+    assert refund(key, 60, NEW).slug == 'other-caller'
     assert (refund(key + '2', 41).slug, refund(key + '3', 40).status) == ('budget-exceeded', 200)
     assert api.count(key) == 1
 

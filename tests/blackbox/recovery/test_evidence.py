@@ -7,7 +7,6 @@ import struct
 
 import pytest
 
-from harness.client import assert_problem
 from harness.rules import MEDIA, needed, ruled, said
 from harness.speakers import ALL
 from harness.upstream import answer, drop
@@ -51,17 +50,15 @@ def grpc(body, media=GRPC, status=None):
 
 
 def reason(gate, response):
-    """Why the outcome is unknown. Version 2 relays the upstream's own response, so only the operation says it."""
-    if gate.version.number == 2:
-        return gate.operation(response.operation)['reason']
-    return response.json()['detail']
+    """Why the outcome is unknown. The gateway relays the upstream's own response, so only the operation says it."""
+    return gate.operation(response.operation)['reason']
 
 
 def check(gate, upstream, path, token, state, **request):
     """The first response, after checking its state, its retry and whether a new key executes."""
     first = gate.post(path, token, **request)
     assert first.state == state, first
-    if not (state == 'failed' and gate.version.number == 2 and path.startswith(UNIQUE)):  # that retry is sent
+    if not (state == 'failed' and path.startswith(UNIQUE)):  # that retry is sent
         assert gate.post(path, token, **request).outcome == ('unknown' if state == 'unknown' else 'replayed')
     assert len(upstream.seen(path)) == 1
     gate.post(path, token + '-new', **request)
@@ -207,10 +204,7 @@ def test_invented_statuses_keep_the_business_key(gate, upstream, number, token):
         path = f'/{rng.choice(["unique", "read"])}/{number}-{status}'
         upstream.plan(path, said({'error': word(rng)}, status))
         first = check(gate, upstream, path, f'{token}-{status}', 'unknown')
-        if gate.version.number == 2:
-            assert first.status == status
-        else:
-            assert_problem(first, 504, 'outcome-unknown')
+        assert first.status == status
 
 
 def test_refusals_free_the_business_key(gate, upstream, number, token):

@@ -5,7 +5,7 @@ import urllib.parse
 
 import pytest
 
-from harness.gate import Gate
+from harness.gate import Gate, config
 from harness.rules import said
 from harness.upstream import Upstream, behaviour, drop
 from harness.waiting import eventually
@@ -17,7 +17,8 @@ FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
 
 def serve(directory, name, version):
     api = Upstream()
-    gate = Gate(directory.mktemp(name), api, options=['--profile', name], version=version).start()
+    gate = Gate(directory.mktemp(name), config=config({'url': api.url, 'profile': name}, undeclared='keyed'),
+                version=version).start()
     yield gate, api
     gate.stop()
     api.stop()
@@ -38,6 +39,7 @@ def answered(send):
 
 
 @pytest.mark.parametrize('is_fork', [False, True])
+@pytest.mark.business_keys
 def test_a_merge_request_is_recovered(gitlab, number, is_fork):
     def list_made(exchange):
         said([{**api.seen(path)[0].json(), 'id': 7, 'created_at': stamp(time.time())}])(exchange)
@@ -59,23 +61,7 @@ def test_defaults_and_quick_actions_get_no_marker(gitlab, number, path, body):
     assert api.last(f'/api/v4/projects/{number}/{path}').json() == body
 
 
-@pytest.mark.parametrize('method, path, body, runs_again', [
-    ('PUT', 'issues/1', {'state_event': 'close'}, True), ('POST', 'merge_requests/1/approve', {}, True),
-    ('PUT', 'merge_requests/1/merge', {}, True), ('PUT', 'issues/1', {'description': 'a\n/spend 1h'}, False),
-    ('PUT', 'merge_requests/1/notes/2', {'body': '/spend 1h'}, False),
-    ('PUT', 'issues/1', {'description': 'See /etc/hosts'}, True),
-    ('PUT', 'issues/1?description=a%0A/spend+1h', {}, False), ('PUT', 'issues/1?description=a', {}, True),
-    ('PUT', 'repository/files/a%2Fb', {'content': 'a'}, False)])
-@pytest.mark.version_1("only version 1 reads a profile's edits")
-def test_only_a_plain_gitlab_edit_runs_again(gitlab, number, method, path, body, runs_again):
-    gate, api = gitlab
-    path = f'/api/v4/projects/{number}/{path}'
-    target, path = path, path.partition('?')[0]
-    api.plan(path, drop())
-    statuses = [gate.request(method, target, json=body).status for _ in range(2)]
-    assert (statuses, api.effects(path)) == (([504, 201], 2) if runs_again else ([504, 409], 1))
-
-
+@pytest.mark.business_keys
 def test_a_reply_on_the_second_page_of_a_thread_is_recovered(slack):
     def replies(exchange):
         query = dict(urllib.parse.parse_qsl(exchange.request.target.partition('?')[2]))
@@ -101,23 +87,10 @@ def test_the_clients_metadata_is_sent_as_it_is(slack):
     assert api.last('/api/chat.postMessage').json() == body
 
 
-@pytest.mark.parametrize('method', ['chat.postMessage', *(
-    pytest.param(name, marks=pytest.mark.version_1('the write is undeclared'))
-    for name in ('chat.update', 'bookmarks.add'))])
+@pytest.mark.parametrize('method', ['chat.postMessage', 'chat.update', 'bookmarks.add'])
 def test_errors_under_status_200(slack, token, method):
     gate, api = slack
     api.plan(f'/api/{method}', *(said({'ok': False, 'error': error}) for error in ('ratelimited', 'channel_not_found')))
     limited, refused = (gate.post(f'/api/{method}', token, json={'channel': 'C1'}) for _ in range(2))
     assert (limited.json()['error'], refused.json()['error']) == ('ratelimited', 'channel_not_found')
     assert refused.state == 'failed'
-
-
-@pytest.mark.parametrize('method, effects', [('chat.update', 2), ('bookmarks.add', 1)])
-@pytest.mark.version_1("only version 1 reads a profile's edits")
-def test_only_a_plain_slack_edit_runs_again(slack, number, method, effects):
-    gate, api = slack
-    before = api.mark()
-    api.plan(f'/api/{method}', drop())
-    for _ in range(2):
-        gate.post(f'/api/{method}', body=f'channel=C1&ts={number}'.encode(), headers=FORM)
-    assert api.effects(f'/api/{method}', before) == effects

@@ -124,6 +124,7 @@ def test_files_are_unchanged(gate, upstream, path, status, headers):
     assert gate.get(path).body == FILE
 
 
+@pytest.mark.business_keys
 def test_queries_searches_and_edits(gate, upstream, number):
     item = {'body': 'a' + MARKER, 'words': 'b' + MARKER, 'text': 'c' + MARKER}
     for path in ('/graphql', f'/search/{number}', f'/items/{number}'):
@@ -180,11 +181,13 @@ def shell(tmp_path):
     shell.stop()
 
 
-@pytest.mark.version_1('a command without a file follows version 1')
-def test_the_gateways_own_tools(gate, shell, upstream, number):
+@pytest.mark.idempotency_keys
+def test_the_gateways_own_tools(gate, shell, upstream, number, token):
     def call(**arguments):
-        return client.call('counterfoil_request', **arguments)['structuredContent']['body']
-    tracker, client = Tracker(upstream, 'notes', number), shell.attach('--data', gate.data)
+        result = client.call('counterfoil_request', {'io.counterfoil/token': token}, **arguments)
+        return result['structuredContent']['body']
+    tracker = Tracker(upstream, 'notes', number)
+    client = shell.attach('--config', gate.config_file, '--data', gate.data)
     assert call(method='POST', path=tracker.path, body={'body': 'a'})['body'] == 'a'
     assert call(method='GET', path=f'/list/{number}')['items'][0]['body'] == 'a'
     assert 'counterfoil:' in tracker.items[0]['body']
@@ -193,7 +196,8 @@ def test_the_gateways_own_tools(gate, shell, upstream, number):
 def test_under_run(shell, upstream, number):
     path, origin = f'/api/v1/repos/a/b/issues/{number}/comments', f'localhost:{upstream.port}'
     upstream.plan(path, echo(), answer(200, [JSON, ('Content-Encoding', 'gzip')], gzip.compress(FILE)))
-    run = shell.open('--profile', f'gitea={origin}')
+    run = shell.open(*shell.declare(upstreams={'default': {'url': f'http://{origin}', 'profile': 'gitea'}},
+                                    actions={'comments.create': {'unique': {'per': 'content'}}}))
     assert run.curl('--json', '{"body":"a"}', f'http://{origin}{path}') == (200, '{"body":"a"}')
     assert run.curl('--compressed', f'http://{origin}{path}') == (200, '{"body": "saved"}')
     assert b'counterfoil:' in upstream.seen(path)[0].body

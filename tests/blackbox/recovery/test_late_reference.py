@@ -19,7 +19,7 @@ ACTIONS = {
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
     upstream.always('/pay', drop())
-    return ruled(upstream, ACTIONS, undeclared='protect', audit={'checkpoint_interval': '1s'})
+    return ruled(upstream, ACTIONS, audit={'checkpoint_interval': '1s'})
 
 
 def lose(gate, key, account):

@@ -214,7 +214,7 @@ def test_the_drill_rehearses_markers(tmp_path):
                'graphql': {'marker': {'at': '/id', 'format': 'uuid'}, 'probe': BY_ID},
                'post': {'unique': {'by': ['ref']}, 'probe': {**search, 'settle': '0s'}, 'lookup': search}}
     (tmp_path / 'gate.yaml').write_text(ruled('http://127.0.0.1:9', {
-        name: {'route': f'POST /{name}-write/{{n}}', **fields, **rules} for name, rules in actions.items()}))
+        name: {'route': f'POST /{name}-write/{{n}}', **fields, **rules} for name, rules in actions.items()}, version=2))
     ran = command('drill', '--config', tmp_path / 'gate.yaml', seconds=120)
     assert ran.returncode == 0 and ran.stdout.count('reconciled: 1 effect') == len(actions), ran.stdout + ran.stderr
 
@@ -245,11 +245,7 @@ def test_a_pending_operation_keeps_its_marker(start_gate, upstream, number, toke
     assert upstream.last(path).json() == {'title': 'a', 'body': f'<!-- counterfoil:{marker["value"]} -->'}
 
 
-@pytest.mark.parametrize('change, recovers', [
-    ({'summary': 'New words'}, True),
-    pytest.param({'probe': SCAN}, False, marks=pytest.mark.version_1('version 2 runs a corrected probe'))])
-def test_a_changed_profile_does_not_recover_a_pending_operation(start_gate, upstream, number, token, tmp_path, change,
-                                                                recovers):
+def test_a_pending_operation_is_recovered_under_a_reworded_profile(start_gate, upstream, number, token, tmp_path):
     def write_profile(**rules):
         action = {'route': 'POST /single/{n}', 'marker': APPEND, 'probe': {**SCAN, 'settle': '1h'}, **rules}
         profile.write_text(json.dumps({'actions': {'a.create': action}}))
@@ -263,10 +259,10 @@ def test_a_changed_profile_does_not_recover_a_pending_operation(start_gate, upst
     hidden = []
     assert post().state == 'unknown'
     gate.kill9()
-    write_profile(**change)
-    tracker.items = hidden if recovers else []
+    write_profile(summary='New words')
+    tracker.items = hidden
     gate.restart()
-    assert [post().status == 201 for _ in range(2)] == [recovers] * 2 and tracker.writes == 1
+    assert [post().status for _ in range(2)] == [201, 201] and tracker.writes == 1
     gate.kill9()
     write_profile()
     tracker.items = hidden
@@ -279,6 +275,7 @@ def test_a_changed_profile_does_not_recover_a_pending_operation(start_gate, upst
     ({'marker': APPEND, 'probe': {**SCAN, 'scan': {'items': '/a', 'same': 'title'}}}, 'not a list')])
 def test_invalid_configuration(upstream, tmp_path, rules, message):
     # tests/unit/config/check/test_reports.c has more cases.
-    (tmp_path / 'gate.yaml').write_text(ruled(upstream, {'a.create': {'route': 'POST /single/{n}', **rules}}))
+    (tmp_path / 'gate.yaml').write_text(ruled(upstream, {'a.create': {'route': 'POST /single/{n}', **rules}},
+                                              version=2))
     ran = command('config', 'check', tmp_path / 'gate.yaml')
     assert ran.returncode != 0 and message in ran.stdout + ran.stderr

@@ -140,11 +140,9 @@ def test_older_hit_with_an_invented_time_field(endpoint, seed):
 @pytest.mark.parametrize('name', ['keyed', 'business'])
 @pytest.mark.parametrize('seed', SEEDS)
 def test_unique_value_under_an_invented_name(endpoint, seed, name):
-    # In version 1, such a hit counts whatever its age.
     rng, api = random.Random(seed), endpoint(name)
     value = api.token if name == 'keyed' else api.body['name']
-    age = 10**6 if api.gate.version.number == 1 else 0
-    api.finds({'id': 'ours', 'created': iso(age), invent(rng): {invent(rng): value}})
+    api.finds({'id': 'ours', 'created': iso(0), invent(rng): {invent(rng): value}})
     api.lose()
     assert (retry(api).json()['id'], api.effects) == ('ours', 1)
 
@@ -264,18 +262,6 @@ def test_status_and_masked_values_can_disagree(endpoint, field, sent, got):
     api.finds({**api.body, field: got})
     first = api.lose(works=False)
     assert retry(api).state == 'unknown' and verdict(api, first)['field'].startswith(f'/{field}')
-
-
-@pytest.mark.version_1('version 2 accepts no hit that is dated before a POST')
-def test_update_of_an_old_resource(start_gate, upstream, number, token):
-    # The resource predates the write, and its state is what the write was to change.
-    gate = start_gate(config=ruled(upstream, {'tickets.update': {
-        'route': 'POST /tickets/{id}', 'probe': {'get': '/read/{id}', 'found': {'status': 200}, **QUIET}}}))
-    upstream.plan(f'/tickets/{number}', drop())
-    for state, expected in (('open', 'unknown'), ('open', 'unknown'), ('closed', 'completed')):
-        upstream.always(f'/read/{number}', reply(200, {'id': number, 'created': iso(10**6), 'state': state}))
-        response = gate.post(f'/tickets/{number}', token, json={'state': 'closed'}, headers={'Prefer': 'wait=20'})
-        assert response.state == expected
 
 
 def reload(gate, upstream, **rules):

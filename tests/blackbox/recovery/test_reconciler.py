@@ -72,8 +72,8 @@ class Desk:
 
     def lose(self, fault=None, **more):
         self.upstream.plan(self.path, fault or drop())
-        if self.gate.version.number == 2:  # it probes once before it answers
-            self.upstream.plan(self.find, answer(500, works=False))
+        # It probes once before it answers.
+        self.upstream.plan(self.find, answer(500, works=False))
         first = self.post(**more)
         assert first.slug == 'outcome-unknown', first
         return first
@@ -228,9 +228,8 @@ def test_pauses_between_questions(desk_of, upstream):
     desk = desk_of('late')  # version 2 also probes at the end of settle
     desk.tell(THING, THING)
     desk.lose()
-    first = int(desk.gate.version.number == 2)  # its probe before the answer is not one of the series
-    upstream.wait_seen(desk.find, first + 5)
-    at = [seen.at for seen in upstream.seen(desk.find)][first:first + 5]
+    upstream.wait_seen(desk.find, 6)
+    at = [seen.at for seen in upstream.seen(desk.find)][1:6]  # the probe before the answer is not one of the series
     pauses = [later - earlier for earlier, later in zip(at, at[1:])]
     assert all(pause >= 0.07 for pause in pauses) and pauses[-1] >= 0.2, pauses
 
@@ -284,8 +283,7 @@ def test_the_history_says_what_was_asked_and_done(desk_of, upstream, gate):
 
     def lines():
         said = notes(gate.operation(first.operation, desk.account), 'reconciler')
-        if gate.version.number == 2:
-            assert said.pop(0).startswith('inconclusive probe: ')  # before the first answer
+        assert said.pop(0).startswith('inconclusive probe: ')  # before the first answer
         return said if len(said) > 1 else None
     sent, ended = eventually(lines)
     assert sent.startswith('sent again under its downstream key after an inconclusive probe: '), sent

@@ -85,7 +85,7 @@ def test_an_unknown_one_is_retried_by_nobody(gate, upstream, send, number):
     upstream.plan(path, drop())
     first = send(path, 1)
     assert first.state == 'unknown'
-    assert send(path, 2, first.operation).status == {1: 409, 2: 503}[gate.version.number]
+    assert send(path, 2, first.operation).status == 503
     assert upstream.effects(path) == 1
 
 

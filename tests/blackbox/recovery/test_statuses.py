@@ -40,8 +40,6 @@ def test_what_was_sent_elsewhere_frees_its_identity(start_gate, upstream, path, 
     upstream.plan(path, answer(status, headers=[('Location', f'{path}-elsewhere')], works=False))
     first = gate.post(path, token, json={'invoice': '1'})
     assert (first.status, first.state) == (status, 'failed')
-    if gate.version.number == 1:  # version 2 sends this retry too
-        assert gate.post(path, token, json={'invoice': '1'}).outcome == 'replayed'
     made = gate.post(path, token + '-2', json={'invoice': '1'})
     assert (made.outcome, made.state) == ('created', 'completed')
     assert gate.post(path, token + '-3', json={'invoice': '1'}).outcome == 'reused'

@@ -17,7 +17,7 @@ LARGE = json.dumps(['"'] * 40_000).encode()
 def config_of_file(upstream):
     upstream.always('/pay', drop())
     pay = {**ACTIONS['pay'], 'failed_when': [{'at': '/state', 'is': 'declined'}]}
-    return ruled(upstream, {**ACTIONS, 'pay': pay}, undeclared='protect', audit={'checkpoint_interval': '1s'})
+    return ruled(upstream, {**ACTIONS, 'pay': pay}, audit={'checkpoint_interval': '1s'})
 
 
 @pytest.fixture

@@ -36,7 +36,7 @@ def test_503_can_be_declared_not_sent(endpoint):
     api = endpoint('declared')
     api.plan(reply(503))
     first = api.post()
-    assert (first.outcome, first.slug) == ('not_sent', None if first.has_business_key else 'not-sent')
+    assert (first.outcome, first.slug) == ('not_sent', None)
     assert (api.post().status, api.effects) == (201, 1)
 
 
@@ -97,14 +97,11 @@ def test_error_after_a_wrong_absence_stays_unknown(endpoint, error):
     assert (api.post('-2').outcome, api.effects) == ('reused', 1)
 
 
-@pytest.mark.parametrize('status, note', [
-    pytest.param(422, 'rejected the retry', marks=pytest.mark.version_1('version 2 fails the write')),
-    (429, 'ran out of attempts')])
-def test_outbox_neither_fails_nor_loops_after_an_uncertain_attempt(endpoint, upstream, status, note):
+def test_outbox_neither_fails_nor_loops_after_an_uncertain_attempt(endpoint, upstream):
     api = endpoint('dispatched')
     api.finds()
-    upstream.always(api.path, reply(status))
-    assert api.noted(api.lose(), note)['state'] == 'unknown'
+    upstream.always(api.path, reply(429))
+    assert api.noted(api.lose(), 'ran out of attempts')['state'] == 'unknown'
     assert api.effects == 1 and len(upstream.seen(api.path)) <= 3
 
 
@@ -167,7 +164,7 @@ def test_outbox_stops_when_every_attempt_is_lost_and_absent(endpoint, upstream):
     api.finds()
     upstream.always(api.path, reply(503))
     first = api.post()
-    assert api.noted(first, 'ran out of attempts')['state'] == ('queued' if first.has_business_key else 'unknown')
+    assert api.noted(first, 'ran out of attempts')['state'] == 'queued'
     assert len(upstream.seen(api.path)) == OUTBOX['attempts'] + 1
     upstream.always(api.path, reply(201, works=True))
     eventually(lambda: api.post().state == 'completed')
