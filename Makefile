@@ -64,7 +64,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
 	bench-drill bench-fleet bench-workers bench-outage bench-maintenance bench-declared \
-	release static bench-static bench-instructions bench-config test-release test-static \
+	release static bench-static bench-instructions bench-config bench-named test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
 	test-systemd uninstall \
 	test-unit test-blackbox test-browser test-workers test-fleet test-agents \
@@ -329,20 +329,24 @@ bench-mcp: build ## measure MCP calls beside mcp-proxy; needs micromamba
 	@tests/interop/setup
 	$(PYTHON) bench/mcp/run.py
 
-bench-run: build ## measure the intercepting proxy of counterfoil run; takes BASELINE=PROGRAM
+bench-run: build ## measure the intercepting proxy of counterfoil run
 	@tools/setup test
 	$(PYTHON) bench/intercept.py --binary $(BUILD)/counterfoil --directory $(BUILD)
-	$(PYTHON) bench/named.py --binary $(BUILD)/counterfoil --directory $(BUILD) \
-		$(BASELINE:%=--baseline %)
 	$(PYTHON) bench/tokens.py --binary $(BUILD)/counterfoil
 
-bench-task: build ## measure the restart of a task of 1,000 and of 10,000 writes
+VERSION_1_BENCH = PYTHONPATH=bench $(PYTHON) bench/version_1/$(1).py \
+	--binary $(BUILD)/counterfoil --directory $(BUILD)
+bench-named: build ## version 1: measure a write under run --only; takes BASELINE=PROGRAM
 	@tools/setup test
-	$(PYTHON) bench/restart.py --binary $(BUILD)/counterfoil --directory $(BUILD)
+	$(call VERSION_1_BENCH,named) $(BASELINE:%=--baseline %)
 
-bench-workers: build ## measure 100,000 tasks of three writes beside keyed writes
+bench-task: build ## version 1: measure the restart of a task of 1,000 and of 10,000 writes
+	@tools/setup test
+	$(call VERSION_1_BENCH,restart)
+
+bench-workers: build ## version 1: measure 100,000 tasks of three writes beside keyed writes
 	@tools/setup bench
-	$(PYTHON) bench/request_tasks.py --binary $(BUILD)/counterfoil --directory $(BUILD)
+	$(call VERSION_1_BENCH,request_tasks)
 
 bench-declared: build ## measure a declared write; needs root; takes BASELINE, PARTS, STORES
 	@tools/setup bench interceptors postgres

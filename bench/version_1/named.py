@@ -1,4 +1,4 @@
-"""Measures a named and an unnamed write under `run --only`, beside a plain write. Use `make bench-run`.
+"""Measures a named and an unnamed write under `run --only`, beside a plain write. Use `make bench-named`.
 
 The plain write goes through the baseline's `run`, without --only. Each kind of write has its own gateway and store,
 and they take turns in short batches of the same request. The figures are medians of three rounds.
