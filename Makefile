@@ -71,7 +71,8 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	clean help check-gcc check-clang check-asan check-asan-blackbox check-tsan check-format \
 	check-clang-tidy check-tidy check-valgrind check-bindings \
 	check-debian check-fuzz check-all lint-quick lint-c build-headers \
-	simulate check-simulation check-new-seeds check-simulator
+	simulate check-simulation check-new-seeds check-simulator \
+	coverage coverage-baseline coverage-parts
 
 build: ## build the program (build/counterfoil) and the C library
 	@tools/setup build
@@ -437,6 +438,52 @@ check-simulator: ## check that the fixed seeds find earlier races when their fix
 	@tools/setup build unit
 	tests/simulation/find-undone-fixes $(FIXED_SEEDS)
 
+# Each part is a target cover-PART. What a part covers adds up over runs, until src/ changes.
+COVERAGE_PARTS = unit store simulator blackbox slow browser \
+	store-postgres simulator-postgres blackbox-postgres slow-postgres cluster
+coverage coverage-baseline coverage-parts: PARTS ?= $(COVERAGE_PARTS)
+# Measure, and then also after a failed test run tools/coverage with this command.
+measure_and = $(MAKE) --no-print-directory coverage-parts PARTS='$(PARTS)'; status=$$?; \
+	tools/coverage $(1) build-coverage $(COVERAGE_PARTS) && exit $$status
+
+coverage: ## list the lines that tests no longer reach; hours; takes PARTS and TESTS
+	@$(call measure_and,compare)
+
+coverage-baseline: ## record the lines that tests reach, for make coverage; takes PARTS and TESTS
+	@$(call measure_and,record)
+
+coverage-parts: ## only measure; takes PARTS, and TESTS to select black-box folders or files
+	$(if $(filter-out $(COVERAGE_PARTS),$(PARTS)),$(error PARTS are $(COVERAGE_PARTS)))
+	@tools/setup build unit test $(if $(filter slow%,$(PARTS)),upgrade) \
+		$(if $(filter %-postgres cluster,$(PARTS)),postgres)
+	$(if $(PARTS),tools/coverage build build-coverage)
+	@status=0; for part in $(PARTS); do tools/coverage run build-coverage $$part \
+		$(MAKE) --no-print-directory cover-$$part BUILD=build-coverage SAMPLE=0 || status=1; \
+	done; exit $$status
+
+# Without optimization, the programs keep the cores busy.
+cover-%: JOBS = 3
+cover-%: TESTS ?= tests/blackbox
+cover-%-postgres: STORE = COUNTERFOIL_STORE=postgresql
+cover-unit:
+	$(MESON_TEST) -C $(BUILD) --no-suite tools --no-suite store --no-suite volume
+cover-store:
+	$(MESON_TEST) -C $(BUILD) --suite store --suite volume
+cover-store-postgres:
+	tests/store/on-postgres $(BUILD)
+cover-simulator:
+	$(call each_kind,$(BUILD)/$(SIMULATOR) --jobs 2 --count $(or $(SEEDS),3000))
+cover-simulator-postgres:
+	$(call each_kind,tests/simulation/on-postgres $(BUILD) --count $(or $(SEEDS),300))
+cover-blackbox cover-blackbox-postgres:
+	$(STORE) $(BLACKBOX) $(TESTS) $(QUICK)
+cover-slow cover-slow-postgres:
+	$(STORE) $(BLACKBOX) $(TESTS) $(SLOW)
+cover-browser:
+	$(CHROMIUM)
+cover-cluster:
+	$(BLACKBOX) -n 2 tests/cluster
+
 soak: JOBS = 3
 soak: ## run the long tests, such as repeated crash recovery and upgrades from earlier releases
 	@tools/setup build test postgres
@@ -501,11 +548,11 @@ clean: ## remove all build directories
 		build-deb build-interop tests/interop/node_modules tools/eslint/node_modules \
 		build-lint build-debian build-release bench/peer/node_modules \
 		build-actionlint build-kubernetes build-test-release tests/release/node_modules \
-		build-systemd
+		build-systemd build-coverage
 
 # TITLE:PATTERN. A target is listed in the first group that matches it.
 HELP_GROUPS = 'Start here:run|test' 'Build and install:build|.*install|deb|static|release|clean' \
-	'Before a commit:format|docs|lint.*|check-(format|tidy)' 'Test suites:test-.*|soak' \
+	'Before a commit:format|docs|lint.*|check-(format|tidy)' 'Test suites:test-.*|soak|coverage.*' \
 	'Simulator and fuzzers:.*(simulat|seeds|fuzz).*' 'Compilers and further checks:check.*' \
 	'Benchmarks:bench.*' 'Other:.*'
 help: ## list these targets

@@ -5,7 +5,7 @@ foreach subject : ['run', 'setup', 'static_libraries']
 endforeach
 
 # Only contributors and CI use these tools.
-foreach subject : ['lint', 'rotation', 'tidy']
+foreach subject : ['coverage', 'lint', 'rotation', 'tidy']
   test('tools-' + subject, python, args: files('test_' + subject + '.py'), suite: ['tools', 'slow'])
 endforeach
 
