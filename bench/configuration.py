@@ -29,8 +29,8 @@ ACTIONS = {
     "parameter-first": 'route: "POST /{tenant}/things#"',
     "parameter-last": 'route: "POST /things#/{id}"',
     "custom-method": 'route: "POST /things/{id}:verb#"',
-    "business-key": f"route: POST /things#, {FIELDS}, unique: {{by: [ref], scope: global}}",
-    "warning": f"route: POST /things#, {FIELDS}, unique: {{by: [ref]}}",
+    "business-key": f"route: POST /things#, {FIELDS}, unique: {{by: [ref]}}",
+    "warning": "route: POST /things#, unique: {by: [/refs/0]}",
     "approval": "route: POST /things#, approval: {when: always}",
     "probe": f"route: POST /things#, {FIELDS}, "
              'probe: {post: /search#, with: {ref: "{ref}"}, found: {status: 200, at: /0}}',
@@ -51,12 +51,12 @@ def imported(count: int, program: Path, directory: Path) -> str:
     document = directory / "openapi.json"
     document.write_text(json.dumps({"openapi": "3.0.3", "servers": [{"url": URL}],
                                     "paths": {f"/things{i}/{{id}}": item for i in range(count)}}))
-    return subprocess.check_output([program, "config", "import-openapi", document], text=True,
-                                   stderr=subprocess.DEVNULL)
+    return subprocess.check_output([program, "config", "import-openapi", document, "--version", "2",
+                                    "--protect", "POST /* by ref"], text=True, stderr=subprocess.DEVNULL)
 
 
 def generate(shape: str, count: int, program: Path, directory: Path) -> str:
-    head = f"mcp_servers: {{mail: {{}}}}\nupstreams:\n  default:\n    url: {URL}\n"
+    head = f"version: 2\nundeclared: deny\nmcp_servers: {{mail: {{}}}}\nupstreams:\n  default:\n    url: {URL}\n"
     if shape == "openapi":
         return imported(count, program, directory)
     if shape == "upstreams":

@@ -97,8 +97,7 @@ def disk(bench: Bench, options: argparse.Namespace) -> None:
 
     workloads = {'Declared': Workload(is_task=False), 'Declared, in a task': fleet.DECLARED, 'Keyed': fleet.KEYED,
                  'Recorded': Workload('route: POST /other', is_task=False),
-                 'Recorded, in a task': Workload('route: POST /other'),
-                 'Version 1': Workload(version=1, is_task=False), 'Version 1, in a task': fleet.NAMED}
+                 'Recorded, in a task': Workload('route: POST /other')}
     print_rounds({'database': 'Database, GB per million', 'audit': 'Audit log, GB per million', 'days': 'Days kept'},
                  take_turns(workloads, 1, space), [])
 

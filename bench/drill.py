@@ -16,18 +16,23 @@ import time
 
 ROUNDS, ADDED_MAX_SECONDS = 5, 1.0
 BODY = '{"amount": 4900, "currency": "EUR", "invoice_id": "INV-7"}'
+FILE = """version: 2
+upstreams: {default: {url: "http://%s"}}
+actions: {payments: {route: POST /v1/payments, unique: {by: [invoice_id]}}}
+"""
 
 
 def measure(binary: pathlib.Path, host: str, data: str) -> dict[str, list[float]]:
     """The seconds that each case took beyond the starts of its command."""
     command = ['curl', '-fs', f'http://{host}/v1/payments', '--json', BODY]
+    file = pathlib.Path(data, 'counterfoil.yaml')
+    file.write_text(FILE % host)
     added = collections.defaultdict(list)
     for _ in range(ROUNDS):
         began = time.monotonic()
         subprocess.run(command, check=True, capture_output=True)
         direct = time.monotonic() - began
-        report = subprocess.run([binary, 'drill', '--json', '--data', data, '--host', host, '--skip', 'timeout',
-                                 '--only', 'POST /v1/payments by invoice_id', '--', *command],
+        report = subprocess.run([binary, 'drill', '--json', '--config', file, '--skip', 'timeout', '--', *command],
                                 check=True, capture_output=True).stdout
         for route in json.loads(report)['scenarios']:
             for case in route['cases']:

@@ -50,7 +50,6 @@ workers 2
 class Workload:
     """The defaults are a declared write: a random business key, in a task of its own, through the proxy listener."""
     action: str = 'route: POST /payments, unique: {by: [invoice_id], for: 30d}'
-    version: int = 2
     is_proxy: bool = True
     is_task: bool = True
     is_keyed: bool = False
@@ -58,7 +57,6 @@ class Workload:
 
 
 DECLARED = Workload()
-NAMED = Workload(version=1)
 KEYED = Workload('route: POST /payments', is_task=False, is_keyed=True)
 
 
@@ -115,8 +113,7 @@ class Bench:
         listeners = (f'listen: 127.0.0.1:0\nproxy: {{listen: "{service.address}"{tunnel}}}' if workload.is_proxy else
                      f'listen: {service.address}\ntls: {{certificate: {self.certificate}, key: {self.key}}}')
         (folder / 'gate.yaml').write_text('\n'.join([
-            'version: 2' if workload.version == 2 else 'accounts: {from: key}\nundeclared: record',
-            listeners, f'admin: {service.admin}', f'data: {folder}/data', 'upstreams:',
+            'version: 2', listeners, f'admin: {service.admin}', f'data: {folder}/data', 'upstreams:',
             f'  default: {{url: "https://{self.upstream.tls_address}", ca_file: {self.certificate},',
             # Like Squid's, its upstream connections stay open between rounds, and outlast a stalled worker.
             f'            hosts: ["{host}"], idle_timeout: 1m, connect_timeout: 30s}}',

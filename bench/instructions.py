@@ -4,7 +4,7 @@
 A figure is the difference between two whole runs, one with the requests and one without. That
 excludes start-up and includes deferred work. Writes share the cost of a commit, so they are counted
 both one at a time and in waves of 64. Exits 1 if a figure exceeds the baseline's by the margin.
-Version 2 writes with a business key are counted too, beside the keyed write. Also exits 1 if a first
+Writes with a business key are counted too, beside the keyed write. Also exits 1 if a first
 write with `per: content` takes over 1.15 times the instructions of one with `by`, or a third commit.
 """
 
@@ -27,7 +27,7 @@ CONNECTIONS = 64
 WARM_UP_KEYS = 2 * CONNECTIONS
 TIMEOUT_S = 120
 SETTINGS = "threads: 1\nlimits: {idle_timeout: 1h}\n"
-VERSION_2 = "version: 2\nactions: {tickets: {route: POST /v1/tickets, unique: {%s}}}\n"
+DECLARED = "version: 2\nactions: {tickets: {route: POST /v1/tickets, unique: {%s}}}\n"
 BY, PER_CONTENT = "by: [source_event_id]", "per: content"
 CONTENT_RATIO_MAX = 1.15
 
@@ -37,7 +37,7 @@ class Workload:
     kind: str
     wave: int  # requests sent together
     requests: int
-    unique: str = ""  # the business key, for a version 2 file
+    unique: str = ""  # the business key, if the write is declared
     is_in_task: bool = False
     has_idempotency_key: bool = True
 
@@ -82,9 +82,10 @@ def count_run(program: Path, workload: Workload, upstream: services.Upstream, pr
     keys = [i % WARM_UP_KEYS if workload.kind == "replay" else WARM_UP_KEYS + i for i in range(workload.requests)]
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="counterfoil-bench-")))
-        settings = SETTINGS + (VERSION_2 % workload.unique if workload.unique else "")
+        head = DECLARED % workload.unique if workload.unique else services.KEYED
         # Under Valgrind, idle connections would time out and be reopened at random.
-        gateway = services.Gate(program.name, directory, upstream, program.resolve(), settings, idle_timeout="1h")
+        gateway = services.Gate(program.name, directory, upstream, program.resolve(), SETTINGS, idle_timeout="1h",
+                                head=head)
         gateway.command[:0] = ["valgrind", "--tool=callgrind", "--vgdb=no", f"--callgrind-out-file={profile}"]
         stack.callback(gateway.stop)
         gateway.start()
@@ -115,7 +116,7 @@ def measure(name: str, program: Path, upstream: services.Upstream, profiles: Pat
     return figures
 
 
-def measure_version_2(program: Path, upstream: services.Upstream, profiles: Path, keyed: float) -> None:
+def measure_declared(program: Path, upstream: services.Upstream, profiles: Path, keyed: float) -> None:
     for name, is_in_task in ("by", False), ("by-in-task", True):
         workload = replace(WORKLOADS[0], unique=BY, is_in_task=is_in_task)
         idle = count_run(program, replace(workload, requests=0), upstream, profiles / f"{name}-none.out")
@@ -162,7 +163,7 @@ def compare(options: argparse.Namespace, stack: ExitStack) -> bool:
     if options.only_content:
         return True
     figures = measure("current", options.binary, upstream, profiles)
-    measure_version_2(options.binary, upstream, profiles, figures[0])
+    measure_declared(options.binary, upstream, profiles, figures[0])
     if not options.baseline:
         return True
     ratios = [ours / theirs for ours, theirs in zip(figures, measure("baseline", options.baseline, upstream, profiles))]

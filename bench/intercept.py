@@ -1,7 +1,7 @@
 """Measures `counterfoil run`: start-up, its hooks, a write, an MCP call, a tunnel and memory. Use `make bench-run`.
 
 The upstream is nginx over HTTPS. Writes are compared with a direct connection and with nginx as a TLS proxy, which
-records nothing, in alternating rounds. The gateway has its default settings, and the upstream's log counts the effects.
+records nothing, in alternating rounds. Each write has a business key, and the upstream's log counts the effects.
 A remote MCP call is compared with a plain write that gets the same response.
 """
 import argparse
@@ -41,6 +41,15 @@ CALLS = {
     'MCP call, JSON': ('/tracker/json', MCP_HEADERS),
     'MCP call, SSE and session': ('/tracker/sse', {**MCP_HEADERS, 'Mcp-Session-Id': 'bench'}),
 }
+FILE = """version: 2
+upstreams: {default: {url: "URL"}, json: {url: "URL/tracker/json"}, sse: {url: "URL/tracker/sse"}}
+mcp_servers: {json: {upstream: json}, sse: {upstream: sse}}
+actions:
+  issues: {route: POST /issues, unique: {by: [title]}}
+  tracker: {route: POST /tracker/issues, unique: {by: [/params/arguments/title]}}
+  json: {tool: json/create_issue, unique: {by: [title]}}
+  sse: {tool: sse/create_issue, unique: {by: [title]}}
+"""
 NGINX = """
 daemon off;
 pid nginx.pid;
@@ -114,6 +123,9 @@ class Bench:
     def __init__(self, binary: pathlib.Path, folder: pathlib.Path) -> None:
         self.binary, self.folder, self.api, self.peer = binary, folder, free_port(), free_port()
         self.env = {'PATH': os.environ['PATH'], 'HOME': str(folder), 'SSL_CERT_FILE': str(folder / 'cert.pem')}
+        file = folder / 'counterfoil.yaml'
+        file.write_text(FILE.replace('URL', f'https://localhost:{self.api}'))
+        self.rules = ['--config', str(file), '--host', 'localhost']
 
     @contextlib.contextmanager
     def nginx(self, proxied: int = 0) -> Iterator[None]:
@@ -138,8 +150,7 @@ class Bench:
                 process.terminate()
 
     def argv(self, data: str, *command: str, options: tuple[str, ...] = ()) -> list[str]:
-        return [str(self.binary), 'run', '--data', str(self.folder / data), '--host', 'localhost', *options, '--',
-                *command]
+        return [str(self.binary), 'run', '--data', str(self.folder / data), *self.rules, *options, '--', *command]
 
     def gateway(self, data: str) -> int:
         return int((self.folder / data / 'lock').read_text())

@@ -39,7 +39,7 @@ class Store:
     def __init__(self, cleanup: contextlib.ExitStack, folder: Path, upstream: services.Upstream, binary: Path,
                  size: int) -> None:
         database = postgres.Database(cleanup, 'shared_buffers=128MB', 'fsync=off')
-        self.gate = services.Gate('gateway', folder, upstream, binary, FILE + database.settings)
+        self.gate = services.Gate('gateway', folder, upstream, binary, database.settings, head=FILE)
         cleanup.callback(self.gate.stop)
         self.gate.start()
         self.pay('INV-7')

@@ -121,7 +121,7 @@ class Cell(contextlib.ExitStack):
             action['downstream_key'] = 'Idempotency-Key'
         rules = (f'version: 2\naccounts: {{from: {"key" if self.options.proxy else "credential"}}}\n'
                  f'actions:\n  payments.create: {json.dumps(action)}\n')
-        self.gateway = services.Gate('gateway', self.file.parent, nginx, self.options.binary, rules)
+        self.gateway = services.Gate('gateway', self.file.parent, nginx, self.options.binary, head=rules)
         if self.options.proxy:
             self.gateway.address = services.free_address()
             self.gateway.command += ['--proxy', self.gateway.address]

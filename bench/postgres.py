@@ -195,9 +195,8 @@ class Cluster:
 
 def distance(bench: fleet.Bench, options: argparse.Namespace) -> None:
     far = {'Declared, 1 ms': Cluster(bench, fleet.DECLARED, is_distant=True),
-           'Keyed, 1 ms': Cluster(bench, fleet.KEYED, is_distant=True),
-           'Version 1, 1 ms': Cluster(bench, fleet.NAMED, is_distant=True)}
-    pairs = [('Declared, 1 ms', 'Keyed, 1 ms'), ('Version 1, 1 ms', 'Keyed, 1 ms')]
+           'Keyed, 1 ms': Cluster(bench, fleet.KEYED, is_distant=True)}
+    pairs = [('Declared, 1 ms', 'Keyed, 1 ms')]
     if options.baseline:
         far['Baseline, 1 ms'] = Cluster(bench, fleet.DECLARED, options.baseline, is_distant=True)
         pairs.append(('Declared, 1 ms', 'Baseline, 1 ms'))

@@ -361,10 +361,15 @@ actions:
 '''
 
 
+# What `serve` needs to protect every write that has an idempotency key, for clients without API keys.
+KEYED = 'version: 2\naccounts: {from: credential}\nundeclared: keyed\nclient_mode: auto\n'
+
+
 class Gate(Service):
     """The gate with its defaults; its access log goes to a file."""
 
-    def __init__(self, name, folder, upstream, binary, actions='', scheme='http', idle_timeout=''):
+    def __init__(self, name, folder, upstream, binary, actions='', scheme='http', idle_timeout='',
+                 head=KEYED):
         super().__init__(name, folder, [str(binary), 'serve', '--config', f'{folder}/gate.yaml'])
         folder.mkdir(exist_ok=True)
         self.admin = free_address()
@@ -373,7 +378,7 @@ class Gate(Service):
         more = f', ca_file: "{upstream.certificate}"' if scheme == 'https' else ''
         more += f', idle_timeout: {idle_timeout}' if idle_timeout else ''
         (folder / 'gate.yaml').write_text(
-            f'listen: {self.address}\nadmin: {self.admin}\ndata: {folder}/data\n'
+            f'{head}listen: {self.address}\nadmin: {self.admin}\ndata: {folder}/data\n'
             f'upstreams:\n  default: {{url: "{scheme}://{upstream.address_for(scheme)}"{more}}}\n'
             + actions)
 

@@ -48,9 +48,11 @@ def serve(server: http.server.HTTPServer, folder: pathlib.Path) -> None:
 def delays_ms(bench: Bench, port: int, env: dict[str, str]) -> list[float]:
     with contextlib.closing(bench.connect(port, env)) as connection:
         connection.request('POST', '/v1/chat/completions', PROMPT, {'Content-Type': 'application/json'})
+        assert isinstance(connection.sock, ssl.SSLSocket)
+        is_intercepted = "'bench'" not in str(connection.sock.getpeercert())  # else it has the server's certificate
         response = connection.getresponse()
         delays = [(time.monotonic_ns() - int(line.split()[1])) / 1e6 for line in response if line.strip()]
-    assert len(delays) == TOKENS and ('Via' in response.headers) == ('HTTPS_PROXY' in env)
+    assert len(delays) == TOKENS and is_intercepted == ('HTTPS_PROXY' in env)
     return delays
 
 

@@ -1,7 +1,7 @@
 """Measures durable MCP writes beside mcp-proxy, which records nothing. Run it with `make bench-mcp`.
 
-Both serve the same stdio server over Streamable HTTP, in alternating rounds. The gateway has its
-default settings. Every response is checked, and the server counts the effects.
+Both serve the same stdio server over Streamable HTTP, in alternating rounds. Each call has a
+business key. Every response is checked, and the server counts the effects.
 """
 import argparse
 import contextlib
@@ -26,6 +26,9 @@ VERSION = '2025-11-25'
 CONNECTIONS = (1, 16)
 WAIT_S = 60
 WRAPPER_CALLS = 1000
+RULES = {'version': 2, 'accounts': {'from': 'credential'},
+         'mcp_servers': {'bench': {'command': SERVER, 'read': ['count']}, 'local': {}},
+         'actions': {name: {'tool': f'{name}/write', 'unique': {'by': ['ref']}} for name in ('bench', 'local')}}
 
 
 class Sample(NamedTuple):
@@ -91,13 +94,13 @@ def running(command: list[str], log: pathlib.Path) -> Iterator[int]:
             process.terminate()
 
 
-def wrapper_mib(binary: str, data: pathlib.Path) -> float:
-    with subprocess.Popen([binary, 'mcp', '--data', str(data), '--wrap', '--', *SERVER], text=True,
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as wrapper:
+def wrapper_mib(binary: str, folder: pathlib.Path) -> float:
+    with subprocess.Popen([binary, 'mcp', '--config', str(folder / 'gateway.yaml'), '--name', 'local', '--wrap', '--',
+                           *SERVER], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as wrapper:
         assert wrapper.stdout
         for n in range(WRAPPER_CALLS):
             call = {'jsonrpc': '2.0', 'id': n, 'method': 'tools/call',
-                    'params': {'name': 'write', 'arguments': {'n': n}}}
+                    'params': {'name': 'write', 'arguments': {'ref': n}}}
             print(json.dumps(call), file=wrapper.stdin, flush=True)
             if f'"effect {n + 1}"' not in wrapper.stdout.readline():
                 raise SystemExit('a call through the wrapper failed')
@@ -139,7 +142,7 @@ def main() -> None:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=ROOT / 'build')))
         port, config = unused_port(), folder / 'gateway.yaml'
         config.write_text(json.dumps({'listen': f'127.0.0.1:{port}', 'admin': '127.0.0.1:0', 'data': f'{folder}/data',
-                                      'mcp_servers': {'bench': {'command': SERVER}}}))
+                                      **RULES}))
         gateway = stack.enter_context(running([options.binary, 'serve', '--config', str(config)], folder / 'log'))
         sessions = {'counterfoil': Session(port, '/.counterfoil/mcp/bench')}
         port = unused_port()
@@ -148,7 +151,7 @@ def main() -> None:
                                            folder / 'peer.log'))
         sessions['mcp-proxy'] = Session(port, '/mcp')
         results = measure(sessions, options.rounds, options.seconds)
-        report(results, {'wrapper': wrapper_mib(options.binary, folder / 'data'),
+        report(results, {'wrapper': wrapper_mib(options.binary, folder),
                          'counterfoil': peak_mib(gateway), 'mcp-proxy': peak_mib(peer)})
 
 

@@ -88,6 +88,7 @@ def main() -> None:
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix='counterfoil-bench-', dir=options.directory))
         bench = Bench(options.binary.resolve(), pathlib.Path(folder).resolve())
+        bench.rules = ['--host', 'localhost']
         stack.enter_context(bench.nginx())
         clients = {kind: stack.enter_context(open_run(bench, baseline if kind == 'plain' else bench.binary, kind))
                    for kind in OPTIONS}

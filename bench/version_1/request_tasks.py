@@ -35,7 +35,7 @@ def main() -> None:
     with contextlib.ExitStack() as stack:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.directory))).resolve()
         upstream = services.Upstream(folder / 'upstream')
-        keyed, task = (services.Gate(kind, folder / kind, upstream, options.binary.resolve(), ACTIONS)
+        keyed, task = (services.Gate(kind, folder / kind, upstream, options.binary.resolve(), head=ACTIONS)
                        for kind in ('keyed', 'task'))
         for service in (upstream, keyed, task):
             stack.callback(service.stop)

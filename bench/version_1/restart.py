@@ -106,6 +106,7 @@ def main() -> int:
     has_passed = True
     with tempfile.TemporaryDirectory(prefix='counterfoil-bench-', dir=options.directory) as folder:
         bench = Bench(options.binary.resolve(), pathlib.Path(folder).resolve())
+        bench.rules = ['--host', 'localhost']
         with bench.nginx():
             for kind in BODIES:
                 small, large = (measure(bench, baseline + variants, kind, count, options.restarts)
