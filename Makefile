@@ -64,7 +64,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
 	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
 	bench-drill bench-fleet bench-workers bench-outage bench-maintenance bench-declared \
-	release static bench-static bench-instructions bench-config bench-named test-release test-static \
+	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
 	test-systemd uninstall \
 	test-unit test-blackbox test-browser test-workers test-fleet test-agents \
@@ -72,7 +72,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	check-clang-tidy check-tidy check-valgrind check-bindings \
 	check-debian check-fuzz check-all lint-quick lint-c build-headers \
 	simulate check-simulation check-new-seeds check-simulator \
-	coverage coverage-baseline coverage-parts
+	coverage coverage-baseline coverage-parts bench-named
 
 build: ## build the program (build/counterfoil) and the C library
 	@tools/setup build
@@ -458,8 +458,8 @@ coverage-parts: ## only measure; takes PARTS, and TESTS to select black-box fold
 		$(if $(filter %-postgres cluster,$(PARTS)),postgres)
 	$(if $(PARTS),tools/coverage build build-coverage)
 	@status=0; for part in $(PARTS); do tools/coverage run build-coverage $$part \
-		$(MAKE) --no-print-directory cover-$$part BUILD=build-coverage SAMPLE=0 || status=1; \
-	done; exit $$status
+		$(MAKE) --no-print-directory cover-$$part BUILD=build-coverage SAMPLE=0 || \
+		status=1; done; exit $$status
 
 # Without optimization, the programs keep the cores busy.
 cover-%: JOBS = 3
@@ -552,7 +552,8 @@ clean: ## remove all build directories
 
 # TITLE:PATTERN. A target is listed in the first group that matches it.
 HELP_GROUPS = 'Start here:run|test' 'Build and install:build|.*install|deb|static|release|clean' \
-	'Before a commit:format|docs|lint.*|check-(format|tidy)' 'Test suites:test-.*|soak|coverage.*' \
+	'Before a commit:format|docs|lint.*|check-(format|tidy)' \
+	'Test suites:test-.*|soak|coverage.*' \
 	'Simulator and fuzzers:.*(simulat|seeds|fuzz).*' 'Compilers and further checks:check.*' \
 	'Benchmarks:bench.*' 'Other:.*'
 help: ## list these targets
