@@ -1,10 +1,12 @@
 /* The index of key definitions is stored as little-endian 64-bit numbers, in the struct's order. */
 #include "store/definitions.h"
 
+#include "base/err.h"
+
 #include <endian.h>
 #include <inttypes.h>
 
-enum { HEAD_SIZE = offsetof(struct definition_index, entries) };
+enum { HEAD_SIZE = sizeof(int64_t) }; /* the revision */
 
 static void convert(void *to, const void *from, size_t size)
 {
@@ -17,17 +19,20 @@ static void convert(void *to, const void *from, size_t size)
 	}
 }
 
-bool definition_index_read(struct str text, struct definition_index *out)
+int definition_index_read(struct str text, struct arena *mem, struct definition_index *out)
 {
-	size_t count = text.len / sizeof(*out->entries);
-
-	if (count > DEFINITION_ENTRIES_MAX ||
-	    (text.len && text.len % sizeof(*out->entries) != HEAD_SIZE))
-		return false;
-	out->revision = 0;
-	out->count = count;
-	convert(out, text.at, text.len);
-	return true;
+	*out = (struct definition_index){0};
+	if (!text.len)
+		return 0;
+	if (text.len > DEFINITION_INDEX_MAX || text.len % sizeof(*out->entries) != HEAD_SIZE)
+		return FAIL_STORE;
+	out->entries = arena_alloc(mem, text.len);
+	if (!out->entries)
+		return FAIL_MEMORY;
+	out->count = text.len / sizeof(*out->entries);
+	convert(&out->revision, text.at, HEAD_SIZE);
+	convert(out->entries, text.at + HEAD_SIZE, text.len - HEAD_SIZE);
+	return 0;
 }
 
 struct str definition_index_text(const struct definition_index *index, struct arena *mem)
@@ -35,8 +40,10 @@ struct str definition_index_text(const struct definition_index *index, struct ar
 	size_t size = HEAD_SIZE + index->count * sizeof(*index->entries);
 	char *text = arena_alloc(mem, size);
 
-	if (text)
-		convert(text, index, size);
+	if (text) {
+		convert(text, &index->revision, HEAD_SIZE);
+		convert(text + HEAD_SIZE, index->entries, size - HEAD_SIZE);
+	}
 	return str_of(text, size);
 }
 

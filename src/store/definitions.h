@@ -12,7 +12,10 @@
 
 #define DEFINITION_INDEX "index"
 
-enum { DEFINITION_ENTRIES_MAX = 1024, LIVE_KEYS_PAGE = 1024 };
+enum {
+	DEFINITION_ENTRIES_MAX = 65536, /* eight times the actions of the largest file */
+	LIVE_KEYS_PAGE = 1024,
+};
 
 /* The numbers are stored. */
 enum definition_flag { DEFINITION_SERVED = 1, DEFINITION_VERSION_1 = 2 };
@@ -39,12 +42,15 @@ struct definition_entry {
 
 struct definition_index {
 	int64_t revision;
-	struct definition_entry entries[DEFINITION_ENTRIES_MAX];
+	struct definition_entry *entries;
 	size_t count;
 };
 
-/* Empty text is an empty index. False: it is malformed. */
-bool definition_index_read(struct str text, struct definition_index *out);
+#define DEFINITION_INDEX_MAX                                                                       \
+	(sizeof(int64_t) + DEFINITION_ENTRIES_MAX * sizeof(struct definition_entry))
+
+/* Empty text is an empty index. 0; FAIL_STORE if it is malformed; FAIL_MEMORY. */
+int definition_index_read(struct str text, struct arena *mem, struct definition_index *out);
 
 /* Both are in `mem`; `at` is NULL without memory. */
 struct str definition_index_text(const struct definition_index *index, struct arena *mem);

@@ -35,6 +35,7 @@ struct ledger {
 	struct buf sealed;	/* what ledger_seal() made last */
 	struct buf *audit_text; /* the engine's, with ENTRY_TEXT_MAX bytes reserved */
 	struct refusal refusals[REFUSALS];
+	struct arena definitions_mem;
 	struct definition_index definitions;
 	bool has_definitions; /* that copy is valid; an engine clears this when it may not be */
 };

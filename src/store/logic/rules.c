@@ -435,7 +435,9 @@ bool is_referred_to(const struct operation_id *id, struct str reference, struct 
 bool document_fits(const struct store_document *document)
 {
 	return document->name.len && document->name.len <= STORE_DOCUMENT_NAME_MAX &&
-	       document->value.len <= STORE_DOCUMENT_VALUE_MAX;
+	       document->value.len <= (document->kind == DOCUMENT_DEFINITION
+					       ? DEFINITION_INDEX_MAX
+					       : STORE_DOCUMENT_VALUE_MAX);
 }
 
 const char *store_actor_name(enum store_actor actor)

@@ -310,6 +310,7 @@ static void engine_close(struct engine *engine)
 	pg_disconnect(&pg->writer.db);
 	pg_cache_fini(pg);
 	buf_fini(&pg->base.sealed);
+	arena_fini(&pg->base.definitions_mem);
 	buf_fini(&pg->audit_text);
 	free(pg->owner.url);
 	free(pg);

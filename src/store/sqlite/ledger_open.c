@@ -151,6 +151,7 @@ void ledger_free(struct sqlite_ledger *ledger)
 	runs_fini(&ledger->runs);
 	search_filter_fini(&ledger->filter);
 	buf_fini(&ledger->base.sealed);
+	arena_fini(&ledger->base.definitions_mem);
 	if (ledger->lock_fd >= 0)
 		close(ledger->lock_fd);
 	free(ledger->queue);

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	struct arena mem;
 
 	arena_init(&mem, INT32_MAX);
-	if (size && definition_index_read(text, &index))
+	if (size && definition_index_read(text, &mem, &index) == 0)
 		require(str_equal(definition_index_text(&index, &mem), text));
 	if (key_definition_read(text, &mem, &first) == 0 &&
 	    (text = key_definition_write(&first, &mem)).at) {

@@ -305,9 +305,9 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 	if (r == 0 || r == SETTINGS_WRONG)
 		return r;
 	snprintf(why, why_size, "cannot compare the file with the stored business keys: %s",
-		 r == FAIL_LIMIT
-			 ? "the store has 1024 key definitions; give this project its own data"
-		 : r > 0 ? "other gateways keep changing them; try again"
-			 : fail_text(r));
+		 r == FAIL_LIMIT ? "the store's index of key definitions is full; give this "
+				   "project its own data"
+		 : r > 0	 ? "other gateways keep changing them; try again"
+				 : fail_text(r));
 	return r < 0 ? r : FAIL_BUSY;
 }

@@ -1,26 +1,126 @@
-/* Edits a copy of the store's index of key definitions, and stores it by compare-and-swap. */
+/*
+ * Edits a copy of the store's index of key definitions, and stores it by compare-and-swap.
+ *
+ * Claims read the index, so it must not grow with every checkout. A new project therefore takes
+ * over another one's entry once the index is large. That project becomes a line in the
+ * definition's list of former owners, and gets its entry back at its next load.
+ */
 #include "gate/server/changes/load.h"
 
 #include "base/err.h"
 
+#include <inttypes.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
-enum { PROJECTS_MAX = 32 }; /* for one definition; a CI job may have a new path every time */
+#define OWNERS_PREFIX "owners-"
 
-static struct str find_text(const struct store_document *documents, size_t count, struct str name)
+enum {
+	PROJECTS_MAX = 32,	  /* entries for one definition */
+	LARGE_INDEX = 1024,	  /* entries; release 0.10.0 reads no more */
+	OWNER_SIZE = 16 + 16 + 1, /* bytes of a line: project and flags, in hexadecimal */
+	OWNERS_MAX = 1024,	  /* lines of one definition; the oldest is dropped */
+	ALL_OWNERS_MAX = 1 << 20, /* lines of all, which each load reads */
+};
+
+static int compare_names(const void *a, const void *b)
 {
-	for (size_t i = 0; i < count; i++) {
-		if (str_equal(documents[i].name, name))
-			return documents[i].value;
-	}
-	return STR("");
+	return str_compare(((const struct store_document *)a)->name,
+			   ((const struct store_document *)b)->name);
+}
+
+static struct str stored_text_of(const struct load *load, struct str name)
+{
+	const struct store_document key = {.name = name}, *found = NULL;
+
+	if (load->stored.document_count)
+		found = bsearch(&key, load->stored.documents, load->stored.document_count,
+				sizeof(key), compare_names);
+	return found ? found->value : STR("");
 }
 
 static struct str text_of(const struct load *load, struct str name)
 {
-	struct str text = find_text(load->stored.documents, load->stored.document_count, name);
+	struct str text = stored_text_of(load, name);
 
-	return text.len ? text : find_text(load->changed, load->changed_count, name);
+	for (size_t i = 0; !text.len && i < load->changed_count; i++) {
+		if (str_equal(load->changed[i].name, name))
+			return load->changed[i].value;
+	}
+	return text;
+}
+
+/* Returns `items` or a larger copy, with room for one more. NULL after a failure. */
+static void *grow(struct load *load, void *items, size_t size, size_t count, size_t *capacity)
+{
+	void *larger;
+
+	if (count < *capacity)
+		return items;
+	larger = arena_alloc(&load->mem, (2 * count + 1) * size);
+	if (!larger) {
+		load->failure = fail(FAIL_MEMORY);
+		return NULL;
+	}
+	*capacity = 2 * count + 1;
+	return count ? memcpy(larger, items, count * size) : larger;
+}
+
+static void change_document(struct load *load, struct str name, struct str text)
+{
+	struct store_document *changed = grow(load, load->changed, sizeof(*changed),
+					      load->changed_count, &load->changed_capacity);
+
+	if (!changed || !name.at || !text.at) {
+		load->failure = fail(FAIL_MEMORY);
+		return;
+	}
+	load->changed = changed;
+	changed[load->changed_count++] =
+		(struct store_document){DOCUMENT_DEFINITION, name, text, load->now_ms};
+}
+
+static struct str owners_name(struct load *load, int64_t id)
+{
+	return arena_printf(&load->mem, OWNERS_PREFIX "%016" PRIx64, (uint64_t)id);
+}
+
+/* The offset of that project's line; or owners.len. */
+static size_t find_owner(struct str owners, int64_t project)
+{
+	char digits[17];
+	size_t at = 0;
+
+	snprintf(digits, sizeof(digits), "%016" PRIx64, (uint64_t)project);
+	while (at < owners.len && !str_starts_with(str_from_index(owners, at), str_from(digits)))
+		at += OWNER_SIZE;
+	return MIN(at, owners.len);
+}
+
+static void add_former_owner(struct load *load, const struct definition_entry *entry)
+{
+	size_t max = MIN(OWNERS_MAX, ALL_OWNERS_MAX / load->index.count) * OWNER_SIZE;
+	struct str name = owners_name(load, entry->id), owners = stored_text_of(load, name);
+	size_t at = find_owner(owners, entry->project);
+	struct str text = arena_printf(&load->mem, "%016" PRIx64 "%016" PRIx64 "\n%.*s%.*s",
+				       (uint64_t)entry->project, (uint64_t)entry->flags, (int)at,
+				       owners.at, STR_ARG(str_from_index(owners, at + OWNER_SIZE)));
+
+	change_document(load, name, str_of(text.at, MIN(text.len, max)));
+}
+
+/* The entry comes back ended. If the file still has the definition, the load starts it again. */
+static void restore_entry(struct load *load, struct definition_entry entry)
+{
+	struct str owners = stored_text_of(load, owners_name(load, entry.id));
+	size_t at = find_owner(owners, load->project);
+
+	if (at + OWNER_SIZE > owners.len)
+		return;
+	entry.flags = strtoll(owners.at + at + 16, NULL, 16);
+	entry.checked = 0;
+	entry.ends_ms = 1;
+	load_add_entry(load, entry);
 }
 
 void load_read_index(struct load *load)
@@ -31,12 +131,18 @@ void load_read_index(struct load *load)
 	gate_ask_now(load->gate->store, &kept);
 	load->failure = kept.result;
 	load->stored = kept.kept;
-	load->changed_count = 0;
-	for (size_t i = 0; !load->failure && i < kept.kept.document_count; i++)
+	load->changed_count = load->entries_capacity = 0;
+	if (load->failure)
+		return;
+	if (kept.kept.document_count)
+		qsort(kept.kept.documents, kept.kept.document_count, sizeof(struct store_document),
+		      compare_names);
+	for (size_t i = 0; i < kept.kept.document_count; i++)
 		load->stored_ms = MAX(load->stored_ms, kept.kept.documents[i].updated_ms);
-	if (!load->failure &&
-	    !definition_index_read(text_of(load, STR(DEFINITION_INDEX)), &load->index))
-		load->failure = fail(FAIL_STORE);
+	load->failure = definition_index_read(text_of(load, STR(DEFINITION_INDEX)), &load->mem,
+					      &load->index);
+	for (size_t i = 0; !load->failure && i < load->index.count; i++)
+		restore_entry(load, load->index.entries[i]);
 }
 
 int load_write_index(struct load *load, struct store_administration audit)
@@ -91,40 +197,58 @@ struct definition_entry *load_find_entry(struct load *load, int64_t id)
 	return NULL;
 }
 
+/* Never the only entry that keeps a definition in use, nor that of `serve`. NULL: add one. */
+static struct definition_entry *find_replaceable(struct load *load, int64_t id)
+{
+	struct definition_entry *last = NULL;
+	bool is_in_use = false;
+	size_t projects = 0;
+
+	for (size_t i = 0; i < load->index.count; i++) {
+		struct definition_entry *entry = &load->index.entries[i];
+
+		if (entry->id != id)
+			continue;
+		if (!(entry->flags & DEFINITION_SERVED) &&
+		    (!id || is_in_use || (entry->ends_ms && entry->ends_ms <= load->now_ms)))
+			last = entry;
+		is_in_use |= !entry->ends_ms;
+		projects++;
+	}
+	return projects >= PROJECTS_MAX || (id && load->index.count >= LARGE_INDEX) ? last : NULL;
+}
+
+static struct definition_entry *append_entry(struct load *load)
+{
+	struct definition_index *index = &load->index;
+	struct definition_entry *entries =
+		grow(load, index->entries, sizeof(*entries), index->count, &load->entries_capacity);
+
+	if (index->count == DEFINITION_ENTRIES_MAX)
+		load->failure = FAIL_LIMIT;
+	if (load->failure)
+		return NULL;
+	index->entries = entries;
+	return &entries[index->count++];
+}
+
 struct definition_entry *load_add_entry(struct load *load, struct definition_entry entry)
 {
 	struct definition_entry *place = load_find_entry(load, entry.id);
-	size_t projects = 0;
 
 	if (place)
 		return place;
-	for (size_t i = 0; i < load->index.count; i++) {
-		if (load->index.entries[i].id == entry.id && ++projects == PROJECTS_MAX)
-			place = &load->index.entries[i];
-	}
-	if (!place && load->index.count == DEFINITION_ENTRIES_MAX) {
-		load->failure = FAIL_LIMIT;
-		return NULL;
-	}
+	place = find_replaceable(load, entry.id);
+	if (place && entry.id)
+		add_former_owner(load, place);
 	if (!place)
-		place = &load->index.entries[load->index.count++];
+		place = append_entry(load);
+	if (!place)
+		return NULL;
 	*place = entry;
 	place->project = load->project;
 	place->flags |= load->flags;
 	return place;
-}
-
-static void change_document(struct load *load, int64_t id, struct str text)
-{
-	struct str name = definition_document_name(id, &load->mem);
-
-	if (!name.at || !text.at)
-		load->failure = fail(FAIL_MEMORY);
-	else if (load->changed_count == sizeof(load->changed) / sizeof(load->changed[0]))
-		load->failure = FAIL_LIMIT;
-	else
-		load->changed[load->changed_count++] =
-			(struct store_document){DOCUMENT_DEFINITION, name, text, load->now_ms};
 }
 
 void load_add_definition(struct load *load, struct key_definition *definition)
@@ -137,7 +261,8 @@ void load_add_definition(struct load *load, struct key_definition *definition)
 	if (!text.at)
 		load->failure = fail(FAIL_MEMORY);
 	else if (!text_of(load, definition_document_name(definition->id, &scratch)).len)
-		change_document(load, definition->id, arena_str(&load->mem, text));
+		change_document(load, definition_document_name(definition->id, &load->mem),
+				arena_str(&load->mem, text));
 	arena_fini(&scratch);
 }
 
@@ -158,5 +283,7 @@ void load_remove_definition(struct load *load, int64_t id)
 			load->index.entries[kept++] = load->index.entries[i];
 	}
 	load->index.count = kept;
-	change_document(load, id, STR(""));
+	change_document(load, definition_document_name(id, &load->mem), STR(""));
+	if (text_of(load, owners_name(load, id)).len)
+		change_document(load, owners_name(load, id), STR(""));
 }

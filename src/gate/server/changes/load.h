@@ -31,8 +31,8 @@ struct load {
 	struct store_kept stored;
 	int64_t stored_ms;	       /* when the index last changed */
 	struct definition_index index; /* as it will be if the file loads */
-	struct store_document changed[2 * DEFINITION_ENTRIES_MAX];
-	size_t changed_count;
+	struct store_document *changed;
+	size_t changed_count, changed_capacity, entries_capacity;
 
 	size_t risk_count;
 	unsigned risks;

@@ -227,6 +227,15 @@ static void end_entries(struct load *load, int64_t id, int64_t ends_ms, bool of_
 	}
 }
 
+static bool is_in_file(const struct load *load, int64_t id)
+{
+	for (size_t i = 0; i < load->settings->action_count; i++) {
+		if (load->keys->actions[i].own.id == id)
+			return true;
+	}
+	return false;
+}
+
 /* The index is edited as if the risks were accepted, and is stored only if they are. */
 static void check_definition(struct load *load, struct definition_entry stored)
 {
@@ -234,6 +243,8 @@ static void check_definition(struct load *load, struct definition_entry stored)
 	struct comparison it = {.load = load, .is_own = own != NULL};
 	bool may_free;
 
+	if (own && !own->ends_ms && own->checked == load->shape && is_in_file(load, stored.id))
+		return;
 	if (!load_read_definition(load, stored.id, &load->mem, &it.old))
 		return;
 	compare(&it);

@@ -17,17 +17,18 @@
 int definitions_cache(struct ledger *ledger, struct stored_text stored)
 {
 	struct str text = STR("");
-	struct arena mem;
+	struct arena *mem = &ledger->definitions_mem;
 	int r = 0;
 
-	arena_init(&mem, (size_t)4 * STORE_DOCUMENT_VALUE_MAX);
+	arena_fini(mem);
+	arena_init(mem, 4 * DEFINITION_INDEX_MAX);
+	ledger->definitions = (struct definition_index){0};
 	if (stored.bytes.len)
-		r = ledger_unseal_text(ledger, document_place(INDEX_DOCUMENT), stored, &mem, &text);
-	if (r == 0 && !definition_index_read(text, &ledger->definitions))
-		r = fail(FAIL_UNPLANNED);
-	arena_fini(&mem);
+		r = ledger_unseal_text(ledger, document_place(INDEX_DOCUMENT), stored, mem, &text);
+	if (r == 0)
+		r = definition_index_read(text, mem, &ledger->definitions);
 	ledger->has_definitions = r == 0;
-	return r;
+	return r < 0 ? fail(r) : r;
 }
 
 static int read_index(struct ledger *ledger)
