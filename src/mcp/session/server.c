@@ -7,7 +7,7 @@
 enum {
 	PAUSE_BACKLOG = 8 * 1024 * 1024, /* unread by the client; the server is then paused */
 	ERROR_LINE_MAX = 128 * 1024,	 /* enough to recognise the longest secret, escaped */
-	RECENT_LINES_MAX = 1000, /* of junk; the server is then paused until the next sweep */
+	RECENT_LINES_MAX = 1000, /* of junk; an idle server is then paused until the next sweep */
 };
 
 /* A line's id may come last, so any line may be the response to any pending request. */
@@ -157,7 +157,9 @@ static bool is_client_behind(struct mcp_session *session)
 
 void mcp_server_review(struct mcp_session *session)
 {
-	bool is_flooding = session->recent_lines > RECENT_LINES_MAX;
+	/* A response may be behind the junk. One read a turn keeps the loop fair to others. */
+	bool is_flooding =
+		session->recent_lines > RECENT_LINES_MAX && list_is_empty(&session->rpcs);
 
 	/* No client owns a shared child, so none could replace one that hangs. */
 	if (session->is_shared && session->is_silent && session->catalog.state == CATALOG_OVERDUE)
