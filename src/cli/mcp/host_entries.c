@@ -74,8 +74,12 @@ bool host_entries_rewrite(const struct rewrite *rewrite, const char *path, struc
 				" options no "
 				"longer fit it; restore that entry by hand",
 				path);
-	else if (r < 0)
+	else if (r < 0 && mem.has_hit_ceiling)
 		command_message("%s is too large to edit; the file was not changed", path);
+	else if (r < 0)
+		command_message("%s was not changed, because there is not enough memory to edit "
+				"it; free some, or raise the limit (ulimit -v)",
+				path);
 	if (r == REWRITE_NO_LIST && listing && !host.place.kind && document.root->first)
 		buf_printf(listing, "  unknown format: it has no mcpServers, mcp_servers or "
 				    "servers;\n  " BY_HAND "\n");

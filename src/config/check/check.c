@@ -205,6 +205,16 @@ static void check_master_key(struct reading *reading)
 			   "master_key has more than one source");
 }
 
+/* Settings from options have no line. */
+static bool is_file_empty(const struct reading *reading)
+{
+	const struct node *key = reading->root->first;
+
+	while (key && !key->place.line)
+		key = key->next;
+	return !key;
+}
+
 static void check_default_upstream(struct reading *reading)
 {
 	const struct node *upstreams = node_at(reading->root, "upstreams");
@@ -228,6 +238,11 @@ static void check_default_upstream(struct reading *reading)
 			   "pass --config FILE; `counterfoil config example --version 2 --starter` "
 			   "prints one",
 			   "no upstream is configured");
+	else if (is_file_empty(reading))
+		report_add(reading->report, reading->root->place,
+			   "`counterfoil config example --version 2 --starter` prints one to start "
+			   "from",
+			   "the file has no settings");
 	else
 		report_add(reading->report, find_place(reading, "upstreams"),
 			   "add upstreams: {default: {url: http://127.0.0.1:9000}}, which may "

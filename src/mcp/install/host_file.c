@@ -202,7 +202,10 @@ static const char *read_content(int fd, struct host_file *file)
 		return "it is not a regular file";
 	while ((len = read(fd, bytes, sizeof(bytes))) > 0) {
 		if (buf_append(&file->content, bytes, (size_t)len) != 0)
-			return "it is larger than 128 MiB";
+			return file->content.len + (size_t)len > HOST_FILE_MAX
+				       ? "it is larger than 128 MiB"
+				       : "there is not enough memory; free some, or raise the "
+					 "limit (ulimit -v)";
 	}
 	return len < 0 ? strerror(errno) : NULL;
 }

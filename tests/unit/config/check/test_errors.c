@@ -265,7 +265,7 @@ static void an_upstream_is_needed(void **state)
 		struct expected error;
 	} cases[] = {
 		{"data: a", {1, 1, "the upstream named default is missing", "--upstream"}},
-		{"", {1, 1, "the upstream named default is missing", NULL}},
+		{"", {1, 1, "the file has no settings", NULL}},
 		{"data: a\nupstreams:\n  b: {url: http://a}", {3, 3, "default is missing", NULL}},
 		{"upstreams: {default: {}}", {1, 13, "default has no url", NULL}},
 		{"upstreams: {default: ~}", {1, 13, "default has no url", NULL}},
