@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "gate/peers/peers.h"
 #include "gate/policy.h"
+#include "net/files.h"
 #include "store/outage.h"
 
 #include <stdio.h>
@@ -90,7 +91,8 @@ static int listen_on(struct admin *admin, char *why, size_t why_size)
 	const struct settings *settings = gate_settings(admin->gate);
 	const struct server_limits limits = {
 		.head = http_limits_default,
-		.connections = ADMIN_CONNECTIONS,
+		.connections = files_share(16, ADMIN_CONNECTIONS),
+		.has_own_files = true,
 		.exchange_memory = ADMIN_MEMORY + FINDS_MAX * settings->limits.request_memory +
 				   policy_largest_response(settings),
 		.head_timeout_ms = settings->limits.head_timeout_ms,

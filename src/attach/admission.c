@@ -6,6 +6,7 @@
 #include "gate/background/background.h"
 #include "gate/caller/account.h"
 #include "gate/caller/caller.h"
+#include "net/files.h"
 #include "store/outage.h"
 
 #include <sodium.h>
@@ -89,6 +90,18 @@ static bool can_record(const struct attach_listener *listener, const struct atta
 	return false;
 }
 
+static bool has_files(const struct attach_guest *guest, struct attach_reply *reply)
+{
+	int last = guest->pipes[ATTACH_PIPES - 1];
+
+	if (files_admit(last < 0 ? guest->fd : last))
+		return true;
+	attach_reply_set(reply, ATTACH_FAILED,
+			 "the gateway is at its limit of open files; try again later, or restart "
+			 "it with a higher limit (ulimit -n)");
+	return false;
+}
+
 /* Fills the reply. True: the session may start. */
 static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 		  struct attach_reply *reply)
@@ -102,7 +115,7 @@ static bool admit(struct attach_listener *listener, struct attach_guest *guest,
 		return false;
 	}
 	if ((guest->hello.purpose == ATTACH_RUN || attach_is_session(&guest->hello)) &&
-	    !can_record(listener, &guest->hello, reply))
+	    !(has_files(guest, reply) && can_record(listener, &guest->hello, reply)))
 		return false;
 	if (guest->hello.purpose == ATTACH_RETIRE) {
 		why = attach_idle_stop(listener, guest->hello.is_stop);

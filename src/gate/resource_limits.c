@@ -10,8 +10,11 @@
  */
 #include "gate/resource_limits.h"
 
+#include "base/err.h"
 #include "gate/project.h"
+#include "net/files.h"
 
+#include <inttypes.h>
 #include <sys/param.h>
 #include <sys/resource.h>
 
@@ -59,6 +62,52 @@ void memory_limit_apply(struct gate *gate)
 	memory_set_limit(&gate->memory, bytes);
 }
 
+enum { OWN_FILES = 32, WORKER_FILES = 4, FEWEST_CLIENTS = 8, LIMIT_STEP = 32 };
+
+/* The lowest limit under which the clients' range has that many files. */
+static uint64_t limit_for(uint64_t files)
+{
+	uint64_t limit = 0;
+
+	while (files_clients_end(limit) < files)
+		limit += LIMIT_STEP;
+	return limit;
+}
+
+int file_limit_apply(struct gate *gate, char *why, size_t why_size)
+{
+	uint64_t own = OWN_FILES + (uint64_t)WORKER_FILES * gate->worker_count, room;
+	uint64_t wanted = own + gate_settings(gate)->limits.max_connections;
+	struct rlimit limit;
+	struct log_line line;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+		limit.rlim_cur = limit.rlim_max;
+		setrlimit(RLIMIT_NOFILE, &limit);
+	}
+	room = files_clients_end(files_limit());
+	if (room < own + FEWEST_CLIENTS) {
+		snprintf(why, why_size,
+			 "the limit of %" PRIu64 " open files is too low for a gateway with %u "
+			 "thread%s; raise it to at least %" PRIu64 " (ulimit -n, LimitNOFILE)",
+			 files_limit(), gate->worker_count, gate->worker_count == 1 ? "" : "s",
+			 limit_for(own + FEWEST_CLIENTS));
+		return FAIL_IO;
+	}
+	if (room >= wanted)
+		return 0;
+	log_begin(&line, gate->log, LOG_WARNING, "few-files");
+	log_int(&line, "open_files_limit", (int64_t)files_limit());
+	log_int(&line, "connections", (int64_t)(room - own));
+	log_int(&line, "wanted", (int64_t)limit_for(wanted));
+	log_text(&line, "what",
+		 "the open file limit allows fewer client connections than "
+		 "limits.max_connections, and further ones are closed; raise it to the wanted "
+		 "number (ulimit -n, LimitNOFILE)");
+	log_end(&line);
+	return 0;
+}
+
 enum {
 	CONNECTION_BYTES = 64 * 1024, /* with TLS, at the peak of its handshake */
 	HTTPS_PROXY_COST = 4,	      /* a second TLS session, and libcurl's descriptors */
@@ -67,10 +116,7 @@ enum {
 
 struct pool_resources pool_resources_read(const struct settings *settings)
 {
-	struct rlimit files = {.rlim_cur = RLIM_INFINITY};
-
-	getrlimit(RLIMIT_NOFILE, &files);
-	return (struct pool_resources){files.rlim_cur, memory_limit_budget(settings)};
+	return (struct pool_resources){files_limit(), memory_limit_budget(settings)};
 }
 
 /* What limits.max_connections leaves. If that setting is out of reach anyway, a quarter. */

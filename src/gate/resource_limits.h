@@ -8,6 +8,10 @@
 /* Applies limits.memory at start-up and after a reload, on the control thread. */
 void memory_limit_apply(struct gate *gate);
 
+/* Raises the open file limit as far as allowed. FAIL_IO with `why`: it leaves no room for clients.
+ */
+int file_limit_apply(struct gate *gate, char *why, size_t why_size);
+
 enum { POOL_OTHER_FILES = 64 }; /* descriptors that are not connections */
 
 /* What the process may use. */

@@ -8,6 +8,7 @@
 #include "net/client_channel_internal.h"
 
 #include "base/err.h"
+#include "net/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -42,6 +43,26 @@ static void report_input_later(struct loop_timer *timer)
 	report_input(&list_entry(timer, struct channel, timer)->wake);
 }
 
+void reserved_files_release(struct reserved_files *files, int count)
+{
+	while (files->count > count)
+		close(files->fds[--files->count]);
+}
+
+/* Resolving a name takes more files for a moment, so few do that at once when files are short. */
+bool dialer_reserve(struct dialer *dialer, size_t connection_count, size_t opening_count)
+{
+	enum { SHORT_OPENING_MAX = 4 };
+	struct reserved_files *files = &dialer->files;
+
+	while (files->count < 2 &&
+	       (files->fds[files->count] = files_reserve(!connection_count)) >= 0)
+		files->count++;
+	if (files->count < 2 || (opening_count >= SHORT_OPENING_MAX && !files_admit(files->fds[1])))
+		reserved_files_release(files, 0);
+	return files->count;
+}
+
 struct channel *channel_open(struct dialer *dialer, const char *addresses,
 			     const struct channel_events *events, void *owner)
 {
@@ -49,8 +70,12 @@ struct channel *channel_open(struct dialer *dialer, const char *addresses,
 
 	if (!channel)
 		return NULL;
-	*channel =
-		(struct channel){.dialer = dialer, .events = events, .owner = owner, .socket = -1};
+	*channel = (struct channel){.dialer = dialer,
+				    .events = events,
+				    .owner = owner,
+				    .files = dialer->files,
+				    .socket = -1};
+	dialer->files.count = 0;
 	loop_timer_init(&channel->timer, connect_timed_out);
 	loop_task_init(&channel->wake, report_input);
 	if (!connect_start(channel, addresses)) {
@@ -70,6 +95,7 @@ void channel_close(struct channel *channel)
 	if (channel->ssl)
 		client_tls_close(channel);
 	connect_end(channel);
+	reserved_files_release(&channel->files, 0);
 	if (channel->socket < 0) {
 		free(channel);
 		return;
@@ -125,8 +151,10 @@ static void continue_handshake(struct channel *channel)
 
 static bool adopt_socket(struct channel *channel, int socket)
 {
-	int own = fcntl(socket, F_DUPFD_CLOEXEC, 0);
+	int own = channel->files.count ? channel->files.fds[0] : 0;
 
+	reserved_files_release(&channel->files, 0);
+	own = fcntl(socket, F_DUPFD_CLOEXEC, own);
 	if (own < 0) {
 		set_system_error(channel, "connect", errno);
 		return false;
@@ -377,6 +405,7 @@ void dialer_free(struct dialer *dialer)
 	if (!dialer)
 		return;
 	connector_free(dialer->connector);
+	reserved_files_release(&dialer->files, 0);
 	client_tls_free_cache(dialer);
 	free_text(dialer->settings.url);
 	free_text(dialer->settings.proxy);

@@ -54,6 +54,9 @@ void dialer_free(struct dialer *dialer);
 /* The host, and the port unless it is the scheme's default. */
 struct str dialer_authority(const struct dialer *dialer);
 
+/* Sets files aside for the next channel_open(), given the pool's counts. False: try again later. */
+bool dialer_reserve(struct dialer *dialer, size_t connection_count, size_t opening_count);
+
 /*
  * Start connecting. NULL: out of memory. Unless `addresses` is NULL or empty, it replaces DNS and
  * the proxy (see net/addresses.h). The certificate must still name the URL's host.

@@ -15,6 +15,16 @@
 
 struct connector;
 
+/* Placeholders from files_reserve(): the first for the channel's socket, the second for libcurl's.
+ */
+struct reserved_files {
+	int fds[2];
+	int count;
+};
+
+/* Closes placeholders until at most `count` are left. */
+void reserved_files_release(struct reserved_files *files, int count);
+
 struct dialer {
 	struct loop *loop;
 	struct dialer_settings settings; /* owns its strings; `url` is always http://host:port */
@@ -23,6 +33,7 @@ struct dialer {
 	uint16_t port;
 	bool is_tls;
 	struct connector *connector; /* NULL until it is needed */
+	struct reserved_files files; /* for the next channel */
 
 	/* client_tls.c */
 	SSL_CTX *context;
@@ -37,6 +48,7 @@ struct channel {
 	const struct channel_events *events;
 	void *owner;
 	bool is_open;
+	struct reserved_files files;
 	char error[CURL_ERROR_SIZE];
 
 	/* client_connect.c */

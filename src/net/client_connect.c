@@ -109,16 +109,25 @@ static int on_socket(CURL *easy, curl_socket_t socket, int what, void *owner, vo
 	return 0;
 }
 
+static struct connector *connector_of(const struct channel *channel)
+{
+	return channel->own_connector ? channel->own_connector : channel->dialer->connector;
+}
+
 /*
  * libcurl 7.88 closes a failed attempt's socket without notice. If the next attempt gets the same
  * number, libcurl takes it to be watched already, although the kernel has forgotten it.
  */
 static curl_socket_t open_socket(void *owner, curlsocktype purpose, struct curl_sockaddr *address)
 {
-	int fd = socket(address->family, address->socktype | SOCK_CLOEXEC | SOCK_NONBLOCK,
-			address->protocol);
-	struct watch *watch = find_watch(owner, fd);
+	struct channel *channel = owner;
+	struct watch *watch;
+	int fd;
 
+	reserved_files_release(&channel->files, 1);
+	fd = socket(address->family, address->socktype | SOCK_CLOEXEC | SOCK_NONBLOCK,
+		    address->protocol);
+	watch = find_watch(connector_of(channel), fd);
 	if (watch)
 		uv_poll_start(&watch->poll, watch->events, on_poll);
 	return fd < 0 ? CURL_SOCKET_BAD : fd;
@@ -274,15 +283,14 @@ bool connect_start(struct channel *channel, const char *addresses)
 	return channel->easy && curl_setup_apply(channel->easy, &setup) &&
 	       set_addresses(channel, addresses) && SET(CURLOPT_CONNECT_ONLY, 1L) &&
 	       SET(CURLOPT_HTTPPROXYTUNNEL, 1L) && SET(CURLOPT_OPENSOCKETFUNCTION, open_socket) &&
-	       SET(CURLOPT_OPENSOCKETDATA, connector) && SET(CURLOPT_PRIVATE, channel) &&
+	       SET(CURLOPT_OPENSOCKETDATA, channel) && SET(CURLOPT_PRIVATE, channel) &&
 	       SET(CURLOPT_ERRORBUFFER, channel->error) &&
 	       curl_multi_add_handle(connector->multi, channel->easy) == CURLM_OK;
 }
 
 void connect_end(struct channel *channel)
 {
-	struct connector *connector =
-		channel->own_connector ? channel->own_connector : channel->dialer->connector;
+	struct connector *connector = connector_of(channel);
 
 	if (channel->easy) {
 		curl_easy_setopt(channel->easy, CURLOPT_ERRORBUFFER, NULL);

@@ -52,6 +52,7 @@ struct client {
 	struct list opening;	 /* connections */
 	struct list idle;	 /* connections, oldest first */
 	struct loop_timer expiry;
+	struct loop_timer file_retry; /* runs while calls wait for a free file */
 };
 
 /* The result of a step of a launched call. Any other than CALL_OK ends the call. */

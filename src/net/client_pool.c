@@ -22,7 +22,7 @@
 
 #include <stdlib.h>
 
-enum { OPENING_MAX = 64 };
+enum { OPENING_MAX = 64, FILE_RETRY_MS = 20 };
 
 static struct pool_connection *connection_at(struct list *link)
 {
@@ -136,7 +136,17 @@ static bool make_room(struct client *client)
 	if (client->connection_count >= client->settings.max_connections &&
 	    !list_is_empty(&client->idle))
 		close_connection(connection_at(client->idle.next));
-	return client->connection_count < client->settings.max_connections;
+	if (client->connection_count >= client->settings.max_connections)
+		return false;
+	if (dialer_reserve(client->dialer, client->connection_count, client->opening_count))
+		return true;
+	loop_timer_start(client->loop, &client->file_retry, FILE_RETRY_MS);
+	return false;
+}
+
+static void retry_for_file(struct loop_timer *timer)
+{
+	assign_soon(list_entry(timer, struct client, file_retry));
 }
 
 static void open_connection(struct call *call)
@@ -293,6 +303,7 @@ void pool_init(struct client *client)
 	list_init(&client->idle);
 	loop_task_init(&client->assign, assign_connections);
 	loop_timer_init(&client->expiry, close_expired);
+	loop_timer_init(&client->file_retry, retry_for_file);
 }
 
 static void close_all(struct list *connections)
@@ -307,6 +318,7 @@ void pool_close(struct client *client)
 {
 	loop_task_cancel(&client->assign);
 	loop_timer_cancel(&client->expiry);
+	loop_timer_cancel(&client->file_retry);
 	close_all(&client->opening);
 	close_all(&client->idle);
 }

@@ -8,6 +8,7 @@
 #include "net/connection.h"
 
 #include "base/err.h"
+#include "net/files.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 enum { EXTRAS_MAX = 256, FULL_LOG_EVERY_MS = 1000 };
 
 static void on_close_delay(struct loop_timer *timer);
+static bool has_unread_request(const struct connection *connection);
 
 static void enter_idle(struct connection *connection)
 {
@@ -56,9 +58,8 @@ static void free_connection(uv_handle_t *handle)
 }
 
 /* One more than the server may serve: said in the log, but not each time. */
-static void log_full(struct connection *connection)
+static void log_full(struct server *server, const char *peer)
 {
-	struct server *server = connection->server;
 	struct log_line line;
 
 	server->counters.refused_full++;
@@ -66,8 +67,9 @@ static void log_full(struct connection *connection)
 		return;
 	server->full_logged_ms = server->loop->now_ms;
 	log_begin(&line, server->loop->log, LOG_WARNING, "connections-full");
-	log_text(&line, "client", connection->peer);
+	log_text(&line, "client", peer);
 	log_int(&line, "limit", (int64_t)server->limits.connections);
+	log_int(&line, "open_files_limit", (int64_t)files_limit());
 	log_int(&line, "refused", (int64_t)server->counters.refused_full);
 	log_end(&line);
 }
@@ -107,7 +109,7 @@ static bool add_extra(struct connection *connection)
 		struct connection *oldest =
 			list_entry(server->extras.next, struct connection, extra_link);
 
-		log_full(oldest);
+		log_full(server, oldest->peer);
 		connection_close(oldest);
 	}
 	list_append(&server->extras, &connection->extra_link);
@@ -132,7 +134,7 @@ bool exchange_charge_connection(struct exchange *exchange, struct str account)
 	server = connection->server;
 	if (!fair_connect(&server->shares, &connection->ticket, fair_account(account),
 			  server->limits.connections)) {
-		log_full(connection);
+		log_full(server, connection->peer);
 		exchange->request.is_persistent = false;
 		return false;
 	}
@@ -152,7 +154,7 @@ static bool take_socket(struct connection *connection, struct tls_context *tls)
 	if (!adoption_is_remote(connection->adoption) &&
 	    server->counters.open - server->remote_count > server->limits.connections &&
 	    !add_extra(connection)) {
-		log_full(connection);
+		log_full(server, connection->peer);
 		return false;
 	}
 	uv_tcp_nodelay(&connection->tcp, 1);
@@ -177,18 +179,33 @@ static void begin(struct connection *connection, bool has_socket, struct tls_con
 	connection_start_reading(connection);
 }
 
-void connection_accept(struct server *server)
+/* Closes the oldest connection that loses no request or response by that. */
+static void displace_idle(struct server *server)
 {
-	struct connection *connection = connection_new(server);
-
-	server->owes_accept = !connection;
-	if (!connection) {
-		fail(FAIL_MEMORY);
-		return;
+	list_for_each_entry (struct connection, each, &server->connections, link) {
+		if (each->phase != PHASE_CLOSED && !each->exchange && each->deadline_ms &&
+		    !has_unread_request(each) && !connection_left_to_take(each) &&
+		    !receipt_awaits_ack(each)) {
+			log_full(server, each->peer);
+			connection_close(each);
+			return;
+		}
 	}
-	begin(connection,
-	      uv_accept((uv_stream_t *)&server->listener, (uv_stream_t *)&connection->tcp) == 0,
-	      server->tls);
+}
+
+void connection_accept(struct server *server, int fd)
+{
+	if (server->limits.has_own_files) {
+		if (server->counters.open >= server->limits.connections)
+			displace_idle(server);
+	} else if (!files_admit(fd)) {
+		displace_idle(server);
+		fd = files_admit_moved(fd);
+	}
+	if (fd >= 0)
+		server_adopt(server, fd, server->tls, NULL);
+	else
+		log_full(server, "");
 }
 
 void server_adopt(struct server *server, int fd, struct tls_context *tls, struct adoption *adoption)

@@ -73,8 +73,8 @@ struct connection {
 
 /* connection.c: its life. */
 
-/* A client has come: take it from the listener. */
-void connection_accept(struct server *server);
+/* Takes a socket from the listener. If files are short, it displaces an idle one or is closed. */
+void connection_accept(struct server *server, int fd);
 
 /* The exchange's answer has been written whole: go on with the next message, or end. */
 void connection_answered(struct connection *connection);

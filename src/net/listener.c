@@ -4,6 +4,9 @@
  * Several loops listen to one address with SO_REUSEPORT. That option would also let a second
  * process share the address unnoticed, so the first one looks, without it, whether the
  * address is free.
+ *
+ * uv_listen() is not used. If libuv 1.44 runs out of files and another thread has taken its spare
+ * one, it retries accept() forever and never returns to the loop.
  */
 #include "net/connection.h"
 
@@ -16,7 +19,10 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { LISTEN_BACKLOG = 1024 };
+enum {
+	LISTEN_BACKLOG = 1024,
+	ACCEPTS_PER_TURN = 64, /* so that a flood cannot keep the loop from other work */
+};
 
 static void write_date(struct server *server)
 {
@@ -27,24 +33,34 @@ static void write_date(struct server *server)
 	strftime(server->date, sizeof(server->date), "Date: %a, %d %b %Y %H:%M:%S GMT\r\n", &parts);
 }
 
+static void accept_up_to(struct server *server, int max)
+{
+	for (int i = 0; i < max; i++) {
+		int fd = accept4(server->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+		if (fd < 0 && errno != EAGAIN && errno != ECONNABORTED)
+			uv_poll_stop(&server->listener_poll);
+		if (fd < 0)
+			return;
+		connection_accept(server, fd);
+	}
+}
+
+static void on_connection(uv_poll_t *poll, int status, int events)
+{
+	accept_up_to(list_entry(poll, struct server, listener_poll), ACCEPTS_PER_TURN);
+}
+
 static void sweep_server(struct loop_sweeper *sweeper, int64_t now_ms)
 {
 	struct server *server = list_entry(sweeper, struct server, sweeper);
 	struct list *link, *after;
 
 	write_date(server);
-	if (server->owes_accept && server->is_listening)
-		connection_accept(server);
+	if (server->is_listening && !uv_is_active((uv_handle_t *)&server->listener_poll))
+		uv_poll_start(&server->listener_poll, UV_READABLE, on_connection);
 	list_for_each (link, after, &server->connections)
 		connection_sweep(list_entry(link, struct connection, link), now_ms);
-}
-
-static void on_connection(uv_stream_t *listener, int status)
-{
-	struct server *server = listener->data;
-
-	if (status == 0)
-		connection_accept(server);
 }
 
 static bool is_free(const struct sockaddr *address, socklen_t size, const char **why)
@@ -63,44 +79,37 @@ static bool is_free(const struct sockaddr *address, socklen_t size, const char *
 	return is_bound;
 }
 
-static int bind_and_listen(struct server *server, struct sockaddr_storage *address, bool reuse_port)
+static bool bind_shared(int fd, struct sockaddr *address, socklen_t size)
 {
-	int size = sizeof(*address), yes = 1, error;
-	uv_os_fd_t fd;
+	int yes = 1, no = 0;
 
-	error = uv_tcp_init_ex(&server->loop->uv, &server->listener, address->ss_family);
-	if (error)
-		return error;
-	server->listener.data = server;
-	if (reuse_port && uv_fileno((uv_handle_t *)&server->listener, &fd) == 0)
-		setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &yes, sizeof(yes));
-	error = uv_tcp_bind(&server->listener, (struct sockaddr *)address, 0);
-	if (!error)
-		error = uv_listen((uv_stream_t *)&server->listener, LISTEN_BACKLOG, on_connection);
-	if (!error)
-		error = uv_tcp_getsockname(&server->listener, (struct sockaddr *)address, &size);
-	if (error)
-		uv_close((uv_handle_t *)&server->listener, NULL);
-	return error;
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
+	setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &yes, sizeof(yes));
+	if (address->sa_family == AF_INET6)
+		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof(no));
+	return bind(fd, address, size) == 0 && getsockname(fd, address, &size) == 0;
 }
 
-/* Each loop accepts from its own duplicate. The backlog holds clients during a restart. */
-static int listen_inherited(struct server *server, int inherited)
+/*
+ * Returns 0 or libuv's error. Each loop accepts from its own duplicate of an inherited socket,
+ * whose backlog holds clients during a restart.
+ */
+static int open_listener(struct server *server, struct sockaddr *address, socklen_t size,
+			 int inherited)
 {
-	int fd = fcntl(inherited, F_DUPFD_CLOEXEC, 0), error;
+	int fd = inherited < 0 ? socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0)
+			       : fcntl(inherited, F_DUPFD_CLOEXEC, 0);
+	bool listens = fd >= 0 && (inherited >= 0 || bind_shared(fd, address, size)) &&
+		       listen(fd, inherited < 0 ? LISTEN_BACKLOG : SOMAXCONN) == 0;
+	int error = listens ? uv_poll_init(&server->loop->uv, &server->listener_poll, fd)
+			    : uv_translate_sys_error(errno);
 
-	if (fd < 0)
-		return uv_translate_sys_error(errno);
-	require(uv_tcp_init(&server->loop->uv, &server->listener) == 0);
-	server->listener.data = server;
-	error = uv_tcp_open(&server->listener, fd);
-	if (error)
+	if (error && fd >= 0)
 		close(fd);
-	else
-		error = uv_listen((uv_stream_t *)&server->listener, SOMAXCONN, on_connection);
 	if (error)
-		uv_close((uv_handle_t *)&server->listener, NULL);
-	return error;
+		return error;
+	server->listener = fd;
+	return uv_poll_start(&server->listener_poll, UV_READABLE, on_connection);
 }
 
 static void start_sweeping(struct server *server)
@@ -132,8 +141,7 @@ int server_listen(struct server *server, struct loop *loop, struct service *serv
 	list_init(&server->extras);
 	if (inherited < 0 && !reuse_port && !is_free((struct sockaddr *)address, size, why))
 		return FAIL_IO;
-	error = inherited < 0 ? bind_and_listen(server, address, true)
-			      : listen_inherited(server, inherited);
+	error = open_listener(server, (struct sockaddr *)address, size, inherited);
 	/* gVisor may ignore SO_REUSEPORT. The first loop then takes every connection. */
 	if (error && !(reuse_port && error == UV_EADDRINUSE)) {
 		*why = uv_strerror(error);
@@ -145,30 +153,18 @@ int server_listen(struct server *server, struct loop *loop, struct service *serv
 	return 0;
 }
 
-/* Closing the listener would reset the connections that the kernel has already established. */
-static void accept_backlog(struct server *server)
-{
-	uv_os_fd_t listener = -1;
-
-	uv_fileno((uv_handle_t *)&server->listener, &listener);
-	for (int i = 0; i < LISTEN_BACKLOG; i++) {
-		int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-
-		if (fd < 0)
-			return;
-		server_adopt(server, fd, server->tls, NULL);
-	}
-}
-
 void server_drain(struct server *server)
 {
 	struct list *link, *after;
 
+	/* Closing the listener would reset the connections that the kernel has established. */
 	if (server->is_listening && server->is_stopping && !server->is_inherited)
-		accept_backlog(server);
+		accept_up_to(server, LISTEN_BACKLOG);
 	server->is_draining = true;
-	if (server->is_listening)
-		uv_close((uv_handle_t *)&server->listener, NULL);
+	if (server->is_listening) {
+		uv_close((uv_handle_t *)&server->listener_poll, NULL);
+		close(server->listener);
+	}
 	server->is_listening = false;
 	list_for_each (link, after, &server->connections) {
 		struct connection *connection = list_entry(link, struct connection, link);

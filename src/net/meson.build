@@ -14,6 +14,7 @@ sources += files(
   'connection_read.c',
   'connection_write.c',
   'exchange.c',
+  'files.c',
   'listener.c',
   'loop.c',
   'process.c',

@@ -202,12 +202,13 @@ struct server_limits {
 	int64_t idle_timeout_ms; /* between requests */
 	int64_t body_timeout_ms; /* without a byte of a body that is being read, or of an answer
 				    that is being taken */
-	bool has_accounts; /* a connection over the limit waits for exchange_charge_connection() */
+	bool has_accounts;  /* a connection over the limit waits for exchange_charge_connection() */
+	bool has_own_files; /* `connections` are set aside for it (net/files.h) */
 };
 
 struct server_counters {
 	uint64_t accepted;	   /* connections, with those that were closed at once */
-	uint64_t refused_full;	   /* closed at once: limits.connections */
+	uint64_t refused_full;	   /* closed for limits.connections or the open file limit */
 	uint64_t refused_messages; /* refused by the codec, or too slow to come */
 	uint64_t timed_out;	   /* connections whose deadline passed */
 	uint64_t open;		   /* connections now */
@@ -234,10 +235,10 @@ struct server {
 	_Atomic bool is_stopping;
 
 	/* the listener's */
-	uv_tcp_t listener;
+	int listener;
+	uv_poll_t listener_poll; /* after a failed accept, it is stopped until the next sweep */
 	bool is_listening;
 	bool is_inherited; /* its listener stays open during a restart */
-	bool owes_accept;  /* a connection was not taken: it is the next sweep's, or none ever is */
 	struct list connections;
 	struct fair_pool shares; /* of the connections whose account is known */
 	struct list extras;	 /* over the limit, with no account yet; oldest first */

@@ -8,7 +8,7 @@ simulated_symbols = [
   'sqlite3_open_v2', 'sqlite3_exec', 'sqlite3_prepare_v2', 'sqlite3_prepare_v3',
   'sqlite3_finalize', 'settings_load', 'settings_free', 'index_write', 'ledger_is_in_place',
   'store_lock_directory', 'store_owner_permit', 'store_owner_take', 'changes_load',
-  'search_maintain',
+  'search_maintain', 'files_admit', 'dialer_reserve',
 ]
 
 simulate = executable('simulate',
@@ -28,7 +28,7 @@ simulate = executable('simulate',
     'jobs/checks.c', 'jobs/fleet.c', 'jobs/generate.c', 'jobs/job.c', 'jobs/recovery.c',
     'machine/database.c', 'machine/events.c', 'machine/gateway.c', 'machine/libuv.c',
     'machine/resources.c', 'machine/settings.c', 'machine/sockets.c', 'machine/store.c',
-    'machine/syscalls.c', 'machine/trace.c', 'machine/traps.c',
+    'machine/syscalls.c', 'machine/trace.c', 'machine/traps.c', 'machine/files.c',
     '../store/sqlite/plain_scan.c'),
   link_args: '-Wl,--wrap=' + ',--wrap='.join(simulated_symbols),
   dependencies: [counterfoil_dep, cc.find_library('m')])

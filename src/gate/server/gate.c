@@ -132,28 +132,6 @@ static void keep_memory_secret(void)
 		prctl(PR_SET_DUMPABLE, 0);
 }
 
-/* Each client and each upstream connection is a file: ask for as many as the system allows. */
-static void raise_file_limit(struct gate *gate)
-{
-	uint64_t wanted = gate_settings(gate)->limits.max_connections + POOL_OTHER_FILES;
-	struct rlimit limit;
-	struct log_line line;
-
-	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-		return;
-	limit.rlim_cur = limit.rlim_max;
-	setrlimit(RLIMIT_NOFILE, &limit);
-	if (limit.rlim_cur >= wanted)
-		return;
-	log_begin(&line, gate->log, LOG_WARNING, "few-files");
-	log_int(&line, "open_files_limit", (int64_t)limit.rlim_cur);
-	log_int(&line, "wanted", (int64_t)wanted);
-	log_text(&line, "what",
-		 "limits.max_connections exceeds this process's open file limit; raise the limit "
-		 "(ulimit -n, LimitNOFILE), or lower the setting");
-	log_end(&line);
-}
-
 static int load_no_settings(struct gate *gate)
 {
 	const struct settings_override overrides = {.is_background = true,
@@ -223,7 +201,8 @@ int gate_open(struct gate *gate, const char *config_file, const struct settings_
 	if (!gate->log || !gate->workers || !gate->cors || !gate->pauses || !gate->deliveries ||
 	    !gate->tool_lists || client_init_process() != 0 || callers_new(&gate->callers) != 0)
 		return explain(why, why_size, FAIL_MEMORY, "out of memory");
-	raise_file_limit(gate);
+	if (file_limit_apply(gate, why, why_size) != 0)
+		return FAIL_IO;
 	memory_limit_apply(gate);
 	keep_memory_secret();
 	r = station_init(&gate->control, gate);

@@ -5,12 +5,14 @@
 #include "gate/credential/secrets.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/session.h"
+#include "net/files.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>
 
 enum {
 	PLAIN_SESSIONS_MAX = 1024,    /* without a child process */
+	CHILDREN_DIVISOR = 32,	      /* of the open file limit; a child has four files */
 	CENTRAL_SESSIONS_KEPT = 4096, /* limits.max_connections bounds the busy ones */
 	SESSION_MEMORY = 128 * 1024,
 	PROTECTED_MS = 60000, /* after its last use, no other account can displace a session */
@@ -131,7 +133,8 @@ static bool make_room(struct mcp_hub *hub, bool is_child, struct str account)
 {
 	const struct settings *settings = hub->worker->generation->settings;
 	size_t count = 0, held = 0,
-	       max = is_child ? settings->mcp.max_sessions : PLAIN_SESSIONS_MAX;
+	       max = is_child ? files_share(CHILDREN_DIVISOR, settings->mcp.max_sessions)
+			      : PLAIN_SESSIONS_MAX;
 	struct mcp_session *oldest = NULL;
 
 	if (is_child && hub->child_count >= 2 * max)
@@ -186,7 +189,8 @@ static const char *prepare(struct mcp_session *session, struct str name,
 	    !mcp_caller_copy(caller, &session->mem, &session->caller))
 		return "The gateway is stopping or out of memory.";
 	if (!session->is_central && !make_room(session->hub, is_child, caller->account))
-		return "Too many sessions are in use (mcp.max_sessions). Try again later.";
+		return "Too many sessions are in use (mcp.max_sessions) or files are short. Try "
+		       "again later.";
 	snprintf(session->hello.name, sizeof(session->hello.name), "%.*s", STR_ARG(name));
 	session->kind = MCP_SERVER_OWN;
 	if (server) {

@@ -1,5 +1,6 @@
 /* The proxy listener's own resources, below /.counterfoil/. Each connection gets one response. */
 #include "net/connection.h"
+#include "net/files.h"
 #include "proxy/central/admission.h"
 #include "proxy/central/central.h"
 #include "json/json.h"
@@ -176,7 +177,7 @@ void central_endpoint_open(struct central *central)
 	int64_t timeout_ms = gate_settings(central->gate)->limits.head_timeout_ms;
 	const struct server_limits limits = {
 		.head = http_limits_default,
-		.connections = CONNECTIONS_MAX,
+		.connections = files_share(8, CONNECTIONS_MAX),
 		.exchange_memory = EXCHANGE_MEMORY,
 		.head_timeout_ms = timeout_ms,
 		.idle_timeout_ms = timeout_ms,
@@ -191,7 +192,7 @@ void central_endpoint_open(struct central *central)
 void central_endpoint_serve(struct central *central, int fd)
 {
 	list_for_each_entry (struct connection, each, &central->server.connections, link) {
-		if (central->server.counters.open < CONNECTIONS_MAX)
+		if (central->server.counters.open < central->server.limits.connections)
 			break;
 		if (!each->exchange)
 			connection_close(each);

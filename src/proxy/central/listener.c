@@ -8,6 +8,7 @@
 
 #include "gate/caller/caller_jwt.h"
 #include "net/activation.h"
+#include "net/files.h"
 #include "proxy/central/sessions.h"
 #include "proxy/process/tls_records.h"
 
@@ -24,6 +25,7 @@ enum {
 	ACCEPTS_PER_TURN = 64, /* so each is read before a burst of others displaces it */
 	BACKOFF_MAX_MS = 2048, /* each look scans the whole head */
 	LINGER_MS = 2000,
+	TUNNELS_DIVISOR = 16, /* of the open file limit; with libcurl's, a tunnel has four files */
 };
 _Static_assert((size_t)PROXY_HEAD_MAX <= LOOP_READ_BUFFER, "a head fits the loop's buffer");
 
@@ -73,7 +75,7 @@ static void enqueue(struct arrival *it, struct arrival_queue *queue, size_t max)
 		list_remove(&it->link);
 		it->queue->count--;
 	}
-	if (queue->count == max)
+	if (queue->count >= max)
 		end(list_entry(queue->list.next, struct arrival, link));
 	it->queue = queue;
 	list_append(&queue->list, &it->link);
@@ -173,7 +175,8 @@ static bool dispatch(struct arrival *it, const struct proxy_request *request,
 		return intercept(it, request, refusal);
 	if (!central_may_tunnel(central, &request->host, refusal))
 		return false;
-	it->handover.slot = central_slot_take(&central->tunnels.slots, CENTRAL_TUNNELS_MAX,
+	it->handover.slot = central_slot_take(&central->tunnels.slots,
+					      files_share(TUNNELS_DIVISOR, CENTRAL_TUNNELS_MAX),
 					      &it->handover.agent, request->fields);
 	if (!it->handover.slot)
 		return central_refuse(refusal, 503,
@@ -273,8 +276,16 @@ static void begin(struct central *central, int fd, const struct sockaddr *peer)
 	central->gate->proxy_arrivals++;
 	uv_ip_name(peer, it->peer, sizeof(it->peer));
 	loop_timer_init(&it->backoff, look_again);
-	enqueue(it, &central->listener.strangers, STRANGERS_MAX);
+	enqueue(it, &central->listener.strangers, files_share(4, STRANGERS_MAX));
 	await(it, on_head, gate_settings(central->gate)->limits.head_timeout_ms);
+}
+
+/* As files_admit_moved(). */
+static int displace_stranger(struct central_listener *listener, int fd)
+{
+	if (listener->strangers.count)
+		end(list_entry(listener->strangers.list.next, struct arrival, link));
+	return files_admit_moved(fd);
 }
 
 static void accept_up_to(uv_poll_t *poll, size_t max)
@@ -290,13 +301,16 @@ static void accept_up_to(uv_poll_t *poll, size_t max)
 			uv_poll_stop(poll); /* out of files; the next sweep tries again */
 		if (fd < 0)
 			return;
-		begin(central, fd, (struct sockaddr *)&peer);
+		if (!files_admit(fd))
+			fd = displace_stranger(&central->listener, fd);
+		if (fd >= 0)
+			begin(central, fd, (struct sockaddr *)&peer);
 	}
 }
 
 static void on_connection(uv_poll_t *poll, int status, int events)
 {
-	accept_up_to(poll, ACCEPTS_PER_TURN);
+	accept_up_to(poll, files_share(16, ACCEPTS_PER_TURN));
 }
 
 const char *central_listener_open(struct central_listener *listener, struct str address,

@@ -10,6 +10,7 @@
 #include "attach/settings.h"
 #include "gate/report/coverage.h"
 #include "gate/report/open_writes.h"
+#include "net/files.h"
 #include "proxy/gateway/queries.h"
 #include "proxy/gateway/upstreams.h"
 #include "proxy/gateway/version_1/lost_writes.h"
@@ -104,7 +105,12 @@ static bool take_over(struct run *run, const struct run_handover *handover, int 
 		run_session_review(run->session, client);
 		return send(run->fd, &reply, sizeof(reply), MSG_NOSIGNAL) > 0;
 	}
-	if (ensure_upstream(run, handover, &reply) == ATTACH_OK && handover->purpose == RUN_SERVE) {
+	if (handover->purpose == RUN_SERVE && !files_admit(client)) {
+		attach_reply_set(&reply, ATTACH_FAILED,
+				 "the gateway is at its limit of open files; open fewer "
+				 "connections, or raise the limit (ulimit -n)");
+	} else if (ensure_upstream(run, handover, &reply) == ATTACH_OK &&
+		   handover->purpose == RUN_SERVE) {
 		connection = run_connection_new(run->session, handover);
 		if (!connection)
 			attach_reply_set(&reply, ATTACH_FAILED, "the gateway is out of memory");
