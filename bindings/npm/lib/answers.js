@@ -121,7 +121,8 @@ function ofGateWithoutRecord(reply, problem, stand) {
 		return known;
 	if (['same_key', 'wait'].includes(advice))
 		return {...known, state: 'new', outcome: 'not_sent', next: 'send', advice};
-	if (['fix', 'stop', 'new_key'].includes(advice))
+	if (['fix', 'stop', 'new_key'].includes(advice) ||
+		(advice === 'human' && headerOf(reply, 'operation-outcome') === 'refused'))
 		return {...known, state: 'new', outcome: 'refused', isForgotten: true, next: '', answer: reply, advice};
 	return known;
 }

@@ -132,7 +132,7 @@ def _of_gate_without_record(reply: Reply, problem: Dict[str, Any], stand: Stand)
         return known
     if advice in ('same_key', 'wait'):
         return known._replace(state='new', outcome='not_sent', next='send', advice=advice)
-    if advice in ('fix', 'stop', 'new_key'):
+    if advice in ('fix', 'stop', 'new_key') or (advice == 'human' and reply.get('operation-outcome') == 'refused'):
         return known._replace(state='new', outcome='refused', is_forgotten=True, next='', answer=reply,
                               advice=advice)
     return known

@@ -161,6 +161,7 @@ def test_a_stream_has_the_outcome_that_the_gateway_stored(send, upstream, url, p
     assert (send(url)['outcome'], upstream.effects(path)) == (outcome, 1)
 
 
+@every_client
 def test_a_business_key_of_another_account_is_refused(send, gate, upstream, url, path, token, account):
     assert gate.post(path + '/unique', token, account=account).outcome == 'created'
     result = send(url + '/unique', headers={'Authorization': 'Bearer other'}, wait=20)
