@@ -284,7 +284,7 @@ def test_an_anchor_that_comes_late(start_gate, upstream, anchor, path, token, tm
 def test_settings_that_cannot_be(upstream, tmp_path, section, said):
     # Shows that a wrong address or key is refused, with its place in the file.
     file = tmp_path / 'gate.yaml'
-    file.write_text(json.dumps(config(upstream, audit=section)))
+    file.write_text(json.dumps(config(upstream, version=2, audit=section)))
     done = command('config', 'check', file)
     assert done.returncode != 0 and said in done.stdout + done.stderr
     assert f'{file}:' in done.stdout + done.stderr
