@@ -50,6 +50,7 @@ static void make_retry(struct mcp_call *call, struct str id, struct str key)
 	struct str params = call->message.params;
 
 	call->has_header_key = false;
+	call->header_key = STR("");
 	params = span_put(editor, params, SPAN_PATH("requestState"), STR(""));
 	params = span_put(editor, params, SPAN_PATH("idempotencyKey"), STR(""));
 	params = span_put(editor, params, SPAN_PATH("_meta", "io.counterfoil/token"),
