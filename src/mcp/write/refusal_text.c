@@ -114,7 +114,8 @@ static struct str write_facts(struct buf *out, struct mcp_call *call,
 		buf_printf(out, " (operation %s)", id);
 	buf_printf(out, ".");
 	mcp_write_lock_holder(out, &result->problem);
-	if (!result->problem.ends_by_itself)
+	if (!result->problem.ends_by_itself &&
+	    !str_contains(str_from(result->problem.detail), reason_of(call, problem)))
 		mcp_write_detail(out, "Reason", reason_of(call, problem));
 	if (problem == PROBLEM_POSSIBLE_REPEAT) {
 		quoted = quote(call, &request->command.operation.answer);
