@@ -1,4 +1,8 @@
 """An operator of the background gateway."""
+from harness.mcp import PER_CONTENT
+
+APPROVED = {**PER_CONTENT, 'approval': {'when': 'always'}}
+NO_WAIT = {'io.counterfoil/wait': 0}  # or the call would wait for the decision
 
 
 def state(host, id):

@@ -14,7 +14,7 @@ def host(tmp_path):
 
 @pytest.fixture
 def client(host):
-    return host.connect()
+    return host.wrap()
 
 
 @pytest.fixture

@@ -217,3 +217,9 @@ def test_uninstall_lists_an_unknown_call_only_if_it_will_be_sent(host: Host, rul
     client.call(meta={'io.counterfoil/wait': 0}, ref='a', reply={'result': {'isError': True, 'content': []}})
     eventually(lambda: json.loads(run(host, 'op', 'list', '--json').stdout)['operations'][0]['state'] == 'unknown')
     assert ('A call of write is unknown' in run(host, 'mcp', 'uninstall', file).stdout) == is_listed
+
+
+def test_install_with_a_missing_file_advises_init(host: Host) -> None:
+    file = write_entries(host, mail={'command': 'x'})
+    missing = run(host, 'mcp', 'install', '--config', 'my rules.yaml', file, status=2).stderr
+    assert "counterfoil mcp init --output 'my rules.yaml'" in missing and '--wrap' not in file.read_text()

@@ -37,6 +37,10 @@ def verdicts(ran, status):
     return found
 
 
+def action(send_key):
+    return {} if send_key else {'unique': {'by': ['ref']}}
+
+
 def assert_no_duplicates(host):
     refs = [json.loads(line)['params']['arguments']['ref'] for line in host.received('tools/call')]
     assert len(refs) == len(set(refs)) >= len(RETRIES)
@@ -52,10 +56,11 @@ def test_bare_server_fails(host):
 
 @pytest.mark.parametrize('send_key', [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_wrapped_command_passes(host, send_key):
-    wrapped = f'exec {shlex.quote(str(BINARY))} mcp --wrap -- {BARE}'
+    options = shlex.join(map(str, [BINARY, 'mcp', *host.declare(action(send_key)), '--name', 'mail']))
+    wrapped = f'exec {options} --wrap -- {BARE}'
     passed = verdicts(run(host, {'command': wrapped, 'send_key': send_key}), 0)['pass']
     assert set(passed) == RETRIES | RESTARTS | (KEYS if send_key else set())
-    assert ('replayed' if send_key else 'possible-repeat') in passed['replay']
+    assert 'replayed' in passed['replay']
     assert_no_duplicates(host)
 
 
@@ -63,7 +68,8 @@ def test_wrapped_command_passes(host, send_key):
 @pytest.mark.parametrize('send_key', [False, True])
 def test_wrapped_url_passes(host, start_gate, send_key):
     servers = {'mail': {'command': [sys.executable, '-IS', str(SERVER), str(host.home)]}}
-    gateway = start_gate(None, json.dumps({'mcp_servers': servers}))
+    gateway = start_gate(None, json.dumps({'version': 2, 'accounts': {'from': 'credential'}, 'mcp_servers': servers,
+                                           'actions': {'send': {'tool': 'mail/write', **action(send_key)}}}))
     ran = run(host, {'send_key': send_key}, target=f'http://127.0.0.1:{gateway.port}/.counterfoil/mcp/mail')
     assert set(verdicts(ran, 0)['pass']) == RETRIES | NETWORK | (KEYS if send_key else set())
     assert_no_duplicates(host)

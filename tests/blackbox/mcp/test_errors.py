@@ -3,34 +3,40 @@ import base64
 import json
 import os
 import random
-import shlex
 import signal
 
 import pytest
 
-from harness.mcp import outcome, text
+from harness.mcp import operation, outcome, text
 from harness.waiting import eventually
 
 ENCODED = base64.b64encode(random.Random(1).randbytes(70_000)).decode()
 
 
-@pytest.mark.parametrize('code, message', [(-32603, 'broken'), (-32602, 'Invalid tools/call result: broken'),
+@pytest.mark.parametrize('code, message', [(-32603, 'broken'), (-32000, 'broken'), (429, 'broken'),
+                                           (-32602, 'Invalid tools/call result: broken'),
                                            (-32602, 'Output validation error: broken')])
-def test_with_an_action_an_error_stays_unknown(host, code, message):
-    options = host.configure(mcp_servers={'mail': {}}, actions={'mail.send': {'tool': 'mail/write'}})
-    client = host.connect(*options, '--name', 'mail')
-    for _ in 'ab':
-        result = client.call(reply={'error': {'code': code, 'message': message}})
-        assert outcome(result) == 'unknown' and 'broken' in text(result)
-        assert 'Do not run the commands below yourself' in text(result) and '--happened' not in text(result)
-    assert host.effects() == 1
+def test_an_error_is_relayed_and_stays_unknown(host, client, code, message):
+    error = {'code': code, 'message': message, 'data': {'field': ['title']}}
+    assert client.receive(client.begin(reply={'error': error}))['error'] == error
+    held = client.call(reply={'error': error})
+    assert outcome(held) == 'unknown' and 'broken' in text(held) and host.effects() == 1
+    advice, _, for_operator = text(held).partition('For the operator only')
+    assert "do not run the operator's command yourself" in advice and 'op resolve' not in advice
+    assert '--happened' not in for_operator.partition('counterfoil op resolve')[2]
 
 
-def test_the_printed_command_shows_what_to_look_for(host, client):
+@pytest.mark.parametrize('code', [-32700, -32600, -32601, -32602])
+def test_an_invalid_call_is_sent_again(host, client, code):
+    error = {'code': code, 'message': 'title is required'}
+    assert [client.receive(client.begin(reply={'error': error}))['error'] for _ in range(2)] == [error] * 2
+    assert host.effects() == 2
+
+
+def test_op_show_says_what_to_look_for(host, client):
     result = client.call(title='Fix the \x1b[31mbuild', labels=[{'name': 'needle-7'}], body='é\n' * 5000,
                          login={'password': 'hunter2'}, api_key='hunter3', reply={'result': 7})
-    [printed] = [line for line in text(result).splitlines() if line.startswith('counterfoil op show')]
-    shown = host.run(*shlex.split(printed)[1:]).stdout
+    shown = host.run('op', 'show', operation(result)['id']).stdout
     assert all(part in shown for part in ('/write', 'title: Fix the', 'labels/0/name: needle-7', 'body: é', '…',
                                           'login/password', '--happened or --did-not')), shown
     assert 'hunter' not in shown and '\x1b' not in shown and len(shown) < 5000
@@ -50,13 +56,13 @@ def test_the_printed_command_shows_what_to_look_for(host, client):
 def test_a_held_repeat_quotes_briefly(host, client, result, quoted):
     assert client.call(reply={'result': result})['content'] == result['content']
     held = client.call(reply={'result': result})
-    assert text(held).startswith('Counterfoil: held. This call was not run') and quoted in text(held)
+    assert outcome(held) == 'possible-repeat' and quoted in text(held)
     assert len(text(held)) < 3000 and ENCODED[:16] not in json.dumps(held) and host.effects() == 1
 
 
 def test_a_write_behind_a_stalled_server_is_withdrawn_at_its_timeout(host, clock):
     host.use(clock)
-    client = host.connect(*host.configure(mcp={'timeout': '300ms'}))
+    client = host.wrap(mcp={'timeout': '300ms'})
     with clock.paused():
         client.call('look')
         pid = client.request('ping')['pids'][0]
@@ -71,3 +77,8 @@ def test_a_write_behind_a_stalled_server_is_withdrawn_at_its_timeout(host, clock
     assert (len(host.received('fills_the_pipe')), host.received('behind')) == (1, [])
     eventually(lambda: outcome(client.call(behind=1)) != 'not_sent')
     eventually(lambda: len(host.received('behind')) == 1)
+
+
+def test_the_reason_for_an_unknown_outcome_is_given_once(client):
+    for _ in range(2):
+        assert text(client.call(reply={'result': 7})).count('does not say whether the tool ran') == 1

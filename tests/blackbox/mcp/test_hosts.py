@@ -81,7 +81,7 @@ def test_predefined_variables_and_codex_without_any(user):
     ('config.yaml', 'extensions:\n  s:\n    cmd: server\n', 1)])
 def test_an_unknown_format_is_called_unknown(user, name, text, install_status):
     file = write(user.project / name, text)
-    for ran in user.init(file, status=1), user.run('mcp', 'install', file, status=install_status):
+    for ran in user.init(file, status=1), user.install(file, status=install_status):
         said = ran.stdout + ran.stderr
         assert 'unknown format' in said and 'by hand' in said and 'no MCP servers' not in said and 'invalid' not in said
     assert file.read_text() == text
@@ -94,19 +94,19 @@ def test_install_leaves_entries_alone_that_codex_would_merge(user, project, over
     text = as_toml(s={'command': 'x', 'args': ['a']}, t={'command': 'x'}) + f'[projects."{user.home}/another"]\n'
     users = write(user.home / '.codex/config.toml', text)
     projects = write(user.home / project / '.codex/config.toml', as_toml(s=override))
-    said = user.run('mcp', 'install', '--yes').stdout
+    said = user.install('--yes').stdout
     assert f's: unchanged (Codex merges it with the entry in {projects}; give' in said and 't: wrapped' in said
     assert projects.read_text() == as_toml(s=override)
     assert tomllib.loads(users.read_text())['mcp_servers']['s'] == {'command': 'x', 'args': ['a']}
 
     write(projects, as_toml(s={'command': 'x', 'args': ['a'], **override}))
-    assert 'merges' not in user.run('mcp', 'install', '--yes').stdout and users.read_text().count('--wrap') == 2
+    assert 'merges' not in user.install('--yes').stdout and users.read_text().count('--wrap') == 2
 
 
 def test_a_codex_entry_with_only_a_timeout_is_no_server(user):
     write(user.home / '.codex/config.toml', as_toml(s={'command': 'x'}))
     write(user.project / '.codex/config.toml', as_toml(s={'tool_timeout_sec': 90}))
-    assert '1 of 1 servers protected' in user.run('mcp', 'install', '--yes').stdout
+    assert '1 of 1 servers protected' in user.install('--yes').stdout
 
 
 @pytest.mark.every_case

@@ -66,7 +66,7 @@ def test_an_entry_starts_as_its_host_would_start_it(user):
     host_file = user.add('.cursor/mcp.json', hub={
         'command': '${SH:-/bin/sh}', 'args': ['-c', script, sys.executable, *arguments], 'cwd': 'sub',
         'env': {'A': '${workspaceFolder}/a', 'PORT': 80, 'SERVER': str(SERVER)}})
-    user.run('mcp', 'install', host_file)
+    user.install(host_file)
     user.init('--protect', 'hub/write', '--output', user.file, host_file, cwd=user.home,
               env={**user.env, 'GIVEN': 'g'})
     assert (user.project / 'sub/started').read_text().split('|') == [
@@ -209,7 +209,7 @@ def test_names_stay_text_in_the_pasted_command_and_the_file(user):
     assert not (user.project / 'x').exists()
     [server] = user.written()['mcp_servers']
     assert list(user.actions())[4:] == [f'{server}/{name}'.replace('${', '$${') for name in names]
-    user.run('mcp', 'install', '--yes')
+    user.run('mcp', 'install', '--yes', '--config', user.file)
     assert f'"--name", "{server}"' in (user.project / '.mcp.json').read_text()
 
 

@@ -4,40 +4,40 @@ import signal
 
 import pytest
 
-from harness.mcp import is_alive, outcome
+from harness.mcp import is_alive, outcome, text
 from harness.waiting import eventually
 
 
 def test_piped_requests_are_answered_and_count_as_delivered(host):
-    def pipe(tool):
-        client = host.connect()
+    def pipe():
+        client = host.wrap()
         client.send(id='first', method='initialize', params={'protocolVersion': '2025-11-25'})
         client.send(method='notifications/initialized')
-        write, read = client.begin(tool), client.begin('look', pad=2**20)
+        write, read = client.begin(), client.begin('look', pad=2**20)
         assert client.close() == 0
         assert client.result('first') and len(client.result(read)['content'][0]['text']) > 2**20
         result = outcome(client.result(write))
         assert client.lines.get() is None and not client.unclaimed
         return result
 
-    assert [pipe(tool) for tool in ('run_command', 'run_command', 'write', 'write')] == [
-        'created', 'created', 'created', 'possible-repeat']
+    assert [pipe() for _ in range(3)] == ['created', 'possible-repeat', 'created']
 
 
-def test_result_that_a_departing_host_may_discard_is_sent_and_kept(host, client):
-    id = client.begin('run_command', hold=1, elicit=1)
+def test_result_that_a_departing_host_may_discard_is_quoted_to_its_retry(host, client):
+    id = client.begin(hold=1, elicit=1)
     eventually(host.effects)
     client.process.stdin.close()
-    host.connect().request('ping')
+    host.wrap().request('ping')
     host.release()  # its question fails, because no answer can arrive
-    assert (outcome(client.result(id)), client.wait_exit()) == ('created', 0)
-    assert (outcome(host.connect().call('run_command', hold=1, elicit=1)), host.effects()) == ('replayed', 1)
+    first = client.result(id)
+    assert (outcome(first), client.wait_exit()) == ('created', 0)
+    retry = host.wrap().call(hold=1, elicit=1)
+    assert (outcome(retry), host.effects()) == ('possible-repeat', 1) and text(first) in text(retry)
 
 
 def test_wait_is_bounded_and_the_write_continues(host, clock):
     host.use(clock)
-    options = host.configure(mcp={'wait': '1s'})
-    client = host.connect(*options)
+    client = host.wrap(mcp={'wait': '1s'})
     pids = client.request('ping')['pids']
     with clock.paused():
         write, read = client.begin(meta={'io.counterfoil/wait': 600}, hold=1), client.begin('look', hold=1)
@@ -48,7 +48,7 @@ def test_wait_is_bounded_and_the_write_continues(host, clock):
     host.release()
     eventually(lambda: not any(map(is_alive, pids)))
     with clock.paused():
-        assert outcome(host.connect(*options).call(hold=1)) == 'replayed'
+        assert outcome(host.wrap(mcp={'wait': '1s'}).call(hold=1)) == 'replayed'
 
 
 @pytest.mark.parametrize('victim', ['server', 'gateway'])

@@ -9,7 +9,7 @@ import tomllib
 import pytest
 
 from harness.gate import BINARY, ROOT, command
-from harness.mcp import SERVER, Client, check_sanitizers, outcome
+from harness.mcp import PER_CONTENT, SERVER, Client, check_sanitizers, outcome
 
 SAMPLES = ROOT / 'tests' / 'fuzz' / 'corpus' / 'host_config'
 PROGRAM = str(pathlib.Path(BINARY).resolve())
@@ -42,6 +42,13 @@ def mcp(home):
     return run
 
 
+@pytest.fixture
+def install(mcp, home):
+    """Under its file, every server counts as protected, and no remote one is converted."""
+    rules = write(home / 'rules.yaml', 'version: 2\nundeclared: deny\n')
+    return lambda *arguments, **options: mcp('install', '--config', rules, *arguments, **options)
+
+
 def write(path, content=None):
     content = SIMPLE[path.suffix] if content is None else content
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -57,9 +64,9 @@ def servers(file):
     return json.loads(file.read_text())['mcpServers']
 
 
-def wrapped(entry, name, *options):
-    return {**entry, 'command': PROGRAM, 'args': ['mcp', '--name', name, *options, '--installed', '--wrap', '--',
-                                                  entry['command'], *entry.get('args', [])]}
+def wrapped(home, entry, name, *options):
+    own = ['mcp', '--name', name, '--config', str(home / 'rules.yaml'), *options, '--installed', '--wrap', '--']
+    return {**entry, 'command': PROGRAM, 'args': [*own, entry['command'], *entry.get('args', [])]}
 
 
 def is_wrapped(file):
@@ -70,14 +77,14 @@ def is_wrapped(file):
 @pytest.mark.parametrize('respell', [
     lambda text: text, lambda text: b'\xef\xbb\xbf' + text.replace(b'\n', b'\r\n'), bytes.rstrip],
     ids=['plain', 'windows', 'no-final-newline'])
-def test_uninstall_restores_every_byte_and_both_are_safe_to_repeat(mcp, home, sample, respell):
+def test_uninstall_restores_every_byte_and_both_are_safe_to_repeat(mcp, install, home, sample, respell):
     original = respell((SAMPLES / sample).read_bytes())
     file = write(home / sample, original)
-    assert 'will be wrapped' in mcp('install', '--dry-run', file).stdout and file.read_bytes() == original
-    assert 'hunter2' not in mcp('install', file).stdout
+    assert 'will be wrapped' in install('--dry-run', file).stdout and file.read_bytes() == original
+    assert 'hunter2' not in install(file).stdout
     installed, inode = file.read_bytes(), file.stat().st_ino
     assert installed != original and (b'\r' not in original or b'\n' not in installed.replace(b'\r\n', b''))
-    mcp('install', file)
+    install(file)
     mcp('uninstall', '--dry-run', file)
     assert (file.read_bytes(), file.stat().st_ino) == (installed, inode)
     for _ in range(2):
@@ -85,39 +92,39 @@ def test_uninstall_restores_every_byte_and_both_are_safe_to_repeat(mcp, home, sa
         assert file.read_bytes() == original
 
 
-def test_only_stdio_entries_change_in_json(mcp, home):
+def test_only_stdio_entries_change_in_json(install, home):
     file = write(home / '.claude.json', (SAMPLES / 'claude.json').read_text())
     expected = json.loads(file.read_text())
     for table, name in ((expected['mcpServers'], 'files'), (expected['projects']['/srv/shop']['mcpServers'], 'db')):
-        table[name] = wrapped(table[name], name)
-    assert 'db in /srv/shop: wrapped' in mcp('install', file).stdout
+        table[name] = wrapped(home, table[name], name)
+    assert 'db in /srv/shop: wrapped' in install(file).stdout
     assert json.dumps(json.loads(file.read_text())) == json.dumps(expected)
 
 
 @pytest.mark.parametrize('sample', ['codex.toml', 'inline.toml'])
-def test_only_stdio_entries_change_in_toml(mcp, home, sample):
+def test_only_stdio_entries_change_in_toml(install, home, sample):
     file = write(home / 'config.toml', (SAMPLES / sample).read_text().replace('"no args"', 'none'))
     expected = tomllib.loads(file.read_text())
-    expected['mcp_servers'] = {name: wrapped(entry, name) if 'command' in entry else entry
+    expected['mcp_servers'] = {name: wrapped(home, entry, name) if 'command' in entry else entry
                                for name, entry in expected['mcp_servers'].items()}
-    mcp('install', file)
+    install(file)
     assert tomllib.loads(file.read_text()) == expected
 
 
-def test_comments_stay(mcp, home):
+def test_comments_stay(mcp, install, home):
     file = write(home / 'mcp.json', (SAMPLES / 'vscode.jsonc').read_text())
-    mcp('install', file)
+    install(file)
     text = file.read_text()
     assert text.count('--wrap') == 3 and text.startswith('// "servers": {"ghost": {"command": "no"}}\n')
     assert all(comment in text for comment in ('/* the browser */', '// no args', '/* a */', '/* none */', '// first'))
-    write(file, text.replace('"git", "--installed",', '"git", /* mine */ "--installed",'))
+    write(file, text.replace('", "--installed",', '", /* mine */ "--installed",'))
     mcp('uninstall', file)
-    assert '/* mine */' in file.read_text() and 'git: wrapped' in mcp('install', file).stdout
+    assert '/* mine */' in file.read_text() and 'git: wrapped' in install(file).stdout
 
 
-def test_uninstall_keeps_later_changes(mcp, home):
+def test_uninstall_keeps_later_changes(mcp, install, home):
     file = write_servers(home, a={'command': 'x', 'args': ['1']})
-    mcp('install', file)
+    install(file)
     later = servers(file)
     later['a']['args'].append('2')
     write(file, json.dumps({'theme': 'dark', 'mcpServers': {**later, 'b': {'command': 'y'}}}, indent=4))
@@ -131,13 +138,15 @@ def test_installed_entries_run_under_distinct_names(mcp, home, host):
     keys = ['mail', 'my mail', 'my/mail', '--help', 'почта', 'x' * 65]
     entry = {'command': '/usr/bin/python3', 'args': ['-IS', str(SERVER), str(host.home)]}
     file = write_servers(home, **dict.fromkeys(keys, entry))
-    mcp('install', file, *host.configure())
+    mcp('install', file, *host.declare())
+    names = [installed['args'][2] for installed in servers(file).values()]
+    host.declare(mcp_servers=dict.fromkeys(names, {}),
+                 actions={f'send{n}': {'tool': f'{name}/write', **PER_CONTENT} for n, name in enumerate(names)})
     for installed in servers(file).values():
         client = Client([installed['command'], *installed['args']], cwd=home, env={**os.environ, **host.env})
         host.clients.append(client)
         assert [outcome(client.call()) for _ in range(2)] == ['created', 'possible-repeat']
-    listed = host.run('op', 'list').stdout
-    assert host.effects() == len(keys) and '/mail/write' in listed and listed.count('/my-mail-') == 2
+    assert host.effects() == len(keys) and [name[:8] for name in names[:3]] == ['mail', 'my-mail-', 'my-mail-']
 
 
 @pytest.mark.parametrize('entry, reason', [
@@ -153,44 +162,44 @@ def test_installed_entries_run_under_distinct_names(mcp, home, host):
     ({'command': '/opt/counterfoil', 'args': ['mcp', '--upstream', 'http://127.0.0.1:1']}, 'already runs'),
     ({'command': 'sh', 'args': ['-c', 'exec counterfoil mcp --wrap -- x']}, 'already runs'),
 ])
-def test_entries_that_wrapping_would_break_are_reported(mcp, home, entry, reason):
+def test_entries_that_wrapping_would_break_are_reported(install, home, entry, reason):
     spaced = {'command': str(write(home / 'my server', ''))}
     file = write_servers(home, odd=entry, fine=spaced)
-    assert reason in mcp('install', file).stdout
-    assert servers(file) == {'odd': entry, 'fine': wrapped(spaced, 'fine')}
+    assert reason in install(file).stdout
+    assert servers(file) == {'odd': entry, 'fine': wrapped(home, spaced, 'fine')}
 
 
-def test_a_wrapped_server_that_runs_elsewhere_is_not_updated(mcp, home):
+def test_a_wrapped_server_that_runs_elsewhere_is_not_updated(mcp, install, home):
     file = write(home / 'config.toml', SIMPLE['.toml'] + 'environment_id = "local"\n')
-    assert '1 of 1 servers protected' in mcp('install', file).stdout
+    assert '1 of 1 servers protected' in install(file).stdout
     moved = file.read_text().replace('"local"', '"devbox"')
-    listing = mcp('install', '--approve', 'pay', write(file, moved)).stdout
+    listing = install('--approve', 'pay', write(file, moved)).stdout
     assert 'mcp uninstall' in listing and '0 of 1 servers protected' in listing and file.read_text() == moved
     mcp('uninstall', file)
     assert file.read_text() == SIMPLE['.toml'] + 'environment_id = "devbox"\n'
 
 
-def test_a_warning_precedes_the_change_of_a_synchronised_file(mcp, home):
+def test_a_warning_precedes_the_change_of_a_synchronised_file(mcp, install, home):
     for name in USER_FILES:
         write(home / name)
     synced = [home / name for name in USER_FILES if name.startswith('.config/Code')]
-    before, after = mcp('install', stdin='y\n').stderr.split('[y/N]')
+    before, after = install(stdin='y\n').stderr.split('[y/N]')
     assert re.findall('Settings Sync may copy (.*) to other', before) == list(map(str, synced))
-    assert 'Sync' not in after + mcp('install', '--yes').stderr + mcp('uninstall', '--yes').stderr
-    assert 'Settings Sync' in mcp('install', 'mcp.json', cwd=synced[0].parent).stderr
+    assert 'Sync' not in after + install('--yes').stderr + mcp('uninstall', '--yes').stderr
+    assert 'Settings Sync' in install('mcp.json', cwd=synced[0].parent).stderr
 
 
-def test_a_second_run_adds_options_and_follows_the_program(mcp, home):
+def test_a_second_run_adds_options_and_follows_the_program(mcp, install, home):
     file = write_servers(home, a={'command': 'x'})
-    mcp('install', '--approve', 'send_*', file)
-    assert servers(file)['a'] == wrapped({'command': 'x'}, 'a', '--approve', 'send_*')
+    install('--approve', 'send_*', file)
+    assert servers(file)['a'] == wrapped(home, {'command': 'x'}, 'a', '--approve', 'send_*')
     write(file, file.read_text().replace(PROGRAM, '/old/counterfoil'))
-    config = write(home / 'project' / 'gate.yaml', 'mcp: {wait: 1s}')
+    config = write(home / 'project' / 'gate.yaml', '{version: 2, mcp: {wait: 1s}}')
     ran = mcp('install', '--approve', 'send_*', '--approve', 'pay', '--config', 'gate.yaml', file)
     assert f"--data '{config.parent}/" in ran.stdout and servers(file)['a']['command'] == PROGRAM
     assert servers(file)['a']['args'][:9] == [
-        'mcp', '--config', str(config), '--approve', 'pay', '--name', 'a', '--approve', 'send_*']
-    mcp('install', '--config', write(home / 'bad.yaml', 'mpc: {}'), file, status=2)
+        'mcp', '--approve', 'pay', '--name', 'a', '--config', str(config), '--approve', 'send_*']
+    mcp('install', '--config', write(home / 'bad.yaml', '{version: 2, mpc: {}}'), file, status=2)
     mcp('uninstall', file)
     assert servers(file) == {'a': {'command': 'x'}}
 
@@ -208,22 +217,22 @@ def test_a_second_run_adds_options_and_follows_the_program(mcp, home):
     ('a.toml', SIMPLE['.toml'] + 'cwd = /srv', 'put strings in quotes'),
     ('a.yaml', 'mcpServers:\n  a: {command: x}', 'unknown format'),
 ], ids=lambda value: str(value)[:24])
-def test_an_invalid_file_is_untouched_and_does_not_stop_the_others(mcp, home, name, content, message):
+def test_an_invalid_file_is_untouched_and_does_not_stop_the_others(install, home, name, content, message):
     bad, good = write(home / name, content), write(home / 'good.json')
     before = bad.read_bytes()
-    assert message in mcp('install', bad, good, status=1).stderr
+    assert message in install(bad, good, status=1).stderr
     assert bad.read_bytes() == before and is_wrapped(good)
 
 
-def test_missing_and_special_files(mcp, home):
+def test_missing_and_special_files(install, home):
     os.mkfifo(home / 'fifo')
     os.link(write(home / 'one.json'), home / 'two.json')
     for name, message in (('none', 'No such file'), ('fifo', 'not a regular file'), ('one.json', 'hard links')):
-        assert message in mcp('install', home / name, status=1).stderr
-    assert 'no MCP servers' in mcp('install', write(home / 'empty.json', '')).stdout
+        assert message in install(home / name, status=1).stderr
+    assert 'no MCP servers' in install(write(home / 'empty.json', '')).stdout
 
 
-def test_the_file_is_replaced_whole_with_its_permissions_and_links(mcp, home):
+def test_the_file_is_replaced_whole_with_its_permissions_and_links(install, home):
     target, link = write(home / 'dotfiles' / 'mcp.json'), home / 'link.json'
     link.symlink_to(target)
     target.chmod(0o640)
@@ -231,84 +240,85 @@ def test_the_file_is_replaced_whole_with_its_permissions_and_links(mcp, home):
         os.chown(target, 1234, 5678)
     before = target.stat()
     with target.open() as reader:
-        mcp('install', link)
+        install(link)
         assert reader.read() == SIMPLE['.json']
     after = target.stat()
     assert (stat.S_IMODE(after.st_mode), after.st_uid, after.st_gid) == (0o640, before.st_uid, before.st_gid)
     assert link.is_symlink() and is_wrapped(target) and os.listdir(target.parent) == ['mcp.json']
 
 
-def test_found_files_change_only_after_a_yes(mcp, home):
-    assert 'name the file' in mcp('install', status=1).stderr
+def test_found_files_change_only_after_a_yes(mcp, install, home):
+    assert 'name the file' in install(status=1).stderr
     files = [write(home / name) for name in USER_FILES] + [write(home / 'project' / name) for name in PROJECT_FILES]
     for answer in ('', '\n', 'n\n'):
-        assert f'Change {len(files)} files?' in mcp('install', stdin=answer, status=1).stderr
-    assert mcp('install', '--dry-run').stdout.count('will be wrapped') == len(files)
-    assert mcp('install', '--dry-run', cwd=home).stdout.count('will be wrapped') == len(USER_FILES)
+        assert f'Change {len(files)} files?' in install(stdin=answer, status=1).stderr
+    assert install('--dry-run').stdout.count('will be wrapped') == len(files)
+    assert install('--dry-run', cwd=home).stdout.count('will be wrapped') == len(USER_FILES)
     assert not any(map(is_wrapped, files))
-    mcp('install', stdin='y\n')
-    assert all(map(is_wrapped, files)) and '?' not in mcp('install').stderr
+    install(stdin='y\n')
+    assert all(map(is_wrapped, files)) and '?' not in install().stderr
     mcp('uninstall', '--yes')
     assert all(file.read_text() == SIMPLE[file.suffix] for file in files)
 
 
-def test_the_hosts_variables_move_their_files(mcp, home):
+def test_the_hosts_variables_move_their_files(install, home):
     usual = write(home / '.codex' / 'config.toml')
     files = [write(home / 'moved' / name) for name in (
         '.claude.json', 'config.toml', 'mcp-config.json', '.gemini/settings.json', 'Code/User/mcp.json')]
-    mcp('install', '--yes', **dict.fromkeys(OVERRIDES, str(home / 'moved')))
+    install('--yes', **dict.fromkeys(OVERRIDES, str(home / 'moved')))
     assert all(map(is_wrapped, files)) and not is_wrapped(usual)
 
 
-def test_install_ends_with_what_is_protected_and_what_to_do(mcp, home):
+def test_install_ends_with_what_is_protected_and_what_to_do(mcp, install, home):
     debugged = {'command': 'node', 'dev': {'debug': {'type': 'node'}}}
     file = write_servers(home, a={'command': 'x', 'dev': {'watch': '*.js'}}, b=debugged,
                          c={'url': 'http://127.0.0.1:1'},
-                         d={'command': 'counterfoil', 'args': ['mcp', '--wrap', '--', 'x']})
-    assert '2 of 4 servers would be protected' in mcp('install', '--dry-run', file).stdout
-    listing, _, advice = mcp('install', file).stdout.partition('2 of 4 servers protected.')
+                         d={'command': 'counterfoil',
+                            'args': ['mcp', '--config', str(home / 'rules.yaml'), '--wrap', '--', 'x']})
+    assert '2 of 4 servers would be protected' in install('--dry-run', file).stdout
+    listing, _, advice = install(file).stdout.partition('2 of 4 servers protected.')
     assert 'allows only listed server commands' in listing and 'remove dev.debug' in listing
-    assert '1 remote' in advice and 'mcp-remote' in advice and '1 not wrapped' in advice
-    assert servers(file)['b'] == debugged and '2 of 4 servers protected' in mcp('install', file).stdout
+    assert '1 remote' in advice and 'mcp init' in advice and '1 not wrapped' in advice
+    assert servers(file)['b'] == debugged and '2 of 4 servers protected' in install(file).stdout
     assert 'protected' not in mcp('uninstall', file).stdout
 
 
 @pytest.mark.every_case
 @pytest.mark.parametrize('sample', ['claude.json', 'vscode.jsonc', 'codex.toml', 'inline.toml'])
-def test_profiles_are_written_kept_replaced_and_removed(mcp, home, sample):
+def test_profiles_are_written_kept_replaced_and_removed(mcp, install, home, sample):
     original = (SAMPLES / sample).read_bytes()
     file = write(home / sample, original)
     options = ('--profile', 'github', '--host', 'a.test:8080')
-    assert ': wrapped, with --profile github --host a.test:8080\n' in mcp('install', *options, file).stdout
+    assert ': wrapped, with --profile github --host a.test:8080\n' in install(*options, file).stdout
     installed = file.read_text()
     count = installed.count('"--installed"')
     assert installed.count('"--profile", "github", "--host", "a.test:8080", "--installed"') == count
     for again in ((), options):
-        assert 'Nothing was changed' in mcp('install', *again, file).stdout and file.read_text() == installed
-    mcp('install', '--profile', 'gitea=b.test', file)
+        assert 'Nothing was changed' in install(*again, file).stdout and file.read_text() == installed
+    install('--profile', 'gitea=b.test', file)
     assert file.read_text().count('"--profile", "gitea=b.test"') == count and 'a.test' not in file.read_text()
     mcp('uninstall', file)
     assert file.read_bytes() == original
-    mcp('install', file)
+    install(file)
     plain = file.read_bytes()
-    mcp('install', *options, file)
-    mcp('install', '--no-profile', file)
+    install(*options, file)
+    install('--no-profile', file)
     assert file.read_bytes() == plain
 
 
-def test_each_server_gets_its_own_profile(mcp, home):
+def test_each_server_gets_its_own_profile(install, home):
     """The server's own arguments, and the other options that a user added, stay."""
     entry = {'command': 'x', 'args': ['--profile', 'own', '--host', 'own']}
-    file = write_servers(home, a=entry, b=wrapped(entry, 'b', '--host=old.test', '--read', 'r'), c=entry,
+    file = write_servers(home, a=entry, b=wrapped(home, entry, 'b', '--host=old.test', '--approve', 'r'), c=entry,
                          remote={'url': 'https://mcp.test'})
-    mcp('install', '--server', 'a', '--profile', 'github', file)
-    assert 'cannot apply to a remote server' in mcp('install', '--server', 'b', '--profile', 'slack', file).stdout
-    expected = {'a': wrapped(entry, 'a', '--profile', 'github'), 'b': wrapped(entry, 'b', '--read', 'r'),
-                'c': wrapped(entry, 'c'), 'remote': {'url': 'https://mcp.test'}}
+    install('--server', 'a', '--profile', 'github', file)
+    assert 'cannot apply to a remote server' in install('--server', 'b', '--profile', 'slack', file).stdout
+    expected = {'a': wrapped(home, entry, 'a', '--profile', 'github'), 'b': wrapped(home, entry, 'b', '--approve', 'r'),
+                'c': wrapped(home, entry, 'c'), 'remote': {'url': 'https://mcp.test'}}
     expected['b']['args'][1:1] = ['--profile', 'slack']
     assert servers(file) == expected
     for name in ('remote', 'missing'):
-        ran = mcp('install', '--server', name, '--profile', 'slack', file, status=1)
+        ran = install('--server', name, '--profile', 'slack', file, status=1)
         assert f'--server {name} names no entry' in ran.stderr and servers(file) == expected
 
 
@@ -319,12 +329,12 @@ def test_each_server_gets_its_own_profile(mcp, home):
     (('--server', 'a'), '--server needs'),
     (('--no-profile', '--host', 'a.test'), 'cannot be used with'),
 ])
-def test_wrong_profile_options_change_nothing(mcp, home, options, message):
+def test_wrong_profile_options_change_nothing(install, home, options, message):
     file = write(home / 'mcp.json')
-    assert message in mcp('install', *options, file, status=2).stderr and not is_wrapped(file)
+    assert message in install(*options, file, status=2).stderr and not is_wrapped(file)
 
 
-def test_an_edited_file_counts_once_in_the_home_directory(mcp, home):
+def test_an_edited_file_counts_once_in_the_home_directory(install, home):
     """There it is both the user's file and the project's."""
     write(home / '.cursor/mcp.json')
-    assert '1 of 1 servers protected' in mcp('install', '--yes', cwd=home).stdout
+    assert '1 of 1 servers protected' in install('--yes', cwd=home).stdout

@@ -31,6 +31,7 @@ class User:
         self.file.write_text(self.original)
 
     def mcp(self, program, *arguments, status=0, stdin='', **env):
+        arguments += self.host.declare() if arguments[0] == 'install' else ()
         kept = {name: value for name, value in os.environ.items() if not name.endswith(('_HOME', '_DIR'))}
         ran = subprocess.run([program, 'mcp', *arguments], input=stdin, capture_output=True, text=True, timeout=30,
                              cwd=self.home, env={**kept, **self.host.env, 'PATH': str(program.parent), **env})
@@ -54,7 +55,7 @@ def user(host):
 
 def test_a_server_outlives_the_cache_and_an_upgrade_replaces_the_running_copy(user):
     cache = user.home / '.npm' / '_npx'
-    assert str(user.copy) in user.mcp(place(cache / '1f' / 'counterfoil'), 'install', '--yes', *user.host.configure())
+    assert str(user.copy) in user.mcp(place(cache / '1f' / 'counterfoil'), 'install', '--yes')
     shutil.rmtree(cache)
     old, installed = user.connect(), user.file.read_bytes()
     assert outcome(old.call()) == 'created'
@@ -120,10 +121,10 @@ def test_no_file_changes_if_the_copy_fails(user):
 def test_a_gateway_outlives_the_cache_that_it_was_started_from(host):
     """It starts each further server through its own program, which no longer has a path."""
     host.binary = place(host.home / 'cache' / 'counterfoil')
-    first = host.connect('--name', 'a')
+    first = host.wrap()
     assert outcome(first.call()) == 'created'
     gateway = host.gateway_pid()
     shutil.rmtree(host.binary.parent)
     host.binary = BINARY
-    assert [outcome(client.call()) for client in (first, host.connect('--name', 'b'))] == ['possible-repeat', 'created']
+    assert [outcome(client.call()) for client in (first, host.wrap())] == ['possible-repeat', 'created']
     assert host.gateway_pid() == gateway and host.effects() == 2

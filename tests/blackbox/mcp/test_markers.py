@@ -32,7 +32,7 @@ def test_the_server_gets_the_marker_and_a_retry_is_replayed(host, mail):
 
 
 def test_an_approved_call_carries_the_marker_that_was_shown(host, mail):
-    id = operation(mail(marker=MARKER, approval=ALWAYS).call(ref='a'))['id']
+    id = operation(mail(marker=MARKER, approval=ALWAYS).call(meta=NO_WAIT, ref='a'))['id']
     marker = Person(host.gate).see(id)['marker']['value']
     Person(host.gate).approve(id)
     eventually(host.effects)
@@ -60,7 +60,7 @@ def test_op_probe_finds_a_completed_call(host, mail):
 def test_a_scan_pages_through_the_arguments(host, mail, cursor, state):
     scan = {**SCAN, 'paging': 'cursor', 'parameter': '/after', 'cursor': '/structuredContent/next', 'keyset': True,
             'max_pages': 2}
-    client = mail(marker=MARKER, errors='unknown', probe={**listing({'id': 1}, next=cursor), 'scan': scan})
+    client = mail(marker=MARKER, probe={**listing({'id': 1}, next=cursor), 'scan': scan})
     first = client.call(ref='a', reply=ERROR)
     eventually(lambda: 'probe' in json.dumps(stored(host, first)['attempts']))
     assert stored(host, first)['state'] == state

@@ -8,6 +8,8 @@ from harness.chat import Chat
 from harness.mcp import operation, outcome
 from harness.waiting import eventually
 
+from .approvals import APPROVED, NO_WAIT
+
 LOST = {'result': 7}  # not a tool result
 
 
@@ -23,7 +25,7 @@ def show(host, result):
 
 
 def test_an_unknown_call_is_reported_and_shown(host, chat):
-    client = host.connect(*host.configure(**chat.settings()), '--name', 'mail')
+    client = host.wrap(**chat.settings())
     result = client.call(to='ann', password='hunter2', note='ghp_hunter2hunter2', reply=LOST)
     shown = show(host, result)
     arguments = json.loads(shown['request_preview']['body'])
@@ -41,9 +43,7 @@ def test_a_value_is_masked_by_the_name_beside_it(host, client):
 
 
 def test_an_approval_request_is_reported(host, chat):
-    options = host.configure(**chat.settings(), mcp_servers={'mail': {}},
-                             actions={'mail.send': {'tool': 'mail/write', 'approval': {'when': 'always'}}})
-    id = operation(host.connect(*options, '--name', 'mail').call(to='ann'))['id']
+    id = operation(host.wrap(action=APPROVED, **chat.settings()).call(meta=NO_WAIT, to='ann'))['id']
     message, = chat.messages()
     assert (message.title, host.effects()) == ('Approval needed', 0) and message.link.endswith('/#/approvals/' + id)
 
@@ -53,12 +53,12 @@ def test_the_retry_after_a_crash_supplies_the_preview(host, client):
     eventually(host.effects)
     host.stop_gateway(signal.SIGKILL)
     client.wait_exit()
-    retry = host.connect()
+    retry = host.wrap()
     result = eventually(lambda: outcome(result := retry.call(to='ann', hold=1)) == 'unknown' and result)
     preview = show(host, result)['request_preview']
     assert (preview['source'], json.loads(preview['body'])['to'], host.effects()) == ('retry', 'ann', 1)
 
 
 def test_turning_previews_off_stores_no_arguments(host):
-    result = host.connect(*host.configure(preview={'requests': False})).call(to='needle', reply=LOST)
+    result = host.wrap(preview={'requests': False}).call(to='needle', reply=LOST)
     assert outcome(result) == 'unknown' and 'needle' not in json.dumps(show(host, result))

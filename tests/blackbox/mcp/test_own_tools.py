@@ -3,9 +3,11 @@ import json
 
 import pytest
 
-from harness.mcp import operation, outcome, text
+from harness.mcp import PER_CONTENT, operation, outcome, text
 from harness.people import Person
 from harness.upstream import Hold, answer, behaviour, drop, held
+
+from .approvals import APPROVED, NO_WAIT
 
 KEY = 'io.counterfoil/token'
 VERSION = 'io.modelcontextprotocol/protocolVersion'
@@ -17,15 +19,19 @@ TITLE = {'title': {'type': 'string', 'required': True}}
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
     return json.dumps({
-        'upstreams': {'default': {'url': upstream.url, 'credential': 'api'},
-                      'other': {'url': upstream.url}, 'private': {'url': upstream.url}},
-        'accounts': {'from': 'key'}, 'mcp': {'request': ['default', 'other']}, 'limits': {'max_response': '8KiB'},
+        'version': 2, 'undeclared': 'keyed',
+        'upstreams': {'default': {'url': upstream.url, 'credential': 'api', 'accounts': 'all', 'pause': False},
+                      'other': {'url': upstream.url + '/other'}, 'private': {'url': upstream.url + '/private'}},
+        'accounts': {'tenant_headers': ['Stripe-Account']},
+        'mcp': {'request': ['default', 'other']}, 'limits': {'max_response': '8KiB'},
         'actions': {
-            'tickets.create': {'route': 'POST /{project}/tickets', 'fields': {**TITLE, 'note': {'type': 'string'}}},
-            'tickets.close': {'route': 'DELETE /{project}/tickets/{id}.json'},
+            'tickets.create': {'route': 'POST /{project}/tickets', 'fields': {**TITLE, 'note': {'type': 'string'}},
+                               **PER_CONTENT},
+            'tickets.close': {'route': 'DELETE /{project}/tickets/{id}.json', **PER_CONTENT},
+            'things.create': {'route': 'POST /v1/{thing}', **PER_CONTENT},
             'orders.create': {'route': 'POST /{project}/orders', 'token': {'from': 'body', 'pointer': '/key'},
                               'fields': {**TITLE, 'key': {'type': 'string', 'required': True}}},
-            'vip.create': {'route': 'POST /vip/tickets', 'fields': TITLE, 'approval': {'when': 'always'}}}})
+            'vip.create': {'route': 'POST /vip/tickets', 'fields': TITLE, **APPROVED}}})
 
 
 @pytest.fixture
@@ -109,13 +115,13 @@ def test_route_parameters_stay_in_their_segment(client, upstream, project):
     assert [(seen.target, seen.length) for seen in upstream.seen(since=mark)] == [('/a%20b%3Fc/tickets/7.json', 0)]
 
 
-def test_key_in_the_body_is_supplied_and_kept_for_a_retry(client, upstream, project):
+def test_key_in_the_body_is_supplied(client, upstream, project):
     assert '"key"' not in json.dumps(tools(client)['orders_create'])
     upstream.plan(f'/{project}/orders', answer(429, body=b'slow down', works=False))
-    first, second = (client.call('orders_create', project=project, title='a') for _ in range(2))
+    first, second = (client.call('orders_create', {KEY: 'k'}, project=project, title='a') for _ in range(2))
     assert (outcome(first), outcome(second)) == ('not_sent', 'created')
     assert first['isError'] and 'structuredContent' not in first and 'slow down' in text(first)
-    assert [seen.json()['key'] for seen in upstream.seen(f'/{project}/orders')] == [operation(first)['token']] * 2
+    assert [seen.json()['key'] for seen in upstream.seen(f'/{project}/orders')] == ['k'] * 2
 
 
 def test_invalid_requests_are_never_sent(client, upstream, path):
@@ -148,9 +154,11 @@ def test_reads_pass_and_each_upstream_has_its_own_writes(client, upstream, path)
     moved = request(client, path + '?a=1', 'GET')['structuredContent']
     assert (moved['status'], moved['headers']['location'], moved['body']) == (302, path, '/w==')
     assert not request(client, path, 'get')['isError'] and status(client) == {'operations': []}
-    results = [request(client, path, 'PUT', body='a=1', upstream=name) for name in (None, 'other', 'default')]
-    assert [outcome(result) for result in results] == ['created', 'created', 'possible-repeat']
-    assert [seen.body for seen in upstream.seen(path)] == [b'', b'', b'a=1', b'a=1']
+    results = [request(client, path, 'PUT', meta={KEY: key}, body='a=1', upstream=name)
+               for name, key in ((None, 'a'), ('other', 'b'), ('default', 'a'), ('other', 'a'))]
+    assert [outcome(result) for result in results] == ['created', 'created', 'replayed', 'other-caller']
+    assert [seen.body for seen in upstream.seen(path)] == [b'', b'', b'a=1']
+    assert [seen.body for seen in upstream.seen('/other' + path)] == [b'a=1']
 
 
 def test_failed_unknown_and_oversized_responses(client, upstream, path):
@@ -158,7 +166,7 @@ def test_failed_unknown_and_oversized_responses(client, upstream, path):
     failed, lost, retry, large = (request(client, path, body=n) for n in (1, 2, 2, 3))
     assert failed['isError'] and failed['structuredContent']['status'] == 400
     assert outcome(lost) == outcome(retry) == 'unknown' and 'op resolve' in text(retry)
-    assert operation(large)['state'] == 'completed' and 'isError' not in large
+    assert (operation(large)['state'], operation(large)['problem']) == ('completed', 'response-not-retained')
     assert 'max_response' in text(request(client, path, 'GET')) and len(upstream.seen(path)) == 4
 
 
@@ -174,18 +182,19 @@ def test_echoed_credential_is_masked(client, upstream, path, code):
 @pytest.mark.parametrize('scheme', ['Basic', 'Bearer'])
 def test_derived_credential_is_masked(host, start_gate, upstream, path, scheme):
     how = {'as': 'basic'} if scheme == 'Basic' else {'oauth2': {'token_url': upstream.url + '/token', 'client_id': 'a'}}
-    gate = start_gate(config={'upstreams': {'default': {'url': upstream.url, 'credential': {'secret': 'api', **how}}}})
+    gate = start_gate(config={'upstreams': {'default': {'url': upstream.url, 'credential': {'secret': 'api', **how}}},
+                              'mcp': {'request': ['default']}})
     gate.operator('/api/secrets/api', 'PUT', {'value': 'user:' + SECRET})
     upstream.always('/token', answer(200, body=b'{"access_token": "at-0123456789", "token_type": "Bearer"}'))
     upstream.plan(path, behaviour(lambda ex: ex.answer(401, body=ex.request.get('Authorization').encode())))
-    result = request(host.attach('--data', gate.data, '--upstream', upstream.url), path, 'GET')
-    assert result['structuredContent']['body'] == scheme + ' [redacted]'
+    result = request(host.attach('--data', gate.data), path, 'GET')
+    assert result['structuredContent']['body'].rstrip('*') == scheme + ' [redacted]'
 
 
 def test_status_waits_for_the_result(client, upstream, path):
     hold = Hold()
     upstream.plan(path, held(hold))
-    running = operation(request(client, path, meta={'io.counterfoil/wait': 0}))
+    running = operation(request(client, path, meta=NO_WAIT))
     assert running['outcome'] == 'running'
     abandoned, waiting = (client.begin('counterfoil_status', token=running['token'], wait=30) for _ in range(2))
     assert outcome(client.call('counterfoil_cancel', operation=running['id'])) == 'not-cancellable'
@@ -197,7 +206,8 @@ def test_status_waits_for_the_result(client, upstream, path):
 
 
 def test_approval_and_cancellation_stay_in_the_account(gate, client, attach, upstream):
-    kept, dropped = (operation(request(client, '/vip/tickets', body={'title': title})) for title in 'ab')
+    kept, dropped = (operation(request(client, '/vip/tickets', meta=NO_WAIT, body={'title': title}))
+                     for title in 'ab')
     stranger = attach('stranger')
     for tool in ('counterfoil_status', 'counterfoil_cancel'):
         assert outcome(stranger.call(tool, operation=kept['id'])) == 'not-found'
@@ -215,7 +225,7 @@ def test_tenants_do_not_block_each_other(client, upstream, path):
 
 
 def test_undeclared_deny_holds(host, upstream, path):
-    client = host.attach('--upstream', upstream.url, *host.configure(undeclared='deny'))
+    client = host.attach('--upstream', upstream.url, *host.configure(version=2, undeclared='deny'))
     assert outcome(request(client, path)) == 'undeclared' and not request(client, path, 'GET')['isError']
     assert [seen.method for seen in upstream.seen(path)] == ['GET']
 
@@ -224,4 +234,5 @@ def test_escaped_credential_is_masked(client, upstream, path):
     slashes = [r'\u002f', r'\u002F', r'\\u002f', r'\\/', r'\\\/', '%2F']
     body = '["' + '","'.join(SECRET.replace('/', slash) for slash in slashes) + '"]'
     upstream.always(path, answer(200, body=body.encode()))
-    assert request(client, path, 'GET')['structuredContent']['body'] == ['[redacted]'] * len(slashes)
+    masked = request(client, path, 'GET')['structuredContent']['body']
+    assert [each.rstrip('*') for each in masked] == ['[redacted]'] * len(slashes)

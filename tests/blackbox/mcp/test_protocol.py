@@ -42,7 +42,7 @@ def test_bad_messages_are_never_forwarded(host, client):
 
 def test_values_keep_their_bytes_and_escapes_hide_no_write(host, client):
     values = r'"n": 1.50e0,"s":"\u00e9\"}"'
-    line = CALL % (r'{"counterfoil_r\u0065try":"same",%s,"counterfoil_operation":null}' % values).encode()
+    line = CALL % ('{%s}' % values).encode()
     client.send_line(line.replace(b'"method":"tools/', rb'"m\u0065thod":"tools\/') + b'\r')
     assert outcome(client.result('x')) == 'created'
     assert host.received('"arguments":{%s}' % values)
@@ -93,7 +93,7 @@ def test_tasks_and_newer_revisions_are_not_offered(host, client):
 def test_legacy_result_replays_to_a_modern_client(host, client):
     key = {'io.counterfoil/token': 'a'}
     assert 'resultType' not in client.call(meta=key)
-    replay = host.connect().call(meta={**key, **MODERN})
+    replay = host.wrap().call(meta={**key, **MODERN})
     assert (outcome(replay), replay['resultType']) == ('replayed', 'complete')
     assert json.loads(host.received('tools/list')[-1])['params']['_meta'] == MODERN
 
@@ -103,7 +103,7 @@ def test_hung_server_is_bounded_and_stalls_nobody(host, client):
     for id in range(1025):
         client.send(id=id, method='ping', params={'pad': 'x' * 100})
     assert 'Too many' in client.receive(1024)['error']['message']
-    assert outcome(host.connect().call()) == 'created'
+    assert outcome(host.wrap().call()) == 'created'
     assert client.shut_down() == 0
 
 

@@ -3,7 +3,7 @@ import json
 
 import pytest
 
-from harness.mcp import operation, outcome, text, time_out
+from harness.mcp import PER_CONTENT, operation, outcome, text, time_out
 from harness.people import Person
 from harness.rules import op_json
 from harness.waiting import eventually
@@ -19,8 +19,8 @@ ERROR = {'result': {'isError': True, 'content': [{'type': 'text', 'text': 'smtp 
 
 
 def settings(server=None, general=None, **rules):
-    return {'mcp_servers': {'mail': server or {}},
-            'actions': {'mail.send': {'tool': 'mail/write', 'fields': REF, **rules}}, **(general or {})}
+    return {'version': 2, 'undeclared': 'record', 'mcp_servers': {'mail': server or {}},
+            'actions': {'mail.send': {'tool': 'mail/write', 'fields': REF, **PER_CONTENT, **rules}}, **(general or {})}
 
 
 @pytest.fixture
@@ -50,16 +50,15 @@ def stored(host, result):
 
 
 def test_business_key_stops_a_reworded_retry(host, mail):
-    client = mail(unique=UNIQUE)
+    client = mail(unique=UNIQUE, may_differ=['body', 'hold'])
     first = client.begin(ref='a', hold=1)
     eventually(host.effects)
     second = client.begin(ref='a', body='reworded')
     assert outcome(client.call(meta=NO_WAIT, ref='a')) == 'running'
     host.release()
     first, second = client.result(first), client.result(second)
-    assert outcome(second) == 'reused' and second['content'][0] == first['content'][0] and 'isError' not in second
-    again = client.call(ref='a', hold=1, counterfoil_operation=operation(first)['id'], counterfoil_retry='again')
-    assert outcome(again) == 'reused' and 'counterfoil_retry' not in text(again)
+    assert outcome(second) == 'replayed' and second['content'][0] == first['content'][0] and 'isError' not in second
+    assert outcome(client.call(ref='a', hold=1)) == 'replayed'
     assert outcome(client.call(body='no ref')) == 'command-invalid'
     assert outcome(client.call('WRITE', ref='a')) == 'request-malformed'
     assert host.effects() == 1
@@ -67,10 +66,10 @@ def test_business_key_stops_a_reworded_retry(host, mail):
 
 @pytest.mark.slow
 @pytest.mark.parametrize('rules, state, effects', [
-    ({}, 'failed', 2), ({'unique': UNIQUE}, 'unknown', 1), ({'unique': UNIQUE, 'errors': 'final'}, 'failed', 2),
-    ({'unique': UNIQUE, 'failed_when': [{'at': '/content/0/text', 'is': 'smtp timed out'}]}, 'failed', 2)])
+    ({}, 'unknown', 1), ({'errors': 'final'}, 'failed', 2),
+    ({'failed_when': [{'at': '/content/0/text', 'is': 'smtp timed out'}]}, 'failed', 2)])
 def test_error_keeps_the_business_key_unless_it_is_final(host, mail, rules, state, effects):
-    client = mail(**rules)
+    client = mail(unique=UNIQUE, **rules)
     result = client.call(ref='a', reply=ERROR)
     assert operation(result)['state'] == state and 'smtp timed out' in text(result)
     client.call(ref='a')
@@ -78,11 +77,12 @@ def test_error_keeps_the_business_key_unless_it_is_final(host, mail, rules, stat
 
 
 def test_resolved_error_is_not_replayed_as_the_result(host, mail):
-    client = mail(errors='unknown')
+    client = mail()
     id = operation(client.call(ref='a', reply=ERROR))['id']
     assert host.run('op', 'resolve', id, '--happened', '--why', 'seen', '--data', host.gate.data).returncode == 0
     result = client.call(ref='a', reply=ERROR)
-    assert outcome(result) == 'replayed' and 'isError' not in result and 'smtp' not in json.dumps(result)
+    assert operation(result)['problem'] == 'response-not-retained' and 'smtp' not in json.dumps(result)
+    assert host.effects() == 1
 
 
 def test_lock_refuses_a_second_write(host, mail):
@@ -113,19 +113,20 @@ def test_lock_queues_writes_in_order(host, mail):
 def test_budget_limits_spending(host, mail):
     amount = {'amount': {'type': 'money', 'currency': 'EUR', 'required': True}}
     client = mail(general={'actions': {
-        'pay': {'tool': 'mail/typed', 'fields': amount,
+        'pay': {'tool': 'mail/typed', 'fields': amount, **PER_CONTENT,
                 'opens_budget': {'id': '/structuredContent/id', 'amount': 'amount'}},
-        'refund': {'tool': 'mail/write', 'fields': {**REF, **amount}, 'budget': {'of': 'ref', 'amount': 'amount'}}}})
+        'refund': {'tool': 'mail/write', 'fields': {**REF, **amount}, **PER_CONTENT,
+                   'budget': {'of': 'ref', 'amount': 'amount'}}}})
     client.call('typed', amount=100, reply={'result': {'content': [], 'structuredContent': {'id': 'p1'}}})
     assert [outcome(client.call(ref='p1', amount=n)) for n in (60, 50, 40)] == ['created', 'budget-exceeded', 'created']
     assert [each['amount'] for each in calls(host)] == [60, 40]
 
 
 def test_approved_call_waits_for_its_server(host, mail):
-    asked = mail(approval=ALWAYS).call(ref='a', big=2**53 + 1)
+    asked = mail(approval=ALWAYS).call(meta=NO_WAIT, ref='a', big=2**53 + 1)
     id = operation(asked)['id']
     assert outcome(asked) == 'awaiting_approval' and asked['isError'] and 'structuredContent' not in asked
-    assert f':{host.gate.admin_port}/#/approvals/{id}' in text(asked) and f'counterfoil approve {id}' in text(asked)
+    assert f'counterfoil approve {id} --data {host.gate.data}' in text(asked)
     host.gate.kill9()
     host.gate.start()
     assert Person(host.gate).approve(id).status == 200
@@ -139,7 +140,7 @@ def test_approved_call_waits_for_its_server(host, mail):
 
 
 def test_approved_call_never_reaches_the_server_of_another_account(host, mail):
-    asked = mail(approval=ALWAYS).call(ref='a')
+    asked = mail(approval=ALWAYS).call(meta=NO_WAIT, ref='a')
     host.gate.kill9()
     host.gate.start()
     host.env['COUNTERFOIL_KEY'] = host.gate.key('other', 'bot')['key']
@@ -151,15 +152,16 @@ def test_approved_call_never_reaches_the_server_of_another_account(host, mail):
 
 def test_denied_call_never_runs(host, mail):
     client = mail(approval=ALWAYS)
-    Person(host.gate).deny(operation(client.call(ref='a'))['id'])
+    Person(host.gate).deny(operation(client.call(meta=NO_WAIT, ref='a'))['id'])
     results = [client.call(ref='a') for _ in range(2)]
-    assert [outcome(result) for result in results] == ['denied', 'awaiting_approval']
+    assert [outcome(result) for result in results] == ['denied'] * 2
+    assert outcome(client.call(meta=NO_WAIT, ref='b')) == 'awaiting_approval'
     assert 'not today' in text(results[0]) and host.effects() == 0
 
 
 def test_probe_finds_a_write_after_a_crash(host, mail):
     ref = 'a "b" & {ref}=é'
-    client = mail(fields={**REF, 'hold': {'type': 'integer'}},
+    client = mail(unique=UNIQUE, fields={**REF, 'hold': {'type': 'integer'}},
                   probe={**PROBE, 'with': {'find': '{ref}', 'more': {'n': ['{hold}', '#{hold}', 5, None]}}})
     first = client.call(meta=NO_WAIT, ref=ref, hold=1)
     eventually(host.effects)
@@ -168,7 +170,8 @@ def test_probe_finds_a_write_after_a_crash(host, mail):
     client = connect(host)
     eventually(lambda: stored(host, first)['state'] == 'completed')
     result = client.call(ref=ref, hold=1)
-    assert outcome(result) == 'replayed' and 'sent-1' in text(result) and set(result) == {'content', '_meta'}
+    assert outcome(result) == 'replayed' and 'sent-1' in text(result) and not result['isError']
+    assert result['structuredContent'] == {'id': 'sent-1', 'ref': ref}
     assert calls(host, 'look') == [{'find': ref, 'more': {'n': [1, '#1', 5, None]}}] and len(calls(host)) == 1
 
 
@@ -185,7 +188,7 @@ def test_absent_write_is_sent_again_by_a_retry(host, mail, clock):
 
 def test_failing_probe_proves_nothing(host, mail):
     empty = {'result': {'isError': True, 'structuredContent': {'items': []}}}
-    client = mail(errors='unknown', probe={**PROBE, 'with': {'find': '{ref}', 'reply': empty}})
+    client = mail(unique=UNIQUE, probe={**PROBE, 'with': {'find': '{ref}', 'reply': empty}})
     assert [outcome(client.call(ref='a', reply=ERROR)) for _ in range(3)] == ['unknown'] * 3
     assert eventually(lambda: calls(host, 'look')) and len(calls(host)) == 1
 
@@ -195,7 +198,7 @@ def test_failing_probe_proves_nothing(host, mail):
     ({'items': [{'id': 'theirs', 'topic': 'b'}]}, 'ref')])
 def test_probe_needs_evidence(host, mail, content, field):
     reply = {'result': {'content': [], 'structuredContent': content}}
-    client = mail(errors='unknown', probe={**PROBE, 'with': {'find': '{ref}', 'reply': reply}})
+    client = mail(unique=UNIQUE, probe={**PROBE, 'with': {'find': '{ref}', 'reply': reply}})
     results = [client.call(ref='a', reply=ERROR) for _ in range(3)]
     assert [outcome(result) for result in results] == ['unknown'] * 3 and len(calls(host)) == 1
     assert op_json(host.gate, 'probe', operation(results[0])['id'])['field'] == field
@@ -209,27 +212,23 @@ def test_lookup_finds_what_another_tool_made(host, mail):
     assert outcome(client.call(ref='b')) == 'created' and calls(host) == [{'ref': 'b'}]
 
 
-def test_server_settings(host, mail):
-    client = mail(server={'read': ['search_*', 'write'], 'annotations': 'ignore', 'repeat_window': '0s'},
-                  repeat_window='1h')
-    assert '_meta' not in client.call('search_mail')
-    assert [outcome(client.call('look')) for _ in range(2)] == ['created', 'created']
-    assert [outcome(client.call(ref='a')) for _ in range(2)] == ['created', 'possible-repeat']
+def test_a_wrapper_needs_the_name_of_its_server(host, mail):
+    mail()
     for name in ((), ('--name', 'mial')):
         assert host.connect('--data', host.gate.data, *name).wait_exit() == 2
 
 
 def test_server_timeout(host, mail, clock):
     client = mail(clock.env, server={'timeout': '1s'})
-    assert outcome(time_out(host, clock, client, 'typed', hold=1)) == 'unknown'
+    assert outcome(time_out(host, clock, client, ref='a', hold=1)) == 'unknown'
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('undeclared, effects', [('deny', 0), ('protect', 1), ('pass', 2)])
+@pytest.mark.parametrize('undeclared, effects', [('deny', 0), ('keyed', 1), ('record', 2), ('pass', 2)])
 def test_undeclared_applies_to_other_tools(host, mail, undeclared, effects):
     client = mail(general={'undeclared': undeclared})
     for tool in ('write', 'typed') * 2:
-        client.call(tool, ref='a')
+        client.call(tool, {'io.counterfoil/token': tool}, ref='a')
     assert (len(calls(host)), len(calls(host, 'typed'))) == (1, effects)
 
 

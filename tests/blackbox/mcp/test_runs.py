@@ -23,7 +23,7 @@ def runs(host):
 
 
 def test_operator_sees_which_run_sent_each_request(host):
-    first, second = (host.connect('--name', 'mail') for _ in range(2))
+    first, second = (host.wrap() for _ in range(2))
     first.request('initialize', protocolVersion='2025-11-25', clientInfo={'name': 'planner', 'version': '1.2'})
     shared, own = (operation(first.call(n=n))['id'] for n in (1, 2))
     second.call(meta={CLIENT: {'name': 'worker'}}, n=1)

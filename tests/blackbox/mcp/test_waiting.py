@@ -8,14 +8,14 @@ from harness import mcp_steps
 from harness.mcp import operation, outcome
 from harness.waiting import WAIT_SECONDS, eventually
 
+from .approvals import APPROVED, NO_WAIT, approve
+
 WAIT = 3
-NO_WAIT = {'io.counterfoil/wait': 0}
-WITH_ACTION = {'mcp_servers': {'steps': {}}, 'actions': {'steps.write': {'tool': 'steps/write'}}}
 
 
 def connect(host, **settings):
-    options = host.configure(**settings)
-    client = host.attach(*options, '--name', 'steps', '--wrap', '--', sys.executable, '-IS', mcp_steps.__file__,
+    options = host.declare(limits={'drain_timeout': '0s'}, **settings)  # a stopped write never gets a response
+    client = host.attach(*options, '--name', 'mail', '--wrap', '--', sys.executable, '-IS', mcp_steps.__file__,
                          host.home)
     client.request('initialize', protocolVersion='2025-11-25', capabilities={})
     client.send(method='notifications/initialized')
@@ -40,13 +40,6 @@ def follow_progress(clock, client, token, seconds):
         assert all(message.get('method') == 'notifications/progress' for message in client.unclaimed)
         client.unclaimed.clear()
         read_progress(client, token)
-
-
-def approve(host, result):
-    id = operation(result)['id']
-    fingerprint = json.loads(host.run('op', 'show', id, '--json', '--data', host.data).stdout)['fingerprint']
-    approved = host.run('approve', id, '--yes', '--fingerprint', fingerprint, '--data', host.data)
-    assert approved.returncode == 0, approved.stderr
 
 
 def cancel(client, id, reason):
@@ -95,15 +88,13 @@ def test_a_token_that_is_used_again_gets_only_its_own_progress(host):
 
 
 def test_an_approved_write_reports_progress(host):
-    actions = {'steps.write': {'tool': 'steps/write', 'approval': {'when': 'always'}}}
-    client = connect(host, mcp_servers={'steps': {}}, actions=actions)
-    approve(host, client.call())
+    client = connect(host, action=APPROVED)
+    approve(host, operation(client.call(meta=NO_WAIT))['id'])
     eventually(host.effects)
     fetch = client.begin(meta={'progressToken': 'mine'})
     read_progress(client, 'mine')
     host.release()
-    notices = json.dumps(client.result(fetch)['content'])
-    assert 'approved and run' in notices and 'not run' not in notices and host.effects() == 1
+    assert client.result(fetch)['content'] == [{'type': 'text', 'text': 'done'}] and host.effects() == 1
 
 
 def test_an_open_question_suspends_the_wait(host, clock):
@@ -151,23 +142,26 @@ def test_other_cancellations_let_the_write_finish(host, reason):
     assert (outcome(client.call()), host.effects(), host.received('cancelled')) == ('replayed', 1, [])
 
 
-def test_a_stopped_write_is_neither_repeated_nor_left_to_an_operator(host):
-    client = connect(host)
-    assert outcome(client.call(meta=NO_WAIT)) == 'running'
-    follow_up = client.begin(meta={'progressToken': 1})
-    assert outcome(client.call(meta={'io.counterfoil/wait': 0.1})) == 'running'
-    cancel(client, follow_up, 'User pressed Stop')
+def test_a_stopped_write_is_not_repeated(host, clock):
+    """The server sends no response, so the write runs until its timeout, and is then unknown."""
+    host.use(clock)
+    client = connect(host, mcp={'timeout': '5s'})
+    with clock.paused():
+        assert outcome(client.call(meta={'progressToken': 'first', **NO_WAIT})) == 'running'
+        follow_up = client.begin(meta={'progressToken': 1})
+        read_progress(client, 1)
+        cancel(client, follow_up, 'User pressed Stop')
+        eventually((host.home / 'stopped').exists)
+        assert outcome(client.call(meta=NO_WAIT)) == 'running'
+        clock.advance(5)
     retry = client.call()
-    assert retry['isError'] and operation(retry)['state'] == 'failed' and 'user stopped' in json.dumps(retry)
+    assert retry['isError'] and outcome(retry) == 'unknown'
     assert host.effects() == 1 and not (host.home / 'finished').exists()
-    host.release()
-    again = client.call(counterfoil_operation=operation(retry)['id'], counterfoil_retry='again')
-    assert (outcome(again), host.effects()) == ('created', 2)
 
 
 def test_the_result_of_a_server_that_ignores_the_stop_is_kept(host, clock):
     host.use(clock)
-    client = connect(host, **WITH_ACTION)
+    client = connect(host)
     first = client.begin(stubborn=1)
     eventually(host.effects)
     cancel(client, first, 'User pressed Stop')
@@ -203,8 +197,8 @@ def test_a_write_that_is_stopped_at_once_is_not_sent(host):
     assert (outcome(client.call()), host.effects()) == ('created', 1)
 
 
-@pytest.mark.parametrize('settings', [{}, WITH_ACTION])
-@pytest.mark.parametrize('meta', [{}, {'io.counterfoil/token': 'k'}])
+@pytest.mark.parametrize('settings, meta', [({}, {}), ({}, {'io.counterfoil/token': 'k'}),
+                                            ({'action': {}}, {'io.counterfoil/token': 'k'})])
 def test_a_call_runs_after_the_sign_in_error(host, settings, meta):
     client = connect(host, **settings)
     for _ in 'ab':
@@ -217,11 +211,10 @@ def test_a_call_runs_after_the_sign_in_error(host, settings, meta):
 
 @pytest.mark.slow
 def test_an_approved_write_passes_on_the_sign_in_error(host):
-    actions = {'steps.write': {'tool': 'steps/write', 'approval': {'when': 'always'}}}
-    client = connect(host, mcp_servers={'steps': {}}, actions=actions)
-    approve(host, client.call(sign_in=1))
+    client = connect(host, action=APPROVED)
+    approve(host, operation(client.call(meta=NO_WAIT, sign_in=1))['id'])
     eventually(host.effects)
-    assert client.receive(client.begin(sign_in=1))['error'] == mcp_steps.SIGN_IN
+    assert eventually(lambda: client.receive(client.begin(meta=NO_WAIT, sign_in=1)).get('error')) == mcp_steps.SIGN_IN
     host.release()
     eventually((host.home / 'finished').exists)
     assert operation(client.call(sign_in=1))['state'] == 'completed'

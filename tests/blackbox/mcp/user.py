@@ -38,6 +38,11 @@ class User:
     def init(self, *arguments, **options):
         return self.run('mcp', 'init', '--yes', *arguments, **options)
 
+    def install(self, *arguments, **options):
+        """With a file under which every server counts as protected."""
+        rules = write(self.home / 'deny.yaml', 'version: 2\nundeclared: deny\n')
+        return self.run('mcp', 'install', '--config', rules, *arguments, **options)
+
     def answer(self, answers, *arguments, **options):
         """Runs mcp init in a terminal that has these answers waiting."""
         keyboard, terminal = pty.openpty()

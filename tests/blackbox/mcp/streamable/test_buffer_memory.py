@@ -17,7 +17,7 @@ BUDGET, LARGE = 2 << 20, 300_000
 def attach(site, clock):
     site.use(clock)
     site.start(limits={'memory': '2MiB'}, child={'command': [sys.executable, '-IS', str(SERVER), str(site.home)]})
-    return lambda: site.connect('--data', site.data)
+    return lambda: site.connect('--data', site.data, '--name', 'child')
 
 
 @contextlib.contextmanager

@@ -14,7 +14,10 @@ def test_results_are_masked_before_they_are_stored(site):
     keyed = {'headers': {'Idempotency-Key': 'one'}, 'env': list(ENV)}
     results = [site.client().call('look', env=list(ENV)), site.client().call(**keyed)]
     site.gate.stop()
-    results.append(site.start().client().call(**keyed))  # this gateway has nothing to mask
+    site.start(child={'env': ENV})
+    for name in 'key', 'longer':
+        site.set_secret(name, f'another-{name}')  # this gateway has nothing to mask in that result
+    results.append(site.client().call(**keyed))
     assert outcome(results[-1]) == 'replayed'
     assert [result['structuredContent']['env'] for result in results] == [['[redacted]'] * 2] * 3
 

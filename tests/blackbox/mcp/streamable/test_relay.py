@@ -26,8 +26,9 @@ def respond_with(site, status, pieces=(), **headers):
     site.remote.RequestHandlerClass = Handler
 
 
-def start_steps(site, **settings):
-    return site.start(child={'command': [sys.executable, '-IS', mcp_steps.__file__, str(site.home)]}, **settings)
+def start_steps(site):
+    return site.start(child={'command': [sys.executable, '-IS', mcp_steps.__file__, str(site.home)]},
+                      limits={'drain_timeout': '0s'})  # a stopped write never gets a response
 
 
 def test_a_bare_403_may_follow_the_effect(site):
@@ -97,4 +98,4 @@ def test_a_stop_reaches_a_remote_server(site):
     [cancellation] = eventually(lambda: site.received('cancelled'))
     assert json.loads(cancellation)['params']['requestId'] == json.loads(site.received('tools/call')[0])['id']
     assert pending.next() is None
-    assert 'user stopped' in json.dumps(client.call(hold=1)) and site.effects() == 1
+    assert (outcome(client.call(meta={'io.counterfoil/wait': 0}, hold=1)), site.effects()) == ('running', 1)

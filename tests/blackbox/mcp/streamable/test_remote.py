@@ -86,10 +86,10 @@ def test_an_echoed_credential_is_masked(site):
     for tool in ('look', 'write'):
         fault(200, 'text/event-stream', event,
               result={'content': [], 'structuredContent': {'sent': '"9876543210\\', 'number': 19876543210}})
-        assert client.call(tool)['structuredContent'] == {'sent': '"[redacted]\\', 'number': 19876543210}
+        assert client.call(tool)['structuredContent'] == {'sent': '"9999999999\\', 'number': 19999999999}
         fault(400, 'application/json', json.dumps, error={'code': -32000, 'message': 'bad key 9876543210'})
-        assert 'bad key [redacted]' in json.dumps(client.begin(tool, n=2).next())
-    assert '[redacted]' in json.dumps(client.call())
+        assert 'bad key 9999999999' in json.dumps(client.begin(tool, n=2).next())
+    assert '9999999999' in json.dumps(client.call())
 
 
 @pytest.mark.slow

@@ -6,6 +6,8 @@ from harness.mcp_http import LEGACY, MODERN, HttpClient
 from harness.people import on_terminal
 from harness.waiting import eventually
 
+from ..approvals import APPROVED, NO_WAIT
+
 
 def test_own_tools_need_no_session_and_share_operations_with_http(site, upstream, path):
     site.start(upstreams={'default': {'url': upstream.url}}, mcp_servers={},
@@ -24,9 +26,9 @@ def test_own_tools_need_no_session_and_share_operations_with_http(site, upstream
 @pytest.mark.parametrize('server, is_modern_only', [('child', False), ('remote', False), ('remote', True)])
 def test_an_approved_write_starts_its_server(site, server, is_modern_only):
     site.remote.is_modern_only = is_modern_only
-    client = site.start(actions={'send': {'tool': f'{server}/write', 'approval': {'when': 'always'}}}).client(server)
+    client = site.start(actions={'send': {'tool': f'{server}/write', **APPROVED}}).client(server)
     headers = {'Mcp-Param-Key': '=?base64?w6k=?='}
-    asked = client.call(headers=headers, key='é')
+    asked = client.call(meta=NO_WAIT, headers=headers, key='é')
     assert outcome(asked) == 'awaiting_approval' and site.effects() == 0
     site.gate.stop()
     site.gate.restart()
@@ -46,3 +48,13 @@ def test_a_remote_server_is_not_proxied_as_plain_http(site):
     call = {'jsonrpc': '2.0', 'id': 1, 'method': 'tools/call', 'params': {'name': 'write'}}
     assert site.gate.post('/', 'k', json=call).status == 404 and not site.remote.requests
     assert outcome(site.client('remote').call()) == 'created'
+
+
+def test_a_business_key_can_stay_within_its_account(site, server):
+    """Other tools are recorded on each call."""
+    site.start(actions={'pay': {'tool': f'{server}/write', 'unique': {'by': ['n'], 'scope': 'account'}}})
+    results = [site.client(server, MODERN, user).call(n=1) for user in ('ann', 'ann', 'bob')]
+    assert list(map(outcome, results)) == ['created', 'replayed', 'created'] and site.effects() == 2
+    client = site.client(server)
+    assert client.call('unnamed') and client.call('unnamed') and site.effects() == 4
+    eventually(lambda: len(site.operations()) == 4)

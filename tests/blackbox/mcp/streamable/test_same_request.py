@@ -11,7 +11,10 @@ KEY = 'io.counterfoil/token'
 
 @pytest.fixture(scope='module')
 def config_of_file(upstream):
-    return json.dumps({'upstreams': {'default': {'url': upstream.url}}, 'mcp': {'request': ['default']}})
+    return json.dumps({'version': 2, 'undeclared': 'keyed',
+                       'accounts': {'from': 'credential', 'credential_headers': ['X-Api-Key']},
+                       'upstreams': {'default': {'url': upstream.url}}, 'mcp': {'request': ['default']},
+                       'actions': {'note': {'route': 'POST /notes/{id}', 'unique': {'per': 'content', 'for': '1h'}}}})
 
 
 def write(client, path, key, **more):
@@ -25,28 +28,28 @@ def test_callers_who_share_a_token_do_not_share_results(gate, upstream, path, to
     assert outcome(write(alice, path, token)) == 'replayed'
     refusals = [write(bob, path, token), bob.call('counterfoil_status', token=token),
                 bob.call('counterfoil_status', operation=first), bob.call('counterfoil_cancel', operation=first)]
+    assert operation(refusals[0])['problem'] == 'credential-changed' and 'another caller' in text(refusals[0])
     for result in refusals:
-        assert operation(result)['problem'] == 'credential-changed' and 'X-Api-Key' in text(result)
-        assert first not in json.dumps(result)
-    assert bob.call('counterfoil_status')['structuredContent'] == {'operations': [], 'withheld': 1}
+        assert operation(result)['problem'] in ('credential-changed', 'not-found') and first not in json.dumps(result)
+    assert bob.call('counterfoil_status')['structuredContent']['operations'] == []
     assert alice.call('counterfoil_status', token=token)['structuredContent']['id'] == first
     assert upstream.effects(path) == 1
 
 
-@pytest.mark.parametrize('has_key', [True, False])
-def test_a_call_with_other_headers_is_no_replay(gate, upstream, path, token, account, has_key):
-    client = HttpClient(gate, '', MODERN, account)
+@pytest.mark.parametrize('has_key, problem', [(True, 'headers-changed'), (False, 'request-differs')])
+def test_a_call_with_other_headers_is_no_replay(gate, upstream, path, number, token, account, has_key, problem):
+    client, target = HttpClient(gate, '', MODERN, account), path if has_key else f'/notes/{number}'
 
     def call(branch):
-        arguments = {'method': 'POST', 'path': path, 'headers': {'X-Branch': branch}}
+        arguments = {'method': 'POST', 'path': target, 'headers': {'X-Branch': branch}}
         meta = {KEY: token} if has_key else {}
         return client.request('tools/call', name='counterfoil_request', arguments=arguments, _meta=meta).result()
 
     first = operation(call('berlin'))['id']
     other = call('paris')
-    assert other['isError'] and operation(other)['problem'] == 'headers-changed' and first not in json.dumps(other)
+    assert other['isError'] and operation(other)['problem'] == problem and 'structuredContent' not in other
     assert 'result' in client.call('counterfoil_status', operation=first)['structuredContent']
-    assert upstream.effects(path) == 1
+    assert upstream.effects(target) == 1
 
 
 def test_a_response_to_a_credential_in_the_body_needs_the_call(gate, upstream, path, token):

@@ -11,7 +11,7 @@ import jsonschema
 import pytest
 
 from harness.gate import ROOT
-from harness.mcp import operation, outcome
+from harness.mcp import PER_CONTENT, operation, outcome
 from harness.mcp_http import MODERN, VERSIONS
 from harness.mcp_peer import PREFIX
 
@@ -36,7 +36,8 @@ def test_messages_are_valid(site, upstream, version):
     check = validator(version)
     site.start(upstreams={'default': {'url': upstream.url}}, mcp_servers={'child': {'command': site.command}},
                mcp={'request': ['default']},
-               actions={'things.create': {'route': 'POST /things', 'fields': {'n': {'type': 'integer'}}}})
+               actions={'things.create': {'route': 'POST /things', 'fields': {'n': {'type': 'integer'}}, **PER_CONTENT},
+                        'send': {'tool': 'child/write', **PER_CONTENT}})
     wrapped, own = site.client('child', version), site.client('', version)
 
     def result(exchange, name='CallToolResult'):

@@ -4,10 +4,11 @@ import pytest
 from harness.mcp import operation, outcome, text
 from harness.waiting import eventually
 
+from ..approvals import APPROVED, NO_WAIT
+
 MIB = 1 << 20
 LARGEST = 32 * MIB - 4096
 SIZES = [3 * MIB // 2, pytest.param(LARGEST, marks=pytest.mark.slow)]
-NO_WAIT = {'io.counterfoil/wait': 0}
 
 
 def connect(site, transport, **settings):
@@ -30,11 +31,12 @@ def test_a_large_write_runs_once(site, transport, size):
 @pytest.mark.slow
 @pytest.mark.parametrize('size', SIZES)
 def test_the_retry_of_a_running_large_write_is_recognised(site, size):
-    client = connect(site, 'stdio')
+    client = connect(site, 'stdio', limits={'memory': '512MiB'})  # the default has no room for the largest twice
     content = '\n' + 'x' * size
     first = client.call(meta=NO_WAIT, hold=1, content=content)
     eventually(site.effects)
-    assert operation(client.call(meta=NO_WAIT, hold=1, content=content)) == operation(first)
+    retry = client.call(meta=NO_WAIT, hold=1, content=content)
+    assert (outcome(retry), operation(retry)['id']) == ('running', operation(first)['id'])
     site.release()
     assert (outcome(client.call(hold=1, content=content)), site.effects()) == ('replayed', 1)
 
@@ -53,10 +55,10 @@ def test_large_writes_stay_within_the_budget(site):
 @pytest.mark.slow
 @pytest.mark.parametrize('size', SIZES)
 def test_a_large_write_can_be_approved(site, size):
-    actions = {'files.write': {'tool': 'child/write', 'approval': {'when': 'always'}}}
+    actions = {'files.write': {'tool': 'child/write', **APPROVED}}
     client = connect(site, 'stdio', actions=actions)
     content = '\n' + 'x' * size
-    id = operation(client.call(content=content))['id']
+    id = operation(client.call(meta=NO_WAIT, content=content))['id']
     fingerprint = site.gate.operator(f'/api/operations/{id}').json()['fingerprint']
     approved = site.run('approve', id, '--yes', '--fingerprint', fingerprint, '--data', site.data)
     assert approved.returncode == 0, approved.stderr

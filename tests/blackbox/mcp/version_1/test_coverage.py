@@ -6,8 +6,6 @@ from ..test_coverage import UNIQUE, declare, run, write_entries
 
 def test_install_without_a_file_advises_init(host: Host) -> None:
     file = write_entries(host, mail={'command': 'x'})
-    missing = run(host, 'mcp', 'install', '--config', 'my rules.yaml', file, status=2).stderr
-    assert "counterfoil mcp init --output 'my rules.yaml'" in missing and '--wrap' not in file.read_text()
     said = run(host, 'mcp', 'install', file).stdout
     assert '1 server follows version 1' in said and 'counterfoil mcp init' in said
     declare(host, {'mail/send': UNIQUE})

@@ -4,7 +4,7 @@ import re
 import pytest
 
 from .. import test_install
-from ..test_install import servers, wrapped, write, write_servers
+from ..test_install import servers, write, write_servers
 
 home, mcp = test_install.home, test_install.mcp
 
@@ -38,7 +38,8 @@ def test_the_filter_names_the_tool_that_the_server_offers(mcp, home, host):
 def test_entry_keeps_its_only_option_until_it_is_unwrapped(mcp, home):
     """A user adds the option by hand."""
     entry = {'command': 'x', 'args': ['y']}
-    file = write_servers(home, a=wrapped(entry, 'a', '--only', 'pay by id'))
+    file = write_servers(home, a={'command': 'counterfoil', 'args': [
+        'mcp', '--name', 'a', '--only', 'pay by id', '--installed', '--wrap', '--', 'x', 'y']})
     mcp('install', '--approve', 'wipe', file)
     assert {'--only', 'pay by id', 'wipe'} <= set(servers(file)['a']['args'])
     mcp('uninstall', file)
