@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "net/activation.h"
+#include "net/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,6 +23,7 @@
 enum {
 	LISTEN_BACKLOG = 1024,
 	ACCEPTS_PER_TURN = 64, /* so that a flood cannot keep the loop from other work */
+	FILES_PER_ACCEPT = 128,
 };
 
 static void write_date(struct server *server)
@@ -46,9 +48,11 @@ static void accept_up_to(struct server *server, int max)
 	}
 }
 
+/* A connection cannot be displaced before it is read, so one turn must not fill all places. */
 static void on_connection(uv_poll_t *poll, int status, int events)
 {
-	accept_up_to(list_entry(poll, struct server, listener_poll), ACCEPTS_PER_TURN);
+	accept_up_to(list_entry(poll, struct server, listener_poll),
+		     (int)files_share(FILES_PER_ACCEPT, ACCEPTS_PER_TURN));
 }
 
 static void sweep_server(struct loop_sweeper *sweeper, int64_t now_ms)

@@ -1,6 +1,7 @@
 """At its limit of open files, the gateway sheds connections and keeps working."""
 import base64
 import contextlib
+import functools
 import json
 import re
 import resource
@@ -114,8 +115,8 @@ def test_writes_to_slow_upstreams_are_made_once(start_gate, stack, files, thread
     assert is_healthy(gate)
     hold.release()
     assert {status_of(sock) for sock in socks} <= {201, 0}
-    gate.wait_gauge('requests_open', 0)
-    assert {ask(gate.port, request) for request in requests} == {201}
+    # Retries are shed until the abandoned writes have ended.
+    assert {eventually(functools.partial(ask, gate.port, request)) for request in requests} == {201}
     assert sum(upstream.effects() for upstream in upstreams) == len(requests)
     assert not [line for line in gate.log if '"error"' in line or 'unknown' in line]
 
