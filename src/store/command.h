@@ -390,8 +390,9 @@ struct store_list {
 	bool with_oldest;
 	struct store_live_keys *live_keys; /* or NULL */
 	bool is_past; /* approvals, in and out: the page starts among the decided ones */
-	/* For operators: only id, state, action, upstream and answer are filled. The page ends
-	 * early after STORE_PAGE_BYTES, and a damaged response counts as not kept. */
+	/* For operators: only id, state, action, upstream, path, origin.flags and answer are
+	 * filled. The page ends early after STORE_PAGE_BYTES, and a damaged response counts as not
+	 * kept. */
 	bool with_responses;
 	void *progress; /* the engine's, between two slices of a search; otherwise NULL */
 

@@ -170,8 +170,8 @@ static int add_operations(struct pg_ledger *pg, struct store_command *command,
 
 /* $1 keys; $2 bytes after which the page ends. Large responses are in a table of their own. */
 static const char responses_sql[] =
-	"SELECT op, random, state, action, upstream, status, is_kept, is_sealed,"
-	" coalesce(a.headers, o.headers), coalesce(a.body, o.body)"
+	"SELECT op, random, state, action, upstream, path, origin_flags, status, is_kept,"
+	" is_sealed, coalesce(a.headers, o.headers), coalesce(a.body, o.body)"
 	" FROM (SELECT *, sum(overflow_bytes) OVER (ORDER BY op DESC) AS total"
 	"  FROM counterfoil.operation WHERE op = ANY($1)) o"
 	" LEFT JOIN LATERAL (SELECT headers, body FROM counterfoil.answer"
@@ -197,9 +197,9 @@ static int add_responses(struct pg_ledger *pg, struct store_command *command,
 
 		r = pg_read(db->rows, i, command->mem,
 			    PG_VALUES(PG_ID(row.id), PG(row.state), PG(row.action),
-				      PG(row.upstream), PG(row.answer.status),
-				      PG(row.answer.is_kept), PG(is_sealed), PG(row.answer.headers),
-				      PG(row.answer.body)));
+				      PG(row.upstream), PG(row.path), PG(row.origin.flags),
+				      PG(row.answer.status), PG(row.answer.is_kept), PG(is_sealed),
+				      PG(row.answer.headers), PG(row.answer.body)));
 		if (r == 0)
 			r = ledger_list_response(&pg->base, command, &row, is_sealed);
 		if (count < hit_count) {
