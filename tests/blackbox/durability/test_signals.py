@@ -8,7 +8,7 @@ import time
 import pytest
 
 from harness.client import Closed
-from harness.gate import BINARY, config
+from harness.gate import BINARY, config, config_file
 from harness.rules import needed, ruled, said
 from harness.upstream import Hold, answer, drop, hang, held
 from harness.waiting import WAIT_SECONDS, eventually
@@ -258,7 +258,7 @@ def test_signals_count_from_the_first_line_on(tmp_path, upstream):
     # Shows that whoever has read where the gate is can also tell it to end, and gets an orderly end.
     for n in range(20):
         gate = subprocess.Popen(
-            [BINARY, 'serve', '--upstream', upstream.url, '--listen', '127.0.0.1:0',
+            [BINARY, 'serve', '--config', config_file(tmp_path, upstream), '--listen', '127.0.0.1:0',
              '--admin', '127.0.0.1:0', '--data', tmp_path / 'data'],
             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, stdin=subprocess.DEVNULL)
         assert b'gate on' in gate.stdout.readline()
