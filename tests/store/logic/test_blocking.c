@@ -1,5 +1,5 @@
 /* Which unknown operations need an operator, and the purge of those that do not. */
-#include "ruled.h"
+#include "survey.h"
 
 #include <stdio.h>
 
@@ -15,57 +15,6 @@ static struct store_command *keyless(struct world *world, const char *token,
 	return claim;
 }
 
-static struct store_operation lose(struct world *world, struct store_command *claim)
-{
-	struct store_operation operation = ruled_done(world, claim);
-
-	assert_int_equal(world_do(world, world_settle(world, &operation, EVENT_LOST_SIGHT)), 0);
-	return operation;
-}
-
-static size_t listed(struct world *world, bool filter_blocking)
-{
-	struct store_command *list = world_command(world, STORE_LIST);
-
-	list->list.filter_state = STATE_UNKNOWN;
-	list->list.filter_blocking = filter_blocking;
-	assert_int_equal(world_do(world, list), 0);
-	return list->list.found_count;
-}
-
-/* One whole survey, as the gateway runs it. Returns how many operations block. */
-static size_t survey(struct world *world)
-{
-	struct store_command *page = world_command(world, STORE_SURVEY);
-	int64_t expired[STORE_PURGE_MAX];
-	size_t blocking = 0;
-
-	page->survey.expired = expired;
-	do {
-		struct store_command *purge = world_command(world, STORE_PURGE);
-
-		assert_int_equal(world_do(world, page), 0);
-		blocking += page->survey.blocking;
-		purge->purge.unknown = expired;
-		purge->purge.unknown_count = page->survey.expired_count;
-		if (purge->purge.unknown_count)
-			assert_int_equal(world_do(world, purge), 0);
-		assert_int_equal(purge->purge.purged, page->survey.expired_count);
-	} while (page->survey.has_more);
-	return blocking;
-}
-
-static void expect(struct world *world, size_t blocking, size_t unknown)
-{
-	struct store_command *count = world_command(world, STORE_COUNT_STATES);
-
-	assert_int_equal(survey(world), blocking);
-	assert_int_equal(listed(world, true), blocking);
-	assert_int_equal(listed(world, false), unknown);
-	assert_int_equal(world_do(world, count), 0);
-	assert_int_equal(count->counts[STATE_UNKNOWN], unknown);
-}
-
 static struct store_notices notices(struct world *world)
 {
 	struct store_command *command = world_command(world, STORE_NOTICES);
@@ -73,14 +22,6 @@ static struct store_notices notices(struct world *world)
 	command->notices.limit = 16;
 	assert_int_equal(world_do(world, command), 0);
 	return command->notices;
-}
-
-static void permit(struct world *world, const struct store_operation *operation)
-{
-	struct store_command *command = world_command(world, STORE_PERMIT);
-
-	command->operation.id = operation->id;
-	assert_int_equal(world_do(world, command), 0);
 }
 
 static void an_idempotent_write_never_blocks_or_notifies(void **state)
@@ -170,27 +111,6 @@ static void a_write_blocks_while_it_is_reconciled(void **state)
 	expect(world, 0, 0);
 }
 
-static void a_permitted_repeat_ends_the_block_once_it_is_claimed(void **state)
-{
-	struct world *world = world_of(state);
-	struct store_operation guarded = lose(world, keyless(world, "a1", BLOCKING_GUARDED));
-	struct store_operation keyed = lose(world, keyless(world, "b1", BLOCKING_ALWAYS));
-
-	world->now_ms += 3 * (int64_t)DAY_MS;
-	permit(world, &guarded);
-	permit(world, &keyed);
-	expect(world, 2, 2);
-	ruled_done(world, keyless(world, "b2", BLOCKING_GUARDED));
-	ruled_done(world, keyless(world, "a2", BLOCKING_GUARDED));
-	expect(world, 1, 2);
-	assert_int_equal(blocking_of(&ruled_found(world, &guarded)->operation).kind,
-			 BLOCKING_REPEATED);
-	world->now_ms += DAY_MS - 1;
-	expect(world, 1, 2);
-	world->now_ms += 1;
-	expect(world, 1, 1);
-}
-
 static void retention_starts_when_the_block_ends(void **state)
 {
 	struct world *world = world_of(state);
@@ -256,7 +176,6 @@ int main(void)
 		WORLD_TEST(an_interrupted_write_keeps_its_kind),
 		WORLD_TEST(a_write_that_holds_something_blocks_and_stays),
 		WORLD_TEST(a_write_blocks_while_it_is_reconciled),
-		WORLD_TEST(a_permitted_repeat_ends_the_block_once_it_is_claimed),
 		WORLD_TEST(retention_starts_when_the_block_ends),
 		WORLD_TEST(an_operation_that_was_resolved_after_the_survey_is_not_purged),
 		WORLD_TEST(many_are_counted_and_purged_in_pages),

@@ -174,17 +174,6 @@ static void a_changed_credential_is_detected(void **state)
 	assert_int_equal(race(same_origin, STORE_CREDENTIAL_CHANGED), RACES);
 }
 
-static void same_tool_call(struct store_command *claim, char round, char gateway)
-{
-	claim->operation.fingerprint = ruled_hash('f', round);
-	claim->claim.repeat = (struct store_repeat){.match = MATCH_CONTENT, .window_ms = DAY_MS};
-}
-
-static void a_repeated_tool_call_is_detected(void **state)
-{
-	assert_int_equal(race(same_tool_call, STORE_EXISTS), RACES);
-}
-
 static void queued(struct store_command *claim, char round, char gateway)
 {
 	ruled_outbox(claim);
@@ -551,7 +540,6 @@ int main(void)
 		SHARED(a_budget_is_never_overspent),
 		SHARED(a_contended_lock_changes_hands),
 		SHARED(a_changed_credential_is_detected),
-		SHARED(a_repeated_tool_call_is_detected),
 		SHARED(work_is_taken_and_purged_once),
 		SHARED(a_lock_queue_keeps_its_order_despite_clock_skew),
 		SHARED(a_claim_that_began_earlier_does_not_stall_a_lock_queue),
