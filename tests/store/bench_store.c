@@ -10,6 +10,7 @@
  */
 #include "base/env.h"
 #include "gate/view/search_terms.h"
+#include "store/declared.h"
 #include "store/store.h"
 
 #include <pthread.h>
@@ -26,7 +27,9 @@ struct flight {
 	struct store_command command;
 	struct arena mem;
 	char token[40], account[40], reference[40];
-	int64_t term;
+	int64_t terms[2];
+	struct store_declared declared;
+	struct declared_lookup lookups[2];
 };
 
 struct bench {
@@ -65,6 +68,18 @@ static void hash_number(char kind, uint64_t number, struct hash *out_hash)
 	hash_bytes(text, strlen(text), out_hash);
 }
 
+static void add_business_key(struct flight *flight, uint64_t number)
+{
+	struct store_claim *claim = &flight->command.claim;
+
+	claim->rules.has_unique = true;
+	hash_number('u', number, &claim->rules.unique);
+	flight->lookups[0] = (struct declared_lookup){LOOKUP_BUSINESS_KEY, claim->rules.unique};
+	flight->lookups[1] = (struct declared_lookup){LOOKUP_IDEMPOTENCY_KEY};
+	flight->declared = (struct store_declared){flight->lookups, 2, str_from(flight->token)};
+	claim->declared = &flight->declared;
+}
+
 static void add_rules(struct bench *bench, struct flight *flight)
 {
 	struct rule_facts *rules = &flight->command.claim.rules;
@@ -76,8 +91,8 @@ static void add_rules(struct bench *bench, struct flight *flight)
 	}
 	if (!bench->has_rules)
 		return;
-	rules->has_unique = rules->has_lock = rules->has_budget = true;
-	hash_number('u', bench->number, &rules->unique);
+	add_business_key(flight, bench->number);
+	rules->has_lock = rules->has_budget = true;
 	rules->unique_ms = 86400000;
 	hash_number('l', bench->number, &rules->lock);
 	rules->lock_name = str_from(flight->token);
@@ -90,22 +105,19 @@ static void make_invoice(const struct bench *bench, struct flight *flight,
 			 unsigned long long number)
 {
 	struct store_command *command = &flight->command;
-	struct business_key key = {.action = STR("invoices.pay"), .count = 1};
-	struct hash hashes[2];
+	struct str invoice = arena_printf(&flight->mem, "invoice-%llu", number);
 
 	snprintf(flight->account, sizeof(flight->account), "customer-%llu", number);
 	snprintf(flight->reference, sizeof(flight->reference), "charge-%llu", number);
-	key.parts[0] = arena_printf(&flight->mem, "invoice-%llu", number);
 	command->operation.account = str_from(flight->account);
-	command->operation.action = key.action;
-	command->claim.rules.has_unique =
-		business_key_hashes(&key, command->operation.account, hashes) == 0;
-	command->claim.rules.unique = hashes[0];
+	command->operation.action = STR("invoices.pay");
+	add_business_key(flight, bench->number);
 	if (!bench->vault)
 		return;
-	flight->term = search_term(bench->vault, command->operation.account);
-	command->claim.terms = &flight->term;
-	command->claim.term_count = 1;
+	flight->terms[0] = search_term(bench->vault, command->operation.account);
+	flight->terms[1] = search_key_term(bench->vault, &invoice, 1);
+	command->claim.terms = flight->terms;
+	command->claim.term_count = 2;
 }
 
 static void start(struct bench *bench, struct flight *flight)
@@ -124,6 +136,7 @@ static void start(struct bench *bench, struct flight *flight)
 		.home = &bench->inbox,
 		.done = finished,
 		.owner = bench,
+		.claim.is_version_2 = true,
 		.claim.retention_ms = 86400000,
 		.claim.tombstone_ms = 86400000,
 	};

@@ -17,9 +17,24 @@ struct store_command *ruled_claim(struct world *world, const char *token)
 
 struct store_command *ruled_unique(struct store_command *claim, char identity)
 {
+	return ruled_key(claim, ruled_hash('u', identity), RULED_FOR_MS);
+}
+
+struct store_command *ruled_key(struct store_command *claim, struct hash key, int64_t for_ms)
+{
+	struct world *world = claim->owner;
+	struct store_declared *declared = arena_alloc(&world->mem, sizeof(*declared));
+	struct declared_lookup *lookups = arena_alloc(&world->mem, 2 * sizeof(*lookups));
+
+	assert_non_null(declared);
+	assert_non_null(lookups);
+	lookups[0] = (struct declared_lookup){LOOKUP_BUSINESS_KEY, key};
+	lookups[1] = (struct declared_lookup){LOOKUP_IDEMPOTENCY_KEY};
+	*declared = (struct store_declared){lookups, 2, claim->operation.token};
+	claim->claim.declared = declared;
 	claim->claim.rules.has_unique = true;
-	claim->claim.rules.unique = ruled_hash('u', identity);
-	claim->claim.rules.unique_ms = RULED_FOR_MS;
+	claim->claim.rules.unique = key;
+	claim->claim.rules.unique_ms = for_ms;
 	return claim;
 }
 
@@ -114,9 +129,29 @@ struct store_command *ruled_answering(struct world *world, enum store_kind kind,
 	return answer;
 }
 
+int ruled_do(struct world *world, struct store_command *claim)
+{
+	struct store_declared *declared = claim->claim.declared;
+
+	if (world_do(world, claim) != STORE_EXISTS || !declared ||
+	    declared->lookups[0].hit.holds_key || declared->lookups[1].hit.holds_key)
+		return claim->result;
+	declared->seen = declared->found;
+	return world_do(world, claim);
+}
+
+const struct store_operation *ruled_holder(struct world *world, struct store_command *claim)
+{
+	const struct declared_hit *hit = &claim->claim.declared->lookups[0].hit;
+
+	assert_int_equal(ruled_do(world, claim), STORE_EXISTS);
+	assert_true(hit->holds_key);
+	return hit->record;
+}
+
 struct store_operation ruled_done(struct world *world, struct store_command *claim)
 {
-	assert_int_equal(world_do(world, claim), 0);
+	assert_int_equal(ruled_do(world, claim), 0);
 	return claim->operation;
 }
 

@@ -6,6 +6,7 @@
 #ifndef TESTS_STORE_RULED_H
 #define TESTS_STORE_RULED_H
 
+#include "store/declared.h"
 #include "world.h"
 
 enum { RULED_FOR_MS = 1000000, RULED_OPEN_MS = 60000 };
@@ -15,6 +16,8 @@ struct hash ruled_hash(char kind, char letter);
 /* A claim of account "acme", not yet submitted; then rules onto it. */
 struct store_command *ruled_claim(struct world *world, const char *token);
 struct store_command *ruled_unique(struct store_command *claim, char identity);
+/* The same for any business key. It looks up that key and then the idempotency key. */
+struct store_command *ruled_key(struct store_command *claim, struct hash key, int64_t for_ms);
 struct store_command *ruled_lock(struct store_command *claim, char lock);  /* held: refuse */
 struct store_command *ruled_queue(struct store_command *claim, char lock); /* held: queue */
 struct store_command *ruled_version(struct store_command *claim, int64_t version);
@@ -30,7 +33,14 @@ struct store_command *ruled_asking(struct store_command *claim, unsigned needed)
 struct store_command *ruled_answering(struct world *world, enum store_kind kind,
 				      const struct store_operation *operation, const char *by);
 
-/* Submit it; it is done. */
+/*
+ * Submit it, and return its result. As in the gateway, a claim that finds only writes without their
+ * keys is submitted once more, having seen them.
+ */
+int ruled_do(struct world *world, struct store_command *claim);
+/* The same; a write holds its business key, and is returned. */
+const struct store_operation *ruled_holder(struct world *world, struct store_command *claim);
+/* The same; it is done. */
 struct store_operation ruled_done(struct world *world, struct store_command *claim);
 
 /* The sending of a running one ends; the command, answered. */

@@ -362,14 +362,16 @@ static void no_gives_back_what_it_had(void **state)
 	claim = ruled_budget(ruled_unique(ruled_asking(ruled_claim(world, "t1"), 1), 'u'), 'b', 70);
 	first = ruled_done(world, claim);
 	claim = ruled_unique(ruled_asking(ruled_claim(world, "t2"), 1), 'u');
-	assert_int_equal(world_do(world, claim), STORE_REUSED);
-	assert_int_equal(claim->approval.stand, APPROVAL_WAITS);
+	assert_int_equal(ruled_holder(world, claim)->state, STATE_AWAITING_APPROVAL);
 	claim = ruled_budget(ruled_asking(ruled_claim(world, "t3"), 1), 'b', 70);
 	assert_int_equal(world_do(world, claim), STORE_OVER_BUDGET);
 	assert_int_equal(answered(world, STORE_DENY, &first, "alice"), 0);
 	assert_int_equal(ruled_found(world, &first)->find.request.method.len, 0);
 	claim = ruled_budget(ruled_unique(ruled_asking(ruled_claim(world, "t4"), 1), 'u'), 'b',
 			     100);
+	ruled_holder(world, claim); /* which blocks only the request that was denied */
+	assert_int_equal(claim->claim.declared->lookups[0].hit.write, WRITE_DENIED);
+	claim->claim.declared->seen = claim->claim.declared->found;
 	ruled_done(world, claim);
 	assert_int_equal(claim->operation.state, STATE_AWAITING_APPROVAL);
 }

@@ -2,7 +2,7 @@
  * Shows that rules outlive the process that judged by them: identities, locks, lines, budgets and
  * errands are after a restart what they were before, whatever was under way.
  */
-#include "world.h"
+#include "ruled.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -20,12 +20,7 @@ static struct store_command *claim(const char *token)
 
 static struct store_command *claim_unique(const char *token, char identity)
 {
-	struct store_command *command = claim(token);
-
-	command->claim.rules.has_unique = true;
-	memset(command->claim.rules.unique.bytes, identity, HASH_SIZE);
-	command->claim.rules.unique_ms = DAY_MS;
-	return command;
+	return ruled_key(claim(token), ruled_hash('u', identity), DAY_MS);
 }
 
 static struct store_command *claim_lock(const char *token, char lock, bool queues)
@@ -101,23 +96,22 @@ static void assert_id(const struct store_operation *operation, const struct oper
 /* Claimed, and what remains of it after a restart. */
 static struct operation_id claimed(struct store_command *command)
 {
-	assert_int_equal(world_do(&world, command), 0);
-	return command->operation.id;
+	return ruled_done(&world, command).id;
 }
 
 /* An identity that is taken is so in the next process, which has it from the operation's row. */
 static void identity_is_taken_after_a_restart(void **state)
 {
-	struct store_command *first = claim_unique("t1", 'i'), *second;
+	struct store_command *first = claim_unique("t1", 'i');
+	const struct store_operation *holder;
 	struct operation_id first_id;
 
 	first_id = claimed(first);
 	settle(&first->operation, EVENT_SUCCEEDED);
 	world_restart(&world);
-	second = claim_unique("t2", 'i');
-	assert_int_equal(world_do(&world, second), STORE_REUSED);
-	assert_id(&second->operation, &first_id);
-	assert_str(second->operation.answer.body, "{\"id\":7}");
+	holder = ruled_holder(&world, claim_unique("t2", 'i'));
+	assert_id(holder, &first_id);
+	assert_str(holder->answer.body, "{\"id\":7}");
 	assert_int_equal(world_find_token(&world, "acme", "t2")->result, STORE_ABSENT);
 }
 
@@ -134,8 +128,7 @@ static void newer_identity_counts(void **state)
 	new_id = claimed(new);
 	world_restart(&world);
 	third = claim_unique("t3", 'i');
-	assert_int_equal(world_do(&world, third), STORE_REUSED);
-	assert_id(&third->operation, &new_id);
+	assert_id(ruled_holder(&world, third), &new_id);
 }
 
 /* Forgetting an operation leaves the identity to a newer one, and frees its own. */
@@ -147,13 +140,13 @@ static void purge_forgets_identities(void **state)
 	settle(&first->operation, EVENT_SUCCEEDED);
 	world.now_ms += DAY_MS;
 	second = claim_unique("t2", 'i');
-	assert_int_equal(world_do(&world, second), 0);
+	ruled_done(&world, second);
 	purge = world_command(&world, STORE_PURGE);
 	assert_int_equal(world_do(&world, purge), 0);
 	assert_int_equal(purge->purge.purged, 1);
-	assert_int_equal(world_do(&world, claim_unique("t3", 'i')), STORE_REUSED);
+	ruled_holder(&world, claim_unique("t3", 'i'));
 	world_restart(&world);
-	assert_int_equal(world_do(&world, claim_unique("t3", 'i')), STORE_REUSED);
+	ruled_holder(&world, claim_unique("t3", 'i'));
 	world_close(&world);
 	assert_int_equal(world_select_number(world.directory, "SELECT count(*) FROM rule"), 1);
 	world_must_open(&world, world.directory);
@@ -437,12 +430,11 @@ static void child(int fd, int round)
 	for (int i = 0;; i++) {
 		snprintf(token, sizeof(token), "r%d-%d", round, i);
 		command = claim_lock(token, (char)('a' + rand() % 9), rand() % 2);
-		command->claim.rules.has_budget = command->claim.rules.has_unique = true;
+		command->claim.rules.has_budget = true;
 		memset(command->claim.rules.budget.bytes, 'b', HASH_SIZE);
-		memset(command->claim.rules.unique.bytes, rand() % 50, HASH_SIZE);
-		command->claim.rules.unique_ms = DAY_MS;
+		ruled_key(command, ruled_hash('u', (char)(rand() % 50)), DAY_MS);
 		command->claim.rules.spends = (struct money){"EUR", 3};
-		if (world_do(&world, command) == 0 && command->operation.state == STATE_RUNNING) {
+		if (ruled_do(&world, command) == 0 && command->operation.state == STATE_RUNNING) {
 			command = world_settle(&world, &command->operation, ends[rand() % 4]);
 			command->move.schedule.next_ms = world.now_ms;
 			world_do(&world, command);

@@ -2,7 +2,7 @@
  * Shows that identities are known by the tens of thousands: more of them, with their tokens, than
  * one run of the index in memory holds, replaced again and again, over restarts and forgetting.
  */
-#include "world.h"
+#include "ruled.h"
 
 #include "store/sqlite/tokens.h"
 
@@ -23,12 +23,12 @@ static struct store_command *claim(int round, int identity)
 {
 	char token[32];
 	struct store_command *command;
+	struct hash key = {0};
 
 	snprintf(token, sizeof(token), "t-%d-%d", round, identity);
 	command = world_claim(&world, "acme", token, 'a');
-	command->claim.rules.has_unique = true;
-	memcpy(command->claim.rules.unique.bytes, &identity, sizeof(identity));
-	command->claim.rules.unique_ms = DAY_MS;
+	memcpy(key.bytes, &identity, sizeof(identity));
+	ruled_key(command, key, DAY_MS);
 	command->claim.retention_ms = 2 * (int64_t)DAY_MS;
 	return command;
 }
@@ -44,6 +44,12 @@ static void some(int round, int from)
 		world_submit(&world, claims[i]);
 	}
 	world_wait(&world, AT_ONCE);
+	for (int i = 0; round && i < AT_ONCE; i++) { /* each has found the last round's failure */
+		assert_int_equal(claims[i]->result, STORE_EXISTS);
+		claims[i]->claim.declared->seen = claims[i]->claim.declared->found;
+		world_submit(&world, claims[i]);
+	}
+	world_wait(&world, round ? AT_ONCE : 0);
 	for (int i = 0; i < AT_ONCE; i++) {
 		assert_int_equal(claims[i]->result, 0);
 		newest[from + i] = claims[i]->operation.id;
@@ -59,17 +65,18 @@ static void some(int round, int from)
 /* Each identity leads to the newest of its operations, and each token to its own. */
 static void assert_known(bool are_failures_kept)
 {
-	struct store_command *again;
-
 	for (int i = 0; i < IDENTITIES; i += CHECKED) {
-		again = claim(ROUNDS, i);
-		assert_int_equal(world_do(&world, again), STORE_REUSED);
-		assert_memory_equal(&again->operation.id, &newest[i], OPERATION_ID_SIZE);
-		again = claim(ROUNDS - 1, i);
-		assert_int_equal(world_do(&world, again), STORE_EXISTS);
-		assert_memory_equal(&again->operation.id, &newest[i], OPERATION_ID_SIZE);
-		again = claim(i % (ROUNDS - 1), i);
-		assert_int_equal(world_do(&world, again),
+		struct store_command *last = claim(ROUNDS - 1, i),
+				     *failed = claim(i % (ROUNDS - 1), i);
+
+		assert_same_id(&ruled_holder(&world, claim(ROUNDS, i))->id, &newest[i]);
+		ruled_holder(&world, last);
+		assert_same_id(&last->claim.declared->lookups[1].hit.record->id, &newest[i]);
+		ruled_holder(&world, failed);
+		assert_int_equal(failed->claim.declared->lookups[1].hit.write,
+				 are_failures_kept ? WRITE_FAILED : WRITE_NONE);
+		failed = world_claim(&world, "acme", failed->operation.token.at, 'a');
+		assert_int_equal(world_do(&world, failed),
 				 are_failures_kept ? STORE_EXISTS : STORE_EXPIRED);
 	}
 }

@@ -51,6 +51,7 @@ struct model {
 		bool is_open;
 		int64_t total, used;
 	} budgets[BUDGETS];
+	int64_t seen[IDENTITIES]; /* by the next claim of each; see store/declared.h */
 };
 
 static void expect(const struct model *model, bool is_true, const char *what)
@@ -109,6 +110,33 @@ static bool is_its_version(const struct model *model, const struct thing *thing)
 	return !thing->has_version || thing->version == (int64_t)model->locks[thing->lock].version;
 }
 
+static bool has_identity(const struct model *model, const struct thing *thing)
+{
+	return thing->identity >= 0 && may_have_happened(thing) &&
+	       (thing->state != STATE_COMPLETED || thing->identity_until_ms > model->world->now_ms);
+}
+
+static bool is_taken(const struct model *model, int identity)
+{
+	for (int i = 0; i < model->count; i++)
+		if (model->things[i].identity == identity && has_identity(model, &model->things[i]))
+			return true;
+	return false;
+}
+
+/* A write that awaits its client's retry holds no budget. */
+static bool spends(const struct thing *thing)
+{
+	return thing->budget >= 0 && may_have_happened(thing) &&
+	       (thing->state != STATE_QUEUED || thing->is_dispatched);
+}
+
+static bool exceeds_budget(const struct model *model, const struct thing *thing)
+{
+	return thing->budget >= 0 && model->budgets[thing->budget].used + thing->amount >
+					     model->budgets[thing->budget].total;
+}
+
 static int judge(const struct model *model, const struct thing *thing, size_t waiting_max,
 		 bool *out_must_wait)
 {
@@ -118,10 +146,9 @@ static int judge(const struct model *model, const struct thing *thing, size_t wa
 		const struct thing *other = &model->things[i];
 
 		waiting += thing->asks ? other->state == STATE_AWAITING_APPROVAL : waits(other);
-		if (thing->identity >= 0 && other->identity == thing->identity &&
-		    may_have_happened(other) && other->identity_until_ms > model->world->now_ms)
-			return STORE_REUSED;
 	}
+	if (is_taken(model, thing->identity))
+		return STORE_EXISTS;
 	*out_must_wait = !thing->asks && thing->lock >= 0 && before(model, thing->lock) >= 0;
 	if (*out_must_wait && !thing->queues)
 		return STORE_LOCKED;
@@ -130,12 +157,18 @@ static int judge(const struct model *model, const struct thing *thing, size_t wa
 		return STORE_VERSION;
 	if (thing->budget >= 0 && !model->budgets[thing->budget].is_open)
 		return STORE_NO_BUDGET;
-	if (thing->budget >= 0 && model->budgets[thing->budget].used + thing->amount >
-					  model->budgets[thing->budget].total)
+	if (exceeds_budget(model, thing))
 		return STORE_OVER_BUDGET;
 	if (!*out_must_wait && thing->state == STATE_RUNNING)
 		return 0;
 	return waiting_max && waiting >= waiting_max ? STORE_FULL : 0;
+}
+
+static void reserve(struct model *model, struct thing *thing)
+{
+	thing->is_reserved = thing->budget >= 0;
+	if (thing->is_reserved)
+		model->budgets[thing->budget].used += thing->amount;
 }
 
 static void send(struct model *model, struct thing *thing)
@@ -161,11 +194,13 @@ static void follow(struct model *model, struct thing *thing, enum operation_stat
 		    model->locks[thing->lock].holder == (int)(thing - model->things);
 
 	thing->state = state;
+	if (state == STATE_COMPLETED)
+		thing->identity_until_ms = model->world->now_ms + RULED_FOR_MS;
 	if (held && !is_at_it(thing))
 		model->locks[thing->lock].holder = -1;
 	if (thing->lock >= 0 && state == STATE_COMPLETED)
 		model->locks[thing->lock].version++; /* also where it was lost by force */
-	if (thing->is_reserved && !may_have_happened(thing)) {
+	if (thing->is_reserved && !spends(thing)) {
 		model->budgets[thing->budget].used -= thing->amount;
 		thing->is_reserved = false;
 	}
@@ -218,8 +253,8 @@ static struct store_command *draft(struct model *model, int n, struct thing *thi
 	}
 	if (happens(model, 30)) {
 		thing->identity = pick(model, IDENTITIES);
-		thing->identity_until_ms = model->world->now_ms + RULED_FOR_MS;
 		ruled_unique(claim, (char)('a' + thing->identity));
+		claim->claim.declared->seen = model->seen[thing->identity];
 	}
 	if (happens(model, 60))
 		draft_lock(model, claim, thing);
@@ -247,13 +282,28 @@ static struct store_command *claim_one(struct model *model, int n, int *out_expe
 		return claim;
 	if (must_wait)
 		thing.state = STATE_QUEUED;
-	thing.is_reserved = thing.budget >= 0;
-	if (thing.is_reserved)
-		model->budgets[thing.budget].used += thing.amount;
+	reserve(model, &thing);
 	model->things[model->count++] = thing;
 	if (thing.state == STATE_RUNNING)
 		send(model, &model->things[model->count - 1]);
 	return claim;
+}
+
+/* A claim sends only after it has seen that its identity is free. A denial blocks only a retry. */
+static void look_at_identities(struct model *model)
+{
+	for (int i = 0; i < IDENTITIES; i++) {
+		struct store_command *look =
+			ruled_unique(ruled_claim(model->world, "look"), (char)('a' + i));
+		struct store_declared *declared = look->claim.declared;
+		const struct declared_hit *hit = &declared->lookups[0].hit;
+
+		declared->step = DECLARED_LOOK;
+		expect(model, world_do(model->world, look) == STORE_EXISTS, "a look");
+		expect(model, (hit->holds_key && hit->write != WRITE_DENIED) == is_taken(model, i),
+		       "whether an identity is taken");
+		model->seen[i] = is_taken(model, i) ? 0 : declared->found;
+	}
 }
 
 /* New claims, some of them in one batch. */
@@ -265,6 +315,7 @@ static void step_claim(struct model *model)
 
 	if (model->count >= THINGS)
 		return;
+	look_at_identities(model);
 	world_hold(model->world);
 	for (int i = 0; i < n; i++) {
 		claims[i] = claim_one(model, i, &expected[i]);
@@ -328,12 +379,24 @@ static void step_pick_up(struct model *model)
 		expected = STORE_LOCKED;
 	else if (thing->lock >= 0 && !is_its_version(model, thing))
 		expected = STORE_VERSION;
+	else if (exceeds_budget(model, thing))
+		expected = STORE_OVER_BUDGET;
+	if (thing->identity >= 0 && !thing->is_dispatched) {
+		struct store_declared *declared =
+			ruled_unique(again, (char)('a' + thing->identity))->claim.declared;
+
+		declared->target = ruled_holder(model->world, again)->id;
+		declared->seen = declared->found;
+		declared->step = DECLARED_CONTINUE;
+	}
 	world_do(model->world, again);
 	snprintf(model->what, sizeof(model->what), "pick up %s: %d where %d is right",
 		 text_of(model, &thing->id), again->result, expected);
 	expect(model, again->result == expected, "the answer");
-	if (expected == 0)
+	if (expected == 0) {
 		send(model, thing);
+		reserve(model, thing);
+	}
 	expect(model, expected || again->fence == thing->fence, "the fencing number");
 }
 
@@ -601,13 +664,14 @@ static void check_alone(struct model *model, const struct store_command *list)
 
 	for (int i = 0; i < model->count; i++) {
 		const struct thing *thing = &model->things[i];
-		struct thing told = {.state = list->list.found[model->count - 1 - i].state};
+		struct thing told = *thing;
 
-		if (thing->identity >= 0 && thing->identity_until_ms > model->world->now_ms)
-			living[thing->identity] += may_have_happened(&told);
+		told.state = list->list.found[model->count - 1 - i].state;
+		if (has_identity(model, &told))
+			living[thing->identity]++;
 		if (thing->lock >= 0 && !thing->lost_its_lock)
 			holding[thing->lock] += is_at_it(&told);
-		if (thing->budget >= 0 && may_have_happened(&told))
+		if (spends(&told))
 			spent[thing->budget] += thing->amount;
 	}
 	for (int i = 0; i < IDENTITIES; i++)
@@ -699,6 +763,7 @@ static void step_lost(struct model *model)
 
 	if (model->count >= THINGS)
 		return;
+	look_at_identities(model);
 	world->script.faults[0] =
 		(struct store_fault){world->script.transactions + 1, STORE_FAULT_REFUSED};
 	world->script.fault_count = 1;

@@ -19,11 +19,11 @@ static void identity_is_taken_across_tokens(void **state)
 	struct world *world = world_of(state);
 	struct store_operation first =
 		ruled_done(world, ruled_unique(ruled_claim(world, "t1"), 'i'));
-	struct store_command *second = ruled_unique(ruled_claim(world, "t2"), 'i');
+	const struct store_operation *holder =
+		ruled_holder(world, ruled_unique(ruled_claim(world, "t2"), 'i'));
 
-	assert_int_equal(world_do(world, second), STORE_REUSED);
-	assert_same_id(&second->operation.id, &first.id);
-	assert_int_equal(second->operation.state, STATE_RUNNING);
+	assert_same_id(&holder->id, &first.id);
+	assert_int_equal(holder->state, STATE_RUNNING);
 	assert_free(world, "t2");
 	ruled_done(world, ruled_unique(ruled_claim(world, "t3"), 'j'));
 }
@@ -35,22 +35,46 @@ static void reuse_has_the_answer(void **state)
 	struct store_operation first =
 		ruled_done(world, ruled_unique(ruled_claim(world, "t1"), 'i'));
 	struct store_command *second = ruled_unique(world_claim(world, "acme", "t2", 'b'), 'i');
+	const struct store_operation *holder;
 
 	ruled_settled(world, &first, EVENT_SUCCEEDED);
-	assert_int_equal(world_do(world, second), STORE_REUSED);
-	assert_int_equal(second->operation.state, STATE_COMPLETED);
-	assert_int_equal(second->operation.answer.status, 201);
-	assert_str(second->operation.answer.body, "{\"id\":7}");
+	holder = ruled_holder(world, second);
+	assert_int_equal(holder->state, STATE_COMPLETED);
+	assert_int_equal(holder->answer.status, 201);
+	assert_str(holder->answer.body, "{\"id\":7}");
 }
 
-/* Its own token is a duplicate, as ever. */
+/* The idempotency key finds its write, also under another business key. */
 static void own_token_is_no_reuse(void **state)
 {
 	struct world *world = world_of(state);
+	struct store_operation first =
+		ruled_done(world, ruled_unique(ruled_claim(world, "t1"), 'i'));
+	struct store_command *same = ruled_unique(ruled_claim(world, "t1"), 'i');
+	struct store_command *other = ruled_unique(ruled_claim(world, "t1"), 'j');
 
-	ruled_done(world, ruled_unique(ruled_claim(world, "t1"), 'i'));
-	assert_int_equal(world_do(world, ruled_unique(ruled_claim(world, "t1"), 'i')),
-			 STORE_EXISTS);
+	assert_same_id(&ruled_holder(world, same)->id, &first.id);
+	assert_same_id(&same->claim.declared->lookups[1].hit.record->id, &first.id);
+	assert_int_equal(world_do(world, other), STORE_EXISTS);
+	assert_null(other->claim.declared->lookups[0].hit.record);
+	assert_same_id(&other->claim.declared->lookups[1].hit.record->id, &first.id);
+}
+
+/* Two retries have seen one failure. The second one is decided again. */
+static void a_claim_acts_only_on_what_it_has_seen(void **state)
+{
+	struct world *world = world_of(state);
+	struct store_operation failed =
+		ruled_done(world, ruled_unique(ruled_claim(world, "t1"), 'i'));
+	struct store_command *early = ruled_unique(ruled_claim(world, "t2"), 'i');
+	struct store_command *late = ruled_unique(ruled_claim(world, "t3"), 'i');
+
+	ruled_settled(world, &failed, EVENT_REFUSED);
+	assert_int_equal(world_do(world, late), STORE_EXISTS);
+	late->claim.declared->seen = late->claim.declared->found;
+	ruled_done(world, early);
+	assert_same_id(&ruled_holder(world, late)->id, &early->operation.id);
+	assert_free(world, "t3");
 }
 
 static void one_batch_has_one_owner_of_an_identity(void **state)
@@ -69,8 +93,9 @@ static void one_batch_has_one_owner_of_an_identity(void **state)
 	world_wait(world, 5);
 	assert_int_equal(claims[0]->result, 0);
 	for (int i = 1; i < 5; i++) {
-		assert_int_equal(claims[i]->result, STORE_REUSED);
-		assert_same_id(&claims[i]->operation.id, &claims[0]->operation.id);
+		assert_int_equal(claims[i]->result, STORE_EXISTS);
+		assert_same_id(&claims[i]->claim.declared->lookups[0].hit.record->id,
+			       &claims[0]->operation.id);
 	}
 }
 
@@ -85,8 +110,7 @@ static void failure_frees_the_identity(void **state)
 	ruled_settled(world, &first, EVENT_REFUSED);
 	second = ruled_done(world, ruled_unique(ruled_claim(world, "t2"), 'i'));
 	ruled_settled(world, &second, EVENT_NOT_SENT);
-	assert_int_equal(world_do(world, ruled_unique(ruled_claim(world, "t3"), 'i')),
-			 STORE_REUSED);
+	ruled_holder(world, ruled_unique(ruled_claim(world, "t3"), 'i'));
 	ruled_moved(world, &second, EVENT_CANCELLED);
 	ruled_done(world, ruled_unique(ruled_claim(world, "t3"), 'i'));
 }
@@ -100,8 +124,7 @@ static void unknown_keeps_the_identity(void **state)
 	struct store_command *second = ruled_unique(ruled_claim(world, "t2"), 'i');
 
 	ruled_settled(world, &first, EVENT_LOST_SIGHT);
-	assert_int_equal(world_do(world, second), STORE_REUSED);
-	assert_int_equal(second->operation.state, STATE_UNKNOWN);
+	assert_int_equal(ruled_holder(world, second)->state, STATE_UNKNOWN);
 }
 
 static void identity_ends_with_its_time(void **state)
@@ -112,8 +135,7 @@ static void identity_ends_with_its_time(void **state)
 
 	ruled_settled(world, &first, EVENT_SUCCEEDED);
 	world->now_ms += RULED_FOR_MS - 1;
-	assert_int_equal(world_do(world, ruled_unique(ruled_claim(world, "t2"), 'i')),
-			 STORE_REUSED);
+	ruled_holder(world, ruled_unique(ruled_claim(world, "t2"), 'i'));
 	world->now_ms += 1;
 	ruled_done(world, ruled_unique(ruled_claim(world, "t2"), 'i'));
 }
@@ -122,13 +144,14 @@ static void identity_ends_with_its_time(void **state)
 static void a_wrong_clock_frees_no_identity(void **state)
 {
 	struct world *world = world_of(state);
+	struct store_operation first =
+		ruled_done(world, ruled_unique(ruled_claim(world, "t1"), 'i'));
 
-	ruled_done(world, ruled_unique(ruled_claim(world, "t1"), 'i'));
+	ruled_settled(world, &first, EVENT_SUCCEEDED);
 	world_find_token(world, "acme", "t1");
 	world->wrong_ms += 2 * (int64_t)RULED_FOR_MS;
 	world->now_ms += 2 * (int64_t)RULED_FOR_MS;
-	assert_int_equal(world_do(world, ruled_unique(ruled_claim(world, "t2"), 'i')),
-			 STORE_REUSED);
+	ruled_holder(world, ruled_unique(ruled_claim(world, "t2"), 'i'));
 }
 
 /* What succeeded is kept for the time of its identity, though the settings have changed since its
@@ -154,10 +177,8 @@ static void a_success_is_kept_as_long_as_its_claim_said(void **state)
 	assert_int_equal(world_do(world, move), 0);
 	world->now_ms += 2000;
 	assert_int_equal(world_do(world, world_command(world, STORE_PURGE)), 0);
-	assert_int_equal(world_do(world, ruled_unique(ruled_claim(world, "t3"), 'i')),
-			 STORE_REUSED);
-	assert_int_equal(world_do(world, ruled_unique(ruled_claim(world, "t4"), 'j')),
-			 STORE_REUSED);
+	ruled_holder(world, ruled_unique(ruled_claim(world, "t3"), 'i'));
+	ruled_holder(world, ruled_unique(ruled_claim(world, "t4"), 'j'));
 }
 
 /* Only what succeeded is kept for the time of its identity. */
@@ -248,11 +269,12 @@ static void only_failures_give_back(void **state)
 	fails = ruled_done(world, ruled_budget(ruled_claim(world, "t1"), 'p', 50));
 	queued = ruled_done(world, ruled_budget(ruled_claim(world, "t2"), 'p', 30));
 	unknown = ruled_done(world, ruled_budget(ruled_claim(world, "t3"), 'p', 20));
-	ruled_settled(world, &queued, EVENT_NOT_SENT);
 	ruled_settled(world, &unknown, EVENT_LOST_SIGHT);
 	assert_int_equal(ruled_found(world, &unknown)->view.budget_used, 100);
+	ruled_settled(world, &queued, EVENT_NOT_SENT);
+	assert_int_equal(ruled_found(world, &unknown)->view.budget_used, 70);
 	ruled_settled(world, &fails, EVENT_REFUSED);
-	assert_int_equal(ruled_found(world, &unknown)->view.budget_used, 50);
+	assert_int_equal(ruled_found(world, &unknown)->view.budget_used, 20);
 	ruled_moved(world, &queued, EVENT_CANCELLED);
 	assert_int_equal(ruled_found(world, &unknown)->view.budget_used, 20);
 	ruled_moved(world, &unknown, EVENT_FOUND_FAILED);
@@ -386,17 +408,17 @@ static void rules_are_judged_in_their_order(void **state)
 	struct store_operation owner =
 		ruled_done(world, ruled_unique(ruled_claim(world, "u"), 'i'));
 	struct store_operation holder = ruled_done(world, ruled_lock(ruled_claim(world, "l"), 'x'));
-	static const int expected[] = {STORE_RETRY_REFUSED, STORE_REUSED,    STORE_LOCKED,
-				       STORE_VERSION,	    STORE_NO_BUDGET, 0};
+	static const int expected[] = {STORE_EXISTS,  STORE_RETRY_REFUSED, STORE_LOCKED,
+				       STORE_VERSION, STORE_NO_BUDGET,	   0};
 
 	for (size_t i = 0; i < sizeof(expected) / sizeof(expected[0]); i++) {
 		struct store_command *claim = ruled_unique(ruled_claim(world, "t"), 'i');
 
 		ruled_version(ruled_lock(claim, 'x'), i < 4 ? 7 : 0);
 		ruled_budget(claim, 'p', 10);
-		claim->operation.retry_of = i == 0 ? STR("op_none") : STR("");
-		assert_int_equal(world_do(world, claim), expected[i]);
-		if (i == 1)
+		claim->operation.retry_of = i < 2 ? STR("op_none") : STR("");
+		assert_int_equal(ruled_do(world, claim), expected[i]);
+		if (i == 0)
 			ruled_settled(world, &owner, EVENT_REFUSED);
 		if (i == 2)
 			ruled_settled(world, &holder, EVENT_REFUSED);
@@ -457,6 +479,7 @@ int main(void)
 		WORLD_TEST(identity_is_taken_across_tokens),
 		WORLD_TEST(reuse_has_the_answer),
 		WORLD_TEST(own_token_is_no_reuse),
+		WORLD_TEST(a_claim_acts_only_on_what_it_has_seen),
 		WORLD_TEST(one_batch_has_one_owner_of_an_identity),
 		WORLD_TEST(failure_frees_the_identity),
 		WORLD_TEST(unknown_keeps_the_identity),

@@ -2,7 +2,7 @@
  * Shows that the memory of recent tokens forgets nothing that it was not told to: through
  * rollbacks, runs and restarts.
  */
-#include "world.h"
+#include "ruled.h"
 
 #include "store/sqlite/ledger.h"
 
@@ -67,6 +67,7 @@ static void claim_as(struct world *world, const char *prefix, uint32_t from, uin
 {
 	static struct store_command commands[ROUND];
 	static char texts[ROUND][24];
+	struct hash key = {0};
 
 	while (from < to) {
 		uint32_t count = to - from < ROUND ? to - from : ROUND;
@@ -76,14 +77,18 @@ static void claim_as(struct world *world, const char *prefix, uint32_t from, uin
 			commands[i] = *world_claim(world, "acme", "", 'a');
 			commands[i].operation.token = str_from(texts[i]);
 			commands[i].operation.state = STATE_QUEUED;
-			commands[i].claim.rules.has_unique = true;
-			commands[i].claim.rules.unique_ms = DAY_MS;
-			memcpy(commands[i].claim.rules.unique.bytes, &(uint32_t){from + i}, 4);
+			memcpy(key.bytes, &(uint32_t){from + i}, 4);
+			ruled_key(&commands[i], key, DAY_MS);
 			world_submit(world, &commands[i]);
 		}
 		world_wait(world, (int)count);
-		for (uint32_t i = 0; i < count; i++)
+		for (uint32_t i = 0; i < count; i++) {
+			const struct declared_lookup *lookups = commands[i].claim.declared->lookups;
+
 			assert_int_equal(commands[i].result, expected);
+			assert_int_equal(lookups[0].hit.holds_key, expected != 0);
+			assert_int_equal(lookups[1].hit.holds_key, expected && !*prefix);
+		}
 		arena_fini(&world->mem);
 		arena_fini(&world->results);
 		from += count;
@@ -121,7 +126,7 @@ static void ledger_knows_every_token_across_runs_and_restarts(void **state)
 	assert_int_equal(world_select_number(directory, "SELECT count(*) FROM token_run"), 0);
 	assert_int_equal(world_open(&world, directory), 0);
 	claim_all(&world, 0, MANY, STORE_EXISTS);
-	claim_as(&world, "other ", 0, MANY, STORE_REUSED);
+	claim_as(&world, "other ", 0, MANY, STORE_EXISTS);
 	world_close(&world);
 	world_remove(directory);
 }

@@ -52,18 +52,15 @@ static void unsent_operation_yields_to_the_new_credential(void **state)
 static void other_tenant_gets_no_response(void **state)
 {
 	struct world *world = world_of(state);
-	struct store_command *first = ruled_unique(ruled_claim(world, "key"), 'u');
+	struct store_command *first = ruled_claim(world, "key");
 	struct store_command *same_key = ruled_claim(world, "key");
-	struct store_command *duplicate = ruled_unique(ruled_claim(world, "other"), 'u');
 
 	first->operation.tenant = 1;
-	same_key->operation.tenant = duplicate->operation.tenant = 2;
+	same_key->operation.tenant = 2;
 	ruled_done(world, first);
 	ruled_settled(world, &first->operation, EVENT_SUCCEEDED);
 	assert_int_equal(world_do(world, same_key), STORE_EXISTS);
-	assert_int_equal(world_do(world, duplicate), STORE_FOREIGN);
 	assert_int_equal(same_key->operation.answer.status, 0);
-	assert_int_equal(duplicate->operation.answer.status, 0);
 }
 
 static int with_legacy(struct world *world, enum store_kind kind, const char *key)
@@ -121,8 +118,9 @@ static void claim_never_returns_the_former_holder(void **state)
 	world_submit(world, claim);
 	world_release(world);
 	world_wait(world, 2);
-	assert_int_equal(claim->result, 0);
+	assert_int_equal(claim->result, STORE_EXISTS);
 	assert_str(claim->operation.account, "bob");
+	assert_str(ruled_done(world, claim).account, "bob");
 }
 
 static void rolled_back_claim_keeps_its_input(void **state)

@@ -7,6 +7,24 @@
 
 #include "store/logic/keys/alias.h"
 
+/* An operation with a rule has an odd key. */
+static void a_business_key_that_was_freed(void **state)
+{
+	static const struct row rows[] = {{"freed", "7f655be2eef012bf", OP + 1, 1, NOW_MS, 0}};
+	struct store_operation first;
+	struct store_command *permit;
+
+	open_world();
+	first = ruled_done(&world, ruled_unique(ruled_claim(&world, "a"), 'u'));
+	ruled_settled(&world, &first, EVENT_SUCCEEDED);
+	permit = world_command(&world, STORE_PERMIT);
+	permit->operation.id = first.id;
+	permit->frees_key = true;
+	permit->administration.event = "business_key_freed";
+	assert_int_equal(world_do(&world, permit), 0);
+	assert_table(rows, COUNT(rows));
+}
+
 /* An older release finds no operation -1, and so takes it for a purged neighbour. */
 static void a_duplicate_of_a_purged_write(void **state)
 {
@@ -43,6 +61,7 @@ static void a_write_that_follows_another(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		LOGGED_ROW(a_business_key_that_was_freed),
 		LOGGED_ROW(a_duplicate_of_a_purged_write),
 		cmocka_unit_test(a_write_that_follows_another),
 	};

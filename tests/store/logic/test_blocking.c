@@ -1,4 +1,7 @@
-/* Which unknown operations need an operator, and the purge of those that do not. */
+/*
+ * Which unknown operations need an operator, and the purge of those that do not. Only version 1
+ * chooses most of these kinds, but the rows that it has stored keep theirs.
+ */
 #include "survey.h"
 
 #include <stdio.h>
@@ -10,7 +13,6 @@ static struct store_command *keyless(struct world *world, const char *token,
 {
 	struct store_command *claim = world_claim(world, "acme", token, token[0]);
 
-	claim->claim.repeat = (struct store_repeat){.match = MATCH_CONTENT, .window_ms = WINDOW_MS};
 	claim->claim.blocking = (struct store_blocking){kind, WINDOW_MS};
 	return claim;
 }
@@ -157,7 +159,6 @@ static void many_are_counted_and_purged_in_pages(void **state)
 
 		snprintf(token, sizeof(token), "t%d", i);
 		claim = keyless(world, token, i % 100 ? BLOCKING_IDEMPOTENT : BLOCKING_GUARDED);
-		claim->claim.repeat.match = MATCH_UNTRACKED;
 		world_submit(world, claim);
 	}
 	world_wait(world, MANY);

@@ -22,22 +22,32 @@ static struct business_key invoice(struct world *world, int n)
 		.action = STR("pay"), .count = 1, .parts = {name(world, "invoice", n)}};
 }
 
+static int64_t key_term(int pair)
+{
+	return 1 + pair;
+}
+
 /* Operations 2n and 2n + 1 share all their names, in different accounts. */
 static void fill_batch(struct world *world, int first)
 {
 	struct store_command *claims[BATCH];
+	int64_t terms[BATCH];
 
 	for (int i = 0; i < BATCH; i++) {
 		int n = first + i;
 		struct business_key key = invoice(world, n / 2);
 		struct hash hashes[2];
 
-		claims[i] = ruled_unique(world_claim(world, name(world, "account", n % ACCOUNTS).at,
-						     name(world, "key", n / 2).at, 'f'),
-					 'u');
+		claims[i] = world_claim(world, name(world, "account", n % ACCOUNTS).at,
+					name(world, "key", n / 2).at, 'f');
 		assert_int_equal(business_key_hashes(&key, claims[i]->operation.account, hashes),
 				 0);
-		claims[i]->claim.rules.unique = hashes[0];
+		terms[i] = key_term(n / 2);
+		/* The older one of a pair has the digest that version 1 stored, and no term. */
+		hashes[0].bytes[0] ^= (uint8_t)(n % 2);
+		ruled_key(claims[i], hashes[0], RULED_FOR_MS);
+		claims[i]->claim.terms = &terms[i];
+		claims[i]->claim.term_count = (size_t)(n % 2);
 		if (n < OPERATIONS || n % 3) /* references without an action are scanned */
 			claims[i]->operation.action = key.action;
 		world_submit(world, claims[i]);
@@ -83,6 +93,7 @@ static void expect_pair(struct world *world, int pair, bool exists)
 	lists[0]->list.filter_token = name(world, "key", pair);
 	lists[1]->list.filter_reference = name(world, "charge", pair);
 	lists[2]->list.filter_business = lists[3]->list.filter_business = &key;
+	lists[2]->list.filter_business_term = lists[3]->list.filter_business_term = key_term(pair);
 	lists[3]->page.filter_account = name(world, "account", newer % ACCOUNTS);
 	lists[4]->list.filter_reference = str_from(upstream_key);
 	for (int i = 0; i < 5; i++)

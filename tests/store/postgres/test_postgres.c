@@ -111,7 +111,7 @@ static void same_business_key(struct store_command *claim, char round, char gate
 
 static void one_gateway_wins_a_business_key(void **state)
 {
-	assert_int_equal(race(same_business_key, STORE_REUSED), RACES);
+	assert_int_equal(race(same_business_key, STORE_EXISTS), RACES);
 }
 
 static void same_global_lock(struct store_command *claim, char round, char gateway)

@@ -11,6 +11,7 @@ static struct store_operation *claim(const char *key, struct store_repeat repeat
 
 	command->operation.tenant = 7;
 	command->attempt.run = STR("run_1");
+	command->claim.is_version_2 = false;
 	command->claim.repeat = repeat;
 	assert_int_equal(world_do(&world, command), result);
 	return &command->operation;
@@ -182,6 +183,7 @@ static void a_named_key_that_was_freed(void **state)
 
 	open_world();
 	first = world_claim(&world, "acme", "a", 'a');
+	first->claim.is_version_2 = false;
 	first->claim.named = &named;
 	first->claim.rules =
 		(struct rule_facts){.has_unique = true, .unique = {{7}}, .unique_ms = 1000};

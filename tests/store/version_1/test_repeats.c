@@ -8,6 +8,7 @@ static struct store_command *keyless(struct world *world, const char *token,
 {
 	struct store_command *claim = world_claim(world, "acme", token, token[0]);
 
+	claim->claim.is_version_2 = false;
 	claim->claim.repeat = (struct store_repeat){.match = MATCH_CONTENT, .window_ms = WINDOW_MS};
 	claim->claim.blocking = (struct store_blocking){kind, WINDOW_MS};
 	return claim;
