@@ -41,14 +41,12 @@ fuzz_targets = [
   'core/key_definition',
   'core/marker',
   'core/marker_filter',
-  'core/named_read',
   'core/named_write',
   'core/redactor',
   'core/refusal',
   'core/request_pattern',
   'core/rpc',
   'core/scan',
-  'core/task_marker',
   'drill/init_rule',
   'drill/search',
   'drill/shape',
@@ -74,6 +72,8 @@ fuzz_targets = [
   'store/backup_name',
   'store/index_run',
   'store/search_hints',
+  'version_1/named_read',
+  'version_1/task_marker',
 ]
 
 replay_main = static_library('replay-main', 'replay_main.c',

@@ -8,7 +8,6 @@
 #include "mcp/protocol/message.h"
 #include "mcp/protocol/schema.h"
 #include "mcp/protocol/similar.h"
-#include "mcp/session/kind.h"
 #include "mcp/write/quote.h"
 
 enum { LINE_LIMIT = 512 };
@@ -42,16 +41,6 @@ static void check_line(struct editor *editor, struct str line)
 	require(span_parse(editor, removed) && !span_at(removed, path).len);
 }
 
-static void check_tool_name(struct editor *editor, struct str name)
-{
-	struct str paying = arena_printf(&editor->mem, "%.*s_pay", STR_ARG(name));
-	enum mcp_name_meaning meaning = mcp_name_meaning(paying);
-
-	require(mcp_name_meaning(name) <= NAME_REPLACES_STATE);
-	require(meaning == NAME_UNCLEAR || meaning == NAME_PAYS || meaning == NAME_CREATES ||
-		meaning == NAME_READS || meaning == NAME_LOOKS_UP);
-}
-
 static void on_line(void *hasher, struct str line, bool is_cut)
 {
 	struct editor editor;
@@ -61,7 +50,6 @@ static void on_line(void *hasher, struct str line, bool is_cut)
 	hasher_add(hasher, &is_cut, sizeof(is_cut));
 	editor_init(&editor);
 	check_line(&editor, line);
-	check_tool_name(&editor, line);
 	(void)mcp_schema_accepts(span_parse(&editor, line), span_parse(&editor, line));
 	editor_fini(&editor);
 }

@@ -76,3 +76,8 @@ test('core name',
   executable('test_core_name', 'test_name.c', dependencies: unit_dep),
   args: files('../../vectors/names.json', '../../vectors/secret-names.json'),
   suite: ['unit', 'pure'])
+
+test('core version 1 name',
+  executable('test_core_version_1_name', 'version_1/test_name.c', dependencies: unit_dep),
+  args: files('../../vectors/names.json', '../../vectors/secret-names.json'),
+  suite: ['unit', 'pure'])

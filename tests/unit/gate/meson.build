@@ -8,7 +8,6 @@ foreach file : [
     'caller/test_name_cache.c',
     'caller/test_sender.c',
     'flow/test_face.c',
-    'flow/test_repeat.c',
     'notify/test_triage.c',
     'report/test_open_writes.c',
     'upstream/test_breaker.c',
@@ -19,6 +18,7 @@ foreach file : [
     'test_problem.c',
     'upstream/test_ask.c',
     'credential/test_secrets.c',
+    'version_1/test_repeat.c',
     'view/test_action_json.c',
     'view/test_approval_json.c',
     'view/test_difference.c',
@@ -40,6 +40,12 @@ endforeach
 
 test('gate words',
   executable('test_gate_words', 'words/test_words.c', 'words/headers.c', 'words/names.c',
-    'words/requests.c', dependencies: unit_dep),
+    'words/words.c', dependencies: unit_dep),
+  workdir: meson.project_source_root() / 'tests/vectors',
+  suite: 'unit')
+
+test('gate version 1 words',
+  executable('test_gate_version_1_words', 'version_1/test_words.c', 'words/words.c',
+    dependencies: unit_dep),
   workdir: meson.project_source_root() / 'tests/vectors',
   suite: 'unit')

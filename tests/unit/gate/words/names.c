@@ -1,62 +1,11 @@
-/* The names of tools, SDKs, CSRF fields, final edits and AWS errors. */
+/* The names of SDKs, CSRF fields and AWS errors. */
 #include "core/fingerprint/intent.h"
 #include "core/refusal.h"
 #include "gate/caller/sdk.h"
-#include "gate/version_1/task_exception.h"
-#include "mcp/session/kind.h"
 
 #include "words.h"
 
-/* As `counterfoil mcp tools` prints them. */
-enum tool_class { IS_READ, IS_REPEATABLE, IS_REPEATABLE_AFTER_WRITE, IS_GUARDED };
-
 enum { VENDOR_COUNT = 3 };
-
-static int class_of(const struct fixture *fixture, struct str name, struct str definition)
-{
-	static const struct attach_hello hello = {.repeat_window_ms = -1};
-	struct mcp_kind kind = mcp_tool_kind(fixture->settings, &hello,
-					     arena_printf(fixture->mem, "%.*s", STR_ARG(name)),
-					     mcp_tool_flags(definition));
-
-	if (kind.is_read)
-		return IS_READ;
-	if (kind.repeat == REPEAT_GUARDED)
-		return IS_GUARDED;
-	return kind.repeat == REPEAT_AFTER_WRITE ? IS_REPEATABLE_AFTER_WRITE : IS_REPEATABLE;
-}
-
-static int without_hints(const struct fixture *fixture, const struct json_value *row)
-{
-	return class_of(fixture, row->string, STR("{}"));
-}
-
-void a_tool_has_the_kind_of_its_name(void **state)
-{
-	assert_table(state, WORD_LISTS, "read_tool", without_hints, IS_READ);
-	assert_table(state, WORD_LISTS, "repeatable_tool", without_hints, IS_REPEATABLE);
-	assert_table(state, WORD_LISTS, "replacing_tool", without_hints, IS_REPEATABLE_AFTER_WRITE);
-	assert_table(state, WORD_LISTS, "guarded_tool", without_hints, IS_GUARDED);
-}
-
-static int in_a_closed_world(const struct fixture *fixture, const struct json_value *row)
-{
-	return class_of(fixture, row->string, STR("{\"annotations\": {\"openWorldHint\": false}}"));
-}
-
-static int as_idempotent(const struct fixture *fixture, const struct json_value *row)
-{
-	return class_of(fixture, row->string, STR("{\"annotations\": {\"idempotentHint\": true}}"));
-}
-
-void its_name_limits_what_a_hint_allows(void **state)
-{
-	assert_table(state, WORD_LISTS, "closed_world_edit", in_a_closed_world,
-		     IS_REPEATABLE_AFTER_WRITE);
-	assert_table(state, WORD_LISTS, "closed_world_guarded", in_a_closed_world, IS_GUARDED);
-	assert_table(state, WORD_LISTS, "idempotent_hint_counts", as_idempotent, IS_REPEATABLE);
-	assert_table(state, WORD_LISTS, "idempotent_hint_ignored", as_idempotent, IS_GUARDED);
-}
 
 static bool is_sdk(struct str lines, struct arena *mem)
 {
@@ -142,15 +91,4 @@ void only_the_code_of_an_aws_error_means_throttling(void **state)
 {
 	assert_table(state, WORD_LISTS, "aws_throttling", is_throttling, true);
 	assert_table(state, WORD_LISTS, "aws_other_error", is_throttling, false);
-}
-
-static int is_final(const struct fixture *fixture, const struct json_value *row)
-{
-	return task_exception_is_final_edit(STR("POST"), row->string);
-}
-
-void an_edit_is_final_if_nothing_undoes_it(void **state)
-{
-	assert_table(state, WORD_LISTS, "final_edit", is_final, true);
-	assert_table(state, WORD_LISTS, "other_edit", is_final, false);
 }

@@ -1,4 +1,4 @@
-/* One program checks the word lists against the tables in tests/vectors. */
+/* Checks the word lists against the tables in tests/vectors. */
 #ifndef TESTS_UNIT_GATE_WORDS_WORDS_H
 #define TESTS_UNIT_GATE_WORDS_WORDS_H
 
@@ -26,8 +26,8 @@ struct str text_of(const struct json_value *value, struct arena *mem);
 /* The header lines for a JSON object, which may be NULL. */
 struct str lines_of(const struct json_value *headers, struct arena *mem);
 
-/* requests.c */
-void a_restart_sends_only_these_requests_again(void **state);
+/* Runs the tests with the settings of that file. */
+int run_word_tests(const char *file, struct CMUnitTest *tests, size_t count);
 
 /* headers.c */
 void a_carrier_separates_accounts_and_data_does_not(void **state);
@@ -36,11 +36,8 @@ void a_tenant_header_separates_writes(void **state);
 void only_a_header_of_the_attempt_may_change(void **state);
 
 /* names.c */
-void a_tool_has_the_kind_of_its_name(void **state);
-void its_name_limits_what_a_hint_allows(void **state);
 void sdks_are_told_from_other_programs(void **state);
 void csrf_fields_are_left_out_of_a_form(void **state);
-void an_edit_is_final_if_nothing_undoes_it(void **state);
 void only_the_code_of_an_aws_error_means_throttling(void **state);
 
 #endif

@@ -1,12 +1,14 @@
-/* Reads, idempotent writes, uploads and sign-ins, which a task tells from other writes. */
+/* What version 1 guesses from words: reads, idempotent writes, sign-ins and the kinds of tools. */
 #include "gate/caller/header_check.h"
 #include "gate/flow/version_1/task.h"
 #include "gate/interception.h"
 #include "gate/version_1/keyless.h"
 #include "gate/version_1/request_kind.h"
+#include "gate/version_1/task_exception.h"
 #include "gate/version_1/task_write.h"
+#include "mcp/session/kind.h"
 
-#include "words.h"
+#include "../words/words.h"
 
 enum treatment { AS_READ, AS_IDEMPOTENT, AS_EXCEPTION, AS_SIGN_IN, AS_REPLAY, AS_OTHER };
 
@@ -78,7 +80,7 @@ static int treatment_of(const struct fixture *fixture, const struct json_value *
 	return (int)treatment;
 }
 
-void a_restart_sends_only_these_requests_again(void **state)
+static void a_restart_sends_only_these_requests_again(void **state)
 {
 	static const char file[] = "request-kinds.json";
 
@@ -87,4 +89,76 @@ void a_restart_sends_only_these_requests_again(void **state)
 	assert_table(state, file, "runs_again", treatment_of, AS_EXCEPTION);
 	assert_table(state, file, "sign_in", treatment_of, AS_SIGN_IN);
 	assert_table(state, file, "replayed", treatment_of, AS_REPLAY);
+}
+
+/* As `counterfoil mcp tools` prints them. */
+enum tool_class { IS_READ, IS_REPEATABLE, IS_REPEATABLE_AFTER_WRITE, IS_GUARDED };
+
+static int class_of(const struct fixture *fixture, struct str name, struct str definition)
+{
+	static const struct attach_hello hello = {.repeat_window_ms = -1};
+	struct mcp_kind kind = mcp_tool_kind(fixture->settings, &hello,
+					     arena_printf(fixture->mem, "%.*s", STR_ARG(name)),
+					     mcp_tool_flags(definition));
+
+	if (kind.is_read)
+		return IS_READ;
+	if (kind.repeat == REPEAT_GUARDED)
+		return IS_GUARDED;
+	return kind.repeat == REPEAT_AFTER_WRITE ? IS_REPEATABLE_AFTER_WRITE : IS_REPEATABLE;
+}
+
+static int without_hints(const struct fixture *fixture, const struct json_value *row)
+{
+	return class_of(fixture, row->string, STR("{}"));
+}
+
+static void a_tool_has_the_kind_of_its_name(void **state)
+{
+	assert_table(state, WORD_LISTS, "read_tool", without_hints, IS_READ);
+	assert_table(state, WORD_LISTS, "repeatable_tool", without_hints, IS_REPEATABLE);
+	assert_table(state, WORD_LISTS, "replacing_tool", without_hints, IS_REPEATABLE_AFTER_WRITE);
+	assert_table(state, WORD_LISTS, "guarded_tool", without_hints, IS_GUARDED);
+}
+
+static int in_a_closed_world(const struct fixture *fixture, const struct json_value *row)
+{
+	return class_of(fixture, row->string, STR("{\"annotations\": {\"openWorldHint\": false}}"));
+}
+
+static int as_idempotent(const struct fixture *fixture, const struct json_value *row)
+{
+	return class_of(fixture, row->string, STR("{\"annotations\": {\"idempotentHint\": true}}"));
+}
+
+static void its_name_limits_what_a_hint_allows(void **state)
+{
+	assert_table(state, WORD_LISTS, "closed_world_edit", in_a_closed_world,
+		     IS_REPEATABLE_AFTER_WRITE);
+	assert_table(state, WORD_LISTS, "closed_world_guarded", in_a_closed_world, IS_GUARDED);
+	assert_table(state, WORD_LISTS, "idempotent_hint_counts", as_idempotent, IS_REPEATABLE);
+	assert_table(state, WORD_LISTS, "idempotent_hint_ignored", as_idempotent, IS_GUARDED);
+}
+
+static int is_final(const struct fixture *fixture, const struct json_value *row)
+{
+	return task_exception_is_final_edit(STR("POST"), row->string);
+}
+
+static void an_edit_is_final_if_nothing_undoes_it(void **state)
+{
+	assert_table(state, WORD_LISTS, "final_edit", is_final, true);
+	assert_table(state, WORD_LISTS, "other_edit", is_final, false);
+}
+
+int main(void)
+{
+	struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_restart_sends_only_these_requests_again),
+		cmocka_unit_test(a_tool_has_the_kind_of_its_name),
+		cmocka_unit_test(its_name_limits_what_a_hint_allows),
+		cmocka_unit_test(an_edit_is_final_if_nothing_undoes_it),
+	};
+
+	return run_word_tests("{}", tests, sizeof(tests) / sizeof(tests[0]));
 }
