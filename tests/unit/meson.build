@@ -1,6 +1,6 @@
 # One program a subject; the folders mirror src/.
 fs = import('fs')
-unit_dep = [counterfoil_dep, cmocka]
+unit_dep = [counterfoil_dep, cmocka, declare_dependency(include_directories: '.')]
 subdir('base')
 subdir('json')
 subdir('core')

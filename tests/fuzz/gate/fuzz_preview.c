@@ -18,7 +18,7 @@ static struct str take_until(struct str *rest, struct str end)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
-	static const struct settings settings;
+	static const struct settings settings = {.version = 2};
 	struct store_request request = {.method = STR("POST"),
 					.body = str_of((const char *)bytes, size)};
 	struct json_value *value;

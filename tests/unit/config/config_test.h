@@ -6,6 +6,8 @@
 
 #include "config/settings.h"
 
+#include "version_2.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,7 +24,7 @@ static struct settings *parse(const char *text)
 	int r;
 
 	settings_report_init(&report);
-	r = settings_parse(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
+	r = parse_version_2(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
 	settings_report_print(&report, stderr);
 	settings_report_fini(&report);
 	assert_int_equal(r, 0);

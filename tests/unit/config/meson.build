@@ -6,6 +6,7 @@ foreach file : [
     'check/test_notify.c',
     'check/test_reports.c',
     'check/test_rules.c',
+    'openapi/test_import.c',
     'profiles/test_targets.c',
     'settings/test_actions.c',
     'settings/test_indexes.c',
@@ -23,7 +24,7 @@ foreach file : [
     suite: 'unit')
 endforeach
 
-foreach subject : ['import']
+foreach subject : ['import', 'settings']
   test('config version 1 ' + subject,
     executable('test_config_version_1_' + subject, 'version_1/test_' + subject + '.c',
       dependencies: unit_dep),

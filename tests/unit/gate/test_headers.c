@@ -1,6 +1,7 @@
 /* Shows which header fields pass the gate, which are said anew, and which nobody can put into
  * the gate's own mouth. */
 #include "gate_test.h"
+#include "version_2.h"
 
 #include "gate/caller/forwarded_headers.h"
 #include "gate/caller/signed_headers.h"
@@ -27,7 +28,8 @@ static void send_on(struct sent *sent, const char *configuration, const char *li
 	exchange_from(&sent->exchange, head);
 	settings_report_init(&report);
 	assert_int_equal(
-		settings_parse(str_from(configuration), "test", NULL, &sent->settings, &report), 0);
+		parse_version_2(str_from(configuration), "test", NULL, &sent->settings, &report),
+		0);
 	settings_report_fini(&report);
 	buf_init(&sent->lines, 64 * 1024);
 	headers_to_upstream(&sent->exchange, sent->settings, &sent->settings->upstreams[0],

@@ -1,6 +1,7 @@
 /* Shows that every problem has its words and an advice that is safe to follow, and what an
  * answer about one looks like. */
 #include "gate_test.h"
+#include "version_2.h"
 
 #include "config/settings.h"
 #include "gate/problem.h"
@@ -350,7 +351,7 @@ static void help_for(const char *configuration, struct buf *page)
 	struct settings *settings;
 
 	settings_report_init(&report);
-	assert_int_equal(settings_parse(str_from(configuration), "test", NULL, &settings, &report),
+	assert_int_equal(parse_version_2(str_from(configuration), "test", NULL, &settings, &report),
 			 0);
 	buf_init(page, 256 * 1024);
 	problem_help(page, settings);
@@ -365,17 +366,16 @@ static void the_help_page_tells_the_rules_of_this_gate(void **state)
 	struct buf page;
 
 	help_for("upstreams: {default: {url: 'http://127.0.0.1:1'}}\n"
-		 "tokens: {required: false, header: X-Token, retention: 36h, tombstones: 30d}\n"
-		 "protect: [POST, PURGE]\n",
+		 "tokens: {header: X-Token, retention: 36h, tombstones: 30d}\n"
+		 "undeclared: keyed\n",
 		 &page);
-	assert_non_null(strstr(page.at, " POST PURGE;"));
 	assert_non_null(strstr(page.at, "header X-Token and is optional."));
 	assert_non_null(strstr(page.at,
 			       "at least 36h; after that, retries are rejected (410) for another "
 			       "30d."));
 	buf_fini(&page);
 	help_for("upstreams: {default: {url: 'http://127.0.0.1:1'}}\n"
-		 "tokens: {required: true, retention: 90s, tombstones: 0s}\n",
+		 "tokens: {retention: 90s, tombstones: 0s}\n",
 		 &page);
 	assert_non_null(strstr(page.at, "is required."));
 	assert_non_null(strstr(page.at, "at least 90s.\n"));

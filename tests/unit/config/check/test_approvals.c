@@ -104,9 +104,10 @@ static const struct {
 	{"{when: [{field: note, matches: \"^db-\"}]}", "{" EUR ", \"note\": \"db-1\"}",
 	 "{" EUR ", \"note\": \"a db-1\"}"},
 	{"{when: [{field: note, matches: \"^db-\"}]}", "{" EUR ", \"note\": \"a\\u0000b\"}",
-	 "{" EUR "}"},
-	{"{when: [{field: count, is: 1}, {field: note, is: x}]}", "{" EUR ", \"note\": \"x\"}",
-	 "{" EUR ", \"count\": 2}"},
+	 "{" EUR ", \"note\": \"a\"}"},
+	{"{when: [{field: note, matches: \"^db-\"}]}", "{" EUR "}", "{" EUR ", \"note\": \"\"}"},
+	{"{when: [{field: count, is: 1}, {field: note, is: x}]}",
+	 "{" EUR ", \"count\": 2, \"note\": \"x\"}", "{" EUR ", \"count\": 2, \"note\": \"y\"}"},
 };
 
 static void test_when_people_are_asked(void **state)

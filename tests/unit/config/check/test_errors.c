@@ -5,6 +5,7 @@
 #include "config/settings.h"
 
 #include "base/err.h"
+#include "version_2.h"
 #include "json/json.h"
 
 #include <setjmp.h>
@@ -30,7 +31,7 @@ static void parse_wrong(struct str text, const struct settings_override *overrid
 	struct settings *settings = NULL;
 
 	settings_report_init(report);
-	assert_int_equal(settings_parse(text, "gate.yaml", overrides, &settings, report),
+	assert_int_equal(parse_version_2(text, "gate.yaml", overrides, &settings, report),
 			 SETTINGS_WRONG);
 	assert_null(settings);
 	assert_true(report->count > 0);
@@ -48,15 +49,17 @@ static void expect_error(const struct settings_error *error, const struct expect
 	assert_string_equal(error->source, "gate.yaml");
 }
 
-/* One error in each text, and no other. */
-static const struct {
+struct wrong_text {
 	const char *text;
 	struct expected error;
-} single[] = {
+};
+
+/* One error in each text, and no other. */
+static const struct wrong_text single[] = {
 	/* names */
 	{"tokns: {}", {1, 1, "unknown setting `tokns`", "did you mean tokens?"}},
 	{"a: 1", {1, 1, "unknown setting `a`", "config example"}},
-	{"tokens:\n  reqired: true", {2, 3, "`reqired` in tokens", "did you mean required?"}},
+	{"tokens:\n  retntion: 1d", {2, 3, "`retntion` in tokens", "did you mean retention?"}},
 	{"max_body: 1", {1, 1, "`max_body`", "did you mean limits.max_body?"}},
 	{"tokens.header: a", {1, 1, "unknown setting `tokens.header`", NULL}},
 	{"upstreams.*: a", {1, 1, "unknown setting `upstreams.*`", NULL}},
@@ -72,15 +75,13 @@ static const struct {
 	 {1, 8, "a PostgreSQL store needs a master_key", NULL}},
 	{"store: mysql", {1, 8, "store is neither sqlite nor a PostgreSQL URL", "use sqlite"}},
 	/* types */
-	{"- listen", {1, 1, "not a mapping", NULL}},
-	{"listen", {1, 1, "not a mapping", NULL}},
 	{"tokens: 1", {1, 9, "tokens is not a mapping", NULL}},
 	{"limits: []", {1, 9, "limits is not a mapping", NULL}},
 	{"upstreams: http://a", {1, 12, "upstreams is not a mapping", NULL}},
 	{"listen: [a]", {1, 9, "listen is a list, but must be host:port", NULL}},
 	{"data: {a: b}", {1, 7, "data is a mapping, but must be a path", NULL}},
-	{"protect: POST",
-	 {1, 10, "protect is a single value, but must be a list of methods", "[POST, PATCH]"}},
+	{"trusted_proxies: a",
+	 {1, 18, "trusted_proxies is a single value, but must be a list", "["}},
 	{"threads:", {1, 9, "threads has no value", NULL}},
 	{"threads: ~", {1, 10, "threads has no value", NULL}},
 	{"data: ''", {1, 7, "data is empty", NULL}},
@@ -104,14 +105,12 @@ static const struct {
 	{"upstreams: {b: {ur: a, url: http://a}}", {1, 17, "`ur`", "did you mean url?"}},
 	{"tokens: {header: Host}", {1, 18, "is a reserved header", NULL}},
 	{"tokens: {header: a b}", {1, 18, "tokens.header is not a valid header name", NULL}},
-	{"undeclared: maybe", {1, 13, "which is not an allowed value", "protect | pass | deny"}},
+	{"undeclared: maybe",
+	 {1, 13, "which is not an allowed value", "pass | deny | record | keyed"}},
 	{"log: {level: loud}", {1, 14, "which is not an allowed value", "debug | info"}},
-	{"protect: [POST, get]", {1, 17, "protect lists `get`, which is not an HTTP method", NULL}},
-	{"protect: [GET]",
-	 {1, 11, "protect lists `GET`, which is not a write method and is never protected", NULL}},
-	{"protect:\n- POST\n- POST", {3, 3, "protect lists `POST`, which is a duplicate", NULL}},
-	{"protect: [POST, ]\nlog: {requests: 1}", {2, 17, "not true or false", NULL}},
-	{"protect: [[POST]]", {1, 11, "not a single value", NULL}},
+	{"statuses:\n unknown:\n - 500\n - 500", {4, 4, "lists `500`, which is a duplicate", NULL}},
+	{"trusted_proxies: [10.0.0.1, ]\nlog: {requests: 1}", {2, 17, "not true or false", NULL}},
+	{"trusted_proxies: [[a]]", {1, 19, "not a single value", NULL}},
 	{"statuses: {unknown: [abc]}", {1, 22, "`abc`", NULL}},
 	{"statuses: {not_sent: [429, 429]}",
 	 {1, 28, "statuses.not_sent lists `429`, which is a duplicate", NULL}},
@@ -158,56 +157,47 @@ static const struct {
 	 {1, 44, "credential is a list, but must be a secret name", NULL}},
 	{"upstreams: {b: {url: http://a, credential: {as: bearer}}}",
 	 {1, 44, "credential has no secret", "secret set NAME"}},
-	{"upstreams: {b: {url: http://a, credential: {secret: a, as: header}}}",
+	{"upstreams: {b: {url: http://a, credential: {secret: a, as: header}, accounts: all}}",
 	 {1, 60, "credential.as: header requires credential.header", "X-Api-Key"}},
-	{"upstreams: {b: {url: http://a, credential: {secret: a, header: X-K}}}",
+	{"upstreams: {b: {url: http://a, credential: {secret: a, header: X-K}, accounts: all}}",
 	 {1, 64, "credential.header has no effect without as: header", NULL}},
-	{"upstreams: {b: {url: http://a, credential: {secret: a, as: cookie}}}",
+	{"upstreams: {b: {url: http://a, credential: {secret: a, as: cookie}, accounts: all}}",
 	 {1, 60, "which is not an allowed value", "bearer | basic | header"}},
-	{"upstreams: {b: {url: http://a, credential: {secret: a, as: header, header: Host}}}",
+	{"upstreams: {b: {url: http://a, credential: {secret: a, as: header, header: Host}, "
+	 "accounts: all}}",
 	 {1, 76, "is a reserved header", NULL}},
-	{"upstreams: {b: {url: http://a, credential: {secret: a, oauth2: {client_id: c}}}}",
+	{"upstreams: {b: {url: http://a, credential: {secret: a, oauth2: {client_id: c}}, "
+	 "accounts: all}}",
 	 {1, 64, "has no token_url", NULL}},
-	{"upstreams: {b: {url: http://a, credential: {secret: a, oauth2: {token_url: https://t}}}}",
+	{"upstreams: {b: {url: http://a, credential: {secret: a, oauth2: {token_url: https://t}}, "
+	 "accounts: all}}",
 	 {1, 64, "has no client_id", NULL}},
 	{"upstreams: {b: {url: http://a, credential: {secret: a, oauth2: {token_url: http://t, "
-	 "client_id: c}}}}",
+	 "client_id: c}}, accounts: all}}",
 	 {1, 76, "without TLS", "https://"}},
 	{"upstreams: {b: {url: http://a, credential: {secret: a, as: basic, oauth2: {token_url: "
-	 "https://t, client_id: c}}}}",
+	 "https://t, client_id: c}}, accounts: all}}",
 	 {1, 60, "credential.as: basic cannot be combined with oauth2", NULL}},
-	{"upstreams: {b: {url: http://a, credential: {secret: a, oauth2: b}}}",
+	{"upstreams: {b: {url: http://a, credential: {secret: a, oauth2: b}, accounts: all}}",
 	 {1, 64, "credential.oauth2 is not a mapping", "token_url"}},
 	{"upstreams: {b: {url: http://a, credential: {secret: a, as: header, header: x_k}, "
-	 "downstream_key: X-K}}",
+	 "downstream_key: X-K, accounts: all}}",
 	 {1, 76, "same header as downstream_key", NULL}},
 	{"upstreams: {b: {url: http://a, credential: {secret: a, as: header, header: "
-	 "Idempotency-Key}}}",
+	 "Idempotency-Key}, accounts: all}}",
 	 {1, 76, "same header as tokens.header", NULL}},
 	/* YAML itself */
-	{"data: a\n---\ndata: b", {2, 1, "a second document", NULL}},
-	{"data: &a [*a]", {1, 11, "recursive", NULL}},
-	{"data: *a", {1, 7, "undefined", NULL}},
 	{"data: !!str b", {1, 7, "tags", NULL}},
 	{"limits: !x {}", {1, 9, "tags", NULL}},
-	{"protect: !x []", {1, 10, "tags", NULL}},
+	{"reads: !x []", {1, 8, "tags", NULL}},
 	{"<<: a", {1, 5, "needs a mapping", NULL}},
-	{"data: a\n\tlisten: b", {2, 1, "invalid YAML", "spaces, not tabs"}},
-	{"data: 'a", {1, 9, "invalid YAML", NULL}},
-	{"data: a: b", {1, 8, "invalid YAML", NULL}},
-	{"protect: [a", {2, 1, "invalid YAML", NULL}},
-	{"data: a\nd\xc3\xa9: \xff", {2, 5, "invalid text encoding", "UTF-8"}},
-	{"# \xc3\xa9\xc3\xa9 {\n{\xc3\xa9: 1, x: 2", {3, 1, "invalid YAML", NULL}},
 	{"{data: \"\xc3\xa9\xc3\xa9\", b: 1}", {1, 14, "unknown setting `b`", NULL}},
-	{"log: "
-	 "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[["
-	 "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[",
-	 {1, 69, "nested too deeply", NULL}},
-
 	/* accounts */
-	{"accounts: {from: jwt, jwt: {jwks: https://id.test/keys, audience: a, account_claim: b}}",
+	{"accounts: {from: jwt, jwt: {jwks: https://id.test/keys, audience: a, "
+	 "account_claim: b}}",
 	 {1, 28, "accounts.from is jwt, but accounts.jwt.issuer is missing", "add it"}},
-	{"accounts: {from: jwt, jwt: {jwks: https://id.test/keys, issuer: i, account_claim: b}}",
+	{"accounts: {from: jwt, jwt: {jwks: https://id.test/keys, issuer: i, "
+	 "account_claim: b}}",
 	 {1, 28, "accounts.jwt.audience is missing", "add it"}},
 	{"accounts:\n  from: jwt\n  jwt:\n    jwks: https://id.test/k\n    issuer: i\n    "
 	 "audience: "
@@ -218,12 +208,14 @@ static const struct {
 	{"accounts: {from: jwt, jwt: {jwks: http://id.test/k, issuer: i, audience: a, "
 	 "account_claim: b}}",
 	 {1, 35, "from another machine without TLS", "https://"}},
-	{"accounts: {from: jwt, jwt: {jwks: \"https://id.test/a b\", issuer: i, audience: a, "
+	{"accounts: {from: jwt, jwt: {jwks: \"https://id.test/a b\", issuer: i, audience: "
+	 "a, "
 	 "account_claim: b}}",
 	 {1, 35, "accounts.jwt.jwks contains a space, a # or a non-ASCII character", "https://"}},
 	{"accounts: {jwt: {issuer: i}}",
-	 {1, 26, "accounts.jwt.issuer has no effect with accounts.from: credential",
-	  "set accounts.from to the matching mode (jwt or header), or remove the setting"}},
+	 {1, 26, "accounts.jwt.issuer has no effect with accounts.from: key",
+	  "set accounts.from to the matching mode (jwt or header), or remove the "
+	  "setting"}},
 	{"accounts: {from: header, header: {trusted: [10.0.0.0/8]}}",
 	 {1, 34, "accounts.header.account is missing", "add it"}},
 	{"accounts: {from: header, header: {account: X-Account}}",
@@ -231,17 +223,52 @@ static const struct {
 	{"accounts: {from: header, header: {account: X-Account, trusted: []}}",
 	 {1, 64, "accounts.header.trusted is empty, so every request would be rejected",
 	  "127.0.0.1"}},
-	{"accounts: {from: header, header: {account: X-Who, agent: x-who, trusted: [10.0.0.1]}}",
+	{"accounts: {from: header, header: {account: X-Who, agent: x-who, trusted: "
+	 "[10.0.0.1]}}",
 	 {1, 58, "accounts.header.agent is the same header as accounts.header.account",
 	  "use a different header, or remove the setting"}},
 	{"accounts: {header: {account: X-Account}}",
-	 {1, 30, "accounts.header.account has no effect with accounts.from: credential",
-	  "accounts.from"}},
+	 {1, 30, "accounts.header.account has no effect with accounts.from: key", "accounts.from"}},
 	{"auth: {check: {get: v1/me}}", {1, 21, "auth.check.get is not a valid path", "/v1/me"}},
 	{"upstreams: {default: {url: http://127.0.0.1:1, auth_check: me}}",
 	 {1, 60, "upstreams.default.auth_check is not a valid path", "/v1/me"}},
 	{"auth: {check: {if_unknown: ask}}", {1, 28, "which is not an allowed value", NULL}},
 };
+
+/* These fail before a version is read. */
+static const struct wrong_text malformed[] = {
+	{"- listen", {1, 1, "not a mapping", NULL}},
+	{"listen", {1, 1, "not a mapping", NULL}},
+	{"data: a\n---\ndata: b", {2, 1, "a second document", NULL}},
+	{"data: &a [*a]", {1, 11, "recursive", NULL}},
+	{"data: *a", {1, 7, "undefined", NULL}},
+	{"data: a\n\tlisten: b", {2, 1, "invalid YAML", "spaces, not tabs"}},
+	{"data: 'a", {1, 9, "invalid YAML", NULL}},
+	{"data: a: b", {1, 8, "invalid YAML", NULL}},
+	{"reads: [a", {2, 1, "invalid YAML", NULL}},
+	{"data: a\nd\xc3\xa9: \xff", {2, 5, "invalid text encoding", "UTF-8"}},
+	{"# \xc3\xa9\xc3\xa9 {\n{\xc3\xa9: 1, x: 2", {3, 1, "invalid YAML", NULL}},
+	{"log: "
+	 "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[["
+	 "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[",
+	 {1, 69, "nested too deeply", NULL}},
+};
+
+static void malformed_yaml_is_one_error(void **state)
+{
+	for (size_t i = 0; i < sizeof(malformed) / sizeof(malformed[0]); i++) {
+		struct settings *settings = NULL;
+		struct settings_report report;
+
+		settings_report_init(&report);
+		assert_int_equal(settings_parse(str_from(malformed[i].text), "gate.yaml",
+						&upstream_alone, &settings, &report),
+				 SETTINGS_WRONG);
+		assert_int_equal(report.count, 1);
+		expect_error(&report.errors[0], &malformed[i].error);
+		settings_report_fini(&report);
+	}
+}
 
 static void each_error_stands_where_it_is(void **state)
 {
@@ -265,8 +292,9 @@ static void an_upstream_is_needed(void **state)
 		struct expected error;
 	} cases[] = {
 		{"data: a", {1, 1, "the upstream named default is missing", "--upstream"}},
-		{"", {1, 1, "the file has no settings", NULL}},
-		{"data: a\nupstreams:\n  b: {url: http://a}", {3, 3, "default is missing", NULL}},
+		{"log: {}", {1, 1, "the upstream named default is missing", NULL}},
+		{"data: a\nupstreams:\n  b: {url: http://a, hosts: []}",
+		 {3, 3, "default is missing", NULL}},
 		{"upstreams: {default: {}}", {1, 13, "default has no url", NULL}},
 		{"upstreams: {default: ~}", {1, 13, "default has no url", NULL}},
 	};
@@ -279,6 +307,11 @@ static void an_upstream_is_needed(void **state)
 		expect_error(&report.errors[0], &cases[i].error);
 		settings_report_fini(&report);
 	}
+	settings_report_init(&report);
+	assert_int_equal(settings_parse(STR(""), "gate.yaml", NULL, &settings, &report),
+			 SETTINGS_WRONG);
+	expect_error(&report.errors[0], &(struct expected){1, 1, "the file has no settings"});
+	settings_report_fini(&report);
 	settings_report_init(&report);
 	assert_int_equal(settings_load(NULL, NULL, &settings, &report), SETTINGS_WRONG);
 	assert_int_equal(report.count, 1);
@@ -379,7 +412,7 @@ static void a_file_is_bounded(void **state)
 	struct buf text;
 
 	buf_init(&text, 2 * SETTINGS_FILE_MAX);
-	buf_append_str(&text, STR("protect: ["));
+	buf_append_str(&text, STR("trusted_proxies: ["));
 	for (int i = 0; i < 10000; i++)
 		buf_append_str(&text, STR("A,"));
 	buf_append_str(&text, STR("]"));
@@ -388,7 +421,7 @@ static void a_file_is_bounded(void **state)
 	settings_report_fini(&report);
 
 	buf_clear(&text);
-	buf_append_str(&text, STR("protect: ["));
+	buf_append_str(&text, STR("trusted_proxies: ["));
 	for (int i = 0; i < SETTINGS_NODES_MAX; i++)
 		buf_append_str(&text, STR("A,"));
 	buf_append_str(&text, STR("]"));
@@ -449,7 +482,8 @@ static void a_file_that_cannot_be_read_is_said(void **state)
 static void files_it_names_are_looked_at(void **state)
 {
 	static const char text[] = "tls: {certificate: /nowhere/a.crt, key: /}\n"
-				   "upstreams: {default: {url: https://a, ca_file: /nowhere/b}}\n";
+				   "upstreams: {default: {url: https://a, ca_file: /nowhere/b}}\n"
+				   "version: 2\n";
 	char file[] = "/tmp/counterfoil-test-XXXXXX";
 	struct settings *settings = NULL;
 	struct settings_report report;
@@ -503,6 +537,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_error_stands_where_it_is),
+		cmocka_unit_test(malformed_yaml_is_one_error),
 		cmocka_unit_test(an_upstream_is_needed),
 		cmocka_unit_test(options_are_named_as_such),
 		cmocka_unit_test(an_option_does_not_hide_a_broken_section),

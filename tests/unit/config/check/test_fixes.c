@@ -1,6 +1,7 @@
 /* Shows that a rule in a common spelling that cannot work gets one error, which names the fix. */
 #include "base/buf.h"
 #include "config/settings.h"
+#include "version_2.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -27,7 +28,7 @@ __attribute__((format(printf, 2, 3))) static void assert_fix(const char *fix, co
 	(void)vsnprintf(text + len, sizeof(text) - len, format, arguments);
 	va_end(arguments);
 	settings_report_init(&report);
-	has_fix = settings_parse(str_from(text), "gate.yaml", NULL, &settings, &report) > 0 &&
+	has_fix = parse_version_2(str_from(text), "gate.yaml", NULL, &settings, &report) > 0 &&
 		  report.count == 1 && strstr(report.errors[0].mend, fix);
 	if (!has_fix)
 		settings_report_print(&report, stderr);
@@ -117,7 +118,7 @@ static const struct {
 	const char *text, *fix;
 } mistakes[] = {
 	{"defaults: &defaults {timeout: 5s}", "x-"},
-	{"tokens: {<<: {required: true}, <<: {required: false}}", "[*a, *b]"},
+	{"tokens: {<<: {max_wait: 1s}, <<: {max_wait: 2s}}", "[*a, *b]"},
 	{"tokens: {retention: 6M}", "months"},
 	{"limits: {max_body: 10M}", "powers of 1024"},
 	{ACTION("approval: ~"), "when"},
@@ -167,7 +168,6 @@ static const struct {
 	{ACTION("fields: {a: {type: string}}, probe: {get: \"/a/{/b/c}\", found: {status: "
 		"200}}"),
 	 "declare"},
-	{"accounts: {from: key, credential_headers: [X-Key]}", "accounts.from: credential"},
 	{"  b: {url: \"http://127.0.0.1:9\", currency_digits: {idr: 0}}", "upper-case"},
 	{"  b: {url: \"http://127.0.0.1:9\", currency_digits: {IDR: 5}}", "0 to 4"},
 	{"  b: {url: \"http://127.0.0.1:9\", proxy: \"127.0.0.1:3128\"}", "http://"},

@@ -4,6 +4,7 @@
 #include "config/settings.h"
 
 #include "base/err.h"
+#include "version_2.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -60,7 +61,8 @@ static int load(struct folder *folder, const char *more)
 	char text[512];
 
 	snprintf(text, sizeof(text),
-		 "actions:\n  a:\n    route: POST /a\n    inbox: {secrets: [%s]%s}\n",
+		 "actions:\n  a:\n    route: POST /a\n    inbox: {secrets: [%s]%s}\n"
+		 "version: 2\n",
 		 folder->secrets, more);
 	write_file(folder->config, text, 0644);
 	return settings_load(folder->config, &upstream, &folder->settings, &folder->report);
@@ -224,7 +226,7 @@ static void each_error_of_an_inbox_stands_where_it_is(void **state)
 		settings_report_init(&report);
 		snprintf(text, sizeof(text), "actions:\n  a: %s\n", wrong[i].text);
 		assert_int_equal(
-			settings_parse(str_from(text), "gate.yaml", &upstream, &settings, &report),
+			parse_version_2(str_from(text), "gate.yaml", &upstream, &settings, &report),
 			SETTINGS_WRONG);
 		if (report.count != 1 || report.errors[0].line != 2 ||
 		    report.errors[0].column != wrong[i].column ||

@@ -5,6 +5,7 @@
 #include "config/settings.h"
 
 #include "base/err.h"
+#include "version_2.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -46,7 +47,8 @@ static int load(struct folder *folder, const char *secret, mode_t mode)
 	write_file(folder->secret, secret, mode);
 	snprintf(text, sizeof(text),
 		 "notify: {url: \"https://chat.test/hooks/a\", secret_file: %s, timeout: 2s}\n"
-		 "console: {url: \"https://gate.test:8081\"}\n",
+		 "console: {url: \"https://gate.test:8081\"}\n"
+		 "version: 2\n",
 		 folder->secret);
 	write_file(folder->config, text, 0600);
 	return settings_load(folder->config, &upstream, &folder->settings, &folder->report);
@@ -83,8 +85,8 @@ static void nobody_is_told_unless_it_is_said(void **state)
 	struct settings_report report;
 
 	settings_report_init(&report);
-	assert_int_equal(settings_parse(STR("notify: {timeout: 3s}"), "gate.yaml", &upstream,
-					&settings, &report),
+	assert_int_equal(parse_version_2(STR("notify: {timeout: 3s}"), "gate.yaml", &upstream,
+					 &settings, &report),
 			 0);
 	assert_int_equal(settings->notify.url.text.len, 0);
 	assert_int_equal(settings->notify.timeout_ms, 3000);
@@ -121,8 +123,8 @@ static void one_needs_the_other(void **state)
 		struct settings_report report;
 
 		settings_report_init(&report);
-		assert_int_equal(settings_parse(str_from(texts[i]), "gate.yaml", &upstream,
-						&settings, &report),
+		assert_int_equal(parse_version_2(str_from(texts[i]), "gate.yaml", &upstream,
+						 &settings, &report),
 				 SETTINGS_WRONG);
 		assert_int_equal(report.count, 1);
 		assert_non_null(

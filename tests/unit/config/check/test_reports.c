@@ -1,6 +1,8 @@
 /* Shows the warnings about risky settings, and the errors in markers, probes and MCP actions. */
 #include "config/settings.h"
 
+#include "version_2.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -53,38 +55,27 @@ static const struct {
 	{{.rules = PROBE("/a/{id}?env={env}")},
 	 {.rules = PROBE("/a/{id}?ref={token}")},
 	 "business key"},
-	{{.upstream = "credential: s"},
-	 {.upstream = "credential: s", .accounts = "from: key"},
+	{{.upstream = "credential: s, accounts: all", .accounts = "from: credential"},
+	 {.upstream = "credential: s, accounts: all", .accounts = "from: key"},
 	 "accounts.from"},
-	{{.upstream = "credential: s"},
-	 {.upstream = "credential: {secret: s, allow_unauthenticated: true}"},
+	{{.upstream = "credential: s, accounts: all", .accounts = "from: credential"},
+	 {.upstream = "credential: {secret: s, allow_unauthenticated: true}, accounts: all",
+	  .accounts = "from: credential"},
 	 "allow_unauthenticated"},
-	{{.upstream = "credential: s",
+	{{.upstream = "credential: s, accounts: all",
 	  .accounts = "from: header, header: {account: X-Account, trusted: [0.0.0.0/0]}"},
-	 {.upstream = "credential: s",
+	 {.upstream = "credential: s, accounts: all",
 	  .accounts = "from: header, header: {account: X-Account, trusted: [127.0.0.1]}"},
 	 "trusted"},
-	{{.rules = "lock: {on: [id]}"},
-	 {.rules = "lock: {on: [id], scope: global}"},
+	{{.rules = "lock: {on: [id]}", .accounts = "from: credential"},
+	 {.rules = "lock: {on: [id], scope: global}", .accounts = "from: credential"},
 	 "scope: global"},
-	{{.rules = "unique: {by: [id]}"},
-	 {.rules = "unique: {by: [id], scope: account}"},
-	 "scope: account"},
-	{{.rules = "budget: {of: id, amount: sum}"},
+	{{.rules = "budget: {of: id, amount: sum}", .accounts = "from: credential"},
 	 {.rules = "budget: {of: id, amount: sum}", .accounts = "from: key"},
 	 "accounts.from"},
 	{{.upstream = "downstream_key: K"},
 	 {.upstream = "downstream_key: K, downstream_key_for: 24h"},
 	 "downstream_key_for"},
-	{{.rules = "approval: {when: always}"},
-	 {.rules = "approval: {when: always}, client_mode: auto"},
-	 "client_mode"},
-	{{.rules = "dispatch: outbox"},
-	 {.rules = "dispatch: outbox, client_mode: auto"},
-	 "client_mode"},
-	{{.rules = "lock: {on: [id], held: queue, scope: global}"},
-	 {.rules = "lock: {on: [id], held: queue, scope: global}, client_mode: auto"},
-	 "client_mode"},
 	{{.rules = "downstream_key: K"},
 	 {.rules = "downstream_key: {header: K, for: 6h}"},
 	 "downstream_key.for"},
@@ -146,12 +137,12 @@ static void assert_warning(struct parts parts, const char *fix)
 	(void)snprintf(text, sizeof(text),
 		       "upstreams: {default: {" UPSTREAM ", %s}}\naccounts: {%s}\n"
 		       "actions: {pay: {route: \"POST %s\", fields: {"
-		       "sum: {type: money, currency: EUR, required: true}, "
+		       "sum: {type: money, currency: EUR, unit: minor, required: true}, "
 		       "env: {type: string, default: dev}}, %s}}\n",
 		       parts.upstream ? parts.upstream : "", parts.accounts ? parts.accounts : "",
 		       parts.route ? parts.route : "/a/{id}", parts.rules ? parts.rules : "");
 	settings_report_init(&report);
-	if (settings_parse(str_from(text), "gate.yaml", NULL, &settings, &report) == 0) {
+	if (parse_version_2(str_from(text), "gate.yaml", NULL, &settings, &report) == 0) {
 		report.warnings = settings->warnings;
 		is_right = fix ? warns_once(&report, fix) : !report.warnings;
 	}
@@ -275,7 +266,7 @@ static void an_invalid_rule_is_reported(void **state)
 		int r;
 
 		settings_report_init(&report);
-		r = settings_parse(str_from(text), "gate.yaml", NULL, &settings, &report);
+		r = parse_version_2(str_from(text), "gate.yaml", NULL, &settings, &report);
 		is_reported = r == SETTINGS_WRONG && is_printed(&report, errors[i].message);
 		if (!is_reported)
 			settings_report_print(&report, stderr);

@@ -322,8 +322,6 @@ static const struct wrong wrong_names[] = {
 	{"    unique: {by: [/o/z]}", 1, 19, "which points to an undeclared field",
 	 "declare every field along the pointer"},
 	{"    unique: {by: [/l/0]}", 1, 19, "which points to an undeclared field", NULL},
-	{"    unique: {by: [/s/x]}", 1, 19, "which points to an undeclared field", NULL},
-	{"    unique: {by: [/p]}", 1, 19, "which points to an undeclared field", NULL},
 	{"    unique: {by: [/]}", 1, 19,
 	 "unique.by has `/`, which is not a valid name or JSON pointer",
 	 "use a field name, a route parameter, or a JSON pointer such as /customer/id"},
@@ -449,8 +447,6 @@ static const struct wrong wrong_answers[] = {
 	 "use the same field for both, or two separate fields"},
 	{"    downstream_key: {heder: X}", 1, 22, "`heder` in downstream_key", "header?"},
 	{"    downstream_key: X-K\n    headers: [X-K]", 1, 21, "headers lists it", NULL},
-	{"  b: {route: POST /b, downstream_key: {field: f}}", 1, 47,
-	 "downstream_key.field requires the action to declare fields", NULL},
 	{"    dispatch: later", 1, 15, "which is not an allowed value", "sync | outbox"},
 	{"outbox: {first_pause: 1h, max_pause: 1m}", 1, 38, "first_pause is longer", NULL},
 	{"audit: {origin: a b}", 1, 17,
@@ -618,7 +614,7 @@ static void expect_alone(const char *text, size_t line, const struct wrong *wron
 	int r;
 
 	settings_report_init(&report);
-	r = settings_parse(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
+	r = parse_version_2(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
 	if (r != SETTINGS_WRONG || report.count != 1) {
 		settings_report_print(&report, stderr);
 		fail_msg("%zu errors in %s", report.count, wrong->text);

@@ -349,7 +349,7 @@ static void expect_alone(const char *text, size_t line, size_t column, const cha
 	int r;
 
 	settings_report_init(&report);
-	r = settings_parse(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
+	r = parse_version_2(str_from(text), "gate.yaml", &upstream_alone, &settings, &report);
 	if (r != SETTINGS_WRONG || report.count != 1) {
 		settings_report_print(&report, stderr);
 		fail_msg("%zu errors in %s", report.count, text);
@@ -395,9 +395,9 @@ static void a_secret_is_not_repeated(void **state)
 
 	settings_report_init(&report);
 	assert_int_equal(
-		settings_parse(STR("actions: {a: {route: POST /a, fields: {f: {type: string,\n"
-				   "  secret: true, max_length: 2, default: hunter}}}}"),
-			       "gate.yaml", &upstream_alone, &settings, &report),
+		parse_version_2(STR("actions: {a: {route: POST /a, fields: {f: {type: string,\n"
+				    "  secret: true, max_length: 2, default: hunter}}}}"),
+				"gate.yaml", &upstream_alone, &settings, &report),
 		SETTINGS_WRONG);
 	assert_int_equal(report.count, 1);
 	assert_null(strstr(report.errors[0].what, "hunter"));
@@ -424,12 +424,12 @@ static void fields_nest_up_to_a_bound(void **state)
 	settings_report_init(&report);
 	buf_init(&text, 4096);
 	write_nested(&text, SETTINGS_FIELD_DEPTH_MAX);
-	assert_int_equal(settings_parse(buf_str(&text), "a", &upstream_alone, &settings, &report),
+	assert_int_equal(parse_version_2(buf_str(&text), "a", &upstream_alone, &settings, &report),
 			 0);
 	settings_free(settings);
 	buf_clear(&text);
 	write_nested(&text, SETTINGS_FIELD_DEPTH_MAX + 1);
-	assert_int_equal(settings_parse(buf_str(&text), "a", &upstream_alone, &settings, &report),
+	assert_int_equal(parse_version_2(buf_str(&text), "a", &upstream_alone, &settings, &report),
 			 SETTINGS_WRONG);
 	assert_int_equal(report.count, 1);
 	assert_non_null(strstr(report.errors[0].what, "nested too deeply"));
@@ -448,14 +448,14 @@ static void actions_and_fields_are_bounded(void **state)
 	buf_append_str(&text, STR("actions:\n"));
 	for (int i = 0; i <= SETTINGS_ACTIONS_MAX; i++)
 		buf_printf(&text, "  a%d: {route: POST /%d}\n", i, i);
-	assert_int_equal(settings_parse(buf_str(&text), "a", &upstream_alone, &settings, &report),
+	assert_int_equal(parse_version_2(buf_str(&text), "a", &upstream_alone, &settings, &report),
 			 SETTINGS_WRONG);
 	assert_non_null(strstr(report.errors[0].what, "too many actions"));
 	buf_clear(&text);
 	buf_append_str(&text, STR("actions:\n  a:\n    route: POST /a\n    fields:\n"));
 	for (int i = 0; i <= SETTINGS_FIELDS_MAX; i++)
 		buf_printf(&text, "      f%d: {type: any}\n", i);
-	assert_int_equal(settings_parse(buf_str(&text), "a", &upstream_alone, &settings, &report),
+	assert_int_equal(parse_version_2(buf_str(&text), "a", &upstream_alone, &settings, &report),
 			 SETTINGS_WRONG);
 	assert_int_equal(report.count, 2);
 	assert_non_null(strstr(report.errors[1].what, "too many fields"));
@@ -470,18 +470,18 @@ static void all_errors_come_at_once(void **state)
 	static const size_t lines[] = {4, 5, 6, 8, 9, 11};
 
 	settings_report_init(&report);
-	assert_int_equal(settings_parse(STR("actions:\n"
-					    "  a:\n"
-					    "    route: POST /a\n"
-					    "    upstream: nowhere\n"
-					    "    summary: '{b}'\n"
-					    "    approval: {when: alway}\n"
-					    "    fields:\n"
-					    "      m: {type: money}\n"
-					    "      i: {type: integer, pattern: a}\n"
-					    "  b:\n"
-					    "    route: POST /a\n"),
-					"gate.yaml", &upstream_alone, &settings, &report),
+	assert_int_equal(parse_version_2(STR("actions:\n"
+					     "  a:\n"
+					     "    route: POST /a\n"
+					     "    upstream: nowhere\n"
+					     "    summary: '{b}'\n"
+					     "    approval: {when: alway}\n"
+					     "    fields:\n"
+					     "      m: {type: money}\n"
+					     "      i: {type: integer, pattern: a}\n"
+					     "  b:\n"
+					     "    route: POST /a\n"),
+					 "gate.yaml", &upstream_alone, &settings, &report),
 			 SETTINGS_WRONG);
 	assert_int_equal(report.count, sizeof(lines) / sizeof(lines[0]));
 	for (size_t i = 0; i < report.count; i++)

@@ -62,20 +62,20 @@ static void equivalent_spellings_give_the_same_settings(void **state)
 		"reads:", "accounts:\n  jwt:"};
 
 	for (int i = 0; i < ROUNDS; i++) {
-		int minutes = 60 + pick(10000), kib = 1 + pick(1024), required = pick(2);
+		int minutes = 60 + pick(10000), kib = 1 + pick(1024), insecure = pick(2);
 		const char *const *layout = layouts[pick(5)];
 		struct settings *settings;
 		struct buf text;
 
 		buf_init(&text, TEXT_MAX);
-		buf_printf(&text, "%s\n  required: %s\n  retention: ", layout[0],
-			   booleans[required][pick(4)]);
+		buf_printf(&text, "%s\n  max_wait: 1s\n  retention: ", layout[0]);
 		write_duration(&text, minutes);
 		buf_printf(&text, "\n%s\n%s\nlimits:\r\n  max_body: ", layout[1], empty[pick(7)]);
 		write_size(&text, kib);
+		buf_printf(&text, "\ninsecure: %s", booleans[insecure][pick(4)]);
 		buf_append_byte(&text, '\0');
 		settings = parse(text.at);
-		assert_int_equal(settings->tokens.required, required);
+		assert_int_equal(settings->insecure, insecure);
 		assert_int_equal(settings->tokens.retention_ms, INT64_C(60000) * minutes);
 		assert_int_equal(settings->limits.max_body, INT64_C(1024) * kib);
 		settings_free(settings);

@@ -344,39 +344,6 @@ static void anchors_are_taken(void **state)
 	done(&imported);
 }
 
-static void other_documents_are_refused(void **state)
-{
-	static const struct {
-		const char *text, *what;
-	} cases[] = {
-		{"swagger: '2.0'", "nothing was imported"},
-		{HEAD, "nothing was imported"},
-		{"openapi: 2.9", "this is not a Swagger 2.0 or OpenAPI 3 document"},
-		{"- a", "this is not a Swagger 2.0 or OpenAPI 3 document"},
-		{"", "this is not a Swagger 2.0 or OpenAPI 3 document"},
-		{"{openapi: 3", "invalid YAML"},
-		{"a: &a [*a]", "the alias (*name) is undefined or recursive"},
-		{"a: *b", "the alias (*name) is undefined or recursive"},
-	};
-
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		struct settings_report report;
-		struct buf out;
-
-		settings_report_init(&report);
-		buf_init(&out, SETTINGS_FILE_MAX);
-		assert_int_equal(import_openapi_text(str_from(cases[i].text), "api.yaml", NULL,
-						     &out, &report),
-				 SETTINGS_WRONG);
-		assert_int_equal(report.count, 1);
-		if (!strstr(report.errors[0].what, cases[i].what))
-			fail_msg("%s gave %s", cases[i].text, report.errors[0].what);
-		assert_int_equal(out.len, 0);
-		buf_fini(&out);
-		settings_report_fini(&report);
-	}
-}
-
 static void patterns_are_translated(void **state)
 {
 	static const struct {
@@ -432,7 +399,6 @@ int main(void)
 		cmocka_unit_test(what_cannot_be_an_action_is_said),
 		cmocka_unit_test(text_stays_text),
 		cmocka_unit_test(anchors_are_taken),
-		cmocka_unit_test(other_documents_are_refused),
 		cmocka_unit_test(patterns_are_translated),
 	};
 

@@ -49,6 +49,7 @@ static bool has(const char *words)
 static void test_the_world_is_left_out(void **state)
 {
 	derive(STR(
+		"version: 2\nundeclared: deny\n"
 		"listen: 0.0.0.0:8080\nadmin: 127.0.0.1:8081\ndata: /var/lib/mine\n"
 		"tls: {certificate: /etc/c.pem, key: /etc/k.pem}\n"
 		"upstreams:\n  default: {url: \"https://real.example.com\", credential: mine}\n"
@@ -75,7 +76,8 @@ static void test_the_world_is_left_out(void **state)
 
 static void test_rules_stay(void **state)
 {
-	derive(STR("upstreams: {default: {url: \"http://127.0.0.1:9000\"}}\nactions:\n"
+	derive(STR("version: 2\nundeclared: deny\n"
+		   "upstreams: {default: {url: \"http://127.0.0.1:9000\"}}\nactions:\n"
 		   "  pay:\n    route: \"POST /v1/pay/{shop}\"\n    summary: \"a: #{b}\"\n"
 		   "    fields:\n      b: {type: string, required: true, enum: [\"1\", yes, "
 		   "\"a\\nb\"], "
@@ -95,7 +97,8 @@ static void test_rules_stay(void **state)
 
 static void test_connection_settings_are_left_out(void **state)
 {
-	derive(STR("upstreams:\n  default:\n    url: https://real.example.com\n"
+	derive(STR("version: 2\nundeclared: deny\n"
+		   "upstreams:\n  default:\n    url: https://real.example.com\n"
 		   "    proxy: http://proxy.example.com\n    preserve_host: true\n"
 		   "    client_certificate: /etc/c.pem\n    client_key: /etc/k.pem\n"
 		   "    currency_digits: {IDR: 0}\nclient_mode: transparent\n"

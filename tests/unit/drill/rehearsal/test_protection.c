@@ -2,6 +2,7 @@
 #include "drill/rehearsal/protection.h"
 
 #include "drill_test.h"
+#include "version_2.h"
 
 static struct arena mem;
 static struct settings *settings;
@@ -23,7 +24,7 @@ static struct protection protect(struct str text)
 
 	arena_init(&mem, TEST_MEMORY_MAX);
 	settings_report_init(&report);
-	assert_int_equal(settings_parse(text, "test", NULL, &settings, &report), 0);
+	assert_int_equal(parse_version_2(text, "test", NULL, &settings, &report), 0);
 	settings_report_fini(&report);
 	assert_int_equal(protection_of(settings, &settings->actions[0], &mem, &protection), 0);
 	return protection;
@@ -63,7 +64,7 @@ static void test_with_rules(void **state)
 
 	assert_true(str_equal(
 		protection.summary,
-		STR("idempotency key yes, business key invoice, lock invoice, budget none, "
+		STR("idempotency key optional, business key invoice, lock invoice, budget none, "
 		    "approval always")));
 	assert_true(says(protection.holds, protection.hold_count, "One effect for each invoice"));
 	assert_true(says(protection.holds, protection.hold_count, "a concurrent request waits"));
@@ -74,12 +75,12 @@ static void test_with_rules(void **state)
 
 static void test_without_a_token(void **state)
 {
-	struct protection protection =
-		protect(STR(HEAD "without_token: observe\nundeclared: pass\n"
-				 "actions: {pay: {route: POST /v1/payments}}\n"));
+	struct protection protection = protect(
+		STR(HEAD "undeclared: pass\n"
+			 "actions: {pay: {route: POST /v1/payments, unique: {by: [id]}}}\n"));
 
-	assert_true(says(protection.gaps, protection.gap_count, "key is optional"));
-	assert_false(says(protection.holds, protection.hold_count, "idempotency key"));
+	assert_true(says(protection.holds, protection.hold_count, "No idempotency key is needed"));
+	assert_false(says(protection.holds, protection.hold_count, "key is required"));
 	assert_non_null(strstr(protection_undeclared(settings), "pass unprotected"));
 }
 

@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "config/settings.h"
 #include "drill_test.h"
+#include "version_2.h"
 
 static struct arena mem;
 static struct settings *settings;
@@ -27,7 +28,7 @@ static const struct action *action(struct str rest)
 			    "act:\n%.*s",
 			    STR_ARG(rest));
 	settings_report_init(&report);
-	assert_int_equal(settings_parse(text, "test", NULL, &settings, &report), 0);
+	assert_int_equal(parse_version_2(text, "test", NULL, &settings, &report), 0);
 	settings_report_fini(&report);
 	return &settings->actions[0];
 }

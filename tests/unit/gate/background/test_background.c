@@ -1,6 +1,7 @@
 /* Shows the dispatcher and the reconciler on their thread, with a store that loses sight of its
  * commits and a service that counts what it is sent: one effect, whatever fails. */
 #include "gate_test.h"
+#include "version_2.h"
 
 #include "core/rules/downstream_key.h"
 #include "core/rules/inquiry.h"
@@ -158,7 +159,7 @@ static struct settings *settings_for(int port)
 
 	snprintf(text, sizeof(text), format, port);
 	settings_report_init(&report);
-	if (settings_parse(str_from(text), "test", &none, &settings, &report) != 0)
+	if (parse_version_2(str_from(text), "test", &none, &settings, &report) != 0)
 		settings_report_print(&report, stderr);
 	assert_non_null(settings);
 	settings_report_fini(&report);
@@ -309,6 +310,7 @@ static struct store_command claim(struct world *world, const char *path, enum op
 {
 	struct store_command command = {
 		.kind = STORE_CLAIM,
+		.claim.is_version_2 = true,
 		.claim.retention_ms = 3600000,
 		.operation =
 			{
@@ -619,7 +621,7 @@ static void what_is_absent_may_be_tried_again_once_it_has_settled(void **state)
 	assert_true(background_find_out(&world->gate, &lost.operation.id, false));
 	found = wait_for(world, &lost.operation.id, STATE_QUEUED);
 	assert_true(env_wall_ms(&env_machine) - lost_ms >= 2900);
-	assert_int_equal(count_outcomes(&found, OUTCOME_UNKNOWN), 1);
+	assert_in_range(count_outcomes(&found, OUTCOME_UNKNOWN), 1, 4); /* at probe.every */
 	assert_int_equal(atomic_load(&world->posts), 0);
 }
 

@@ -26,12 +26,14 @@ static int set_up(void **state)
 
 	upstream.url.text = upstream.service = STR("https://a.test");
 	world->settings = (struct settings){
+		.version = 2,
 		.upstreams = &upstream,
 		.upstream_count = 1,
 		.outbox = {.attempts = 3, .first_pause_ms = 1000, .max_pause_ms = 600000},
 	};
 	world->policy = (struct policy){.settings = &world->settings, .action = &world->action};
 	world->operation = (struct store_operation){
+		.is_version_2 = true,
 		.sent_ms = NOW - 61000,
 		.updated_ms = NOW - 60000,
 		.probe = STR("/v1/things?key=k"),

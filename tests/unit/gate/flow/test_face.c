@@ -3,6 +3,7 @@
  * listener, HTTP exchange or socket.
  */
 #include "gate_test.h"
+#include "version_2.h"
 
 #include "faulty_store.h"
 #include "gate/flow/request.h"
@@ -208,7 +209,7 @@ static int set_up(void **state)
 	memset(&world, 0, sizeof(world));
 	arena_init(&world.mem, MEMORY);
 	settings_report_init(&report);
-	assert_int_equal(settings_parse(str_from(config), "test", &none, &settings, &report), 0);
+	assert_int_equal(parse_version_2(str_from(config), "test", &none, &settings, &report), 0);
 	settings_report_fini(&report);
 	gate->env = &env_machine;
 	gate->log = log_new(gate->env, STDERR_FILENO, LOG_ERROR);

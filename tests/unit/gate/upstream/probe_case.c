@@ -2,6 +2,7 @@
 #include "probe_case.h"
 
 #include "core/rules/template.h"
+#include "version_2.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,7 +39,7 @@ int probes_setup(void **state)
 	r = json_canonical_str(json_member(probes.vectors, STR("config")), &probes.mem, &config);
 	assert_int_equal(r, 0);
 	settings_report_init(&report);
-	r = settings_parse(config, path, &upstream, &probes.settings, &report);
+	r = parse_version_2(config, path, &upstream, &probes.settings, &report);
 	settings_report_print(&report, stderr);
 	settings_report_fini(&report);
 	return r;

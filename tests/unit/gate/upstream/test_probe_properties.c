@@ -172,15 +172,16 @@ static void older_hit(const char *action)
 	      "found", "new");
 }
 
-static void unique_value_counts_at_any_age(const char *action)
+static void unique_value_counts_unless_it_predates_the_write(const char *action)
 {
 	const char *outer = invent(), *inner = invent();
 	const char *value = strcmp(action, "keyed") == 0 ? PROBE_TOKEN : "Pump leaks";
 
-	check(action, NAME,
-	      text("'data': [{'id': 'ours', 'created': %s, '%s': {'%s': '%s'}}]",
-		   time_ago(TIME_ISO, 1000000), outer, inner, value),
-	      "found", "ours");
+	for (int is_old = 0; is_old < 2; is_old++)
+		check(action, NAME,
+		      text("'data': [{'id': 'ours', 'created': %s, '%s': {'%s': '%s'}}]",
+			   time_ago(TIME_ISO, is_old ? 1000000 : 0), outer, inner, value),
+		      is_old ? "inconclusive" : "found", is_old ? "/created" : "ours");
 }
 
 static void assert_same(struct str got, const char *expected)
@@ -245,8 +246,8 @@ static void invented_names_in_a_hit(void **state)
 	sweep(foreign_hit, "business");
 	sweep(same_named_objects, "named");
 	sweep(older_hit, "named");
-	sweep(unique_value_counts_at_any_age, "keyed");
-	sweep(unique_value_counts_at_any_age, "business");
+	sweep(unique_value_counts_unless_it_predates_the_write, "keyed");
+	sweep(unique_value_counts_unless_it_predates_the_write, "business");
 }
 
 static void invented_parameters_and_headers(void **state)

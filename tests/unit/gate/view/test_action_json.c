@@ -1,5 +1,6 @@
 /* Shows what the list of actions tells of an action's rules, and what it keeps to itself. */
 #include "gate_test.h"
+#include "version_2.h"
 
 #include "gate/view/action_json.h"
 
@@ -20,7 +21,7 @@ static void write_rules(struct written *written, const char *action)
 	snprintf(text, sizeof(text),
 		 "upstreams: {default: {url: 'http://127.0.0.1:1'}}\nactions: {%s}\n", action);
 	settings_report_init(&report);
-	if (settings_parse(str_from(text), "test", NULL, &written->settings, &report) != 0) {
+	if (parse_version_2(str_from(text), "test", NULL, &written->settings, &report) != 0) {
 		settings_report_print(&report, stderr);
 		fail();
 	}

@@ -1,5 +1,6 @@
 /* Shows what a question says to whoever answers, and how much less to whoever asked. */
 #include "gate_test.h"
+#include "version_2.h"
 
 #include "gate/gate.h"
 #include "gate/view/approval_json.h"
@@ -23,7 +24,7 @@ static void begin(struct written *written, struct json_writer *json)
 
 	settings_report_init(&report);
 	assert_int_equal(
-		settings_parse(str_from(config), "test", NULL, &written->settings, &report), 0);
+		parse_version_2(str_from(config), "test", NULL, &written->settings, &report), 0);
 	settings_report_fini(&report);
 	buf_init(&written->text, 64 * 1024);
 	arena_init(&written->mem, 1024 * 1024);

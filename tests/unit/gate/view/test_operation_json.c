@@ -1,6 +1,7 @@
 /* Shows the shape of an operation as JSON: for its caller and for the operator, with an answer
  * and without, with its rules, and as a page of a list. */
 #include "gate_test.h"
+#include "version_2.h"
 
 #include "gate/view/operation_json.h"
 
@@ -37,7 +38,7 @@ static void write_found(struct written *written, const struct store_command *fin
 	struct json_writer json;
 
 	settings_report_init(&report);
-	assert_int_equal(settings_parse(str_from(text), "test", NULL, &settings, &report), 0);
+	assert_int_equal(parse_version_2(str_from(text), "test", NULL, &settings, &report), 0);
 	buf_init(&written->text, 64 * 1024);
 	arena_init(&written->mem, 1024 * 1024);
 	json_writer_init(&json, &written->text);

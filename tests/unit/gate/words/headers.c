@@ -138,9 +138,13 @@ static int beside_authorization(const struct fixture *fixture, const struct json
 	return difference;
 }
 
+/* Only accounts.tenant_headers makes a tenant. Any other such header must not change in a retry. */
 void a_tenant_header_separates_writes(void **state)
 {
-	assert_table(state, WORD_LISTS, "tenant_header", beside_authorization, IN_TENANT);
+	assert_table(state, WORD_LISTS, "tenant_header", beside_authorization, IN_HEADERS);
+	assert_int_equal(
+		vary((struct series){*state, STR("X-Listed"), BEARER, 0}, STR("A"), STR("B")),
+		IN_TENANT);
 }
 
 /* The row is a name and two values. */

@@ -13,5 +13,7 @@ int main(void)
 		cmocka_unit_test(only_the_code_of_an_aws_error_means_throttling),
 	};
 
-	return run_word_tests("{}", tests, sizeof(tests) / sizeof(tests[0]));
+	return run_word_tests(
+		"{version: 2, accounts: {from: credential, tenant_headers: [X-Listed]}}", tests,
+		sizeof(tests) / sizeof(tests[0]));
 }

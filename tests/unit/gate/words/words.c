@@ -1,8 +1,6 @@
 /* Reads the tables, and compares each row's class (see words.h). */
 #include "words.h"
 
-#include "../../config/config_test.h"
-
 enum { FILE_MAX = 1 << 16, MEMORY_MAX = 64 << 20 };
 
 static const struct json_value *read_table(const char *name, const char *table, struct arena *mem)
@@ -63,11 +61,17 @@ struct str lines_of(const struct json_value *headers, struct arena *mem)
 
 int run_word_tests(const char *file, struct CMUnitTest *tests, size_t count)
 {
-	struct settings *settings = parse(file);
+	static const struct settings_override upstream = {.upstream = "http://127.0.0.1:9000"};
+	struct settings_report report;
+	struct settings *settings;
 	struct arena mem;
-	struct fixture fixture = {settings, &mem};
+	struct fixture fixture = {.mem = &mem};
 	int r;
 
+	settings_report_init(&report);
+	require(settings_parse(str_from(file), "test", &upstream, &settings, &report) == 0);
+	settings_report_fini(&report);
+	fixture.settings = settings;
 	arena_init(&mem, MEMORY_MAX);
 	for (size_t i = 0; i < count; i++)
 		tests[i].initial_state = &fixture;
