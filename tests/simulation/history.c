@@ -1,7 +1,7 @@
-/* Runs a script without the gateway and then with it, injects its faults, and shrinks failures. */
+/* Runs a script, injects its faults, and shrinks failures. */
 #include "business/business.h"
 #include "contract/contract.h"
-#include "jobs/job.h"
+#include "version_1/jobs/job.h"
 
 #include <stdio.h>
 
@@ -26,10 +26,26 @@ void count(const char *name)
 		counters_add(world.counters, name, 1);
 }
 
-static void note_for_all_writes(enum incident incident)
+void violate(const char *property, struct str detail)
 {
-	for (int i = 0; i < world.write_count; i++)
-		note_incident(&world.writes[i], incident);
+	trace("VIOLATION", "%s", detail.at);
+	if (!world.violation)
+		world.violation = property;
+}
+
+void report_wrong_lookup(const char *scan)
+{
+	violate("2. A look-up finds every stored write", text_of("it differs from %s", scan));
+}
+
+/* Such a loop ends in a 503 when the request runs out of memory, so a retry would hide it. */
+static void check_busy_loop(void)
+{
+	enum { CLAIMS_PER_SECOND_MAX = 500 };
+
+	if (world.has_gateway && store_claim_rate() > CLAIMS_PER_SECOND_MAX)
+		violate("4. No request claims in a busy loop",
+			STR("a request keeps claiming without a pause"));
 }
 
 static void restart_gateway(void *unused)
@@ -46,10 +62,8 @@ static void crash_gateway(void *unused)
 		return;
 	trace("fault", "the gateway is killed");
 	count("fault: crash");
-	note_lost_receipts(store_unsaved_receipts_since());
+	version_1_note_crash();
 	gateway_crash();
-	note_for_all_writes(GATEWAY_FAILED);
-	unnamed_note_crash();
 	world.is_gateway_down = true;
 	world.crashed = now();
 	world.pending++;
@@ -62,34 +76,11 @@ void history_step_clock(int step_ms)
 	count("fault: clock step");
 	clock_step_wall(step_ms);
 	world.clock_offset_ms += step_ms;
-	if (world.clock_offset_ms + now() / MS >= REPEAT_WINDOW_MS)
-		note_for_all_writes(WINDOW_PASSED);
+	version_1_note_clock_step();
 	if (step_ms > 0)
 		world.clock_advanced = now();
 	else
 		world.clock_set_back = now();
-}
-
-void history_inject(struct client *client)
-{
-	static const struct line refusal = {.option[RATE_LIMIT] = 1};
-	const int *option = client->attempt->option;
-
-	if (world.is_job)
-		job_note_attempt(client);
-	client->write->faults = client->write->attempts <= client->step->option[REFUSALS]
-					? &refusal
-					: client->attempt;
-	world.unreachable_for = option[UNREACHABLE] ? client->write : NULL;
-	world.fails_handshake = option[FAIL_HANDSHAKE];
-	if (option[TIMEOUT])
-		event_after(option[TIMEOUT] * MS, client_leave, client);
-	if (option[NEW_TOKEN] && client->kind != &mcp_client)
-		client_change_token(client);
-	if (option[REWORD])
-		world.steps[step_number(client->step)].key_version++;
-	if (world.has_gateway)
-		history_inject_at_gateway(option);
 }
 
 void history_inject_at_gateway(const int *option)
@@ -121,23 +112,8 @@ static void run_events(void)
 	}
 }
 
-static void start_clients(void)
-{
-	if (world.has_gateway) {
-		gateway_set_up(&(struct gateway_setup){job_option(FLEET) ? fleet_configuration()
-									 : gateway_configuration,
-						       upstream_accept});
-		gateway_start();
-	}
-	if (world.is_job)
-		job_start();
-	for (const struct line *line = world.script->lines; line->level && !world.is_job;
-	     line = line_skip(line))
-		client_start(line);
-}
-
-static void play(const struct script *script, uint64_t seed, bool has_gateway,
-		 struct counters *counters)
+void history_play(const struct script *script, uint64_t seed, bool has_gateway,
+		  struct counters *counters)
 {
 	world = (struct world){.script = script,
 			       .is_job = script->lines->option[JOB],
@@ -159,17 +135,13 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 	else if (script_is_contract(script))
 		contract_start();
 	else
-		start_clients();
+		version_1_start();
 	run_events();
-	unnamed_check_end();
-	if (world.is_job)
-		job_end();
+	version_1_check_end();
 	for (struct client *client = world.clients; client < world.clients + world.client_count;
 	     client++) {
-		if (client->step && client->write && !world.violation)
-			report_stuck(client);
 		count(text_of("clients of kind %s", client->kind->name).at);
-		operator_dismiss(client);
+		version_1_end_client(client);
 		run_end(client);
 	}
 	if (has_gateway)
@@ -179,29 +151,10 @@ static void play(const struct script *script, uint64_t seed, bool has_gateway,
 const char *history_run(const struct script *script, uint64_t seed, enum verbosity verbosity,
 			struct counters *counters)
 {
-	static struct write direct[LINES_MAX];
-
-	if (script->lines->option[JOB] || script->lines->option[ONLY] ||
-	    script_is_business(script) || script_is_contract(script)) {
-		trace_reset(verbosity);
-		play(script, seed, true, counters);
-		return world.violation;
-	}
-	trace_reset(PRINT_NOTHING);
-	play(script, seed, false, NULL);
-	if (world.violation)
-		die("the script does not finish even without the gateway");
-	memcpy(direct, world.writes, (size_t)world.write_count * sizeof(*direct));
+	if (!script_is_business(script) && !script_is_contract(script))
+		return version_1_run(script, seed, verbosity, counters);
 	trace_reset(verbosity);
-	play(script, seed, true, counters);
-	for (int i = 0; i < world.write_count && !world.violation; i++) {
-		const struct write *write = &world.writes[i], *same = direct;
-
-		while (same->client != write->client || same->route != write->route ||
-		       same->item != write->item)
-			same++;
-		check_against_direct(write, same);
-	}
+	history_play(script, seed, true, counters);
 	return world.violation;
 }
 

@@ -6,7 +6,7 @@
  */
 #include "business/business.h"
 #include "contract/contract.h"
-#include "jobs/job.h"
+#include "version_1/jobs/job.h"
 
 #include <errno.h>
 #include <ftw.h>

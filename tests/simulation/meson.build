@@ -11,12 +11,12 @@ simulated_symbols = [
   'search_maintain', 'files_admit', 'dialer_reserve',
 ]
 
-simulate = executable('simulate',
+subdir('version_1')
+
+simulate = executable('simulate', version_1_simulation,
   files(
-    'exceptions.c', 'report.c', 'unnamed.c',
-    'client.c', 'history.c', 'http_client.c', 'main.c', 'mcp_client.c', 'messages.c', 'named.c',
-    'operator.c', 'properties.c', 'remote_client.c', 'routes.c', 'run.c', 'script.c',
-    'tool_calls.c', 'tool_server.c', 'upstream.c',
+    'clients.c', 'history.c', 'main.c', 'messages.c',
+    'run.c', 'script.c',
     'contract/access.c', 'contract/checks.c', 'contract/clients.c', 'contract/commands.c',
     'contract/entrances.c', 'contract/file.c', 'contract/generate.c', 'contract/outage.c',
     'contract/queue.c', 'contract/shop.c', 'contract/background.c', 'contract/progress.c',
@@ -25,7 +25,6 @@ simulate = executable('simulate',
     'business/actions.c', 'business/approvals.c', 'business/bank.c', 'business/clients.c',
     'business/generate.c', 'business/interventions.c', 'business/keys.c', 'business/rules.c',
     'business/outlines.c', 'business/requests.c', 'business/tools.c',
-    'jobs/checks.c', 'jobs/fleet.c', 'jobs/generate.c', 'jobs/job.c', 'jobs/recovery.c',
     'machine/database.c', 'machine/events.c', 'machine/gateway.c', 'machine/libuv.c',
     'machine/resources.c', 'machine/settings.c', 'machine/sockets.c', 'machine/store.c',
     'machine/syscalls.c', 'machine/trace.c', 'machine/traps.c', 'machine/files.c',
@@ -38,5 +37,8 @@ if get_option('b_sanitize') != 'thread'
   test('simulation', python, args: [files('test_simulation.py'), simulate, '10'], timeout: 60)
   test('simulation cases', python,
     args: [files('test_simulation.py'), simulate, '200', '-k', 'cases'],
+    suite: ['slow', 'volume'], timeout: 240)
+  test('simulation version 1', python, args: [version_1_test, simulate, '10'], timeout: 60)
+  test('simulation version 1 cases', python, args: [version_1_test, simulate, '200', '-k', 'cases'],
     suite: ['slow', 'volume'], timeout: 240)
 endif

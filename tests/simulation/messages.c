@@ -1,4 +1,4 @@
-/* Reads the well-formed HTTP and JSON-RPC messages that the simulated parties receive. */
+/* Reads and writes the well-formed HTTP and JSON-RPC messages of the simulated parties. */
 #include "world.h"
 
 #include <stdlib.h>
@@ -64,14 +64,36 @@ int number_after(struct str text, const char *prefix)
 	return (int)number;
 }
 
-void reply_read_advice(struct str object, struct reply *reply)
+void upstream_send(struct socket *socket, int status, const char *headers, const char *body)
 {
-	struct str retry = SPAN_AT(object, "retry"), operation = SPAN_AT(object, "operation");
+	socket_write(socket, text_of("HTTP/1.1 %d Simulated\r\nContent-Type: "
+				     "application/json\r\nContent-Length: %zu\r\n%s\r\n%s",
+				     status, strlen(body), headers, body));
+}
 
-	if (!operation.len)
-		operation = object;
-	reply->advice = unquoted(SPAN_AT(retry, "advice"));
-	reply->after_s = number_after(retry, "\"after\":");
-	reply->operation = unquoted(SPAN_AT(operation, "id"));
-	reply->state = unquoted(SPAN_AT(operation, "state"));
+struct str jsonrpc(const char *members)
+{
+	return text_of("{\"jsonrpc\":\"2.0\",%s}\n", members);
+}
+
+struct str tool_cancellation(const struct client *client)
+{
+	return jsonrpc(text_of("\"method\":\"notifications/cancelled\","
+			       "\"params\":{\"requestId\":%d,\"reason\":\"timed out\"}",
+			       client->call_id)
+			       .at);
+}
+
+struct socket *admin_request(const char *api_key, struct str path, struct str body,
+			     event_fn *on_ready, void *owner)
+{
+	struct socket *connection = socket_pair(on_ready, owner);
+
+	gateway_accept_admin(connection->peer);
+	socket_write(connection,
+		     text_of("%s /api%s HTTP/1.1\r\nHost: 127.0.0.1:8081\r\n"
+			     "Authorization: Bearer %s\r\nContent-Type: application/json\r\n"
+			     "Content-Length: %zu\r\n\r\n%s",
+			     body.len ? "POST" : "GET", path.at, api_key, body.len, body.at));
+	return connection;
 }

@@ -1,6 +1,7 @@
 /* Generates, reads and prints scripts (see script.h). */
 #include "business/business.h"
 #include "contract/contract.h"
+#include "version_1/version_1.h"
 
 #include <errno.h>
 #include <stdio.h>

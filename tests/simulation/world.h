@@ -6,8 +6,8 @@
 #ifndef SIMULATION_WORLD_H
 #define SIMULATION_WORLD_H
 
-#include "exceptions.h"
 #include "script.h"
+#include "version_1/exceptions.h"
 
 #include "mcp/protocol/span.h"
 
@@ -117,14 +117,6 @@ struct reply {
 struct client_kind {
 	const char *name;
 	bool calls_tools, has_tasks, is_intercepted;
-	/* Sends the current attempt. client_receive() or client_lose() follows. */
-	void (*send)(struct client *client);
-	void (*send_call)(struct client *client, struct str message); /* for tool_calls.c */
-	/* Stops waiting for it. */
-	void (*leave)(struct client *client);
-	/* Optional. They follow the advice of client->reply, and otherwise the operator does. */
-	void (*query)(struct client *client);
-	bool (*confirm)(struct client *client);
 };
 
 struct client {
@@ -209,53 +201,14 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 			struct counters *counters);
 /* Removes every line and option that the violation does not need. Returns a seed that shows it. */
 uint64_t history_shrink(struct script *script, uint64_t seed);
-/* Sets up the faults of the attempt that the client is about to send. */
-void history_inject(struct client *client);
+/* Runs the script once. Only version 1 also runs it without the gateway. */
+void history_play(const struct script *script, uint64_t seed, bool has_gateway,
+		  struct counters *counters);
+void violate(const char *property, struct str detail);
 void history_inject_at_gateway(const int *option);
 void history_step_clock(int step_ms);
 void count(const char *name);
 void counters_add(struct counters *counters, const char *name, uint64_t value);
-
-/* routes.c */
-
-enum { CLIENT_ROUTES = 12 }; /* the others are for jobs */
-extern const struct endpoint routes[];
-extern const int route_count;
-extern const char gateway_configuration[];
-const struct endpoint *route_named(struct str name);
-const struct endpoint *route_of_request(struct str request);
-const char *route_target(const struct endpoint *route);
-const char *route_host(const struct endpoint *route);
-int route_status(const struct endpoint *route);
-/* docs/version-1/tasks.md, "What a task remembers". A restarted task asks for the others anew. */
-bool route_is_creation(const struct endpoint *route);
-
-/* upstream.c */
-
-/* A request in progress at the upstream. */
-struct work {
-	struct socket *socket;
-	struct write *write;
-	const int *fault;
-	struct str request, key, call_id;
-	struct effect *effect;
-	void (*respond)(const struct work *work, bool is_error);
-};
-
-bool upstream_is_idle(void);
-bool upstream_accept(struct socket *socket);
-struct work *upstream_begin(struct socket *socket, int account, struct str route,
-			    struct str request);
-/* The status with which a fault refuses to execute the request; or 0. */
-int upstream_refusal(const struct work *work);
-void upstream_send(struct socket *socket, int status, const char *headers, const char *body);
-/* Advances `text` past the next effect that it mentions. NULL: there is none. */
-struct effect *effect_next_in(struct str *text);
-
-/* tool_server.c */
-
-void tools_serve_pipe(struct socket *socket, struct client *host);
-void tools_serve_post(struct socket *socket, struct str request);
 
 /* messages.c. Whatever is missing or incomplete is empty, or 0. */
 
@@ -266,32 +219,12 @@ int http_status(struct str response);
 struct str line_take(struct socket *socket);
 struct str unquoted(struct str value);
 int number_after(struct str text, const char *prefix);
-void reply_read_advice(struct str object, struct reply *reply);
-
-/* client.c */
-
-struct client *client_add(const struct line *line);
-void client_start(const struct line *line);
-bool client_can_use(const struct client_kind *kind, const struct endpoint *route);
-/* Tells the upstream which attempt it has got. The gateway does not compare request IDs. */
-const char *client_request_id(const struct client *client);
-struct str key_numbered(int number);
-/* A random UUID; empty if the step has no key. */
-struct str client_key(const struct client *client);
-void client_send(void *argument);
-void client_receive(struct client *client, const struct reply *reply);
-void client_lose(struct client *client);
-void client_leave(void *argument);
-void client_retry(struct client *client, int64_t delay);
-void client_finish_step(struct client *client, struct effect *effect);
-void client_skip_step(struct client *client);
-/* Whether the effect can be the result of the current step, and is not that of an earlier one. */
-bool client_lacks(const struct client *client, const struct effect *effect);
-void client_disconnect(struct client *client);
-void client_kill(struct client *client);
-void client_change_token(struct client *client);
-
-/* tool_calls.c */
+void upstream_send(struct socket *socket, int status, const char *headers, const char *body);
+struct str jsonrpc(const char *members);
+struct str tool_cancellation(const struct client *client);
+/* Sends a POST to the admin API or, without a body, a GET. `path` is below /api. */
+struct socket *admin_request(const char *api_key, struct str path, struct str body,
+			     event_fn *on_ready, void *owner);
 
 #define INITIALIZE                                                                                 \
 	"\"id\":0,\"method\":\"initialize\",\"params\":{\"capabilities\":{},"                      \
@@ -301,108 +234,21 @@ void client_change_token(struct client *client);
 	"\"io.modelcontextprotocol/protocolVersion\":\"2026-07-28\","                              \
 	"\"io.modelcontextprotocol/clientCapabilities\":{}"
 
-struct str jsonrpc(const char *members);
-void tool_call(struct client *client);
-bool tool_confirm(struct client *client);
-struct str tool_cancellation(const struct client *client);
-void tool_read_reply(struct str line, struct reply *out);
-/* The result has crossed the call's cancellation. */
-void tool_ignore_result(const struct client *client, struct effect *effect);
-
-/* http_client.c, mcp_client.c, remote_client.c and run.c */
+/* clients.c */
 
 extern const struct client_kind http_client, run_client, mcp_client, remote_client;
-struct socket *http_connect(struct client *client, event_fn *on_ready);
-struct str http_head(const struct client *client, const char *method, const char *path,
-		     const char *headers);
-void http_send_body(struct client *client, struct str body);
-bool is_modern(const struct client *client);
-bool is_in_handshake(const struct client *client);
-/* Connects with a credential, which shows the gateway that it is not a renewed token. */
-void remote_introduce(struct client *client, int account);
-void remote_end(struct client *client);
+struct client *client_add(const struct line *line);
+void client_disconnect(struct client *client);
+struct str key_numbered(int number);
+
+/* run.c */
+
 struct str run_id(const struct client *client);
-struct str run_task_id(const struct client *client);
 void run_hand_over(struct client *client, const char *host, struct socket *socket);
-void run_describe_task(const struct client *client, struct attach_hello *hello);
 /* Unless it is attached. */
-const char *run_task_headers(const struct client *client); /* empty, except for a WORKER */
+/* empty, except for a WORKER */
 void run_attach(struct client *client);
+const char *run_task_headers(const struct client *client);
 void run_end(struct client *client);
-
-/* report.c */
-
-/* The current step got a success without its effect, so its run's report must name the write. */
-void report_expect(const struct client *client, enum limit cause);
-/* When the run ends. */
-void report_check(struct client *process);
-
-/* named.c */
-
-void named_generate(uint64_t seed, struct script *out);
-/* Adds the patterns of --only. */
-void named_describe(struct attach_hello *hello);
-/* The members of the current attempt's body or arguments. */
-struct str named_fields(const struct client *client);
-
-void named_check_effect(const struct effect *effect);
-void named_receive(struct client *client, const struct reply *reply);
-
-/* unnamed.c. The first three ignore all but the unnamed writes under --only. */
-
-void unnamed_note_request(const struct client *client, struct str body);
-void unnamed_check_arrival(const struct work *work);
-void unnamed_check_end(void);
-void unnamed_check_reply(const struct client *client, const struct reply *reply);
-void unnamed_note_crash(void);
-void unnamed_note_kill(const struct client *client);
-void unnamed_note_refusal(void);
-
-/* operator.c */
-
-/* Sends a POST to the admin API or, without a body, a GET. `path` is below /api. */
-struct socket *admin_request(const char *api_key, struct str path, struct str body,
-			     event_fn *on_ready, void *owner);
-/* The same with the admin token, below /api/operations. */
-struct socket *operator_request(struct str path, struct str body, event_fn *on_ready, void *owner);
-/* Looks into client->reply. Ends with client_retry() or client_finish_step(). */
-void operator_call(struct client *client);
-void operator_dismiss(struct client *client);
-
-/* properties.c */
-
-void violate(const char *property, struct str detail);
-
-/* What happened to a write, as far as a documented limit depends on it. */
-enum incident {
-	RESULT_DISCARDED,
-	CLIENT_LEFT,
-	REQUEST_UNREAD, /* when its client left, so the retry can overtake it */
-
-	OUTCOME_LOST,
-	ERROR_AFTER_EFFECT,
-	RESOLVED,      /* as executed, by the operator */
-	PERMIT_SHARED, /* the operator allowed a repeat of another client's equal write */
-
-	TOKEN_CHANGED,
-	WINDOW_PASSED,
-	GATEWAY_FAILED
-};
-void note_incident(struct write *write, enum incident incident);
-void note_lost_receipts(int64_t since);
-void note_arrival(struct write *write);
-void note_attempt(const struct client *client);
-void check_effect(const struct effect *effect);
-void check_session(const struct work *work);
-bool is_refused_as_repeat(const struct client *client, const struct reply *reply);
-void check_reply(const struct client *client, const struct reply *reply);
-/* The client takes one effect for two. If an earlier run made it, the report must say so. */
-void excuse_second_delivery(const struct client *client, const struct effect *effect,
-			    enum limit limit);
-/* False: the effect does not finish the step. */
-bool check_success(const struct client *client, struct effect *effect);
-void check_against_direct(const struct write *write, const struct write *direct);
-void report_stuck(const struct client *client);
-void check_busy_loop(void);
 
 #endif

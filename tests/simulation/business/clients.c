@@ -28,10 +28,15 @@ struct sent *effect_in(struct str text)
 static struct socket *send_message(struct client *client, struct str method_and_path,
 				   struct str rest, event_fn *on_ready, void *owner)
 {
-	struct socket *socket = http_connect(client, on_ready);
+	struct socket *socket = socket_pair(on_ready, owner);
 	const char *api_key = senders[client->index].api_keys[client->token];
 
-	socket->owner = owner;
+	if (world.is_gateway_down)
+		socket_close(socket->peer);
+	else if (client->kind->is_intercepted)
+		run_hand_over(client, UPSTREAM_HOST, socket->peer);
+	else
+		gateway_accept(socket->peer);
 	socket_write(socket,
 		     text_of("%s HTTP/1.1\r\nHost: %s\r\n"
 			     "Authorization: Bearer account-%d-token-%d\r\n%s%s%s",

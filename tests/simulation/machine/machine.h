@@ -120,7 +120,7 @@ void database_save(void);
 void database_restore(void);
 /* Makes a few rows pass through every level of the index. 0: the usual size. */
 void database_limit_index(size_t entries);
-/* In properties.c: a look-up in the store differs from this plain scan. */
+/* In history.c: a look-up in the store differs from this plain scan. */
 void report_wrong_lookup(const char *scan);
 
 /* store.c */

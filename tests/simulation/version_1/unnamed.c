@@ -4,7 +4,7 @@
  * Only a broken connection loses a request, as it would directly. Either the upstream has refused
  * it, the gateway was killed before it had responded, or the run before the gateway had read it.
  */
-#include "world.h"
+#include "version_1.h"
 
 static const char replayed[] = "11. An unnamed write is never replayed";
 static const char held[] = "11. An unnamed write is never held";

@@ -1,5 +1,5 @@
 /* The upstream's API and tools, and what the gateway is told about them. */
-#include "world.h"
+#include "version_1.h"
 
 #define REFUNDS "sales/7/refunds"
 

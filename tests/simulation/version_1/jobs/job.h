@@ -7,7 +7,7 @@
 #ifndef SIMULATION_JOB_H
 #define SIMULATION_JOB_H
 
-#include "world.h"
+#include "version_1/version_1.h"
 
 enum { THREADS_MAX = 6, USERS_MAX = 3 };
 

@@ -1,5 +1,5 @@
 /* The upstream's MCP server: a local one on a pipe, or a remote one over Streamable HTTP. */
-#include "world.h"
+#include "version_1.h"
 
 static const char *list_tools(void)
 {

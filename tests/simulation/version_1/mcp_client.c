@@ -1,5 +1,5 @@
 /* An MCP host with a wrapped server. It starts a new server whenever its session has ended. */
-#include "world.h"
+#include "version_1.h"
 
 #include "attach/control.h"
 
@@ -74,10 +74,7 @@ static void leave(struct client *client)
 		socket_write(client->connection, tool_cancellation(client));
 }
 
-const struct client_kind mcp_client = {
-	.name = "mcp",
-	.calls_tools = true,
-	.has_tasks = true,
+const struct client_driver mcp_driver = {
 	.send = tool_call,
 	.send_call = send_call,
 	.leave = leave,

@@ -4,7 +4,7 @@
  *
  * If the refusal names no operation, they go through the list of operations for equal requests.
  */
-#include "world.h"
+#include "version_1.h"
 
 enum { PATIENCE_MS = 300, TRIES_BEFORE_GUESSING = 8 };
 
@@ -37,20 +37,6 @@ static void on_response(void *argument)
 		inquiry->client->permitted = STR("");
 	}
 	client_retry(inquiry->client, 0);
-}
-
-struct socket *admin_request(const char *api_key, struct str path, struct str body,
-			     event_fn *on_ready, void *owner)
-{
-	struct socket *connection = socket_pair(on_ready, owner);
-
-	gateway_accept_admin(connection->peer);
-	socket_write(connection,
-		     text_of("%s /api%s HTTP/1.1\r\nHost: 127.0.0.1:8081\r\n"
-			     "Authorization: Bearer %s\r\nContent-Type: application/json\r\n"
-			     "Content-Length: %zu\r\n\r\n%s",
-			     body.len ? "POST" : "GET", path.at, api_key, body.len, body.at));
-	return connection;
 }
 
 struct socket *operator_request(struct str path, struct str body, event_fn *on_ready, void *owner)

@@ -2,7 +2,7 @@
  * A client of a remote MCP server, under `counterfoil run`. Each message is a POST of its own, so a
  * cancellation can arrive before its call or after the retry.
  */
-#include "world.h"
+#include "version_1.h"
 
 #define DISCOVER "\"id\":0,\"method\":\"server/discover\",\"params\":{\"_meta\":{" MODERN_META "}}"
 
@@ -230,11 +230,7 @@ void remote_end(struct client *client)
 	client->handshake_step = STEP_INITIALIZE;
 }
 
-const struct client_kind remote_client = {
-	.name = "remote",
-	.calls_tools = true,
-	.has_tasks = true,
-	.is_intercepted = true,
+const struct client_driver remote_driver = {
 	.send = tool_call,
 	.send_call = send_call,
 	.leave = leave,

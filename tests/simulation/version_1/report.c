@@ -5,7 +5,7 @@
  * run` uses. It excuses only the cases that the manual describes, because it lists right replays
  * too.
  */
-#include "world.h"
+#include "version_1.h"
 
 #include "core/rules/tool_call.h"
 #include "proxy/protocol.h"

@@ -1,5 +1,5 @@
 /* The table of exceptions, and the test of their rates (see exceptions.h). */
-#include "world.h"
+#include "version_1.h"
 
 #include <inttypes.h>
 #include <math.h>

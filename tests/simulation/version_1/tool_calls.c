@@ -1,10 +1,5 @@
 /* The JSON-RPC messages of an MCP client, whichever transport carries them. */
-#include "world.h"
-
-struct str jsonrpc(const char *members)
-{
-	return text_of("{\"jsonrpc\":\"2.0\",%s}\n", members);
-}
+#include "version_1.h"
 
 void tool_read_reply(struct str line, struct reply *out)
 {
@@ -42,7 +37,7 @@ static void call_tool(struct client *client, struct str tool, struct str argumen
 		text_of("\"name\":\"%.*s\",\"arguments\":{%s},\"_meta\":{%s%s}", STR_ARG(tool),
 			arguments.at, is_modern(client) ? MODERN_META "," : "", meta.at);
 
-	client->kind->send_call(
+	driver_of(client)->send_call(
 		client, jsonrpc(text_of("\"id\":%d,\"method\":\"tools/call\",\"params\":{%s}",
 					++client->call_id, params.at)
 					.at));
@@ -75,12 +70,4 @@ bool tool_confirm(struct client *client)
 	call_tool(client, tool, text_of("\"operation\":\"%.*s\"", STR_ARG(client->reply.operation)),
 		  STR(""));
 	return true;
-}
-
-struct str tool_cancellation(const struct client *client)
-{
-	return jsonrpc(text_of("\"method\":\"notifications/cancelled\","
-			       "\"params\":{\"requestId\":%d,\"reason\":\"timed out\"}",
-			       client->call_id)
-			       .at);
 }

@@ -3,7 +3,7 @@
  *
  * Most of this file decides whether one of the exceptions applies (see exceptions.h).
  */
-#include "world.h"
+#include "version_1.h"
 
 #include <sys/param.h>
 
@@ -19,18 +19,6 @@ static const char other_account[] = "2. No response reaches another account";
 static const char refused[] = "3. A read or idempotent write is never refused as a repeat";
 static const char stuck[] = "4. A client that follows the advice finishes";
 static const char duplicate[] = "4. A client that follows the advice causes no duplicate";
-
-void violate(const char *property, struct str detail)
-{
-	trace("VIOLATION", "%s", detail.at);
-	if (!world.violation)
-		world.violation = property;
-}
-
-void report_wrong_lookup(const char *scan)
-{
-	violate("2. A look-up finds every stored write", text_of("it differs from %s", scan));
-}
 
 /* The gateway counts from when it reads the request, which a stalled thread does late. */
 static bool leaves_at_once(const struct client *client)
@@ -446,15 +434,6 @@ void check_reply(const struct client *client, const struct reply *reply)
 	if (client->write->route->kind <= IDEMPOTENT && !client->step->option[KEY] &&
 	    is_refused_as_repeat(client, reply))
 		violate(refused, text_of("%s was refused", client->write->name));
-}
-
-/* Such a loop ends in a 503 when the request runs out of memory, so a retry would hide it. */
-void check_busy_loop(void)
-{
-	enum { CLAIMS_PER_SECOND_MAX = 500 };
-
-	if (world.has_gateway && store_claim_rate() > CLAIMS_PER_SECOND_MAX)
-		violate(stuck, STR("a request keeps claiming without a pause"));
 }
 
 void report_stuck(const struct client *client)

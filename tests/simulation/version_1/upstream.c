@@ -32,13 +32,6 @@ static const char *effect_json(const struct effect *effect)
 		.at;
 }
 
-void upstream_send(struct socket *socket, int status, const char *headers, const char *body)
-{
-	socket_write(socket, text_of("HTTP/1.1 %d Simulated\r\nContent-Type: "
-				     "application/json\r\nContent-Length: %zu\r\n%s\r\n%s",
-				     status, strlen(body), headers, body));
-}
-
 int upstream_refusal(const struct work *work)
 {
 	if (work->fault[EXPIRED_TOKEN] && work->write->client->kind == &remote_client)

@@ -216,17 +216,13 @@ static void query(struct client *client)
 		  text_of(".counterfoil/operations/%.*s", STR_ARG(client->reply.operation)).at, "");
 }
 
-const struct client_kind http_client = {
-	.name = "http",
+const struct client_driver http_driver = {
 	.send = send_request,
 	.leave = client_disconnect,
 	.query = query,
 };
 
-const struct client_kind run_client = {
-	.name = "run",
-	.has_tasks = true,
-	.is_intercepted = true,
+const struct client_driver run_driver = {
 	.send = send_request,
 	.leave = client_disconnect,
 	.query = query,

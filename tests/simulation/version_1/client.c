@@ -27,23 +27,6 @@ static void go_to(struct client *client, const struct line *step)
 		world.pending--;
 }
 
-struct client *client_add(const struct line *line)
-{
-	static const char *const names[CLIENTS_MAX] = {"alice", "bob", "carol"};
-	int index = world.client_count++;
-
-	world.clients[index] = (struct client){
-		.kind = line->kind,
-		.line = line,
-		.name = names[index],
-		.index = index,
-		.account = line->option[SAME_ACCOUNT] ? 0 : index,
-		.process = &world.clients[index],
-		.has_task = line->option[TASK] && line->kind->has_tasks,
-	};
-	return &world.clients[index];
-}
-
 void client_start(const struct line *line)
 {
 	world.pending++;
@@ -92,16 +75,6 @@ const char *client_request_id(const struct client *client)
 		.at;
 }
 
-struct str key_numbered(int number)
-{
-	uint64_t state = (uint64_t)number;
-	char key[] = "xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx";
-
-	for (char *digit = strchr(key, 'x'); digit; digit = strchr(digit, 'x'))
-		*digit = "0123456789abcdef"[random_below(&state, 16)];
-	return text_of("%s", key);
-}
-
 struct str client_key(const struct client *client)
 {
 	if (!client->step->option[KEY])
@@ -128,12 +101,6 @@ static void abandon(struct client *client)
 	if (client->connection && client->connection->peer->input.len && !is_in_handshake(client))
 		note_incident(client->write, REQUEST_UNREAD);
 	client->write->left = now();
-}
-
-void client_disconnect(struct client *client)
-{
-	socket_close(client->connection);
-	client->connection = NULL;
 }
 
 void client_change_token(struct client *client)
@@ -239,9 +206,9 @@ void client_send(void *argument)
 	      : client->tries > 1 ? "sends it again"
 				  : "sends it");
 	if (client->is_querying)
-		client->kind->query(client);
+		driver_of(client)->query(client);
 	else
-		client->kind->send(client);
+		driver_of(client)->send(client);
 }
 
 void client_skip_step(struct client *client)
@@ -273,7 +240,7 @@ void client_leave(void *argument)
 	      client->connection->input.len ? "leaves without reading the response" : "times out");
 	count("client: leaves");
 	abandon(client);
-	client->kind->leave(client);
+	driver_of(client)->leave(client);
 	client_retry(client, 0);
 }
 
@@ -305,11 +272,11 @@ void client_finish_step(struct client *client, struct effect *effect)
 
 static bool confirm(struct client *client)
 {
-	if (!client->kind->confirm || (client->connection && client->connection->has_eof))
+	if (!driver_of(client)->confirm || (client->connection && client->connection->has_eof))
 		return false;
 	/* To repeat the operation that has its own key is to ask for a write under another key. */
 	client->repeats_own_key = str_contains(client->reply.text, client_key(client));
-	if (!client->kind->confirm(client))
+	if (!driver_of(client)->confirm(client))
 		return false;
 	trace(client->name, "confirms the repeat");
 	count("client: confirms a repeat");
@@ -359,7 +326,7 @@ static void follow_advice(struct client *client, const struct reply *reply)
 		client_retry(client, wait);
 	} else if ((is_harmless && !has_key) || (client->is_querying && advises(reply, "stop"))) {
 		client_retry(client, 0);
-	} else if (advises(reply, "query") && client->kind->query && reply->operation.len &&
+	} else if (advises(reply, "query") && driver_of(client)->query && reply->operation.len &&
 		   !has_polled_enough) {
 		event_after(client->is_querying ? wait : 0, client_send, client);
 		client->is_querying = true;
@@ -398,4 +365,23 @@ void client_receive(struct client *client, const struct reply *reply)
 		client_finish_step(client, reply->effect);
 	else if (client->step->option[KEY] || !confirm(client))
 		retry_with_new_key(client);
+}
+
+void reply_read_advice(struct str object, struct reply *reply)
+{
+	struct str retry = SPAN_AT(object, "retry"), operation = SPAN_AT(object, "operation");
+
+	if (!operation.len)
+		operation = object;
+	reply->advice = unquoted(SPAN_AT(retry, "advice"));
+	reply->after_s = number_after(retry, "\"after\":");
+	reply->operation = unquoted(SPAN_AT(operation, "id"));
+	reply->state = unquoted(SPAN_AT(operation, "state"));
+}
+
+const struct client_driver *driver_of(const struct client *client)
+{
+	if (client->kind->calls_tools)
+		return client->kind == &mcp_client ? &mcp_driver : &remote_driver;
+	return client->kind == &run_client ? &run_driver : &http_driver;
 }
