@@ -405,7 +405,7 @@ simulate: ## SEED, SEEDS or SECONDS; takes JOBS, SCRIPT and a kind, such as NAME
 		$(if $(FINISH),--finish))
 
 # The kinds of history. A sample has version 2's, and one of version 1's.
-KINDS = $(call one_in,6,plain --restarts --workers --fleet --named --business) --contract --finish
+KINDS = $(call one_in,5,plain --restarts --workers --fleet --named) --business --contract --finish
 # Run a simulator command for each kind, also after one kind has failed.
 each_kind = status=0; for kind in $(KINDS:plain=''); do \
 	echo "simulate $$kind"; $(1) $$kind || status=1; done; exit $$status

@@ -1,7 +1,7 @@
 /* Runs a script, injects its faults, and shrinks failures. */
 #include "business/business.h"
 #include "contract/contract.h"
-#include "version_1/jobs/job.h"
+#include "version_1/version_1.h"
 
 #include <stdio.h>
 
@@ -115,12 +115,7 @@ static void run_events(void)
 void history_play(const struct script *script, uint64_t seed, bool has_gateway,
 		  struct counters *counters)
 {
-	world = (struct world){.script = script,
-			       .is_job = script->lines->option[JOB],
-			       .names_writes = script->lines->option[ONLY],
-			       .has_gateway = has_gateway,
-			       .deletions = STR(""),
-			       .counters = counters};
+	world = (struct world){.script = script, .has_gateway = has_gateway, .counters = counters};
 	events_reset(seed);
 	sockets_reset();
 	traps_reset();
@@ -161,7 +156,7 @@ const char *history_run(const struct script *script, uint64_t seed, enum verbosi
 /* A smaller script has another schedule, so it gets several seeds. */
 static bool still_violates(const struct script *script, const char *property, uint64_t *seed)
 {
-	if (world.is_job && !job_is_supported(script))
+	if (!version_1_supports(script))
 		return false;
 	for (uint64_t i = 0; i < SHRINK_SCHEDULES; i++) {
 		if (history_run(script, *seed + i, PRINT_NOTHING, NULL) == property) {

@@ -6,7 +6,7 @@
  */
 #include "business/business.h"
 #include "contract/contract.h"
-#include "version_1/jobs/job.h"
+#include "version_1/version_1.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -35,7 +35,7 @@ static const char usage[] =
 	"  --workers       generate such jobs whose requests name their task and attempt\n"
 	"  --fleet         generate such jobs on the proxy listener, behind a load balancer\n"
 	"  --named         generate clients whose runs name some writes with --only\n"
-	"  --business      generate version 1 clients of business keys, budgets, locks and\n"
+	"  --business      generate clients of idempotency keys, budgets, locks and\n"
 	"                  approvals (alias: --declared)\n"
 	"  --contract      generate clients of a version 2 file, and changes of that file\n"
 	"  --finish        generate such clients whose unknown writes have `finish`, `hold` or\n"
@@ -52,9 +52,9 @@ static struct {
 	uint64_t seed, count, seconds, jobs;
 	const char *script, *postgres;
 	const struct client_kind *clients;
-	void (*generate)(uint64_t seed, struct script *out);
+	generate_fn *generate;
 	bool lists_exceptions, is_capped, keeps_going, prints_bytes, is_single;
-} options = {.seed = 1, .jobs = 1, .generate = script_generate};
+} options = {.seed = 1, .jobs = 1, .generate = version_1_generate};
 
 static struct {
 	_Atomic uint64_t started, finished, failed, digest;
@@ -97,9 +97,9 @@ static const struct client_kind *kind_of(char **argument)
 	return kind;
 }
 
-static void choose_generator(void (*generate)(uint64_t seed, struct script *out))
+static void choose_generator(generate_fn *generate)
 {
-	if (options.generate != script_generate)
+	if (options.generate != version_1_generate)
 		die("use only one of --restarts, --workers, --fleet, --named, --business, "
 		    "--contract and --finish");
 	options.generate = generate;
@@ -122,14 +122,8 @@ static void read_options(char **argument)
 			options.clients = kind_of(argument++);
 		else if (strcmp(*argument, "--postgres") == 0)
 			options.postgres = value_of(argument++);
-		else if (strcmp(*argument, "--restarts") == 0)
-			choose_generator(job_generate);
-		else if (strcmp(*argument, "--workers") == 0)
-			choose_generator(job_generate_worker);
-		else if (strcmp(*argument, "--fleet") == 0)
-			choose_generator(job_generate_fleet);
-		else if (strcmp(*argument, "--named") == 0)
-			choose_generator(named_generate);
+		else if (version_1_generator(*argument))
+			choose_generator(version_1_generator(*argument));
 		else if (strcmp(*argument, "--business") == 0 ||
 			 strcmp(*argument, "--declared") == 0)
 			choose_generator(business_generate);
@@ -202,7 +196,8 @@ static void run_batch(struct job *job)
 
 	require(mkdtemp(directory) && chdir(directory) == 0);
 	database_use_postgres(options.postgres);
-	gateway_install(gateway_configuration);
+	gateway_install("version: 2\nlog: {level: warning}\n"
+			"upstreams: {default: {url: 'http://" UPSTREAM_HOST "'}}\n");
 	for (int i = 0; i < BATCH && has_work(); i++) {
 		uint64_t index = shared->started++;
 

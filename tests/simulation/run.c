@@ -1,4 +1,5 @@
 /* The process of `counterfoil run`: it attaches, and hands over its command's connections. */
+#include "business/business.h"
 #include "contract/contract.h"
 #include "version_1/version_1.h"
 
@@ -25,8 +26,6 @@ static int create_shared_file(const struct client *client)
 	require(ftruncate(fd, sizeof(struct run_shared)) == 0);
 	require(fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK) == 0);
 	require(pwrite(fd, id.at, id.len, offsetof(struct run_shared, id)) > 0);
-	if (world.is_job)
-		run_write_patterns(client, fd);
 	return fd;
 }
 
@@ -41,9 +40,12 @@ void run_attach(struct client *client)
 		client->run_file = create_shared_file(client);
 	files[RUN_FD_SHARED] = dup(client->run_file);
 	files[RUN_FD_ROOTS] = dup(client->run_file); /* unread without TLS */
-	(script_is_contract(world.script) ? entrance_describe : run_describe_task)(client, &hello);
-	if (world.names_writes)
-		named_describe(&hello);
+	if (script_is_contract(world.script))
+		entrance_describe(client, &hello);
+	else if (script_is_business(world.script))
+		business_describe(client, &hello);
+	else
+		version_1_describe_run(client, &hello);
 	client->control = gateway_attach(&hello, files, COUNT_OF(files));
 }
 

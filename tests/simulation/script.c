@@ -1,4 +1,4 @@
-/* Generates, reads and prints scripts (see script.h). */
+/* Reads and prints scripts (see script.h). */
 #include "business/business.h"
 #include "contract/contract.h"
 #include "version_1/version_1.h"
@@ -6,19 +6,13 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { STEPS_MAX = 3, FAULTY_ATTEMPTS_MAX = 3, CHOICES = 4, VALUE_MAX = 1000000 };
+enum { VALUE_MAX = 1000000 };
 
 static const char *const level_names[] = {NULL, "client", "step", "attempt"};
-static const struct client_kind *const client_kinds[] = {&http_client, &run_client, &mcp_client,
-							 &remote_client};
+const struct client_kind *const client_kinds[CLIENT_KINDS] = {&http_client, &run_client,
+							      &mcp_client, &remote_client};
 
-static const struct {
-	const char *name;
-	enum level level;
-	int percent;	      /* of the lines, in a script that uses the option at all; or 0 */
-	int choices[CHOICES]; /* upper bounds of its value; none: it is a flag */
-	const struct client_kind *only_for; /* or NULL */
-} options[OPTION_COUNT] = {
+const struct option_row option_rows[OPTION_COUNT] = {
 	[SAME_ACCOUNT] = {"same_account", LEVEL_CLIENT, 60},
 	[TASK] = {"task", LEVEL_CLIENT, 90},
 	[EXACT] = {"exact", LEVEL_CLIENT},
@@ -170,80 +164,16 @@ static const struct {
 		TRAP_STALL_AFTER_WRITE] = {"stall_write", LEVEL_ATTEMPT, 40, {5, 10, 30, 200}},
 };
 
-/* Each script uses only some options and two routes, so that those meet each other often. */
-struct generator {
-	uint64_t state;
-	bool uses[OPTION_COUNT];
-	const struct endpoint *routes[2];
-	struct line *next;
-};
-
 const char *option_name(enum option option)
 {
-	return options[option].name;
+	return option_rows[option].name;
 }
 
 int option_draw(enum option option, uint64_t *state)
 {
-	int bound = options[option].choices[random_below(state, CHOICES)];
+	int bound = option_rows[option].choices[random_below(state, OPTION_CHOICES)];
 
 	return bound ? bound - random_below(state, (bound + 1) / 2) : 1;
-}
-
-static struct line *add_line(struct generator *generator, enum level level)
-{
-	struct line *line = generator->next++;
-
-	line->level = level;
-	for (int i = 0; i < OPTION_COUNT; i++) {
-		if (options[i].level == level && generator->uses[i] &&
-		    random_below(&generator->state, 100) < options[i].percent)
-			line->option[i] = option_draw((enum option)i, &generator->state);
-	}
-	return line;
-}
-
-static void add_steps(struct generator *generator, int count)
-{
-	for (int i = 0; i < count; i++) {
-		int attempts = random_below(&generator->state, FAULTY_ATTEMPTS_MAX + 1);
-		const struct endpoint *route =
-			generator->routes[!random_below(&generator->state, 4)];
-
-		add_line(generator, LEVEL_STEP)->route = route;
-		while (attempts--)
-			add_line(generator, LEVEL_ATTEMPT);
-	}
-}
-
-void script_generate(uint64_t seed, struct script *out)
-{
-	static const int client_counts[] = {1, 1, 1, 1, 1, 1, 1, 2, 2, CLIENTS_MAX};
-	static const enum option always_used[] = {TIMEOUT, LATENCY, RESTART, LATE_RECEIPTS};
-	struct generator generator = {.state = seed, .next = out->lines};
-	uint64_t *state = &generator.state;
-	const struct client_kind *kind = client_kinds[random_below(state, COUNT_OF(client_kinds))];
-	int clients = client_counts[random_below(state, COUNT_OF(client_counts))];
-	int rarity =
-		random_below(state, 2) ? 2 : 6; /* some races show only if all else goes well */
-
-	memset(out, 0, sizeof(*out));
-	for (int i = 0; i < OPTION_COUNT; i++)
-		generator.uses[i] =
-			options[i].percent &&
-			(!options[i].only_for || options[i].only_for == kind) &&
-			random_below(state, options[i].level == LEVEL_ATTEMPT ? rarity : 2) == 0;
-	for (int i = 0; i < COUNT_OF(always_used); i++)
-		generator.uses[always_used[i]] = true;
-	for (int i = 0; i < COUNT_OF(generator.routes); i++) {
-		while (!generator.routes[i] || !client_can_use(kind, generator.routes[i]))
-			generator.routes[i] = &routes[random_below(state, CLIENT_ROUTES)];
-	}
-	for (int i = 0; i < clients; i++) {
-		add_line(&generator, LEVEL_CLIENT)->kind = kind;
-		add_steps(&generator, 1 + random_below(state, clients > 1 ? 2 : STEPS_MAX));
-	}
-	out->lines->option[EXACT] = out->lines->option[TASK] && random_below(state, 3) == 0;
 }
 
 const struct client_kind *client_kind_named(struct str name)
@@ -271,7 +201,9 @@ static bool read_word(struct str word, struct line *line)
 		return true;
 	}
 	if (line->level == LEVEL_STEP && !line->route) {
-		line->route = route_named(word) ? route_named(word) : business_route_named(word);
+		line->route = business_route_named(word);
+		if (!line->route)
+			line->route = route_named(word);
 		if (!line->route)
 			line->route = contract_route_named(word);
 		return line->route;
@@ -279,7 +211,8 @@ static bool read_word(struct str word, struct line *line)
 	if (name.len < word.len && !str_to_u64(str_after(word, STR("=")), VALUE_MAX, &value))
 		return false;
 	for (int i = 0; i < OPTION_COUNT; i++) {
-		if (options[i].level == line->level && str_equal(name, str_from(options[i].name))) {
+		if (option_rows[i].level == line->level &&
+		    str_equal(name, str_from(option_rows[i].name))) {
 			line->option[i] = (int)value;
 			return true;
 		}
@@ -298,36 +231,32 @@ static void check_contract_line(const char *path, const struct script *script,
 		die("%s: a script with version 2 actions can have no other routes", path);
 }
 
+static void check_business_line(const char *path, const struct script *script,
+				const struct line *line)
+{
+	if (line->level == LEVEL_CLIENT &&
+	    (!line->kind || line->kind->calls_tools || line->kind != script->lines->kind))
+		die("%s: routes with business rules need one kind of client: http or run", path);
+	if (line->level == LEVEL_STEP &&
+	    !(line->route && business_route_named(str_from(line->route->name))))
+		die("%s: a script with business rules can have no other routes", path);
+}
+
 static void check_structure(const char *path, const struct script *script)
 {
-	const struct client_kind *kind = NULL;
 	enum level previous = LEVEL_END;
 	int clients = 0;
 
 	for (const struct line *line = script->lines; line->level; previous = line++->level) {
 		if (line->level > previous + 1)
 			die("%s: a step belongs under a client, and an attempt under a step", path);
-		if (line->level == LEVEL_CLIENT) {
-			kind = line->kind;
-			clients++;
-		}
-		if (clients > 1 && (line->option[JOB] || script->lines->option[JOB]))
-			die("%s: a job must be the only client", path);
-		if (script_is_contract(script)) {
+		clients += line->level == LEVEL_CLIENT;
+		if (script_is_contract(script))
 			check_contract_line(path, script, line);
-			continue;
-		}
-		if (!kind || (line->level == LEVEL_STEP &&
-			      !(line->route && client_can_use(kind, line->route))))
-			die("%s: a client needs a kind, and a step a route of that kind", path);
-		if (line->route &&
-		    (!route_named(str_from(line->route->name)) != script_is_business(script) ||
-		     (script_is_business(script) && kind != script->lines->kind)))
-			die("%s: routes with business rules need one kind of client, and no other "
-			    "routes",
-			    path);
-		if (script->lines->option[ONLY] && (!kind->is_intercepted || line->option[JOB]))
-			die("%s: 'only' needs clients of kind run or remote, and no job", path);
+		else if (script_is_business(script))
+			check_business_line(path, script, line);
+		else
+			version_1_check_line(path, script, line);
 	}
 	if (!clients || clients > CLIENTS_MAX)
 		die("%s: a script needs 1 to %d clients", path, CLIENTS_MAX);
@@ -395,10 +324,10 @@ void script_print(const struct script *script)
 		if (line->level != LEVEL_ATTEMPT)
 			printf(" %s", line->kind ? line->kind->name : line->route->name);
 		for (int i = 0; i < OPTION_COUNT; i++) {
-			if (line->option[i] > 1 || (line->option[i] && options[i].choices[0]))
-				printf(" %s=%d", options[i].name, line->option[i]);
+			if (line->option[i] > 1 || (line->option[i] && option_rows[i].choices[0]))
+				printf(" %s=%d", option_rows[i].name, line->option[i]);
 			else if (line->option[i])
-				printf(" %s", options[i].name);
+				printf(" %s", option_rows[i].name);
 		}
 		printf("\n");
 	}

@@ -13,7 +13,7 @@
 
 #include "machine/machine.h"
 
-enum { LINES_MAX = 96, CLIENTS_MAX = 3 };
+enum { LINES_MAX = 96, CLIENTS_MAX = 3, CLIENT_KINDS = 4, OPTION_CHOICES = 4 };
 
 enum level { LEVEL_END, LEVEL_CLIENT, LEVEL_STEP, LEVEL_ATTEMPT };
 
@@ -196,7 +196,19 @@ struct script {
 	struct line lines[LINES_MAX + 1]; /* up to the first LEVEL_END */
 };
 
-void script_generate(uint64_t seed, struct script *out);
+typedef void generate_fn(uint64_t seed, struct script *out);
+
+struct option_row {
+	const char *name;
+	enum level level;
+	int percent; /* of the lines, in a version 1 script that uses the option at all; or 0 */
+	int choices[OPTION_CHOICES];	    /* upper bounds of its value; none: it is a flag */
+	const struct client_kind *only_for; /* or NULL */
+};
+
+extern const struct option_row option_rows[OPTION_COUNT];
+extern const struct client_kind *const client_kinds[CLIENT_KINDS];
+
 /* A random value that turns the option on. */
 int option_draw(enum option option, uint64_t *state);
 const char *option_name(enum option option);

@@ -127,6 +127,8 @@ static const char *interface_of(const struct business_action *action)
 	}
 	if (!action->omits_fields || !declared.records || is_tool(action))
 		text = with_fields(text, action);
+	if (action->unique_ms)
+		ADD(text, "may_differ: [memo]");
 	ADD(text, "failed_when: [{at: %s/error, is: declined}]", result);
 	if (!is_tool(action))
 		ADD(text, "unknown_when: [{at: /error, is: internal}]");
@@ -153,8 +155,7 @@ static const char *declaration_of(const struct business_action *action)
 		ADD(text, "dispatch: outbox");
 	if (action->new_unique_ms)
 		ADD(text, "unique: {by: [shop, item], for: %dms, scope: %s}",
-		    declared.policy_changed ? action->new_unique_ms : action->unique_ms,
-		    declared.policy_changed ? "global" : scope);
+		    declared.policy_changed ? action->new_unique_ms : action->unique_ms, scope);
 	else if (action->unique_ms)
 		ADD(text, "unique: {by: [shop, item], ignore_case: [shop], for: %dms, scope: %s}",
 		    action->unique_ms, scope);
@@ -185,10 +186,11 @@ static const char *declaration_of(const struct business_action *action)
 
 const char *business_configuration(void)
 {
-	const char *accounts = declared.is_project ? "project" : "credential";
+	const char *accounts = declared.is_project ? "key" : "credential";
 	struct str text = text_of(
+		"version: 2\n"
 		"threads: 2\n"
-		"without_token: generate\n"
+		"client_mode: auto\n"
 		"log: {level: warning}\n"
 		"audit: {checkpoint_interval: 1h}\n"
 		"outbox: {first_pause: 100ms, attempts: 4}\n"
@@ -199,9 +201,11 @@ const char *business_configuration(void)
 		RETENTION_MS, TOMBSTONE_MS,
 		declared.reload == OTHER_URL ? ":81', moved_from: 'http://" UPSTREAM_HOST : "",
 		ACTION_TIMEOUT_MS,
-		declared.is_project ? ", preserve_host: true, hosts: [" UPSTREAM_HOST "]" : "",
+		declared.is_project
+			? ", same_user: true, preserve_host: true, hosts: [" UPSTREAM_HOST "]"
+			: "",
 		declared.has_api_keys ? "key" : accounts,
-		declared.records ? "undeclared: record\n" : "",
+		declared.records ? "undeclared: record\n" : "undeclared: keyed\n",
 		declared.has_tools ? "mcp_servers: {bank: {upstream: default}}\n"
 				     "mcp: {wait: 400ms, timeout: 300ms}\n"
 				   : "");

@@ -45,7 +45,7 @@ struct business_action {
 	int unique_ms;	   /* of the business key, which is the shop and the item; 0: it has none */
 	bool is_global;	   /* its business key or lock */
 	bool omits_fields; /* under `undeclared: record` */
-	int new_unique_ms; /* after NEW_POLICY, which also makes it global; or 0 */
+	int new_unique_ms; /* after NEW_POLICY; or 0 */
 	bool opens_budget, spends_budget, allows_unknown_budget;
 	bool reopens_budget; /* its response has the ID of an earlier payment */
 	const char *lock;    /* a resource type, of which each shop has one; or NULL */
@@ -82,7 +82,7 @@ struct sent {
 	const char *method;
 	struct str key, target, body;
 	struct str retry_of; /* an operation; or empty */
-	int64_t at, at_wall;
+	int64_t at, left;    /* `left`: its client stopped waiting */
 
 	/* at the upstream */
 	int arrivals, in_progress, fence;
@@ -100,7 +100,6 @@ struct sent {
 	int64_t seen_wall;	   /* on the wall clock, when its operation was first seen */
 	int64_t cancelled;	   /* or denied */
 	int64_t forbidden;	   /* when it was resolved with --no-retry */
-	bool is_to_be_undone;
 	bool has_freed_key, has_freed_lock; /* by an operator */
 };
 
@@ -153,6 +152,8 @@ struct str sent_compose(struct sent *request);
 
 /* Starts the gateway and the clients of world.script. */
 void business_start(void);
+/* Adds the task of the client's run, which changes no result. */
+void business_describe(const struct client *client, struct attach_hello *hello);
 /* Sends a request without a body to the gateway, with the client's credential. */
 void business_ask(struct client *client, struct str method_and_path, event_fn *on_ready,
 		  void *owner);

@@ -1,7 +1,10 @@
 /* Clients that retry, change a request under its key, reword it and renew their credentials. */
 #include "business.h"
 
+#include "attach/control.h"
 #include "auth/key.h"
+
+#include <stdio.h>
 
 enum { RECONNECT_MS = 10, JUMP_MS = 60000 };
 
@@ -66,7 +69,9 @@ static int newest_payment(void)
 
 static int owner_of(const struct client *client)
 {
-	return client->account * TOKEN_COUNT + (declared.has_api_keys ? 0 : client->token);
+	bool is_by_token = !declared.has_api_keys && !declared.is_project;
+
+	return client->account * TOKEN_COUNT + (is_by_token ? client->token : 0);
 }
 
 /* Where each credential is an account, only a random key is recognised after a renewal. */
@@ -121,8 +126,10 @@ static void end_attempt(void *argument)
 	struct sender *sender = argument;
 	struct client *client = sender->client;
 
-	if (!sender->latest->answered)
+	if (!sender->latest->answered) {
 		trace(client->name, "gets no response to #%d", sender->latest->number);
+		sender->latest->left = now();
+	}
 	event_cancel(end_attempt, sender);
 	client_disconnect(client);
 	interventions_start(sender->latest);
@@ -247,7 +254,6 @@ static void send_attempt(void *argument)
 	request->attempt = attempt;
 	request->run = client->run;
 	request->at = now();
-	request->at_wall = wall_now();
 	if (attempt->option[CHANGE])
 		sent_change(request, (enum part)((attempt->option[CHANGE] - 1) % PART_VERSION));
 	rest = sent_compose(request);
@@ -261,6 +267,14 @@ static void send_attempt(void *argument)
 			     text_of("%s %s", request->method,
 				     is_tool(request->action) ? TOOLS_PATH : request->target.at),
 			     rest, on_response, sender);
+}
+
+void business_describe(const struct client *client, struct attach_hello *hello)
+{
+	if (!client->line->option[TASK])
+		return;
+	snprintf(hello->task.id, sizeof(hello->task.id), "task-%d", client->index);
+	snprintf(hello->task.run, sizeof(hello->task.run), "%s", run_id(client).at);
 }
 
 static void start_sender(const struct line *line)

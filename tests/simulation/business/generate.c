@@ -26,11 +26,11 @@ static const struct theme {
 	 {LOSE_RESPONSE, FAIL_AFTER, OUTAGE},
 	 .is_slow = true},
 	{{"send", "send", "send", "post"},
-	 {KEYLESS, NEW_RUN, TASK},
+	 {NEW_TOKEN, NEW_RUN, TASK},
 	 .suits_run = true,
 	 .is_slow = true},
 	{{"pay", "send", "book", "ship"}, {REVISIT, NEW_KEY}, .is_slow = true},
-	{{"send", "mail", "post", "ship"}, {LOSE_RESPONSE, KEYLESS, RESOLVE}, .is_slow = true},
+	{{"send", "mail", "post", "ship"}, {LOSE_RESPONSE, CHANGE, RESOLVE}, .is_slow = true},
 	/* business keys */
 	{{"pay", "order", "bill", "ship"}, {REWORD, SHOP, LOSE_RESPONSE}, .suits_run = true},
 	{{"pay", "pay", "wire", "post"}, {REWORD, NEW_TOKEN, RATE_LIMIT, UNDO}, .suits_run = true},

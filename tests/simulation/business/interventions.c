@@ -319,8 +319,6 @@ void interventions_start(struct sent *request)
 
 		if (!request->attempt->option[kind] || !applies(kind, request))
 			continue;
-		if (kind == UNDO)
-			declared.requests[request->result->number - 1].is_to_be_undone = true;
 		intervention = scratch(sizeof(*intervention));
 		*intervention =
 			(struct intervention){kind, request, .operation = request->operation};

@@ -6,10 +6,11 @@
 enum { FOREVER_MS = INT32_MAX / 2, ROUNDING_MS = 2 };
 
 static const char twice[] = "15. An idempotency key has at most one effect";
-static const char unguarded[] = "15. A write without a key runs once while it is retained";
+static const char unguarded[] = "15. A declared write is never sent without a key";
 static const char changed[] = "15. A changed key never executes or gets a success";
 static const char expired[] = "15. An expired key never gets a success";
-static const char unwanted[] = "15. A task never sends its write again after --no-retry";
+static const char unwanted[] = "15. A write is never sent again after --no-retry";
+static const char abandoned[] = "15. A retry is not sent after its client has left";
 static const char altered[] = "15. A request arrives as it was sent";
 static const char false_success[] = "16. A client that is told of a success has its effect";
 static const char false_failure[] = "16. A write that is reported as not executed has no effect";
@@ -42,7 +43,7 @@ bool has_same_content(const struct sent *a, const struct sent *b)
 
 bool is_unnamed(const struct sent *request)
 {
-	return declared.records && request->action->is_undeclared;
+	return (declared.records || !request->key.len) && request->action->is_undeclared;
 }
 
 static int retention_ms(const struct sent *request)
@@ -50,57 +51,59 @@ static int retention_ms(const struct sent *request)
 	return request->action->route.has_probe ? FOREVER_MS : RETENTION_MS;
 }
 
+/* With a business key, an idempotency key counts only within its action. */
 static bool has_same_key(const struct sent *a, const struct sent *b)
 {
-	return a->key.len && str_equal(a->key, b->key) && a->owner == b->owner &&
-	       a->part[PART_TENANT] == b->part[PART_TENANT] && !is_unnamed(a) && !is_unnamed(b);
+	return a->key.len && str_equal(a->key, b->key) && a->owner == b->owner && !is_unnamed(a) &&
+	       !is_unnamed(b) &&
+	       (a->action == b->action || !(a->action->unique_ms || b->action->unique_ms));
 }
 
-/* An identical request with another key can resume an unsent write, under that write's key. */
-static bool may_have_resumed(const struct sent *request)
+/* A business key ignores the case of its shop, and lets the memo differ. */
+static bool is_same_write(const struct sent *a, const struct sent *b)
 {
-	for_each_sent (each) {
-		if (request->action->unique_ms && has_same_content(each, request) &&
-		    !str_equal(each->key, request->key) && each->at < request->arrived &&
-		    !(each->executed && each->executed < request->at))
-			return true;
+	struct sent variant = *b;
+
+	if (has_same_business_key(a, b)) {
+		variant.part[PART_SHOP] = a->part[PART_SHOP];
+		variant.part[PART_MEMO] = a->part[PART_MEMO];
 	}
-	return false;
-}
-
-/*
- * Since when is the key certainly taken by this request? 0: perhaps it is not. A run gives the key
- * of a write that did not execute to the next one.
- */
-static int64_t key_taken(const struct sent *request)
-{
-	bool is_accepted = str_equal(request->outcome, STR("queued")) ||
-			   str_equal(request->outcome, STR("awaiting_approval"));
-	int64_t pending = request->executed ? request->revealed : request->at;
-
-	if (pending && may_have_passed(pending, retention_ms(request) + TOMBSTONE_MS))
-		return 0;
-	if (may_have_resumed(request))
-		return 0;
-	if (declared.is_project)
-		return request->executed;
-	return is_accepted && !request->action->unique_ms ? request->answered : request->arrived;
-}
-
-static void check_unchanged(const struct sent *request, int64_t claimed_after)
-{
-	for_each_sent (each) {
-		if (has_same_key(each, request) && !has_same_content(each, request) &&
-		    key_taken(each) && key_taken(each) <= claimed_after)
-			violate(changed,
-				text_of("#%d has the key of #%d", request->number, each->number));
-	}
+	return has_same_content(a, &variant);
 }
 
 static bool has_failed(const struct sent *request)
 {
 	return str_equal(request->state, STR("failed")) ||
 	       str_equal(request->state, STR("cancelled"));
+}
+
+/*
+ * Since when is the key certainly taken by this request? 0: perhaps it is not. A write with a
+ * business key takes it only by executing, and only for as long as that lasts.
+ */
+static int64_t key_taken(const struct sent *request)
+{
+	bool is_accepted = str_equal(request->outcome, STR("queued")) ||
+			   str_equal(request->outcome, STR("awaiting_approval"));
+	int64_t pending = request->executed ? request->revealed : request->at;
+	/* A write that awaits its retry leaves no tombstone. */
+	int tombstone_ms = request->executed || has_failed(request) ? TOMBSTONE_MS : 0;
+
+	if (request->action->unique_ms)
+		return may_have_freed_key(request) ? 0 : request->executed;
+	if (pending && may_have_passed(pending, retention_ms(request) + tombstone_ms))
+		return 0;
+	return is_accepted ? request->answered : request->arrived;
+}
+
+static void check_unchanged(const struct sent *request)
+{
+	for_each_sent (each) {
+		if (has_same_key(each, request) && !is_same_write(each, request) &&
+		    key_taken(each) && key_taken(each) <= request->at)
+			violate(changed,
+				text_of("#%d has the key of #%d", request->number, each->number));
+	}
 }
 
 static bool is_intact(const struct sent *request, struct str message)
@@ -120,11 +123,22 @@ static bool is_intact(const struct sent *request, struct str message)
 static void check_not_forbidden(const struct sent *request)
 {
 	for_each_sent (each) {
-		if (each->forbidden && each->forbidden < request->at && request->client->has_task &&
-		    each->client == request->client && has_same_content(each, request) &&
-		    !may_have_passed(each->at, RETENTION_MS + TOMBSTONE_MS))
+		if (each->forbidden && each->forbidden < request->at &&
+		    (each->action->unique_ms
+			     ? has_same_business_key(each, request) && !may_have_freed_key(each)
+			     : has_same_key(each, request) && key_taken(each)))
 			violate(unwanted, text_of("#%d was resolved so", each->number));
 	}
+}
+
+/* A stall can also delay a request, and the gateway sends some writes by itself. */
+static bool outlived_its_client(const struct sent *request)
+{
+	const struct business_action *action = request->action;
+
+	return request->left && now() > request->left + IN_TRANSIT_MS * MS &&
+	       traps_active_until() < 0 && !action->has_outbox && !action->approval &&
+	       !action->queues && !action->route.deduplicates;
 }
 
 void check_key_arrival(const struct sent *request, struct str message)
@@ -135,73 +149,29 @@ void check_key_arrival(const struct sent *request, struct str message)
 	    (request->arrivals ||
 	     (!is_tool(request->action) && !str_equal(request->upstream_key, request->key))))
 		violate(not_direct, STR("it is resent, or has another key"));
+	if (!request->key.len && !request->action->is_undeclared && !request->action->unique_ms)
+		violate(unguarded, text_of("#%d has none", request->number));
+	if (outlived_its_client(request))
+		violate(abandoned, text_of("nobody waits for #%d", request->number));
 	check_not_forbidden(request);
-	check_unchanged(request, request->at);
+	check_unchanged(request);
 }
 
 /* A renewed credential is another account, which only the retained operation can stop. */
 static bool is_renewed_retry(const struct sent *first, const struct sent *request)
 {
 	return first->key.len && str_equal(first->key, request->key) && !is_unnamed(first) &&
-	       first->client->account == request->client->account &&
+	       !first->action->unique_ms && first->client->account == request->client->account &&
 	       has_same_content(first, request) &&
 	       !(first->revealed && may_have_passed(first->revealed, RETENTION_MS));
 }
 
-/* A task counts identical writes, so only the first one of a run is certainly a repeat. */
-static bool is_restarted(const struct sent *first, const struct sent *request)
-{
-	for_each_sent (each) {
-		if (each != request && each->client == request->client &&
-		    each->run == request->run && has_same_content(each, request))
-			return false;
-	}
-	return request->client->has_task && first->client == request->client &&
-	       first->run < request->run;
-}
-
-/* A tool call without a key is compared with the newest identical one, even if that has a key. */
-static bool is_sent_both_ways(const struct sent *call)
-{
-	for_each_sent (each) {
-		if (is_tool(call->action) && !each->key.len != !call->key.len &&
-		    has_same_content(each, call))
-			return true;
-	}
-	return false;
-}
-
-/* The repeat window of a result that no client got follows the wall clock, even if that jumps. */
-static bool is_late_retry(const struct sent *first, const struct sent *request)
-{
-	return !first->acknowledged && first->revealed && !is_restarted(first, request) &&
-	       wall_now() + declared.lost - first->at_wall >= (int64_t)REPEAT_WINDOW_MS * MS;
-}
-
-static void check_keyless(const struct sent *request)
-{
-	if (request->key.len || request->action->is_undeclared || request->action->unique_ms ||
-	    is_sent_both_ways(request))
-		return;
-	for_each_sent (each) {
-		int guarded_ms = RETENTION_MS + (is_restarted(each, request) ? TOMBSTONE_MS : 0);
-
-		if (each->executed && !each->key.len && !each->is_to_be_undone &&
-		    !is_late_retry(each, request) && each->owner == request->owner &&
-		    has_same_content(each, request) &&
-		    (each->client == request->client || !declared.is_project) &&
-		    !(each->revealed && may_have_passed(each->revealed, guarded_ms)))
-			violate(unguarded, text_of("it repeats #%d", each->number));
-	}
-}
-
 void check_key_effect(const struct sent *request)
 {
-	check_keyless(request);
 	if (request->executed)
 		violate(twice, text_of("#%d has executed before", request->number));
 	for_each_sent (each) {
-		if (!key_taken(each) || may_have_resumed(request))
+		if (!key_taken(each))
 			continue;
 		if (each->executed &&
 		    (has_same_key(each, request) || is_renewed_retry(each, request)))
@@ -252,27 +222,14 @@ void check_reader(const struct client *client, const struct sent *effect)
 		violate(leaked, text_of("%s gets the result of #%d", client->name, effect->number));
 }
 
-/* A tool call without a key can resume an unsent one with a key, which then has its result. */
-static bool may_have_sent_for(const struct sent *effect, const struct sent *request)
-{
-	for_each_sent (each) {
-		if (is_tool(effect->action) && !effect->key.len && has_same_key(each, request) &&
-		    has_same_content(each, effect) && each->at < effect->arrived && !each->executed)
-			return true;
-	}
-	return false;
-}
-
 static void check_result(const struct sent *request, const struct sent *effect)
 {
 	int unique_ms = request->action->unique_ms;
-	int retained_ms = MAX(retention_ms(request), unique_ms);
-	bool is_retry = has_same_content(effect, request) &&
-			(str_equal(effect->key, request->key) || may_have_resumed(effect) ||
-			 may_have_sent_for(effect, request) || declared.is_project ||
-			 (is_tool(request->action) && !request->key.len));
-	bool is_reuse = has_same_business_key(effect, request) &&
-			!has_passed(effect->arrived, request->at, unique_ms);
+	bool is_retry = effect == request ||
+			(has_same_content(effect, request) && has_same_key(effect, request));
+	bool is_reuse =
+		has_same_business_key(effect, request) && is_same_write(effect, request) &&
+		!(effect->acknowledged && has_passed(effect->acknowledged, request->at, unique_ms));
 
 	if (!is_retry && !is_reuse)
 		violate(false_success, text_of("#%d is another write", effect->number));
@@ -280,14 +237,12 @@ static void check_result(const struct sent *request, const struct sent *effect)
 		violate(false_success, STR("an undone write is passed off as a new one"));
 	if (effect->undone)
 		count("client: is told that an undone write is replayed");
-	/* A task knows the write of an earlier run by its content, and not by a random key. */
-	if (!(is_retry && request->client->has_task && effect->run < request->run))
-		check_unchanged(request, request->at);
+	check_unchanged(request);
 	for_each_sent (each) {
-		/* A task keeps its writes for longer, and so does a hold. */
-		if (has_same_key(each, request) && each->acknowledged && !each->client->has_task &&
-		    !is_sent_both_ways(each) && (each == effect || key_taken(each)) &&
-		    has_passed(each->acknowledged, request->at, retained_ms))
+		if (has_same_key(each, request) && each->acknowledged &&
+		    (each == effect || key_taken(each)) &&
+		    has_passed(each->acknowledged, request->at,
+			       unique_ms ? unique_ms : retention_ms(request)))
 			violate(expired, text_of("the key expired with #%d", each->number));
 	}
 }
@@ -295,8 +250,8 @@ static void check_result(const struct sent *request, const struct sent *effect)
 /* A business key keeps its result for as long as it lasts. */
 static bool is_retained(const struct sent *effect)
 {
-	return !may_have_passed(effect->revealed, retention_ms(effect)) ||
-	       (effect->action->unique_ms && !may_have_freed_key(effect));
+	return effect->action->unique_ms ? !may_have_freed_key(effect)
+					 : !may_have_passed(effect->revealed, retention_ms(effect));
 }
 
 static void check_retained(const struct sent *request, int status)
@@ -305,7 +260,6 @@ static void check_retained(const struct sent *request, int status)
 		if (each->acknowledged && each->acknowledged < request->at && status != 503 &&
 		    has_same_key(each, request) && has_same_content(each, request) &&
 		    key_taken(each) && is_retained(each) && !each->has_freed_key &&
-		    !(each->is_to_be_undone && request->client->has_task) &&
 		    !each->has_large_response && request->result != each)
 			violate(lost, text_of("the result of #%d is due", each->number));
 	}

@@ -38,6 +38,9 @@ static const struct {
 	 "attempt lose_response|fail_after backoff=0|1200|3000; "
 	 "attempt rate_limit|forbidden|lose_response|fail_before outage=0|0|2000 "
 	 "backoff=1500|3000; attempt new_key=0|1 rate_limit=0|1 backoff=1000"},
+	/* A client leaves while its retry waits for a write that does not happen. */
+	{"client http; step book|order; attempt lose_request|fail_before backoff=700|1200; "
+	 "attempt wait timeout=10|100 backoff=1500"},
 	/* A write is cancelled or replaced. */
 	{"client http; step mail|send|deploy|pay; "
 	 "attempt rate_limit|lose_response|latency=200 timeout=50 cancel hesitate=0|100 "
@@ -56,7 +59,7 @@ static const struct {
 	{"client http; step send|pay|post; attempt backoff=0|4000; "
 	 "attempt clock_forward=900000 backoff=2000; attempt clock_back=0|900000 new_key=0|0|1"},
 	/* An open operation outlives its retention. */
-	{"client http|http|run; step send|pay|mail|revert|ship keyless=0|1; "
+	{"client http|http|run; step send|pay|mail|revert|ship; "
 	 "attempt lose_response backoff=4500|8000; attempt resolve=0|1 backoff=2500; "
 	 "attempt new_key=0|1"},
 	/* A purge passes operations that it must keep. */
@@ -66,7 +69,7 @@ static const struct {
 	{"client http; step send; step book|pay; step send item; attempt backoff=5500|8000; "
 	 "attempt revisit=2"},
 	/* A task is restarted late. */
-	{"client run task; step send|book|charge keyless; "
+	{"client run task; step send|book|charge; "
 	 "attempt backoff=2000|5000|6500 lose_response=0|0|1; attempt new_run"},
 	/* A business key is used again: late, in another spelling, after an undo or after new
 	   rules. */
@@ -147,7 +150,7 @@ static const struct {
 	 "attempt approve rate_limit|lose_request|forbidden new_policy=0|1 backoff=150; "
 	 "attempt resolve=0|1 reword=0|1 retry_of backoff=0|2500"},
 	/* A task restarts after its write was resolved with --no-retry. */
-	{"client run task; step send|pay|ship keyless=0|1; "
+	{"client run task; step send|pay|ship; "
 	 "attempt lose_request resolve=2 backoff=200|3500; attempt new_run new_key; attempt "
 	 "new_run"},
 	/* The upstream moves between two runs. */

@@ -27,7 +27,7 @@ bool has_same_business_key(const struct sent *a, const struct sent *b)
 	return a->action == b->action && a->action->unique_ms && has_same_shop(a, b) &&
 	       a->part[PART_ITEM] == b->part[PART_ITEM] &&
 	       a->part[PART_TENANT] == b->part[PART_TENANT] &&
-	       (a->owner == b->owner || a->action->is_global || declared.is_project);
+	       (a->owner == b->owner || a->action->is_global);
 }
 
 bool has_same_lock(const struct sent *a, const struct sent *b)

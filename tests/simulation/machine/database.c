@@ -182,6 +182,8 @@ void database_save(void)
 
 	if (postgres_url)
 		return;
+	/* They describe the installing gateway's file, which no history has. */
+	require(sqlite3_exec(database, "DELETE FROM document", NULL, NULL, NULL) == SQLITE_OK);
 	add_restoring(STR("BEGIN"));
 	require(sqlite3_exec(database, tables, save_table, NULL, NULL) == SQLITE_OK);
 	add_restoring(STR("COMMIT"));

@@ -31,6 +31,9 @@ void history_inject(struct client *client)
 
 void version_1_start(void)
 {
+	world.is_job = job_option(JOB);
+	world.names_writes = job_option(ONLY);
+	world.deletions = STR("");
 	if (world.has_gateway) {
 		gateway_set_up(&(struct gateway_setup){job_option(FLEET) ? fleet_configuration()
 									 : gateway_configuration,

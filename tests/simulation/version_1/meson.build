@@ -15,6 +15,7 @@ version_1_simulation = files(
   'remote_client.c',
   'report.c',
   'routes.c',
+  'script.c',
   'tasks.c',
   'tool_calls.c',
   'tool_server.c',

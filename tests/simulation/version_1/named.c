@@ -35,7 +35,7 @@ void named_generate(uint64_t seed, struct script *out)
 	const struct endpoint *named, *unnamed;
 	bool is_remote;
 
-	script_generate(seed, out);
+	version_1_generate(seed, out);
 	is_remote = out->lines->kind == &remote_client;
 	named = draw_route(&state, is_remote, true);
 	unnamed = draw_route(&state, is_remote, false);

@@ -40,7 +40,7 @@ void run_describe_task(const struct client *client, struct attach_hello *hello)
 	hello->task.key.bytes[0] = client->line->option[FRESH_RUNNERS] != 0;
 }
 
-void run_write_patterns(const struct client *client, int fd)
+static void write_patterns(const struct client *client, int fd)
 {
 	static const enum pattern_kind kinds[] = {[IDEMPOTENT] = PATTERN_IDEMPOTENT,
 						  [GUARDED] = PATTERN_GUARD,
@@ -56,4 +56,13 @@ void run_write_patterns(const struct client *client, int fd)
 	require(pwrite(fd, &patterns, sizeof(patterns), offsetof(struct run_shared, patterns)) > 0);
 	require(pwrite(fd, &patterns, sizeof(((struct run_shared *)0)->patterns_2),
 		       offsetof(struct run_shared, patterns_2)) > 0);
+}
+
+void version_1_describe_run(const struct client *client, struct attach_hello *hello)
+{
+	run_describe_task(client, hello);
+	if (world.is_job && !client->control)
+		write_patterns(client, client->run_file);
+	if (world.names_writes)
+		named_describe(hello);
 }

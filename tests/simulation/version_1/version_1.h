@@ -30,6 +30,16 @@ void version_1_note_clock_step(void);
 void version_1_check_end(void);
 void version_1_end_client(struct client *client);
 
+/* script.c */
+
+void version_1_generate(uint64_t seed, struct script *out);
+/* The generator that this command-line option selects; or NULL. */
+generate_fn *version_1_generator(const char *option);
+/* Exits if the line is invalid. */
+void version_1_check_line(const char *path, const struct script *script, const struct line *line);
+/* Whether the properties apply to this smaller form of the current script. */
+bool version_1_supports(const struct script *script);
+
 /* routes.c */
 
 enum { CLIENT_ROUTES = 12 }; /* the others are for jobs */
@@ -103,7 +113,6 @@ void tool_ignore_result(const struct client *client, struct effect *effect);
 /* http_client.c, mcp_client.c, remote_client.c and tasks.c */
 
 extern const struct client_driver http_driver, run_driver, mcp_driver, remote_driver;
-void run_write_patterns(const struct client *client, int fd);
 struct socket *http_connect(struct client *client, event_fn *on_ready);
 struct str http_head(const struct client *client, const char *method, const char *path,
 		     const char *headers);
@@ -114,7 +123,11 @@ bool is_in_handshake(const struct client *client);
 void remote_introduce(struct client *client, int account);
 void remote_end(struct client *client);
 struct str run_task_id(const struct client *client);
+/* Empty, except for a WORKER. */
+const char *run_task_headers(const struct client *client);
 void run_describe_task(const struct client *client, struct attach_hello *hello);
+/* Adds a run's task and options. */
+void version_1_describe_run(const struct client *client, struct attach_hello *hello);
 
 /* report.c */
 
