@@ -8,7 +8,7 @@
 services:
   gateway:
     build: ../..
-    command: [serve, --config, /etc/counterfoil/gate.yaml, --listen, "0.0.0.0:8080", --no-sign-in-link]
+    command: [serve, --config, /etc/counterfoil/gate.yaml, --listen, "0.0.0.0:8080"]
     ports: ["127.0.0.1:8080:8080"]
     volumes: ["data:/var/lib/counterfoil", "./gate.yaml:/etc/counterfoil/gate.yaml:ro"]
     depends_on: [api]

@@ -25,7 +25,7 @@ spec:
       containers:
         - name: gateway
           image: localhost/counterfoil
-          command: [counterfoil, serve, --config, /etc/counterfoil/config/gate.yaml, --no-sign-in-link]
+          command: [counterfoil, serve, --config, /etc/counterfoil/config/gate.yaml]
           env:
             # Below the mount point, which may be world-writable. `kubectl exec` commands read it too.
             - {name: COUNTERFOIL_DATA, value: /var/lib/counterfoil/data}

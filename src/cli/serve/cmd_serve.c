@@ -44,7 +44,7 @@ static const struct command_option options[] = {
 	 "data directory (default: the configuration's; without\n--config, COUNTERFOIL_DATA or "
 	 "./counterfoil-data)"},
 	{"--store", "URL", "sqlite (default) or postgresql://USER@HOST/DATABASE"},
-	{"--no-sign-in-link", NULL, "print no sign-in link, for output that goes to a log"},
+	{"--no-sign-in-link", NULL, "print no sign-in link, even to a terminal"},
 	{"--background", NULL, "used by mcp and run: no data listener, exit when idle"},
 };
 
@@ -79,7 +79,8 @@ static void announce(const struct gate *gate, struct admin *admin, const struct 
 	const char *scheme = gate->hold->tls ? "https" : "http";
 	char link[ADMIN_LINK_SIZE] = "";
 
-	if (!gate->overrides.hides_link)
+	/* A file or a pipe may be a log, and the link gives its reader the operator's role. */
+	if (isatty(STDOUT_FILENO) && !gate->overrides.hides_link)
 		admin_console_link(admin, link);
 	printf("counterfoil: gate on %s://%s, admin on %s%s%s\n", scheme, gate->listen_text,
 	       admin->url, link[0] ? ", console (once) " : "", link);
@@ -225,8 +226,8 @@ const struct command command_serve = {
 		"Each write that the version 2 file declares is sent once per business key or\n"
 		"idempotency key. By default, clients need an API key: see `counterfoil key`.\n"
 		"Options override the file, and sockets from systemd override both.\n\n"
-		"Prints the listeners' addresses and a console sign-in link, which works once\n"
-		"within an hour. Then it logs JSON lines to stderr.\n\n"
+		"Prints the listeners' addresses, and then logs JSON lines to stderr. A terminal\n"
+		"also gets a console sign-in link, which works once within an hour.\n\n"
 		"SIGHUP reloads the file, unless it is invalid. SIGTERM finishes the requests in\n"
 		"flight and exits 0. A balancer that checks /readyz first gets time to move "
 		"away.\n",

@@ -7,6 +7,7 @@ import time
 import pytest
 
 from harness.client import assert_problem
+from harness.gate import command
 from harness.people import new_key
 from harness.waiting import WAIT_SECONDS, eventually
 
@@ -60,9 +61,9 @@ def test_pages_have_nothing_inline_and_nothing_of_others(gate):
         assert not [url for url in re.findall(r'https?://[^\'"`\s]+', text) if 'www.w3.org' not in url], name
 
 
-def test_link_of_the_first_line(gate):
-    # Shows that the line of serve has a link that signs in once.
-    link = next(found[1] for line in gate.stdout if (found := LINK.search(line)))
+def test_link(gate):
+    # Shows that a link signs in once.
+    link = LINK.search(command('console', '--data', gate.data).stdout)[1]
     first = sign_in(gate, {'link': link})
     assert first.status == 201 and first.json()['role'] == 'operator'
     assert_problem(sign_in(gate, {'link': link}), 401, 'unauthenticated', operation=False)
