@@ -8,6 +8,8 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <glob.h>
+#include <signal.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -246,29 +248,65 @@ static bool is_unchanged(const struct host_file *file)
 	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
 }
 
-const char *host_file_replace(const struct host_file *file, struct str content)
+/* A file without a name vanishes with the process, even after SIGKILL. NFS has no such files. */
+static int open_unnamed(const char *beside)
 {
-	char temporary[PATH_MAX + sizeof(".XXXXXX")];
-	const char *error = NULL;
-	int fd;
+	char folder[PATH_MAX];
 
-	if (access(file->path, W_OK) != 0)
-		return strerror(errno);
-	if (file->status.st_nlink > 1)
-		return "replacing it would detach its other hard links; use symbolic links";
-	snprintf(temporary, sizeof(temporary), "%s.XXXXXX", file->path);
-	fd = mkostemp(temporary, O_CLOEXEC);
+	snprintf(folder, sizeof(folder), "%.*s", (int)(strrchr(beside, '/') + 1 - beside), beside);
+	return access("/proc/self/fd", X_OK) == 0
+		       ? open(folder, O_TMPFILE | O_WRONLY | O_CLOEXEC, S_IRUSR | S_IWUSR)
+		       : -1;
+}
+
+static bool give_name(int fd, const char *name)
+{
+	char link[sizeof("/proc/self/fd/2147483647")];
+
+	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	return linkat(AT_FDCWD, link, AT_FDCWD, name, AT_SYMLINK_FOLLOW) == 0;
+}
+
+static const char *replace(const struct host_file *file, struct str content)
+{
+	char temporary[PATH_MAX + sizeof(".12345678")];
+	const char *error = NULL;
+	int fd = open_unnamed(file->path);
+	bool has_name = fd < 0;
+
+	snprintf(temporary, sizeof(temporary), "%s.%08x", file->path, randombytes_random());
+	if (has_name)
+		fd = open(temporary, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, S_IRUSR | S_IWUSR);
 	if (fd < 0)
 		return strerror(errno);
 	if (!copy_permissions(file, fd) || !roots_write(fd, content) || fsync(fd) != 0)
 		error = strerror(errno);
 	else if (!is_unchanged(file))
 		error = "another program changed it meanwhile; quit the host and try again";
-	if (!error && rename(temporary, file->path) != 0)
+	if (!error && !has_name)
+		has_name = give_name(fd, temporary);
+	if (!error && (!has_name || rename(temporary, file->path) != 0))
 		error = strerror(errno);
-	if (error)
+	if (error && has_name)
 		unlink(temporary);
 	close(fd);
+	return error;
+}
+
+/* A signal waits until the copy has replaced the file, or is gone. */
+const char *host_file_replace(const struct host_file *file, struct str content)
+{
+	sigset_t all, before;
+	const char *error;
+
+	if (access(file->path, W_OK) != 0)
+		return strerror(errno);
+	if (file->status.st_nlink > 1)
+		return "replacing it would detach its other hard links; use symbolic links";
+	sigfillset(&all);
+	pthread_sigmask(SIG_BLOCK, &all, &before);
+	error = replace(file, content);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return error;
 }
 

@@ -3,13 +3,17 @@ import json
 import os
 import pathlib
 import re
+import signal
 import stat
+import subprocess
 import tomllib
 
 import pytest
 
-from harness.gate import BINARY, ROOT, command
+from harness.fault import Machine, needs_machine
+from harness.gate import BINARY, ROOT, command, program
 from harness.mcp import PER_CONTENT, SERVER, Client, check_sanitizers, outcome
+from harness.waiting import WAIT_SECONDS, eventually
 
 SAMPLES = ROOT / 'tests' / 'fuzz' / 'corpus' / 'host_config'
 PROGRAM = str(pathlib.Path(BINARY).resolve())
@@ -338,3 +342,18 @@ def test_an_edited_file_counts_once_in_the_home_directory(install, home):
     """There it is both the user's file and the project's."""
     write(home / '.cursor/mcp.json')
     assert '1 of 1 servers protected' in install('--yes', cwd=home).stdout
+
+
+@needs_machine
+@pytest.mark.parametrize('number', [signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGKILL])
+def test_an_interruption_leaves_no_copy_of_the_file(home, tmp_path, number):
+    """A host's file has tokens."""
+    file = write(home / 'host' / 'mcp.json', '{"mcpServers": {"a": {"command": "x", "env": {"TOKEN": "t"}}}}')
+    machine, rules = Machine(tmp_path, file.parent), write(home / 'rules.yaml', 'version: 2\nundeclared: deny\n')
+    machine.sync_ms = 500
+    process = subprocess.Popen([program(machine.env), 'mcp', 'install', '--config', rules, file],
+                               env={**os.environ, **machine.env, 'HOME': str(home)}, stdout=subprocess.DEVNULL)
+    eventually(lambda: machine.calls >= 2)  # it has written the new text, and syncs it
+    process.send_signal(number)
+    process.wait(WAIT_SECONDS)
+    assert list(file.parent.iterdir()) == [file] and servers(file)['a']['env'] == {'TOKEN': 't'}
