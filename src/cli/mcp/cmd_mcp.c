@@ -1,4 +1,5 @@
 /* counterfoil mcp: protects the writes of a stdio MCP server, or serves the gateway's own tools. */
+#include "base/err.h"
 #include "base/hash.h"
 
 #include "attach/control.h"
@@ -352,10 +353,12 @@ static int run(const struct command_call *call)
 	if (attach.hello.only_patterns[0])
 		attach_require(&attach, ATTACH_PROTOCOL_4, "--only");
 	mcp_wrap_prepare(&attach, proxy.command ? call->program : NULL);
+	if (call->options[OPTION_CONVERTED] && !mcp_bridge_prepare(attach.hello.name)) {
+		command_message("%s", fail_text(FAIL_MEMORY));
+		return EXIT_NOT_SO;
+	}
 	if (proxy.command && getenv(ATTACH_DRILL_VARIABLE))
 		mcp_launch_save(getenv(ATTACH_DRILL_VARIABLE), attach.hello.scope, proxy.command);
-	if (call->options[OPTION_CONVERTED])
-		mcp_bridge_add_hook();
 	attach.data = proxy.data;
 	status = mcp_config_prepare(call->command, proxy.config, NULL, &attach, configured);
 	if (status == EXIT_DONE && !proxy.config)

@@ -3,6 +3,7 @@
 
 #include "mcp/install/document.h"
 #include "mcp/process/remote_header.h"
+#include "mcp/process/wrapper.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -181,7 +182,19 @@ static void write_environment(struct expansion *expansion, const struct document
 	}
 	expansion->variable = STR("");
 	expansion->is_in_env = false;
-	buf_append_byte(expansion->out, '\0');
+}
+
+/* As its wrapper sets it, from the value in the environment that is written so far. */
+static void write_sign_in_directory(struct expansion *expansion, struct str name)
+{
+	struct str rest = buf_str(expansion->out), variable, base = STR("");
+
+	while (rest.len && str_split(&rest, '\0', &variable)) {
+		if (str_starts_with(variable, STR(BRIDGE_DIRECTORY_VARIABLE "=")))
+			base = arena_str(expansion->mem, str_after(variable, STR("=")));
+	}
+	buf_printf(expansion->out, BRIDGE_DIRECTORY_VARIABLE "=");
+	mcp_bridge_write_directory(base, name, expansion->out);
 }
 
 /* As its wrapper adds them. */
@@ -217,6 +230,9 @@ const char *entry_launch_write(const struct rewrite_entry *entry, const struct h
 	write_directory(&expansion, document_member(entry->table, STR("cwd")),
 			starts_at_home ? expansion.home : expansion.workspace);
 	write_environment(&expansion, env);
+	if (entry->is_converted)
+		write_sign_in_directory(&expansion, entry->server);
+	buf_append_byte(out, '\0');
 	expansion.own = env;
 	expand(&expansion, entry->command);
 	for (const struct document_node *item = entry->argument; item; item = item->next)

@@ -3,6 +3,7 @@
 #define MCP_WRAPPER_H
 
 #include "attach/client.h"
+#include "base/buf.h"
 
 /* Work that a server's supervisor does beside supervising. Each step reports its own failure. */
 struct mcp_companion {
@@ -36,9 +37,15 @@ _Noreturn void mcp_supervise(char *const *command, int in_fd, int out_fd, int co
 			     struct mcp_companion *companion);
 
 /*
- * bridge_hook.c: makes an mcp-remote that this process starts answer a call whose response is lost.
- * It changes the environment, so call it after mcp_wrap_prepare().
+ * bridge_hook.c: gives an mcp-remote that this process starts the sign-in of the server `name`, and
+ * makes it answer a call whose response is lost. It changes the environment, so call it after
+ * mcp_wrap_prepare(). False without memory.
  */
-void mcp_bridge_add_hook(void);
+bool mcp_bridge_prepare(const char *name);
+
+#define BRIDGE_DIRECTORY_VARIABLE "MCP_REMOTE_CONFIG_DIR"
+
+/* Appends that variable's value and a NUL. `base` is the user's own value, or empty. */
+void mcp_bridge_write_directory(struct str base, struct str name, struct buf *out);
 
 #endif

@@ -142,6 +142,30 @@ def test_two_local_and_two_remote_servers(host, shops, upstream, tmp_path_factor
     assert host.run('mcp', 'uninstall', '--yes').returncode == 0 and file.read_text() == original
 
 
+def test_two_entries_for_one_url_sign_in_separately(host, shops):
+    shop, file = shops['oauth'], host.home / '.mcp.json'
+    file.write_text(json.dumps({'mcpServers': dict.fromkeys(['work', 'personal'], {'url': shop.url + '/mcp'})}))
+    init = Terminal(host, 'mcp', 'init', '--yes', '--protect', 'work/order', '--protect', 'personal/order')
+    try:
+        for _ in range(2):
+            link = init.expect(r'open this link.*\n(http\S+)\r\n')
+            init.screen = init.screen[link.end():]
+            urllib.request.build_opener(urllib.request.ProxyHandler({})).open(link[1], timeout=60).close()
+        init.expect('2 of 2 servers protected')
+    finally:
+        stop_process(init.process)
+        os.close(init.keyboard)
+    [name] = re.findall(r'^data: \$\{HOME\}/(.*)', (host.home / 'counterfoil.yaml').read_text(), re.M)
+    host.data = host.home / name
+    host.clients.append(assistant := Client([installed('node'), HERE / 'assistant_host.mjs', file],
+                                            cwd=host.home, env={**os.environ, **host.env}))
+    assert assistant.lines.get(timeout=120) == b'ready\n'
+    for server in 'work', 'personal':
+        assert outcome(assistant.request(f'{server}/order', input={'item': server})) == 'created'
+    tokens = {json.loads(each.read_text())['access_token'] for each in host.home.glob('.mcp-auth/**/*_tokens.json')}
+    assert shop.ask('/state')['grants'] == ['code', 'code'] and len(tokens) == 2
+
+
 def test_a_call_whose_stream_is_lost_fails_at_once_and_can_be_repeated(host, shops):
     """By itself, mcp-remote never answers it, and the gateway would hold the repeat for ten minutes."""
     shop, file = shops['token'], host.home / '.mcp.json'
