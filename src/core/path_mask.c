@@ -31,7 +31,7 @@ static const char before_id[] = "files folders drives documents spreadsheets pre
 				"messages threads playlists users _doc";
 
 struct masking {
-	struct str path, mark, ids;
+	struct str path, mark;
 	size_t copied; /* bytes of the path that are accounted for in `room` */
 	struct masked_path *room;
 	size_t len; /* of room->text */
@@ -42,10 +42,9 @@ static void mask_segments(struct masking *masking, struct str path);
 static void mask_query(struct masking *masking, struct str query);
 static void append(struct masking *masking, struct str text);
 
-struct str path_mask_except(struct str path, struct str mark, struct str ids,
-			    struct masked_path *room)
+struct str path_mask_with(struct str path, struct str mark, struct masked_path *room)
 {
-	struct masking masking = {.path = path, .mark = mark, .ids = ids, .room = room};
+	struct masking masking = {.path = path, .mark = mark, .room = room};
 	size_t end = str_find(path, '?');
 
 	mask_segments(&masking, str_of(path.at, end));
@@ -59,30 +58,7 @@ struct str path_mask_except(struct str path, struct str mark, struct str ids,
 
 struct str path_mask(struct str path, struct masked_path *room)
 {
-	return path_mask_except(path, STR(PATH_MASK), STR(""), room);
-}
-
-struct str path_select(struct str path, uint32_t selected, struct masked_path *room)
-{
-	struct masking joined = {.room = room};
-	struct str segment;
-
-	while (selected && str_split(&path, '/', &segment)) {
-		if (!segment.len)
-			continue;
-		append(&joined, STR("/"));
-		if (selected & 1)
-			append(&joined, segment);
-		selected >>= 1;
-	}
-	return str_of(room->text, joined.len);
-}
-
-struct str path_mask_with_ids(struct str path, uint32_t ids, struct masked_path *room)
-{
-	struct masked_path selected;
-
-	return path_mask_except(path, STR(PATH_MASK), path_select(path, ids, &selected), room);
+	return path_mask_with(path, STR(PATH_MASK), room);
 }
 
 struct str path_mask_url(struct str text, struct masked_path *room)
@@ -103,7 +79,7 @@ void path_mask_log(struct log_line *line, struct str path)
 	struct masked_path room;
 
 	if (line->log)
-		log_str(line, "path", path_mask_except(path, STR(PATH_MASK_LOG), STR(""), &room));
+		log_str(line, "path", path_mask_with(path, STR(PATH_MASK_LOG), &room));
 }
 
 static void append(struct masking *masking, struct str text)
@@ -170,13 +146,7 @@ static bool assigns_secret(struct str text)
 	return false;
 }
 
-/* Telegram's /bot123:SECRET */
-static bool is_bot_token(struct str text)
-{
-	return str_starts_with(text, STR("bot")) && str_find(text, ':') < text.len;
-}
-
-static bool is_secret(struct str segment, struct str previous, struct str ids)
+static bool is_secret(struct str segment, struct str previous)
 {
 	char room[JUDGED_MAX];
 	struct str text;
@@ -190,9 +160,6 @@ static bool is_secret(struct str segment, struct str previous, struct str ids)
 		return false;
 	if (name_is_among(previous, before_secret))
 		return true;
-	if (str_contains(ids, segment) && !name_is_among(previous, before_token) &&
-	    !is_bot_token(text))
-		return false;
 	if (token_shape_is_secret(text))
 		return !name_is_among(previous, before_id);
 	return token_shape_matches(text) && !token_shape_is_prefixed_id(text) &&
@@ -206,7 +173,7 @@ static void mask_segments(struct masking *masking, struct str path)
 	while (str_split(&path, '/', &segment)) {
 		if (!segment.len)
 			continue;
-		if (ends_webhook_url(before) || is_secret(segment, before[0], masking->ids))
+		if (ends_webhook_url(before) || is_secret(segment, before[0]))
 			hide(masking, segment);
 		before[2] = before[1];
 		before[1] = before[0];
@@ -220,7 +187,7 @@ static void mask_query(struct masking *masking, struct str query)
 
 	while (query_pair_next(&query, &pair)) {
 		if (pair.value.len &&
-		    (name_is_secret(pair.name) || is_secret(pair.value, pair.name, STR(""))))
+		    (name_is_secret(pair.name) || is_secret(pair.value, pair.name)))
 			hide(masking, pair.value);
 	}
 }

@@ -24,16 +24,8 @@ struct masked_path {
  */
 struct str path_mask(struct str path, struct masked_path *room);
 
-/* The same with another mark. A segment that occurs in `ids` is not masked just for looking random.
- */
-struct str path_mask_except(struct str path, struct str mark, struct str ids,
-			    struct masked_path *room);
-
-/* Joins the non-empty segments whose bits are set in `selected`, for path_mask_except(). */
-struct str path_select(struct str path, uint32_t selected, struct masked_path *room);
-
-/* As path_mask(), with those segments as its IDs. */
-struct str path_mask_with_ids(struct str path, uint32_t ids, struct masked_path *room);
+/* The same with another mark. */
+struct str path_mask_with(struct str path, struct str mark, struct masked_path *room);
 
 /* As path_mask(), for text that may also be a bare ID, which is returned as it is. */
 struct str path_mask_url(struct str text, struct masked_path *room);

@@ -51,8 +51,7 @@ enum origin_flag {
 /* Its key is meant for the API, so a refusal does not use it up, and leaves no tombstone. */
 #define ORIGIN_REUSABLE_KEY (UINT64_C(1) << 31)
 
-/* From this bit of origin.flags up to that one is the result of mask_random_ids(). */
-enum { ORIGIN_PATH_IDS_SHIFT = 8 };
+/* Bits 8 to 30 of origin.flags are taken: stored operations may have them set. */
 
 /* Also in origin.flags, because not every operation has a rule: see record_is_erased(). */
 #define ORIGIN_ERASED (UINT64_C(1) << 63)
@@ -79,11 +78,6 @@ static inline int64_t origin_principal(const struct store_origin *origin,
 	hasher_add(&hasher, &origin->request, HASH_SIZE);
 	hasher_add(&hasher, principal, HASH_SIZE);
 	return hasher_end_number(&hasher);
-}
-
-static inline uint32_t origin_path_ids(const struct store_origin *origin)
-{
-	return (uint32_t)(origin->flags & ~ORIGIN_REUSABLE_KEY) >> ORIGIN_PATH_IDS_SHIFT;
 }
 
 /* One operation as the ledger has it. */

@@ -247,10 +247,9 @@ static void answer_page(struct api_call *call, struct looking *looking)
 /* A proof can only carry the very bytes that were stored, so it goes without those of a secret. */
 static bool shows_no_secret(const struct store_operation *operation)
 {
-	struct masked_path room;
-	struct str summary = operation->summary, ids = operation_path_ids(operation, NULL, &room);
 	struct buf masked;
-	bool is_same = summary_mask(summary, ids, &masked) && str_equal(buf_str(&masked), summary);
+	bool is_same = summary_mask(operation->summary, operation->path, &masked) &&
+		       str_equal(buf_str(&masked), operation->summary);
 
 	buf_fini(&masked);
 	return is_same;

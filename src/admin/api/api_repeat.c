@@ -68,9 +68,7 @@ static void permitted(struct store_command *command)
 	json_open_object(&json);
 	json_pair(&json, "id", command->administration.subject);
 	json_pair(&json, "method", command->operation.method);
-	json_pair(&json, "path",
-		  path_mask_with_ids(command->operation.path,
-				     origin_path_ids(&command->operation.origin), &room));
+	json_pair(&json, "path", path_mask(command->operation.path, &room));
 	json_pair(&json, "state", str_from(operation_state_name(command->operation.state)));
 	if (command->frees_key && !command->permit)
 		json_pair(&json, "allows", STR("business_key"));

@@ -72,13 +72,10 @@ static void respond(struct api_call *call, const struct response_search *search)
 }
 
 /* As an operator sees the path, so a masked segment never matches. */
-static bool has_segment(const struct store_operation *operation, const struct action *action,
-			struct response_search *search)
+static bool has_segment(const struct store_operation *operation, struct response_search *search)
 {
-	struct masked_path room, ids;
-	struct str segment,
-		path = path_mask_except(operation->path, STR(PATH_MASK),
-					operation_path_ids(operation, action, &ids), &room);
+	struct masked_path room;
+	struct str segment, path = path_mask(operation->path, &room);
 
 	while (str_split(&path, '/', &segment)) {
 		(void)query_decode(&segment, false, &search->page);
@@ -97,7 +94,7 @@ static void examine(struct response_search *search, const struct gate *gate,
 		preview_search(action, &operation->answer, search->value, &search->read_bytes);
 
 	search->read_count += match != PREVIEW_UNREADABLE;
-	if (match == PREVIEW_FOUND || has_segment(operation, action, search))
+	if (match == PREVIEW_FOUND || has_segment(operation, search))
 		search->matches[search->match_count++] = operation->id;
 	else if (operation->state == STATE_UNKNOWN || operation->state == STATE_RUNNING ||
 		 (operation->state == STATE_COMPLETED && match == PREVIEW_UNREADABLE))

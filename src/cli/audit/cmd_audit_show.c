@@ -274,9 +274,7 @@ static void append_text(struct show *show, const struct audit_record *record, co
 	terminal_append(&show->line, audit_member(value, "method"));
 	buf_append_byte(&show->line, ' ');
 	terminal_append(&show->line,
-			audit_member(value, "path_masking").len
-				? audit_member(value, "path")
-				: path_mask(audit_member(value, "path"), &(struct masked_path){0}));
+			path_mask(audit_member(value, "path"), &(struct masked_path){0}));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		append_member(show, value, names[i][0], names[i][1]);
 }

@@ -420,15 +420,6 @@ static int add_field(const struct looking *looking, const struct action_field *f
 	return 0;
 }
 
-static bool is_hidden_in_path(const struct looking *looking, struct str value)
-{
-	struct masked_path room;
-
-	return path_hides(looking->path, value) &&
-	       !str_contains(mask_path(looking->action, looking->path, STR(PATH_MASK), &room),
-			     value);
-}
-
 static int add_name(const struct looking *looking, struct str name, struct buf *out)
 {
 	const struct action *action = looking->action;
@@ -443,7 +434,7 @@ static int add_name(const struct looking *looking, struct str name, struct buf *
 		return buf_printf(out, "{%.*s}", STR_ARG(name)) < 0 ? FAIL_MEMORY : 0;
 	r = parameter_text(looking, parameter, &text);
 	if (r == 0 && looking->masks &&
-	    (name_is_secret(name) || is_hidden_in_path(looking, looking->values[parameter])))
+	    (name_is_secret(name) || path_hides(looking->path, looking->values[parameter])))
 		text = STR(APPROVAL_MASK);
 	if (r == 0)
 		add_quoted(out, text);

@@ -25,8 +25,8 @@ struct scan {
 	const struct action *action;
 	const char *start; /* of the text that `rest` is the end of */
 	struct str rest;
-	struct buf *out;
-	size_t limit; /* of out->len */
+	struct buf *out; /* NULL: only search, and cut the scan at the first secret */
+	size_t limit;	 /* of out->len */
 	bool is_cut;
 	bool keeps_ids;
 };
@@ -100,6 +100,18 @@ bool mask_is_labelled_value(struct str name)
 	return name_is_among(name, "*value");
 }
 
+bool mask_has_secret_label(const struct action *action, const struct json_value *object)
+{
+	for (size_t i = 0; i < object->object.count; i++) {
+		const struct json_member *member = &object->object.members[i];
+
+		if (member->value->type == JSON_STRING && mask_is_label(member->name) &&
+		    mask_hides_field(action, member->value->string))
+			return true;
+	}
+	return false;
+}
+
 /* --no-password and --password-stdin take no value. */
 static bool may_precede_value(struct str option)
 {
@@ -142,10 +154,11 @@ bool mask_hides_summary(const struct action *action, struct str summary)
 
 static void append(struct scan *scan, struct str text)
 {
-	size_t room = scan->limit > scan->out->len ? scan->limit - scan->out->len : 0;
+	size_t room;
 
-	if (scan->is_cut)
+	if (scan->is_cut || !scan->out)
 		return;
+	room = scan->limit > scan->out->len ? scan->limit - scan->out->len : 0;
 	scan->is_cut = text.len > room;
 	buf_append_str(scan->out, str_cut(text, room));
 	if (scan->is_cut)
@@ -162,6 +175,7 @@ static void hide(struct scan *scan, size_t length)
 {
 	if (length)
 		append(scan, STR(APPROVAL_MASK));
+	scan->is_cut |= length && !scan->out;
 	scan->rest = str_from_index(scan->rest, length);
 }
 
@@ -317,12 +331,15 @@ static void take_word_or_id(struct scan *scan, struct str word)
 	size_t slash = str_find(word, '/');
 	bool is_path = slash < word.len && (slash == 0 || str_find(word, '.') < slash);
 	struct masked_path room;
+	struct str shown;
 
 	if (!is_path && token_shape_is_secret(word)) {
 		hide(scan, word_length(scan->rest));
 		return;
 	}
-	append(scan, slash < word.len ? path_mask(word, &room) : word);
+	shown = slash < word.len ? path_mask(word, &room) : word;
+	append(scan, shown);
+	scan->is_cut |= shown.at != word.at && !scan->out;
 	scan->rest = str_from_index(scan->rest, word.len);
 }
 
@@ -369,16 +386,39 @@ bool mask_value(struct str text, size_t max, struct buf *out)
 	return scan.is_cut;
 }
 
-void mask_value_beside(struct str text, struct str shown_path, size_t max, struct buf *out)
+bool mask_finds_secret(const struct action *action, struct str text)
 {
-	if (text.len && text.len <= max && str_contains(shown_path, text))
+	struct scan scan = {.action = action, .keeps_ids = true};
+
+	scan_text(&scan, text);
+	return scan.is_cut;
+}
+
+static bool is_segment(struct str path, struct str text)
+{
+	struct str segment;
+
+	while (str_split(&path, '/', &segment)) {
+		if (str_equal(segment, text))
+			return true;
+	}
+	return false;
+}
+
+void mask_value_beside(struct str text, struct str path, size_t max, struct buf *out)
+{
+	bool is_in_path = text.len && str_contains(path, text);
+
+	if (is_in_path && !path_hides(path, text) && text.len <= max)
 		buf_append_str(out, text);
+	else if (is_in_path && path_hides(path, text) && is_segment(path, text))
+		buf_append_str(out, STR(APPROVAL_MASK));
 	else
 		mask_value(text, max, out);
 }
 
 /* A rule that hides the rest of a line must not reach the next value, which may be the amount. */
-void mask_summary(struct str summary, struct str shown_path, bool hides_all, struct buf *out)
+void mask_summary(struct str summary, struct str path, bool hides_all, struct buf *out)
 {
 	while (summary.len) {
 		struct str literal = str_cut(summary, str_index(summary, STR("“")) + strlen("“"));
@@ -390,7 +430,7 @@ void mask_summary(struct str summary, struct str shown_path, bool hides_all, str
 		if (hides_all && value.len)
 			buf_append_str(out, STR(APPROVAL_MASK));
 		else
-			mask_value_beside(value, shown_path, APPROVAL_SUMMARY_MAX, out);
+			mask_value_beside(value, path, APPROVAL_SUMMARY_MAX, out);
 		summary = str_from_index(summary, value.len);
 	}
 }
@@ -449,50 +489,13 @@ struct str mask_route(const struct action *action, struct str path, struct str m
 	return len ? str_of(room->text, put(room, len, str_from_index(path, from))) : path;
 }
 
-/* A {key} or {code} may be either an ID or a secret, so its shape decides. */
-uint32_t mask_random_ids(const struct action *action, struct str path)
-{
-	enum { SEGMENTS_MAX = 23 };
-	size_t parameter = 0, first = 0;
-	struct masked_path room;
-	struct str base, segment;
-	uint32_t ids = 0;
-
-	if (!action || !action->route.parameter_count || action->inbox.is_declared ||
-	    path_mask(path, &room).at == path.at)
-		return 0;
-	base = route_base(&action->route, path);
-	while (str_split(&base, '/', &segment))
-		first += segment.len > 0;
-	for (size_t i = 0; i < action->route.count && first + i < SEGMENTS_MAX; i++) {
-		size_t count = action->route.segments[i].parameter_count;
-		bool is_id = count > 0;
-
-		for (size_t n = 0; n < count; n++) {
-			struct str name = action->route.parameters[parameter++];
-
-			is_id &= !mask_hides_field(action, name) &&
-				 !name_has_ending(name, "key code *hook");
-		}
-		ids |= (uint32_t)is_id << (first + i);
-	}
-	return ids;
-}
-
-struct str mask_route_ids(const struct action *action, struct str path, struct masked_path *room)
-{
-	return path_select(path, mask_random_ids(action, path), room);
-}
-
 struct str mask_path(const struct action *action, struct str path, struct str mark,
 		     struct masked_path *room)
 {
-	struct masked_path routed_room, ids;
+	struct masked_path routed_room;
 	struct str routed = mask_route(action, path, mark, &routed_room);
-	struct str shown = path_mask_except(routed, mark, STR(""), room);
+	struct str shown = path_mask_with(routed, mark, room);
 
-	if (shown.at != routed.at) /* rare, so most paths need no second look at the route */
-		shown = path_mask_except(routed, mark, mask_route_ids(action, path, &ids), room);
 	return shown.at == routed_room.text ? str_of(room->text, put(room, 0, shown)) : shown;
 }
 

@@ -24,6 +24,7 @@ bool mask_has_secret_fields(const struct action *action);
 /* In {"name": "DB_PASSWORD", "value": "…"}, a label says whether the value beside it is hidden. */
 bool mask_is_label(struct str name);
 bool mask_is_labelled_value(struct str name);
+bool mask_has_secret_label(const struct action *action, const struct json_value *object);
 
 /*
  * Is an array item named as a secret by the string before it? That is an option, as in
@@ -40,11 +41,14 @@ bool mask_text(const struct action *action, struct str text, size_t max, struct 
 /* The same for a value in a summary, where ordinary IDs such as commit hashes stay readable. */
 bool mask_value(struct str text, size_t max, struct buf *out);
 
-/* The same, except that a value is kept if it is part of `shown_path`. */
-void mask_value_beside(struct str text, struct str shown_path, size_t max, struct buf *out);
+/* Would mask_value() hide a part of `text`, or the action's secret fields in it? */
+bool mask_finds_secret(const struct action *action, struct str text);
+
+/* As mask_value(), except that a value from `path` is masked as it is there. */
+void mask_value_beside(struct str text, struct str path, size_t max, struct buf *out);
 
 /* Appends a summary with its quoted values masked: each in that way, or all if `hides_all`. */
-void mask_summary(struct str summary, struct str shown_path, bool hides_all, struct buf *out);
+void mask_summary(struct str summary, struct str path, bool hides_all, struct buf *out);
 
 /*
  * `path` itself, or a copy in `room` with `mark` in place of each segment that holds a secret
@@ -53,16 +57,7 @@ void mask_summary(struct str summary, struct str shown_path, bool hides_all, str
 struct str mask_route(const struct action *action, struct str path, struct str mark,
 		      struct masked_path *room);
 
-/*
- * A bit for each of the first 24 non-empty segments whose parameters are not named like secrets.
- * 0 if path_mask() hides nothing anyway, for an inbox, and without an action.
- */
-uint32_t mask_random_ids(const struct action *action, struct str path);
-
-/* Those segments, for path_mask_except(). */
-struct str mask_route_ids(const struct action *action, struct str path, struct masked_path *room);
-
-/* `path` as it is shown: mask_route(), then path_mask_except() with the route's IDs. */
+/* `path` as it is shown: mask_route(), then path_mask_with(). */
 struct str mask_path(const struct action *action, struct str path, struct str mark,
 		     struct masked_path *room);
 

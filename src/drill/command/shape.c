@@ -56,7 +56,7 @@ static struct str suffix_of(struct str segment)
 struct str shape_of_path(struct str path, struct arena *mem)
 {
 	struct masked_path room;
-	struct str rest = path_mask_except(path, STR("*"), STR(""), &room), segment;
+	struct str rest = path_mask_with(path, STR("*"), &room), segment;
 	bool follows_name = false;
 	struct buf out;
 

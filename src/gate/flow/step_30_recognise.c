@@ -523,7 +523,5 @@ struct store_operation request_subject(const struct request *request)
 		.action = policy_action_name(&request->policy),
 		.method = input->method,
 		.path = input->parts.path,
-		.origin.flags = mask_random_ids(request->policy.action, input->parts.path)
-				<< ORIGIN_PATH_IDS_SHIFT,
 	};
 }

@@ -187,6 +187,7 @@ static void describe_approval(struct chat *chat)
 	const struct notify_message *message = chat->message;
 	const struct store_approval *approval = &message->found->approval;
 	struct str consequence = text_in(chat, approval->shown, "consequence");
+	struct buf summary;
 
 	if (message->count == 1)
 		snprintf(chat->title, sizeof(chat->title), "Approval needed");
@@ -195,7 +196,11 @@ static void describe_approval(struct chat *chat)
 			 message->count);
 	chat->link_text = "Review in the console";
 	chat->tag = "raised_hand";
-	append_operation(chat, text_in(chat, approval->shown, "summary"));
+	buf_init(&summary, SCRATCH_MAX);
+	mask_summary(text_in(chat, approval->shown, "summary"), message->found->operation.path,
+		     false, &summary);
+	append_operation(chat, buf_str(&summary));
+	buf_fini(&summary);
 	if (consequence.len) {
 		buf_append_str(&chat->details, STR("\nConsequence: "));
 		append_escaped(chat, consequence, (size_t)2 * NAME_MAX_BYTES, false);

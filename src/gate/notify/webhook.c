@@ -76,11 +76,10 @@ static void write_summary(struct json_writer *json, const struct notify_message 
 {
 	const struct action *action =
 		operation_action(message->settings, &message->found->operation);
-	struct masked_path room;
 	struct buf masked;
 
 	buf_init(&masked, (size_t)16 * APPROVAL_SUMMARY_MAX);
-	mask_summary(summary, operation_path_ids(&message->found->operation, action, &room),
+	mask_summary(summary, message->found->operation.path,
 		     action && mask_hides_summary(action, summary), &masked);
 	json_string(json, buf_str(&masked));
 	json->out->is_spoiled |= masked.is_spoiled;

@@ -69,22 +69,10 @@ static struct str string_of(const struct json_value *value)
 	return value->type == JSON_STRING ? value->string : STR("");
 }
 
-static bool has_secret_label(const struct body_preview *preview, const struct json_value *object)
-{
-	for (size_t i = 0; i < object->object.count; i++) {
-		const struct json_member *member = &object->object.members[i];
-
-		if (mask_is_label(member->name) &&
-		    mask_hides_field(preview->action, string_of(member->value)))
-			return true;
-	}
-	return false;
-}
-
 static void write_members(struct body_preview *preview, const struct json_value *object, int depth,
 			  struct arena *mem)
 {
-	bool hides_value = has_secret_label(preview, object);
+	bool hides_value = mask_has_secret_label(preview->action, object);
 
 	for (size_t i = 0; i < object->object.count && !stops(preview); i++) {
 		const struct json_member *member = &object->object.members[i];

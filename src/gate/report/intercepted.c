@@ -92,7 +92,7 @@ void intercepted_describe_place(struct exchange *exchange, const struct action *
 {
 	const struct http_request *http = &exchange->request;
 	struct str path = str_of(exchange->full_target.at, str_find(exchange->full_target, '?'));
-	struct masked_path room, ids;
+	struct masked_path room;
 	struct str routed = mask_route(action, http->parts.path, STR(PATH_MASK), &room);
 	struct fingerprint_error unused;
 
@@ -102,9 +102,7 @@ void intercepted_describe_place(struct exchange *exchange, const struct action *
 				    STR_ARG(routed));
 	else
 		(void)path_normalise_unrouted(path, &exchange->mem, &path, &unused);
-	report_place_set_path(out, path_mask_except(path.at ? path : STR(MASK_CUT), STR(PATH_MASK),
-						    mask_route_ids(action, http->parts.path, &ids),
-						    &room));
+	report_place_set_path(out, path_mask(path.at ? path : STR(MASK_CUT), &room));
 	snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(http->method));
 	interception_write_host(interception_of(exchange), out);
 	intercepted_name_operation(exchange, exchange->body_text, out);

@@ -89,7 +89,6 @@ static void copy_list(const struct store_operation *found, size_t count, struct 
 		*out = digests_of(it);
 		snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(it->method));
 		snprintf(out->path, sizeof(out->path), "%.*s", STR_ARG(it->path));
-		out->path_ids = origin_path_ids(&it->origin);
 		out->may_undo = it->state == STATE_COMPLETED || it->state == STATE_UNKNOWN ||
 				it->state == STATE_RUNNING;
 		/* A tool call stands for the HTTP writes that its server made meanwhile. */
@@ -195,8 +194,7 @@ static void add_warning(struct request *request, const struct reviewer *reviewer
 	*seen = item.content;
 	item.place = reviewer->place;
 	item.id = request->result.id;
-	report_place_set_path(&shown,
-			      path_mask_with_ids(str_from(later->path), later->path_ids, &room));
+	report_place_set_path(&shown, path_mask(str_from(later->path), &room));
 	report_place_set_note(&item.place,
 			      arena_printf(request->mem, "That was %s %s. Check the upstream",
 					   later->method, shown.path));

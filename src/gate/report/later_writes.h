@@ -12,7 +12,6 @@ struct listed_write {
 	int64_t op;
 	int64_t run, action, route, content; /* digests */
 	bool may_undo;
-	uint32_t path_ids;
 	char method[REPORT_METHOD_SIZE], path[REPORT_PATH_SIZE]; /* cut, but not masked */
 };
 

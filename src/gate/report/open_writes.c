@@ -65,8 +65,7 @@ void open_write_place(const struct settings *settings, const struct store_operat
 	snprintf(out->method, sizeof(out->method), "%.*s", STR_ARG(operation->method));
 	snprintf(out->host, sizeof(out->host), "%.*s%s", STR_ARG(host),
 		 str_starts_with(operation->path, STR("/")) ? "" : " ");
-	report_place_set_path(out, path_mask_with_ids(operation->path,
-						      origin_path_ids(&operation->origin), &room));
+	report_place_set_path(out, path_mask(operation->path, &room));
 }
 
 static void describe_failure(const struct store_operation *write, struct report_item *item)

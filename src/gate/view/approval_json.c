@@ -102,35 +102,23 @@ static struct str shown_target(struct str path, struct str target, struct arena 
 	return target.at ? target : path;
 }
 
-static struct str path_ids(const struct telling *telling, struct masked_path *room)
-{
-	return operation_path_ids(telling->operation,
-				  operation_action(telling->settings, telling->operation), room);
-}
-
 /* The stored text is what approvers agreed to, so only this copy is masked. False: no memory. */
-static bool mask_shown(const struct telling *telling, const struct json_value *shown,
-		       struct arena *mem)
+static bool mask_shown(struct str path, const struct json_value *shown, struct arena *mem)
 {
 	struct json_value *summary = (struct json_value *)approval_part(shown, "summary");
 	struct json_value *target =
 		(struct json_value *)approval_part(approval_part(shown, "sent"), "target");
-	struct masked_path room, ids_room;
-	struct str path = telling ? telling->operation->path : STR("");
-	struct str ids = telling ? path_ids(telling, &ids_room) : STR("");
+	struct masked_path room;
 	struct buf masked;
 	bool is_whole;
 
 	if (target && target->type == JSON_STRING &&
-	    !replace_string(target,
-			    path_mask_except(shown_target(path, target->string, mem),
-					     STR(PATH_MASK), ids, &room),
-			    mem))
+	    !replace_string(target, path_mask(shown_target(path, target->string, mem), &room), mem))
 		return false;
 	if (!summary || summary->type != JSON_STRING)
 		return true;
 	buf_init(&masked, (size_t)16 * APPROVAL_SUMMARY_MAX);
-	mask_summary(summary->string, ids, false, &masked);
+	mask_summary(summary->string, path, false, &masked);
 	is_whole = !masked.is_spoiled && replace_string(summary, buf_str(&masked), mem);
 	buf_fini(&masked);
 	return is_whole;
@@ -149,15 +137,15 @@ static void hide_request(struct json_value *shown)
  * NULL: it is no JSON; or there is no memory, and then nothing is told at all, rather than a
  * question with parts of it left out.
  */
-static const struct json_value *read_kept(struct json_writer *json, const struct telling *telling,
-					  struct str text, struct arena *mem)
+static const struct json_value *read_kept(struct json_writer *json, struct str path,
+					  enum viewer viewer, struct str text, struct arena *mem)
 {
 	struct json_value *value;
 	int r = approval_kept(text, mem, &value);
 
-	if (r == 0 && !mask_shown(telling, value, mem))
+	if (r == 0 && !mask_shown(path, value, mem))
 		r = FAIL_MEMORY;
-	if (r == 0 && telling && telling->viewer == VIEWER_AUDITOR)
+	if (r == 0 && viewer == VIEWER_AUDITOR)
 		hide_request(value);
 	json->out->is_spoiled |= r < 0;
 	return r == 0 ? value : NULL;
@@ -211,7 +199,8 @@ static bool is_consent(const struct json_value *answer)
 static void write_answers(struct json_writer *json, const struct store_approval *approval,
 			  struct arena *mem)
 {
-	const struct json_value *answers = read_kept(json, NULL, approval->answers, mem);
+	const struct json_value *answers =
+		read_kept(json, STR(""), VIEWER_APPROVER, approval->answers, mem);
 	size_t count = answers && answers->type == JSON_ARRAY ? answers->array.count : 0;
 
 	json_name(json, "approved_by");
@@ -239,9 +228,9 @@ static void write_standing(struct json_writer *json, const struct store_approval
 /* -- in short ---------------------------------------------------------------------- */
 
 void approval_member_json(struct json_writer *json, const struct store_approval *approval,
-			  enum viewer viewer, struct arena *mem)
+			  struct str path, enum viewer viewer, struct arena *mem)
 {
-	const struct json_value *shown = read_kept(json, NULL, approval->shown, mem);
+	const struct json_value *shown = read_kept(json, path, viewer, approval->shown, mem);
 
 	json_name(json, "approval");
 	if (!approval->needed) {
@@ -253,8 +242,7 @@ void approval_member_json(struct json_writer *json, const struct store_approval 
 	json_text(json, approval_stand_name(approval->stand));
 	write_standing(json, approval);
 	json_put_time(json, "asked_at", approval->asked_ms);
-	member_value(json, "summary",
-		     viewer == VIEWER_AUDITOR ? NULL : approval_part(shown, "summary"), mem);
+	member_value(json, "summary", approval_part(shown, "summary"), mem);
 	if (viewer != VIEWER_CALLER) {
 		json_put_text(json, "asked_by", approval->asked_by);
 		json_put_text(json, "asked_agent", approval->asked_agent);
@@ -330,7 +318,7 @@ static void write_destination(struct json_writer *json, const struct telling *te
 	const struct settings_upstream *upstream =
 		settings_upstream(telling->settings, upstream_plain_name(operation->upstream));
 	struct str target = operation->path, url = STR("");
-	struct masked_path room, ids;
+	struct masked_path room;
 
 	if (telling->find && store_found(telling->find)->request.target.len)
 		target = store_found(telling->find)->request.target;
@@ -344,8 +332,7 @@ static void write_destination(struct json_writer *json, const struct telling *te
 	json_open_object(json);
 	json_put_text(json, "upstream", upstream_plain_name(operation->upstream));
 	json_put_text(json, "method", operation->method);
-	json_put_text(json, "url",
-		      path_mask_except(url, STR(PATH_MASK), path_ids(telling, &ids), &room));
+	json_put_text(json, "url", path_mask(url, &room));
 	json_close_object(json);
 }
 
@@ -475,7 +462,8 @@ static void write_body(struct json_writer *json, struct telling *telling)
 {
 	const struct store_approval *approval = telling->approval;
 
-	telling->shown = read_kept(json, telling, approval->shown, telling->mem);
+	telling->shown = read_kept(json, telling->operation->path, telling->viewer, approval->shown,
+				   telling->mem);
 	json_put_text(json, "action", telling->operation->action);
 	json_name(json, "state");
 	json_text(json, approval_stand_name(approval->stand));
@@ -543,8 +531,8 @@ static void write_changes(struct json_writer *json, const char *name, const char
 static void write_previous(struct json_writer *json, const struct telling *telling)
 {
 	const struct store_command *find = telling->find;
-	const struct json_value *then =
-		read_kept(json, telling, store_found(find)->previous_shown, telling->mem);
+	const struct json_value *then = read_kept(json, telling->operation->path, telling->viewer,
+						  store_found(find)->previous_shown, telling->mem);
 
 	json_name(json, "previous");
 	if (then) {

@@ -28,7 +28,7 @@ const struct json_value *approval_part(const struct json_value *of, const char *
  * what it is about; not who may answer, nor, for its caller, who has. null where nobody is asked.
  */
 void approval_member_json(struct json_writer *json, const struct store_approval *approval,
-			  enum viewer viewer, struct arena *mem);
+			  struct str path, enum viewer viewer, struct arena *mem);
 
 /*
  * The member "earlier_unknown" of an operation's JSON, if the find has one. Callers do not get it,

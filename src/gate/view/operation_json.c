@@ -223,26 +223,12 @@ static void write_retry(struct json_writer *json, const struct telling *telling)
 	json_close_object(json);
 }
 
-struct str operation_path_ids(const struct store_operation *operation, const struct action *action,
-			      struct masked_path *room)
-{
-	uint32_t ids = origin_path_ids(&operation->origin);
-	struct str values[ROUTE_SEGMENTS_MAX];
-	struct masked_path shown;
-
-	if (!ids && action && action->route.parameter_count &&
-	    route_values(&action->route, operation->path, values))
-		ids = mask_random_ids(action, operation->path);
-	return ids ? path_select(path_mask_with_ids(operation->path, ids, &shown), ids, room)
-		   : STR("");
-}
-
-static void write_summary(struct json_writer *json, const struct telling *telling, struct str ids)
+static void write_summary(struct json_writer *json, const struct telling *telling)
 {
 	struct buf summary;
 
 	json_name(json, "summary");
-	if (!summary_mask(telling->operation->summary, ids, &summary))
+	if (!summary_mask(telling->operation->summary, telling->operation->path, &summary))
 		json_null(json);
 	else if (telling->viewer != VIEWER_AUDITOR)
 		json_raw(json, buf_str(&summary));
@@ -252,7 +238,7 @@ static void write_summary(struct json_writer *json, const struct telling *tellin
 }
 
 static void write_identity(struct json_writer *json, const struct store_operation *operation,
-			   struct str ids, bool is_for_caller)
+			   bool is_for_caller)
 {
 	char id[OPERATION_ID_TEXT + 1];
 	struct masked_path room;
@@ -265,7 +251,7 @@ static void write_identity(struct json_writer *json, const struct store_operatio
 	json_put_text(json, "token", operation->token);
 	json_put_text(json, "action", operation->action);
 	json_put_text(json, "method", operation->method);
-	json_put_text(json, "path", path_mask_except(operation->path, STR(PATH_MASK), ids, &room));
+	json_put_text(json, "path", path_mask(operation->path, &room));
 	json_put_text(json, "upstream", upstream_plain_name(operation->upstream));
 	member_hash(json, "fingerprint", &operation->fingerprint);
 	json_put_text(json, "retry_of", operation->retry_of);
@@ -280,8 +266,7 @@ static void write_http_write(struct json_writer *json, const struct store_operat
 	json_open_object(json);
 	json_pair(json, "id", str_from(id));
 	json_pair(json, "method", write->method);
-	json_pair(json, "path",
-		  path_mask_with_ids(write->path, origin_path_ids(&write->origin), &room));
+	json_pair(json, "path", path_mask(write->path, &room));
 	json_pair(json, "state", str_from(operation_state_name(write->state)));
 	json_name(json, "dispatched");
 	json_boolean(json, write->is_dispatched);
@@ -302,7 +287,7 @@ static void write_http_writes(struct json_writer *json, const struct store_opera
 }
 
 static void write_state(struct json_writer *json, const struct store_operation *operation,
-			struct str ids, bool is_for_caller)
+			bool is_for_caller)
 {
 	struct str resource = call_writes_of(operation).len ? STR("") : operation->resource;
 	struct masked_path room;
@@ -332,7 +317,7 @@ static void write_state(struct json_writer *json, const struct store_operation *
 		json_null(json);
 	json_put_text(json, "reference", operation->reference);
 	if (!is_for_caller && str_find(resource, '/') < resource.len)
-		resource = path_mask_except(resource, STR(PATH_MASK), ids, &room);
+		resource = path_mask(resource, &room);
 	json_put_text(json, "resource", resource);
 	json_put_text(json, "reason", operation->reason);
 	json_put_text(json, "decided_by", operation->decided_by);
@@ -508,14 +493,12 @@ static void write_previews(struct json_writer *json, const struct store_find *fi
 static void tell(struct json_writer *json, const struct telling *telling)
 {
 	const struct store_operation *operation = telling->operation;
-	struct masked_path room;
-	struct str ids = operation_path_ids(operation, telling->action, &room);
 
 	json_open_object(json);
-	write_identity(json, operation, ids, telling->is_for_caller);
+	write_identity(json, operation, telling->is_for_caller);
 	if (!telling->is_for_caller)
-		write_summary(json, telling, ids);
-	write_state(json, operation, ids, telling->is_for_caller);
+		write_summary(json, telling);
+	write_state(json, operation, telling->is_for_caller);
 	blocking_members_json(json, operation, telling->action);
 	if (!telling->is_for_caller || telling->find)
 		sending_members_json(json, operation, telling->action);
@@ -538,8 +521,8 @@ static void tell(struct json_writer *json, const struct telling *telling)
 	if (telling->find) {
 		write_downstream_key(json, telling);
 		marker_member_json(json, operation);
-		approval_member_json(json, &telling->find->approval, telling->viewer,
-				     telling->find->mem);
+		approval_member_json(json, &telling->find->approval, operation->path,
+				     telling->viewer, telling->find->mem);
 		approval_earlier_json(json, telling->find, telling->action, telling->viewer);
 		write_rules(json, telling->action, &telling->find->view);
 		if (telling->find->view.can_free_key) {

@@ -18,13 +18,6 @@ enum viewer {
 };
 
 /*
- * The declared IDs in its path, for path_mask_except(). Earlier releases did not record them, so
- * `action`, which may be NULL, supplies those.
- */
-struct str operation_path_ids(const struct store_operation *operation, const struct action *action,
-			      struct masked_path *room);
-
-/*
  * The object. `attempts` NULL: the list is left out. `is_for_caller`: the account is left out
  * (it is the caller's own) and `retry` says what an agent should do now.
  */

@@ -16,8 +16,8 @@ struct summary {
 	struct json_writer json;
 	struct str names[SUMMARY_FIELDS_MAX];
 	size_t count;
-	struct str shown_path; /* a value that is part of it is no secret */
-	struct str unmasked;   /* the last text in which masking found nothing */
+	struct str path;     /* a value that is part of it is masked as it is there */
+	struct str unmasked; /* the last text in which masking found nothing */
 	struct buf value;
 	struct arena *mem;
 };
@@ -106,17 +106,12 @@ static void add_key_parts(struct summary *summary, const struct action *action,
 	}
 }
 
-static bool is_hidden_in(struct str path, struct str part)
-{
-	return part.len && str_contains(path, part) && path_hides(path, part);
-}
-
 static struct str shown_part(const struct action *action, size_t index, struct str part,
 			     struct str path, struct str shown_path)
 {
 	struct str pointer = action->unique.by[index].pointer;
 	bool is_secret = pointer.len ? rule_is_secret(action, pointer) || is_secret_name(pointer)
-				     : is_hidden_in(path, part) && !str_contains(shown_path, part);
+				     : str_contains(path, part) && !str_contains(shown_path, part);
 
 	return is_secret || is_secret_header(&action->unique.by[index]) ? STR(APPROVAL_MASK) : part;
 }
@@ -152,13 +147,13 @@ static void write_business_key(struct summary *summary, const struct action *act
 	json_name(&summary->json, "business_key");
 	json_open_array(&summary->json);
 	for (size_t i = 0; i < key->count; i++) {
-		struct str part = shown_part(action, i, key->parts[i], path, summary->shown_path);
+		struct str part = shown_part(action, i, key->parts[i], path, summary->path);
 
 		buf_clear(&summary->value);
 		if (str_equal(part, summary->unmasked))
 			buf_append_str(&summary->value, part);
 		else
-			mask_value_beside(part, summary->shown_path, SUMMARY_KEY_PART_MAX,
+			mask_value_beside(part, summary->path, SUMMARY_KEY_PART_MAX,
 					  &summary->value);
 		json_string(&summary->json, buf_str(&summary->value));
 	}
@@ -199,7 +194,7 @@ int summary_of(const struct action *action, struct str path, const struct json_v
 	if (key.count) {
 		struct masked_path room;
 
-		summary.shown_path = mask_path(action, path, STR(PATH_MASK), &room);
+		summary.path = mask_path(action, path, STR(PATH_MASK), &room);
 		write_business_key(&summary, action, path, &key);
 	}
 	json_close_object(&summary.json);
@@ -232,11 +227,11 @@ static void write_masked(struct summary *summary, struct str name, const struct 
 	} else if (value->type == JSON_STRING) {
 		buf_clear(&summary->value);
 		if (depth == 1)
-			mask_summary(value->string, summary->shown_path, false, &summary->value);
+			mask_summary(value->string, summary->path, false, &summary->value);
 		else if (is_secret_name(name))
 			buf_append_str(&summary->value, STR(APPROVAL_MASK));
 		else
-			mask_value_beside(value->string, summary->shown_path, SUMMARY_MAX,
+			mask_value_beside(value->string, summary->path, SUMMARY_MAX,
 					  &summary->value);
 		json->out->is_spoiled |= summary->value.is_spoiled;
 		json_string(json, buf_str(&summary->value));
@@ -245,9 +240,9 @@ static void write_masked(struct summary *summary, struct str name, const struct 
 	}
 }
 
-bool summary_mask(struct str stored, struct str ids, struct buf *out)
+bool summary_mask(struct str stored, struct str path, struct buf *out)
 {
-	struct summary summary = {.shown_path = ids};
+	struct summary summary = {.path = path};
 	struct json_value *value;
 	struct json_error unused;
 	struct arena mem;

@@ -26,8 +26,8 @@ struct str summary_key_line(const struct action *action, struct str path,
 
 /*
  * Masks a stored summary for display, since 0.3.0 and earlier hid only declared secrets. Always
- * initialises `out`. False: there is nothing to show. `ids` are from operation_path_ids().
+ * initialises `out`. False: there is nothing to show. `path` is the operation's.
  */
-bool summary_mask(struct str stored, struct str ids, struct buf *out);
+bool summary_mask(struct str stored, struct str path, struct buf *out);
 
 #endif

@@ -131,7 +131,6 @@ static void tell_events(struct teller *teller, const struct ledger_said *said)
 static void tell_operation(struct teller *teller, const struct store_operation *operation)
 {
 	char id[OPERATION_ID_TEXT + 1];
-	uint32_t ids = origin_path_ids(&operation->origin);
 	struct masked_path room;
 
 	if (id_op(&operation->id)) {
@@ -143,9 +142,7 @@ static void tell_operation(struct teller *teller, const struct store_operation *
 	tell_hash(teller, "fingerprint", &operation->fingerprint);
 	tell_text(teller, "action", operation->action);
 	tell_text(teller, "method", operation->method);
-	tell(teller, "path", path_mask_with_ids(operation->path, ids, &room), CUT_PATH);
-	if (ids)
-		tell_text(teller, "path_masking", STR("route"));
+	tell(teller, "path", path_mask(operation->path, &room), CUT_PATH);
 	tell_text(teller, "retry_of", operation->retry_of);
 }
 

@@ -112,50 +112,49 @@ def test_a_secret_that_only_its_route_identifies(gateway, upstream):
     assert command('audit', 'verify', '--vkey', key, '--state', gateway.data).returncode == 0
 
 
-def test_a_declared_parameter_is_shown_although_it_looks_random(gateway, upstream):
-    path = f'/orders/{ORDER}/refunds'
+def test_a_declared_parameter_that_looks_random_is_masked_and_found(gateway, upstream):
+    path, masked = f'/orders/{ORDER}/refunds', '/orders/••••/refunds'
     upstream.plan(path, said({'url': path + '/1'}))
     first, again = (gateway.post(path, 'k', json={}) for _ in range(2))
     assert (again.outcome, upstream.effects(path)) == ('replayed', 1)
-    assert gateway.get(f'/.counterfoil/operations/{first.operation}').json()['path'] == path
+    assert gateway.get(f'/.counterfoil/operations/{first.operation}').json()['path'] == masked
     shown = json.loads(ask(gateway, 'op', 'show', first.operation, '--json'))
-    assert (shown['path'], shown['resource']) == (path, path + '/1')
-    assert f'"{path}"' in ask(gateway, 'op', 'list', '--json')
-    assert shown['summary'] == {'text': f'Refund “{ORDER}”', 'fields': {}, 'business_key': [ORDER]}
+    assert (shown['path'], shown['resource']) == (masked, masked + '/1')
+    assert shown['summary'] == {'text': 'Refund “••••”', 'fields': {}, 'business_key': ['••••']}
+    assert first.operation in ask(gateway, 'op', 'list', '--business-key', ORDER, '--json')
     eventually(lambda: b'"salt"' in gateway.operator(f'/api/audit?operation={first.operation}&evidence=true').body)
-    gateway.wait_log(path)
     key = vkey(gateway)
     gateway.terminate()
     assert gateway.wait_exit() == 0
     entries = [line for line in ask(gateway, 'audit', 'show').splitlines() if first.operation in line]
-    assert len(entries) >= 3 and all(path in entry.split() for entry in entries)
+    assert len(entries) >= 3 and all(masked in entry.split() for entry in entries)
     assert command('audit', 'verify', '--vkey', key, '--state', gateway.data).returncode == 0
 
 
 @pytest.mark.skipif(ON_POSTGRES, reason='edits the SQLite file')
-def test_an_earlier_release_has_the_same_stored_path(gateway, start_gate, upstream):
+def test_a_parameter_that_an_earlier_release_showed_is_masked(gateway, start_gate, upstream):
     path = f'/orders/{ORDER}/refunds'
     operation = gateway.post(path, 'k', json={}).operation
     gateway.terminate()
     assert gateway.wait_exit() == 0
     with contextlib.closing(sqlite3.connect(gateway.data / 'counterfoil.db')) as db, db:
         assert db.execute('SELECT CAST(path AS TEXT) FROM operation').fetchall() == [(path,)]
-        db.execute('UPDATE operation SET origin_flags = origin_flags & 255')  # it did not record the IDs
+        db.execute('UPDATE operation SET origin_flags = origin_flags | 512')  # it marked the second segment as an ID
     actions = {'refund': {'route': 'POST /orders/{order}/refunds', 'unique': {'by': ['order']}}}
     gateway = start_gate(config=config(upstream, actions=actions), data=gateway.data)
-    assert gateway.get(f'/.counterfoil/operations/{operation}').json()['path'] == path
-    assert f'"{path}"' in ask(gateway, 'op', 'list', '--json')
+    assert gateway.get(f'/.counterfoil/operations/{operation}').json()['path'] == '/orders/••••/refunds'
+    assert ORDER not in ask(gateway, 'op', 'list', '--json')
 
 
 def test_a_route_does_not_reveal_a_secret(gateway):
-    paths = {f'/in/{SECRET}/{ORDER}': f'/in/••••/{ORDER}', f'/any/hooks/{SECRET}': '/any/hooks/••••',
-             f'/any/{ORDER}/{TOKEN}': f'/any/{ORDER}/••••', f'/any/bot1:{SECRET}/send': '/any/••••/send'}
+    paths = {f'/in/{SECRET}/{ORDER}': '/in/••••/••••', f'/any/hooks/{SECRET}': '/any/hooks/••••',
+             f'/any/{ORDER}/{TOKEN}': '/any/••••/••••', f'/any/bot1:{SECRET}/send': '/any/••••/send'}
     for number, (path, shown) in enumerate(paths.items()):
         operation = gateway.post(path, f'k{number}', json={}).operation
         assert gateway.get(f'/.counterfoil/operations/{operation}').json()['path'] == shown
     held = gateway.request('PUT', f'/orders/{ORDER}/{SECRET}', token='asked', json={})
     view = gateway.operator(f'/api/approvals/{held.operation}').json()
-    assert (view['sent']['target'], view['summary']) == (f'/orders/{ORDER}/••••', f'Void “{ORDER}”')
+    assert (view['sent']['target'], view['summary']) == ('/orders/••••/••••', 'Void “••••”')
     assert view['destination']['url'].endswith(view['sent']['target']) and SECRET not in json.dumps(view)
 
 

@@ -182,7 +182,7 @@ static void whoever_asked_is_told_how_it_stands(void **state)
 
 	begin(&written, &json);
 	json_open_object(&json);
-	approval_member_json(&json, &approval, VIEWER_CALLER, &written.mem);
+	approval_member_json(&json, &approval, STR(""), VIEWER_CALLER, &written.mem);
 	json_close_object(&json);
 	finish(&written);
 	assert_member(written.json, "/approval/state", "waiting");
@@ -201,7 +201,7 @@ static void nobody_asked_is_null(void **state)
 
 	begin(&written, &json);
 	json_open_object(&json);
-	approval_member_json(&json, &none, VIEWER_APPROVER, &written.mem);
+	approval_member_json(&json, &none, STR(""), VIEWER_APPROVER, &written.mem);
 	json_close_object(&json);
 	finish(&written);
 	assert_type(written.json, "/approval", JSON_NULL);
