@@ -1,4 +1,4 @@
-"""Runs one test on both versions of the configuration file. See "Both versions" in CONTRIBUTING.md.
+"""Runs one test with both kinds of key. See "Both kinds of key" in CONTRIBUTING.md.
 
 The test gives version 1 settings, and names each write with a `token`. On version 2, `Gate` converts the settings
 with `upgraded`, and sends the token as a business key. Its retries then change or omit the idempotency key.
