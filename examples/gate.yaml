@@ -249,8 +249,7 @@ accounts:
   # another account's request, which can execute the write twice. One of: reject | allow.
   credential_changed: reject
   # Whether the status API returns the response to a request without a recognised
-  # credential. With `deny`, or if the request's body contains a credential, only repeating
-  # the request returns it. One of: allow | deny.
+  # credential. With `deny`, only repeating the request returns it. One of: allow | deny.
   anonymous_responses: allow
 
   jwt:

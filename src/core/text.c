@@ -167,6 +167,11 @@ void text_close(struct buf *out, size_t opened)
 		out->at[opened - 4 + i] = (char)(len >> (24 - 8 * i));
 }
 
+struct str text_pointer_escape(const char *byte)
+{
+	return *byte == '~' ? STR("~0") : *byte == '/' ? STR("~1") : str_of(byte, 1);
+}
+
 bool text_pointer_enters(struct str pointer, struct str name, struct str *out_rest)
 {
 	size_t at = 1;
@@ -174,9 +179,7 @@ bool text_pointer_enters(struct str pointer, struct str name, struct str *out_re
 	if (!str_starts_with(pointer, STR("/")))
 		return false;
 	for (size_t i = 0; i < name.len; i++) {
-		struct str escape = name.at[i] == '~'	? STR("~0")
-				    : name.at[i] == '/' ? STR("~1")
-							: str_of(&name.at[i], 1);
+		struct str escape = text_pointer_escape(&name.at[i]);
 
 		if (!str_starts_with(str_from_index(pointer, at), escape))
 			return false;

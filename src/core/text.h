@@ -70,6 +70,9 @@ void text_append_base64(struct buf *out, struct str bytes);
 size_t text_open(struct buf *out);
 void text_close(struct buf *out, size_t opened);
 
+/* One byte of a name, as a JSON pointer spells it. */
+struct str text_pointer_escape(const char *byte);
+
 /*
  * Is the first step of the JSON pointer `name`? Then *out_rest is the pointer from there on.
  */

@@ -167,8 +167,7 @@ static const struct setting general_rows[] = {
 	 .default_value = "allow",
 	 .range = "allow | deny",
 	 .help = "Whether the status API returns the response to a request without a recognised "
-		 "credential. With `deny`, or if the request's body contains a credential, only "
-		 "repeating the request returns it."},
+		 "credential. With `deny`, only repeating the request returns it."},
 	{.name = "accounts.jwt.jwks",
 	 .kind = KIND_TEXT,
 	 .at = IN(accounts.jwt.jwks),

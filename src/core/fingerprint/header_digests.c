@@ -164,7 +164,7 @@ static void weigh(void *context, struct header_name name, enum header_change cha
 	const struct header_check *check = &it->check;
 	enum header_role role = check->role_of(check->context, name);
 
-	if ((it->may_omit && change == HEADER_REMOVED) ||
+	if ((it->may_omit && change == HEADER_REMOVED && role == HEADER_UNKNOWN) ||
 	    (it->is_random && check->is_single_use && check->is_single_use(check->context, name)))
 		return;
 	if (role > it->worst.role && matters(role, it->purpose, it->is_random))
@@ -179,7 +179,7 @@ static bool differ(struct str stored, struct str given, const struct header_chec
 		.check = *check,
 		.purpose = purpose,
 		.is_random = key_is_evidence(stored, check->digests, purpose),
-		.may_omit = purpose == HEADERS_FOR_ID && !(flags & HEADERS_STRICT),
+		.may_omit = purpose == HEADERS_FOR_ID && flags & HEADERS_SECTIONS,
 	};
 
 	if (!(flags & header_digests_flags(given) & HEADERS_RECORDED))
@@ -223,17 +223,6 @@ void header_digests_hash(const struct header_check *check, unsigned left_out, st
 unsigned header_digests_flags(struct str digests)
 {
 	return digests.len ? (uint8_t)digests.at[0] : 0;
-}
-
-struct str header_digests_with_flag(struct str digests, enum header_flag flag, struct arena *mem)
-{
-	char *copy = arena_alloc(mem, digests.len);
-
-	if (!copy)
-		return str_of(NULL, 0);
-	memcpy(copy, digests.at, digests.len);
-	copy[0] = (char)(header_digests_flags(digests) | flag);
-	return str_of(copy, digests.len);
 }
 
 bool header_digests_match_but_credentials(struct str stored, const struct header_check *check)

@@ -23,6 +23,7 @@ enum header_kind {
 	HEADER_COOKIE_USER = 5,
 	HEADER_FACT = 6,
 	HEADER_UPSTREAM = 7, /* its name is the upstream's */
+	HEADER_SECRET = 8,   /* a query parameter, which only guards the response */
 };
 
 struct header_name {
@@ -39,9 +40,9 @@ struct header_value {
 enum header_flag {
 	HEADERS_RECORDED = 1,	/* without it, nothing is compared */
 	HEADERS_RANDOM_KEY = 2, /* the idempotency key is evidence of one sender */
-	HEADERS_PRIVATE = 4,	/* anonymous, with a credential in the body */
-	HEADERS_STRICT = 8,	/* a lookup by id may not omit headers */
-	HEADERS_SECTIONS = 16,	/* of a version 2 write: see header_digests_split() */
+	HEADERS_PRIVATE = 4,	/* with a secret that only a repeat of the request can show */
+	HEADERS_SECTIONS = 16,	/* of a version 2 write: see header_digests_split(). 8 is taken */
+	HEADERS_SCREENED = 32,	/* its query and body were searched for secrets */
 };
 
 enum header_role {
@@ -60,7 +61,7 @@ enum header_purpose {
 	HEADERS_FOR_REUSE,  /* may it have the response of a business key? Options may differ */
 	HEADERS_FOR_LIST,   /* may it see the operation? Only what can identify a caller counts */
 	HEADERS_FOR_KEY,    /* the same, for a lookup by idempotency key */
-	HEADERS_FOR_ID,	    /* the same, by operation id: headers may be omitted */
+	HEADERS_FOR_ID, /* the same, by id. An omitted unknown header only guards the response */
 };
 
 struct header_difference;
@@ -117,10 +118,6 @@ void header_digests_visit(struct str stored, struct str given,
 
 /* 0 for an operation that was stored without digests. */
 unsigned header_digests_flags(struct str digests);
-
-/* A copy in `mem` of digests that are not empty, with one more flag; `at` is NULL without memory.
- */
-struct str header_digests_with_flag(struct str digests, enum header_flag flag, struct arena *mem);
 
 /* Is there a difference that matters? `out`, unless NULL, receives the most significant one. */
 bool header_digests_differ(struct str stored, const struct header_check *check,

@@ -188,6 +188,7 @@ int header_check_add_sender(const struct header_request *request,
 		.settings = request->settings,
 		.action = request->action,
 		.upstream = request->upstream,
+		.secrets = request->secrets,
 		.has_verified_token = request->settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
 				      !request->caller->has_proxy_jwt &&
 				      !str_equal(request->caller->account, STR(ACCOUNT_LOCAL))};
@@ -197,7 +198,8 @@ int header_check_add_sender(const struct header_request *request,
 				&sections.sender) != 0)
 		return FAIL_MEMORY;
 	sections.fields = fields;
-	check->digests = header_digests_join(header_digests_flags(check->digests), &sections, mem);
+	check->digests = header_digests_join(header_digests_flags(check->digests) | request->flags,
+					     &sections, mem);
 	check->context = request->settings;
 	check->role_of = role_in_force;
 	check->role_beside_sender = role_beside_sender;

@@ -28,6 +28,7 @@ struct header_request {
 	const struct action *action;
 	const struct request_sender *sender;
 	const struct settings_upstream *upstream; /* see struct sender_rules */
+	struct str secrets;			  /* likewise */
 };
 
 /* 0 and *out_check, whose digests live in `mem`; FAIL_MEMORY. */

@@ -17,6 +17,7 @@ sources += files(
   'mesh_identity.c',
   'names.c',
   'own_credential.c',
+  'payload_secrets.c',
   'principal.c',
   'random_key.c',
   'sdk.c',

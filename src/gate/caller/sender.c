@@ -15,6 +15,7 @@
 #include "core/attach_sources.h"
 #include "core/fingerprint/media_type.h"
 #include "core/name_words.h"
+#include "core/query.h"
 #include "core/text.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/header_roles.h"
@@ -42,6 +43,7 @@ static void add_number(struct collection *it, enum header_kind kind, struct str 
 		       uint64_t number);
 static void add_header(struct collection *it, const struct http_field *field);
 static void add_sources(struct collection *it, const struct attach_sources *sources);
+static void add_secrets(struct collection *it, struct str query);
 
 static struct str server_name(const struct sender_rules *rules)
 {
@@ -64,6 +66,7 @@ int sender_digests_make(const struct sender_rules *rules, const struct request_s
 	buf_init(&it.values, ENTRIES_SIZE_MAX);
 	for (size_t i = 0; i < sender->header_count; i++)
 		add_header(&it, &sender->headers[i]);
+	add_secrets(&it, rules->secrets);
 	if (sender->task.len)
 		add(&it, HEADER_FACT, STR("task"), sender->task);
 	if (sender->attempt.len)
@@ -156,6 +159,17 @@ static void add_sources(struct collection *it, const struct attach_sources *sour
 
 		it->values.is_spoiled |= !name.at;
 		add_number(it, HEADER_UPSTREAM, name, source->digest);
+	}
+}
+
+static void add_secrets(struct collection *it, struct str query)
+{
+	struct query_pair pair;
+
+	while (query.len && query_pair_next(&query, &pair)) {
+		(void)query_decode(&pair.name, true, it->mem);
+		(void)query_decode(&pair.value, true, it->mem);
+		add(it, HEADER_SECRET, pair.name, pair.value);
 	}
 }
 
@@ -271,6 +285,7 @@ static void compare_fact(struct comparing *it, struct str name, enum header_chan
 	const struct action *action = it->rules->action;
 	const struct header_name none = {HEADER_FACT, STR("")};
 
+	it->result.may_be_other |= str_equal(name, STR("destination"));
 	if (it->is_query)
 		return;
 	if (str_equal(name, STR("attempt")))
@@ -298,6 +313,8 @@ static void compare_header(struct comparing *it, struct header_name name, enum h
 	const struct sender_rules *rules = it->rules;
 	const struct rule_part *part =
 		name.kind == HEADER_PLAIN ? key_part(rules, name.text) : NULL;
+	enum header_role role;
+	bool names_nobody;
 
 	/* One of the two may have had it without storing it. */
 	if (change != HEADER_CHANGED && is_per_attempt(name) &&
@@ -306,13 +323,15 @@ static void compare_header(struct comparing *it, struct header_name name, enum h
 	if (!part && header_is_skipped(rules->settings, name) &&
 	    !is_selected(rules->action, name.text))
 		return;
-	if (part ? rules->is_same_key
-		 : header_is_ignored(rules->settings, name) || is_idempotency_key(rules, name.text))
+	names_nobody =
+		header_is_ignored(rules->settings, name) || is_idempotency_key(rules, name.text);
+	if (part ? rules->is_same_key : names_nobody)
 		return;
 	it->result.has_other_key |=
 		part && !part->ignores_case && (change == HEADER_CHANGED || !part->header.len);
-	if (header_role_of(rules->settings, name) >= HEADER_TENANT &&
-	    !header_is_single_use(rules->settings, name))
+	role = header_role_of(rules->settings, name);
+	it->result.may_be_other |= role >= HEADER_UNKNOWN && !names_nobody;
+	if (role >= HEADER_TENANT && !header_is_single_use(rules->settings, name))
 		it->result.selector = name;
 	differences_add(&it->result.headers,
 			name.kind == HEADER_PREFERENCE ? STR("Prefer") : name.text);
@@ -342,8 +361,10 @@ static void compare_entry(void *context, struct header_name name, enum header_ch
 		it->result.is_other_directory = change == HEADER_CHANGED;
 	else if (name.kind == HEADER_UPSTREAM)
 		compare_source(it, name.text);
-	if (name.kind == HEADER_UPSTREAM || (it->is_query && change == HEADER_ADDED) ||
-	    (it->rules->purpose == HEADERS_FOR_ID && change == HEADER_REMOVED) ||
+	else if (name.kind == HEADER_SECRET)
+		it->result.may_be_other |= change != HEADER_ADDED;
+	if (name.kind == HEADER_UPSTREAM || name.kind == HEADER_SECRET ||
+	    (it->is_query && change == HEADER_ADDED) ||
 	    (name.kind == HEADER_COOKIE && header_is_ignored(settings, name)))
 		return;
 	if (name.kind == HEADER_FACT) {
@@ -366,6 +387,7 @@ struct inventory {
 	const struct settings *settings;
 	struct str upstream;
 	bool has_credential;
+	bool is_wrapped;
 };
 
 static void take_inventory(void *context, struct header_name name, enum header_change change)
@@ -374,8 +396,18 @@ static void take_inventory(void *context, struct header_name name, enum header_c
 
 	if (name.kind == HEADER_UPSTREAM)
 		it->upstream = name.text;
+	it->is_wrapped |= name.kind == HEADER_UPSTREAM && str_equal(name.text, STR(DIRECTORY));
 	it->has_credential |= name.kind == HEADER_FACT ? str_equal(name.text, STR("secret"))
 						       : sender_is_credential(it->settings, name);
+}
+
+/* The secrets of a server that the gateway starts are the gateway's, and not its callers'. */
+static bool is_to_shared_server(const struct inventory *write)
+{
+	const struct settings_mcp_server *server = settings_mcp_server(
+		write->settings, str_after(write->upstream, STR(SETTINGS_MCP_PREFIX)));
+
+	return server && server->command.count && !write->is_wrapped;
 }
 
 /* A request without any credential renews none. A status query names no upstream. */
@@ -387,6 +419,8 @@ struct sender_comparison sender_compare(const struct sender_rules *rules, struct
 	const struct settings_upstream *upstream;
 
 	header_digests_visit(stored, STR(""), take_inventory, &first);
+	if (it.is_query && is_to_shared_server(&first))
+		return it.result;
 	header_digests_visit(given, STR(""), take_inventory, &own);
 	upstream = settings_upstream(rules->settings,
 				     own.upstream.len ? own.upstream : first.upstream);

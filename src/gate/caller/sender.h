@@ -50,6 +50,7 @@ struct sender_comparison {
 	struct differences headers;    /* of the fingerprint */
 	struct header_name selector;   /* one of them that may select a user or tenant; or kind 0 */
 	bool has_other_key;	       /* a part of the key certainly differs */
+	bool may_be_other; /* it lacks a secret or header that may have identified the first */
 	bool is_other_attempt;
 	bool is_other_directory;    /* false if either has none, as before release 0.9.0 */
 	struct differences sources; /* the variables and options that decided the relation */
@@ -62,6 +63,7 @@ struct sender_rules {
 	enum header_purpose purpose;
 	bool has_verified_token; /* Authorization is the JWT of the gateway's own account */
 	const struct settings_upstream *upstream; /* of a write without an action; or NULL */
+	struct str secrets; /* a write's secret parameters, or the whole query of a status query */
 };
 
 /* In the format of header_digests_make(), in `mem`. 0, FAIL_MEMORY. */

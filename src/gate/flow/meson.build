@@ -1,5 +1,6 @@
 sources += files(
   'claim_result.c',
+  'concealment.c',
   'declared/decide.c',
   'declared/delivery.c',
   'declared/earlier.c',

@@ -281,6 +281,18 @@ bool request_matches_without_rules(const struct request *request,
 /* What header_check_make() needs of it. */
 struct header_request request_header_subject(const struct request *request);
 
+/* Sets *payload, and the action, payload and token fields of *out_source. In `mem`.
+ * 0, FAIL_MEMORY. */
+int request_read_fields(const struct request *request, struct arena *mem, struct payload *payload,
+			struct field_source *out_source);
+
+/* Adds the secrets of a version 2 write's query and body to its `subject`. 0, FAIL_MEMORY. */
+int request_add_secrets(const struct request *request, const struct field_source *source,
+			struct header_request *subject);
+
+/* The same for a write that needs no fields. A body that cannot be read counts as a secret. */
+int request_find_secrets(const struct request *request, struct header_request *subject);
+
 /* Makes request->command.operation the one that its response is about. */
 void request_take_operation(struct request *request);
 

@@ -15,6 +15,7 @@
 #include "gate/caller/access.h"
 #include "gate/caller/caller.h"
 #include "gate/caller/header_check.h"
+#include "gate/flow/concealment.h"
 #include "gate/flow/declared/status.h"
 #include "gate/restore_hold.h"
 #include "store/logic/rules.h"
@@ -49,6 +50,7 @@ static bool digest_headers(struct status_query *query)
 		.target = query->target,
 		.flags = HEADERS_RECORDED,
 		.may_be_in_mesh = true,
+		.secrets = str_after(query->target, STR("?")),
 	};
 
 	if (header_check_make(&subject, query->mem, &query->headers) == 0)
@@ -76,18 +78,45 @@ static void refuse_other_headers(struct status_query *query)
 		query, header_check_problem(difference),
 		header_check_explain(difference,
 				     "That write may have executed, but its operation is shown "
-				     "only to a caller with the same headers.",
+				     "only to a caller that sends the same headers.",
 				     query->mem));
 }
 
-/* Removes the response of a private operation, and what was copied from it. True if it is one. */
-static bool conceal(const struct status_query *query, struct store_operation *operation)
+static bool is_concealed(const struct status_query *query, const struct store_operation *write)
 {
-	if (!header_digests_are_private(operation->header_digests, &query->headers))
+	return concealment_is_due(query->generation->settings, query->worker->gate->vault, write,
+				  &query->headers, query->mem);
+}
+
+/* Would a repeat of the found write's request get its response, instead of being sent? */
+static bool is_replayable(const struct status_query *query)
+{
+	const struct store_operation *write = &query->command.operation;
+	const struct store_rule_view *view = &query->command.view;
+
+	if (concealment_is_final(query->generation->settings, write))
 		return false;
-	operation->answer.headers = operation->answer.body = STR("");
-	operation->reference = operation->resource = STR("");
-	return true;
+	if (!operation_is_terminal(write->state))
+		return true;
+	if (write->has_declared_key && record_is_done(write) &&
+	    (view->unique_freed_ms || (!write->is_per_content && view->unique_until_ms &&
+				       view->unique_until_ms <= now_ms(query))))
+		return false;
+	return write->expires_ms > now_ms(query);
+}
+
+/* A client that is told to repeat its request must not make a second write with that. */
+static void conceal_found(struct status_query *query)
+{
+	struct store_operation *write = &query->command.operation;
+
+	query->is_response_withheld = is_concealed(query, write);
+	if (!query->is_response_withheld)
+		return;
+	write->answer.is_kept &= is_replayable(query);
+	if (header_digests_flags(write->header_digests) & HEADERS_RANDOM_KEY)
+		write->token = STR(""); /* it would stand in for a missing header */
+	concealment_apply(write);
 }
 
 static void answer(struct status_query *query)
@@ -95,12 +124,14 @@ static void answer(struct status_query *query)
 	struct store_command *command = &query->command;
 
 	if (command->kind == STORE_LIST) {
-		for (size_t i = 0; i < command->list.found_count; i++)
-			conceal(query, &command->list.found[i]);
+		for (size_t i = 0; i < command->list.found_count; i++) {
+			if (is_concealed(query, &command->list.found[i]))
+				concealment_apply(&command->list.found[i]);
+		}
 	} else {
 		plan_mark(query->generation->settings, &command->operation,
 			  &store_found(command)->request, now_ms(query));
-		query->is_response_withheld = conceal(query, &command->operation);
+		conceal_found(query);
 	}
 	query->answer(query);
 }
@@ -420,8 +451,7 @@ static bool gives_success(const struct status_query *query, const struct store_o
 	return write->is_per_content && !write->is_reported_twice && write->answer.is_kept &&
 	       record_is_done(write) &&
 	       query->returns >= (record_is_running_job(write) ? RETURNS_ANY_RESPONSE
-							       : RETURNS_FINAL_RESPONSE) &&
-	       !header_digests_are_private(write->header_digests, &query->headers);
+							       : RETURNS_FINAL_RESPONSE);
 }
 
 /*
@@ -443,7 +473,8 @@ static bool report_result(struct status_query *query)
 	}
 	if (query->is_gone ||
 	    !(record_has_unreported_failure(write) || gives_success(query, write) ||
-	      (record_awaits_report(write) && operation_is_terminal(write->state))))
+	      (record_awaits_report(write) && operation_is_terminal(write->state))) ||
+	    (write->answer.status && is_concealed(query, write)))
 		return false;
 	note = arena_alloc(query->mem, sizeof(*note));
 	if (!note)

@@ -221,24 +221,18 @@ static bool claim_as_correction(struct request *request, const char *change)
 {
 	const struct store_operation *refused = &request->command.operation;
 	struct request_correction *correction = &request->correction;
-	struct str digests = request->headers.digests, note, id_text;
+	struct str note, id_text;
 	char id[OPERATION_ID_TEXT + 1];
 
-	/* Whoever sent the refused request can learn the successor's id. */
-	if (header_digests_flags(refused->header_digests) & HEADERS_STRICT ||
-	    header_digests_differ(refused->header_digests, &request->headers, HEADERS_FOR_KEY,
-				  NULL))
-		digests = header_digests_with_flag(digests, HEADERS_STRICT, request->mem);
 	operation_id_write(&refused->id, id);
 	id_text = arena_str(request->mem, str_from(id));
 	note = arena_printf(request->mem, "%s after the upstream's %d", change,
 			    refused->answer.status);
-	if (!digests.at || !id_text.at || !note.at)
+	if (!id_text.at || !note.at)
 		return false;
 	correction->of = refused->id;
 	correction->note = note;
 	request->input.retry_of = id_text;
-	request->headers.digests = digests;
 	request->result.has_operation = false;
 	return true;
 }

@@ -1,6 +1,7 @@
 /* Describes a write that passes through, and its outcome (see pass_record.h). */
 #include "gate/http/pass_record.h"
 
+#include "base/err.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "core/text.h"
@@ -113,13 +114,13 @@ void pass_record_upload(struct pass_record *record, struct str piece)
 	record->request.input.body = buf_str(&record->upload);
 }
 
-/* An anonymous body may hold a credential, so no client can ask for that response. 0, FAIL_MEMORY.
- */
-static int identify(struct request *request, const struct exchange *exchange)
+/* A body that is anonymous, or too large to keep, may hold a secret. 0, FAIL_MEMORY. */
+static int identify(struct pass_record *record, const struct exchange *exchange)
 {
+	struct request *request = &record->request;
 	const struct settings *settings = request->policy.settings;
 	struct request_input *input = &request->input;
-	const struct header_request subject = {
+	struct header_request subject = {
 		.settings = settings,
 		.vault = request->worker->gate->vault,
 		.caller = &input->caller,
@@ -127,11 +128,15 @@ static int identify(struct request *request, const struct exchange *exchange)
 		.field_count = input->field_count,
 		.target = input->target,
 		.flags = HEADERS_RECORDED |
-			 (input->caller.evidence.is_anonymous ? HEADERS_PRIVATE : 0u),
+			 (input->caller.evidence.is_anonymous || record->is_large ? HEADERS_PRIVATE
+										  : 0u),
 	};
 
 	tenant_identify(settings, policy_upstream(&request->policy), &exchange->request,
 			&input->caller);
+	if (settings_is_version_2(settings) && !(subject.flags & HEADERS_PRIVATE) &&
+	    request_find_secrets(request, &subject) != 0)
+		return FAIL_MEMORY;
 	return header_check_make(&subject, request->mem, &request->headers);
 }
 
@@ -194,7 +199,7 @@ void pass_record_begin(struct pass_record *record)
 	bool has_begun = record->has_begun;
 
 	record->has_begun = true;
-	if (has_begun || identify(request, exchange) != 0)
+	if (has_begun || identify(record, exchange) != 0)
 		return;
 	write = (struct recorded_write){
 		.policy = &request->policy,

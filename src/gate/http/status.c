@@ -125,10 +125,7 @@ static void answer_response(struct status_query *inquiry)
 				: "The operation finished without an upstream response.");
 		return;
 	}
-	/* Once the key has expired, repeating the request would not return the response. */
-	if (!operation->answer.is_kept ||
-	    (inquiry->is_response_withheld && operation_is_terminal(operation->state) &&
-	     operation->expires_ms <= env_wall_ms(inquiry->worker->gate->env))) {
+	if (!operation->answer.is_kept) {
 		answer_problem(inquiry, PROBLEM_RESPONSE_NOT_RETAINED, NULL);
 		return;
 	}

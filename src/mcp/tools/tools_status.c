@@ -42,7 +42,7 @@ static struct str stored_result(struct status_query *query, struct editor *edito
 
 	if (!operation->answer.status || !operation_is_terminal(operation->state))
 		return STR("");
-	if (query->is_response_withheld)
+	if (query->is_response_withheld && operation->answer.is_kept)
 		return span_quote(editor, str_from(problem_kind(PROBLEM_RESPONSE_WITHHELD)->help));
 	if (str_equal(operation->method, STR(TOOL_CALL_METHOD)))
 		return operation->answer.is_kept ? mcp_json_or_text(editor, operation->answer.body)

@@ -40,7 +40,8 @@ def test_an_approved_write_uses_the_newest_credential(gate, upstream, path, toke
         poller = key if how == 'poll' else gate.key('shop', 'onlooker')['key']
         assert gate.get(f'/.counterfoil/operations/{operation}', headers=headers(poller, 'new')).status == 200
     assert Person(gate).approve(operation).status == 200
-    gate.wait_state(operation, 'completed', account=f'Bearer {key}')
+    upstream.wait_seen(path)  # a poll would renew the credential
+    gate.wait_state(operation, 'completed', headers=headers(key, 'new'))
     [seen] = upstream.seen(path)
     assert seen.all('Authorization') == [f'Bearer {sent}']
     assert (seen.get('X-Board-Key'), seen.get('Counterfoil-Key')) == ('old', None)
@@ -51,12 +52,12 @@ def test_a_renewed_credential_ends_the_backoff(gate, upstream, path, token, key)
     operation = pay(gate, path, token, key, 'old').operation
     Person(gate).approve(operation)
     upstream.wait_seen(path)
-    gate.wait_state(operation, 'queued', account=f'Bearer {key}')
+    gate.wait_state(operation, 'queued', headers=headers(key, 'old'))
     # The write awaits this retry, which sends it again.
     upstream.plan(path, answer(401, works=False))
     assert pay(gate, path, token, key, 'old', Prefer='wait=20').status == 401
     assert pay(gate, path, token, key, 'new').status in (201, 202, 409)
-    gate.wait_state(operation, 'completed', account=f'Bearer {key}')
+    gate.wait_state(operation, 'completed', headers=headers(key, 'new'))
     assert upstream.last(path).get('Authorization') == 'Bearer new' and upstream.effects(path) == 1
 
 

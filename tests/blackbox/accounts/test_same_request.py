@@ -115,7 +115,8 @@ def test_invented_names_never_leak_repeat_or_fake_a_write(gate, upstream, path, 
 
         assert gate.post(path, f'own-{key}', headers=alice(), json=body).outcome == 'reused'
         assert gate.get(by_key, headers=alice()).json()['operations'][0]['id'] == first.operation
-        assert gate.get(f'{by_id}/response', headers=base).body == first.body
+        assert gate.get(f'{by_id}/response', headers=alice()).body == first.body
+        assert gate.get(f'{by_id}/response', headers=base).status in (403, 409)
         assert not base or first.operation.encode() in gate.get(STATUS, headers=alice()).body
         assert upstream.effects(path) == n + 1
 
@@ -175,7 +176,8 @@ def test_a_random_key_may_be_in_the_body(gate, upstream, path):
     path, body = path + '/order', {'token': str(uuid.uuid4())}
     first = gate.post(path, json=body, headers={'X-Branch': '1'})
     assert gate.post(path, json=body, headers={'X-Branch': '2'}).outcome == 'replayed'
-    assert gate.get(f'{STATUS}/{first.operation}/response').body == first.body      # the key is no credential
+    stored = gate.get(f'{STATUS}/{first.operation}/response', headers={'X-Branch': '1'})
+    assert stored.body == first.body      # the key is no credential
     assert upstream.effects(path) == 1
 
 
@@ -358,8 +360,8 @@ def test_a_response_to_a_credential_in_the_body_needs_the_request(gate, upstream
 def test_other_responses_stay_readable(gate, path, token):
     rng = random.Random(1)
     ordinary = {invent(rng): 'a secret', 'author': 'a', 'max_tokens': 5, 'nextPageToken': 'a'}
-    for account, body in ((None, ordinary), ('a', {'password': 'x'})):
-        first = gate.post(path, token, account=account, json=body)
+    for account in None, 'a':
+        first = gate.post(path, token, account=account, json=ordinary)
         assert gate.get(f'{STATUS}/{first.operation}/response', account=account).body == first.body
 
 

@@ -50,8 +50,9 @@ def stored(gate, table):
 def test_headers_query_and_json_are_shown_masked(gate, upstream, path, token):
     body = {'title': 'Printer\x1b[2J on fire', 'id': 9007199254740993, 'user': {'password': 'hunter2'},
             'note': 'use ghp_hunter2hunter2', 'env': [{'name': 'DB_PASSWORD', 'value': 'hunter2'}]}
+    headers = {'X-Api-Key': 'hunter2', 'Cookie': 'a=hunter2', 'X-Team': 'blue'}
     id = lose(gate, upstream, path + '?project=a%20b&api_key=hunter2&key=hunter2', token, json=body,
-              account='Bearer hunter2', headers={'X-Api-Key': 'hunter2', 'Cookie': 'a=hunter2', 'X-Team': 'blue'})
+              account='Bearer hunter2', headers=headers)
     preview = preview_of(gate, id)
     assert (preview['method'], preview['target']) == ('POST', f'{path}?project=a b&api_key={MASK}&key={MASK}')
     assert json.loads(preview['body']) == {**body, 'user': {'password': MASK}, 'note': f'use {MASK}',
@@ -60,7 +61,7 @@ def test_headers_query_and_json_are_shown_masked(gate, upstream, path, token):
     shown = op(gate, 'show', id).stdout
     assert 'What was sent' in shown and 'on fire' in shown and '\x1b' not in shown
     assert 'hunter2' not in shown + json.dumps(preview) and op_json(gate, 'show', id)['request_preview'] == preview
-    assert 'request_preview' not in gate.operation(id, 'Bearer hunter2')
+    assert 'request_preview' not in gate.operation(f'{id}?api_key=hunter2&key=hunter2', 'Bearer hunter2', headers)
 
 
 def test_a_name_is_masked_wherever_it_stands(gate, upstream, path, token):

@@ -83,7 +83,7 @@ def test_all_that_the_service_acts_on_is_shown(start_gate, upstream, number, tok
     assert 'not-shown-7' not in json.dumps(seen) and seen['sent_changed'] is None
     shown = cli(gate, 'approve', first, '--yes', '--fingerprint', seen['fingerprint'])
     assert shown.returncode == 0
-    gate.wait_state(first, 'completed', account=account)
+    gate.wait_state(first, 'completed', account=account, headers={'X-Secret': 'not-shown-7', 'x-account-of': 'ours'})
     second = asked(f'b{number}', 2, 'the\u202eirs'.encode(), 'more', query='?live=1')
     seen = somebody.see(second)
     assert seen['changed'] == []
@@ -92,7 +92,8 @@ def test_all_that_the_service_acts_on_is_shown(start_gate, upstream, number, tok
         '/headers/X-Account-Of': ('ours', 'the\\u{202E}irs, more')}
     status, page = on_terminal(gate, 'approve', second, say='yes\n')
     assert status == 0 and 'X-Account-Of' in page and ': none' not in page and '?live=1' in page
-    gate.wait_state(second, 'completed', account=account)
+    gate.wait_state(second, 'completed', account=account, headers=[
+        ('X-Secret', 'not-shown-7'), ('x-account-of', 'the\u202eirs'.encode()), ('x-account-of', 'more')])
     assert upstream.last(f'/v1/pay/b{number}').all('X-Account-Of') == ['the\u202eirs'.encode().decode('latin-1'), 'more']
     same = somebody.see(asked(f'b{number}', 3, 'the\u202eirs, more'.encode(), query='?live=1'))
     assert same['changed'] == same['sent_changed'] == []

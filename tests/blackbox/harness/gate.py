@@ -256,9 +256,9 @@ class Gate:
         response = self.operator(f'/api/keys/{id}/revoke', 'POST', {'why': why})
         assert response.status == 200 and response.json()['state'] == 'revoked', response
 
-    def operation(self, id, account=None):
+    def operation(self, id, account=None, headers=()):
         """The status resource's document of an operation."""
-        response = self.get(f'/.counterfoil/operations/{id}', account=account)
+        response = self.get(f'/.counterfoil/operations/{id}', account=account, headers=headers)
         assert response.status == 200, response
         return response.json()
 
@@ -270,9 +270,9 @@ class Gate:
         eventually(lambda: f'\ncounterfoil_{name} {value}\n'.encode() in self.operator('/metrics').body,
                    what=f'{name} to reach {value}')
 
-    def wait_state(self, id, *states, account=None, seconds=WAIT_SECONDS):
-        return eventually(lambda: (document := self.operation(id, account))['state'] in states and document,
-                          seconds, lambda: f'{states}: {self.operation(id, account)}')
+    def wait_state(self, id, *states, account=None, headers=(), seconds=WAIT_SECONDS):
+        return eventually(lambda: (document := self.operation(id, account, headers))['state'] in states and document,
+                          seconds, lambda: f'{states}: {self.operation(id, account, headers)}')
 
     # -- memory ----------------------------------------------------------------------
 

@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
+#include "gate/caller/payload_secrets.h"
 #include "gate/preview/preview.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
@@ -14,6 +15,18 @@ static struct str take_until(struct str *rest, struct str end)
 
 	*rest = str_from_index(*rest, taken.len);
 	return taken;
+}
+
+static void find_secrets(const struct store_request *request, struct arena *mem)
+{
+	struct payload payload = {.query = str_after(request->target, STR("?")),
+				  .body = request->body,
+				  .is_form = str_contains(request->headers, STR("urlencoded"))};
+	struct payload_secrets secrets;
+
+	payload_read(&payload, mem);
+	require(payload_secrets_find(&(struct field_source){NULL, &payload}, mem, &secrets) == 0);
+	require(secrets.query.len <= payload.query.len + 1);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
@@ -38,6 +51,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 	require(path_mask(request.target, &room).len <= request.target.len + sizeof(room));
 	buf_clear(&out);
 	mask_summary(request.body, request.target, false, &out);
+	find_secrets(&request, &mem);
 	arena_fini(&mem);
 	buf_fini(&out);
 	return 0;

@@ -479,6 +479,10 @@ void contract_check_reader(const struct submission *request)
 	}
 	if (write && write != request && is_other_caller(write, request, CERTAINLY))
 		violate(leaked, text_of("#%d is another caller's", write->number));
+	if (write && request->is_query && !is_version_1(write) &&
+	    (request->faults->option[PEEK] == WITHOUT_TENANT ||
+	     (request->user == NOBODY && write->user != NOBODY)))
+		violate(leaked, text_of("#%d had a header that the query lacks", write->number));
 }
 
 /* A job can fail while its sender's own 202 waits for the store. */

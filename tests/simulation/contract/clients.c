@@ -407,6 +407,8 @@ static void send_attempt(void *argument)
 	if (faults->option[NO_ITEM])
 		request->content[IN_ITEM] = 0;
 	entrance_identify(request);
+	if (request->is_query && faults->option[PEEK] == WITHOUT_CREDENTIAL)
+		request->user = request->token = NOBODY;
 	if (faults->option[OUTAGE])
 		outage_begin(request);
 	trace(client->name, "sends #%d with key %d, token %d and attempt %d: %s", request->number,

@@ -78,6 +78,9 @@ enum resolution { WITH_RESPONSE = 1, WITHOUT_RESPONSE, BY_PROBE };
 enum { WITHOUT_RETRY = 2, FOR_GOOD = 2 };
 enum { BAD_SEARCH_COUNT = 8, PLAIN_ITEM_MAX = 2 };
 
+/* The values of PEEK. Otherwise the status query has the headers of its client's write. */
+enum { WITHOUT_CREDENTIAL = 2, WITHOUT_TENANT };
+
 /* The values of RESEND. */
 enum resend_fault {
 	RESEND_FAILS_BEFORE = 1,

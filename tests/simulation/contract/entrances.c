@@ -216,6 +216,17 @@ static struct str post_of(const struct submission *request)
 		       head.at, caller_headers(request), body.len, body.at);
 }
 
+static struct str query_of(const struct submission *request, struct str operation)
+{
+	return text_of(
+		"GET /.counterfoil/operations/%.*s/response HTTP/1.1\r\n%s%s%s\r\n",
+		STR_ARG(operation), caller_headers(request),
+		optional("X-Worker: ", request->content[IN_WORKER], "\r\n"),
+		request->faults->option[PEEK] == WITHOUT_TENANT
+			? ""
+			: text_of("X-Branch: branch-%d\r\n", request->content[IN_TENANT]).at);
+}
+
 void entrance_send(struct submission *request, struct str operation, event_fn *on_ready)
 {
 	struct client *client = request->client;
@@ -226,10 +237,7 @@ void entrance_send(struct submission *request, struct str operation, event_fn *o
 		enter(request, client->connection->peer);
 	}
 	if (operation.len)
-		socket_write(
-			client->connection,
-			text_of("GET /.counterfoil/operations/%.*s/response HTTP/1.1\r\n%s\r\n",
-				STR_ARG(operation), caller_headers(request)));
+		socket_write(client->connection, query_of(request, operation));
 	else
 		socket_write(client->connection,
 			     contract.is_wrapped ? call_of(request) : post_of(request));

@@ -117,7 +117,7 @@ static const char *const content_outlines[] = {
 
 	/* A status query gives the result, and a 410 does not. */
 	FIRST "content|content_queued|timed keyless; attempt lose_response resolve=1|1|2 backoff=50"
-	"; attempt peek=0|1|1 backoff=0|0|1100",
+	"; attempt peek=0|1|1|1|2|3 backoff=0|0|1100",
 
 	/* `for` runs out, after a success or with an unknown outcome. */
 	ANY "timed keyless=0|1|1; attempt latency=0|50 backoff=700; attempt backoff=270|400",

@@ -9,6 +9,7 @@
 #include "core/rules/declared/field_digests.h"
 
 #include "base/err.h"
+#include "core/rules/mask.h"
 
 #include <endian.h>
 #include <stdlib.h>
@@ -278,6 +279,26 @@ int field_digests_compare(struct str stored, const struct field_source *source, 
 										: &out->changed,
 				STR(""));
 	return r;
+}
+
+bool field_digests_name_secret(struct str stored, const struct field_source *source)
+{
+	struct comparing it = {0};
+
+	read_stored(stored, &it);
+	for (size_t i = 0; i < it.count; i++) {
+		const struct request_field *field = &it.unmatched[i];
+		struct str rest = field->name, name;
+
+		while (field->place != FIELD_IN_PATH && str_split(&rest, '/', &name)) {
+			if ((field->place == FIELD_IN_QUERY
+				     ? mask_hides_parameter
+				     : mask_hides_field)(source->action, name) &&
+			    field_identifies_request(source, field->place, field->name))
+				return true;
+		}
+	}
+	return false;
 }
 
 /* Comparing two requests */

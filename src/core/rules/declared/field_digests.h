@@ -41,6 +41,9 @@ int field_digests_make(const struct field_source *source, struct buf *out,
 int field_digests_compare(struct str stored, const struct field_source *source, bool is_same_key,
 			  struct arena *mem, struct field_comparison *out);
 
+/* Does it name a field that is masked and identifies the request? */
+bool field_digests_name_secret(struct str stored, const struct field_source *source);
+
 /* Names the fields in which two whole requests differ, at any depth. Names live in `mem`. Likewise.
  */
 int field_differences(const struct field_source *one, const struct field_source *other,

@@ -122,6 +122,18 @@ enum field_role field_role_of(const struct field_source *source, enum field_plac
 	return FIELD_COMPARED;
 }
 
+bool field_identifies_request(const struct field_source *source, enum field_place place,
+			      struct str pointer)
+{
+	static const struct action none;
+	struct field_source own = *source;
+	enum field_role role;
+
+	own.action = source->action ? source->action : &none;
+	role = field_role_of(&own, place, in_arguments(source->payload, pointer));
+	return role != FIELD_MAY_DIFFER && role != FIELD_LEFT_OUT;
+}
+
 /* Fields */
 
 static uint64_t digest_value(const struct walk *walk, struct str name, struct str value)

@@ -54,6 +54,10 @@ int fields_visit(const struct field_source *source, field_visitor visit, void *c
 enum field_role field_role_of(const struct field_source *source, enum field_place place,
 			      struct str name);
 
+/* False if it may differ, or is an idempotency key. source->action may be NULL. */
+bool field_identifies_request(const struct field_source *source, enum field_place place,
+			      struct str pointer);
+
 /* Chains `text` to the digest `before`. */
 uint64_t field_digest(const struct field_source *source, uint64_t before, struct str text);
 

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "core/rules/template.h"
 #include "gate/caller/header_check.h"
+#include "gate/flow/concealment.h"
 #include "gate/flow/declared/delivery.h"
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/preview.h"
@@ -67,6 +68,10 @@ static bool carry_out(struct request *request, const struct declared_match *matc
 	if (verdict == CONTRACT_REPORT_END || plan_notes(request, match))
 		return go_to(STEP_CLAIM, out_step);
 	meet(request, match->hit);
+	if (!is_retry_of(match) &&
+	    concealment_is_due(request->policy.settings, request->worker->gate->vault,
+			       match->hit->record, &request->headers, request->mem))
+		concealment_apply(&request->command.operation);
 	if (verdict == CONTRACT_REFUSE_ONCE)
 		return go_to(refuse_once(request), out_step);
 	if (verdict == CONTRACT_BLOCKED || verdict == CONTRACT_DIFFERS)

@@ -9,13 +9,10 @@
 #include "gate/caller/account.h"
 #include "gate/caller/header_check.h"
 #include "gate/caller/principal.h"
-#include "gate/caller/random_key.h"
-#include "gate/caller/sigv4.h"
 #include "gate/flow/declared/earlier.h"
 #include "gate/flow/declared/wording.h"
 #include "gate/flow/parse.h"
 #include "gate/known_keys.h"
-#include "gate/operations.h"
 
 enum { GENERATED_KEY_BYTES = 16, DIGESTS_SIZE_MAX = 64 * 1024 };
 
@@ -59,15 +56,9 @@ enum step declared_read(struct request *request)
 
 static int read_payload(struct request *request, struct declared_write *write)
 {
-	const struct request_input *input = &request->input;
-	const struct http_request head = {.method = input->method,
-					  .parts = input->parts,
-					  .fields = (struct http_field *)input->fields,
-					  .field_count = input->field_count};
-	struct payload *payload = &write->payload;
 	uint8_t random[GENERATED_KEY_BYTES];
 	char key[sizeof(KEYLESS_KEY_PREFIX) + 2 * sizeof(random)] = KEYLESS_KEY_PREFIX;
-	int r = 0;
+	int r;
 
 	env_random(request->loop->env, random, sizeof(random));
 	hex_write(random, sizeof(random), key + strlen(key));
@@ -76,16 +67,8 @@ static int read_payload(struct request *request, struct declared_write *write)
 	if (!request->token.len)
 		request->token = write->generated_token;
 
-	/* A tool's arguments are data, whatever they resemble. */
-	*payload = (struct payload){.query = input->parts.query,
-				    .body = input->body,
-				    .json = request->reading->body,
-				    .spells_numbers = true};
-	if (!request->policy.transport)
-		r = operations_read_fields(&request->policy, &head, request->mem, payload);
-	request->rpc_id = payload_rpc_id(payload);
-	if (sigv4_calls_aws_api(&head))
-		write->fields.token_fields = AWS_TOKEN_FIELDS;
+	r = request_read_fields(request, request->mem, &write->payload, &write->fields);
+	request->rpc_id = payload_rpc_id(&write->payload);
 	return write->generated_token.at ? r : FAIL_MEMORY;
 }
 
@@ -211,14 +194,15 @@ static int read_subject(struct request *request, struct declared_write *write)
 static int read_digests(struct request *request, struct declared_write *write)
 {
 	struct vault *vault = request->worker->gate->vault;
-	const struct header_request headers = request_header_subject(request);
+	struct header_request headers = request_header_subject(request);
 	struct field_source *fields = &write->fields;
 	struct buf plain, sealed;
 	struct field_sums sums;
 	int r;
 
-	fields->action = request->policy.action;
-	fields->payload = &write->payload;
+	headers.flags = 0; /* the sender's digests have all that is compared */
+	if (request_add_secrets(request, fields, &headers) != 0)
+		return FAIL_MEMORY;
 	fields->command = request->reading->command;
 	fields->path = write->subject.named.path;
 	fields->memory_max = request->mem->ceiling;

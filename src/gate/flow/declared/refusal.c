@@ -226,7 +226,7 @@ static void explain_difference(const struct request *request, const struct decla
 			       const char *id, struct buf *out)
 {
 	const struct field_comparison *fields = &match->fields;
-	const struct store_operation *write = match->hit->record;
+	const struct store_operation *write = &request->command.operation;
 	bool is_second = match->is_second_request && fields->tolerated.count;
 	char when[25];
 

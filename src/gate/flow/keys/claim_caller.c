@@ -12,8 +12,11 @@
 #include "gate/caller/account.h"
 #include "gate/caller/body_fields.h"
 #include "gate/caller/header_check.h"
+#include "gate/caller/payload_secrets.h"
 #include "gate/caller/random_key.h"
+#include "gate/caller/sigv4.h"
 #include "gate/flow/keys/action_intent.h"
+#include "gate/operations.h"
 
 #include <endian.h>
 
@@ -84,8 +87,9 @@ static int read_body_flags(const struct request *request, unsigned *flags)
 	if (is_uuid && !request->is_body_opaque &&
 	    has_random_key(request, r == 0 ? body : input->body))
 		*flags |= HEADERS_RANDOM_KEY;
-	if (is_anonymous &&
-	    (r != 0 || request->is_body_opaque || body_has_credential(body, key_field(request))))
+	if (is_anonymous && (r != 0 || request->is_body_opaque ||
+			     (!settings_is_version_2(request->policy.settings) &&
+			      body_has_credential(body, key_field(request)))))
 		*flags |= HEADERS_PRIVATE;
 	buf_fini(&room);
 	return r < 0 ? r : 0;
@@ -128,6 +132,59 @@ struct header_request request_header_subject(const struct request *request)
 	};
 }
 
+int request_read_fields(const struct request *request, struct arena *mem, struct payload *payload,
+			struct field_source *out_source)
+{
+	const struct request_input *input = &request->input;
+	const struct http_request head = {.method = input->method,
+					  .parts = input->parts,
+					  .fields = (struct http_field *)input->fields,
+					  .field_count = input->field_count};
+
+	*payload = (struct payload){.query = input->parts.query,
+				    .body = input->body,
+				    .json = request->reading ? request->reading->body : NULL,
+				    .spells_numbers = true};
+	*out_source = (struct field_source){
+		request->policy.action, payload,
+		.token_fields = sigv4_calls_aws_api(&head) ? AWS_TOKEN_FIELDS : NULL};
+	/* A tool's arguments are data, whatever they resemble. */
+	if (request->policy.transport) {
+		if (!payload->json)
+			payload_read(payload, mem);
+		return 0;
+	}
+	return operations_read_fields(&request->policy, &head, mem, payload);
+}
+
+int request_add_secrets(const struct request *request, const struct field_source *source,
+			struct header_request *subject)
+{
+	struct payload_secrets secrets;
+
+	if (payload_secrets_find(source, request->mem, &secrets) != 0)
+		return FAIL_MEMORY;
+	subject->secrets = secrets.query;
+	subject->flags |= HEADERS_SCREENED | (secrets.has_others ? HEADERS_PRIVATE : 0u);
+	return 0;
+}
+
+int request_find_secrets(const struct request *request, struct header_request *subject)
+{
+	struct field_source source;
+	struct payload payload;
+	struct arena scratch;
+	int r = 0;
+
+	arena_init(&scratch, request->mem->ceiling);
+	if (request_read_fields(request, &scratch, &payload, &source) == 0)
+		r = request_add_secrets(request, &source, subject);
+	else
+		subject->flags |= HEADERS_SCREENED | HEADERS_PRIVATE;
+	arena_fini(&scratch);
+	return r;
+}
+
 /* Digests the headers for the first claim. Claims after a wait reuse them. */
 static int add_headers(struct request *request, struct store_command *command)
 {
@@ -137,6 +194,8 @@ static int add_headers(struct request *request, struct store_command *command)
 		return 0;
 	if (!request->headers.digests.len) {
 		if (read_body_flags(request, &subject.flags) != 0 ||
+		    (settings_is_version_2(subject.settings) &&
+		     request_find_secrets(request, &subject) != 0) ||
 		    header_check_make(&subject, request->mem, &request->headers) != 0)
 			return FAIL_MEMORY;
 		warn_if_readable(request);

@@ -23,7 +23,7 @@ def test_a_credential_in_the_query_separates_callers_who_share_a_header(gate, up
 
     assert [send(key, 'alice').outcome for key in (1, 3)] == ['replayed', 'reused']
     assert gate.get(f'{by_key}&{name}=alice', headers=SHARED).json()['operations'][0]['id'] == first.operation
-    assert gate.get(by_id, headers=SHARED).body == first.body
+    assert gate.get(f'{by_id}?{name}=alice', headers=SHARED).body == first.body
 
 
 def test_a_business_key_does_not_return_it_either(gate, upstream, path, token):

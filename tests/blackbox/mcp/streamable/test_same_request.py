@@ -48,7 +48,9 @@ def test_a_call_with_other_headers_is_no_replay(gate, upstream, path, number, to
     first = operation(call('berlin'))['id']
     other = call('paris')
     assert other['isError'] and operation(other)['problem'] == problem and 'structuredContent' not in other
-    assert 'result' in client.call('counterfoil_status', operation=first)['structuredContent']
+    status = client.call('counterfoil_status', operation=first)['structuredContent']
+    assert status['state'] == 'completed' and 'Repeat the request' in status['result']
+    assert operation(call('berlin'))['id'] == first
     assert upstream.effects(target) == 1
 
 

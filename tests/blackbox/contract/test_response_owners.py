@@ -1,0 +1,191 @@
+"""Two users of one account: a stored response goes only to the one that made the write, by every route."""
+import json
+import urllib.parse
+import uuid
+
+import pytest
+
+from harness.mcp import operation
+from harness.mcp_http import MODERN, HttpClient
+from harness.upstream import Hold, answer, held
+from harness.waiting import eventually
+
+STATUS = '/.counterfoil/operations'
+PRIVATE = b'confidential'
+CREATED = answer(201, [('Content-Type', 'application/json'), ('Location', '/confidential')], b'{"id": "confidential"}')
+ACTIONS = {
+    'pay': {'route': 'POST /pay', 'unique': {'by': ['invoice']}, 'response': {'reference': '/id'}},
+    'renew': {'route': 'POST /renew', 'unique': {'by': ['invoice']}, 'may_differ': ['password', 'access_token']},
+    'note': {'route': 'POST /note', 'unique': {'by': ['invoice']}, 'may_differ': ['memo']},
+    'brief': {'route': 'POST /brief', 'unique': {'by': ['invoice'], 'for': '1m'}},
+    'keyed': {'route': 'POST /keyed'},
+}
+FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
+
+
+class User:
+    """Has the account's API key, and names itself to the upstream with `headers`, `query` or `fields`."""
+
+    def __init__(self, gate, key, headers=(), query=(), fields=(), is_form=False):
+        self.gate, self.headers = gate, {'Counterfoil-Key': key, **dict(headers)}
+        self.query, self.fields, self.is_form = dict(query), dict(fields), is_form
+
+    def write(self, path, invoice, token=None, **more):
+        body, target = {'invoice': invoice, **self.fields, **more}, self.target(path)
+        if self.is_form:
+            form = urllib.parse.urlencode(body).encode()
+            return self.gate.post(target, token, headers=self.headers | FORM, body=form)
+        return self.gate.post(target, token, headers=self.headers, json=body)
+
+    def target(self, path, **more):
+        return f'{path}?{urllib.parse.urlencode(more | self.query)}'.rstrip('?')
+
+    def get(self, path='', **more):
+        return self.gate.get(self.target(STATUS + path, **more), headers=self.headers)
+
+    def looks(self, id, invoice, token):
+        """What each query of the status API gives, and then the gateway's own tool."""
+        responses = [self.get(f'/{id}/response'), self.get(f'/{id}'), self.get(f'/{id}', wait=1), self.get(),
+                     self.get(token=token), self.get(business_key=invoice)]
+        tools = HttpClient(self.gate, '', MODERN, self.headers['Counterfoil-Key'])
+        return [each.head + each.body for each in responses] + [
+            json.dumps(tools.call('counterfoil_status', **named)).encode()
+            for named in ({'operation': id}, {'token': token}, {'business_key': invoice})]
+
+
+IN_HEADERS = {
+    'bearer': lambda value: {'headers': {'Authorization': f'Bearer {value}'}},
+    'cookie': lambda value: {'headers': {'Cookie': f'session={value}'}},
+    'api_key': lambda value: {'headers': {'X-Api-Key': value}},
+    'tenant': lambda value: {'headers': {'Stripe-Account': value}},
+    'unknown_header': lambda value: {'headers': {'X-Branch': value}},
+}
+IN_QUERY = {
+    'query_name': lambda value: {'query': {'access_token': value}},
+    'query_shape': lambda value: {'query': {'u': f'ghp_{value}0a1B2c3D4e5F6g7H8i9J'}},
+}
+IN_BODY = {
+    'password': lambda value: {'fields': {'password': value}},
+    'nested': lambda value: {'fields': {'login': [{'client_secret': value}]}},
+    'labelled': lambda value: {'fields': {'setting': {'name': 'DB_PASSWORD', 'value': value}}},
+    'in_text': lambda value: {'fields': {'dsn': f'host=db password={value}'}},
+    'form': lambda value: {'fields': {'user[password]': value}, 'is_form': True},
+}
+SECRETS = IN_HEADERS | IN_QUERY | IN_BODY
+
+
+@pytest.fixture(scope='module')
+def config_of_file(upstream):
+    return json.dumps({'version': 2, 'upstreams': {'default': {'url': upstream.url}}, 'undeclared': 'record',
+                       'actions': ACTIONS})
+
+
+@pytest.fixture
+def user(gate, upstream):
+    for name in *ACTIONS, 'undeclared':
+        upstream.always(f'/{name}', CREATED)
+    key = gate.key(f'shop-{uuid.uuid4().hex[:8]}', 'bot')['key']
+    return lambda **named: User(gate, key, **named)
+
+
+def shows(response):
+    return PRIVATE in response.head + response.body
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('path', ['/pay', '/keyed'])
+@pytest.mark.parametrize('kind', SECRETS)
+def test_another_user_gets_nothing_of_the_response(user, upstream, token, kind, path):
+    since, ann = upstream.mark(), user(**SECRETS[kind]('ann'))
+    first = ann.write(path, token, token)
+    assert shows(first)
+    for other in user(), user(**SECRETS[kind]('bob')):
+        assert not shows(other.write(path, token, token))
+        assert not [seen for seen in other.looks(first.operation, token, token) if PRIVATE in seen]
+    again = ann.write(path, token, token)
+    assert (again.outcome, again.body, upstream.effects(path, since)) == ('replayed', first.body, 1)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('path', ['/pay', '/keyed'])
+@pytest.mark.parametrize('kind', SECRETS)
+def test_what_the_status_api_gives_the_owner(user, token, kind, path):
+    ann = user(**SECRETS[kind]('ann'))
+    first = ann.write(path, token, token)
+    stored = ann.get(f'/{first.operation}/response')
+    assert ann.get(f'/{first.operation}').json()['state'] == 'completed'
+    assert stored.slug == 'response-withheld' if kind in IN_BODY else stored.body == first.body
+
+
+def test_a_random_key_is_not_given_away_with_the_state(user):
+    """Whoever has such a key may leave out an unknown header, and the operation's ID is in logs."""
+    key = str(uuid.uuid4())
+    first = user(headers={'X-Branch': 'ann'}).write('/keyed', 1, key)
+    assert not [seen for seen in user().looks(first.operation, '1', 'none') if PRIVATE in seen or key.encode() in seen]
+
+
+@pytest.mark.parametrize('named', [{'fields': {'password': 'x'}}, {'query': {'access_token': 'x'}}])
+def test_a_secret_that_may_differ_guards_nothing(user, token, named):
+    first = user(**named).write('/renew', token)
+    assert user().write('/renew', token).body == user().get(f'/{first.operation}/response').body == first.body
+
+
+def test_another_field_that_may_differ_does_not_open_it(user, token):
+    ann, bob = (user(fields={'password': name}) for name in ('ann', 'bob'))
+    first = ann.write('/note', token, memo='a')
+    assert ann.write('/note', token, memo='b').body == first.body
+    assert not shows(bob.write('/note', token, memo='b')) and not shows(user().write('/note', token, memo='b'))
+
+
+def test_ordinary_fields_are_no_secrets(user, token):
+    fields = {'max_tokens': 5, 'author': 'a', 'commit': '3f786850e387550fdab836ed7e6dc881de23001b',
+              'customer': 'cus_NffrFeUfNV2Hib', 'id': str(uuid.uuid4()), 'text': 'Reset the password, please.'}
+    first = user(fields=fields, query={'expand': 'all'}).write('/pay', token)
+    assert user().get(f'/{first.operation}/response').body == first.body
+
+
+def test_a_user_who_waits_for_the_write_gets_nothing(user, upstream, token):
+    upstream.plan('/pay', held(hold := Hold(), CREATED))
+    ann = user(fields={'password': 'ann'}, headers={'Prefer': 'respond-async, wait=0'})
+    with ann.gate.connect() as connection:
+        body = json.dumps({'invoice': token, 'password': 'ann'}).encode()
+        connection.send_request('POST', '/pay', [*ann.headers.items(), ('Content-Type', 'application/json')], body)
+        hold.wait_entered()
+        [running] = user().get(business_key=token).json()['operations']
+        with ann.gate.connect() as waiting:
+            waiting.send_request('GET', f'{STATUS}/{running["id"]}?wait=20', user().headers.items())
+            hold.release()
+            ended = waiting.read_response()
+    assert ended.json()['state'] == 'completed' and not shows(ended)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize('kind', SECRETS)
+def test_a_recorded_write(user, kind):
+    """A repeat would be sent, so the status API does not advise one."""
+    ann = user(**SECRETS[kind]('ann'))
+    first = ann.write('/undeclared', 1)
+    [recorded] = eventually(lambda: ann.get(state='completed').json()['operations'])
+    stored = ann.get(f'/{recorded["id"]}/response')
+    assert stored.status == 410 and not shows(stored) if kind in IN_BODY else stored.body == first.body
+    for other in user(), user(**SECRETS[kind]('bob')):
+        assert not [seen for seen in other.looks(recorded['id'], '1', recorded['token']) if PRIVATE in seen]
+
+
+def test_no_repeat_is_advised_once_it_would_be_sent(start_gate, config_of_file, upstream, clock):
+    gate = start_gate(None, config_of_file, env=clock.env)
+    ann = User(gate, gate.key('shop', 'bot')['key'], fields={'password': 'ann'})
+    stored = f'/{ann.write("/brief", 1).operation}/response'
+    assert ann.get(stored).slug == 'response-withheld'
+    clock.advance(61)
+    assert eventually(lambda: ann.get(stored).status == 410)
+
+
+def test_the_tools_give_a_result_to_the_same_call_only(user, gate, upstream, token):
+    since, tools = upstream.mark(), HttpClient(gate, '', MODERN, user().headers['Counterfoil-Key'])
+    first = tools.call('pay', invoice=token, password='ann')
+    others = [tools.call('pay', invoice=token, password='bob'), tools.call('pay', invoice=token),
+              tools.call('counterfoil_status', operation=operation(first)['id'])]
+    assert 'confidential' in str(first) and 'confidential' not in str(others)
+    assert tools.call('pay', invoice=token, password='ann')['structuredContent']['body'] == {'id': 'confidential'}
+    assert upstream.effects('/pay', since) == 1
