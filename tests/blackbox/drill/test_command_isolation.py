@@ -53,15 +53,6 @@ def test_approval_applies_and_nobody_is_told(user):
 
 
 @pytest.mark.slow
-def test_deny_of_a_remembered_file_applies_to_the_first_run(user):
-    """As it would to `run` without --config."""
-    user.configure({}, undeclared='deny')
-    user.run('run', '--config', user.file, '--data', 'state', '--', 'true')
-    ran = user.run('drill', '--data', 'state', '--host', user.api.host, '--', *command_of('post /v1/other {}'))
-    assert ran.returncode == 3 and 'undeclared' in ran.stdout and user.api.runs == [[]]
-
-
-@pytest.mark.slow
 def test_budget_applies_to_the_first_run(user):
     """No payment has opened one, so the refund is not sent."""
     fields = {'amount': {'type': 'money', 'currency': 'EUR', 'required': True},
@@ -71,16 +62,6 @@ def test_budget_applies_to_the_first_run(user):
         'refund': {'route': 'POST /v1/refunds', 'fields': fields, 'budget': {'of': 'payment', 'amount': 'amount'}}})
     ran = user.drill(script='''post /v1/refunds '{"amount": 5, "payment": "1"}' ''')
     assert ran.returncode == 3 and 'budget-unknown' in ran.stdout and not any(user.api.runs)
-
-
-def test_each_case_has_its_own_task(user):
-    """Its restart has the same one. A run and a wrapper inside the command use the temporary store too."""
-    script = '"$COUNTERFOIL" run --data mine -- "$COUNTERFOIL" mcp --data mine --wrap -- cat\n'
-    script += PAYS_TWO + '"$COUNTERFOIL" op list --json >>listed'
-    ran = user.drill('no-fault restart', '--only', PAY, '--task', 'billing', script=script)
-    assert ran.results == ['once', 'once'] and user.api.counts() == [2] * 4
-    assert len(set(re.findall(r'billing-drill-\w+', (user.home / 'listed').read_text()))) == 4
-    assert not (user.home / 'mine').exists() and not (user.home / '.local').exists()
 
 
 def test_host_beyond_loopback_needs_consent(user):

@@ -193,11 +193,6 @@ def test_parameter_never_has_a_fields_name(user, option):
     assert 'rename the parameter' in user.run('config', 'check', user.file).stderr
 
 
-def test_version_1_keeps_its_store_beside_the_file(user):
-    assert 'survives a new checkout' in user.init('--only', f'{PAY} by invoice').stdout
-    assert f'empty store in {user.home}/counterfoil-data' in run(user, PAYS_TWO, user.file).stderr
-
-
 def test_store_survives_a_new_checkout(user):
     """Only the run that creates it says so, and another file has its own."""
     user.init(*PROTECT)

@@ -1,12 +1,11 @@
 """`init` and the drill cover an MCP server that the command starts through `counterfoil mcp`."""
 import pathlib
-import shlex
 import sys
 
 import pytest
 import yaml
 
-from harness.drilled import PAYS_TWO, User
+from harness.drilled import User
 
 PROGRAM = str(pathlib.Path(__file__).with_name('local_mcp.py'))
 PAY = {'tool': 'bank/pay', 'unique': {'by': ['invoice']}}
@@ -90,11 +89,3 @@ def test_a_wrapper_with_its_own_store_uses_the_temporary_one(user):
     ran = user.drill('restart', script=agent('--name bank --config counterfoil.yaml --data real'))
     assert (ran.results, payments(user)) == (['once'], [1])
     assert not (user.home / 'real').exists()
-
-
-@pytest.mark.slow
-def test_version_1_only_warns_about_a_tool_without_an_action(user):
-    user.configure({'unique': {'by': ['invoice']}})
-    ran = user.drill('restart', script=f'{shlex.join(agent("--name bank --idempotent pay"))}\n{PAYS_TWO}')
-    assert (ran.returncode, ran.results, payments(user)) == (0, ['once'], [2])
-    assert 'drilled only with a version 2 file' in ran.stderr

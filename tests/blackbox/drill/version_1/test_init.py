@@ -11,6 +11,8 @@ from harness.init_writes import WRITES, written
 from harness.rules import said
 from harness.upstream import behaviour, drop
 
+from ..test_init_protect import run
+
 
 @pytest.mark.parametrize('script, pattern', WRITES.values(), ids=WRITES)
 def test_named_write_survives_a_restart(user, script, pattern):
@@ -168,3 +170,8 @@ def test_suggested_probe_takes_a_nested_field(user, upstream, body, by):
     before = upstream.effects()
     ran = user.run('run', '--config', user.file, '--', *command_of(script))
     assert ran.returncode == 0 and 'pay_1' in ran.stdout and upstream.effects() == before + 1
+
+
+def test_version_1_keeps_its_store_beside_the_file(user):
+    assert 'survives a new checkout' in user.init('--only', f'{PAY} by invoice').stdout
+    assert f'empty store in {user.home}/counterfoil-data' in run(user, PAYS_TWO, user.file).stderr
