@@ -155,7 +155,7 @@ static bool read_max_wait(const struct command_call *call, struct init_choices *
 		return true;
 	if (value_duration(text, &(int64_t){0}))
 		wrong = init_file_error(
-			arena_printf(choices->mem, "tokens: {max_wait: %s}", text.at),
+			arena_printf(choices->mem, "version: 2\ntokens: {max_wait: %s}", text.at),
 			choices->all.file, choices->mem);
 	choices->all.max_wait = text;
 	return !wrong || refuse(call, OPTION_MAX_WAIT, text, wrong);
