@@ -1,8 +1,10 @@
 """`drill -- COMMAND`: the results of right and wrong files, and counts that agree with the API's own."""
 import re
+import textwrap
 import xml.etree.ElementTree
 
 import pytest
+import yaml
 
 from harness.drilled import PAY, PAYS_TWO
 
@@ -19,19 +21,78 @@ def probed(**changes):
 @pytest.mark.slow
 def test_business_key_and_probe_pass_every_case(user):
     """The two runs that establish the expected writes come first."""
-    user.configure(probed())
+    response = {'id': '{result/invoice}', 'data': {'made': True}}
+    user.configure(probed(found={'status': 200, 'at': '/data/0', 'as': 201, 'body': response}))
     ran = user.drill('', '--strict')
     assert (ran.returncode, ran.results) == (0, ['once'] * 7)
     assert user.api.counts() == [2, 2, *ran.counts] == [2] * 9
     assert f'case 6 of 7: restart on {PAY}' in ran.stderr
 
 
+def test_omitted_payment_fails_until_the_advice_is_followed(user):
+    """Each fault really repeats the write."""
+    user.configure()
+    ran = user.drill()
+    assert (ran.returncode, ran.results) == (1, ['once', 'twice', 'twice', 'once', 'twice', 'twice', 'twice'])
+    assert user.api.counts()[2:] == ran.counts == [2, 3, 3, 2, 3, 4, 3]
+    snippet = re.search(f'{PAY} is not.*\n((?: .*\n)+)', ran.cases[1]['advice'])[1]
+    user.configure(**yaml.safe_load(textwrap.dedent(snippet).replace('FIELD', 'invoice')))
+    assert user.drill('restart').results == ['once']
+
+
+def test_table_shows_each_routes_advice_once(user):
+    """Each restart repeats both routes, and the lost response only one."""
+    user.configure()
+    ran = user.drill('lost-response restart early-restart', f'--case={PAY}', script='post /v1/notes {}\n' + PAYS_TWO)
+    assert ran.results == ['twice'] * 3
+    assert ran.stdout.count(f'{PAY} is not') == ran.stdout.count('POST /v1/notes is not') == 1
+
+
+def test_write_without_a_probe_is_held(user):
+    """That passes unless --strict is given."""
+    user.configure(KEYED)
+    ran = user.drill('lost-response error-before')
+    assert (ran.returncode, ran.results, user.api.counts()[2:]) == (0, ['held', 'held'], [2, 1])
+    assert 'probe:' in ran.stdout
+    assert user.drill('error-after', '--strict').returncode == 1
+
+
+@pytest.mark.parametrize('route, is_read', [('PUT /v1/status', False), ('POST /v1/search', True)])
+def test_only_a_marked_route_may_repeat(user, route, is_read):
+    """Neither its method nor its name is enough, and the fault may be on another route."""
+    user.configure(KEYED)
+    script = 'post {1} {{}} -X {0}\n'.format(*route.split()) + PAYS_TWO
+    ran = user.drill('restart pay', script=script)
+    assert ran.results == ['twice'] and f'{route}: 2 accepted, 1 expected' in ran.stdout
+    if is_read:
+        user.configure(KEYED, {'reads': [route]})
+    else:
+        user.configure(actions={'pay': {'route': PAY, **KEYED}, 'status': {'route': route, 'natural': True}})
+    assert user.drill('restart pay', script=script).returncode == 0
+
+
+@pytest.mark.slow
+def test_write_that_the_gateway_resends_stays_marked(user):
+    user.configure({**KEYED, 'downstream_key': 'Dedup-Key'})
+    ran = user.drill('error-before error-after', '--strict')
+    assert (ran.results, user.api.counts()) == (['once'] * 2, [2] * 4)
+
+
+@pytest.mark.slow
+def test_random_names_in_a_path_are_one_route(user):
+    """They have no digit, so only the second run shows that they vary."""
+    user.configure()
+    ran = user.drill('error-after', script='post /v1/rooms/$(echo $$ | tr 0-9 a-j)/join {}')
+    assert ran.results == ['twice'] and 'POST /v1/rooms/{name}/join' in ran.stdout
+
+
 @pytest.mark.every_case
 @pytest.mark.parametrize('pay, case, result, count, advice', [
     ({'unique': {'by': ['nonce']}}, 'restart', 'twice', 4, 'changes on a retry'),
-    ({'unique': {'by': ['customer']}}, '', 'missing', 1, 'tell them apart'),
+    ({'unique': {'by': ['customer']}, 'may_differ': ['invoice', 'nonce']}, '', 'missing', 1, 'tell them apart'),
     (probed(get='/v1/other?invoice={invoice}'), 'lost-response', 'twice', 3, 'its probe found nothing'),
-    (probed(get='/v1/other?invoice={invoice}', absent=None), 'error-after', 'stuck', 2, 'neither finds'),
+    ({**probed(get='/v1/other?invoice={invoice}', absent=None), 'may_differ': ['nonce']}, 'error-after', 'stuck', 2,
+     'neither finds'),
 ], ids=['changing-key', 'merging-key', 'blind-probe', 'inconclusive-probe'])
 def test_wrong_file_fails_and_names_the_route(user, pay, case, result, count, advice):
     """After a failure without any fault, no other case is run."""
@@ -123,15 +184,15 @@ def test_reports_have_the_advice_and_keep_markup_as_text(user):
 
 
 @pytest.mark.parametrize('arguments, message', [
-    ('--host 127.0.0.1 --case timeuot -- true', 'unknown case "timeuot"'),
-    ('--host 127.0.0.1 --timeout soon -- true', 'a duration'),
-    ('--host 127.0.0.1 --only payments -- true', '--only `payments`'),
-    ('--host 127.0.0.1 --target x -- true', 'cannot be used with a command'),
+    ('--config counterfoil.yaml --case timeuot -- true', 'unknown case "timeuot"'),
+    ('--config counterfoil.yaml --timeout soon -- true', 'a duration'),
+    ('--config counterfoil.yaml --target x -- true', 'cannot be used with a command'),
     ('--strict -- true', 'no host is intercepted'),
     ('--host 127.0.0.1', '--host needs a command'),
     ('-- scenario.yaml', 'scenario.yaml: cannot be read'),
 ])
 def test_invalid_options(user, arguments, message):
     """Without a host or file, -- still ends the options of a scenario's drill."""
+    user.configure()
     ran = user.run('drill', *arguments.split())
     assert ran.returncode == 2 and message in ran.stderr

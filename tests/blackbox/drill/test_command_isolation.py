@@ -12,6 +12,7 @@ from harness.postgres import ON_POSTGRES, store_settings, write_key
 from harness.waiting import WAIT_SECONDS, eventually
 
 KEYED = {'unique': {'by': ['invoice']}}
+BY_PAYMENT = {'unique': {'by': ['payment']}}
 LINGERS = 'setsid sleep 300 & echo $! $$ >>pids\n'
 
 
@@ -22,7 +23,7 @@ def survivors(user):
 def test_cases_get_the_secrets_and_keys_but_not_the_records(user):
     """Both invoices are already paid in the user's store, which stays as it is, in use or at rest."""
     data = user.home / 'counterfoil-data'
-    user.configure(KEYED, {'credential': {'secret': 'bank'}}, accounts={'from': 'key'},
+    user.configure(KEYED, {'credential': {'secret': 'bank'}, 'accounts': ['shop']},
                    **(store_settings(data) if ON_POSTGRES else {}))
     user.run('run', '--config', user.file, '--', 'true')
     assert user.run('secret', 'set', 'bank', '--data', data, input='the-stored-secret').returncode == 0
@@ -43,7 +44,9 @@ def test_approval_applies_and_nobody_is_told(user):
     (user.home / 'anchors').mkdir()
     write_key(user.home / 'master.key')
     user.configure(
-        {'approval': {'when': 'always'}}, {'edits': ['POST /v1/notes']}, master_key={'file': 'master.key'},
+        actions={'pay': {'route': PAY, 'unique': {'per': 'content'}, 'approval': {'when': 'always'}},
+                 'note': {'route': 'POST /v1/notes', 'natural': True}},
+        tokens={'max_wait': '20ms'}, master_key={'file': 'master.key'},
         store=f'postgresql://nobody@{user.api.host}/none', notify={'url': f'{user.api.url}/hook', 'format': 'slack'},
         audit={'anchors': [str(user.home / 'anchors')], 'checkpoint_entries': 1, 'key_directory': 'anchors'})
     ran = user.drill('restart', script='send /v1/payments {} || true; post /v1/notes {}')
@@ -58,16 +61,37 @@ def test_budget_applies_to_the_first_run(user):
     fields = {'amount': {'type': 'money', 'currency': 'EUR', 'required': True},
               'payment': {'type': 'string', 'required': True}}
     user.configure(actions={
-        'pay': {'route': PAY, 'fields': fields, 'opens_budget': {'id': '/id', 'amount': 'amount'}},
-        'refund': {'route': 'POST /v1/refunds', 'fields': fields, 'budget': {'of': 'payment', 'amount': 'amount'}}})
+        'pay': {'route': PAY, 'fields': fields, **BY_PAYMENT, 'opens_budget': {'id': '/id', 'amount': 'amount'}},
+        'refund': {'route': 'POST /v1/refunds', 'fields': fields, **BY_PAYMENT,
+                   'budget': {'of': 'payment', 'amount': 'amount'}}})
     ran = user.drill(script='''post /v1/refunds '{"amount": 5, "payment": "1"}' ''')
     assert ran.returncode == 3 and 'budget-unknown' in ran.stdout and not any(user.api.runs)
 
 
+@pytest.mark.slow
+def test_deny_applies_to_the_first_run(user):
+    user.configure(KEYED, undeclared='deny')
+    ran = user.drill(script='post /v1/other {}')
+    assert ran.returncode == 3 and 'undeclared' in ran.stdout and not any(user.api.runs)
+
+
+def test_each_case_has_its_own_task(user):
+    """Its restart has the same one. A run and a wrapper inside the command use the temporary store too."""
+    user.configure({'unique': {'per': 'task', 'by': ['invoice']}})
+    own = '--config counterfoil.yaml --data mine'
+    script = f'"$COUNTERFOIL" run {own} -- "$COUNTERFOIL" mcp {own} --wrap -- cat\n'
+    script += PAYS_TWO + '"$COUNTERFOIL" op list --json >>listed'
+    ran = user.drill('no-fault restart', '--task', 'billing', script=script)
+    assert ran.results == ['once', 'once'] and user.api.counts() == [2] * 4
+    assert len(set(re.findall(r'billing-drill-\w+', (user.home / 'listed').read_text()))) == 4
+    assert not (user.home / 'mine').exists() and not (user.home / '.local').exists()
+
+
 def test_host_beyond_loopback_needs_consent(user):
     """Nothing runs before it. The command never contacts that host."""
+    user.configure(KEYED)
     hosts = ('--host', 'api.example.test')
-    ran = user.run('drill', *hosts, '--reset', 'touch ran', '--', 'touch', 'ran')
+    ran = user.run('drill', '--config', user.file, *hosts, '--reset', 'touch ran', '--', 'touch', 'ran')
     assert ran.returncode == 2 and not (user.home / 'ran').exists()
     assert all(text in ran.stderr for text in ('api.example.test', '3 runs and up to 6 more', '--yes'))
     assert user.drill('no-fault', *hosts, '--yes').returncode == 0
@@ -75,6 +99,7 @@ def test_host_beyond_loopback_needs_consent(user):
 
 def test_command_that_hangs_is_ended_with_its_daemons(user):
     """--timeout bounds each start."""
+    user.configure()
     ran = user.drill('', '--timeout', '5s', script=LINGERS + 'exec sleep 300')
     assert ran.returncode == 3 and 'does not end within 5 s' in ran.stdout and not survivors(user)
 
@@ -82,7 +107,8 @@ def test_command_that_hangs_is_ended_with_its_daemons(user):
 @pytest.mark.parametrize('number', [signal.SIGTERM, signal.SIGKILL], ids=['term', 'kill'])
 def test_signal_leaves_nothing_behind(user, number):
     """The temporary directory is deleted last."""
-    drill = subprocess.Popen([BINARY, 'drill', '--host', user.api.host, '--',
+    user.configure()
+    drill = subprocess.Popen([BINARY, 'drill', '--config', user.file, '--',
                               *command_of(LINGERS + 'touch ready; exec sleep 300')], cwd=user.home, env=user.variables)
     eventually((user.home / 'ready').exists)
     drill.send_signal(number)
@@ -94,5 +120,6 @@ def test_signal_leaves_nothing_behind(user, number):
 def test_variable_of_a_drill_starts_no_gateway(user):
     """A stale one cannot lead a run to an empty store, or to faults."""
     user.variables['COUNTERFOIL_DRILL'] = str(user.home / 'gone')
-    ran = user.run('run', '--host', user.api.host, '--', *command_of(PAYS_TWO))
+    user.configure(KEYED)
+    ran = user.run('run', '--config', user.file, '--', *command_of(PAYS_TWO))
     assert ran.returncode == 1 and 'COUNTERFOIL_DRILL' in ran.stderr and user.api.runs == [[]]

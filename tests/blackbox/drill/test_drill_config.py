@@ -17,8 +17,10 @@ from harness.upstream import Upstream
 pytestmark = pytest.mark.slow
 
 SECONDS = 150
-EXAMPLES = sorted([*ROOT.glob('examples/*.yaml'), ROOT / 'examples' / 'drill' / 'gate.yaml'])
+EXAMPLES = sorted(file for file in [*ROOT.glob('examples/*.yaml'), ROOT / 'examples' / 'drill' / 'gate.yaml']
+                  if '\nversion: 2' in '\n' + file.read_text())
 PLAIN = textwrap.dedent("""\
+    version: 2
     upstreams: {default: {url: "http://127.0.0.1:9"}}
     actions:
       refunds.create:
@@ -143,8 +145,8 @@ def test_a_probe_that_the_mock_cannot_serve(tmp_path):
 
 
 def test_an_action_needs_a_key_where_other_writes_do_not(tmp_path):
-    # Shows that tokens.required does not change what is reported for a declared action.
-    status, actions = rehearse(written(tmp_path, PLAIN + 'tokens: {required: false}\n'), tmp_path)
+    # Shows that `undeclared` does not change what is reported for a declared action.
+    status, actions = rehearse(written(tmp_path, PLAIN + 'undeclared: keyed\n'), tmp_path)
     cases = actions['refunds.create']
     assert (status, cases['key-missing']['verdict']) == (0, 'pass')
     assert 'optional' not in cases['protection']['seen'] + cases['gaps']['seen']
@@ -177,13 +179,13 @@ def test_an_action_without_a_valid_sample(tmp_path):
     assert mistyped.returncode == 2 and 'no case or action is named refund.create' in mistyped.stderr
 
 
-@pytest.mark.parametrize('start', [PLAIN, 'actions:\n'], ids=['with a route', 'alone'])
+@pytest.mark.parametrize('start', [PLAIN, 'version: 2\nactions:\n'], ids=['with a route', 'alone'])
 def test_a_tool_action(tmp_path, start):
     # Shows that a tool's cases do not apply, and do not stop those of other actions.
     text = start + '  mail.send: {tool: mail/send, approval: {when: always}}\nmcp_servers: {mail: {}}\n'
-    status, actions = rehearse(written(tmp_path, text), tmp_path)
+    status, actions = rehearse(written(tmp_path, text + 'undeclared: record\n'), tmp_path)
     assert (status, actions['mail.send']['replay']['verdict']) == (0, 'not_applicable')
-    assert 'key optional' in actions['mail.send']['protection']['seen']
+    assert 'An idempotency key is required' in actions['mail.send']['protection']['seen']
     assert start != PLAIN or actions['refunds.create']['replay']['verdict'] == 'pass'
 
 
@@ -285,7 +287,7 @@ def test_a_wrong_configuration(tmp_path):
     file = written(tmp_path, PLAIN.replace('route', 'rout'))
     done = command('drill', '--config', file, cwd=tmp_path, env={'TMPDIR': str(tmp_path)})
     assert done.returncode == 2
-    assert f'{file}:4:' in done.stderr
+    assert f'{file}:5:' in done.stderr
     assert done.stdout == ''
 
 

@@ -11,7 +11,6 @@ from harness.upstream import answer
 
 from .test_command import probed
 from .test_init_protect import PROTECT, run
-from .test_version_2 import configure
 
 TOKEN = 'canary0123456789abcdef'
 
@@ -78,7 +77,7 @@ def test_printed_drill_works_without_a_reset(user, sandbox):
     pytest.param('/v1/other?invoice={invoice}', 'lost-response', 'stuck', 1, marks=pytest.mark.slow)])
 def test_retry_that_leaves_is_held(user, get, case, result, count):
     """The probe cannot prove absence, and its reason is shown. Only the retries have a timeout."""
-    configure(user, probed(get=get, absent=None, settle='5s'))
+    user.configure(probed(get=get, absent=None, settle='5s'))
     user.reset += '; rm -f sent'
     script = '''pay() { send /v1/payments '{"invoice": "a"}' "$@"; }
         if [ -e sent ]; then pay -m 1; else touch sent; pay || pay -m 1; fi'''

@@ -64,7 +64,7 @@ def test_clients_own_idempotency_key_is_forwarded(user):
 
 
 @pytest.mark.parametrize('option', ['--idempotent', '--read'])
-@pytest.mark.parametrize('kind', ['route', 'mutation', 'rpc', 'aws', 'tool'])
+@pytest.mark.parametrize('kind', WRITES)
 def test_harmless_write_may_repeat_in_version_2(user, kind, option):
     """The file has none of version 1's lists."""
     script = WRITES[kind][0] + '\n' + PAYS_TWO
@@ -180,11 +180,10 @@ def test_only_rejected_arguments_free_a_tools_key(user, upstream, result, effect
     assert upstream.effects() == before + effects
 
 
-@pytest.mark.parametrize('option', ['--protect', '--only'])
-def test_parameter_never_has_a_fields_name(user, option):
+def test_parameter_never_has_a_fields_name(user):
     """Two owners' labels stay two writes, also once the field is declared."""
     script = '''for owner in acme bot; do post /repos/$owner/app/labels '{"name": "bug"}'; done\n'''
-    user.init(option, 'POST /repos/*/*/labels by name', script=script)
+    user.init('--protect', 'POST /repos/*/*/labels by name', script=script)
     user.file.write_text(user.file.read_text() + '    fields: {name: {type: string, required: true}}\n')
     assert written(user)['actions']['repos.labels']['route'] == 'POST /repos/{path_name}/{path_name2}/labels'
     assert run(user, script * 2).returncode == 0 and len(user.api.runs[0]) == 4

@@ -13,9 +13,8 @@ REFUNDS = PAYS + '\nsend /activate {} || { send /v1/refunds {}; exit 1; }'
 RIGHT = {'id': 1, 'data': {'made': True}}
 
 
-def configure(user, pay, version=2):
-    actions = {'pay': {'route': PAY, **pay}, 'activate': {'route': 'POST /activate', 'natural': True}}
-    user.configure(actions=actions, **({'version': 2, 'accounts': {}} if version == 2 else {}))
+def configure(user, pay):
+    user.configure(actions={'pay': {'route': PAY, **pay}, 'activate': {'route': 'POST /activate', 'natural': True}})
 
 
 def recovering(body, status=201, **changes):
@@ -37,9 +36,9 @@ def test_right_probe_passes_without_waiting_for_settle(user):
         '', 'a real run waits 1h (settle); needed a second start']
 
 
-@pytest.mark.parametrize('version, settings', [(1, {}), (2, {'dispatch': 'outbox'}), (2, {})])
-def test_settle_is_shortened_for_every_sender(user, version, settings):
-    configure(user, {**recovering(RIGHT, settle='1h'), **settings}, version)
+@pytest.mark.parametrize('settings', [{}, {'dispatch': 'outbox'}])
+def test_settle_is_shortened_for_every_sender(user, settings):
+    configure(user, {**recovering(RIGHT, settle='1h'), **settings})
     ran = user.drill('error-before', script=PAYS + '--retry 3')
     assert (ran.results, user.api.counts()) == (['once'], [1] * 3) and 'waits 1h' in ran.stdout
 
@@ -64,11 +63,10 @@ def test_strict_drill_fails_a_wrong_response(user, body, status, defect):
     assert (ran.returncode, ran.results) == (1, ['wrong']) and ran.cases[0]['seen'].endswith(defect)
 
 
-@pytest.mark.parametrize('version, options', [(1, ['--strict']), (2, [])])
-def test_warning_is_in_every_report(user, version, options):
+def test_warning_is_in_every_report(user):
     forms = ('table', 'tap', 'junit', 'json', 'html')
-    configure(user, recovering({'id': 1}), version)
-    ran = user.drill('lost-response', *options, *[f'--report={form}={form}' for form in forms], script=PAYS)
+    configure(user, recovering({'id': 1}))
+    ran = user.drill('lost-response', *[f'--report={form}={form}' for form in forms], script=PAYS)
     assert ran.returncode == 0
     for form in forms:
         assert 'warning: the recovered response lacks /data/made' in (user.home / form).read_text()
@@ -88,7 +86,7 @@ def test_program_rejects_a_recovered_response(user):
 ], ids=['unknown', 'contradicting'])
 def test_reason_names_every_field(user, case, change, fields):
     change_searches(user, change)
-    configure(user, probed(), version=1)
+    configure(user, probed())
     case, = user.drill(case, script=PAYS).cases
     for text in (case['advice'], json.dumps(case['events'])):
         assert 'probe GET /v1/payments?invoice=INV-1 (status 200)' in text and 'found: {' not in text
@@ -111,15 +109,14 @@ def test_replay_after_a_refund_fails(user):
     assert f'{PAY} was replayed after POST /v1/refunds' in ran.stdout
 
 
-@pytest.mark.parametrize('version, options, script', [
-    (1, [], REFUNDS),
-    (2, ['--check', 'true'], REFUNDS),
-    (2, [], 'send /activate {} || send /alert {}\n' + PAYS),
-], ids=['version 1', 'check', 'no replay'])
-def test_extra_write_that_passes(user, version, options, script):
-    configure(user, KEYED, version)
+@pytest.mark.parametrize('options, script', [
+    (['--check', 'true'], REFUNDS),
+    ([], 'send /activate {} || send /alert {}\n' + PAYS),
+], ids=['check', 'no replay'])
+def test_extra_write_that_passes(user, options, script):
+    configure(user, KEYED)
     ran = user.drill('activate error-after', *options, script=script)
-    assert ran.returncode == 0 and (f'warning: {PAY} was replayed' in ran.stdout) == (version == 1)
+    assert ran.returncode == 0 and f'warning: {PAY} was replayed' not in ran.stdout
 
 
 def test_per_task_needs_no_option(user):
@@ -149,7 +146,7 @@ def test_tool_result_is_compared(user, body, results):
 def test_mutation_with_a_command_probe(user):
     (user.home / 'find.sh').write_text('''echo '{"found": true, "response": {"id": 1, "data": {"made": null}}}' ''')
     action = {'route': 'POST /graphql', 'mutation': 'made', **KEYED, 'probe': {'command': ['sh', 'find.sh', 'hidden']}}
-    user.configure(upstream={'graphql': ['/graphql']}, version=2, accounts={}, actions={'made': action})
+    user.configure(upstream={'graphql': ['/graphql']}, actions={'made': action})
     ran = user.drill('error-after', '--strict',
                      script='''send /graphql '{"query": "mutation { made(invoice: 7) }"}' ''')
     assert (ran.results, user.api.counts('/graphql')) == (['wrong'], [1] * 3)

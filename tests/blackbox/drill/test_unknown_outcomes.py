@@ -12,7 +12,6 @@ from harness.drilled import PAY, PAYS_TWO, User
 from harness.init_writes import TOOL
 
 from .test_local_servers import agent
-from .test_version_2 import configure
 
 Settings = dict[str, Any]
 KEYED = {'unique': {'by': ['invoice']}}
@@ -53,7 +52,7 @@ def configure_tool(user: User, **settings: Any) -> None:
 ], ids=['content', 'business key', 'confirming probe', 'outbox'])
 def test_held_write_gets_the_choices_that_apply(user: User, pay: Settings, choices: list[str]) -> None:
     """It is still `held`, which passes. The drill of the file names the same settings."""
-    configure(user, pay)
+    user.configure(pay)
     ran = user.drill('error-before')
     assert (ran.returncode, ran.results, user.api.counts()[-1]) == (0, ['held'], 1)
     assert offered(ran.cases[0]['advice']) == choices
@@ -62,7 +61,7 @@ def test_held_write_gets_the_choices_that_apply(user: User, pay: Settings, choic
 
 def test_duplicate_does_not_hide_the_choices(user: User) -> None:
     """The second start repeats the first write, and the second is held."""
-    configure(user, {'unique': {'per': 'content'}})
+    user.configure({'unique': {'per': 'content'}})
     ran = user.drill('error-before')
     assert ran.results == ['twice'] and offered(ran.stdout) == ['finish', 'hold', 'default']
 
@@ -78,11 +77,11 @@ def test_tool_is_not_offered_finish(user: User, unique: Settings, choices: list[
 @pytest.mark.parametrize('setting', [{'finish': '10m'}, {'dispatch': 'outbox'}], ids=['finish', 'outbox'])
 def test_gateway_makes_the_write_that_the_command_gave_up(user: User, setting: Settings) -> None:
     """A probe alone loses it. The drill sees the gateway's send, without waiting for `settle`."""
-    configure(user, {**KEYED, 'probe': PROBE})
+    user.configure({**KEYED, 'probe': PROBE})
     ran = user.drill('error-before', script=GOES_ON)
     assert (ran.returncode, ran.results, user.api.counts()[-1]) == (1, ['missing'], 1)
     assert offered(ran.stdout) == ['finish']
-    configure(user, {**KEYED, 'probe': PROBE, **setting})
+    user.configure({**KEYED, 'probe': PROBE, **setting})
     began = time.monotonic()
     ran = user.drill('error-before', '--strict', script=GOES_ON)
     assert (ran.returncode, ran.results, user.api.counts()[-1]) == (0, ['once'], 2)
@@ -90,7 +89,7 @@ def test_gateway_makes_the_write_that_the_command_gave_up(user: User, setting: S
 
 
 def test_finish_passes_every_case(user: User) -> None:
-    configure(user, FINISH)
+    user.configure(FINISH)
     ran = user.drill()
     assert (ran.returncode, ran.results, user.api.counts()) == (0, ['once'] * 7, [2] * 9)
 
@@ -100,7 +99,7 @@ def test_finish_passes_every_case(user: User) -> None:
                          ids=['finish', 'check', 'outbox'])
 def test_write_that_the_gateway_cannot_make_is_missing(user: User, pay: Settings, options: tuple[str, ...]) -> None:
     """Its probe never gets the status that would prove it absent."""
-    configure(user, {**pay, 'probe': {**PROBE, 'absent': {'status': 404}}})
+    user.configure({**pay, 'probe': {**PROBE, 'absent': {'status': 404}}})
     ran = user.drill('error-before', *options, script=GOES_ON)
     assert (ran.returncode, ran.results, ran.counts, user.api.counts()[-1]) == (1, ['missing'], [1], 1)
     assert 'the gateway did not make it' in ran.stdout and f'{PAY} was not made' in ran.cases[0]['advice']
@@ -117,13 +116,13 @@ def test_tool_call_in_the_outbox(user: User) -> None:
 
 def test_blind_probe_under_finish_makes_a_duplicate(user: User) -> None:
     """The gateway sends it after the command has ended, and the drill waits for that."""
-    configure(user, {**FINISH, 'probe': {**PROBE, 'get': '/v1/other?invoice={invoice}', 'settle': '1s'}})
+    user.configure({**FINISH, 'probe': {**PROBE, 'get': '/v1/other?invoice={invoice}', 'settle': '1s'}})
     ran = user.drill('lost-response', script=GOES_ON)
     assert (ran.results, user.api.counts()[-1]) == (['twice'], 3) and 'its probe found nothing' in ran.stdout
 
 
 def test_repeat_that_hold_allows_passes_unless_strict(user: User) -> None:
-    configure(user, HOLD)
+    user.configure(HOLD)
     ran = user.drill()
     assert (ran.returncode, ran.results) == (0, ['once', 'once', 'allowed', 'once', 'allowed', 'once', 'once'])
     assert user.api.counts()[2:] == ran.counts == [2, 2, 3, 2, 3, 2, 2]
@@ -140,8 +139,8 @@ def test_tool_under_hold(user: User, is_local: bool) -> None:
     if is_local:
         configure_tool(user, **HOLD)
     else:
-        configure(user, None, mcp_servers={'mail': {'upstream': 'default'}},
-                  actions={'send': {'tool': 'mail/send', **HOLD}})
+        user.configure(None, mcp_servers={'mail': {'upstream': 'default'}},
+                       actions={'send': {'tool': 'mail/send', **HOLD}})
     call = '''tool /mcp send | grep -qvE '"isError":true|"error"' '''
     script = agent() if is_local else f'{TOOL}{call} || {call}'
     ran = user.drill('lost-response error-before error-after', script=script)
@@ -158,15 +157,15 @@ def test_tool_under_hold(user: User, is_local: bool) -> None:
 def test_hold_excuses_nothing_else(user: User, unique: Settings, script: str, options: tuple[str, ...], result: str,
                                    count: int) -> None:
     """Without `for`, the second start also repeats the write that had succeeded."""
-    configure(user, {'unique': unique})
+    user.configure({'unique': unique})
     ran = user.drill('error-after', *options, script=script)
     assert (ran.results, ran.counts, user.api.counts()[-1]) == ([result], [count], count)
     assert 'operator' not in ran.stdout
 
 
 def test_marker_is_not_named_as_a_difference(user: User) -> None:
-    configure(user, {'unique': {'per': 'content'}, 'marker': {'at': '/customer', 'append': ' {marker}'},
-                     'probe': {**PROBE, 'get': '/v1/payments?customer={marker}'}})
+    user.configure({'unique': {'per': 'content'}, 'marker': {'at': '/customer', 'append': ' {marker}'},
+                    'probe': {**PROBE, 'get': '/v1/payments?customer={marker}'}})
     ran = user.drill('restart')
     assert ran.results == ['twice'] and 'differed' not in ran.stdout and 'as in a restart' in ran.stdout
 
@@ -179,7 +178,7 @@ def test_marker_is_not_named_as_a_difference(user: User) -> None:
     ({**FINISH, 'probe': {'command': ['false']}}, 'not_applicable', None),
 ], ids=['probe', 'mapping', 'scan', 'approval', 'command'])
 def test_file_with_finish(user: User, pay: Settings, verdict: str, effects: int | None) -> None:
-    configure(user, pay, undeclared='deny')
+    user.configure(pay, undeclared='deny')
     status, cases = rehearse(user)
     lost = cases['request-lost']
     assert (status, lost['verdict'], (lost.get('effects') or {}).get('after')) == (0, verdict, effects)
@@ -188,7 +187,7 @@ def test_file_with_finish(user: User, pay: Settings, verdict: str, effects: int 
 
 @pytest.mark.parametrize('hold, effects', [('0s', 2), ('5m', 1)])
 def test_file_with_hold(user: User, hold: str, effects: int) -> None:
-    configure(user, {'unique': {**CONTENT, 'hold': hold}})
+    user.configure({'unique': {**CONTENT, 'hold': hold}})
     status, cases = rehearse(user)
     assert (status, cases['answer-dropped']['effects']['after']) == (0, effects) and 'request-lost' not in cases
     assert 'once `hold` has passed' in cases['gaps']['seen'] and 'operator' not in cases['gaps']['seen']

@@ -15,13 +15,9 @@ from .test_command import KEYED, probed
 PER_TASK = {'unique': {'per': 'task', 'by': ['invoice']}}
 
 
-def configure(user, pay, **settings):
-    user.configure(pay, version=2, accounts={}, **settings)
-
-
 @pytest.mark.parametrize('pay, options', [(probed(), ()), (PER_TASK, ('--task', 'billing'))])
 def test_declared_write_passes(user, pay, options):
-    configure(user, pay)
+    user.configure(pay)
     ran = user.drill('no-fault lost-response restart', *options)
     assert (ran.returncode, ran.results) == (0, ['once', 'held' if options else 'once', 'once'])
     assert user.api.counts() == [2] * 5
@@ -29,7 +25,7 @@ def test_declared_write_passes(user, pay, options):
 
 
 def test_expected_writes_are_learned_without_the_key(user):
-    configure(user, {'unique': {'per': 'task'}})
+    user.configure({'unique': {'per': 'task'}})
     ran = user.drill('no-fault', '--task', 'billing', script='post /v1/payments {}; post /v1/payments {}')
     assert (ran.results, user.api.counts()) == (['missing'], [2, 2, 1])
 
@@ -41,7 +37,7 @@ def test_expected_writes_are_learned_without_the_key(user):
     (KEYED, PAYS_TWO.replace('; done', ' -H "Authorization: Bearer $$"; done'), 'restart', 'stuck', 'same_user'),
 ], ids=['undeclared', 'no key', 'reworded', 'new token'])
 def test_advice_names_version_2_settings(user, pay, script, case, result, advice):
-    configure(user, pay)
+    user.configure(pay)
     ran = user.drill(case, script=script)
     assert (ran.returncode, ran.results) == (1, [result]) and advice in ran.cases[0]['advice']
 

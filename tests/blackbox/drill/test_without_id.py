@@ -12,7 +12,6 @@ from harness.rules import said
 
 from .test_init_protect import PROTECT, run, typed
 from .test_local_servers import agent
-from .test_version_2 import configure
 
 CONTENT = {'per': 'content'}
 PERIOD = {'per': 'content', 'for': '10m'}
@@ -58,10 +57,10 @@ def test_wrong_form_is_explained_before_the_command(user):
 @pytest.mark.every_case
 @pytest.mark.parametrize('pay, case, after', [(None, 'error-after', 'held'), ({'unique': CONTENT}, 'restart', 'once')])
 def test_duplicate_fails_until_the_advice_is_followed(user, pay, case, after):
-    configure(user, pay)
+    user.configure(pay)
     ran = user.drill(case)
     assert (ran.returncode, ran.results, user.api.counts()[-1]) == (1, ['twice'], 3)
-    configure(user, advised(ran.cases[0]))
+    user.configure(advised(ran.cases[0]))
     assert (user.drill(case).results, user.api.counts()[-1]) == ([after], 2)
 
 
@@ -86,7 +85,7 @@ def test_wanted_equal_writes_are_no_duplicates(user):
     assert 'remove `for`' in user.init('--protect', f'{PAY} per content for 10m', script=EQUAL).stderr
     ran = user.drill('no-fault', script=EQUAL)
     assert ran.results == ['missing'] and advised(ran.cases[0]) == {'unique': CONTENT}
-    configure(user, {'unique': CONTENT})
+    user.configure({'unique': CONTENT})
     ran = user.drill('no-fault early-restart restart', script=EQUAL)
     assert (ran.results, user.api.counts()[-3:]) == (['once', 'twice', 'once'], [2, 3, 2])
     assert 'send an ID' in ran.cases[1]['advice'] and '10m' not in ran.cases[1]['advice']
@@ -94,7 +93,7 @@ def test_wanted_equal_writes_are_no_duplicates(user):
 
 def test_held_write_does_not_hide_a_duplicate(user):
     """The repeated notes make up for the two that were never reached."""
-    configure(user, {'unique': {'by': ['invoice']}})
+    user.configure({'unique': {'by': ['invoice']}})
     script = 'post /notes 1; post /notes 1\n' + PAYS_TWO + 'post /notes 2; post /notes 3'
     assert (user.drill('error-after pay', script=script).results, user.api.counts('/notes')) == (['twice'], [4] * 3)
 
@@ -111,7 +110,7 @@ def test_profile_gets_the_rule(user):
 
 def test_reworded_write_needs_an_id(user):
     """A check that overlooks it does not hide it."""
-    configure(user, {'unique': PERIOD})
+    user.configure({'unique': PERIOD})
     ran = user.drill('restart', '--check', 'true', script=PAYS_TWO.replace('acme', "'$$'"))
     assert ran.results == ['twice'] and 'If it is reworded, have the command send' in ran.stdout
 
@@ -130,31 +129,32 @@ def test_generated_values_are_named(user, body, case, fields):
     """The field that tells two writes apart is not among them, and listing them stops the retry."""
     text = json.dumps(body).replace('SALE', "s'$n'").replace('NONCE', "'$$-$n-$1'").replace('PROCESS', "'$$'")
     script = f"sell() {{ send /v1/payments '{text}'; }}\nfor n in 1 2; do sell first || sell second; done"
-    configure(user, {'unique': CONTENT})
+    user.configure({'unique': CONTENT})
     ran = user.drill(case, script=script)
     advice = ran.cases[0]['advice']
     listed = yaml.safe_load(re.search('`(may_differ: .*?)`', advice)[1])
     assert ran.results == ['twice'] and sorted(listed['may_differ']) == sorted(fields)
     assert f'The repeat of {PAY} differed in' in advice and '10m' not in advice
-    configure(user, {'unique': PERIOD, **listed})
+    user.configure({'unique': PERIOD, **listed})
     assert (user.drill(case, script=script).results, user.api.counts()[-1]) == (
         ['once' if case == 'restart' else 'held'], 2)
 
 
 def test_changing_business_key_is_named(user):
-    configure(user, {'unique': {'by': ['invoice', 'customer']}})
+    user.configure({'unique': {'by': ['invoice', 'customer']}})
     ran = user.drill('restart', script=PAYS_TWO.replace('acme', "'$$'"))
     assert f'The repeat of {PAY} differed in customer.' in ran.stdout
 
 
 def test_init_shows_the_fields_of_an_array(user):
     script = PAYS_TWO.replace("'{", "'[{").replace("}'", ', "meta": {"run_id": 7}}]\'')
-    assert '/0/invoice, /0/customer, /0/meta/run_id' in user.init(script=script).stdout
+    ran = user.init('--protect', f'{PAY} per content', script=script)
+    assert '/0/invoice, /0/customer, /0/meta/run_id' in ran.stdout
 
 
 @pytest.mark.parametrize('unique', [CONTENT, PERIOD])
 def test_file_alone_passes(user, unique):
-    configure(user, {'unique': unique})
+    user.configure({'unique': unique})
     ran = user.run('drill', '--config', user.file)
     assert ran.returncode == 0 and ('sent twice without a key: 1 effect' in ran.stdout) == (unique == PERIOD)
 

@@ -68,3 +68,8 @@ def test_random_names_in_a_path_are_one_route(user):
     ran = user.drill('error-after', '--idempotent', 'POST /v1/rooms/*/join',
                      script='post /v1/rooms/$(echo $$ | tr 0-9 a-j)/join {}')
     assert ran.results == ['once'] and 'POST /v1/rooms/{name}/join' in ran.stdout
+
+
+def test_invalid_pattern(user):
+    ran = user.run('drill', '--host', '127.0.0.1', '--only', 'payments', '--', 'true')
+    assert ran.returncode == 2 and '--only `payments`' in ran.stderr
