@@ -9,6 +9,7 @@ from selenium.webdriver.chrome.options import Options
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 
+from harness.gate import command
 from harness.waiting import eventually
 
 SECONDS = 25
@@ -60,10 +61,11 @@ class Page:
         self.driver.get(f'{self.url}/#/{where}')
 
     def use_link(self):
-        """Follow the link that the gate printed when it started."""
-        link = next(found[1] for line in self.gate.stdout if (found := LINK.search(line)))
+        """Follow a link of `counterfoil console`, and return it."""
+        link = LINK.search(command('console', '--data', self.gate.data).stdout)[1]
         self.driver.get(link)
         self.wait_text('Sign out')
+        return link
 
     def sign_in(self, key):
         self.driver.get(self.url + '/')

@@ -36,14 +36,14 @@ def key_of(gate, role, **more):
 
 
 @pytest.mark.every_case
-def test_link_signs_in_once(page, gate):
+def test_link_signs_in_once(page):
     # Shows that the printed link signs one person in, and nobody a second time.
-    page.use_link()
+    link = page.use_link()
     assert 'Approvals' in page.text and 'operator' in page.text
     assert '/link/' not in page.driver.current_url
     page.driver.delete_all_cookies()
     page.driver.get('about:blank')
-    page.driver.get(next(line for line in gate.stdout if '#/link/' in line).split()[-1])
+    page.driver.get(link)
     page.wait_text('This link has been used')
     page.shot('sign-in')
 

@@ -78,8 +78,7 @@ def test_sql_and_http_agree_and_keep_separate_keys(cluster, connect):
         ('acme', 'k', 'a', 'new'), ('acme', 'k', 'a', 'replay'), ('acme', 'k', 'b', 'conflict'),
         ('acme', 'k', 'a', 'replay'), ('acme', 'K', 'b', 'new'), ('globex', 'k', 'b', 'new'),
         ('acme', 'k' * 255, '', 'new'), ('acme', "!'%~", '\\', 'new'), ('acme', 'k' * 256, 'a', 'invalid'),
-        ('acme', '', 'a', 'invalid'), ('acme', None, 'a', 'invalid'), ('acme', 'a b', 'a', 'invalid'),
-        ('acme', 'é', 'a', 'invalid'),
+        ('acme', '', 'a', 'invalid'), ('acme', None, 'a', 'invalid'),
     ]:
         over_http = names[gateway.post('/write', key, json=body, account=credentials[account]).outcome]
         try:
@@ -87,6 +86,10 @@ def test_sql_and_http_agree_and_keep_separate_keys(cluster, connect):
         except errors.InvalidParameterValue:
             in_sql = 'invalid'
         assert over_http == in_sql == expected, key
+    for key in 'a b', 'é':  # only HTTP takes these
+        assert gateway.post('/write', key, account=credentials['acme']).outcome == 'created'
+        with pytest.raises(errors.InvalidParameterValue):
+            write(db, key)
     assert claim(db, 'k', b'a') == ('replay', 'résultat', 201)
     assert claim(db, 'k', 'b') == ('conflict', None, None)
     assert json.dumps(cluster.entries(gateway)).count('"source": "sql"') == 5
@@ -154,7 +157,7 @@ def test_enqueue_follows_the_transaction_and_the_rules(gateway, connect, upstrea
         enqueue(db, key, headers={'X-Note': 'hello'})
         assert wait_for(db, key, 'completed') == sent
     enqueue(db, 'key', headers={'X-Note': 'other'})
-    assert 'headers-changed' in wait_for(db, 'key', 'refused')[1]['type']
+    assert 'request-differs' in wait_for(db, 'key', 'refused')[1]['type']
     assert [(seen.json(), seen.get('X-Note')) for seen in upstream.seen()] == [({'name': 'a'}, 'hello')]
 
     refusals = [('key', {'body': '{"name": "b"}'}, 'key-reused'), ('a', {'body': '{}'}, 'command-invalid'),
@@ -173,6 +176,8 @@ def test_enqueue_follows_the_transaction_and_the_rules(gateway, connect, upstrea
     for account in ('acme', 'globex'):
         enqueue(db, 'shared-key', '/plain', account=account)
         wait_for(db, 'shared-key', 'completed', account)
+    enqueue(db, 'shared-key', '/plain', headers={'X-Note': 'other'})
+    assert 'headers-changed' in wait_for(db, 'shared-key', 'refused')[1]['type']
     assert upstream.effects() == 4
 
 
