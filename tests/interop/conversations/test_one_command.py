@@ -151,12 +151,13 @@ def test_two_entries_for_one_url_sign_in_separately(host, shops):
             link = init.expect(r'open this link.*\n(http\S+)\r\n')
             init.screen = init.screen[link.end():]
             urllib.request.build_opener(urllib.request.ProxyHandler({})).open(link[1], timeout=60).close()
-        init.expect('2 of 2 servers protected')
+        assert init.process.wait(60) == 0
     finally:
         stop_process(init.process)
         os.close(init.keyboard)
     [name] = re.findall(r'^data: \$\{HOME\}/(.*)', (host.home / 'counterfoil.yaml').read_text(), re.M)
     host.data = host.home / name
+    assert host.run('mcp', 'install', '--config', host.home / 'counterfoil.yaml', file).returncode == 0
     host.clients.append(assistant := Client([installed('node'), HERE / 'assistant_host.mjs', file],
                                             cwd=host.home, env={**os.environ, **host.env}))
     assert assistant.lines.get(timeout=120) == b'ready\n'
