@@ -18,7 +18,8 @@ enum {
 	NAME_MAX_BYTES = 256, /* of an XML element */
 	WORD_MAX = 4096,      /* bytes that are judged at once */
 	PEM_LABEL_MAX = 48,
-	GAP_MAX = 16, /* quotes and blanks between a name and its separator */
+	PROSE_MAX = 10, /* letters: fewer than any token has */
+	GAP_MAX = 16,	/* quotes and blanks between a name and its separator */
 };
 
 struct scan {
@@ -352,6 +353,29 @@ static size_t character_length(struct str text)
 	return n;
 }
 
+static bool is_lower(char c)
+{
+	return c >= 'a' && c <= 'z';
+}
+
+/* A shortcut: no rule applies to a short word that ends the text or precedes another word. */
+static bool take_prose(struct scan *scan)
+{
+	struct str rest = scan->rest, word = {rest.at, is_lower((char)(rest.at[0] | 0x20))};
+
+	while (word.len && word.len < rest.len && is_lower(rest.at[word.len]))
+		word.len++;
+	if (!word.len || word.len > PROSE_MAX)
+		return false;
+	if (word.len < rest.len &&
+	    (word.len + 1 == rest.len || rest.at[word.len] != ' ' ||
+	     !is_lower((char)(rest.at[word.len + 1] | 0x20)) ||
+	     str_equal_nocase(word, STR("bearer")) || str_equal_nocase(word, STR("basic"))))
+		return false;
+	keep(scan, word.len + (word.len < rest.len));
+	return true;
+}
+
 static void scan_text(struct scan *scan, struct str text)
 {
 	scan->start = text.at;
@@ -359,8 +383,8 @@ static void scan_text(struct scan *scan, struct str text)
 	while (scan->rest.len && !scan->is_cut) {
 		struct str word;
 
-		if (take_private_key(scan) || take_userinfo(scan) || take_element(scan) ||
-		    take_card(scan))
+		if ((!scan->out && take_prose(scan)) || take_private_key(scan) ||
+		    take_userinfo(scan) || take_element(scan) || take_card(scan))
 			continue;
 		word = str_of(scan->rest.at, word_length(str_cut(scan->rest, WORD_MAX)));
 		if (!word.len)

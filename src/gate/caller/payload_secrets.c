@@ -154,14 +154,21 @@ static bool has_secret_member(struct search *it, const struct json_value *object
 	return false;
 }
 
+/* Pairs are common, so their first items go through the cache. */
+static bool names_secret(const struct search *it, const struct json_value *item, bool is_pair)
+{
+	if (item->type != JSON_STRING)
+		return false;
+	return is_pair ? traits_of(it, item->string) & HIDDEN_FIELD
+		       : mask_hides_item(it->declaring, item->string, false);
+}
+
 static bool has_secret_item(struct search *it, const struct json_value *array,
 			    const struct position *at, bool is_hidden)
 {
 	for (size_t i = 0; i < array->array.count; i++) {
-		const struct json_value *previous = i ? array->array.items[i - 1] : NULL;
 		bool is_named =
-			previous && previous->type == JSON_STRING &&
-			mask_hides_item(it->declaring, previous->string, array->array.count == 2);
+			i && names_secret(it, array->array.items[i - 1], array->array.count == 2);
 
 		if (has_secret(it, array->array.items[i], &(struct position){at, .index = i},
 			       is_hidden || is_named))

@@ -89,6 +89,38 @@ static void summaries_keep_ids_and_hide_secrets(void **state)
 	}
 }
 
+/* The search has a shortcut that masking lacks. */
+static void the_search_agrees_with_masking(void **state)
+{
+	static const char *const parts[] = {" ",	" ",	 " ",
+					    "the",	"Pump",	 "password",
+					    "Bearer",	"basic", "YWxhZGRpbjo=",
+					    "=",	":",	 "'",
+					    "--token",	"eyJ",	 "AKIA",
+					    "abcdefgh", "ghp_",	 "a1B2c3D4e5",
+					    "/",	"<pin>", "4242424242424242",
+					    "://",	"@",	 "ü"};
+	uint64_t seed = 1;
+
+	for (int i = 0; i < 20000; i++) {
+		struct buf text, out;
+
+		buf_init(&text, TEXT_MAX);
+		buf_init(&out, TEXT_MAX);
+		for (int n = 0; n < 6; n++) {
+			seed = seed * 6364136223846793005u + 1;
+			buf_append_str(
+				&text,
+				str_from(parts[(seed >> 33) % (sizeof(parts) / sizeof(parts[0]))]));
+		}
+		mask_value(buf_str(&text), TEXT_MAX, &out);
+		assert_int_equal(mask_finds_secret(NULL, buf_str(&text)),
+				 !str_equal(buf_str(&text), buf_str(&out)));
+		buf_fini(&out);
+		buf_fini(&text);
+	}
+}
+
 static void a_cut_never_shows_the_start_of_a_secret(void **state)
 {
 	for (size_t max = 0; max < 40; max++)
@@ -121,6 +153,7 @@ int main(void)
 		cmocka_unit_test(credentials_are_hidden),
 		cmocka_unit_test(ordinary_values_stay),
 		cmocka_unit_test(summaries_keep_ids_and_hide_secrets),
+		cmocka_unit_test(the_search_agrees_with_masking),
 		cmocka_unit_test(a_cut_never_shows_the_start_of_a_secret),
 		cmocka_unit_test(nearly_all_random_tokens_are_hidden),
 	};
