@@ -40,3 +40,12 @@ def test_a_withheld_response_is_fetched_by_repeating_the_request(send, upstream,
     lose_response(tmp_path / 'journal.db')
     found = send('journal.db', json={'password': 'x'}, wait=20)
     assert (found['outcome'], found['body'], upstream.effects(path)) == ('replayed', first['body'], 1)
+
+
+@pytest.mark.parametrize('query, body', [('?access_token=x', {}), ('?u=ghp_0a1B2c3D4e5F6g7H8i9J', {}),
+                                         ('?code=x', {}), ('', {'login': {'password': 'x'}})])
+def test_a_write_with_a_secret_still_gets_its_lost_response(send, upstream, url, path, tmp_path, query, body):
+    options = {'url': url + query, 'step': 'pay', 'json': body, 'headers': {'Authorization': 'Bearer ann'}}
+    first = send('journal.db', **options)
+    lose_response(tmp_path / 'journal.db')
+    assert (send('journal.db', **options, wait=20)['body'], upstream.effects(path)) == (first['body'], 1)

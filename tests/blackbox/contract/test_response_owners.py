@@ -1,12 +1,16 @@
 """Two users of one account: a stored response goes only to the one that made the write, by every route."""
+import contextlib
 import json
+import sqlite3
 import urllib.parse
 import uuid
 
 import pytest
 
+from harness.clock import stored_seconds
 from harness.mcp import operation
 from harness.mcp_http import MODERN, HttpClient
+from harness.postgres import ON_POSTGRES
 from harness.upstream import Hold, answer, held
 from harness.waiting import eventually
 
@@ -17,7 +21,7 @@ ACTIONS = {
     'pay': {'route': 'POST /pay', 'unique': {'by': ['invoice']}, 'response': {'reference': '/id'}},
     'renew': {'route': 'POST /renew', 'unique': {'by': ['invoice']}, 'may_differ': ['password', 'access_token']},
     'note': {'route': 'POST /note', 'unique': {'by': ['invoice']}, 'may_differ': ['memo']},
-    'brief': {'route': 'POST /brief', 'unique': {'by': ['invoice'], 'for': '1m'}},
+    'brief': {'route': 'POST /brief', 'unique': {'by': ['invoice'], 'for': f'{stored_seconds(3)}s'}},
     'keyed': {'route': 'POST /keyed'},
 }
 FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
@@ -177,8 +181,28 @@ def test_no_repeat_is_advised_once_it_would_be_sent(start_gate, config_of_file, 
     ann = User(gate, gate.key('shop', 'bot')['key'], fields={'password': 'ann'})
     stored = f'/{ann.write("/brief", 1).operation}/response'
     assert ann.get(stored).slug == 'response-withheld'
-    clock.advance(61)
+    clock.advance_stored(stored_seconds(3))
     assert eventually(lambda: ann.get(stored).status == 410)
+
+
+@pytest.mark.skipif(ON_POSTGRES, reason='edits the SQLite file')
+def test_writes_that_were_stored_without_a_search_for_secrets(start_gate, config_of_file, upstream):
+    """As by release 0.10.0. Such a write kept its fields' names, unless it was only recorded."""
+    upstream.always('/pay', CREATED)
+    gate = start_gate(None, config_of_file)
+    key = gate.key('shop', 'bot')['key']
+    plain, ann = User(gate, key), User(gate, key, fields={'password': 'ann'})
+    ordinary, secret = plain.write('/pay', 1), ann.write('/pay', 2)
+    plain.write('/undeclared', 3)
+    gate.terminate()
+    assert gate.wait_exit() == 0
+    with contextlib.closing(sqlite3.connect(gate.data / 'counterfoil.db')) as db, db:
+        db.create_function('unflagged', 1, lambda digests: bytes([digests[0] & ~(4 | 32)]) + digests[1:])
+        db.execute('UPDATE operation SET header_digests = unflagged(header_digests)')
+    gate.start()
+    stored = [plain.get(f'/{each["id"]}/response') for each in plain.get().json()['operations']]
+    assert [each.status for each in stored] == [410, 403, 201] and stored[2].body == ordinary.body
+    assert ann.write('/pay', 2).body == secret.body
 
 
 def test_the_tools_give_a_result_to_the_same_call_only(user, gate, upstream, token):
