@@ -45,8 +45,8 @@ def test_pg_restore(cluster, server, upstream, tmp_path):
     for gateway in (first, second.restart()):
         assert write(gateway, 'before').outcome == 'replayed'
         assert is_held(write(gateway, 'after'))
-        reused = gateway.post('/unique', 'b', json={'name': 'a'})  # version 1 does not store a reused key
-        assert reused.outcome == 'replayed' if gateway.has_business_keys else is_held(reused)
+        reused = gateway.post('/unique', 'b', json={'name': 'a'})
+        assert reused.outcome == ('replayed' if gateway.has_business_keys else 'reused')
     assert upstream.effects('/unique') == 1
     assert upstream.effects('/locked') == 2
     cli(first, 'restore', '--acknowledge')

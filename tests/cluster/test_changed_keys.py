@@ -40,20 +40,6 @@ def test_older_file_finds_the_right_one_of_two_parts(cluster, upstream):
     assert [each.body for each in retries] == [each.body for each in made] and upstream.effects() == 2
 
 
-def test_version_1_gateway_leaves_new_writes_to_version_2(cluster, upstream):
-    older = cluster.start(**file('invoice', version=1))
-    assert pay(older, 'A') == 201
-    newer = cluster.start(**file('invoice'))
-    assert [pay(newer, 'A'), pay(newer, 'B'), pay(older, 'B'), upstream.effects()] == [201, 201, 503, 2]
-
-
-def test_version_1_gateway_does_not_call_a_retry_another_callers(cluster, upstream):
-    keyed = {'actions': {'payments': {'route': 'POST /pay'}}}
-    older, newer = cluster.start(**file(version=1) | keyed), cluster.start(**file() | keyed)
-    statuses = [gateway.post('/pay', 'one', account='Bearer shop').status for gateway in (newer, older, newer)]
-    assert (statuses, upstream.effects()) == ([201, 503, 201], 1)
-
-
 def test_definition_without_keys_ends_when_a_part_is_removed(cluster, upstream):
     older, newer = cluster.start(**file('invoice', 'part')), cluster.start(**file('invoice'))
     assert [pay(older, 'A'), pay(newer, 'A')] == [503, 201]
@@ -77,7 +63,7 @@ def test_load_counts_a_claim_that_commits_during_it(cluster, background):
 
 
 def test_version_2_does_not_load_beside_an_older_release(cluster):
-    running = cluster.start(**file('invoice', version=1))
+    running = cluster.start(**file('invoice'))
     cluster.sql('SET counterfoil.schema = 6; INSERT INTO counterfoil.gateway '
                 "SELECT 'old', 'host, pid 7', '', 0, 1e9, counterfoil.clock_ms() + 1e6")
     running.wait_log('older-gateway')

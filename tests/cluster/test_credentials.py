@@ -2,6 +2,7 @@
 import contextlib
 import http.client
 import json
+import re
 
 from gateways import WAIT, assert_shared, cli, paused
 from harness.gate import command
@@ -97,7 +98,7 @@ def test_secrets(pair, upstream):
 
 def test_link_signs_in_once_for_all_gateways(pair):
     a, b = gateways = pair()
-    link = a.stdout[0].rpartition('/')[2]
+    link = re.search(r'#/link/(\w+)', command('console', '--data', a.data).stdout)[1]
     winner, = [r for r in at_once(4, lambda n: sign_in(gateways[n % 2], link=link)) if r.status != 401]
     for gateway in gateways:
         assert gateway.admin('/api/session', headers=cookie(winner)).json() == winner.json()

@@ -1,5 +1,6 @@
 """Writes without an ID, whose retries and intended repeats reach different gateways."""
 import yaml
+from harness.keyless import Keyless, assert_ran, assert_replayed
 from harness.upstream import Hold, answer, held
 
 FILE = {'version': 2, 'accounts': {'from': 'credential'},
@@ -21,6 +22,15 @@ def test_waiting_retry_gets_its_own_write_although_repeats_follow_at_once(pair, 
     assert [each.outcome for each in repeats.result()] == ['created'] * 10
     assert (retry.result().outcome, retry.result().body) == ('replayed', repeats.result()[0].body)
     assert len(upstream.seen()) == 10
+
+
+def test_other_gateway_replays_a_result_that_nobody_was_given(pair, upstream):
+    one, other = (Keyless(gateway, upstream, 'Bearer shop', '/mail') for gateway in pair(**FILE))
+    one.lose()
+    assert_ran(other.write(name='b'))
+    assert_replayed(other.write())
+    assert_ran(one.write())
+    assert upstream.effects() == 3
 
 
 def test_one_retry_is_sent_after_the_hold(pair, upstream, background) -> None:

@@ -5,10 +5,12 @@ from harness.ports import reserve
 from harness.upstream import drop
 from harness.waiting import eventually
 
+PAY = {'route': 'POST /pay', 'unique': {'per': 'task'}}
+
 
 def test_either_gateway_reports_the_writes_of_both(cluster, upstream):
     cluster.settings.update(upstreams={'default': {'url': upstream.url, 'hosts': [HOST]}}, accounts={'from': 'key'},
-                            undeclared='record', actions=ACTIONS)
+                            undeclared='record', actions=ACTIONS | {'pay': PAY})
     own = [{'proxy': {'listen': f'127.0.0.1:{reserve()}'}} for _ in range(2)]
     first = Proxy(cluster.start(**own[0]), own[0])
     here = first.agent(task='t')

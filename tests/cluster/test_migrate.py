@@ -133,21 +133,21 @@ def test_a_restore_hold_continues(cluster, old, upstream):
     assert new.post('/write', 'second').status == 201
 
 
-@pytest.mark.version_1('repeats are detected by content')
-def test_mcp_repeats_are_still_detected(cluster, upstream):
-    cluster.settings['actions'] = {'write': {'route': 'POST /write', **NAMED, 'repeat_window': '1h'}}
+@pytest.mark.idempotency_keys
+def test_freed_keys_and_given_results_move(cluster, upstream):
+    cluster.settings['actions'] = {'pay': {'route': 'POST /pay', 'unique': {'by': ['name']}},
+                                   'write': {'route': 'POST /write', **NAMED, 'unique': {'per': 'content'}}}
     old = cluster.start(store=None)
+    _, freed = (old.post('/pay', json={'name': name}).operation for name in 'ab')
+    assert old.operator(f'/api/operations/{freed}/repeat', 'POST', {'free_key': True}).status == 200
     assert outcome(HttpClient(old, '', MODERN).call(name='a')) == 'created'
-    eventually(lambda: outcome(HttpClient(old, '', MODERN).call(name='a')) == 'possible-repeat')
     old.stop()
     migrate(cluster, old)
     new = cluster.start()
-    first, = new.operator('/api/operations').json()['operations']
-    held = new.operator('/api/operations/' + first['id']).json()['held_requests'][0]
-    assert json.loads(held['request']['body']) == {'name': 'a'}
+    assert [new.post('/pay', json={'name': name}).outcome for name in 'ab'] == ['replayed', 'created']
     client = HttpClient(new, '', MODERN)
     assert [outcome(client.call(name=name)) for name in 'ab'] == ['possible-repeat', 'created']
-    assert upstream.effects() == 2
+    assert (upstream.effects('/pay'), upstream.effects('/write')) == (3, 2)
 
 
 def test_approved_agents_and_undelivered_notifications_move(cluster, upstream, tmp_path):
@@ -221,8 +221,20 @@ def test_searches_of_release_0_7_0(cluster, tmp_path):
         store.assert_replays()
 
 
+def assert_payments_hold(gateway, upstream, recording, release):
+    """In 0.1.0, the stored response may belong to any caller of the empty account."""
+    for who, stored in recording['responses'].items():
+        for key in None, f'new-{who}':
+            response = scenario.send(gateway, who, '/payments', key)
+            if release == '4d10b92' and who in ('api-key', 'cookie'):
+                assert (response.slug, response.operation) == ('other-caller', None)
+            else:
+                released.assert_replayed(response, stored['/payments'])
+    assert upstream.effects('/payments') == 0
+
+
 @pytest.mark.parametrize('release', scenario.FIXTURES)
-@pytest.mark.version_1("runs the released version's own file")
+@pytest.mark.idempotency_keys
 def test_a_directory_of_the_released_version(cluster, tmp_path, release):
     subprocess.run(['tar', '--no-same-owner', '-xpf', scenario.FIXTURES[release], '-C', tmp_path], check=True)
     recording, data = json.loads((tmp_path / 'recording.json').read_text()), tmp_path / 'data'
@@ -233,11 +245,11 @@ def test_a_directory_of_the_released_version(cluster, tmp_path, release):
             upstream.always(f'/tickets/{who}', released.said({'id': f'ticket-{who}', 'name': who}, works=False))
         gateway = cluster.start(**json.loads(scenario.CONFIG), master_key={'file': str(data / 'keys/master.key')})
         released.test_released_operations_are_explained(gateway, recording)
-        for path in ('/plain', '/forms', '/payments', '/rejected'):
+        for path in ('/plain', '/forms', '/rejected'):
             released.test_a_finished_key_replays(gateway, upstream, recording, path)
         released.test_an_unknown_outcome_is_not_sent_again(gateway, upstream, '/running')
         released.test_a_budget_keeps_its_balance(gateway, upstream)
-        released.test_a_business_key_stays_taken(gateway, upstream, recording, release)
+        assert_payments_hold(gateway, upstream, recording, release)
         for check in (released.test_a_probe_resolves_an_unknown_outcome, released.test_a_queued_request_is_sent_once,
                       released.test_a_resend_keeps_its_upstream_key,
                       released.test_an_approval_request_keeps_the_first_of_two_approvals,

@@ -1,12 +1,16 @@
 """All gateways agree on which unknown writes need an operator."""
 from harness.keyless import Keyless, assert_ran
+from harness.rules import resolve
 from harness.upstream import drop
 from harness.waiting import eventually
 
+ACTIONS = {'write': {'route': 'POST /write', 'unique': {'by': ['name']}}}
+
 
 def test_survivor_counts_and_purges_what_a_dead_gateway_lost(pair, upstream):
-    a, b = pair(without_token='generate', store_lease='4s', tokens={'retention': '200ms'})
-    started = [Keyless(a, upstream, 'Bearer agent', f'/{method}').start(method=method) for method in ('PUT', 'POST')]
+    a, b = pair(actions=ACTIONS, store_lease='4s', tokens={'retention': '200ms'})
+    started = [Keyless(a, upstream, 'Bearer agent', f'/{path}').start(method=method)
+               for method, path in (('PUT', 'recorded'), ('POST', 'write'))]
     a.kill9()
     for connection, hold in started:
         connection.close()
@@ -16,15 +20,14 @@ def test_survivor_counts_and_purges_what_a_dead_gateway_lost(pair, upstream):
     b.wait_gauge('operations_needing_operator', 1)
 
 
-def test_repeat_on_one_gateway_ends_the_block_on_both(pair, upstream):
-    a, b = pair(without_token='generate')
-    upstream.plan('/write', drop())
-    id = Keyless(a, upstream, 'Bearer agent', '/write').write().operation
+def test_resolution_on_one_gateway_ends_the_hold_on_both(pair, upstream):
+    a, b = pair(actions=ACTIONS)
+    upstream.plan('/write', drop(works=False))
+    lost = Keyless(a, upstream, 'Bearer agent', '/write').write()
     for gateway in (a, b):
         gateway.wait_gauge('operations_needing_operator', 1)
-    assert a.operator(f'/api/operations/{id}/repeat', 'POST', body=b'{}').status == 200
+    resolve(a, lost.operation, 'did-not')
     assert_ran(Keyless(b, upstream, 'Bearer agent', '/write').write())
     for gateway in (a, b):
         gateway.wait_gauge('operations_needing_operator', 0)
-        gateway.wait_gauge('operations_open{state="unknown"}', 1)
-    assert upstream.effects() == 2
+    assert upstream.effects() == 1

@@ -43,6 +43,7 @@ def test_a_survivor_reports_what_a_dead_gateway_lost(pair, cluster, upstream, ch
     assert b.post('/write', 'key', json={'to': 'ann'}).operation == id
     a.restart()
     eventually(lambda: 'ann' in a.operator(f'/api/operations/{id}').json().get('request_preview', {}).get('body', ''))
+    cluster.sql('UPDATE counterfoil.notice SET due_ms = at_ms WHERE due_ms > 0')  # skips the wait for reconciliation
     wait_delivered(cluster)
     assert len(chat.messages()) == 1
 

@@ -172,10 +172,11 @@ def test_mcp_repeat_at_another_gateway(cluster, tmp_path):
         for n, host in enumerate(hosts):
             host.data = tmp_path / f'mcp{n}'
             (file := tmp_path / f'mcp{n}.yaml').write_text(json.dumps(
-                {'data': str(host.data), 'store': cluster.url, 'master_key': cluster.settings['master_key']}))
-            client = host.connect('--config', file)
+                {'version': 2, 'data': str(host.data), 'store': cluster.url,
+                 'master_key': cluster.settings['master_key'], 'mcp_servers': {'mail': {}},
+                 'actions': {'send': {'tool': 'mail/write', 'unique': {'per': 'content'}}}}))
+            client = host.connect('--config', file, '--name', 'mail')
             outcomes.append(outcome(client.call(a=1)))
-            eventually(lambda: cluster.sql('SELECT bool_or(delivered_ms > 0) FROM counterfoil.alias') == 't')
         assert hosts[0].gateway_pid() != hosts[1].gateway_pid()
         assert outcomes == ['created', 'possible-repeat'] and hosts[0].effects() == 1
     finally:

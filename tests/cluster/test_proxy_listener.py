@@ -3,9 +3,12 @@ from harness.fleet import Agent, Proxy, proxy_config
 from harness.rules import at_once
 from harness.waiting import WAIT_SECONDS, eventually
 
+ACTIONS = {'pay': {'route': 'POST /pay', 'unique': {'per': 'task'}}}
+
 
 def test_gateways_share_their_ca_keys_and_tasks(cluster, upstream):
-    proxies = [Proxy(cluster.add(**settings), settings) for settings in map(proxy_config, [upstream] * 2)]
+    files = [proxy_config(upstream, version=2, actions=ACTIONS) for _ in range(2)]
+    proxies = [Proxy(cluster.add(**settings), settings) for settings in files]
     at_once(2, lambda n: proxies[n].gate.start())
     first, second = proxies
     old = first.ca()

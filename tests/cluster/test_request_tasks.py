@@ -1,7 +1,8 @@
 """A job's attempts can reach different gateways at the same time."""
 from harness.rules import at_once
 
-ACTIONS = {'pay': {'route': 'POST /pay'}}
+FILE = {'version': 2, 'accounts': {'from': 'credential'},
+        'actions': {'pay': {'route': 'POST /pay', 'unique': {'per': 'task'}}}}
 
 
 def attempts(gateways, token_of):
@@ -12,10 +13,10 @@ def attempts(gateways, token_of):
 
 
 def test_attempts_share_one_write(pair, upstream):
-    jobs = attempts(pair(actions=ACTIONS), lambda n: 'one')
+    jobs = attempts(pair(**FILE), lambda n: 'one')
     assert sorted(jobs) == sorted([f'obj_{n + 1}'] * 4 for n in range(10)) and upstream.effects() == 10
 
 
 def test_only_one_credential_makes_the_write(pair, upstream):
-    jobs = attempts(pair(actions=ACTIONS), lambda n: n)
-    assert [job.count('credential-changed') for job in jobs] == [3] * 10 and upstream.effects() == 10
+    jobs = attempts(pair(**FILE), lambda n: n)
+    assert [job.count('other-caller') for job in jobs] == [3] * 10 and upstream.effects() == 10

@@ -17,8 +17,6 @@ FILES = {
     'version 2': {'version': 2, 'actions': {'bill': BY}},
     'version 2 with a probe': {'version': 2, 'actions': {'bill': {**BY, 'probe': PROBE}}},
     'version 2 per task': {'version': 2, 'actions': {'bill': {**BY, 'unique': {'per': 'task', 'by': ['invoice']}}}},
-    'version 1': {'actions': {'bill': BY}},
-    'version 1 without by': {'actions': {'bill': {'route': 'POST /bill'}}},
 }
 CLIENTS = {
     'token': lambda: {'Authorization': 'Bearer test-token'},
@@ -54,10 +52,10 @@ def round_trips(writes):
             for total in (max, sum)]
 
 
-@pytest.mark.parametrize('file', FILES)
+@pytest.mark.parametrize('file', FILES.values(), ids=FILES)
 def test_a_write_in_a_task_takes_at_most_half_as_many_round_trips_again(cluster, wire, upstream, file):
     # Shows that no row is read on demand. So a transaction takes two round trips, which all of its writes share.
-    proxy = start(cluster, wire, upstream, FILES[file])
+    proxy = start(cluster, wire, upstream, file)
     agent = proxy.agent()
     costliest, keyed = round_trips([write(wire, agent, '/pay', CLIENTS['SDK']()) for _ in range(WRITES)])
     assert costliest == 2

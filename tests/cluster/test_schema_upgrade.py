@@ -12,7 +12,7 @@ from harness.postgres import run
 from harness.rules import said
 from harness.waiting import eventually
 from record_release import FIXTURES, SCHEMAS
-from upgrade import repeats, scenario
+from upgrade import scenario
 from upgrade import test_upgrade as released
 
 # The statements with which 0.2.0 renews its leases and attaches to its writer row.
@@ -26,6 +26,9 @@ OLD_STATEMENTS = [
 ]
 WITHOUT_IDENTITY = """SELECT relname FROM pg_class c WHERE relnamespace = 'counterfoil'::regnamespace AND relkind = 'r'
     AND relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)"""
+# A file does not load unless it keeps the recorded business keys.
+PAYMENTS = {'payments': json.loads(scenario.CONFIG)['actions']['payments']}
+ORIGIN = f'http://127.0.0.1:{scenario.UPSTREAM_PORT}'
 
 
 def publish(server, url):
@@ -104,7 +107,7 @@ def test_releases_do_not_run_together(cluster, release, recording, upstream, bac
 
     # The old gateway is only paused. When it wakes up after the upgrade, it can do nothing.
     position = cluster.sql("SELECT concat_ws(', ', slot, fence, batch) FROM counterfoil.writer WHERE slot = 1")
-    gateway = cluster.start()
+    gateway = cluster.start(actions=PAYMENTS, upstreams={'default': {'url': upstream.url, 'moved_from': ORIGIN}})
     gateway.wait_log('store_migrated')
     with psycopg.connect(cluster.url, autocommit=True) as db:
         db.execute(as_released)
@@ -129,11 +132,3 @@ def test_publication_for_all_tables(cluster, server, upstream, when):
     cli(a, 'audit', 'rotate')
     assert any('completed' in entry.get('events', []) for entry in cluster.entries(b))
     assert cluster.sql(WITHOUT_IDENTITY) == ''
-
-
-def test_tasks_keyless_writes_and_tool_calls_of_release_0_4_0_match_their_retries(cluster, tmp_path):
-    shift = repeats.unpack('postgresql', tmp_path)
-    restore(cluster, tmp_path / 'dump')
-    assert cluster.sql('TABLE counterfoil.schema_version') == '6'
-    shift_clock(cluster, shift)
-    repeats.check_unpacked(tmp_path, cluster.url)

@@ -12,9 +12,9 @@ import pytest
 from .versions import Version
 
 ON_BOTH_KEYS = ('blackbox/accounts/*', 'blackbox/approvals/*', 'blackbox/audit/*', 'blackbox/durability/*',
-                'blackbox/proxy/*', 'blackbox/recovery/*', 'blackbox/config/*profile*')
-ON_BOTH_VERSIONS = ('blackbox/mcp/test_backup.py', 'cluster/test_backup.py',
-                    'cluster/test_migrate.py', 'interop/profiles/*', 'interop/test_gitea_profile.py')
+                'blackbox/proxy/*', 'blackbox/recovery/*', 'blackbox/config/*profile*', 'cluster/test_backup.py',
+                'cluster/test_migrate.py')
+ON_BOTH_VERSIONS = ('blackbox/mcp/test_backup.py', 'interop/profiles/*', 'interop/test_gitea_profile.py')
 # What version 1 guesses, and how it declares writes. blackbox/contract tests version 2's counterparts.
 VERSION_1_SUITES = {
     'blackbox/drill': 'command drill drill_config drill_init drill_reports init',
