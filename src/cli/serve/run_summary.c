@@ -101,7 +101,8 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 	if (strcmp(task->run, link->shared->id) == 0 && link->shared->task_age) /* not nested */
 		fprintf(stderr, "  Task %s is %s.\n", task->id,
 			link->shared->task_age == TASK_AGE_NEW ? "new to this store" : "resumed");
-	if (advice == FILE_ADVICE_INIT)
+	if (advice == FILE_ADVICE_INIT &&
+	    link->shared->is_background) /* `serve` has its own file */
 		advise_init(link);
 	print_report(link, data);
 	print_wrappers(wrappers);

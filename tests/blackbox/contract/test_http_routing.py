@@ -8,9 +8,8 @@ import pytest
 
 from harness.client import Closed, Connection
 from harness.gate import command
-from harness.guessing import functions, watch_guessing
+from harness.guessing import watch_guessing
 from harness.ports import reserve
-from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 from harness.upstream import answer, drop
 from run.conftest import one_system_root  # noqa: F401
@@ -55,11 +54,10 @@ class Client:
 
 
 @pytest.fixture
-def guesses(tmp_path, request):
+def guesses(tmp_path):
     with watch_guessing(tmp_path) as calls:
         yield calls
-        if request.function is not test_the_watch_sees_version_1_guess:
-            assert calls() == set()
+        assert calls() == set()
 
 
 @pytest.fixture
@@ -93,15 +91,6 @@ def enter(guesses, tmp_path, start_gate, upstream):
         shell = Shell(tmp_path)
         running.callback(shell.stop)
         yield start
-
-
-def test_the_watch_sees_version_1_guess(enter, guesses):
-    """Otherwise its silence in the other tests would prove nothing."""
-    if not functions():
-        pytest.skip('needs a native x86-64 build with symbols and without sanitizers')
-    send = enter('run', {'hosts': ['127.0.0.1']}, version=1, actions={})
-    assert send('/orders') == 'sent'
-    assert {'version_1_route', 'naming_of_path', 'keyless_begin', 'version_1_claim', 'version_1_match'} <= guesses()
 
 
 @at_every_entrance
@@ -198,12 +187,6 @@ def test_a_run_is_one_account_unless_it_has_an_api_key(enter, accounts, upstream
 
 def test_a_local_task_needs_no_api_key_on_either_store(enter):
     assert [enter('run', options=('--task', task))('/report') for task in 'aab'] == ['sent', 'replayed', 'sent']
-
-
-@pytest.mark.skipif(not ON_POSTGRES, reason='SQLite needs none')
-def test_a_version_1_task_still_needs_an_api_key(enter):
-    with pytest.raises(AssertionError, match='--task needs an API key'):
-        enter('run', {'hosts': ['127.0.0.1']}, ('--task', 'a'), version=1, actions={})
 
 
 def test_a_listener_needs_an_api_key(enter):

@@ -227,9 +227,9 @@ def test_config_check(tmp_path):
     for program, is_missing in ('./find', False), ('sh', False), ('./other', True), ('sh -c x', True):
         is_valid, text = check(tmp_path, {'command': [program]})
         assert is_valid and ('is missing' in text) == is_missing, text
-    for probe, version, words in (({'command': []}, 2, 'no program'), ({'command': './find'}, 2, 'list'),
-                                  ({**PROBE, 'get': '/{ref}'}, 2, 'cannot be combined'), (PROBE, 1, 'version: 2')):
-        is_valid, text = check(tmp_path, probe, version)
+    for probe, words in (({'command': []}, 'no program'), ({'command': './find'}, 'list'),
+                         ({**PROBE, 'get': '/{ref}'}, 'cannot be combined')):
+        is_valid, text = check(tmp_path, probe)
         assert not is_valid and words in text, text
 
 

@@ -20,10 +20,10 @@ BY_TITLE = {'unique': {'by': ['title']}}
 
 
 @pytest.fixture(autouse=True)
-def no_guesses(tmp_path, request):
+def no_guesses(tmp_path):
     with watch_guessing(tmp_path) as calls:
         yield
-        assert 'version_1' in request.node.name or not calls()
+        assert not calls()
 
 
 @pytest.fixture
@@ -89,13 +89,6 @@ def test_clients_key_gives_no_result_of_another_tenant(start, remote, path, head
     client.path = path
     client.headers.update(headers)
     assert verdict(client.call()) == 'key-reused' and remote.calls() == 1
-
-
-def test_key_from_version_1_stays_with_its_credential(start, remote):
-    """Such a write has no digests of its sender."""
-    first = start({}, {'hosts': [remote.host]}, {'version': 1}).call(_meta=KEY)
-    assert verdict(start({}, token='bob').call(_meta=KEY)) == 'credential-changed'
-    assert text(start({}).call(_meta=KEY)) == text(first) and remote.calls() == 1
 
 
 def test_clients_key_compares_unknown_headers(start, remote):

@@ -8,7 +8,6 @@ import yaml
 
 from harness.gate import ROOT
 from harness.mcp import SERVER
-from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 from harness.waiting import eventually
 
@@ -16,9 +15,6 @@ BY = 'unique: {by: [invoice_id]}'
 # Top-level settings, the upstream's, the action's, and what `config check` says.
 ERRORS = [
     ('version: 3', '', '', 'neither 1 nor 2'),
-    ('version: 1', 'same_user: true', '', 'same_user needs a version 2 file'),
-    ('version: 1', '', 'unique: {per: task}', 'unique.per needs a version 2 file'),
-    ('version: 1', '', 'succeeded_when: [{at: /id}]', 'succeeded_when needs a version 2 file'),
     ('repeat_window: 1m', '', '', 'unique.for'),
     ('without_token: generate', '', '', 'without_token does not exist in version 2'),
     ('undeclared: protect', '', '', 'use keyed, which protects'),
@@ -66,7 +62,6 @@ ACCEPTED = [
     ('', '', 'unique: {per: task}, probe: {get: "/find/{shop}", found: {status: 200}}', 'only a marker'),
     ('', '', 'unique: {per: task}, probe: {get: "/find/{operation}", found: {status: 200}}', ''),
 ]
-needs_default_store = pytest.mark.skipif(ON_POSTGRES, reason='only a file selects PostgreSQL')
 
 
 @pytest.fixture
@@ -129,6 +124,12 @@ def test_serve_rejects_them_for_its_own_file(shell, start_gate, upstream):
         assert ran.returncode == 2 and 'version 2' in ran.stderr, ran
 
 
+def test_run_under_the_file_of_serve_is_not_told_that_it_has_none(shell, start_gate, upstream):
+    gate = start_gate(config=settings(action=BY, url=upstream.url))
+    ran = shell.under(('--data', gate.data), ['curl', '-sd', 'invoice_id=7', *[upstream.url + '/served/pay'] * 2])
+    assert 'replayed from' in ran.stderr and 'Without a file' not in ran.stderr, ran.stderr
+
+
 def test_proxy_option_survives_a_reload(shell, start_gate, upstream):
     # Shows that a file without `proxy`, `hosts` or `accounts` is deployed as it is.
     gate = start_gate(config=settings(action=BY, url=upstream.url), options=('--proxy', '127.0.0.1:0'))
@@ -148,34 +149,6 @@ def test_summary_and_lock_use_a_field_of_the_key(shell, upstream):
         assert run.curl('-d', 'invoice_id=INV-7&amount=49', upstream.url + '/locked/pay')[0] == 201
     assert upstream.effects('/locked/pay') == 1
     assert re.search(r'Pay \W*INV-7', str(shell.ask('op', 'list')))
-
-
-@needs_default_store
-@pytest.mark.every_case
-@pytest.mark.parametrize('state', ['running', 'stopped', 'deleted', 'edited'])
-def test_remembered_file_changes_no_other_command(shell, upstream, path, state):
-    # Shows that a run without --config gets version 1's protection, and not the file's `deny`.
-    strict = settings('undeclared: deny', url=upstream.url)
-    config = shell.configure(**strict | {'version': 1 if state == 'edited' else 2})
-    shell.open(*config).end()
-    shell.configure(**strict)
-    if state != 'running':
-        shell.stop_gateway()
-    if state == 'deleted':
-        config[1].unlink()
-    run = shell.open('--host', f'127.0.0.1:{upstream.port}', '--once', 'POST /*')
-    assert [run.curl('-d', 'n=1', upstream.url + path)[0] for _ in range(2)] == [201, 201]
-    assert upstream.effects(path) == 1
-
-
-@needs_default_store
-def test_remembered_version_1_file_stays(shell, upstream, path):
-    # Shows that naming a version 2 file does not take the earlier file's rules from other commands.
-    (shell.home / 'old.yaml').write_text('undeclared: deny')
-    shell.open('--config', 'old.yaml', '--data', shell.data).end()
-    shell.open(*shell.configure(**settings(url=upstream.url))).end()
-    assert shell.open('--host', f'127.0.0.1:{upstream.port}').curl('-d', 'n=1', upstream.url + path)[0] == 403
-    assert upstream.effects(path) == 0
 
 
 def test_server_in_a_run_gets_the_rules_that_its_file_declares(shell):

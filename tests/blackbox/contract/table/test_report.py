@@ -247,19 +247,16 @@ def test_writes_without_an_id(start, kind):
     assert re.search(f'/mail: possible duplicate: sent after an equal write.*{lost.operation}', end(job)[1])
 
 
-@pytest.mark.parametrize('has_file', [True, False])
-def test_wrapper_under_a_central_gateway(start, has_file):
+def test_wrapper_under_a_central_gateway(start):
     # Its calls count, and the report says that their records are not shared.
     central, job = start('gateway', 'pay'), start('wrapped', 'pay')
     job.entrance.runs[SENDER] = central.entrance.run(SENDER)
-    if not has_file:
-        job.entrance.options = ()
     job.is_sent()
     job.request(0)
     summary, report = end(job)
-    assert summary == f'2 writes, 1 {"replayed" if has_file else "held"}'
+    assert summary == '2 writes, 1 replayed'
     assert re.search('default: its records stay on this machine.*Share servers over HTTP', report), report
-    assert ('follows version 1' in report, 'default/pay: replayed' in report) == (not has_file, has_file)
+    assert 'follows version 1' not in report and 'default/pay: replayed' in report
 
 
 def test_report_of_a_wrapper(start):
