@@ -14,6 +14,7 @@ FIXTURES = {'4d10b92': pathlib.Path(__file__).with_name('released.tar.xz'),
 
 # A stored approval is bound to the upstream's URL, so the port is fixed. It is below the ephemeral range.
 UPSTREAM_PORT = 28419
+ORIGIN = f'127.0.0.1:{UPSTREAM_PORT}'
 
 # Release 0.1.0 stored all but the first under the empty account.
 CALLERS = {
