@@ -15,8 +15,8 @@
 #include "config/named.h"
 #include "config/project.h"
 #include "gate/project.h"
-#include "gate/server/former_accounts.h"
 #include "gate/server/realms.h"
+#include "gate/server/version_1/account_keys.h"
 #include "gate/server/version_1/key_changes.h"
 
 #include <fcntl.h>
@@ -109,7 +109,7 @@ static void add_notices(struct gate *gate, const struct attach_guest *guest,
 	buf_init(&lines, sizeof(reply->warnings) - 1);
 	if (guest->hello.purpose == ATTACH_RUN) {
 		realms_announce(gate, settings, reply->text, sizeof(reply->text));
-		former_accounts_warn(settings, &lines);
+		account_keys_warn(settings, &lines);
 	}
 	for (const struct settings_warning *it = settings->warnings; it; it = it->next) {
 		if (it->audience >= (guest->hello.purpose == ATTACH_RUN ? WARN_RUN : WARN_WRAPPER))

@@ -448,7 +448,7 @@ struct settings {
 		size_t count;
 		bool has_keys; /* `unique` follows the rules for named writes, also if remembered */
 
-		/* See gate/server/former_accounts.h. */
+		/* See gate/server/stored_v1/former_accounts.h. */
 		const struct former_account *former;
 		size_t former_count;
 		const char *former_gap; /* why some are missing, and what to do; or NULL */

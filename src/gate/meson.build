@@ -5,7 +5,6 @@ sources += files(
   'background_send.c',
   'caps.c',
   'headers.c',
-  'key_declaration.c',
   'mutations.c',
   'name_cache.c',
   'operations.c',
@@ -25,6 +24,7 @@ sources += files(
   'waiting.c',
   'well_known.c')
 
+subdir('stored_v1')
 subdir('view')
 subdir('credential')
 subdir('caller')

@@ -537,7 +537,8 @@ struct store_epoch {
  *   STORE_OTHER   an older gateway shares the store
  */
 struct store_erasure {
-	/* Terms that name a version 1 business key's declaration. See gate/key_declaration.h. */
+	/* Terms that name a version 1 business key's declaration. See
+	 * gate/stored_v1/key_declaration.h. */
 	const int64_t *recorded; /* it keeps those that it has */
 	size_t recorded_count;
 	int64_t present; /* of its action, added if it has none of those; or 0 */

@@ -3,9 +3,9 @@
 
 #include "admin/api/decision.h"
 #include "base/err.h"
-#include "gate/key_declaration.h"
 #include "gate/project.h"
-#include "gate/server/version_1/key_changes.h"
+#include "gate/server/stored_v1/recorded_keys.h"
+#include "gate/stored_v1/key_declaration.h"
 
 static const char *how_to_finish(const struct store_operation *operation, struct arena *mem)
 {
@@ -52,7 +52,7 @@ static int read_declarations(struct gate *gate, const struct store_operation *op
 	struct recorded_key *keys;
 	int64_t *terms;
 	size_t count;
-	int r = key_changes_list(gate, mem, &keys, &count);
+	int r = recorded_keys_list(gate, mem, &keys, &count);
 
 	if (r != 0)
 		return r;

@@ -18,7 +18,7 @@
 #include "auth/callers.h"
 #include "base/err.h"
 #include "gate/caller/account.h"
-#include "gate/caller/former_caller.h"
+#include "gate/caller/stored_v1/former_caller.h"
 #include "gate/peers_status.h"
 #include "gate/task_headers.h"
 

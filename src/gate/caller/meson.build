@@ -7,7 +7,6 @@ sources += files(
   'caller_jwt.c',
   'carriers.c',
   'credential_check.c',
-  'former_caller.c',
   'forwarded_headers.c',
   'header_check.c',
   'header_roles.c',
@@ -25,4 +24,5 @@ sources += files(
   'session_binding.c',
   'signed_headers.c',
   'sigv4.c',
+  'stored_v1/former_caller.c',
   'tenant.c')

@@ -15,10 +15,10 @@
 #include "gate/credential/credential.h"
 #include "gate/resource_limits.h"
 #include "gate/server/changes/changes.h"
-#include "gate/server/former_accounts.h"
 #include "gate/server/realms.h"
 #include "gate/server/refused_reload.h"
 #include "gate/server/renames.h"
+#include "gate/server/version_1/account_keys.h"
 #include "gate/server/version_1/key_changes.h"
 
 #include <sodium.h>
@@ -115,7 +115,7 @@ static int complete(struct project *project, struct settings *settings, char why
 	if (r == 0 && !is_serves)
 		adoption_offer(project->gate, settings);
 	if (r == 0)
-		r = former_accounts_load(project->gate, settings);
+		r = account_keys_load(project->gate, settings);
 	if (r == 0)
 		key_changes_record(project->gate, settings);
 	else

@@ -32,8 +32,6 @@ enum response_error mcp_result_denial(struct str result);
 /* write/version_1/named.c */
 /* Applies the rules for named writes to the input of call->request, once its kind is known. */
 void mcp_named_read(struct mcp_call *call);
-/* Describes a version 2 call as version 1 did, if keys of that version live. */
-void mcp_named_identify_former(struct mcp_call *call);
 /* Lets the probe of an unknown call with its key use this call's credential. */
 void mcp_named_before_claim(struct mcp_call *call);
 

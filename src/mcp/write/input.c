@@ -7,11 +7,13 @@
 #include "gate/caller/tenant.h"
 #include "gate/flow/version_1/task.h"
 #include "gate/http/trace.h"
+#include "gate/known_keys.h"
 #include "gate/report/coverage.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/kind.h"
 #include "mcp/session/named.h"
 #include "mcp/tools/tools.h"
+#include "mcp/write/stored_v1/identity.h"
 
 static const char one_key[] = "Send one idempotency key of 1 to 255 visible ASCII characters.";
 
@@ -385,7 +387,8 @@ void mcp_write_read(struct mcp_call *call)
 		read_intercepted(call, input);
 	if (mcp_call_is_version_2(call)) {
 		mcp_sender_read(call);
-		mcp_named_identify_former(call);
+		if (known_keys_have_version_1(call->request->policy.settings))
+			mcp_identify_as_version_1(call);
 		read_client_key(call, meta);
 	} else {
 		mcp_repeat_read(call);

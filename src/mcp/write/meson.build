@@ -12,6 +12,7 @@ sources += files(
   'result.c',
   'sender.c',
   'stop.c',
+  'stored_v1/identity.c',
   'transport.c',
   'version_1/confirm.c',
   'version_1/named.c',

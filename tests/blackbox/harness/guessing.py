@@ -14,8 +14,9 @@ from .gate import BINARY
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3] / 'src'
 # Shared code calls these files in either version, to set up their state or to ask whether they apply.
-UNWATCHED = {'confirm.c', 'edits.c', 'former_keys.c', 'key_changes.c', 'key_history.c', 'lost_writes.c', 'named.c',
-             'named_keys.c', 'repeat.c', 'replay_report.c', 'step_42_repeat.c', 'tool_name.c', 'trace.c'}
+UNWATCHED = {'account_keys.c', 'confirm.c', 'edits.c', 'former_keys.c', 'key_changes.c', 'key_history.c',
+             'lost_writes.c', 'named.c', 'named_keys.c', 'repeat.c', 'replay_report.c', 'step_42_repeat.c',
+             'tool_name.c', 'trace.c'}
 PUBLIC_FUNCTION = re.compile(r'^(?!static)\w[^\n(;=]*?\b(\w+)\([^;{]*\)\n\{', re.MULTILINE)
 
 

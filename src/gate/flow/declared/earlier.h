@@ -25,7 +25,7 @@ int earlier_add_to_claim(struct request *request);
 /* Likewise, on its result. True: that is dealt with, and the request goes on with *out_step. */
 bool earlier_handle_result(struct request *request, enum step *out_step);
 
-/* earlier_version_1.c */
+/* stored_v1/lookups.c */
 
 /* `subject` is the request as that definition reads it. */
 int version_1_add_lookups(struct request *request, struct declared_write *write,

@@ -3,7 +3,7 @@
 
 #include "base/err.h"
 #include "gate/caller/principal.h"
-#include "gate/key_declaration.h"
+#include "gate/stored_v1/key_declaration.h"
 #include "gate/view/search_terms.h"
 
 #include <endian.h>

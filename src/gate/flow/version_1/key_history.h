@@ -4,7 +4,7 @@
 
 #include "gate/flow/request.h"
 
-/* Adds the terms of gate/key_declaration.h, and store_named.former. 0, FAIL_MEMORY. */
+/* Adds the terms of gate/stored_v1/key_declaration.h, and store_named.former. 0, FAIL_MEMORY. */
 int key_history_add(struct request *request, struct store_claim *claim);
 
 #endif

@@ -12,7 +12,7 @@
 #include "config/version.h"
 #include "gate/caller/names.h"
 #include "gate/peers_status.h"
-#include "gate/server/former_accounts.h"
+#include "gate/server/stored_v1/former_accounts.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

@@ -7,8 +7,8 @@
  */
 #include "gate/server/changes/load.h"
 
-#include "gate/key_declaration.h"
 #include "gate/server/documents.h"
+#include "gate/stored_v1/key_declaration.h"
 
 #define DOCUMENT "served-keys"
 

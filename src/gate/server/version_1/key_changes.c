@@ -1,20 +1,19 @@
 /*
- * A document lists the declarations that projects have used (gate/key_declaration.h). A start looks
- * at the newest writes that hold a key under each, and asks which fields it would key them by.
- * So the stored writes decide, and no two patterns have to be compared.
+ * A document lists the declarations that projects have used (gate/stored_v1/key_declaration.h). A
+ * start looks at the newest writes that hold a key under each, and asks which fields it would key
+ * them by. So the stored writes decide, and no two patterns have to be compared.
  */
 #include "gate/server/version_1/key_changes.h"
 
 #include "base/err.h"
 #include "config/hosts.h"
 #include "core/text.h"
-#include "gate/key_declaration.h"
 #include "gate/server/documents.h"
+#include "gate/server/stored_v1/recorded_keys.h"
+#include "gate/stored_v1/key_declaration.h"
 
 #include <endian.h>
 #include <fnmatch.h>
-
-#define DOCUMENT "key-declarations"
 
 enum {
 	PAGE_MEMORY = 64 * 1024 * 1024,
@@ -22,18 +21,10 @@ enum {
 	HTTPS_PORT = 443,
 };
 
-/* The document is an array of these, oldest first. Numbers are little-endian, and texts are cut. */
-struct entry {
-	uint64_t term, fields;
-	uint64_t host, port; /* a digest of its name; 0 for a tool */
-	uint64_t announced;  /* a digest of the last change that was announced; or 0 */
-	char base_path[80], operation[48], by[48];
-};
-
 static void add_entry(struct buf *entries, struct key_declaration it)
 {
 	const struct rule_unique *unique = key_declaration_rule(&it);
-	struct entry entry = {0};
+	struct declaration_entry entry = {0};
 
 	if (!unique->count)
 		return;
@@ -82,7 +73,8 @@ static void list_entries(const struct settings *settings, struct buf *out)
 
 static bool has_term(const struct buf *entries, const void *term)
 {
-	for (size_t at = 0; at + sizeof(struct entry) <= entries->len; at += sizeof(struct entry)) {
+	for (size_t at = 0; at + sizeof(struct declaration_entry) <= entries->len;
+	     at += sizeof(struct declaration_entry)) {
 		if (memcmp(entries->at + at, term, sizeof(uint64_t)) == 0)
 			return true;
 	}
@@ -91,22 +83,23 @@ static bool has_term(const struct buf *entries, const void *term)
 
 void key_changes_record(struct gate *gate, const struct settings *settings)
 {
-	const size_t room = STORE_DOCUMENT_VALUE_MAX / sizeof(struct entry) * sizeof(struct entry);
+	const size_t room = STORE_DOCUMENT_VALUE_MAX / sizeof(struct declaration_entry) *
+			    sizeof(struct declaration_entry);
 	struct buf own, stored;
 
 	if (settings_is_version_2(settings))
 		return;
 	list_entries(settings, &own);
 	buf_init(&stored, 2 * room);
-	if (own.len && documents_read(gate, DOCUMENT, &stored) == 0) {
+	if (own.len && documents_read(gate, DECLARATIONS_DOCUMENT, &stored) == 0) {
 		size_t known = stored.len;
 
-		for (size_t at = 0; at < own.len; at += sizeof(struct entry)) {
+		for (size_t at = 0; at < own.len; at += sizeof(struct declaration_entry)) {
 			if (!has_term(&stored, own.at + at))
-				buf_append(&stored, own.at + at, sizeof(struct entry));
+				buf_append(&stored, own.at + at, sizeof(struct declaration_entry));
 		}
 		if (stored.len > known)
-			documents_write(gate, DOCUMENT,
+			documents_write(gate, DECLARATIONS_DOCUMENT,
 					str_from_index(buf_str(&stored),
 						       stored.len > room ? stored.len - room : 0));
 	}
@@ -115,7 +108,7 @@ void key_changes_record(struct gate *gate, const struct settings *settings)
 }
 
 /* A --host without a port stands for all of them, but has only 443 at the start. */
-static bool is_at(const struct entry *old, const struct settings_upstream *upstream)
+static bool is_at(const struct declaration_entry *old, const struct settings_upstream *upstream)
 {
 	const struct host host = host_of_url(upstream_first_url(upstream));
 
@@ -124,7 +117,7 @@ static bool is_at(const struct entry *old, const struct settings_upstream *upstr
 		(upstream->is_implicit && host.port == HTTPS_PORT));
 }
 
-static bool reaches(const struct settings *settings, const struct entry *old)
+static bool reaches(const struct settings *settings, const struct declaration_entry *old)
 {
 	for (size_t i = 0; i < settings->upstream_count; i++) {
 		if (is_at(old, &settings->upstreams[i]))
@@ -133,8 +126,9 @@ static bool reaches(const struct settings *settings, const struct entry *old)
 	return !old->host;
 }
 
-static const struct action *find_action(const struct settings *settings, const struct entry *old,
-					struct str method, struct str path)
+static const struct action *find_action(const struct settings *settings,
+					const struct declaration_entry *old, struct str method,
+					struct str path)
 {
 	const struct action *best = NULL;
 
@@ -162,7 +156,7 @@ static const struct action *find_action(const struct settings *settings, const s
 
 /* The operation's name is not stored, so the old glob or a narrower new one stands in for it. */
 static const struct named_pattern *find_pattern(const struct settings *settings,
-						const struct entry *old,
+						const struct declaration_entry *old,
 						struct pattern_subject subject)
 {
 	struct str name = str_from(old->operation);
@@ -191,7 +185,7 @@ static const struct named_pattern *find_pattern(const struct settings *settings,
 }
 
 /* Do the settings name this write, but not by its old fields? Then *out is how they do. */
-static bool is_freed(const struct settings *settings, const struct entry *old,
+static bool is_freed(const struct settings *settings, const struct declaration_entry *old,
 		     const struct store_operation *write, struct arena *mem,
 		     struct key_declaration *out)
 {
@@ -207,8 +201,8 @@ static bool is_freed(const struct settings *settings, const struct entry *old,
 	return (out->pattern || out->action) && key_declaration_fields(out) != le64toh(old->fields);
 }
 
-static void announce(struct gate *gate, const struct settings *settings, struct entry *old,
-		     size_t limit, struct buf *out)
+static void announce(struct gate *gate, const struct settings *settings,
+		     struct declaration_entry *old, size_t limit, struct buf *out)
 {
 	struct arena mem;
 	struct store_command list = {
@@ -246,13 +240,13 @@ void key_changes_announce(struct gate *gate, const struct settings *settings, st
 {
 	size_t before = out->len;
 	struct buf own, stored;
-	struct entry old;
+	struct declaration_entry old;
 
 	if (!settings->named.has_keys)
 		return;
 	list_entries(settings, &own);
 	buf_init(&stored, STORE_DOCUMENT_VALUE_MAX);
-	(void)documents_read(gate, DOCUMENT, &stored);
+	(void)documents_read(gate, DECLARATIONS_DOCUMENT, &stored);
 	for (size_t at = 0; at + sizeof(old) <= stored.len; at += sizeof(old)) {
 		memcpy(&old, stored.at + at, sizeof(old));
 		if (reaches(settings, &old))
@@ -262,51 +256,7 @@ void key_changes_announce(struct gate *gate, const struct settings *settings, st
 		memcpy(stored.at + at, &old, sizeof(old));
 	}
 	if (out->len > before)
-		documents_write(gate, DOCUMENT, buf_str(&stored));
+		documents_write(gate, DECLARATIONS_DOCUMENT, buf_str(&stored));
 	buf_fini(&stored);
 	buf_fini(&own);
-}
-
-int key_changes_list(struct gate *gate, struct arena *mem, struct recorded_key **out_keys,
-		     size_t *out_count)
-{
-	struct entry *entries;
-	struct buf stored;
-	int r;
-
-	buf_init(&stored, STORE_DOCUMENT_VALUE_MAX);
-	r = documents_read(gate, DOCUMENT, &stored);
-	*out_count = stored.len / sizeof(*entries);
-	*out_keys = arena_alloc(mem, (*out_count + 1) * sizeof(**out_keys));
-	entries = arena_alloc(mem, stored.len + 1);
-	if (!entries || !*out_keys)
-		r = FAIL_MEMORY;
-	for (size_t i = 0; r == 0 && i < *out_count; i++) {
-		const struct entry *old =
-			memcpy(&entries[i], stored.at + i * sizeof(*old), sizeof(*old));
-
-		(*out_keys)[i] = (struct recorded_key){(int64_t)le64toh(old->term),
-						       le64toh(old->host),
-						       le64toh(old->port),
-						       str_from(old->base_path),
-						       str_from(old->operation),
-						       str_from(old->by),
-						       strlen(old->by) == sizeof(old->by) - 1};
-	}
-	buf_fini(&stored);
-	return r;
-}
-
-bool recorded_key_is_at(const struct recorded_key *recorded, const struct settings_url *url)
-{
-	const struct host host = host_of_url(url);
-
-	return recorded->host == (uint64_t)hash_to_int(str_from(host.name)) &&
-	       recorded->port == host.port;
-}
-
-bool recorded_key_has_operation(const struct recorded_key *recorded, struct str name)
-{
-	return !name.len || !recorded->operation.len ||
-	       fnmatch(recorded->operation.at, name.at, 0) == 0;
 }

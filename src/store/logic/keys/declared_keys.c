@@ -8,9 +8,9 @@
 
 #include "base/err.h"
 #include "store/logic/keys/content_keys.h"
-#include "store/logic/keys/earlier_keys.h"
 #include "store/logic/keys/freed_keys.h"
 #include "store/logic/pending/reported.h"
+#include "store/logic/stored_v1/earlier_keys.h"
 #include "store/logic/task_access.h"
 
 #include <sys/param.h>

@@ -8,7 +8,7 @@
 
 #include "base/err.h"
 #include "store/logic/keys/declared_keys.h"
-#include "store/logic/keys/earlier_keys.h"
+#include "store/logic/stored_v1/earlier_keys.h"
 
 #include <sys/param.h>
 
@@ -59,13 +59,29 @@ static int add_newer(struct ledger *ledger, struct store_command *command, int64
 	return MIN(r, 0);
 }
 
+/* 0; STORE_REUSED with the write that has definitions.scoped_key under another name; a failure. */
+static int check_scoped_key(struct ledger *ledger, struct store_command *claim)
+{
+	struct store_operation *record;
+	int64_t op = 0;
+	int r = alias_read(ledger, alias_replayed_key(&claim->claim.definitions.scoped_key, &op));
+
+	if (r == 0)
+		r = op ? ledger_read(ledger, op, claim->mem, &record) : STORE_ABSENT;
+	if (r != 0 || str_equal(record->token, claim->operation.token) ||
+	    (operation_is_terminal(record->state) && record->expires_ms <= ledger->now_ms))
+		return r < 0 ? r : 0;
+	claim->record = record;
+	return STORE_REUSED;
+}
+
 int definitions_check(struct ledger *ledger, struct store_command *command)
 {
 	const struct store_definition_check *check = &command->claim.definitions;
 	int r = check->has_origin ? earlier_keys_check_origin(ledger, command) : 0;
 
 	if (r == 0 && check->server && check->has_scoped_key)
-		r = earlier_keys_check_scoped(ledger, command);
+		r = check_scoped_key(ledger, command);
 	return r == 0 ? definitions_find_newer(ledger, command, true) : r;
 }
 

@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "core/text.h"
-#include "store/logic/version_1/evidence.h"
+#include "store/logic/ledger.h"
 #include "json/json.h"
 
 enum { RUN_HOSTS_LISTED = 8 }; /* a run's record leaves out the rest */

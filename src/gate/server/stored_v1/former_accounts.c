@@ -5,10 +5,9 @@
  * A document lists those accounts and how far the store was searched, so each load reads only new
  * operations, and a bounded number of them.
  */
-#include "gate/server/former_accounts.h"
+#include "gate/server/stored_v1/former_accounts.h"
 
 #include "base/err.h"
-#include "config/mcp.h"
 #include "config/named.h"
 #include "gate/server/documents.h"
 
@@ -95,18 +94,6 @@ static int search(struct gate *gate, struct account_survey *survey, size_t *coun
 	return r;
 }
 
-static bool needs_accounts(const struct settings *settings)
-{
-	if (settings_is_version_2(settings)) /* once it is known to have keys of version 1 */
-		return settings->known_keys != NULL;
-	for (size_t i = 0; settings->named.has_keys && i < settings->action_count; i++) {
-		if (settings->actions[i].unique.count &&
-		    settings_names_action(settings, &settings->actions[i]))
-			return settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL;
-	}
-	return false;
-}
-
 int former_accounts_load(struct gate *gate, struct settings *settings)
 {
 	uint64_t now_ms = (uint64_t)env_wall_ms(gate->env);
@@ -115,8 +102,6 @@ int former_accounts_load(struct gate *gate, struct settings *settings)
 	struct buf stored;
 	int r;
 
-	if (!needs_accounts(settings))
-		return 0;
 	survey = arena_zalloc(&settings->mem, sizeof(*survey));
 	if (!survey)
 		return fail(FAIL_MEMORY);
@@ -140,39 +125,4 @@ int former_accounts_load(struct gate *gate, struct settings *settings)
 			"this store is too large to search in one start; start `true` with the "
 			"same options until this notice ends";
 	return r;
-}
-
-/* A wrapped server's calls carry no credential. */
-static bool is_per_credential(const struct settings *settings, const struct action *action)
-{
-	const struct settings_mcp_server *server =
-		action->tool.len ? settings_mcp_server(settings, action->server) : NULL;
-
-	return action->unique.count && !action->unique.is_global && !action->is_inherited &&
-	       !action->inbox.is_declared && !settings_names_action(settings, action) &&
-	       (!action->tool.len || (server && server->is_remote));
-}
-
-void former_accounts_warn(const struct settings *settings, struct buf *out)
-{
-	const struct action *first = NULL;
-	size_t count = 0;
-
-	if (settings->named.former_gap)
-		buf_printf(out,
-			   "a new access token may get past business keys from before `undeclared: "
-			   "record`, because %s\n",
-			   settings->named.former_gap);
-	for (size_t i = 0; i < settings->action_count; i++) {
-		if (is_per_credential(settings, &settings->actions[i]) && count++ == 0)
-			first = &settings->actions[i];
-	}
-	if (first && !settings_is_version_2(settings) &&
-	    settings->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
-		buf_printf(out,
-			   "a new access token would get past the business key of %s%s, which "
-			   "holds per credential; "
-			   "set `accounts: {from: project}` if the file's runs are one caller, or "
-			   "`undeclared: record`\n",
-			   first->name.at, count > 1 ? " (and of other actions)" : "");
 }

@@ -1,5 +1,5 @@
 /* Runs version 1's identification on a version 2 request (see former_caller.h). */
-#include "gate/caller/former_caller.h"
+#include "gate/caller/stored_v1/former_caller.h"
 
 #include "base/err.h"
 #include "gate/caller/caller.h"

@@ -1,5 +1,5 @@
-/* Reads the rows that an earlier file stored for a key (see earlier_keys.h). */
-#include "store/logic/keys/earlier_keys.h"
+/* Reads the rows that version 1 stored for a key (see earlier_keys.h). */
+#include "store/logic/stored_v1/earlier_keys.h"
 
 #include "base/err.h"
 
@@ -46,19 +46,4 @@ int earlier_keys_check_origin(struct ledger *ledger, struct store_command *claim
 		return 0;
 	claim->record = record;
 	return STORE_CREDENTIAL_CHANGED;
-}
-
-int earlier_keys_check_scoped(struct ledger *ledger, struct store_command *claim)
-{
-	struct store_operation *record;
-	int64_t op = 0;
-	int r = alias_read(ledger, alias_replayed_key(&claim->claim.definitions.scoped_key, &op));
-
-	if (r == 0)
-		r = op ? ledger_read(ledger, op, claim->mem, &record) : STORE_ABSENT;
-	if (r != 0 || str_equal(record->token, claim->operation.token) ||
-	    (operation_is_terminal(record->state) && record->expires_ms <= ledger->now_ms))
-		return r < 0 ? r : 0;
-	claim->record = record;
-	return STORE_REUSED;
 }

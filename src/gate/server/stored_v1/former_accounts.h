@@ -7,7 +7,4 @@
 /* Control thread; waits for the store. Sets settings->named.former. 0, or a failure. */
 int former_accounts_load(struct gate *gate, struct settings *settings);
 
-/* Appends a line for each way in which a new credential would get past a run's business keys. */
-void former_accounts_warn(const struct settings *settings, struct buf *out);
-
 #endif

@@ -1,10 +1,10 @@
 /*
  * Recovers the definitions of version 1's live keys, which that version did not store.
  *
- * A run recorded its address and `by` (key_changes.h). Any other write has only its summary, with
+ * A run recorded its address and `by` (recorded_keys.h). Any other write has only its summary, with
  * the values of its key and of the fields that they came from. The rest is taken from the action
  * that gets the write now, and each request also tries what may have been edited since (see
- * earlier_version_1.c). A key that cannot be found either way counts as freed.
+ * gate/flow/stored_v1/lookups.c). A key that cannot be found either way counts as freed.
  */
 #include "gate/server/changes/load.h"
 
@@ -18,8 +18,8 @@
 #include "core/rules/tool_call.h"
 #include "core/text.h"
 #include "gate/caller/account.h"
-#include "gate/key_declaration.h"
-#include "gate/server/version_1/key_changes.h"
+#include "gate/server/stored_v1/recorded_keys.h"
+#include "gate/stored_v1/key_declaration.h"
 #include "gate/view/summary.h"
 
 #include <inttypes.h>
@@ -621,8 +621,8 @@ void load_survey_version_1(struct load *load)
 		survey.last.surveyed_ms = survey.last.credential_until_ms = 0;
 	if (load->has_accepted) /* also what the old file wrote while that was stored */
 		survey.last.accepted_ms = INT64_MAX;
-	load->failure = key_changes_list(load->gate, &load->mem, &survey.declarations,
-					 &survey.declaration_count);
+	load->failure = recorded_keys_list(load->gate, &load->mem, &survey.declarations,
+					   &survey.declaration_count);
 	page.from_ms = survey.last.surveyed_ms;
 	pages = load_visit_keys(load, &page, visit, &survey);
 	load->keys->credential_until_ms =

@@ -1,5 +1,5 @@
 /* Digests the declaration of a business key (see key_declaration.h). */
-#include "gate/key_declaration.h"
+#include "gate/stored_v1/key_declaration.h"
 
 #include "base/hash.h"
 

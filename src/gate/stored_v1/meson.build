@@ -1,0 +1,1 @@
+sources += files('key_declaration.c')
