@@ -263,12 +263,13 @@ int carriers_identify(const struct settings *settings, struct exchange *exchange
 }
 
 /* Stricter than carrier_is_header(): X-Project-Key must not change after an approval. */
-bool carrier_is_renewable(const struct settings *settings, struct str name)
+bool carrier_is_renewable(enum digest_format format, const struct settings *settings,
+			  struct str name)
 {
 	if (is_explicit(settings, name) || str_equal_nocase(name, STR("Cookie")) ||
 	    name_is_among(name, signed_names))
 		return true;
-	if (settings_is_version_2(settings))
+	if (format == DIGESTS_VERSION_2)
 		return str_equal_nocase(name, STR("X-Amz-Security-Token"));
 	return carrier_is_header(settings, name) && !tenant_may_select(settings, name) &&
 	       (name_is_account_secret(name) || name_has_word(name, name_table.auth_words) ||
@@ -308,7 +309,7 @@ struct str carriers_of(const struct settings *settings, const struct settings_up
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
 
-		if (!carrier_is_renewable(settings, field->name) ||
+		if (!carrier_is_renewable(digest_format_of(settings), settings, field->name) ||
 		    own_credential_is_withheld(exchange->loop, settings, field) ||
 		    (upstream && credential_replaces(upstream, field->name)) ||
 		    http_is_hop_by_hop(request->fields, request->field_count, field->name) ||

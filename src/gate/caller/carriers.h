@@ -6,6 +6,7 @@
 
 #include "config/settings.h"
 #include "core/caller.h"
+#include "gate/caller/digest_format.h"
 #include "net/server.h"
 
 /*
@@ -23,7 +24,8 @@ bool carrier_is_account(const struct settings *settings, const struct caller_evi
 			struct str name);
 
 /* May a retry change it, where the account does not depend on it? */
-bool carrier_is_renewable(const struct settings *settings, struct str name);
+bool carrier_is_renewable(enum digest_format format, const struct settings *settings,
+			  struct str name);
 
 /*
  * The header lines that may replace those of a stored request, in exchange->mem; empty without

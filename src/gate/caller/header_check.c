@@ -27,6 +27,7 @@ static const char selector_endings[] =
 	"configkey connectionkey locationkey sitekey regionkey shardkey environmentkey";
 
 struct selection {
+	enum digest_format format;
 	const struct settings *settings;
 	struct header_value *values; /* NULL: only count */
 	size_t count;
@@ -65,7 +66,8 @@ static void select_parts(struct selection *selection, enum header_kind kind, str
 }
 
 /* Is the header part of the account, or a credential that a stable account may change? */
-static bool is_covered(const struct header_request *request, struct str name)
+static bool is_covered(const struct header_request *request, enum digest_format format,
+		       struct str name)
 {
 	const struct settings *settings = request->settings;
 
@@ -78,7 +80,7 @@ static bool is_covered(const struct header_request *request, struct str name)
 	     str_equal_nocase(name, settings->accounts.header.agent)))
 		return true;
 	return str_equal_nocase(name, STR("Counterfoil-Key")) ||
-	       carrier_is_renewable(settings, name) ||
+	       carrier_is_renewable(format, settings, name) ||
 	       (carrier_is_header(settings, name) && !tenant_may_select(settings, name) &&
 		!name_has_ending(name, selector_endings));
 }
@@ -121,7 +123,7 @@ static int select_all(const struct header_request *request, struct arena *mem,
 	for (size_t i = 0; i < request->field_count; i++) {
 		const struct http_field *field = &request->fields[i];
 
-		if (is_covered(request, field->name))
+		if (is_covered(request, selection->format, field->name))
 			continue;
 		if (str_equal_nocase(field->name, STR("Cookie")))
 			select_parts(selection, HEADER_COOKIE, field->value);
@@ -210,8 +212,14 @@ int header_check_add_sender(const struct header_request *request,
 int header_check_make(const struct header_request *request, struct arena *mem,
 		      struct header_check *out_check)
 {
+	return header_check_make_in(digest_format_of(request->settings), request, mem, out_check);
+}
+
+int header_check_make_in(enum digest_format format, const struct header_request *request,
+			 struct arena *mem, struct header_check *out_check)
+{
 	const struct settings *settings = request->settings;
-	struct selection selection = {.settings = settings};
+	struct selection selection = {.format = format, .settings = settings};
 	uint8_t key[HEADER_DIGEST_KEY_SIZE] = {0};
 	struct str digests = STR(""), former = STR("");
 	int r;
@@ -223,7 +231,7 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 		if (!selection.values || select_all(request, mem, &selection) != 0)
 			return FAIL_MEMORY;
 	}
-	if (request->vault && (selection.count || settings_is_version_2(settings)))
+	if (request->vault && (selection.count || format == DIGESTS_VERSION_2))
 		vault_derive(request->vault, HEADER_DIGEST_PURPOSE, key, sizeof(key));
 	r = header_digests_make(selection.values, selection.count, request->flags, key, mem,
 				&digests);
@@ -248,7 +256,7 @@ int header_check_make(const struct header_request *request, struct arena *mem,
 		.is_single_use = request->caller->evidence.is_anonymous ? NULL : is_single_use,
 		.senders_differ = senders_differ,
 	};
-	if (r == 0 && settings_is_version_2(settings))
+	if (r == 0 && format == DIGESTS_VERSION_2)
 		r = header_check_add_sender(request, key, STR(""), mem, out_check);
 	sodium_memzero(key, sizeof(key));
 	return r;

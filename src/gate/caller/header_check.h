@@ -8,6 +8,7 @@
 #include "config/settings.h"
 #include "core/caller.h"
 #include "core/fingerprint/header_digests.h"
+#include "gate/caller/digest_format.h"
 #include "gate/caller/sender.h"
 #include "gate/problem.h"
 #include "http/http.h"
@@ -34,6 +35,8 @@ struct header_request {
 /* 0 and *out_check, whose digests live in `mem`; FAIL_MEMORY. */
 int header_check_make(const struct header_request *request, struct arena *mem,
 		      struct header_check *out_check);
+int header_check_make_in(enum digest_format format, const struct header_request *request,
+			 struct arena *mem, struct header_check *out_check);
 
 /* Adds the sections of version 2 to `check`, which may be zeroed. 0, FAIL_MEMORY. */
 int header_check_add_sender(const struct header_request *request,

@@ -228,9 +228,10 @@ static uint64_t user_of_cookies(const struct settings *settings, struct str cook
 }
 
 /* A secret that selects a tenant cannot be in the key, which must survive its renewal. */
-int64_t principal_request_user(const struct settings *settings, const struct http_request *http)
+int64_t principal_request_user(enum digest_format format, const struct settings *settings,
+			       const struct http_request *http)
 {
-	uint64_t sum = tenant_digests_of(settings, http).secret;
+	uint64_t sum = tenant_digests_in(format, settings, http).secret;
 
 	for (size_t i = 0; i < http->field_count; i++) {
 		const struct http_field *field = &http->fields[i];
@@ -250,5 +251,5 @@ int64_t principal_exchange_user(const struct settings *settings, const struct ex
 	if (settings->accounts.from == SETTINGS_ACCOUNTS_JWT &&
 	    !adoption_is_remote(exchange->adoption))
 		return 0;
-	return principal_request_user(settings, &exchange->request);
+	return principal_request_user(digest_format_of(settings), settings, &exchange->request);
 }

@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "config/settings.h"
+#include "gate/caller/digest_format.h"
 #include "http/http.h"
 
 /*
@@ -25,7 +26,8 @@ uint64_t principal_signer(struct str credential);
 uint64_t principal_user(struct str credential);
 
 /* The same for all of its credentials and cookies, as named_caller.user. */
-int64_t principal_request_user(const struct settings *settings, const struct http_request *http);
+int64_t principal_request_user(enum digest_format format, const struct settings *settings,
+			       const struct http_request *http);
 
 /* The same, but 0 if Authorization is a verified JWT, because its subjects share an account. */
 struct exchange;

@@ -156,7 +156,7 @@ static bool is_ignored(const struct settings *settings, struct str text)
 		header_role_as_stored(settings, name) == HEADER_IGNORED);
 }
 
-struct tenant_digests tenant_digests_of(const struct settings *settings,
+struct tenant_digests tenant_digests_in(enum digest_format format, const struct settings *settings,
 					const struct http_request *request)
 {
 	uint64_t sum = 0, secrets = 0, declared = 0, ignored = 0;
@@ -168,7 +168,7 @@ struct tenant_digests tenant_digests_of(const struct settings *settings,
 		if (!field->value.len || !tenant_may_select(settings, field->name) ||
 		    names_caller(settings, field->name))
 			continue;
-		if (settings_is_version_2(settings) &&
+		if (format == DIGESTS_VERSION_2 &&
 		    !name_is_listed(field->name, &settings->accounts.tenant_headers))
 			continue;
 		digest = digest_of(field->name, field->value,
@@ -186,13 +186,26 @@ struct tenant_digests tenant_digests_of(const struct settings *settings,
 	return (struct tenant_digests){sum, secrets, sum - declared, ignored};
 }
 
-void tenant_identify(const struct settings *settings, const struct settings_upstream *upstream,
-		     const struct http_request *request, struct caller *caller)
+void tenant_identify_in(enum digest_format format, const struct settings *settings,
+			const struct settings_upstream *upstream,
+			const struct http_request *request, struct caller *caller)
 {
-	struct tenant_digests digests = tenant_digests_of(settings, request);
+	struct tenant_digests digests = tenant_digests_in(format, settings, request);
 
 	if (upstream->preserve_host)
 		digests.plain += digest_of(without_port(request->host), STR(""), 0);
 	caller->tenant = (int64_t)((digests.plain + digests.secret) >> 1 | 1);
 	caller->evidence.tenant = digests.plain;
+}
+
+struct tenant_digests tenant_digests_of(const struct settings *settings,
+					const struct http_request *request)
+{
+	return tenant_digests_in(digest_format_of(settings), settings, request);
+}
+
+void tenant_identify(const struct settings *settings, const struct settings_upstream *upstream,
+		     const struct http_request *request, struct caller *caller)
+{
+	tenant_identify_in(digest_format_of(settings), settings, upstream, request, caller);
 }

@@ -7,6 +7,7 @@
 
 #include "config/settings.h"
 #include "core/caller.h"
+#include "gate/caller/digest_format.h"
 #include "http/http.h"
 
 /* Is it a well-known tenant header, or listed in accounts.tenant_headers? */
@@ -34,5 +35,12 @@ struct tenant_digests {
 
 struct tenant_digests tenant_digests_of(const struct settings *settings,
 					const struct http_request *request);
+
+/* These two in a given format. */
+struct tenant_digests tenant_digests_in(enum digest_format format, const struct settings *settings,
+					const struct http_request *request);
+void tenant_identify_in(enum digest_format format, const struct settings *settings,
+			const struct settings_upstream *upstream,
+			const struct http_request *request, struct caller *caller);
 
 #endif

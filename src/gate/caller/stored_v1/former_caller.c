@@ -18,7 +18,6 @@ struct former_caller *former_caller_of(const struct settings *settings,
 	if (!fields || !former)
 		return NULL;
 	*former = (struct former_caller){*settings, *head};
-	former->settings.version = 1;
 	former->settings.accounts.from = SETTINGS_ACCOUNTS_CREDENTIAL;
 	former->head.fields = fields;
 	former->head.field_count = 0;
@@ -75,5 +74,5 @@ int former_caller_headers(const struct former_caller *former, struct header_requ
 	subject.settings = settings;
 	subject.fields = former->head.fields;
 	subject.field_count = former->head.field_count;
-	return header_check_make(&subject, mem, out);
+	return header_check_make_in(DIGESTS_VERSION_1, &subject, mem, out);
 }

@@ -6,7 +6,7 @@
 #include "net/server.h"
 
 struct former_caller {
-	struct settings settings;   /* a shallow copy, with version 1 and accounts of credentials */
+	struct settings settings;   /* a shallow copy, with accounts of credentials */
 	struct http_request head;   /* without the gateway's API key */
 	struct caller caller;	    /* its account is that of its credential */
 	struct former_caller *next; /* the same under other credential_headers; or NULL */

@@ -105,20 +105,21 @@ static int add_other_accounts(struct request *request, struct former_caller *for
 	return 0;
 }
 
-static struct tenant_digests tenant_under(const struct request *request, uint32_t version,
+static struct tenant_digests tenant_under(const struct request *request, enum digest_format format,
 					  struct text_list headers)
 {
 	struct settings settings = *request->policy.settings;
 
-	settings.version = version;
 	settings.accounts.tenant_headers = headers;
-	return tenant_digests_of(&settings, &request->former->head);
+	return tenant_digests_in(format, &settings, &request->former->head);
 }
 
 /* What the headers add to the request's own tenant digest. */
 static uint64_t own_tenant(const struct request *request)
 {
-	return tenant_under(request, 2, request->policy.settings->accounts.tenant_headers).plain;
+	return tenant_under(request, DIGESTS_VERSION_2,
+			    request->policy.settings->accounts.tenant_headers)
+		.plain;
 }
 
 /* Lookups */
@@ -355,12 +356,12 @@ int version_1_add_lookups(struct request *request, struct declared_write *write,
 	it.accounts[3] = former->caller.evidence.legacy_account;
 	it.account_count = old->format == KEY_FORMAT_PLAIN ? 4 : 3;
 	while ((old->format == KEY_FORMAT_NAMED || !tenants.index) && next_list(&tenants)) {
-		it.tenant = tenant_under(request, 1, tenants.list);
+		it.tenant = tenant_under(request, DIGESTS_VERSION_1, tenants.list);
 		find(&it);
 		it.is_edit = true;
 		it.is_unconfirmed = request->policy.transport != NULL; /* it stored no headers */
 	}
-	it.tenant = tenant_under(request, 1, tenants.present);
+	it.tenant = tenant_under(request, DIGESTS_VERSION_1, tenants.present);
 	it.account_count = 2;
 	it.is_unconfirmed = true;
 	try_ignore_case(&it);
@@ -391,8 +392,9 @@ bool earlier_has_tenant_of(struct request *request, const struct store_operation
 	if (!write->tenant || !difference)
 		return true;
 	while (lists.former && (flags & HEADERS_RECORDED || !lists.index) && next_list(&lists)) {
-		const struct tenant_digests tenant =
-			tenant_under(request, flags & HEADERS_SECTIONS ? 2 : 1, lists.list);
+		const struct tenant_digests tenant = tenant_under(
+			request, flags & HEADERS_SECTIONS ? DIGESTS_VERSION_2 : DIGESTS_VERSION_1,
+			lists.list);
 		uint64_t sum = tenant.plain + (request->policy.transport ? 0 : tenant.secret);
 
 		if (difference - (sum - own_tenant(request)) + 3 <= 6)
@@ -425,7 +427,7 @@ static bool may_name_other_user(const struct former_caller *former,
 {
 	const struct caller_evidence *evidence = &former->caller.evidence;
 
-	return principal_request_user(&former->settings, &former->head) &&
+	return principal_request_user(DIGESTS_VERSION_1, &former->settings, &former->head) &&
 	       (evidence->is_password ||
 		write->origin.principal != origin_principal(&write->origin, &evidence->principal));
 }
@@ -449,7 +451,7 @@ static enum sender_relation relate_attached(const struct request *request,
 	if (!is_in_account(request, write) && !may_be_one_user(request, write))
 		return SENDER_OTHER_ACCOUNT;
 	if (!request->policy.transport) {
-		user = principal_request_user(&former->settings, &former->head);
+		user = principal_request_user(DIGESTS_VERSION_1, &former->settings, &former->head);
 		credential = (int64_t)former->caller.evidence.signer;
 	}
 	if (user && user != lookup->first.user)
@@ -582,8 +584,8 @@ int version_1_origin(struct request *request, struct hash *out)
 		    request, evidence->is_in_query ? evidence->query : request->input.parts.query,
 		    out) < 0)
 		return FAIL_MEMORY;
-	tenant_identify(&former->settings, policy_upstream(&request->policy), &former->head,
-			&former->caller);
+	tenant_identify_in(DIGESTS_VERSION_1, &former->settings, policy_upstream(&request->policy),
+			   &former->head, &former->caller);
 	hasher_init(&hasher);
 	hasher_add(&hasher, out, HASH_SIZE);
 	hasher_add(&hasher, &(uint64_t){htobe64(evidence->tenant)}, sizeof(uint64_t));
