@@ -75,7 +75,7 @@ const struct command command_config_upgrade = {
 	.text = "Keeps the comments, variables and business keys of FILE, and does not change it.\n"
 		"Lists on stderr what changes, and the writes that need a business key.\n"
 		"The variables that FILE uses must be set. Exits 1 if the result needs a\n"
-		"correction, and 2 if FILE is invalid.\n",
+		"correction, and 2 if FILE has an error that must be corrected first.\n",
 	.operands_min = 1,
 	.operands_max = 1,
 	.run = run,

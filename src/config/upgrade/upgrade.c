@@ -1,14 +1,14 @@
 /*
  * Converts a configuration file to version 2 (see upgrade.h).
  *
- * The loaded settings say what the file means, and its YAML tree says where to edit. The result is
- * loaded and its keys are compared with the old ones, so it never splits a business key unnoticed.
+ * The file is never loaded as version 1. A first pass edits its YAML tree into a draft, which is
+ * loaded as version 2. A second pass adds what depends on the draft's routes and profiles. The
+ * result is loaded too, so it never splits a business key unnoticed.
  */
 #include "config/upgrade/upgrade.h"
 
 #include "base/err.h"
 #include "base/text_file.h"
-#include "config/access.h"
 #include "config/settings/table.h"
 #include "config/upgrade/yaml_edit.h"
 #include "config/version.h"
@@ -17,7 +17,7 @@
 
 struct conversion {
 	struct config_upgrade *out;
-	struct settings *old;
+	struct settings *draft; /* NULL in the first pass */
 	struct node *root;
 	struct yaml_editor editor;
 	struct arena mem;
@@ -26,23 +26,43 @@ struct conversion {
 static int convert(struct conversion *it, struct str text, struct settings_report *report);
 static int verify(const struct conversion *it, struct settings_report *report);
 
+static int load_result(const struct conversion *it, struct settings **out,
+		       struct settings_report *report)
+{
+	return settings_parse_offline(buf_str(&it->out->text), it->out->name,
+				      it->out->may_read_profiles, out, report);
+}
+
+static bool has_text(const struct node *map, const char *path, const char *text)
+{
+	const struct node *node = node_at(map, path);
+
+	return node && str_equal(node->text, str_from(text));
+}
+
 int config_upgrade(struct str text, struct config_upgrade *upgrade, struct settings_report *report)
 {
 	struct conversion it = {.out = upgrade};
-	int r = settings_parse_offline(text, upgrade->name, upgrade->may_read_profiles, &it.old,
-				       report);
+	struct str plain = text_file_without_bom(text);
+	int r;
 
-	if (r != 0)
-		return r;
 	arena_init(&it.mem, SETTINGS_MEMORY_MAX);
-	if (settings_is_version_2(it.old)) {
+	r = yaml_read(plain, upgrade->name, &it.mem, report, &it.root);
+	if (r == 0 && it.root->kind != NODE_MAP)
+		report_add(report, it.root->place, "write one `name: value` setting per line",
+			   "the file is not a mapping");
+	if (r == 0 && report->count) {
+		r = SETTINGS_WRONG;
+	} else if (r == 0 && node_at(it.root, "version") && !has_text(it.root, "version", "1")) {
 		r = buf_append_str(&upgrade->text, text);
-	} else {
-		r = convert(&it, text_file_without_bom(text), report);
+		r = r == 0 ? load_result(&it, &it.draft, report) : r;
+	} else if (r == 0) {
+		r = convert(&it, plain, report);
+		r = r == 0 ? convert(&it, plain, report) : r;
 		r = r == 0 ? verify(&it, report) : r;
 	}
 	arena_fini(&it.mem);
-	settings_free(it.old);
+	settings_free(it.draft);
 	return r;
 }
 
@@ -61,12 +81,29 @@ static void set(struct conversion *it, const char *name, const char *value)
 		buf_printf(&it->out->text, "%s\n", entry);
 }
 
+/* Of the mapping under `name`; or NULL. */
+static const struct node *first_key(const struct node *parent, const char *name)
+{
+	const struct node *map = node_at(parent, name);
+
+	return map && map->kind == NODE_MAP ? map->first : NULL;
+}
+
 static void declare_same_user(struct conversion *it, const char *section)
 {
-	const struct node *map = node_at(it->root, section);
-
-	for (const struct node *key = map ? map->first : NULL; key; key = key->next)
+	for (const struct node *key = first_key(it->root, section); key; key = key->next)
 		yaml_edit_prepend(&it->editor, key->value, "same_user: true");
+}
+
+static bool has_project_accounts(const struct conversion *it)
+{
+	return has_text(it->root, "accounts.from", "project");
+}
+
+static bool has_credential_accounts(const struct conversion *it)
+{
+	return !node_at(it->root, "accounts.from") ||
+	       has_text(it->root, "accounts.from", "credential") || has_project_accounts(it);
 }
 
 /* The source of accounts stays, because stored idempotency keys belong to them. */
@@ -79,7 +116,7 @@ static void convert_accounts(struct conversion *it)
 		set(it, "accounts", "{from: credential}");
 	else if (!from)
 		yaml_edit_prepend(&it->editor, accounts, "from: credential");
-	if (it->old->accounts.is_project) {
+	if (has_project_accounts(it)) {
 		yaml_edit_replace(&it->editor, from, "credential");
 		declare_same_user(it, "upstreams");
 		declare_same_user(it, "mcp_servers");
@@ -89,7 +126,7 @@ static void convert_accounts(struct conversion *it)
 		buf_printf(changes, "A retry with another credential for the upstream gets 403. If "
 				    "tokens are renewed, set same_user: true on the upstream.\n");
 	}
-	if (it->old->accounts.from == SETTINGS_ACCOUNTS_CREDENTIAL)
+	if (has_credential_accounts(it))
 		buf_printf(changes,
 			   "Runs and MCP servers without an API key are one account. A "
 			   "listener keeps its accounts through accounts.from: "
@@ -99,39 +136,38 @@ static void convert_accounts(struct conversion *it)
 			    "yours in accounts.tenant_headers and accounts.credential_headers.\n");
 }
 
-static void convert_credentials(struct conversion *it)
+static bool has_stored_credential(const struct node *owner)
 {
-	for (size_t i = 0; i < it->old->upstream_count + it->old->mcp.server_count; i++) {
-		const struct node *key = credential_owner(it->old, it->root, i);
+	for (const struct node *key = first_key(owner, "env"); key; key = key->next) {
+		if (node_at(key->value, "secret"))
+			return true;
+	}
+	return node_at(owner, "credential") || node_at(owner, "client_certificate");
+}
 
-		if (!key || it->old->upstreams[i].accounts.is_given)
+static void convert_credentials(struct conversion *it, const char *section, const char *note)
+{
+	for (const struct node *key = first_key(it->root, section); key; key = key->next) {
+		if (!has_stored_credential(key->value) || node_at(key->value, "accounts"))
 			continue;
 		yaml_edit_prepend(&it->editor, key->value, "accounts: all");
 		buf_printf(&it->out->changes,
 			   "%s: `accounts: all` keeps its stored credential open to every account. "
 			   "Replace it with those that need it.%s\n",
-			   key->text.at,
-			   i < it->old->upstream_count
-				   ? " The hosts of other upstreams no longer lead to it."
-				   : "");
+			   key->text.at, note);
 	}
 }
 
 static void convert_defaults(struct conversion *it)
 {
-	const struct settings *old = it->old;
 	struct buf *changes = &it->out->changes;
 
-	if (old->undeclared == SETTINGS_UNDECLARED_PROTECT) {
-		set(it, "undeclared", "record");
-		buf_printf(changes, "undeclared: protect becomes record. A write that matches no "
-				    "action is sent every time, even with an idempotency key. "
-				    "Declare it, or set undeclared: deny.\n");
+	if (!node_at(it->root, "undeclared") || has_text(it->root, "undeclared", "protect")) {
+		set(it, "undeclared", "keyed");
+		buf_printf(changes, "undeclared: protect becomes keyed. A write that matches no "
+				    "action is protected by its idempotency key, and without one "
+				    "is sent every time. Declare it, or set undeclared: deny.\n");
 	}
-	if (old->undeclared != SETTINGS_UNDECLARED_DENY)
-		buf_printf(changes,
-			   "Recommended: set `undeclared: keyed`. Every write with an idempotency "
-			   "key is then protected, and the stored keys still replay.\n");
 	if (!node_at(it->root, "client_mode"))
 		buf_printf(changes, "client_mode defaults to transparent: a duplicate waits for "
 				    "the first result, and an unsent write never gets 202. Set "
@@ -141,27 +177,26 @@ static void convert_defaults(struct conversion *it)
 		   "as --only, --guard and --exact are errors, and each command needs --config.\n"
 		   "No request or tool is a read because of its name. List yours in `reads` or a "
 		   "server's `read`.\n");
-	for (size_t i = 0; i < old->upstream_count; i++) {
-		const struct settings_upstream *upstream = &old->upstreams[i];
-		const char *name = upstream->name.at;
+	for (const struct node *key = first_key(it->root, "upstreams"); key; key = key->next) {
+		const char *name = key->text.at;
 
-		if (upstream->profile.len)
+		if (node_at(key->value, "profile"))
 			buf_printf(&it->out->questions,
 				   "upstreams.%s: which of the profile's writes must happen once? "
 				   "Without an idempotency key, one that you give no `unique` is "
 				   "undeclared.\n",
 				   name);
-		else if (!node_at(node_at(node_at(it->root, "upstreams"), name), "hosts"))
+		else if (!node_at(key->value, "hosts"))
 			buf_printf(changes,
 				   "upstreams.%s: runs and the proxy listener intercept the host "
 				   "of its url. To prevent that, set hosts: [].\n",
 				   name);
 	}
-	for (size_t i = 0; i < old->mcp.server_count; i++)
+	for (const struct node *key = first_key(it->root, "mcp_servers"); key; key = key->next)
 		buf_printf(&it->out->questions,
 			   "mcp_servers.%s: which tools must run once? Each needs an action with "
 			   "`tool` and `unique`.\n",
-			   old->mcp.servers[i].name.at);
+			   key->text.at);
 }
 
 /* Version 1 leaves out the route parameters that are not in `by`. */
@@ -201,14 +236,15 @@ static void convert_path(struct conversion *it, const struct action *action,
 }
 
 /* An account that is only a credential ends when its token is renewed, so it makes a poor scope. */
-static void convert_scope(struct conversion *it, const struct action *action,
-			  const struct node *unique)
+static void convert_scope(struct conversion *it, const struct node *action)
 {
+	const struct node *unique = node_at(action->value, "unique");
 	const struct node *scope = node_at(unique, "scope");
 
-	if (action->unique.is_global || (scope && !it->old->accounts.is_project))
+	if (!node_at(unique, "by") || node_at(action->value, "inbox") ||
+	    (scope && (!has_project_accounts(it) || has_text(unique, "scope", "global"))))
 		return;
-	if (it->old->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL) {
+	if (!has_credential_accounts(it)) {
 		yaml_edit_add_after(&it->editor, unique->last, "scope: account");
 		return;
 	}
@@ -218,7 +254,7 @@ static void convert_scope(struct conversion *it, const struct action *action,
 		&it->out->changes,
 		"%s: new business keys apply across accounts, so another credential cannot send "
 		"the write again. If callers have IDs of their own, set unique.scope: account.\n",
-		action->name.at);
+		action->text.at);
 }
 
 static void convert_action(struct conversion *it, const struct action *action,
@@ -245,10 +281,8 @@ static void convert_action(struct conversion *it, const struct action *action,
 		   "different request. List the fields that a retry may change in may_differ. "
 		   "A key from version 1 keeps its old answers until it expires.\n",
 		   action->name.at);
-	if (unique && unique->last) {
+	if (unique && unique->last && !node_at(unique, "without"))
 		convert_path(it, action, unique->last);
-		convert_scope(it, action, unique);
-	}
 }
 
 /* `section` is as in the table of settings, whose depth bounds the recursion. */
@@ -277,42 +311,60 @@ static void remove_retired(struct conversion *it, struct node *map, const char *
 	}
 }
 
-static int convert(struct conversion *it, struct str text, struct settings_report *report)
+static void edit(struct conversion *it)
 {
-	int r = yaml_read(text, it->out->name, &it->mem, report, &it->root);
-
-	if (r != 0)
-		return r;
-	yaml_editor_init(&it->editor, text, &it->mem);
 	set(it, "version", "2");
 	convert_defaults(it);
 	convert_accounts(it);
-	convert_credentials(it);
-	for (size_t i = 0; i < it->old->action_count; i++) {
-		const struct action *action = &it->old->actions[i];
-		const struct node *key = node_key(node_at(it->root, "actions"), action->name);
+	convert_credentials(it, "upstreams", " The hosts of other upstreams no longer lead to it.");
+	convert_credentials(it, "mcp_servers", "");
+	for (const struct node *key = first_key(it->root, "actions"); key; key = key->next) {
+		const struct action *action =
+			it->draft ? settings_action(it->draft, key->text) : NULL;
 
-		if (key)
+		if (action)
 			convert_action(it, action, key->value);
+		convert_scope(it, key);
 	}
 	remove_retired(it, it->root, "", "");
-	r = yaml_editor_write(&it->editor, &it->out->text);
+}
+
+/* One pass. The first loads the draft, and reports its errors at their places in `text`. */
+static int convert(struct conversion *it, struct str text, struct settings_report *report)
+{
+	struct config_upgrade *out = it->out;
+	int r = it->draft ? yaml_read(text, out->name, &it->mem, report, &it->root) : 0;
+
+	if (r != 0)
+		return r;
+	buf_clear(&out->text);
+	buf_clear(&out->changes);
+	buf_clear(&out->questions);
+	yaml_editor_init(&it->editor, text, &it->mem);
+	edit(it);
+	r = yaml_editor_write(&it->editor, &out->text);
+	if (r == 0 && !it->draft)
+		r = load_result(it, &it->draft, report);
+	for (struct settings_error *error = report->errors; error < report->errors + report->count;
+	     error++) {
+		if (error->line && strcmp(error->source, out->name) == 0)
+			yaml_editor_find_origin(&it->editor, buf_str(&out->text), &error->line,
+						&error->column);
+	}
 	yaml_editor_fini(&it->editor);
-	return it->out->changes.is_spoiled || it->out->questions.is_spoiled ? fail(FAIL_MEMORY) : r;
+	return out->changes.is_spoiled || out->questions.is_spoiled ? fail(FAIL_MEMORY) : r;
 }
 
 static int verify(const struct conversion *it, struct settings_report *report)
 {
 	struct settings *result = NULL;
-	int r = settings_parse_offline(buf_str(&it->out->text), it->out->name,
-				       it->out->may_read_profiles, &result, report);
+	int r = load_result(it, &result, report);
 
 	for (size_t i = 0; result && i < result->action_count; i++) {
-		const struct action *action = &result->actions[i],
-				    *old = settings_action(it->old, action->name);
+		const struct action *action = &result->actions[i];
 
-		if (old && action->contract == CONTRACT_BUSINESS_KEY &&
-		    action->unique.without != omitted_parameters(old))
+		if (action->contract == CONTRACT_BUSINESS_KEY && action->unique.count &&
+		    action->unique.without != omitted_parameters(action))
 			report_add(report, (struct place){.source = RESULT_NAME},
 				   "give it its own unique.without, with the route parameters that "
 				   "are not in `by`",

@@ -17,7 +17,7 @@ struct config_upgrade {
 
 /*
  *   0                   done; without changes if it had version 2 already
- *   SETTINGS_WRONG      `text` is invalid: see the report
+ *   SETTINGS_WRONG      `text` has something that version 2 rejects: see the report
  *   UPGRADE_UNFINISHED  the result needs the corrections in the report
  *   FAIL_MEMORY
  */

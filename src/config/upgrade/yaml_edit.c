@@ -8,6 +8,7 @@
 #include "base/err.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 struct edit {
 	size_t from, to, order;
@@ -120,6 +121,8 @@ void yaml_edit_prepend(struct yaml_editor *editor, struct node *map, const char 
 	const struct node *first = map->first;
 	size_t at = start_of(editor, first ? first : map);
 
+	if (map->kind != NODE_MAP && !yaml_is_null(map)) /* the result keeps that error */
+		return;
 	map->count++;
 	if (!first) {
 		add_edit(editor, skip_back(editor->text, at, " "), end_of(editor, map),
@@ -207,4 +210,40 @@ int yaml_editor_write(struct yaml_editor *editor, struct buf *out)
 	return out->is_spoiled || editor->edits.is_spoiled || editor->lines.is_spoiled
 		       ? fail(FAIL_MEMORY)
 		       : 0;
+}
+
+static size_t origin_of(const struct yaml_editor *editor, size_t offset)
+{
+	const struct edit *edits = (void *)editor->edits.at;
+	size_t count = editor->edits.len / sizeof(*edits), at = 0;
+
+	for (size_t i = 0; i < count && at + offset >= edits[i].from; i++) {
+		size_t added = is_repeated(edits, i) ? 0 : edits[i].text.len;
+
+		offset -= MAX(edits[i].from, at) - at;
+		at = MAX(edits[i].from, at);
+		if (offset < added)
+			return at;
+		offset -= added;
+		at = MAX(edits[i].to, at);
+	}
+	return MIN(at + offset, editor->text.len);
+}
+
+void yaml_editor_find_origin(const struct yaml_editor *editor, struct str result, size_t *line,
+			     size_t *column)
+{
+	struct yaml_editor edited;
+	size_t origin;
+
+	yaml_editor_init(&edited, result, editor->mem);
+	origin = origin_of(editor, offset_of(&edited, *line, *column));
+	yaml_editor_fini(&edited);
+	*line = *column = 1;
+	for (size_t at = 0; at < origin; at += MAX(break_at(editor->text, at), 1)) {
+		bool is_break = break_at(editor->text, at);
+
+		*line += is_break;
+		*column = is_break ? 1 : *column + ((editor->text.at[at] & 0xc0) != 0x80);
+	}
 }

@@ -28,4 +28,8 @@ void yaml_edit_replace(struct yaml_editor *editor, const struct node *node, cons
 /* Appends the edited text. 0, FAIL_MEMORY. */
 int yaml_editor_write(struct yaml_editor *editor, struct buf *out);
 
+/* After that, turns a place in `result` into the place that it came from. */
+void yaml_editor_find_origin(const struct yaml_editor *editor, struct str result, size_t *line,
+			     size_t *column);
+
 #endif

@@ -12,7 +12,7 @@ from harness.run import Shell
 DIFF = '''\
  # Zürich's billing.
 +version: 2
-+undeclared: record
++undeclared: keyed
  accounts: {from: key}
 -repeat_window: 1h
  mcp:
@@ -60,7 +60,7 @@ def test_only_the_necessary_text_changes(shell):
     ran = upgrade(shell, OLD)
     assert (ran.returncode, ran.stdout) == (0, NEW), ran.stderr
     assert re.findall(r'(\w+): what identifies', ran.stderr) == ['mail', 'fax']
-    for change in 'protect becomes record', 'repeat_window is removed', 'may_differ', 'same_user', 'client_mode':
+    for change in 'protect becomes keyed', 'repeat_window is removed', 'may_differ', 'same_user', 'client_mode':
         assert change in ran.stderr
     assert upgrade(shell, NEW).stdout == NEW
 
@@ -85,8 +85,12 @@ def test_what_cannot_be_converted_is_reported(shell):
     # Shows that an invalid file prints nothing, and that a result with another key is no success.
     ran = upgrade(shell, UPSTREAM + 'undeclard: deny')
     assert (ran.returncode, ran.stdout) == (2, '') and 'old.yaml:2:1' in ran.stderr
-    ran = upgrade(shell, UPSTREAM + 'undeclared: record\nactions: {a: {route: POST /a, unique: {by: [/b/*/id]}}}')
-    assert ran.returncode == 1 and "batch's own ID" in ran.stderr
+    ran = upgrade(shell, UPSTREAM + 'repeat_window: 1h\nactions: {a: {route: POST /a, repeatable: no, unique: {\n'
+                                    '  by: [/b/*/id]}}}')
+    assert (ran.returncode, ran.stdout) == (2, '') and re.search("old.yaml:4:7: .*batch's own ID", ran.stderr)
+    for text in 'accounts: 5', 'accounts: [a]', 'actions: [a]', 'version: 3':
+        ran = upgrade(shell, UPSTREAM + text)
+        assert (ran.returncode, ran.stdout) == (2, '') and 'old.yaml:2:' in ran.stderr, ran
     (shell.home / 'api.yaml').write_text('actions: {a: {route: "POST /{b}/{c}", unique: {by: [c]}}}')
     ran = upgrade(shell, UPSTREAM.replace('{url', '{profile: api.yaml, url'))
     assert ran.returncode == 1 and 'the key of a would change' in ran.stderr

@@ -53,6 +53,9 @@ def test_examples_are_checked_and_converted_alike(release_0_7_0, tmp_path, relea
         if (release, name) == ('0.7.0', 'callers') and verb != 'upgrade':
             # Since 0.9.0, its money field without `unit` gets a warning.
             assert new[0] == old[0] == 0 and 'warning' in new[1].lower()
+        elif verb == 'upgrade' and 'undeclared: record' not in released_example(release, f'{name}.yaml'):
+            # The conversion now keeps idempotency keys protected.
+            assert new == (old[0], old[1].replace('undeclared: record', 'undeclared: keyed')), name
         else:
             assert new == old, name
 
