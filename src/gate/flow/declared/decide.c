@@ -360,7 +360,8 @@ static int find_match(struct request *request, struct declared_match *out, bool 
 		    (!is_by_key && !rank_of(match.hit)) ||
 		    (lookup->kind == LOOKUP_REPLAYED_KEY && !match.hit->is_declared &&
 		     !match.hit->holds_key) ||
-		    (lookup->kind == LOOKUP_IDEMPOTENCY_KEY && !is_of_action(request, write)))
+		    (lookup->kind == LOOKUP_IDEMPOTENCY_KEY && !is_of_action(request, write) &&
+		     !earlier_is_version_1_retry(request, write)))
 			continue;
 		match.is_keyed_retry =
 			is_live_content_write(match.hit) && has_client_key(claim, write);

@@ -373,13 +373,23 @@ static bool has_destination_of(const struct request *request, const struct store
 	if (!str_equal(write->method, request->input.method))
 		return false;
 	/* A host that no file lists is named by its URL, so another name is no rename. */
-	if (!request->policy.action && !request->policy.transport &&
+	if (!request->policy.transport &&
+	    (!request->policy.action || !has_sections(write->header_digests)) &&
 	    (own->is_implicit || str_contains(write->upstream, STR("://"))))
 		return str_equal(str_after(upstream_plain_name(write->upstream), STR("://")),
 				 own->url.authority);
+	/* Version 1 named an unlisted server by a digest. Its caller's digests identify it. */
+	if (request->policy.transport && !named && !has_sections(write->header_digests))
+		return true;
 	if (settings_fit(settings, true, write->upstream) == PROJECT_FOREIGN)
 		return named == own && !own->realm.len;
 	return named == own || !named;
+}
+
+bool earlier_is_version_1_retry(struct request *request, const struct store_operation *write)
+{
+	return !has_sections(write->header_digests) && has_destination_of(request, write) &&
+	       recognise_has_content_of(request, write);
 }
 
 /* A retry takes over the digests that its write got under another file. False: there are none. */

@@ -25,6 +25,9 @@ int earlier_add_to_claim(struct request *request);
 /* Likewise, on its result. True: that is dealt with, and the request goes on with *out_step. */
 bool earlier_handle_result(struct request *request, enum step *out_step);
 
+/* Is it that version 1 write's request, whatever its upstream or server was called then? */
+bool earlier_is_version_1_retry(struct request *request, const struct store_operation *write);
+
 /* stored_v1/lookups.c */
 
 /* `subject` is the request as that definition reads it. */

@@ -378,6 +378,17 @@ int version_1_add_lookups(struct request *request, struct declared_write *write,
 
 /* Callers */
 
+/* A host that no file listed counted in the tenant digest, as under preserve_host. */
+static uint64_t host_tenant(const struct request *request)
+{
+	static const struct settings_upstream preserving = {.preserve_host = true};
+	struct caller caller;
+
+	tenant_identify_in(DIGESTS_VERSION_1, request->policy.settings, &preserving,
+			   &(struct http_request){.host = request->input.sender.host}, &caller);
+	return caller.evidence.tenant;
+}
+
 /*
  * A tenant digest is a sum over headers, halved and made odd, so a difference is exact only to
  * within 3. A match under another list needs the header digests to show that no tenant differs.
@@ -396,8 +407,9 @@ bool earlier_has_tenant_of(struct request *request, const struct store_operation
 			request, flags & HEADERS_SECTIONS ? DIGESTS_VERSION_2 : DIGESTS_VERSION_1,
 			lists.list);
 		uint64_t sum = tenant.plain + (request->policy.transport ? 0 : tenant.secret);
+		uint64_t rest = difference - (sum - own_tenant(request)) + 3;
 
-		if (difference - (sum - own_tenant(request)) + 3 <= 6)
+		if (rest <= 6 || (!(flags & HEADERS_SECTIONS) && rest - host_tenant(request) <= 6))
 			return true;
 	}
 	return false;
