@@ -21,6 +21,7 @@ struct known_keys {
 	int64_t revision;	     /* of the store's index */
 	bool has_version_1;	     /* among the earlier definitions */
 	int64_t credential_until_ms; /* accounts of credentials may have idempotency keys */
+	struct hold *holds;	     /* see gate/stored_v1/holds.h; or NULL */
 	struct action_keys actions[];
 };
 

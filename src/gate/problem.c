@@ -183,6 +183,11 @@ static const struct problem_kind kinds[PROBLEM_COUNT] = {
 				  "The gateway was restored from a backup. This request was not "
 				  "sent, but an earlier attempt may have executed. An operator "
 				  "resumes writes with counterfoil restore --acknowledge."},
+	[PROBLEM_UPGRADE_HOLD] = {"upgrade-hold", 503, "Write is held after the move to version 2",
+				  ADVICE_SAME_KEY, 30,
+				  "This request may repeat a write from version 1 that no key "
+				  "identifies. It was not sent, but that write may have executed. "
+				  "The detail names the command that ends the hold."},
 	[PROBLEM_BACKUP_FAILED] =
 		{"backup-failed", 409, "The backup cannot continue", ADVICE_STOP, 0,
 		 "The gateway has no snapshot for this backup. Run counterfoil backup again."},

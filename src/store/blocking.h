@@ -80,7 +80,7 @@ enum job_poll { POLL_SKIPPED, POLL_ANSWERED, POLL_FAILED };
 enum { STALLED_AFTER_POLLS = 3, OVERDUE_AFTER_MS = 2000 };
 
 /*
- * It is a queued write or a running job of version 2 that no gateway took when it was due. Lists
+ * It is a queued write, or a running job of version 2, that no gateway took when it was due. Lists
  * with filter_blocking include these, since only a gateway can tell a backlog from a dead end.
  */
 bool record_is_overdue(const struct store_operation *record, int64_t now_ms);

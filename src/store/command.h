@@ -221,6 +221,7 @@ struct store_claim {
 	bool is_version_2;     /* so repeat detection does not apply */
 	bool may_be_forbidden; /* it is in a task, and not merely observed */
 	bool acknowledges;     /* its client gets a 2xx at once if the write has to wait */
+	bool is_held;	       /* with must_not_send: a new write is not queued either */
 	bool must_not_send;    /* STORE_PAUSED if its caller would send a new write now */
 	bool needs_key;	  /* it may retry or correct its key's operation, but not take a free key */
 	bool may_pick_up; /* a queued operation with this fingerprint becomes running */

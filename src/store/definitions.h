@@ -79,13 +79,21 @@ struct store_definition_check {
 	size_t newer_count;
 };
 
+/* What version 1 would still recognise a retry by, if the write has no business key. */
+enum remembered_by { REMEMBERED_NOT, REMEMBERED_BY_CLIENT_KEY, REMEMBERED_BY_CONTENT };
+
 struct live_key {
 	struct store_operation *write; /* with its summary, unless it is of version 2 */
 	struct hash identity;
-	int64_t until_ms; /* 0: it has no key, and only a task remembers it */
+	int64_t until_ms; /* 0: it is of version 1, and has no business key */
 	bool is_named;
 	int64_t *terms; /* only of version 1 */
 	size_t term_count;
+
+	/* Without a business key. */
+	int64_t op; /* as `last` of its page */
+	bool is_in_task;
+	enum remembered_by remembered_by;
 };
 
 /* With STORE_LIST, in place of its filters. Submit it again while page.has_more is set. */

@@ -182,6 +182,8 @@ static const char *obstacle_of(struct gate *gate, const struct store_operation *
 				 "with another idempotency key may have replaced it";
 	if (!upstream)
 		return "no loaded file declares its upstream or MCP server";
+	if (!operation->is_version_2)
+		return NULL;
 	if (background_is_dormant(gate) && operation->state == STATE_QUEUED)
 		return DORMANT;
 	return transport_reaches(gate, settings, (size_t)(upstream - settings->upstreams))

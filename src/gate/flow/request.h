@@ -116,6 +116,7 @@ struct request {
 	struct pause_ticket *ticket; /* from the first claim on */
 	int64_t admit_until_ms;	     /* monotonic; 0: it has not met a pause */
 	bool is_paused;		     /* this step refused it */
+	const char *hold_detail;     /* why it may start no write; or NULL */
 	bool left_while_waiting;     /* its client, during the wait for an earlier attempt */
 
 	/* step_42_repeat */

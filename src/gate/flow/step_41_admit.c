@@ -8,6 +8,8 @@
 #include "gate/flow/request.h"
 
 #include "base/err.h"
+#include "gate/flow/declared/declared.h"
+#include "gate/stored_v1/holds.h"
 #include "gate/upstream/pauses.h"
 
 #include <sys/param.h>
@@ -17,6 +19,23 @@ enum { POLL_MS = 20 };
 bool request_has_left(const struct request *request)
 {
 	return request->is_gone || (request->face->has_left && request->face->has_left(request));
+}
+
+static const char *check_holds(struct request *request)
+{
+	const struct request_input *input = &request->input;
+	const struct held_request held = {
+		&request->policy,
+		request->declared ? request->declared->claim.token : request->token,
+		{.method = input->method,
+		 .path = input->parts.path,
+		 .query = input->parts.query,
+		 .has_query = input->parts.has_query,
+		 .content_type = request_header(request, STR("Content-Type")),
+		 .content_encoding = request_header(request, STR("Content-Encoding")),
+		 .body = input->body.len ? input->body : STR("")}};
+
+	return holds_check(request->worker->gate, &held, request->mem);
 }
 
 int step_admit_add_to_claim(struct request *request)
@@ -42,27 +61,30 @@ int step_admit_add_to_claim(struct request *request)
 	if (request->command.claim.declared)
 		request->command.claim.declared->has_left =
 			request->left_while_waiting || request->is_gone;
+	if (holds_exist(request->policy.settings))
+		request->hold_detail = check_holds(request);
+	request->command.claim.is_held = request->hold_detail != NULL;
 	request->command.claim.must_not_send =
-		request->left_while_waiting ||
+		request->left_while_waiting || request->hold_detail ||
 		(pause_applies(ticket) &&
 		 !(request->policy.action && request->policy.action->is_outbox));
 	return 0;
 }
 
-static enum step not_sent(struct request *request, const char *detail)
+static enum step not_sent(struct request *request, enum problem problem, const char *detail)
 {
 	request->is_paused = true;
 	request->command.operation.answer = (struct store_answer){0}; /* of an earlier attempt */
 	request->result.has_operation = false;
 	request->result.state = 0;
 	request->result.outcome = OUTCOME_NOT_SENT;
-	return request_problem(request, PROBLEM_NOT_SENT, detail);
+	return request_problem(request, problem, detail);
 }
 
 static enum step refuse(struct request *request, int64_t retry_ms)
 {
 	request->ticket->pause->counters[PAUSE_REFUSED]++;
-	not_sent(request,
+	not_sent(request, PROBLEM_NOT_SENT,
 		 "New writes are paused, because the upstream stopped giving definite answers. "
 		 "This request was not sent. Retry it; the pause ends by itself.");
 	if (retry_ms > 0)
@@ -86,8 +108,10 @@ static enum step admit(struct request *request, bool is_gone)
 
 enum step step_admit_start(struct request *request)
 {
+	if (request->hold_detail)
+		return not_sent(request, PROBLEM_UPGRADE_HOLD, request->hold_detail);
 	if (request->left_while_waiting)
-		return not_sent(request,
+		return not_sent(request, PROBLEM_NOT_SENT,
 				"This retry was not sent, because its client stopped waiting for "
 				"an earlier attempt. That does not stop a later retry.");
 	if (!request->admit_until_ms)

@@ -10,6 +10,7 @@
 #include "gate/http/face.h"
 #include "gate/http/pass.h"
 #include "gate/http/status.h"
+#include "gate/http/stored_v1/pass_hold.h"
 #include "gate/interception.h"
 #include "gate/operations.h"
 #include "gate/policy.h"
@@ -38,7 +39,7 @@ void declared_route(struct worker *worker, struct exchange *exchange, const stru
 		pass_begin(worker, exchange, action, access);
 	else if (is_protected(&policy, exchange))
 		http_face_begin(worker, exchange, action);
-	else
+	else if (!holds_exist(settings) || !pass_hold(worker, exchange, &policy, route))
 		pass_write(worker, exchange, &policy);
 }
 

@@ -16,6 +16,7 @@ sources += files(
   'request_line.c',
   'rpc_replay.c',
   'status.c',
+  'stored_v1/pass_hold.c',
   'trace.c',
   'version_1/guessing_face.c',
   'version_1/intercepted_claim.c',

@@ -146,6 +146,34 @@ static uint64_t record_host(struct buf *uses, const struct settings *settings, s
 	return digest;
 }
 
+int realms_read_uses(struct gate *gate, struct buf *out)
+{
+	return documents_read(gate, DOCUMENT, out);
+}
+
+enum realm_match realms_match(const struct buf *uses, struct str stored,
+			      const struct settings_url *url)
+{
+	const uint64_t name = htole64(digest_of(upstream_plain_name(stored)) + NAME_OF_UPSTREAM);
+	struct str project = str_after(stored, STR("@"));
+	enum realm_match match = REALM_UNRECORDED;
+	char id[2 * sizeof(uint64_t) + 1];
+	struct use use;
+
+	for (size_t at = 0; at + sizeof(use) <= uses->len; at += sizeof(use)) {
+		memcpy(&use, uses->at + at, sizeof(use));
+		if (use.name != name)
+			continue;
+		snprintf(id, sizeof(id), "%" PRIx64, le64toh(use.project));
+		if (!str_equal(str_cut(project, str_find(project, '.')), str_from(id)))
+			continue;
+		if (use.server == htole64(digest_of(url->text)))
+			return REALM_SAME_SERVER;
+		match = REALM_OTHER_SERVER;
+	}
+	return match;
+}
+
 static uint64_t recorded_name(const struct settings *settings, const struct action *action)
 {
 	return action->profile_digest.len

@@ -11,4 +11,13 @@ int realms_assign(struct gate *gate, struct settings *settings, int64_t project,
 /* Likewise. Writes a notice to the empty `out` when a URL first has separate keys. */
 void realms_announce(struct gate *gate, const struct settings *settings, char *out, size_t size);
 
+/* The record of the names that projects have used. Likewise; appends it. 0, or a failure. */
+int realms_read_uses(struct gate *gate, struct buf *out);
+
+enum realm_match { REALM_UNRECORDED, REALM_SAME_SERVER, REALM_OTHER_SERVER };
+
+/* Did the upstream that an operation stored, such as NAME@PROJECT, have this URL? */
+enum realm_match realms_match(const struct buf *uses, struct str stored,
+			      const struct settings_url *url);
+
 #endif

@@ -1,1 +1,1 @@
-sources += files('key_declaration.c')
+sources += files('holds.c', 'key_declaration.c')

@@ -7,6 +7,7 @@
 #include "mcp/protocol/similar.h"
 #include "mcp/session/intercepted.h"
 #include "mcp/session/named.h"
+#include "mcp/session/stored_v1/call_hold.h"
 
 enum { TOOLS_MAX = 16384, PAGES_MAX = 256, LIST_TIMEOUT_MS = 10000 };
 
@@ -50,7 +51,8 @@ bool mcp_tool_is_protected(const struct mcp_call *call, struct str name, unsigne
 	/* A call that may not pass is refused in the flow. */
 	return !is_unprotected || !settings_admits_server(settings, server_name) ||
 	       mcp_tools_check_caller(call) || mcp_call_names_other_task(call) ||
-	       caller_permit(&call->caller, STR(""), &unused) != PROBLEM_NONE;
+	       caller_permit(&call->caller, STR(""), &unused) != PROBLEM_NONE ||
+	       mcp_call_is_held(call, name);
 }
 
 static struct tool *find_tool(const struct mcp_catalog *catalog, struct str name)

@@ -20,5 +20,6 @@ sources += files(
   'run.c',
   'server.c',
   'session.c',
+  'stored_v1/call_hold.c',
   'summary.c',
   'version_1/tool_name.c')

@@ -2,6 +2,8 @@
 #include "core/path_mask.h"
 #include "core/rules/mask.h"
 #include "core/token.h"
+#include "gate/headers.h"
+#include "gate/stored_v1/holds.h"
 #include "gate/upstream/transport.h"
 #include "mcp/session/record.h"
 #include "mcp/tools/tools.h"
@@ -117,6 +119,27 @@ static bool on_overflow(struct forward *forward, struct str piece)
 	return true;
 }
 
+/* False: it may be sent. */
+static bool refuse_if_held(struct mcp_call *call, struct str key)
+{
+	const struct mcp_request *request = call->own;
+	const struct http_request *head = &request->head;
+	const struct held_request held = {&request->policy,
+					  key,
+					  {.method = head->method,
+					   .path = head->parts.path,
+					   .query = head->parts.query,
+					   .has_query = head->parts.has_query,
+					   .content_type = headers_value(head, STR("Content-Type")),
+					   .body = request->body.len ? request->body : STR("")}};
+	const char *detail =
+		holds_check(call->session->hub->worker->gate, &held, &call->request_mem);
+
+	if (detail)
+		mcp_tools_refuse(call, PROBLEM_UPGRADE_HOLD, detail);
+	return detail != NULL;
+}
+
 void mcp_read_begin(struct mcp_call *call)
 {
 	struct reader *reader = arena_zalloc(&call->request_mem, sizeof(*reader));
@@ -135,6 +158,9 @@ void mcp_read_begin(struct mcp_call *call)
 		mcp_tools_refuse(call, PROBLEM_OVERLOADED, MEMORY_EXHAUSTED);
 		return;
 	}
+	if (request->is_passed && holds_exist(request->policy.settings) &&
+	    refuse_if_held(call, key))
+		return;
 	reader->call = call;
 	reader->generation = mcp_generation(call->session);
 	generation_hold(reader->generation);

@@ -12,6 +12,7 @@
 #include "mcp/session/intercepted.h"
 #include "mcp/session/kind.h"
 #include "mcp/session/named.h"
+#include "mcp/session/stored_v1/call_hold.h"
 #include "mcp/tools/tools.h"
 #include "mcp/write/stored_v1/identity.h"
 
@@ -294,6 +295,9 @@ static void read_wrapped(struct mcp_call *call, struct request_input *input)
 				 "The gateway runs with undeclared: deny. Its operator can declare "
 				 "an action for this tool, or list a read tool under `read:` in "
 				 "mcp_servers.");
+	else if (!action && !(settings->protects_keyed && mcp_write_is_identified(call)) &&
+		 (refusal = mcp_call_hold(call, call->tool, request->mem)))
+		mcp_write_refuse(request, PROBLEM_UPGRADE_HOLD, refusal);
 }
 
 /* Like a direct call, it waits for as long as its client does, unless an action may queue it. */

@@ -365,7 +365,7 @@ static void describe_refusal(struct buf *out, struct mcp_call *call,
 	mcp_write_lock_holder(out, problem);
 	if (result->outcome == OUTCOME_NOT_SENT)
 		write_last_error(out, call);
-	if (problem->problem == PROBLEM_RESTORE_HOLD)
+	if (problem->problem == PROBLEM_RESTORE_HOLD || problem->problem == PROBLEM_UPGRADE_HOLD)
 		buf_printf(out,
 			   "\nDo not run that command yourself; tell the user. If you sent this "
 			   "call before, it may already have run, so do not retry it.");

@@ -121,7 +121,8 @@ bool record_is_overdue(const struct store_operation *record, int64_t now_ms)
 	if (record_awaits_retry(record))
 		return record->is_version_2 && record->was_uncertain &&
 		       record->expires_ms <= now_ms;
-	return record->is_version_2 && record->state != STATE_UNKNOWN && record->due_ms &&
+	return (record->is_version_2 || record->state == STATE_QUEUED) &&
+	       record->state != STATE_UNKNOWN && record->due_ms &&
 	       record->due_ms <= now_ms - OVERDUE_AFTER_MS;
 }
 

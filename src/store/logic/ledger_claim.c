@@ -380,7 +380,8 @@ static int claim_new(struct ledger *ledger, struct store_command *command, int64
 		r = ledger_judge(ledger, command, &plan);
 	if (r != 0)
 		return r;
-	if (command->claim.must_not_send && !plan.asks && !plan.must_wait)
+	if (command->claim.is_held ||
+	    (command->claim.must_not_send && !plan.asks && !plan.must_wait))
 		return STORE_PAUSED;
 	record = command->record = arena_alloc(command->mem, sizeof(*record));
 	if (!record)

@@ -45,6 +45,7 @@ sources += files(
   'rules.c',
   'sharing.c',
   'stored_v1/earlier_keys.c',
+  'stored_v1/remembered.c',
   'task_access.c',
   'version_1/entry.c',
   'version_1/former_keys.c',

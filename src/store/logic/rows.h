@@ -138,7 +138,7 @@ enum scan_kind {
 	SCAN_TERM,	       /* key of the operations that have the term `of` */
 	SCAN_KEY_TERM,	       /* the same, where each hit will be read */
 	SCAN_TERMS,	       /* by key; a hit's value is one of the operation's terms */
-	/* By key. A hit's value is odd if it has a version 1 key or task. It is also about its
+	/* By key. A hit's value is odd if version 1 may have protected it. It is also about its
 	 * expiry if its account is a credential's digest, and otherwise below 2. */
 	SCAN_VERSION_1,
 	SCAN_ABANDONED, /* queued operations by key; a hit's value is its expiry by RULE_EXPIRES, or

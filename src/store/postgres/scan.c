@@ -30,7 +30,9 @@ static const struct {
 		{"SELECT op, CASE WHEN length(account) <> 64 THEN 0 WHEN state < 5 THEN $2 ELSE"
 		 " expires_ms END / 2 * 2 + CASE WHEN origin_flags & 64 <> 0 OR (SELECT flags & "
 		 "1025"
-		 " FROM counterfoil.rule WHERE op = o.op) = 1 THEN 1 ELSE 0 END FROM "
+		 " FROM counterfoil.rule WHERE op = o.op) = 1"
+		 " OR header_digests < decode('10', 'hex') AND origin_flags >> 32 <> 2"
+		 " THEN 1 ELSE 0 END FROM "
 		 "counterfoil.operation o"
 		 " WHERE op BETWEEN $1 AND $2 ORDER BY op LIMIT $3",
 		 NOT_WORK},

@@ -18,7 +18,7 @@ PATTERNS = {
         'run/test_store_faults.py::*',
         '*backup*',
         'mcp/test_processes.py::test_server_never_runs_without_protection',
-        'upgrade/test_[!m]*', 'upgrade/test_m[!o]*',  # all but test_move_to_version_2.py
+        'upgrade/test_[!ms]*', 'upgrade/test_m[!o]*', 'upgrade/test_s[!t]*',  # not the move, or the stored writes
     ],
     'searches the SQLite files for plaintext': [
         'durability/test_sealed.py::test_nothing_is_in_clear_*',

@@ -214,7 +214,7 @@ bool has_other_fingerprint(const struct submission *write, const struct submissi
 	return false;
 }
 
-static bool may_have_expired(int64_t since)
+bool may_have_expired(int64_t since)
 {
 	return (contract.has_jumped && world.crashed) ||
 	       moment() - since >= (int64_t)(contract.key_ms - ROUNDING_MS) * MS;
@@ -254,16 +254,6 @@ bool has_live_key(int flags)
 	return false;
 }
 
-bool may_rely_on_task(void)
-{
-	for_each_submission (each) {
-		if (each->task && is_version_1(each) &&
-		    (!has_business_key(each) || each->freed.is_sent || may_have_expired(0)))
-			return true;
-	}
-	return false;
-}
-
 bool has_earlier_write(const struct submission *request)
 {
 	for_each_submission (each) {
@@ -280,7 +270,8 @@ bool is_turned_away(const struct submission *request)
 	       has_problem(request, "other-caller") || has_problem(request, "key-reused") ||
 	       has_problem(request, "request-differs") || has_problem(request, "lock-held") ||
 	       has_problem(request, "budget-exceeded") || is_paused(request) ||
-	       is_repeat_refusal(request) || is_cap_refusal(request);
+	       is_repeat_refusal(request) || is_cap_refusal(request) ||
+	       has_problem(request, "upgrade-hold");
 }
 
 /* After a part of a key was removed, the key can have a completed write and an open one. */
@@ -439,6 +430,7 @@ void contract_check_arrival(struct submission *request)
 		pass_key_on(request);
 		return;
 	}
+	moved_check_arrival(request);
 	if (may_be_only_recorded(request))
 		return;
 	if (lacks_key(request) || reuses_key(request, CERTAINLY) || is_turned_away(request))
@@ -686,6 +678,10 @@ void contract_check_response(struct submission *request)
 		pass_key_on(request);
 	if (is_version_1(request))
 		return;
+	if (has_problem(request, "upgrade-hold")) {
+		moved_check_hold(request);
+		return;
+	}
 	if (may_be_only_recorded(request)) {
 		check_recorded(request);
 		return;

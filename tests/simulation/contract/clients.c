@@ -198,6 +198,8 @@ static bool follow_remedy(struct sender *sender)
 		restore_account();
 	else if (request->some_file & VERSION_1)
 		file_edit(VERSION_1);
+	else if (has_problem(request, "upgrade-hold"))
+		return moved_follow_remedy(request);
 	else if (has_problem(request, "other-caller"))
 		return add_to_file(request, HAS_SAME_USER);
 	else if (has_problem(request, "request-differs"))

@@ -557,8 +557,8 @@ bool has_problem(const struct submission *request, const char *problem);
 bool names(const struct submission *request, const char *word);
 /* Does a key certainly live that was made under a version 2 file with all of these flags? */
 bool has_live_key(int flags);
-/* Can a version 1 task remember a write that no business key protects? */
-bool may_rely_on_task(void);
+/* Can a business key that was taken at that time have expired? */
+bool may_have_expired(int64_t since);
 /* Was its key's write certainly executed before it was sent? */
 bool has_earlier_write(const struct submission *request);
 void contract_check_credential(const struct submission *write, struct str message);
@@ -566,5 +566,16 @@ void contract_check_anonymous(struct str message);
 void contract_check_arrival(struct submission *request);
 void contract_check_reader(const struct submission *request);
 void contract_check_response(struct submission *request);
+
+/* moved.c */
+
+/* Can version 1 remember a write by its task or its content alone? */
+bool moved_may_be_refused(void);
+/* Is such a write the cause that the last refusal of a file names? */
+bool moved_justifies_refusal(void);
+void moved_check_arrival(const struct submission *request);
+void moved_check_hold(const struct submission *request);
+/* Runs the command that an `upgrade-hold` names. False: the held write has executed. */
+bool moved_follow_remedy(const struct submission *request);
 
 #endif

@@ -480,7 +480,7 @@ static void note_accepted(void)
 /* A version 1 request that overlapped the reload can have been stored after it. */
 bool file_accept_unchanged(void)
 {
-	if (!may_rely_on_task() || !str_contains(gateway_refusal(), STR(" task")))
+	if (!moved_justifies_refusal())
 		return false;
 	note_accepted();
 	return true;
@@ -517,11 +517,11 @@ static bool edit(int flag, bool accepts_risk)
 	int next = (contract.file ^ flag) & ~VERSION_1;
 	int removed = contract.file & flag & (LINE_IN_KEY | TENANT_IN_KEY);
 	bool is_risky = removed || flag == MOVED_UNDECLARED, is_loaded = true;
-	bool forgets_task = may_rely_on_task();
+	bool forgets_write = moved_may_be_refused();
 
 	if (is_skipped(flag))
 		return true;
-	if (world.is_gateway_down && !is_risky && !forgets_task)
+	if (world.is_gateway_down && !is_risky && !forgets_write)
 		settings_use(file_text(next));
 	else if (gateway_is_ready())
 		is_loaded = gateway_reload(file_text(next));
@@ -530,10 +530,10 @@ static bool edit(int flag, bool accepts_risk)
 	trace("operator", "changes the file from %d to %d: %s", contract.file, next,
 	      is_loaded ? "loaded" : "refused");
 	count(is_loaded ? "file: is changed" : "file: is refused");
-	forgets_task = forgets_task && !is_loaded && str_contains(gateway_refusal(), STR(" task"));
-	if (is_loaded ? is_risky && has_live_key(removed) : !is_risky && !forgets_task)
+	forgets_write = !is_loaded && moved_justifies_refusal();
+	if (is_loaded ? is_risky && has_live_key(removed) : !is_risky && !forgets_write)
 		violate(silent, text_of("flag %d. %s", flag, gateway_refusal().at));
-	else if (!is_loaded && (is_risky ? removed && accepts_risk : forgets_task))
+	else if (!is_loaded && (is_risky ? removed && accepts_risk : forgets_write))
 		is_loaded = accept_risk();
 	if (is_loaded)
 		note_loaded(next, removed);

@@ -420,6 +420,16 @@ static bool has_only_plain_actions(const struct script *script, const struct end
 	return true;
 }
 
+/* The first write has no key, and mostly an unknown outcome when the file moves to version 2. */
+static void lose_keyless_write(uint64_t *state, struct script *script)
+{
+	int *attempt = script->lines[2].option;
+
+	script->lines[1].option[KEYLESS] = 1;
+	attempt[random_below(state, 2) ? LOSE_RESPONSE : FAIL_AFTER] = random_below(state, 4) > 0;
+	attempt[NEW_KEY] = 0;
+}
+
 /* Leaves a script's writes to `undeclared: keyed`. Edits declare their route, or remove it again.
  */
 static void leave_undeclared(uint64_t state, struct script *script)
@@ -452,6 +462,8 @@ static void leave_undeclared(uint64_t state, struct script *script)
 			option[BACKOFF] += FIRST_RESEND_MS;
 		}
 	}
+	if (script->lines->option[FILE_FLAGS] & VERSION_1 && !may_hang && random_below(&state, 2))
+		lose_keyless_write(&state, script);
 }
 
 void contract_generate(uint64_t seed, struct script *out)

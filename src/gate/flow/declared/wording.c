@@ -152,7 +152,8 @@ static bool ends_by_itself(const struct request *request, const struct problem_f
 	if (problem->problem == PROBLEM_OPERATION_QUEUED)
 		return !record_is_stalled(&request->command.operation);
 	return problem->problem == PROBLEM_POSSIBLE_REPEAT || advice == ADVICE_WAIT ||
-	       (advice == ADVICE_SAME_KEY && problem->problem != PROBLEM_RESTORE_HOLD);
+	       (advice == ADVICE_SAME_KEY && problem->problem != PROBLEM_RESTORE_HOLD &&
+		problem->problem != PROBLEM_UPGRADE_HOLD);
 }
 
 static int seconds_until(const struct request *request, int64_t end_ms)

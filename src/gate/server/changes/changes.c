@@ -88,6 +88,23 @@ static bool describe_action(struct settings *settings, const struct action *acti
 	return own->server.at && out->present_server.at;
 }
 
+static int64_t reach_of(const struct settings *settings)
+{
+	uint64_t sum = 1 + settings->protects_keyed;
+
+	for (size_t i = 0; i < settings->upstream_count + settings->mcp.server_count; i++) {
+		const struct settings_upstream *upstream = &settings->upstreams[i];
+		struct hasher hasher = hasher_of(upstream->name);
+
+		hasher_add_part(&hasher, upstream->url.text);
+		hasher_add_number(&hasher, upstream->credential.secret.len > 0);
+		for (size_t n = 0; n < upstream->hosts.count; n++)
+			hasher_add_part(&hasher, upstream->hosts.texts[n]);
+		sum += upstream->is_implicit ? 0 : (uint64_t)hasher_end_number(&hasher);
+	}
+	return (int64_t)sum;
+}
+
 static int describe_file(struct load *load, const char *file)
 {
 	struct settings *settings = load->settings;
@@ -114,6 +131,7 @@ static int describe_file(struct load *load, const char *file)
 			keys->own.id = 0;
 	}
 	load->shape = (int64_t)shape;
+	load->reach = reach_of(settings);
 	return load->keys ? 0 : fail(FAIL_MEMORY);
 }
 
@@ -198,7 +216,9 @@ static int store_if_accepted(struct load *load, char *why, size_t why_size)
 	ssize_t len = -1;
 	int fd, r;
 
-	snprintf(code, sizeof(code), "%016" PRIx64, (uint64_t)load->shape + load->risks);
+	snprintf(code, sizeof(code), "%016" PRIx64,
+		 (uint64_t)load->shape + load->risks +
+			 (load->risks & RISKS_OF_UPSTREAM ? (uint64_t)load->reach : 0));
 	snprintf(path, sizeof(path), "%s/" CHANGES_ACCEPTED_PREFIX "%s",
 		 gate_settings(load->gate)->data.at, code);
 	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);

@@ -14,6 +14,9 @@ enum risk {
 	RISK_TASK = 32,
 	RISK_ACCOUNT = 64,
 	RISK_DEFAULT = 128,
+	RISK_CLIENT_KEY = 256,
+	RISK_CONTENT = 512,
+	RISKS_OF_UPSTREAM = RISK_CLIENT_KEY | RISK_CONTENT, /* accepted for each upstream */
 };
 
 enum { RISKS_COUNTED = 100000 };
@@ -26,6 +29,7 @@ struct load {
 	int64_t now_ms;
 	int64_t project, flags; /* as in a definition_entry */
 	int64_t shape;		/* a digest of the definitions of all actions */
+	int64_t reach;		/* a digest of its upstreams, its servers and `undeclared` */
 	int failure;		/* the first; check it after each stage */
 
 	struct store_kept stored;

@@ -113,7 +113,16 @@ static void explain(struct load *load, const struct store_operation *write, enum
 			    "restore the MCP server's name");
 	} else if (risk == RISK_TASK) {
 		cause = "has no business key, so only a version 1 task remembers it";
-		load->remedy = STR("Keep version 1 until those tasks expire");
+		load->remedy = STR("Wait until those tasks expire");
+	} else if (risk == RISK_CLIENT_KEY) {
+		cause = "has an idempotency key from version 1, which this file would not find";
+		load->remedy =
+			detail.len ? detail : STR("Set `undeclared: keyed`, or declare its action");
+		detail = STR("");
+	} else if (risk == RISK_CONTENT) {
+		cause = "was matched by its content in version 1, so no key finds it: ";
+		load->remedy = STR(
+			"Wait until version 1 would have forgotten them, by default a day at most");
 	} else if (risk == RISK_ACCOUNT) {
 		cause = "has keys under credentials that its clients may no longer send";
 		load->remedy = STR("Store the upstream's credential after those keys expire");

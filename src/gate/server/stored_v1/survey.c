@@ -19,6 +19,7 @@
 #include "core/text.h"
 #include "gate/caller/account.h"
 #include "gate/server/stored_v1/recorded_keys.h"
+#include "gate/server/stored_v1/unkeyed.h"
 #include "gate/stored_v1/key_declaration.h"
 #include "gate/view/summary.h"
 
@@ -42,8 +43,10 @@ struct survey_state {
 	const struct recorded_key *recorded; /* the declaration of the visited write; or NULL */
 	struct definition_entry last;	     /* this project's last survey */
 	unsigned risks;
-	size_t named_count;	/* keys in accounts that have a name */
-	int source;		/* accounts.from of the last one that was read */
+	size_t named_count; /* keys in accounts that have a name */
+	int source;	    /* accounts.from of the last one that was read */
+	struct unkeyed unkeyed;
+	int64_t upstreams;	/* of RISKS_OF_UPSTREAM; see upstream_flag() */
 	int64_t newest_risk_ms; /* which is after now if the clock was set back */
 };
 
@@ -478,12 +481,13 @@ static struct str recover(const struct survey_state *survey, struct recovery *it
 }
 
 /* Only the request's credential leads to such an account, and a client needs none any more. */
-static bool loses_account(const struct load *load, struct recovery *it)
+static bool loses_account(const struct load *load, struct recovery *it,
+			  const struct settings_upstream *upstream)
 {
 	const struct store_operation *write = it->key->write;
 	struct hash unused;
 
-	return load->settings->upstreams[it->action->upstream].credential.secret.len &&
+	return upstream->credential.secret.len &&
 	       load->settings->accounts.from != SETTINGS_ACCOUNTS_CREDENTIAL &&
 	       upstream_plain_name(write->upstream).len == write->upstream.len &&
 	       former_account_read(write->account, &unused) &&
@@ -542,17 +546,63 @@ static bool was_recovered(const struct load *load, int64_t server)
 	return false;
 }
 
+/* *out_remedy is set if an action or `undeclared: keyed` is not enough. */
+static bool finds_client_key(struct survey_state *survey, struct recovery *it,
+			     const struct settings_upstream *upstream, struct str *out_remedy)
+{
+	const struct store_operation *write = it->key->write;
+	bool is_scoped = write->action.len && str_starts_with(write->token, write->action) &&
+			 str_starts_with(str_from_index(write->token, write->action.len), STR(":"));
+
+	if (is_scoped && !(it->action && it->action->is_token_scoped &&
+			   str_equal(it->action->name, write->action)))
+		*out_remedy = STR("Restore that action's name and its `token`");
+	else if (has_other_source(survey, it) ||
+		 (upstream && loses_account(survey->load, it, upstream)))
+		*out_remedy = STR("Restore accounts.from and the upstream's `credential`");
+	return !out_remedy->len && (it->now || survey->load->settings->protects_keyed);
+}
+
+/* An open write is held instead, because only a running gateway can end it. */
+static enum risk assess_unkeyed(struct survey_state *survey, struct recovery *it,
+				const struct settings_upstream *upstream, struct str *out_detail)
+{
+	const struct live_key *key = it->key;
+	const struct store_operation *write = key->write;
+	bool has_key = key->remembered_by == REMEMBERED_BY_CLIENT_KEY;
+	bool is_safe = !key->remembered_by ||
+		       (has_key && finds_client_key(survey, it, upstream, out_detail)) ||
+		       unkeyed_hold(&survey->unkeyed, key, upstream);
+
+	if (upstream && key->is_in_task) {
+		*out_detail = STR("");
+		return RISK_TASK;
+	}
+	if (!upstream || is_safe)
+		return RISK_NONE;
+	if (!has_key) {
+		char id[OPERATION_ID_TEXT + 1];
+
+		operation_id_write(&write->id, id);
+		*out_detail = arena_str(it->mem, str_from(id));
+	}
+	return has_key ? RISK_CLIENT_KEY : RISK_CONTENT;
+}
+
 static enum risk assess(struct survey_state *survey, struct recovery *it, struct str *out_detail)
 {
 	const struct store_operation *write = it->key->write;
 	const struct action *namesake = settings_action(survey->load->settings, write->action);
 	bool is_own = is_of_project(survey->load, write);
+	const struct settings_upstream *upstream;
 
-	if (namesake && namesake->inbox.is_declared)
+	if ((namesake && namesake->inbox.is_declared) ||
+	    str_starts_with(write->account, STR(ACCOUNT_OF_INBOXES)))
 		return RISK_NONE;
 	find_action(survey, it);
+	upstream = unkeyed_find_upstream(&survey->unkeyed, write, it->action);
 	if (!it->key->until_ms)
-		return it->now || is_own ? RISK_TASK : RISK_NONE;
+		return assess_unkeyed(survey, it, upstream, out_detail);
 	if (it->now && it->now->own.id) {
 		read_summary(it);
 		*out_detail = recover(survey, it);
@@ -562,7 +612,8 @@ static enum risk assess(struct survey_state *survey, struct recovery *it, struct
 			*out_detail = STR(DEFINITION_ACCOUNTS);
 		if (out_detail->len)
 			return RISK_PART;
-		if (loses_account(survey->load, it))
+		if (loses_account(survey->load, it,
+				  &survey->load->settings->upstreams[it->action->upstream]))
 			return RISK_ACCOUNT;
 		*out_detail = it->other_default.len ? it->other_default : STR("");
 		return out_detail->len ? RISK_DEFAULT : RISK_NONE;
@@ -574,9 +625,25 @@ static enum risk assess(struct survey_state *survey, struct recovery *it, struct
 		*out_detail = STR("that of its version 1 file");
 		return RISK_ADDRESS;
 	}
-	return is_own || (it->now && (survey->recorded || namesake) && !it->action->is_inherited)
+	return is_own || upstream ||
+			       (it->now && (survey->recorded || namesake) &&
+				!it->action->is_inherited)
 		       ? RISK_NO_KEY
 		       : RISK_NONE;
+}
+
+/* One of the upper bits of an entry's flags, so that a later upstream needs its own acceptance. */
+static int64_t upstream_flag(const struct store_operation *write)
+{
+	return INT64_C(1) << (16 +
+			      (uint64_t)hash_to_int(upstream_plain_name(write->upstream)) % 47);
+}
+
+static bool is_accepted(const struct definition_entry *last, const struct store_operation *write,
+			enum risk risk)
+{
+	return risk & last->flags && write->created_ms <= last->accepted_ms &&
+	       (!(risk & RISKS_OF_UPSTREAM) || last->flags & upstream_flag(write));
 }
 
 /* A write has two declarations if both a pattern and an action gave it a key. */
@@ -601,8 +668,8 @@ static bool visit(void *context, const struct live_key *key, struct arena *mem)
 	}
 	if (!survey->recorded)
 		risk = assess(survey, &(struct recovery){key, .mem = mem}, &detail);
-	if (risk &&
-	    !(risk & survey->last.flags && key->write->created_ms <= survey->last.accepted_ms)) {
+	if (risk && !is_accepted(&survey->last, key->write, risk)) {
+		survey->upstreams |= risk & RISKS_OF_UPSTREAM ? upstream_flag(key->write) : 0;
 		survey->risks |= risk;
 		survey->newest_risk_ms = MAX(survey->newest_risk_ms, key->write->created_ms);
 		load_add_risk(survey->load, key->write, risk, detail);
@@ -615,27 +682,31 @@ void load_survey_version_1(struct load *load)
 	struct definition_entry *entry = load_find_entry(load, 0);
 	struct survey_state survey = {load, .last = entry ? *entry : (struct definition_entry){0}};
 	struct store_live_keys page = {0};
+	int64_t checked = load->shape ^ load->reach, surveyed_ms;
 	size_t pages;
 
-	if (survey.last.checked != load->shape || survey.last.surveyed_ms > load->now_ms)
+	if (survey.last.checked != checked || survey.last.surveyed_ms > load->now_ms)
 		survey.last.surveyed_ms = survey.last.credential_until_ms = 0;
 	if (load->has_accepted) /* also what the old file wrote while that was stored */
 		survey.last.accepted_ms = INT64_MAX;
 	load->failure = recorded_keys_list(load->gate, &load->mem, &survey.declarations,
 					   &survey.declaration_count);
 	page.from_ms = survey.last.surveyed_ms;
+	unkeyed_begin(&survey.unkeyed, load);
 	pages = load_visit_keys(load, &page, visit, &survey);
+	unkeyed_end(&survey.unkeyed, !survey.risks && !load->failure);
+	/* The next load must find the held writes again. */
+	surveyed_ms = MIN(load->now_ms, survey.unkeyed.oldest_ms) - OVERLAP_MS;
 	load->keys->credential_until_ms =
 		MAX(page.credential_until_ms, survey.last.credential_until_ms);
-	if (!survey.risks &&
-	    (pages <= SHORT_SURVEY_PAGES || page.from_ms == load->now_ms - OVERLAP_MS))
+	if (!survey.risks && (pages <= SHORT_SURVEY_PAGES || page.from_ms == surveyed_ms))
 		return;
 	entry = load_add_entry(load, (struct definition_entry){0});
 	if (!entry)
 		return;
-	entry->flags |= survey.risks;
-	entry->checked = load->shape;
-	entry->surveyed_ms = load->now_ms - OVERLAP_MS;
+	entry->flags |= survey.risks | survey.upstreams;
+	entry->checked = checked;
+	entry->surveyed_ms = surveyed_ms;
 	entry->credential_until_ms = load->keys->credential_until_ms;
 	if (survey.risks)
 		entry->accepted_ms = MAX(env_wall_ms(load->gate->env), survey.newest_risk_ms);

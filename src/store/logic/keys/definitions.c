@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "store/logic/keys/declared_keys.h"
 #include "store/logic/stored_v1/earlier_keys.h"
+#include "store/logic/stored_v1/remembered.h"
 
 #include <sys/param.h>
 
@@ -135,7 +136,7 @@ int definitions_include(struct ledger *ledger, int64_t id)
 	return r;
 }
 
-/* 0 if it holds a key or a task remembers it; STORE_ABSENT; a failure. */
+/* 0 if it holds a key or version 1 would remember it; STORE_ABSENT; a failure. */
 static int read_key(struct ledger *ledger, struct store_command *command, int64_t op,
 		    struct live_key *out)
 {
@@ -148,10 +149,9 @@ static int read_key(struct ledger *ledger, struct store_command *command, int64_
 	r = ledger_read(ledger, op, command->mem, &out->write);
 	if (r != 0)
 		return r;
-	if (!rule.until_ms &&
-	    (!(out->write->origin.flags & ORIGIN_TASK) || record_is_dormant(out->write)))
-		return STORE_ABSENT;
-	r = declared_keys_holds(ledger, out->write);
+	out->op = op;
+	r = rule.until_ms ? declared_keys_holds(ledger, out->write)
+			  : remembered_describe(ledger, &rule, out);
 	if (r <= 0)
 		return r < 0 ? r : STORE_ABSENT;
 	return rule.flags & RULE_DECLARED ? 0

@@ -1,0 +1,54 @@
+/*
+ * Holds the writes that could be retries of an open version 1 write which no key will find.
+ *
+ * While that write is open, a hold covers its upstream, method and path. Once it has executed, only
+ * the same request is held, for as long as version 1 would have remembered it.
+ */
+#ifndef GATE_STORED_V1_HOLDS_H
+#define GATE_STORED_V1_HOLDS_H
+
+#include "core/fingerprint/fingerprint.h"
+#include "gate/gate.h"
+#include "gate/known_keys.h"
+#include "gate/policy.h"
+
+enum hold_stage { HOLD_OPEN, HOLD_EXECUTED, HOLD_ENDED };
+
+/* In the settings' memory. */
+struct hold {
+	struct hold *next;
+	struct str destination, path; /* as these settings name them; for a tool, only its name */
+	struct live_key key;
+	bool is_incomparable; /* its fingerprint depends on `fields` that the file has lost */
+	_Atomic enum hold_stage stage;
+	_Atomic int64_t unreadable_until_ms; /* monotonic; the store has failed */
+};
+
+/* A new write. */
+struct held_request {
+	const struct policy *policy;
+	struct str key;			    /* its idempotency key; or empty */
+	struct fingerprint_request content; /* without account and action; body.at NULL: unread */
+};
+
+static inline bool holds_exist(const struct settings *settings)
+{
+	return settings->known_keys && settings->known_keys->holds;
+}
+
+/* Is it yet to be sent, in flight or unknown? */
+static inline bool hold_is_open(const struct store_operation *write)
+{
+	return operation_is_open(write->state) && !record_is_running_job(write);
+}
+
+/* Does any hold have its upstream, method and path? */
+bool holds_concern(const struct held_request *request, struct arena *mem);
+
+/*
+ * The detail of its PROBLEM_UPGRADE_HOLD, in `mem` or constant; NULL if it may be sent.
+ * Any worker. Only a request that a hold covers waits for the store, to see whether it has ended.
+ */
+const char *holds_check(struct gate *gate, const struct held_request *request, struct arena *mem);
+
+#endif

@@ -1,0 +1,40 @@
+/* Describes a tool call as the flow would (see call_hold.h). */
+#include "mcp/session/stored_v1/call_hold.h"
+
+#include "gate/stored_v1/holds.h"
+
+const char *mcp_call_hold(const struct mcp_call *call, struct str tool, struct arena *mem)
+{
+	const struct settings *settings = mcp_settings(call->session);
+	const char *server = call->session->hello.name;
+	struct held_request held = {.content = {.method = STR(TOOL_CALL_METHOD),
+						.content_type = STR("application/json")}};
+	struct policy policy;
+
+	if (!holds_exist(settings))
+		return NULL;
+	policy = policy_of_tool(settings, NULL, &mcp_transport,
+				arena_printf(mem, SETTINGS_MCP_PREFIX "%s", server));
+	held.policy = &policy;
+	held.content.path = tool_call_path(str_from(server), tool, mem);
+	if (!policy.server.at || !held.content.path.at)
+		return MEMORY_EXHAUSTED;
+	if (call->message.params.len) {
+		struct str arguments = SPAN_AT(call->message.params, "arguments");
+
+		held.content.body = mcp_is_given(arguments) ? arguments : STR("{}");
+		held.key = mcp_write_given_key((struct mcp_call *)call); /* it only allocates */
+	}
+	return holds_check(call->session->hub->worker->gate, &held, mem);
+}
+
+bool mcp_call_is_held(const struct mcp_call *call, struct str tool)
+{
+	struct arena mem;
+	bool is_held;
+
+	arena_init(&mem, mcp_settings(call->session)->limits.request_memory);
+	is_held = mcp_call_hold(call, tool, &mem) != NULL;
+	arena_fini(&mem);
+	return is_held;
+}

@@ -1,0 +1,305 @@
+"""No retry that version 1 would have stopped is silently sent under a version 2 file.
+
+It is replayed or held, or the file is refused. The data is that of release 0.10.0: see stored_v1.py.
+"""
+import re
+import shlex
+
+import pytest
+
+from harness.changes import accept, reload
+from harness.postgres import ON_POSTGRES
+from harness.rules import money, needed
+from harness.upstream import answer
+from harness.waiting import eventually
+
+from .stored_v1 import PATH, REMOTE, ROUTE, recorded
+
+HOUR, DAY = 3600, 86400
+RECORD, KEYED = {'undeclared': 'record'}, {'undeclared': 'keyed'}
+BY_INVOICE = {'unique': {'by': ['invoice']}}
+APPROVAL, OUTBOX = {'approval': {'when': 'always'}}, {'dispatch': 'outbox'}
+ELSEWHERE = {'version': 2, 'upstreams': {'mail': {'url': 'http://127.0.0.1:9'}}, 'mcp_servers': {'post': {}}}
+
+
+@pytest.fixture
+def seconds_later():
+    return 5
+
+
+@pytest.fixture
+def site(tmp_path, name, seconds_later):
+    with recorded(tmp_path, name, seconds_later) as site:
+        yield site
+
+
+def moved(site, settings):
+    """A version 2 file that names the recording's upstream or server."""
+    if site.entrance == 'wrapped':
+        return {'version': 2, 'mcp_servers': {'shop': {}}, **settings}
+    accounts = {'accounts': {'from': 'credential'}} if site.entrance == 'serve' else {}
+    return site.file({'version': 2, **accounts, **(REMOTE if site.entrance == 'remote' else {}), **settings})
+
+
+def declared(site, **rules):
+    """An action for the recording's write, with another name than version 1's."""
+    place = {'tool': 'shop/write'} if site.entrance in ('wrapped', 'remote') else ROUTE
+    return RECORD | {'actions': {'charges': place | rules}}
+
+
+def begin(site, settings):
+    site.begin(moved(site, settings), *(('--name', 'shop') if site.entrance == 'wrapped' else ()))
+
+
+def refusal(site, file):
+    """Why the file does not load; or ''."""
+    site.end()
+    if site.entrance not in ('serve', 'proxy'):
+        ran = site.under(site.configure(**file), ['true'])
+        return ran.stderr if ran.returncode else ''
+    try:
+        site.begin(file)
+    except AssertionError as error:
+        return str(error)
+    return ''
+
+
+def is_held(site, **request):
+    return site.pay(**request) != 'sent' and 'upgrade-hold' in site.said
+
+
+def follow_advice(site, command):
+    """Pastes that command from the last response."""
+    site.op(*shlex.split(re.search(f'`counterfoil op ({command} .*?)`', site.said)[1]))
+
+
+def operation(site):
+    return site.op('list')['operations'][-1]
+
+
+def approve(site):
+    shown = site.op('show', operation(site)['id'])
+    site.ask('approve', shown['id'], '--yes', '--fingerprint', shown['fingerprint'], '--data', site.data)
+
+
+# Idempotency keys
+
+KEYS = ['serve-keyed', 'serve-keyed-undeclared', 'proxy-keyed-undeclared', 'run-keyed', 'run-keyed-undeclared',
+        'wrapped-keyed-undeclared', 'remote-keyed-undeclared']
+
+
+def is_recognised(site, has_business_key=False):
+    """A remote server that no file listed was a part of its caller, so only a business key gets its result."""
+    result = site.pay(key='k1')
+    if site.entrance == 'remote' and not has_business_key:
+        return result == 403 and 'credential-changed' in site.said
+    return result == 'replayed'
+
+
+@pytest.mark.parametrize('name', KEYS)
+def test_idempotency_key_needs_a_file_that_finds_it(site):
+    said = refusal(site, moved(site, RECORD))
+    assert 'free 1 live key:' in said and '`undeclared: keyed`' in said
+    begin(site, KEYED)
+    assert is_recognised(site) and site.pay(key='k2') == 'sent'
+
+
+@pytest.mark.parametrize('name', KEYS)
+@pytest.mark.parametrize('rules', [{}, BY_INVOICE], ids=['idempotency-key', 'business-key'])
+def test_idempotency_key_replays_under_a_new_action(site, rules):
+    begin(site, declared(site, **rules))
+    assert is_recognised(site, bool(rules)) and site.pay(key='k2', invoice='B') == 'sent'
+
+
+@pytest.mark.parametrize('name', ['run-keyed-undeclared'])
+@pytest.mark.parametrize('rules', [{}, BY_INVOICE], ids=['idempotency-key', 'business-key'])
+def test_idempotency_key_of_one_host_is_no_success_at_another(site, api, rules):
+    site.begin(site.file({'version': 2, **declared(site, **rules)}, url=api.url, hosts=['127.0.0.1']))
+    site.origin, site.headers['Host'], site.upstream = api.url, api.url.removeprefix('http://'), api
+    assert site.pay(key='k1') != 'replayed'
+
+
+@pytest.mark.parametrize('name', ['serve-keyed-forbidden'])
+def test_forbidden_retry_stays_forbidden(site):
+    assert 'idempotency key' in refusal(site, moved(site, RECORD))
+    begin(site, KEYED)
+    assert site.pay(key='k1') not in ('sent', 'replayed')
+
+
+@pytest.mark.parametrize('name', ['serve-keyed-scoped'])
+def test_scoped_idempotency_key_needs_its_action(site):
+    action = ROUTE | {'token': {'header': 'X-Request-Key', 'scope': 'action'}}
+    for settings in KEYED, {'actions': {'charges': action}}:
+        assert "that action's name" in refusal(site, moved(site, settings))
+    begin(site, {'actions': {'payments': action}})
+    site.headers['X-Request-Key'] = 'k1'
+    assert site.pay(key='') == 'replayed'
+
+
+@pytest.mark.parametrize('name', ['serve-keyed-undeclared'])
+def test_idempotency_key_needs_the_credential_that_finds_it(site):
+    file = moved(site, KEYED | {'accounts': {'from': 'key'}})
+    file['upstreams']['default'] |= {'credential': 'shop', 'accounts': 'all'}
+    assert "the upstream's `credential`" in refusal(site, file)
+
+
+# Tasks
+
+@pytest.mark.parametrize('name', ['proxy-task', *([] if ON_POSTGRES else ['run-task'])])
+def test_task_needs_acceptance(site):
+    file = moved(site, declared(site, **BY_INVOICE))
+    said = refusal(site, file)
+    assert 'only a version 1 task' in said
+    accept(said)
+    assert not refusal(site, file)
+
+
+# Finished writes that were matched by their content
+
+CONTENT = ['serve-content', 'proxy-content', 'run-content', 'run-content-file', 'run-guard', 'run-once',
+           'run-resolved', 'wrapped-content', 'remote-content']
+
+
+@pytest.mark.parametrize('name', CONTENT)
+def test_content_match_needs_acceptance(site):
+    said = refusal(site, moved(site, KEYED))
+    assert 'free 1 live key:' in said and 'matched by its content' in said
+    accept(said)
+    for _ in range(2):
+        begin(site, KEYED)
+        assert site.pay(key='') == 'sent'
+
+
+@pytest.mark.parametrize('name', ['wrapped-content-nameless'])
+def test_server_without_a_name_is_known_by_its_tool(site):
+    assert 'matched by its content' in refusal(site, moved(site, declared(site, **BY_INVOICE)))
+
+
+@pytest.mark.parametrize('name', [*CONTENT, *KEYS])
+def test_file_for_other_upstreams_loads_and_accepts_nothing(site):
+    assert not site.under(site.configure(**ELSEWHERE), ['true']).returncode
+    assert 'config accept' in refusal(site, moved(site, RECORD))
+
+
+@pytest.mark.parametrize('name, seconds_later, is_refused', [
+    ('run-content', HOUR, False), ('run-content-file', HOUR - 60, True), ('run-content-file', HOUR + 60, False),
+    ('run-once', DAY - 60, True), ('run-once', DAY + 60, False),
+    ('serve-keyed', DAY - 60, True), ('serve-keyed', DAY + 60, False), ('wrapped-content', DAY + 60, False)])
+def test_refusal_ends_when_version_1_would_have_forgotten(site, is_refused):
+    assert bool(refusal(site, moved(site, RECORD))) == is_refused
+
+
+@pytest.mark.parametrize('name', ['run-recorded', 'run-allowed', 'run-put', 'run-rejected', 'serve-keyed-rejected',
+                                  'serve-unsent', 'serve-keyed-unsent'])
+def test_retry_that_version_1_sent_is_neither_refused_nor_held(site, name):
+    begin(site, RECORD)
+    assert site.pay(key='k1' if 'keyed' in name else '', method='PUT' if name == 'run-put' else 'POST') == 'sent'
+
+
+# Open writes
+
+UNKNOWN = ['serve-unknown', 'proxy-unknown', 'run-unknown', 'run-unknown-file', 'wrapped-unknown', 'remote-unknown']
+
+
+@pytest.mark.parametrize('settings', [RECORD, KEYED, {'undeclared': 'pass'}, None],
+                         ids=['record', 'keyed', 'pass', 'action'])
+@pytest.mark.parametrize('name', UNKNOWN)
+def test_unknown_write_holds_its_path_until_it_is_resolved(site, settings):
+    for _ in range(2):
+        begin(site, settings or declared(site, **BY_INVOICE))
+        assert is_held(site, key='') and is_held(site, key='k2', invoice='B')
+    assert operation(site)['id'] in site.said and len(site.op('list')['operations']) == 1
+    if site.entrance not in ('wrapped', 'remote'):
+        assert [site.pay(key=''), site.pay(path='/shops/8/pay'), site.pay(method='PUT')] == [503, 'sent', 'sent']
+        site.pay(key='')
+    follow_advice(site, 'resolve')
+    assert site.pay(key='') == 'sent'
+
+
+@pytest.mark.parametrize('name', UNKNOWN)
+@pytest.mark.parametrize('has_action', [False, True])
+def test_write_that_happened_holds_only_its_retry(site, has_action):
+    settings = declared(site, **BY_INVOICE) if has_action else RECORD
+    retry = {'key': ''} | ({'reply': {'result': 'unclear'}} if site.entrance == 'wrapped' else {})
+    begin(site, settings)
+    site.op('resolve', operation(site)['id'], '--happened', '--why', 'checked')
+    assert site.pay(key='', invoice='B') == 'sent' and is_held(site, **retry)
+    begin(site, settings)
+    assert is_held(site, **retry)
+    follow_advice(site, 'repeat')
+    assert site.pay(**retry) == 'sent'
+
+
+@pytest.mark.parametrize('name', ['serve-keyed-unknown'])
+def test_unknown_write_with_a_key_is_held_only_if_the_file_misses_that(site):
+    begin(site, KEYED)
+    assert site.pay(key='k1') == 500 and site.pay(key='k2') == 'sent'
+    assert not reload(site.gate, moved(site, RECORD))
+    assert is_held(site, key='k1')
+    site.op('resolve', operation(site)['id'], '--happened', '--why', 'checked')
+    assert is_held(site, key='k1') and site.pay(key='k3') == 'sent'
+
+
+@pytest.mark.parametrize('name', ['serve-approval', 'serve-outbox'])
+def test_write_that_the_gateway_may_send_holds_its_path(site, name):
+    action = ROUTE | BY_INVOICE | (APPROVAL if 'approval' in name else OUTBOX)
+    begin(site, RECORD | {'client_mode': 'native', 'actions': {'payments': action}})
+    assert is_held(site, key='') and len(site.op('list')['operations']) == 1
+    follow_advice(site, 'cancel')
+    assert not is_held(site, key='')
+
+
+@pytest.mark.parametrize('name', ['serve-approval'])
+def test_write_that_is_approved_after_the_move_is_sent_once(site):
+    begin(site, RECORD | {'actions': {'payments': ROUTE | BY_INVOICE | APPROVAL}})
+    approve(site)
+    eventually(lambda: operation(site)['state'] == 'completed')
+    assert is_held(site, key='') and site.upstream.effects() == 1
+
+
+@pytest.mark.parametrize('name, seconds_later', [('serve-keyed-approval', 5), ('serve-keyed-outbox', 120)])
+def test_waiting_write_with_a_key_is_sent_once_and_replayed(site, name):
+    begin(site, RECORD | {'actions': {'payments': ROUTE | (APPROVAL if 'approval' in name else OUTBOX)}})
+    if 'approval' in name:
+        approve(site)
+    eventually(lambda: operation(site)['state'] == 'completed')
+    assert site.pay(key='k1') == 'replayed' and site.upstream.effects() == 1
+
+
+@pytest.mark.parametrize('name, seconds_later', [('serve-keyed-outbox', 120)])
+def test_waiting_write_without_its_upstream_needs_an_operator(site):
+    site.begin(ELSEWHERE)
+    eventually(lambda: site.op('list', '--needs-operator')['operations'])
+    assert not site.upstream.seen()
+
+
+# Jobs, locks and budgets
+
+@pytest.mark.parametrize('name', ['serve-rules'])
+def test_job_lock_and_budget_continue(site):
+    fields = {'fields': {'invoice': needed(), **money()}, 'unknown_fields': 'keep'}
+    site.upstream.always('/builds/1', answer(200, body=b'{"status": "done"}', works=False))
+    begin(site, {'actions': {
+        'payments': {'route': 'POST /payments', **fields, 'opens_budget': {'id': 'response/id', 'amount': 'amount'}},
+        'refunds': {'route': 'POST /refunds', **fields, 'budget': {'of': 'invoice', 'amount': 'amount'}},
+        'deployments': {'route': 'POST /deployments', 'fields': {'invoice': needed()}, 'unknown_fields': 'keep',
+                        'lock': {'on': ['invoice'], 'held': 'refuse'}},
+        'builds': {'route': 'POST /builds', 'job': {'state': '/status', 'completed': ['done'], 'failed': ['failed']}}}})
+    assert site.pay(path='/refunds', amount=41, currency='EUR') != 'sent' and 'budget-exceeded' in site.said
+    assert site.pay(path='/refunds', amount=40, currency='EUR') == 'sent'
+    assert site.pay(path='/deployments') != 'sent' and 'lock-held' in site.said
+    eventually(lambda: site.op('list', '--action', 'builds')['operations'][0]['state'] == 'completed')
+    assert site.pay(key='/builds', path='/builds', amount=1, currency='EUR') == 'replayed'
+
+
+# History
+
+@pytest.mark.parametrize('name', ['serve-keyed', 'serve-unknown'])
+def test_history_can_be_read_and_verified(site):
+    begin(site, KEYED)
+    assert site.op('show', operation(site)['id'])['path'] == PATH
+    key = re.search('"verifier_key":"(.*?)"', site.gate.wait_log('verifier_key'))[1]
+    explained = site.run('op', 'explain', operation(site)['id'], '--proof', 'proof.json', '--data', site.data)
+    assert explained.returncode == 0, explained
+    verified = site.run('audit', 'verify', '--proof', 'proof.json', '--vkey', key)
+    assert verified.returncode == 0, verified
