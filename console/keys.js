@@ -8,6 +8,7 @@ const REFUSALS = {
 	'key-reused': 'Key reused for another request',
 	'approval-denied': 'Denied by an approver',
 	'write-blocked': 'Blocked by an operator',
+	'possible-repeat': 'A possible repeat',
 	'response-not-retained': 'No stored response: 410',
 	conflict: 'The request differs',
 	refused: 'Stopped by a rule',

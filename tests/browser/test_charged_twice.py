@@ -1,4 +1,4 @@
-"""The console counts held and doubled writes, and still shows them weeks later."""
+"""The console counts held writes, and finds a business key weeks later."""
 import pytest
 
 from harness.clock import Clock, RealClock
@@ -9,7 +9,9 @@ from harness.postgres import ON_POSTGRES
 from harness.rules import MEDIA
 from harness.run import Shell
 from harness.upstream import answer, drop
-from harness.waiting import eventually
+
+BY_INVOICE = {'unique': {'by': ['invoice']}}
+ACTIONS = {'payments': {'route': 'POST /v1/payments', **BY_INVOICE}, 'paid': {'tool': 'books/mark_paid', **BY_INVOICE}}
 
 
 @pytest.fixture
@@ -19,14 +21,15 @@ def clock(tmp_path):
 
 @pytest.fixture
 def gate(upstream, tmp_path, clock):
-    settings = config(upstream.url, audit={'checkpoint_interval': '100ms'})
+    settings = config(upstream.url, version=2, undeclared='record', mcp_servers={'books': {}}, actions=ACTIONS,
+                      audit={'checkpoint_interval': '100ms'})
     running = Gate(tmp_path / 'gate', None, settings, env=clock.env).start()
     yield running
     running.stop()
 
 
 def run_agent(gate, upstream, home):
-    """Its payments are named, and its receipts are not."""
+    """Its payments are declared, and its receipts are not."""
     def created(id):
         return answer(201, MEDIA, f'{{"id": "{id}"}}'.encode())
 
@@ -37,43 +40,37 @@ def run_agent(gate, upstream, home):
         2 * f'curl -sd invoice={invoice} {upstream.url}/v1/{path}\n'
         for path, invoice in (('payments', 'INV-1'), ('receipts', 'INV-1'), ('payments', 'INV-2'))))
     agent.chmod(0o700)
-    Shell(home).under(('--data', gate.data, '--host', '127.0.0.1', '--only', 'POST /v1/payments by invoice'), [agent])
+    Shell(home).under(('--data', gate.data), [agent])
     assert upstream.effects('/v1/payments') == upstream.effects('/v1/receipts') == 2
 
 
 def test_counts_and_searches(page, gate, upstream, clock, tmp_path):
-    """A run, the overview and the search agree on what executed twice."""
+    """A run, the overview and the search agree on what executed."""
     run_agent(gate, upstream, tmp_path)
     page.use_link()
     page.open('runs')
-    page.wait_text('6 writes, 1 replayed, 1 held, 1 unknown, 1 duplicate')
+    page.wait_text('6 writes, 1 replayed, 1 held, 1 unknown')
     page.click(lambda: page.wait_for('main tbody a'), 'the run')
-    page.wait_text('Executed twice')
+    page.wait_text('possible duplicate')
     page.open('overview')
-    page.wait_text('1\nheld in 24 h\n1\nduplicate in 24 h')
+    page.wait_text('1\nheld in 24 h')
     page.shot('overview-counts')
-    page.click(lambda: page.wait_for('.figure.bad'), 'the duplicates')
-    page.wait(lambda: 'rcpt_1' in page.text and 'pay_1' not in page.text, 'only the receipts')
 
     host = Host(tmp_path)
     try:
-        client = host.connect('--name', 'books', '--data', gate.data, '--only', 'tool:mark_paid by invoice')
+        client = host.connect('--name', 'books', '--data', gate.data)
         client.call('mark_paid', invoice='INV-1')
     finally:
         host.stop()
     if not ON_POSTGRES:
         page.leave()
         clock.advance(20 * 86400)
-        eventually(lambda: len(gate.operator('/api/audit?event=executed_twice').json()['entries']) == 2)
         page.forget()
         page.sign_in((gate.data / 'admin-token').read_text().strip())
     page.open('operations?search=INV-1')
-    page.wait_text('mark_paid: 1 operation, 1 completed\nPOST /v1/payments: 1 operation, 1 completed')
+    page.wait_text('mark_paid: 1 operation, 1 completed\npayments: 1 operation, 1 completed')
     assert 'twice' not in page.text and 'tools/call' not in page.text
     page.shot('search-routes')
-    page.open('operations?search=rcpt_1')
-    page.wait_text('The same request was executed twice.')
-    page.shot('search-purged')
     page.open('operations?search=INV-9')
     page.wait_text('No operations match')
     assert 'Searched back to the oldest stored operation' in page.text and 'kept for 1 day' in page.text

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from harness.people import new_key
-from harness.rules import said
+from harness.rules import ruled, said
 from harness.sweep import sweep
 from harness.upstream import behaviour, drop
 from harness.waiting import eventually
@@ -66,6 +66,8 @@ def test_it_opens_on_what_needs_attention(page, gate, upstream):
 
 def test_the_list_shows_stopped_retries(page, gate, upstream):
     # Shows that a row leads with the request, and that a count from a shortened history is marked.
+    gate.reload(ruled(upstream, {}, undeclared='keyed'))
+    gate.wait_log('"reloaded"')
     page.use_link()
     for requests, shown in ((1, '0'), (3, '2 replayed'), (70, '63+ replayed')):
         for _ in range(requests):
@@ -387,7 +389,7 @@ def test_job_state(page, gate, upstream):
     page.use_link()
     page.open(f'operations/{id}')
     page.wait_text('Job state\ncompiling')
-    assert 'Business key\nreserved permanently' in page.text
+    assert 'Business key\nc0ffee\nreserved permanently' in page.text
     upstream.always('/jobs/7', said({'status': 'built'}, 200))
     page.wait_text('Job state\nbuilt')
     assert 'Completed' in page.text

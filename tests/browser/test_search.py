@@ -27,7 +27,8 @@ DELAY_POSTS = """
 
 @pytest.fixture
 def gate(upstream, tmp_path):
-    config = ruled(upstream, ACTIONS, undeclared='protect', audit={'checkpoint_interval': '1s'})
+    config = ruled(upstream, ACTIONS, undeclared='keyed', accounts={'tenant_headers': ['Stripe-Account']},
+                   audit={'checkpoint_interval': '1s'})
     running = Gate(tmp_path / 'gate', None, config).start()
     yield running
     running.stop()
