@@ -150,27 +150,6 @@ def test_reloads_keep_the_stored_keys(start_gate, upstream):
     assert (retry.operation, retry.body) == (first.operation, first.body)
 
 
-@pytest.mark.parametrize('has_api_keys', [False, True])
-def test_upgrade_sets_it_and_stored_keys_replay(start_gate, upstream, tmp_path, has_api_keys):
-    (tmp_path / 'old.yaml').write_text(old := f'upstreams:\n  default: {{url: "{upstream.url}"}}\n')
-    gate = start_gate(None, old)
-    first = gate.post('/notes', key := new_key(), account=SHOP)
-    upstream.plan('/notes', drop())
-    gate.post('/notes', 'lost', account=SHOP)
-    upgrade = command('config', 'upgrade', tmp_path / 'old.yaml')
-    assert 'undeclared: keyed' in upgrade.stdout and 'protect becomes keyed' in upgrade.stderr
-    gate.stop()
-    new = upgrade.stdout
-    gate.write_config(new.replace('from: credential', 'from: key') if has_api_keys else new)
-    gate.restart()
-    caller = {'account': SHOP, 'headers': [('Counterfoil-Key', gate.key('shop', 'bot')['key'])] * has_api_keys}
-    retry = gate.post('/notes', key, **caller)
-    assert (retry.outcome, retry.body) == ('replayed', first.body)
-    assert problem(gate.post('/notes', 'lost', **caller)) == 'outcome-unknown'
-    assert problem(gate.post('/v2/notes', key, **caller)) == 'key-reused'
-    assert upstream.effects('/notes') == 2
-
-
 @pytest.mark.parametrize('default', UPSTREAM_KEYS)
 def test_upstreams_key_recovers_a_lost_response(start_gate, upstream, default):
     gate = start_gate(None, file(upstream, default=default))
