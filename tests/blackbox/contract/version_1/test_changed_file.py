@@ -2,30 +2,12 @@
 import pytest
 
 from harness.changes import reload
+from upgrade.test_edits_in_the_move import REFUSED, UNSTORED
 
 from .. import test_changed_file as shared
-from ..test_changed_file import (BY_DUE, BY_INVOICE, BY_PART, EQUIVALENT, RENAMED, TENANT, TIMESTAMP, file, pay, pay_in,
-                                 project)
+from ..test_changed_file import RENAMED, TENANT, file, pay, pay_in, project
 
 shell = shared.shell
-
-
-def typed(**due):
-    return {'unique': BY_DUE, 'fields': {'due': due}, 'unknown_fields': 'keep'}
-
-
-# The version 1 file, the version 2 file, and what a request with another field gets.
-UNSTORED = {
-    'ignore_case': ({'unique': BY_INVOICE | {'ignore_case': ['invoice']}}, {}, 422),
-    'typed ignore_case': (typed(type='string') | {'unique': BY_DUE | {'ignore_case': ['due']}},
-                          typed(type='string'), 422),
-    'field': ({}, {'unique': BY_DUE}, 422),
-    'tenant': ({'accounts': {'tenant_headers': ['X-Zone']}}, {}, 'replayed'),
-    'type removed': (TIMESTAMP, {'unique': BY_DUE}, 'replayed'),
-    'type added': (typed(type='string'), TIMESTAMP, 'replayed'),
-    'credential removed': ({'accounts': {'credential_headers': ['X-Zone']}}, {}, 'replayed'),
-    'credential added': ({}, {'accounts': {'credential_headers': ['X-Zone']}}, 'replayed'),
-}
 
 
 @pytest.mark.every_case
@@ -58,11 +40,7 @@ def test_version_1_key_without_a_tenant_is_no_key_of_a_tenant(start_gate, upstre
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('old, new, cause', [
-    (*EQUIVALENT['default'], 'another default'),
-    ({'unique': BY_PART, 'fields': {'part': {'type': 'money', 'currency': 'EUR', 'unit': 'minor'}},
-      'unknown_fields': 'keep'}, {'unique': BY_PART}, 'currency of part'),
-    ({'accounts': {'from': 'key'}}, {}, 'accounts.from')])
+@pytest.mark.parametrize('old, new, cause', REFUSED)
 def test_other_edits_in_the_move_are_refused(start_gate, upstream, old, new, cause):
     gate = start_gate(config=file(upstream, version=1, **old))
     headers = {'Counterfoil-Key': gate.key('shop', 'a')['key']} if 'accounts' in old else {}
