@@ -401,6 +401,14 @@ static void take_inventory(void *context, struct header_name name, enum header_c
 						       : sender_is_credential(it->settings, name);
 }
 
+bool sender_has_credential(const struct settings *settings, struct str digests)
+{
+	struct inventory write = {settings};
+
+	header_digests_visit(digests, STR(""), take_inventory, &write);
+	return write.has_credential;
+}
+
 /* The secrets of a server that the gateway starts are the gateway's, and not its callers'. */
 static bool is_to_shared_server(const struct inventory *write)
 {

@@ -75,6 +75,9 @@ int sender_digests_make(const struct sender_rules *rules, const struct request_s
 struct sender_comparison sender_compare(const struct sender_rules *rules, struct str stored,
 					struct str given);
 
+/* Did the write with these digests have one of the following? */
+bool sender_has_credential(const struct settings *settings, struct str digests);
+
 /* Authorization, a session token, a cookie or one of accounts.credential_headers. */
 bool sender_is_credential(const struct settings *settings, struct header_name name);
 

@@ -5,10 +5,11 @@
 #include "gate/caller/sender.h"
 #include "gate/flow/declared/declared.h"
 #include "gate/project.h"
+#include "store/logic/rules.h"
 #include "vault/vault.h"
 
-static bool names_secret(struct vault *vault, const struct action *action, struct str sealed,
-			 struct arena *mem);
+static bool may_have_secret(struct vault *vault, const struct sender_rules *rules,
+			    const struct store_operation *write, struct arena *mem);
 
 bool concealment_is_due(const struct settings *settings, struct vault *vault,
 			const struct store_operation *write, const struct header_check *asker,
@@ -21,17 +22,32 @@ bool concealment_is_due(const struct settings *settings, struct vault *vault,
 	if (header_digests_are_private(write->header_digests, asker))
 		return true;
 	if (!(header_digests_flags(write->header_digests) & HEADERS_SCREENED) &&
-	    (stored.fields.len ? names_secret(vault, rules.action, stored.fields, mem)
-			       : concealment_is_final(settings, write)))
+	    settings_is_version_2(settings) && may_have_secret(vault, &rules, write, mem))
 		return true;
 	return sender_compare(&rules, stored.sender, header_digests_split(asker->digests).sender)
 		.may_be_other;
 }
 
-bool concealment_is_final(const struct settings *settings, const struct store_operation *write)
+static bool has_client_key(const struct store_operation *write)
 {
-	return settings_is_version_2(settings) && !write->has_declared_key &&
-	       str_starts_with(write->token, STR(KEYLESS_KEY_PREFIX));
+	return !str_starts_with(write->token, STR(KEYLESS_KEY_PREFIX));
+}
+
+bool concealment_is_replayable(const struct settings *settings, const struct store_operation *write,
+			       const struct store_rule_view *view, int64_t now_ms)
+{
+	if (!write->has_declared_key && !has_client_key(write) && settings_is_version_2(settings))
+		return false; /* it was only recorded */
+	if (!operation_is_terminal(write->state))
+		return true;
+	if (!write->has_declared_key)
+		return write->expires_ms > now_ms;
+	if (!record_is_done(write)) /* a failure frees its business key */
+		return record_has_unreported_failure(write) && write->expires_ms > now_ms;
+	if (view->unique_freed_ms || write->expires_ms <= now_ms)
+		return false;
+	return (write->is_per_content && has_client_key(write)) || !view->unique_until_ms ||
+	       view->unique_until_ms > now_ms;
 }
 
 void concealment_apply(struct store_operation *write)
@@ -40,13 +56,20 @@ void concealment_apply(struct store_operation *write)
 	write->reference = write->resource = STR("");
 }
 
-/* Nobody searched this write for secrets when it was stored, but it kept its fields' names. */
-static bool names_secret(struct vault *vault, const struct action *action, struct str sealed,
-			 struct arena *mem)
+/*
+ * Nobody searched this write when it was stored. With a business key, it kept its fields' names.
+ * Any other write without a credential probably named its user in some other way.
+ */
+static bool may_have_secret(struct vault *vault, const struct sender_rules *rules,
+			    const struct store_operation *write, struct arena *mem)
 {
-	const struct field_source source = {action, &(struct payload){.json = NULL}};
+	const struct header_sections stored = header_digests_split(write->header_digests);
+	const struct field_source source = {rules->action, &(struct payload){.json = NULL}};
 	struct str fields;
 
-	return vault_unseal(vault, FIELD_DIGESTS_PLACE, sealed, mem, &fields) != 0 ||
-	       field_digests_name_secret(fields, &source);
+	if (stored.fields.len)
+		return vault_unseal(vault, FIELD_DIGESTS_PLACE, stored.fields, mem, &fields) != 0 ||
+		       field_digests_name_secret(fields, &source);
+	return (!write->has_declared_key && !has_client_key(write)) ||
+	       (stored.sender.len && !sender_has_credential(rules->settings, stored.sender));
 }

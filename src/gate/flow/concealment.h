@@ -16,8 +16,9 @@ bool concealment_is_due(const struct settings *settings, struct vault *vault,
 			const struct store_operation *write, const struct header_check *asker,
 			struct arena *mem);
 
-/* Has it no key, like a recorded write? Then a repeat would be sent, instead of replayed. */
-bool concealment_is_final(const struct settings *settings, const struct store_operation *write);
+/* Would a repeat of the write's request get its response, instead of being sent? */
+bool concealment_is_replayable(const struct settings *settings, const struct store_operation *write,
+			       const struct store_rule_view *view, int64_t now_ms);
 
 /* Removes the response, and what was copied from it. */
 void concealment_apply(struct store_operation *write);

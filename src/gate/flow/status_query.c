@@ -88,23 +88,6 @@ static bool is_concealed(const struct status_query *query, const struct store_op
 				  &query->headers, query->mem);
 }
 
-/* Would a repeat of the found write's request get its response, instead of being sent? */
-static bool is_replayable(const struct status_query *query)
-{
-	const struct store_operation *write = &query->command.operation;
-	const struct store_rule_view *view = &query->command.view;
-
-	if (concealment_is_final(query->generation->settings, write))
-		return false;
-	if (!operation_is_terminal(write->state))
-		return true;
-	if (write->has_declared_key && record_is_done(write) &&
-	    (view->unique_freed_ms || (!write->is_per_content && view->unique_until_ms &&
-				       view->unique_until_ms <= now_ms(query))))
-		return false;
-	return write->expires_ms > now_ms(query);
-}
-
 /* A client that is told to repeat its request must not make a second write with that. */
 static void conceal_found(struct status_query *query)
 {
@@ -113,7 +96,8 @@ static void conceal_found(struct status_query *query)
 	query->is_response_withheld = is_concealed(query, write);
 	if (!query->is_response_withheld)
 		return;
-	write->answer.is_kept &= is_replayable(query);
+	write->answer.is_kept &= concealment_is_replayable(query->generation->settings, write,
+							   &query->command.view, now_ms(query));
 	if (header_digests_flags(write->header_digests) & HEADERS_RANDOM_KEY)
 		write->token = STR(""); /* it would stand in for a missing header */
 	concealment_apply(write);

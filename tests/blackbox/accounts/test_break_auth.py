@@ -250,7 +250,7 @@ def test_a_link_that_is_none_is_counted(gate):
 def test_a_link_is_raced_for(start_gate, upstream):
     # Shows that of many who bring the same link at once one is signed in.
     gate = start_gate(upstream)
-    link = next(line.split('#/link/')[1][:64] for line in gate.stdout if '#/link/' in line)
+    link = command('console', '--data', gate.data).stdout.split('#/link/')[1][:64]
     body = json.dumps({'link': link}).encode()
     open_ones = [Connection(gate.admin_port) for _ in range(12)]
     head = (f'POST /api/session HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n').encode()

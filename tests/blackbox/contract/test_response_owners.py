@@ -1,5 +1,6 @@
 """Two users of one account: a stored response goes only to the one that made the write, by every route."""
 import contextlib
+import itertools
 import json
 import sqlite3
 import urllib.parse
@@ -21,7 +22,9 @@ ACTIONS = {
     'pay': {'route': 'POST /pay', 'unique': {'by': ['invoice']}, 'response': {'reference': '/id'}},
     'renew': {'route': 'POST /renew', 'unique': {'by': ['invoice']}, 'may_differ': ['password', 'access_token']},
     'note': {'route': 'POST /note', 'unique': {'by': ['invoice']}, 'may_differ': ['memo']},
-    'brief': {'route': 'POST /brief', 'unique': {'by': ['invoice'], 'for': f'{stored_seconds(3)}s'}},
+    'brief': {'route': 'POST /brief', 'unique': {'by': ['invoice'], 'for': f'{stored_seconds(5)}s'}},
+    'content': {'route': 'POST /content', 'unique': {'per': 'content'}},
+    'timed': {'route': 'POST /timed', 'unique': {'per': 'content', 'for': f'{stored_seconds(5)}s'}},
     'keyed': {'route': 'POST /keyed'},
 }
 FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
@@ -176,24 +179,41 @@ def test_a_recorded_write(user, kind):
         assert not [seen for seen in other.looks(recorded['id'], '1', recorded['token']) if PRIVATE in seen]
 
 
-def test_no_repeat_is_advised_once_it_would_be_sent(start_gate, config_of_file, upstream, clock):
-    gate = start_gate(None, config_of_file, env=clock.env)
+@pytest.mark.every_case
+@pytest.mark.parametrize('is_late', [False, True])
+def test_a_repeat_is_advised_only_if_it_is_replayed(start_gate, config_of_file, upstream, clock, is_late):
+    gate, advised = start_gate(None, config_of_file, env=clock.env), set()
     ann = User(gate, gate.key('shop', 'bot')['key'], fields={'password': 'ann'})
-    stored = f'/{ann.write("/brief", 1).operation}/response'
-    assert ann.get(stored).slug == 'response-withheld'
-    clock.advance_stored(stored_seconds(3))
-    assert eventually(lambda: ann.get(stored).status == 410)
+    writes = {}
+    for case in itertools.product(['/brief', '/content', '/timed', '/keyed'], [201, 402], [True, False]):
+        path, status, has_key = case
+        if has_key or path != '/keyed':
+            upstream.plan(path, answer(status))
+            writes[case] = ann.write(path, str(case), f'key{path}-{status}' if has_key else None)
+    clock.advance_stored(stored_seconds(5) if is_late else 0)
+    since = upstream.mark()
+    for case, first in writes.items():
+        stored = ann.get(f'/{first.operation}/response')
+        assert stored.slug in ('response-withheld', 'response-not-retained')
+        if stored.slug == 'response-withheld':
+            advised.add(case)
+            again = ann.write(case[0], str(case), f'key{case[0]}-{case[1]}' if case[2] else None)
+            assert (again.body, upstream.seen(since=since)) == (first.body, []), case
+    assert {('/keyed', 201, True), ('/keyed', 402, True)} <= advised
+    assert ({('/brief', 201, False), ('/timed', 201, False)} <= advised) != is_late
 
 
 @pytest.mark.skipif(ON_POSTGRES, reason='edits the SQLite file')
 def test_writes_that_were_stored_without_a_search_for_secrets(start_gate, config_of_file, upstream):
-    """As by release 0.10.0. Such a write kept its fields' names, unless it was only recorded."""
+    """As by release 0.10.0. Only a write with a business key kept its fields' names."""
     upstream.always('/pay', CREATED)
     gate = start_gate(None, config_of_file)
     key = gate.key('shop', 'bot')['key']
     plain, ann = User(gate, key), User(gate, key, fields={'password': 'ann'})
     ordinary, secret = plain.write('/pay', 1), ann.write('/pay', 2)
     plain.write('/undeclared', 3)
+    keyed, named = ann.write('/keyed', 4, 'four'), User(gate, key, headers={'Authorization': 'Bearer ann'})
+    with_credential = named.write('/keyed', 5, 'five')
     gate.terminate()
     assert gate.wait_exit() == 0
     with contextlib.closing(sqlite3.connect(gate.data / 'counterfoil.db')) as db, db:
@@ -201,8 +221,9 @@ def test_writes_that_were_stored_without_a_search_for_secrets(start_gate, config
         db.execute('UPDATE operation SET header_digests = unflagged(header_digests)')
     gate.start()
     stored = [plain.get(f'/{each["id"]}/response') for each in plain.get().json()['operations']]
-    assert [each.status for each in stored] == [410, 403, 201] and stored[2].body == ordinary.body
-    assert ann.write('/pay', 2).body == secret.body
+    assert [each.status for each in stored] == [403, 410, 403, 201] and stored[3].body == ordinary.body
+    assert (ann.write('/pay', 2).body, ann.write('/keyed', 4, 'four').body) == (secret.body, keyed.body)
+    assert named.get(f'/{with_credential.operation}/response').body == with_credential.body
 
 
 def test_the_tools_give_a_result_to_the_same_call_only(user, gate, upstream, token):

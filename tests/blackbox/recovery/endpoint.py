@@ -51,8 +51,8 @@ class Endpoint:
     def finds(self, *hits, headers=None, **more):
         self.upstream.always(self.find, reply(200, {'data': hits, **more}, headers))
 
-    def wait(self, response, state):
-        return self.gate.wait_state(response.operation, state, account=self.account, seconds=30)
+    def wait(self, response, state, headers=()):
+        return self.gate.wait_state(response.operation, state, account=self.account, headers=headers, seconds=30)
 
     def until(self, response, condition):
         def look():

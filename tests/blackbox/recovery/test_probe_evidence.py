@@ -223,7 +223,8 @@ def test_probe_carries_a_listed_tenant_header(start_gate, upstream, number, toke
     api = Endpoint(gate, upstream, 'probed', number, token, None)
     api.finds({'id': 'found', 'name': 'Pump leaks'})
     api.plan(drop(True))
-    api.wait(api.post(headers=[('Destination', 'eu')]), 'completed')
+    tenant = [('Destination', 'eu')]
+    api.wait(api.post(headers=tenant), 'completed', tenant)
     assert (upstream.last(api.find).get('Destination'), api.effects) == ('eu', 1)
 
 
