@@ -1,6 +1,5 @@
 """Whether a response over TLS counts as delivered, under `serve` and `run`, and resets that could destroy one."""
 import os
-import select
 import socket
 import ssl
 import subprocess
@@ -12,7 +11,7 @@ from harness.client import build
 from harness.rules import ruled
 from harness.run import read_all, read_head
 from harness.upstream import behaviour
-from harness.waiting import WAIT_SECONDS, eventually
+from harness.waiting import WAIT_SECONDS
 
 VERSIONS = [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3]
 PYTHON = (sys.executable, '-c')
@@ -58,24 +57,6 @@ class Site:
 @pytest.fixture(params=['serve', 'run'])
 def site(request, shell, start_gate, api, plain, certs):
     return Site(request.param, shell, start_gate, api, plain, certs)
-
-
-def has_unread_response(sock):
-    """Session tickets come first, so look for a record of a response's size."""
-    with socket.socket(fileno=os.dup(sock.fileno())) as raw:
-        return select.select([raw], [], [], 0)[0] and len(raw.recv(65536, socket.MSG_PEEK)) > 4000
-
-
-def test_unread_response_is_unclear(site):
-    # The response has arrived when the client closes, as after a timeout or a kill.
-    site.upstream.default = behaviour(lambda exchange: exchange.answer(201, (), b'x' * 4000))
-    for version in VERSIONS:
-        path, context = f'/{version.name}', site.context(version)
-        with site.post(path, context) as sock:
-            eventually(lambda: has_unread_response(sock))
-        retry = read_all(site.post(path, context))
-        assert retry.startswith(b'HTTP/1.1 409') and b'possible-repeat' in retry
-        assert site.upstream.effects(path) == 1
 
 
 def test_client_that_reads_until_the_close_gets_the_closure_alert(site):

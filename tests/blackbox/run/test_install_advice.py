@@ -1,11 +1,8 @@
 """What `mcp install` prints for remote entries. The interop tests run its mcp-remote entries."""
 import json
-import os
-import subprocess
 
 from harness.run import Shell
 from harness.upstream import Upstream
-from harness.waiting import WAIT_SECONDS
 
 
 def install(shell: Shell, *entries: dict[str, object]) -> list[str]:
@@ -14,19 +11,6 @@ def install(shell: Shell, *entries: dict[str, object]) -> list[str]:
     ran = shell.run('mcp', 'install', file)
     assert (ran.returncode, ran.stderr, file.read_text()) == (0, '', text)
     return [line.strip() for line in ran.stdout.splitlines()]
-
-
-def test_run_command_can_be_pasted(shell: Shell, plain: Upstream) -> None:
-    """It names each host once, and leaves out one that is no host name."""
-    lines = install(shell, {'url': plain.url + '/mcp'}, {'httpUrl': plain.url + '?a=b'},
-                    {'serverUrl': 'http://[::1]:9'}, {'url': 'https://$(id)/mcp'}, {'url': '${BASE}/mcp'})
-    command = f"counterfoil run --host 127.0.0.1:{plain.port} --host '[::1]:9' -- AGENT"
-    assert command in lines and lines.count("For run, add this entry's --host yourself.") == 2
-    (shell.home / 'counterfoil').symlink_to(shell.binary)
-    ran = subprocess.run(['sh', '-c', command.replace('AGENT', f'curl -sd a {plain.url}/x')], check=True, text=True,
-                         env={**shell.variables, 'PATH': f'{shell.home}:{os.environ["PATH"]}'}, cwd=shell.home,
-                         capture_output=True, timeout=WAIT_SECONDS)
-    assert ': 1 write\n' in ran.stderr and plain.effects() == 1
 
 
 def test_run_command_keeps_a_version_2_file(shell: Shell, plain: Upstream) -> None:

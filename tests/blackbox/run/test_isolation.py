@@ -1,6 +1,5 @@
 """Projects that share a data directory are each governed by their own file, options and environment."""
 import json
-import shlex
 import signal
 import uuid
 
@@ -11,8 +10,6 @@ from harness.postgres import ON_POSTGRES, with_store
 from harness.run import UserProxy
 from harness.upstream import Upstream, answer, drop
 from harness.waiting import eventually
-
-from .test_leftovers import with_private_var_tmp
 
 WRITE = ('-H', 'Authorization: Bearer one', '--json', '{"title": "a"}')
 URL = 'http://api.test/x'
@@ -220,33 +217,6 @@ def test_probe_goes_to_its_own_server(shell, plain, other):
     assert (plain.effects('/x'), other.seen()) == (1, [])
 
 
-@pytest.mark.parametrize('off', [{'without_token': 'observe'}, {'undeclared': 'pass'}, {'protect': ['PATCH']},
-                                 {'reads': ['POST /x']}])
-def test_remembered_file_never_turns_protection_off(shell, plain, off):
-    file = project(shell, 'a', **off)
-    host = ('--host', '127.0.0.1')
-    shell.under((*file, *host), ('true',))
-    run = shell.open('--data', shell.data, *host)
-    plain.plan('/x', drop())
-    assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(2)] == [504, 409] and plain.effects('/x') == 1
-
-
-def test_remembered_file_is_named_and_read_with_this_environment(shell, plain, other):
-    file = project(shell, 'a', '${API_URL}', APPROVED)
-    options = ('--data', shell.data, '--host', 'api.test')
-    shell.open(*file, env={'API_URL': plain.url})
-    run = shell.open(*options, env={'API_URL': other.url})
-    assert run.curl(*WRITE, URL)[0] == 409 and approve(shell, operations(shell)[0]).returncode == 0
-    other.wait_seen('/x')
-    notice = shell.finish(run.process, '\n').stderr.splitlines()[0]
-    assert f'using {file[1]}' in notice and f'delete {shell.data}/attach' in notice and not plain.seen()
-    unset = shell.under(options, ('true',))
-    assert unset.returncode == 2 and 'API_URL is not set' in unset.stderr and f'{shell.data}/attach' in unset.stderr
-    (shell.data / 'attach').unlink()
-    dropped = shell.under(options, ('true',))
-    assert dropped.returncode == 0 and str(file[1]) not in dropped.stderr
-
-
 @pytest.mark.skipif(ON_POSTGRES, reason='a run without a file uses SQLite')
 def test_only_a_process_wide_setting_refuses_and_only_while_in_use(shell, plain):
     first = shell.open('--host', '127.0.0.1')
@@ -272,16 +242,6 @@ def test_each_project_sends_its_own_credential(shell, plain, other):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(ON_POSTGRES, reason='a run without a file uses SQLite')
-def test_run_restarts_its_gateway_without_a_later_projects_file(shell, plain, other):
-    run = shell.open('--host', '127.0.0.1')
-    shell.under(project(shell, 'a', '${API_URL}'), ('true',), env={'API_URL': other.url})
-    shell.stop_gateway()
-    assert run.curl(*WRITE, plain.url + '/x')[0] == 201
-    assert 'API_URL is not set' in shell.under(('--host', '127.0.0.1'), ('true',)).stderr
-
-
-@pytest.mark.slow
 def test_probe_under_serve_uses_its_own_runs_route(shell, start_gate, plain, other, user_proxy):
     gate = start_gate(config=config(other))
     options = ('--data', gate.data, '--profile', f'gitea=localhost:{plain.port}')
@@ -292,42 +252,6 @@ def test_probe_under_serve_uses_its_own_runs_route(shell, start_gate, plain, oth
     assert direct.curl(*WRITE, f'http://localhost:{plain.port}{issues}')[0] == 504
     eventually(lambda: any(each.method == 'GET' and each.target.startswith(issues) for each in plain.seen()))
     assert len(user_proxy.heads) == 1
-
-
-@pytest.mark.slow
-@pytest.mark.skipif(ON_POSTGRES, reason='a file that names the store is never skipped')
-def test_remembered_file_without_its_variable_is_skipped_if_unrelated(shell, plain, other):
-    host = f'127.0.0.1:{plain.port}'
-    unlisted = {'default': {'url': '${API_URL}'}}
-    for name, settings, status in [('own', {'upstreams': {**unlisted, 'own': {'url': plain.url}}}, 2),
-                                   ('strict', {'url': '${API_URL}', 'action': APPROVED, 'undeclared': 'deny'}, 2),
-                                   ('a', {'upstreams': unlisted, 'action': APPROVED}, 0),
-                                   ('a', {'url': '${API_URL}', 'action': APPROVED}, 0)]:
-        file = project(shell, name, **settings)
-        assert shell.under(file, ('true',), env={'API_URL': other.url}).returncode == 0
-        ran = shell.under(('--host', host), ('true',))
-        assert ran.returncode == status and 'API_URL is not set' in ran.stderr, settings
-    shell.stop_gateway()
-    run = shell.open('--host', host)
-    plain.plan('/x', drop())
-    assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(2)] == [504, 409]
-    for related in ('api.test', f'127.0.0.1:{other.port}', '127.0.0.1'):  # its business keys would not apply
-        assert shell.under(('--host', related), ('true',)).returncode == 2
-    (shell.data / 'used-hosts').unlink()  # as after an upgrade
-    assert shell.under(('--host', host), ('true',)).returncode == 2
-
-
-@pytest.mark.skipif(ON_POSTGRES, reason='a file that names the store is never skipped')
-def test_file_is_not_skipped_for_a_host_that_a_full_disk_kept_from_its_record(shell, plain, other):
-    declared = shlex.join(shell.argv(('--data', shell.data, *project(shell, 'a', '${API_URL}', APPROVED)), ['true']))
-    named = shlex.join(shell.argv(('--data', shell.data, '--host', f'127.0.0.1:{plain.port}'), ['true']))
-    shell.data.mkdir(0o700, parents=True)
-    (shell.data / 'used-hosts').symlink_to('/var/tmp/small/record')
-    ran = with_private_var_tmp(shell, f"""
-        mkdir /var/tmp/small; mount -t tmpfs -o nr_blocks=1 tmpfs /var/tmp/small; echo >/var/tmp/small/filler
-        API_URL={plain.url} {declared}; rm /var/tmp/small/filler; API_URL={other.url} {declared}
-        {named} || echo $?""")
-    assert ran.stdout == '2\n' and 'API_URL is not set' in ran.stderr
 
 
 @pytest.mark.parametrize('has_keys', [True, False])

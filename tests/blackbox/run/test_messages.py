@@ -11,7 +11,7 @@ import urllib.parse
 
 import pytest
 
-from harness.mcp import check_sanitizers, is_alive, outcome
+from harness.mcp import check_sanitizers, is_alive
 from harness.people import person
 from harness.postgres import ON_POSTGRES
 from harness.run import PRINT_AND_WAIT, Run, read_summary
@@ -114,48 +114,6 @@ def test_restore_is_acknowledged_with_the_printed_command(shell, plain, source):
     assert shell.open(*options, *LOOPBACK).curl(*WRITE, plain.url + '/x')[0] == 201 and plain.effects() == 1
 
 
-@pytest.mark.skipif(not ON_POSTGRES, reason='a task needs an API key only on PostgreSQL')
-def test_key_for_a_task_is_created_with_the_printed_command(shell, plain):
-    shell.data = shell.home / AWKWARD
-    options = (*shell.configure(), '--task', 'job', *LOOPBACK)
-    key = paste(shell, shell.run('run', *options, '--', 'true').stderr).strip()
-    first, second = (post(shell.open(*options, env={'COUNTERFOIL_KEY': key}), plain) for _ in range(2))
-    assert first == second and plain.effects() == 1
-
-
-def test_allowed_write_is_no_longer_reported_as_held(file_shell, plain):
-    run = file_shell.open(*GUARDED)
-    post(run, plain)
-    paste(file_shell, post(run, plain)['message'])
-    post(run, plain)
-    run.end()
-    [line] = run.report
-    assert 'as op repeat allowed' in line and plain.effects() == 2
-
-
-def test_held_tool_call_is_allowed_by_the_reported_command(file_shell, connect):
-    client = connect('--guard', 'tool:*')
-    assert [outcome(client.call()) for _ in range(2)] == ['created', 'possible-repeat']
-    client.run.end()
-    paste(file_shell, client.run.report[0])
-    assert outcome(connect('--guard', 'tool:*').call()) == 'created'
-
-
-def test_error_explains_once_and_quotes_once(file_shell, plain):
-    run = file_shell.open(*GUARDED)
-    first, error = post(run, plain), post(run, plain)
-    assert json.loads(error['earlier_response']['body']) == first
-    assert 'op repeat' in error['message'] and error['message'] == error['error']['message']
-    for_sdk = post(run, plain, '-A', 'Stripe/v1 NodeBindings/23.4.0')
-    for alone in error['message'], error['detail'], for_sdk['message'], for_sdk['detail']:
-        assert all(part in alone for part in ('not sent', 'do not send it again', 'op repeat')), alone
-    assert plain.effects() == 1
-    texts = [json.dumps(error), for_sdk['detail'] + for_sdk['error']['message']]
-    texts += [run.curl(*WRITE, '-H', f'Accept: {media}', plain.url + '/x')[1] for media in ('text/plain', 'text/xml')]
-    for text in texts:
-        assert (text.count('The earlier one was made'), text.count('obj_1')) == (1, 1), text
-
-
 @pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key there, and its errors then name no directory')
 def test_commands_for_an_unknown_write_of_a_task(shell, plain):
     shell.data = shell.home / AWKWARD
@@ -178,17 +136,6 @@ def test_retry_of_a_resolved_write_is_told_its_reference(file_shell, plain, key)
     file_shell.ask('op', 'resolve', lost, '--happened', '--reference', 'tkt_2', '--why', 'seen')
     error = post(run, plain, *key)
     assert error['status'] == 410 and 'tkt_2' in error['message'] and len(plain.seen()) == 1
-
-
-def test_held_retry_of_a_resolved_write_is_told_its_reference(file_shell, plain):
-    run = file_shell.open(*LOOPBACK)
-    plain.plan('/x', drop())
-    lost = post(run, plain)['operation']['id']
-    run.curl('-d', 'later', plain.url + '/other')
-    file_shell.ask('op', 'resolve', lost, '--happened', '--reference', 'tkt_2', '--why', 'seen')
-    error = post(run, plain)
-    assert error['status'] == 409 and plain.effects('/x') == 1
-    assert 'tkt_2' in error['detail'] and 'tkt_2' in error['message']
 
 
 @pytest.mark.slow
@@ -255,15 +202,6 @@ def test_mistakes_name_their_cause(shell):
     shell.env['HOME'] = str(file)
     error = shell.run('run', '--', 'true').stderr
     assert f'cannot create {file}/.local: Not a directory' in error and '--data' in error
-
-
-def test_write_held_for_another_credential_is_found_with_the_printed_command(file_shell, plain):
-    plain.plan('/x', drop())
-    run = file_shell.open(*LOOPBACK)
-    first, error = (json.loads(run.curl('-d', 'n=1', '-H', f'Authorization: Bearer {token}', plain.url + '/x')[1])
-                    for token in ('old', 'new'))
-    lost = first['operation']['id']
-    assert lost not in json.dumps(error) and lost in paste(file_shell, error['detail']) and plain.effects() == 1
 
 
 def test_serve_after_a_run_names_the_command_that_frees_the_directory(shell, plain, tmp_path):

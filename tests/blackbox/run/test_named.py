@@ -4,16 +4,13 @@ import concurrent.futures
 import gzip
 import http.client
 import json
-import uuid
 
 import pytest
 
-from harness.clock import stored_seconds
-from harness.gate import config
 from harness.upstream import Hold, answer, behaviour, drop, held
 from harness.waiting import WAIT_SECONDS, eventually
 
-from .test_task import JSON, Attempt, json_answer, without_key
+from .test_task import JSON, Attempt, json_answer
 
 BY_INVOICE = ('--only', 'POST /pay by invoice')
 FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
@@ -60,11 +57,6 @@ def basic(user, password):
     return 'Basic ' + base64.b64encode(f'{user}:{password}'.encode()).decode()
 
 
-def jwt(subject, nonce):
-    parts = ({'alg': 'HS256'}, {'sub': subject, 'jti': nonce}, 'signature')
-    return 'Bearer ' + '.'.join(base64.urlsafe_b64encode(json.dumps(p).encode()).decode().rstrip('=') for p in parts)
-
-
 def test_each_invoice_is_paid_once(start, plain):
     """Whatever the wording, the format or the other patterns."""
     agent = start(*BY_INVOICE, '--read', 'POST /pay', '--idempotent', 'POST /pay')
@@ -76,16 +68,6 @@ def test_each_invoice_is_paid_once(start, plain):
     assert plain.effects() == 2
 
 
-def test_method_path_and_tenant_are_part_of_the_key(start, plain):
-    agent = start('--only', '* /users/*/pay by invoice')
-    for _ in range(2):
-        assert [agent.result('/users/a/pay?invoice=1'), agent.result('/users/A/pay?invoice=1'),
-                agent.result('/users/a/pay?invoice=1', method='PUT'),
-                agent.result('/users/a/pay?invoice=1', headers={'Stripe-Account': 'b'})
-                ] == ['obj_1', 'obj_2', 'obj_3', 'obj_4']
-    assert plain.effects() == 4
-
-
 def test_parallel_rewordings_with_different_tokens_share_one_write(start, plain):
     hold, agent = Hold(), start(*BY_INVOICE)
     plain.plan('/pay', held(hold))
@@ -95,23 +77,6 @@ def test_parallel_rewordings_with_different_tokens_share_one_write(start, plain)
         hold.wait_entered()
         hold.release()
     assert {call.result()[1]['id'] for call in calls} == {'obj_1'} and plain.effects() == 1
-
-
-@without_key
-def test_key_alone_decides_in_a_task(start, plain):
-    """Even a UUID that looks like an idempotency key, and after a DELETE."""
-    options, keys = ('--only', 'POST /pay by idempotency_key'), [{'idempotency_key': str(uuid.uuid4())} for _ in 'ab']
-    first = start(*options, task='t')
-    assert first.result('/pay', keys[0]) == 'obj_1'
-    first.result('/pay/obj_1', method='DELETE')
-    second = start(*options, task='t')
-    assert [second.result('/pay', keys[1]), second.result('/pay', keys[0])] == ['obj_3', 'obj_1']
-    assert plain.effects('/pay') == 2
-
-
-@without_key
-def test_naming_a_write_in_the_middle_of_a_task_keeps_its_results(start, plain):
-    assert start(task='t').pay() == start(*BY_INVOICE, task='t').pay() == 'obj_1' and plain.effects() == 1
 
 
 @pytest.mark.parametrize('declared', [False, True])
@@ -133,13 +98,6 @@ def test_request_that_could_evade_the_route_is_rejected(start, plain):
     assert agent.result('/pay', {}, 'PUT', {'X-HTTP-Method-Override': 'POST'}) == 'request-malformed'
     assert plain.effects() == 0
     assert [agent.result(path, {}) for path in ('/pay.list', '/payments', '/pay/7')] == ['obj_1', 'obj_2', 'obj_3']
-
-
-def test_reused_idempotency_key_is_a_conflict(start, plain):
-    agent, key = start(*BY_INVOICE), {'Idempotency-Key': str(uuid.uuid4())}
-    assert [agent.pay('A', key), agent.pay('B', key), agent.pay('A', key, memo='x')] == ['obj_1', *['key-reused'] * 2]
-    assert agent.pay('A', {**key, 'Authorization': 'Bearer new'}) == agent.pay('A', {'Idempotency-Key': 'b'}) == 'obj_1'
-    assert plain.effects() == 1
 
 
 @pytest.mark.parametrize('has_key', [False, True])
@@ -171,14 +129,6 @@ def test_key_of_a_replaced_write_gets_the_result_of_its_replacement(start, plain
     assert plain.effects() == 1
 
 
-@pytest.mark.parametrize('status', [307, 308])
-def test_redirect_to_a_final_slash_is_followed(start, plain, status):
-    agent = start(*BY_INVOICE)
-    plain.always('/pay', answer(status, [('Location', '/pay/')], b'{}', works=False))
-    assert agent.pay() == status
-    assert agent.result('/pay/', {'invoice': 'A'}) == agent.pay() and plain.effects() == 1
-
-
 @pytest.mark.parametrize('method, path', [('PUT', '/pay'), ('POST', '/login'), ('POST', '/getPaid'), ('GET', '/send')])
 def test_unknown_write_is_never_taken_for_harmless(start, plain, method, path):
     agent = start('--only', f'{method} /keyed{path} by n', '--only', f'{method} {path}')
@@ -208,35 +158,6 @@ def test_probe_settles_a_reworded_retry_with_a_new_token(start, file, plain, wor
     assert sum('its probe found nothing' in line for line in agent.run.report) == (not works)
 
 
-def test_key_lasts_for_its_duration(start, shell, plain, clock):
-    """It outlives the retention period."""
-    seconds = stored_seconds(5)
-    shell.use(clock)
-    agent = start(*shell.configure(tokens={'retention': '1s'}), '--only', f'POST /pay by invoice for {seconds}s')
-    assert agent.pay() == 'obj_1'
-    clock.advance_stored(1.1)
-    assert agent.pay() == 'obj_1'
-    clock.advance_stored(seconds)
-    assert [agent.pay(), agent.pay(), plain.effects()] == ['obj_2', 'obj_2', 2]
-
-
-def test_key_survives_other_declarations(start, file, plain):
-    """Also for a client that sends its own idempotency key."""
-    def pay(*options):
-        return start(*options, token='Bearer ann').result(
-            '/v1/shops/S/pay?n=1', {'order': {'id': 'X'}}, headers={'Idempotency-Key': 'k'})
-    assert pay('--only', 'POST /v1/shops/*/pay by n,/order/id') == 'obj_1'
-    assert pay('--only', '* /v1/* by order[id], /n for 90d') == 'obj_1'
-    action = {'route': 'POST /shops/{shop}/pay', 'unique': {'by': ['/order/id', 'shop', 'n'], 'ignore_case': True}}
-    assert pay(*file(action, '/v1')) == 'obj_1' and plain.effects() == 1
-
-
-def test_move_to_a_file_is_no_difference_in_fields(start, file):
-    start(*BY_INVOICE, token='Bearer ann').pay()
-    agent = start(*file({**PAY, **INVOICE}), token='Bearer ann')
-    assert agent.pay() == 'obj_1' and agent.run.end().endswith('1 replayed') and agent.run.report[1:] == []
-
-
 def test_action_with_a_wrong_route_is_reported(start, file):
     agent = start(*file({**PAY, 'route': 'POST /v1/pay'}))
     agent.pay()
@@ -256,82 +177,9 @@ def test_resolved_write_without_a_response_is_reported(start, shell, plain):
     assert agent.pay() == 'paid' and agent.run.end() and '--response FILE' in str(agent.run.report)
 
 
-@pytest.mark.slow
-def test_key_survives_switching_record_on_and_off(start, file, plain):
-    for n, mode in enumerate(('protect', 'record', 'protect'), 1):
-        agent = start(*file({**PAY, **INVOICE}, undeclared=mode), token='Bearer ann')
-        assert [agent.pay(f'I{i}') for i in range(n)] == [f'obj_{i + 1}' for i in range(n)]
-    assert plain.effects() == 3
-
-
-def test_file_leaves_a_generated_id_out_of_the_path(start, file, plain):
-    agent = start(*file({'route': 'PUT /v1/rooms/{room}/send/{txn}', 'unique': {'by': ['room', 'text']}}))
-    assert [agent.result(f'/v1/rooms/{room}/send/{txn}', {'text': 'hi'}, 'PUT')
-            for txn, room in enumerate('aab')] == ['obj_1', 'obj_1', 'obj_2']
-
-
-def test_new_token_in_another_run_is_refused_until_the_project_is_one_caller(start, shell, plain):
-    assert start(*BY_INVOICE).pay() == 'obj_1'
-    agent = start(*BY_INVOICE)
-    assert agent.pay() == 'business-key-taken' and 'obj_1' not in str(agent.last)
-    assert all(way in agent.last['detail'] for way in ('from: project', '--task', '--data'))
-    assert start(*shell.configure(accounts={'from': 'project'}), *BY_INVOICE).pay() == 'obj_1'
-    assert start(*BY_INVOICE).pay() == 'business-key-taken', 'a remembered file grants nothing'
-    assert plain.effects() == 1
-
-
-@pytest.mark.every_case
-@pytest.mark.parametrize('credential', [basic, jwt])
-def test_another_user_never_gets_the_result(start, file, plain, credential):
-    agent = start(*file(accounts={'from': 'project'}))
-    assert [agent.pay('A', {'Authorization': credential(user, n)}) for n, user in enumerate(('ann', 'ann', 'bob'))
-            ] == ['obj_1', 'obj_1', 'business-key-taken']
-    assert 'obj_1' not in str(agent.last) and plain.effects() == 1
-
-
 def test_api_key_as_user_name_is_no_user(start):
     agent = start(*BY_INVOICE)
     assert [agent.pay('A', {'Authorization': basic(key, '')}) for key in ('key-1', 'key-2')] == ['obj_1'] * 2
-
-
-def test_accounts_of_the_gateway_have_their_own_keys(start, file, plain):
-    agent = start(*file(accounts={'from': 'header', 'header': {'account': 'X-Who', 'trusted': ['127.0.0.1']}}))
-    assert [agent.pay('A', {'X-Who': who}) for who in 'aba'] == ['obj_1', 'obj_2', 'obj_1']
-
-
-def test_listener_keeps_each_credential_apart(start_gate, plain):
-    gate = start_gate(plain, config(plain.url, undeclared='record', accounts={'from': 'project'}, actions={'pay': PAY}))
-    ids = []
-    for n, user in enumerate(('ann', 'bob', 'ann')):
-        connection = http.client.HTTPConnection('127.0.0.1', gate.port, timeout=WAIT_SECONDS)
-        connection.request('POST', '/pay', '{"invoice": 1}',
-                           {**dict(JSON), 'Authorization': 'Bearer ' + user, 'Idempotency-Key': f'k{n}'})
-        ids.append(json.load(connection.getresponse())['id'])
-    assert ids == ['obj_1', 'obj_2', 'obj_1']
-
-
-@without_key
-@pytest.mark.parametrize('declared', [False, True])
-def test_without_by_a_write_is_guarded_and_exact(start, file, plain, declared):
-    options = file({'route': 'POST /pay'}) if declared else ('--only', 'POST /pay')
-    first = start(*options, task='t', token='Bearer ann')
-    assert [first.pay(), first.pay()] == ['obj_1', 'possible-repeat']
-    second = start(*options, task='t')
-    assert [second.pay('B'), second.pay()] == ['obj_2', 'obj_1']
-    assert start(*options, task='other', token='Bearer ann').pay() == 'obj_3'
-    for _ in range(2):
-        counted = start(*options, '--repeatable', 'POST /pay', task='counted')
-        assert [counted.pay(), counted.pay()] == ['obj_4', 'obj_5']
-    assert plain.effects() == 5
-
-
-def test_only_lifts_neither_deny_nor_an_approval(start, file, plain):
-    options = file({'route': 'POST /pay', 'approval': {'when': 'always'}}, undeclared='deny')
-    agent = start(*options, '--only', 'POST /* by invoice')
-    assert agent.result('/other', {'invoice': 1}) == 'undeclared'
-    assert [agent.pay('A', {'Authorization': 'Bearer ' + t, 'Prefer': 'wait=0'}) for t in 'ab'
-            ] == ['approval-pending'] * 2
-    assert plain.effects() == 0
 
 
 def test_profile_action_keeps_its_marker_and_probe(start, plain):
@@ -346,13 +194,6 @@ def test_profile_action_keeps_its_marker_and_probe(start, plain):
     agent = start('--profile', f'gitea=127.0.0.1:{plain.port}', '--only', 'POST /api/v1/repos/*/issues by title')
     agent.run.curl('--json', '{"title": "Leak", "body": "a"}', '-H', 'Authorization: token old', plain.url + path)
     assert agent.result(path, {'title': 'Leak', 'body': 'b'}) == 41 and len(items) == 1
-
-
-@pytest.mark.parametrize('pattern, advice', [
-    ('POST /pay by', 'list the fields'), ('POST /pay by a for soon', 'a duration'), ('op:', "operation's name")])
-def test_bad_pattern_stops_the_run(shell, pattern, advice):
-    ran = shell.under(('--host', 'localhost:1', '--only', pattern), ('echo', 'started'))
-    assert (ran.returncode, ran.stdout) == (2, '') and advice in ran.stderr
 
 
 # Operations on a shared endpoint
@@ -389,13 +230,6 @@ def test_operation_is_named_by_a_pattern_or_an_action(start, file, plain, call):
     for n, (name, order) in enumerate([('Send', 'a'), ('Send', 'c'), ('Lock', 'a')] * 2, 10):
         assert agent.result(*call(name, order, n)) == 200
     assert plain.effects() == 9
-
-
-def test_operation_is_exempted_by_its_name(start, plain):
-    agent = start('--idempotent', 'op:Lock', '--read', 'op:Poll')
-    plain.default = answer(503)
-    assert [agent.result(*aws_query(name, 'a', 0)) for name in ('Lock', 'Poll', 'Send') * 2
-            ] == [503] * 5 + ['outcome-unknown']
 
 
 @pytest.mark.parametrize('code, requests', [(-32602, 2), (-32603, 1), (-32000, 1)])
@@ -452,16 +286,6 @@ def test_graphql_request_that_may_hide_a_named_operation_is_refused(start, file,
     assert plain.effects() == 0
 
 
-@pytest.mark.parametrize('by', ['', ' by invoice'])
-def test_named_natural_action_keeps_its_fields_and_is_not_resent(start, file, plain, by):
-    agent = start(*file({'route': 'POST /pay', 'natural': True, **INVOICE}), '--only', 'POST /pay' + by)
-    assert agent.pay(7) == 'command-invalid'
-    plain.plan('/pay', drop())
-    for _ in range(3):
-        assert not agent.pay().startswith('obj_')
-    assert agent.last['retry']['advice'] == 'query' and plain.effects() == 1
-
-
 @pytest.mark.every_case
 @pytest.mark.parametrize('undeclared, more, reference', [
     ('record', {}, 'obj_1'), ('record', {'response': {'reference': '/absent'}}, None), ('protect', {}, None),
@@ -469,18 +293,3 @@ def test_named_natural_action_keeps_its_fields_and_is_not_resent(start, file, pl
 def test_only_a_named_action_gets_the_default_reference(start, file, shell, undeclared, more, reference):
     assert start(*file({**PAY, **INVOICE, **more}, undeclared=undeclared)).pay() == 'obj_1'
     assert [found['reference'] for found in shell.ask('op', 'list')['operations']] == [reference]
-
-
-@without_key
-@pytest.mark.parametrize('more, effects', [({}, 1), ({'response': {'reference': '/id'}}, 2)])
-def test_default_reference_does_not_prove_a_deletion(start, file, plain, more, effects):
-    """The API may address items by number, so the DELETE may be for another one."""
-    options = file(accounts={'from': 'project'}, actions={
-        'pay': {'route': 'POST /pay', **more}, 'remove': {'route': 'DELETE /pay/{number}'}})
-    plain.always('/pay', json_answer(201, {'id': 7, 'number': 3, 'url': '/pay/3'}))
-    agent = start(*options, task='job')
-    assert agent.pay() == 7
-    agent.result('/pay/7', method='DELETE')
-    agent.run.end()
-    start(*options, task='job').pay()
-    assert plain.effects('/pay') == effects

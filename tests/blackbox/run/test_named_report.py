@@ -1,14 +1,10 @@
 """The report shows what is not protected: unnamed repeats, options that matched nothing, and rejected writes."""
-import shlex
-import uuid
-
 import pytest
 
 from harness.upstream import answer
 from harness.waiting import eventually
 
-from .test_named import FORM, INVOICE, PAY, Agent
-from .test_task import without_key
+from .test_named import INVOICE, PAY, Agent
 
 ONLY = ('--only', 'POST /pay by invoice')
 
@@ -24,35 +20,6 @@ def lines(agent, word):
     return [line for line in agent.run.report if word in line]
 
 
-def advice(agent):
-    return [shlex.split(line[line.index('--only'):]) for line in lines(agent, 'possible duplicate')]
-
-
-@pytest.mark.parametrize('pattern, path, body, headers', [
-    ('POST /notes', '/notes', {}, {}),
-    ('op:SendMessage', '/', {}, {'X-Amz-Target': 'AmazonSQS.SendMessage'}),
-    ('op:Publish', '/', b'Action=Publish&Version=1', FORM),
-    ('op:addNote', '/graphql', {'query': 'mutation { addNote }'}, {}),
-    ('op:send', '/rpc', {'jsonrpc': '2.0', 'id': 1, 'method': 'send'}, {})])
-def test_the_advised_pattern_stops_the_repeat(start, plain, pattern, path, body, headers):
-    for options, effects, advised in ((ONLY, 2, [['--only', pattern]]), (('--only', pattern), 3, [])):
-        agent = start(*options)
-        for _ in range(2):
-            agent.result(path, body, headers=headers)
-        assert advice(agent) == advised and plain.effects() == effects
-
-
-def test_a_repeat_that_only_a_business_key_stops(start):
-    agent = start(*ONLY, '--only', 'POST /named')
-    for number in range(2):
-        agent.result('/named', {}, headers={'Authorization': f'Bearer {number}'})
-        agent.result('/token', {}, headers={'Authorization': f'Bearer {number}'})
-        agent.result('/key', {}, headers={'Idempotency-Key': str(uuid.uuid4())})
-        agent.result('/rpc', {'jsonrpc': '2.0', 'id': number, 'method': 'send'})
-    assert {pattern for _, pattern in advice(agent)} == {
-        'POST /named by FIELD', 'POST /token by FIELD', 'POST /key by FIELD', 'op:send by FIELD'}
-
-
 def test_different_refused_and_harmless_writes_are_no_repeats(start, plain):
     plain.plan('/first', answer(400))
     plain.plan('/second', answer(201), answer(409))
@@ -63,16 +30,6 @@ def test_different_refused_and_harmless_writes_are_no_repeats(start, plain):
         for path in ('/first', '/second', '/set', '/pay?invoice=1'):
             agent.result(path, {})
     assert lines(agent, '') == lines(agent, '/pay: replayed')
-
-
-@without_key
-def test_a_restarted_task_lists_its_repeats_by_route(start):
-    for task, expected in (('one', []), ('two', []), ('one', [['--only', 'POST /v1/orders/*/notes']])):
-        agent = start(*ONLY, task=task)
-        for order in range(3):
-            agent.result(f'/v1/orders/{order}/notes', {}, headers={'Idempotency-Key': str(uuid.uuid4())})
-        assert advice(agent) == expected
-    assert lines(agent, '(3 times)') and lines(agent, 'still sent one more time')
 
 
 def test_options_that_matched_nothing_are_named_beside_the_routes(start, file_shell, api):

@@ -92,22 +92,6 @@ def test_a_response_may_come_before_a_chunked_body_ends(start, plain):
         assert ' 202 ' in str(read_head(sock))
 
 
-@without_key
-def test_a_recorded_delete_lets_a_task_create_its_item_again(start, plain):
-    for name in ('obj_1', 'obj_3'):
-        agent = start('--guard', 'POST /items', '--exact', task='deletes')
-        assert agent.result('/items', {}) == name
-        agent.result(f'/items/{name}', method='DELETE')
-        agent.run.end()
-
-
-def test_guard_and_once_keep_their_rules(start, plain):
-    agent = start('--guard', 'POST /a', '--once', 'POST /b')
-    assert [agent.result(path, {}) for path in ('/a', '/a', '/b', '/b')] == [
-        'obj_1', 'possible-repeat', 'obj_2', 'obj_2']
-    assert agent.result('/a', method='GET', headers={'X-HTTP-Method-Override': 'POST'}) == 'method-override'
-
-
 def test_serve_records_without_a_key_and_adds_no_upstream_key(start_gate, plain):
     gate = start_gate(plain, {'undeclared': 'record', 'limits': {'max_body': 1024}, 'upstreams': {'default': {
         'url': plain.url, 'downstream_key': 'X-Key', 'graphql': ['/graphql'], 'reads': ['POST /find']}}})

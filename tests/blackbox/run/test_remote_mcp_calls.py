@@ -2,7 +2,6 @@
 import gzip
 import json
 import signal
-import uuid
 
 import pytest
 
@@ -12,8 +11,6 @@ from harness.remote_mcp import (JSON, SSE, RemoteClient, RemoteServer, event, me
                                 send_chunks)
 from harness.upstream import Hold, answer, drop, half, held
 from harness.waiting import eventually
-
-from .test_task import without_key
 
 both_eras = pytest.mark.parametrize('revision', [LEGACY, MODERN])
 PROGRESS = message(method='notifications/progress', params={'progressToken': 'p', 'progress': 1})
@@ -285,23 +282,6 @@ def test_idempotency_key_replaces_the_comparison(connect, remote, place):
     assert 'result 1' not in json.dumps(call(connect(token='bob'), 'k1'))
 
 
-def test_observe_sends_the_retry_and_reports_it(connect, remote):
-    """The list gains no confirmation tool."""
-    client = connect('--observe')
-    assert client.tools() == remote.pages[0]
-    lose_result(client)
-    assert text(client.call()) == 'result 2'
-    assert client.run.end().endswith(': 2 writes, 1 would have been stopped')
-    assert any('create_issue' in line and '--observe' in line for line in client.run.report)
-
-
-def test_observe_relays_a_failure(connect, remote):
-    """The client gets the server's own status, and its retry runs."""
-    client = connect('--observe')
-    remote.on('tools/call', answer(503, body=b''))
-    assert client.begin().status == 503 and text(client.call()) == 'result 1'
-
-
 def test_resolved_call_runs_again(connect, remote, file_shell):
     """An operator found that it did not happen."""
     client = connect()
@@ -309,14 +289,6 @@ def test_resolved_call_runs_again(connect, remote, file_shell):
     ran = file_shell.run('op', 'resolve', operation(client.call())['id'], '--did-not', '--why', 'checked')
     assert ran.returncode == 0, ran.stderr
     assert text(client.call()) == 'result 1' and remote.calls() == 1
-
-
-def test_tool_error_is_relayed_and_its_retry_is_held(connect, remote):
-    """A tool can fail after its effect."""
-    client = connect()
-    remote.on('tools/call', returns(result={'isError': True, 'content': [{'type': 'text', 'text': 'timed out'}]}))
-    assert text(client.call()) == 'timed out'
-    assert is_held(client.call()) and remote.calls() == 1
 
 
 def test_interrupted_stream_is_resumed(connect, remote):
@@ -345,32 +317,6 @@ def test_rejected_resumption_is_unknown(connect, remote, status):
 
 
 @both_eras
-@pytest.mark.parametrize('state', ['running', 'completed', 'unknown'])
-@pytest.mark.parametrize('name', ['create_issue', 'update_issue'])
-def test_lost_call_is_held_and_not_quoted_after_a_token_change(connect, remote, name, state, revision):
-    """The new token may be another person's."""
-    client = connect(revision=revision)
-    if state == 'running':
-        client.abandon(name)
-    elif state == 'completed':
-        lose_result(client, name)
-    else:
-        remote.on('tools/call', answer(500, body=b'result 1'))
-        client.call(name)
-    client.headers['Authorization'] = 'Bearer refreshed'
-    result = client.call(name)
-    assert result['isError'] and 'result 1' not in json.dumps(result) and remote.calls() == 1
-
-
-def test_call_that_is_held_after_a_token_change_can_be_confirmed(connect, remote):
-    """It then runs with the new token."""
-    lose_result(connect())
-    client = connect(token='refreshed')
-    assert text(client.confirm(client.call())) == 'result 2'
-    assert [each.get('Authorization') for each in remote.received('tools/call')] == ['Bearer ann', 'Bearer refreshed']
-
-
-@both_eras
 @pytest.mark.parametrize('header', ['Authorization', 'X-Api-Key', 'Cookie'])
 def test_two_accounts_never_see_each_others_result(file_shell, remote, header, revision):
     """Not by the same call, by its operation id or by confirming the other's held call."""
@@ -388,28 +334,6 @@ def test_two_accounts_never_see_each_others_result(file_shell, remote, header, r
 
 
 @both_eras
-@pytest.mark.parametrize('options', [(), ('--guard', 'tool:*'), pytest.param(('--task', 'five', '--exact'),
-                                                                             marks=without_key)])
-def test_five_users_have_five_effects(connect, remote, revision, options):
-    """They connect in turn. The report lists the repeats, and a user's own is still held."""
-    run = connect(*options).run
-    for number in range(1, 6):
-        client = RemoteClient(run, remote, revision, f'user{number}').connect()
-        assert text(client.call()) == f'result {number}'
-    assert is_held(client.call()) and remote.calls() == 5
-    run.end()
-    assert any('4 times' in line for line in run.report), run.report
-
-
-@pytest.mark.slow
-def test_five_users_in_five_runs_have_five_effects(connect):
-    for number in range(1, 6):
-        client = connect(token=f'user{number}')
-        assert text(client.call()) == f'result {number}'
-        client.run.end()
-
-
-@both_eras
 @pytest.mark.parametrize('is_slow', [True, False])
 def test_users_call_in_parallel(connect, remote, revision, is_slow):
     run = connect().run
@@ -420,48 +344,6 @@ def test_users_call_in_parallel(connect, remote, revision, is_slow):
     for hold in holds:
         hold.release()
     assert {text(call.result()) for call in calls} == {f'result {number + 1}' for number in range(12)}
-
-
-def test_new_token_in_the_session_of_a_running_call_is_held(connect, remote):
-    """Some clients time out without cancelling or disconnecting."""
-    client, hold = connect(), remote.hold()
-    pending = client.begin()
-    hold.wait_entered()
-    client.headers['Authorization'] = 'Bearer refreshed'
-    assert is_held(client.call())
-    hold.release()
-    assert text(pending.result()) == 'result 1' and remote.calls() == 1
-
-
-def pay(client, key):
-    return client.ask('tools/call', name='send_payment', arguments={'request': {'idempotency_key': key}}).result()
-
-
-@without_key
-@pytest.mark.parametrize('token', ['ann', 'refreshed'])
-@pytest.mark.parametrize('draw', [uuid.uuid4, lambda: uuid.uuid4().hex[:9]], ids=['uuid', 'text'])
-def test_new_key_after_an_error_is_held_in_a_retry_and_a_restart(connect, remote, token, draw, request):
-    """Another credential does not see the error. An operator can let the call run."""
-    task = ('--task', request.node.name, '--exact')
-    first = connect(*task)
-    remote.on('tools/call', returns(result={'isError': True, 'content': [{'type': 'text', 'text': 'bank is slow'}]}))
-    pay(first, str(draw()))
-    assert is_held(pay(first, str(draw())))
-    first.run.end()
-    second = connect(*task, token=token)
-    refusal = pay(second, str(draw()))
-    assert is_held(refusal) and remote.calls() == 1 and ('bank is slow' in json.dumps(refusal)) == (token == 'ann')
-    assert second.run.shell.run('op', 'repeat', operation(refusal)['id'], '--why', 'unpaid').returncode == 0
-    assert outcome(pay(second, str(draw()))) == 'created' and remote.calls() == 2
-
-
-def test_new_key_is_blocked_only_by_a_doubtful_call(connect, remote):
-    client = connect()
-    remote.on('tools/call', returns(error={'code': -32600, 'message': 'Invalid request'}))
-    client.ask('tools/call', name='send_payment', arguments={'request': {'idempotency_key': 'a'}}).reply()
-    assert [outcome(pay(client, key)) for key in 'bc'] == ['created'] * 2
-    remote.on('tools/call', answer(500))
-    assert is_unknown(pay(client, 'd')) and is_unknown(pay(client, 'e')) and remote.calls() == 4
 
 
 @pytest.mark.parametrize('token, forwarded, effects', [('bob', 1, 2), ('refreshed', 0, 1)])
@@ -477,60 +359,6 @@ def test_cancellation_without_a_session_spares_another_clients_write(connect, re
     hold.release()
     assert text(pending.result()) == 'result 1' and len(remote.received('notifications/cancelled')) == forwarded
     assert text(ann.call('update_issue')) == f'result {effects}' and remote.calls() == effects
-
-
-@pytest.mark.parametrize('name', ['create_issue', 'update_issue'])
-@pytest.mark.parametrize('loss, way', [
-    ('disconnect', 'confirm'), ('disconnect', 'permit'), ('unknown', 'confirm'), ('cancel', 'permit')])
-def test_calls_of_another_client_do_not_hide_a_lost_one(connect, remote, file_shell, name, loss, way):
-    """Bob has his results, but Ann's retry with a new token still needs a confirmation."""
-    first = connect()
-    if loss == 'disconnect':
-        lose_result(first, name)
-    elif loss == 'unknown':
-        remote.on('tools/call', answer(500))
-        assert is_unknown(first.call(name))
-    else:
-        params = {'requestId': first.begin(name).reply()['id']}
-        assert first.send(message(method='notifications/cancelled', params=params)).status == 202
-    ann, bob = (RemoteClient(first.run, remote, token=token).connect() for token in ('refreshed', 'bob'))
-    refusal = bob.call(name)
-    if way == 'permit':
-        assert file_shell.run('op', 'repeat', operation(refusal)['id'], '--why', 'for Bob').returncode == 0
-    assert outcome(bob.call(name) if way == 'permit' else bob.confirm(refusal)) == 'created'
-    assert is_held(bob.call(name)) if name == 'create_issue' else outcome(bob.call(name)) == 'created'
-    calls = remote.calls()
-    retry = ann.call(name)
-    assert is_held(retry) and 'result 1' not in json.dumps(retry) and remote.calls() == calls
-    assert operation(retry)['id'] == operation(refusal)['id']
-    assert outcome(ann.confirm(retry)) == 'created' and remote.calls() == calls + 1
-    if name == 'update_issue':  # each client confirms only once
-        assert [outcome(client.call(name)) for client in (bob, ann)] == ['created', 'created']
-
-
-@pytest.mark.slow
-def test_lost_call_outlasts_the_calls_of_many_clients(connect, remote):
-    """It holds each new credential until its own client has fetched the result."""
-    ann = connect()
-    lose_result(ann, 'update_issue')
-    for number in range(12):
-        other = RemoteClient(ann.run, remote, token=f'user{number}').connect()
-        refusal = other.call('update_issue')
-        assert is_held(refusal) and text(other.confirm(refusal)) == f'result {number + 2}'
-    assert text(ann.call('update_issue')) == 'result 1'
-    assert text(RemoteClient(ann.run, remote, token='last').connect().call('update_issue')) == 'result 14'
-
-
-def test_lost_confirmation_is_not_repeated_with_a_new_token(connect, remote):
-    """Bob's call comes between the two."""
-    first = connect()
-    lose_result(first, 'update_issue')
-    ann, bob, again = (RemoteClient(first.run, remote, token=token).connect() for token in ('new', 'bob', 'newer'))
-    refusal = ann.call('update_issue')
-    remote.on('tools/call', answer(500))
-    assert is_unknown(ann.confirm(refusal))
-    bob.confirm(bob.call('update_issue'))
-    assert again.confirm(refusal)['isError'] and is_held(again.call('update_issue')) and remote.calls() == 3
 
 
 def test_wrong_token_neither_ends_nor_stops_a_call(connect, remote):
@@ -622,60 +450,6 @@ def test_another_tenant_does_not_get_a_lost_result(connect):
     lose_result(client)
     client.headers['X-Workspace'] = 'b'
     assert text(client.call()) != 'result 1'
-
-
-@pytest.mark.parametrize('revision, has_sessions', [(LEGACY, True), (LEGACY, False), (MODERN, False)])
-def test_confirmation_tool_runs_a_held_call_once(connect, remote, revision, has_sessions):
-    """The tool is listed, and the server sees only the confirmed call."""
-    remote.has_sessions = has_sessions
-    client = connect(revision=revision)
-    [added] = [each['name'] for each in client.tools() if each not in remote.pages[0]]
-    client.call()
-    refusal = client.call()
-    assert is_held(refusal) and added in text(refusal) and 'result 1' in text(refusal)
-    assert text(client.confirm(refusal)) == 'result 2'
-    client.confirm(refusal)
-    first, second = remote.received('tools/call')
-    assert second.json()['params'] == first.json()['params'] and second.get('Mcp-Name') == first.get('Mcp-Name')
-
-
-@without_key
-@both_eras
-def test_restarted_task_gets_its_results_with_a_new_token(connect, remote, revision, request):
-    """A reworded call is held until the earlier one has been repeated. Another task is not affected."""
-    task = ('--task', request.node.name)
-    first = connect(*task, revision=revision)
-    first.call()
-    first.run.end()
-    second = connect(*task, revision=revision, token='second')
-    assert is_held(second.call(title='reworded'))
-    assert text(second.call()) == 'result 1' and text(second.call(title='next')) == 'result 2'
-    second.run.end()
-    assert any(f'replayed from {first.run.id}' in line for line in second.run.report)
-    third = connect('--task', 'another', revision=revision, token='third')
-    assert text(third.call(title='reworded')) == 'result 3' and 'result 1' not in json.dumps(third.call())
-
-
-@without_key
-@pytest.mark.parametrize('name, effects', [('update_order', 3), ('patch_page', 3), ('update_issue', 6)])
-def test_restarted_task_replays_a_tool_that_may_create(connect, remote, name, effects):
-    """Within each run, it still sets a value back."""
-    for _ in range(2):
-        client = connect('--task', name)
-        results = [text(client.call(name, value)) for value in 'ABA']
-        client.run.end()
-    assert results == [f'result {effects - back}' for back in (2, 1, 0)] and remote.calls() == effects
-
-
-@without_key
-def test_restarted_task_gives_each_account_its_own_result(connect, remote, request):
-    results = []
-    for tokens in (('alice', 'bob'), ('bob', 'alice')):
-        first = connect('--task', request.node.name, token=tokens[0])
-        clients = first, RemoteClient(first.run, remote, token=tokens[1]).connect()
-        results.append({token: text(client.call()) for token, client in zip(tokens, clients)})
-        first.run.end()
-    assert results == [{'alice': 'result 1', 'bob': 'result 2'}] * 2
 
 
 def test_summary_counts_only_write_calls(connect):

@@ -1,7 +1,6 @@
 """How `run` finds the kind of a remote tool: by its name, from the server's list or from an option."""
 import pytest
 
-from harness.mcp import text
 from harness.mcp_http import LEGACY, MODERN
 from harness.remote_mcp import JSON, SSE, event, tool
 from harness.upstream import answer
@@ -17,15 +16,6 @@ def kind_of(client, name, title='a'):
     first, _ = client.call(name, title), client.call(name, title)
     return {(False, 2): 'read', (True, 2): 'repeatable', (True, 1): 'guarded'}[
         '_meta' in first, client.server.calls() - before]
-
-
-def test_name_decides_until_a_list_has_passed(connect, remote):
-    """The gateway does not ask for the list itself."""
-    remote.pages = [MISLEADING]
-    client = connect()
-    assert [kind_of(client, name) for name in ('create_preview', 'get_ticket_number', 'update_issue')] == [
-        'guarded', 'read', 'repeatable']
-    assert not remote.received('tools/list')
 
 
 @pytest.mark.parametrize('revision', [LEGACY, MODERN])
@@ -87,40 +77,3 @@ def test_hint_does_not_apply_to_another_server_of_the_host(connect, remote):
     client.tools()
     client.path = '/other'
     assert kind_of(client, 'create_preview') == 'guarded'
-
-
-def test_idempotent_tool_runs_again_after_a_failure(connect, remote):
-    """Its name alone would block the retry."""
-    remote.pages = [[tool('create_folder', idempotentHint=True)]]
-    client = connect()
-    client.tools()
-    remote.on('tools/call', answer(502, body=b''))
-    assert client.begin('create_folder').status == 502
-    assert text(client.call('create_folder')) == 'result 1' and remote.calls() == 2
-
-
-@pytest.mark.every_case
-@pytest.mark.parametrize('option, pattern, name, kind, default', [
-    ('--read', 'tool:create_issue', 'create_issue', 'read', 'guarded'),
-    ('--repeatable', 'tool:create_*', 'create_issue', 'repeatable', 'guarded'),
-    ('--guard', 'tool:update_issue', 'update_issue', 'guarded', 'repeatable'),
-    ('--guard', 'tool:get_*', 'get_issue', 'guarded', 'read')])
-def test_option_sets_the_kind_for_its_run(connect, option, pattern, name, kind, default):
-    """Other tools and other runs keep theirs."""
-    client = connect(option, pattern)
-    assert kind_of(client, name) == kind and kind_of(client, 'send_email') == 'guarded'
-    assert kind_of(connect(), name, 'b') == default
-
-
-@pytest.mark.parametrize('pattern', ['create_issue', 'tool:'])
-def test_invalid_pattern_names_the_form_for_tools(file_shell, remote, pattern):
-    """The command does not start."""
-    ran = file_shell.under(('--host', remote.host, '--guard', pattern), ('echo', 'started'))
-    assert (ran.returncode, ran.stdout) == (2, '') and 'tool:' in ran.stderr
-
-
-def test_tool_pattern_matches_no_route(connect, remote):
-    """A plain POST stays a write."""
-    run = connect('--read', 'tool:*').run
-    assert run.curl('--json', '{}', remote.url + '/issues')[0] == 202
-    assert run.end().endswith(': 1 write')

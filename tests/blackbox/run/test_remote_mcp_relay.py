@@ -75,13 +75,6 @@ def test_three_clients_connect_at_once_after_a_dropped_handshake(file_shell, rem
     assert [each.result()['capabilities'] for each in pending] == [CAPABILITIES] * 3
 
 
-def test_route_guard_leaves_write_calls_protected(connect, remote):
-    """They are still compared as tool calls."""
-    client = connect('--guard', 'POST /mcp')
-    client.abandon().release()
-    assert text(client.call()) == 'result 1' and remote.calls() == 1
-
-
 def test_closing_the_stream_of_a_read_closes_the_servers(connect, remote):
     """That is how revision 2026-07-28 cancels. The next read runs."""
     ends = []

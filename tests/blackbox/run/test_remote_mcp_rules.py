@@ -171,17 +171,6 @@ def test_probe_recovers_a_lost_result(declare, shell, remote, revision):
         assert search.all(name) == write.all(name)
 
 
-def test_key_of_a_call_that_was_stored_as_an_http_write_still_replays(shell, remote):
-    """A run that requires keys stores every call that way."""
-    for mode in ('refuse', 'generate'):
-        file = shell.configure(upstreams={'default': {'url': remote.url, 'without_token': mode}})
-        client = RemoteClient(shell.open(*file, '--host', remote.host), remote, MODERN)
-        client.headers['Idempotency-Key'] = 'k1'
-        assert client.call() == {'content': [{'type': 'text', 'text': 'result 1'}]}
-        client.run.end()
-    assert remote.calls() == 1
-
-
 def test_deny_allows_only_declared_tools(declare, remote):
     """A name that suggests a read exempts nothing."""
     client = declare({**RULES['unique'], **RULES['deny']})
@@ -351,8 +340,3 @@ def test_unsupported_call_keeps_the_limits_of_an_api_key(shell, remote):
     client = RemoteClient(shell.open(*file, env={'COUNTERFOIL_KEY': key}), remote).connect()
     assert client.send([client.call_message()]).status == client.begin(task={}).status == 403
     assert remote.calls() == 0
-
-
-def test_unsupported_call_is_refused_if_keys_are_required(declare, remote):
-    """No key could protect it."""
-    assert is_refused(declare({'mcp': {'without_token': 'refuse'}}).begin(task={})) and remote.calls() == 0

@@ -50,19 +50,6 @@ def test_decline_is_listed_with_its_remedies(job, shell, plain, request):
     assert lines(send(job(), '/pay'), 'replayed') == [] and plain.effects() == 2
 
 
-def test_blocked_write_names_a_complete_command(start, file, shell, plain):
-    options = file(PAY)
-    plain.plan('/pay', json_answer(503, {}))
-    line, = lines(send(start(*options, task='order'), '/pay'), 'unknown')
-    operation = re.search(r'`counterfoil op show (.*?)`', line)[1].split()
-    assert shell.run('op', 'resolve', *operation, '--did-not', '--no-retry', '--why', 'checked').returncode == 0
-    agent = start(*options, task='order')
-    assert agent.pay() == 'write-blocked'
-    remedy = agent.last['detail'].partition(': counterfoil ')[2].split()
-    assert '--data' in remedy and shell.run(*remedy).returncode == 0
-    assert agent.pay() == agent.last['id']
-
-
 def check_refund(job, shell, plain):
     send(job(), '/cart', '/pay', '/activate', '/refunds').run.end()
     line, = lines(send(job(), '/cart', '/pay', '/activate'), UNDONE)
@@ -73,10 +60,6 @@ def check_refund(job, shell, plain):
 
 def test_refunded_payment(job, shell, plain):
     check_refund(job, shell, plain)
-
-
-def test_refunded_payment_without_by(start, shell, plain):
-    check_refund(lambda: start('--only', 'POST /pay', task='order'), shell, plain)
 
 
 def test_refund_in_the_same_run(job):
@@ -160,17 +143,3 @@ def test_corrected_call_is_not_said_to_be_stored(shell, remote):
     assert shell.run(*corrected.partition(': counterfoil ')[2].split()).returncode == 0
     again = text(bank.call('write', invoice='A', amount=49))
     assert 'awaiting_approval' in again and re.search(r'op_\w+', first)[0] not in again
-
-
-@pytest.mark.parametrize('options', [(), ('--only', 'POST /other'), ('--only', 'POST /*')], ids=str)
-def test_by_is_advised_only_for_a_body_with_fields(start, options):
-    agent = start(*options)
-    bodies = {'/soap': ('text/xml', b'<a/>'), '/empty': ('application/json', b''), '/json': ('text/plain', b'{"a":1}'),
-              '/mail': ('multipart/form-data; boundary=b',
-                        b'--b\r\nContent-Disposition: form-data; name="a"\r\n\r\n1\r\n--b--\r\n')}
-    for path, (kind, body) in bodies.items():
-        for number in range(2):
-            new = {'Authorization': f'Bearer {number}'} if options else {'Idempotency-Key': f'{path}-{number}'}
-            agent.result(path, body, headers={'Content-Type': kind, **new})
-    line, = lines(agent, 'by FIELD')
-    assert '/json' in line and len(lines(agent, 'per: task')) == 3

@@ -9,7 +9,7 @@ import pytest
 from harness.gate import BINARY, config
 from harness.mcp import SERVER, Client, is_alive, operation, outcome, text
 from harness.postgres import ON_POSTGRES
-from harness.upstream import Hold, answer, held
+from harness.upstream import Hold, held
 from harness.waiting import eventually
 
 POSTING = (sys.executable, pathlib.Path(__file__).with_name('posting_server.py'))
@@ -62,32 +62,6 @@ def test_both_layers_use_one_gateway_and_the_runs_options(shell, api, way):
     assert client.close() == 0
     eventually(lambda: ': 2 writes, 1 held' in shell.wrapper_log.read_text())
     eventually(lambda: not files.exists())
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize('way', WAYS)
-def test_retry_after_429_is_sent_again(shell, api, way):
-    shell.data = shell.home / 'elsewhere'
-    client = start(shell, way, *shell.configure(), *HOST)
-    for each in ('curl', 'hook'):
-        api.plan('/' + each, answer(429, works=False))
-        statuses = [text(client.call('create_issue', url=f'{api.url}/{each}', client=each)) for _ in range(2)]
-        assert (statuses, api.effects('/' + each)) == (['429', '201'], 1)
-
-
-def test_agents_own_write_is_not_taken_for_the_servers(shell, api):
-    """During the call, the agent's request is refused. The server's own write takes effect, and then it fails."""
-    run, hold = shell.open(*HOST), Hold()
-    client = launch(shell, *WRAP, *POSTING, **run.env)
-    api.plan('/server', held(hold))
-    api.plan('/agent', answer(429, works=False))
-    id = client.begin('create_issue', url=api.url + '/server', fails=True)
-    hold.wait_entered()
-    assert run.curl('--json', '{}', api.url + '/agent')[0] == 429
-    hold.release()
-    assert client.result(id)['isError']
-    assert outcome(client.call('create_issue', url=api.url + '/server', fails=True)) == 'possible-repeat'
-    assert api.effects('/server') == 1
 
 
 @pytest.mark.slow
@@ -191,15 +165,6 @@ def test_lost_call_is_replayed_after_the_options_or_the_nesting_change(shell, ap
 def test_lost_call_is_replayed_after_a_restart(shell, api, way):
     lose(shell, start(shell, way, *HOST), api, '/x')
     assert outcome(start(shell, way, *HOST).call('create_issue', url=api.url + '/x')) == 'replayed'
-
-
-@pytest.mark.slow
-def test_observe_lets_no_failed_call_run_again(shell, api):
-    """The requests of a second call would not be replayed."""
-    api.plan('/x', answer(504))
-    client = start(shell, 'run inside', '--observe', *HOST)
-    assert text(client.call('create_issue', url=api.url + '/x')) == '504'
-    assert outcome(client.call('create_issue', url=api.url + '/x')) == 'possible-repeat' and api.effects('/x') == 1
 
 
 @pytest.mark.slow

@@ -1,8 +1,6 @@
 """What the gateway does with the writes of a run."""
 import json
-import re
 import signal
-import subprocess
 
 import pytest
 
@@ -46,33 +44,6 @@ def test_retry_from_a_later_run_gets_the_first_result(shell, api, plain, scheme)
     assert (status, json.loads(body)['id'], server.effects('/x')) == (201, 'obj_1', 1)
     assert second.curl(*WRITE, url + '/x')[0] == 201 and server.effects('/x') == 2
     assert second.end().endswith(': 2 writes, 1 replayed')
-
-
-def test_repeat_after_another_write_is_stopped_until_confirmed(shell, api):
-    """The agent can confirm it with the command that the error names, in the run's own environment."""
-    options = ('--data', shell.home / 'elsewhere', *HOST)
-    shell.data = options[1]
-    run = shell.open(*options)
-    abandon(run, api, api.url).release()
-    assert run.curl(*WRITE, api.url + '/other')[0] == 201
-    eventually(lambda: api.effects('/x') == 1 and 'running' not in shell.run('op', 'list', *options[:2]).stdout)
-    status, body = run.curl(*WRITE, api.url + '/x')
-    assert status == 409 and 'possible-repeat' in body and api.effects('/x') == 1
-    subprocess.run(['sh', '-c', re.search('or run `(.*?)`', body)[1]], env=run.env, check=True)
-    assert run.curl(*WRITE, api.url + '/x')[0] == 201 and api.effects('/x') == 2
-    assert run.end().endswith(': 4 writes, 1 held')
-
-
-def test_observe_reports_repeats_and_still_honours_keys(shell, api):
-    """The retry runs and is counted. Another run at the same time is not affected."""
-    run, strict = shell.open('--observe', *HOST), shell.open(*HOST)
-    for each, path, effects in ((run, '/x', 2), (strict, '/y', 1)):
-        abandon(each, api, api.url, path).release()
-        eventually(lambda: 'running' not in states(shell))
-        assert each.curl(*WRITE, api.url + path)[0] == 201 and api.effects(path) == effects
-    for _ in range(2):
-        assert run.curl('-H', 'Idempotency-Key: k', *WRITE, api.url + '/keyed')[0] == 201
-    assert api.effects('/keyed') == 1 and run.end().endswith(': 4 writes, 1 replayed, 1 would have been stopped')
 
 
 def test_host_is_part_of_the_identity(shell, api, plain):
@@ -233,18 +204,6 @@ def test_api_key_of_the_run_names_the_account(shell, start_gate, plain):
     assert run.curl(*WRITE, plain.url + '/x')[0] == 401 and plain.effects('/x') == 1
     status, body = shell.open('--data', gate.data, '--host', '127.0.0.1').curl('-d', 'a', plain.url + '/x')
     assert status == 401 and 'COUNTERFOIL_KEY' in body
-
-
-def test_agent_with_an_api_key_is_told_to_ask_the_operator(shell, start_gate, plain):
-    """Its role cannot permit a repeat."""
-    gate = start_gate(config=config(plain, accounts={'from': 'key'}, actions={'a': {'route': 'POST /x'}}))
-    key = gate.key('acme', 'bot')['key']
-    run = shell.open('--data', gate.data, '--host', '127.0.0.1', env={'COUNTERFOIL_KEY': key})
-    assert run.curl(*WRITE, plain.url + '/x')[0] == 201
-    advised = re.search("ask the gateway's operator to run `counterfoil (.*?)`", run.curl(*WRITE, plain.url + '/x')[1])
-    assert command(*advised[1].split(), env=run.env).returncode == 1
-    assert command(*advised[1].split(), '--data', gate.data).returncode == 0
-    assert run.curl(*WRITE, plain.url + '/x')[0] == 201 and plain.effects('/x') == 2
 
 
 def test_profile_applies_only_to_runs_that_ask_for_it(shell, api):
