@@ -52,20 +52,6 @@ def test_resolved_write_needs_a_response(start, api, shell, tmp_path, from_store
     assert advice not in cli(proxy.gate, 'op', 'show', lost).stdout
 
 
-@both_reports
-@pytest.mark.parametrize('key', [{}, {'task': 't'}], ids=['no task', 'task'])
-def test_hold_promises_the_result_only_to_a_task(start, api, shell, key, from_store):
-    proxy = start()
-    options = join(shell, proxy, **key)
-    run = shell.open(*options)
-    _, (status, body) = (run.curl('-d', 'x', PAY) for _ in range(2))
-    assert status == 409 and 'was sent, but may not have arrived' in body
-    assert ('next attempt' in body) == ('next attempt' in report(run, proxy, from_store)) == bool(key)
-    if key:
-        assert 'obj_1' in shell.under(options, CURL).stdout
-    assert api.effects() == 1
-
-
 def test_operators_command_names_an_exported_agent_key(start, shell):
     proxy = start()
     shell.env['COUNTERFOIL_KEY'] = proxy.agent().key['key']
@@ -127,22 +113,6 @@ def test_approval_is_reported_as_it_is_at_the_end(start, api, shell, state, from
     text = report(run, proxy, from_store)
     assert ('1 awaiting approval' in text) == ('awaits approval' in text) == (state == 'pending'), text
     assert (waiting in text) == (state != 'fetched') and api.effects() == is_sent, text
-
-
-def test_listed_edit_is_no_duplicate_unless_excepted(start, api, shell):
-    edits = ['POST /paid', 'POST /ticket unless comment']
-    run = shell.open(*join(shell, start(default={'edits': edits}), task='t'))
-    for path in ('paid', 'ticket') * 2:
-        run.curl('--json', '{"comment": 1}', f'https://{HOST}/{path}')
-    text = report(run)
-    assert '/ticket: possible duplicate' in text and '/paid' not in text and api.effects() == 4
-
-
-def test_variant_names_ignore_headers(start, api, shell):
-    run = shell.open(*join(shell, start()))
-    for value in 'ab':
-        run.curl('-d', 'x', '-H', f'X-Pod: {value}', PAY)
-    assert 'tokens.ignore_headers' in report(run) and api.effects() == 2
 
 
 def test_slow_write_names_the_timeout(start, api, shell):

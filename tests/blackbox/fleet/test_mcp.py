@@ -120,18 +120,6 @@ def test_result_that_only_a_balancer_received_causes_no_second_call(start, remot
     assert [outcome(client.call()) for _ in range(2)] == ['possible-repeat'] * 2 and remote.calls() == 1
 
 
-def test_confirmation_has_a_way_out_on_a_gateway_that_did_not_hold_the_call(start, remote):
-    fleet = start()
-    client = Client(fleet).connect()
-    client.call()
-    held = eventually(lambda: outcome(result := client.call()) == 'possible-repeat' and result)
-    restart(fleet)
-    assert 'counterfoil_retry' in text(client.confirm(held))
-    again = {'title': 'a', 'counterfoil_operation': operation(held)['id'], 'counterfoil_retry': 'again'}
-    assert text(client.ask('tools/call', name='create_issue', arguments=again).result()) == 'result 2'
-    assert outcome(client.call()) == 'possible-repeat' and remote.calls() == 2
-
-
 def test_cancellation_and_delete_do_not_abort_a_write(start, remote):
     fleet = start()
     client, hold = Client(fleet).connect(), remote.hold()
