@@ -24,7 +24,7 @@ static void fail_soon(struct call *call);
 
 struct str call_base_path(const struct call *call)
 {
-	if (call->target.len && !str_starts_with(call->target, STR("/")))
+	if (call->target.len && !str_span(call->target, "/?"))
 		return STR(""); /* "*" has no path before it */
 	return call->client->settings.base_path;
 }
