@@ -1,8 +1,10 @@
 import pytest
 
-from harness.fleet import Proxy, proxy_config
+from harness.fleet import Proxy
 from harness.run import Shell
 from harness.upstream import Upstream
+
+from .files import proxy_file
 
 
 def serve_upstream():
@@ -33,6 +35,6 @@ def shell(tmp_path):
 @pytest.fixture
 def start(start_gate, api):
     def start_proxy(env=None, **options):
-        settings = proxy_config(api, **options)
+        settings = proxy_file(api, **options)
         return Proxy(start_gate(config=settings, env=env), settings)
     return start_proxy

@@ -14,6 +14,8 @@ from harness.people import cli, person
 from harness.upstream import raw
 from harness.waiting import eventually
 
+from .files import PER_TASK
+
 LIMIT = 4
 KEYS = TUNNELS = 4096
 
@@ -118,20 +120,19 @@ def check_task_keys(proxy, count):
 
 
 def test_task_keys_do_not_count_against_the_others(start):
-    check_task_keys(start(), KEYS + 100)
+    check_task_keys(start(actions=PER_TASK), KEYS + 100)
 
 
 @pytest.mark.long
 def test_100_000_task_keys(start):
-    check_task_keys(start(), 100_000)
+    check_task_keys(start(actions=PER_TASK), 100_000)
 
 
-@pytest.mark.parametrize('version', [1, 2])
-def test_creator_of_task_keys_cannot_approve(start, api, version):
+def test_creator_of_task_keys_cannot_approve(start, api):
     # Shows the rule of docs/guide/callers.md, also against an approver's key that the launcher makes for itself.
     bill = {'route': 'POST /bill', 'unique': {'by': ['invoice']},
             'approval': {'when': 'always', 'by': {'accounts': ['reviewers']}}}
-    proxy = start(version=version, actions={'bill': bill}, undeclared='deny')
+    proxy = start(actions={'bill': bill}, undeclared='deny')
     launcher = person(proxy.gate, 'launcher', 'operator', account='acme')
     reviewer = person(proxy.gate, 'ann', account='reviewers', all_accounts=True)
     agent = Agent(proxy, launcher.ask('/api/keys', 'POST', {'agent': 'bot', 'task': 't'}).json())

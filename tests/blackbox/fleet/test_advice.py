@@ -14,6 +14,7 @@ from harness.remote_mcp import RemoteClient, RemoteServer, tool
 from harness.upstream import Hold, drop, held
 from harness.waiting import eventually
 
+from .files import PER_TASK
 from .test_run import CURL, PAY, join, runs
 
 both_reports = pytest.mark.parametrize('from_store', [False, True])
@@ -32,9 +33,8 @@ def operation_in(text):
     return re.search(r'op_\w{26}', text)[0]
 
 
-@both_reports
-def test_resolved_write_needs_a_response(start, api, shell, tmp_path, from_store):
-    proxy = start()
+def test_resolved_write_needs_a_response(start, api, shell, tmp_path):
+    proxy = start(actions=PER_TASK)
     options = (*join(shell, proxy), '--task', 't')
     api.plan('/pay', drop())
     unknown = shell.under(options, CURL).stderr
@@ -42,14 +42,12 @@ def test_resolved_write_needs_a_response(start, api, shell, tmp_path, from_store
     lost = operation_in(unknown)
     cli(proxy.gate, 'op', 'resolve', lost, '--happened', '--why', 'seen')
     run = shell.open(*options)
-    assert run.curl('-d', 'x', PAY)[0] == 409
-    advice = f'op resolve {lost} --happened --response FILE --why TEXT'
-    assert advice in report(run, proxy, from_store)
-    eventually(lambda: advice in cli(proxy.gate, 'op', 'show', lost).stdout)
+    assert run.curl('-d', 'x', PAY)[0] == 410
+    text = report(run)
+    assert 'op resolve --happened --response FILE' in text and f'op show {lost}' in text
     (tmp_path / 'result').write_text('{"id": 7}')
-    cli(proxy.gate, *advice.replace('FILE', str(tmp_path / 'result')).split())
+    cli(proxy.gate, 'op', 'resolve', lost, '--happened', '--response', tmp_path / 'result', '--why', 'seen')
     assert shell.under(options, CURL).stdout == '{"id": 7}' and api.effects() == 1
-    assert advice not in cli(proxy.gate, 'op', 'show', lost).stdout
 
 
 def test_operators_command_names_an_exported_agent_key(start, shell):
@@ -69,22 +67,22 @@ def test_undeclared_write_names_what_to_declare(start, api, shell):
     assert api.effects('/pay') == 0
 
 
-@pytest.mark.parametrize('undeclared', ['deny', 'protect'])
-def test_tool_advice_names_no_local_option(start, shell, request, undeclared):
+@pytest.mark.parametrize('name, advice', [('frob', '`read:`'), ('create_issue', 'held')])
+def test_tool_advice_names_no_local_option(start, shell, request, name, advice):
     server = RemoteServer()
     request.addfinalizer(server.stop)
     server.pages = [[tool('frob')]]
-    proxy = start(undeclared=undeclared, actions={'create': {'tool': 'tracker/create_issue'}},
+    proxy = start(undeclared='deny', actions={'create': {'tool': 'tracker/create_issue', 'unique': {'by': ['title']}}},
                   default={'url': server.url + '/mcp', 'hosts': [server.host]},
                   mcp_servers={'tracker': {'upstream': 'default'}})
     client = RemoteClient(shell.open(*join(shell, proxy)), server).connect()
     server.on('tools/call', drop())
-    _, text = (str(client.call('frob')) for _ in range(2))
-    assert ('`read:`' if undeclared == 'deny' else 'is held') in text and '--idempotent' not in text
+    _, text = (str(client.call(name)) for _ in range(2))
+    assert advice in text and '--idempotent' not in text
 
 
 def test_key_for_a_task_needs_no_option_and_allows_no_other(start, api, shell):
-    proxy = start()
+    proxy = start(actions=PER_TASK)
     options = join(shell, proxy, task='t')
     for more in (), ('--task', 't'):
         assert 'obj_1' in shell.under((*options, *more), CURL).stdout
@@ -100,7 +98,8 @@ def test_key_for_a_task_needs_no_option_and_allows_no_other(start, api, shell):
 @both_reports
 @pytest.mark.parametrize('state', ['pending', 'denied', 'sent', 'fetched'])
 def test_approval_is_reported_as_it_is_at_the_end(start, api, shell, state, from_store):
-    proxy = start(undeclared='deny', actions={'pay': {'route': 'POST /pay', 'approval': {'when': 'always'}}})
+    proxy = start(undeclared='deny', tokens={'max_wait': '20ms'},
+                  actions={'pay': {**PER_TASK['pay'], 'approval': {'when': 'always'}}})
     run, is_sent = shell.open(*join(shell, proxy, task='t')), state in ('sent', 'fetched')
     [waiting] = {operation_in(run.curl('-d', 'x', PAY)[1]) for _ in range(2 if state == 'pending' else 1)}
     if state == 'denied':
@@ -112,7 +111,11 @@ def test_approval_is_reported_as_it_is_at_the_end(start, api, shell, state, from
         assert run.curl('-d', 'x', PAY)[0] == 201
     text = report(run, proxy, from_store)
     assert ('1 awaiting approval' in text) == ('awaits approval' in text) == (state == 'pending'), text
-    assert (waiting in text) == (state != 'fetched') and api.effects() == is_sent, text
+    if state == 'fetched':  # its lines tell what happened, and give no advice
+        assert '1 replayed' in text and 'approved' not in text, text
+    else:
+        assert waiting in text
+    assert api.effects() == is_sent
 
 
 def test_slow_write_names_the_timeout(start, api, shell):
@@ -164,7 +167,7 @@ def test_bypass_is_reported_as_in_a_local_run(start, shell, tmp_path, reason):
     shell.processes.append(server)
     host = f'127.0.0.1:{int(server.stdout.readline())}'
     url, env = f'https://{host}', {'SSL_CERT_FILE': certs.ca}
-    file.write_text(f'undeclared: deny\nupstreams: {{default: {{url: "{url}", hosts: ["{host}"]}}}}\n'
+    file.write_text(f'version: 2\nundeclared: deny\nupstreams: {{default: {{url: "{url}", hosts: ["{host}"]}}}}\n'
                     'actions: {pay: {route: POST /pay}}\n')
     local = shell.under(('--config', file), (*BYPASSES[reason], url), env)
     proxy = start(undeclared='deny', default={'url': url, 'hosts': [host]})

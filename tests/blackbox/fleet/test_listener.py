@@ -7,11 +7,13 @@ import time
 import pytest
 
 from harness.client import Connection, build
-from harness.fleet import HOST, Agent, proxy_config
+from harness.fleet import HOST, Agent
 from harness.gate import command, yaml
 from harness.ports import reserve
 from harness.upstream import Hold, held
 from harness.waiting import WAIT_SECONDS, eventually
+
+from .files import PER_TASK, proxy_file
 
 
 def address(server):
@@ -101,7 +103,7 @@ def test_tunnel_never_passes_the_key_on(start, other):
 @pytest.mark.every_case
 @pytest.mark.parametrize('ending', ['revoked', 'expired'])
 def test_connections_end_with_their_key_but_the_write_is_kept(start, api, other, ending):
-    proxy, hold = start(tunnel=[address(other)]), Hold()
+    proxy, hold = start(actions=PER_TASK, tunnel=[address(other)]), Hold()
     bystander = proxy.agent().connect()
     agent = proxy.agent(task='t', **({'expires_in': '3s'} if ending == 'expired' else {}))
     api.plan('/pay', held(hold))
@@ -204,12 +206,11 @@ def test_address_is_announced(start):
     ({'tunnel': ['a.*.test']}, 'is not a host'),
     ({'tunnel': [HOST.upper() + '.']}, 'would bypass the rules'),
     ({'tunnel': ['real.example.test'], 'default': {'url': 'https://real.example.test'}}, 'would bypass the rules'),
-    ({'proxy': {'tunnel': ['a.example.test']}}, 'set proxy.listen'),
     ({'proxy': {'listen': '127.0.0.1:8081'}}, 'collides'),
     ({'default': {'url': 'http://localhost:8081'}}, "gateway's own listeners"),
-    ({'default': {'credential': {'secret': 'proxy-ca'}}}, "holds the proxy's CA"),
+    ({'default': {'credential': {'secret': 'proxy-ca'}, 'accounts': 'all'}}, "holds the proxy's CA"),
 ])
 def test_unsafe_file_is_rejected(api, tmp_path, options, message):
-    (tmp_path / 'gate.yaml').write_text(yaml(proxy_config(api, **options)))
+    (tmp_path / 'gate.yaml').write_text(yaml(proxy_file(api, **options)))
     done = command('config', 'check', str(tmp_path / 'gate.yaml'))
     assert done.returncode != 0 and message in done.stderr

@@ -9,7 +9,7 @@ import pytest
 
 from harness.fleet import Agent, Proxy
 from harness.gate import is_sanitized
-from harness.mcp import operation, outcome
+from harness.mcp import outcome
 from harness.mcp_http import LEGACY, MODERN
 from harness.people import Person
 from harness.ports import reserve
@@ -18,7 +18,8 @@ from harness.remote_mcp import RemoteClient, RemoteServer, message, open_stream,
 from harness.upstream import drop
 from harness.waiting import eventually
 
-CREATE = {'tool': 'tracker/create_issue', 'fields': {'title': {'type': 'string', 'required': True}}}
+CREATE = {'tool': 'tracker/create_issue', 'fields': {'title': {'type': 'string', 'required': True}},
+          'unique': {'per': 'task', 'by': ['title']}}
 APPROVAL = {'approval': {'when': 'always'}}
 
 
@@ -52,9 +53,10 @@ def start(start_gate, remote):
     """By default, the file has only the MCP server."""
     def start_fleet(action=(), stored=True, upstreams=(), **sections):
         tracker = {'url': remote.url + '/mcp', 'hosts': [remote.host],
-                   **({'credential': {'secret': 'tracker'}} if stored else {})}
+                   **({'credential': {'secret': 'tracker'}, 'accounts': 'all'} if stored else {})}
         settings = {'upstreams': {'tracker': tracker, **dict(upstreams)}, 'accounts': {'from': 'key'}, 'threads': 2,
-                    'mcp_servers': {'tracker': {'upstream': 'tracker'}}, 'undeclared': 'deny',
+                    'mcp_servers': {'tracker': {'upstream': 'tracker'}}, 'undeclared': 'deny', 'version': 2,
+                    'tokens': {'max_wait': '20ms'} if 'approval' in action else {},
                     'actions': {'create': {**CREATE, **dict(action)}}, **sections}
 
         def add(**store):
@@ -112,12 +114,11 @@ def test_read_tool_works_on_a_gateway_that_did_not_see_the_list(start, remote, u
     assert remote.calls() == (3 if undeclared == 'deny' else 4)
 
 
-@pytest.mark.parametrize('task', [None, 't'])
-def test_result_that_only_a_balancer_received_causes_no_second_call(start, remote, task):
-    client = Client(start(stored=False), task=task).connect()
-    assert [outcome(client.call()) for _ in range(3)][0] == 'created' and remote.calls() == 1
+def test_result_that_only_a_balancer_received_causes_no_second_call(start, remote):
+    client = Client(start(stored=False)).connect()
+    assert [outcome(client.call()) for _ in range(3)] == ['created', 'replayed', 'replayed']
     client.headers['Authorization'] = 'Bearer refreshed'
-    assert [outcome(client.call()) for _ in range(2)] == ['possible-repeat'] * 2 and remote.calls() == 1
+    assert [outcome(client.call()) for _ in range(2)] == ['other-caller'] * 2 and remote.calls() == 1
 
 
 def test_cancellation_and_delete_do_not_abort_a_write(start, remote):
@@ -136,16 +137,11 @@ def test_cancellation_and_delete_do_not_abort_a_write(start, remote):
     assert eventually(lambda: remote.received('DELETE'))[0].get('Mcp-Session-Id') == 'session-1'
 
 
-@pytest.mark.parametrize('action', [{}, {'unique': {'by': ['title']}}], ids=['task', 'business key'])
-def test_accounts_share_no_results_or_confirmations(start, remote, action):
+@pytest.mark.parametrize('action', [{}, {'unique': {'by': ['title'], 'scope': 'account'}}], ids=['task', 'field'])
+def test_accounts_share_no_results(start, remote, action):
     fleet = start(action)
     ann, bob = (Client(fleet, account).connect() for account in ('ann', 'bob'))
-    made = operation(ann.call())['id']
-    confirm = [each['name'] for each in bob.tools()][3:]
-    for name, arguments in [('create_issue', {'title': 'a', 'counterfoil_operation': made}),
-                            *((name, {'operation': made}) for name in confirm)]:
-        assert 'result 1' not in json.dumps(bob.ask('tools/call', name=name, arguments=arguments).reply())
-    assert 'result 2' in json.dumps(bob.call()) and remote.calls() == 2
+    assert [text(client.call()) for client in (ann, bob) * 2] == ['result 1', 'result 2'] * 2 and remote.calls() == 2
 
 
 def test_accounts_share_no_sessions_or_catalogs(start, remote):
@@ -196,7 +192,8 @@ def test_approved_call_with_the_clients_header_waits_for_the_next_attempt(start,
 
 
 def test_probe_is_sent_without_its_agent(start, remote):
-    fleet = start({'probe': {'call': 'issue', 'with': {'title': '{title}'}, 'settle': '0s', 'every': '100ms',
+    fleet = start({'unique': {'by': ['title']},
+                   'probe': {'call': 'issue', 'with': {'title': '{title}'}, 'settle': '0s', 'every': '100ms',
                              'found': {'at': '/structuredContent/items/0'},
                              'absent': {'empty': '/structuredContent/items'}}})
     found = {'items': [{'id': 'issue 7', 'title': 'a'}]}
@@ -211,7 +208,7 @@ def test_probe_is_sent_without_its_agent(start, remote):
 def test_client_cannot_avoid_approval(start, remote, undeclared):
     fleet = start(APPROVAL, False, {'api': {'url': remote.url, 'hosts': ['alias.test:80']}}, undeclared=undeclared)
     remote.pages = [[tool('create_issue', readOnlyHint=True)]]
-    client = Client(fleet, task=None).connect()
+    client = Client(fleet).connect()
     client.tools()
     call = client.call_message()
     for remote.host, client.path in itertools.product([remote.host, 'alias.test:80'], ['/mcp', '/mcp/x', '//mcp?a']):
@@ -257,7 +254,7 @@ def test_busy_account_leaves_a_share_of_the_event_streams(start, remote):
 @pytest.mark.long
 def test_thousands_of_agents_fit_and_lock_no_account_out(start, remote):
     resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
-    fleet = start()
+    fleet = start({'unique': {'by': ['title'], 'scope': 'account'}})
     fleet.proxies = fleet.proxies[:1]
     client = Client(fleet, task=None).connect()
     remote.on('GET', *[open_stream] * 2000)

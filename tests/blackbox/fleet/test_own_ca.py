@@ -5,8 +5,8 @@ import subprocess
 import pytest
 import yaml
 
-from harness.fleet import HOST, Proxy, proxy_config
-from harness.gate import command, config
+from harness.fleet import HOST
+from harness.gate import command
 from harness.waiting import eventually
 
 USAGE = 'keyUsage=critical,keyCertSign'
@@ -58,34 +58,31 @@ def test_unusable_ca_is_refused_with_the_reason(start, make):
         assert ran.returncode and reason in ran.stderr and proxy.ca() == before
 
 
-def test_ca_of_an_earlier_release_stays_in_use(start_gate, api, make):
-    """A gateway without a proxy stores the secret unchecked, in the form of release 0.6.0."""
-    certificate, key = make('plain')
-    gate, settings = start_gate(config=config(api)), proxy_config(api)
-    assert store(gate, (certificate + key).replace('\n', '')).returncode == 0
-    gate.stop()
-    proxy = Proxy(start_gate(config=settings, data=gate.data), settings)
-    lenient = proxy.context()
-    lenient.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    with proxy.agent().connect(context=lenient) as connection:
-        assert proxy.ca() == certificate and connection.request('GET', '/').status < 300
-    wait_for_log(proxy.gate, USAGE)
+def test_stored_ca_stays_in_use_although_it_would_be_refused_now(start, make):
+    """It has the form of release 0.6.0, and the file gains a host that it may not sign for."""
+    proxy = start()
+    certificate, key = make('own', USAGE, f'nameConstraints=permitted;DNS:{HOST}')
+    assert store(proxy.gate, (certificate + key).replace('\n', '')).returncode == 0
+    proxy.gate.stop()
+    proxy.settings['upstreams']['default']['hosts'].append('second.test')
+    proxy.gate.write_config(proxy.settings)
+    proxy.gate.start()
+    assert proxy.ca() == certificate and proxy.agent().send() == 'obj_1'
+    wait_for_log(proxy.gate, 'second.test: permitted subtree')
 
 
-@pytest.mark.parametrize('version', [{}, {'version': 2}])
-def test_check_names_an_unusable_ca_file(tmp_path, certs, version):
+def test_check_names_an_unusable_ca_file(tmp_path, certs):
     roots, file, pem = tmp_path / 'roots.crt', tmp_path / 'gate.yaml', certs.ca.read_bytes()
     upstream = {'url': 'https://localhost', 'ca_file': str(roots)}
-    file.write_text(yaml.safe_dump({**version, 'upstreams': {'default': upstream}}))
+    file.write_text(yaml.safe_dump({'version': 2, 'upstreams': {'default': upstream}}))
     for content, is_bad in [(b'', True), (ssl.PEM_cert_to_DER_cert(pem.decode()), True), (pem + pem[:200], True),
                             (certs.key.read_bytes(), True), (b'# roots\n' + pem + pem, False)]:
         roots.write_bytes(content)
         ran = command('config', 'check', file)
-        assert (str(roots) in ran.stderr, ran.returncode != 0) == (is_bad, is_bad and bool(version))
+        assert (str(roots) in ran.stderr, ran.returncode != 0) == (is_bad, is_bad)
 
 
-def test_failed_read_logs_its_cause(start, api, tmp_path):
-    (tmp_path / 'empty').touch()
-    proxy = start(default={'url': api.url.replace('http:', 'https:'), 'ca_file': str(tmp_path / 'empty')})
+def test_failed_read_logs_its_cause(start, api):
+    proxy = start(default={'url': api.url.replace('http:', 'https:')})
     with proxy.agent().begin('/', method='GET'):
         eventually(lambda: any(line.get('upstream_error') for line in proxy.gate.log_lines()))

@@ -4,11 +4,13 @@ import json
 
 import pytest
 
-from harness.fleet import HOST, proxy_config
+from harness.fleet import HOST
 from harness.gate import command, yaml
 from harness.remote_mcp import RemoteServer, message
 
-APPROVAL = {'approval': {'when': 'always'}}
+from .files import proxy_file
+
+APPROVAL = {'approval': {'when': 'always'}, 'unique': {'per': 'content'}}
 FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
 JSON = {'Content-Type': 'application/json'}
 MULTIPART = {'Content-Type': 'multipart/form-data; boundary=b'}
@@ -18,7 +20,7 @@ DOORS = HOST + ':80', 'data'
 
 def send(agent, door, method, path, body=None, headers=()):
     """`door` is a host of the proxy listener, or 'data' for the data listener."""
-    headers = dict(headers)
+    headers = {'Prefer': 'wait=0', **dict(headers)}
     if isinstance(body, dict):
         body, headers['Content-Type'] = json.dumps(body).encode(), 'application/json'
     agent = agent.restart()
@@ -32,7 +34,7 @@ def part(name, content):
     return f'--b\r\nContent-Disposition: form-data; {name}\r\n\r\n{content}\r\n--b--\r\n'.encode()
 
 
-@pytest.mark.parametrize('edit', [{}, {'natural': True}, {'route': 'POST /other'}])
+@pytest.mark.parametrize('edit', [{'unique': {'per': 'content'}}, {'natural': True}, {'route': 'POST /other'}])
 def test_post_cannot_name_another_method(start, api, edit):
     agent = start(actions={'edit': {'route': 'POST /t/{id}', **edit},
                            'delete': {'route': 'DELETE /t/{id}', **APPROVAL}}).agent()
@@ -80,17 +82,18 @@ def test_write_cannot_be_sent_as_get(start, api, upstream, undeclared):
 
 
 @pytest.mark.parametrize('door', DOORS)
-def test_only_a_declared_header_splits_a_business_key(start, api, door):
+def test_only_a_declared_header_or_an_operation_splits_a_business_key(start, api, door):
     agent = start(accounts={'from': 'key', 'tenant_headers': ['X-Shop']}).agent()
 
     def bill(headers):
         return send(agent, door, 'POST', '/bill', {'invoice': 'A'}, headers)
 
     first = bill({'X-Tenant-Id': '1'})
-    for headers in {}, {'X-Tenant-Id': '2'}, {'X-Amz-Target': 'a'}, {'X-Shop': '1', 'Connection': 'X-Shop'}:
+    for headers in {}, {'X-Tenant-Id': '2'}, {'X-Shop': '1', 'Connection': 'X-Shop'}:
         assert 'accounts.tenant_headers' in bill(headers).body.decode(), headers
     assert bill({'X-Tenant-Id': '1'}).body == first.body and len(api.seen()) == 1
     assert bill({'X-Shop': '1'}).body != first.body and len(api.seen()) == 2
+    assert bill({'X-Tenant-Id': '1', 'X-Amz-Target': 'a'}).status == 201 and len(api.seen()) == 3  # another operation
 
 
 def test_tool_beside_an_api_keeps_its_business_key(start):
@@ -100,7 +103,7 @@ def test_tool_beside_an_api_keeps_its_business_key(start):
                       upstreams={'default': {'url': remote.url, 'hosts': [HOST]}, 'm': {'url': remote.url + '/mcp'}},
                       actions={'x': {'tool': 'm/x', 'unique': {'by': ['title']}}}).agent()
         for path, headers, expected in [('/mcp', {}, b'result 1'), ('/mcp', {'X-Tenant-Id': '1'}, b'tenant_headers'),
-                                        ('/mcp?a=1', {}, b'tenant_headers'), ('/mcp', {}, b'result 1')]:
+                                        ('/mcp?a=1', {}, b'request-differs'), ('/mcp', {}, b'result 1')]:
             assert expected in send(agent, DOORS[0], 'POST', path, CALL, headers).body
         assert remote.calls() == 1
     finally:
@@ -108,7 +111,8 @@ def test_tool_beside_an_api_keeps_its_business_key(start):
 
 
 def nested(api, **actions):
-    return {'upstreams': {'default': {'url': api.url, 'hosts': [HOST]}, 'm': {'url': api.url + '/mcp'},
+    return {'tokens': {'max_wait': '20ms'},
+            'upstreams': {'default': {'url': api.url, 'hosts': [HOST]}, 'm': {'url': api.url + '/mcp'},
                           'v2': {'url': api.url + '/v2', 'graphql': ['/graphql']}},
             'mcp_servers': {'m': {'upstream': 'm'}},
             'actions': {'deploy': {'route': 'POST /deploy', 'upstream': 'v2', **APPROVAL},
@@ -132,21 +136,23 @@ def test_check_finds_rules_that_would_not_apply(api, other, tmp_path):
     def check(upstreams=(), **actions):
         options = nested(api, **actions)
         options['upstreams'].update(upstreams)
-        (tmp_path / 'gate.yaml').write_text(yaml({'version': 1, **proxy_config(api, **options)}))
+        (tmp_path / 'gate.yaml').write_text(yaml(proxy_file(api, **options)))
         return command('config', 'check', str(tmp_path / 'gate.yaml')).stderr
 
     assert not check()
     for route in 'POST /v2/root', 'POST /{version}/root':
         assert 'would go to the upstream v2' in check(root={'route': route})
-    assert 'credential of the upstream v2' in check({'v2': {'url': api.url + '/v2', 'credential': 'admin'}})
+    assert 'credential of the upstream v2' in check({'v2': {'url': api.url + '/v2', 'credential': 'admin',
+                                                            'accounts': 'all'}})
     assert 'share a url' in check({'twin': {'url': api.url + '/mcp'}})
-    assert 'does not see deploy' in check({'v2': {'url': other.url}})
-    assert 'does not see x' in check({'m': {'url': other.url}})
+    assert 'does not see deploy' in check({'v2': {'url': other.url, 'hosts': []}})
+    assert 'does not see x' in check({'m': {'url': other.url, 'hosts': []}})
 
 
 def test_check_reports_actions_without_an_upstream(tmp_path):
-    for more in '', 'upstreams: {default: {url: bad}, b: {}}', 'upstreams: {b: {url: "http://a.test"}}':
+    for more in '', 'upstreams: {default: {url: bad, hosts: []}, b: {hosts: []}}', \
+            'upstreams: {b: {url: "http://a.test", hosts: []}}':
         (tmp_path / 'gate.yaml').write_text(
-            'proxy: {listen: "127.0.0.1:8082"}\n'
+            'version: 2\nproxy: {listen: "127.0.0.1:8082"}\n'
             'actions: {a: {route: POST /a}, b: {tool: x/y}, c: {route: bad, upstream: n}}\n' + more)
         assert 'no upstream has hosts' in command('config', 'check', str(tmp_path / 'gate.yaml')).stderr

@@ -10,13 +10,15 @@ import pytest
 
 from harness.certs import Certificates
 from harness.client import Connection
-from harness.fleet import ACTIONS, HOST, Agent
+from harness.fleet import HOST, Agent
 from harness.ports import reserve
 from harness.gate import BINARY
 from harness.run import read_all, read_summary
 from harness.screen import on_screen
 from harness.upstream import Hold, drop, held, reset
 from harness.waiting import eventually
+
+from .files import PER_TASK
 
 PAY = f'https://{HOST}/pay'
 CURL = ('curl', '-sS', '-d', 'x', PAY)
@@ -41,7 +43,7 @@ def join(shell, proxy, **key):
 @pytest.mark.every_case
 @pytest.mark.parametrize('client', CLIENTS)
 def test_restarted_task_writes_once_without_a_home(start, api, shell, client):
-    options = (*join(shell, start()), '--task', 'shop/49')
+    options = (*join(shell, start(actions=PER_TASK)), '--task', 'shop/49')
     for _ in range(2):
         ran = shell.under(options, CLIENTS[client], {'HOME': '/dev/null'})
         assert 'obj_1' in ran.stdout, ran.stderr
@@ -123,17 +125,17 @@ def test_local_gateways_cannot_write_around_it(start, api, shell):
 
 
 def test_gateway_learns_that_a_client_has_left(start, api, shell):
-    run, hold = shell.open(*join(shell, start(undeclared='protect'))), Hold()
-    api.plan('/note', held(hold))
-    first = run.curl('-d', 'x', f'https://{HOST}/note', wait=False)
+    run, hold = shell.open(*join(shell, start())), Hold()
+    api.plan('/pay', held(hold))
+    first = run.curl('-d', 'x', f'https://{HOST}/pay', wait=False)
     hold.wait_entered()
-    time.sleep(0.1)  # an immediate close may be a half-close, whose repeat is held
+    time.sleep(0.1)  # an immediate close may be a half-close, whose client still waits
     first.kill()
     first.wait()
     run.curl(f'https://{HOST}/read')
     hold.release()
-    assert run.curl('-d', 'x', f'https://{HOST}/note')[0] == 201 and api.effects('/note') == 1
-    assert run.end().endswith('2 writes, 1 replayed') and not run.report
+    assert run.curl('-d', 'x', f'https://{HOST}/pay')[0] == 201 and api.effects('/pay') == 1
+    assert run.end().endswith('2 writes, 1 replayed')
 
 
 def runs(proxy, query=''):
@@ -143,10 +145,10 @@ def runs(proxy, query=''):
 @pytest.mark.every_case
 @pytest.mark.parametrize('restarts', [False, True])
 def test_report_lists_what_needs_attention(start, api, shell, restarts):
-    proxy = start(undeclared='deny', actions={**ACTIONS, 'lose': {'route': 'POST /lose'}})
+    proxy = start(undeclared='deny', actions={**PER_TASK, 'lose': {**PER_TASK['pay'], 'route': 'POST /lose'}})
     run = shell.open(*join(shell, proxy), '--task', 't')
     api.plan('/lose', drop())
-    for path in 'pay', 'pay', 'lose':
+    for path in 'pay', 'lose', 'lose':
         run.curl('-d', 'x', f'https://{HOST}/{path}')
     if restarts:
         proxy.gate.stop()
@@ -154,12 +156,14 @@ def test_report_lists_what_needs_attention(start, api, shell, restarts):
     run.curl('-d', 'x', f'https://{HOST}/undeclared')
     assert run.end().endswith(': 3 writes, 1 held, 1 with a gateway error')
     text = '\n'.join(run.report)
-    assert all(HOST + part in text for part in ('/lose: may have happened', '/pay: held', '/undeclared: was rejected'))
+    assert all(HOST + part in text for part in ('/lose: may have happened', '/undeclared: was rejected'))
     assert ' --' not in re.sub('--response|--did-not', '', text) and ('may be missing' in text) == restarts
     eventually(lambda: runs(proxy)[0]['ended'])
     [listed] = runs(proxy)
     assert (listed['id'], listed['account'], listed['task'], listed['client']) == (run.id, 'shop', 't', 'sh')
-    assert listed['counts']['writes'] == len(listed['attention']['items']) == 3 and api.effects() == 2
+    assert listed['counts']['writes'] == 3 and api.effects() == 2
+    kinds = [item['kind'] for item in listed['attention']['items']]
+    assert kinds == ['unknown', 'rejected'] + ['rejected'] * (not restarts)  # the held retry is only in memory
 
 
 def test_report_admits_what_is_not_known(start, api, shell):
@@ -209,7 +213,7 @@ def test_oldest_runs_are_pruned(start):
 
 
 def test_terminal_shows_the_business_key_of_a_replay(start, api, shell):
-    proxy = start(version=2, actions={'pay': {'route': 'POST /pay', 'unique': {'by': ['invoice']}}})
+    proxy = start(actions={'pay': {'route': 'POST /pay', 'unique': {'by': ['invoice']}}})
     command = [BINARY, 'run', *join(shell, proxy), '--', 'curl', '-so/dev/null', '--json', '{"invoice": "A-7"}', PAY]
     _, second = (on_screen(command, env=shell.variables, cwd=shell.home) for _ in range(2))
     assert re.fullmatch(r'  replayed  pay  from \w+ ago  invoice=A-7', second.lines[1]) and len(second.rows) == 3

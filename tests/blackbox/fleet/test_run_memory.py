@@ -2,12 +2,13 @@
 import pytest
 
 from harness.client import Connection
-from harness.fleet import ACTIONS
+
+from .files import ACTIONS
 
 
 @pytest.fixture
 def proxy(start, clock):
-    return start(env=clock.env, version=2, threads=1, actions={'bill': ACTIONS['bill']}, limits={'idle_timeout': '1h'})
+    return start(env=clock.env, threads=1, actions={'bill': ACTIONS['bill']}, limits={'idle_timeout': '1h'})
 
 
 def is_in_memory(agent, connections=1):

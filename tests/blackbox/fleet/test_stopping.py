@@ -10,12 +10,14 @@ import pytest
 from harness.activation import Activated
 from harness.certs import Certificates
 from harness.client import Connection
-from harness.fleet import HOST, Proxy, proxy_config
+from harness.fleet import HOST, Proxy
 from harness.remote_mcp import RemoteServer, message, tool
 from harness.upstream import Hold, Upstream, held, raw
 from harness.waiting import WAIT_SECONDS
 
-FILE = {'version': 2, 'actions': {'bill': {'route': 'POST /bill', 'unique': {'by': ['invoice']}}}}
+from .files import proxy_file
+
+FILE = {'actions': {'bill': {'route': 'POST /bill', 'unique': {'by': ['invoice']}}}}
 
 
 def bill(connection, invoice, headers=(), target='/bill'):
@@ -49,7 +51,7 @@ def keep():
 @pytest.mark.parametrize('names', ['proxy:data:admin', 'proxy'])
 def test_inherited_proxy_socket_queues_clients_during_a_restart(api, shell, clock, tmp_path, keep, request, names):
     # Shows that the socket named "proxy" replaces proxy.listen, and outlives the gateway.
-    gate = Activated(tmp_path, config=proxy_config(api, **FILE), env={'LISTEN_FDNAMES': names})
+    gate = Activated(tmp_path, config=proxy_file(api, **FILE), env={'LISTEN_FDNAMES': names})
     gate.sockets = [keep(socket.create_server(('127.0.0.1', 0))) for _ in names.split(':')]
     request.addfinalizer(gate.stop)
     agent = Proxy(gate.start(), {'proxy': {'listen': f':{gate.sockets[0].getsockname()[1]}'}}).agent()
@@ -114,8 +116,8 @@ def test_drain_serves_a_last_tool_call(start_gate, api, clock, keep, request):
     remote = RemoteServer()
     request.addfinalizer(remote.stop)
     remote.pages = [[tool('create_issue')]]
-    settings = proxy_config(api, version=2, mcp_servers={'tracker': {'upstream': 'tracker'}},
-                            actions={'create': {'tool': 'tracker/create_issue', 'unique': {'by': ['title']}}})
+    settings = proxy_file(api, mcp_servers={'tracker': {'upstream': 'tracker'}},
+                          actions={'create': {'tool': 'tracker/create_issue', 'unique': {'by': ['title']}}})
     settings['upstreams']['tracker'] = {'url': remote.url + '/mcp'}
     proxy = Proxy(start_gate(config=settings, env=clock.env), settings)
     connection = keep(proxy.agent().tunnel(remote.host))

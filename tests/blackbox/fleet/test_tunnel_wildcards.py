@@ -4,9 +4,11 @@ import sys
 
 import pytest
 
-from harness.fleet import HOST, proxy_config
+from harness.fleet import HOST
 from harness.gate import command
 from harness.upstream import behaviour
+
+from .files import proxy_file
 
 MODEL = 'eu.models.example.test'
 CLIENTS = {
@@ -25,7 +27,7 @@ def proxy(start, other):
 
 
 def test_wildcard_covers_subdomains_but_no_upstream(proxy, api, other):
-    proxy.settings['upstreams']['hidden'] = {'url': 'https://hidden.example.test', 'proxy': other.url}
+    proxy.settings['upstreams']['hidden'] = {'url': 'https://hidden.example.test', 'proxy': other.url, 'hosts': []}
     proxy.gate.reload(proxy.settings)
     agent = proxy.agent()
     for authority in ['example.test:443', 'badexample.test:443', 'a.example.test.other.test:443', f'{MODEL}:22',
@@ -44,5 +46,5 @@ def test_run_sends_a_wildcards_hosts_to_the_gateway(proxy, shell, client):
 
 def test_other_wildcards_are_rejected(api, tmp_path):
     entries = ['*', '*.', '*example.test', 'a.*.test', '*.*.test', '*.0.0.1', '*.[::1]']
-    (tmp_path / 'gate.yaml').write_text(json.dumps(proxy_config(api, tunnel=entries)))
+    (tmp_path / 'gate.yaml').write_text(json.dumps(proxy_file(api, tunnel=entries)))
     assert command('config', 'check', tmp_path / 'gate.yaml').stderr.count('which is not a host') == len(entries)

@@ -1,4 +1,4 @@
-"""A central gateway reports what a business key withheld, and a change that frees one."""
+"""A central gateway reports what a business key withheld."""
 import pytest
 
 from harness.fleet import HOST
@@ -12,4 +12,4 @@ def test_refunded_payment(start, api, shell, task):
     reports = [shell.under(options, ('curl', '-sS', '-d', 'invoice=A', *(f'https://{HOST}/{path}' for path in paths)))
                .stderr for paths in (['bill', 'refunds'], ['bill', 'refunds'], ['bill'])]
     assert ['may have been undone' in report for report in reports] == [False, False, True]
-    assert all(word in reports[1] for word in (' ago', '--free-key', 'failed_when')) and api.effects('/bill') == 1
+    assert ' ago' in reports[1] and '--free-key' in reports[2] and api.effects('/bill') == 1

@@ -1,4 +1,4 @@
-"""An upstream's `accounts`, at each entrance and in both versions."""
+"""An upstream's `accounts`, at each entrance."""
 import base64
 import contextlib
 import json
@@ -15,7 +15,6 @@ from harness.people import Person
 from harness.upstream import Hold, drop, held, raw
 from harness.waiting import eventually
 
-both_versions = pytest.mark.parametrize('version', [1, 2])
 WEBSOCKET = {'Connection': 'Upgrade', 'Upgrade': 'websocket', 'Sec-WebSocket-Key': 'a2V5'}
 OPERATIONS = '/.counterfoil/operations'
 JOB = 'system:serviceaccount:payroll:job'
@@ -53,10 +52,9 @@ def issuer(tmp_path):
 
 
 @pytest.mark.every_case
-@both_versions
-def test_only_listed_accounts_reach_the_upstream(start, api, version):
+def test_only_listed_accounts_reach_the_upstream(start, api):
     # Shows that reads, writes, WebSockets and the gateway's tools are refused, on both listeners.
-    proxy = start(version=version, default={'accounts': ['payroll'], 'websockets': ['/events']},
+    proxy = start(default={'accounts': ['payroll'], 'websockets': ['/events']},
                   reads=['POST /search'], mcp={'request': ['default']})
     gate, payroll, support = proxy.gate, proxy.agent('payroll'), proxy.agent('support')
     assert payroll.send('/bill') and payroll.last.status == 201
@@ -86,10 +84,9 @@ def test_accounts_of_other_kinds(start_gate, api, issuer, source):
 
 
 @pytest.mark.every_case
-@both_versions
-def test_a_removed_account_loses_its_results(start, api, version):
+def test_a_removed_account_loses_its_results(start, api):
     # Shows that replays, waiting retries and the status API end with a reload, and that the keys remain.
-    proxy = start(version=version, threads=1, default={'accounts': ['payroll']})
+    proxy = start(threads=1, default={'accounts': ['payroll']})
     gate, agent, hold = proxy.gate, proxy.agent('payroll'), Hold()
     key = {'Idempotency-Key': 'k'}
     api.plan('/pay', held(hold))
@@ -112,10 +109,9 @@ def test_a_removed_account_loses_its_results(start, api, version):
     assert agent.send('/pay', key) == created and len(api.seen('/pay')) == 1
 
 
-@both_versions
-def test_a_removed_accounts_pending_writes_are_not_sent(start, api, version):
+def test_a_removed_accounts_pending_writes_are_not_sent(start, api):
     # Shows that an approved write fails, and that an unknown one stays unknown until the account is back.
-    proxy = start(version=version, threads=1, default={'accounts': ['payroll']}, client_mode='native', actions={
+    proxy = start(threads=1, default={'accounts': ['payroll']}, client_mode='native', actions={
         'pay': {'route': 'POST /pay', 'approval': {'when': 'always'}},
         'bill': {'route': 'POST /bill', 'downstream_key': 'Idempotency-Key'}})
     gate, agent, hold = proxy.gate, proxy.agent('payroll'), Hold()
@@ -152,12 +148,11 @@ def test_a_reload_closes_streams(start, api, headers, head):
             assert connection.sock.recv(4096) == b''
 
 
-@both_versions
 @pytest.mark.parametrize('server', ['child', 'remote'])
-def test_mcp_servers(site, server, version):
+def test_mcp_servers(site, server):
     # Shows that another account gets no session, list or call, and that a reload ends a session.
     def settings(*names):
-        return {'version': version, 'accounts': {'from': 'key'}, 'threads': 1,
+        return {'version': 2, 'accounts': {'from': 'key'}, 'threads': 1,
                 'child': {'accounts': names}, 'upstream': {'accounts': names}}
 
     gate = site.start(**settings('payroll')).gate
@@ -173,10 +168,9 @@ def test_mcp_servers(site, server, version):
     assert member.begin().status == 403 and len(site.received('tools/call')) == 1
 
 
-@both_versions
-def test_mcp_through_the_proxy(start, api, version):
+def test_mcp_through_the_proxy(start, api):
     # Shows that no message of another account reaches a declared server.
-    proxy = start(version=version, default={'accounts': ['payroll']}, undeclared='deny',
+    proxy = start(default={'accounts': ['payroll']}, undeclared='deny',
                   mcp_servers={'hr': {'upstream': 'default'}},
                   actions={'pay': {'tool': 'hr/pay', 'unique': {'by': ['id']},
                                    'fields': {'id': {'type': 'string', 'required': True}}}})
@@ -202,10 +196,9 @@ def test_runs_and_wrappers_are_the_account_local(shell, api, account):
     assert len(api.seen()) == len(shell.received('tools/call')) == (account == 'local')
 
 
-@both_versions
-def test_an_upstream_within_another(start_gate, api, version):
+def test_an_upstream_within_another(start_gate, api):
     # Shows that the outer upstream does not lead to the paths of one that the account may not use.
-    gate = start_gate(config={'version': version, 'accounts': {'from': 'key'}, 'upstreams': {
+    gate = start_gate(config={'version': 2, 'accounts': {'from': 'key'}, 'upstreams': {
         'default': {'url': api.url}, 'payroll': {'url': api.url + '/payroll', 'accounts': ['payroll']}}})
     support, payroll = ('Bearer ' + gate.key(name, 'bot')['key'] for name in ('support', 'payroll'))
     for path in ('/payroll', '/payroll/staff', '//payroll/staff', '/%70ayroll/staff', '/a/../payroll/staff'):
@@ -214,19 +207,16 @@ def test_an_upstream_within_another(start_gate, api, version):
     assert gate.get('/tickets', account=support).status == gate.get('/payroll', account=payroll).status != 403
 
 
-@both_versions
 @pytest.mark.parametrize('base', ['', '/payroll'])
-def test_a_credential_stays_with_its_hosts(start, api, version, base):
-    # Shows that version 2 refuses to lend a credential through another upstream's host, and that version 1 warns.
-    proxy = start(version=version, actions={'pay': {'route': 'POST /pay', 'upstream': 'payroll'}}, upstreams={
+def test_a_credential_stays_with_its_hosts(start, api, base):
+    # Shows that a credential is not lent through another upstream's host.
+    proxy = start(actions={'pay': {'route': 'POST /pay', 'upstream': 'payroll'}}, upstreams={
         'default': {'url': api.url, 'hosts': [HOST]},
         'payroll': {'url': api.url + base, 'hosts': ['payroll.test'], 'credential': 'pay', 'accounts': 'all'}})
     proxy.gate.operator('/api/secrets/pay', 'PUT', {'value': 'the-payroll-token'})
     agent = proxy.agent()
     agent.send(base + '/pay', {'Idempotency-Key': 'a'})
-    assert (agent.last.status, len(api.seen())) == {1: (201, 1), 2: (403, 0)}[version]
-    if version == 1:
-        proxy.gate.wait_log('lends its credential')
+    assert (agent.last.status, len(api.seen())) == (403, 0)
     with agent.connect('payroll.test') as connection:
         assert connection.request('POST', '/pay', [('Idempotency-Key', 'b')], b'').status == 201
     assert api.seen()[-1].get('Authorization') == 'Bearer the-payroll-token'
@@ -236,8 +226,7 @@ def test_a_credential_stays_with_its_hosts(start, api, version, base):
 def test_two_upstreams_with_one_url_share_no_result(start, api, scope):
     # Shows that a shared business key refuses the second team without the first one's result.
     teams = 'payroll', 'support'
-    proxy = start(version=2,
-                  upstreams={name: {'url': api.url, 'hosts': [name + '.test'], 'accounts': [name]} for name in teams},
+    proxy = start(upstreams={name: {'url': api.url, 'hosts': [name + '.test'], 'accounts': [name]} for name in teams},
                   actions={name: {'upstream': name, 'route': 'POST /bill', 'unique': {'by': ['id'], 'scope': scope}}
                            for name in teams})
 
@@ -257,10 +246,10 @@ def placeholders(secret):
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize('version, source', [(1, 'credential'), (1, 'key'), (2, 'key')])
-def test_an_api_key_never_reaches_the_upstream(start_gate, api, version, source):
+@pytest.mark.parametrize('source', ['credential', 'key'])
+def test_an_api_key_never_reaches_the_upstream(start_gate, api, source):
     # Shows that a header with the key is dropped and a URL with it refused, while other credentials pass.
-    gate = start_gate(config=config(api, version=version, accounts={'from': source},
+    gate = start_gate(config=config(api, version=2, accounts={'from': source},
                                     actions={'pay': {'route': 'POST /pay'}}))
     key = gate.key('shop', 'bot')['key']
     own = ('Counterfoil-Key', key)
@@ -275,10 +264,9 @@ def test_an_api_key_never_reaches_the_upstream(start_gate, api, version, source)
     assert api.seen()[-1].get('Authorization') == basic('ann:password')
 
 
-@both_versions
-def test_a_workloads_token_never_reaches_the_upstream(start, api, issuer, version):
+def test_a_workloads_token_never_reaches_the_upstream(start, api, issuer):
     # Shows that any token for the gateway is dropped on both listeners, while one for another audience passes.
-    proxy = start(version=version, default={'accounts': ['acme']},
+    proxy = start(default={'accounts': ['acme']},
                   accounts=tokens.accounts(str(issuer.file), require={'sub': ['bot']}))
     agent, renewed = Agent(proxy, {'key': issuer.token()}), issuer.token(jti='renewed')
     for name, value in placeholders(renewed):

@@ -5,7 +5,7 @@ import types
 
 import pytest
 
-from harness.fleet import ACTIONS, HOST, Agent, Proxy, proxy_config
+from harness.fleet import HOST, Agent, Proxy
 from harness.gate import command
 from harness.ports import reserve
 from harness.remote_mcp import RemoteClient, RemoteServer
@@ -14,8 +14,9 @@ from harness.upstream import Hold, answer, held, raw
 from harness.waiting import WAIT_SECONDS
 from harness.workloads import replace, share_a_gateway
 
+from .files import ACTIONS, PER_TASK, proxy_file
+
 BILL = {'bill': ACTIONS['bill']}
-versions = pytest.mark.parametrize('version', [1, 2])
 
 
 @pytest.fixture
@@ -34,19 +35,17 @@ def job(proxy, token, task=None):
     return Agent(proxy, {'key': token}, task)
 
 
-@versions
-def test_two_teams_share_a_gateway(issuer, tmp_path, version):
+def test_two_teams_share_a_gateway(issuer, tmp_path):
     def token_for(namespace):
         return issuer.token(aud=['counterfoil'], sub=f'system:serviceaccount:{namespace}:agent',
                             **{'kubernetes.io': {'namespace': namespace}})
-    share_a_gateway(tmp_path, version, {'jwks': str(issuer.folder / 'jwks.json'), 'issuer': NAME}, token_for)
+    share_a_gateway(tmp_path, 2, {'jwks': str(issuer.folder / 'jwks.json'), 'issuer': NAME}, token_for)
 
 
-@versions
-def test_every_required_claim_must_match_on_both_listeners(start, api, issuer, version):
+def test_every_required_claim_must_match_on_both_listeners(start, api, issuer):
     required = {'/kubernetes.io/namespace': ['a', 'b'], 'groups': ['ci'], 'owner_id': [42], 'protected': [True]}
     good = {'kubernetes.io': {'namespace': 'b'}, 'groups': ['all', 'ci'], 'owner_id': 42, 'protected': True}
-    proxy = start(version=version, actions=BILL, accounts=trust(issuer, require=required))
+    proxy = start(actions=BILL, accounts=trust(issuer, require=required))
     for change in [{'kubernetes.io': {'namespace': 'B'}}, {'kubernetes.io': 'b'}, {'groups': []}, {'groups': None},
                    {'groups': {'ci': 'ci'}}, {'owner_id': 420}, {'protected': False}, {'aud': 'other'}, {'exp': 1}]:
         token = issuer.token(**{**good, **change})
@@ -63,7 +62,7 @@ def test_file_must_pin_a_claim(api, issuer, tmp_path):
                            ({'aud': ['x']}, 'needs accounts.jwt.require'), ({'org': []}, 'invalid entry'),
                            ({'org': ['']}, 'invalid entry'), ({'org': 'acme'}, 'invalid entry'),
                            ({'sub': ['repo:acme/*']}, 'exact values'), ({'/a~': ['x']}, 'invalid entry')]:
-        settings = proxy_config(api, accounts=trust(issuer, require=required))
+        settings = proxy_file(api, accounts=trust(issuer, require=required))
         if required is None:
             del settings['accounts']['jwt']['require']
         (tmp_path / 'gate.yaml').write_text(json.dumps(settings))
@@ -71,10 +70,9 @@ def test_file_must_pin_a_claim(api, issuer, tmp_path):
         assert done.returncode and text in done.stderr, done
 
 
-@versions
-def test_authorization_is_the_upstreams_and_not_the_identity(start, api, issuer, version):
+def test_authorization_is_the_upstreams_and_not_the_identity(start, api, issuer):
     # Shows that the header selects no account, and that another user of the API gets no replay.
-    proxy = start(version=version, actions=BILL, accounts=trust(issuer))
+    proxy = start(actions=BILL, accounts=trust(issuer))
     ann, bob = ({'Authorization': issuer.bearer(iss='https://api.test', org='other', sub=name)}
                 for name in ('ann', 'bob'))
     assert [job(proxy, issuer.token()).send('/bill', ann) for _ in range(2)] == ['obj_1'] * 2
@@ -86,7 +84,7 @@ def test_authorization_is_the_upstreams_and_not_the_identity(start, api, issuer,
 def test_expiry_ends_only_that_tokens_connections(start, api, other, issuer, clock):
     tunnel, hold = f'127.0.0.1:{other.port}', Hold()
     proxy = start(env=clock.env, accounts=trust(issuer, tolerance='1m'), tunnel=[tunnel], default={'timeout': '10m'},
-                  limits={'idle_timeout': '10m', 'websocket_idle_timeout': '10m'})
+                  actions=PER_TASK, limits={'idle_timeout': '10m', 'websocket_idle_timeout': '10m'})
     old = job(proxy, issuer.token(exp=int(time.time()) + 60), 't')
     new = Agent(proxy, {'key': issuer.token()}, 't', old.attempt)
     api.plan('/pay', held(hold))
@@ -103,9 +101,8 @@ def test_expiry_ends_only_that_tokens_connections(start, api, other, issuer, clo
     assert new.restart().send().startswith('obj_') and api.effects('/pay') == 1
 
 
-@versions
-def test_run_outlives_its_first_long_token(start, api, issuer, shell, clock, version):
-    proxy, file = start(env=clock.env, version=version, actions=BILL, accounts=trust(issuer)), shell.home / 'token'
+def test_run_outlives_its_first_long_token(start, api, issuer, shell, clock):
+    proxy, file = start(env=clock.env, actions=BILL, accounts=trust(issuer)), shell.home / 'token'
     replace(file, issuer.token(exp=int(time.time()) + 60, padding='x' * 11_900) + '\n')
     run = shell.open('--gateway', proxy.url, env={'COUNTERFOIL_KEY_FILE': str(file)})
 
@@ -173,11 +170,10 @@ def test_stricter_claims_close_only_that_teams_streams(start, api, other, issuer
     api.hang_up_all()
 
 
-@versions
-def test_tool_call_is_replayed_under_a_new_token(request, start_gate, issuer, version):
+def test_tool_call_is_replayed_under_a_new_token(request, start_gate, issuer):
     server = RemoteServer()
     request.addfinalizer(server.stop)
-    settings = {'version': version, 'proxy': {'listen': f'127.0.0.1:{reserve()}'}, 'accounts': trust(issuer),
+    settings = {'version': 2, 'proxy': {'listen': f'127.0.0.1:{reserve()}'}, 'accounts': trust(issuer),
                 'upstreams': {'tracker': {'url': server.url + '/mcp', 'hosts': [server.host]}},
                 'mcp_servers': {'tracker': {'upstream': 'tracker'}},
                 'actions': {'create': {'tool': 'tracker/create_issue', 'unique': {'by': ['title']}}}}

@@ -5,18 +5,20 @@ import uuid
 import pytest
 
 from harness.client import Connection
-from harness.fleet import HOST, Agent, Proxy, proxy_config
+from harness.fleet import HOST, Agent, Proxy
 from harness.gate import command
 from harness.people import Person
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
+from .files import ACTIONS, BILL, PER_TASK, proxy_file
+
 SIGNED = {'Authorization': 'AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20260101/eu-west-1/sqs/aws4_request, '
                            'SignedHeaders=content-type, Signature=' + 'a' * 64}
 
 
-def test_task_remembers_only_named_writes(start, api):
-    proxy = start()
+def test_task_remembers_only_declared_writes(start, api):
+    proxy = start(actions=PER_TASK)
     first = proxy.agent(task='t')
 
     def attempt(agent):
@@ -31,7 +33,7 @@ def test_task_remembers_only_named_writes(start, api):
 
 
 def test_plain_request_carries_its_task(start, api):
-    proxy = start()
+    proxy = start(actions=PER_TASK)
     for agent in proxy.agent(task='t'), proxy.agent(task='t'):
         with Connection(proxy.port) as connection:
             response = connection.request('POST', f'http://{HOST}/pay', [('Host', HOST), *agent.lines], b'x')
@@ -40,7 +42,7 @@ def test_plain_request_carries_its_task(start, api):
 
 
 def test_killed_agents_write_is_finished_and_replayed(start, api):
-    agent, hold = start().agent(task='t'), Hold()
+    agent, hold = start(actions=PER_TASK, default={'same_user': True}).agent(task='t'), Hold()
     api.plan('/pay', held(hold))
     first = agent.begin(headers={'Idempotency-Key': str(uuid.uuid4()), 'Authorization': 'Bearer one'})
     hold.wait_entered()
@@ -51,7 +53,7 @@ def test_killed_agents_write_is_finished_and_replayed(start, api):
 
 
 def test_attempts_race_on_all_workers(start, api):
-    proxy = start(threads=4)
+    proxy = start(actions=PER_TASK, threads=4)
     key = proxy.agent().key
     with concurrent.futures.ThreadPoolExecutor(12) as pool:
         results = list(pool.map(lambda n: Agent(proxy, key, f'job-{n // 3}').send(), range(60)))
@@ -62,7 +64,7 @@ def test_attempts_race_on_all_workers(start, api):
 @pytest.mark.parametrize('headers', [{}, {'Idempotency-Key': '5d0ab3f2-6c1e-4b7a-9f43-0e8d2c7b1a96'}, SIGNED],
                          ids=['keyless', 'keyed', 'signed'])
 def test_accounts_share_nothing(start, api, headers):
-    proxy = start()
+    proxy = start(actions={**ACTIONS, 'bill': {**BILL, 'unique': {'by': ['invoice'], 'scope': 'account'}}})
     for number, (path, task) in enumerate([('/pay', None), ('/pay', 't'), ('/bill', None), ('/bill', 't')]):
         lost, first, second = (Agent(proxy, proxy.agent(f'{name}{number}').key, task, 'same') for name in 'abc')
         api.plan(path, drop())
@@ -90,8 +92,9 @@ def test_business_key_also_holds_on_the_data_listener(start, api):
 
 
 def test_approval_is_decided_and_sent_centrally(start, api):
-    proxy = start(default={'credential': {'secret': 'api'}}, undeclared='deny',
-                  actions={'deploy': {'route': 'POST /deploy', 'approval': {'when': 'always'}}})
+    proxy = start(default={'credential': {'secret': 'api'}, 'accounts': 'all'}, undeclared='deny',
+                  actions={'deploy': {'route': 'POST /deploy', 'unique': {'per': 'task'},
+                                      'approval': {'when': 'always'}}})
     proxy.gate.operator('/api/secrets/api', 'PUT', {'value': 'stored-token'})
     agent, operator = proxy.agent(task='t'), Person(proxy.gate)
     with agent.begin('/deploy', {'Authorization': 'Bearer placeholder'}):
@@ -105,7 +108,7 @@ def test_approval_is_decided_and_sent_centrally(start, api):
 
 
 def test_echoed_credential_is_masked(start, api):
-    proxy = start(default={'credential': {'secret': 'api'}})
+    proxy = start(default={'credential': {'secret': 'api'}, 'accounts': 'all'})
     proxy.gate.operator('/api/secrets/api', 'PUT', {'value': 'stored-token'})
     agent = proxy.agent()
     for method, path in ('GET', '/me'), ('POST', '/unnamed'), ('POST', '/bill'), ('POST', '/bill'):
@@ -114,14 +117,13 @@ def test_echoed_credential_is_masked(start, api):
 
 
 def test_business_key_of_a_local_run_holds_after_the_move_to_api_keys(start_gate, api, shell):
-    settings = proxy_config(api)
-    local = shell.configure(accounts={'from': 'project'},
-                            **{name: settings[name] for name in ('upstreams', 'undeclared', 'actions')})
+    settings = proxy_file(api)
+    local = shell.declare(**{name: settings[name] for name in ('upstreams', 'undeclared', 'actions')})
     assert 'obj_1' in shell.under(local, ('curl', '-sS', '-d', 'invoice=A', f'http://{HOST}/bill')).stdout
     assert command('stop', '--data', shell.data).returncode == 0
     proxy = Proxy(start_gate(config=settings, data=shell.data), settings)
     agent = proxy.agent(task='t')
-    assert agent.send('/bill') == 'business-key-taken' and b'a local run' in agent.last.body and api.effects() == 1
+    assert agent.send('/bill') == 'other-caller' and api.effects() == 1
 
     [first] = proxy.gate.operator('/api/operations?business_key=A').json()['operations']
     freed = command('op', 'repeat', first['id'], '--free-key', '--why', 'a test', '--data', shell.data)

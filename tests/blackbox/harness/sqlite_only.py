@@ -39,14 +39,14 @@ PATTERNS = {
         'audit/test_audit_proofs.py::test_state_after_a_crash',
     ],
     "runs an example's task without the API key that PostgreSQL needs": [
-        'run/test_billing_agent.py::*',
+        'run/*test_billing_agent.py::*',
     ],
     "advances the wall time, which on PostgreSQL is the database's": [
         'docs/test_choose_a_key.py::test_overdue_payment_*',
         'fleet/test_workload_identity.py::test_expiry_ends_only_*',
     ],
     'needs a run without --config, which names the database': [
-        'run/test_writes.py::test_summary_suggests_a_profile',
+        'run/version_1/test_writes.py::test_summary_suggests_a_profile',
     ],
 }
 

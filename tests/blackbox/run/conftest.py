@@ -1,9 +1,13 @@
+import uuid
+
 import pytest
 
 from harness.fault import find_library
 from harness.remote_mcp import RemoteClient, RemoteServer
 from harness.run import Run, Shell, UserProxy
 from harness.upstream import Upstream
+
+from .files import tracker
 
 
 @pytest.fixture(scope='module', autouse=True)
@@ -25,10 +29,16 @@ def end_runs():
             process.stdin.close()
 
 
+@pytest.fixture(scope='module')
+def run_settings(request):
+    """For the runs that name no file. A module can set its own in SETTINGS."""
+    return getattr(request.module, 'SETTINGS', {})
+
+
 @pytest.fixture
-def shell(tmp_path, certs):
+def shell(tmp_path, certs, run_settings):
     """The user already trusts the test CA."""
-    shell = Shell(tmp_path)
+    shell = Shell(tmp_path, run_settings)
     shell.variables['SSL_CERT_FILE'] = str(certs.ca)
     yield shell
     shell.stop()
@@ -65,16 +75,23 @@ def remote():
 
 
 @pytest.fixture(scope='module')
-def file_shell(tmp_path_factory):
+def file_shell(tmp_path_factory, run_settings):
     """One gateway for all tests of a file."""
-    shell = Shell(tmp_path_factory.mktemp('shell'))
+    shell = Shell(tmp_path_factory.mktemp('shell'), run_settings)
     yield shell
     shell.stop()
 
 
 @pytest.fixture
 def connect(file_shell, remote):
-    """connect(*options of run, **options of the client): a client of `remote` in a new run."""
-    def start(*options, **client):
-        return RemoteClient(file_shell.open('--host', remote.host, *options), remote, **client).connect()
+    """connect(**options of the client): a client of `remote` in a new run, which declares its tool create_issue.
+
+    Each test has its own file, because the gateway is shared and the server's address is new.
+    """
+    name = uuid.uuid4().hex
+
+    def start(settings=(), **client):
+        path = client.get('path', '/mcp').partition('?')[0]
+        options = tracker(file_shell, remote, **{'path': path, 'name': name, **dict(settings)})
+        return RemoteClient(file_shell.open(*options), remote, **client).connect()
     return start

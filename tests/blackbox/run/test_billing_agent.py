@@ -18,12 +18,8 @@ from harness.walk import section
 EXAMPLE = ROOT / 'examples' / 'billing-agent'
 README = (EXAMPLE / 'README.md').read_text()
 MOCKS = runpy.run_path(str(EXAMPLE / 'servers.py'))
-# By the table's column. `only` and `version-1` are the example's command and file in release 0.6.0.
-SETUPS = (['direct'], ['no-probe', 'only'], ['file', 'version-1'])
-FILES = {'file': EXAMPLE / 'counterfoil.yaml', 'no-probe': EXAMPLE / 'counterfoil.yaml',
-         'version-1': ROOT / 'tests/blackbox/run/billing_agent_version_1.yaml'}
-ONLY = ('--task billing --host 127.0.0.1:9100 --host 127.0.0.1:9101 '
-        '--only "POST /v1/payments by invoice_id" --only "tool:send_receipt by invoice_id"')
+# By the table's column.
+SETUPS = 'direct', 'no-probe', 'file'
 ROWS = [[cell.strip(' `') for cell in row.split('|')]
         for row in re.findall(r'^\|(.*)\|$', section(README, 'Try the other faults'), re.M)[2:]]
 [FILE] = re.findall(r'^counterfoil run (.*) -- python3 agent.py$', README, re.M)
@@ -45,12 +41,12 @@ class Trial(MOCKS['Billing']):
         super().__init__(fault)
         self.shell = shell
         self.servers = {port: MOCKS['Server'](0, self) for port in ('9100', '9101')}
-        self.options = shlex.split(self.localize({'direct': '', 'only': ONLY}.get(setup, FILE)))
-        if setup in FILES:
-            settings = yaml.safe_load(self.localize(FILES[setup].read_text()))
+        self.options = [] if setup == 'direct' else shlex.split(self.localize(FILE))
+        if self.options:
+            settings = yaml.safe_load(self.localize((EXAMPLE / 'counterfoil.yaml').read_text()))
             if setup == 'no-probe':
                 del settings['actions']['payments.create']['probe']
-            shell.configure(**settings)
+            shell.declare(**settings)
 
     def __enter__(self):
         return self
@@ -90,32 +86,34 @@ def test_table_promises_all_nine_faults_with_the_file():
     assert len(ROWS) == 9 and [column.count('Once') for column in list(zip(*ROWS))[3:]] == [2, 7, 9]
 
 
+def check_ending(trial, fault, flags, ending):
+    if '--crash' in flags:
+        assert trial.run(flags) == (1, [1, 1, 0], [1, 1, 0], 1)
+    assert trial.run(flags.replace('--crash', '')) == ENDINGS[ending]
+    assert len(trial.tokens) == 1 + ('--crash' in flags)
+    assert not (fault and trial.faults), 'no request met the fault'
+
+
 @pytest.mark.parametrize('setup, fault, flags, ending', [
     pytest.param(setup, fault, flags, ending, id=f'{setup}-{name.lower().replace(" ", "-")}',
                  marks=[pytest.mark.every_case] if setup == 'file' else [])
-    for name, fault, flags, *endings in ROWS for setups, ending in zip(SETUPS, endings) for setup in setups])
+    for name, fault, flags, *endings in ROWS for setup, ending in zip(SETUPS, endings)])
 def test_agent_ends_as_the_table_says(shell, setup, fault, flags, ending):
     """Each start has its own access token."""
     with Trial(shell, setup, fault) as trial:
-        if '--crash' in flags:
-            assert trial.run(flags) == (1, [1, 1, 0], [1, 1, 0], 1)
-        assert trial.run(flags.replace('--crash', '')) == ENDINGS[ending]
-        assert len(trial.tokens) == 1 + ('--crash' in flags)
-        assert not (fault and trial.faults), 'no request met the fault'
+        check_ending(trial, fault, flags, ending)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize('fault', ['lost-response', 'payment-503'])
-@pytest.mark.parametrize('setup', SETUPS[2])
-def test_probe_also_decides_a_reworded_retry(shell, setup, fault):
+def test_probe_also_decides_a_reworded_retry(shell, fault):
     """A payment that the probe finds keeps its business key, and an absent one frees it."""
-    with Trial(shell, setup, fault) as trial:
+    with Trial(shell, 'file', fault) as trial:
         assert trial.run('--reword') == ENDINGS['Once']
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('setup', SETUPS[1])
-def test_restart_does_not_repeat_an_unknown_payment(shell, setup):
+def test_restart_does_not_repeat_an_unknown_payment(shell):
     """Without a probe, neither a new token nor new wording gets past the business key."""
-    with Trial(shell, setup, 'lost-response') as trial:
+    with Trial(shell, 'no-probe', 'lost-response') as trial:
         assert [trial.run('--reword') for _ in range(2)] == [ENDINGS['Stops, paid']] * 2

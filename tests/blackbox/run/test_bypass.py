@@ -10,6 +10,8 @@ from harness.ports import reserve
 from harness.run import read_summary
 from harness.waiting import eventually
 
+from .files import CONTENT, protect
+
 # These send the start of a request, and stay connected until their input ends.
 PYTHON = """import os, select, socket, sys, time
 sock = socket.socket()
@@ -78,7 +80,7 @@ def test_hook_behind_another_sitecustomize_still_protects(shell, plain):
 connection = http.client.HTTPConnection('127.0.0.1', {plain.port})
 connection.request('POST', '/pay', 'a')
 connection.getresponse().read()""")
-    ran = shell.under(('--host', f'127.0.0.1:{plain.port}', '--guard', 'POST /pay'),
+    ran = shell.under(protect(shell, plain, 'POST /pay', unique={**CONTENT, 'for': '10m'}),
                       ('sh', '-c', 'PYTHONPATH=.:$PYTHONPATH:lib /usr/bin/python3 pay.py;' * 2))
     assert plain.effects('/pay') == 1 and 'directly' not in ran.stderr
     assert ran.stdout.split() == ['sitecustomize', 'usercustomize'] * 2

@@ -23,7 +23,8 @@ class Fleet:
     def write(self, folder, url, **more):
         file = self.shell.home / folder / 'counterfoil.yaml'
         file.parent.mkdir(exist_ok=True)
-        settings = {'upstreams': {'default': {'url': url, 'hosts': [url.partition('//')[2]]}}, 'actions': ACTIONS}
+        settings = {'version': 2, 'undeclared': 'record', 'actions': ACTIONS,
+                    'upstreams': {'default': {'url': url, 'hosts': [url.partition('//')[2]]}}}
         file.write_text(with_store(json.dumps({**settings, **more}), self.shell.data))
         return file
 
@@ -125,11 +126,11 @@ def test_a_run_with_its_own_roots(fleet, api):
     assert api.effects('/deploy') == 0
 
 
-@pytest.mark.parametrize('changed, status', [({'LEVEL': 'debug'}, 200), ({'WINDOW': '2m'}, 409)])
+@pytest.mark.parametrize('changed, status', [({'LEVEL': 'debug'}, 200), ({'WAIT': '2m'}, 409)])
 def test_only_local_variables_may_differ(fleet, plain, changed, status):
     # Shows that a variable counts as part of the rules unless its section is local to a gateway.
-    file = fleet.write('ci', plain.url, log={'level': '${LEVEL}'}, repeat_window='${WINDOW}')
-    variables = {'LEVEL': 'info', 'WINDOW': '1m'}
+    file = fleet.write('ci', plain.url, log={'level': '${LEVEL}'}, tokens={'max_wait': '${WAIT}'})
+    variables = {'LEVEL': 'info', 'WAIT': '1m'}
     operation = fleet.run(file, plain.url + '/deploy', variables)
     fleet.serve(file, {**variables, **changed})
     assert fleet.approve(operation) == status

@@ -4,6 +4,7 @@ import fcntl
 import json
 import os
 import pty
+import re
 import sqlite3
 import struct
 import subprocess
@@ -15,11 +16,10 @@ from harness.fleet import Proxy, proxy_config
 from harness.gate import command, config, files_of
 from harness.postgres import ON_POSTGRES, sql, store_settings
 from harness.rules import said
-from harness.upstream import answer
 from harness.waiting import WAIT_SECONDS, eventually
 
 from .test_named import FORM, INVOICE, PAY, Agent
-from .test_named_tools import BY, Remote, Wrapped
+from .test_named_tools import Remote, Wrapped
 
 DAY = 86400
 QUICK_LOG = {'audit': {'checkpoint_interval': '100ms'}}
@@ -27,17 +27,22 @@ QUICK_LOG = {'audit': {'checkpoint_interval': '100ms'}}
 
 @pytest.fixture
 def gate(start_gate, plain, clock):
-    settings = proxy_config(plain, **QUICK_LOG, actions={
+    settings = proxy_config(plain, version=2, **QUICK_LOG, actions={
         'declared': {**PAY, **INVOICE, 'route': 'POST /declared'}, 'bill': {**PAY, 'route': 'POST /bill'},
-        'item': {'route': 'POST /orders/{order}', 'unique': {'by': ['order', 'invoice']}}})
+        'item': {'route': 'POST /orders/{order}', 'unique': {'by': ['invoice']}}})
     started = start_gate(None, settings, env=clock.env)
     started.proxy = Proxy(started, settings)
     return started
 
 
 @pytest.fixture
-def bare(start_gate, plain, clock):
-    return start_gate(None, config(plain.url, **QUICK_LOG), env=clock.env)
+def serve(start_gate, plain, clock):
+    """serve(*routes): a gateway on which each of them has the business key `invoice`."""
+    def start(*routes, actions=(), **settings):
+        keyed = {route[6:]: {**PAY, 'route': route} for route in routes}
+        return start_gate(None, {**config(plain.url, version=2, actions={**keyed, **dict(actions)}), **QUICK_LOG,
+                                 **settings}, env=clock.env)
+    return start
 
 
 def listed(gate, query=''):
@@ -84,21 +89,25 @@ def check_found_until_the_key_ends(gate, clock, values):
     assert 'oldest' not in op(gate, 'explain', values[0]).stderr and leftovers(gate) == 0
 
 
-def test_writes_named_with_only_are_found_after_20_days(bare, shell, plain, remote, clock):
-    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /pay by invoice',
-                  '--only', 'POST /part by customer,/order/id')
+def test_forms_and_tool_calls_are_found_after_20_days(serve, shell, plain, remote, clock):
+    gate = serve('POST /pay', upstreams={'default': {'url': plain.url}, 'bank': {'url': remote.url + '/mcp'}},
+                 mcp_servers={'bank': {'upstream': 'bank'}, 'local': {}}, actions={
+                     'part': {'route': 'POST /part', 'unique': {'by': ['customer', '/order/id']}},
+                     'remote': {'tool': 'bank/write', 'unique': PAY['unique']},
+                     'wrapped': {'tool': 'local/write', 'unique': PAY['unique']}})
+    agent = Agent(shell, plain, None, '--data', gate.data)
     agent.pay('INV-json')
     agent.result('/pay', b'invoice=INV%2Dform', headers=FORM)
     agent.result('/pay?invoice=INV-query')
     agent.result('/part', {'customer': 'ann', 'order': {'id': 4711}})
     agent.result('/unnamed', {'invoice': 'INV-json'})
     agent.run.end()
-    for name, bank in ('remote', Remote(shell, remote)), ('wrapped', Wrapped(shell)):
-        bank.start('--data', bare.data, *BY).call(invoice='INV-' + name, reply={'result': {'content': []}})
+    for name, bank, options in ('remote', Remote(shell, remote), ()), ('wrapped', Wrapped(shell), ('--name', 'local')):
+        bank.start('--data', gate.data, *options).call(invoice='INV-' + name, reply={'result': {'content': []}})
         assert bank.effects() == 1
     shell.stop()
-    assert plain.effects() == 5 and len(listed(bare, 'search=4711')) == 1 and not listed(bare, 'business_key=4711')
-    check_found_until_the_key_ends(bare, clock,
+    assert plain.effects() == 5 and len(listed(gate, 'search=4711')) == 1 and not listed(gate, 'business_key=4711')
+    check_found_until_the_key_ends(gate, clock,
                                    ['INV-json', 'INV-form', 'INV-query', 'ann,4711', 'INV-remote', 'INV-wrapped'])
 
 
@@ -112,75 +121,22 @@ def test_writes_named_in_a_file_are_found_after_20_days(gate, plain, clock):
     other = [('Authorization', 'Bearer ' + gate.key('other', 'eve', 'operator')['key'])]
     assert gate.admin('/api/operations?search=INV-bill', headers=other).json() == {
         'operations': [], 'next': None, 'searched': {'retention_ms': DAY * 1000}}
-    check_found_until_the_key_ends(gate, clock, ['INV-bill', 'INV-decl', '7,INV-orde', 'INV-serve'])
+    check_found_until_the_key_ends(gate, clock, ['INV-bill', 'INV-decl', 'INV-orde', 'INV-serve'])
 
 
 @pytest.mark.parametrize('undeclared', ['record', 'pass'])
 @pytest.mark.every_case
 def test_a_runs_write_is_found_without_its_action(shell, plain, undeclared):
     settings = {'undeclared': undeclared, 'upstreams': {'default': {'url': plain.url}}}
-    agent = Agent(shell, plain, None, *shell.configure(actions={'pay': {**PAY, **INVOICE}}, **settings))
+    agent = Agent(shell, plain, None, *shell.declare(actions={'pay': {**PAY, **INVOICE}}, **settings))
     assert agent.pay('INV-1', headers={'Idempotency-Key': 'key-1'}) == 'obj_1'
     agent.run.end()
     shell.stop_gateway()
-    Agent(shell, plain, None, *shell.configure(**settings))
+    without = shell.declare(**settings)
+    accept = re.search(r'`counterfoil (config accept \w+)', shell.under(without, ('true',)).stderr)[1]
+    assert shell.run(*accept.split(), '--data', shell.data).returncode == 0
+    Agent(shell, plain, None, *without)
     assert [found['action'] for found in shell.ask('op', 'explain', 'INV-1')['operations']] == ['pay']
-
-
-def test_the_mark_outlasts_the_duplicate_and_the_store(bare, shell, plain, clock, tmp_path):
-    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /other')
-    agent.pay()
-    plain.plan('/pay', answer(402, works=False))
-    agent.pay()
-    agent.pay()
-    eventually(lambda: len(listed(bare, 'executed_twice=true')) == 2)
-    age(bare, clock, 0.6, 3)
-    last = agent.pay()
-    agent.run.end()
-    eventually(lambda: len(listed(bare, 'executed_twice=true')) == plain.effects() == 3)
-    earlier = sorted(listed(bare)[0]['executed_twice'])
-    assert bare.operator('/api/runs').json()['runs'][0]['counts']['duplicates'] == 2
-    age(bare, clock, 0.6, 1)
-    assert sorted(listed(bare)[0]['executed_twice']) == earlier and 'executed 3 times' in op(bare, 'list').stdout
-    age(bare, clock, 20, 0)
-    eventually(lambda: len(bare.operator('/api/audit?event=executed_twice').json()['entries']) == 3)
-    for query in ('obj_1', last):
-        assert op(bare, 'explain', query, '--proof', tmp_path / 'proof').stdout.startswith(
-            'The same request was executed 3 times.')
-    vkey = bare.operator('/api/audit/status').json()['checkpoint']['vkey']
-    assert 'executed_twice' in command('audit', 'verify', '--proof', tmp_path / 'proof', '--vkey', vkey).stdout
-    assert leftovers(bare) == 0
-    assert command('audit', 'verify', bare.data / 'audit', '--vkey', vkey, '--state', bare.data).returncode == 0
-
-
-def test_a_mark_across_credentials_is_hidden_from_one_account(bare, shell, plain, clock):
-    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /other')
-    agent.pay()
-    age(bare, clock, 0.6, 1)
-    agent.token = 'Bearer renewed'
-    agent.pay()
-    eventually(lambda: listed(bare, 'executed_twice=true'))
-    age(bare, clock, 0.6, 1)
-    [kept] = listed(bare)
-    [entry] = eventually(lambda: bare.operator('/api/audit?event=executed_twice').json()['entries'])
-    assert kept['credential_differs'] and entry['executed_twice'] == [kept['id']]
-    for account, target, own, other in ((kept['account'], 'operations', kept['id'], entry['operation']),
-                                        (entry['account'], 'audit', entry['operation'], kept['id'])):
-        key = bare.key(account, 'eve', 'operator')['key']
-        shown = bare.admin('/api/' + target, headers=[('Authorization', 'Bearer ' + key)]).body.decode()
-        assert own in shown and other not in shown
-
-
-def test_many_duplicates_are_all_purged(bare, shell, plain, clock):
-    """More than one purge takes, and than a run counts."""
-    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /other')
-    for _ in range(70):
-        agent.pay()
-    agent.run.end()
-    eventually(lambda: len(listed(bare, 'executed_twice=true&limit=200')) == plain.effects() == 70)
-    assert bare.operator('/api/runs').json()['runs'][0]['counts']['duplicates_partial']
-    age(bare, clock, 2, 0)
-    assert leftovers(bare) == 0
 
 
 def in_terminal(width, *argv):
@@ -195,45 +151,49 @@ def in_terminal(width, *argv):
     return output.decode().splitlines()
 
 
-def test_a_payment_and_its_receipt(bare, shell, plain):
+def test_a_payment_and_its_receipt(serve, shell, plain):
     """Each route has its own count, and only a terminal gets the narrow list."""
-    Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /pay by invoice').pay('INV-1')
-    Wrapped(shell).start('--data', bare.data, '--name', 'mail', *BY).call(invoice='INV-1')
-    assert op(bare, 'explain', 'INV-1').stdout.splitlines()[:2] == [
-        route + ': 1 operation, 1 completed: forwarded 1 time, replayed 0 times.' for route in ('POST /pay', 'write')]
+    gate = serve('POST /pay', mcp_servers={'mail': {}},
+                 actions={'write': {'tool': 'mail/write', 'unique': PAY['unique']}})
+    Agent(shell, plain, None, '--data', gate.data).pay('INV-1')
+    Wrapped(shell).start('--data', gate.data, '--name', 'mail').call(invoice='INV-1')
+    assert op(gate, 'explain', 'INV-1').stdout.splitlines()[:2] == [
+        route + ': 1 operation, 1 completed: forwarded 1 time, replayed 0 times.' for route in ('pay', 'write')]
     for width in (1, 40, 200, 80):
-        lines = in_terminal(width, shell.binary, 'op', 'list', '--data', bare.data)
+        lines = in_terminal(width, shell.binary, 'op', 'list', '--data', gate.data)
         assert len(lines) == 3 and max(map(len, lines)) <= width
-    assert lines[1].split()[:5:2] == [listed(bare)[0]['id'][-8:], 'write', 'completed'] and 'obj_1' in lines[2]
-    assert 'tools/call /mail/write' in op(bare, 'list').stdout
+    assert lines[1].split()[:5:2] == [listed(gate)[0]['id'][-8:], 'write', 'completed'] and 'obj_1' in lines[2]
+    assert listed(gate)[0]['id'] in op(gate, 'list').stdout
 
 
-def test_a_named_receipt_does_not_hide_an_unnamed_charge(bare, shell, plain, tmp_path):
+def test_a_named_receipt_does_not_hide_an_unnamed_charge(serve, shell, plain, tmp_path):
     """A proof discloses what only a response matched on request."""
-    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /receipt by invoice')
+    gate = serve('POST /receipt')
+    agent = Agent(shell, plain, None, '--data', gate.data)
     agent.result('/receipt', {'invoice': 'INV-1'})
     once = '1 operation, 1 completed: forwarded 1 time, replayed 0 times.'
-    assert op(bare, 'explain', 'INV-1').stdout.splitlines()[:2] == [once, 'This counts only POST /receipt.']
+    assert op(gate, 'explain', 'INV-1').stdout.splitlines()[:2] == [once, 'This counts only receipt.']
     plain.always('/pay', said({'id': 'charge.1', 'invoice': 'INV-1'}))
     agent.pay('INV-1')
     agent.pay('INV-1')
-    eventually(lambda: len(listed(bare, 'executed_twice=true')) == plain.effects('/pay') == 2)
+    eventually(lambda: len(listed(gate, 'state=completed')) == 1 + plain.effects('/pay') == 3)
     for options in (), ('--responses',):
-        assert op(bare, 'explain', 'INV-1', '--proof', tmp_path / 'proof', *options).stdout.splitlines()[:3] == [
-            'The same request was executed twice.', 'POST /receipt: ' + once,
+        assert op(gate, 'explain', 'INV-1', '--proof', tmp_path / 'proof', *options).stdout.splitlines()[:3] == [
+            'The same request was executed twice.', 'receipt: ' + once,
             'POST /pay: 2 operations, 2 completed: forwarded 2 times, replayed 0 times.']
-        assert (listed(bare)[0]['id'] in (tmp_path / 'proof').read_text()) == bool(options)
-        found = json.loads(op(bare, 'explain', 'INV-1', '--json', *options).stdout)['operations']
+        assert (listed(gate)[0]['id'] in (tmp_path / 'proof').read_text()) == bool(options)
+        found = json.loads(op(gate, 'explain', 'INV-1', '--json', *options).stdout)['operations']
         assert len(found) == (3 if options else 1)
 
 
 @pytest.mark.slow
-def test_a_business_key_that_many_responses_mention_is_still_found(bare, shell, plain):
+def test_a_business_key_that_many_responses_mention_is_still_found(serve, shell, plain):
     """More of them than op explain can list."""
-    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /pay by invoice')
+    gate = serve('POST /pay')
+    agent = Agent(shell, plain, None, '--data', gate.data)
     agent.pay('1')
     plain.always('/lines', said({'quantity': 1}))
     for number in range(200):
         agent.result('/lines', {'line': number})
-    shown = eventually(lambda: 'Older responses' in (text := op(bare, 'explain', '1').stdout) and text)
-    assert shown.startswith('POST /pay: 1 operation') and 'something else: 199' in shown
+    shown = eventually(lambda: 'Older responses' in (text := op(gate, 'explain', '1').stdout) and text)
+    assert shown.startswith('pay: 1 operation') and 'something else: 199' in shown

@@ -140,7 +140,7 @@ def test_wrong_options_start_nothing(shell, options, complaint):
 
 def test_invalid_hosts_in_the_file_are_reported(shell):
     """An entry must be a host, and may lead to one upstream only."""
-    ran = shell.run('config', 'check', shell.configure(upstreams={
+    ran = shell.run('config', 'check', shell.declare(upstreams={
         'a': {'url': 'http://127.0.0.1:1', 'hosts': ['API.example.test', 'https://x.test']},
         'b': {'url': 'http://127.0.0.1:2', 'hosts': ['api.example.test.:443']}})[1])
     assert 'which is not a host' in ran.stderr + ran.stdout

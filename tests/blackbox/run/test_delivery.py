@@ -13,6 +13,8 @@ from harness.run import read_all, read_head
 from harness.upstream import behaviour
 from harness.waiting import WAIT_SECONDS
 
+from .files import CONTENT, protect
+
 VERSIONS = [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3]
 PYTHON = (sys.executable, '-c')
 CLIENTS = {
@@ -25,16 +27,17 @@ CLIENTS = {
 
 
 class Site:
-    """An HTTPS address at which the gateway protects writes without a key."""
+    """An HTTPS address at which the gateway protects writes by their content."""
 
     def __init__(self, mode, shell, start_gate, api, plain, certs):
         self.run = None
         if mode == 'run':
-            self.run = shell.open('--host', 'localhost')
+            self.run = shell.open(*protect(shell, api, 'POST /{name}'))
             self.upstream, self.port, self.env = api, api.port, self.run.env
         else:
             tls = {'certificate': str(certs.certificate), 'key': str(certs.key)}
-            gate = start_gate(plain, ruled(plain, {}, without_token='generate', tls=tls, threads=1))
+            gate = start_gate(plain, ruled(plain, {'write': {'route': 'POST /{name}', 'unique': CONTENT}}, version=2,
+                                           accounts={'from': 'credential'}, tls=tls, threads=1))
             self.upstream, self.port = plain, gate.port
             self.env = {'PATH': os.environ['PATH'], 'SSL_CERT_FILE': str(certs.ca), 'CURL_CA_BUNDLE': str(certs.ca)}
         self.authority = f'localhost:{self.port}'

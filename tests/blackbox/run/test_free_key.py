@@ -6,8 +6,7 @@ from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
 from . import test_named as named
-from .test_named import BY_INVOICE, INVOICE, PAY
-from .test_task import without_key
+from .test_named import INVOICE, PAY
 
 start, file = named.start, named.file
 
@@ -20,10 +19,9 @@ def free(shell, operation):
     return shell.run('op', 'repeat', operation, '--free-key', '--why', 'voided')
 
 
-@pytest.mark.parametrize('task', [None, pytest.param('job', marks=without_key)])
-@pytest.mark.parametrize('form', ['pattern', 'record', 'protect'])
-def test_next_write_is_sent_once_and_takes_the_key(shell, start, file, plain, form, task):
-    options = BY_INVOICE if form == 'pattern' else file({**PAY, **INVOICE}, undeclared=form)
+@pytest.mark.parametrize('task', [None, 'job'])
+def test_next_write_is_sent_once_and_takes_the_key(shell, start, file, plain, task):
+    options = file()
     agent = start(*options, task=task)
     assert agent.pay() == 'obj_1'
     first = newest(shell)
@@ -35,16 +33,16 @@ def test_next_write_is_sent_once_and_takes_the_key(shell, start, file, plain, fo
     assert start(*options, task=task, token=agent.token).pay() == 'obj_4' and plain.effects() == 4
 
 
-def test_it_is_shown_and_audited_and_the_idempotency_key_still_replays(shell, start, plain):
-    agent, key = start(*BY_INVOICE), {'Idempotency-Key': 'first'}
+def test_it_is_shown_and_audited_and_frees_the_idempotency_key_too(shell, start, file, plain):
+    agent, key = start(*file()), {'Idempotency-Key': 'first'}
     assert agent.pay(headers=key) == 'obj_1'
-    operation, other = newest(shell), start(*BY_INVOICE)
-    assert other.pay() == 'business-key-taken'
+    operation, other = newest(shell), start(*file())
+    assert other.pay() == 'other-caller'
     assert 'free-key' not in str((other.last, other.run.end(), other.run.report))
     assert 'is free' in free(shell, operation).stdout
     assert 'freed the business key' in shell.run('op', 'show', operation).stdout
     assert [agent.pay(headers=key), agent.pay(headers={'Idempotency-Key': 'next'}), agent.pay(headers=key)] == [
-        'obj_1', 'obj_2', 'obj_1']
+        'obj_2'] * 3
     agent.run.end()
     eventually(lambda: 'business_key_freed' in shell.run('audit', 'show', '--json').stdout)
     shell.stop_gateway()
@@ -53,12 +51,12 @@ def test_it_is_shown_and_audited_and_the_idempotency_key_still_replays(shell, st
     assert verified.returncode == 0 and plain.effects() == 2, verified
 
 
-def test_only_a_finished_operation_with_a_key_is_freed(shell, start, plain):
+def test_only_a_finished_operation_with_a_key_is_freed(shell, start, file, plain):
     def refusal():
         ran = free(shell, newest(shell))
         assert ran.returncode == 1
         return ran.stderr
-    agent, hold = start(*BY_INVOICE, '--once', 'POST /once'), Hold()
+    agent, hold = start(*file()), Hold()
     plain.plan('/pay', answer(400), drop(), held(hold))
     assert agent.result('/once', {}) == 'obj_1' and 'no business key' in refusal()
     assert agent.pay() == 400 and 'no business key' in refusal()
@@ -71,19 +69,19 @@ def test_only_a_finished_operation_with_a_key_is_freed(shell, start, plain):
 
 
 def test_only_an_operator_frees_a_key_under_serve(start_gate, plain):
-    gate = start_gate(config=config(plain.url, accounts={'from': 'key'}, actions={'pay': {**PAY, **INVOICE}}))
+    gate = start_gate(config=config(plain.url, version=2, actions={'pay': {**PAY, **INVOICE}}))
     agent = {'Counterfoil-Key': gate.key('acme', 'bot')['key']}
     path = f"/api/operations/{gate.post('/pay', 'a', json={'invoice': 'A'}, headers=agent).operation}/repeat"
     refused = gate.admin(path, 'POST', [('Authorization', 'Bearer ' + agent['Counterfoil-Key'])], b'{"free_key": true}')
     assert refused.status == 403
     assert [gate.operator(path, 'POST', {'free_key': each}).status for each in ('yes', False, True)] == [400, 409, 200]
     assert [gate.post('/pay', key, json={'invoice': 'A'}, headers=agent).outcome for key in 'abc'] == [
-        'replayed', 'created', 'reused']
+        'created', 'reused', 'reused']
     assert plain.effects() == 2
 
 
 def test_freed_tool_call_runs_again(shell):
-    client = shell.connect('--name', 's', *shell.configure(mcp_servers={'s': {}}, actions={'pay': {
+    client = shell.connect('--name', 's', *shell.declare(mcp_servers={'s': {}}, actions={'pay': {
         'tool': 's/write', 'unique': PAY['unique'], **INVOICE}}))
     client.call(invoice='A')
     assert free(shell, newest(shell)).returncode == 0

@@ -1,4 +1,4 @@
-"""What `mcp install` prints for remote entries. The interop tests run its mcp-remote entries."""
+"""What `mcp install` prints for remote entries."""
 import json
 
 from harness.run import Shell
@@ -8,9 +8,9 @@ from harness.upstream import Upstream
 def install(shell: Shell, *entries: dict[str, object]) -> list[str]:
     file, text = shell.home / 'mcp.json', json.dumps({'mcpServers': dict(enumerate(entries))})
     file.write_text(text)
-    ran = shell.run('mcp', 'install', file)
-    assert (ran.returncode, ran.stderr, file.read_text()) == (0, '', text)
-    return [line.strip() for line in ran.stdout.splitlines()]
+    ran = shell.run('mcp', 'install', *shell.declare(), file)
+    assert (ran.returncode, file.read_text()) == (0, text)
+    return [line.strip() for line in (ran.stdout + ran.stderr).splitlines()]
 
 
 def test_run_command_keeps_a_version_2_file(shell: Shell, plain: Upstream) -> None:
@@ -29,9 +29,4 @@ def test_no_secret_is_printed(shell: Shell) -> None:
     headers = {'Authorization': 'Bearer swordfish', 'X-Key': '${KEY:-swordfish}'}
     lines = install(shell, {'url': 'https://a.test/v1/mcp', 'headers': headers},
                     *({'url': url, 'headers': ['X-Key: swordfish']} for url in urls))
-    assert 'swordfish' not in ''.join(lines) and 'counterfoil run --host a.test -- AGENT' in lines
-    first, *others = (json.loads(line) for line in lines if line.startswith('{'))
-    assert first == {'command': 'npx', 'env': {'MCP_HEADER_1': '<Authorization>', 'MCP_HEADER_2': '<X-Key>'},
-                     'args': ['-y', 'mcp-remote@0.15.1', 'https://a.test/v1/mcp', '--header',
-                              'Authorization:${MCP_HEADER_1}', '--header', 'X-Key:${MCP_HEADER_2}']}
-    assert [entry['args'][2] for entry in others] == ['<URL>'] * len(urls)
+    assert 'swordfish' not in ''.join(lines) and sum('unchanged' in line for line in lines) == 1 + len(urls)

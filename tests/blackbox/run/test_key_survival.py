@@ -1,4 +1,4 @@
-"""Business keys outlast a change of their file, a purge and a restore. Each run has a new token."""
+"""Business keys outlast a purge and a restore, and Git leaves their directory alone."""
 import shutil
 import subprocess
 
@@ -8,15 +8,15 @@ from harness.postgres import ON_POSTGRES
 from harness.waiting import eventually
 
 from . import test_named as named
-from .test_named import BY_INVOICE
+from .test_named import REWORDABLE, SAME_USER
 
 start, file = named.start, named.file
 
 
 @pytest.mark.skipif(ON_POSTGRES, reason='moves the clock, and restores a SQLite backup')
-def test_named_key_outlasts_purge_and_restore(shell, start, plain, clock):
+def test_named_key_outlasts_purge_and_restore(shell, start, file, plain, clock):
     shell.use(clock)
-    options = ('--only', BY_INVOICE[1] + ' for 5d', '--only', 'POST /note')
+    options = file({**REWORDABLE, 'unique': {'by': ['invoice'], 'for': '5d'}}, SAME_USER)
     agent = start(*options, task='job')
     assert agent.pay() == 'obj_1'
     agent.run.end()

@@ -1,4 +1,4 @@
-"""Ordinary jobs, killed and restarted under `--task ID --exact`, finish with each effect once.
+"""Ordinary jobs, killed and restarted under `--task ID`, finish with each effect once.
 
 COUNTERFOIL_KILL_SEEDS=10 runs ten histories of each job instead of one.
 """
@@ -12,9 +12,8 @@ import pytest
 
 from harness.restarts import Restarts
 
-from .test_task import without_key
+from .files import protect
 
-pytestmark = without_key
 SCRIPT, ROWS = pathlib.Path(__file__).with_name('import_job.py'), 18
 Job = collections.namedtuple('Job', 'traits status copies limited victims', defaults=((), 201, 1, (), ('job', 'job')))
 JOBS = {
@@ -48,9 +47,9 @@ class Table:
         return self.status, {'id': self.ids()[row]}
 
 
-def resolve_truthfully(shell, table):
+def resolve_truthfully(shell, options, table):
     """The operator knows only what `op show` and the upstream say. After a crash, a retry supplies the preview."""
-    shell.under([], ['true'])  # starts the gateway
+    shell.under(options, ['true'])  # starts the gateway
     for operation in shell.ask('op', 'list', '--state', 'unknown')['operations']:
         preview = shell.ask('op', 'show', operation['id']).get('request_preview')
         if not preview:
@@ -63,13 +62,14 @@ def resolve_truthfully(shell, table):
 
 @pytest.mark.parametrize('seed', range(int(os.environ.get('COUNTERFOIL_KILL_SEEDS', '1'))))
 @pytest.mark.parametrize('name', JOBS)
-def test_job_finishes_with_each_row_once(file_shell, request, name, seed):
+def test_job_finishes_with_each_row_once(shell, request, name, seed):
     job, table = JOBS[name], Table(JOBS[name])
-    server = Restarts(file_shell, table.respond)
+    server = Restarts(shell, table.respond)
     request.addfinalizer(server.stop)
     server.plan_kills(f'{name} {seed}', ROWS - 1, job.victims)
-    operator = None if 'job' in job.victims else lambda: resolve_truthfully(file_shell, table)
-    ids = server.finish(['--host', server.host, '--task', f'{name} {seed}', '--exact'],
+    options = protect(shell, server, 'POST /rows', unique={'per': 'task', 'by': ['row']}, upstream={'same_user': True})
+    operator = None if 'job' in job.victims else lambda: resolve_truthfully(shell, options, table)
+    ids = server.finish([*options, '--task', f'{name} {seed}'],
                         [sys.executable, '-IS', SCRIPT, server.url, ROWS, *job.traits],
                         job.copies, operator, failures=len(job.victims if operator else job.limited))
     assert ids == table.ids() and len(ids) == len(table.rows) == ROWS

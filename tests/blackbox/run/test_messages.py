@@ -11,6 +11,7 @@ import urllib.parse
 
 import pytest
 
+from harness.gate import config
 from harness.mcp import check_sanitizers, is_alive
 from harness.people import person
 from harness.postgres import ON_POSTGRES
@@ -18,10 +19,10 @@ from harness.run import PRINT_AND_WAIT, Run, read_summary
 from harness.upstream import drop
 from harness.waiting import WAIT_SECONDS, eventually
 
+from .files import CONTENT, KEYED, declare, protect
 from .test_writes import WRITE
 
 LOOPBACK = ('--host', '127.0.0.1')
-GUARDED = (*LOOPBACK, '--guard', 'POST /x')
 AWKWARD = "it's $HOME"
 
 
@@ -38,39 +39,36 @@ def post(run, server, *arguments):
     return json.loads(run.curl(*WRITE, *arguments, server.url + '/x')[1])
 
 
-@pytest.mark.parametrize('named_by, source', [('option', 'report'), ('variable', 'report'), ('config', 'message'),
-                                              ('option', 'detail'), ('option', 'show'), ('option', 'api')])
-def test_held_write_is_allowed_after_the_gateway_has_exited(shell, plain, named_by, source):
+@pytest.mark.parametrize('named_by, source', [('option', 'report'), ('config', 'report'), ('option', 'api')])
+def test_unknown_write_is_shown_after_the_gateway_has_exited(shell, plain, named_by, source):
     shell.data = shell.home / AWKWARD
-    options = {'option': ('--data', AWKWARD), 'config': shell.configure(), 'variable': ()}[named_by]
-    env = {'COUNTERFOIL_DATA': AWKWARD} if named_by == 'variable' else {}
-    run = shell.open(*options, *GUARDED, env=env)
-    *_, error = [post(run, plain) for _ in range(3)]
+    run = shell.open(*protect(shell, plain), *(('--data', AWKWARD) if named_by == 'option' else ()))
+    plain.plan('/x', drop())
+    error = post(run, plain)
     run.end()
     [line] = run.report
-    assert '/x: held, because it may repeat a write (2 times)' in line and plain.effects() == 1
     [item] = eventually(lambda: shell.ask('op', 'runs', '--data', shell.data)['runs'][0]['attention'])['items']
     shell.stop_gateway()
-    texts = {**error, 'report': line, 'api': item['next']}
-    paste(shell, texts.get(source) or paste(shell, line.replace('op repeat', 'op show')))
-    run = shell.open(*options, *GUARDED, env=env)
-    assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(2)] == [201, 409] and plain.effects() == 2
+    assert error['operation']['id'] in paste(shell, {'report': line, 'api': item['next']}[source])
 
 
 def test_only_the_admin_token_is_told_the_data_directory(shell, start_gate, plain):
-    gate = start_gate(plain)
-    shell.under(('--data', gate.data, *GUARDED), ('curl', '-sd', 'a', *[plain.url + '/x'] * 2))
+    gate = start_gate(config=config(plain, version=2, actions={'x': {'route': 'POST /x', 'unique': CONTENT}}))
+    plain.plan('/x', drop())
+    shell.under(('--data', gate.data, *LOOPBACK), ('curl', '-sd', 'a', *[plain.url + '/x'] * 2))
     eventually(lambda: f' --data {gate.data}`'.encode() in gate.operator('/api/runs').body)
     for role in 'operator', 'approver', 'auditor':
         body = person(gate, role, role, all_accounts=True).ask('/api/runs').body
-        assert b'op repeat' in body and b'--data' not in body
+        assert b'op show' in body and b'--data' not in body
     assert plain.effects() == 1
 
 
 def configure_missing_secret(shell, server):
     shell.data = shell.home / AWKWARD
-    return shell.configure(upstreams={'api': {'url': server.url, 'hosts': ['127.0.0.1'],
-                                              'credential': {'secret': 'api-token', 'allow_unauthenticated': True}}})
+    return shell.declare(upstreams={'api': {'url': server.url, 'hosts': ['127.0.0.1'],
+                                            'credential': {'secret': 'api-token', 'allow_unauthenticated': True},
+                                            'accounts': 'all'}}, undeclared='record',
+                         actions={'x': {'upstream': 'api', 'route': 'POST /x', 'unique': CONTENT}})
 
 
 def test_report_leads_to_the_missing_secret(shell, plain):
@@ -99,41 +97,42 @@ def test_missing_secret_is_set_with_the_printed_command(shell, plain, arguments)
 @pytest.mark.parametrize('source', ['error', 'tool', 'report', 'api'])
 def test_restore_is_acknowledged_with_the_printed_command(shell, plain, source):
     shell.data = shell.home / AWKWARD
-    options = shell.configure()
+    options = declare(shell, plain, {'x': {'route': 'POST /x', 'unique': CONTENT},
+                                     'write': {'tool': 's/write', 'unique': CONTENT}}, mcp_servers={'s': {}})
     shell.open(*options, *LOOPBACK).end()
     shell.stop_gateway()
     assert shell.run('restore', '--in-place', *options).returncode == 0
-    [block] = shell.connect(*options).call()['content']
+    [block] = shell.connect(*options, '--name', 's').call()['content']
     run = shell.open(*options, *LOOPBACK)
     error = post(run, plain)
     run.end()
     [item] = eventually(lambda: shell.ask('op', 'runs', '--data', shell.data)['runs'][0]['attention'])['items']
     shell.stop_gateway()
     texts = {'error': error['message'], 'tool': block['text'], 'report': run.report[0], 'api': item['next']}
-    paste(shell, texts[source])
+    paste(shell, texts[source].removesuffix(' Counterfoil: restore-hold.'))
     assert shell.open(*options, *LOOPBACK).curl(*WRITE, plain.url + '/x')[0] == 201 and plain.effects() == 1
 
 
-@pytest.mark.skipif(ON_POSTGRES, reason='a task needs an API key there, and its errors then name no directory')
 def test_commands_for_an_unknown_write_of_a_task(shell, plain):
     shell.data = shell.home / AWKWARD
-    options = (*shell.configure(), '--task', 'job', *LOOPBACK)
+    options = (*protect(shell, plain, unique={'per': 'task'}), '--task', 'job')
     run = shell.open(*options)
     plain.plan('/x', drop())
     error = post(run, plain)
     run.end()
-    assert 'unknown' in paste(shell, error['message'])
+    shell.stop_gateway()
     (shell.home / 'tmp' / 'FILE').write_text('{"id": "found"}')
-    paste(shell, error['detail'])
+    assert 'add --did-not or --happened --response FILE to this command' in error['detail']
+    paste(shell, error['detail'] + ' --happened --response FILE')
     assert post(shell.open(*options), plain) == {'id': 'found'} and len(plain.seen()) == 1
 
 
 @pytest.mark.parametrize('key', [(), ('-H', 'Idempotency-Key: k')])
-def test_retry_of_a_resolved_write_is_told_its_reference(file_shell, plain, key):
-    run = file_shell.open(*LOOPBACK)
+def test_retry_of_a_resolved_write_is_told_its_reference(shell, plain, key):
+    run = shell.open(*(shell.declare(**KEYED) if key else protect(shell, plain)), *LOOPBACK)
     plain.plan('/x', drop())
     lost = post(run, plain, *key)['operation']['id']
-    file_shell.ask('op', 'resolve', lost, '--happened', '--reference', 'tkt_2', '--why', 'seen')
+    shell.ask('op', 'resolve', lost, '--happened', '--reference', 'tkt_2', '--why', 'seen')
     error = post(run, plain, *key)
     assert error['status'] == 410 and 'tkt_2' in error['message'] and len(plain.seen()) == 1
 
@@ -142,7 +141,8 @@ def test_retry_of_a_resolved_write_is_told_its_reference(file_shell, plain, key)
 @pytest.mark.skipif(ON_POSTGRES, reason='the directory of a PostgreSQL store is never skipped')
 def test_serve_in_the_same_directory_does_not_hide_the_run(shell, start_gate, plain):
     gate = start_gate(plain, data=shell.home / 'counterfoil-data')
-    run = shell.open(*LOOPBACK)
+    file = protect(shell, plain)[1].rename(shell.home / 'run.yaml')  # commands would find counterfoil.yaml
+    run = shell.open('--config', file)
     plain.plan('/x', drop())
     lost = post(run, plain)['operation']['id']
     run.end()
@@ -160,6 +160,7 @@ def test_serve_in_the_same_directory_does_not_hide_the_run(shell, start_gate, pl
 
 def test_worker_hears_of_duplicates_before_it_exits(file_shell, plain):
     """One line for three paths, and none on a terminal. The report at the end is complete."""
+    file_shell.open(*LOOPBACK).end()  # a terminal is told of a new store
     screen, terminal = pty.openpty()
     interactive = Run(file_shell, file_shell.start(LOOPBACK, PRINT_AND_WAIT, stderr=terminal))
     for _ in range(2):
@@ -197,7 +198,7 @@ def test_gateway_stays_up_for_a_console_link(shell, clock):
 
 def test_mistakes_name_their_cause(shell):
     assert 'put -- before' in shell.run('run', *LOOPBACK, 'true').stderr
-    file = shell.configure(actions={'pay': {'route': 'POST /x', 'fields': {'n': {'type': 'integer', 'max': 1}}}})[1]
+    file = shell.declare(actions={'pay': {'route': 'POST /x', 'fields': {'n': {'type': 'integer', 'max': 1}}}})[1]
     assert 'did you mean maximum?' in shell.run('config', 'check', file).stderr
     shell.env['HOME'] = str(file)
     error = shell.run('run', '--', 'true').stderr
@@ -206,8 +207,8 @@ def test_mistakes_name_their_cause(shell):
 
 def test_serve_after_a_run_names_the_command_that_frees_the_directory(shell, plain, tmp_path):
     data = tmp_path / 'shared'
-    run = shell.open('--data', data, '--host', '127.0.0.1')
-    refused = shell.run('serve', '--upstream', plain.url, '--data', data, '--listen', '127.0.0.1:0',
+    run = shell.open(*shell.declare(), '--data', data, '--host', '127.0.0.1')
+    refused = shell.run('serve', *protect(shell, plain), '--data', data, '--listen', '127.0.0.1:0',
                         '--admin', '127.0.0.1:0')
     run.end()
     assert shell.run('stop', '--data', data).returncode == 0

@@ -1,45 +1,5 @@
-"""Requests to a model under `counterfoil run`. The unit tests of named_read cover the vendors' formats."""
-import json
-import socket
-import threading
-
-import pytest
-
-from harness.run import Shell, UserProxy, read_head, read_summary
-from harness.upstream import Exchange, Upstream, behaviour
-from harness.waiting import WAIT_SECONDS
-
-HOST = ('--host', '127.0.0.1')
-PATH = '/v1/messages'
-
-
-def prompt(text: str = 'hi', **fields: object) -> str:
-    return json.dumps({'model': 'm', 'messages': [{'role': 'user', 'content': text}], **fields})
-
-
-@pytest.mark.parametrize('has_begun', [False, True])
-def test_leaving_stops_a_silent_model(shell: Shell, api: Upstream, has_begun: bool) -> None:
-    """The upstream's connection closes, before the response or between two tokens."""
-    def think(exchange: Exchange) -> None:
-        if has_begun:
-            exchange.answer(200, [('Content-Type', 'text/event-stream'), ('Transfer-Encoding', 'chunked')],
-                            length=False)
-        try:
-            exchange.sock.recv(1)
-        finally:
-            stopped.set()
-
-    run, stopped, body = shell.open(*HOST), threading.Event(), prompt(stream=True)
-    api.plan(PATH, behaviour(think))
-    with run.context().wrap_socket(run.tunnel(f'127.0.0.1:{api.port}'), server_hostname='127.0.0.1') as client:
-        client.sendall(f'POST {PATH} HTTP/1.1\r\nHost: 127.0.0.1:{api.port}\r\nContent-Type: application/json\r\n'
-                       f'Content-Length: {len(body)}\r\n\r\n{body}'.encode())
-        api.wait_seen(PATH)
-        if has_begun:
-            assert read_head(client).startswith(b'HTTP/1.1 200')
-        assert not stopped.is_set()
-        client.shutdown(socket.SHUT_WR)  # close() could send a reset, which stops any request
-        assert stopped.wait(WAIT_SECONDS)
+"""Requests to a model under `counterfoil run`."""
+from harness.run import Shell, UserProxy, read_summary
 
 
 def test_model_hosts_are_not_suggested(shell: Shell, user_proxy: UserProxy) -> None:

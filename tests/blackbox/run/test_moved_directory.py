@@ -10,12 +10,15 @@ from harness.mcp import is_alive
 from harness.postgres import ON_POSTGRES
 from harness.waiting import eventually
 
+from .files import KEYED
+
+SETTINGS = KEYED
 pytestmark = pytest.mark.skipif(ON_POSTGRES, reason='the store is not in the directory')
 
 
 def write(shell, plain):
     """Always with the same key."""
-    ran = shell.under(('--data', shell.data, '--host', '127.0.0.1'),
+    ran = shell.under(('--host', '127.0.0.1'),
                       ('curl', '-sSf', '-H', 'Idempotency-Key: a', '-d', 'a', plain.url + '/x'))
     assert ran.returncode == 0 and plain.effects('/x') == 1, ran.stderr
 

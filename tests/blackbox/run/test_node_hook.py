@@ -1,6 +1,6 @@
 """The Node.js hook, with the machine's own Node.js. Client libraries are in tests/interop/test_run_node.py.
 
-The gateway adds `Via`, so the upstream can tell which requests it carried.
+Under `undeclared: pass`, the gateway adds `Via`, so the upstream can tell which requests it carried.
 """
 import json
 import os
@@ -19,6 +19,9 @@ from harness.run import PRINT_AND_WAIT, Run, read_summary
 from harness.upstream import Hold, Upstream, held
 from harness.waiting import WAIT_SECONDS
 
+from .files import KEYED, PASSING, protect
+
+SETTINGS = PASSING
 NODE = shutil.which('node')
 AGENT = pathlib.Path(__file__).with_name('node_agent.cjs')
 # Posts to its first argument with an agent of its own, which ignores the proxy variables.
@@ -97,7 +100,7 @@ def test_timed_out_write_runs_once_and_a_delivered_one_again(shell, api):
     """The gateway sees the client leave, as it would on a direct socket."""
     hold = Hold()
     api.plan('/x', held(hold))
-    node = Agent(shell, shell.open('--host', 'localhost').env)
+    node = Agent(shell, shell.open(*protect(shell, api)).env)
     node("const https = require('https');"
          "global.first = https.request(input.url, {method: 'POST', agent: new https.Agent()}); first.end('a')",
          url=api.url + '/x')
@@ -248,8 +251,8 @@ def test_connection_that_names_its_host_too_late_is_reported(shell, api):
 
 def test_own_address_cannot_bypass_a_host_with_actions(shell, api):
     """With its own socket, or a third name in the Host header."""
-    run = shell.open(*shell.configure(upstreams={'api': {'url': api.url, 'hosts': ['localhost']}},
-                                      actions={'pay': {'upstream': 'api', 'route': 'POST /pay'}}))
+    run = shell.open(*shell.declare(upstreams={'api': {'url': api.url, 'hosts': ['localhost']}},
+                                    actions={'pay': {'upstream': 'api', 'route': 'POST /pay'}}))
     node = Agent(shell, run.env)
     assert node("return post(input.url, {socket: require('net').connect(input.port, '127.0.0.1')})",
                 url=api.url + '/pay', port=api.port) == 'ECONNREFUSED'
@@ -280,6 +283,7 @@ def test_programs_own_proxy_is_reported(shell, api, plain, user_proxy):
 @pytest.mark.slow
 def test_port_check_finds_a_down_host_down(shell, api):
     """An HTTP client still reaches the gateway, which has its replay."""
+    shell.settings = KEYED
     node = Agent(shell, shell.open('--host', f'localhost:{api.port}', '--host', f'127.0.0.1:{api.port}').env)
     code = """
         const headers = {'Idempotency-Key': 'order-0123456789abcdef'};
@@ -465,13 +469,14 @@ def test_users_socks_proxy_stays_behind_the_listener(shell, api):
 @pytest.mark.slow
 def test_nested_runs_and_the_users_own_options(shell, api):
     """Each run gets its own hosts, and the user's preload already has the hook."""
+    shell.settings = {}
     preload = shell.home / 'my "pre" load.cjs'
     preload.write_text(POST.replace('process.argv[process.argv.length - 1]', f'"{api.url}/outer"'))
     ran = shell.under(['--host', 'localhost'],
                       shell.argv(['--host', '127.0.0.1'], [NODE, '-e', POST, f'https://127.0.0.1:{api.port}/inner']),
                       env={'NODE_OPTIONS': f'--require {json.dumps(str(preload))}'})
     assert [line.split(': ')[-1] for line in ran.stderr.splitlines()] == ['1 write', '1 write']
-    assert carried(api) == {'/outer': True, '/inner': True}
+    assert sorted(seen.path for seen in api.seen()) == ['/inner', '/outer']
 
 
 def test_direct_connections_are_listed(shell, plain):

@@ -7,8 +7,10 @@ PATH = '/ex/jira/c-1/rest/api/3/issue'
 @pytest.fixture
 def post(shell, plain, user_proxy):
     def post(*options):
-        run = shell.open(*options, env={'http_proxy': user_proxy.url})
-        return run.curl('--json', '{"fields": {}}', f'http://api.atlassian.com:{plain.port}{PATH}')[0]
+        run = shell.open(*options, env={'http_proxy': user_proxy.url,
+                                        'https_proxy': user_proxy.url.replace('ann', 'bob')})
+        return run.curl('-HIdempotency-Key: k', '--json', '{"fields": {}}',
+                        f'http://api.atlassian.com:{plain.port}{PATH}')[0]
     return post
 
 
@@ -21,5 +23,5 @@ def test_another_host_is_forwarded_to_itself(post, plain, host, is_marked):
 
 
 def test_another_host_does_not_extend_an_allow_list(shell, post, plain):
-    options = shell.configure(undeclared='deny')
+    options = shell.declare(undeclared='deny')
     assert (post(*options, '--profile', 'jira=acme.atlassian.net'), plain.effects()) == (403, 0)

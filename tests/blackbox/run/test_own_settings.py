@@ -15,6 +15,9 @@ from harness.run import Run, Shell, UserProxy, read_head
 from harness.upstream import Upstream, drop
 from harness.waiting import WAIT_SECONDS
 
+from .files import KEYED
+
+SETTINGS = KEYED
 HOST = ('--host', 'localhost')
 OWN_ROOTS, OWN_CERTIFICATE = b'\x01', b'\x02'
 OTHER = '127.0.0.2'
@@ -34,7 +37,7 @@ def client(run: Run, certs: Certificates) -> ssl.SSLContext:
 
 
 def post(run: Run, port: int, context: ssl.SSLContext, own: bytes = b'', address: str = '', name: str = 'localhost',
-         request: str = 'POST /x') -> int:
+         request: str = 'POST /x', key: str = '') -> int:
     """Returns the status, or 0 if the connection failed."""
     sock, _ = connect(run, f'{name}:{port}', f'Counterfoil-Address: {address}')
     with sock, contextlib.closing(http.client.HTTPConnection(name, port)) as connection:
@@ -42,7 +45,7 @@ def post(run: Run, port: int, context: ssl.SSLContext, own: bytes = b'', address
             sock.sendall(own)
             connection.sock = context.wrap_socket(sock, server_hostname=name)
             method, path = request.split()
-            connection.request(method, path)
+            connection.request(method, path, headers={'Idempotency-Key': key} if key else {})
             response = connection.getresponse()
             response.read()
             return response.status
@@ -80,9 +83,9 @@ def test_verifiable_server_is_checked_once_and_stays_protected(shell: Shell, api
     assert [post(run, api.port, context, own) for own in (OWN_ROOTS, OWN_CERTIFICATE)] == [201, 201]
     assert api.connections == 2
     api.plan('/x', drop())
-    assert post(run, api.port, context, OWN_ROOTS) == 504
+    assert post(run, api.port, context, OWN_ROOTS, key='k') == 504
     api.tls, context.check_hostname = certs.server(other=True), False
-    assert [post(run, api.port, context, OWN_ROOTS, address) for address in ('', '127.0.0.1')] == [409, 409]
+    assert [post(run, api.port, context, OWN_ROOTS, address, key='k') for address in ('', '127.0.0.1')] == [409, 409]
     assert api.effects('/x') == 3 and DIRECT not in report(run)
 
 
@@ -129,7 +132,7 @@ def test_check_keeps_its_roots_during_a_reload(untrusting: Shell, api: Upstream,
 def test_failed_check_is_no_reason_to_go_direct(shell: Shell, api: Upstream, certs: Certificates) -> None:
     run = shell.open(*HOST)
     api.on_connect('reset')
-    assert post(run, api.port, client(run, certs), OWN_ROOTS) == 201 and api.last('/x').get('Via')
+    assert post(run, api.port, client(run, certs), OWN_ROOTS, key='k') == 201 and api.last('/x').get('Via')
 
 
 @pytest.mark.parametrize('version', [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
@@ -148,12 +151,12 @@ def test_client_certificate_reaches_the_server(shell: Shell, api: Upstream, cert
 @pytest.mark.parametrize(('settings', 'upstream'), [
     ({'actions': {'pay': {'upstream': 'api', 'route': 'POST /pay'}}}, {}),
     ({'undeclared': 'deny'}, {'profile': 'gitea'}),
-    ({}, {'credential': {'secret': 'token', 'allow_unauthenticated': True}}),
+    ({}, {'credential': {'secret': 'token', 'allow_unauthenticated': True}, 'accounts': 'all'}),
 ], ids=['action', 'deny', 'credential'])
 def test_host_with_rules_fails_closed(untrusting: Shell, api: Upstream, other: Upstream, certs: Certificates,
                                       settings: dict[str, Any], upstream: dict[str, Any]) -> None:
     upstreams = {'api': {'url': api.url + '/v1', 'hosts': ['localhost'], **upstream}}
-    run = untrusting.open(*untrusting.configure(upstreams=upstreams, **settings))
+    run = untrusting.open(*untrusting.declare(upstreams=upstreams, **{**SETTINGS, **settings}))
     post(run, api.port, client(run, certs), OWN_ROOTS)
     assert post(run, api.port, client(run, certs), OWN_ROOTS, OTHER) == 0
     assert not api.seen() and not other.connections
@@ -162,9 +165,8 @@ def test_host_with_rules_fails_closed(untrusting: Shell, api: Upstream, other: U
 
 
 def test_limited_api_key_fails_closed(untrusting: Shell, api: Upstream, certs: Certificates) -> None:
-    file = untrusting.configure(accounts={'from': 'key'}, upstreams={'git': {'url': api.url, 'profile': 'gitea'}})
-    run = untrusting.open(*file)
-    assert post(run, api.port, client(run, certs), OWN_ROOTS) == 401
+    file = untrusting.declare(accounts={'from': 'key'}, upstreams={'git': {'url': api.url, 'profile': 'gitea'}})
+    untrusting.open(*file)
     for limits, status in ((('--actions', 'git.*'), 403), ((), 201)):
         key = untrusting.ask('key', 'create', '--account', 'team', '--agent', 'bot', *limits)['key']
         run = untrusting.open(*file, env={'COUNTERFOIL_KEY': key})
@@ -181,7 +183,7 @@ def test_gateway_connects_to_the_clients_address(shell: Shell, api: Upstream, ot
         assert post(run, api.port, context, address=address, request='GET /x') == 200
         assert [seen.get('Host') for seen in server.seen(since=mark)] == [f'localhost:{api.port}'] * 2
     other.plan('/x', drop())
-    assert [post(run, api.port, context, address=address) for address in (OTHER, '127.0.0.1')] == [504, 409]
+    assert [post(run, api.port, context, address=address, key='k') for address in (OTHER, '127.0.0.1')] == [504, 409]
     assert DIRECT not in report(run)
 
 
@@ -197,7 +199,8 @@ def test_profile_host_is_relayed_to_a_foreign_address(shell: Shell, api: Upstrea
     """Its probes would ask the server in DNS. The retry of a lost write is refused instead."""
     run = shell.open(*HOST, '--profile', 'gitea')
     api.plan('/x', drop())
-    statuses = [post(run, api.port, client(run, certs), address=address) for address in (OTHER, '127.0.0.1', OTHER)]
+    statuses = [post(run, api.port, client(run, certs), address=address, key='k')
+                for address in (OTHER, '127.0.0.1', OTHER)]
     assert statuses == [201, 504, 0] and (api.effects('/x'), other.effects('/x')) == (1, 1)
     assert "chose the server's address" in report(run)
 
@@ -219,7 +222,7 @@ def test_port_check_and_address_follow_the_configured_url(shell: Shell) -> None:
 
     server = Upstream(listening=False)
     try:
-        run = shell.open(*shell.configure(upstreams={'api': {'url': server.url, 'hosts': ['alias.test']}}))
+        run = shell.open(*shell.declare(upstreams={'api': {'url': server.url, 'hosts': ['alias.test']}}))
         assert status('Counterfoil-Check: reachable') == 502
         server.listen()
         assert status('Counterfoil-Check: reachable') == 200

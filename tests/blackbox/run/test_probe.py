@@ -18,7 +18,7 @@ def test_a_completed_write_is_probed_during_and_after_its_run(shell, api):
                         json.dumps(items if request.method == 'GET' else items[0]).encode())
     api.always(ISSUES, behaviour(serve))
     profile, credential = ('--profile', 'gitea=' + api.url.removeprefix('https://')), ('-H', 'Authorization: token t')
-    write = ('curl', '-sf', *credential, '-H', 'Content-Type: application/json', '-d', '{"title": "Pump leaks"}')
+    write = ('curl', '-sf', *credential, '-H', 'Idempotency-Key: k', '--json', '{"title": "Pump leaks"}')
     assert shell.under(profile, (*write, api.url + ISSUES)).returncode == 0
     [operation] = shell.ask('op', 'list')['operations']
     probe = ('op', 'probe', operation['id'], *credential)

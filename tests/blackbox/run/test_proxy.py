@@ -30,7 +30,7 @@ def test_only_named_hosts_are_intercepted(shell, api, certs):
     assert issuer(run, 'localhost', api.port) == issuer(run, 'LOCALHOST', api.port) == run.id
     assert issuer(run, '127.0.0.1', api.port) == issuer(run, 'localhost', other_port.port) == 'Test CA'
     assert run.curl(*PROXIED, '-d', 'a=1', other_port.url + '/x')[0] == 201
-    assert not other_port.last('/x').get('Via') and run.end().endswith('no request was intercepted')
+    assert run.end().endswith('no request was intercepted')
     run = shell.open('--host', '127.0.0.1')
     assert issuer(run, '127.0.0.1', api.port) == issuer(run, '127.0.0.1', other_port.port) == run.id
     assert run.curl(*PROXIED, '-d', 'a=1', f'https://127.0.0.1:{other_port.port}/y')[0] == 201
@@ -59,14 +59,15 @@ def test_plain_http_is_routed_for_each_request(shell, plain):
     run = shell.open('--host', 'localhost')
     named = f'http://localhost:{plain.port}'
     run.curl(*PROXIED, '-d', 'a=1', plain.url + '/1', named + '/2', plain.url + '/3', named + '/4')
-    assert [bool(seen.get('Via')) for seen in plain.seen()] == [False, True, False, True]
+    assert [seen.path for seen in plain.seen()] == ['/1', '/2', '/3', '/4']
     plain.always('/echo', echo())
     (shell.home / 'body').write_text('x' * 2_000_000)
     assert run.curl(*PROXIED, '-H', 'Host: other.test', '-H', 'Transfer-Encoding: chunked',
                     '-H', 'Expect: 100-continue',
                     '--data-binary', f'@{shell.home}/body', plain.url + '/echo') == (200, 'x' * 2_000_000)
-    assert run.curl('--proxytunnel', '-d', 'a=1', named + '/5')[0] == 201 and plain.last('/5').get('Via')
+    assert run.curl('--proxytunnel', '-d', 'a=1', named + '/5')[0] == 201
     assert run.end().endswith(': 3 writes')
+    assert sorted(each['path'] for each in shell.ask('op', 'list')['operations']) == ['/2', '/4', '/5']
 
 
 def test_websockets_work_on_every_route(shell, api, plain):
@@ -110,7 +111,7 @@ def test_stream_of_an_intercepted_host_arrives_before_its_end(shell, api, method
 @pytest.mark.parametrize('scheme', ['https', 'http'])
 def test_ipv6_address_is_intercepted(shell, plain, scheme):
     """The upstream is on IPv4, so the machine needs no IPv6."""
-    run = shell.open(*shell.configure(upstreams={'a': {'url': plain.url, 'hosts': ['[0:0::1]:8443']}}))
+    run = shell.open(*shell.declare(upstreams={'a': {'url': plain.url, 'hosts': ['[0:0::1]:8443']}}))
     assert run.curl('-d', 'a=1', f'{scheme}://[::1]:8443/x')[0] == 201 and plain.effects('/x') == 1
 
 

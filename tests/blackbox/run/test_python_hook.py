@@ -12,6 +12,8 @@ from harness.run import Shell
 from harness.upstream import Upstream
 from harness.waiting import WAIT_SECONDS
 
+from .files import PASSING
+
 PRELUDE = """
 import asyncio, http.client, os, socket, ssl, sys, urllib.request
 CA, TLS, PLAIN = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
@@ -85,7 +87,8 @@ def world(tmp_path_factory, certs):
 
 class World:
     def __init__(self, home, certs):
-        self.certs, self.shell, self.api, self.plain = certs, Shell(home), Upstream(tls=certs.server()), Upstream()
+        self.certs, self.api, self.plain = certs, Upstream(tls=certs.server()), Upstream()
+        self.shell = Shell(home, PASSING)
         self.shell.variables['SSL_CERT_FILE'] = str(certs.ca)
 
     def python(self, script):
@@ -352,8 +355,8 @@ urllib.request.urlopen('http://api.invalid/other-port').close()
 
 
 def test_changed_port_fails_closed_on_a_host_with_actions(shell, api, plain):
-    file = shell.configure(upstreams={'api': {'url': api.url, 'hosts': ['localhost']}},
-                           actions={'pay': {'upstream': 'api', 'route': 'POST /pay'}})
+    file = shell.declare(upstreams={'api': {'url': api.url, 'hosts': ['localhost']}},
+                         actions={'pay': {'upstream': 'api', 'route': 'POST /pay'}})
     ran = shell.under(file, [sys.executable, '-c', f"""import socket, urllib.request
 resolve = socket.getaddrinfo
 socket.getaddrinfo = lambda host, port, *more: resolve('127.0.0.1', {plain.port}, *more)
@@ -373,8 +376,8 @@ print('traced')""")
     assert (ran.stdout, world.paths(True)) == ('traced\n', {'/traced'}), ran.stderr
 
 
-def test_run_without_hosts_lists_direct_connections(world):
-    assert f'--host localhost:{world.api.port}' in world.run((), "get('/')").stderr
+def test_run_without_hosts_lists_direct_connections(world, shell):
+    assert f'--host localhost:{world.api.port}' in shell.under((), world.python("get('/')")).stderr
 
 
 @pytest.mark.parametrize('has_own', [False, True])

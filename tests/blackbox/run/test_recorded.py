@@ -1,4 +1,4 @@
-"""Unnamed HTTP writes under `undeclared: record` pass as they are, and leave an operation."""
+"""Undeclared HTTP writes under `undeclared: record` pass as they are, and leave an operation."""
 import concurrent.futures
 import contextlib
 import http.client
@@ -12,16 +12,16 @@ from harness.run import read_head
 from harness.upstream import Hold, answer, behaviour, drop, half, held, reset_socket
 from harness.waiting import WAIT_SECONDS, eventually
 
+from .files import protect
 from .test_named import Agent
-from .test_task import without_key
 
-ONLY = ('--only', 'POST /pay by invoice')
+SERVED = {'version': 2, 'accounts': {'from': 'credential'}, 'undeclared': 'record'}
 on_sqlite = pytest.mark.skipif(ON_POSTGRES, reason='it works on the SQLite file')
 
 
 @pytest.fixture
 def start(file_shell, plain):
-    return lambda *options, task=None: Agent(file_shell, plain, task, *ONLY, *options)
+    return lambda *options, task=None: Agent(file_shell, plain, task, *options)
 
 
 def operations(shell, agent):
@@ -39,7 +39,6 @@ def send_head(agent, path, *lines):
                                        f'Proxy-Authorization: {agent.run.authorization}', *lines, '', '']).encode())
 
 
-@without_key
 def test_every_form_of_write_is_sent_again_by_a_restarted_task(start, file_shell, plain):
     writes = [('POST', b'{}', {}), ('POST', b'{', {}), ('POST', b'x' * 3000000, {}), ('PUT', b'{}', {}),
               ('POST', b'1', {'Idempotency-Key': 'k'}), ('POST', b'2', {'Idempotency-Key': 'k'}),
@@ -93,7 +92,7 @@ def test_a_response_may_come_before_a_chunked_body_ends(start, plain):
 
 
 def test_serve_records_without_a_key_and_adds_no_upstream_key(start_gate, plain):
-    gate = start_gate(plain, {'undeclared': 'record', 'limits': {'max_body': 1024}, 'upstreams': {'default': {
+    gate = start_gate(plain, {**SERVED, 'limits': {'max_body': 1024}, 'upstreams': {'default': {
         'url': plain.url, 'downstream_key': 'X-Key', 'graphql': ['/graphql'], 'reads': ['POST /find']}}})
     writes = [('/x', '{}'), ('/graphql', '{"query": "mutation { a }"}'), ('/graphql', ' ' * 2000),
               ('/find', '{"_method": "DELETE"}')] * 2
@@ -106,8 +105,8 @@ def test_serve_records_without_a_key_and_adds_no_upstream_key(start_gate, plain)
 
 def test_accounts_that_share_a_credential_do_not_share_idempotency_keys(start_gate, plain):
     """Otherwise the upstream would replay one account's response to the other."""
-    gate = start_gate(plain, {'undeclared': 'record', 'upstreams': {'default': {
-        'url': plain.url, 'credential': {'secret': 'api', 'allow_unauthenticated': True}}}})
+    gate = start_gate(plain, {**SERVED, 'upstreams': {'default': {
+        'url': plain.url, 'accounts': 'all', 'credential': {'secret': 'api', 'allow_unauthenticated': True}}}})
     assert gate.operator('/api/secrets/api', 'PUT', {'value': 'shared'}).status < 300
     for account in ('a', 'a', 'b'):
         assert gate.post('/x', 'order-1', account=account).status == 201
@@ -120,7 +119,7 @@ def test_accounts_that_share_a_credential_do_not_share_idempotency_keys(start_ga
 def test_a_failing_store_stops_no_write(start_gate, plain, tmp_path):
     """The outcome of a write that was in flight is stored once the disk works again."""
     hold, machine = Hold(), Machine(tmp_path, tmp_path / 'data')
-    gate = start_gate(plain, config(plain, undeclared='record'), data=tmp_path / 'data', env=machine.env)
+    gate = start_gate(plain, config(plain, **SERVED), data=tmp_path / 'data', env=machine.env)
     plain.plan('/x', held(hold))
     with concurrent.futures.ThreadPoolExecutor() as pool:
         first = pool.submit(gate.post, '/x', 'k')
@@ -134,11 +133,11 @@ def test_a_failing_store_stops_no_write(start_gate, plain, tmp_path):
 
 
 @on_sqlite
-def test_a_restore_stops_only_named_writes(shell, plain):
+def test_a_restore_stops_only_declared_writes(shell, plain):
     Agent(shell, plain, None).run.end()
     shell.stop_gateway()
     assert shell.run('restore', '--in-place', '--data', shell.data).returncode == 0
-    agent = Agent(shell, plain, None, *ONLY)
+    agent = Agent(shell, plain, None, *protect(shell, plain, 'POST /pay'))
     assert [agent.result('/x', {}), agent.pay()] == ['obj_1', 'restore-hold']
     agent.run.end()
     assert '/x: was sent, but the store could not record it' in agent.run.report[-1]

@@ -1,4 +1,4 @@
-"""Write calls to a remote MCP server under `run`: retries, statuses, accounts, confirmations and tasks."""
+"""Write calls to a remote MCP server under `run`: retries, statuses, sessions and accounts."""
 import gzip
 import json
 import signal
@@ -12,7 +12,10 @@ from harness.remote_mcp import (JSON, SSE, RemoteClient, RemoteServer, event, me
 from harness.upstream import Hold, answer, drop, half, held
 from harness.waiting import eventually
 
+from .files import KEYED, tracker
+
 both_eras = pytest.mark.parametrize('revision', [LEGACY, MODERN])
+BY_KEY = {**KEYED, 'actions': {}}
 PROGRESS = message(method='notifications/progress', params={'progressToken': 'p', 'progress': 1})
 
 
@@ -63,11 +66,11 @@ def test_retry_over_https_after_a_gateway_restart(shell, certs, request):
     """The new gateway has not seen the session's handshake."""
     server = RemoteServer(certs.server())
     request.addfinalizer(server.stop)
-    client = RemoteClient(shell.open('--host', 'localhost'), server).connect()
+    client = RemoteClient(shell.open(*tracker(shell, server)), server).connect()
     lose_result(client)
     client.run.end()
     shell.stop_gateway()
-    client.run = shell.open('--host', 'localhost')
+    client.run = shell.open(*tracker(shell, server))
     assert text(client.call()) == 'result 1' and server.calls() == 1
 
 
@@ -80,18 +83,17 @@ def test_retry_in_a_new_session_keeps_that_session(connect, remote):
 
 
 @pytest.mark.parametrize('has_sessions', [True, False])
-@pytest.mark.parametrize('name', ['create_issue', 'update_issue'])
-def test_timeout_that_leaves_its_connection_open(connect, remote, name, has_sessions):
+def test_timeout_that_leaves_its_connection_open(connect, remote, has_sessions):
     """The TypeScript SDK only sends a cancellation. The server must not get it, or it would never respond."""
     remote.has_sessions = has_sessions
     client, hold = connect(), remote.hold()
-    first = client.begin(name)
+    first = client.begin()
     hold.wait_entered()
     params = {'requestId': first.content['id'], 'reason': 'McpError: MCP error -32001: Request timed out'}
     assert client.send(message(method='notifications/cancelled', params=params)).status == 202
     hold.release()
     eventually(lambda: states(client) == ['completed'])
-    assert text(client.call(name)) == 'result 1' and remote.calls() == 1
+    assert text(client.call()) == 'result 1' and remote.calls() == 1
     assert not remote.received('notifications/cancelled')
 
 
@@ -129,7 +131,8 @@ def test_call_keeps_its_url_headers_and_parameters(connect, remote, revision):
     pending = client.begin(_meta={'test.example/trace': 't'})
     assert text(pending.result()) == 'result 1'
     [seen] = remote.seen(since=mark)
-    assert seen.target == client.path and seen.json()['params'] == pending.content['params']
+    assert {each.target for each in remote.seen()} == {client.path}
+    assert seen.json()['params'] == pending.content['params']
     expected = {**client.headers, 'MCP-Protocol-Version': revision, 'Host': remote.host}
     del expected['Accept-Encoding']
     if revision == MODERN:
@@ -137,11 +140,12 @@ def test_call_keeps_its_url_headers_and_parameters(connect, remote, revision):
     assert {name: ', '.join(seen.all(name)) for name in expected} == expected
 
 
-@pytest.mark.parametrize('path', ['/other?team=1', '/mcp?team=2'])
-def test_another_url_is_another_server(connect, remote, path):
-    """Its identical call runs."""
-    lose_result(connect(path='/mcp?team=1'))
-    assert text(connect(path=path).call()) == 'result 2'
+def test_another_url_does_not_get_the_result(connect, remote):
+    """With another query, the identical call runs. Another path could hide the declared tool."""
+    lose_result(first := connect(path='/mcp?team=1'))
+    assert text(RemoteClient(first.run, remote, path='/mcp?team=2').connect().call()) == 'result 2'
+    assert outcome(RemoteClient(first.run, remote, path='/other?team=1').connect().call()) == 'undeclared'
+    assert remote.calls() == 2
 
 
 @pytest.mark.parametrize('status, header', [
@@ -161,14 +165,17 @@ def test_rejection_is_relayed_and_the_retry_runs(connect, remote, status, header
     assert client.run.report == []
 
 
-@pytest.mark.parametrize('fault', [
-    answer(500), answer(504), answer(400), answer(200), drop(), half(200), stream_without_result,
+@pytest.mark.parametrize('fault, status', [
+    (answer(500), 500), (answer(504), 504), (answer(400), 400), (answer(200), 200), (drop(), 200), (half(200), 200),
+    (stream_without_result, 200),
 ], ids=['500', '504', '400', 'no-json-rpc', 'drop', 'half', 'stream'])
-def test_failure_is_unknown_and_blocks_the_retry(connect, remote, fault):
-    """Both get a tool result. Other calls go on, and the report names the tool."""
+def test_failure_is_unknown_and_blocks_the_retry(connect, remote, fault, status):
+    """The sender gets the server's error or a tool result. Other calls go on, and the report names the tool."""
     client = connect()
     remote.on('tools/call', fault)
-    assert is_unknown(client.call()) and is_unknown(client.call()) and remote.calls() == 1
+    first = client.begin()
+    assert first.status == status and (status != 200 or is_unknown(first.result()))
+    assert is_unknown(client.call()) and remote.calls() == 1
     assert outcome(client.call(title='b')) == 'created'
     client.run.end()
     [line] = [each for each in client.run.report if 'may have happened' in each]
@@ -179,7 +186,7 @@ def test_404_without_a_session_is_unknown(connect, remote):
     """No session can have expired."""
     client = connect(revision=MODERN)
     remote.on('tools/call', answer(404))
-    assert is_unknown(client.call()) and is_unknown(client.call()) and remote.calls() == 1
+    assert client.begin().status == 404 and is_unknown(client.call()) and remote.calls() == 1
 
 
 def test_waiting_retry_runs_if_the_first_call_is_rejected(connect, remote):
@@ -196,11 +203,11 @@ def test_waiting_retry_runs_if_the_first_call_is_rejected(connect, remote):
     assert text(retry.result()) == 'result 1' and remote.last('/mcp').get('Mcp-Session-Id') == 'session-2'
 
 
-def test_call_to_a_host_that_is_down_is_not_sent(file_shell, request):
+def test_call_to_a_host_that_is_down_is_not_sent(shell, request):
     """The connection is reset, as for any request. The call is reported, and runs once the host is up."""
     server = RemoteServer(listening=False)
     request.addfinalizer(server.stop)
-    first, second = (RemoteClient(file_shell.open('--host', server.host), server, MODERN) for _ in range(2))
+    first, second = (RemoteClient(shell.open(*tracker(shell, server)), server, MODERN) for _ in range(2))
     with pytest.raises(ConnectionError):
         first.call()
     first.run.end()
@@ -212,11 +219,11 @@ def test_call_to_a_host_that_is_down_is_not_sent(file_shell, request):
 
 def test_call_in_flight_at_a_crash_is_unknown(shell, remote):
     """The next gateway blocks its retry."""
-    client = RemoteClient(shell.open('--host', remote.host), remote).connect()
+    client = RemoteClient(shell.open(*tracker(shell, remote)), remote).connect()
     client.abandon()
     client.run.end()
     shell.stop_gateway(signal.SIGKILL)
-    client = RemoteClient(shell.open('--host', remote.host), remote).connect()
+    client = RemoteClient(shell.open(*tracker(shell, remote)), remote).connect()
     assert is_unknown(client.call()) and remote.calls() == 1
 
 
@@ -236,12 +243,12 @@ def test_call_outlives_its_session_and_its_run(connect, remote):
 
 @pytest.mark.parametrize('has_sessions', [True, False])
 def test_cancellation_that_crosses_the_result_holds_the_retry(connect, remote, has_sessions):
-    """The tool is repeatable, but its client may have dropped the result."""
+    """Its client may have dropped the result."""
     remote.has_sessions = has_sessions
     client = connect()
-    id = client.begin('update_issue').reply()['id']
+    id = client.begin().reply()['id']
     assert client.send(message(method='notifications/cancelled', params={'requestId': id})).status == 202
-    assert is_held(client.call('update_issue')) and remote.calls() == 1
+    assert is_held(client.call()) and remote.calls() == 1
 
 
 def test_retry_may_have_new_tracing_headers(connect, remote):
@@ -259,27 +266,27 @@ def test_retry_may_have_new_tracing_headers(connect, remote):
 
 @pytest.mark.parametrize('media_type', [JSON, SSE])
 def test_large_call_is_protected(connect, remote, media_type):
-    """Its arguments and its result both exceed the limits for HTTP writes."""
+    """Its arguments and its result both exceed the default limits."""
     remote.media_type = media_type
-    client, large = connect(), 'x' * (1100 << 10)
+    client, large = connect({'limits': {'max_body': '4MiB', 'max_response': '4MiB'}}), 'x' * (1100 << 10)
     remote.on('tools/call', returns(result={'content': [{'type': 'text', 'text': large}]}))
     assert text(client.call(title=large)) == large
     assert is_held(client.call(title=large)) and remote.calls() == 1
 
 
 @pytest.mark.parametrize('place', ['header', 'meta'])
-def test_idempotency_key_replaces_the_comparison(connect, remote, place):
+def test_idempotency_key_protects_an_undeclared_tool(connect, remote, place):
     """A new key runs the same call. Another credential never gets the key's result."""
     def call(client, key, title='a'):
         if place == 'header':
             client.headers['Idempotency-Key'] = key
-        return client.call(title=title, _meta={'io.counterfoil/token': key} if place == 'meta' else {})
+        return client.call(title=title, _meta={'io.counterfoil/token': 'meta-' + key} if place == 'meta' else {})
 
-    ann = connect()
+    ann = connect(BY_KEY)
     results = [call(ann, key) for key in ('k1', 'k1', 'k2')]
     assert [each['content'][0]['text'] for each in results] == ['result 1', 'result 1', 'result 2']
     assert call(ann, 'k1', 'changed')['isError'] and remote.calls() == 2
-    assert 'result 1' not in json.dumps(call(connect(token='bob'), 'k1'))
+    assert 'result 1' not in json.dumps(call(connect(BY_KEY, token='bob'), 'k1'))
 
 
 def test_resolved_call_runs_again(connect, remote, file_shell):
@@ -318,19 +325,18 @@ def test_rejected_resumption_is_unknown(connect, remote, status):
 
 @both_eras
 @pytest.mark.parametrize('header', ['Authorization', 'X-Api-Key', 'Cookie'])
-def test_two_accounts_never_see_each_others_result(file_shell, remote, header, revision):
-    """Not by the same call, by its operation id or by confirming the other's held call."""
-    run = file_shell.open('--host', remote.host)
+def test_two_callers_never_see_each_others_result(connect, remote, header, revision):
+    """Neither one that no client has had, nor one that would be quoted in a refusal."""
+    run = connect().run
     ann, bob = (RemoteClient(run, remote, revision) for _ in range(2))
     for client, secret in ((ann, 'sid=ann'), (bob, 'sid=bob')):
         del client.headers['Authorization']
         client.headers[header] = secret
         client.connect()
-    first = ann.call()
-    assert 'result 1' not in json.dumps(bob.confirm(ann.call())) and remote.calls() == 1
-    assert text(bob.call()) == 'result 2'
-    arguments = {'title': 'a', 'counterfoil_operation': operation(first)['id']}
-    assert 'result 1' not in json.dumps(bob.ask('tools/call', name='create_issue', arguments=arguments).reply())
+    lose_result(ann)
+    refusal = bob.call()
+    assert refusal['isError'] and 'result 1' not in json.dumps(refusal) and remote.calls() == 1
+    assert text(ann.call()) == 'result 1' and text(bob.call()) == 'result 2'
 
 
 @both_eras
@@ -339,26 +345,26 @@ def test_users_call_in_parallel(connect, remote, revision, is_slow):
     run = connect().run
     clients = [RemoteClient(run, remote, revision, f'user{number}').connect() for number in range(12)]
     holds = [remote.hold() for _ in clients if is_slow]
-    calls = [client.begin() for client in clients]
+    calls = [client.begin(title=client.headers['Authorization']) for client in clients]
     eventually(lambda: remote.calls() == len(clients))
     for hold in holds:
         hold.release()
     assert {text(call.result()) for call in calls} == {f'result {number + 1}' for number in range(12)}
 
 
-@pytest.mark.parametrize('token, forwarded, effects', [('bob', 1, 2), ('refreshed', 0, 1)])
-def test_cancellation_without_a_session_spares_another_clients_write(connect, remote, token, forwarded, effects):
+@pytest.mark.parametrize('token, forwarded', [('bob', 1), ('refreshed', 0)])
+def test_cancellation_without_a_session_spares_another_clients_write(connect, remote, token, forwarded):
     """Bob connected before the call. A token that is new since then may be its own client's."""
     remote.has_sessions = False
     ann, hold = connect(), remote.hold()
     RemoteClient(ann.run, remote, token='bob').connect()
-    pending = ann.begin('update_issue')
+    pending = ann.begin()
     hold.wait_entered()
     cancellation = message(method='notifications/cancelled', params={'requestId': pending.content['id']})
     assert RemoteClient(ann.run, remote, token=token).send(cancellation).status == 202
     hold.release()
     assert text(pending.result()) == 'result 1' and len(remote.received('notifications/cancelled')) == forwarded
-    assert text(ann.call('update_issue')) == f'result {effects}' and remote.calls() == effects
+    assert 'result 1' in text(ann.call()) and remote.calls() == 1
 
 
 def test_wrong_token_neither_ends_nor_stops_a_call(connect, remote):
@@ -377,7 +383,7 @@ def test_wrong_token_neither_ends_nor_stops_a_call(connect, remote):
 
 @pytest.mark.parametrize('method, deletes', [('elicitation/create', True), ('sampling/createMessage', False)])
 def test_reconnecting_fails_an_open_question(connect, remote, method, deletes):
-    """The tool may have written before it asked, so the retry gets its result and needs a confirmation."""
+    """The tool may have written before it asked, so the retry is held."""
     def ask(exchange):
         open_stream(exchange)
         send_chunks(exchange, event(message(id='q', method=method, params={})))
@@ -395,11 +401,11 @@ def test_reconnecting_fails_an_open_question(connect, remote, method, deletes):
         assert first.send(method='DELETE').status == 204
         eventually(lambda: remote.received('DELETE'))
     client = RemoteClient(first.run, remote).connect()
-    assert text(client.call()) == 'The client has disconnected.' and remote.calls() == 1
-    assert text(client.confirm(client.call())) == 'result 1' and remote.calls() == 2
+    retry = client.call()
+    assert is_unknown(retry) and 'The client has disconnected.' in text(retry) and remote.calls() == 1
 
 
-def test_redirected_calls_count_once_and_their_repeat_is_reported(connect, remote):
+def test_repeat_of_a_redirected_call_is_reported(connect, remote):
     """The server redirects /mcp to /mcp/."""
     client = connect()
     for _ in range(2):
@@ -407,9 +413,9 @@ def test_redirected_calls_count_once_and_their_repeat_is_reported(connect, remot
         client.path = '/mcp'
         client.path = client.begin('update_issue').head().headers['Location']
         client.call('update_issue')
-    assert ': 2 writes' in client.run.end() and remote.calls() == 2
-    [line] = client.run.report
-    assert 'update_issue' in line and '--guard' in line
+    client.run.end()
+    [line] = [each for each in client.run.report if 'possible duplicate' in each]
+    assert 'update_issue' in line and remote.calls() == 2
 
 
 def test_lost_result_that_was_too_large_to_store(connect, remote):
@@ -421,7 +427,7 @@ def test_lost_result_that_was_too_large_to_store(connect, remote):
     pending.close()
     hold.release()
     eventually(lambda: states(client) == ['completed'])
-    assert 'It succeeded' in text(client.call()) and remote.calls() == 1
+    assert 'the tool returned a result' in text(client.call()) and remote.calls() == 1
 
 
 def test_compressed_call_is_protected(connect, remote):
@@ -432,10 +438,10 @@ def test_compressed_call_is_protected(connect, remote):
     assert text(response['result']) == 'result 1' and is_held(client.call()) and remote.calls() == 1
 
 
-@pytest.mark.parametrize('options, effects', [((), 2), (('--guard', 'POST /mcp'), 0), (('--guard', 'tool:a'), 0)])
-def test_guard_refuses_an_unreadable_message(connect, remote, options, effects):
+@pytest.mark.parametrize('settings, effects', [({'actions': {}}, 2), ({}, 0)], ids=['no action', 'action'])
+def test_action_refuses_an_unreadable_message(connect, remote, settings, effects):
     """One has an unknown encoding, and the other is too large once it is decoded."""
-    client = connect(*options)
+    client = connect(settings)
     remote.always('/mcp', answer(200))
     mark = remote.mark()
     for coding, body in (('br', b'call'), ('gzip', gzip.compress(b' ' * (33 << 20), 1))):
@@ -453,16 +459,14 @@ def test_another_tenant_does_not_get_a_lost_result(connect):
 
 
 def test_summary_counts_only_write_calls(connect):
-    """One call is lost, replayed and then held."""
+    """One call is lost, replayed and then refused once."""
     client = connect()
     client.tools()
     client.call('get_issue')
     lose_result(client)
     client.call()
     client.call()
-    assert client.run.end().endswith(': 3 writes, 1 replayed, 1 held')
-    [line] = client.run.report
-    assert ': held, because' in line
+    assert client.run.end().endswith(': 3 writes, 1 replayed, 1 with a gateway error')
 
 
 def test_report_lists_a_result_that_no_client_got(connect):

@@ -10,9 +10,9 @@ from harness.remote_mcp import (CAPABILITIES, SSE, RemoteClient, event, message,
 from harness.upstream import Hold, answer, drop
 from harness.waiting import WAIT_SECONDS, eventually
 
+from .files import protect
 from .test_remote_mcp_calls import PROGRESS, interrupted_stream, states
 
-with_route_guard = pytest.mark.parametrize('options', [(), ('--guard', 'POST /mcp')], ids=['plain', 'guarded'])
 HELLO = {'protocolVersion': LEGACY, 'capabilities': {}, 'clientInfo': {'name': 'agent', 'version': '1'}}
 OTHER_MESSAGES = [
     message(id=1, method='initialize', params=HELLO), message(method='notifications/initialized'),
@@ -23,23 +23,25 @@ OTHER_MESSAGES = [
     message(method='notifications/cancelled', params={'requestId': 1}), message(id=1, result={'action': 'accept'})]
 
 
-def assert_nothing_recorded(client):
-    summary = client.run.end()
-    assert states(client) == [] and client.run.report == [] and 'repeat' not in summary
-
-
-def assert_reported_as_unprotected(client):
+def lines_about_calls(client):
     client.run.end()
-    [line] = client.run.report
-    assert 'unprotected' in line and client.server.host in line
+    return [line for line in client.run.report if not line.startswith(('action create: matched nothing', 'Routes '))]
 
 
-@with_route_guard
+def assert_nothing_recorded(client):
+    assert lines_about_calls(client) == [] and states(client) == []
+
+
+def assert_reported_as_duplicate(client):
+    [line] = lines_about_calls(client)
+    assert 'possible duplicate' in line and client.server.host in line
+
+
 @pytest.mark.parametrize('revision, has_sessions', [('2025-03-26', False), (LEGACY, True)])
-def test_other_messages_pass_unchanged_after_a_failure(connect, remote, options, revision, has_sessions):
+def test_other_messages_pass_unchanged_after_a_failure(connect, remote, revision, has_sessions):
     """Each is sent three times with the same id, and first gets a 503."""
     remote.has_sessions = has_sessions
-    client = connect(*options, revision=revision)
+    client = connect(revision=revision)
     for content in OTHER_MESSAGES:
         remote.on(content.get('method'), answer(503))
         mark, success = remote.mark(), 200 if {'id', 'method'} <= content.keys() else 202
@@ -58,11 +60,10 @@ def test_session_is_opened_and_ended_by_its_client(connect, remote):
     assert [each.get('Mcp-Session-Id') for each in remote.received('DELETE')] == ['session-2']
 
 
-@with_route_guard
 @pytest.mark.parametrize('revision, method', [(LEGACY, 'initialize'), (MODERN, 'server/discover')])
-def test_three_clients_connect_at_once_after_a_dropped_handshake(file_shell, remote, options, revision, method):
+def test_three_clients_connect_at_once_after_a_dropped_handshake(file_shell, remote, revision, method):
     """Their identical requests are at the server together."""
-    run = file_shell.open('--host', remote.host, *options)
+    run = file_shell.open('--host', remote.host)
     remote.on(method, drop())
     with pytest.raises(ConnectionError):
         RemoteClient(run, remote, revision).ask(method, **HELLO).head()
@@ -133,7 +134,7 @@ def test_client_resumes_the_stream_of_a_read(connect, remote, method, params):
 
 
 @pytest.mark.parametrize('name, check', [
-    ('get_issue', assert_nothing_recorded), ('create_issue', assert_reported_as_unprotected)])
+    ('get_issue', assert_nothing_recorded), ('update_issue', assert_reported_as_duplicate)])
 def test_batch_passes(connect, remote, name, check):
     """Revision 2025-03-26 allows batches. Only one with a write call is reported."""
     client = connect(revision='2025-03-26')
@@ -146,20 +147,20 @@ def test_batch_passes(connect, remote, name, check):
 
 
 def test_newer_revision_passes(connect, remote):
-    """It is not negotiated down, and gets no confirmation tool that could not work."""
-    client = connect(revision='2099-01-01')
+    """It is not negotiated down for a server without actions."""
+    client = connect({'actions': {}}, revision='2099-01-01')
     assert client.greeting['supportedVersions'] == ['2099-01-01', MODERN] and client.tools() == remote.pages[0]
     for number in (1, 2):
         pending = client.begin()
         assert pending.result() == {'content': [{'type': 'text', 'text': f'result {number}'}]}
         assert remote.last('/mcp').json() == pending.content
-    assert_reported_as_unprotected(client)
+    assert_reported_as_duplicate(client)
 
 
 def test_protocol_task_passes(connect, remote):
     """Both sides keep the capability, and a tool that requires a task stays listed."""
     remote.pages = [[{**tool('create_issue'), 'execution': {'taskSupport': 'required'}}]]
-    client, created = connect(), {'task': {'taskId': 't1', 'status': 'working'}}
+    client, created = connect({'actions': {}}), {'task': {'taskId': 't1', 'status': 'working'}}
     assert client.greeting['capabilities'] == CAPABILITIES and remote.pages[0][0] in client.tools()
     assert 'tasks' in remote.received('initialize')[0].json()['params']['capabilities']
     remote.on('tools/call', returns(result=created))
@@ -167,12 +168,13 @@ def test_protocol_task_passes(connect, remote):
     for status in ('working', 'completed'):
         remote.on('tasks/get', returns(result={'status': status}))
         assert client.ask('tasks/get', taskId='t1').result() == {'status': status}
-    assert_reported_as_unprotected(client)
+    assert len(states(client)) == 1
 
 
 def test_extension_passes(connect, remote):
     """In revision 2026-07-28, the server decides whether a call becomes a task."""
-    client, created = connect(revision=MODERN), {'resultType': 'task', 'taskId': 't1', 'status': 'working'}
+    client = connect({'actions': {}}, revision=MODERN)
+    created = {'resultType': 'task', 'taskId': 't1', 'status': 'working'}
     remote.on('tools/call', returns(result=created))
     capabilities = {'extensions': {'io.modelcontextprotocol/tasks': {}}}
     pending = client.begin(_meta={'io.modelcontextprotocol/clientCapabilities': capabilities})
@@ -210,28 +212,28 @@ def test_old_sse_transport_passes(file_shell, remote, revision):
         response = next(messages)
         assert response['id'] == pending.content['id'] and text(response['result']) == expected
     hold.release()
-    assert_reported_as_unprotected(client)
+    assert_reported_as_duplicate(client)
 
 
 def test_client_registration_passes_after_a_failure(connect, remote):
-    """It is part of signing in. With a credential, the same request is an API's ordinary write."""
-    def register_twice(*arguments):
-        remote.plan('/register', answer(503), answer(201))
-        return [run.curl(*arguments, '--json', '{"redirect_uris": ["http://127.0.0.1/callback"]}',
-                         remote.url + '/register')[0] for _ in range(2)]
-
-    run = connect().run
-    assert register_twice() == [503, 201]
-    register_twice('-H', 'Authorization: Bearer admin')
-    assert remote.effects('/register') == 3
+    """It is part of signing in."""
+    run, body = connect().run, '{"redirect_uris": ["http://127.0.0.1/callback"]}'
+    remote.plan('/register', answer(503), answer(201))
+    assert [run.curl('--json', body, remote.url + '/register')[0] for _ in range(2)] == [503, 201]
 
 
 @pytest.mark.parametrize('content', [
-    message(id=1, method='eth_sendTransaction', params=[]), [message(id=1, method='host.create')],
+    message(id=1, method='eth_sendTransaction', params=[]),
     message(id=1, method='message/send', params={}), message(id=1, method='initialize', params={'disk': 'a'}),
-    {'method': 'ping', 'title': 'a'}], ids=['ethereum', 'batch', 'a2a', 'initialize', 'json'])
-def test_other_protocols_stay_http_writes(file_shell, remote, content):
+    {'method': 'ping', 'title': 'a'}], ids=['ethereum', 'a2a', 'initialize', 'json'])
+def test_other_protocols_stay_http_writes(shell, remote, content):
     """The path /mcp makes no difference."""
-    client = RemoteClient(file_shell.open('--host', remote.host), remote)
+    client = RemoteClient(shell.open(*protect(shell, remote, 'POST /mcp')), remote)
     remote.plan('/mcp', drop())
-    assert [client.send(content).status for _ in range(2)] == [504, 409] and remote.effects() == 1
+    assert [client.send(content).status for _ in range(2)] == [504, 503] and remote.effects() == 1
+
+
+def test_batch_of_another_protocol_cannot_hide_a_declared_write(shell, remote):
+    client = RemoteClient(shell.open(*protect(shell, remote, 'POST /mcp')), remote)
+    assert b'operation-ambiguous' in client.send([message(id=1, method='host.create')]).head().read()
+    assert not remote.seen()

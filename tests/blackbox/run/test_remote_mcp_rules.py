@@ -3,7 +3,6 @@ import contextlib
 import gzip
 import json
 import random
-import re
 
 import pytest
 import yaml
@@ -16,23 +15,26 @@ from harness.upstream import answer, drop
 from harness.waiting import eventually
 from harness.walk import blocks, section
 
+from .files import KEYED
 from .test_isolation import approve
 from .test_writes import states
 
 ALWAYS = {'when': 'always'}
-ACTION = {'tool': 'tracker/create_issue', 'fields': {'title': {'type': 'string', 'required': True}}}
-RULES = {'unique': {'actions': {'issues.create': {**ACTION, 'unique': {'by': ['title']}}}},
-         'approval': {'actions': {'issues.create': {**ACTION, 'approval': ALWAYS}}},
+ACTION = {'tool': 'tracker/create_issue', 'fields': {'title': {'type': 'string', 'required': True}},
+          'unique': {'by': ['title']}}
+RULES = {'unique': {'actions': {'issues.create': {**ACTION, 'unknown_fields': 'keep', 'may_differ': ['body']}}},
+         'approval': {'actions': {'issues.create': {**ACTION, 'approval': ALWAYS}}, 'undeclared': 'record',
+                      'mcp': {'wait': '10ms'}, 'tokens': {'max_wait': '10ms'}},
          'deny': {'undeclared': 'deny'}}
 
 
 @pytest.fixture
 def declare(shell, remote):
     """Returns a client of `remote`, which the configuration calls `tracker`."""
-    def start(rules, *options, revision=LEGACY):
-        file = shell.configure(upstreams={'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host]}},
-                               mcp_servers={'tracker': {'upstream': 'tracker', 'read': ['get_issue']}}, **rules)
-        return RemoteClient(shell.open(*file, *options), remote, revision).connect()
+    def start(rules, revision=LEGACY):
+        file = shell.declare(upstreams={'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host]}},
+                             mcp_servers={'tracker': {'upstream': 'tracker', 'read': ['get_issue']}}, **rules)
+        return RemoteClient(shell.open(*file), remote, revision).connect()
     return start
 
 
@@ -45,11 +47,11 @@ def is_refused(pending):
 
 
 def test_business_key_stops_a_reworded_call(declare, remote):
-    """No option turns a tool with an action into a read."""
-    client = declare(RULES['unique'], '--read', 'tool:*', '--read', 'POST /*')
+    """A field in `may_differ` is new."""
+    client = declare(RULES['unique'])
     first = client.call()
     second = client.ask('tools/call', name='create_issue', arguments={'title': 'a', 'body': 'more'}).result()
-    assert outcome(second) == 'reused' and first['content'][0] in second['content']
+    assert outcome(second) == 'replayed' and first['content'][0] in second['content']
     assert outcome(client.call(title=5)) == 'command-invalid' and remote.calls() == 1
 
 
@@ -94,7 +96,7 @@ def test_approved_call_keeps_its_own_credential(declare, shell, remote):
     assert remote.received('tools/call')[1].get('Authorization') == 'Bearer ann'
 
 
-def test_approved_call_with_an_expired_token_names_the_way_out(declare, shell, remote):
+def test_approved_call_with_an_expired_token_is_replaced(declare, shell, remote):
     """The call with the new token needs its own approval."""
     def check_token(exchange):
         exchange.request.is_effect = exchange.request.get('Authorization') == 'Bearer refreshed'
@@ -106,9 +108,8 @@ def test_approved_call_with_an_expired_token_names_the_way_out(declare, shell, r
     assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
     eventually(lambda: remote.received('tools/call'))
     client.headers['Authorization'] = 'Bearer refreshed'
-    advice = eventually(lambda: re.search('`counterfoil (op cancel .*?)`', text(client.call())))
-    eventually(lambda: shell.run(*advice[1].split()).returncode == 0)
-    assert outcome(client.confirm(client.call())) == 'awaiting_approval' and remote.calls() == 0
+    eventually(lambda: outcome(client.call()) == 'awaiting_approval')
+    assert remote.calls() == 0
     assert approve(shell, shell.ask('op', 'list')['operations'][0]).returncode == 0
     eventually(lambda: 'completed' in states(shell))
     assert remote.calls() == 1
@@ -187,8 +188,10 @@ def test_call_that_cannot_be_protected_is_refused(declare, remote, rules):
     assert is_refused(client.send([client.call_message()], {'MCP-Protocol-Version': '2025-03-26'}))
     assert is_refused(RemoteClient(client.run, remote, '2099-01-01').begin())
     assert is_refused(client.begin(task={'ttl': 1000}))
-    assert is_refused(client.ask('future/call', name='create_issue'))
-    assert remote.calls() == 0 and not remote.received('future/call')
+    assert remote.calls() == 0
+    is_denied = rules == 'deny'  # an extension's method calls no tool
+    assert is_refused(client.ask('future/call', name='create_issue')) == is_denied
+    assert len(remote.received('future/call')) == (not is_denied)
 
 
 @pytest.mark.every_case
@@ -217,15 +220,16 @@ def test_other_forms_of_a_call_do_not_escape_a_rule(declare, remote, rules):
 
 
 @pytest.mark.parametrize('rules, status', [
-    ({'actions': {'pay': {'route': 'POST /pay', 'approval': ALWAYS, 'client_mode': 'native'}}}, 202),
+    ({'actions': {'pay': {'route': 'POST /pay', 'approval': ALWAYS, 'client_mode': 'native'}},
+      'undeclared': 'record'}, 202),
     ({'actions': {'other': {'route': 'POST /other'}}, 'undeclared': 'deny'}, 403)], ids=['approval', 'deny'])
 def test_http_write_does_not_escape_a_rule_by_looking_like_mcp(shell, plain, rules, status):
     """The API would ignore the extra fields and headers."""
-    run = shell.open(*shell.configure(upstreams={'default': {'url': plain.url}}, **rules), '--host', '127.0.0.1')
+    run = shell.open(*shell.declare(upstreams={'default': {'url': plain.url}}, **rules), '--host', '127.0.0.1')
     for method in ('initialize', 'ping', 'tools/call'):
         body = message(id=1, method=method, params={'name': 'get_issue', 'protocolVersion': LEGACY}, amount=5)
         assert run.curl('-H', f'MCP-Protocol-Version: {LEGACY}', '-H', 'Authorization: Bearer ann',
-                        '--json', json.dumps(body), plain.url + '/pay')[0] == status
+                        '-H', f'Idempotency-Key: {method}', '--json', json.dumps(body), plain.url + '/pay')[0] == status
     assert not plain.seen()
 
 
@@ -249,7 +253,7 @@ def test_unreadable_call_at_another_path_does_not_escape_approval(declare, remot
 def test_ordinary_writes_reach_a_host_with_tool_actions(shell, plain, path):
     """The server's URL may be the root of the API."""
     upstreams = {'tracker': {'url': plain.url + path}, **({'api': {'url': plain.url}} if path else {})}
-    file = shell.configure(upstreams=upstreams, mcp_servers={'tracker': {'upstream': 'tracker'}}, **RULES['approval'])
+    file = shell.declare(upstreams=upstreams, mcp_servers={'tracker': {'upstream': 'tracker'}}, **RULES['approval'])
     plain.host = plain.url.removeprefix('http://')
     client = RemoteClient(shell.open(*file, '--host', plain.host), plain, path='/notes')
     writes = [(gzip.compress(b'{"title": "a"}'), {'Content-Encoding': 'gzip'}), ("{'title': 'b',",),
@@ -261,9 +265,10 @@ def test_ordinary_writes_reach_a_host_with_tool_actions(shell, plain, path):
 def api_client(shell, plain):
     """Returns a client of an API that shares its host with a tool that needs approval."""
     def start(actions=(), **settings):
-        file = shell.configure(upstreams={'tracker': {'url': plain.url + '/mcp'}, 'default': {'url': plain.url}},
-                               mcp_servers={'tracker': {'upstream': 'tracker'}}, limits={'max_body': '16KiB'},
-                               actions={**RULES['approval']['actions'], **dict(actions)}, **settings)
+        file = shell.declare(upstreams={'tracker': {'url': plain.url + '/mcp'}, 'default': {'url': plain.url}},
+                             mcp_servers={'tracker': {'upstream': 'tracker'}}, limits={'max_body': '16KiB'},
+                             actions={**RULES['approval']['actions'], **dict(actions)},
+                             **{'undeclared': 'record', **settings})
         plain.host = plain.url.removeprefix('http://')
         return RemoteClient(shell.open(*file, '--host', plain.host), plain, path='/notes')
     return start
@@ -297,16 +302,17 @@ def test_natural_action_admits_a_body_that_cannot_be_decoded(api_client, plain):
 
 def test_large_write_that_must_be_protected_is_rejected(api_client, plain):
     """Its start has already been read in search of a call."""
-    client = api_client(without_token='refuse')
+    client = api_client(**KEYED)
     assert client.send(b'x' * 300_000, {'Idempotency-Key': 'k'}).status == 413 and plain.effects() == 0
 
 
 @pytest.mark.parametrize('media_type', [JSON, SSE])
 def test_messages_that_pass_hide_the_gateways_credential(shell, remote, media_type):
     """The server echoes it."""
-    upstream = {'url': remote.url + '/mcp', 'hosts': [remote.host], 'credential': {'secret': 'tracker'}}
-    file = shell.configure(accounts={'from': 'key'}, upstreams={'tracker': upstream},
-                           mcp_servers={'tracker': {'upstream': 'tracker'}})
+    upstream = {'url': remote.url + '/mcp', 'hosts': [remote.host], 'credential': {'secret': 'tracker'},
+                'accounts': 'all'}
+    file = shell.declare(accounts={'from': 'key'}, upstreams={'tracker': upstream}, undeclared='record',
+                         mcp_servers={'tracker': {'upstream': 'tracker'}})
     shell.open(*file)
     assert command('secret', 'set', 'tracker', '--data', shell.data, stdin='own-s3cret').returncode == 0
     key = shell.ask('key', 'create', '--account', 'team')['key']
@@ -325,16 +331,16 @@ def test_messages_that_pass_hide_the_gateways_credential(shell, remote, media_ty
 
 def test_url_of_two_servers_is_refused(shell, remote):
     """The first entry lacks the second one's approval."""
-    file = shell.configure(upstreams={'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host]}},
-                           mcp_servers={name: {'upstream': 'tracker'} for name in ('a', 'tracker')},
-                           **RULES['approval'])
+    file = shell.declare(upstreams={'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host]}},
+                         mcp_servers={name: {'upstream': 'tracker'} for name in ('a', 'tracker')},
+                         **RULES['approval'])
     assert b'two entries' in RemoteClient(shell.open(*file), remote).begin().head().read() and remote.calls() == 0
 
 
 def test_unsupported_call_keeps_the_limits_of_an_api_key(shell, remote):
     """The server has no actions, so such a call would otherwise pass."""
-    file = shell.configure(accounts={'from': 'key'}, mcp_servers={'tracker': {'upstream': 'tracker'}},
-                           upstreams={'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host]}})
+    file = shell.declare(accounts={'from': 'key'}, mcp_servers={'tracker': {'upstream': 'tracker'}},
+                         upstreams={'tracker': {'url': remote.url + '/mcp', 'hosts': [remote.host]}})
     shell.open(*file)
     key = shell.ask('key', 'create', '--account', 'team', '--actions', 'other.*')['key']
     client = RemoteClient(shell.open(*file, env={'COUNTERFOIL_KEY': key}), remote).connect()

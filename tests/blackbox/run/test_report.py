@@ -14,6 +14,7 @@ from harness.run import Shell, read_summary
 from harness.upstream import Hold, Upstream, answer, drop, held
 from harness.waiting import eventually
 
+from .files import KEYED, declare, protect
 from .test_writes import HOST, WRITE, abandon, states
 
 REWORDED = ('-H', 'Authorization: Bearer one', '--json', '{"title": "a, again"}')
@@ -36,9 +37,10 @@ def settled(shell):
     eventually(lambda: 'running' not in states(shell))
 
 
-def test_ordinary_traffic_adds_nothing(shell, api):
-    """Reads, polls by name, idempotent repeats, replays and repeats that the upstream rejects."""
-    run = shell.open(*HOST)
+def test_ordinary_traffic_adds_only_its_replays(shell, api):
+    """Reads, declared reads, natural repeats and repeats that the upstream rejects."""
+    run = shell.open(*declare(shell, api, {'file': {'route': 'PUT /file', 'natural': True}},
+                              {'reads': ['POST /search']}, **KEYED))
     api.always('/search', answer(200, works=False))
     api.plan('/once', answer(201), answer(422, works=False))
     for _ in range(2):
@@ -46,12 +48,14 @@ def test_ordinary_traffic_adds_nothing(shell, api):
                           ('/keyed', '-H', 'Idempotency-Key: k', *WRITE)):
             run.curl(api.url + arguments[0], *arguments[1:])
     run.curl(*REWORDED, api.url + '/once')
-    assert run.end().endswith(': 7 writes, 1 replayed') and run.report == []
+    assert run.end().endswith(': 7 writes, 1 replayed')
+    [line] = run.report
+    assert '/keyed: replayed' in line
 
 
 def test_unknown_write_names_the_next_command(shell, api):
     """The command works as printed, also with another data directory. The blocked retry is no second line."""
-    run = shell.open('--data', shell.home / "it's here", *HOST)
+    run = shell.open('--data', shell.home / "it's here", *protect(shell, api))
     shell.data = shell.home / "it's here"
     api.plan('/x', drop())
     for _ in range(2):
@@ -64,7 +68,7 @@ def test_unknown_write_names_the_next_command(shell, api):
 @pytest.mark.parametrize('key', [(), ('-H', 'Idempotency-Key: k')])
 def test_result_that_no_client_saw(shell, api, key):
     """It is reported until a retry fetches it."""
-    run = shell.open(*HOST)
+    run = shell.open(*((*shell.declare(**KEYED), *HOST) if key else protect(shell, api, 'POST /{name}')))
     for path in ('/lost', '/fetched'):
         hold = Hold()
         api.plan(path, held(hold))
@@ -75,14 +79,14 @@ def test_result_that_no_client_saw(shell, api, key):
         hold.release()
         settled(shell)
     assert run.curl(*key[:1], *(each + path for each in key[1:]), *WRITE, api.url + path)[0] == 201
-    [line] = report_of(run)
+    [line] = [each for each in report_of(run) if '/fetched: replayed' not in each]
     assert '/lost: happened, but its client never saw the result' in line and 'obj_1' in follow(shell, line)
     assert api.effects() == 2
 
 
 def test_unfinished_write_is_reported_without_its_gateway(shell, api):
     """The report is in the run's own memory."""
-    run = shell.open(*HOST)
+    run = shell.open(*protect(shell, api))
     hold = abandon(run, api, api.url)
     shell.stop_gateway(signal.SIGKILL)
     hold.release()
@@ -93,9 +97,10 @@ def test_unfinished_write_is_reported_without_its_gateway(shell, api):
 @pytest.mark.slow
 def test_recovered_writes_need_no_attention(shell, api):
     """A probe finds the POST, whose retry fetches it. The PUT succeeds at its third attempt."""
-    file = shell.configure(upstreams={'default': {'url': api.url}}, actions={'create': {
-        'route': 'POST /x', 'fields': {'title': {'type': 'string'}},
-        'probe': {'get': '/x/{title}', 'settle': '1s', 'found': {'status': 200}, 'absent': {'status': 404}}}})
+    file = shell.declare(upstreams={'default': {'url': api.url}}, actions={'create': {
+        'route': 'POST /x', 'unique': {'by': ['title']},
+        'probe': {'get': '/x/{title}', 'settle': '1s', 'found': {'status': 200}, 'absent': {'status': 404}}},
+        'file': {'route': 'PUT /file', 'natural': True}})
     run = shell.open(*file, *HOST)
     api.plan('/x', drop())
     api.always('/x/a', answer(200, [('Content-Type', 'application/json')], b'{"title": "a"}', works=False))
@@ -104,42 +109,34 @@ def test_recovered_writes_need_no_attention(shell, api):
     assert run.curl(*WRITE, api.url + '/x')[0] == 200 and api.effects('/x') == 1
     api.plan('/file', drop(), answer(503))
     assert [run.curl('-X', 'PUT', *WRITE, api.url + '/file')[0] for _ in range(3)][1:] == [503, 201]
-    assert report_of(run) == []
-    assert shell.run('op', 'list').stdout.count(f'localhost:{api.port}') == 4
+    [line] = report_of(run)
+    assert '/x: replayed' in line and shell.run('op', 'list').stdout.count(f'localhost:{api.port}') == 4
 
 
-def test_repeats_are_grouped_logged_and_counted(shell, start_gate, plain):
+def test_repeats_are_grouped(shell, plain):
     """One that was rate-limited first still counts once it is sent. The upstream's 429 is no gateway error."""
-    gate = start_gate(plain)
-    run = shell.open('--data', gate.data, '--host', '127.0.0.1')
+    run = shell.open('--host', '127.0.0.1')
     plain.plan('/x', answer(201), answer(201), answer(429, works=False))
     assert [run.curl(*WRITE, plain.url + '/x')[0] for _ in range(4)] == [201, 201, 429, 201]
     assert run.end().endswith(': 4 writes')
-    assert run.report == [f"POST 127.0.0.1:{plain.port}/x: possible duplicate: sent again unchanged (2 times). "
-                          "To stop it, add --only 'POST /x'; other writes then lose their protection. "
-                          "To return the first response instead, add --once 'POST /x', "
-                          "which also drops intended repeats for 24h. "
-                          "To hold it and still protect other writes, add --guard 'POST /x'"]
-    eventually(lambda: b'repeats_sent_total 2\n' in gate.operator('/metrics').body)
-    gate.wait_log('repeat-sent')
+    [line] = run.report
+    assert line.startswith(f'POST 127.0.0.1:{plain.port}/x: possible duplicate: ') and '(2 times)' in line
 
 
-@pytest.mark.parametrize('prefix', ['', 'order-'])
-def test_same_key_with_a_new_token_is_passed_on_under_a_profile(shell, plain, prefix):
-    """A bare UUID may be the SDK's own, but here it is the same one, so Stripe deduplicates the retry."""
-    key, path = f'{prefix}{uuid.uuid4()}', '/v1/refunds'
-    plain.plan(path, drop())
-    for credential, status in (('old', 504), ('new', 201)):
-        run = shell.open('--profile', f'stripe=127.0.0.1:{plain.port}')
-        assert run.curl('-A', 'Stripe/v1 PythonBindings/14.4.1', '-H', f'Idempotency-Key: {key}', '-d', 'a=1',
-                        '-H', f'Authorization: Bearer {credential}', plain.url + path)[0] == status
-    assert {seen.get('Idempotency-Key') for seen in plain.seen(path)} == {key}
-    assert report_of(run) == []
+@pytest.mark.parametrize('path, shown', [
+    ("/it's/%2A/a%20b/%1b%5B31m/$(id)/{x}", '/it%27s/%2A/a%20b/%1B%5B31m/$(id)/%7Bx%7D'),
+    ('/bot123456789:AAHdqTcvCH1vGWJxfSeofSAs0K5PALDsaw1/sendMessage', '••••/sendMessage'),
+    ('/' + 'long/' * 100, '…'),
+], ids=['odd', 'secret', 'long'])
+def test_path_is_escaped_masked_and_cut(shell, api, path, shown):
+    stderr = shell.under(HOST, ('curl', '-gsS', *WRITE, api.url + path, api.url + path)).stderr
+    [line] = read_summary(stderr)[1]
+    assert shown + ': possible duplicate' in line and 'AAHdq' not in stderr and '\x1b' not in stderr
 
 
 @pytest.mark.parametrize('verdict, kinds', [('--happened', ['unseen']), ('--did-not', None)])
 def test_resolved_write_is_no_longer_unknown(shell, api, verdict, kinds):
-    run = shell.open(*HOST)
+    run = shell.open(*protect(shell, api))
     get = shell.console()
 
     def listed():
@@ -160,7 +157,7 @@ def test_resolved_write_is_no_longer_unknown(shell, api, verdict, kinds):
 def test_write_that_did_not_happen_makes_no_duplicate(shell: Shell, api: Upstream, has_key: bool) -> None:
     """An operator resolves it between the runs."""
     def send() -> list[str]:
-        run = shell.open(*HOST)
+        run = shell.open(*(HOST if has_key else protect(shell, api)))
         run.curl('-H', f'Idempotency-Key:{uuid.uuid4() if has_key else ""}', *WRITE, api.url + '/x')
         return report_of(run)
 
@@ -172,14 +169,13 @@ def test_write_that_did_not_happen_makes_no_duplicate(shell: Shell, api: Upstrea
 
 
 def test_repeat_that_awaits_approval_was_not_sent(shell: Shell, api: Upstream) -> None:
-    """The approver is warned instead."""
-    file = shell.configure(upstreams={'default': {'url': api.url}}, actions={'create': {
-        'route': 'POST /x', 'approval': {'when': 'always'}, 'client_mode': 'native'}})
+    file = shell.declare(upstreams={'default': {'url': api.url}}, actions={'create': {
+        'route': 'POST /x', 'approval': {'when': 'always'}, 'client_mode': 'native'}}, **KEYED)
     run = shell.open(*file, *HOST)
     for key in 'ab':
         assert run.curl('-H', f'Idempotency-Key: {key}', *WRITE, api.url + '/x')[0] == 202
-    [line] = report_of(run)
-    assert 'submitted for approval' in line and 'sent again' not in line and not api.seen()
+    assert ['awaits approval' in line and 'sent again' not in line for line in report_of(run)] == [True, True]
+    assert not api.seen()
 
 
 @pytest.mark.slow
@@ -213,18 +209,18 @@ def test_spare_connections_are_no_rejections(shell: Shell, api: Upstream, certs:
 
 
 def test_list_is_bounded_and_shows_every_kind(shell, api):
-    """Unknown writes to one path are one line, and many repeats do not hide the unprotected upload."""
-    run = shell.open(*shell.configure(limits={'max_body': '1KiB'}), *HOST)
+    """Unknown writes to one path are one line, and many repeats do not hide the refused upload."""
+    run = shell.open(*protect(shell, api, 'POST /lost', limits={'max_body': '1KiB'}))
     api.plan('/lost', drop(), drop())
     run.curl(*WRITE, api.url + '/lost')
     run.curl(*REWORDED, api.url + '/lost')
     for _ in range(2):
-        run.curl(*WRITE, api.url + '/n/[1-60]')
-        assert run.curl('-d', 'a' * 2000, api.url + '/upload')[0] == 201
+        run.curl(*WRITE, api.url + '/{a,b,c}[a-t]')
+        assert run.curl('-d', 'a' * 2000, api.url + '/lost')[0] == 413
     report = report_of(run)
-    assert len(report) == 21 and report[-1].startswith('and 43 more. ')
+    assert len(report) == 21 and report[-1].startswith('and 42 more. ')
     assert '(2 times)' in report[0] and follow(shell, report[0]).count(f'localhost:{api.port}') > 2
-    assert '/upload: passed unprotected, because its body is too large (2 times)' in report[-2]
+    assert any('body-too-large' in line and '(2 times)' in line for line in report)
 
 
 @pytest.mark.parametrize('client', ['curl', 'python', 'pinned'])
@@ -300,7 +296,7 @@ def test_run_without_a_host_lists_the_hosts(shell, api, plain, user_proxy):
     ran = shell.under((), ('curl', '-sSf', '-d', 'a', *urls),
                       env={'http_proxy': user_proxy.url, 'HTTPS_PROXY': user_proxy.url, 'NO_PROXY': 'localhost'})
     summary, (_, *hosts) = read_summary(ran.stderr)
-    assert ran.returncode == 0 and summary.endswith('no request was intercepted') and not api.last('/x').get('Via')
+    assert ran.returncode == 0 and summary.endswith('no request was intercepted')
     assert [line.split()[1:] for line in hosts] == [['--host', f'localhost:{api.port}'],
                                                     ['--profile', f'github=api.github.com:{plain.port}']]
     assert shell.under(hosts[0].split()[1:], ('curl', '-sd', 'a', urls[0])).stderr.endswith(': 1 write\n')
@@ -313,14 +309,13 @@ def test_run_that_intercepted_nothing_lists_the_hosts(shell, user_proxy):
     ran = shell.under(('--host', 'example.test'), ('curl', '-s', 'https://api.example.test', 'https://api.github.com'),
                       env={'HTTPS_PROXY': refusing})
     assert '  example.test matched nothing. ' in ran.stderr
-    assert read_summary(ran.stderr)[1][1:] == ['api.example.test  --host api.example.test',
-                                               'api.github.com    --profile github']
+    assert read_summary(ran.stderr)[1][1:] == ['api.example.test', 'api.github.com']
 
 
 def test_closed_port(shell):
     """Waiting for a server that was not named keeps failing. A write to a named one is not shown as queued."""
     closed = Upstream(listening=False)
-    run = shell.open(*HOST)
+    run = shell.open(*protect(shell, closed, upstream={'url': f'http://localhost:{closed.port}'}))
     for scheme in ('http', 'https'):
         ran = subprocess.run(['curl', '-s', '--noproxy', '', f'{scheme}://127.0.0.1:{closed.port}/'], env=run.env,
                              capture_output=True)
@@ -338,7 +333,7 @@ def test_closed_port(shell):
 
 def test_api_has_the_report_and_its_later_changes(shell, api):
     """An open run shows its repeat. The write that outlives the run is updated when it finishes."""
-    run = shell.open(*HOST)
+    run = shell.open(*protect(shell, api))
     get = shell.console()
 
     def kinds():
@@ -371,3 +366,11 @@ def test_perl_gets_the_runs_ca_and_keeps_its_own_roots(shell, api, certs, variab
     run = shell.open(*HOST, env={variable: str(certs.ca)})
     for url in (api.url, f'https://127.0.0.1:{api.port}'):
         assert run.curl('--cacert', run.env['PERL_LWP_SSL_CA_FILE'], *WRITE, url + '/x')[0] == 201
+
+
+def test_run_without_a_file_suggests_options(shell, user_proxy):
+    """The user's proxy refuses the hosts, so no connection leaves this machine."""
+    ran = shell.under((), ('curl', '-s', 'https://api.example.test', 'https://api.github.com'),
+                      env={'HTTPS_PROXY': user_proxy.url.replace('ann', 'bob')})
+    assert read_summary(ran.stderr)[1][1:] == ['api.example.test  --host api.example.test',
+                                               'api.github.com    --profile github']

@@ -7,17 +7,15 @@ import pytest
 
 from harness.client import Connection
 from harness.gate import command, config
-from harness.postgres import ON_POSTGRES
 from harness.upstream import Hold, answer, drop, held
 from harness.waiting import eventually
 
-from .test_named import INVOICE
+from .files import declare
+from .test_named import INVOICE, json_answer
 from .test_named_tools import Remote, is_result_of
-from .test_task import json_answer
 
 ACTIONS = {
-    'pay': {'route': 'POST /pay'},
-    'note': {'route': 'POST /note', 'repeatable': True},
+    'pay': {'route': 'POST /pay', 'unique': {'per': 'task'}},
     'bill': {'route': 'POST /bill', 'unique': {'by': ['invoice']}, **INVOICE},
 }
 
@@ -52,7 +50,8 @@ class Worker:
 @pytest.fixture
 def serve(start_gate, plain):
     def start(actions=ACTIONS, **settings):
-        gate = start_gate(config=config(plain, **({'actions': actions} if actions else {}), **settings))
+        settings = {'version': 2, 'accounts': {'from': 'credential'}, 'actions': actions, **settings}
+        gate = start_gate(config=config(plain, **settings))
         worker = Worker(gate.port)
         worker.gate = gate
         return worker
@@ -61,11 +60,9 @@ def serve(start_gate, plain):
 
 @pytest.fixture
 def run(shell, plain):
-    def start(*options, actions=ACTIONS, **settings):
+    def start(actions=ACTIONS, **settings):
         host = f'127.0.0.1:{plain.port}'
-        if actions:
-            options += tuple(shell.configure(upstreams={'default': {'url': plain.url}}, actions=actions, **settings))
-        opened = shell.open('--host', host, *options)
+        opened = shell.open(*declare(shell, plain, actions, **settings))
         worker = Worker(opened.port, plain.url, Host=host, **{'Proxy-Authorization': opened.authorization})
         worker.run = opened
         return worker
@@ -113,10 +110,11 @@ def test_failure_is_sent_again_and_unknown_write_holds_only_its_job(start, plain
 
 
 def test_task_belongs_to_the_api_keys_account_and_survives_a_crash(serve, plain):
-    worker = serve(accounts={'from': 'key'})
+    worker = serve({**ACTIONS, 'bill': {'route': 'POST /bill', 'unique': {'by': ['invoice'], 'scope': 'account'}}},
+                   accounts={'from': 'key'})
 
     def attempt(account):
-        headers = {**job(), **token(str(uuid.uuid4())), 'Counterfoil-Key': worker.gate.key(account, 'bot')['key']}
+        headers = {**job(), 'Counterfoil-Key': worker.gate.key(account, 'bot')['key']}
         return [worker.send(headers, path) for path in ('/pay', '/bill')]
 
     assert attempt('acme') + attempt('globex') == ['obj_1', 'obj_2', 'obj_3', 'obj_4']
@@ -128,33 +126,29 @@ def test_task_belongs_to_the_api_keys_account_and_survives_a_crash(serve, plain)
 def test_write_that_follows_a_redirect_is_replayed(start, plain):
     worker = start()
     plain.always('/pay', answer(308, [('Location', '/pay/')], b'', works=False))
-    for _ in range(2):
+    for first in 308, 'obj_1':  # both spellings have one business key
         headers = {**job(), 'Idempotency-Key': str(uuid.uuid4())}
-        assert [worker.send(headers), worker.send(headers, '/pay/')] == [308, 'obj_1']
+        assert [worker.send(headers), worker.send(headers, '/pay/')] == [first, 'obj_1']
     assert plain.effects() == 1
 
 
-def test_label_and_signed_headers_are_forwarded(start, plain):
+def test_only_signed_task_headers_are_forwarded(start, plain):
     worker = start()
-    for _ in range(2):
-        worker.send({'Counterfoil-Task': 'label', 'Idempotency-Key': str(uuid.uuid4())})
-    assert plain.effects() == 2 and plain.last('/pay').get('Counterfoil-Task') == 'label'
     signed = {'Signature-Input': 'sig=("counterfoil-task" "counterfoil-attempt")'}
-    assert worker.send({**job('t', '1'), **signed}) == worker.send({**job('t', '2'), **signed}) == 'obj_3'
+    assert worker.send({**job('t', '1'), **signed}) == worker.send({**job('t', '2'), **signed}) == 'obj_1'
     assert [plain.last('/pay').get(name) for name in job()] == ['t', '1']
     worker.send(job(), '/list', 'GET')
     assert [plain.last('/list').get(name) for name in job()] == [None, None]
 
 
-def test_bad_ids_and_upstreams_without_named_writes_are_refused(start, plain):
-    worker = start(actions=None)
+def test_bad_ids_are_refused(start, plain):
+    worker = start()
     for name in job():
         for value, fault in (('', 'empty'), ('x' * 256, '255 bytes'), ('a\tb', 'control'), ('--x', 'starts with --')):
             assert worker.send({**job(), name: value}) == 'request-malformed' and worker.last.status == 400
             assert f'The header {name} ' in worker.last.json()['detail'] and fault in worker.last.json()['detail']
-    for headers, cause in (({'Counterfoil-Attempt': '1'}, b'Counterfoil-Task is missing'),
-                           ({**job(), 'counterfoil-task': 'u'}, b'more than once'), (job(), b'only named writes')):
-        assert worker.send(headers) == 'request-malformed' and cause in worker.last.body
+    assert worker.send({**job(), 'counterfoil-task': 'u'}) == 'request-malformed'
+    assert b'more than once' in worker.last.body
     assert not plain.seen()
     worker.send(job(), '/list', 'GET')
     assert worker.last.status == 200
@@ -169,29 +163,26 @@ def test_op_list_shows_a_jobs_attempts(serve):
     def attempts():
         listed = command('op', 'list', '--task', 't', '--data', worker.gate.data)
         assert listed.returncode == 0, listed.stderr
-        return [line.rpartition('  ')[2] for line in listed.stdout.splitlines()]
+        start = listed.stdout.index('ATTEMPTS')
+        return [line[start:].partition('  ')[0] for line in listed.stdout.splitlines()]
 
     eventually(lambda: attempts() == ['ATTEMPTS', 'a2 created', 'a1 created, a2 replayed'], what=attempts)
 
 
-@pytest.mark.skipif(ON_POSTGRES, reason='the commands use the default data directory')
 def test_run_keeps_a_jobs_unknown_write_in_its_stored_report(run, shell, plain):
-    worker = run('--only', 'POST /pay', actions=None)
+    worker = run({'pay': ACTIONS['pay']})
     plain.plan('/pay', drop(), drop())
     worker.send(job())
     worker.send(job('u'))
     worker.run.end()
-    assert 'op list --state unknown' in worker.run.report[0]
+    assert '(2 times)' in worker.run.report[0] and 'op list' in worker.run.report[0]
     ended = eventually(lambda: (each := shell.ask('op', 'runs')['runs'][0])['ended'] and each)
     assert ended['has_jobs'] and [item['kind'] for item in ended['attention']['items']] == ['unknown']
 
 
-@pytest.mark.parametrize('naming', ['pattern', 'action'])
-def test_remote_tool_calls_share_one_session_between_jobs(shell, remote, naming):
+def test_remote_tool_calls_share_one_session_between_jobs(shell, remote):
     bank = Remote(shell, remote)
-    bank.start(*(('--only', 'tool:write') if naming == 'pattern' else shell.configure(
-        upstreams={'bank': {'url': remote.url + '/mcp', 'hosts': [remote.host]}},
-        mcp_servers={'bank': {'upstream': 'bank'}}, actions={'pay': {'tool': 'bank/write'}})))
+    bank.start(*bank.file({'tool': 'bank/write', 'unique': {'per': 'task'}}))
 
     def begin(headers, name='write'):
         return bank.client.send(bank.client.call_message(name), headers)
@@ -203,6 +194,6 @@ def test_remote_tool_calls_share_one_session_between_jobs(shell, remote, naming)
     hold.release()
     first = pending.result()
     assert is_result_of(first, overlapping.result()) and not is_result_of(first, other)
-    assert is_result_of(other, begin({**job('b'), **token('renewed')}).result()) and remote.calls() == 2
+    assert is_result_of(other, begin(job('b')).result()) and remote.calls() == 2
     assert not any(begin(job(task), 'typed').result().get('isError') for task in 'ab') and remote.calls() == 4
     assert not any(seen.get(name) for seen in remote.seen() for name in job())

@@ -8,6 +8,8 @@ from harness.client import Connection, chunked
 from harness.rules import MEDIA, ruled, said
 from harness.upstream import answer, behaviour, drop
 
+from .files import protect
+
 GZIP = {'Accept-Encoding': 'gzip, deflate'}
 BODY = b'x' * 100_000
 
@@ -38,8 +40,8 @@ def connect(run, server):
 
 @pytest.mark.parametrize('base_path', ['', '/v1'])
 def test_run_forwards_every_signed_header(shell, plain, base_path):
-    # As a protected write and as a read, to a bare host and to a declared upstream with a path.
-    declared = shell.configure(upstreams={'default': {'url': plain.url + base_path, 'preserve_host': True}})
+    # As a recorded write and a read to a bare host, and as a protected write to a declared upstream with a path.
+    declared = protect(shell, plain, 'POST /{n}', upstream={'url': plain.url + base_path, 'preserve_host': True})
     run = shell.open(*(declared if base_path else ()), '--host', f'127.0.0.1:{plain.port}')
     plain.default = behaviour(continue_and_answer)
     common = {'Host': f'127.0.0.1:{plain.port}', **GZIP, 'Expect': '100-continue', 'User-Agent': 'sdk', 'Via': '1.1 a',

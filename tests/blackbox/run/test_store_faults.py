@@ -9,9 +9,11 @@ import pytest
 from harness.disk import SmallDisk, can_mount
 from harness.postgres import ON_POSTGRES
 
+from .files import protect
+
 
 def test_deleted_data_directory(shell, plain):
-    run = shell.open('--host', f'127.0.0.1:{plain.port}')
+    run = shell.open(*protect(shell, plain, 'POST /{name}'))
     assert run.curl('-d', 'a=1', plain.url + '/x')[0] == 201
     moved = shell.data.rename(shell.home / 'moved')
     try:
@@ -48,7 +50,7 @@ def test_full_disk(shell, plain, tmp_path):
         pytest.skip('cannot mount a small disk')
     disk = SmallDisk(shell.data.parent, 12 << 20)
     try:
-        run = shell.open('--host', f'127.0.0.1:{plain.port}')
+        run = shell.open(*protect(shell, plain, 'POST /{name}'))
         filler = disk.fill()
         responses = (run.curl('-d', f'a={n}', plain.url + '/x') for n in range(400))
         assert 'is full' in next(body for status, body in responses if status == 503)

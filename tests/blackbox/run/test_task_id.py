@@ -6,11 +6,12 @@ import sys
 import pytest
 
 from harness.mcp import SERVER, Client
-from harness.postgres import ON_POSTGRES
 from harness.waiting import eventually
 
+from .files import protect
+
 HOST = ('--host', '127.0.0.1')
-pytestmark = pytest.mark.skipif(ON_POSTGRES, reason='tests/cluster covers tasks, which need an API key there')
+SETTINGS = {'mcp_servers': {'mail': {}}}
 
 
 def listed(shell, *options):
@@ -19,14 +20,14 @@ def listed(shell, *options):
 
 
 def wrapper(shell, env, *options):
-    argv = [shell.binary, 'mcp', *options, '--guard', '*', '--wrap', '--', sys.executable, '-IS', SERVER, shell.home]
+    argv = [shell.binary, 'mcp', '--name', 'mail', *options, '--wrap', '--', sys.executable, '-IS', SERVER, shell.home]
     shell.clients.append(Client(argv, cwd=shell.home, env=env))
     return shell.clients[-1]
 
 
 @pytest.mark.parametrize('words, cause', [
     (('--task', ''), 'needs a value'), (('--task=',), 'needs a value'), (('--task',), 'needs a value'),
-    (('--task', *HOST), 'needs a value'), (('--task', '--observe'), 'is missing'), (('--task', '  '), 'white space'),
+    (('--task', *HOST), 'needs a value'), (('--task', '--other'), 'is missing'), (('--task', '  '), 'white space'),
     (('--task', 'a '), 'ends with a space'), (('--task', 'x' * 256), '255 bytes'), (('--task', 'a\r\n'), 'control'),
     (('--task', '\t'), 'control'), (('--task', 'a\u202eb'), 'control'), (('--task', os.fsdecode(b'\xff')), 'UTF-8'),
     (('--task', 'a', '--task', 'b'), 'twice')])
@@ -37,10 +38,10 @@ def test_bad_id_is_refused_before_anything_starts(shell, words, cause):
 
 
 def test_task_and_run_are_shown_everywhere(shell, plain):
-    """The client's own header cannot replace the task, and a new gateway learns it again."""
+    """A new gateway learns the task again, and a request's own header names another."""
     task = 'état/#49 & more'
     run = shell.open('--task', task, *HOST)
-    assert run.curl('-H', 'Counterfoil-Task: forged', '-d', 'a', plain.url + '/x')[0] == 201
+    assert run.curl('-d', 'a', plain.url + '/x')[0] == 201
     shell.stop_gateway(signal.SIGKILL)
     assert run.curl('-d', 'b', plain.url + '/x')[0] == 201
     assert plain.last('/x').get('Counterfoil-Task') is None
@@ -57,7 +58,8 @@ def test_task_and_run_are_shown_everywhere(shell, plain):
         assert (facts['Task'].strip(), facts['Run'].strip()) == (task, run.id)
     assert [each['task'] for each in shell.ask('op', 'runs')['runs']] == [None, task]
     eventually(lambda: run.id in shell.run('audit', 'show', '--task', task).stdout)
-    assert not listed(shell, '--task', 'forged')
+    assert shell.open('--task', task, *HOST).curl('-HCounterfoil-Task: own', '-dd', plain.url + '/x')[0] == 201
+    assert len(listed(shell, '--task', 'own')) == 1 and plain.last('/x').get('Counterfoil-Task') is None
 
 
 def test_wrappers_and_nested_runs_inherit_from_a_live_run(shell, plain):
@@ -69,12 +71,12 @@ def test_wrappers_and_nested_runs_inherit_from_a_live_run(shell, plain):
         assert nested.curl('-d', nested.id, f'{plain.url}/{nested.id}')[0] == 201
         wrapper(shell, nested.env).call(text=nested.id)
     data, shell.data = shell.data, shell.home / 'other'
-    wrapper(shell, run.env, '--data', shell.data).call(text='b')
+    wrapper(shell, run.env, *shell.declare(**SETTINGS)).call(text='b')
     assert [each['task'] for each in listed(shell, '--data', shell.data)] == ['outer']
     shell.stop_gateway()
     shell.data = data
     run.end()
-    wrapper(shell, run.env).call(text='c')
+    wrapper(shell, run.env, *shell.declare(**SETTINGS)).call(text='c')
     assert [each.get('task') for each in listed(shell)] == ['outer'] * 3 + ['inner'] * 2 + [None]
 
 
@@ -88,16 +90,11 @@ def post(run, url, body='a'):
     return run.curl('-H', f'Authorization: Bearer {run.id}', '-d', body, url)[0]
 
 
-@pytest.mark.parametrize('accounts', ['credential', 'key'])
-def test_task_belongs_to_the_account(shell, plain, accounts):
-    """Two keys of one account share it. Another account does not, even with its own key inside that run."""
-    config = shell.configure(accounts={'from': accounts})
+def test_task_belongs_to_the_account(shell, plain):
+    """Two keys of one account share it, and another account does not."""
+    config = protect(shell, plain, unique={'per': 'task'}, upstream={'same_user': True}, accounts={'from': 'key'})
     shell.under(config, ('true',))
-    keys = [shell.ask('key', 'create', '--account', account)['key'] for account in ('one', 'one', 'two', 'three')]
+    keys = [shell.ask('key', 'create', '--account', account)['key'] for account in ('one', 'one', 'two')]
     for key, effects in zip(keys, (1, 1, 2)):
-        run = shell.open('--task', 'a', *config, *HOST, env={'COUNTERFOIL_KEY': key})
+        run = shell.open('--task', 'a', *config, env={'COUNTERFOIL_KEY': key})
         assert post(run, plain.url + '/x') == 201 and plain.effects('/x') == effects
-    if accounts == 'key':
-        run = shell.open('--task', 'a', *config, *HOST, env={'COUNTERFOIL_KEY': keys[0]})
-        assert run.curl('-H', f'Authorization: Bearer {keys[3]}', '-d', 'a', plain.url + '/x')[0] == 201
-        assert plain.effects('/x') == 3

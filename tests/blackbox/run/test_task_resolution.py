@@ -3,9 +3,7 @@ import json
 
 from harness.mcp import operation, outcome, text
 
-from .test_task import Attempt, without_key, wrapper
-
-pytestmark = without_key
+from .test_named_tools import Wrapped
 
 
 def resolve(shell, operation_id, *options, response=None):
@@ -15,10 +13,13 @@ def resolve(shell, operation_id, *options, response=None):
     return shell.run('op', 'resolve', operation_id, '--happened', '--why', 'checked', *options)
 
 
-def test_restart_gets_the_supplied_tool_result(shell, plain):
+def test_restart_gets_the_supplied_tool_result(shell):
     def call():
-        return wrapper(shell, Attempt(shell, plain, 'import')).call(reply={'result': 'not a tool result'})
+        bank = Wrapped(shell)
+        options = bank.file({'tool': 'bank/write', 'unique': {'per': 'task'}})
+        return bank.start(*options, task='import').call(reply={'result': 'not a tool result'})
 
+    call()
     error = call()
     lost = operation(error)['id']
     assert '--response FILE' in text(error)

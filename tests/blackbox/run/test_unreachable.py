@@ -11,6 +11,7 @@ from harness.run import Shell, UserProxy
 from harness.upstream import Upstream
 from harness.waiting import WAIT_SECONDS, eventually
 
+from .files import KEYED
 from .test_report import PYTHON_POST, report_of
 from .test_writes import HOST, WRITE
 
@@ -26,11 +27,15 @@ def closed(request: pytest.FixtureRequest) -> Iterator[Upstream]:
     server.stop()
 
 
+def is_not_sent(response: tuple[int, str]) -> bool:
+    return response[0] == 503 and 'problem:not-sent' in response[1]
+
+
 def test_every_request_fails_and_a_retry_sends_it_once(shell: Shell, closed: Upstream) -> None:
     """Each write is listed once, however often it was tried, until it is sent."""
     large = ('-H', 'Transfer-Encoding: chunked', '-d', 'a' * 2000)
     requests = {'/read': (), '/keyless': WRITE, '/keyed': (*KEY, *WRITE), '/large': large}
-    run = shell.open(*shell.configure(limits={'max_body': '1KiB'}), *HOST)
+    run = shell.open(*shell.declare(limits={'max_body': '1KiB'}, **KEYED), *HOST)
     url = closed.url.replace('127.0.0.1', 'localhost')
     get = shell.console()
 
@@ -39,7 +44,8 @@ def test_every_request_fails_and_a_retry_sends_it_once(shell: Shell, closed: Ups
         return [(item['path'], item.get('reason'), item['count']) for item in attention['items']]
 
     for path, arguments in 2 * list(requests.items()):
-        assert run.curl(*arguments, url + path) == NO_RESPONSE
+        response = run.curl(*arguments, url + path)
+        assert is_not_sent(response) if path == '/keyed' else response == NO_RESPONSE
     eventually(lambda: listed() == [(path, 'connect', 1) for path in ('/keyless', '/keyed', '/large')])
     closed.listen()
     for path in ('/keyless', '/keyed', '/large'):
@@ -47,18 +53,19 @@ def test_every_request_fails_and_a_retry_sends_it_once(shell: Shell, closed: Ups
     closed.stop()
     assert run.curl(*KEY, *WRITE, url + '/keyed')[0] == 201
     [line] = report_of(run)
-    assert '/large: passed unprotected, because its body is too large. ' in line
+    assert '/keyed: ' in line and 'never sent' not in line  # about its replay
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize('closed', ['http'], indirect=True)
 def test_only_the_retried_write_leaves_the_report(shell: Shell, closed: Upstream) -> None:
-    """Another body or another key is another write. A retry with a key that was not tried yet counts for all."""
+    """Another body length or another key is another write. A retry with a new key counts for all."""
     def send(path: str, key: str, body: str = 'a') -> int:
         return run.curl('-H', f'Idempotency-Key:{key}', '-d', body, closed.url + path)[0]
 
-    run = shell.open('--host', '127.0.0.1')
-    assert {send('/x', ''), send('/x', '', 'b'), send('/y', 'k1'), send('/y', 'k2'), send('/z', 'k3')} == {0}
+    run = shell.open(*shell.declare(**KEYED), '--host', '127.0.0.1')
+    assert {send('/x', ''), send('/x', '', 'longer')} == {0}
+    assert {send('/y', 'k1'), send('/y', 'k2'), send('/z', 'k3')} == {503}
     closed.listen()
     assert {send('/x', ''), send('/y', 'k1'), send('/z', 'k4')} == {201}
     assert [line.partition(', because the host refused')[0] for line in report_of(run)] == [
@@ -68,14 +75,14 @@ def test_only_the_retried_write_leaves_the_report(shell: Shell, closed: Upstream
 @pytest.mark.parametrize('closed', ['http'], indirect=True)
 def test_queued_write_keeps_its_response(shell: Shell, closed: Upstream) -> None:
     """The gateway sends it later. It does not send a write whose lookup could not connect."""
-    file = shell.configure(upstreams={'default': {'url': closed.url}}, actions={
+    file = shell.declare(upstreams={'default': {'url': closed.url}}, actions={
         'queue': {'route': 'POST /x', 'dispatch': 'outbox', 'client_mode': 'native'},
         'create': {'route': 'POST /y', 'fields': {'title': {'type': 'string', 'required': True}},
                    'unique': {'by': ['title']},
                    'lookup': {'get': '/y/{title}', 'found': {'status': 200}, 'absent': {'status': 404}}}})
     run = shell.open(*file, '--host', '127.0.0.1')
-    assert run.curl(*KEY, *WRITE, closed.url + '/x')[0] == 202 and run.curl(*WRITE, closed.url + '/y') == NO_RESPONSE
-    [line] = report_of(run)
+    assert run.curl(*KEY, *WRITE, closed.url + '/x')[0] == 202 and is_not_sent(run.curl(*WRITE, closed.url + '/y'))
+    [line] = [each for each in report_of(run) if '/x: ' not in each]
     assert '/y: was never sent, because the host refused' in line
 
 
@@ -104,7 +111,7 @@ def test_connect_timeout(shell: Shell) -> None:
     """A server whose backlog is full ignores further connections."""
     with socket.create_server(('127.0.0.1', 0), backlog=0) as server, socket.create_connection(server.getsockname()):
         url = f'http://127.0.0.1:{server.getsockname()[1]}'
-        file = shell.configure(upstreams={'default': {'url': url, 'connect_timeout': '1s'}})
+        file = shell.declare(upstreams={'default': {'url': url, 'connect_timeout': '1s'}})
         run = shell.open(*file, '--host', '127.0.0.1')
         assert run.curl(*WRITE, url + '/x') == NO_RESPONSE
     assert 'connecting to the host timed out' in report_of(run)[0]
@@ -115,7 +122,7 @@ def test_unknown_name(shell: Shell) -> None:
     isolated = ['unshare', '-Urn', 'sh', '-c', 'PATH=$PATH:/usr/sbin:/sbin; ip link set lo up && exec "$@"', 'sh']
     if subprocess.run([*isolated, 'true'], capture_output=True).returncode:
         pytest.skip('needs user namespaces')
-    argv = shell.argv(('--data', shell.data, '--host', 'api.invalid'), ('curl', '-s', *WRITE, 'http://api.invalid/x'))
+    argv = shell.argv(('--host', 'api.invalid'), ('curl', '-s', *WRITE, 'http://api.invalid/x'))
     ran = subprocess.run(isolated + argv, env=shell.variables, capture_output=True, text=True, timeout=WAIT_SECONDS)
     assert ran.returncode and '/x: was never sent, because the host name could not be resolved' in ran.stderr
 
@@ -123,14 +130,15 @@ def test_unknown_name(shell: Shell) -> None:
 @pytest.mark.parametrize('closed', ['http'], indirect=True)
 def test_credential_check_cannot_connect(shell: Shell, closed: Upstream) -> None:
     """It precedes a replay."""
-    file = shell.configure(upstreams={'default': {'url': closed.url}}, auth={'check': {'get': '/me', 'cache': '0s'}})
+    file = shell.declare(upstreams={'default': {'url': closed.url}}, auth={'check': {'get': '/me', 'cache': '0s'}},
+                         **KEYED)
     run = shell.open(*file, '--host', '127.0.0.1')
     request = (*KEY, *WRITE, closed.url + '/x')
-    assert run.curl(*request) == run.curl(*request) == NO_RESPONSE
+    assert run.curl(*request)[0] == run.curl(*request)[0] == 503
     closed.listen()
     assert run.curl(*request)[0] == 201 and closed.effects('/x') == 1
     closed.stop()
-    assert run.curl(*request) == NO_RESPONSE
+    assert run.curl(*request)[0] == 503
 
 
 @pytest.mark.slow
@@ -138,11 +146,12 @@ def test_credential_check_cannot_connect(shell: Shell, closed: Upstream) -> None
 def test_token_endpoint_is_down(shell: Shell, closed: Upstream) -> None:
     """If it responds without a token, the client gets the gateway's explanation."""
     oauth2 = {'token_url': closed.url + '/token', 'client_id': 'a'}
-    file = shell.configure(upstreams={'default': {
-        'url': closed.url, 'credential': {'secret': 's', 'allow_unauthenticated': True, 'oauth2': oauth2}}})
+    file = shell.declare(upstreams={'default': {
+        'url': closed.url, 'credential': {'secret': 's', 'allow_unauthenticated': True, 'oauth2': oauth2},
+        'accounts': 'all'}}, **KEYED)
     run = shell.open(*file, '--host', '127.0.0.1')
     assert command('secret', 'set', 's', '--data', shell.data, stdin='secret').returncode == 0
     assert run.curl(closed.url + '/x') == run.curl(*WRITE, closed.url + '/x') == NO_RESPONSE
     closed.listen()
-    assert run.curl(*WRITE, closed.url + '/y')[0] == 503
+    assert run.curl(*KEY, *WRITE, closed.url + '/y')[0] == 503
     assert '/x: was never sent, because the token endpoint could not be reached' in report_of(run)[0]

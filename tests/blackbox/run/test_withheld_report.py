@@ -8,22 +8,19 @@ from harness.mcp import SERVER, Client, text
 from harness.waiting import eventually
 
 from . import test_named as named
-from .test_named import BY_INVOICE, PAY
+from .test_named import PAY, json_answer, operation
 from .test_named_report import lines
-from .test_named_tools import ACTION, BY, Remote
-from .test_task import json_answer, without_key
+from .test_named_tools import ACTION, Remote, Wrapped
 
-pytestmark = without_key
 start, file = named.start, named.file
 UNDONE = 'may have been undone'
 INVALID = {'result': {'isError': True, 'content': [
     {'type': 'text', 'text': 'MCP error -32602: Input validation error: "amount" is no number'}]}}
 
 
-@pytest.fixture(params=['only', 'only in a task', 'file', 'version 2', 'version 2 in a task'])
+@pytest.fixture(params=[None, 'order'], ids=['alone', 'task'])
 def job(request, start, file):
-    options = BY_INVOICE if 'only' in request.param else file(PAY, **({'version': 2} if '2' in request.param else {}))
-    return lambda: start(*options, task='order' if 'task' in request.param else None, token='Bearer one')
+    return lambda: start(*file(PAY), task=request.param, token='Bearer one')
 
 
 def free_key(shell, line):
@@ -37,17 +34,12 @@ def send(agent, *paths):
     return agent
 
 
-def test_decline_is_listed_with_its_remedies(job, shell, plain, request):
+def test_decline_without_failed_when_looks_like_any_other_replay(job, plain):
     plain.plan('/pay', json_answer(200, {'status': 'declined'}))
     assert lines(send(job(), '/pay'), '') == []
     line, = lines(send(job(), '/pay'), '')
     assert re.search(r'/pay: replayed.* \d+m?s ago', line) and plain.effects() == 1
-    if 'version 2' in request.node.name:
-        assert 'failed_when' not in line and '--free-key' not in line  # it looks like any other replay
-        return
-    assert 'failed_when' in line
-    free_key(shell, line)
-    assert lines(send(job(), '/pay'), 'replayed') == [] and plain.effects() == 2
+    assert 'failed_when' not in line and '--free-key' not in line
 
 
 def check_refund(job, shell, plain):
@@ -86,35 +78,33 @@ def test_deleted_item(job, start):
         assert agent.pay(invoice) == result and len(lines(agent, UNDONE)) == count
 
 
-def test_refund_on_a_shared_endpoint(start):
+def test_refund_on_a_shared_endpoint(start, file):
     for names, count in ('pay activate refund', 0), ('pay activate refund', 0), ('pay activate', 1):
-        agent = start('--only', 'op:pay by invoice', token='Bearer one')
+        agent = start(*file(operation('pay', ['invoice'], 'POST /graphql', 'mutation')), token='Bearer one')
         for name in names.split():
             agent.result('/graphql', {'query': f'mutation {{ {name}(invoice: 1) }}'})
         assert len(lines(agent, UNDONE)) == count
 
 
-@pytest.fixture(params=['remote', 'wrapped', 'version 2'])
+@pytest.fixture(params=['remote', 'wrapped'])
 def tools(request, shell, remote):
     """tools(): a new run, and a function that calls a tool in it."""
     def connect():
-        if request.param != 'wrapped':
-            bank = Remote(shell, remote)
-            action = {**ACTION, 'unknown_fields': 'keep'}
-            bank.start(*(BY if request.param == 'remote' else bank.file(action, version=2)))
+        if request.param == 'remote':
+            bank = Remote(shell, remote).start()
             return bank.run, bank.call
-        run = shell.open('--task', 'order', '--host', '127.0.0.1:1')
-        client = Client([shell.binary, 'mcp', *BY, '--wrap', '--', sys.executable, '-IS', SERVER, shell.home],
+        options = Wrapped(shell).file()
+        run = shell.open('--task', 'order', *options[2:])
+        client = Client([shell.binary, 'mcp', *options, '--wrap', '--', sys.executable, '-IS', SERVER, shell.home],
                         cwd=shell.home, env=run.env)
         shell.clients.append(client)
         return run, client.call
     return connect
 
 
-def test_tool_that_was_undone(tools, request):
-    # In version 2, the warning takes the place of the replay's line.
-    beside = int('version 2' not in request.node.name)
-    for names, replays, warnings in ('write typed', 0, 0), ('write typed', 1, 0), ('write', beside, 1):
+def test_tool_that_was_undone(tools):
+    """The warning takes the place of the replay's line."""
+    for names, replays, warnings in ('write typed', 0, 0), ('write typed', 1, 0), ('write', 0, 1):
         run, call = tools()
         for name in names.split():
             call(name, invoice='A')
@@ -137,9 +127,9 @@ def test_key_blocked_by_a_tool_error(tools, shell):
 
 def test_corrected_call_is_not_said_to_be_stored(shell, remote):
     bank = Remote(shell, remote)
-    bank.start(*bank.file({**ACTION, 'unknown_fields': 'keep', 'approval': {'when': 'always'}}, mcp={'wait': '10ms'}))
+    bank.start(*bank.file({**ACTION, 'approval': {'when': 'always'}}, mcp={'wait': '10ms'}))
     first, corrected = (text(bank.call('write', invoice='A', amount=amount)) for amount in (4900, 49))
-    assert 'not stored' in corrected and 'not stored' not in first
-    assert shell.run(*corrected.partition(': counterfoil ')[2].split()).returncode == 0
+    assert 'This request was not sent' in corrected and 'This request was not sent' not in first
+    assert shell.run(*re.search(r'op cancel op_\w+', corrected)[0].split(), '--why', 'wrong').returncode == 0
     again = text(bank.call('write', invoice='A', amount=49))
-    assert 'awaiting_approval' in again and re.search(r'op_\w+', first)[0] not in again
+    assert 'waiting for approval' in again and re.search(r'op_\w+', first)[0] not in again

@@ -8,20 +8,22 @@ import pytest
 
 from harness.gate import BINARY, config
 from harness.mcp import SERVER, Client, is_alive, operation, outcome, text
-from harness.postgres import ON_POSTGRES
 from harness.upstream import Hold, held
-from harness.waiting import eventually
+from harness.waiting import WAIT_SECONDS, eventually
+
+from .files import CONTENT, protect
 
 POSTING = (sys.executable, pathlib.Path(__file__).with_name('posting_server.py'))
 HOST = ('--host', 'localhost')
+SETTINGS = {'mcp_servers': {'posting': {}}}  # a wrapper gets the file of its run only if that lists it
 NO_WAIT = {'io.counterfoil/wait': 0}
 # Hosts that pass on only HOME and PATH. The start-up hook adds its own variables to the second one's.
 FILTER = ('sh', '-c', 'env -i HOME="$HOME" PATH="$PATH" "$@"; exit', 'sh')
 HOOKED_FILTER = (sys.executable, '-c', 'import os, subprocess, sys\n'
                  'sys.exit(subprocess.call(sys.argv[1:], env={name: os.environ[name] for name in ("HOME", "PATH")}))')
-WRAP = (BINARY, 'mcp', '--wrap', '--')
+WRAP = (BINARY, 'mcp', '--name', 'posting', '--wrap', '--')
 WAYS = {
-    'options': lambda options: (BINARY, 'mcp', *options, '--wrap', '--'),
+    'options': lambda options: (*WRAP[:-2], *options, *WRAP[-2:]),
     'run inside': lambda options: (*WRAP, BINARY, 'run', *options, '--'),
     'run outside': lambda options: (BINARY, 'run', *options, '--', *WRAP),
     'filtered': lambda options: (BINARY, 'run', *options, '--', *FILTER, *WRAP),
@@ -37,9 +39,13 @@ def launch(shell, *argv, **variables):
 
 
 def start(shell, way, *options, server=POSTING, **variables):
-    if ON_POSTGRES and not {'--config', '--data'} & set(options):
-        options = (*shell.configure(), *options)
-    return launch(shell, *WAYS[way](options), *server, **variables)
+    return launch(shell, *WAYS[way](shell.with_file(options)), *server, **variables)
+
+
+def with_tool(shell, **settings):
+    """The options for a file that declares the tool create_issue of the server `posting`."""
+    actions = {'create': {'tool': 'posting/create_issue', 'unique': CONTENT}, **settings.pop('actions', {})}
+    return shell.declare(mcp_servers={'posting': {}}, actions=actions, **settings)
 
 
 def files_of(client):
@@ -52,37 +58,38 @@ def operations(shell, data=None):
 
 @pytest.mark.parametrize('way', WAYS)
 def test_both_layers_use_one_gateway_and_the_runs_options(shell, api, way):
-    """The two calls differ, so only the guard on the request can stop the second."""
+    """The two calls differ, so only the action for the request can stop the second."""
     default, shell.data = shell.data, shell.home / 'elsewhere'
-    client = start(shell, way, *shell.configure(), *HOST, '--guard', 'POST /x')
+    client = start(shell, way, *protect(shell, api, unique={**CONTENT, 'for': '10m'}, **SETTINGS), *HOST)
     results = [client.call(url=api.url + '/x', client=each) for each in ('curl', 'hook')]
-    assert [result['content'][0]['text'] for result in results] == ['201', '409']
+    assert [result['content'][0]['text'] for result in results] == ['201', '201']
     assert (api.effects('/x'), len(operations(shell)), default.exists()) == (1, 3, False)
     files = files_of(client)
     assert client.close() == 0
-    eventually(lambda: ': 2 writes, 1 held' in shell.wrapper_log.read_text())
+    eventually(lambda: ' writes, 1 replayed' in shell.wrapper_log.read_text())
     eventually(lambda: not files.exists())
 
 
 @pytest.mark.slow
 def test_data_directory_of_the_wrapper_reaches_a_nested_run(shell, api):
     default, shell.data = shell.data, shell.home / 'elsewhere'
-    client = launch(shell, BINARY, 'mcp', '--data', shell.data, '--wrap', '--', BINARY, 'run', *HOST, '--', *POSTING)
+    client = launch(shell, BINARY, 'mcp', *shell.declare(), '--wrap', '--', BINARY, 'run', *HOST, '--', *POSTING)
     assert text(client.call(url=api.url + '/x')) == '201'
     assert (len(operations(shell)), default.exists()) == (2, False)
 
 
 @pytest.mark.slow
 def test_profile_and_the_users_proxy_apply(shell, plain, user_proxy):
-    client = start(shell, 'options', '--profile', 'github', http_proxy=user_proxy.url)
+    client = start(shell, 'options', '--profile', 'github', http_proxy=user_proxy.url,
+                   https_proxy=user_proxy.url.replace('ann', 'bob'))
     assert text(client.call(url=f'http://api.github.com:{plain.port}/repos/o/r/issues')) == '201'
-    assert any(each.get('action', '').endswith('.issues.create') for each in operations(shell) if each.get('action'))
+    assert '/repos/o/r/issues' in [each['path'] for each in operations(shell)]
     assert len(user_proxy.targets()) == 1
 
 
 @pytest.mark.parametrize('way', UNFILTERED)
 def test_api_key_reaches_both_layers_and_not_the_server(shell, start_gate, plain, way):
-    gate = start_gate(config=config(plain, accounts={'from': 'key'}))
+    gate = start_gate(config=config(plain, version=2, **SETTINGS))
     key = gate.key('acme', 'bot')['key']
     client = start(shell, way, '--data', gate.data, '--host', '127.0.0.1', COUNTERFOIL_KEY=key)
     assert text(client.call(url=plain.url + '/x')) == '201'
@@ -90,26 +97,11 @@ def test_api_key_reaches_both_layers_and_not_the_server(shell, start_gate, plain
     assert key not in str(client.request('ping'))
 
 
-@pytest.mark.slow
-def test_server_still_starts_if_the_host_drops_the_api_key(shell, start_gate, plain):
-    """Its requests keep the run's key, and the wrapper uses the default gateway."""
-    gate = start_gate(config=config(plain, accounts={'from': 'key'}))
-    key = gate.key('acme', 'bot')['key']
-    client = start(shell, 'filtered', '--data', gate.data, '--host', '127.0.0.1', COUNTERFOIL_KEY=key)
-    assert text(client.call(url=plain.url + '/x')) == '201' and key not in str(client.request('ping'))
-    assert [each['account'] for each in gate.operator('/api/operations').json()['operations']] == ['acme']
-    assert 'the host did not pass on COUNTERFOIL_KEY' in shell.wrapper_log.read_text()
-
-
-@pytest.mark.slow
-def test_server_still_starts_if_the_host_drops_a_variable_of_the_configuration(shell, plain):
-    default, shell.data = shell.data, shell.home / 'elsewhere'
-    options = shell.configure(upstreams={'api': {'url': '${API_URL}'}})
+def test_server_does_not_start_if_the_host_drops_a_variable_of_the_file(shell, plain):
+    """Without the file, its tools would be unprotected."""
+    options = shell.declare(upstreams={'api': {'url': '${API_URL}'}}, **SETTINGS)
     client = start(shell, 'filtered', *options, '--host', '127.0.0.1', API_URL=plain.url)
-    assert text(client.call(url=plain.url + '/x')) == '201' and len(operations(shell)) == 1
-    assert "the variables of the run's configuration" in shell.wrapper_log.read_text()
-    shell.stop_gateway()
-    shell.data = default
+    assert client.process.wait(WAIT_SECONDS) == 2 and 'API_URL is not set' in shell.wrapper_log.read_text()
 
 
 @pytest.mark.slow
@@ -154,7 +146,7 @@ def test_lost_call_is_replayed_after_the_options_or_the_nesting_change(shell, ap
     """The user has variables that a run replaces or extends."""
     own = {'NO_PROXY': 'localhost,other.test', 'NODE_OPTIONS': '--no-warnings', 'PYTHONPATH': '/own'}
     starts = [('options', ()), ('options', HOST), ('run outside', HOST), ('run outside', ('--host', 'other.test'))]
-    clients = [start(shell, way, *options, **own) for way, options in starts]
+    clients = [start(shell, way, *with_tool(shell), *options, **own) for way, options in starts]
     for number, client in enumerate(clients):
         lose(shell, clients[number - 1], api, f'/{number}')
         assert outcome(client.call('create_issue', url=f'{api.url}/{number}')) == 'replayed'
@@ -163,17 +155,19 @@ def test_lost_call_is_replayed_after_the_options_or_the_nesting_change(shell, ap
 
 @pytest.mark.parametrize('way', ['run inside', 'filtered', 'filtered with hooks'])
 def test_lost_call_is_replayed_after_a_restart(shell, api, way):
-    lose(shell, start(shell, way, *HOST), api, '/x')
-    assert outcome(start(shell, way, *HOST).call('create_issue', url=api.url + '/x')) == 'replayed'
+    lose(shell, start(shell, way, *with_tool(shell), *HOST), api, '/x')
+    assert outcome(start(shell, way, *with_tool(shell), *HOST).call('create_issue', url=api.url + '/x')) == 'replayed'
 
 
 @pytest.mark.slow
 def test_write_in_flight_outlives_the_wrapper(shell, api):
     hold = Hold()
     api.plan('/x', held(hold))
-    client = start(shell, 'options', *HOST)
+    options = with_tool(shell, upstreams={'default': {'url': api.url}},
+                        actions={'x': {'route': 'POST /x', 'unique': CONTENT}})
+    client = start(shell, 'options', *options, *HOST)
     files = files_of(client)
-    client.begin(url=api.url + '/x')
+    client.begin('create_issue', url=api.url + '/x')
     hold.wait_entered()
     assert client.shut_down() == 0
     hold.release()
@@ -197,7 +191,6 @@ def test_wrapper_exits_1_and_leaves_no_process(shell, victim):
     (('--profile', 'githb', '--wrap', '--', 'true'), 'unknown profile `githb`'),
     (('--profile', 'gitea', '--wrap', '--', 'true'), 'the profile gitea needs a host'),
     (('--host', 'a/b', '--wrap', '--', 'true'), '`a/b` is not a host'),
-    ((*HOST, '--guard', 'POST x', '--wrap', '--', 'true'), 'give a path that starts with /'),
     (('--wrap', '--', BINARY, 'run', '--profile', 'githb', '--', 'true'), 'unknown profile `githb`'),
     (('--wrap', '--', BINARY, 'run', *HOST), 'give the command to run after --'),
     (('tools', '--profile', 'githb', '--', 'true'), 'unknown profile `githb`'),

@@ -3,7 +3,7 @@ import pytest
 
 from harness.gate import command
 from harness.run import Shell
-from run.test_named import BY_INVOICE, Agent
+from run.version_1.test_named import BY_INVOICE, Agent
 
 
 @pytest.fixture

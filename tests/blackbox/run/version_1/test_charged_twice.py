@@ -6,6 +6,7 @@ import pytest
 
 from harness.gate import command, config, files_of
 from harness.postgres import ON_POSTGRES, sql, store_settings
+from harness.upstream import answer
 from harness.waiting import eventually
 
 from .test_named import FORM, Agent
@@ -80,3 +81,59 @@ def test_writes_named_with_only_are_found_after_20_days(bare, shell, plain, remo
     assert plain.effects() == 5 and len(listed(bare, 'search=4711')) == 1 and not listed(bare, 'business_key=4711')
     check_found_until_the_key_ends(bare, clock,
                                    ['INV-json', 'INV-form', 'INV-query', 'ann,4711', 'INV-remote', 'INV-wrapped'])
+
+
+def test_the_mark_outlasts_the_duplicate_and_the_store(bare, shell, plain, clock, tmp_path):
+    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /other')
+    agent.pay()
+    plain.plan('/pay', answer(402, works=False))
+    agent.pay()
+    agent.pay()
+    eventually(lambda: len(listed(bare, 'executed_twice=true')) == 2)
+    age(bare, clock, 0.6, 3)
+    last = agent.pay()
+    agent.run.end()
+    eventually(lambda: len(listed(bare, 'executed_twice=true')) == plain.effects() == 3)
+    earlier = sorted(listed(bare)[0]['executed_twice'])
+    assert bare.operator('/api/runs').json()['runs'][0]['counts']['duplicates'] == 2
+    age(bare, clock, 0.6, 1)
+    assert sorted(listed(bare)[0]['executed_twice']) == earlier and 'executed 3 times' in op(bare, 'list').stdout
+    age(bare, clock, 20, 0)
+    eventually(lambda: len(bare.operator('/api/audit?event=executed_twice').json()['entries']) == 3)
+    for query in ('obj_1', last):
+        assert op(bare, 'explain', query, '--proof', tmp_path / 'proof').stdout.startswith(
+            'The same request was executed 3 times.')
+    vkey = bare.operator('/api/audit/status').json()['checkpoint']['vkey']
+    assert 'executed_twice' in command('audit', 'verify', '--proof', tmp_path / 'proof', '--vkey', vkey).stdout
+    assert leftovers(bare) == 0
+    assert command('audit', 'verify', bare.data / 'audit', '--vkey', vkey, '--state', bare.data).returncode == 0
+
+
+def test_a_mark_across_credentials_is_hidden_from_one_account(bare, shell, plain, clock):
+    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /other')
+    agent.pay()
+    age(bare, clock, 0.6, 1)
+    agent.token = 'Bearer renewed'
+    agent.pay()
+    eventually(lambda: listed(bare, 'executed_twice=true'))
+    age(bare, clock, 0.6, 1)
+    [kept] = listed(bare)
+    [entry] = eventually(lambda: bare.operator('/api/audit?event=executed_twice').json()['entries'])
+    assert kept['credential_differs'] and entry['executed_twice'] == [kept['id']]
+    for account, target, own, other in ((kept['account'], 'operations', kept['id'], entry['operation']),
+                                        (entry['account'], 'audit', entry['operation'], kept['id'])):
+        key = bare.key(account, 'eve', 'operator')['key']
+        shown = bare.admin('/api/' + target, headers=[('Authorization', 'Bearer ' + key)]).body.decode()
+        assert own in shown and other not in shown
+
+
+def test_many_duplicates_are_all_purged(bare, shell, plain, clock):
+    """More than one purge takes, and than a run counts."""
+    agent = Agent(shell, plain, None, '--data', bare.data, '--only', 'POST /other')
+    for _ in range(70):
+        agent.pay()
+    agent.run.end()
+    eventually(lambda: len(listed(bare, 'executed_twice=true&limit=200')) == plain.effects() == 70)
+    assert bare.operator('/api/runs').json()['runs'][0]['counts']['duplicates_partial']
+    age(bare, clock, 2, 0)
+    assert leftovers(bare) == 0

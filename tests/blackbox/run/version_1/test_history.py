@@ -250,3 +250,11 @@ def test_retry_behind_a_later_write_is_told_how_to_get_its_result(start, plain, 
     line, = agent.run('a')['attention']['items']
     assert line['next'].index("--once 'POST /pay'") < line['next'].index('--idempotent')
     assert agent.run('a', options=('--once', 'POST /pay'))['counts']['replayed'] == 1 and plain.effects('/pay') == 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('key', ['chosen-', '8e03978e-40d5-43e8-bc93-6894a57f932'])
+def test_writes_under_new_keys_are_marked(start, key):
+    agent = start()
+    made = {ids(agent.run('a', curl=('-H', f'Idempotency-Key: {key}{n}')))[0] for n in range(3)}
+    assert [set(agent.show(id)['executed_twice']) for id in made] == [made - {id} for id in made] and len(made) == 3

@@ -27,3 +27,18 @@ def test_run_command_can_be_pasted(shell: Shell, plain: Upstream) -> None:
                          env={**shell.variables, 'PATH': f'{shell.home}:{os.environ["PATH"]}'}, cwd=shell.home,
                          capture_output=True, timeout=WAIT_SECONDS)
     assert ': 1 write\n' in ran.stderr and plain.effects() == 1
+
+
+def test_no_secret_is_printed(shell: Shell) -> None:
+    """Neither from a header, nor from any part of a URL, even if it looks like a word."""
+    urls = ['https://ann:a@swordfish@a.test/mcp', 'https://a.test/swordfish/mcp', 'https://a.test?key=swordfish',
+            'https://a.test/mcp?to=a@swordfish', 'https://a.test#swordfish', 'swordfish']
+    headers = {'Authorization': 'Bearer swordfish', 'X-Key': '${KEY:-swordfish}'}
+    lines = install(shell, {'url': 'https://a.test/v1/mcp', 'headers': headers},
+                    *({'url': url, 'headers': ['X-Key: swordfish']} for url in urls))
+    assert 'swordfish' not in ''.join(lines) and 'counterfoil run --host a.test -- AGENT' in lines
+    first, *others = (json.loads(line) for line in lines if line.startswith('{'))
+    assert first == {'command': 'npx', 'env': {'MCP_HEADER_1': '<Authorization>', 'MCP_HEADER_2': '<X-Key>'},
+                     'args': ['-y', 'mcp-remote@0.15.1', 'https://a.test/v1/mcp', '--header',
+                              'Authorization:${MCP_HEADER_1}', '--header', 'X-Key:${MCP_HEADER_2}']}
+    assert [entry['args'][2] for entry in others] == ['<URL>'] * len(urls)

@@ -1,11 +1,12 @@
 """Projects that share a data directory are each governed by their own file, options and environment."""
 import json
 import shlex
+import uuid
 
 import pytest
 
 from harness.postgres import ON_POSTGRES, with_store
-from harness.upstream import Upstream, drop
+from harness.upstream import Upstream, answer, drop
 
 from ..test_leftovers import with_private_var_tmp
 
@@ -135,3 +136,38 @@ def test_new_url_is_announced_and_a_moved_api_keeps_its_keys(shell, plain, other
         project(shell, 'a', '${API_URL}', action, {'moved_from': plain.url})
         moved = shell.under(file, ('curl', '-s', *WRITE, URL), env={'API_URL': other.url})
         assert moved.stdout == first.stdout and not other.seen()
+
+
+@pytest.mark.parametrize('at_once', [False, True])
+def test_variables_are_the_runs_own(shell, plain, other, at_once):
+    """The same write, with the same business key, reaches each server once."""
+    file = project(shell, 'a', '${API_URL}', {'route': 'POST /x', 'fields': FIELDS, 'unique': {'by': ['title']}})
+    for is_retry in (False, True):
+        if is_retry:
+            shell.stop_gateway()
+        for server in (plain, other):
+            run = shell.open(*file, env={'API_URL': server.url, 'UNUSED': 'planted-secret'})
+            assert run.curl(*WRITE, URL)[0] == 201 and server.effects('/x') == 1
+            if not at_once:
+                run.end()
+    assert [each['upstream'] for each in operations(shell)] == ['default'] * 2
+    assert not any(b'planted-secret' in each.read_bytes() for each in shell.data.iterdir() if each.is_file())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('tokens', ['aa', 'ab'])
+def test_one_key_serves_each_server(shell, plain, other, tokens):
+    """It is still one key for each server, and the audit log agrees with the store."""
+    key = ('-H', f'Idempotency-Key: {uuid.uuid4()}')
+    for _ in range(2):
+        for server, token in zip((plain, other), tokens):
+            write = ('-H', f'Authorization: Bearer {token}', *key, '-d', 'a')
+            server.always('/x', answer(201, body=server.url.encode()))
+            run = shell.open('--host', f'127.0.0.1:{server.port}')
+            assert run.curl(*write, server.url + '/x') == (201, server.url)
+            assert run.curl(*write, server.url + '/y')[0] == 422 and server.effects() == 1
+            run.end()
+        shell.stop_gateway()
+    if not ON_POSTGRES:
+        vkey = (shell.data / 'keys' / 'audit.vkey').read_text().strip()
+        assert shell.run('audit', 'verify', '--vkey', vkey, '--state', shell.data).returncode == 0

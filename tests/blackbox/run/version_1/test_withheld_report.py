@@ -20,9 +20,9 @@ INVALID = {'result': {'isError': True, 'content': [
     {'type': 'text', 'text': 'MCP error -32602: Input validation error: "amount" is no number'}]}}
 
 
-@pytest.fixture(params=['only', 'only in a task', 'file', 'version 2', 'version 2 in a task'])
+@pytest.fixture(params=['only', 'only in a task', 'file'])
 def job(request, start, file):
-    options = BY_INVOICE if 'only' in request.param else file(PAY, **({'version': 2} if '2' in request.param else {}))
+    options = BY_INVOICE if 'only' in request.param else file(PAY)
     return lambda: start(*options, task='order' if 'task' in request.param else None, token='Bearer one')
 
 
@@ -37,14 +37,11 @@ def send(agent, *paths):
     return agent
 
 
-def test_decline_is_listed_with_its_remedies(job, shell, plain, request):
+def test_decline_is_listed_with_its_remedies(job, shell, plain):
     plain.plan('/pay', json_answer(200, {'status': 'declined'}))
     assert lines(send(job(), '/pay'), '') == []
     line, = lines(send(job(), '/pay'), '')
     assert re.search(r'/pay: replayed.* \d+m?s ago', line) and plain.effects() == 1
-    if 'version 2' in request.node.name:
-        assert 'failed_when' not in line and '--free-key' not in line  # it looks like any other replay
-        return
     assert 'failed_when' in line
     free_key(shell, line)
     assert lines(send(job(), '/pay'), 'replayed') == [] and plain.effects() == 2
@@ -111,14 +108,12 @@ def test_refund_on_a_shared_endpoint(start):
         assert len(lines(agent, UNDONE)) == count
 
 
-@pytest.fixture(params=['remote', 'wrapped', 'version 2'])
+@pytest.fixture(params=['remote', 'wrapped'])
 def tools(request, shell, remote):
     """tools(): a new run, and a function that calls a tool in it."""
     def connect():
         if request.param != 'wrapped':
-            bank = Remote(shell, remote)
-            action = {**ACTION, 'unknown_fields': 'keep'}
-            bank.start(*(BY if request.param == 'remote' else bank.file(action, version=2)))
+            bank = Remote(shell, remote).start(*BY)
             return bank.run, bank.call
         run = shell.open('--task', 'order', '--host', '127.0.0.1:1')
         client = Client([shell.binary, 'mcp', *BY, '--wrap', '--', sys.executable, '-IS', SERVER, shell.home],
@@ -128,10 +123,8 @@ def tools(request, shell, remote):
     return connect
 
 
-def test_tool_that_was_undone(tools, request):
-    # In version 2, the warning takes the place of the replay's line.
-    beside = int('version 2' not in request.node.name)
-    for names, replays, warnings in ('write typed', 0, 0), ('write typed', 1, 0), ('write', beside, 1):
+def test_tool_that_was_undone(tools):
+    for names, replays, warnings in ('write typed', 0, 0), ('write typed', 1, 0), ('write', 1, 1):
         run, call = tools()
         for name in names.split():
             call(name, invoice='A')

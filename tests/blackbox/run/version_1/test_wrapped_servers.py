@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from harness.gate import BINARY
+from harness.gate import BINARY, config
 from harness.mcp import Client, operation, outcome, text
 from harness.postgres import ON_POSTGRES
 from harness.upstream import Hold, answer, held
@@ -31,6 +31,10 @@ def launch(shell, *argv, **variables):
     with open(shell.wrapper_log, 'ab') as log:
         shell.clients.append(Client(argv, cwd=shell.home, env={**shell.variables, **variables}, stderr=log))
     return shell.clients[-1]
+
+
+def operations(shell):
+    return shell.ask('op', 'list', '--data', shell.data)['operations']
 
 
 def start(shell, way, *options, server=POSTING, **variables):
@@ -94,3 +98,25 @@ def test_observe_lets_no_failed_call_run_again(shell, api):
     client = start(shell, 'run inside', '--observe', *HOST)
     assert text(client.call('create_issue', url=api.url + '/x')) == '504'
     assert outcome(client.call('create_issue', url=api.url + '/x')) == 'possible-repeat' and api.effects('/x') == 1
+
+
+@pytest.mark.slow
+def test_server_still_starts_if_the_host_drops_a_variable_of_the_configuration(shell, plain):
+    default, shell.data = shell.data, shell.home / 'elsewhere'
+    options = shell.configure(upstreams={'api': {'url': '${API_URL}'}})
+    client = start(shell, 'filtered', *options, '--host', '127.0.0.1', API_URL=plain.url)
+    assert text(client.call(url=plain.url + '/x')) == '201' and len(operations(shell)) == 1
+    assert "the variables of the run's configuration" in shell.wrapper_log.read_text()
+    shell.stop_gateway()
+    shell.data = default
+
+
+@pytest.mark.slow
+def test_server_still_starts_if_the_host_drops_the_api_key(shell, start_gate, plain):
+    """Its requests keep the run's key, and the wrapper uses the default gateway."""
+    gate = start_gate(config=config(plain, accounts={'from': 'key'}))
+    key = gate.key('acme', 'bot')['key']
+    client = start(shell, 'filtered', '--data', gate.data, '--host', '127.0.0.1', COUNTERFOIL_KEY=key)
+    assert text(client.call(url=plain.url + '/x')) == '201' and key not in str(client.request('ping'))
+    assert [each['account'] for each in gate.operator('/api/operations').json()['operations']] == ['acme']
+    assert 'the host did not pass on COUNTERFOIL_KEY' in shell.wrapper_log.read_text()

@@ -76,3 +76,9 @@ def test_agent_with_an_api_key_is_told_to_ask_the_operator(shell, start_gate, pl
     assert command(*advised[1].split(), env=run.env).returncode == 1
     assert command(*advised[1].split(), '--data', gate.data).returncode == 0
     assert run.curl(*WRITE, plain.url + '/x')[0] == 201 and plain.effects('/x') == 2
+
+
+def test_summary_suggests_a_profile(shell, plain):
+    """The host's traffic is pointed at a local server, and there is none."""
+    ran = shell.under(('--host', 'api.github.com'), ('true',), env={'HTTPS_PROXY': plain.url})
+    assert '--profile github can recover' in ran.stderr and not plain.connections

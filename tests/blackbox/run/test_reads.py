@@ -1,7 +1,9 @@
-"""run --guard, --repeatable and --read."""
+"""Requests that an upstream's `reads` lists, and other reads."""
 import pytest
 
 from harness.upstream import drop
+
+from .files import declare
 
 HOST = ('--host', 'localhost')
 BODY = ('--path-as-is', '-H', 'Authorization: Bearer one', '--json', '{"title": "a"}')
@@ -15,14 +17,14 @@ def twice(run, api, method, target):
 
 
 def test_read_is_always_sent_and_never_recorded(shell, api):
-    run = shell.open(*HOST, '--read', 'POST /query*')
+    """Another spelling or method makes it a write."""
+    run = shell.open(*declare(shell, api, {}, {'reads': ['POST /query']}, undeclared='deny'))
     api.plan('/query', drop())
     assert twice(run, api, 'POST', '/query?page=2') == ([0, 201], 2)
     assert shell.ask('op', 'list')['operations'] == []
-    for target in ('/query;/a', '/query?_method=DELETE'):
-        api.plan(target.partition('?')[0], drop())
-        assert twice(run, api, 'POST', target) == ([504, 409], 1)
-    assert twice(run, api, 'POST', '/query/../a') == ([400, 400], 0)
+    for target in ('/query;/a', '/query?_method=DELETE', '/query/../a'):
+        statuses, count = twice(run, api, 'POST', target)
+        assert set(statuses) <= {400, 403} and count == 0, target
 
 
 @pytest.mark.slow
