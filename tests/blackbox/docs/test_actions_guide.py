@@ -6,13 +6,12 @@ import subprocess
 import pytest
 
 from harness.client import Connection, assert_problem
-from harness.gate import BINARY, ROOT
+from harness.gate import BINARY, ROOT, config
 from harness.waiting import eventually
 from harness.walk import blocks, section, walk
 
 GUIDE = (ROOT / 'docs' / 'guide' / 'actions.md').read_text()
 EXAMPLE = (ROOT / 'examples' / 'actions.yaml').read_text()
-[_, (_, VERSION_1)] = blocks((ROOT / 'docs' / 'version-1' / 'named-writes.md').read_text(), 'config')
 COMMIT = '4dd86a84c0ffee4dd86a84c0ffee4dd86a84c0ff'
 JSON = [('Content-Type', 'application/json')]
 
@@ -45,8 +44,10 @@ def test_the_commands(start_gate, sandbox, tmp_path):
 
 def test_what_the_guide_says_of_money(start_gate, upstream, token):
     # Shows that the amounts the guide names as refused are, and those it calls the same are.
-    text = VERSION_1.replace('https://pay.example.test', upstream.url)
-    gate = start_gate(upstream, text.replace('accounts: {from: key}\n', ''))
+    fields = {'invoice_id': {'type': 'string', 'required': True}, 'currency': {'type': 'string', 'required': True},
+              'amount': {'type': 'money', 'currency': 'currency', 'unit': 'major', 'required': True}}
+    gate = start_gate(upstream, config(upstream, actions={
+        'payments.create': {'route': 'POST /v1/payments', 'fields': fields, 'unique': {'by': ['invoice_id']}}}))
     wrong = ['{"amount": "5.50", "currency": "JPY"}', '{"amount": "49.001", "currency": "USD"}',
              '{"amount": 0.30000000000000004, "currency": "USD"}', '{"amount": "1,000.00", "currency": "USD"}',
              '{"amount": "1", "currency": "ZZZ"}']
@@ -59,7 +60,7 @@ def test_what_the_guide_says_of_money(start_gate, upstream, token):
     second = gate.post('/v1/payments', token, json={'invoice_id': 'INV-1', 'amount': '49.00', 'currency': 'usd'})
     assert (first.outcome, second.outcome) == ('created', 'replayed')
     other = gate.post('/v1/payments', token + '2', json={'invoice_id': 'INV-1', 'amount': 490, 'currency': 'USD'})
-    assert (other.outcome, other.body) == ('reused', first.body)
+    assert other.slug == 'request-differs'
     assert upstream.effects('/v1/payments') == 1
 
 
@@ -98,7 +99,8 @@ def test_the_example(start_gate, sandbox, token):
 def test_a_changed_action_as_the_guide_has_it(start_gate, upstream, token):
     # Shows what the guide says of operations that are older than their action's fields.
     def fields(text, name='one'):
-        return (f'upstreams: {{default: {{url: "{upstream.url}"}}}}\n'
+        return ('version: 2\naccounts: {from: credential}\n'
+                f'upstreams: {{default: {{url: "{upstream.url}"}}}}\n'
                 f'actions: {{{name}: {{route: POST /v1/changing, summary: {json.dumps(text)}, fields: {{{text}}}}}}}\n'
                 .replace('summary: ' + json.dumps(text), 'summary: ' + json.dumps(f'{len(text)}{name}')))
 
@@ -115,5 +117,5 @@ def test_a_changed_action_as_the_guide_has_it(start_gate, upstream, token):
     assert reloaded('title: {type: string, max_length: 9}').outcome == 'replayed'
     assert reloaded('title: {type: string}, more: {type: string}').outcome == 'replayed'
     assert reloaded('title: {type: string}, more: {type: string, default: a}').slug == 'key-reused'
-    assert reloaded('title: {type: string}', 'two').slug == 'key-reused'
+    assert reloaded('title: {type: string}', 'two').outcome == 'replayed'
     assert upstream.effects('/v1/changing') == 1

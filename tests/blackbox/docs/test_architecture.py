@@ -1,15 +1,12 @@
-"""The files and functions that the tours of the code name exist."""
+"""The files and functions that the tour of the code names exist."""
 import re
-
-import pytest
 
 from harness.gate import ROOT
 
 SOURCE = ROOT / 'src'
 
 
-@pytest.mark.parametrize('page', ['ARCHITECTURE.md', 'version-1/internals/code.md'])
-def test_named_files_and_functions_exist(page):
+def check_names(page):
     text = (ROOT / 'docs' / page).read_text()
     assert [file for file in re.findall(r'`(\w+/[\w/]+\.[ch])`', text)
             if not (SOURCE / file).exists() and not (ROOT / file).exists()] == []
@@ -17,3 +14,7 @@ def test_named_files_and_functions_exist(page):
     assert functions
     for function, file in functions:
         assert re.search(rf'^\w.*\b{function}\(', (SOURCE / file).read_text(), re.M), (function, file)
+
+
+def test_named_files_and_functions_exist():
+    check_names('ARCHITECTURE.md')

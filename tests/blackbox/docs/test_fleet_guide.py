@@ -49,13 +49,6 @@ def test_stored_credential(start_gate, upstream, read):
     assert [seen.get('Authorization') for seen in upstream.seen()] == ['Bearer token-of-the-shop']
 
 
-def test_version_1(start_gate, sandbox, read, tmp_path):
-    # Shows that a task replays a write that has no business key.
-    page = read('version-1/gateway.md')
-    start_gate(config=blocks(page, 'config')[0][1], data=tmp_path / 'counterfoil-data')
-    assert (walk(page, str, tmp_path), sandbox.kinds()['tickets']) == (1, 1)
-
-
 @pytest.mark.parametrize('name', ['fleet/counterfoil.yaml', 'compose/gate.yaml'])
 def test_example_has_no_warning(name):
     done = command('config', 'check', ROOT / 'examples' / name)

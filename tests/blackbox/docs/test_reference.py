@@ -58,12 +58,6 @@ def test_each_command_shows_its_options():
         assert sorted(re.findall(r'--[\w-]+', listed)) == sorted(re.findall(r'^\.B (--[\w-]+)', text, re.M)), name
 
 
-def test_the_settings_of_version_1_come_last():
-    current, old = (DOCS / 'reference/configuration.md').read_text().split('\n## Version 1 settings\n')
-    assert '| `without_token` |' in old and 'without_token' not in current and '\n#' not in old
-    assert 'default record (version 1: protect)' in current
-
-
 @pytest.mark.parametrize('page, prefix', [
     ('docs/reference/configuration.md', ''), ('docs/reference/cli.md', ''), ('examples/gate.yaml', '#   ')])
 def test_the_version_2_file_of_a_generated_page_is_valid(page, prefix, tmp_path):

@@ -1,10 +1,8 @@
-"""Follows the rollouts of guide/protect-your-api.md and version-1/README.md, and counts effects at every stage."""
+"""Follows the rollout of guide/protect-your-api.md, and counts effects at every stage."""
 import re
 
-import pytest
-
 from harness.gate import ROOT, command
-from harness.walk import blocks, rollout_stages
+from harness.walk import blocks
 
 
 def declared_stages(guide):
@@ -14,18 +12,10 @@ def declared_stages(guide):
     return [second.replace(': keyed', ': record'), second, third, third.replace(': keyed', ': deny')]
 
 
-STAGES = {1: rollout_stages((ROOT / 'docs/version-1/README.md').read_text()),
-          2: declared_stages((ROOT / 'docs/guide/protect-your-api.md').read_text())}
+STAGES = declared_stages((ROOT / 'docs/guide/protect-your-api.md').read_text())
 
 # Path, the idempotency keys of two otherwise equal requests, and their effects at stages 1 to 4.
-TRAFFIC = {1: [
-    ('/v1/tickets', ('a', 'a'), [2, 1, 1, 1]),
-    ('/v1/tickets', (None, None), [2, 2, 2, 0]),
-    ('/v1/payments', ('b', 'b'), [2, 1, 1, 1]),
-    ('/v1/payments', ('c', 'd'), [2, 2, 1, 1]),
-    ('/v1/payments', (None, None), [2, 2, 0, 0]),
-    ('/v1/search', (None, None), [2, 2, 2, 2]),
-], 2: [
+TRAFFIC = [
     ('/v1/tickets', ('a', 'a'), [2, 1, 1, 1]),
     ('/v1/tickets', (None, None), [2, 2, 0, 0]),
     ('/v1/payments', ('b', 'b'), [2, 1, 1, 1]),
@@ -34,25 +24,22 @@ TRAFFIC = {1: [
     ('/v1/orders', ('e', 'e'), [2, 1, 1, 0]),
     ('/v1/orders', (None, None), [2, 2, 2, 0]),
     ('/v1/search', (None, None), [2, 2, 2, 2]),
-]}
-pytestmark = pytest.mark.parametrize('version', STAGES)
+]
 
 
-def test_no_stage_has_warnings(tmp_path, version):
-    # Shows that each stage meets the production checklist's rule about warnings.
+def check_warnings(tmp_path, stages):
     file = tmp_path / 'gate.yaml'
-    for configuration in STAGES[version]:
+    for configuration in stages:
         file.write_text(configuration)
         done = command('config', 'check', file)
         assert done.stdout == f'{file} is valid\n' and 'warning' not in done.stderr
 
 
-def test_each_stage_adds_protection(start_gate, upstream, version):
-    # Shows that each stage protects what the guide says, and that keys from the previous stage stay used.
-    assert len(set(STAGES[version])) == 4
-    configurations = [text.replace('http://127.0.0.1:9000', upstream.url) for text in STAGES[version]]
+def check_protection(start_gate, upstream, stages, traffic, has_api_key):
+    assert len(set(stages)) == 4
+    configurations = [text.replace('http://127.0.0.1:9000', upstream.url) for text in stages]
     gate = start_gate(None, configurations[0])
-    headers = [('Counterfoil-Key', gate.key('shop', 'desk')['key'])] if version == 2 else []
+    headers = [('Counterfoil-Key', gate.key('shop', 'desk')['key'])] if has_api_key else []
 
     def effects_of(stage, path, keys):
         before = upstream.effects(path)
@@ -66,7 +53,17 @@ def test_each_stage_adds_protection(start_gate, upstream, version):
             gate.stop()
             gate.write_config(configuration)
             gate.restart()
-        for path, keys, expected in TRAFFIC[version]:
+        for path, keys, expected in traffic:
             assert effects_of(stage, path, keys) == expected[stage], (stage + 1, path, keys)
             if stage > 1 and all(keys):
                 assert effects_of(stage - 1, path, keys) == 0, (stage + 1, path, keys)
+
+
+def test_no_stage_has_warnings(tmp_path):
+    # Shows that each stage meets the production checklist's rule about warnings.
+    check_warnings(tmp_path, STAGES)
+
+
+def test_each_stage_adds_protection(start_gate, upstream):
+    # Shows that each stage protects what the guide says, and that keys from the previous stage stay used.
+    check_protection(start_gate, upstream, STAGES, TRAFFIC, has_api_key=True)

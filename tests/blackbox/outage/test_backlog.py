@@ -14,7 +14,7 @@ from contract.table.entrances import ENTRANCES
 from contract.table.job import Job
 from harness.clock import RealClock, stored_seconds
 from harness.gate import BINARY, command, config
-from harness.upstream import Hold, answer, drop
+from harness.upstream import Hold, drop
 from harness.waiting import eventually
 from run.conftest import one_system_root  # noqa: F401
 
@@ -220,18 +220,6 @@ def test_list_in_a_narrow_terminal(start):
     subprocess.run([BINARY, 'op', 'list', '--data', job.entrance.data], stdout=terminal, check=True, timeout=60)
     with open(screen) as lines, open(terminal):
         assert re.search(r'\d:\d\d .* INV-2027-000123 +unknown +502', next(lines) + next(lines))
-
-
-def test_version_1_compares_a_response_only_by_business_key(start_gate, upstream, tmp_path):
-    # By ID, it accepts any response, as released.
-    pay = {'route': 'POST /pay', 'fields': FIELDS, 'unique': {'by': ['invoice']}}
-    gate = start_gate(None, config(upstream, actions={'pay': pay}))
-    upstream.plan('/pay', answer(502))
-    id = gate.post('/pay', 'first', json={'invoice': 'PAID'}).operation
-    (tmp_path / 'response').write_text(json.dumps(payment('OTHER')))
-    line = 'op', 'resolve', '--happened', '--response', tmp_path / 'response', '--why', 'seen', '--data', gate.data
-    assert 'contradicts' in command(*line, '--business-key', 'PAID').stderr
-    assert command(*line, id).returncode == 0
 
 
 def test_probe_does_not_resend(start, clock):

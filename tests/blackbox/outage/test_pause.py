@@ -215,10 +215,8 @@ def test_dispatched_writes_wait(shop):
     assert len(shop.api.seen('/queued')) == len(shop.api.seen('/approved')) == 1
 
 
-def test_version_1_pauses_on_request(shop):
-    """A reload keeps the pause, unless it turns pausing off."""
-    gate = shop.start(version=1, actions={'keyed': ACTIONS['keyed']}, accounts={'from': 'key'},
-                      undeclared='deny', threads=1)
+def test_reload_keeps_the_pause_unless_it_turns_pausing_off(shop):
+    gate = shop.start({'pause': False}, undeclared='deny', threads=1)
     assert not any(shop.is_paused('/keyed') for _ in range(5))
     for pause, expected in [(True, [False, False, False, True]), (True, [True]), (False, [False])]:
         read = f'/search/{next(shop.numbers)}'  # denied until the new file is in force

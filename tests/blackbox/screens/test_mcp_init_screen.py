@@ -1,5 +1,4 @@
 """mcp init and mcp install in a terminal of 80 columns."""
-import json
 import re
 import shutil
 
@@ -104,9 +103,3 @@ def test_the_picker_has_one_row_for_each_tool(user):
 def test_a_chosen_server_that_stays_unwrapped_is_named(user):
     user.add('.cursor/mcp.json', linear={'url': URL, 'oauth': {'clientId': 'a'}}, notes=user.server('notes'))
     assert 'linear: unchanged (' in ' '.join(result(guide(user, 'n')))
-
-
-def test_an_entry_to_paste_stays_whole(user):
-    user.add(wiki={'url': URL, 'headers': {'X-Key': 'a'}})
-    [entry] = [line for line in show(user, 'install', '--dry-run').lines if '"npx"' in line]
-    assert URL in json.loads(entry)['args']

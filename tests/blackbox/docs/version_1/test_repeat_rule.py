@@ -4,7 +4,7 @@ import re
 
 from harness.walk import section
 
-ROOT = pathlib.Path(__file__).parents[3]
+ROOT = pathlib.Path(__file__).parents[4]
 MODULE = ROOT / 'src/store/logic/version_1'
 
 
