@@ -44,6 +44,10 @@ PATTERNS = {
     "advances the wall time, which on PostgreSQL is the database's": [
         'docs/test_choose_a_key.py::test_overdue_payment_*',
         'fleet/test_workload_identity.py::test_expiry_ends_only_*',
+        'fleet/test_workload_identity.py::test_run_outlives_its_first_long_token',
+    ],
+    'has no network, so it cannot reach the database': [
+        'run/test_unreachable.py::test_unknown_name',
     ],
     'needs a run without --config, which names the database': [
         'run/version_1/test_writes.py::test_summary_suggests_a_profile',

@@ -33,6 +33,7 @@ def assert_nothing_recorded(client):
 
 
 def assert_reported_as_duplicate(client):
+    eventually(lambda: len(states(client)) == 2)  # the line appears once the call is recorded
     [line] = lines_about_calls(client)
     assert 'possible duplicate' in line and client.server.host in line
 

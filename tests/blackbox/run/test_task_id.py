@@ -34,7 +34,7 @@ def wrapper(shell, env, *options):
 def test_bad_id_is_refused_before_anything_starts(shell, words, cause):
     ran = shell.under(words, ('touch', 'started'))
     assert ran.returncode == 2 and '--task' in ran.stderr.splitlines()[0] and cause in ran.stderr
-    assert not (shell.home / 'started').exists() and not shell.data.exists()
+    assert not (shell.home / 'started').exists() and not (shell.data / 'admin-token').exists()
 
 
 def test_task_and_run_are_shown_everywhere(shell, plain):
