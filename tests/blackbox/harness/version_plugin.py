@@ -22,7 +22,6 @@ VERSION_1_SUITES = {
     'blackbox/mcp': 'approve_option drill errors http_writes rules writes',
     'blackbox/mcp/repeats': '*',
     'blackbox/run': '*',
-    'blackbox/upgrade': 'keyless projects repeats task_users tool_calls upgrade',
     'interop': 'run_jobs run_models',
     'interop/conversations': 'conversations run',
 }

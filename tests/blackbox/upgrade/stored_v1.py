@@ -81,6 +81,18 @@ class Site(Shell):
             self.headers |= {'Host': ORIGIN, 'Proxy-Authorization': run.authorization}
             self.client = RemoteClient(run, types.SimpleNamespace(host=ORIGIN, tls=None), MODERN)
 
+    def refusal(self, file: Settings) -> str:
+        """Why the file does not load; or an empty string."""
+        self.end()
+        if self.entrance not in ('serve', 'proxy'):
+            ran = self.under(self.configure(**file), ['true'])
+            return str(ran.stderr) if ran.returncode else ''
+        try:
+            self.begin(file)
+        except AssertionError as error:
+            return str(error)
+        return ''
+
     def wrap_server(self, *options: object) -> None:
         """The server's identity is the same on every machine."""
         fixed = ('env', '-i', '-C', '/', f'TERM_PYTHON={sys.executable}', f'TERM_SERVER={SERVER}',
@@ -102,13 +114,15 @@ class Site(Shell):
         """'sent', 'replayed', or what stopped it. An HTTP write gets a new idempotency key, unless `key` is ''."""
         if self.entrance in ('wrapped', 'remote'):
             return self.call(token, key, FIRST | fields)
-        headers = self.headers | {'Authorization': f'Bearer {token}'}
+        headers = {'Authorization': f'Bearer {token}'}
         if key != '':
             headers['Idempotency-Key'] = key or str(uuid.uuid4())
+        return self.send(method, path, headers, json.dumps(FIRST | fields).encode())
 
+    def send(self, method: str, path: str, headers: dict[str, str], body: bytes) -> str | int:
         def send() -> int:
             with Connection(self.port) as connection:
-                response = connection.request(method, self.origin + path, headers, json.dumps(FIRST | fields).encode())
+                response = connection.request(method, self.origin + path, self.headers | headers, body)
             self.said = response.body.decode()
             return int(response.status)
 

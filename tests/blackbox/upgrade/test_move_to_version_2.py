@@ -1,155 +1,32 @@
-"""The keys that release 0.6.0 stored keep their scope and their answers under a version 2 file.
+"""The keys that version 1 stored keep their scope and their answers under a version 2 file.
 
-On PostgreSQL, this program makes them with a version 1 file. To regenerate keys-0.6.0.tar.xz, run this module as
-test_business_keys.py describes.
+keys-0.6.0.tar.xz has some of the recordings of stored_v1.py, as release 0.6.0 made them on SQLite.
 """
-import contextlib
-import dataclasses
-import json
 import pathlib
-import subprocess
-import sys
-import tarfile
-import tempfile
-import types
-import uuid
 
 import pytest
 
-from harness.changes import accept, reload, result_of
-from harness.client import Connection
-from harness.gate import Gate, command
-from harness.mcp import SERVER, outcome
-from harness.mcp_http import MODERN
-from harness.ports import reserve
+from harness.changes import accept
 from harness.postgres import ON_POSTGRES
-from harness.remote_mcp import RemoteClient
-from harness.run import Shell
-from harness.upstream import answer
 
-from .keyless import ORIGIN
-from .record import without_owner
-from .scenario import start_upstream
+from .scenario import ORIGIN
+from .stored_v1 import REMOTE, new_site, recorded, tool, unpack
 
 FIXTURE = pathlib.Path(__file__).with_name('keys-0.6.0.tar.xz')
-FIRST = {'invoice': 'A', 'part': 1, 'amount': 49}
-ROUTE = {'route': 'POST /shops/{shop}/pay'}
-UNIQUE = {'by': ['invoice', 'shop', 'part'], 'for': 'forever'}
-TYPED = ROUTE | {'unique': UNIQUE, 'unknown_fields': 'keep',
-                 'fields': {'invoice': {'type': 'string'}, 'part': {'type': 'integer'}}}
-PLAIN = {'actions': {'payments': TYPED}}
-NAMED = {'undeclared': 'record', 'actions': {'payments': ROUTE | {'unique': UNIQUE}}}
-KEYED = {'actions': {'payments': ROUTE | {'retention': '36500d'}}}
-ONLY = ('--only', 'POST /shops/*/pay by invoice,part for forever')
-ONLY_TOOL = ('--only', 'tool:write by invoice,part for forever')
 
 
-def tool(*by):
-    return {'undeclared': 'record', 'mcp_servers': {'shop': {}},
-            'actions': {'pay': {'tool': 'shop/write', 'unique': {'by': by, 'for': 'forever'}}}}
-
-
-@dataclasses.dataclass
-class SetUp:
-    entrance: str
-    settings: dict
-    options: tuple = ()
-
-
-REMOTE = {'upstreams': {'api': {'url': f'http://{ORIGIN}/mcp'}}, 'mcp_servers': {'shop': {'upstream': 'api'}}}
-SET_UPS = {
-    'serve': SetUp('serve', PLAIN),
-    'serve-global': SetUp('serve', {'actions': {'payments': TYPED | {'unique': UNIQUE | {'scope': 'global'}}}}),
-    'serve-record': SetUp('serve', NAMED),
-    'serve-keyed': SetUp('serve', KEYED),
-    'proxy': SetUp('proxy', NAMED | {'accounts': {'from': 'key'}}),
-    'run': SetUp('run', PLAIN),
-    'run-record': SetUp('run', NAMED),
-    'run-only': SetUp('run', {'upstreams': {}}, ('--host', ORIGIN, *ONLY)),
-    'run-keyed': SetUp('run', KEYED),
-    'run-task': SetUp('run', KEYED, ('--task', 'billing')),
-    'wrapped': SetUp('wrapped', tool('invoice', 'part'), ('--name', 'shop')),
-    'wrapped-only': SetUp('wrapped', {}, ONLY_TOOL),
-    'remote': SetUp('remote', tool('invoice', 'part') | REMOTE, ('--host', ORIGIN)),
-    'remote-only': SetUp('remote', {'upstreams': {}}, ('--host', ORIGIN, *ONLY_TOOL)),
-}
-
-
-class Site(Shell):
-    """One data directory, and a client at one entrance."""
-
-    def __init__(self, home, upstream, entrance):
-        super().__init__(home)
-        self.upstream, self.entrance, self.gate = upstream, entrance, None
-
-    def file(self, settings, **default):
-        settings = {'upstreams': {'default': {'url': f'http://{ORIGIN}', 'hosts': [ORIGIN], **default}}, **settings}
-        return {name: value for name, value in settings.items() if value}
-
-    def begin(self, file, *options):
-        self.end()
-        self.headers = {'Content-Type': 'application/json', 'X-Merchant-Id': 'm1', 'X-Zone': 'eu'}
-        if self.entrance == 'wrapped':  # the server's identity is the same on every machine
-            fixed = ('env', '-i', '-C', '/', f'TERM_PYTHON={sys.executable}', f'TERM_SERVER={SERVER}',
-                     f'TERM_HOME={self.home}')
-            self.client = self.attach(*self.configure(**file), *options, '--wrap', '--', '/bin/sh', '-c',
-                                      'exec "$TERM_PYTHON" -IS "$TERM_SERVER" "$TERM_HOME"', parent=fixed)
-            return
-        if self.entrance in ('serve', 'proxy'):
-            proxy = f'127.0.0.1:{reserve()}'
-            file = file | ({'proxy': {'listen': proxy}} if self.entrance == 'proxy' else {})
-            self.data.parent.mkdir(parents=True, exist_ok=True)
-            self.gate = Gate(self.home / 'serve', config=file, data=self.data).start()
-            self.port, self.origin = self.gate.port, ''
-            if file.get('accounts', {}).get('from', 'key' if 'version' in file else '') == 'key':
-                self.variables['COUNTERFOIL_KEY'] = self.headers['Counterfoil-Key'] = self.gate.key('shop', 'a')['key']
-        if self.entrance != 'serve':
-            run = self.open(*(('--gateway', f'http://{proxy}') if self.gate else self.configure(**file)), *options)
-            self.last_run, self.port, self.origin = run, run.port, f'http://{ORIGIN}'
-            self.headers |= {'Host': ORIGIN, 'Proxy-Authorization': run.authorization}
-            self.client = RemoteClient(run, types.SimpleNamespace(host=ORIGIN, tls=None), MODERN)
-
-    def pay(self, token='first', key=None, **fields):
-        if self.entrance == 'wrapped':
-            return outcome(self.client.call(**FIRST | fields)).replace('created', 'sent')
-        if self.entrance == 'remote':
-            self.upstream.plan('/mcp', answer(200, body=b'{"jsonrpc": "2.0", "id": 0, "result": {"content": []}}'))
-            self.client.headers['Authorization'] = f'Bearer {token}'
-            return result_of(self.upstream, lambda: 403 if self.client.ask(
-                'tools/call', name='write', arguments=FIRST | fields).result().get('isError') else 200)
-        headers = self.headers | {'Authorization': f'Bearer {token}', 'Idempotency-Key': key or str(uuid.uuid4())}
-        with Connection(self.port) as connection:
-            return result_of(self.upstream, lambda: connection.request(
-                'POST', self.origin + '/shops/7/pay', headers, json.dumps(FIRST | fields).encode()).status)
-
-    def end(self):
-        self.stop()
-        self.clients.clear()
-        if self.gate:
-            self.gate.stop()
-
-
-def make_keys(site, name):
-    site.begin(site.file(SET_UPS[name].settings), *SET_UPS[name].options)
-    assert site.pay(key='k1') == 'sent'
-    site.end()
+@pytest.fixture(params=['0.10.0'] if ON_POSTGRES else ['0.6.0', '0.10.0'])
+def release(request):
+    return request.param
 
 
 @pytest.fixture
-def site(tmp_path, name):
+def site(tmp_path, name, release):
     if ON_POSTGRES and name == 'run-task':
-        pytest.skip('on PostgreSQL, a version 1 task needs an API key')
-    with contextlib.ExitStack() as stack:
-        upstream = start_upstream()
-        stack.callback(upstream.stop)
-        site = Site(tmp_path, upstream, SET_UPS[name].entrance)
-        stack.callback(site.end)
-        if ON_POSTGRES:
-            make_keys(site, name)
-        else:
-            site.data.mkdir(0o700, parents=True)
-            subprocess.run(['tar', '--no-same-owner', '--strip-components=1', '-xpf', FIXTURE, '-C', site.data, name],
-                           check=True)
+        pytest.skip('on PostgreSQL, a version 1 task needed an API key')
+    with recorded(tmp_path, name) if release == '0.10.0' else new_site(tmp_path, name.partition('-')[0]) as site:
+        if release == '0.6.0':
+            unpack(FIXTURE, name, site.data)
         yield site
 
 
@@ -224,44 +101,15 @@ def test_file_that_would_free_a_key_needs_acceptance(site, settings, default, ca
     assert [site.under(options, ['true']).returncode for _ in range(2)] == [0, 0]
 
 
-@pytest.mark.parametrize('name', ['serve', 'serve-record'])
-def test_reload_moves_a_running_gateway(site, name):
-    accounts = {'accounts': {'from': 'credential'}}
-    site.begin(site.file(SET_UPS[name].settings))
-    assert 'lost a part of its key' in reload(site.gate, site.file(moved('invoice') | accounts))
-    assert site.pay(invoice='B') == 'sent'
-    assert not reload(site.gate, site.file(moved('amount', 'invoice', 'part') | accounts))
-    assert [site.pay(), site.pay(invoice='B')] == ['replayed'] * 2
-
-
-@pytest.mark.parametrize('name', ['serve', 'serve-global', 'serve-record', 'proxy', 'run', 'run-record', 'run-only'])
-def test_erased_business_key_holds(site, name):
+@pytest.mark.parametrize('release', ['0.10.0'])
+@pytest.mark.parametrize('name', [f'{each}-erased' for each in (
+    'serve', 'serve-global', 'serve-record', 'proxy', 'run', 'run-record', 'run-only')])
+def test_erased_business_key_holds(site):
     """Its summary no longer shows the key's parts or their order."""
-    site.begin(site.file(SET_UPS[name].settings), *SET_UPS[name].options)
-    [write] = site.ask('op', 'list', '--data', site.data)['operations']
-    site.ask('op', 'erase', write['id'], '--why', 'asked', '--data', site.data)
-    assert site.pay() == 410
     if site.entrance == 'serve':
         accounts = {'accounts': {'from': 'credential'}}
-        assert 'erased write' in reload(site.gate, site.file(moved('part', 'store', 'invoice') | accounts))
-    if site.gate:  # only a run has recorded them
+        assert 'erased write' in site.refusal(site.file(moved('part', 'store', 'invoice') | accounts))
+    if site.entrance != 'run':  # only a run has recorded them
         site.begin(site.file(moved('invoice', 'store', 'part')))
     site.begin(site.file(moved('part', 'invoice')))
     assert [site.pay(), site.pay(part=2)] == [410, 'sent']
-
-
-def main():
-    assert ' 0.6.0' in command('--version').stdout
-    with tarfile.open(FIXTURE, 'w:xz') as archive, contextlib.ExitStack() as stack:
-        upstream = start_upstream()
-        stack.callback(upstream.stop)
-        for name, set_up in SET_UPS.items():
-            site = Site(pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())), upstream, set_up.entrance)
-            stack.callback(site.end)
-            make_keys(site, name)
-            for member in ('counterfoil.db', 'keys', 'audit'):
-                archive.add(site.data / member, f'{name}/{member}', filter=without_owner)
-
-
-if __name__ == '__main__':
-    main()

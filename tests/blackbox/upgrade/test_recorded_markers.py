@@ -46,9 +46,10 @@ def test_an_unknown_write_is_found_by_its_marker(tmp_path: pathlib.Path, profile
         gate = Gate(tmp_path, api, options=['--profile', profile], env=machine.env)
         stack.callback(gate.stop)
         gate.start()
-        recovered = eventually(lambda: (response := gate.post(path, json=body)).status < 300 and response)
-        for shown in (recovered.body, gate.get(listed).body):
-            assert b'Pump leaks' in shown and b'counterfoil' not in shown
+        eventually(lambda: gate.operator('/api/operations').json()['operations'][0]['state'] == 'completed')
+        assert gate.post(path, json=body).slug == 'upgrade-hold'  # it had no idempotency key
+        shown = gate.get(listed).body
+        assert b'Pump leaks' in shown and b'counterfoil' not in shown
         assert 'POST' not in [seen.method for seen in api.seen(path)]
 
 

@@ -51,19 +51,6 @@ def begin(site, settings):
     site.begin(moved(site, settings), *(('--name', 'shop') if site.entrance == 'wrapped' else ()))
 
 
-def refusal(site, file):
-    """Why the file does not load; or ''."""
-    site.end()
-    if site.entrance not in ('serve', 'proxy'):
-        ran = site.under(site.configure(**file), ['true'])
-        return ran.stderr if ran.returncode else ''
-    try:
-        site.begin(file)
-    except AssertionError as error:
-        return str(error)
-    return ''
-
-
 def is_held(site, **request):
     return site.pay(**request) != 'sent' and 'upgrade-hold' in site.said
 
@@ -98,7 +85,7 @@ def is_recognised(site, has_business_key=False):
 
 @pytest.mark.parametrize('name', KEYS)
 def test_idempotency_key_needs_a_file_that_finds_it(site):
-    said = refusal(site, moved(site, RECORD))
+    said = site.refusal(moved(site, RECORD))
     assert 'free 1 live key:' in said and '`undeclared: keyed`' in said
     begin(site, KEYED)
     assert is_recognised(site) and site.pay(key='k2') == 'sent'
@@ -111,6 +98,15 @@ def test_idempotency_key_replays_under_a_new_action(site, rules):
     assert is_recognised(site, bool(rules)) and site.pay(key='k2', invoice='B') == 'sent'
 
 
+@pytest.mark.parametrize('name', ['run-keyed', 'run-keyed-undeclared'])
+@pytest.mark.parametrize('rules', [None, {}, BY_INVOICE], ids=['undeclared', 'idempotency-key', 'business-key'])
+def test_retry_with_a_renewed_token_is_held_under_other_names(site, rules):
+    for invoice in 'BC':
+        begin(site, KEYED if rules is None else declared(site, **rules))
+        assert is_held(site, token='second', key='k1')
+        assert [site.pay(key='k1'), site.pay('second', invoice=invoice)] == ['replayed', 'sent']
+
+
 @pytest.mark.parametrize('name', ['run-keyed-undeclared'])
 @pytest.mark.parametrize('rules', [{}, BY_INVOICE], ids=['idempotency-key', 'business-key'])
 def test_idempotency_key_of_one_host_is_no_success_at_another(site, api, rules):
@@ -121,7 +117,7 @@ def test_idempotency_key_of_one_host_is_no_success_at_another(site, api, rules):
 
 @pytest.mark.parametrize('name', ['serve-keyed-forbidden'])
 def test_forbidden_retry_stays_forbidden(site):
-    assert 'idempotency key' in refusal(site, moved(site, RECORD))
+    assert 'idempotency key' in site.refusal(moved(site, RECORD))
     begin(site, KEYED)
     assert site.pay(key='k1') not in ('sent', 'replayed')
 
@@ -130,7 +126,7 @@ def test_forbidden_retry_stays_forbidden(site):
 def test_scoped_idempotency_key_needs_its_action(site):
     action = ROUTE | {'token': {'header': 'X-Request-Key', 'scope': 'action'}}
     for settings in KEYED, {'actions': {'charges': action}}:
-        assert "that action's name" in refusal(site, moved(site, settings))
+        assert "that action's name" in site.refusal(moved(site, settings))
     begin(site, {'actions': {'payments': action}})
     site.headers['X-Request-Key'] = 'k1'
     assert site.pay(key='') == 'replayed'
@@ -140,7 +136,7 @@ def test_scoped_idempotency_key_needs_its_action(site):
 def test_idempotency_key_needs_the_credential_that_finds_it(site):
     file = moved(site, KEYED | {'accounts': {'from': 'key'}})
     file['upstreams']['default'] |= {'credential': 'shop', 'accounts': 'all'}
-    assert "the upstream's `credential`" in refusal(site, file)
+    assert "the upstream's `credential`" in site.refusal(file)
 
 
 # Tasks
@@ -148,10 +144,10 @@ def test_idempotency_key_needs_the_credential_that_finds_it(site):
 @pytest.mark.parametrize('name', ['proxy-task', *([] if ON_POSTGRES else ['run-task'])])
 def test_task_needs_acceptance(site):
     file = moved(site, declared(site, **BY_INVOICE))
-    said = refusal(site, file)
+    said = site.refusal(file)
     assert 'only a version 1 task' in said
     accept(said)
-    assert not refusal(site, file)
+    assert not site.refusal(file)
 
 
 # Finished writes that were matched by their content
@@ -162,7 +158,7 @@ CONTENT = ['serve-content', 'proxy-content', 'run-content', 'run-content-file', 
 
 @pytest.mark.parametrize('name', CONTENT)
 def test_content_match_needs_acceptance(site):
-    said = refusal(site, moved(site, KEYED))
+    said = site.refusal(moved(site, KEYED))
     assert 'free 1 live key:' in said and 'matched by its content' in said
     accept(said)
     for _ in range(2):
@@ -172,13 +168,13 @@ def test_content_match_needs_acceptance(site):
 
 @pytest.mark.parametrize('name', ['wrapped-content-nameless'])
 def test_server_without_a_name_is_known_by_its_tool(site):
-    assert 'matched by its content' in refusal(site, moved(site, declared(site, **BY_INVOICE)))
+    assert 'matched by its content' in site.refusal(moved(site, declared(site, **BY_INVOICE)))
 
 
 @pytest.mark.parametrize('name', [*CONTENT, *KEYS])
 def test_file_for_other_upstreams_loads_and_accepts_nothing(site):
     assert not site.under(site.configure(**ELSEWHERE), ['true']).returncode
-    assert 'config accept' in refusal(site, moved(site, RECORD))
+    assert 'config accept' in site.refusal(moved(site, RECORD))
 
 
 @pytest.mark.parametrize('name, seconds_later, is_refused', [
@@ -186,7 +182,7 @@ def test_file_for_other_upstreams_loads_and_accepts_nothing(site):
     ('run-once', DAY - 60, True), ('run-once', DAY + 60, False),
     ('serve-keyed', DAY - 60, True), ('serve-keyed', DAY + 60, False), ('wrapped-content', DAY + 60, False)])
 def test_refusal_ends_when_version_1_would_have_forgotten(site, is_refused):
-    assert bool(refusal(site, moved(site, RECORD))) == is_refused
+    assert bool(site.refusal(moved(site, RECORD))) == is_refused
 
 
 @pytest.mark.parametrize('name', ['run-recorded', 'run-allowed', 'run-put', 'run-rejected', 'serve-keyed-rejected',

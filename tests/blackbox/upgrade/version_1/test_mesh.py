@@ -2,7 +2,7 @@
 
 To regenerate mesh-0.5.0.tar.xz, whose keys protect nothing else, run from the repository root:
 
-    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.test_mesh
+    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.version_1.test_mesh
 """
 import contextlib
 import pathlib
@@ -16,10 +16,10 @@ from harness.gate import Gate, command, config
 from harness.keyless import Keyless, assert_ran, assert_replayed, assert_stopped
 from harness.postgres import ON_POSTGRES
 
-from .record import without_owner
-from .scenario import start_upstream
+from ..record import without_owner
+from ..scenario import start_upstream
 
-FIXTURE = pathlib.Path(__file__).with_name('mesh-0.5.0.tar.xz')
+FIXTURE = pathlib.Path(__file__).parent.with_name('mesh-0.5.0.tar.xz')
 KEY = {'Idempotency-Key': 'order-1'}
 
 

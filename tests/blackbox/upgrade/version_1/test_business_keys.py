@@ -2,7 +2,7 @@
 
 To regenerate keys-0.5.0.tar.xz, whose keys protect nothing else, run from the repository root:
 
-    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.test_business_keys
+    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.version_1.test_business_keys
 """
 import json
 import pathlib
@@ -16,11 +16,11 @@ from harness.gate import command
 from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 
-from .keyless import ORIGIN
-from .record import without_owner
-from .scenario import start_upstream
+from ..keyless import ORIGIN
+from ..record import without_owner
+from ..scenario import start_upstream
 
-FIXTURE = pathlib.Path(__file__).with_name('keys-0.5.0.tar.xz')
+FIXTURE = pathlib.Path(__file__).parent.with_name('keys-0.5.0.tar.xz')
 ACTIONS = {scope: {'route': f'POST /{scope}', 'fields': {'invoice': {'type': 'string'}}, 'unknown_fields': 'keep',
                    'unique': {'by': ['invoice'], 'scope': scope, 'for': 'forever'}} for scope in ('account', 'global')}
 

@@ -8,7 +8,7 @@ from harness.gate import BINARY
 from harness.mcp import outcome, text
 from harness.run import Shell
 
-from .projects import FIXTURE, Project, Projects, record, result_of
+from ..projects import FIXTURE, Project, Projects, record, result_of
 
 
 @pytest.fixture(params=['stored', pytest.param('released', marks=pytest.mark.slow)])

@@ -20,12 +20,12 @@ from harness.mcp_http import MODERN
 from harness.remote_mcp import RemoteClient
 from harness.upstream import Upstream, answer
 
-from .keyless import ORIGIN
-from .record import recorded_release, without_owner
-from .repeats import DOWNTIME_SECONDS, Agent, serving
-from .scenario import start_upstream
+from ..keyless import ORIGIN
+from ..record import recorded_release, without_owner
+from ..repeats import DOWNTIME_SECONDS, Agent, serving
+from ..scenario import start_upstream
 
-FIXTURE = pathlib.Path(__file__).with_name('tools-0.4.0.tar.xz')
+FIXTURE = pathlib.Path(__file__).parent.with_name('tools-0.4.0.tar.xz')
 pytestmark = needs_machine
 
 

@@ -8,7 +8,7 @@ from harness.rules import said
 from harness.upstream import drop
 from harness.waiting import eventually
 
-RELEASED = pathlib.Path(__file__).with_name('examples-0.2.0')
+RELEASED = pathlib.Path(__file__).parent.with_name('examples-0.2.0')
 ISSUE = {'id': 7, 'title': 'Pump leaks', 'body': 'Seen at 09:00.'}
 WRITES = {
     'stripe': ('/v1/payment_intents', {'body': b'amount=900&currency=eur&metadata[invoice_id]=INV-1',

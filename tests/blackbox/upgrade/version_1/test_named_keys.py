@@ -16,11 +16,11 @@ from harness.postgres import ON_POSTGRES, store_settings
 from harness.rules import said
 from harness.upstream import answer, drop
 
-from .conftest import COMMITS
-from .record import without_owner
-from .scenario import start_upstream
+from ..conftest import COMMITS
+from ..record import without_owner
+from ..scenario import start_upstream
 
-FIXTURE = pathlib.Path(__file__).with_name('named-0.6.0.tar.xz')
+FIXTURE = pathlib.Path(__file__).parent.with_name('named-0.6.0.tar.xz')
 ENTRANCES = ['run', 'serve', 'proxy']
 SETTINGS = {ACTION + 'unique.scope': 'global', ACTION + 'unique.for': 'forever', UPSTREAM + 'preserve_host': True,
             'tokens': {'ignore_headers': ['X-Workspace-Id'], 'retention': '36500d'}}

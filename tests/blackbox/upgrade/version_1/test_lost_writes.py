@@ -2,7 +2,7 @@
 
 To regenerate lost-0.5.0.tar.xz, whose keys protect nothing else, run from the repository root:
 
-    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.test_lost_writes
+    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.version_1.test_lost_writes
 """
 import pathlib
 import subprocess
@@ -17,11 +17,11 @@ from harness.run import Shell
 from harness.upstream import Hold, held
 from harness.waiting import eventually
 
-from .keyless import ORIGIN
-from .record import without_owner
-from .scenario import start_upstream
+from ..keyless import ORIGIN
+from ..record import without_owner
+from ..scenario import start_upstream
 
-FIXTURE = pathlib.Path(__file__).with_name('lost-0.5.0.tar.xz')
+FIXTURE = pathlib.Path(__file__).parent.with_name('lost-0.5.0.tar.xz')
 
 
 def open_run(shell):

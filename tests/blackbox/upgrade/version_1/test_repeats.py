@@ -3,7 +3,7 @@ import pathlib
 
 from harness.fault import Machine, needs_machine
 
-from . import repeats
+from .. import repeats
 
 pytestmark = needs_machine
 

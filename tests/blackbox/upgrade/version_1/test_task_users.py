@@ -2,7 +2,7 @@
 
 To regenerate users-0.5.0.tar.xz, whose keys protect nothing else, run from the repository root:
 
-    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.test_task_users
+    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.version_1.test_task_users
 """
 import pathlib
 import subprocess
@@ -15,11 +15,11 @@ from harness.gate import command
 from harness.postgres import ON_POSTGRES
 from harness.run import Shell
 
-from .keyless import ORIGIN
-from .record import without_owner
-from .scenario import start_upstream
+from ..keyless import ORIGIN
+from ..record import without_owner
+from ..scenario import start_upstream
 
-FIXTURE = pathlib.Path(__file__).with_name('users-0.5.0.tar.xz')
+FIXTURE = pathlib.Path(__file__).parent.with_name('users-0.5.0.tar.xz')
 
 
 def effects_of(shell, *writes):

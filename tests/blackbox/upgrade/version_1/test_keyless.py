@@ -14,8 +14,8 @@ from harness.mcp import Host, operation, outcome
 from harness.upstream import answer, behaviour
 from harness.waiting import eventually
 
-from .keyless import ACTIONS, FIXTURE, MCP_SETTINGS, NEED_APPROVAL, ROUTES, TOOLS, Gateway, arguments, connect, writes
-from .scenario import start_upstream
+from ..keyless import ACTIONS, FIXTURE, MCP_SETTINGS, NEED_APPROVAL, ROUTES, TOOLS, Gateway, arguments, connect, writes
+from ..scenario import start_upstream
 
 pytestmark = needs_machine
 DOWNTIME_SECONDS = 30

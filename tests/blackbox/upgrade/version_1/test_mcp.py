@@ -6,7 +6,7 @@ import pytest
 
 from harness.mcp import Host, operation, outcome
 
-from .record_mcp import FIXTURE
+from ..record_mcp import FIXTURE
 
 
 @pytest.fixture
