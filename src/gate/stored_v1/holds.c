@@ -17,6 +17,8 @@ static bool covers(const struct hold *hold, const struct held_request *request, 
 	    !str_equal(hold->destination,
 		       policy->transport ? policy->server : policy_upstream(policy)->name))
 		return false;
+	if (hold->needs_key && !str_equal(token_of_text(request->key, mem), hold->key.write->token))
+		return false;
 	if (policy->transport)
 		return str_equal(hold->path, path_last_segment(path));
 	(void)path_normalise_unrouted(path, mem, &path, &unused);

@@ -19,6 +19,7 @@ struct hold {
 	struct hold *next;
 	struct str destination, path; /* as these settings name them; for a tool, only its name */
 	struct live_key key;
+	bool needs_key;	      /* it covers only requests with its idempotency key */
 	bool is_incomparable; /* its fingerprint depends on `fields` that the file has lost */
 	_Atomic enum hold_stage stage;
 	_Atomic int64_t unreadable_until_ms; /* monotonic; the store has failed */

@@ -570,10 +570,12 @@ static enum risk assess_unkeyed(struct survey_state *survey, struct recovery *it
 	const struct live_key *key = it->key;
 	const struct store_operation *write = key->write;
 	bool has_key = key->remembered_by == REMEMBERED_BY_CLIENT_KEY;
-	bool is_safe = !key->remembered_by ||
-		       (has_key && finds_client_key(survey, it, upstream, out_detail)) ||
-		       unkeyed_hold(&survey->unkeyed, key, upstream);
+	bool is_found = has_key && finds_client_key(survey, it, upstream, out_detail);
+	bool is_safe =
+		!key->remembered_by || is_found || unkeyed_hold(&survey->unkeyed, key, upstream);
 
+	if (is_found)
+		unkeyed_hold_renewal(&survey->unkeyed, key, upstream, it->action);
 	if (upstream && key->is_in_task) {
 		*out_detail = STR("");
 		return RISK_TASK;

@@ -10,6 +10,7 @@
 #include "config/hosts.h"
 #include "config/mcp.h"
 #include "config/project.h"
+#include "gate/caller/account.h"
 #include "gate/server/documents.h"
 #include "gate/server/realms.h"
 #include "gate/stored_v1/holds.h"
@@ -19,7 +20,8 @@
 
 #define DOCUMENT "version-1-holds"
 
-enum { URL_DIGEST_DIGITS = 8 }; /* an intercepted server was named HOST-DIGEST */
+enum { URL_DIGEST_DIGITS = 8 };	   /* an intercepted server was named HOST-DIGEST */
+enum { PROFILE_DIGEST_BYTES = 6 }; /* and a host of --profile was named PROFILE-DIGEST */
 
 void unkeyed_begin(struct unkeyed *it, struct load *load)
 {
@@ -98,6 +100,22 @@ static struct str authority_of(const struct store_operation *write)
 					      : settings_stored_host(write->upstream);
 }
 
+/* Release 0.3.0 stored no host beside such a name. */
+static bool is_named_by_profile(struct str name, const struct settings_upstream *upstream)
+{
+	const struct settings_url *url = upstream_first_url(upstream);
+	const struct host host = host_of_url(url);
+	char text[HOST_TEXT_SIZE], origin[HOST_TEXT_SIZE + sizeof("https://")];
+	char suffix[2 * PROFILE_DIGEST_BYTES + 2] = "-";
+	struct hash digest;
+
+	snprintf(origin, sizeof(origin), "http%s://%s", url->is_tls ? "s" : "",
+		 host_write(&host, url->is_tls ? 443 : 80, text));
+	hash_bytes(origin, strlen(origin), &digest);
+	hex_write(digest.bytes, PROFILE_DIGEST_BYTES, suffix + 1);
+	return str_ends_with(name, str_from(suffix));
+}
+
 const struct settings_upstream *unkeyed_find_upstream(const struct unkeyed *it,
 						      const struct store_operation *write,
 						      const struct action *action)
@@ -113,6 +131,12 @@ const struct settings_upstream *unkeyed_find_upstream(const struct unkeyed *it,
 	if (authority_of(write).len && host_read(authority_of(write), &host)) {
 		host.port = host.port ? host.port : str_starts_with(name, STR("http:")) ? 80 : 443;
 		return find_by_host(settings, host, write->path);
+	}
+	for (size_t i = 0; !namesake && i < settings->upstream_count; i++) {
+		const struct settings_upstream *upstream = &settings->upstreams[i];
+
+		if (is_named_by_profile(name, upstream))
+			return find_by_host(settings, host_of_url(&upstream->url), write->path);
 	}
 	for (size_t i = 0; name.len < write->upstream.len && i < settings->upstream_count; i++) {
 		const struct settings_upstream *upstream = &settings->upstreams[i];
@@ -166,7 +190,8 @@ static void place(struct hold *hold, const struct settings_upstream *upstream, s
 
 	hold->destination = upstream ? upstream->name : upstream_plain_name(write->upstream);
 	hold->path = write->path;
-	if (upstream && authority_of(write).len)
+	if (upstream && upstream->url.base_path.len &&
+	    (authority_of(write).len || is_named_by_profile(write->upstream, upstream)))
 		hold->path = str_from_index(hold->path, upstream->url.base_path.len);
 	if (str_equal(write->method, STR(TOOL_CALL_METHOD)))
 		hold->path = path_last_segment(hold->path);
@@ -174,14 +199,54 @@ static void place(struct hold *hold, const struct settings_upstream *upstream, s
 		(void)path_normalise_unrouted(hold->path, mem, &hold->path, &unused);
 }
 
-bool unkeyed_hold(struct unkeyed *it, const struct live_key *key,
-		  const struct settings_upstream *upstream)
+/* NULL after a failure. */
+static struct hold *add_hold(struct unkeyed *it, const struct live_key *key,
+			     const struct settings_upstream *upstream)
 {
 	const struct store_operation *write = key->write;
 	struct settings *settings = it->load->settings;
 	const struct action *action = settings_action(settings, write->action);
-	uint64_t op = htole64((uint64_t)key->op);
+	struct hold *hold = arena_zalloc(&settings->mem, sizeof(*hold));
+
+	if (!hold || !copy_write(write, &settings->mem, &hold->key.write)) {
+		it->load->failure = fail(FAIL_MEMORY);
+		return NULL;
+	}
+	hold->key.op = key->op;
+	hold->key.remembered_by = key->remembered_by;
+	hold->is_incomparable = write->action.len && !(action && action->field_count) &&
+				str_contains(write->summary, STR("\"fields\":{\""));
+	hold->stage = hold_is_open(write) ? HOLD_OPEN : HOLD_EXECUTED;
+	place(hold, upstream, &settings->mem);
+	hold->next = it->load->keys->holds;
+	it->load->keys->holds = hold;
+	it->oldest_ms = MIN(it->oldest_ms, write->created_ms);
+	return hold;
+}
+
+void unkeyed_hold_renewal(struct unkeyed *it, const struct live_key *key,
+			  const struct settings_upstream *upstream, const struct action *action)
+{
+	const struct store_operation *write = key->write;
+	struct str name = upstream_plain_name(write->upstream);
+	struct hash unused;
 	struct hold *hold;
+
+	if (!upstream || name.len == write->upstream.len ||
+	    !former_account_read(write->account, &unused) ||
+	    (str_equal(name, upstream->name) &&
+	     str_equal(write->action, action ? action->name : STR(""))))
+		return;
+	hold = add_hold(it, key, upstream);
+	if (hold)
+		hold->needs_key = true;
+}
+
+bool unkeyed_hold(struct unkeyed *it, const struct live_key *key,
+		  const struct settings_upstream *upstream)
+{
+	const struct store_operation *write = key->write;
+	uint64_t op = htole64((uint64_t)key->op);
 
 	/* A command can reach a host or a server that its file does not name. */
 	if (!upstream && !str_contains(write->upstream, STR("://")) &&
@@ -193,19 +258,6 @@ bool unkeyed_hold(struct unkeyed *it, const struct live_key *key,
 		if (it->held.len + sizeof(op) <= it->held.max)
 			buf_append(&it->held, &op, sizeof(op));
 	}
-	hold = arena_zalloc(&settings->mem, sizeof(*hold));
-	if (!hold || !copy_write(write, &settings->mem, &hold->key.write)) {
-		it->load->failure = fail(FAIL_MEMORY);
-		return true;
-	}
-	hold->key.op = key->op;
-	hold->key.remembered_by = key->remembered_by;
-	hold->is_incomparable = write->action.len && !(action && action->field_count) &&
-				str_contains(write->summary, STR("\"fields\":{\""));
-	hold->stage = hold_is_open(write) ? HOLD_OPEN : HOLD_EXECUTED;
-	place(hold, upstream, &settings->mem);
-	hold->next = it->load->keys->holds;
-	it->load->keys->holds = hold;
-	it->oldest_ms = MIN(it->oldest_ms, write->created_ms);
+	add_hold(it, key, upstream);
 	return true;
 }

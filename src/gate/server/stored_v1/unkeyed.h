@@ -28,4 +28,11 @@ const struct settings_upstream *unkeyed_find_upstream(const struct unkeyed *it,
 bool unkeyed_hold(struct unkeyed *it, const struct live_key *key,
 		  const struct settings_upstream *upstream);
 
+/*
+ * For a write whose idempotency key the file finds. A run's retry with a renewed credential is
+ * found only under the same upstream and action names, so otherwise that key is held.
+ */
+void unkeyed_hold_renewal(struct unkeyed *it, const struct live_key *key,
+			  const struct settings_upstream *upstream, const struct action *action);
+
 #endif

@@ -1,0 +1,99 @@
+"""What version 1 stored under releases 0.2.0 to 0.5.0 is replayed or held under a version 2 file, or refuses it.
+
+The tests in version_1/ describe these archives. The upstream starts empty, so every effect is a second one.
+"""
+import contextlib
+import json
+import pathlib
+import subprocess
+import time
+
+import pytest
+
+from harness.changes import accept
+from harness.clock import WALL, Clock
+from harness.fault import IS_STATIC
+
+from . import keyless
+from .scenario import ORIGIN
+from .stored_v1 import new_site
+
+pytestmark = pytest.mark.skipif(IS_STATIC, reason='it sets the clock to the time of the recording')
+DOWNTIME_SECONDS = 30
+RECORD, KEYED = {'version': 2, 'undeclared': 'record'}, {'version': 2, 'undeclared': 'keyed'}
+BY_CREDENTIAL = {'accounts': {'from': 'credential'}}
+
+
+@pytest.fixture
+def opened(tmp_path):
+    """opened(archive, …) gives a site on the archive's data, which is in its folder `data`."""
+    def open_site(archive, folder='.', data='.', entrance='run'):
+        site, unpacked = stack.enter_context(new_site(tmp_path, entrance)), tmp_path / 'archive'
+        unpacked.mkdir(0o700)
+        subprocess.run(['tar', '--no-same-owner', '-xpf', pathlib.Path(__file__).with_name(f'{archive}.tar.xz'),
+                        '-C', unpacked], check=True)
+        recording = unpacked / folder / 'recording.json'
+        recorded_at = json.loads(recording.read_text()).get('time') if recording.exists() else None
+        if recorded_at:
+            clock = Clock(tmp_path)
+            clock.fields[WALL] += int(recorded_at + DOWNTIME_SECONDS - time.time()) * 10 ** 9
+            site.use(clock)
+        site.data.parent.mkdir(parents=True)
+        (unpacked / folder / data).rename(site.data)
+        return site
+
+    with contextlib.ExitStack() as stack:
+        yield open_site
+
+
+def begin_accepting(site, file, cause):
+    refusal = site.refusal(file)
+    assert cause in refusal
+    accept(refusal)
+    site.begin(file)
+
+
+def post(site, path, headers, body):
+    site.headers = {name: site.headers[name] for name in ('Content-Type', 'Host', 'Proxy-Authorization')
+                    if name in site.headers}
+    return site.send('POST', path, headers, json.dumps(body).encode())
+
+
+@pytest.mark.parametrize('mode', keyless.ROUTES)
+def test_open_writes_of_0_3_0_are_held(opened, mode):
+    site = opened('keyless-0.3.0', mode, '.local/state/counterfoil/gate', 'serve' if mode == 'serve' else 'run')
+    begin_accepting(site, site.file(RECORD | BY_CREDENTIAL), 'matched by its content')
+    for write in keyless.writes(mode):
+        if write.fate in ('unknown', 'awaiting'):
+            assert post(site, write.path, write.credential, {}) == 503 and 'upgrade-hold' in site.said, write
+
+
+def test_business_keys_of_0_5_0_hold(opened):
+    site = opened('keys-0.5.0')
+    site.begin(site.file(RECORD | {'actions': {
+        scope: {'route': f'POST /{scope}', 'unique': {'by': ['invoice']}} for scope in ('account', 'global')}}))
+    for path in '/account', '/global':
+        assert [post(site, path, {'Authorization': f'Bearer {token}'}, {'invoice': 'A', 'memo': token})
+                for token in ('first', 'second')] == ['replayed', 403]
+
+
+def test_lost_write_of_0_5_0_is_not_sent_with_a_new_token(opened):
+    site = opened('lost-0.5.0')
+    assert 'idempotency key' in site.refusal(site.file(RECORD))
+    site.begin(site.file(KEYED))
+    assert [post(site, '/payments', {'Authorization': f'Bearer {token}', 'Idempotency-Key': 'invoice-1'}, {})
+            for token in ('first', 'second')] == ['replayed', 503]
+
+
+@pytest.mark.parametrize('archive, folder, data, cause', [
+    ('mcp-0.2.0', '.', '.local/state/counterfoil/gate', 'matched by its content'),
+    ('keyless-0.3.0', 'mcp', '.local/state/counterfoil/gate', 'matched by its content'),
+    ('repeats-0.4.0', 'sqlite', 'data', 'among other causes'),
+    ('tools-0.4.0', '.', 'data', 'among other causes'),
+    ('mesh-0.5.0', '.', '.', 'among other causes'),
+    ('users-0.5.0', '.', '.', 'only a version 1 task')])
+def test_writes_that_no_key_finds_refuse_the_file(opened, archive, folder, data, cause):
+    site = opened(archive, folder, data)
+    servers = {name: {} for name in ('s', *keyless.TOOLS)} | {'far': {'upstream': 'api'}}
+    upstreams = {'default': {'url': f'http://{ORIGIN}'}, 'api': {'url': f'http://{ORIGIN}/mcp'}}
+    begin_accepting(site, RECORD | {'upstreams': upstreams, 'mcp_servers': servers}, cause)
