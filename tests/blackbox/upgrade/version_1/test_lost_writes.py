@@ -2,7 +2,8 @@
 
 To regenerate lost-0.5.0.tar.xz, whose keys protect nothing else, run from the repository root:
 
-    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.version_1.test_lost_writes
+    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox \
+        python3 -m upgrade.version_1.test_lost_writes
 """
 import pathlib
 import subprocess

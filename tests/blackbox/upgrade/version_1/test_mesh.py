@@ -2,7 +2,8 @@
 
 To regenerate mesh-0.5.0.tar.xz, whose keys protect nothing else, run from the repository root:
 
-    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox python3 -m upgrade.version_1.test_mesh
+    COUNTERFOIL_BINARY=../released/build/counterfoil PYTHONPATH=tests/blackbox \
+        python3 -m upgrade.version_1.test_mesh
 """
 import contextlib
 import pathlib
