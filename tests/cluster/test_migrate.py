@@ -221,18 +221,6 @@ def test_searches_of_release_0_7_0(cluster, tmp_path):
         store.assert_replays()
 
 
-def assert_payments_hold(gateway, upstream, recording, release):
-    """In 0.1.0, the stored response may belong to any caller of the empty account."""
-    for who, stored in recording['responses'].items():
-        for key in None, f'new-{who}':
-            response = scenario.send(gateway, who, '/payments', key)
-            if release == '4d10b92' and who in ('api-key', 'cookie'):
-                assert (response.slug, response.operation) == ('other-caller', None)
-            else:
-                released.assert_replayed(response, stored['/payments'])
-    assert upstream.effects('/payments') == 0
-
-
 @pytest.mark.parametrize('release', scenario.FIXTURES)
 @pytest.mark.idempotency_keys
 def test_a_directory_of_the_released_version(cluster, tmp_path, release):
@@ -245,11 +233,11 @@ def test_a_directory_of_the_released_version(cluster, tmp_path, release):
             upstream.always(f'/tickets/{who}', released.said({'id': f'ticket-{who}', 'name': who}, works=False))
         gateway = cluster.start(**json.loads(scenario.CONFIG), master_key={'file': str(data / 'keys/master.key')})
         released.test_released_operations_are_explained(gateway, recording)
-        for path in ('/plain', '/forms', '/rejected'):
+        for path in ('/plain', '/forms', '/payments', '/rejected'):
             released.test_a_finished_key_replays(gateway, upstream, recording, path)
         released.test_an_unknown_outcome_is_not_sent_again(gateway, upstream, '/running')
         released.test_a_budget_keeps_its_balance(gateway, upstream)
-        assert_payments_hold(gateway, upstream, recording, release)
+        released.test_a_business_key_stays_taken(gateway, upstream, recording, release)
         for check in (released.test_a_probe_resolves_an_unknown_outcome, released.test_a_queued_request_is_sent_once,
                       released.test_a_resend_keeps_its_upstream_key,
                       released.test_an_approval_request_keeps_the_first_of_two_approvals,

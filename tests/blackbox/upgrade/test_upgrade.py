@@ -151,7 +151,7 @@ def test_a_business_key_stays_taken(gateway, upstream, recording, release):
         response = send(gateway, who, '/payments', key=f'new-{who}')
         # In 0.1.0 the stored response may belong to any caller of the empty account.
         if release == '4d10b92' and who in ('api-key', 'cookie'):
-            assert (response.slug, response.operation) == ('business-key-taken', None)
+            assert (response.slug, response.operation) == ('other-caller', None)
         else:
             assert_replayed(response, stored['/payments'])
     assert upstream.effects('/payments') == 0

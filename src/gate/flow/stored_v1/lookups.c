@@ -510,6 +510,16 @@ static bool key_covers_tenant(const struct request *request, const struct store_
 	return false;
 }
 
+/* Release 0.1.0 stored several callers under one account. Only its own retry gets such a write. */
+static bool is_legacy_retry(struct request *request, const struct store_operation *write)
+{
+	return request->declared && !write->header_digests.len &&
+	       str_equal(write->account, STR(ACCOUNT_ANONYMOUS)) &&
+	       str_equal(write->account, request->input.caller.evidence.legacy_account) &&
+	       str_equal(write->token, request->declared->claim.token) &&
+	       recognise_has_content_of(request, write);
+}
+
 static int compare_callers(struct request *request, const struct declared_lookup *lookup,
 			   struct declared_match *match)
 {
@@ -543,7 +553,8 @@ static int compare_callers(struct request *request, const struct declared_lookup
 		match->sender.relation = relate_attached(request, lookup, !differs);
 		return 0;
 	}
-	match->sender.relation = relate_plain(request, lookup);
+	match->sender.relation =
+		is_legacy_retry(request, write) ? SENDER_SAME : relate_plain(request, lookup);
 	if (match->sender.relation != SENDER_SAME)
 		return 0;
 	if (differs && difference.role != HEADER_CREDENTIAL)
