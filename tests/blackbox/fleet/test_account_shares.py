@@ -67,7 +67,7 @@ def test_busy_account_leaves_a_share_of_the_tunnels(start):
         host = f'127.0.0.1:{server.getsockname()[1]}'
         proxy = start(tunnel=[host])
         busy = proxy.agent('busy')
-        for _ in range(TUNNELS):
+        for _ in range(min(TUNNELS, resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 16)):
             stack.enter_context(busy.tunnel(host))
             stack.enter_context(server.accept()[0])
         assert busy.refusal(host).status == 503
