@@ -10,11 +10,9 @@ import pytest
 from harness.run import Shell
 from servers import installed
 
-from .apis.github_graphql import GitHubGraphQL
-from .cases import WRITES, Write
-from .relay import Account, Relay
-
-pytestmark = pytest.mark.version_1("uses a task's secret")
+from ..apis.github_graphql import GitHubGraphQL
+from ..cases import WRITES, Write
+from ..relay import Account, Relay
 
 SECONDS = 120
 VARIABLES = {'COUNTERFOIL_TASK_SECRET': 'sixteen-bytes-ok', 'DO_NOT_TRACK': '1', 'GH_TELEMETRY': 'false',
@@ -52,7 +50,7 @@ def call_all(shell: Shell, relay: Relay, profile: str, calls: list[tuple[Write, 
              is_complete: bool = True) -> Any:
     listed = [(write.function, f'{account.name}-{shell.home.name}', {'text': write.texts[0]})
               for write, account in calls]
-    client = pathlib.Path(__file__).with_name('clients') / f'{profile}.mjs'
+    client = pathlib.Path(__file__).parents[1] / 'clients' / f'{profile}.mjs'
     ran = shell.under(('--task', 'job', '--profile', f'{profile}=127.0.0.1:{relay.port}'),
                       (installed('node'), '--input-type=module', '-e', CALL_ALL, client, relay.url, json.dumps(listed)),
                       VARIABLES, seconds=SECONDS)
