@@ -1,27 +1,14 @@
-"""Alertmanager's amtool sends no key and new timestamps with each run. One configuration is the guide's."""
-import json
-import re
+"""Alertmanager's amtool sends no key and new timestamps with each run."""
 import subprocess
 
 import pytest
-import yaml
 
-from harness.gate import ROOT
+from harness.rules import ruled
 from harness.upstream import Hold, behaviour, held
 from harness.waiting import eventually
 from servers import Server, installed
 
-GUIDE = (ROOT / 'docs' / 'version-1' / 'without-keys.md').read_text()
-[SERVER_ASSIGNED] = re.findall(r'^```yaml config\n(.*?)^```', GUIDE, re.DOTALL | re.MULTILINE)
-UNDECLARED = SERVER_ASSIGNED.partition('actions:')[0]
-BUSINESS_KEY = UNDECLARED + """
-actions:
-  silences.create:
-    route: POST /api/v2/silences
-    unknown_fields: keep
-    fields: {comment: {type: string, required: true}}
-    unique: {by: [comment], for: 1h}
-"""
+SILENCES = {'route': 'POST /api/v2/silences', 'may_differ': ['startsAt', 'endsAt']}
 
 
 class Alertmanager(Server):
@@ -43,9 +30,16 @@ def alertmanager():
         yield server
 
 
-@pytest.mark.parametrize('config, third_run', [(UNDECLARED, None), (SERVER_ASSIGNED, 'held'), (BUSINESS_KEY, 'reused')],
-                         ids=['undeclared', 'server_assigned', 'business key'])
-def test_killed_amtool_is_run_again(alertmanager, upstream, start_gateway, tmp_path, config, third_run):
+@pytest.mark.parametrize('unique, third_run', [(None, None), ({'per': 'content'}, 'sent'),
+                                               ({'by': ['comment'], 'for': '1h'}, 'reused')],
+                         ids=['undeclared', 'content', 'business key'])
+def test_killed_amtool_is_run_again(alertmanager, upstream, start_gateway, tmp_path, unique, third_run):
+    actions = {'silences.create': {**SILENCES, 'unique': unique}} if unique else {}
+    gateway = start_gateway(ruled(upstream, actions, version=2, accounts={'from': 'credential'}))
+    kill_and_run_again(alertmanager, upstream, gateway, tmp_path, third_run)
+
+
+def kill_and_run_again(alertmanager, upstream, gateway, tmp_path, third_run):
     # The mock only relays to Alertmanager, so that the first write can be held until amtool is dead.
     def relay(exchange):
         seen = exchange.request
@@ -54,9 +48,6 @@ def test_killed_amtool_is_run_again(alertmanager, upstream, start_gateway, tmp_p
 
     upstream.default = behaviour(relay)
     upstream.plan('/api/v2/silences', held(hold := Hold(), upstream.default))
-    settings = yaml.safe_load(config)
-    settings['upstreams']['default']['url'] = upstream.url
-    gateway = start_gateway(json.dumps(settings, indent=1))
 
     def amtool(comment='OPS-17'):
         return subprocess.Popen([installed('amtool'), f'--alertmanager.url=http://127.0.0.1:{gateway.port}', 'silence',
@@ -70,7 +61,8 @@ def test_killed_amtool_is_run_again(alertmanager, upstream, start_gateway, tmp_p
         hold.wait_entered()
         first.kill()
     hold.release()
-    eventually(lambda: gateway.operator('/api/operations').json()['operations'][0]['state'] == 'completed')
+    eventually(lambda: [each['state'] for each in gateway.operator('/api/operations').json()['operations']]
+               == ['completed'])
     silence, = alertmanager.silences()
 
     if third_run is None:  # why the declaration is needed
@@ -78,6 +70,9 @@ def test_killed_amtool_is_run_again(alertmanager, upstream, start_gateway, tmp_p
         return
     assert run()[0] == silence
     printed, error = run()
+    if third_run == 'sent':  # a client has had the result
+        assert sorted(alertmanager.silences()) == sorted([silence, printed])
+        return
     assert printed == silence if third_run == 'reused' else '409' in error
     assert alertmanager.silences() == [silence]
     assert {run(comment='OPS-18')[0], silence} == set(alertmanager.silences()) != {silence}

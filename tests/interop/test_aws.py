@@ -36,13 +36,14 @@ def has_valid_signature(request):
 
 @pytest.mark.parametrize('preserve_host', [True, False])
 def test_the_signature_is_valid_only_with_preserve_host(aws, start_gateway, upstream, preserve_host):
-    aws.write(start_gateway(ruled({'url': upstream.url, 'preserve_host': preserve_host}, {})), 'key').value()
+    gateway = start_gateway(ruled({'url': upstream.url, 'preserve_host': preserve_host}, {}, undeclared='keyed'))
+    aws.write(gateway, 'key').value()
     assert has_valid_signature(upstream.last('/')) == preserve_host
 
 
 @pytest.mark.parametrize('header', ['Idempotency-Key', 'amz-sdk-invocation-id'])
 def test_a_re_signed_retry_after_a_lost_response_is_not_sent(aws, start_gateway, upstream, header):
-    gateway = start_gateway(ruled(upstream, {}, tokens={'header': header}))
+    gateway = start_gateway(ruled(upstream, {}, undeclared='keyed', tokens={'header': header}))
     upstream.plan('/', drop())
     error = aws.write(gateway, 'key', retries=2).error()
     assert (error['status'], error['code']) == (409, 'credential-changed')
@@ -62,7 +63,7 @@ def test_the_sdks_own_retry_of_a_declared_write_is_not_sent(aws, start_gateway, 
 
 @pytest.mark.parametrize('settings', [{}, Aws.settings], ids=['default', 'stable-account'])
 def test_a_re_signed_retry_after_throttling_is_sent(aws, start_gateway, upstream, settings):
-    gateway = start_gateway(ruled({'url': upstream.url, 'preserve_host': True}, {}, **settings))
+    gateway = start_gateway(ruled({'url': upstream.url, 'preserve_host': True}, {}, undeclared='keyed', **settings))
     upstream.plan('/', aws.failure(429, 'Slow down'))
     assert aws.id_of(aws.write(gateway, 'key', retries=2).value()) == 'created'
     throttled, sent = upstream.seen()
@@ -82,7 +83,7 @@ def test_a_re_signed_retry_opens_no_second_approval_request(aws, start_gateway, 
 
 def test_s3_replays_an_upload_and_reads_rejections_as_xml(driver, start_gateway, upstream):
     actions = {'publish': {'route': 'PUT /bucket/public', 'approval': {'when': 'always'}}}
-    gateway = start_gateway(ruled(upstream, actions, protect=['PUT'], **Aws.settings))
+    gateway = start_gateway(ruled(upstream, actions, undeclared='keyed', **Aws.settings))
     upstream.default = answer(200, [('ETag', '"stored"')], b'')
 
     def put(name, body):

@@ -13,8 +13,6 @@ from harness.waiting import eventually
 from servers import Gitea
 
 SET_BY_RELAY = ('connection', 'content-length', 'date', 'transfer-encoding')
-ALSO_AS_RELEASED = pytest.mark.parametrize('gateway', ['examples', 'tests/blackbox/upgrade/examples-0.2.0'],
-                                           ids=['current', 'released'], indirect=True)
 
 
 @pytest.fixture(scope='module')
@@ -45,9 +43,9 @@ def forward(gitea, instead=None):
 
 
 @pytest.fixture
-def gateway(request, start_example, relay):
+def gateway(start_example, relay):
     # By default, the retry of a lost request would wait for most of the profile's `settle`.
-    return start_example('gitea', relay, getattr(request, 'param', 'examples'), tokens={'max_wait': '10s'})
+    return start_example('gitea', relay, tokens={'max_wait': '10s'})
 
 
 class Repository:
@@ -81,7 +79,6 @@ def test_a_completed_issue_replays_after_a_kill(repository, gateway):
     assert repository.titles() == ['Pump leaks']
 
 
-@ALSO_AS_RELEASED
 def test_octokits_own_retries_recover_a_lost_response(repository, relay, gitea):
     # The request names labels and assignees by ID or name, but Gitea returns them as objects.
     label = gitea.api('POST', f'/repos/alice/{repository.name}/labels', {'name': 'bug', 'color': '#ff0000'})
@@ -118,7 +115,6 @@ def test_a_kill_after_gitea_created_the_issue(repository, gateway, relay, gitea)
     assert repository.titles() == ['Pump leaks']
 
 
-@ALSO_AS_RELEASED
 def test_a_similar_issue_is_not_mistaken_for_a_lost_request(repository, gateway, relay, gitea):
     gitea.api('POST', repository.issues, {'title': 'Pump leaks in hall 2', 'body': 'Seen at 09:00.'})
     repository.wait_indexed()

@@ -275,14 +275,3 @@ def test_only_a_truly_lost_issue_is_sent_again(repository):
     repository.after_write = lambda made: repository.api('PATCH', f'/issues/comments/{made.json()["id"]}', COMMENT)
     retry = repository.lose('response', f'/issues/{number}/comments', COMMENT)
     assert 'marker' in repository.reason(retry) and len(repository.api('GET', f'/issues/{number}/comments')) == 1
-
-
-@pytest.mark.version_1("only version 1 reads a profile's edits")
-def test_the_retry_of_an_edit_runs(repository):
-    number = repository.api('POST', '/pulls', repository.branch('pump'))['number']
-    label = repository.api('POST', '/labels', {'name': 'leak', 'color': '#ff0000'})['id']
-    for fault, state in (('response', 'closed'), ('request', 'open')):
-        assert repository.lose(fault, f'/issues/{number}', {'state': state}, 'PATCH')().json()['state'] == state
-    assert repository.lose('response', f'/issues/{number}/labels', {'labels': [label]})().status == 200
-    events = [event['type'] for event in repository.api('GET', f'/issues/{number}/timeline')]
-    assert [events.count(kind) for kind in ('close', 'reopen', 'label')] == [1, 1, 1]

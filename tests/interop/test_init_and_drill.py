@@ -23,7 +23,7 @@ def test_script_on_gitea(user):
     with Gitea('http://127.0.0.1') as gitea:
         gitea.api('POST', '/user/repos', {'name': 'pumps'})
         user.variables.update(API=f'http://127.0.0.1:{gitea.port}', TOKEN=gitea.token)
-        user.run('init', '--profile', f'gitea=127.0.0.1:{gitea.port}', '--only',
+        user.run('init', '--profile', f'gitea=127.0.0.1:{gitea.port}', '--protect',
                  'POST /api/v1/repos/*/*/issues by title', '--', *command_of(SCRIPT))
         ran = user.drill('', '--skip', 'error-before', script=SCRIPT)
         assert (ran.returncode, ran.results) == (0, ['once'] * 5)
@@ -41,7 +41,7 @@ def test_agent_library(user, tmp_path_factory, library, sessions, format):
         url = server.request('start', server='v1', revision='2025-06-18', sessions=sessions, format=format,
                              auth='token')
         command = [node, REMOTE / 'filer.mjs', library, url]
-        user.run('init', '--host', 'localhost', '--only', 'tool:create_issue by title', '--', *command)
+        user.run('init', '--host', 'localhost', '--protect', 'tool:create_issue by title', '--', *command)
         ran = user.drill('timeout error-before restart', script=command)
         assert (ran.returncode, ran.results) == (0, ['once', 'held', 'once'])
         assert len(server.request('state')['issues']) == 3 * 2 + sum(ran.counts) == 11

@@ -3,6 +3,7 @@ import os
 import pathlib
 import signal
 
+from declared import tools
 from harness.gate import BINARY
 from harness.mcp import Client, is_alive, outcome
 from harness.waiting import eventually
@@ -44,7 +45,8 @@ def test_bare_server_edits_twice(host):
 
 
 def test_wrapped_server_edits_once(host):
-    content, retry = edit_with_retry(host, BINARY, 'mcp', '--wrap', '--')
+    file = host.configure(version=2, mcp_servers={'files': {}}, actions=tools('files', 'edit_file'))
+    content, retry = edit_with_retry(host, BINARY, 'mcp', *file, '--name', 'files', '--wrap', '--')
     assert (content, outcome(retry)) == ('xx', 'replayed')
     assert '+xx' in retry['structuredContent']['content'] and not retry.get('isError')
 

@@ -10,6 +10,7 @@ import subprocess
 
 import pytest
 
+from declared import PER_CONTENT, tools
 from harness.gate import BINARY, ROOT, command
 from harness.mcp import Client, outcome
 from harness.waiting import eventually
@@ -57,11 +58,12 @@ def connected(client, entry):
 
 @pytest.fixture(params=['stdio', 'http'])
 def serve(request, start_gateway):
-    """serve(command) wraps a server; serve() offers the own tools. Returns the gateway and the client's settings."""
-    def start(server=None, **config):
+    """serve(command, *writes) wraps a server; serve() offers the own tools. Returns the gateway and a host's entry."""
+    def start(server=None, *writes, **config):
         if server:
             config['mcp_servers'] = {'test': {'command': server} if request.param == 'http' else {}}
-        gateway = start_gateway(json.dumps(config))
+            config['actions'] = tools('test', *writes)
+        gateway = start_gateway(json.dumps({'version': 2, 'accounts': {'from': 'credential'}, **config}))
         if request.param == 'http':
             return gateway, {'url': f'http://127.0.0.1:{gateway.port}/.counterfoil/mcp' + ('/test' if server else '')}
         wrap = ['--name', 'test', '--wrap', '--', *server] if server else []
@@ -78,12 +80,6 @@ def note(tmp_path):
 
 def states(gateway):
     return [operation['state'] for operation in gateway.operator('/api/operations').json()['operations']]
-
-
-def confirm(client, text):
-    """Calls the tool that a response names for a deliberate repeat."""
-    tool, operation = re.search(r'call the tool (\w+) with operation: "(\w+)"', text).groups()
-    return client.call(tool, operation=operation)
 
 
 @contextlib.contextmanager
@@ -106,7 +102,7 @@ def test_abandoned_edit_runs_once(client, serve, note):
     pids, script = note.with_name('pids'), note.with_name('server.sh')
     script.write_text(f'echo $$ >>{shlex.quote(str(pids))}\n'
                       f'exec {shlex.join(reference_server("filesystem", note.parent))}\n')
-    gateway, entry = serve(['/bin/sh', str(script)])
+    gateway, entry = serve(['/bin/sh', str(script)], 'edit_file')
     with connected(client, entry):
         assert client.call('read_text_file', path=note.name) == 'x'
         with paused(pids):
@@ -116,27 +112,28 @@ def test_abandoned_edit_runs_once(client, serve, note):
             assert re.search('abort|cancel', str(client.result(first)), re.IGNORECASE)
         eventually(lambda: states(gateway) == ['completed'])
 
-        # The first retry is a replay if the client reported its cancellation. The second is always refused.
-        for expected in ('Counterfoil: ', 'Counterfoil: held'):
+        # The first retry is a replay if the client reported its cancellation. One retry is then refused.
+        retry = client.call('edit_file', **EDIT)
+        if 'possible-repeat' not in retry:
+            assert '+xx' in retry and note.read_text() == 'xx'
             retry = client.call('edit_file', **EDIT)
-            assert expected in retry and '+xx' in retry and 'was not run' in retry
-            assert note.read_text() == 'xx'
-        assert '+xxx' in confirm(client, retry)
-        assert 'was not run' in confirm(client, retry)
+        assert 'possible-repeat' in retry and '+xx' in retry and note.read_text() == 'xx'
+        assert '+xxx' in client.call('edit_file', **EDIT)
+        assert 'possible-repeat' in client.call('edit_file', **EDIT)
         assert client.call('read_text_file', path=note.name) == note.read_text() == 'xxx'
     assert states(gateway) == ['completed'] * 2
 
 
 def test_own_tools_write_once(client, serve, upstream):
-    action = {'route': 'POST /tickets', 'fields': {'title': {'type': 'string', 'required': True}}}
+    action = {'route': 'POST /tickets', 'fields': {'title': {'type': 'string', 'required': True}}, **PER_CONTENT}
     _, entry = serve(upstreams={'default': {'url': upstream.url}}, mcp={'request': ['default']},
-                     actions={'tickets.create': action})
+                     actions={'tickets.create': action, 'notes.create': {'route': 'POST /notes', **PER_CONTENT}})
     calls = {'/tickets': ('tickets_create', {'title': 'a'}),
              '/notes': ('counterfoil_request', {'method': 'POST', 'path': '/notes', 'body': {'title': 'a'}})}
     with connected(client, entry):
         for path, (tool, arguments) in calls.items():
             assert 'Counterfoil: created' in client.call(tool, **arguments)
-            assert 'was not run' in client.call(tool, **arguments)
+            assert 'possible-repeat' in client.call(tool, **arguments)
             assert [request.json() for request in upstream.seen(path)] == [{'title': 'a'}]
 
 
@@ -144,28 +141,28 @@ def test_own_tools_write_once(client, serve, upstream):
 def test_memory_server_does_not_restore_a_deleted_entity(client, serve, tmp_path):
     graph = tmp_path / 'graph.jsonl'
     entities = [{'name': 'Ada', 'entityType': 'person', 'observations': []}]
-    _, entry = serve(['env', f'MEMORY_FILE_PATH={graph}', *reference_server('memory')])
+    _, entry = serve(['env', f'MEMORY_FILE_PATH={graph}', *reference_server('memory')], 'create_entities')
     with connected(client, entry):
         client.call('create_entities', entities=entities)
         assert 'Ada' in client.call('read_graph') and 'Ada' in graph.read_text()
         client.call('delete_entities', entityNames=['Ada'])
-        assert 'was not run' in client.call('create_entities', entities=entities)
+        assert 'possible-repeat' in client.call('create_entities', entities=entities)
         assert 'Ada' not in client.call('read_graph') + graph.read_text()
 
 
 @pytest.mark.parametrize('client', ['sdk-v1'], indirect=True)
 def test_everything_server_toggles_once(client, serve):
-    gateway, entry = serve(reference_server('everything', 'stdio'))
+    gateway, entry = serve(reference_server('everything', 'stdio'), 'toggle-simulated-logging')
     with connected(client, entry):
         assert [client.call('echo', message='a') for _ in range(2)] == ['Echo: a'] * 2
         assert client.call('toggle-simulated-logging').startswith('Started')
-        retry = client.call('toggle-simulated-logging')
-        assert confirm(client, retry).startswith('Stopped')
+        assert 'possible-repeat' in client.call('toggle-simulated-logging')
+        assert client.call('toggle-simulated-logging').startswith('Stopped')
     assert states(gateway) == ['completed'] * 2
 
 
 def test_inspector_replays_by_key(serve, note):
-    _, entry = serve(reference_server('filesystem', note.parent))
+    _, entry = serve(reference_server('filesystem', note.parent), undeclared='keyed')
     hosts = note.with_name('hosts.json')
     hosts.write_text(json.dumps({'mcpServers': {'files': {'type': 'http', **entry} if 'url' in entry else entry}}))
     for expected in ('created', 'replayed'):
@@ -191,7 +188,7 @@ def test_drill_example(host, name, status, edits):
     assert (data / 'files' / 'notes.txt').read_text().count('answer-dropped') == edits
 
 
-def test_restart_under_version_2_is_replayed(client, host, note):
+def test_restart_is_replayed(client, host, note):
     """The second client has a new wrapper and server. The tool has an output schema, which the clients check."""
     file = host.configure(version=2, mcp_servers={'files': {}},
                           actions={'edit': {'tool': 'files/edit_file', 'unique': {'by': ['path']}}})

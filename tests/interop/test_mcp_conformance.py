@@ -1,6 +1,5 @@
 """The official conformance suite: what passes directly passes through the gateway."""
 import functools
-import itertools
 import json
 import pathlib
 import re
@@ -69,15 +68,15 @@ def declare(server: str, tools: list[str]) -> dict[str, object]:
                         for tool in tools}}
 
 
-@pytest.mark.parametrize('suite, server, version', [
-    *itertools.product(SUITES, ['remote', 'child'], [2]), ('legacy', 'remote', 1)])
-def test_conformance(start_gateway, direct, tools, suite, server, version):
-    """In version 2, every tool has an action."""
+@pytest.mark.parametrize('server', ['remote', 'child'])
+@pytest.mark.parametrize('suite', SUITES)
+def test_conformance(start_gateway, direct, tools, suite, server):
+    """Every tool has an action."""
     gateway = start_gateway(json.dumps({
         'upstreams': {'fixture': {'url': direct}},
         'mcp_servers': {'remote': {'upstream': 'fixture'}, 'child': {'command': [installed('node'), FIXTURE]}},
-        **(declare(server, tools) if version == 2 else {'mcp': {'repeat_window': '0s', 'max_sessions': 8}})}))
+        **declare(server, tools)}))
     results = run(suite, f'http://127.0.0.1:{gateway.port}/.counterfoil/mcp/{server}')
     operations = gateway.operator('/api/operations').json()['operations']
-    assert operations and (version == 1 or all(each['action'] in tools for each in operations))
+    assert operations and all(each['action'] in tools for each in operations)
     assert {scenario: results[scenario] for scenario in passed_directly(suite, direct) if results[scenario]} == {}

@@ -1,7 +1,7 @@
 """Errors, progress, questions and Stop between the official TypeScript SDK's client and server."""
-import json
 import pathlib
 
+from declared import tools
 from harness.gate import BINARY
 from harness.mcp import Client, operation, outcome
 from servers import installed
@@ -10,10 +10,12 @@ HERE = pathlib.Path(__file__).resolve().parent
 REQUEST_TIMEOUT, SIGN_IN_REQUIRED = -32001, -32042
 
 
-def play(host, scenario, wait='1s', wrapped=True):
+def play(host, scenario, wrapped=True, **mcp):
     """Returns the results of the scenario's calls, and the number of steps that the server took."""
     node, steps = installed('node'), host.home / 'steps'
-    wrapper = [BINARY, 'mcp', *host.configure(mcp={'wait': wait}), '--wrap', '--'] if wrapped else []
+    file = host.configure(version=2, mcp={'wait': '1s', **mcp}, mcp_servers={'relay': {}},
+                          actions=tools('relay', 'create_report'))
+    wrapper = [BINARY, 'mcp', *file, '--name', 'relay', '--wrap', '--'] if wrapped else []
     steps.write_text('')
     client = Client([node, HERE / 'mcp_relay_client.mjs', scenario, *wrapper, node, HERE / 'mcp_relay_server.mjs'],
                     cwd=host.home, env={**host.env, 'DO_NOT_TRACK': '1'})
@@ -50,6 +52,7 @@ def test_a_slow_answer_outlasts_the_wait(host):
 
 
 def test_stop_ends_the_tool(host):
-    (first, retry), steps = play(host, 'stop', wait='45s')
+    """The SDK's server does not respond to a stopped call, so the write runs until `mcp.timeout`."""
+    (first, retry), steps = play(host, 'stop', wait='45s', timeout='10s')
     assert 'thrown' in first and (host.home / 'stopped').exists() and steps < 1000
-    assert retry['isError'] and operation(retry)['state'] == 'failed' and 'user stopped' in json.dumps(retry)
+    assert retry['isError'] and operation(retry)['state'] == 'unknown'

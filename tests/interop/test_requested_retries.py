@@ -35,7 +35,7 @@ def pair(start_gateway):
             direct, behind = Server(origin), Server(origin)
             for each in (direct, behind):
                 cleanup.callback(stop_process, each.process)
-            return direct, behind, start_gateway(ruled(behind, {}, **settings))
+            return direct, behind, start_gateway(ruled(behind, {}, undeclared='keyed', **settings))
         yield start
 
 
@@ -77,7 +77,7 @@ def test_soap_results_and_faults(pair, call):
 def test_aws_throttling(driver, start_gateway, upstream, settings, body, headers):
     # Shows that the SDK's second attempt succeeds after a throttling 400.
     aws = Aws(driver)
-    gateway = start_gateway(ruled({'url': upstream.url, 'preserve_host': True}, {}, **settings))
+    gateway = start_gateway(ruled({'url': upstream.url, 'preserve_host': True}, {}, undeclared='keyed', **settings))
     upstream.default = aws.success()
     for count, target in enumerate((upstream, gateway), 1):
         upstream.plan('/', answer(400, [('Content-Type', 'application/x-amz-json-1.0'), *headers], body, works=False))

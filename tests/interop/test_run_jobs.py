@@ -16,7 +16,27 @@ from profiles.apis.github import REPOSITORY, GitHub, invalid
 from profiles.apis.stripe import Stripe
 from servers import installed
 
-TASK = ('--task', 'acme/job-1', '--exact')
+with_seeds = pytest.mark.parametrize('seed', range(int(os.environ.get('COUNTERFOIL_KILL_SEEDS', '1'))))
+
+
+def once_in_a_task(route, *fields):
+    return {'route': route, 'unique': {'per': 'task', **({'by': fields} if fields else {})}}
+
+
+BILLING = {
+    'customers.create': once_in_a_task('POST /v1/customers', 'name'),
+    'items.create': once_in_a_task('POST /v1/invoiceitems', 'customer', 'description'),
+    'invoices.create': once_in_a_task('POST /v1/invoices', 'customer'),
+    'invoices.pay': once_in_a_task('POST /v1/invoices/{invoice}/pay'),
+    'charges.create': once_in_a_task('POST /v1/charges', 'customer'),
+    'payment_intents.create': once_in_a_task('POST /v1/payment_intents', 'customer'),
+}
+RELEASE = {
+    'releases.create': {'unique': {'per': 'task', 'by': ['tag_name']}},
+    # GitHub rejects a second asset of one name, so an unknown upload need not hold its retry.
+    'assets.upload': {'route': 'POST /repos/{owner}/{repo}/releases/{id}/assets',
+                      'unique': {'per': 'content', 'for': '1h', 'hold': '0s'}},
+}
 
 
 @pytest.fixture
@@ -35,6 +55,12 @@ def serve(tmp_path):
             stack.callback(server.stop)
             return server
         yield start
+
+
+def declare(server, actions, **upstream):
+    """Each start of a job has a new access token."""
+    upstreams = {'default': {'url': server.url, 'same_user': True, **upstream}}
+    return '--task', 'acme/job-1', *server.shell.configure(version=2, upstreams=upstreams, actions=actions)
 
 
 def job(name, server, *arguments):
@@ -73,16 +99,20 @@ class Billing(Stripe):
 def test_billing_directly_charges_customers_again(serve):
     server = serve(stripe := Billing())
     server.kills = {10: 'job'}
-    assert len(server.finish([], job('billing', server, 5))) == 4
+    assert len(server.finish([], job('billing', server, 5, 'Seat'))) == 4
     assert len(stripe.payments) == 6
 
 
-@pytest.mark.parametrize('seed', range(int(os.environ.get('COUNTERFOIL_KILL_SEEDS', '1'))))
+@with_seeds
 def test_billing_charges_each_of_200_customers_once(serve, seed):
     server = serve(stripe := Billing())
+    check_billing(server, stripe, seed, declare(server, BILLING, profile='stripe'), 'Second seat')
+
+
+def check_billing(server, stripe, seed, options, second_item):
     server.plan_kills(seed, 600, ['job', 'gateway', 'both', 'both request'])
     server.kills[5] = 'both request'  # the first payment, which is declined when it is resent
-    arguments = (*TASK, '--profile', f'stripe={server.host}'), job('billing', server, 200)
+    arguments = options, job('billing', server, 200, second_item)
     assert len(server.finish(*arguments)) == len(stripe.payments) == 190
     stripe.declined.clear()
     assert server.finish(*arguments) == dict(stripe.payments) and len(stripe.payments) == 200
@@ -121,8 +151,12 @@ def test_release_directly_cannot_be_restarted(serve):
 
 def test_release_is_published_with_each_asset(serve):
     server = serve(github := Releases())
+    check_release(server, github, declare(server, RELEASE, profile='github'))
+
+
+def check_release(server, github, options):
     github.url, server.kills = server.url, {1: 'both', 3: 'job', 4: 'both request'}
-    assets = server.finish([*TASK, '--profile', f'github={server.host}'], job('release', server))
+    assets = server.finish(options, job('release', server))
     assert assets == {asset['name']: asset['id'] for asset in github.lists['assets']}
     assert [asset['size'] for asset in github.lists['assets']] == [200_000] * 3
     assert len(github.lists['releases']) == 1 and github.values == {'draft': False}
@@ -134,13 +168,17 @@ class Tickets(list):
         return Reply(201, {'id': len(self)})
 
 
-@pytest.mark.parametrize('options, repeated', [
-    ((), ['repair 1', 'repair 2']), (TASK, []), (('--once', 'POST /tickets'), []),
-], ids=['directly', 'task', 'once'])
-def test_graph_resumes_from_its_checkpoint(serve, options, repeated):
+@pytest.mark.parametrize('is_protected, repeated', [(False, ['repair 1', 'repair 2']), (True, [])],
+                         ids=['directly', 'task'])
+def test_graph_resumes_from_its_checkpoint(serve, is_protected, repeated):
     server = serve(tickets := Tickets())
+    options = is_protected and declare(server, {'tickets': once_in_a_task('POST /tickets', 'title')})
+    check_graph(server, tickets, options, repeated)
+
+
+def check_graph(server, tickets, options, repeated):
     server.kills = {4: 'job'}
-    ids = server.finish(options and (*options, '--host', server.host), job('graph', server))
+    ids = server.finish(options, job('graph', server))
     titles = [f'{node} {number}' for node in ('triage', 'repair', 'notify') for number in (1, 2)]
     assert [tickets[each - 1] for each in ids] == titles
     assert sorted(tickets) == sorted(titles + repeated)

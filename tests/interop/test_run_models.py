@@ -13,6 +13,9 @@ from servers import installed
 
 SCRIPT = pathlib.Path(__file__).with_name('run_models.mjs')
 SECONDS = 120
+# As writes, they would go on after their client has stopped them.
+READS = [f'POST /{{fault}}/{path}' for path in ('chat/completions', 'responses', 'responses/input_tokens', 'embeddings',
+                                                'v1/messages', 'v1/messages/count_tokens')]
 STREAM = chunked(b'event: message_start\ndata: {"id": "ok"}\n\n')
 STREAM_HEADERS = [('Content-Type', 'text/event-stream'), ('Transfer-Encoding', 'chunked')]
 
@@ -66,8 +69,9 @@ def test_same_results_and_requests(tmp_path: pathlib.Path) -> None:
         for started in (shell, alone, named):
             stack.callback(started.stop)
         direct = subprocess.check_output([installed('node'), SCRIPT, alone.url], env=shell.variables, timeout=SECONDS)
-        ran = shell.under(['--host', 'localhost'], [installed('node'), SCRIPT, named.url], seconds=SECONDS)
-    assert ran.stderr.endswith(': 0 writes\n')
+        options = shell.configure(version=2, undeclared='pass', upstreams={'default': {'url': named.url}}, reads=READS)
+        ran = shell.under(options, [installed('node'), SCRIPT, named.url], seconds=SECONDS)
+    assert ran.stderr.endswith(': 0 writes\n'), ran.stderr
     assert json.loads(ran.stdout) == json.loads(direct) == ['ok'] * 45
     assert named.by(lambda seen: (seen.target, seen.body)) == alone.by(lambda seen: (seen.target, seen.body))
     assert named.effects() == 72 and all(seen.get('Via') for seen in named.seen())

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from declared import passing, protecting, recording
 from harness.certs import Certificates
 from harness.ports import reserve
 from harness.run import Shell, UserProxy
@@ -94,7 +95,8 @@ def test_retry_makes_one_effect_and_other_hosts_are_untouched(shell, authorities
         direct = subprocess.Popen(command, env={**shell.variables, 'PLAN': alone.plan}, text=True,
                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         shell.processes.append(direct)
-        ran = shell.under(['--host', '127.0.0.1'], command, {'PLAN': servers.plan}, seconds=SECONDS)
+        options = protecting(shell, *json.loads(servers.plan)['named'].values())
+        ran = shell.under(options, command, {'PLAN': servers.plan}, seconds=SECONDS)
         direct = shell.finish(direct, seconds=SECONDS)
     assert direct.returncode == ran.returncode == 0, direct.stderr + ran.stderr
     results = json.loads(ran.stdout)
@@ -121,7 +123,7 @@ def test_node_s_own_proxy_support_still_works(shell, authorities, upstream):
         })();
     """
     axios = HERE / 'node_modules/axios-1.7/dist/node/axios.cjs'
-    ran = shell.under(['--host', '127.0.0.1'], [node(22), '-e', script, upstream.port, axios],
+    ran = shell.under(recording(shell, '127.0.0.1'), [node(22), '-e', script, upstream.port, axios],
                       {'NODE_USE_ENV_PROXY': 1})
     assert ran.returncode == 0 and ran.stderr.startswith('counterfoil: run_') and ran.stderr.endswith(': 2 writes\n')
     assert [seen.get('Connection') for seen in upstream.seen('/localhost')] == ['keep-alive'] * 2
@@ -145,7 +147,7 @@ def test_clients_of_the_users_proxy_are_protected(shell, authorities, request):
         request.addfinalizer(each.stop)
     hosts = ('127.0.0.1', 'localhost')
     urls = [f'{scheme}://{host}:{server.port}/{host}/' for scheme, server in servers.items() for host in hosts]
-    ran = shell.under(['--host', 'localhost'], [node(22), '-e', script, *urls], {
+    ran = shell.under(passing(shell, 'localhost'), [node(22), '-e', script, *urls], {
         'HTTPS_PROXY': proxy.url, 'HTTP_PROXY': proxy.url, 'NODE_USE_ENV_PROXY': 1, 'NODE_PATH': HERE / 'node_modules'},
         seconds=SECONDS)
     assert (ran.returncode, ran.stdout) == (0, proxy.url + '\n'), ran.stderr
@@ -168,7 +170,7 @@ def test_undici_keeps_its_own_settings(shell, authorities, request):
     request.addfinalizer(private.stop)
     request.addfinalizer(unlisted.stop)
     arguments = [private.url, f'https://elsewhere.test:{unlisted.port}', authorities[1].ca.read_text()]
-    ran = shell.under(['--host', 'localhost', '--host', 'elsewhere.test'], [node(22), '-e', script, *arguments],
+    ran = shell.under(passing(shell, 'localhost', 'elsewhere.test'), [node(22), '-e', script, *arguments],
                       {'NODE_PATH': HERE / 'node_modules'}, seconds=SECONDS)
     assert ran.returncode == 0 and 'cannot verify' in ran.stderr, ran.stderr
     assert [bool(seen.get('Via')) for seen in private.seen() + unlisted.seen()] == [False, False, True]
@@ -178,7 +180,8 @@ def test_coverage_gate_passes(shell):
     """A fully covered project stays at 100%."""
     (shell.home / 'sum.js').write_text('exports.sum = (a, b) => a + b;\n')
     (shell.home / 'sum.test.js').write_text("require('./sum.js').sum(1, 2);\n")
-    ran = shell.under([], [node(22), '--test', '--experimental-test-coverage', '--test-coverage-lines=100'])
+    command = node(22), '--test', '--experimental-test-coverage', '--test-coverage-lines=100'
+    ran = shell.under(recording(shell), command)
     assert ran.returncode == 0 and 'sum.js' in ran.stdout, ran.stdout
 
 
@@ -192,7 +195,7 @@ def test_children_of_a_native_addon_are_protected(shell, upstream):
         void *napi_register_module_v1(void *env, void *exports) { atexit(run_task); return exports; }
     """)
     task = f'''node -e "fetch('{upstream.url}/task', {{method: 'POST'}})"'''
-    shell.under(['--host', '127.0.0.1'], [node(22), '-e', 'require("./tasks.node")'], {'TASK': task})
+    shell.under(passing(shell, '127.0.0.1'), [node(22), '-e', 'require("./tasks.node")'], {'TASK': task})
     assert upstream.last('/task').get('Via')
 
 
@@ -212,6 +215,6 @@ def test_client_of_a_native_addon_is_protected_behind_the_users_proxy(shell, ups
     """)
     proxy = UserProxy()
     request.addfinalizer(proxy.stop)
-    shell.under(['--host', '127.0.0.1'], [node(22), '-e', 'require("./client.node")'],
+    shell.under(passing(shell, '127.0.0.1'), [node(22), '-e', 'require("./client.node")'],
                 {'URL': upstream.url + '/addon', 'http_proxy': proxy.url})
     assert upstream.last('/addon').get('Via')

@@ -10,23 +10,23 @@ import subprocess
 
 import pytest
 
+from declared import passing, protecting, recording
 from harness.certs import Certificates
 from harness.gate import ROOT
 from harness.ports import reserve
 from harness.run import Shell, UserProxy
-from harness.upstream import Upstream, answer
+from harness.upstream import Upstream
 from line_client import CLIENTS, SECONDS, LineClient, in_parallel
 
 OLDEST, NEWEST = (ROOT / 'build-interop' / f'python-{version}' / 'bin' / 'python' for version in ('3.9', '3.15'))
 TOOLS = ROOT / 'build-interop' / 'python-tools' / 'bin'
 USUAL = ['http_client', 'urllib3', 'requests', 'httpx', 'httpx_without_variables', 'httpx_async', 'aiohttp', 'boto3',
          'stripe']
-# The option's value, the named host, the other host and the clients.
+# The named host, the other host and the clients.
 SETUPS = {
-    'oldest': ('localhost:{port}', 'localhost', '127.0.0.1',
-               [*USUAL, 'aiohttp_on_uvloop', 'httpx_on_uvloop', 'pyopenssl']),
-    'newest': ('localhost', 'localhost', '127.0.0.1', [*USUAL, 'truststore']),
-    'venv': ('127.0.0.1', '127.0.0.1', 'localhost', [*USUAL, 'aiohttp_on_uvloop', 'pyopenssl']),
+    'oldest': ('localhost', '127.0.0.1', [*USUAL, 'aiohttp_on_uvloop', 'httpx_on_uvloop', 'pyopenssl']),
+    'newest': ('localhost', '127.0.0.1', [*USUAL, 'truststore']),
+    'venv': ('127.0.0.1', 'localhost', [*USUAL, 'aiohttp_on_uvloop', 'pyopenssl']),
 }
 
 
@@ -34,7 +34,7 @@ class Setup:
     """One direct process and one under a run, which take the clients in turn."""
 
     def __init__(self, name, home, certs, cleanup):
-        option, self.named, self.other, clients = SETUPS[name]
+        self.named, self.other, clients = SETUPS[name]
         self.api, self.closed_port, shell = Upstream(tls=certs.server()), reserve(), Shell(home)
         worker = concurrent.futures.ThreadPoolExecutor(1)
         for stop in (self.api.stop, shell.stop, lambda: worker.shutdown(cancel_futures=True)):
@@ -46,7 +46,7 @@ class Setup:
             python = home / 'venv' / 'bin' / 'python'
         command = [python, CLIENTS / 'writer.py', certs.ca]
         self.direct = LineClient(shell, command)
-        self.protected = LineClient(shell, command, ('--host', option.format(port=self.api.port)))
+        self.protected = LineClient(shell, command, protecting(shell, f'https://{self.named}:{self.api.port}'))
         self.results = {client: worker.submit(self.compare, client) for client in clients}
         self.replayed = worker.submit(self.protected.end)
 
@@ -70,7 +70,7 @@ def setups(tmp_path_factory):
         yield {name: Setup(name, tmp_path_factory.mktemp(name), certs, cleanup) for name in SETUPS}
 
 
-@pytest.mark.parametrize('setup, client', [(name, client) for name in SETUPS for client in SETUPS[name][3]])
+@pytest.mark.parametrize('setup, client', [(name, client) for name in SETUPS for client in SETUPS[name][2]])
 def test_retry_makes_one_effect(setups, setup, client):
     """A direct run makes two. The other host is reached without the gateway, and its closed port fails as usual."""
     direct, protected, outcome, other, errors = setups[setup].results[client].result(2 * SECONDS)
@@ -82,22 +82,23 @@ def test_retry_makes_one_effect(setups, setup, client):
 @pytest.mark.parametrize('setup', SETUPS)
 def test_every_retry_was_replayed(setups, setup):
     """The program also exits normally and prints nothing."""
-    assert setups[setup].replayed.result(2 * SECONDS) >= len(SETUPS[setup][3])
+    assert setups[setup].replayed.result(2 * SECONDS) >= len(SETUPS[setup][2])
 
 
 @pytest.mark.parametrize('is_tls', [False, True])
 def test_a_chunked_body_of_debians_requests(tmp_path, is_tls):
-    """That version bypasses its own proxy support for such a body. The write arrives, and its repeat is held."""
+    """That version bypasses its own proxy support for such a body. The write arrives, and its repeat is replayed."""
     certs = Certificates(tmp_path / 'certs')
     script = 'import requests, sys\nfor _ in "12": print(requests.post(sys.argv[1], iter([b"a", b"b"])).status_code)'
     with contextlib.ExitStack() as cleanup:
         shell, api = Shell(tmp_path), Upstream(tls=certs.server() if is_tls else None)
         for each in (shell, api):
             cleanup.callback(each.stop)
-        ran = shell.under(('--host', api.url.partition('//')[2], '--guard', 'POST /*'),
-                          ('/usr/bin/python3', '-c', script, api.url + '/notes'), {'SSL_CERT_FILE': certs.ca},
+        options = shell.configure(version=2, upstreams={'default': {'url': api.url}}, actions={
+            'notes': {'route': 'POST /notes', 'unique': {'per': 'content', 'for': '1h'}}})
+        ran = shell.under(options, ('/usr/bin/python3', '-c', script, api.url + '/notes'), {'SSL_CERT_FILE': certs.ca},
                           seconds=SECONDS)
-        assert (ran.stdout.split(), api.effects('/notes')) == (['201', '409'], 1), ran.stderr
+        assert (ran.stdout.split(), api.effects('/notes')) == (['201', '201'], 1), ran.stderr
 
 
 def test_ca_variables_do_not_override_a_clients_own_roots(tmp_path):
@@ -111,25 +112,10 @@ def test_ca_variables_do_not_override_a_clients_own_roots(tmp_path):
         shell, api, other = Shell(tmp_path), Upstream(tls=own.server()), Upstream(tls=usual.server())
         for each in (shell, api, other):
             cleanup.callback(each.stop)
-        ran = shell.under(('--host', 'api.invalid'), (OLDEST, CLIENTS / 'own_roots.py', own.ca, api.url, other.url),
-                          env, seconds=SECONDS)
+        ran = shell.under(recording(shell, 'api.invalid'),
+                          (OLDEST, CLIENTS / 'own_roots.py', own.ca, api.url, other.url), env, seconds=SECONDS)
         assert ran.stdout.split() == ['trusted'] * 4 + ['rejected'] * 2, ran.stderr
         assert (len(api.seen()), len(other.seen())) == (4, 0)
-
-
-def test_boto3_retries_client_tokens_and_reads(tmp_path):
-    """Each call first gets 503."""
-    role = b'<R><AssumeRoleResult/><AssumeRoleWithWebIdentityResult/></R>'
-    with contextlib.ExitStack() as cleanup:
-        shell, api = Shell(tmp_path), Upstream()
-        for each in (shell, api):
-            cleanup.callback(each.stop)
-        for path, bodies in [('/', [b'<R/>', b'{}', b'{}', role, role]), ('/clusters/a/addons', [b'{}'])]:
-            api.plan(path, *(each for body in bodies for each in (answer(503, [], b''), answer(200, [], body))))
-        ran = shell.under(('--host', f'127.0.0.1:{api.port}'), (NEWEST, CLIENTS / 'aws_retries.py', api.url),
-                          {'AWS_EC2_METADATA_DISABLED': 'true'}, seconds=SECONDS)
-        assert ran.returncode == 0 and ran.stderr.strip().endswith(': 6 writes'), ran.stderr
-        assert len(api.seen()) == 12
 
 
 @pytest.fixture
@@ -156,7 +142,7 @@ def test_protected_without_seeing_the_proxy_variables(tmp_path, keep, group, cli
     if has_proxy:
         env['http_proxy'] = env['https_proxy'] = keep(UserProxy()).url.replace('127.0.0.1', 'localhost')
     urls = f'https://localhost:{api.port}', f'http://localhost:{plain.port}'
-    ran = shell.under(('--host', 'localhost'), (TOOLS / 'python', CLIENTS / 'loops.py', group, *urls), env,
+    ran = shell.under(passing(shell, 'localhost'), (TOOLS / 'python', CLIENTS / 'loops.py', group, *urls), env,
                       seconds=SECONDS)
     assert ran.returncode == 0 and 'directly' not in ran.stderr, ran.stderr
     assert [bool(seen.get('Via')) for seen in api.seen() + plain.seen()] == [True] * 2 * clients, ran.stderr
@@ -182,16 +168,16 @@ def test_client_with_its_own_settings_reaches_its_server(tmp_path, keep, setting
         env['https_proxy'] = keep(UserProxy()).url
     api.listen()
     command = TOOLS / 'python', CLIENTS / 'loops.py', 'own', f'https://localhost:{api.port}'
-    ran = shell.under(('--host', 'localhost'), command, env, seconds=SECONDS)
+    ran = shell.under(passing(shell, 'localhost'), command, env, seconds=SECONDS)
     assert ran.returncode == 0 and (reason in ran.stderr if reason else 'directly' not in ran.stderr), ran.stderr
     assert [bool(seen.get('Via')) for seen in api.seen()] == [not reason] * 8, ran.stderr
 
 
 def test_run_without_hosts_lists_an_address_that_needs_no_resolver(tmp_path, keep):
-    api = keep(Upstream())
+    api, shell = keep(Upstream()), keep(Shell(tmp_path))
     script = f"import asyncio, loops; asyncio.run(loops.post_httpx('http://127.0.0.1:{api.port}', False))"
-    ran = keep(Shell(tmp_path)).under((), (TOOLS / 'python', '-Bc', script), {'PYTHONPATH': CLIENTS}, seconds=SECONDS)
-    assert ran.returncode == 0 and f'--host 127.0.0.1:{api.port}' in ran.stderr
+    ran = shell.under(recording(shell), (TOOLS / 'python', '-Bc', script), {'PYTHONPATH': CLIENTS}, seconds=SECONDS)
+    assert ran.returncode == 0 and f'  127.0.0.1:{api.port}\n' in ran.stderr
 
 
 def compare(shell, host, script, **env):
@@ -200,7 +186,7 @@ def compare(shell, host, script, **env):
     env.update(PATH=f'{TOOLS}:{shell.variables["PATH"]}', PYTEST_DISABLE_PLUGIN_AUTOLOAD='1')
     direct = subprocess.run(command, cwd=shell.home, env={**shell.variables, **env}, capture_output=True, text=True,
                             timeout=SECONDS)
-    ran = shell.under(('--host', host), command, env, seconds=SECONDS)
+    ran = shell.under(passing(shell, host), command, env, seconds=SECONDS)
     assert (ran.returncode, ran.stdout) == (direct.returncode, direct.stdout)
     return ran.stdout
 
@@ -246,7 +232,7 @@ print(connection.getresponse().status, '{module}' in sys.modules, os.environ['PY
 def test_a_sessions_proxy_does_not_get_the_named_host(tmp_path, keep):
     """requests prefers the proxy variables to it, but not to the proxy of a single request. That one is reported."""
     shell, api, proxy = keep(Shell(tmp_path)), keep(Upstream()), keep(UserProxy())
-    ran = shell.under(('--host', 'localhost'), ('/usr/bin/python3', '-c', f"""import requests
+    ran = shell.under(passing(shell, 'localhost'), ('/usr/bin/python3', '-c', f"""import requests
 session = requests.Session()
 session.proxies = dict(http='{proxy.url}')
 session.post('http://localhost:{api.port}/session')

@@ -1,6 +1,6 @@
-"""Real MCP clients, agent libraries and Streamable HTTP servers, directly and under `counterfoil run --host`.
+"""Real MCP clients, agent libraries and Streamable HTTP servers, directly and under `counterfoil run`.
 
-Three Node.js processes serve the tests: the servers, the direct clients and the clients under one run.
+The tests share Node.js processes: the servers, the direct clients and the clients under a run.
 """
 import collections
 import contextlib
@@ -9,11 +9,13 @@ import json
 import pathlib
 import re
 import subprocess
+import uuid
 
 import pytest
 
+from declared import tools
 from harness.certs import Certificates
-from harness.mcp import Client
+from harness.mcp import Client, Host
 from harness.run import Shell
 from harness.waiting import eventually
 from servers import installed
@@ -89,9 +91,19 @@ def is_error(seen):
     return isinstance(seen, dict) or bool(re.search('error|abort|timed out', seen, re.IGNORECASE))
 
 
+def protect(shell, url, same_user=False):
+    """Each run gets a file of its own, because an edit would also apply to the runs that have started."""
+    file = shell.home / f'{uuid.uuid4()}.yaml'
+    file.write_text(json.dumps({
+        'version': 2, 'data': str(shell.data), 'mcp_servers': {'tracker': {'upstream': 'tracker'}},
+        'upstreams': {'tracker': {'url': url, 'pause': False, 'same_user': same_user}},
+        'actions': tools('tracker', 'create_issue')}))
+    return '--config', file
+
+
 @contextlib.contextmanager
-def started(shell, command, is_protected=False, options=('--host', 'localhost')):
-    argv = shell.argv(options, command) if is_protected else command
+def started(shell, command, options=()):
+    argv = shell.argv(options, command) if options else command
     process = Client(argv, env=shell.variables, cwd=shell.home)
     shell.clients.append(process)
     yield process
@@ -122,9 +134,21 @@ def servers(shell, certs):
         yield process
 
 
+def start_clients(shell, servers, is_protected, same_user):
+    origin = servers.request('start', **TYPICAL[0]._asdict()).partition('/trackers/')[0]
+    options = is_protected and protect(shell, origin, same_user)
+    return started(shell, [installed('node'), HERE / 'remote_mcp/clients.mjs'], options)
+
+
 @pytest.fixture(scope='module')
-def clients(shell, is_protected):
-    with started(shell, [installed('node'), HERE / 'remote_mcp/clients.mjs'], is_protected) as process:
+def clients(shell, servers, is_protected):
+    with start_clients(shell, servers, is_protected, same_user=False) as process:
+        yield process
+
+
+@pytest.fixture(scope='module')
+def clients_of_one_user(shell, servers, is_protected):
+    with start_clients(shell, servers, is_protected, same_user=True) as process:
         yield process
 
 
@@ -150,14 +174,13 @@ def test_retry_after_a_timeout(scene, is_protected):
 
 @stacks()
 def test_intended_repeat(scene, is_protected):
-    """Under `run`, the agent must call the confirmation tool."""
+    """Under `run`, it is refused once."""
     scene.connect()
     assert scene.call('create_issue') == CREATED
     seen = scene.call('create_issue')
     if is_protected:
-        assert CREATED in seen and scene.state('issues') == ['a']
-        name, operation = re.search(r'(counterfoil_confirm_\w+).*?(op_\w+)', seen).groups()
-        seen = scene.clients.request('call', connection=-1, name=name, input={'operation': operation})
+        assert CREATED in seen and 'possible-repeat' in seen and scene.state('issues') == ['a']
+        seen = scene.call('create_issue')
     assert seen == 'Created issue 2' and scene.state('issues') == ['a', 'a']
 
 
@@ -204,25 +227,32 @@ def test_progress(scene, name, expected):
 
 
 @stacks(is_interactive)
-def test_questions(scene):
-    """As a request of the server, or in 2026-07-28 as `input_required`. A declined write can be made again."""
+def test_questions(scene, is_protected):
+    """As a request of the server, or in 2026-07-28 as `input_required`. A declined write can be made again.
+
+    The tool reports the refusal as a success, so under `run` that takes one more call.
+    """
     scene.connect()
     for name, action, expected in (('create_issue', 'decline', 'Declined'), ('create_issue', 'accept', CREATED),
                                    ('backlog', 'decline', 'Declined'), ('backlog', 'accept', '1 open')):
         pending = scene.begin(name, 'ask')
         scene.clients.request('answer', action=action)
         assert scene.clients.result(pending) == expected
+        if is_protected and (name, action) == ('create_issue', 'decline'):
+            assert 'possible-repeat' in scene.call(name, 'ask')
 
 
 @stacks(lambda each: is_interactive(each) and each.auth == 'oauth', exhaustive=True)
-def test_token_expires_during_a_question(scene):
-    """The answer gets 401, and is sent again with a new token."""
+def test_token_expires_during_a_question(servers, clients_of_one_user, stack):
+    """The answer gets 401, and is sent again with a new token. In 2026-07-28, that needs `same_user`."""
+    scene = Scene(servers, clients_of_one_user, stack)
     scene.connect()
     pending = scene.begin('create_issue', 'ask')
     scene.clients.request('awaitQuestion')
     scene.server('expire', what='tokens')
     scene.clients.request('answer', action='accept')
     assert scene.clients.result(pending) == CREATED and scene.state('issues') == ['ask']
+    assert scene.clients.request('close') is None
 
 
 @stacks(is_interactive)
@@ -265,7 +295,7 @@ def test_expired_token(scene):
 
 @stacks(lambda each: each.auth == 'oauth')
 def test_retry_with_a_refreshed_token(scene, is_protected):
-    """Under `run` it is held, without the first result."""
+    """Under `run` it is refused, without the first result."""
     scene.connect()
     scene.time_out('create_issue')
     scene.server('expire', what='tokens')
@@ -294,8 +324,9 @@ def test_python_sdk(shell, tmp_path, is_protected, sessions, format):
     server = subprocess.Popen([python, HERE / 'remote_mcp/python_server.py', tmp_path, sessions, format],
                               env=shell.variables, stdout=subprocess.PIPE)
     shell.processes.append(server)
-    with started(shell, [python, HERE / 'mcp_driver.py'], is_protected) as client:
-        client.request('open', url=f'http://localhost:{int(server.stdout.readline())}/mcp')
+    url = f'http://localhost:{int(server.stdout.readline())}/mcp'
+    with started(shell, [python, HERE / 'mcp_driver.py'], is_protected and protect(shell, url)) as client:
+        client.request('open', url=url)
         first = client.begin('create_issue', title='a')
         eventually(issues.exists)
         client.request('abort')
@@ -307,7 +338,7 @@ def test_python_sdk(shell, tmp_path, is_protected, sessions, format):
 
 
 @stacks(lambda each: each in TYPICAL)
-def test_restart_under_version_2_is_replayed(shell, host, servers, stack):
+def test_restart_is_replayed(shell, host, servers, stack):
     """Each run has a new client process and MCP session. With OAuth it also has a new token."""
     scene = Scene(servers, None, stack)
     file = host.configure(
@@ -315,25 +346,23 @@ def test_restart_under_version_2_is_replayed(shell, host, servers, stack):
         upstreams={'tracker': {'url': scene.url, 'same_user': stack.auth == 'oauth'}},
         actions={'create': {'tool': 'tracker/create_issue', 'unique': {'by': ['title']}}})
     for _ in range(2):
-        with started(shell, shell.argv(file, [installed('node'), HERE / 'remote_mcp/clients.mjs'])) as scene.clients:
+        with started(shell, [installed('node'), HERE / 'remote_mcp/clients.mjs'], file) as scene.clients:
             scene.connect()
             assert scene.call('create_issue') == CREATED
             assert scene.clients.request('close') is None
     assert scene.state('issues') == ['a']
 
 
-def test_declared_tool_works_if_both_sides_know_a_newer_revision(shell: Shell, servers: Client,
+def test_declared_tool_works_if_both_sides_know_a_newer_revision(shell: Shell, host: Host, servers: Client,
                                                                  is_protected: bool) -> None:
     """Directly they agree on it, and the retry is a second issue."""
     stack = {**TYPICAL[2]._asdict(), 'auth': 'token', 'revisions': ['2099-01-01', MODERN]}
     url = servers.request('start', **stack)
-    file = shell.home / 'revisions.yaml'
-    file.write_text(json.dumps({
-        'version': 2, 'data': str(shell.data), 'upstreams': {'tracker': {'url': url}},
-        'mcp_servers': {'tracker': {'upstream': 'tracker'}},
-        'actions': {'create': {'tool': 'tracker/create_issue', 'unique': {'by': ['title']}}}}))
+    file = host.configure(version=2, upstreams={'tracker': {'url': url}},
+                          mcp_servers={'tracker': {'upstream': 'tracker'}},
+                          actions={'create': {'tool': 'tracker/create_issue', 'unique': {'by': ['title']}}})
     command = [installed('node'), HERE / 'remote_mcp/clients.mjs']
-    with started(shell, command, is_protected, ('--config', file)) as agent:
+    with started(shell, command, is_protected and file) as agent:
         assert agent.request('connect', url=url, **stack) == 0
         seen = [agent.request('call', connection=0, name='create_issue', input={'title': title}) for title in 'aba']
     state = servers.request('state')

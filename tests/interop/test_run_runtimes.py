@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 
+from declared import protecting
 from harness.certs import Certificates
 from harness.run import Shell
 from harness.upstream import Upstream
@@ -42,7 +43,8 @@ def test_retry_makes_one_effect(request, tmp_path, runtime, libraries):
     request.addfinalizer(shell.stop)
     shell.variables['SSL_CERT_FILE'] = str(certs.ca)
     command = runtime(tmp_path)
-    direct, protected = LineClient(shell, command), LineClient(shell, command, ('--host', NAME))
+    direct = LineClient(shell, command)
+    protected = LineClient(shell, command, protecting(shell, f'https://{NAME}:{api.port}'))
     for library in libraries:
         without, under_run = in_parallel(
             lambda: direct.time_out_and_retry(library, api, f'https://127.0.0.1:{api.port}', f'/direct/{library}'),
@@ -57,6 +59,6 @@ def test_retry_makes_one_effect(request, tmp_path, runtime, libraries):
 def test_java_sends_plain_http_through_the_run(request, tmp_path, upstream):
     shell = Shell(tmp_path)
     request.addfinalizer(shell.stop)
-    client = LineClient(shell, java(tmp_path), ('--host', NAME))
+    client = LineClient(shell, java(tmp_path), protecting(shell, f'http://{NAME}:{upstream.port}'))
     for library in JAVA_LIBRARIES:
         assert client.time_out_and_retry(library, upstream, f'http://{NAME}:{upstream.port}', f'/{library}') == 1

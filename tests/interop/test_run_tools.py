@@ -5,13 +5,14 @@ import subprocess
 
 import pytest
 
+from declared import recording
 from harness.certs import Certificates
 from harness.run import Shell
 from harness.upstream import Upstream, answer
 from harness.waiting import WAIT_SECONDS, eventually
 
 # Another port of localhost is named, so `localhost` is tunnelled, and 127.0.0.1 is reached directly.
-HOST = ('--host', 'localhost:1')
+HOST = 'localhost:1'
 BWRAP = ('bwrap', '--ro-bind', '/', '/', '--dev', '/dev', '--chdir', '/', '--tmpfs', '/tmp')
 HOOKS = f'/var/tmp/counterfoil-hooks-{os.geteuid()}'
 
@@ -43,7 +44,8 @@ def test_sandbox_with_private_temporary_directories(shell, server, private, more
     """A private /var/tmp needs the mount that the manual gives."""
     script = f"""curl -sSf {server.url}/curl; git ls-remote {server.url}/git; node -e 'fetch("{server.url}/node")'
                  curl -sSf -d a https://127.0.0.1:{server.port}/named"""
-    ran = shell.under(('--host', '127.0.0.1'), (*BWRAP, *more, 'sh', '-ec', script), {'SSL_CERT_FILE': private.ca})
+    ran = shell.under(recording(shell, '127.0.0.1'), (*BWRAP, *more, 'sh', '-ec', script),
+                      {'SSL_CERT_FILE': private.ca})
     assert ran.returncode == 0 and ran.stderr.endswith(': 1 write\n'), ran.stderr
 
 
@@ -61,7 +63,7 @@ def test_git_keeps_its_configured_roots(shell, server, private, script, status):
     """They apply only to the transfers that they are configured for."""
     (shell.home / 'ca.pem').write_bytes(private.ca.read_bytes())
     shell.variables.update(URL=server.url, LOCAL=f'https://127.0.0.1:{server.port}')
-    ran = shell.under(HOST, ('sh', '-ec', script))
+    ran = shell.under(recording(shell, HOST), ('sh', '-ec', script))
     direct = subprocess.run(('sh', '-ec', script), env=shell.variables, cwd=shell.home, timeout=WAIT_SECONDS)
     assert ran.returncode == direct.returncode == status, ran.stderr
 
@@ -72,7 +74,7 @@ def test_tmux_works_after_the_run(shell, server, private):
     (shell.home / 'later').write_text(f"""{tmux} wait-for go
         curl -sSf {server.url}/curl && git ls-remote {server.url}/git && curl -d a {server.url}/done""")
     shell.variables['SSL_CERT_FILE'] = str(private.ca)
-    ran = shell.under(HOST, ('sh', '-ec', f'{tmux} new -d sh later; echo $SSL_CERT_FILE'))
+    ran = shell.under(recording(shell, HOST), ('sh', '-ec', f'{tmux} new -d sh later; echo $SSL_CERT_FILE'))
     subprocess.run([*tmux.split(), 'wait-for', '-S', 'go'], check=True, timeout=WAIT_SECONDS)
     server.wait_seen('/done')
     eventually(lambda: not pathlib.Path(ran.stdout.strip()).parent.exists())

@@ -17,10 +17,13 @@ def sdk(request, driver, upstream):
 
 @pytest.fixture
 def start(sdk, upstream, start_gateway):
-    """start(rules, **settings): a gateway for `sdk`. With `rules`, its write is a declared action."""
+    """start(rules, **settings): a gateway for `sdk`. Its write is an action with `rules`, unless it is denied."""
     def start(rules=None, target=upstream, **settings):
         action = {'route': f'POST {sdk.path}', 'unknown_fields': 'keep', 'fields': {sdk.field: needed()}}
-        actions = {'write': {**action, **rules}} if rules else {}
+        actions = {'write': {**action, **rules} if rules else {'route': action['route']}}
+        settings.setdefault('undeclared', 'record')
+        if settings['undeclared'] == 'deny':
+            actions = {}
         return start_gateway(ruled(target, actions, **{'tokens': {'max_wait': '1s'}, **sdk.settings, **settings}))
     return start
 
@@ -88,7 +91,7 @@ def test_a_request_that_breaks_a_rule(sdk, start, upstream, code):
 def test_a_business_key_of_another_account(sdk, start, upstream):
     gateway = start({'unique': {'by': [sdk.field], 'scope': 'global'}})
     assert_created(sdk, sdk.write(gateway, 'key'))
-    assert_rejected(sdk.write(gateway, 'other', credential=sdk.other_credential), 'business-key-taken')
+    assert_rejected(sdk.write(gateway, 'other', credential=sdk.other_credential), 'other-caller')
     assert upstream.effects() == 1
 
 

@@ -13,15 +13,17 @@ import yaml
 
 from harness.gate import ROOT, config
 from harness.waiting import eventually
-from harness.walk import rollout_stages
+from harness.walk import blocks
 from servers import Gitea, Traefik
 
 
 def stages():
-    guide = (ROOT / 'docs/version-1/README.md').read_text().partition('## Roll out')[2]
-    *files, last = map(yaml.safe_load, rollout_stages(guide))
-    pages = yaml.safe_load(re.search(r'add `(without_token: \w+)`', guide)[1])
-    return [*files, last | pages]
+    """The guide's file with `record` and with `keyed`, and then with actions. Browsers cannot send an API key."""
+    guide = (ROOT / 'docs/guide/protect-your-api.md').read_text()
+    actions = yaml.safe_load('\n'.join(re.findall(r'`(\w+: {route: .*?)`', guide)))
+    files = [yaml.safe_load(blocks(guide, 'config')[1][1]) | {'accounts': {'from': 'credential'}} | edit
+             for edit in ({'undeclared': 'record'}, {}, {'actions': actions})]
+    return [{name: value for name, value in file.items() if name != 'data'} for file in files]
 
 
 def browse(url, *forms):
@@ -34,14 +36,18 @@ def browse(url, *forms):
 
 
 def test_roll_out(start_gateway, upstream, tmp_path):
+    roll_out(start_gateway(config(upstream)), stages(), tmp_path)
+
+
+def roll_out(gateway, files, tmp_path):
     def git(*arguments):
         return subprocess.check_output(['git', '-c', 'user.name=A', '-c', 'user.email=a@example.test', *arguments],
                                        cwd=tmp_path, env={'HOME': str(tmp_path), 'PATH': os.defpath}, timeout=60)
 
-    gateway, user = start_gateway(config(upstream)), {'user_name': 'bob', 'password': 'bobs-password'}
+    user = {'user_name': 'bob', 'password': 'bobs-password'}
     with Traefik(gateway) as traefik, Gitea(url := f'http://127.0.0.1:{traefik.port}') as gitea:
         gitea.api('POST', '/user/repos', {'name': 'notes', 'auto_init': True})
-        for number, settings in enumerate(stages(), 1):
+        for number, settings in enumerate(files, 1):
             settings['upstreams']['default']['url'] = f'http://127.0.0.1:{gitea.port}'
             since = len(gateway.log)
             gateway.reload(json.dumps(settings, indent=1))
@@ -50,8 +56,8 @@ def test_roll_out(start_gateway, upstream, tmp_path):
                 browse(url, ('/user/sign_up', user | {'email': 'bob@example.test', 'retype': user['password']}))
             assert browse(url, ('/user/login', user), ('/repo/create', {'repo_name': number})) == f'/bob/{number}'
             git('clone', '-q', url.replace('//', f'//alice:{gitea.token}@') + '/alice/notes.git', str(number))
-        (tmp_path / '4' / 'large').write_bytes(os.urandom(2_000_000))
-        for line in '4 add .', '4 commit -m Add', '4 push -q', '1 pull -q':
+        (tmp_path / '3' / 'large').write_bytes(os.urandom(2_000_000))
+        for line in '3 add .', '3 commit -m Add', '3 push -q', '1 pull -q':
             git('-C', *line.split())
         assert (tmp_path / '1' / 'large').exists()
         gateway.kill9()  # a graceful stop would wait for Traefik

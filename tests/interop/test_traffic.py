@@ -13,6 +13,10 @@ from sdks import CALL_SECONDS
 from vendors import Aws
 
 
+def keyed(upstream, **settings):
+    return ruled(upstream, {}, undeclared='keyed', websockets=['/chat'], **settings)
+
+
 @pytest.fixture(params=['directly', 'through the gateway'])
 def route(request):
     return SimpleNamespace(is_direct=request.param == 'directly', attempts=1 if request.param == 'directly' else 2)
@@ -30,14 +34,14 @@ def server(driver, tmp_path):
 
 @pytest.fixture
 def call(driver, server, route, start_gateway):
-    target = server if route.is_direct else start_gateway(ruled(f'http://127.0.0.1:{server.port}', {}))
+    target = server if route.is_direct else start_gateway(keyed(f'http://127.0.0.1:{server.port}'))
     return lambda method, *args: driver.call('traffic', method, target, None, *args)
 
 
 def test_s3_stream_upload(driver, upstream, route, start_gateway):
     lines = ['{"n": %d, "text": "%s"}\n' % (n, 'x' * 20000) for n in range(4)]
     upstream.default = answer(200, [('ETag', '"stored"')], b'')
-    target = upstream if route.is_direct else start_gateway(ruled({'url': upstream.url, 'preserve_host': True}, {}))
+    target = upstream if route.is_direct else start_gateway(keyed({'url': upstream.url, 'preserve_host': True}))
 
     def put(parts):
         return driver.call('traffic', 'putStream', target, Aws.credential, 'key', parts).result()
@@ -54,7 +58,7 @@ def test_s3_stream_upload(driver, upstream, route, start_gateway):
 
 def test_s3_stream_upload_is_replayed_to_a_stable_account(driver, upstream, start_gateway):
     upstream.default = answer(200, [('ETag', '"stored"')], b'')
-    gateway = start_gateway(ruled({'url': upstream.url, 'preserve_host': True}, {}, **Aws.settings))
+    gateway = start_gateway(keyed({'url': upstream.url, 'preserve_host': True}, **Aws.settings))
     first, retry, other = [driver.call('traffic', 'putStream', gateway, Aws.credential, 'key', parts).result()
                            for parts in (['a' * 20000, 'b' * 20000], ['a' * 20000 + 'b' * 20000], ['c' * 40000])]
     assert first == retry == {'value': '"stored"'} and other['error']['code'] == 'key-reused'

@@ -1,14 +1,15 @@
-// Bills each customer with stripe-node's default settings, and prints their payments. Usage: billing.mjs URL CUSTOMERS
+// Bills each customer with stripe-node's default settings, and prints their payments.
+// Usage: billing.mjs URL CUSTOMERS SECOND_ITEM
 import Stripe from 'stripe';
 
-const [url, count] = process.argv.slice(2);
+const [url, count, secondItem] = process.argv.slice(2);
 const stripe = new Stripe(`sk_test_${process.env.API_TOKEN}`,
   { protocol: 'http', host: '127.0.0.1', port: new URL(url).port, telemetry: false });
 
 async function invoice(customer) {
   const seat = { customer, amount: 900, currency: 'eur', description: 'Seat' };
   await stripe.invoiceItems.create(seat);
-  await stripe.invoiceItems.create(seat); // an intended repeat
+  await stripe.invoiceItems.create({ ...seat, description: secondItem });
   return stripe.invoices.pay((await stripe.invoices.create({ customer })).id);
 }
 const charge = (customer) => stripe.charges.create({ customer, amount: 1800, currency: 'eur' });

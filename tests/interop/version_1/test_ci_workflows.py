@@ -8,9 +8,9 @@ import pytest
 
 from harness.run import Shell
 from servers import ROOT
+from test_ci_examples import LINTERS
 
 GUIDE = ROOT / 'docs/version-1/tasks.md'
-LINTERS = {'github-actions': ['actionlint'], 'gitlab-ci': ['check-jsonschema', '--builtin-schema', 'vendor.gitlab-ci']}
 
 
 @pytest.mark.parametrize('system', LINTERS)
