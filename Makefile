@@ -149,7 +149,7 @@ test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamb
 	$(ISOLATED) tests/interop/conversations $(call sampled,--one-in=8)
 	$(ISOLATED) -n 4 --dist loadgroup tests/interop/profiles $(call sampled,--one-in=24)
 	$(ISOLATED) -n 4 --dist loadfile $(call sampled,--one-in=7) \
-		$(call one_in,6,$(sort $(wildcard tests/interop/comparison/test_*.py)))
+		$(call one_in,6,$(sort $(shell find tests/interop/comparison -name 'test_*.py')))
 
 test-workers: build ## the part of test-interop for Temporal, BullMQ, LangGraph and task()
 	@tools/setup interop

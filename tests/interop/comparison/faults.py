@@ -47,7 +47,7 @@ class FaultProxy(http.server.ThreadingHTTPServer):
         super().__init__(('127.0.0.1', 0), Handler)
         self.backend, self.tls = backend, certs.server()
         self.fault, self.pattern, self.give_up = fault, pattern, give_up
-        self.requests = []  # the line that is matched, and the Via header
+        self.requests = []  # the lines that are matched
         self.has_fired = False
         self.lock = threading.Lock()
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
@@ -60,9 +60,9 @@ class FaultProxy(http.server.ThreadingHTTPServer):
         with contextlib.suppress(OSError), self.tls.wrap_socket(request, server_side=True) as connection:
             Handler(connection, client_address, self)
 
-    def fault_for(self, line, via):
+    def fault_for(self, line):
         with self.lock:
-            self.requests.append((line, via))
+            self.requests.append(line)
             if not self.fault or self.has_fired or not re.match(self.pattern, line):
                 return None
             self.has_fired = True
@@ -76,7 +76,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def relay(self):
         body = self.read_body()
         line = f'{self.command} {self.path} {self.headers.get("X-Amz-Target", "")}'.strip()
-        fault = self.server.fault_for(line, self.headers.get('Via', ''))
+        fault = self.server.fault_for(line)
         if not fault:
             self.respond(*self.forward(body))
             return

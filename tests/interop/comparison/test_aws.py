@@ -4,6 +4,7 @@ import json
 import pytest
 
 from comparison.trial import Backend, Scenario, cases, compare
+from declared import PER_CONTENT
 
 KEY = {'id': {'S': 'visits'}}
 INCREMENT = ('aws dynamodb update-item --table-name $NAME --key file://key.json --update-expression "ADD n :one" '
@@ -33,6 +34,8 @@ SCENARIOS = {
 
 
 class Moto(Backend):
+    actions = {name: {'route': 'POST /', 'operation': name, **PER_CONTENT} for name in ('UpdateItem', 'SendMessage')}
+
     def start(self):
         self.launch('moto_server', '--host', '127.0.0.1', '--port', str(self.port), AWS_EC2_METADATA_DISABLED='true')
 

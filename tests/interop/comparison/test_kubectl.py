@@ -5,13 +5,15 @@ import ssl
 import pytest
 
 from comparison.trial import Backend, Scenario, cases, compare
+from declared import PER_CONTENT
 from harness.ports import reserve
 from harness.waiting import eventually
 from servers import START_SECONDS
 
 TOKEN = 'fake-admin-token'
 ADMIN = {'Authorization': f'Bearer {TOKEN}'}
-CREATE = 'kubectl create --validate=false -f generated.json'
+# Without a timeout, kubectl would follow a held retry's Retry-After for five minutes.
+CREATE = 'kubectl create --request-timeout=25s --validate=false -f generated.json'
 
 SCENARIOS = {
     'create': Scenario(f'retry {CREATE}', {'created': 1}, 'POST .*/configmaps', is_idempotent=False),
@@ -48,6 +50,9 @@ class Etcd(Backend):
 
 
 class Kubernetes(Backend):
+    actions = {'create': {'route': 'POST /api/v1/namespaces/{namespace}/configmaps', **PER_CONTENT}}
+    settings = {'tokens': {'ignore_headers': ['Kubectl-Session']}}
+
     def __init__(self, etcd, certs):
         self.etcd, self.certs = etcd, certs
         self.tls = ssl.create_default_context(cafile=certs.ca)

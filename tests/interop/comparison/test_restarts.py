@@ -1,11 +1,10 @@
-"""Jobs that fail and restart under `--task ID --only ...` end as they do directly, but charge once.
+"""Jobs that fail and restart under `run --task ID` end as they do directly, but charge once.
 
 etcd and Vault are real, AWS is boto3 with moto, and the shop that takes the charges is a mock.
 """
 import contextlib
 import json
 import pathlib
-import re
 import subprocess
 import uuid
 
@@ -23,7 +22,13 @@ from harness.waiting import eventually
 from servers import START_SECONDS
 
 PROGRAM = ('python', pathlib.Path(__file__).with_name('restarted_jobs.py'))
-CHARGES = ('POST /charges by order', 'op:charge by order')
+BY_ORDER = {'upstream': 'shop', 'unique': {'per': 'task', 'by': ['order']}, 'may_differ': ['memo']}
+ACTIONS = {
+    'charge': {'route': 'POST /charges', **BY_ORDER},
+    'call': {'route': 'POST /rpc', 'operation': 'charge', **BY_ORDER},
+    'send': {'route': 'POST /', 'operation': 'SendMessage', 'upstream': 'moto',
+             'unique': {'per': 'task', 'by': ['QueueUrl', 'MessageBody']}},
+}
 ROWS = 15000  # 1.5 MB, which is more than the gateway stores
 # The restart's exit status and output, and the final state.
 ENDINGS = {
@@ -39,17 +44,6 @@ ENDINGS = {
     'SqsLongPolls': (0, '[] [] []', []),
     'RpcError': (0, 'published', None),
     'LargeResult': (0, str(ROWS), None),
-}
-# The line that names what a restart without --only did not send.
-WITHHELD = {
-    'VaultRollback': '/secret/data/.*undone',
-    'VaultSecretId': '/secret-id: replayed',
-    'EtcdValue': '/kv/range: replayed',
-    'EtcdLease': '/lease/grant: replayed',
-    'SsmRollback': 'PutParameter.*undone',
-    'DynamoLockTaken': 'PutItem replayed',
-    'Ec2Stop': 'StopInstances replayed',
-    'SqsQueue': 'CreateQueue.*undone',
 }
 
 
@@ -80,10 +74,10 @@ class Shop(Upstream):
 
 
 class Trial:
-    """One job with resources of its own: under `run` if it has a list of patterns, and otherwise directly."""
+    """One job with resources of its own: under `run` if it has options for it, and otherwise directly."""
 
-    def __init__(self, shell, observer, job, patterns=None):
-        self.shell, self.observer, self.job, self.patterns = shell, observer, job, patterns
+    def __init__(self, shell, observer, job, options=()):
+        self.shell, self.observer, self.job, self.options = shell, observer, job, options
         self.name = f't{uuid.uuid4().hex[:12]}'
 
     def observe(self, method):
@@ -92,9 +86,8 @@ class Trial:
 
     def start(self, which):
         command = (*PROGRAM, self.job, self.name, which)
-        if self.patterns is not None:
-            only = [word for pattern in self.patterns for word in ('--only', pattern)]
-            command = self.shell.argv(('--host', '127.0.0.1', '--task', self.name, *(only or ['--exact'])), command)
+        if self.options:
+            command = self.shell.argv(('--task', self.name, *self.options), command)
         ran = subprocess.run(command, cwd=self.shell.home, env=self.shell.variables, stdin=subprocess.DEVNULL,
                              capture_output=True, text=True, timeout=SECONDS)
         self.report = ran.stderr
@@ -117,7 +110,6 @@ def shop():
 
 @pytest.fixture(scope='module')
 def shell(tmp_path_factory, shop):
-    """All servers are on the one intercepted host."""
     with Etcd() as etcd, Vault() as vault, Moto() as moto, contextlib.ExitStack() as cleanup:
         eventually(vault.is_ready, START_SECONDS, 'a ready Vault')
         shell = Shell(tmp_path_factory.mktemp('home'))
@@ -135,32 +127,30 @@ def observer(shell):
         yield process
 
 
+@pytest.fixture(scope='module')
+def options(shell):
+    upstreams = {name.lower(): {'url': shell.variables[name], 'same_user': True, 'timeout': f'{SECONDS}s'}
+                 for name in ('ETCD', 'VAULT', 'MOTO', 'SHOP')}
+    return shell.configure(version=2, upstreams=upstreams, actions=ACTIONS)
+
+
 @pytest.mark.parametrize('job', ENDINGS)
-def test_restart_ends_as_directly_but_charges_once(shell, observer, shop, job):
+def test_restart_ends_as_directly_but_charges_once(shell, observer, shop, options, job):
     """The restart has a new token and another memo. A job that finds its lock taken never reaches its charge."""
-    direct, named = Trial(shell, observer, job), Trial(shell, observer, job, CHARGES)
+    direct, named = Trial(shell, observer, job), Trial(shell, observer, job, options)
     assert direct.fail_and_restart() == ENDINGS[job], 'the job itself is wrong'
     assert named.fail_and_restart() == ENDINGS[job]
     assert shop.charges.count(direct.name) == (1 if ENDINGS[job][0] == LOCKED else 2)
     assert shop.charges.count(named.name) == 1
 
 
-@pytest.mark.parametrize('job', WITHHELD)
-def test_report_of_an_unnamed_restart_has_a_remedy(shell, observer, shop, job, monkeypatch):
-    """The charge is identical here. A job that fails before its charge gets that pattern from its user."""
-    monkeypatch.setitem(shell.variables, 'SEED', uuid.uuid4().hex)
-    trial = Trial(shell, observer, job, [])
-    trial.fail_and_restart()
-    assert re.search(WITHHELD[job] + '.*--only', trial.report)
-    trial.patterns = re.findall("/charges: .*--only '(.*?)'", trial.report)[:1] or ['POST /charges']
-    assert (*trial.start('restart'), trial.observe('state')) == ENDINGS[job]
-    assert shop.charges.count(trial.name) == 1
+def test_one_operation_of_an_endpoint_is_declared(shell, observer, options):
+    check_messages(shell, observer, options)
 
 
-@pytest.mark.parametrize('pattern', ['op:SendMessage by QueueUrl,MessageBody', 'op:SendMessage'])
-def test_one_operation_of_an_endpoint_is_named(shell, observer, pattern):
+def check_messages(shell, observer, options):
     """The lock and the messages are all `POST /`."""
-    direct, named = Trial(shell, observer, 'SqsCharges'), Trial(shell, observer, 'SqsCharges', [pattern])
+    direct, named = Trial(shell, observer, 'SqsCharges'), Trial(shell, observer, 'SqsCharges', options)
     assert direct.fail_and_restart() == named.fail_and_restart() == ENDINGS['DynamoLock']
     assert direct.observe('messages') == ['a', 'b', 'b', 'c']
     assert named.observe('messages') == ['a', 'b', 'c']

@@ -1,16 +1,13 @@
 """Two teams share a gateway with tokens from a real kube-apiserver."""
 import json
 
-import pytest
-
 from comparison.test_kubectl import ADMIN, kubernetes
 from harness.workloads import share_a_gateway
 
 __all__ = ['kubernetes']
 
 
-@pytest.mark.parametrize('version', [1, 2])
-def test_two_teams_hold_only_service_account_tokens(kubernetes, tmp_path, version):
+def test_two_teams_hold_only_service_account_tokens(kubernetes, tmp_path):
     def token_for(namespace):
         accounts = f'/api/v1/namespaces/{namespace}/serviceaccounts'
         if not kubernetes.call('GET', accounts + '/agent', ADMIN):
@@ -22,4 +19,4 @@ def test_two_teams_hold_only_service_account_tokens(kubernetes, tmp_path, versio
     jwks = tmp_path / 'jwks.json'
     jwks.write_text(json.dumps(kubernetes.call('GET', '/openid/v1/jwks', ADMIN)))
     issuer = kubernetes.call('GET', '/.well-known/openid-configuration', ADMIN)['issuer']
-    share_a_gateway(tmp_path, version, {'jwks': str(jwks), 'issuer': issuer}, token_for)
+    share_a_gateway(tmp_path, 2, {'jwks': str(jwks), 'issuer': issuer}, token_for)

@@ -4,6 +4,7 @@ import pathlib
 import pytest
 
 from comparison.trial import Scenario, cases, compare
+from declared import PER_CONTENT
 from profiles.apis import stripe as api
 from profiles.relay import send
 
@@ -15,6 +16,8 @@ SCENARIOS = {
 
 class Stripe(api.Stripe):
     tls = None
+    actions = {'payment_intents.create': PER_CONTENT}
+    settings, upstream_settings = {}, {'profile': 'stripe'}
 
     def __call__(self, exchange):
         send(exchange, self.respond(exchange.request))

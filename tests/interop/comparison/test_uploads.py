@@ -1,6 +1,6 @@
 """Helm and skopeo against Debian's docker-registry, and restic against rclone's server for its REST protocol.
 
-Their uploads are POST requests that the gateway must recognise as idempotent without any option.
+Their uploads are idempotent POST requests. They have no action, so the gateway must hold no retry.
 """
 import json
 import os

@@ -59,6 +59,8 @@ class Ending:
 
 class Backend(Server):
     """A real server, and how its client is set up."""
+    actions = {}  # for the writes that are not idempotent; any other is only recorded
+    settings, upstream_settings = {}, {}
 
     def prepare(self, name, home, url):
         """Creates the resources called `name` and the client's files. Returns the client's variables."""
@@ -129,14 +131,21 @@ def trial(backend, scenario, fault, certs, home):
         before = backend.state(name)
         command = ('sh', '-c', PRELUDE + scenario.script)
         try:
-            execute(command if is_direct else shell.argv(('--host', NAME), command), shell)
+            execute(command if is_direct else shell.argv(configure(shell, backend, url), command), shell)
         finally:
             shell.stop()  # so that the gateway has nothing left to send, and its log is complete
-            print(f'== {home.name}', (home / 'output').read_text(), *(line for line, _ in proxy.requests), sep='\n')
-    assert {'counterfoil' in via for _, via in proxy.requests} == {not is_direct}, 'requests took the wrong path'
+            print(f'== {home.name}', (home / 'output').read_text(), *proxy.requests, sep='\n')
+    logged = [] if is_direct else logged_requests(shell)
+    assert is_direct or len(logged) >= len(proxy.requests), 'requests bypassed the gateway'
     assert proxy.has_fired == bool(fault), 'no request met the fault'
     statuses = [list(map(int, step.split())) for step in (home / 'statuses').read_text().splitlines()]
-    return Ending(statuses, before, backend.state(name), 0 if is_direct else refusals(shell))
+    refusals = sum(entry.get('status') == 503 and 'problem' in entry for entry in logged)
+    return Ending(statuses, before, backend.state(name), refusals)
+
+
+def configure(shell, backend, url):
+    upstream = {'url': url, 'timeout': f'{SECONDS}s', **backend.upstream_settings}
+    return shell.configure(version=2, upstreams={'default': upstream}, actions=backend.actions, **backend.settings)
 
 
 def execute(command, shell):
@@ -157,8 +166,7 @@ def kill_client(home):
     eventually(lambda: not is_alive(pid))
 
 
-def refusals(shell):
-    """The retries that the gateway itself answered with 409."""
+def logged_requests(shell):
     lines = (shell.data / 'gate.log').read_text().splitlines()
     entries = [json.loads(line) for line in lines if line.startswith('{')]
-    return sum(entry['event'] == 'request' and entry['status'] == 409 and 'problem' in entry for entry in entries)
+    return [entry for entry in entries if entry['event'] == 'request']
