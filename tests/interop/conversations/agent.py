@@ -4,7 +4,8 @@ import os
 import pathlib
 import signal
 
-from harness.mcp import Client, is_alive, operation, outcome
+from declared import tools
+from harness.mcp import Client, is_alive, outcome
 from harness.waiting import eventually
 from servers import installed
 
@@ -26,13 +27,16 @@ class Agent:
         self.repeats, self.held, self.retries = [], [], []
         self.client = None
 
-    def install(self, script, *arguments, options=(), **env):
-        """Lists a server from npm in a host's file, wraps it with mcp install, and connects."""
+    def declare(self, writes):
+        return self.host.configure(version=2, mcp_servers={'server': {}}, actions=tools('server', *writes))
+
+    def install(self, script, *arguments, writes=(), options=(), **env):
+        """Lists a server from npm in a host's file, wraps it with mcp install, and connects. Protects `writes`."""
         file = self.host.home / 'mcp.json'
         node = installed('node')
         server = ['-c', 'echo $$ >"$HOME/server.pid"; exec "$@"', 'sh', node, PACKAGES / script, *arguments]
         file.write_text(json.dumps({'mcpServers': {'server': {'command': 'sh', 'args': server}}}, default=str))
-        assert self.host.run('mcp', 'install', file).returncode == 0
+        assert self.host.run('mcp', 'install', file, *self.declare(writes)).returncode == 0
         entry = json.loads(file.read_text())['mcpServers']['server']
         self.argv = [entry['command'], entry['args'][0], *options, *entry['args'][1:]]
         self.env = {**self.host.env, **NO_TELEMETRY, 'PATH': f'{os.path.dirname(node)}:{os.defpath}', **env}
@@ -65,20 +69,18 @@ class Agent:
         return content(result)
 
     def repeat(self, tool, **arguments):
-        """An identical call that is meant to run. If it is held, one confirmation must run it."""
+        """An identical call that is meant to run. If it is refused, one confirmation must run it."""
         self.repeats.append(tool)
         result = self.client.call(tool, **arguments)
         if outcome(result) == 'possible-repeat':
             assert result['isError']
             self.held.append(tool)
-            result = self.confirm(result)
+            result = self.confirm(result, tool, arguments)
         assert outcome(result) == 'created' and not result.get('isError'), content(result)
         return content(result)
 
-    def confirm(self, held):
-        [tool] = [name for name in self.tools if name.startswith('counterfoil_confirm')]
-        assert tool in content(held)
-        return self.client.call(tool, operation=operation(held)['id'])
+    def confirm(self, _held, tool, arguments):
+        return self.client.call(tool, **arguments)
 
     def running(self):
         return self.get('/api/operations?state=running')['operations']
@@ -114,11 +116,3 @@ class Agent:
     def lose_and_retry(self, tool, by='timeout', **arguments):
         self.lose(tool, by, **arguments)
         assert self.retry(tool, **arguments) == 'replayed'
-
-    def start_twice(self, *steps):
-        """Runs a task, then runs it again in a new chat that remembers nothing and confirms nothing."""
-        for tool, arguments in steps:
-            self.call(tool, **arguments)
-        self.restart()
-        for tool, arguments in steps:
-            self.client.call(tool, **arguments)

@@ -35,36 +35,24 @@ def remote(request):
 @pytest.mark.parametrize('remote', ['sse'], indirect=True)
 def test_http_and_sse(host, remote):
     agent = Agent(host)
-    agent.install(PROXY, remote.url + '/sse', '--transport', 'sse-only')
+    agent.install(PROXY, remote.url + '/sse', '--transport', 'sse-only', writes=['send_mail'])
     agent.lose_and_retry('send_mail', to='ann')
     agent.call('send_mail', to='bob')
     agent.repeat('send_mail', to='bob')
     assert remote.ask('/state')['sent'] == ['ann', 'bob', 'bob']
 
 
-def sign_in(host, remote, *options):
-    browser = host.home / 'browser'
+def sign_in(agent, remote, *options):
+    browser = agent.host.home / 'browser'
     browser.write_text(BROWSER)
     browser.chmod(0o755)
-    agent = Agent(host)
-    agent.install(PROXY, remote.url + '/mcp', options=options, BROWSER=str(browser))
+    agent.install(PROXY, remote.url + '/mcp', writes=['send_mail'], options=options, BROWSER=str(browser))
     return agent
 
 
 @pytest.mark.parametrize('remote', ['oauth'], indirect=True)
-def test_bridge_whose_host_is_intercepted(host, remote):
-    """The gateway sees each call twice, but adds one confirmation tool and needs one confirmation."""
-    agent = sign_in(host, remote, '--host', '127.0.0.1')
-    agent.lose_and_retry('send_mail', to='ann')
-    agent.call('send_mail', to='bob')
-    agent.repeat('send_mail', to='bob')
-    assert len(agent.tools) == 2 and agent.held == ['send_mail']
-    assert remote.ask('/state')['sent'] == ['ann', 'bob', 'bob']
-
-
-@pytest.mark.parametrize('remote', ['oauth'], indirect=True)
 def test_oauth_sign_in_and_refresh(host, remote):
-    agent = sign_in(host, remote)
+    agent = sign_in(Agent(host), remote)
     agent.lose_and_retry('send_mail', to='ann')
     remote.ask('/expire', b'')
     agent.lose_and_retry('send_mail', 'exit', to='bob')

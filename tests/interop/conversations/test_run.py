@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+from declared import PER_CONTENT, protecting, recording
 from harness.run import Shell
 from harness.upstream import answer
 from harness.waiting import eventually
@@ -68,7 +69,7 @@ def is_running(shell):
 @pytest.mark.parametrize('client', CLIENTS)
 def test_interrupted_write_makes_one_issue(shell, gitea, client, ending):
     """The same command, run again, returns the issue that the first one made. The console shows both runs."""
-    title, options = f'{client} {ending}', ('--host', NAME)
+    title, options = f'{client} {ending}', protecting(shell, gitea.public_url)
     command = (*CLIENTS[client](), f'{gitea.public_url}/api/v1/repos/alice/notes/issues', title)
     shell.under(options, ('true',))
     with stalled(gitea):
@@ -87,7 +88,7 @@ def test_interrupted_write_makes_one_issue(shell, gitea, client, ending):
     get = shell.console()
     run = eventually(lambda: [each for each in get('/api/runs')['runs'] if each['id'] in second.stderr])[0]
     [operation] = eventually(lambda: get(f'/api/operations?run={run["id"]}')['operations'])
-    assert (run['server'], operation['state']) == (NAME, 'completed')
+    assert (run['server'], operation['state']) == (f'{NAME}:{gitea.port}', 'completed')
 
 
 @pytest.mark.parametrize('client', CLIENTS)
@@ -96,14 +97,14 @@ def test_intended_repeat_makes_a_second_issue(shell, gitea, client):
     title = f'{client} twice'
     command = (*CLIENTS[client](), f'{gitea.public_url}/api/v1/repos/alice/notes/issues', title, SECONDS)
     for _ in range(2):
-        assert shell.under(('--host', NAME), command, seconds=SECONDS).returncode == 0
+        assert shell.under(protecting(shell, gitea.public_url), command, seconds=SECONDS).returncode == 0
     assert len(issues(gitea, title)) == 2
 
 
 def test_git_clones_and_pushes(shell, gitea):
     """Debian's git verifies with GnuTLS. The push is larger than limits.max_body, and clones run in parallel."""
     (shell.home / 'large').write_bytes(os.urandom(3_000_000))
-    ran = shell.under(('--host', NAME), ('sh', '-ec', """
+    ran = shell.under(recording(shell, NAME), ('sh', '-ec', """
         git config --global user.name Alice; git config --global user.email alice@example.test
         git clone -q "$0" work; cd work
         git commit -q --allow-empty -m small; git push -q
@@ -118,7 +119,7 @@ def test_git_clones_and_pushes(shell, gitea):
 
 def test_go_and_gnutls_accept_constraints_on_addresses(shell, gitea):
     """The CA also covers an IPv4 and an IPv6 address."""
-    ran = shell.under(('--host', NAME, '--host', '127.0.0.1', '--host', '::1'), ('sh', '-ec', """
+    ran = shell.under(recording(shell, NAME, '127.0.0.1', '::1'), ('sh', '-ec', """
         gh api "https://$0/api/v1/version"
         git ls-remote "https://alice:$TOKEN@127.0.0.1:${0#*:}/alice/notes.git"
         """, f'{NAME}:{gitea.port}'), seconds=SECONDS)
@@ -126,8 +127,9 @@ def test_go_and_gnutls_accept_constraints_on_addresses(shell, gitea):
 
 
 def test_profile_recovers_after_the_gateway_is_killed(shell, gitea):
-    """With no file and no operator, the retry gets the issue whose response was lost."""
-    options = ('--profile', 'gitea', '--host', NAME)
+    """With no operator, the retry gets the issue whose response was lost."""
+    options = shell.configure(version=2, upstreams={'default': {'url': gitea.public_url, 'profile': 'gitea'}},
+                              actions={'issues.create': PER_CONTENT})
     command = (*CLIENTS['curl'](), f'{gitea.public_url}/api/v1/repos/alice/notes/issues', 'recovered', SECONDS)
     shell.under(options, ('true',))
     logged = len(gitea.log.read_bytes())
@@ -156,7 +158,7 @@ def test_chromium_keeps_its_route(tmp_path, upstream, has_proxy):
     if has_proxy:
         shell.variables.update(http_proxy=f'http://ann:secret@127.0.0.1:{upstream.port}', no_proxy='.exempt.test')
     try:
-        assert 'iframe' in shell.under(('--host', 'api.test'), browser, seconds=SECONDS).stdout
+        assert 'iframe' in shell.under(recording(shell, 'api.test'), browser, seconds=SECONDS).stdout
     finally:
         shell.stop()
     assert {url if has_proxy else '/', '/in'} <= {request.target for request in upstream.seen()}

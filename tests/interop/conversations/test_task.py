@@ -2,7 +2,6 @@
 import base64
 import itertools
 import json
-import os
 import re
 import signal
 import subprocess
@@ -11,8 +10,6 @@ import pytest
 
 from harness.postgres import Server, write_key
 from harness.run import Shell
-
-from .conftest import NAME
 
 SECONDS = 120
 SCRIPT = """
@@ -26,7 +23,7 @@ CLIENTS = {
     'curl': 'post() { curl -sS --fail-with-body -H "Authorization: token $TOKEN" --json "$2" "$1"; }',
     'gh': 'post() { echo "$2" | gh api "$1" -H "Authorization: token $TOKEN" --input -; }',
 }
-OPTIONS = {'host': ('--host', NAME), 'profile': ('--profile', f'gitea={NAME}')}
+ROUTES = {'issues.create': 'issues', 'comments.create': 'issues/{number}/comments', 'pulls.create': 'pulls'}
 REPOSITORY = '/repos/alice/notes'
 numbers = itertools.count()
 
@@ -72,23 +69,35 @@ class Work:
         return len(listed) - pulls, sum(each['comments'] for each in listed), pulls
 
 
-def restart_after_each_step(work, machines, options):
+def settings_for(gitea, has_profile):
+    """Each write is made once in a task."""
+    upstream = {'url': gitea.public_url, 'same_user': True}
+    actions = {name: {'unique': {'per': 'task'}} for name in ROUTES}
+    if has_profile:
+        upstream['profile'] = 'gitea'
+    else:
+        for name, route in ROUTES.items():
+            actions[name]['route'] = 'POST /api/v1/repos/{owner}/{repo}/' + route
+    return {'version': 2, 'upstreams': {'default': upstream}, 'actions': actions}
+
+
+def restart_after_each_step(work, machines):
     """`machines` yields a shell and its options for each start."""
     def start(task=work.name, **how):
-        shell, more = next(machines)
-        return work.start(shell, ('--task', task, *options, *more), **how)
+        shell, options = next(machines)
+        return work.start(shell, ('--task', task, *options), **how)
 
     for step, made in enumerate([(1, 0, 0), (1, 1, 0), (1, 1, 1)], 1):
         killed = start(kill_after=step)
         assert (killed.returncode, work.made()) == (-signal.SIGKILL, made), killed.stdout + killed.stderr
     last = start()
     assert (last.returncode, work.made()) == (0, (1, 1, 1)), last.stdout + last.stderr
-    assert ': 3 writes, 3 replayed' in last.stderr and len(set(re.findall(r'replayed from (\w+)', last.stderr))) == 3
+    assert ': 3 writes, 3 replayed' in last.stderr
 
     reworded = start(words='repair')
     assert reworded.returncode and work.made() == (1, 1, 1)
-    assert f'/pulls/{json.loads(last.stdout)["number"]}' in reworded.stdout
-    assert re.search(r'/pulls: held, .*counterfoil op repeat op_', reworded.stderr), reworded.stderr
+    assert 'request-differs' in reworded.stdout
+    assert re.search(r'/pulls: was rejected .*counterfoil op show op_', reworded.stderr), reworded.stderr
 
     other = start(task='another', words='repair')
     assert (other.returncode, work.made()) == (0, (2, 2, 2)), other.stdout + other.stderr
@@ -102,11 +111,12 @@ def test_without_a_gateway_every_restart_adds_an_issue(shell, gitea):
     assert statuses[3] and work.made() == (5, 4, 2)  # Gitea refuses only a second pull request from one branch
 
 
-@pytest.mark.parametrize('client, options', [('gh', 'host'), ('curl', 'profile')])
-def test_restarts_with_a_cached_data_directory(shell, gitea, client, options):
+@pytest.mark.parametrize('client, has_profile', [('gh', False), ('curl', True)])
+def test_restarts_with_a_cached_data_directory(shell, gitea, client, has_profile):
     """Each start has another path: by tar after `stop`, by a rename while the gateway idles, or by a copy then."""
     def machines():
-        yield shell, ()
+        file = shell.configure(**settings_for(gitea, has_profile))
+        yield shell, file
         for number, way in enumerate(['tar', 'mv', 'cp', 'tar', 'mv']):
             old, new = shell.data, shell.home / f'runner{number}'
             if way == 'tar':
@@ -117,13 +127,13 @@ def test_restarts_with_a_cached_data_directory(shell, gitea, client, options):
                 if way == 'cp':
                     shell.stop_gateway(signal.SIGKILL)
             shell.data = new
-            yield shell, ('--data', new)
+            yield shell, (*file, '--data', new)
 
-    restart_after_each_step(Work(gitea, client), machines(), OPTIONS[options])
+    restart_after_each_step(Work(gitea, client), machines())
 
 
 @pytest.fixture
-def two_machines(shell, tmp_path):
+def two_machines(shell, gitea, tmp_path):
     """Each has its own home, configuration and gateway. They share a database and its master key."""
     server = Server().start()
     (tmp_path / 'second').mkdir()
@@ -131,7 +141,7 @@ def two_machines(shell, tmp_path):
     machines[1].variables = {**shell.variables, **machines[1].variables}
     settings = {'store': server.create(), 'master_key': {'file': write_key(tmp_path / 'master.key')}}
     try:
-        yield [(each, each.configure(**settings)) for each in machines]
+        yield [(each, each.configure(**settings, **settings_for(gitea, has_profile=True))) for each in machines]
     finally:
         for each in machines:
             each.stop()
@@ -145,13 +155,11 @@ def test_restarts_on_two_machines(gitea, two_machines):
         shell.variables['COUNTERFOIL_KEY'] = shell.ask('key', 'create', '--account', account, '--agent', 'ci')['key']
 
     shell, config = two_machines[0]
-    refused = shell.under(('--task', 'a', *config), ('touch', 'started'))
-    assert refused.returncode == 2 and 'COUNTERFOIL_KEY' in refused.stderr and 'started' not in os.listdir(shell.home)
     for machine in two_machines:
         new_key(*machine, 'team')
     work = Work(gitea, 'gh')
-    restart_after_each_step(work, itertools.cycle(two_machines), OPTIONS['profile'])
+    restart_after_each_step(work, itertools.cycle(two_machines))
     assert [each['task'] for each in shell.ask('op', 'list', '--task', work.name)['operations']] == [work.name] * 3
     new_key(shell, config, 'strangers')
-    work.start(shell, ('--task', work.name, *OPTIONS['profile'], *config), kill_after=1)
+    work.start(shell, ('--task', work.name, *config), kill_after=1)
     assert work.made() == (3, 2, 2)

@@ -3,10 +3,7 @@ import signal
 
 import pytest
 
-from .test_task import REPOSITORY, Work
-
-ROUTES = {'issues.create': 'issues', 'comments.create': 'issues/{number}/comments', 'pulls.create': 'pulls'}
-KEYS = {'issues.create': {'by': ['title']}, 'comments.create': {'per': 'task'}, 'pulls.create': {'per': 'task'}}
+from .test_task import REPOSITORY, Work, settings_for
 
 
 @pytest.mark.parametrize('client, has_profile', [('gh', False), ('curl', True)])
@@ -14,13 +11,9 @@ def test_restarts_are_replayed(shell, gitea, client, has_profile):
     """Each start has a new access token and another time zone."""
     work = Work(gitea, client)
     gitea.api('POST', f'{REPOSITORY}/contents/{work.name}', {'content': 'eA==', 'new_branch': work.name})
-    upstream, actions = {'url': gitea.public_url, 'same_user': True}, {name: {'unique': KEYS[name]} for name in KEYS}
-    if has_profile:
-        upstream['profile'] = 'gitea'
-    else:
-        for name, route in ROUTES.items():
-            actions[name]['route'] = 'POST /api/v1/repos/{owner}/{repo}/' + route
-    options = '--task', work.name, *shell.configure(version=2, upstreams={'default': upstream}, actions=actions)
+    settings = settings_for(gitea, has_profile)
+    settings['actions']['issues.create']['unique'] = {'by': ['title']}
+    options = '--task', work.name, *shell.configure(**settings)
 
     for step, zone, made in (1, 'Asia/Tokyo', (1, 0, 0)), (2, 'Europe/Oslo', (1, 1, 0)), (3, 'UTC', (1, 1, 1)):
         shell.variables['TZ'] = zone

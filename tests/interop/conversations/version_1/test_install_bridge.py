@@ -8,7 +8,8 @@ import pytest
 from harness.mcp import Host
 from harness.upstream import Exchange, Upstream, answer, behaviour
 
-from .agent import PACKAGES, Agent
+from ..agent import PACKAGES
+from .agent import Agent
 
 RESULTS = {
     'initialize': {'protocolVersion': '2025-11-25', 'capabilities': {'tools': {}},

@@ -1,4 +1,4 @@
-"""The script of test_task.py on real Gitea, with an empty data directory and a new token for every start."""
+"""The script of ../test_task.py on real Gitea, with an empty data directory and a new token for every start."""
 import json
 import shutil
 import signal
@@ -7,12 +7,13 @@ from typing import Any
 from harness.run import Shell
 from servers import Gitea
 
-from .test_task import OPTIONS, REPOSITORY, Work
+from ..conftest import NAME
+from ..test_task import REPOSITORY, Work
 
 
 def test_restarts_on_fresh_runners(shell: Shell, gitea: Gitea) -> None:
     def start(*options: str, task: str = 'job', **how: Any) -> Any:
-        ran = work.start(shell, ('--task', task, *OPTIONS['profile'], *options), words='mend', **how)
+        ran = work.start(shell, ('--task', task, '--profile', f'gitea={NAME}', *options), words='mend', **how)
         shell.stop_gateway(signal.SIGKILL)
         shutil.rmtree(shell.data)
         return ran
