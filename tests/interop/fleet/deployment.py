@@ -8,12 +8,10 @@ import tempfile
 import urllib.parse
 import uuid
 
-import yaml
-
 from fleet.network import BALANCER, PlainProxy, balancer
 from harness.certs import Certificates
 from harness.fleet import HOST, Proxy
-from harness.gate import BINARY, ROOT, Gate
+from harness.gate import BINARY, Gate
 from harness.people import cli
 from harness.ports import reserve
 from harness.postgres import shared_server, write_key
@@ -24,15 +22,6 @@ HERE = pathlib.Path(__file__).parent
 MCP_HOST = f'{HOST}:8443'
 SECRET = 'the-upstreams-own-credential'
 ATTEMPT_SECONDS = 120
-APPROVAL = {'approval': {'when': 'always'}}
-ACTIONS = {
-    'pay': {'route': 'POST /payments'},
-    'file': {'route': 'POST /repos/shop/app/issues'},
-    'charge': {'route': 'POST /v1/payment_intents'},
-    'deploy': {'route': 'POST /deployments', **APPROVAL},
-    'create': {'tool': 'tracker/create_issue'},
-    'release': {'tool': 'tracker/release', **APPROVAL},
-}
 
 
 class Services:
@@ -76,14 +65,14 @@ class Services:
 
 
 class Deployment:
-    """`store` is postgresql (two gateways), sqlite (one) or None (no gateway)."""
+    """`store` is postgresql (two gateways), sqlite (one) or None (no gateway). `rules` is a file's settings."""
 
-    def __init__(self, cleanup, directory, namespaces, store, version):
+    def __init__(self, cleanup, directory, namespaces, store, rules):
         self.cleanup, self.directory, self.namespaces, self.proxies = cleanup, directory, namespaces, []
         certs = None if store else Certificates(directory, HOST)
         self.services = cleanup.enter_context(contextlib.closing(Services(certs and certs.server())))
         self.ca = directory / 'ca.pem'
-        servers = self.start_gateways(store, version) if store else self.start_plain_proxy()
+        servers = self.start_gateways(store, rules) if store else self.start_plain_proxy()
         cleanup.enter_context(balancer(namespaces, servers[0], servers[-1]))
 
     def start_plain_proxy(self):
@@ -91,15 +80,11 @@ class Deployment:
         self.cleanup.callback(proxy.stop)
         return [(proxy.port, proxy.port)]
 
-    def start_gateways(self, store, version):
+    def start_gateways(self, store, rules):
         stored = {'credential': {'secret': 'api'}, 'accounts': 'all'}
-        settings = {'upstreams': {'default': {'url': self.services.api.url, 'hosts': [HOST], **stored},
-                                  'tracker': {'url': self.services.mcp.url + '/mcp', 'hosts': [MCP_HOST], **stored}},
-                    'mcp_servers': {'tracker': {'upstream': 'tracker'}}, 'accounts': {'from': 'key'},
-                    'undeclared': 'deny', 'actions': ACTIONS, 'threads': 2}
-        if version == 2:
-            example = yaml.safe_load((ROOT / 'examples/fleet/counterfoil.yaml').read_text())
-            settings = {**example, 'upstreams': settings['upstreams'], 'threads': 2}
+        upstreams = {'default': {'url': self.services.api.url, 'hosts': [HOST], **stored},
+                     'tracker': {'url': self.services.mcp.url + '/mcp', 'hosts': [MCP_HOST], **stored}}
+        settings = {**rules, 'upstreams': upstreams, 'threads': 2}
         if store == 'postgresql':
             settings |= {'store': shared_server().create(), 'master_key': {'file': write_key(self.directory / 'key')}}
         for number in range(2 if store == 'postgresql' else 1):

@@ -11,6 +11,13 @@ from harness.waiting import eventually
 
 DEPLOY = 'curl', '-sS', '--json', '{"title":"deployment"}', f'https://{HOST}/deployments'
 RELEASE = 'node', HERE / 'job.mjs', 'release', 'release'
+APPROVED = {'approval': {'when': 'always'}, 'unique': {'per': 'task'}}
+
+
+@pytest.fixture
+def rules(rules):
+    return {**rules, 'actions': {'deploy': {'route': 'POST /deployments', **APPROVED},
+                                 'release': {'tool': 'tracker/release', **APPROVED}}}
 
 
 @pytest.mark.parametrize('store, form', [('postgresql', 'variables'), ('sqlite', 'run')])

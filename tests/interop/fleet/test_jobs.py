@@ -78,8 +78,7 @@ def plan(deployment):
             for number, point in enumerate(points)]
 
 
-@pytest.mark.parametrize('store, version',
-                         [('postgresql', 1), ('sqlite', 1), ('postgresql', 2), ('sqlite', 2), (None, None)])
+@pytest.mark.parametrize('store', ['postgresql', 'sqlite', None])
 def test_killed_jobs(deployment, store):
     # Shows that every job finishes with its own two effects, and that without a gateway some happen twice.
     jobs, free, effects = {job.name: job for job in plan(deployment)}, queue.Queue(), deployment.services.effects

@@ -130,13 +130,16 @@ class Model:
         return not result.is_held and any(form.format(id) in result.text for id in self.effects[-1:]
                                           for form in ('"{}"', '"number": {},'))
 
-    def confirm(self, held):
-        assert held.advice[1] in self.tools
-        return self.call(held.advice[1], operation=held.advice[2])
+
+def declare(host, server):
+    """The options of the command that intercepts the server's requests, and those of any other."""
+    actions = {name: {'unique': {'by': [field]}} for name, field in BUSINESS_KEYS[server.profile].items()}
+    file = host.configure(version=2, upstreams={'default': {'profile': server.profile}}, actions=actions)
+    return (*file, '--profile', server.profile), file
 
 
 @contextlib.contextmanager
-def connect(server, way, home, version):
+def connect(server, way, home, configure):
     with contextlib.ExitStack() as cleanup:
         certificates, relay, host = Certificates(home / 'certificates', server.host), Relay(), Host(home)
         cleanup.callback(relay.stop)
@@ -151,11 +154,7 @@ def connect(server, way, home, version):
         variables = {**NO_TELEMETRY, **server.variables, 'HOME': str(home), 'PATH': os.defpath,
                      'HTTPS_PROXY': f'http://127.0.0.1:{proxy.server_address[1]}',
                      'NODE_EXTRA_CA_CERTS': str(certificates.ca), server.token_variable: account.name}
-        options, file = ('--profile', server.profile), ()
-        if version == 2:
-            actions = {name: {'unique': {'by': [field]}} for name, field in BUSINESS_KEYS[server.profile].items()}
-            upstreams = {'default': {'profile': server.profile}}
-            options = file = host.configure(version=2, upstreams=upstreams, actions=actions)
+        options, file = configure(host, server)
         with open(host.wrapper_log, 'ab') as log:
             host.clients.append(Client([*WAYS[way](options, file), installed('node'), PACKAGES / server.script],
                                        cwd=home, env=variables, stderr=log))

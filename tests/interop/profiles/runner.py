@@ -7,6 +7,7 @@ import json
 import yaml
 
 from harness.gate import Gate, command
+from harness.versions import Version
 from servers import Gitea
 
 from .apis import gitea
@@ -31,7 +32,8 @@ def run_cases(profile, cases, driver, directory, version):
         @functools.cache
         def start(has_business_keys):
             settings = configuration(profile, relay, version, BUSINESS_KEYS[profile] if has_business_keys else {})
-            gateway = Gate(directory / ('unique' if has_business_keys else 'plain'), config=json.dumps(settings))
+            gateway = Gate(directory / ('unique' if has_business_keys else 'plain'), config=json.dumps(settings),
+                           version=Version.ONE if version == 1 else None)
             cleanup.callback(gateway.stop)
             return gateway.start()
 

@@ -21,10 +21,9 @@ from workers.programs import output, start
 JOBS = int(os.environ.get('COUNTERFOIL_WORKER_JOBS', '200'))
 CONCURRENCY = 20
 POINTS = 'before', 'payment', 'after', 'receipt'
-FILES = {2: 'examples/workers/counterfoil', 1: 'tests/interop/workers/version_1'}
 HOLD_SECONDS = 20  # below the gateway's upstream timeout
 
-with_and_without = pytest.mark.parametrize('version', [2, 1, None], ids=['gateway', 'version-1', 'directly'])
+with_and_without = pytest.mark.parametrize('protected', [True, False], ids=['gateway', 'directly'])
 
 
 class Billing(Upstream):
@@ -105,8 +104,12 @@ def temporal(shell):
 
 @with_and_without
 @pytest.mark.parametrize('system', ['temporal', 'bullmq'])
-def test_queue(request, shell, start_example, system, version):
+def test_queue(request, shell, start_example, system, protected):
     # Shows that every job finishes with its own payment and receipt, and that without a gateway some pay twice.
+    check_queue(request, shell, system, protected and (lambda api: start_example('workers/counterfoil', api)))
+
+
+def check_queue(request, shell, system, start_gateway):
     request.getfixturevalue(system)
     program = installed('node'), f'{system}.mjs'
     invoices = [f'INV-{number % 3}' for number in range(JOBS)]
@@ -122,16 +125,25 @@ def test_queue(request, shell, start_example, system, version):
 
     api = Billing(replace_worker, CONCURRENCY)
     request.addfinalizer(api.stop)
-    target = start_example(FILES[version], api, '.') if version else api
+    target = start_gateway(api) if start_gateway else api
     shell.variables['API_URL'] = f'http://127.0.0.1:{target.port}'
     worker = start(shell, *program, 'work')
     results = output(shell, *program, 'submit', *invoices).splitlines()[-1]
-    api.check(invoices, json.loads(results), protected=bool(version))
+    api.check(invoices, json.loads(results), protected=bool(start_gateway))
 
 
 @with_and_without
-def test_langgraph(request, shell, version):
+def test_langgraph(request, shell, protected):
     # Shows that a resumed node pays once under `run` and twice without it, and that each step has its own payment.
+    def options_for(api):
+        file = shell.home / 'counterfoil.yaml'
+        file.write_text(file.read_text().replace('http://127.0.0.1:9000', api.url))
+        return '--config', file.name
+
+    check_langgraph(request, shell, protected and options_for)
+
+
+def check_langgraph(request, shell, options_for):
     invoices = ['INV-1', 'before-1', 'payment-1', 'INV-1', 'after-1', 'INV-1']
 
     def kill():
@@ -142,14 +154,9 @@ def test_langgraph(request, shell, version):
     request.addfinalizer(api.stop)
     shell.variables['API_URL'] = api.url
     command = installed('node'), 'langgraph.mjs', 'thread-1', *invoices
-    if version == 2:
-        file = shell.home / 'counterfoil.yaml'
-        file.write_text(file.read_text().replace('http://127.0.0.1:9000', api.url))
-        command = shell.argv(('--config', file.name), command)
-    elif version == 1:
-        named = '--only', 'POST /v1/payments', '--only', 'POST /v1/tickets'
-        command = shell.argv(('--host', f'127.0.0.1:{api.port}', *named), command)
+    if options_for:
+        command = shell.argv(options_for(api), command)
     for _ in range(3):
         graph = start(shell, *command, start_new_session=True)
         assert graph.wait(START_SECONDS) == -signal.SIGKILL
-    api.check(invoices, json.loads(output(shell, *command)), protected=bool(version))
+    api.check(invoices, json.loads(output(shell, *command)), protected=bool(options_for))

@@ -11,6 +11,7 @@ from servers import installed
 from workers.programs import output, python
 
 HERE = pathlib.Path(__file__).parent
+REFUNDS, ISSUES = 'POST /v1/refunds', 'POST /repos/acme/web/issues'
 
 
 def program(runtime, name):
@@ -48,26 +49,23 @@ def test_library(request, shell, upstream, runtime):
     assert other.seen() and not list(shell.home.rglob('*.db'))
 
 
-@pytest.mark.parametrize('mode', ['serve', 'version-1-serve', 'version-1-run'])
+@pytest.mark.parametrize('mode', ['serve', 'run'])
 @pytest.mark.parametrize('runtime', ['3.9', 'node'])
 def test_sdks(shell, upstream, start_gateway, runtime, mode):
     # Shows that a retried job gets its first results from Stripe's and GitHub's SDKs, and another job its own.
+    settings = {'version': 2, 'upstreams': {'default': {'url': upstream.url}},
+                'actions': {'refund': {'route': REFUNDS, 'unique': {'per': 'task', 'by': ['charge']}},
+                            'issue': {'route': ISSUES, 'unique': {'per': 'task'}}}}
+    command = program(runtime, 'sdk_jobs')
+    if mode == 'serve':
+        check_jobs(shell, upstream, command, start_gateway({**settings, 'accounts': {'from': 'credential'}}).port)
+    else:
+        check_jobs(shell, upstream, shell.argv(shell.configure(**settings), command), upstream.port)
+
+
+def check_jobs(shell, upstream, command, port):
     upstream.default = lambda exchange: exchange.answer(201, [('Content-Type', 'application/json')],
                                                         json.dumps({'id': next(upstream.numbers)}).encode())
-    refunds, issues = 'POST /v1/refunds', 'POST /repos/acme/web/issues'
-    command, host = program(runtime, 'sdk_jobs'), f'127.0.0.1:{upstream.port}'
-    if mode == 'serve':
-        gateway = start_gateway({
-            'version': 2, 'accounts': {'from': 'credential'}, 'upstreams': {'default': {'url': upstream.url}},
-            'actions': {'refund': {'route': refunds, 'unique': {'per': 'task', 'by': ['charge']}},
-                        'issue': {'route': issues, 'unique': {'per': 'task'}}}})
-        host = f'127.0.0.1:{gateway.port}'
-    elif mode == 'version-1-serve':
-        gateway = start_gateway({'upstreams': {'default': {'url': upstream.url}},
-                                 'actions': {'refund': {'route': refunds}, 'issue': {'route': issues}}})
-        host = f'127.0.0.1:{gateway.port}'
-    else:
-        command = shell.argv(('--host', host, '--only', refunds, '--only', issues), command)
-    first, other, retry = output(shell, *command, host, 'job-1', 'job-2', 'job-1').splitlines()
+    first, other, retry = output(shell, *command, f'127.0.0.1:{port}', 'job-1', 'job-2', 'job-1').splitlines()
     assert first == retry != other
-    assert upstream.by(lambda seen: f'{seen.method} {seen.path}') == {refunds: 4, issues: 2}
+    assert upstream.by(lambda seen: f'{seen.method} {seen.path}') == {REFUNDS: 4, ISSUES: 2}
