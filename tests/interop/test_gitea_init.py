@@ -5,6 +5,7 @@ before `init`. Effects are counted in Gitea.
 """
 import json
 import pathlib
+import re
 import threading
 from collections.abc import Iterator
 
@@ -82,7 +83,7 @@ def test_comments_are_made_once(gitea: Gitea, tmp_path: pathlib.Path, query: str
                            '--marker', 'body', '--finish', '10m', '--', *command_of(comment(tested, 'test')))
             text = user.file.read_text()
             assert ran.returncode == 0 and 'profile' not in text and 'order:' not in text
-            user.file.write_text(text.replace('settle: 2m', 'settle: 3s').replace('timeout: 10m', 'timeout: 10s'))
+            user.file.write_text(re.sub(r'timeout: \d+m', 'timeout: 10s', text.replace('settle: 2m', 'settle: 3s')))
 
             script = ''.join(comment(issue, fault, '--max-time 2 || true') + comment(issue, f'after {fault}')
                              for fault in FAULTS)
