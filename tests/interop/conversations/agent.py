@@ -25,7 +25,7 @@ class Agent:
         self.directory = host.home / 'project'
         self.directory.mkdir()
         self.repeats, self.held, self.retries = [], [], []
-        self.client = None
+        self.client, self.config = None, ()
 
     def declare(self, writes):
         return self.host.configure(version=2, mcp_servers={'server': {}}, actions=tools('server', *writes))
@@ -36,7 +36,8 @@ class Agent:
         node = installed('node')
         server = ['-c', 'echo $$ >"$HOME/server.pid"; exec "$@"', 'sh', node, PACKAGES / script, *arguments]
         file.write_text(json.dumps({'mcpServers': {'server': {'command': 'sh', 'args': server}}}, default=str))
-        assert self.host.run('mcp', 'install', file, *self.declare(writes)).returncode == 0
+        self.config = self.declare(writes)
+        assert self.host.run('mcp', 'install', file, *self.config).returncode == 0
         entry = json.loads(file.read_text())['mcpServers']['server']
         self.argv = [entry['command'], entry['args'][0], *options, *entry['args'][1:]]
         self.env = {**self.host.env, **NO_TELEMETRY, 'PATH': f'{os.path.dirname(node)}:{os.defpath}', **env}
@@ -96,7 +97,8 @@ class Agent:
                 self.wait_until_read()
             else:
                 self.client.shut_down()
-                self.host.attach().request('initialize', protocolVersion='2025-11-25')  # the exit has been seen
+                other = self.host.attach(*self.config)
+                other.request('initialize', protocolVersion='2025-11-25')  # the exit has been seen
         finally:
             os.kill(self.pid, signal.SIGCONT)
         eventually(lambda: not self.running())
