@@ -139,7 +139,7 @@ FLEET_TESTS = if tests/interop/conversations/isolate true; then \
 # A sample always checks the example's types, and that its file is the one that init writes.
 AGENT_TESTS = $(ISOLATED) tests/interop/support_agent -k 'not test_faults' && \
 	$(ISOLATED) tests/interop/support_agent/test_faults.py $(call sampled,--one-in=18)
-test-interop: build ## real SDKs, CLIs, MCP servers and proxies; needs micromamba; takes SAMPLE
+test-interop: build-tests ## real SDKs, CLIs, MCP servers, proxies; needs micromamba; takes SAMPLE
 	@tools/setup interop
 	@tests/interop/setup
 	$(BLACKBOX) -n 2 --dist loadfile tests/interop $(call sampled,--cases=16 --one-in=24)
