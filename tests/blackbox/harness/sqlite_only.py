@@ -19,7 +19,7 @@ PATTERNS = {
         '*backup*',
         'mcp/test_processes.py::test_server_never_runs_without_protection',
         'upgrade/test_[!ms]*', 'upgrade/test_m[!o]*', 'upgrade/test_s[!t]*',  # not the move, or the stored writes
-        'upgrade/version_1/test_[!r]*', 'upgrade/version_1/test_repeats.py*',
+        'upgrade/version_1/test_[!r]*', 'upgrade/version_1/test_r[!e]*', 'upgrade/version_1/test_re[!l]*',
     ],
     'searches the SQLite files for plaintext': [
         'durability/test_sealed.py::test_nothing_is_in_clear_*',

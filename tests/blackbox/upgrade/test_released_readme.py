@@ -1,4 +1,4 @@
-"""The README, tutorials and example files of releases 0.6.0 to 0.9.0 work unchanged."""
+"""The README, tutorials and example files of releases 0.7.0 to 0.9.0 work unchanged."""
 import contextlib
 import pathlib
 import re
@@ -18,6 +18,7 @@ from .conftest import COMMITS
 PAYMENTS = {'0.6.0': {'1.': 0, '2.': 2, '4.': 3}, '0.7.0': {'1.': 0, '2.': 2, '4.': 3, '5.': 5, 'Idempotency': 5},
             '0.8.0': {'1.': 0, '2.': 2, '4.': 3}, '0.9.0': {'1.': 0, '2.': 2, '4.': 3}}
 SINCE_0_8_0 = ['0.8.0', '0.9.0']
+RELEASES = ['0.7.0', *SINCE_0_8_0]  # version_1/ has the tests of 0.6.0
 # These would lead to the developer's own gateway or proxy.
 PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy')
 TUTORIALS = {'tickets': 7, 'payments': 17, 'deployments': 15}  # with the number of their commands
@@ -28,7 +29,7 @@ ADDED_IN_0_8_0 = ['support-agent/counterfoil']
 PRODUCTION = '\n## Settings for production\n'  # since 0.8.0, a tutorial ends with a file of its own
 
 
-@pytest.fixture(params=PAYMENTS)
+@pytest.fixture(params=RELEASES)
 def release(request):
     return request.param
 
@@ -97,8 +98,7 @@ def released_example(release, name):
     return released_file(release, f'examples/{name}')
 
 
-@pytest.mark.parametrize('release', ['0.6.0', pytest.param('0.7.0', marks=pytest.mark.slow),  # it has an outage
-                                     *SINCE_0_8_0])
+@pytest.mark.parametrize('release', [pytest.param('0.7.0', marks=pytest.mark.slow), *SINCE_0_8_0])  # 0.7.0: an outage
 def test_each_invoice_is_paid_once(release, readme, sandbox, project):
     with contextlib.ExitStack() as stack:
         for start, payments in PAYMENTS[release].items():
@@ -162,14 +162,22 @@ def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, req
 
 
 @pytest.mark.parametrize('release, name', [*product(PAYMENTS, EXAMPLES),
-                                           *product(['0.7.0', *SINCE_0_8_0], ADDED_IN_0_7_0),
+                                           *product(RELEASES, ADDED_IN_0_7_0),
                                            *product(SINCE_0_8_0, ADDED_IN_0_8_0)])
 def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, release, name):
+    assert_accepted(tmp_path, release, name, *['check'] * has_version_2(release, name), 'upgrade', 'check')
+
+
+def has_version_2(release, name):
+    return release != '0.6.0' and name not in ('gate', 'practice')
+
+
+def assert_accepted(tmp_path, release, name, *verbs):
     variables = {'STORE_URL': 'postgresql://127.0.0.1/gate', 'SANDBOX_URL': 'http://127.0.0.1:9000',
                  'MASTER_KEY_FILE': write_key(tmp_path / 'master.key')}
     file = tmp_path / 'example.yaml'
     file.write_text(released_example(release, f'{name}.yaml'))
-    for verb in 'check', 'upgrade', 'check':
+    for verb in verbs:
         done = command('config', verb, file, env=variables)
         assert done.returncode == 0, done.stderr
         if verb == 'upgrade':
@@ -178,7 +186,7 @@ def test_an_example_is_valid_before_and_after_its_conversion(tmp_path, release, 
 
 @pytest.mark.slow
 @pytest.mark.parametrize('name', TUTORIALS)
-@pytest.mark.parametrize('release, part', [*product(PAYMENTS, ['lessons']), *product(SINCE_0_8_0, ['production'])])
+@pytest.mark.parametrize('release, part', [*product(RELEASES, ['lessons']), *product(SINCE_0_8_0, ['production'])])
 def test_a_tutorial_prints_what_it_did(tmp_path, sandbox, release, part, name):
     def read(suffix):
         return released_example(release, name + suffix).replace(':9000', f':{sandbox.port}')

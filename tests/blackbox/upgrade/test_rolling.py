@@ -1,6 +1,6 @@
 """Three gateways on PostgreSQL go from an earlier release to this one, and then to a file that it could not read.
 
-They change one at a time, under load. Release 0.6.0 starts with a version 1 file, and later ones with version 2.
+They change one at a time, under load. Release 0.6.0, which has only version 1, is in version_1/.
 """
 import collections
 import concurrent.futures
@@ -169,8 +169,7 @@ def newer_file(release, file):
     return file.read_text().replace(*ADD_VALUES)
 
 
-@pytest.mark.parametrize('release, rules', [('0.6.0', 'undeclared: protect'), ('0.6.0', 'undeclared: record'),
-                                            pytest.param('0.7.0', RULES_OF_0_7_0, id='0.7.0'),
+@pytest.mark.parametrize('release, rules', [pytest.param('0.7.0', RULES_OF_0_7_0, id='0.7.0'),
                                             *(pytest.param(each, RULES_OF_0_8_0, id=each) for each in SINCE_0_8_0)])
 def test_both_releases_and_both_files_execute_each_write_once(gateways, api, release):
     traffic, first_day = Traffic(gateways, release), time.gmtime().tm_yday

@@ -2,7 +2,6 @@
 import json
 import os
 import shutil
-import signal
 import subprocess
 
 import pytest
@@ -12,11 +11,11 @@ from harness.mcp import is_alive, operation, outcome
 from harness.upstream import Hold, held
 from harness.waiting import eventually
 
-HOST = ('--host', '127.0.0.1')
 WRITE = ('--json', '{"title": "a"}')
 KEYED = ('-H', 'Idempotency-Key: one', *WRITE)
 NOTICE = 'from an older release and in use'
-slow = pytest.mark.slow  # builds release 0.3.0
+BY_N = {'unique': {'by': ['n']}}
+NO_WAIT = {'io.counterfoil/wait': 0}
 
 
 @pytest.fixture(scope='session')
@@ -29,17 +28,29 @@ def next_release(tmp_path_factory):
     return program
 
 
-@pytest.fixture(params=['same protocol', pytest.param('0.3.0', marks=slow),
+@pytest.fixture(params=['same protocol',
                         *(pytest.param(release, marks=pytest.mark.long) for release in ('0.7.0', '0.8.0', '0.9.0'))])
 def programs(request, shell):
     """The old program, which the shell starts with, and the new one."""
-    old = {'0.3.0': 'released', '0.7.0': 'release_0_7_0', '0.8.0': 'release_0_8_0',
-           '0.9.0': 'release_0_9_0'}.get(request.param)
+    old = {'0.7.0': 'release_0_7_0', '0.8.0': 'release_0_8_0', '0.9.0': 'release_0_9_0'}.get(request.param)
     pair = (request.getfixturevalue(old), BINARY) if old else (BINARY, request.getfixturevalue('next_release'))
     if f' {request.param}' in command('--version').stdout:  # the version number has not been raised yet
         pair = pair[0], request.getfixturevalue('next_release')
     shell.binary = pair[0]
     return pair
+
+
+@pytest.fixture
+def file(shell, api):
+    """The options that select a file which every release since 0.7.0 can read."""
+    return shell.declare(undeclared='record', upstreams={'default': {'url': api.url}}, mcp_servers={'mail': {}},
+                         actions={'post': {'route': 'POST /x'}, 'write': {'tool': 'mail/write', **BY_N},
+                                  'merge': {'tool': 'mail/merge', 'approval': {'when': 'always'}, **BY_N}})
+
+
+@pytest.fixture
+def connect(shell, file):
+    return lambda: shell.connect(*file, '--name', 'mail')
 
 
 def gateway_program(shell):
@@ -56,23 +67,23 @@ def assert_refused(ran, cause):
     assert 'another --data' not in ran.stderr  # there, every retry would be sent again
 
 
-def test_idle_gateway_is_replaced_and_its_results_replay(shell, api, programs):
-    old = shell.open(*HOST)
+def test_idle_gateway_is_replaced_and_its_results_replay(shell, api, programs, file):
+    old = shell.open(*file)
     first = old.curl(*KEYED, api.url + '/x')
     old.end()
     pid, shell.binary = shell.gateway_pid(), programs[1]
-    new = shell.open(*HOST)
+    new = shell.open(*file)
     assert runs(programs[1], shell) and not is_alive(pid)
     assert new.curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
 
 
-def test_wrappers_that_start_together_replace_it_once(shell, programs):
-    old = shell.connect()
-    old.call()
+def test_wrappers_that_start_together_replace_it_once(shell, programs, connect):
+    old = connect()
+    old.call(n=9)
     old.close()
     eventually(lambda: all(run['ended'] for run in admin(shell, '/api/runs')['runs']))
     shell.binary = programs[1]
-    clients = [shell.connect() for _ in range(5)]
+    clients = [connect() for _ in range(5)]
     assert [outcome(client.call(n=n)) for n, client in enumerate(clients)] == ['created'] * 5
     assert runs(programs[1], shell) and (shell.data / 'gate.log').read_text().count('"draining"') == 1
 
@@ -83,12 +94,12 @@ def admin(shell, path):
     return json.loads(subprocess.check_output(['curl', '-sS', '--noproxy', '*', '--oauth2-bearer', token, url + path]))
 
 
-def test_busy_gateway_serves_both_programs(shell, api, programs):
+def test_busy_gateway_serves_both_programs(shell, api, programs, file, connect):
     """The old host has sent nothing yet, so only its connection shows that it is there."""
-    old = shell.connect()
+    old = connect()
     eventually(lambda: (shell.home / 'received').exists())
     pid, shell.binary = shell.gateway_pid(), programs[1]
-    new, run = shell.connect(), shell.open(*HOST)
+    new, run = connect(), shell.open(*file)
     assert outcome(new.call(n=1)) == 'created' and new.close() == 0
     assert run.curl(*KEYED, api.url + '/x') == run.curl(*KEYED, api.url + '/x') and api.effects('/x') == 1
     printed = shell.finish(run.process, '\n').stderr
@@ -97,53 +108,53 @@ def test_busy_gateway_serves_both_programs(shell, api, programs):
     assert shell.run('op', 'list').returncode == 0
 
 
-def test_write_in_flight_keeps_the_gateway(shell, api, programs):
-    hold, old = Hold(), shell.open(*HOST)
+def test_write_in_flight_keeps_the_gateway(shell, api, programs, file):
+    hold, old = Hold(), shell.open(*file)
     api.plan('/x', held(hold))
     client = old.curl(*KEYED, api.url + '/x', wait=False)
     hold.wait_entered()
     client.kill()
     old.end()
     pid, shell.binary = shell.gateway_pid(), programs[1]
-    new = shell.open(*HOST)
+    new = shell.open(*file)
     hold.release()
     assert new.curl(*KEYED, api.url + '/x')[0] == 201
     assert (api.effects('/x'), shell.gateway_pid()) == (1, pid)
 
 
-def test_pending_approval_keeps_the_gateway(shell, programs):
-    options = ('--name', 'files', '--approve', 'write')
-    old = shell.connect(*options)
-    id = operation(old.call())['id']
+def test_pending_approval_keeps_the_gateway(shell, programs, connect):
+    old = connect()
+    id = operation(old.call('merge', NO_WAIT, n=1))['id']
     old.close()
     pid, shell.binary = shell.gateway_pid(), programs[1]
-    result = shell.connect(*options).call()
+    result = connect().call('merge', NO_WAIT, n=1)
     assert (outcome(result), operation(result)['id'], shell.gateway_pid()) == ('awaiting_approval', id, pid)
 
 
-def test_older_program_uses_a_newer_gateway(shell, api, programs):
+def test_older_program_uses_a_newer_gateway(shell, api, programs, file, connect):
     shell.binary = programs[1]
-    shell.open(*HOST).end()
+    shell.open(*file).end()
     pid, shell.binary = shell.gateway_pid(), programs[0]
-    run = shell.open(*HOST)
+    run = shell.open(*file)
     assert run.curl(*KEYED, api.url + '/x') == run.curl(*KEYED, api.url + '/x') and api.effects('/x') == 1
     assert ': 2 writes, 1 replayed' in shell.finish(run.process, '\n').stderr
-    assert outcome(shell.connect().call()) == 'created' and shell.gateway_pid() == pid
+    assert outcome(connect().call(n=9)) == 'created' and shell.gateway_pid() == pid
 
 
-def test_serve_is_never_replaced(shell, api, programs):
-    serve = subprocess.Popen([programs[0], 'serve', '--upstream', api.url, '--data', shell.home / 'data', '--listen',
-                              '127.0.0.1:0', '--admin', '127.0.0.1:0'], stdout=subprocess.PIPE)
+def test_serve_is_never_replaced(shell, programs, file):
+    serve = subprocess.Popen([programs[0], 'serve', *file, '--data', shell.home / 'data', '--listen', '127.0.0.1:0',
+                              '--admin', '127.0.0.1:0'], stdout=subprocess.PIPE)
     shell.processes.append(serve)
     assert serve.stdout.readline()
     shell.binary = programs[1]
-    assert outcome(shell.connect('--data', shell.home / 'data').call()) == 'created' and serve.poll() is None
+    client = shell.connect('--data', shell.home / 'data', '--name', 'mail')
+    assert outcome(client.call(n=9)) == 'created' and serve.poll() is None
 
 
 @pytest.mark.parametrize('change', ['replaced', 'deleted'])
-def test_run_restarts_its_gateway_after_its_file_has_gone(shell, api, next_release, change):
+def test_run_restarts_its_gateway_after_its_file_has_gone(shell, api, next_release, change, file):
     shell.binary = shutil.copy(BINARY, shell.home / 'counterfoil')
-    run = shell.open(*HOST)
+    run = shell.open(*file)
     first = run.curl(*KEYED, api.url + '/x')
     os.unlink(shell.binary)
     if change == 'replaced':
@@ -152,68 +163,7 @@ def test_run_restarts_its_gateway_after_its_file_has_gone(shell, api, next_relea
     assert run.curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
 
 
-@slow
-def test_run_moves_on_when_the_old_gateway_stops(shell, api, released):
-    shell.binary = released
-    shell.open(*HOST)
-    shell.binary = BINARY
-    run = shell.open(*HOST)
-    first = run.curl(*KEYED, api.url + '/x')
-    shell.stop_gateway(signal.SIGKILL)
-    assert run.curl(*KEYED, api.url + '/x') == first and runs(BINARY, shell)
-    assert ': 2 writes, 1 replayed' in shell.finish(run.process, '\n').stderr
-
-
-@slow
-@pytest.mark.parametrize('case', ['option', 'task', 'profile', 'variable', 'file', 'record', 'remembered observe'])
-def test_busy_old_gateway_is_refused_if_it_cannot_honour_the_settings(shell, api, released, case):
-    """Once it is idle, the same command starts."""
-    settings = {'variable': {'upstreams': {'api': {'url': '${API}', 'hosts': ['api.example.com']}}},
-                'remembered observe': {'without_token': 'observe'}}.get(case, {})
-    named, other = shell.configure(**settings), shell.home / 'other.yaml'
-    shutil.copy(named[1], other)
-    if case == 'record':
-        other.write_text(json.dumps({**json.loads(other.read_text()), 'undeclared': 'record'}))
-    shell.binary = released
-    old = shell.open(*named, *HOST, env={'API': api.url + '/production'})
-    shell.binary = BINARY
-    options, cause = {'option': (('--guard', 'POST /x'), 'does not support --guard'),
-                      'task': (('--task', 'a'), 'does not support --task'),
-                      'profile': (('--profile', 'gitea'), "another run's proxy"),
-                      'variable': (named, 'its own value of API'),
-                      'file': (('--config', other), 'not started with this configuration file'),
-                      'record': (('--config', other), 'does not support undeclared: record'),
-                      'remembered observe': ((), 'turn protection off')}[case]
-
-    def start():
-        return shell.under((*options, *HOST), ['true'], env={'API': api.url + '/staging'})
-
-    assert_refused(start(), cause)
-    assert old.curl(*WRITE, api.url + '/x')[0] == 201
-    old.end()
-    assert start().returncode == 0 and runs(BINARY, shell)
-
-
-@slow
-def test_busy_old_gateway_applies_a_remembered_file(shell, released):
-    shell.binary = released
-    named = shell.configure(repeat_window='1h', mcp={'without_token': 'refuse'})
-    assert outcome(shell.connect(*named).call()) == 'key-missing'
-    shell.binary = BINARY
-    assert outcome(shell.connect().call()) == outcome(shell.connect(*named).call()) == 'key-missing'
-
-
-@slow
-def test_socket_that_a_killed_command_left_hidden_is_restored(shell, released):
-    shell.binary = released
-    old = shell.connect()
-    old.call()
-    (shell.data / 'gate.sock').rename(shell.data / 'gate.sock.old')
-    shell.binary = BINARY
-    assert outcome(shell.connect().call(n=1)) == outcome(old.call(n=2)) == 'created'
-
-
-@slow
+@pytest.mark.slow  # builds release 0.7.0
 def test_new_setting_beside_a_busy_0_7_0_gateway_names_that_gateway(shell, api, release_0_7_0):
     """The old gateway's own error would advise `per: task` instead."""
     def declare(unique):
