@@ -134,6 +134,8 @@ static const struct {
 	 "attempt approve approve_too=0|2 "
 	 "wrong_fingerprint|deny|cancel|clock_forward=1500|latency hesitate=30|2010|2400; "
 	 "attempt change=1|3|7 new_key=0|1 backoff=100"},
+	{"client http; step promote|enlist; "
+	 "attempt approve wrong_fingerprint backoff=100; attempt approve=2 backoff=100"},
 	{"client http api_keys; step grant|promote; attempt approve=1|10|11 approve_too=3|10|11"},
 	/* The policy changes or an approver is revoked: during a review, after a vote, in the
 		   queue. */
