@@ -7,8 +7,7 @@ Of the tests that run on both versions of the configuration file, every sample h
 run on version 1, except in rotation 0, which `make test` uses.
 Likewise, a test that runs with both kinds of key is in every sample with business keys.
 Of version 1's own suites, a sample has a quarter of the functions, those marked every_case, and one of each file.
-Of the other files that use only version 1, it likewise has half.
-Rotation 0 has a sixteenth of both, and there --cases limits even the marked functions of version 1's own suites.
+Rotation 0 has a sixteenth of them, and there --cases limits even the marked functions.
 """
 import argparse
 import collections
@@ -43,7 +42,6 @@ def pytest_collection_modifyitems(config, items):
             functions[f'{name} version 1'].append(item)  # so that it takes no first case's place
     if is_sample(config.option):
         thin(functions, config.option, 'version_1_suite', 16 if is_fixed(config.option) else 4)
-        thin(functions, config.option, 'version_1_file', 16 if is_fixed(config.option) else 2)
     if config.option.cases and is_fixed(config.option):
         for cases in functions.values():
             if cases[0].get_closest_marker('version_1_suite'):

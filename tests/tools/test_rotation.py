@@ -115,8 +115,7 @@ class Pytest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case\n on_version\n version_1_suite\n'
-                                             ' version_1_file')
+        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case\n on_version\n version_1_suite')
         (cls.root / 'test_all.py').write_text(TESTS)
         sys.path.insert(0, str(ROOT))
         os.environ['PYTEST_DISABLE_PLUGIN_AUTOLOAD'] = '1'
@@ -171,14 +170,12 @@ class Pytest(unittest.TestCase):
         self.assertEqual(sum(map(len, samples)), 40 + 4 * 11)
         self.assertLess({'old_guarantee', 'alone'}, set.intersection(*map(set, samples)))
 
-    def test_other_version_1_files_are_halved_and_the_fixed_sample_has_fewer(self):
-        added = self.root / 'test_halved.py'
-        added.write_text(OLD_SUITE.replace('version_1_suite', 'version_1_file'))
+    def test_the_fixed_sample_has_fewer_of_a_version_1_suite(self):
+        added = self.root / 'test_thinned.py'
+        added.write_text(OLD_SUITE)
         self.addCleanup(added.unlink)
-        fixed, odd, even = ({name for name in self.sample('--cases=4', rotation) if 'old' in name}
-                            for rotation in '012')
-        self.assertEqual((len(odd | even), odd & even), (41, {'old_guarantee'}))
-        self.assertTrue({'old_guarantee'} < fixed < even)
+        fixed, rotated = ({name for name in self.sample('--cases=4', rotation) if 'old' in name} for rotation in '04')
+        self.assertTrue({'old_guarantee'} < fixed < rotated)
 
     def test_only_the_fixed_sample_limits_the_marked_tests_of_a_version_1_suite(self):
         added = self.root / 'test_limited.py'

@@ -3,9 +3,7 @@
 It also marks the suites of version 1's own features, which a sample thins.
 """
 import fnmatch
-import functools
 import pathlib
-import re
 
 import pytest
 
@@ -15,25 +13,6 @@ ON_BOTH_KEYS = ('blackbox/accounts/*', 'blackbox/approvals/*', 'blackbox/audit/*
                 'blackbox/proxy/*', 'blackbox/recovery/*', 'blackbox/config/*profile*', 'cluster/test_backup.py',
                 'cluster/test_migrate.py')
 ON_BOTH_VERSIONS = ('blackbox/mcp/test_backup.py', 'interop/profiles/*', 'interop/test_gitea_profile.py')
-# What version 1 guesses, and how it declares writes. blackbox/contract tests version 2's counterparts.
-VERSION_1_SUITES = {
-    'blackbox/drill': 'command drill drill_config drill_init drill_reports init',
-    'blackbox/fleet': 'advice mcp run writes',
-    'blackbox/mcp': 'approve_option drill errors http_writes rules writes',
-    'blackbox/mcp/repeats': '*',
-    'blackbox/run': '*',
-    'interop': 'run_jobs run_models',
-    'interop/conversations': 'conversations run',
-}
-# These use version 1's options, but are version 2's only tests of the proxy, the hooks and the command's process.
-SHARED = {'blackbox/run': 'bypass command delivery isolation leftovers node_hook own_settings proxy python_hook '
-                          'remote_mcp_relay roots signed slow_clients store_faults unreachable wrapped_servers'}
-# Both versions share most of the code that these test, but their files use only version 1.
-SHARED_FOLDERS = ('blackbox/admin blackbox/clients blackbox/containers blackbox/drill blackbox/fleet '
-                  'blackbox/idempotency blackbox/mcp blackbox/mcp/streamable blackbox/rules blackbox/run '
-                  'blackbox/upstreams browser').split()
-NAMES_VERSION_2 = re.compile(r'version[\W_]{1,5}2\b|Version\.TWO|from (contract|harness\.billing)|--protect\b',
-                             re.IGNORECASE)
 
 
 def pytest_configure(config):
@@ -43,7 +22,6 @@ def pytest_configure(config):
     config.addinivalue_line('markers', 'second_kind_of_key: set by the harness, so that a sample can thin it')
     config.addinivalue_line('markers', 'on_version(number): set by the harness, so that a sample can select one')
     config.addinivalue_line('markers', 'version_1_suite: set by the harness, so that a sample can thin it')
-    config.addinivalue_line('markers', 'version_1_file: set by the harness, so that a sample can thin it')
 
 
 @pytest.hookimpl(tryfirst=True)  # before any fixture starts a gateway
@@ -52,9 +30,7 @@ def pytest_runtest_setup(item):
 
 
 def uses_version_1(path: pathlib.Path) -> bool:
-    """Is the file in a version_1/ folder, or in its folder's list of files that are yet to be ported?"""
-    unported = path.with_name('unported.txt')
-    return 'version_1' in path.parent.parts[-2:] or (unported.exists() and path.name in unported.read_text().split())
+    return 'version_1' in path.parent.parts[-2:]
 
 
 def pytest_generate_tests(metafunc):
@@ -85,27 +61,8 @@ def pytest_collection_modifyitems(items):
     items[:] = [item for item in items if not item.get_closest_marker('version_1')
                 or all(mark.args == (1,) for mark in item.iter_markers('on_version'))]
     for item in items:
-        if not uses_version_1(item.path):
-            continue
-        if 'version_1' in item.path.parent.parts[-2:] or is_version_1_suite(item.path):
+        if uses_version_1(item.path):
             item.add_marker('version_1_suite')
-        elif is_version_1_file(item.path) and not item.get_closest_marker('on_version'):
-            item.add_marker('version_1_file')
-
-
-@functools.cache
-def is_version_1_file(path: pathlib.Path) -> bool:
-    return (any(path.match(f'tests/{folder}/*.py') for folder in SHARED_FOLDERS)
-            and not NAMES_VERSION_2.search(path.read_text()))
-
-
-@functools.cache
-def is_version_1_suite(path: pathlib.Path) -> bool:
-    """A listed file stops being one when it gains a test of version 2."""
-    def is_in(suites: dict[str, str]) -> bool:
-        return any(path.match(f'tests/{folder}/test_{name}.py') for folder in suites for name in suites[folder].split())
-
-    return is_in(VERSION_1_SUITES) and not is_in(SHARED) and not NAMES_VERSION_2.search(path.read_text())
 
 
 def case(version):
