@@ -209,7 +209,7 @@ def test_a_header_that_may_name_a_caller_hides_the_result(gate, upstream, path, 
     target = f'/.counterfoil/operations/{made.operation}/response'
     statuses = [gate.get(target, account='Bearer app', headers=headers).status
                 for headers in ({}, {'X-Shopper': 'alice'}, {'X-Shopper': 'bob'})]
-    assert statuses == [409, 409, 201]
+    assert statuses == [403, 409, 201]
 
 
 @pytest.mark.parametrize('renewed_first', [False, True])
