@@ -2,8 +2,8 @@
 #ifndef SIMULATION_VERSION_1_STATE_H
 #define SIMULATION_VERSION_1_STATE_H
 
+#include "../script.h"
 #include "exceptions.h"
-#include "script.h"
 
 enum { EFFECTS_MAX = 256, EXCUSES_MAX = 16, SIDE_SOCKETS_MAX = 8 };
 enum { REPEAT_WINDOW_MS = 600000, UPSTREAM_TIMEOUT_MS = 1000 }; /* as configured in routes.c */
