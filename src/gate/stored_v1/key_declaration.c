@@ -41,14 +41,21 @@ int64_t key_declaration_term(const struct key_declaration *it)
 	return hasher_end_number(&hasher) | 1;
 }
 
-static void add_field(struct hasher *hasher, const struct action *action, struct str pointer)
+const struct action_field *key_declaration_field(const struct action *action, struct str pointer)
 {
-	const struct action_field body = {.fields = action->fields,
-					  .field_count = action->field_count};
-	const struct action_field *field = &body;
+	const struct action_field *field =
+		pointer.len ? action_field_enter(action->fields, action->field_count, &pointer)
+			    : NULL;
 
 	while (field && pointer.len)
 		field = action_field_enter(field->fields, field->field_count, &pointer);
+	return field;
+}
+
+static void add_field(struct hasher *hasher, const struct action *action, struct str pointer)
+{
+	const struct action_field *field = key_declaration_field(action, pointer);
+
 	if (!field || !(field->default_value || field->type == FIELD_TIMESTAMP ||
 			field->type == FIELD_REFERENCE || field->type == FIELD_MONEY))
 		return;

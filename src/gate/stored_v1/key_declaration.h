@@ -22,6 +22,9 @@ static inline const struct rule_unique *key_declaration_rule(const struct key_de
 /* The name or glob of its operation on a shared endpoint; or empty. */
 struct str key_declaration_operation(const struct key_declaration *it);
 
+/* The field that a part of the action's key points to; or NULL. */
+const struct action_field *key_declaration_field(const struct action *action, struct str pointer);
+
 /* Equal for declarations that give a request the same key. 0: it has no `by`. */
 uint64_t key_declaration_fields(const struct key_declaration *it);
 

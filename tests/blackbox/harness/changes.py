@@ -6,8 +6,8 @@ from harness.gate import command
 
 
 def accept(refusal, *options):
-    """Pastes the command that the refusal names."""
-    ran = command(*shlex.split(re.search('`counterfoil (config accept .*?)`', refusal)[1]), *options)
+    """Pastes the command that the last refusal names."""
+    ran = command(*shlex.split(re.findall('`counterfoil (config accept .*?)`', refusal)[-1]), *options)
     assert ran.returncode == 0, ran.stderr
 
 
@@ -17,6 +17,11 @@ def reload(gate, config):
     gate.reload(config)
     line = gate.wait_log('"reload', since)
     return line if 'reload-refused' in line else ''
+
+
+def confirm_move(refusal):
+    assert 'until you confirm the move' in refusal
+    accept(refusal)
 
 
 def result_of(upstream, send):

@@ -2,6 +2,8 @@
 import pytest
 
 from contract.test_changed_file import BY_DUE, BY_INVOICE, BY_PART, EQUIVALENT, RENAMED, TENANT, TIMESTAMP, file, pay
+from harness import tokens
+from harness.changes import confirm_move
 
 pytestmark = pytest.mark.long  # it builds the release
 KEY = {'Idempotency-Key': 'k1'}
@@ -9,6 +11,11 @@ KEY = {'Idempotency-Key': 'k1'}
 
 def typed(**due):
     return {'unique': BY_DUE, 'fields': {'due': due}, 'unknown_fields': 'keep'}
+
+
+def priced(unit):
+    return {'unique': BY_PART, 'fields': {'part': {'type': 'money', 'currency': 'EUR', 'unit': unit}},
+            'unknown_fields': 'keep'}
 
 
 # The version 1 file, the version 2 file, and what a request with another field gets.
@@ -24,9 +31,11 @@ UNSTORED = {
     'credential added': ({}, {'accounts': {'credential_headers': ['X-Zone']}}, 'replayed'),
 }
 REFUSED = [
-    (*EQUIVALENT['default'], 'another default'),
-    ({'unique': BY_PART, 'fields': {'part': {'type': 'money', 'currency': 'EUR', 'unit': 'minor'}},
-      'unknown_fields': 'keep'}, {'unique': BY_PART}, 'currency of part'),
+    (*EQUIVALENT['default'], '`default` of region'),
+    (priced('minor'), {'unique': BY_PART}, 'currency of part'),
+    (priced('minor'), priced('major'), '`unit` of part'),
+    ({'unique': BY_INVOICE | {'ignore_case': ['invoice']}}, {'accounts': {'credential_headers': ['X-Zone']}},
+     '`credential_headers`'),
     ({'accounts': {'from': 'key'}}, {}, 'accounts.from'),
 ]
 
@@ -44,12 +53,26 @@ def replace(gate, settings):
     return gate
 
 
+def refusal(gate, settings):
+    assert replace(gate, settings).launch().wait_exit() == 1
+    return gate.tail()
+
+
+def move(gate, settings):
+    """Starts this program, and confirms the move if it asks."""
+    try:
+        replace(gate, settings).restart()
+    except AssertionError as error:
+        confirm_move(str(error))
+        gate.restart()
+
+
 @pytest.mark.parametrize('old, new, differing', UNSTORED.values(), ids=UNSTORED)
 def test_business_key_survives(start_old, upstream, old, new, differing):
     gate = start_old(file(upstream, **old) | ({'undeclared': 'deny'} if 'fields' in old else {}))
     headers = {'X-Zone': 'eu', 'Authorization': 'Bearer a'}
     assert pay(gate, upstream, headers=headers | KEY) == 'sent'
-    replace(gate, file(upstream, **new)).restart()
+    move(gate, file(upstream, **new))
     other = {'invoice': 'B', 'due': '2031-01-01T00:00:00Z'}
     assert [pay(gate, upstream, headers=headers, **each) for each in ({}, {'memo': 1}, other)] == [
         'replayed', differing, 'sent']
@@ -67,7 +90,7 @@ def test_key_without_a_tenant_is_no_key_of_a_tenant(start_old, upstream):
     settings = file(upstream, accounts={'tenant_headers': ['X-Zone']})
     gate = start_old(settings)
     assert pay(gate, upstream, headers=KEY) == 'sent'
-    replace(gate, settings).restart()
+    move(gate, settings)
     assert [pay(gate, upstream), pay(gate, upstream, headers={'X-Zone': 'eu'})] == ['replayed', 'sent']
 
 
@@ -84,6 +107,17 @@ def test_other_edits_are_refused(start_old, upstream, old, new, cause):
     gate = start_old(file(upstream, **old))
     headers = {'Counterfoil-Key': gate.key('shop', 'a')['key']} if 'accounts' in old else {}
     assert pay(gate, upstream, headers=headers | KEY) == 'sent'
-    assert replace(gate, file(upstream, **new)).launch().wait_exit() == 1 and cause in gate.tail()
-    replace(gate, file(upstream, **old)).restart()
+    assert cause in refusal(gate, file(upstream, **new))
+    move(gate, file(upstream, **old))
+    assert pay(gate, upstream, headers=headers) == 'replayed'
+
+
+def test_another_account_claim_is_refused(start_old, upstream, tmp_path):
+    issuer, jwks = tokens.Issuer(tmp_path), tmp_path / 'jwks.json'
+    jwks.write_text(issuer.jwks(issuer.add('first')))
+    old, new = (file(upstream, accounts=tokens.accounts(str(jwks), account_claim=claim)) for claim in ('org', 'sub'))
+    gate, headers = start_old(old), {'Authorization': issuer.bearer()}
+    assert pay(gate, upstream, headers=headers | KEY) == 'sent'
+    assert 'did not store `accounts`' in refusal(gate, new)
+    move(gate, old)
     assert pay(gate, upstream, headers=headers) == 'replayed'

@@ -3,10 +3,11 @@
 keys-0.6.0.tar.xz has some of the recordings of stored_v1.py, as release 0.6.0 made them on SQLite.
 """
 import pathlib
+import shutil
 
 import pytest
 
-from harness.changes import accept
+from harness.changes import accept, confirm_move
 from harness.postgres import ON_POSTGRES
 
 from .scenario import ORIGIN
@@ -99,6 +100,48 @@ def test_file_that_would_free_a_key_needs_acceptance(site, settings, default, ca
     assert 'free 1 live key:' in refusal and cause in refusal
     accept(refusal)
     assert [site.under(options, ['true']).returncode for _ in range(2)] == [0, 0]
+
+
+def with_rules(**rules):
+    settings = moved('part', 'invoice')
+    settings['actions']['charges'] |= rules
+    return settings
+
+
+UNVERIFIABLE = {
+    '`tenant_headers`': with_rules() | {'accounts': {'tenant_headers': ['X-Zone']}},
+    '`credential_headers`': with_rules() | {'accounts': {'from': 'credential', 'credential_headers': ['X-Other']}},
+    '`ignore_case` of invoice': with_rules(unique={'by': ['part', 'invoice'], 'ignore_case': ['invoice']}),
+    '`default` of part': with_rules(fields={'part': {'type': 'integer', 'default': 2}}, unknown_fields='keep'),
+}
+
+
+@pytest.mark.parametrize('name', ['serve', 'run'])
+@pytest.mark.parametrize('setting', UNVERIFIABLE)
+def test_setting_that_version_1_did_not_store_is_confirmed_once(site, setting):
+    file = site.file(UNVERIFIABLE[setting])
+    refusal = site.refusal(file)
+    assert setting in refusal
+    confirm_move(refusal)
+    for _ in range(2):
+        site.begin(file)
+        assert site.pay() == 'replayed'
+
+
+@pytest.mark.parametrize('name', ['serve', 'run'])
+def test_later_edit_needs_no_confirmation(site):
+    for settings in with_rules(), UNVERIFIABLE['`default` of part']:
+        site.begin(site.file(settings))
+        assert site.pay() == 'replayed'
+
+
+@pytest.mark.parametrize('name', ['run'])
+def test_another_checkout_of_a_confirmed_file_loads(site):
+    file = site.file(UNVERIFIABLE['`tenant_headers`'])
+    confirm_move(site.refusal(file))
+    option, path = site.configure(**file)
+    copy = shutil.copy(path, site.home / 'copy.yaml')
+    assert [site.under((option, each), ['true']).returncode for each in (path, copy)] == [0, 0]
 
 
 @pytest.mark.parametrize('release', ['0.10.0'])

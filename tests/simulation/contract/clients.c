@@ -450,7 +450,7 @@ void contract_start(void)
 	outage_reset();
 	caps_start();
 	gateway_set_up(&(struct gateway_setup){file_text(contract.file), shop_accept, true,
-					       file_accept_unchanged});
+					       file_accept_unchanged, moved_check_confirmation});
 	gateway_start();
 	event_after(DEADLINE_S * SECOND, miss_deadline, NULL);
 	for (; line->level; line = line_skip(line)) {

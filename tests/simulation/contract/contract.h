@@ -573,6 +573,8 @@ void contract_check_response(struct submission *request);
 bool moved_may_be_refused(void);
 /* Is such a write the cause that the last refusal of a file names? */
 bool moved_justifies_refusal(void);
+/* The operator edited nothing that a load cannot detect, so confirming frees no key. */
+void moved_check_confirmation(void);
 void moved_check_arrival(const struct submission *request);
 void moved_check_hold(const struct submission *request);
 /* Runs the command that an `upgrade-hold` names. False: the held write has executed. */

@@ -3,6 +3,7 @@
 
 static const char silent[] = "22. A retry that version 1 would have stopped is not silently sent";
 static const char unjustified[] = "22. Only a version 1 write without a key causes a hold";
+static const char unconfirmed[] = "22. Only a version 1 business key needs a confirmed move";
 
 /* A business key that was freed or has expired leaves its write without one. */
 static bool may_lack_key(const struct submission *write)
@@ -22,6 +23,17 @@ bool moved_justifies_refusal(void)
 			return true;
 	}
 	return false;
+}
+
+void moved_check_confirmation(void)
+{
+	bool has_cause = false;
+
+	for_each_submission (each)
+		has_cause |= each->some_file & VERSION_1 && has_business_key(each);
+	if (!has_cause)
+		violate(unconfirmed, gateway_refusal());
+	count("move: is confirmed");
 }
 
 bool moved_may_be_refused(void)

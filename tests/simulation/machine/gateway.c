@@ -112,17 +112,31 @@ static const char *accept_refusal(void)
 	return path.at;
 }
 
+/* Version 1 can store a write of another risk between a refusal and its acceptance. */
+enum { ACCEPTANCES_MAX = 3 };
+
+/* Does the operator accept the last refusal at once? */
+static bool accepts_refusal(void)
+{
+	if (!str_contains(refusal_text, STR("confirm the move")))
+		return !process->is_edited && current.accepts_risk && current.accepts_risk();
+	current.check_move();
+	return true;
+}
+
 WRAPPED(changes_load);
 int __wrap_changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
 			size_t why_size)
 {
 	int r = __real_changes_load(gate, settings, file, why, why_size);
 
-	if (r != 0)
-		refusal_text = text_of("%s", why);
-	if (r != 0 && !process->is_edited && current.accepts_risk && current.accepts_risk()) {
-		const char *path = accept_refusal();
+	for (int i = 0; r != 0; i++) {
+		const char *path;
 
+		refusal_text = text_of("%s", why);
+		if (i == ACCEPTANCES_MAX || !accepts_refusal())
+			break;
+		path = accept_refusal();
 		r = __real_changes_load(gate, settings, file, why, why_size);
 		remove(path);
 	}

@@ -168,6 +168,7 @@ struct gateway_setup {
 	bool (*accept)(struct socket *socket); /* gets upstream connections */
 	bool purges;			       /* which costs a transaction each second */
 	bool (*accepts_risk)(void); /* of a file that a start or a new run loads; or NULL */
+	void (*check_move)(void);   /* before the operator confirms a move from version 1 */
 };
 
 /* Creates the data directory below the working directory. */

@@ -193,19 +193,28 @@ static int give_definitions(struct load *load)
 static void refuse(const struct load *load, const char *code, char *why, size_t why_size)
 {
 	const char *data = gate_settings(load->gate)->data.at;
-	char path[PATH_MAX];
+	char path[PATH_MAX], command[PATH_MAX + 64];
 	const char *quote;
 
 	data = realpath(data, path) ? path : data;
 	quote = strpbrk(data, " \t\"\\$`&|;()<>*?[#") ? "'" : "";
+	snprintf(command, sizeof(command), "`counterfoil config accept %s --data %s%s%s`", code,
+		 quote, data, quote);
+	if (load->risks == RISK_INFERRED) {
+		snprintf(why, why_size,
+			 "the file is not loaded until you confirm the move to version 2: %.*s. "
+			 "They stay valid if `accounts`, `unique` and its fields are as `config "
+			 "upgrade` writes them. Undo any other edit to those, and run %s",
+			 STR_ARG(load->cause), command);
+		return;
+	}
 	snprintf(why, why_size,
 		 "the file is not loaded, because it would free %s%zu live key%s: %.*s%s. %.*s, or "
-		 "accept that those writes can be sent again with `counterfoil config accept %s "
-		 "--data %s%s%s`",
+		 "accept that those writes can be sent again with %s",
 		 load->risk_count >= RISKS_COUNTED ? "at least " : "", load->risk_count,
 		 load->risk_count == 1 ? "" : "s", STR_ARG(load->cause),
 		 load->risks & (load->risks - 1) ? ", among other causes" : "",
-		 STR_ARG(load->remedy), code, quote, data, quote);
+		 STR_ARG(load->remedy), command);
 }
 
 /* The code names the file's definitions and the kinds of risk, but no count, which may grow. */

@@ -13,7 +13,7 @@ enum risk {
 	RISK_ADDRESS = 16,
 	RISK_TASK = 32,
 	RISK_ACCOUNT = 64,
-	RISK_DEFAULT = 128,
+	RISK_INFERRED = 128, /* version 1's definition may differ from the inferred one */
 	RISK_CLIENT_KEY = 256,
 	RISK_CONTENT = 512,
 	RISKS_OF_UPSTREAM = RISK_CLIENT_KEY | RISK_CONTENT, /* accepted for each upstream */

@@ -126,10 +126,8 @@ static void explain(struct load *load, const struct store_operation *write, enum
 	} else if (risk == RISK_ACCOUNT) {
 		cause = "has keys under credentials that its clients may no longer send";
 		load->remedy = STR("Store the upstream's credential after those keys expire");
-	} else if (risk == RISK_DEFAULT) {
-		cause = "may have had another default, which version 1 did not store, for ";
-		load->remedy = STR("If that default is unchanged, the business keys stay valid and "
-				   "accepting is safe. Otherwise restore it");
+	} else if (risk == RISK_INFERRED) {
+		cause = "has business keys from version 1, which did not store ";
 	}
 	load->cause = arena_printf(&load->mem, "%.*s %s%.*s", STR_ARG(str_cut(name, 64)), cause,
 				   STR_ARG(str_cut(detail, 96)));
@@ -138,10 +136,14 @@ static void explain(struct load *load, const struct store_operation *write, enum
 bool load_add_risk(struct load *load, const struct store_operation *write, enum risk risk,
 		   struct str detail)
 {
-	if (!load->risks)
+	/* A loss that was detected takes the place of those that are only possible. */
+	if (load->risks == RISK_INFERRED && risk != RISK_INFERRED)
+		load->risk_count = 0;
+	if (!load->risk_count)
 		explain(load, write, risk, detail);
 	load->risks |= risk;
-	return ++load->risk_count < RISKS_COUNTED;
+	load->risk_count += risk != RISK_INFERRED || load->risks == RISK_INFERRED;
+	return load->risk_count < RISKS_COUNTED;
 }
 
 void load_warn(struct load *load, enum warning_audience audience, const char *source,

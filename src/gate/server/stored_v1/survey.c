@@ -4,7 +4,8 @@
  * A run recorded its address and `by` (recorded_keys.h). Any other write has only its summary, with
  * the values of its key and of the fields that they came from. The rest is taken from the action
  * that gets the write now, and each request also tries what may have been edited since (see
- * gate/flow/stored_v1/lookups.c). A key that cannot be found either way counts as freed.
+ * gate/flow/stored_v1/lookups.c). A key that cannot be found either way counts as freed. Where an
+ * edit would leave no trace, an operator confirms the first load that recovers the definition.
  */
 #include "gate/server/changes/load.h"
 
@@ -34,6 +35,7 @@ enum {
 	SHOWN_PREFIX = 32,	/* a summary cuts values, but not below this */
 	SOURCE_SAMPLE = 64, /* accounts.from is read for that many keys, then for one in as many */
 	CHOICES_MAX = 12,   /* parts from which a key may have been made */
+	ANY_DEFINITION = 0,
 };
 
 struct survey_state {
@@ -59,7 +61,7 @@ struct recovery {
 	struct rule_part parts[RULE_PARTS_MAX];
 	struct business_key values; /* as its summary shows them */
 	const struct json_value *fields;
-	struct str lost_type, other_default; /* of a part; or empty */
+	struct str lost_type; /* of a part; or empty */
 	struct arena *mem;
 };
 
@@ -430,14 +432,9 @@ static void recover_type(struct recovery *it, const struct rule_part *part, stru
 {
 	struct action_field body = it->old.body, *field = copy_field(&body, part->pointer, it->mem);
 	enum field_type type = type_of(value, it->mem);
-	struct str fallback;
 
 	if (!field)
 		return;
-	if (payload_value_text(&(struct payload){0}, field->default_value, it->mem, &fallback) ==
-		    0 &&
-	    !str_equal(fallback, value))
-		it->other_default = part->name;
 	if (type == FIELD_MONEY &&
 	    (field->type != type ||
 	     (field->currency.len && !str_contains(value, field->currency)))) {
@@ -533,17 +530,42 @@ static bool has_other_source(struct survey_state *survey, struct recovery *it)
 					  : SETTINGS_ACCOUNTS_KEY);
 }
 
-/* Has an earlier load recovered this server's definitions? An erasure must not stop a restart. */
-static bool was_recovered(const struct load *load, int64_t server)
+/* Has an earlier load recovered this server's definitions? Another file's counts if it is `id`. */
+static bool was_recovered(const struct load *load, int64_t server, int64_t id)
 {
 	for (size_t i = 0; i < load->index.count; i++) {
 		const struct definition_entry *entry = &load->index.entries[i];
 
 		if (entry->id && entry->flags & DEFINITION_VERSION_1 && entry->server == server &&
-		    entry->revision <= load->index.revision)
+		    entry->revision <= load->index.revision &&
+		    (id == ANY_DEFINITION || entry->id == id || load_owns(load, entry)))
 			return true;
 	}
 	return false;
+}
+
+/* Lookups would miss an edit to the first three, and to the others beside a second edit. */
+static struct str unverifiable_setting(const struct settings *settings, const struct recovery *it)
+{
+	const struct rule_unique *unique = &it->action->unique;
+	int from = settings->accounts.from;
+
+	if (from == SETTINGS_ACCOUNTS_JWT || from == SETTINGS_ACCOUNTS_HEADER)
+		return STR("`accounts`");
+	for (const struct rule_part *part = unique->by; part < unique->by + unique->count; part++) {
+		const struct action_field *field = key_declaration_field(it->action, part->pointer);
+		const char *setting = field && field->type == FIELD_MONEY ? "unit"
+				      : field && field->default_value	  ? "default"
+				      : part->ignores_case		  ? "ignore_case"
+									  : NULL;
+
+		if (setting)
+			return arena_printf(it->mem, "the `%s` of %.*s", setting,
+					    STR_ARG(part->name));
+	}
+	if (settings->accounts.tenant_headers.count)
+		return STR("`tenant_headers`");
+	return str_from(settings->accounts.credential_headers.count ? "`credential_headers`" : "");
 }
 
 /* *out_remedy is set if an action or `undeclared: keyed` is not enough. */
@@ -608,7 +630,8 @@ static enum risk assess(struct survey_state *survey, struct recovery *it, struct
 	if (it->now && it->now->own.id) {
 		read_summary(it);
 		*out_detail = recover(survey, it);
-		if (record_is_erased(write) && was_recovered(survey->load, it->now->server))
+		if (record_is_erased(write) && /* an erasure must not stop a restart */
+		    was_recovered(survey->load, it->now->server, ANY_DEFINITION))
 			return RISK_NONE;
 		if (!out_detail->len && has_other_source(survey, it))
 			*out_detail = STR(DEFINITION_ACCOUNTS);
@@ -617,8 +640,10 @@ static enum risk assess(struct survey_state *survey, struct recovery *it, struct
 		if (loses_account(survey->load, it,
 				  &survey->load->settings->upstreams[it->action->upstream]))
 			return RISK_ACCOUNT;
-		*out_detail = it->other_default.len ? it->other_default : STR("");
-		return out_detail->len ? RISK_DEFAULT : RISK_NONE;
+		if (was_recovered(survey->load, it->now->server, it->old.id))
+			return RISK_NONE;
+		*out_detail = unverifiable_setting(survey->load->settings, it);
+		return out_detail->len ? RISK_INFERRED : RISK_NONE;
 	}
 	if (!it->now && survey->recorded && namesake &&
 	    (is_tool_call(write) ? str_equal(path_last_segment(write->path),
@@ -665,8 +690,10 @@ static bool visit(void *context, const struct live_key *key, struct arena *mem)
 			continue;
 		survey->recorded = declaration;
 		found = assess(survey, &(struct recovery){key, .mem = mem}, &part);
-		detail = found ? part : detail;
-		risk = found ? found : risk;
+		if (found && (!risk || found != RISK_INFERRED)) {
+			detail = part;
+			risk = found;
+		}
 	}
 	if (!survey->recorded)
 		risk = assess(survey, &(struct recovery){key, .mem = mem}, &detail);

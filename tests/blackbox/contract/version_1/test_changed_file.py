@@ -1,7 +1,7 @@
 """The cases of ../test_changed_file.py that have a gateway or run with a version 1 file."""
 import pytest
 
-from harness.changes import reload
+from harness.changes import confirm_move, reload
 from upgrade.test_edits_in_the_move import REFUSED, UNSTORED
 
 from .. import test_changed_file as shared
@@ -10,13 +10,19 @@ from ..test_changed_file import RENAMED, TENANT, file, pay, pay_in, project
 shell = shared.shell
 
 
+def move(gate, settings):
+    if refusal := reload(gate, settings):
+        confirm_move(refusal)
+        assert not reload(gate, settings)
+
+
 @pytest.mark.every_case
 @pytest.mark.parametrize('old, new, differing', UNSTORED.values(), ids=UNSTORED)
 def test_version_1_key_survives_an_edit_in_the_move(start_gate, upstream, old, new, differing):
     settings = file(upstream, version=1, **old) | ({'undeclared': 'deny'} if 'fields' in old else {})
     gate, headers = start_gate(config=settings), {'X-Zone': 'eu', 'Authorization': 'Bearer a'}
     assert pay(gate, upstream, headers=headers | {'Idempotency-Key': 'k1'}) == 'sent'
-    assert not reload(gate, file(upstream, **new))
+    move(gate, file(upstream, **new))
     other = {'invoice': 'B', 'due': '2031-01-01T00:00:00Z'}
     assert [pay(gate, upstream, headers=headers, **each) for each in ({}, {'memo': 1}, other)] == [
         'replayed', differing, 'sent']
@@ -35,7 +41,7 @@ def test_version_1_key_without_a_tenant_is_no_key_of_a_tenant(start_gate, upstre
     accounts = {'tenant_headers': ['X-Zone']}
     gate = start_gate(config=file(upstream, version=1, accounts=accounts))
     assert pay(gate, upstream, headers={'Idempotency-Key': 'k1'}) == 'sent'
-    assert not reload(gate, file(upstream, accounts=accounts))
+    move(gate, file(upstream, accounts=accounts))
     assert [pay(gate, upstream), pay(gate, upstream, headers={'X-Zone': 'eu'})] == ['replayed', 'sent']
 
 
@@ -46,7 +52,8 @@ def test_other_edits_in_the_move_are_refused(start_gate, upstream, old, new, cau
     headers = {'Counterfoil-Key': gate.key('shop', 'a')['key']} if 'accounts' in old else {}
     assert pay(gate, upstream, headers=headers | {'Idempotency-Key': 'k1'}) == 'sent'
     assert cause in reload(gate, file(upstream, **new))
-    assert not reload(gate, file(upstream, **old)) and pay(gate, upstream, headers=headers) == 'replayed'
+    move(gate, file(upstream, **old))
+    assert pay(gate, upstream, headers=headers) == 'replayed'
 
 
 def test_idempotency_key_survives_the_move(start_gate, upstream):

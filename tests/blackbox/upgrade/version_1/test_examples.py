@@ -3,6 +3,7 @@ import pathlib
 
 import pytest
 
+from harness.changes import confirm_move
 from harness.gate import ROOT, Gate
 from harness.rules import said
 from harness.upstream import drop
@@ -30,6 +31,9 @@ def test_a_released_example_recovers_and_its_result_outlives_the_change(tmp_path
 
         gate.write_config((ROOT / 'examples' / f'{name}.yaml').read_text())
         gate.kill9()
+        if name == 'gitea':  # it has ignore_case
+            assert gate.launch().wait_exit() == 1
+            confirm_move(gate.tail())
         gate.restart()
         replayed, reused = gate.post(path, token, **request), gate.post(path, token + '2', **request)
         assert (replayed.outcome, reused.outcome) == ('replayed', 'reused')
