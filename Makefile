@@ -62,8 +62,8 @@ QUICK_CLANG = CC=clang CC_LD=mold CFLAGS=-gline-tables-only
 SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 
 .PHONY: build run test test-slow test-interop lint check bench fuzz soak install docs format \
-	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run bench-task \
-	bench-drill bench-fleet bench-workers bench-outage bench-maintenance bench-declared \
+	run-cluster test-failover test-failover-full bench-postgres bench-mcp bench-run \
+	bench-drill bench-fleet bench-outage bench-maintenance bench-declared \
 	release static bench-static bench-instructions bench-config test-release test-static \
 	deb test-packages test-kubernetes test-postgres build-tests build-sanitized \
 	test-systemd uninstall \
@@ -72,7 +72,7 @@ SANITIZED = -Dbuildtype=plain -Db_lundef=false -Dwerror=true
 	check-clang-tidy check-tidy check-valgrind check-bindings \
 	check-debian check-fuzz check-all lint-quick lint-c build-headers \
 	simulate check-simulation check-new-seeds check-simulator \
-	coverage coverage-baseline coverage-parts bench-named
+	coverage coverage-baseline coverage-parts
 
 build: ## build the program (build/counterfoil) and the C library
 	@tools/setup build
@@ -334,20 +334,6 @@ bench-run: build ## measure the intercepting proxy of counterfoil run
 	@tools/setup test
 	$(PYTHON) bench/intercept.py --binary $(BUILD)/counterfoil --directory $(BUILD)
 	$(PYTHON) bench/tokens.py --binary $(BUILD)/counterfoil
-
-VERSION_1_BENCH = PYTHONPATH=bench $(PYTHON) bench/version_1/$(1).py \
-	--binary $(BUILD)/counterfoil --directory $(BUILD)
-bench-named: build ## version 1: measure a write under run --only; takes BASELINE=PROGRAM
-	@tools/setup test
-	$(call VERSION_1_BENCH,named) $(BASELINE:%=--baseline %)
-
-bench-task: build ## version 1: measure the restart of a task of 1,000 and of 10,000 writes
-	@tools/setup test
-	$(call VERSION_1_BENCH,restart)
-
-bench-workers: build ## version 1: measure 100,000 tasks of three writes beside keyed writes
-	@tools/setup bench
-	$(call VERSION_1_BENCH,request_tasks)
 
 bench-declared: build ## measure a declared write; needs root; takes BASELINE, PARTS, STORES
 	@tools/setup bench interceptors postgres

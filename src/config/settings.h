@@ -284,9 +284,8 @@ enum settings_without_token { SETTINGS_WITHOUT_TOKEN_GENERATE, SETTINGS_WITHOUT_
 enum settings_error_format { SETTINGS_ERRORS_PROBLEM, SETTINGS_ERRORS_JSON };
 
 struct settings {
-	uint32_t version;   /* of the file */
-	bool lacks_version; /* so version 1 applies by default */
-	bool is_built_in;   /* they are the built-in version 2 file's */
+	uint32_t version; /* of the file */
+	bool is_built_in; /* there is no file */
 
 	/* Listeners and files. A reload cannot change these. */
 	struct settings_address listen; /* the data listener */
@@ -504,11 +503,6 @@ struct settings_override {
 	const char *store;    /* --store */
 	bool is_background;   /* --background: no data listener, so no upstream is needed */
 	bool hides_link;      /* --no-sign-in-link */
-	enum {
-		BUILT_IN_NOWHERE,     /* without a file, version 1's defaults apply */
-		BUILT_IN_FOR_GATEWAY, /* the built-in version 2 file applies instead */
-		BUILT_IN_FOR_ALL,     /* also to the commands that attach without a file */
-	} built_in;
 	const struct settings_run_upstream *run_upstreams;
 	size_t run_upstream_count;
 	struct str environment;	    /* NAME=value, each with a NUL; `at` NULL: this process's */
@@ -541,7 +535,7 @@ struct settings_report {
 	size_t count;
 	size_t left_out;			 /* errors beyond the maximum */
 	const struct settings_warning *warnings; /* borrowed; set it to have them printed too */
-	bool lacks_version; /* as in the settings, but also for an invalid file */
+	bool lacks_version; /* the file has no `version`, so nothing else was read */
 	struct arena mem;   /* the strings */
 };
 

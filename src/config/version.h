@@ -8,14 +8,6 @@
 /* The version 2 file that a run names. It also applies to the run's MCP servers that it lists. */
 #define RUN_CONFIG_VARIABLE "COUNTERFOIL_RUN_CONFIG"
 
-/* What `config check` and `serve` say of a file without `version`. */
-#define NO_VERSION_WHAT                                                                            \
-	"the file has no `version`, so version 1's rules apply: a changed request can get an "     \
-	"earlier success, and a retry with a renewed token can run twice"
-#define NO_VERSION_FIX                                                                             \
-	"convert it to `version: 2` with `counterfoil config upgrade FILE`, or add `version: 1` "  \
-	"to keep these rules"
-
 /* What to do in version 2 instead of using this setting or option. NULL: it still exists. */
 const char *version_replacement(const char *name);
 

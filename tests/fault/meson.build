@@ -18,9 +18,6 @@ if meson.is_cross_build()
 elif not is_sanitized
   shared_module('fault', 'fault.c', name_prefix: '')
   shared_module('inspectable', 'inspectable.c', name_prefix: '')
-  if host_machine.cpu_family() == 'x86_64'
-    shared_module('breakpoints', 'breakpoints.c', name_prefix: '', dependencies: dependency('dl'))
-  endif
   shared_module('one_root', 'one_root.c', name_prefix: '',
     c_args: '-DBUNDLE="@0@"'.format(meson.current_source_dir() / 'one_root.pem'),
     dependencies: [dependency('threads'), dependency('dl')])

@@ -241,6 +241,7 @@ def repository(start_gateway, servers, request):
     return Repository(start_gateway, *servers, request.node.originalname[:40])
 
 
+@pytest.mark.business_keys
 def test_pull_requests_and_reviews_are_recovered(repository):
     repository.recover('request', '/pulls', {**repository.branch('2020-03-02-valve'), 'body': 'Tightens the valve.'})
     number = repository.recover('response', '/pulls', repository.branch('pump'))['number']
@@ -255,6 +256,7 @@ def test_pull_requests_and_reviews_are_recovered(repository):
     assert repository.lose(None, reviews, {'event': 'COMMENT'})().status == 422, 'as without the gateway'
 
 
+@pytest.mark.business_keys
 def test_releases_are_recovered(repository):
     repository.api('POST', '/tags', {'tag_name': 'old'})
     repository.recover('response', '/releases', {'tag_name': 'old', 'body': 'Notes.'})
@@ -265,6 +267,7 @@ def test_releases_are_recovered(repository):
     assert 'resembles' in repository.reason(repository.lose('response', '/releases', theirs))
 
 
+@pytest.mark.business_keys
 def test_only_a_truly_lost_issue_is_sent_again(repository):
     older = datetime.datetime.fromisoformat(repository.api('POST', '/issues', ISSUE)['created_at'])
     number = repository.recover('response', '/issues', ISSUE)['number']

@@ -3,11 +3,8 @@
 --cases keeps every test function, with at most N of its cases unless it is marked every_case.
 The cases' names decide, so adding a test changes no other function's sample.
 --one-in keeps every Nth test, so each sample takes the same share of each file and each function.
-Of the tests that run on both versions of the configuration file, every sample has version 2. A quarter of them also
-run on version 1, except in rotation 0, which `make test` uses.
-Likewise, a test that runs with both kinds of key is in every sample with business keys.
-Of version 1's own suites, a sample has a quarter of the functions, those marked every_case, and one of each file.
-Rotation 0 has a sixteenth of them, and there --cases limits even the marked functions.
+A test that runs with both kinds of key is in every sample with business keys. A quarter of them also run with
+idempotency keys, except in rotation 0, which `make test` uses.
 """
 import argparse
 import collections
@@ -39,13 +36,7 @@ def pytest_collection_modifyitems(config, items):
         if not is_second_case(item):
             functions[name].append(item)
         elif has_second_case(name, config.option):
-            functions[f'{name} version 1'].append(item)  # so that it takes no first case's place
-    if is_sample(config.option):
-        thin(functions, config.option, 'version_1_suite', 16 if is_fixed(config.option) else 4)
-    if config.option.cases and is_fixed(config.option):
-        for cases in functions.values():
-            if cases[0].get_closest_marker('version_1_suite'):
-                del cases[config.option.cases:]
+            functions[f'{name} second'].append(item)  # so that it takes no first case's place
     candidates = [item for name in sorted(functions) for item in first_cases(functions[name], config.option.cases)]
     step = min(config.option.one_in, len(candidates)) or 1  # pytest fails a run without tests
     kept = set(candidates[draw('offset') % step::step])
@@ -67,23 +58,11 @@ def turns_to_wait(function: str, option: argparse.Namespace, one_in: int) -> int
 
 
 def is_second_case(item: pytest.Item) -> bool:
-    return (bool(item.get_closest_marker('second_kind_of_key'))
-            or any(mark.args == (1,) for mark in item.iter_markers('on_version')))
+    return bool(item.get_closest_marker('second_kind_of_key'))
 
 
 def has_second_case(function: str, option: argparse.Namespace) -> bool:
     return not is_sample(option) or (not is_fixed(option) and turns_to_wait(function, option, 4) == 0)
-
-
-def thin(functions: dict[str, list[pytest.Item]], option: argparse.Namespace, marker: str, one_in: int) -> None:
-    files = collections.defaultdict(list)
-    for name, cases in functions.items():
-        if cases[0].get_closest_marker(marker) and not first_cases(cases, 0):
-            files[cases[0].path].append((turns_to_wait(name, option, one_in), name))
-    for waiting in files.values():
-        for turns, name in sorted(waiting)[1:]:
-            if turns:
-                del functions[name]
 
 
 def first_cases(cases, limit):

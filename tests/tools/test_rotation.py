@@ -26,15 +26,9 @@ def test_marked(number): pass
 '''
 VERSIONS = '''
 import pytest
-@pytest.mark.parametrize('version', [pytest.param(n, marks=pytest.mark.on_version(n)) for n in (1, 2)])
+@pytest.mark.parametrize('version', [pytest.param(1, marks=pytest.mark.second_kind_of_key), 2])
 def test_both(version): pass
 '''
-OLD_SUITE = '''
-import pytest
-pytestmark = pytest.mark.version_1_suite
-@pytest.mark.every_case
-def test_old_guarantee(): pass
-''' + ''.join(f'def test_old_{number}(): pass\n' for number in range(40))
 
 
 def run(*command, lines=(), cwd=ROOT):
@@ -115,7 +109,7 @@ class Pytest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case\n on_version\n version_1_suite')
+        (cls.root / 'pytest.ini').write_text('[pytest]\nmarkers = every_case\n second_kind_of_key')
         (cls.root / 'test_all.py').write_text(TESTS)
         sys.path.insert(0, str(ROOT))
         os.environ['PYTEST_DISABLE_PLUGIN_AUTOLOAD'] = '1'
@@ -146,7 +140,7 @@ class Pytest(unittest.TestCase):
         self.addCleanup(added.unlink)
         self.assertEqual(self.sample('--cases=1', '0'), ['new', *before])
 
-    def test_every_sample_has_version_2_and_every_fourth_version_1(self):
+    def test_every_sample_has_the_first_kind_of_key_and_every_fourth_the_second(self):
         def both(option, rotation):
             return [name for name in self.sample(option, rotation) if 'both' in name]
 
@@ -158,32 +152,6 @@ class Pytest(unittest.TestCase):
         self.assertEqual(both('--cases=1', '0'), ['both[2]'])
         self.assertEqual(both('--one-in=1', '0'), ['both[1]', 'both[2]'])
         self.assertEqual(len(set().union(*(self.sample('--one-in=2', rotation) for rotation in HASHES))), 11)
-
-    def test_four_samples_cover_a_version_1_suite_and_each_has_every_file(self):
-        for name, text in ('old', OLD_SUITE), ('small', OLD_SUITE.partition('@')[0] + 'def test_alone(): pass'):
-            added = self.root / f'test_{name}.py'
-            added.write_text(text)
-            self.addCleanup(added.unlink)
-        everything = set(self.sample('--one-in=1', '0'))
-        samples = [self.sample('--cases=4', rotation) for rotation in '1234']
-        self.assertEqual(set().union(*samples), everything)
-        self.assertEqual(sum(map(len, samples)), 40 + 4 * 11)
-        self.assertLess({'old_guarantee', 'alone'}, set.intersection(*map(set, samples)))
-
-    def test_the_fixed_sample_has_fewer_of_a_version_1_suite(self):
-        added = self.root / 'test_thinned.py'
-        added.write_text(OLD_SUITE)
-        self.addCleanup(added.unlink)
-        fixed, rotated = ({name for name in self.sample('--cases=4', rotation) if 'old' in name} for rotation in '04')
-        self.assertTrue({'old_guarantee'} < fixed < rotated)
-
-    def test_only_the_fixed_sample_limits_the_marked_tests_of_a_version_1_suite(self):
-        added = self.root / 'test_limited.py'
-        added.write_text(TESTS.replace('marked', 'limited') + 'pytestmark = pytest.mark.version_1_suite')
-        self.addCleanup(added.unlink)
-        counts = [sum('limited' in name for name in self.sample(*options))
-                  for options in [('--cases=1', '0'), ('--cases=1', '4'), ('--one-in=1', '0')]]
-        self.assertEqual(counts, [1, 4, 4])
 
     def test_a_sample_is_never_empty(self):
         self.assertEqual(len(self.sample('--one-in=1000', HASHES[0])), 1)

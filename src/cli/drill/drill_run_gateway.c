@@ -110,12 +110,10 @@ static int serve(const struct drill_run *drill, const char *data, struct trace *
 							    [DRILL_RUN_BASELINE] =
 								    isolate_without_keys,
 							    [DRILL_RUN_CASE] = isolate};
-	const struct settings_override overrides = {
-		.admin = "127.0.0.1:0",
-		.data = data,
-		.is_background = true,
-		.built_in = drill->is_built_in ? BUILT_IN_FOR_ALL : BUILT_IN_FOR_GATEWAY,
-		.adjust = adjust[drill->kind]};
+	const struct settings_override overrides = {.admin = "127.0.0.1:0",
+						    .data = data,
+						    .is_background = true,
+						    .adjust = adjust[drill->kind]};
 	struct drill_run_gateway own = {drill, trace};
 	char path[PATH_MAX];
 	sigset_t none;

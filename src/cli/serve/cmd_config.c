@@ -74,11 +74,6 @@ static bool has_error(const struct settings_report *report, const char *words)
 	return false;
 }
 
-static bool lacks_url(const struct settings_report *report)
-{
-	return has_error(report, "default has no url") || has_error(report, "default is missing");
-}
-
 static bool describes_an_api(const struct settings *settings)
 {
 	return settings->action_count || settings->upstreams[0].downstream_key.len;
@@ -101,9 +96,7 @@ static bool reload_as_profile(const char *file, struct settings **settings,
 	snprintf(path, sizeof(path), "%s%s", strpbrk(file, "./") ? "" : "./", file);
 	settings_report_init(&other);
 	r = settings_load(NULL, &overrides, &loaded, &other);
-	if (r == 0 ? !describes_an_api(loaded)
-		   : r < 0 || other.count >= report->count ||
-			     has_error(&other, "a profile cannot")) {
+	if (r == 0 ? !describes_an_api(loaded) : r < 0 || has_error(&other, "a profile cannot")) {
 		settings_free(loaded);
 		settings_report_fini(&other);
 		return false;
@@ -126,7 +119,7 @@ static int run_check(const struct command_call *call)
 
 	settings_report_init(&report);
 	r = load(file, &settings, &report);
-	is_profile = r == SETTINGS_WRONG && lacks_url(&report) &&
+	is_profile = report.lacks_version && !file_has_setting(file, "upstreams.default.url") &&
 		     reload_as_profile(file, &settings, &report);
 	if (is_profile && settings)
 		r = 0;
@@ -140,10 +133,6 @@ static int run_check(const struct command_call *call)
 		printf("%s is valid%s%s\n", file,
 		       is_profile ? " as a profile, whose user supplies the url" : "",
 		       report.warnings ? ", but has WARNINGS" : "");
-	fflush(stdout); /* the verdict stays first where both streams go to one pipe */
-	if (report.lacks_version && !is_profile && !call->options[CHECK_JSON] &&
-	    (r == 0 || has_error(&report, "unique.by")))
-		fputs("note: " NO_VERSION_WHAT "; " NO_VERSION_FIX "\n", stderr);
 	settings_report_fini(&report);
 	settings_free(settings);
 	return r == 0 ? EXIT_DONE : EXIT_USAGE;

@@ -163,8 +163,6 @@ static int run(const struct command_call *call)
 	}
 	if (overrides.is_background && !overrides.admin)
 		overrides.admin = "127.0.0.1:0";
-	if (overrides.is_background && !overrides.upstream)
-		overrides.built_in = BUILT_IN_FOR_GATEWAY;
 	return serve_gateway(call->options[OPTION_CONFIG], &overrides, NULL, NULL);
 }
 

@@ -11,8 +11,6 @@
 
 enum { MEND_MAX = 256, WHAT_MAX = 320 };
 
-#define USE_VERSION_2 "add `version: 2`, where a business key needs no declared fields, or "
-
 void naming_complain(const struct naming *naming, const char *mend, const char *format, ...)
 {
 	char what[WHAT_MAX], shown[QUOTE_SIZE];
@@ -53,11 +51,6 @@ static bool may_be_undeclared(const struct naming *naming)
 	return (settings->named.has_keys || settings_is_version_2(settings)) && is_open_key(naming);
 }
 
-static bool needs_version_2(const struct naming *naming)
-{
-	return naming->reading->settings->lacks_version && is_open_key(naming);
-}
-
 /* Along a pointer. False, and reported: it does not lead to a declared field. */
 static bool follow_pointer(struct naming *naming)
 {
@@ -71,11 +64,7 @@ static bool follow_pointer(struct naming *naming)
 		if (!field && may_be_undeclared(naming))
 			break;
 		if (!field) {
-			naming_complain(naming,
-					needs_version_2(naming)
-						? USE_VERSION_2
-						"declare every field along the pointer"
-						: "declare every field along the pointer",
+			naming_complain(naming, "declare every field along the pointer",
 					"which points to an undeclared field");
 			return false;
 		}
@@ -114,8 +103,7 @@ static void complain_of_undeclared(const struct naming *naming)
 	size_t best = nearest_allowance(naming->name) + 1;
 	char mend[MEND_MAX], shown[QUOTE_SIZE];
 
-	snprintf(mend, sizeof(mend), "%suse a declared field or a route parameter",
-		 needs_version_2(naming) ? USE_VERSION_2 : "");
+	snprintf(mend, sizeof(mend), "use a declared field or a route parameter");
 	for (size_t i = 0; i < action->field_count; i++) {
 		size_t distance = nearest_distance(naming->name, action->fields[i].name);
 

@@ -34,9 +34,12 @@ enum {
 	UPSTREAM_NAME_MAX = 64,
 };
 
-/* What one load is made of. */
-#define BUILT_IN_FILE "version: 2\nundeclared: record\n"
+/* What applies without a file: to `serve --upstream`, and to a background gateway. */
+#define BUILT_IN_SERVE                                                                             \
+	"version: 2\nundeclared: keyed\nclient_mode: auto\naccounts: {from: credential}\n"
+#define BUILT_IN_BACKGROUND "version: 2\nundeclared: record\n"
 
+/* What one load is made of. */
 struct source {
 	struct str text;
 	const char *name; /* NULL: there is no file */
@@ -48,9 +51,10 @@ struct source {
 static int load_tree(const struct source *source, struct arena *tree,
 		     struct settings_report *report, struct settings **out_settings);
 
-static bool is_built_in(const struct source *source)
+static struct str built_in_file(const struct settings_override *overrides)
 {
-	return !source->name && source->overrides && source->overrides->built_in;
+	return overrides && overrides->is_background ? STR(BUILT_IN_BACKGROUND)
+						     : STR(BUILT_IN_SERVE);
 }
 
 int settings_load(const char *file, const struct settings_override *overrides,
@@ -65,7 +69,7 @@ int settings_load(const char *file, const struct settings_override *overrides,
 	arena_init(&tree, TREE_MEMORY_MAX);
 	if (file)
 		r = file_read(file, SETTINGS_FILE_MAX, &text, report);
-	source.text = is_built_in(&source) ? STR(BUILT_IN_FILE) : buf_str(&text);
+	source.text = file ? buf_str(&text) : built_in_file(overrides);
 	if (r == 0)
 		r = load_tree(&source, &tree, report, out_settings);
 	arena_fini(&tree);
@@ -258,25 +262,19 @@ static int make_tree(const struct source *source, struct surroundings *surroundi
 		     uint64_t *out_content)
 {
 	struct hasher hasher;
-	bool has_profile = source->overrides && source->overrides->profile;
-	struct place nowhere = {.source = has_profile ? "--profile" : "--upstream"};
 	struct node *root;
 	int r;
 
 	if (source->text.len > SETTINGS_FILE_MAX)
 		return report_too_large(report, source->name);
-	if (!source->name && !source->text.len) {
-		root = node_new(tree, NODE_MAP, nowhere, STR(""));
-		if (!root)
-			return fail(FAIL_MEMORY);
-	} else {
-		r = yaml_read(source->text, source->name ? source->name : "the built-in file", tree,
-			      report, &root);
-		if (r != 0)
-			return r;
-	}
+	r = yaml_read(source->text, source->name ? source->name : "the built-in file", tree, report,
+		      &root);
+	if (r != 0)
+		return r;
 	if (root->kind == NODE_SCALAR && root->is_plain && root->text.len == 0)
 		root->kind = NODE_MAP; /* `---` and nothing after it */
+	if (root->kind == NODE_MAP && !version_is_supported(root, report))
+		return SETTINGS_WRONG;
 	empty_sections_resolve(root);
 	hasher_init(&hasher);
 	hash_shared(&hasher, root, true);
@@ -294,7 +292,6 @@ static int fill(struct reading *reading)
 	struct node *actions = node_at(reading->root, "actions");
 	int r = read_defaults(reading, reading->settings, OWNER_SETTINGS);
 
-	version_read(reading);
 	if (r == 0 && reading->root->kind != NODE_MAP)
 		report_add(reading->report, reading->root->place,
 			   "write one `name: value` setting per line", "the file is not a mapping");
@@ -404,7 +401,7 @@ static int load_tree(const struct source *source, struct arena *tree,
 	if (!settings)
 		return fail(FAIL_MEMORY);
 	arena_init(&settings->mem, SETTINGS_MEMORY_MAX);
-	settings->is_built_in = is_built_in(source);
+	settings->is_built_in = !source->name;
 	reading.warnings_tail = &settings->warnings;
 	surround(source, &surroundings);
 	r = make_tree(source, &surroundings, tree, report, &reading.root,

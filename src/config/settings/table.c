@@ -14,10 +14,10 @@ static const struct setting listener_rows[] = {
 	{.name = "version",
 	 .kind = KIND_COUNT,
 	 .at = IN(version),
-	 .default_value = "1",
-	 .range = "1 to 2",
-	 .help = "The rules that this file follows. Write `version: 2` in every new file. A file "
-		 "without it follows version 1, and `counterfoil config upgrade` converts it."},
+	 .default_value = "2",
+	 .range = "2 to 2",
+	 .help = "The format of this file. It is required. `counterfoil config upgrade` converts a "
+		 "file from a release that did not need it."},
 	{.name = "listen",
 	 .kind = KIND_ADDRESS,
 	 .at = IN(listen),
@@ -133,7 +133,7 @@ static const struct setting general_rows[] = {
 	{.name = "accounts.from",
 	 .kind = KIND_CHOICE,
 	 .at = IN(accounts.from),
-	 .default_value = "credential",
+	 .default_value = "key",
 	 .range = "credential | key | jwt | header | project",
 	 .help = "Where a listener gets a request's account. `key` uses an API key from "
 		 "`counterfoil key create`, sent as a bearer token or in Counterfoil-Key. `jwt` "
@@ -340,7 +340,7 @@ static const struct setting general_rows[] = {
 	{.name = "undeclared",
 	 .kind = KIND_CHOICE,
 	 .at = IN(undeclared),
-	 .default_value = "protect",
+	 .default_value = "record",
 	 .range = "protect | pass | deny | record | keyed",
 	 .help = "How to handle writes that match no action. `record` sends and records each one, "
 		 "so a retry executes again. `keyed`, which needs version 2, protects those "
@@ -401,7 +401,7 @@ static const struct setting general_rows[] = {
 	{.name = "client_mode",
 	 .kind = KIND_CHOICE,
 	 .at = IN(client_mode),
-	 .default_value = "auto",
+	 .default_value = "transparent",
 	 .range = "auto | native | transparent",
 	 .help = "How the gateway responds to clients. `native` uses its own status codes and "
 		 "problem documents. With `transparent`, a duplicate waits for the first result, "

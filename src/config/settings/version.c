@@ -57,24 +57,31 @@ static const struct {
 	{"--observe", "use `undeclared: record`, which reports writes without stopping them"},
 };
 
-void version_read(struct reading *reading)
+bool version_is_supported(const struct node *root, struct settings_report *report)
 {
-	struct settings *settings = reading->settings;
-	struct node *node = node_at(reading->root, "version");
+	const struct node *node = node_at(root, "version");
 
-	settings->lacks_version = reading->report->lacks_version = !node;
-	if (node && str_equal(node->text, STR("2"))) {
-		settings->version = 2;
-		settings->accounts.from = SETTINGS_ACCOUNTS_KEY;
-		settings->client_mode = CLIENT_MODE_TRANSPARENT;
-		settings->undeclared = SETTINGS_UNDECLARED_RECORD;
-	} else if (node && !str_equal(node->text, STR("1"))) {
-		node->is_refused = true;
-		report_add(reading->report, node->place,
-			   "write `version: 2` or `version: 1`, without a variable; a later "
-			   "version needs a newer release",
-			   "version is neither 1 nor 2");
-	}
+	if (node && str_equal(node->text, STR("2")))
+		return true;
+	report->lacks_version = !node;
+	if (!node)
+		report_add(
+			report, root->place,
+			"convert a file from an earlier release with `counterfoil config upgrade "
+			"FILE`; a new file only needs that line",
+			"the file lacks `version: 2`");
+	else if (str_equal(node->text, STR("1")))
+		report_add(
+			report, node->place,
+			"convert the file with `counterfoil config upgrade FILE`; a new file only "
+			"needs `version: 2`",
+			"version 1 is no longer supported");
+	else
+		report_add(report, node->place,
+			   "write `version: 2`, without a variable; a later version needs a newer "
+			   "release",
+			   "version is not 2");
+	return false;
 }
 
 const char *version_replacement(const char *name)

@@ -4,8 +4,8 @@
 
 #include "config/settings/table.h"
 
-/* Reads `version` before all other settings, and applies its defaults. */
-void version_read(struct reading *reading);
+/* False after a report: the file lacks `version: 2`, so none of its settings may be read. */
+bool version_is_supported(const struct node *root, struct settings_report *report);
 
 /* For the manual: a setting's default in version 2. NULL: it is the one in its row. */
 const char *version_2_default(const char *name);

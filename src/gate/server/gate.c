@@ -134,8 +134,7 @@ static void keep_memory_secret(void)
 
 static int load_no_settings(struct gate *gate)
 {
-	const struct settings_override overrides = {.is_background = true,
-						    .built_in = BUILT_IN_FOR_GATEWAY};
+	const struct settings_override overrides = {.is_background = true};
 	struct settings_report report;
 	int r;
 
@@ -242,20 +241,6 @@ static void log_config_message(struct gate *gate, enum log_level level, const ch
 	log_end(&line);
 }
 
-/* The versions differ most for a business key. */
-static void warn_of_version(struct gate *gate)
-{
-	const struct settings *settings = gate_settings(gate);
-	const struct settings_error message = {
-		.source = gate->config_file, .what = NO_VERSION_WHAT, .mend = NO_VERSION_FIX};
-	bool has_key = false;
-
-	for (size_t i = 0; i < settings->action_count; i++)
-		has_key |= settings->actions[i].unique.count > 0;
-	if (has_key && gate->config_file && settings->lacks_version)
-		log_config_message(gate, LOG_WARNING, "config-version", &message);
-}
-
 /* With a proxy listener, loading the file says this. A wrapper's own gateway has no reason to. */
 static void warn_of_wrapped_tools(struct gate *gate)
 {
@@ -281,7 +266,6 @@ static void log_warnings(struct gate *gate)
 	for (const struct settings_warning *warning = settings->warnings; warning;
 	     warning = warning->next)
 		log_config_message(gate, LOG_WARNING, "config-warning", &warning->message);
-	warn_of_version(gate);
 	warn_of_wrapped_tools(gate);
 	credentials_warn(settings, gate->secrets, gate->log);
 }

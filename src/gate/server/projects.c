@@ -62,8 +62,6 @@ static int read_file(const struct project *project, struct settings **out_settin
 
 	if (overrides.is_background)
 		overrides.upstream = source->upstream;
-	if (overrides.built_in != BUILT_IN_FOR_ALL || source->only.len || source->upstream)
-		overrides.built_in = BUILT_IN_NOWHERE;
 	overrides.environment = source->environment;
 	if (source->extension) {
 		overrides.run_upstreams = source->extension->upstreams;

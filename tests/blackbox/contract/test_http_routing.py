@@ -1,4 +1,4 @@
-"""Under a version 2 file, only declarations route a request, and no entrance calls the guessing of version 1."""
+"""Only declarations route a request, at every entrance."""
 import base64
 import contextlib
 import json
@@ -8,7 +8,6 @@ import pytest
 
 from harness.client import Closed, Connection
 from harness.gate import command
-from harness.guessing import watch_guessing
 from harness.ports import reserve
 from harness.run import Shell
 from harness.upstream import answer, drop
@@ -54,14 +53,7 @@ class Client:
 
 
 @pytest.fixture
-def guesses(tmp_path):
-    with watch_guessing(tmp_path) as calls:
-        yield calls
-        assert calls() == set()
-
-
-@pytest.fixture
-def enter(guesses, tmp_path, start_gate, upstream):
+def enter(tmp_path, start_gate, upstream):
     """enter(entrance, **settings) returns a Client. `server` has the upstream's settings."""
     host = f'127.0.0.1:{upstream.port}'
 

@@ -4,7 +4,6 @@ import sys
 
 import pytest
 
-from harness.guessing import no_guessing  # noqa: F401
 from harness.mcp import operation, text
 from harness.run import Shell
 from harness.upstream import Upstream, answer

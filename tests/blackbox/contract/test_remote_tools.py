@@ -4,7 +4,6 @@ from collections.abc import Callable
 
 import pytest
 
-from harness.guessing import watch_guessing
 from harness.mcp import operation, text
 from harness.mcp_http import LEGACY, MODERN, Site
 from harness.people import Person, new_key
@@ -17,13 +16,6 @@ from harness.waiting import eventually
 from .test_local_tools import BY_REF, KEY, one_system_root, verdict  # noqa: F401
 
 BY_TITLE = {'unique': {'by': ['title']}}
-
-
-@pytest.fixture(autouse=True)
-def no_guesses(tmp_path):
-    with watch_guessing(tmp_path) as calls:
-        yield
-        assert not calls()
 
 
 @pytest.fixture

@@ -6,7 +6,6 @@ import shlex
 import yaml
 
 from harness.drilled import PAY
-from harness.guessing import no_guessing  # noqa: F401
 
 CHAT = {'model': 'm', 'messages': [{'role': 'user', 'content': 'hi'}]}
 PAYS = '''send /v1/payments '{"invoice": "a"}'\n'''

@@ -11,7 +11,6 @@ import yaml
 
 from harness.gate import BINARY
 from harness.run import INHERITED
-from harness.versions import Version
 
 SECONDS = 300
 PAY = 'POST /v1/payments'
@@ -95,7 +94,7 @@ class User:
 
     def configure(self, pay=None, upstream=None, **settings):
         self.file.write_text(yaml.safe_dump({
-            'undeclared': 'record', **Version.default.pick({'accounts': {'from': 'project'}}, {'version': 2}),
+            'undeclared': 'record', 'version': 2,
             'upstreams': {'default': {'url': self.api.url, 'hosts': [self.api.host], **(upstream or {})}},
             'actions': {} if pay is None else {'pay': {'route': PAY, **pay}}, **settings}))
 

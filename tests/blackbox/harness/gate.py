@@ -50,7 +50,7 @@ class Gate:
         self.options, self.tls, self.preexec, self.env = list(options), tls, preexec, env or {}
         self.version, self.attempts = version, attempts or Attempts()
         self.has_business_keys = self.is_transparent = False
-        if version.number == 2 and config is None:
+        if version is not Version.AS_WRITTEN and config is None:
             default = {'url': self.upstream}
             if self.options[:1] == ['--profile']:
                 _, default['profile'], *self.options = self.options
@@ -153,7 +153,7 @@ class Gate:
 
     def write_config(self, config):
         text = config if isinstance(config, str) else yaml(config)
-        if self.version.number == 2 and 'version' not in (settings := parsed(text)):
+        if self.version is not Version.AS_WRITTEN and 'version' not in (settings := parsed(text)):
             settings = upgraded(settings, self.version)
             self.has_business_keys = self.version is Version.TWO
             self.is_transparent = settings.get('client_mode', 'transparent') == 'transparent'

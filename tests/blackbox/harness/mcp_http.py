@@ -173,7 +173,7 @@ class Site(Host):
 
     def settings(self, child=None, upstream=None, **more):
         """Unless they have a `version` or `actions`, each server's tool `write` is declared by its content."""
-        if 'version' not in more and self.gate.version is not Version.ONE:
+        if 'version' not in more and self.gate.version is not Version.AS_WRITTEN:
             actions = {f'{name}.write': {'tool': f'{name}/write', **PER_CONTENT}
                        for name in more.get('mcp_servers', ('child', 'remote'))}
             more = {'version': 2, 'undeclared': 'record', 'accounts': {'from': 'credential'}, 'actions': actions} | more

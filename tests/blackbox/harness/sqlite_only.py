@@ -19,7 +19,6 @@ PATTERNS = {
         '*backup*',
         'mcp/test_processes.py::test_server_never_runs_without_protection',
         'upgrade/test_[!ms]*', 'upgrade/test_m[!o]*', 'upgrade/test_s[!t]*',  # not the move, or the stored writes
-        'upgrade/version_1/test_[!r]*', 'upgrade/version_1/test_r[!e]*', 'upgrade/version_1/test_re[!l]*',
     ],
     'searches the SQLite files for plaintext': [
         'durability/test_sealed.py::test_nothing_is_in_clear_*',
@@ -40,7 +39,7 @@ PATTERNS = {
         'audit/test_audit_proofs.py::test_state_after_a_crash',
     ],
     "runs an example's task without the API key that PostgreSQL needs": [
-        'run/*test_billing_agent.py::*',
+        'run/test_billing_agent.py::*',
     ],
     "advances the wall time, which on PostgreSQL is the database's": [
         'docs/test_choose_a_key.py::test_overdue_payment_*',
@@ -49,9 +48,6 @@ PATTERNS = {
     ],
     'has no network, so it cannot reach the database': [
         'run/test_unreachable.py::test_unknown_name',
-    ],
-    'needs a run without --config, which names the database': [
-        'run/version_1/test_writes.py::test_summary_suggests_a_profile',
     ],
 }
 

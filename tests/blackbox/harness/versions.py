@@ -1,8 +1,8 @@
 """Runs one test with both kinds of key. See "Both kinds of key" in CONTRIBUTING.md.
 
-The test gives version 1 settings, and names each write with a `token`. On version 2, `Gate` converts the settings
-with `upgraded`, and sends the token as a business key. Its retries then change or omit the idempotency key.
-A write without a token is named by its body. Actions under `x-version-2-actions` exist only on version 2.
+The test gives settings without `version`, and names each write with a `token`. `Gate` completes the settings with
+`upgraded`. With `Version.TWO`, it sends the token as a business key, and retries change or omit the idempotency key.
+A write without a token is named by its body. Actions under `x-version-2-actions` are added to the others.
 """
 import collections
 import enum
@@ -13,26 +13,18 @@ import threading
 
 PROFILES = pathlib.Path(__file__).resolve().parents[3] / 'profiles'
 KEY_HEADER = 'X-Order'
-# Version 1 protects every POST. Version 2 needs an action, and a route has no wildcards.
+# These protect every POST, since a route has no wildcards.
 OTHER_WRITES = {'other.one': '/{a}', 'other.two': '/{a}/{b}', 'other.three': '/{a}/{b}/{c}'}
 
 
 class Version(enum.Enum):
-    ONE = enum.auto()
+    AS_WRITTEN = enum.auto()  # for the files of an earlier release
     TWO = enum.auto()
     TWO_BY_IDEMPOTENCY_KEY = enum.auto()  # no action gets a business key
 
-    @property
-    def number(self):
-        return 1 if self is Version.ONE else 2
 
-    def pick(self, one, two):
-        """The setting or result of this version, where they differ."""
-        return one if self is Version.ONE else two
-
-
-# Of a gateway whose test names no version. version_plugin.py sets it for each test file.
-Version.default = Version.ONE
+# Of a gateway whose test names no version. version_plugin.py sets it for tests, so this is for scripts.
+Version.default = Version.AS_WRITTEN
 
 
 class Attempts:
@@ -57,8 +49,7 @@ def parsed(text):
 
 def file_text(settings, version):
     """A file for a command that the test runs without a `Gate`."""
-    text = json.dumps(settings)
-    return text if version is Version.ONE else json.dumps(upgraded(json.loads(text), version))
+    return json.dumps(upgraded(json.loads(json.dumps(settings)), version))
 
 
 def upgraded(settings, version):

@@ -16,12 +16,10 @@ def succeed(host, *arguments):
 
 
 @pytest.fixture
-def options(host, file_version):
+def options(host):
     rules = copy.deepcopy(RULES)
-    if file_version.number == 2:
-        rules['actions']['mail.send']['may_differ'] = ['note']
-        rules['version'] = 2
-    return host.configure(**rules)
+    rules['actions']['mail.send']['may_differ'] = ['note']
+    return host.configure(version=2, **rules)
 
 
 @pytest.fixture
@@ -35,19 +33,19 @@ def lost(host, options):
     return host.data.rename(host.home / 'aside')
 
 
-def test_restored_gateway_keeps_its_rules_and_holds_retries(host, lost, options, file_version):
+def test_restored_gateway_keeps_its_rules_and_holds_retries(host, lost, options):
     refused = host.run('restore', 'backup')
     assert refused.returncode == 2 and '--data' in refused.stderr
     assert not (host.home / 'counterfoil-data').exists()
 
     succeed(host, 'restore', 'backup', '--data', host.data)
     succeed(host, 'op', 'list', '--state', 'unknown')
-    client = host.connect('--name', 'mail', *(options if file_version.number == 2 else ()))  # version 1 remembers it
+    client = host.connect('--name', 'mail', *options)
     held = client.call(ref='gap')
     assert outcome(held) == 'restore-hold'
     assert 'do not retry' in text(held) and 'safe to send' not in text(held)
     succeed(host, 'restore', '--acknowledge')
-    assert outcome(client.call(ref='before', note='reworded')) == {1: 'reused', 2: 'replayed'}[file_version.number]
+    assert outcome(client.call(ref='before', note='reworded')) == 'replayed'
     assert host.effects() == 2
 
 

@@ -12,7 +12,7 @@ TITLES = ('Pump leaks', 'Valve sticks')
 UUID = '{uuid}'
 CONFIRM, RESEND = (LOST_RESPONSE,), (LOST_RESPONSE, LOST_REQUEST)
 
-# For version 2: the field that identifies a write of each action.
+# The field that identifies a write of each action.
 BUSINESS_KEYS = {
     'adyen': {'payments.create': 'reference'},
     'gitea': {'issues.create': 'title', 'comments.create': 'body', 'pulls.create': 'head', 'reviews.create': 'body',

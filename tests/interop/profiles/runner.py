@@ -1,4 +1,4 @@
-"""Runs all cases of one profile at the same time, on one gateway. On version 2, a second has the business keys."""
+"""Runs all cases of one profile at the same time on two gateways, of which the second has the business keys."""
 import concurrent.futures
 import contextlib
 import functools
@@ -7,7 +7,6 @@ import json
 import yaml
 
 from harness.gate import Gate, command
-from harness.versions import Version
 from servers import Gitea
 
 from .apis import gitea
@@ -19,7 +18,7 @@ CONCURRENT_TRIALS = 32
 CONCURRENT_GITEA_TRIALS = 8  # their writes take turns, and must not time out meanwhile
 
 
-def run_cases(profile, cases, driver, directory, version):
+def run_cases(profile, cases, driver, directory):
     """For each name in `cases`, the futures of its direct trial and of its trial with the gateway."""
     with contextlib.ExitStack() as cleanup:
         relay = Relay()
@@ -31,13 +30,12 @@ def run_cases(profile, cases, driver, directory, version):
 
         @functools.cache
         def start(has_business_keys):
-            settings = configuration(profile, relay, version, BUSINESS_KEYS[profile] if has_business_keys else {})
-            gateway = Gate(directory / ('unique' if has_business_keys else 'plain'), config=json.dumps(settings),
-                           version=Version.ONE if version == 1 else None)
+            settings = configuration(profile, relay, BUSINESS_KEYS[profile] if has_business_keys else {})
+            gateway = Gate(directory / ('unique' if has_business_keys else 'plain'), config=json.dumps(settings))
             cleanup.callback(gateway.stop)
             return gateway.start()
 
-        gateways = {name: start(version == 2 and write.needs_business_key(script))
+        gateways = {name: start(write.needs_business_key(script))
                     for name, (write, script) in cases.items()}
 
         def run(write, script, gateway):
@@ -51,14 +49,12 @@ def run_cases(profile, cases, driver, directory, version):
                     for name, case in cases.items()}
 
 
-def configuration(profile, relay, version, business_keys):
+def configuration(profile, relay, business_keys):
     """The profile as shipped, except that its probes wait only a second."""
     actions = yaml.safe_load(command('config', 'profiles', profile).stdout)['actions']
     shortened = {name: {'probe': {'settle': '1s', 'every': '1s'}}
                  for name, action in actions.items() if action.get('probe')}
     upstream = {'profile': profile, 'url': relay.url}
-    if version == 1:
-        return {'upstreams': {'default': upstream}, 'actions': shortened}
     for name, field in business_keys.items():
         shortened.setdefault(name, {})['unique'] = {'by': [field], 'scope': 'account'}
         if name in OWN_ROUTES:

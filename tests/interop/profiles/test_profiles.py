@@ -17,11 +17,11 @@ def trials_of(request, driver, tmp_path_factory):
     selected = [item.callspec.params for item in request.session.items if item.module is request.module]
 
     @functools.cache
-    def trials_of(profile, version):
-        names = [each['name'] for each in selected if each['file_version'] is version]
+    def trials_of(profile):
+        names = [each['name'] for each in selected]
         cases = {name: CASES[name] for name in names if CASES[name][0].profile == profile}
         try:
-            return run_cases(profile, cases, driver, tmp_path_factory.mktemp(profile), version.number)
+            return run_cases(profile, cases, driver, tmp_path_factory.mktemp(profile))
         except Exception:  # cached too, or each case would start them all again
             return traceback.format_exc()
     return trials_of
@@ -29,9 +29,9 @@ def trials_of(request, driver, tmp_path_factory):
 
 @pytest.mark.parametrize('name', [pytest.param(name, marks=pytest.mark.xdist_group(write.profile))
                                   for name, (write, _) in CASES.items()])
-def test_never_worse(name, file_version, trials_of, record_property):
+def test_never_worse(name, trials_of, record_property):
     write, script = CASES[name]
-    trials = trials_of(write.profile, file_version)
+    trials = trials_of(write.profile)
     if isinstance(trials, str):
         pytest.fail(trials, pytrace=False)
     direct, gateway = (future.result() for future in trials[name])

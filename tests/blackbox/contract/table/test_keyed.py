@@ -4,7 +4,6 @@ import uuid
 
 import pytest
 from harness.clock import RealClock
-from harness.guessing import no_guessing  # noqa: F401
 
 from .bank import LOST
 from .entrances import ENTRANCES, Sender

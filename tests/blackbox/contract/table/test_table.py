@@ -5,7 +5,6 @@ import pytest
 
 from harness.clock import Clock, RealClock
 from harness.fault import IS_STATIC
-from harness.guessing import no_guessing  # noqa: F401
 from harness.periods import within_one_day  # noqa: F401
 
 from . import rules_content, rules_erasure, rules_finish, rules_hold, rules_keys  # noqa: F401
