@@ -200,7 +200,7 @@ struct store_one_user {
  */
 struct store_claim {
 	struct rule_facts rules;
-	const struct rule_facts *legacy_rules; /* under caller.legacy_account; or NULL */
+	const struct rule_facts *legacy_rules; /* under the caller's earlier account; or NULL */
 	struct store_declared *declared;       /* in and out; or NULL */
 	const struct store_named *named;       /* or NULL */
 	const struct old_keys *old_keys;       /* see logic/keys/old_keys.h; or NULL */

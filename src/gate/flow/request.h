@@ -96,9 +96,10 @@ struct request {
 	/* step_40_claim */
 	struct store_command command;
 	int64_t known_revision; /* of key definitions, if newer than that of its settings; or 0 */
-	struct former_caller *former;	/* once it has been needed; or NULL */
-	struct declared_result decided; /* with `declared` */
-	struct header_check headers;	/* made for the first claim; empty for an inbox event */
+	struct former_caller *former;	 /* once it has been needed; or NULL */
+	struct str legacy_rules_account; /* of command.claim.legacy_rules */
+	struct declared_result decided;	 /* with `declared` */
+	struct header_check headers;	 /* made for the first claim; empty for an inbox event */
 	struct str lookup;  /* the question of its look-up, but for what only the operation knows */
 	bool is_dispatched; /* the dispatcher sends it, whenever it is queued */
 	bool is_claimed;    /* we hold it: it is ours to settle */
@@ -299,6 +300,9 @@ void request_take_operation(struct request *request);
 
 /* Add headers, tenant, origin, legacy account and newest credential to a claim. 0, FAIL_MEMORY. */
 int claim_add_caller(struct request *request, struct store_command *command);
+
+/* Version 1 kept locks and budgets in the credential's account, and they outlast its writes. */
+int claim_add_rules_of_credential(struct request *request, struct store_command *command);
 
 /*
  * For each claim of a --once write: makes the `content` of the first its business key, unless its

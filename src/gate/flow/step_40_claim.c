@@ -344,6 +344,7 @@ enum step step_claim_start(struct request *request)
 	if (!request->command.operation.upstream.at || add_rules(request, &request->command) != 0 ||
 	    (request->declared ? declared_add_to_claim(request)
 			       : claim_add_caller(request, &request->command)) != 0 ||
+	    claim_add_rules_of_credential(request, &request->command) != 0 ||
 	    claim_add_server(request, &request->command) != 0 ||
 	    earlier_add_to_claim(request) != 0 || step_admit_add_to_claim(request) != 0 ||
 	    key_history_add(request, &request->command.claim) != 0 ||

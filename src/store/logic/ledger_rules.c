@@ -219,6 +219,15 @@ static int refuse(struct ledger *ledger, struct store_command *command,
 	return outcome;
 }
 
+/* Are its legacy rules those of a credential, whereas its own account has a name? */
+static bool has_left_credential(const struct store_command *command)
+{
+	struct hash unused;
+
+	return command->claim.legacy_rules &&
+	       !former_account_read(command->operation.account, &unused);
+}
+
 /* The lock as it was before `scope: global` or the caller's account changed; key 0: none. */
 static int find_former_lock(struct ledger *ledger, const struct store_command *command,
 			    struct ledger_lock *out_lock)
@@ -234,14 +243,15 @@ static int find_former_lock(struct ledger *ledger, const struct store_command *c
 		return r;
 	r = ledger_find_lock(ledger, legacy->has_plain_lock ? &legacy->plain_lock : &legacy->lock,
 			     out_lock);
-	if (out_lock->key > ledger->legacy_op)
+	if (out_lock->key > ledger->legacy_op && !has_left_credential(command))
 		*out_lock = (struct ledger_lock){0};
 	return r;
 }
 
 /*
  * A lock of the legacy account stays in use, with its version and fencing token. A global lock is
- * a new one, and cannot be had while its predecessor is busy.
+ * a new one, and cannot be had while its predecessor is busy. Nor can that of a named account,
+ * which continues the version and fencing token of its credential's.
  */
 static int find_claim_lock(struct ledger *ledger, struct store_command *command,
 			   struct ledger_plan *plan)
@@ -254,10 +264,12 @@ static int find_claim_lock(struct ledger *ledger, struct store_command *command,
 		r = find_former_lock(ledger, command, &former);
 	if (r < 0 || !former.key)
 		return r < 0 ? r : 0;
-	if (!command->claim.rules.has_plain_lock) {
+	if (!command->claim.rules.has_plain_lock && !has_left_credential(command)) {
 		plan->lock = former;
 		return 0;
 	}
+	if (!command->claim.rules.has_plain_lock && !plan->lock.key)
+		plan->lock = (struct ledger_lock){.version = former.version, .fence = former.fence};
 	r = ledger_lock_before(ledger, &former, &before);
 	return r == 0 && before ? refuse(ledger, command, plan, before, STORE_LOCKED) : r;
 }
@@ -320,8 +332,9 @@ static int judge_lock(struct ledger *ledger, struct store_command *command,
 	return refuse(ledger, command, plan, 0, STORE_VERSION);
 }
 
-static int find_any_budget(struct ledger *ledger, const struct rule_facts *rules,
-			   const struct rule_facts *legacy, struct ledger_budget *out)
+static int find_any_budget(struct ledger *ledger, const struct store_command *command,
+			   const struct rule_facts *rules, const struct rule_facts *legacy,
+			   struct ledger_budget *out)
 {
 	int64_t now_ms = lapse_now(&ledger->lapse, ledger->env);
 	int r = ledger_find_budget(ledger, &rules->budget, now_ms, out);
@@ -329,7 +342,7 @@ static int find_any_budget(struct ledger *ledger, const struct rule_facts *rules
 	if (r != 0 || out->key || !legacy)
 		return r;
 	r = ledger_find_budget(ledger, &legacy->budget, now_ms, out);
-	if (out->opener > ledger->legacy_op)
+	if (out->opener > ledger->legacy_op && !has_left_credential(command))
 		*out = (struct ledger_budget){0};
 	return r;
 }
@@ -341,11 +354,11 @@ static int find_servers_budget(struct ledger *ledger, const struct store_command
 	const struct store_claim *claim = &command->claim;
 	const struct old_keys *old = claim->old_keys;
 	struct store_operation *opener = NULL;
-	int r = find_any_budget(ledger, &claim->rules, claim->legacy_rules, out);
+	int r = find_any_budget(ledger, command, &claim->rules, claim->legacy_rules, out);
 	bool is_in_own_realm = out->key != 0;
 
 	if (r == 0 && old && !out->key)
-		r = find_any_budget(ledger, old->rules, old->legacy_rules, out);
+		r = find_any_budget(ledger, command, old->rules, old->legacy_rules, out);
 	if (r != 0 || !old || !out->key)
 		return r;
 	r = ledger_read(ledger, out->opener, command->mem, &opener);

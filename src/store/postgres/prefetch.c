@@ -114,6 +114,8 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	if (origin_is_set(&operation->origin))
 		want_origin(pg, &operation->origin.request);
 	want_rules(pg, &command->claim.rules);
+	if (command->claim.legacy_rules)
+		want_rules(pg, command->claim.legacy_rules);
 	want_caps(pg, command->claim.rules.caps, operation->account);
 	if (command->claim.probed_request)
 		want_alias(pg, alias_search(operation, &(struct search_link){0}).name);
@@ -133,8 +135,6 @@ static void want_claim(struct pg_ledger *pg, const struct store_command *command
 	}
 	if (command->claim.definitions.has_scoped_key)
 		want_alias(pg, command->claim.definitions.scoped_key);
-	if (command->claim.legacy_rules)
-		want_rules(pg, command->claim.legacy_rules);
 	for (enum alias_kind kind = 0; kind < ALIAS_KINDS; kind++) {
 		struct request_alias unused;
 

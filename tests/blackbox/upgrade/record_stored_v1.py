@@ -47,6 +47,10 @@ RULES = {'actions': {
     'deployments': {'route': 'POST /deployments', 'fields': {'invoice': needed()}, 'unknown_fields': 'keep',
                     'lock': {'on': ['invoice'], 'held': 'refuse'}},
     'builds': {'route': 'POST /builds', 'job': {'state': '/status', 'completed': ['done'], 'failed': ['failed']}}}}
+VERSIONS = {'actions': {
+    'payments': RULES['actions']['payments'], 'refunds': RULES['actions']['refunds'],
+    'deployments': {'route': 'POST /deployments', 'fields': {'invoice': needed(), 'version': {'type': 'integer'}},
+                    'unknown_fields': 'keep', 'lock': {'on': ['invoice'], 'version': 'version'}}}}
 
 
 class ReleasedSite(Site):
@@ -118,6 +122,13 @@ def used_rules(site: Site) -> None:
     site.upstream.always('/builds/1', answer(200, body=b'{"status": "running"}', works=False))
     for path, amount in ('/payments', 100), ('/refunds', 60), ('/deployments', 1), ('/builds', 1):
         assert site.pay(key=path, path=path, amount=amount, currency='EUR') == 'sent'
+
+
+def used_versions(site: Site) -> None:
+    site.upstream.plan('/payments', said({'id': 'A'}, 201))
+    for path, amount in ('/payments', 100), ('/refunds', 60):
+        assert site.pay(key=path, path=path, amount=amount, currency='EUR') == 'sent'
+    assert site.pay(key='k0', path='/deployments', version=0) == 'sent'
 
 
 @dataclasses.dataclass
@@ -196,6 +207,8 @@ RECORDINGS = {
 
     # A job, a lock and a budget
     'serve-rules': Recording(RULES, (), used_rules, 'running'),
+    'serve-versions': Recording(VERSIONS, (), used_versions),
+    'run-versions': Recording(VERSIONS, (), used_versions),
 }
 if ON_POSTGRES:
     del RECORDINGS['run-task']  # there, a task needed an API key

@@ -1,6 +1,6 @@
-"""What version 1 stored under releases 0.2.0 to 0.5.0 is replayed or held under a version 2 file, or refuses it.
+"""What version 1 stored under releases 0.2.0 to 0.6.0 is replayed or held under a version 2 file, or refuses it.
 
-The tests in version_1/ describe these archives. The upstream starts empty, so every effect is a second one.
+The upstream starts empty, so every effect is a second one.
 """
 import contextlib
 import json
@@ -15,6 +15,7 @@ from harness.clock import WALL, Clock
 from harness.fault import IS_STATIC
 
 from . import keyless
+from .projects import FIXTURE as PROJECTS, Projects, result_of
 from .scenario import ORIGIN
 from .stored_v1 import new_site
 
@@ -97,3 +98,35 @@ def test_writes_that_no_key_finds_refuse_the_file(opened, archive, folder, data,
     servers = {name: {} for name in ('s', *keyless.TOOLS)} | {'far': {'upstream': 'api'}}
     upstreams = {'default': {'url': f'http://{ORIGIN}'}, 'api': {'url': f'http://{ORIGIN}/mcp'}}
     begin_accepting(site, RECORD | {'upstreams': upstreams, 'mcp_servers': servers}, cause)
+
+
+@pytest.mark.parametrize('entrance', ['run', 'serve', 'proxy'])
+def test_named_keys_of_0_6_0_hold(opened, entrance):
+    """Half of them were stored after the upstream had moved."""
+    site = opened('named-0.6.0', entrance, entrance=entrance)
+    file = site.file(RECORD | (BY_CREDENTIAL if entrance == 'serve' else {}) | {
+        'tokens': {'ignore_headers': ['X-Workspace-Id']},
+        'actions': {'pay': {'route': 'POST /pay', 'unique': {'by': ['invoice'], 'for': 'forever'}}}},
+        url=f'http://localhost:{site.upstream.port}', moved_from=f'http://{ORIGIN}', preserve_host=True)
+    site.begin(file)
+    site.headers['Host'] = ORIGIN
+    for number, headers in enumerate([{}, {'X-Workspace-Id': '1'}, {'X-Merchant-Request-Id': '1'},
+                                      {'Stripe-Account': 'a'}]):
+        headers['Authorization'] = 'Bearer token-of-shop'
+        assert [post(site, '/pay', headers, {'invoice': f'{batch}-{number}'})
+                for batch in ('before', 'after', 'new')] == ['replayed', 'replayed', 'sent']
+
+
+def test_keys_and_rules_of_a_project_of_0_3_0_hold(shell):
+    with Projects(shell) as projects:
+        shell.data.mkdir(0o700, parents=True)
+        subprocess.run(['tar', '--no-same-owner', '-xpf', PROJECTS, '-C', shell.data], check=True)
+        refusal = shell.under(projects.options('live', version=2), ['true']).stderr
+        assert 'free 1 live key: deploy was matched by its content' in refusal
+        accept(refusal)
+        live = projects.open('live', version=2)
+        assert [live.pay('keyless'), live.pay('keyed', 'key'), live.pay('keyed', 'another')] == [result_of('live')] * 3
+        assert projects.apis['live'].effects() == 0
+        assert [live.post('/refund/live', f'k{amount}', amount=amount)[0] for amount in (41, 40, 1)] == [422, 201, 422]
+        assert 'upgrade-hold' in live.post('/mail', 'new')[1]
+        assert 'lock-held' in live.post('/deploy/held', 'new')[1]

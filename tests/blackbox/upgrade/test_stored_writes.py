@@ -288,6 +288,25 @@ def test_job_lock_and_budget_continue(site):
     assert site.pay(key='/builds', path='/builds', amount=1, currency='EUR') == 'replayed'
 
 
+@pytest.mark.parametrize('rules', [{}, {'unique': {'by': ['invoice', 'part']}}],
+                         ids=['idempotency-key', 'business-key'])
+@pytest.mark.parametrize('name, seconds_later', [
+    ('serve-versions', 5), ('run-versions', 5), ('run-versions', 20 * DAY)])
+def test_budget_and_lock_of_a_credential_continue_in_a_named_account(site, rules):
+    fields = {'invoice': needed(), 'part': {'type': 'integer'}}
+    site.begin(site.file({'version': 2, **KEYED, 'actions': {
+        'refunds': {'route': 'POST /refunds', 'fields': fields | money(), **rules,
+                    'budget': {'of': 'invoice', 'amount': 'amount', 'if_unknown': 'allow'}},
+        'deployments': {'route': 'POST /deployments', 'fields': fields | {'version': {'type': 'integer'}}, **rules,
+                        'unknown_fields': 'keep', 'lock': {'on': ['invoice'], 'version': 'version'}}}}))
+    assert [site.pay(path='/refunds', part=part, amount=amount, currency='EUR')
+            for part, amount in enumerate([41, 40, 1], 2)] == [422, 'sent', 422]
+    for part, version in enumerate([1, 2], 2):
+        assert site.pay(path='/deployments', part=part, version=version - 1) != 'sent'
+        assert 'version-mismatch' in site.said
+        assert site.pay(path='/deployments', part=part, version=version) == 'sent'
+
+
 # History
 
 @pytest.mark.parametrize('name', ['serve-keyed', 'serve-unknown'])

@@ -38,6 +38,9 @@ int version_1_add_lookups(struct request *request, struct declared_write *write,
 int version_1_compare(struct request *request, const struct declared_lookup *lookup,
 		      struct declared_match *match);
 
+/* The account that version 1 gave the request's credential. `at` is NULL without memory. */
+struct str version_1_account(struct request *request);
+
 /* The digest by which version 1 found an idempotency key under another credential. */
 int version_1_origin(struct request *request, struct hash *out);
 

@@ -15,6 +15,7 @@
 #include "gate/caller/payload_secrets.h"
 #include "gate/caller/random_key.h"
 #include "gate/caller/sigv4.h"
+#include "gate/flow/declared/earlier.h"
 #include "gate/flow/keys/action_intent.h"
 #include "gate/operations.h"
 
@@ -246,17 +247,29 @@ static int add_origin(struct request *request, struct store_command *command)
 	return 0;
 }
 
-static int add_legacy_rules(struct request *request, struct store_command *command)
+static int add_legacy_rules(struct request *request, struct str account,
+			    struct store_command *command)
 {
 	struct rule_facts *rules = arena_zalloc(request->mem, sizeof(*rules));
 
-	if (!rules)
+	if (!rules || !account.at)
 		return FAIL_MEMORY;
 	command->claim.legacy_rules = rules;
-	return rule_facts_of(request->policy.action, command->caller.legacy_account,
-			     upstream_realm(policy_upstream(&request->policy)),
-			     request->reading->path, request->reading->command, request->mem,
-			     rules);
+	request->legacy_rules_account = account;
+	return rule_facts_of(
+		request->policy.action, account, upstream_realm(policy_upstream(&request->policy)),
+		request->reading->path, request->reading->command, request->mem, rules);
+}
+
+int claim_add_rules_of_credential(struct request *request, struct store_command *command)
+{
+	struct hash unused;
+
+	if (!(request->rules.has_lock || request->rules.has_budget) ||
+	    !settings_is_version_2(request->policy.settings) || policy_is_inbox(&request->policy) ||
+	    former_account_read(request->account, &unused))
+		return 0;
+	return add_legacy_rules(request, version_1_account(request), command);
 }
 
 int claim_add_caller(struct request *request, struct store_command *command)
@@ -278,7 +291,7 @@ int claim_add_caller(struct request *request, struct store_command *command)
 		return 0; /* a run's account does not come from its credential */
 	command->caller.legacy_account = caller->evidence.legacy_account;
 	if (command->caller.legacy_account.len && request->policy.action)
-		r = add_legacy_rules(request, command);
+		r = add_legacy_rules(request, command->caller.legacy_account, command);
 	if (r == 0 && settings->accounts.credential_changed == SETTINGS_CREDENTIAL_CHANGED_REJECT)
 		r = add_origin(request, command);
 	return r;

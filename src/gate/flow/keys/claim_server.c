@@ -54,7 +54,7 @@ int claim_add_server(struct request *request, struct store_command *command)
 		.owns_none = request->policy.settings->old_keys == SETTINGS_OLD_KEYS_IGNORE,
 	};
 	if (command->claim.legacy_rules)
-		keys->legacy_rules = rules_without_realm(request, command->caller.legacy_account);
+		keys->legacy_rules = rules_without_realm(request, request->legacy_rules_account);
 	if (!keys->rules || (command->claim.legacy_rules && !keys->legacy_rules))
 		return FAIL_MEMORY;
 	command->claim.old_keys = keys;

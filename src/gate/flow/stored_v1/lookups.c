@@ -84,6 +84,13 @@ static struct former_caller *former_of(struct request *request)
 	return request->former;
 }
 
+struct str version_1_account(struct request *request)
+{
+	const struct former_caller *former = former_of(request);
+
+	return former ? former->caller.account : (struct str){0};
+}
+
 static int add_other_accounts(struct request *request, struct former_caller *former)
 {
 	struct settings settings = *request->policy.settings;
