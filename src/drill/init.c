@@ -163,8 +163,8 @@ static int from_answers(const struct drill_init_options *options, FILE *in, FILE
 
 /* -- a description ------------------------------------------------------------------- */
 
-static int import(const char *openapi, struct buf *config, struct settings_report *report,
-		  struct arena *mem)
+static int import(const char *openapi, const struct import_visitor *visitor,
+		  struct settings_report *report, struct arena *mem)
 {
 	const struct target_request request = {.method = STR("GET"),
 					       .url = str_from(openapi),
@@ -174,13 +174,13 @@ static int import(const char *openapi, struct buf *config, struct settings_repor
 	int r;
 
 	if (strncmp(openapi, "http://", 7) != 0 && strncmp(openapi, "https://", 8) != 0)
-		return import_openapi(openapi, NULL, config, report);
+		return import_describe_writes(NULL, openapi, visitor, report);
 	r = target_ask(&request, mem, &answer);
 	if (r != 0)
 		return r;
 	if (answer.status != 200)
 		return unfit("the OpenAPI document could not be fetched", request.url);
-	return import_openapi_text(answer.body, openapi, NULL, config, report);
+	return import_describe_writes(&answer.body, openapi, visitor, report);
 }
 
 /* The sample with its marker as {marker}. */
@@ -240,50 +240,44 @@ static bool is_wanted(const struct drill_init_options *options, const struct act
 	return str_equal(action->method, STR("POST"));
 }
 
-static int write_actions(const struct drill_init_options *options, const struct settings *settings,
-			 FILE *out, struct arena *mem)
+struct drafting {
+	const struct drill_init_options *options;
+	FILE *out;
+	struct arena *mem;
+	size_t count;
+};
+
+static int write_action(void *context, const struct action *action)
 {
-	size_t count = 0;
+	struct drafting *it = context;
+	struct draft draft;
+	int r;
 
-	for (size_t i = 0; i < settings->action_count && count < SCENARIOS_MAX; i++) {
-		struct draft draft;
-		int r;
-
-		if (!is_wanted(options, &settings->actions[i], mem))
-			continue;
-		r = draft_action(options, &settings->actions[i], mem, &draft);
-		if (r < 0)
-			return r;
-		if (r != 0)
-			continue;
-		if (count++)
-			fprintf(out, "---\n");
-		write_draft(&draft, out);
-	}
-	if (count)
+	if (it->count == SCENARIOS_MAX || !is_wanted(it->options, action, it->mem))
 		return 0;
-	return unfit("the OpenAPI document has no such write",
-		     str_from(options->write ? options->write : "POST"));
+	r = draft_action(it->options, action, it->mem, &draft);
+	if (r != 0)
+		return r < 0 ? r : 0;
+	if (it->count++)
+		fprintf(it->out, "---\n");
+	write_draft(&draft, it->out);
+	return 0;
 }
 
 static int from_description(const struct drill_init_options *options, FILE *out, struct arena *mem)
 {
-	struct settings *settings = NULL;
+	struct drafting drafting = {options, out, mem};
 	struct settings_report report;
-	struct buf config;
 	int r;
 
 	settings_report_init(&report);
-	buf_init(&config, CONFIG_MAX);
-	r = import(options->openapi, &config, &report, mem);
-	if (r == 0)
-		r = settings_parse(buf_str(&config), options->openapi, NULL, &settings, &report);
+	r = import(options->openapi, &(struct import_visitor){write_action, &drafting}, &report,
+		   mem);
 	settings_report_print(&report, stderr);
-	if (r == 0)
-		r = write_actions(options, settings, out, mem);
-	settings_free(settings);
-	buf_fini(&config);
 	settings_report_fini(&report);
+	if (r == 0 && !drafting.count)
+		return unfit("the OpenAPI document has no such write",
+			     str_from(options->write ? options->write : "POST"));
 	return r < 0 ? r : r == 0 ? 0 : DRILL_INIT_UNFIT;
 }
 

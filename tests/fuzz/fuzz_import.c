@@ -6,6 +6,7 @@
  */
 #include "base/err.h"
 #include "config/openapi/import.h"
+#include "drill/rehearsal/sample.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size);
 
@@ -37,6 +38,33 @@ static void try_import(struct str text, const struct import_options *options)
 	settings_report_fini(&report);
 }
 
+static int expect_sample(void *context, const struct action *action)
+{
+	const struct sample_wish wish = {.run = STR("fuzz"), .number = 1};
+	char why[SAMPLE_WHY_MAX];
+	struct sample sample;
+
+	if (sample_make(action, &wish, context, &sample, why) == 0)
+		require(str_starts_with(sample.path, STR("/")) &&
+			str_starts_with(sample.body, STR("{")));
+	return 0;
+}
+
+static void try_description(struct str text)
+{
+	struct settings_report report;
+	struct arena mem;
+	int r;
+
+	settings_report_init(&report);
+	arena_init(&mem, SETTINGS_FILE_MAX);
+	r = import_describe_writes(&text, "fuzz.yaml",
+				   &(struct import_visitor){expect_sample, &mem}, &report);
+	require(r == 0 || (r == SETTINGS_WRONG && report.count > 0));
+	arena_fini(&mem);
+	settings_report_fini(&report);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
 	struct rule_part part = {.name = STR("id"), .pointer = STR("/id")};
@@ -49,5 +77,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 
 	try_import(text, NULL);
 	try_import(text, &version_2);
+	try_description(text);
 	return 0;
 }

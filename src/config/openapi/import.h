@@ -50,4 +50,18 @@ int import_openapi(const char *file, const struct import_options *options, struc
 int import_openapi_text(struct str text, const char *name, const struct import_options *options,
 			struct buf *out, struct settings_report *report);
 
+struct import_visitor {
+	/* The action has a name, a method, a route and fields, and lasts for the call. 0 goes on.
+	 */
+	int (*visit)(void *context, const struct action *action);
+	void *context;
+};
+
+/*
+ * Visits each write of `text`, or without one of the file `name`. Blocks; any thread. Returns as
+ * import_openapi(), or else the first result of `visit` that is not 0.
+ */
+int import_describe_writes(const struct str *text, const char *name,
+			   const struct import_visitor *visitor, struct settings_report *report);
+
 #endif

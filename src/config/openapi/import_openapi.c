@@ -57,10 +57,15 @@ int import_too_large(const struct import *import)
 		      "select some with --tag or --path");
 }
 
-static int check_version(struct import *import)
+int import_open(struct import *import, const struct str *text, const char *name)
 {
-	struct str swagger = import_text(import, import->root, "swagger");
+	struct str swagger;
+	int r = text ? import_files_parse(import->files, *text, name, import->report, &import->root)
+		     : import_files_open(import->files, name, import->report, &import->root);
 
+	if (r != 0)
+		return r;
+	swagger = import_text(import, import->root, "swagger");
 	import->is_swagger = str_starts_with(swagger, STR("2.")) || str_equal(swagger, STR("2"));
 	if (import->is_swagger ||
 	    str_starts_with(import_text(import, import->root, "openapi"), STR("3.")))
@@ -382,11 +387,9 @@ static int write_graphql(struct import *import, struct buf *out)
 
 static int write_document(struct import *import, struct buf *out)
 {
-	int r = check_version(import);
+	int r = import_find_writes(import);
 
 	write_introduction(import, out);
-	if (r == 0)
-		r = import_find_writes(import);
 	if (r == 0)
 		r = write_upstream(import, out);
 	if (r == 0 && import->options.is_version_2)
@@ -427,8 +430,7 @@ static int run(const struct str *text, const char *name, const struct import_opt
 	import_files_init(&files);
 	buf_init(&action, ACTION_MAX);
 	buf_init(&import.server, IMPORT_ROUTE_MAX);
-	r = text ? import_files_parse(&files, *text, name, report, &import.root)
-		 : import_files_open(&files, name, report, &import.root);
+	r = import_open(&import, text, name);
 	if (r == 0)
 		r = write_document(&import, out);
 	if (files.is_out_of_memory)

@@ -100,6 +100,9 @@ struct import {
 	bool is_truncated; /* fields were left out because of a limit */
 };
 
+/* Sets `root` from `text`, or without one from the file `name`. 0, SETTINGS_WRONG, FAIL_MEMORY. */
+int import_open(struct import *import, const struct str *text, const char *name);
+
 /* List the writes, then select them and give them routes. 0, SETTINGS_WRONG, FAIL_MEMORY. */
 int import_find_writes(struct import *import);
 int import_select_writes(struct import *import);

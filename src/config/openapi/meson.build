@@ -1,6 +1,7 @@
 sources += files(
   'import_action.c',
   'import_body.c',
+  'import_describe.c',
   'import_document.c',
   'import_fields.c',
   'import_files.c',

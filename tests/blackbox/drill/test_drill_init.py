@@ -1,7 +1,9 @@
 """`drill init`: what it writes is a scenario, and runs."""
 import json
 
+import jsonschema
 import pytest
+import yaml
 
 from harness.gate import ROOT, command
 
@@ -83,6 +85,27 @@ paths:
     assert '---' not in one.stdout
     status, cases = drill(tmp_path, one.stdout, '--case', 'replay', '--case', 'copies')
     assert status == 0 and set(cases.values()) == {'pass'}, (cases, one.stdout)
+
+
+def test_body_from_openapi_fits_its_schema(tmp_path):
+    schemas = {'Base': {'required': ['note'], 'properties': {'note': {'type': 'string'},
+                                                             'id': {'type': 'integer', 'readOnly': True}}},
+               'Order': {'allOf': [{'$ref': '#/components/schemas/Base'}, {'type': 'object', 'properties': {
+                   'note': {'type': 'string'}, 'sku': {'type': 'string', 'pattern': r'^[A-Z]{3}-\d{4}$'},
+                   'code': {'type': 'string', 'minLength': 2, 'maxLength': 4}, 'kind': {'const': 'order'},
+                   'size': {'type': 'string', 'enum': [None, '42']}, 'level': {'type': 'integer', 'enum': [3]},
+                   'count': {'type': 'integer', 'minimum': 100, 'maximum': 101}, 'rate': {'type': 'number'},
+                   'gift': {'type': 'boolean'}, 'due': {'type': 'string', 'format': 'date-time'},
+                   'lines': {'type': 'array', 'minItems': 2, 'items': {'$ref': '#/components/schemas/Base'}}}}]}}
+    schema = {'$ref': '#/components/schemas/Order'}
+    post = {'requestBody': {'content': {'application/json': {'schema': schema}}}}
+    (tmp_path / 'api.json').write_text(json.dumps({'openapi': '3.1.0', 'components': {'schemas': schemas},
+                                                   'paths': {'/shops/{shop}/orders': {'post': post}}}))
+    done = init(tmp_path, URL, '--openapi', 'api.json')
+    write = yaml.safe_load(done.stdout)['write']
+    jsonschema.validate(write['body'], schema | {'components': {'schemas': schemas}})
+    assert write['path'] == '/shops/{marker}/orders' and write['body']['note'] == '{marker}'
+    assert len(write['body']) == 11 and 'id' not in write['body']
 
 
 @pytest.mark.parametrize('line', [
