@@ -43,18 +43,14 @@ def test_the_commands(serve, config, sandbox, tmp_path):
     assert sandbox.kinds()['payments'] == 4
 
 
-def check_without_a_declared_field(serve, config, sandbox, tmp_path):
+def test_without_a_declared_field(serve, config, sandbox, tmp_path):
+    # Shows that invoice and payment IDs need no declaration, unless the response was lost.
+    config['actions'] = {'payments.create': {'route': 'POST /v1/payments'}}
     assert walk(PAYMENTS + section(GUIDE, 'Without a declared field'), serve(config), tmp_path) == 2
     assert found(tmp_path, 'key-a', 'INV-1', 'pay_1', 'INV-3') == ['key-a', 'INV-1', 'pay_1']
     assert 'INV-3' in shell("counterfoil op show $(counterfoil op list --state unknown | grep -o '^op_[0-9A-Z]*')",
                             tmp_path)
     assert sandbox.kinds()['payments'] == 4
-
-
-def test_without_a_declared_field(serve, config, sandbox, tmp_path):
-    # Shows that invoice and payment IDs need no declaration, unless the response was lost.
-    config['actions'] = {'payments.create': {'route': 'POST /v1/payments'}}
-    check_without_a_declared_field(serve, config, sandbox, tmp_path)
 
 
 def test_a_search_by_key_does_not_claim_to_be_complete(serve, config, tmp_path):

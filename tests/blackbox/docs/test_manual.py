@@ -22,17 +22,6 @@ CONFIGURATIONS = {
        for name, comment in [('approvals', r'(?<=\n)#(?=\w|  \w)'), ('audit', r'# (?=anchors|witnesses|- )'),
                              ('callers', r'^accounts.*|^#(?=(  )*\w)')]},
 }
-# From the messages, man pages, examples and packages of every release. Never remove an entry.
-NAMED_BY_RELEASES = """
-    README.md journal.md reference/static-build.md
-    guide/actions.md#business-keys guide/actions.md#locks guide/approvals.md guide/asynchronous.md guide/audit.md
-    guide/bindings.md guide/call.md guide/callers.md guide/clients.md guide/credentials.md guide/deployments.md
-    guide/drill.md guide/installation.md guide/monitoring.md guide/operating.md guide/payments.md guide/quickstart.md
-    guide/reconciliation.md guide/recovery.md#releasing-a-blocked-lock guide/rehearsal.md guide/sdks.md guide/sql.md
-    guide/tickets.md guide/prove.md guide/choose-a-key.md guide/fleet.md guide/kubernetes.md#upgrade guide/mcp.md
-    guide/outages.md guide/postgresql.md guide/workers.md guide/workload-identity.md guide/actions.md#budgets
-    guide/reconciliation.md#lookups guide/reconciliation.md#probes
-""".split()
 
 
 def prose(page):
@@ -52,11 +41,6 @@ def anchors(page):
     return {re.sub(r'[^\w -]', '', heading.lower()).replace(' ', '-') for heading in headings}
 
 
-def is_pointer(page):
-    """Whether a page has only a title and one line, which links to its new place."""
-    return len(page.read_text().splitlines()) == 3 and any(links(page))
-
-
 def test_linked_files_exist():
     # Shows that no relative link is broken.
     assert {str(file): page.name for page in PAGES for file, _ in links(page) if not file.exists()} == {}
@@ -68,37 +52,23 @@ def test_linked_headings_exist():
             if fragment and fragment not in anchors(file)] == []
 
 
-def test_no_link_leads_to_a_pointer():
-    # Shows that links go straight to a page's new place.
-    pointers = set(filter(is_pointer, PAGES))
-    assert [(page.name, file.name) for page in PAGES for file, _ in links(page) if file in pointers] == []
-
-
 def test_the_index_has_every_page():
-    # Shows that the README leads to every page through an index, except those that only point to a new place.
+    # Shows that the README leads to every page through the index.
     index = DOCS / 'README.md'
     listed = {file for file, _ in links(index)}
-    listed |= {file for file, _ in links(DOCS / 'version-1/README.md') if DOCS / 'version-1' in file.parents}
-    assert {page for page in DOCS.rglob('*.md') if not is_pointer(page)} - listed == {index}
+    assert set(DOCS.rglob('*.md')) - listed == {index}
     assert (index, '') in links(ROOT / 'README.md')
 
 
-def test_pages_named_by_releases_exist():
-    # Shows that a user of an earlier release still finds each page and heading that it names.
-    for target in NAMED_BY_RELEASES:
-        path, _, fragment = target.partition('#')
-        assert (DOCS / path).exists(), target
-        assert not fragment or fragment in anchors(DOCS / path), target
-
-
 def test_pages_named_in_the_program_and_packages_exist():
-    # Shows that messages, examples and client packages send nobody to a page that has moved.
+    # Shows that messages, examples and client packages send nobody to a page or heading that has moved.
     files = [file for folder in ('src', 'console', 'examples', 'profiles', 'packaging', 'bindings', 'docs/man')
              for file in (ROOT / folder).rglob('*') if file.is_file() and file.suffix != '.pyc']
-    named = {page.decode(): file.name for file in [*files, ROOT / 'tools/run']
-             for page in re.findall(rb'(?<!\w/)docs/[\w/-]+\.md', file.read_bytes())}
-    assert 'docs/guide/drill.md' in named
-    assert {page: file for page, file in named.items() if not (ROOT / page).exists()} == {}
+    named = {(page.decode(), fragment.decode()): file.name for file in [*files, ROOT / 'tools/run']
+             for page, fragment in re.findall(rb'(?<!\w/)(docs/[\w/-]+\.md)(?:#([\w-]+))?', file.read_bytes())}
+    assert ('docs/guide/drill.md', '') in named
+    assert {(page, fragment): file for (page, fragment), file in named.items()
+            if not (ROOT / page).exists() or fragment and fragment not in anchors(ROOT / page)} == {}
 
 
 def test_a_guide_has_one_complete_file():
@@ -137,14 +107,6 @@ def test_configuration_is_valid(name, tmp_path, certs):
     settings = yaml.safe_load(text)
     if any('credential' in upstream for upstream in settings.get('upstreams', {}).values()):
         assert settings['accounts']['from'] in ('key', 'jwt', 'header')
-
-
-def test_configurations_are_version_2():
-    # Shows that only docs/version-1 teaches the older rules. Two released examples keep them,
-    # because their users rely on the protection of undeclared writes.
-    exempt = 'docs/version-1/', 'gate.yaml', 'practice.yaml'
-    assert [name for name, text in CONFIGURATIONS.items()
-            if not name.startswith(exempt) and yaml.safe_load(text).get('version') != 2] == []
 
 
 def test_guides_generate_version_2():

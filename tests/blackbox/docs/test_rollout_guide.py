@@ -27,19 +27,21 @@ TRAFFIC = [
 ]
 
 
-def check_warnings(tmp_path, stages):
+def test_no_stage_has_warnings(tmp_path):
+    # Shows that each stage meets the production checklist's rule about warnings.
     file = tmp_path / 'gate.yaml'
-    for configuration in stages:
+    for configuration in STAGES:
         file.write_text(configuration)
         done = command('config', 'check', file)
         assert done.stdout == f'{file} is valid\n' and 'warning' not in done.stderr
 
 
-def check_protection(start_gate, upstream, stages, traffic, has_api_key):
-    assert len(set(stages)) == 4
-    configurations = [text.replace('http://127.0.0.1:9000', upstream.url) for text in stages]
+def test_each_stage_adds_protection(start_gate, upstream):
+    # Shows that each stage protects what the guide says, and that keys from the previous stage stay used.
+    assert len(set(STAGES)) == 4
+    configurations = [text.replace('http://127.0.0.1:9000', upstream.url) for text in STAGES]
     gate = start_gate(None, configurations[0])
-    headers = [('Counterfoil-Key', gate.key('shop', 'desk')['key'])] if has_api_key else []
+    headers = [('Counterfoil-Key', gate.key('shop', 'desk')['key'])]
 
     def effects_of(stage, path, keys):
         before = upstream.effects(path)
@@ -53,17 +55,7 @@ def check_protection(start_gate, upstream, stages, traffic, has_api_key):
             gate.stop()
             gate.write_config(configuration)
             gate.restart()
-        for path, keys, expected in traffic:
+        for path, keys, expected in TRAFFIC:
             assert effects_of(stage, path, keys) == expected[stage], (stage + 1, path, keys)
             if stage > 1 and all(keys):
                 assert effects_of(stage - 1, path, keys) == 0, (stage + 1, path, keys)
-
-
-def test_no_stage_has_warnings(tmp_path):
-    # Shows that each stage meets the production checklist's rule about warnings.
-    check_warnings(tmp_path, STAGES)
-
-
-def test_each_stage_adds_protection(start_gate, upstream):
-    # Shows that each stage protects what the guide says, and that keys from the previous stage stay used.
-    check_protection(start_gate, upstream, STAGES, TRAFFIC, has_api_key=True)
