@@ -363,7 +363,8 @@ static bool take_prose(struct scan *scan)
 {
 	struct str rest = scan->rest, word = {rest.at, is_lower((char)(rest.at[0] | 0x20))};
 
-	while (word.len && word.len < rest.len && is_lower(rest.at[word.len]))
+	while (word.len && word.len <= PROSE_MAX && word.len < rest.len &&
+	       is_lower(rest.at[word.len]))
 		word.len++;
 	if (!word.len || word.len > PROSE_MAX)
 		return false;

@@ -121,6 +121,26 @@ static void the_search_agrees_with_masking(void **state)
 	}
 }
 
+/* A rule that read all the remaining text at each step would take hours. */
+static void the_search_gets_through_a_long_text(void **state)
+{
+	enum { SIZE = 2 * 1024 * 1024 };
+	static const char *const parts[] = {"x",  "X",	"7",   "7 ",	 "-", "a/",
+					    "a.", "<a", "://", "basic ", "ü"};
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+		struct buf text;
+
+		buf_init(&text, (size_t)2 * SIZE);
+		while (text.len < SIZE)
+			buf_append_str(&text, str_from(parts[i]));
+		assert_false(mask_finds_secret(NULL, buf_str(&text)));
+		buf_append_str(&text, STR(" password=a"));
+		assert_true(mask_finds_secret(NULL, buf_str(&text)));
+		buf_fini(&text);
+	}
+}
+
 static void a_cut_never_shows_the_start_of_a_secret(void **state)
 {
 	for (size_t max = 0; max < 40; max++)
@@ -154,6 +174,7 @@ int main(void)
 		cmocka_unit_test(ordinary_values_stay),
 		cmocka_unit_test(summaries_keep_ids_and_hide_secrets),
 		cmocka_unit_test(the_search_agrees_with_masking),
+		cmocka_unit_test(the_search_gets_through_a_long_text),
 		cmocka_unit_test(a_cut_never_shows_the_start_of_a_secret),
 		cmocka_unit_test(nearly_all_random_tokens_are_hidden),
 	};
