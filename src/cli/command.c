@@ -113,12 +113,15 @@ const struct command *command_find(const struct command *root, size_t count,
 	return command;
 }
 
-static int no_such_option(const struct command *command, const char *word, size_t name_len)
+static int no_such_option(const struct command *command, const char *word, int count,
+			  char *const *words)
 {
 	struct suggestion suggestion;
 	char name[64];
 
-	snprintf(name, sizeof(name), "%.*s", (int)(name_len < 63 ? name_len : 63), word);
+	snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, "="), word);
+	if (command->refuse_option && command->refuse_option(name, count, words) != EXIT_DONE)
+		return EXIT_USAGE;
 	suggest_begin(&suggestion, name);
 	for (size_t i = 0; i < command->option_count; i++)
 		suggest_offer(&suggestion, command->options[i].name);
@@ -230,7 +233,7 @@ static int read_option(struct command_call *call, int count, char *const *words,
 	if (alias_is_operand(command->name, name_of(word)) && (value || *at + 1 < count))
 		return read_operand(call, value ? value : words[++*at]);
 	if (i == command->option_count)
-		return no_such_option(command, word, strcspn(word, "="));
+		return no_such_option(command, word, count, words);
 	if (!option->value)
 		return value ? command_misused(command, "%s takes no value", option->name)
 			     : keep_value(call, i, "");
@@ -352,7 +355,7 @@ static int run_group(const struct command *group, int count, char *const *words)
 		return EXIT_DONE;
 	}
 	if (words[0][0] == '-')
-		return no_such_option(group, words[0], strcspn(words[0], "="));
+		return no_such_option(group, words[0], count, words);
 	no_such_command(group, words[0]);
 	return EXIT_USAGE;
 }

@@ -90,6 +90,8 @@ struct command {
 	/* Returns the exit status. NULL: it only has commands of its own; beside such, it runs
 	 * where the first word is none of theirs. */
 	int (*run)(const struct command_call *call);
+	/* For an unknown option among `words`; or NULL. EXIT_DONE: it gets the usual message. */
+	int (*refuse_option)(const char *name, int count, char *const *words);
 };
 
 /* Understand `words` (those after the command's own) and run it. Returns the exit status. */

@@ -16,8 +16,8 @@ struct choices choices_of(const struct action *action)
 			    !action->job.is_declared,
 		.needs_probe = !action_can_prove_absence(action),
 		.needs_period = unique->is_per_content && !unique->for_ms,
-		.waits = action->contract != CONTRACT_VERSION_1 && !unique->has_hold &&
-			 !action_can_prove_absence(action) && !action_may_resend(action),
+		.waits = !unique->has_hold && !action_can_prove_absence(action) &&
+			 !action_may_resend(action),
 	};
 }
 

@@ -8,6 +8,7 @@
 #include "cli/command.h"
 #include "cli/drill/command_drill.h"
 #include "cli/local_gateway.h"
+#include "cli/serve/old_commands.h"
 #include "cli/serve/run_options.h"
 #include "cli/suggest.h"
 
@@ -360,7 +361,7 @@ static int check_line(const struct command_call *call)
 		return command_misused(call->command, "scenarios, --target, --kill, --start and "
 						      "--gate cannot be used with a command");
 	if (call->program)
-		return EXIT_DONE;
+		return has_config ? EXIT_DONE : old_command_refuse(call, "a command's drill");
 	if (option_of_command(call))
 		return command_misused(call->command,
 				       "%s needs a command to drill; give it after --",
@@ -411,12 +412,11 @@ static int run(const struct command_call *given)
 	int status;
 
 	take_scenarios(&call);
-	if (!call.program && !call.options[OPTION_CONFIG] &&
-	    (given->program || !call.operand_count))
+	if (!call.options[OPTION_CONFIG] && (given->program || !call.operand_count))
 		local_name_unused_file("");
 	status = run_drill(&call);
 	if (status == EXIT_USAGE && given->program && !call.program)
-		command_message("to drill a command, give --config FILE or --host NAME before --");
+		command_message("to drill a command, give --config FILE before --");
 	return status;
 }
 
@@ -443,15 +443,14 @@ static const struct command_section sections[] = {
 	 "--strict --reset --check --task --timeout --yes --data --host --profile"},
 	{"Options for a scenario", "--target --kill --start"},
 	{"Options for a file alone", "--gate"},
-	{"Version 1 options", RUN_VERSION_1_OPTIONS},
 	{0},
 };
 
 const struct command command_drill = {
 	.name = "drill",
 	.summary = "tests an agent or an API by injecting faults and counting effects",
-	.usage = "[OPTIONS] -- COMMAND | SCENARIO... [OPTIONS] | --config FILE [OPTIONS]",
-	.text = "To test a command with its version 2 file:\n"
+	.usage = "--config FILE [OPTIONS] [-- COMMAND] | SCENARIO... [OPTIONS]",
+	.text = "To test a command with its file:\n"
 		"  counterfoil drill --strict --config counterfoil.yaml -- ./agent\n"
 		"Two unprotected runs show which writes to expect. Each route then meets a\n"
 		"timeout, a lost response, errors and restarts. A case ends as once, held, twice,\n"
@@ -471,4 +470,5 @@ const struct command command_drill = {
 	.takes_program = true,
 	.commands = drill_commands,
 	.run = run,
+	.refuse_option = old_option_refuse,
 };

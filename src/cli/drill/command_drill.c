@@ -70,7 +70,7 @@ static int check_names(const struct plan *plan, const char *const *names, size_t
 
 	for (size_t i = 0; i < count; i++) {
 		if (!is_case(names[i]) && !strpbrk(names[i], " :") &&
-		    !(settings && settings_action(settings, str_from(names[i]))))
+		    !settings_action(settings, str_from(names[i])))
 			return command_misused(
 				plan->setup.call->command,
 				"unknown case \"%s\": give no-fault, timeout, "
@@ -179,10 +179,9 @@ static bool is_written(const struct plan *plan, const char *name)
 
 static struct str find_unwritten(const struct plan *plan)
 {
-	const struct settings *settings =
-		command_value(plan->setup.call, "--config") ? plan->setup.settings : NULL;
+	const struct settings *settings = plan->setup.settings;
 
-	for (size_t i = 0; settings && i < settings->action_count; i++) {
+	for (size_t i = 0; i < settings->action_count; i++) {
 		const struct action *action = &settings->actions[i];
 		struct str route =
 			action->tool.len
@@ -221,10 +220,9 @@ static struct str compare_baselines(struct plan *plan)
 				plan->mem,
 				"%s: %d accepted in the first run, and %d in the second%s",
 				route->name.at, route->expected.accepted, second.accepted,
-				route->request->marking == MARKED_NAMED ? ""
-				: route->request->is_version_2
-					? "; if it only reads, list it in `reads` or `read`"
-					: "; if it only reads, mark it with --read");
+				route->request->marking == MARKED_NAMED
+					? ""
+					: "; if it only reads, list it in `reads` or `read`");
 	}
 	return find_unwritten(plan);
 }
@@ -257,9 +255,6 @@ static bool run_baselines(struct plan *plan)
 			STR("some requests were rejected, or went to other hosts"),
 			trace->uncovered)
 			->verdict = DRILL_NOT_APPLICABLE;
-	if (trace->has_uncovered_tools)
-		command_message("warning: a local MCP server's tools without an action make real "
-				"writes too, but are drilled only with a version 2 file");
 	return !flaw.len;
 }
 

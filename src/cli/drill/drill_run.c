@@ -346,8 +346,7 @@ void drill_run_add_option(struct drill_run *drill, const char *name, const char 
 {
 	require(drill->option_count + 2 < DRILL_RUN_OPTIONS_MAX);
 	drill->options[drill->option_count++] = name;
-	if (value)
-		drill->options[drill->option_count++] = value;
+	drill->options[drill->option_count++] = value;
 }
 
 const struct run_shared *drill_run_check(const struct drill_run *drill,
@@ -360,8 +359,5 @@ const struct run_shared *drill_run_check(const struct drill_run *drill,
 		return NULL;
 	call.command = given->command;
 	call.program = given->program;
-	return supervision_read(&run, &call) == EXIT_DONE &&
-			       supervision_read_exact(&run, &call) == EXIT_DONE
-		       ? run.link.shared
-		       : NULL;
+	return supervision_read(&run, &call) == EXIT_DONE ? run.link.shared : NULL;
 }

@@ -18,20 +18,17 @@ struct drill_run {
 	const char *options[DRILL_RUN_OPTIONS_MAX]; /* of `run`; a NULL ends them */
 	size_t option_count;
 	char *const *command;
-	const char *file;   /* the configuration's absolute path; or NULL */
-	bool is_remembered; /* it is the data directory's last one, and not in `options` */
-	bool is_built_in;   /* without a file, the command gets the built-in version 2 file */
+	const char *file; /* the configuration's absolute path; or NULL */
 	const struct stored_credentials *credentials; /* or NULL */
 	enum {
 		DRILL_RUN_DISCOVERY, /* writes are only recorded; the command has the terminal */
-		DRILL_RUN_BASELINE,  /* without business keys and lookups; pass --observe too */
+		DRILL_RUN_BASELINE,  /* without business keys and lookups */
 		DRILL_RUN_CASE,	     /* a command that fails or is killed is started once more */
 	} kind;
 	int64_t timeout_ms; /* of each start; 0: none */
 	struct str step;    /* what the progress line says; or empty */
 };
 
-/* `value` may be NULL. */
 void drill_run_add_option(struct drill_run *drill, const char *name, const char *value);
 
 /* Checks the options as `run` does, and returns the hosts that they name. NULL after a message. */

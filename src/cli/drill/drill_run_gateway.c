@@ -7,7 +7,6 @@
 #include "cli/drill/drill_run.h"
 #include "cli/serve/cmd_serve.h"
 #include "config/mcp.h"
-#include "config/version.h"
 #include "drill/command/tap.h"
 #include "gate/caller/keys.h"
 #include "gate/credential/credential.h"
@@ -58,8 +57,7 @@ static void isolate_without_keys(struct settings *settings)
 		settings->actions[i].unique.is_per_content = false;
 		settings->actions[i].unique.has_hold = false;
 		settings->actions[i].finish_ms = 0;
-		if (settings_is_version_2(settings))
-			settings->actions[i].contract = CONTRACT_IDEMPOTENCY_KEY;
+		settings->actions[i].contract = CONTRACT_IDEMPOTENCY_KEY;
 		settings->actions[i].lookup.get = STR("");
 	}
 }
@@ -97,8 +95,6 @@ static int prepare(void *owner, struct gate *gate, char *why, size_t why_size)
 	if (!drill_tap_install(&own->tap, gate, own->trace))
 		return FAIL_MEMORY;
 	own->tap.supplies_keys = own->drill->kind != DRILL_RUN_CASE;
-	own->tap.covers_all_tools = own->drill->kind == DRILL_RUN_DISCOVERY ||
-				    (own->drill->file && file_is_version_2(own->drill->file, NULL));
 	return own->drill->credentials
 		       ? add_credentials(gate, own->drill->credentials, why, why_size)
 		       : 0;
@@ -123,11 +119,8 @@ static int serve(const struct drill_run *drill, const char *data, struct trace *
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	unsetenv("COUNTERFOIL_KEY");
-	unsetenv(TASK_SECRET_VARIABLE);
 	snprintf(path, sizeof(path), "%s", drill->file ? drill->file : "/");
 	if (chdir(data) != 0 || !freopen("/dev/null", "w", stderr))
-		return EXIT_NOT_SO;
-	if (drill->is_remembered && dprintf(creat(ATTACH_FILE, 0600), "%s", drill->file) < 0)
 		return EXIT_NOT_SO;
 	return chdir(dirname(path)) == 0 ? serve_gateway(drill->file, &overrides, prepare, &own)
 					 : EXIT_NOT_SO;

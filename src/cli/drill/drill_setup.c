@@ -1,14 +1,9 @@
 /* Reads the options, the file and the secrets as `run` would (see drill_setup.h). */
 #include "cli/drill/drill_setup.h"
 
-#include "attach/remembered.h"
 #include "cli/data_place.h"
-#include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
-#include "cli/serve/unrelated_file.h"
-#include "cli/serve/version_options.h"
 #include "config/mcp.h"
-#include "config/named.h"
 #include "config/settings/values.h"
 
 #include <arpa/inet.h>
@@ -17,27 +12,18 @@
 
 enum { DEFAULT_TIMEOUT_MS = 5 * 60 * 1000, TASK_KEPT = 200, ANSWER_SIZE = 64, LOOPBACK_NET = 127 };
 
-enum option_form { AS_GIVEN, FOR_BASELINE, FOR_CASE };
-
 static void add_option(struct drill_run *drill, const struct command_option *option,
-		       const char *value, enum option_form form, struct arena *mem)
+		       const char *value, bool has_own_task, struct arena *mem)
 {
-	struct named_pattern named;
 	unsigned long long random;
 
-	if (form == FOR_BASELINE && strcmp(option->name, "--only") == 0 &&
-	    !named_pattern_read(str_from(value), mem, &named))
-		value = arena_printf(mem, "%s%s%s", named.pattern,
-				     strchr(named.pattern, ':') ? "" : " ",
-				     pattern_glob(named.pattern))
-				.at;
-	if (form != AS_GIVEN && strcmp(option->name, "--task") == 0) {
+	if (has_own_task && strcmp(option->name, "--task") == 0) {
 		env_random(&env_machine, &random, sizeof(random));
 		value = arena_printf(mem, "%.*s-drill-%016llx",
 				     STR_ARG(str_cut(str_from(value), TASK_KEPT)), random)
 				.at;
 	}
-	drill_run_add_option(drill, option->name, option->value ? value : NULL);
+	drill_run_add_option(drill, option->name, value);
 }
 
 static bool needs_task(const struct drill_setup *setup)
@@ -49,8 +35,7 @@ static bool needs_task(const struct drill_setup *setup)
 	return false;
 }
 
-static void add_options(const struct drill_setup *setup, enum option_form form,
-			struct drill_run *drill)
+static void add_options(const struct drill_setup *setup, bool has_own_task, struct drill_run *drill)
 {
 	const struct command_call *call = setup->call;
 
@@ -61,16 +46,14 @@ static void add_options(const struct drill_setup *setup, enum option_form form,
 		if (strcmp(option->name, "--task") == 0 && needs_task(setup))
 			value = "task";
 		if (value && !option->is_list)
-			add_option(drill, option, value, form, setup->mem);
+			add_option(drill, option, value, has_own_task, setup->mem);
 		for (size_t j = 0; option->is_list && j < call->value_count; j++) {
 			if (strcmp(call->command->options[call->values[j].option].name,
 				   option->name) == 0)
-				add_option(drill, option, call->values[j].value, form, setup->mem);
+				add_option(drill, option, call->values[j].value, has_own_task,
+					   setup->mem);
 		}
 	}
-	if (form == FOR_BASELINE && !command_value(call, "--observe") &&
-	    !(setup->settings && settings_is_version_2(setup->settings)))
-		drill_run_add_option(drill, "--observe", NULL);
 }
 
 struct drill_run drill_setup_run(const struct drill_setup *setup, bool is_baseline)
@@ -78,23 +61,20 @@ struct drill_run drill_setup_run(const struct drill_setup *setup, bool is_baseli
 	struct drill_run drill = {
 		.command = setup->call->program,
 		.file = setup->file,
-		.is_remembered = setup->file && !command_value(setup->call, "--config"),
 		.credentials = &setup->credentials,
 		.kind = is_baseline ? DRILL_RUN_BASELINE : DRILL_RUN_CASE,
 		.timeout_ms = setup->timeout_ms,
 	};
 
-	add_options(setup, is_baseline ? FOR_BASELINE : FOR_CASE, &drill);
+	add_options(setup, true, &drill);
 	return drill;
 }
 
 static bool needs_credentials(const struct settings *settings)
 {
-	bool needs =
-		getenv("COUNTERFOIL_KEY") || (settings && !settings_is_version_2(settings) &&
-					      settings->accounts.from == SETTINGS_ACCOUNTS_KEY);
+	bool needs = getenv("COUNTERFOIL_KEY");
 
-	for (size_t i = 0; settings && i < settings->upstream_count; i++)
+	for (size_t i = 0; i < settings->upstream_count; i++)
 		needs |= settings->upstreams[i].credential.secret.len &&
 			 !settings->upstreams[i].credential.file.len;
 	return needs;
@@ -120,8 +100,7 @@ static int read_credentials(struct drill_setup *setup, const char *data)
 	*credentials = (struct stored_credentials){
 		.directory = data, .mem = setup->mem, .needs_key = needs_key};
 	snprintf(place.keys, sizeof(place.keys), "%.4000s/keys", data);
-	if (setup->settings)
-		place.master = setup->settings->master_key;
+	place.master = setup->settings->master_key;
 	status = data_place_database(&place, &credentials->url);
 	if (status == EXIT_DONE)
 		status = data_place_vault(&place, &credentials->vault);
@@ -135,30 +114,21 @@ static int read_credentials(struct drill_setup *setup, const char *data)
 	return EXIT_USAGE;
 }
 
-static int read_file(struct drill_setup *setup, const struct run_shared *run)
+static int read_file(struct drill_setup *setup)
 {
 	static struct attach_hello hello; /* too large for the stack */
-	const char *file = command_value(setup->call, "--config"),
-		   *data = command_value(setup->call, "--data");
+	const char *data = command_value(setup->call, "--data");
 	char configured[MCP_CONFIG_DATA_SIZE];
 
-	if (file && mcp_config_read(file, &hello, configured) != EXIT_DONE)
+	if (mcp_config_read(command_value(setup->call, "--config"), &hello, configured) !=
+	    EXIT_DONE)
 		return EXIT_USAGE;
-	if (!data)
-		data = file ? configured : local_user_directory();
-	if (!file && data)
-		attach_default_config(data, &hello);
-	if (hello.config[0] && (file || !unrelated_file_skip(data, &hello, run))) {
-		setup->file = arena_str(setup->mem, str_from(hello.config)).at;
-		if (!file)
-			command_message("using %s, the last --config of %s", setup->file, data);
-		if (mcp_config_load(setup->file, &hello, &setup->settings) != EXIT_DONE)
-			return EXIT_USAGE;
-	}
-	if (!file)
-		local_name_unused_file(setup->file ? setup->file : "");
-	return data && needs_credentials(setup->settings) ? read_credentials(setup, data)
-							  : EXIT_DONE;
+	setup->file = arena_str(setup->mem, str_from(hello.config)).at;
+	if (!setup->file || mcp_config_load(setup->file, &hello, &setup->settings) != EXIT_DONE)
+		return EXIT_USAGE;
+	return needs_credentials(setup->settings)
+		       ? read_credentials(setup, data ? data : configured)
+		       : EXIT_DONE;
 }
 
 static void add_host(struct drill_setup *setup, struct host host)
@@ -184,7 +154,7 @@ static void add_local_servers(struct drill_setup *setup, const struct settings *
 	for (size_t i = 0; i < settings->mcp.server_count; i++) {
 		const struct settings_mcp_server *server = &settings->mcp.servers[i];
 
-		if (server->is_remote || (!server->has_actions && !settings_is_version_2(settings)))
+		if (server->is_remote)
 			continue;
 		setup->has_remote_host |= isatty(STDIN_FILENO);
 		setup->hosts =
@@ -205,29 +175,25 @@ int drill_setup_read(struct drill_setup *setup)
 			setup->timeout_ms < 1000 || setup->timeout_ms >= SETTINGS_FOREVER_MS))
 		return command_misused(
 			command, "give --timeout a duration of 1s or more, such as 90s or 10m");
-	if (version_options_check(setup->call, command_value(setup->call, "--config")) != EXIT_DONE)
-		return EXIT_USAGE;
-	add_options(setup, AS_GIVEN, &given);
+	add_options(setup, false, &given);
 	run = drill_run_check(&given, setup->call);
-	if (!run || read_file(setup, run) != EXIT_DONE)
+	if (!run || read_file(setup) != EXIT_DONE)
 		return EXIT_USAGE;
 	if (needs_task(setup))
 		command_message("each case gets a task of its own; for `per: task`, a real run "
 				"needs --task ID or the Counterfoil-Task header");
 	for (size_t i = 0; i < run->target_count; i++)
 		add_host(setup, run->targets[i].host);
-	for (size_t i = 0; setup->settings && i < setup->settings->upstream_count; i++) {
+	for (size_t i = 0; i < setup->settings->upstream_count; i++) {
 		if (upstream_has_hosts(&setup->settings->upstreams[i]))
 			add_host(setup, host_of_url(&setup->settings->upstreams[i].url));
 	}
-	if (setup->settings)
-		add_local_servers(setup, setup->settings);
+	add_local_servers(setup, setup->settings);
 	return setup->hosts.len
 		       ? EXIT_DONE
 		       : command_misused(command,
-					 "no host is intercepted; pass --host NAME, or --config "
-					 "with a file whose upstreams have `hosts`, or that has a "
-					 "local MCP server");
+					 "no host is intercepted; add an upstream or a local MCP "
+					 "server to the file, or pass --host NAME");
 }
 
 void drill_setup_fini(struct drill_setup *setup)

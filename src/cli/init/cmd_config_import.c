@@ -47,8 +47,8 @@ static bool read_rule(const char *text, struct arena *mem, struct import_rule *o
 	return !wrong;
 }
 
-static int print_import(const struct command_call *call, int version,
-			const struct import_rule *rules, size_t rule_count)
+static int print_import(const struct command_call *call, const struct import_rule *rules,
+			size_t rule_count)
 {
 	const char *tags[COMMAND_VALUES_MAX], *paths[COMMAND_VALUES_MAX];
 	const struct import_options options = {
@@ -58,7 +58,7 @@ static int print_import(const struct command_call *call, int version,
 		.path_count = list_values(call, IMPORT_PATH, paths),
 		.adds_base_path = true,
 		.log = stderr,
-		.is_version_2 = version == 2,
+		.is_version_2 = true,
 		.rules = rules,
 		.rule_count = rule_count,
 	};
@@ -85,18 +85,14 @@ static int run_import(const struct command_call *call)
 	struct import_rule rules[COMMAND_VALUES_MAX];
 	const char *texts[COMMAND_VALUES_MAX];
 	size_t count = list_values(call, IMPORT_PROTECT, texts);
-	int version = version_option_read(call), status;
-	bool is_valid = version != 0;
+	bool is_valid = version_option_check(call) == EXIT_DONE;
+	int status;
 	struct arena mem;
 
-	if (version == 1 && count)
-		return command_misused(call->command, "--protect needs --version 2");
-	version_option_hint(call,
-			    "--version 2 and a --protect for each write that must not repeat");
 	arena_init(&mem, SETTINGS_FILE_MAX);
 	for (size_t i = 0; is_valid && i < count; i++)
 		is_valid = read_rule(texts[i], &mem, &rules[i]);
-	status = is_valid ? print_import(call, version, rules, count) : EXIT_USAGE;
+	status = is_valid ? print_import(call, rules, count) : EXIT_USAGE;
 	arena_fini(&mem);
 	return status;
 }
@@ -104,19 +100,18 @@ static int run_import(const struct command_call *call)
 const struct command command_config_import = {
 	.name = "config import-openapi",
 	.summary = "prints a configuration from an OpenAPI document",
-	.usage = "FILE --version 2 [--protect RULE]... [OPTIONS]",
+	.usage = "FILE [--protect RULE]... [OPTIONS]",
 	.text = "FILE is a Swagger 2.0 or OpenAPI 3.0 or 3.1 document in YAML or JSON, up to\n"
 		"64 MiB. $ref may name files under its directory. Each write that --protect names\n"
 		"becomes an action. The others are listed in a comment, and are protected only if\n"
 		"they have an idempotency key. The output passes `config check`.\n\n"
-		"  counterfoil config import-openapi api.json --version 2 \\\n"
+		"  counterfoil config import-openapi api.json \\\n"
 		"    --protect 'POST /v1/payments by invoice_id' > counterfoil.yaml\n\n"
 		"A RULE is 'PATTERN [by FIELD,...] [per task] [for DURATION]', or\n"
 		"'PATTERN per content [for DURATION] [hold DURATION]'. A PATTERN is a route such\n"
 		"as 'POST /orders/{id}/refunds', or op:NAME for an operationId.\n\n"
 		"Counts and omissions go to stderr. Exits with status 2 if the document has no\n"
-		"write, or a rule does not fit it. In version 1, every selected write becomes\n"
-		"an action with its fields.\n",
+		"write, or a rule does not fit it.\n",
 	.options = import_options,
 	.option_count = sizeof(import_options) / sizeof(import_options[0]),
 	.operands_min = 1,

@@ -5,6 +5,7 @@
 #include "cli/init/init_choices.h"
 #include "cli/init/init_output.h"
 #include "cli/local_gateway.h"
+#include "cli/serve/old_commands.h"
 #include "config/profiles.h"
 #include "config/settings/values.h"
 
@@ -21,7 +22,6 @@ enum {
 	OPTION_FINISH = OPTION_PROTECT + INIT_FINISH,
 	OPTION_SAME_USER,
 	OPTION_MAX_WAIT,
-	OPTION_ONLY,
 	OPTION_IDEMPOTENT,
 	OPTION_READ,
 	OPTION_OUTPUT
@@ -38,7 +38,7 @@ static const struct command_option options[] = {
 	 "watch an API and use its profile; give a self-hosted\n"
 	 "one as NAME=HOST",
 	 .is_list = true},
-	{"--protect", "RULE", "declare these writes in a version 2 file", .is_list = true},
+	{"--protect", "RULE", "declare these writes in the file", .is_list = true},
 	{"--may-differ", "FIELDS", "a retry may change these fields, or header:NAME",
 	 .is_list = true},
 	{"--downstream-key", "HEADER",
@@ -65,7 +65,6 @@ static const struct command_option options[] = {
 	{"--max-wait", "DURATION",
 	 "how long a client waits for an approval or an earlier\n"
 	 "attempt; keep it below the client's timeout"},
-	{"--only", "PATTERN", "protect these writes in a version 1 file", .is_list = true},
 	{"--idempotent", "PATTERN", "repeating these writes is harmless", .is_list = true},
 	{"--read", "PATTERN", "these requests change nothing", .is_list = true},
 	{"--output", "FILE", "the file to write (default: counterfoil.yaml)", .alias = "--config"},
@@ -172,7 +171,7 @@ static bool read_answers(const struct command_call *call, struct init_choices *c
 		const char *wrong = NULL;
 
 		has_rule |= option == OPTION_PROTECT;
-		if (option == OPTION_PROTECT || option >= OPTION_ONLY)
+		if (option == OPTION_PROTECT || option >= OPTION_IDEMPOTENT)
 			wrong = add_answer(choices, option, text);
 		else if (is_part(option) && !has_rule)
 			wrong = "put it after the --protect that it belongs to";
@@ -182,9 +181,6 @@ static bool read_answers(const struct command_call *call, struct init_choices *c
 			return false;
 	}
 	choices->all.is_same_user = call->options[OPTION_SAME_USER] != NULL;
-	choices->all.is_version_2 =
-		has_rule || choices->all.is_same_user ||
-		(!call->options[OPTION_ONLY] && (choices->all.may_ask || !choices->has_hosts));
 	return true;
 }
 
@@ -198,7 +194,7 @@ static bool read_options(const struct command_call *call, struct drill_run *dril
 	for (size_t i = 0; i < call->value_count; i++) {
 		size_t option = call->values[i].option;
 
-		if (option < OPTION_PROTECT || option >= OPTION_ONLY)
+		if (option < OPTION_PROTECT)
 			drill_run_add_option(&given, options[option].name, call->values[i].value);
 	}
 	run = drill_run_check(&given, call);
@@ -244,11 +240,8 @@ static int save_draft(const char *file, const struct buf *text)
 static void print_result(const struct init_writes *all, const char *folder, struct arena *mem)
 {
 	const char *beside = arena_printf(mem, "%s/counterfoil-data", folder).at;
-	const char *own = all->is_version_2
-				  ? arena_printf(mem, "%s%s", getenv("HOME"), all->data.at).at
-				  : beside;
-	const char *earlier =
-		all->is_version_2 && !local_has_no_store(beside) ? beside : local_user_directory();
+	const char *own = arena_printf(mem, "%s%s", getenv("HOME"), all->data.at).at;
+	const char *earlier = local_has_no_store(beside) ? local_user_directory() : beside;
 	struct stat one, two;
 
 	putchar('\n');
@@ -258,13 +251,9 @@ static void print_result(const struct init_writes *all, const char *folder, stru
 				SHELL_WORD(all->file)));
 	if (all->notes.is_collecting)
 		init_screen_print(all);
-	/* A version 2 file has that path, and a person need do nothing about it. */
-	if (!all->is_version_2 || !all->notes.is_collecting)
+	else /* the file has that path, and a person need do nothing about it */
 		line_print(stdout, "",
-			   arena_printf(mem, "The file keeps its records in %s%s.", SHELL_WORD(own),
-					all->is_version_2 ? ""
-							  : ". Set its `data` to a place that "
-							    "survives a new checkout"));
+			   arena_printf(mem, "The file keeps its records in %s.", SHELL_WORD(own)));
 	if (earlier && !local_has_no_store(earlier) &&
 	    (stat(earlier, &one) != 0 || stat(own, &two) != 0 || one.st_ino != two.st_ino ||
 	     one.st_dev != two.st_dev))
@@ -342,14 +331,10 @@ static int discover(const struct command_call *call, const char *file, const cha
 	if (!read_options(call, &drill, &choices) || !read_answers(call, &choices) ||
 	    !read_max_wait(call, &choices))
 		return EXIT_USAGE;
-	if (!choices.has_hosts && !choices.answer_count && !choices.all.may_ask)
-		return command_misused(call->command,
-				       GIVE_HOSTS ". For a local MCP server, give --protect");
-	if (choices.all.is_version_2 && !getenv("HOME"))
+	if (!call->options[OPTION_PROTECT] && !choices.all.may_ask)
+		return old_init_refuse(call);
+	if (!getenv("HOME"))
 		return command_misused(call->command, INIT_OUTPUT_NEEDS_HOME);
-	drill.is_built_in = choices.all.is_version_2;
-	if (!choices.all.is_version_2)
-		drill_run_add_option(&drill, "--observe", NULL);
 	choices.all.notes = (struct init_notes){mem, .is_collecting = line_columns(stdout) > 0};
 	trace->lists_reads = true;
 	trace->marker_of = call->options[OPTION_MARKER] ? init_choices_marker : NULL;
@@ -361,8 +346,7 @@ static int discover(const struct command_call *call, const char *file, const cha
 	if (trace->status)
 		command_message("the command %s, so it may have other writes too",
 				trace->ending.at);
-	if (trace->failure.len || !init_choices_list(&choices) ||
-	    (trace->status && !choices.all.is_version_2)) {
+	if (trace->failure.len || !init_choices_list(&choices)) {
 		command_message("no file was written");
 		if (choices.all.notes.is_collecting)
 			init_screen_print(&choices.all);
@@ -394,11 +378,6 @@ static int run(const struct command_call *call)
 
 	if (!call->program || !call->program[0])
 		return command_misused(call->command, "give the command to run after --");
-	if (call->options[OPTION_ONLY] &&
-	    (call->options[OPTION_PROTECT] || call->options[OPTION_SAME_USER]))
-		return command_misused(call->command,
-				       "--only writes a version 1 file, so it cannot be used with "
-				       "--protect or --same-user; replace it with --protect");
 	if (init_output_check(call->command, file) != EXIT_DONE)
 		return EXIT_USAGE;
 	snprintf(path, sizeof(path), "%s", file);
@@ -417,8 +396,6 @@ static int run(const struct command_call *call)
 static const struct command_section sections[] = {
 	{"Options for the --protect before them",
 	 "--may-differ --downstream-key --search --marker --search-command --finish"},
-	{"Version 1 options", "--only",
-	 "A script that gives a host without --protect or --same-user also gets version 1.\n"},
 	{0},
 };
 
@@ -429,7 +406,7 @@ const struct command command_init = {
 	.text = "Runs the command without protection, so its writes are real, and lists them by\n"
 		"route, operation or tool. It sees the given hosts, and the MCP servers that the\n"
 		"command starts through counterfoil mcp. On a terminal, it asks for what the\n"
-		"options leave open.\n\n"
+		"options leave open. A script must give --protect.\n\n"
 		"  counterfoil init --host api.test.example \\\n"
 		"    --protect 'POST /v1/payments by invoice_id' \\\n"
 		"    --search 'GET /v1/payments?invoice_id={invoice_id}' -- ./agent\n\n"
@@ -450,4 +427,5 @@ const struct command command_init = {
 	.sections = sections,
 	.takes_program = true,
 	.run = run,
+	.refuse_option = old_option_refuse,
 };

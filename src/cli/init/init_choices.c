@@ -24,8 +24,7 @@ static bool matches(const struct init_answer *answer, const struct traced_reques
 		pattern_fit(answer->rule.named.pattern, &tool) == FIT_EXACT);
 }
 
-/* Protection wins, as it does in `run`, and then the longer pattern of --protect. NULL: none
- * matches. */
+/* Protection wins, and then the longer pattern. NULL: none matches. */
 static const struct init_answer *find_answer(const struct init_choices *choices,
 					     const struct traced_request *request,
 					     struct arena *mem)
@@ -38,11 +37,9 @@ static const struct init_answer *find_answer(const struct init_choices *choices,
 		if (!matches(answer, request, mem))
 			continue;
 		if (!best || answer->marking < best->marking ||
-		    (choices->all.is_version_2
-			     ? answer->marking == best->marking &&
-				       strlen(pattern_glob(answer->rule.named.pattern)) >
-					       strlen(pattern_glob(best->rule.named.pattern))
-			     : answer->rule.named.unique.count && !best->rule.named.unique.count))
+		    (answer->marking == best->marking &&
+		     strlen(pattern_glob(answer->rule.named.pattern)) >
+			     strlen(pattern_glob(best->rule.named.pattern))))
 			best = answer;
 	}
 	return best;
@@ -119,16 +116,15 @@ static struct init_write *add_write(struct init_choices *choices,
 	return &all->writes[i];
 }
 
-/* Version 2 takes a POST, even for a token, as a write unless the file lists it in `reads`. */
-static bool is_chosen_read(const struct init_choices *choices, const struct traced_request *request,
-			   const struct init_answer *answer)
+/* A POST, even for a token, is a write unless the file lists it in `reads`. */
+static bool is_chosen_read(const struct traced_request *request, const struct init_answer *answer)
 {
 	if (!answer)
 		return false;
 	if (request->kind == TRACED_TOOL || request_method_is_safe(request->method))
 		return answer->marking == MARKED_NAMED;
-	return answer->marking == MARKED_READ && choices->all.is_version_2 &&
-	       !request->profile.len && str_contains(request->payload.body, STR("grant_type"));
+	return answer->marking == MARKED_READ && !request->profile.len &&
+	       str_contains(request->payload.body, STR("grant_type"));
 }
 
 bool init_choices_list(struct init_choices *choices)
@@ -146,9 +142,7 @@ bool init_choices_list(struct init_choices *choices)
 		for (size_t j = 0; j < choices->answer_count; j++)
 			choices->answers[j].has_matched |=
 				matches(&choices->answers[j], request, choices->mem);
-		if (request->is_local && !answer && !choices->all.is_version_2)
-			continue;
-		if (request->marking == MARKED_READ && !is_chosen_read(choices, request, answer))
+		if (request->marking == MARKED_READ && !is_chosen_read(request, answer))
 			continue;
 		choices->write_of[i] = add_write(choices, request, answer);
 		if (!choices->write_of[i]) {
@@ -171,7 +165,7 @@ bool init_choices_list(struct init_choices *choices)
 /* The digest of a request's key; 0 after a message. A part that names a parameter loses its
  * pointer. */
 static int64_t read_key(struct init_write *write, const struct traced_request *request,
-			bool is_version_2, struct arena *mem)
+			struct arena *mem)
 {
 	struct hasher hasher = hasher_of(request->path);
 	struct payload payload = request->payload;
@@ -185,9 +179,8 @@ static int64_t read_key(struct init_write *write, const struct traced_request *r
 
 		if (part->pointer.len && payload_field(&payload, part->pointer, mem, &value) == 0) {
 			hasher_add_part(&hasher, value);
-		} else if (is_version_2 &&
-			   (str_starts_with_nocase(part->name, STR("header:")) ||
-			    init_has_multipart_field(write->request, part->name, mem))) {
+		} else if (str_starts_with_nocase(part->name, STR("header:")) ||
+			   init_has_multipart_field(write->request, part->name, mem)) {
 			hasher_add_part(&hasher, arena_printf(mem, "%p", (const void *)request));
 		} else if (str_contains(write->route,
 					arena_printf(mem, "{%.*s}", STR_ARG(part->name)))) {
@@ -240,7 +233,7 @@ static bool check_key(const struct init_choices *choices, struct init_write *wri
 		    event->request.payload.body.len != event->request.body_len)
 			continue;
 		arena_init(&mem, TRACE_PARSE_MEMORY);
-		keys[count] = read_key(write, &event->request, choices->all.is_version_2, &mem);
+		keys[count] = read_key(write, &event->request, &mem);
 		arena_fini(&mem);
 		if (!keys[count])
 			return false;
@@ -263,12 +256,9 @@ static const char *read_typed_key(const struct init_choices *choices, struct ini
 				       write->request->kind == TRACED_TOOL ? "tool:*" : "POST /",
 				       needs_by ? "by " : "", STR_ARG(key));
 
-	if (choices->all.is_version_2)
-		return key.len ? init_rule_read(&write->rule, INIT_PROTECT, text, choices->mem)
-			       : "give its fields, `per task` or both, as in `to per task for 7d`; "
-				 "or else `per content`";
-	write->rule.duration = str_trim(str_after(text, STR(" for ")));
-	return named_pattern_read(text, choices->mem, &write->rule.named);
+	return key.len ? init_rule_read(&write->rule, INIT_PROTECT, text, choices->mem)
+		       : "give its fields, `per task` or both, as in `to per task for 7d`; "
+			 "or else `per content`";
 }
 
 static bool ask_key(const struct init_choices *choices, struct init_write *write)
@@ -280,10 +270,7 @@ static bool ask_key(const struct init_choices *choices, struct init_write *write
 		      "braces.\n",
 		      stderr);
 	fputs("  Which fields identify it, and stay the same on a retry?\n", stderr);
-	while (init_ask(choices->all.is_version_2
-				? "(with commas; or `per task`, or `per content [for 10m]`)"
-				: "(with commas; Enter for none)",
-			line)) {
+	while (init_ask("(with commas; or `per task`, or `per content [for 10m]`)", line)) {
 		const char *wrong = read_typed_key(choices, write, str_trim(str_from(line)));
 
 		if (wrong)
@@ -387,12 +374,10 @@ static void report_undeclared(const struct init_choices *choices, const struct i
 {
 	const char *rule = arena_printf(choices->mem, "%s per content", write->route.at).at;
 
-	if (choices->all.is_version_2 && rule)
+	if (rule)
 		init_note(write,
 			  "not named, so a retry can repeat it. If it has no ID, use `per content`",
 			  arena_printf(choices->mem, "--protect %s", SHELL_WORD(rule)));
-	else if (!write->request->marking)
-		init_note(write, "not named, so a retry can repeat it", STR(""));
 }
 
 bool init_choices_complete(struct init_choices *choices)
@@ -425,8 +410,7 @@ bool init_choices_complete(struct init_choices *choices)
 		if (!write->accepted_count) /* beside a 2xx, a redirect may lead to a sign-in */
 			list_accepted(choices, write, true);
 		/* A rule with a search is taken as complete, so that the result fits a screen. */
-		if (may_ask && choices->all.is_version_2 && write->choice == MARKED_NAMED &&
-		    !write->rule.search.settings.len) {
+		if (may_ask && write->choice == MARKED_NAMED && !write->rule.search.settings.len) {
 			ask_options(write, is_open, choices->mem);
 			has_asked = true;
 		}

@@ -26,11 +26,6 @@ enum { MEBIBYTE = 1024 * 1024 };
 #define RECORD                                                                                     \
 	"undeclared: record   # every other write is sent as it would be without the gateway\n"
 #define SAME_USER "    same_user: true   # so give test and live tokens separate data (--data)\n"
-#define ONE_CALLER                                                                                 \
-	"\n# Every run is the same caller, whatever its access token. So give test and live "      \
-	"credentials\n"                                                                            \
-	"# separate data directories (--data), or a live run gets the result of a test write.\n"   \
-	"accounts: {from: project}\n"
 
 struct entry {
 	struct init_write *write;
@@ -88,7 +83,6 @@ static void add_entry(struct draft *draft, struct init_write *write)
 				url_of(request, draft->mem), draft->entries};
 	own->all = write->accepted;
 	own->count = write->accepted_count;
-	own->is_version_2 = draft->all->is_version_2;
 	for (; !str_equal(entry->first->url, entry->url); entry->first++)
 		number += entry->first->first == entry->first &&
 			  is_tool(entry->first) == is_tool(entry);
@@ -150,17 +144,11 @@ static void write_upstream(const struct draft *draft, const struct entry *upstre
 {
 	const struct traced_request *request = upstream->write->request;
 	struct str url = snippet_scalar(upstream->url, draft->mem);
-	const struct entry *first = draft->entries;
 
-	while (!str_equal(first->write->request->host, request->host))
-		first++;
 	buf_printf(draft->out, "  %s:\n    url: %.*s\n", upstream->snippet.upstream.at,
 		   STR_ARG(url));
 	if (is_tool(upstream) && str_contains(shape_of_path(request->path, draft->mem), STR("{")))
 		buf_printf(draft->out, "    # " SNIPPET_WHOLE_URL "\n");
-	/* Version 2 intercepts the host of `url`, so an edit of `url` moves the protection too. */
-	if (first == upstream && !draft->all->is_version_2)
-		buf_printf(draft->out, "    hosts: [\"%s\"]\n", request->host.at);
 	if (request->profile.len && !is_tool(upstream))
 		buf_printf(draft->out, "    profile: %s\n", request->profile.at);
 	buf_printf(draft->out, "    preserve_host: true\n%s",
@@ -169,7 +157,6 @@ static void write_upstream(const struct draft *draft, const struct entry *upstre
 		buf_printf(draft->out, "    timeout: 10m\n");
 	write_list(draft, upstream, "graphql", "each mutation is a write of its own");
 	write_list(draft, upstream, "reads", "these change nothing");
-	write_list(draft, upstream, "edits", "a repeat is harmless");
 }
 
 static void write_local_server(const struct draft *draft, struct str name)
@@ -205,10 +192,9 @@ static void write_servers(const struct draft *draft)
 		else
 			buf_printf(draft->out, "  %s:\n    upstream: %s\n", name, name);
 		write_list(draft, server, "read", "these are always sent");
-		write_list(draft, server, "idempotent", "a repeat is harmless");
 		heading = "";
 	}
-	for (size_t i = 0; draft->all->is_version_2 && i < trace_count(draft->all->trace); i++) {
+	for (size_t i = 0; i < trace_count(draft->all->trace); i++) {
 		const struct traced_request *call = &draft->all->trace->events[i].request;
 		const struct entry *entry = draft->entries;
 
@@ -274,40 +260,26 @@ static bool has_client_key(const struct init_write *write)
 	return has_key;
 }
 
-/* The path is part of the key. Version 1 needs its parameters in `by` for that. */
+/* The path is part of the key. A profile's action lists its parameters in `by` too. */
 static void write_rules(struct draft *draft, const struct entry *entry)
 {
 	const struct init_write *write = entry->write;
 	const struct traced_request *request = write->request;
-	const struct rule_unique *key = &write->rule.named.unique;
+	struct init_rule rule = write->rule;
 	struct str parameters = STR("");
 
-	if (!draft->all->is_version_2 || request->action.len)
+	if (request->action.len)
 		snippet_path(&entry->snippet, &parameters);
-	if (rule_has_unique(key)) {
-		struct init_rule rule = write->rule;
-
-		rule.has_client_key = has_client_key(write);
-		init_rule_write(&rule, parameters, draft->mem, draft->out);
-	} else {
-		buf_printf(draft->out, "    # Only an identical repeat is refused. A business key "
-				       "must differ for each intended write:\n");
-		snippet_unique(&entry->snippet, "  # ", write->fields);
-	}
-	if (rule_has_unique(key) && write->fields.len)
+	rule.has_client_key = has_client_key(write);
+	init_rule_write(&rule, parameters, draft->mem, draft->out);
+	if (write->fields.len)
 		buf_printf(draft->out, "    # Its fields: %s\n", write->fields.at);
 	if (request->has_client_key && !request->key && !write->rule.downstream_key.len)
-		buf_printf(draft->out, "  #   " SNIPPET_DOWNSTREAM_KEY "\n",
-			   draft->all->is_version_2 ? ", from: client" : "");
-	if (is_tool(entry) && rule_has_unique(key))
+		buf_printf(draft->out, "  #   " SNIPPET_DOWNSTREAM_KEY "\n");
+	if (is_tool(entry))
 		init_outcome_write_rejections(request->name, draft->out);
-	if (draft->all->is_version_2) {
-		init_outcome_write(write, draft->out);
-		write_recovery(draft, entry);
-	} else if (!request->action.len && !request->key) {
-		snippet_probe(&entry->snippet, "  # ",
-			      key->count ? key->by[key->count - 1].pointer : STR(""));
-	}
+	init_outcome_write(write, draft->out);
+	write_recovery(draft, entry);
 }
 
 static void write_action(struct draft *draft, const struct entry *entry)
@@ -318,23 +290,12 @@ static void write_action(struct draft *draft, const struct entry *entry)
 	const struct snippet *snippet = &entry->snippet;
 
 	if (!write->choice ||
-	    (!has_key &&
-	     (request->action.len || (snippet->is_version_2 && write->choice == MARKED_NAMED)))) {
-		buf_printf(draft->out, "  # %s\n",
-			   request->action.len && !snippet->is_version_2
-				   ? "The profile protects this write. A business key "
-				     "also covers a restart:"
-				   : "Not named, so a retry can repeat it:");
+	    (!has_key && (request->action.len || write->choice == MARKED_NAMED))) {
+		buf_printf(draft->out, "  # Not named, so a retry can repeat it:\n");
 		snippet_action(snippet, "  # ");
 		snippet_unique(snippet, "  # ", write->fields);
-		if (snippet->is_version_2)
-			buf_printf(draft->out, "  #   # Without an ID: {per: content}. For a "
-					       "message, `for: 10m` also covers a restart.\n");
-		return;
-	}
-	if (write->choice != MARKED_NAMED && request->kind == TRACED_MUTATION &&
-	    !snippet->is_version_2) {
-		buf_printf(draft->out, "  # " SNIPPET_IDEMPOTENT_OPTION, write->route.at);
+		buf_printf(draft->out, "  #   # Without an ID: {per: content}. For a "
+				       "message, `for: 10m` also covers a restart.\n");
 		return;
 	}
 	snippet_action(snippet, "  ");
@@ -347,8 +308,7 @@ static void write_action(struct draft *draft, const struct entry *entry)
 	}
 	if (!request->action.len && shape_may_have_name(write->route))
 		buf_printf(draft->out,
-			   "    # If a name in this path varies, write {name} for it%s.\n",
-			   snippet->is_version_2 ? "" : ", and add name to `by`");
+			   "    # If a name in this path varies, write {name} for it.\n");
 	if (write->accepted_count && write->accepted[0]->status >= 300)
 		buf_printf(draft->out,
 			   "    statuses: {completed: [%d]}   # remove it if a failure redirects "
@@ -399,10 +359,7 @@ bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out
 		}
 	}
 	buf_printf(out, HEAD);
-	if (all->is_version_2)
-		init_file_write_head(all->data, out);
-	else
-		buf_printf(out, RECORD ONE_CALLER);
+	init_file_write_head(all->data, out);
 	write_tokens(&draft);
 	for (const struct entry *entry = draft.entries; entry < draft.end; entry++) {
 		if (entry->first != entry || entry->write->request->is_local)

@@ -31,9 +31,9 @@ struct init_writes {
 	struct init_notes notes;
 	const struct trace *trace;
 	const char *file;
-	struct str data;     /* of version 2: the data directory, below the home directory */
+	struct str data;     /* the data directory, below the home directory */
 	struct str max_wait; /* a duration; or empty */
-	bool is_version_2, is_same_user, may_ask;
+	bool is_same_user, may_ask;
 };
 
 /*
@@ -42,7 +42,7 @@ struct init_writes {
  */
 bool init_file_write(struct init_writes *all, struct arena *mem, struct buf *out);
 
-/* The first settings of a version 2 file. `data` is as in struct init_writes. */
+/* The first settings of a file. `data` is as in struct init_writes. */
 void init_file_write_head(struct str data, struct buf *out);
 
 /*

@@ -100,7 +100,7 @@ static struct str host_of(const struct init_write *write)
 	return write->request->is_local ? write->request->server : write->request->host;
 }
 
-static const char *recovery_of(const struct init_write *write, bool is_version_2)
+static const char *recovery_of(const struct init_write *write)
 {
 	const struct traced_request *request = write->request;
 
@@ -108,7 +108,7 @@ static const char *recovery_of(const struct init_write *write, bool is_version_2
 	    (write->choice || request->marking == MARKED_IDEMPOTENT))
 		return "harmless";
 	if (!write->choice)
-		return request->marking && !is_version_2 ? "profile" : "not named";
+		return "not named";
 	if (write->recovery)
 		return write->recovery;
 	return request->has_probe				? "probe"
@@ -134,7 +134,7 @@ void init_screen_print(const struct init_writes *all)
 		shows_hosts |= !str_equal(host_of(&all->writes[i]), host_of(all->writes));
 	for (const struct init_write *it = all->writes; it < all->writes + all->count; it++) {
 		const struct str cells[COLUMNS] = {arena_printf(mem, "%d", it->number),
-						   str_from(recovery_of(it, all->is_version_2)),
+						   str_from(recovery_of(it)),
 						   it->route,
 						   shows_hosts ? host_of(it) : STR(""),
 						   arena_printf(mem, "%d", it->count),

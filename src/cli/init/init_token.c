@@ -132,7 +132,7 @@ static bool advise(const struct init_writes *all, const struct init_write *write
 
 void init_token_advise(const struct init_writes *all)
 {
-	for (size_t i = 0; all->is_version_2 && !all->is_same_user && i < all->count; i++) {
+	for (size_t i = 0; !all->is_same_user && i < all->count; i++) {
 		const struct init_write *write = &all->writes[i];
 
 		if (write->choice == MARKED_NAMED && write->accepted_count &&

@@ -342,7 +342,6 @@ static int run(const struct command_call *call)
 			"remove that, and list the hosts in the gateway's file");
 	if (status != EXIT_DONE)
 		return status;
-	run_task_take_secret(&proxy.run.secret);
 	if ((!proxy.command || server_proxy_join_run(&proxy)) &&
 	    run_task_inherit(&attach) != EXIT_DONE)
 		return EXIT_NOT_SO;
@@ -360,7 +359,7 @@ static int run(const struct command_call *call)
 	if (proxy.command && getenv(ATTACH_DRILL_VARIABLE))
 		mcp_launch_save(getenv(ATTACH_DRILL_VARIABLE), attach.hello.scope, proxy.command);
 	attach.data = proxy.data;
-	status = mcp_config_prepare(call->command, proxy.config, NULL, &attach, configured);
+	status = mcp_config_prepare(call->command, proxy.config, &attach, configured);
 	if (status == EXIT_DONE && !proxy.config)
 		local_name_unused_file(attach.hello.config);
 	if (status == EXIT_DONE && container_detect(&proxy.run.container, attach.data))

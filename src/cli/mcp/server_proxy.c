@@ -202,11 +202,8 @@ int server_proxy_attach(struct server_proxy *proxy, struct attach_client *wrappe
 	if (!attach->hello.task.id[0])
 		attach->hello.task = wrapper->hello.task;
 	attach->hello.task.key = wrapper->hello.task.key;
-	if (supervision_read_exact(&proxy->run, &proxy->call) != EXIT_DONE)
-		return EXIT_USAGE;
 	memcpy(wrapper->hello.own_run, proxy->run.link.shared->id, RUN_ID_SIZE);
 	wrapper->hello.task = attach->hello.task;
-	wrapper->hello.task.is_label |= proxy->run.link.shared->observes;
 	proxy->companion = (struct mcp_companion){.leave = leave,
 						  .prepare = prepare,
 						  .start = start,

@@ -10,12 +10,13 @@
 
 #include <limits.h>
 
-enum { CHECK_JSON };
+enum { CHECK_JSON, CHECK_PROFILE };
 enum { EXAMPLE_VERSION, EXAMPLE_STARTER };
 enum { REPORT_JSON_MAX = 4 * 1024 * 1024 };
 
 static const struct command_option check_options[] = {
 	{"--json", NULL, "print the result as JSON: ok, errors, warnings (if any), left_out"},
+	{"--profile", NULL, "check FILE as a profile, even if it has a url"},
 };
 
 static void print_report_json(const struct settings_report *report)
@@ -80,10 +81,10 @@ static bool describes_an_api(const struct settings *settings)
 }
 
 /*
- * A profile may leave the URL to its user. True if the file is a profile, or has fewer errors as
+ * A profile may leave the URL to its user. True if the file is taken for
  * one: the report and the settings are then those of the profile.
  */
-static bool reload_as_profile(const char *file, struct settings **settings,
+static bool reload_as_profile(const char *file, bool is_certain, struct settings **settings,
 			      struct settings_report *report)
 {
 	char path[PATH_MAX];
@@ -96,7 +97,8 @@ static bool reload_as_profile(const char *file, struct settings **settings,
 	snprintf(path, sizeof(path), "%s%s", strpbrk(file, "./") ? "" : "./", file);
 	settings_report_init(&other);
 	r = settings_load(NULL, &overrides, &loaded, &other);
-	if (r == 0 ? !describes_an_api(loaded) : r < 0 || has_error(&other, "a profile cannot")) {
+	if (r < 0 || (!is_certain && (r == 0 ? !describes_an_api(loaded)
+					     : has_error(&other, "a profile cannot")))) {
 		settings_free(loaded);
 		settings_report_fini(&other);
 		return false;
@@ -119,10 +121,11 @@ static int run_check(const struct command_call *call)
 
 	settings_report_init(&report);
 	r = load(file, &settings, &report);
-	is_profile = report.lacks_version && !file_has_setting(file, "upstreams.default.url") &&
-		     reload_as_profile(file, &settings, &report);
-	if (is_profile && settings)
-		r = 0;
+	is_profile = (call->options[CHECK_PROFILE] ||
+		      (report.lacks_version && !file_has_setting(file, "upstreams.default.url"))) &&
+		     reload_as_profile(file, call->options[CHECK_PROFILE], &settings, &report);
+	if (is_profile)
+		r = settings ? 0 : SETTINGS_WRONG;
 	if (r == 0 || r == SETTINGS_WRONG) {
 		if (call->options[CHECK_JSON])
 			print_report_json(&report);
@@ -131,7 +134,10 @@ static int run_check(const struct command_call *call)
 	}
 	if (r == 0 && !call->options[CHECK_JSON])
 		printf("%s is valid%s%s\n", file,
-		       is_profile ? " as a profile, whose user supplies the url" : "",
+		       !is_profile ? ""
+		       : call->options[CHECK_PROFILE]
+			       ? " as a profile"
+			       : " as a profile, whose user supplies the url",
 		       report.warnings ? ", but has WARNINGS" : "");
 	settings_report_fini(&report);
 	settings_free(settings);
@@ -141,13 +147,13 @@ static int run_check(const struct command_call *call)
 static const struct command command_check = {
 	.name = "config check",
 	.summary = "checks a configuration file",
-	.usage = "FILE [--json]",
+	.usage = "FILE [--json] [--profile]",
 	.text = "Reports every error in FILE with its line, column and fix, and exits with status "
 		"2\n"
 		"if there are any. Also loads the certificates and keys that FILE names. Warnings\n"
-		"about risky settings do not change the exit status. A file without a url for\n"
-		"the upstream `default` is checked as a profile. For any other file without\n"
-		"`version`, a note says which rules apply.\n",
+		"about risky settings do not change the exit status. A file with neither "
+		"`version`\n"
+		"nor a url for the upstream `default` is checked as a profile.\n",
 	.options = check_options,
 	.option_count = sizeof(check_options) / sizeof(check_options[0]),
 	.operands_min = 1,
@@ -156,26 +162,7 @@ static const struct command command_check = {
 };
 
 static const char starter[] =
-	"# A short configuration to start from. `counterfoil config example` lists every setting.\n"
-	"# It follows version 1. For version 2, add `version: 2`, declare every write as an "
-	"action,\n"
-	"# and give clients an API key. An action with `unique` then needs no idempotency key.\n"
-	"data: ./counterfoil-data\n\n"
-	"upstreams:\n"
-	"  default:\n"
-	"    url: http://127.0.0.1:9000        # your API\n\n"
-	"# Every write with an Idempotency-Key is protected. An action adds rules to one route.\n"
-	"actions:\n"
-	"  tickets.create:\n"
-	"    route: POST /v1/tickets\n"
-	"    summary: \"Create {title} in {project}\"      # what operators see\n"
-	"    unknown_fields: keep\n"
-	"    fields:\n"
-	"      project: {type: string, required: true}\n"
-	"      title: {type: string, required: true}\n";
-
-static const char starter_version_2[] =
-	"# A file to start from. `counterfoil config example --version 2` lists every setting.\n"
+	"# A file to start from. `counterfoil config example` lists every setting.\n"
 	"# Serve it, and create an API key for each client to send in the header Counterfoil-Key:\n"
 	"#   counterfoil serve --config FILE\n"
 	"#   counterfoil key create --account shop --agent billing\n"
@@ -210,29 +197,24 @@ static const char starter_version_2[] =
 
 static const struct command_option example_options[] = {
 	{"--version", "N", VERSION_OPTION_HELP},
-	{"--starter", NULL, "print a short configuration to start from", .alias = "--short"},
+	{"--starter", NULL, "print a short configuration to start from"},
 };
 
 static int run_example(const struct command_call *call)
 {
-	int version = version_option_read(call);
-
-	if (!version)
+	if (version_option_check(call) != EXIT_DONE)
 		return EXIT_USAGE;
-	version_option_hint(call, "--version 2");
 	if (call->options[EXAMPLE_STARTER])
-		fputs(version == 2 ? starter_version_2 : starter, stdout);
-	else if (version == 2)
-		settings_write_example_version_2(stdout);
+		fputs(starter, stdout);
 	else
-		settings_write_example(stdout);
+		settings_write_example_version_2(stdout);
 	return EXIT_DONE;
 }
 
 static const struct command command_example = {
 	.name = "config example",
 	.summary = "prints a commented configuration with every setting",
-	.usage = "--version 2 [--starter]",
+	.usage = "[--starter]",
 	.text = "Both forms protect every write that has an idempotency key. The starter's\n"
 		"comments show a business key, and how to recover from a lost response.\n",
 	.options = example_options,
@@ -265,8 +247,8 @@ static const struct command *const config_commands[] = {
 const struct command command_config = {
 	.name = "config",
 	.summary = "checks a configuration, or prints one to start from",
-	.usage = "check FILE [--json] | upgrade FILE | example --version 2 | profiles [NAME] | "
+	.usage = "check FILE [--json] | upgrade FILE | example | profiles [NAME] | "
 		 "schema | "
-		 "import-openapi FILE --version 2",
+		 "import-openapi FILE",
 	.commands = config_commands,
 };

@@ -4,13 +4,12 @@
 #include "base/ca_roots.h"
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
+#include "cli/serve/old_commands.h"
 #include "cli/serve/run_finish.h"
 #include "cli/serve/run_gateway.h"
 #include "cli/serve/run_options.h"
 #include "cli/serve/run_summary.h"
 #include "cli/serve/run_targets.h"
-#include "cli/serve/version_options.h"
-#include "config/named.h"
 #include "config/version.h"
 #include "proxy/process/certificate.h"
 #include "proxy/process/enclosing.h"
@@ -26,21 +25,12 @@
 enum {
 	OPTION_HOST,
 	OPTION_PROFILE,
-	OPTION_ONLY,
 	OPTION_TASK,
-	OPTION_EXACT,
-	OPTION_ONCE,
-	OPTION_GUARD,
-	OPTION_REPEATABLE,
-	OPTION_IDEMPOTENT,
-	OPTION_READ,
-	OPTION_OBSERVE,
 	OPTION_CONFIG,
 	OPTION_DATA,
 	OPTION_GATEWAY,
 };
 enum { EXIT_CANNOT_EXECUTE = 126, EXIT_NOT_FOUND = 127 };
-enum { PATTERN_SHOWN_MAX = 200 };
 
 static const struct command_option options[] = {
 	RUN_RULE_OPTIONS,
@@ -56,55 +46,10 @@ static const struct command_option options[] = {
 	 "COUNTERFOIL_KEY, or its path in COUNTERFOIL_KEY_FILE"},
 };
 
-static const size_t pattern_options[PATTERN_NONE] = {
-	[PATTERN_GUARD] = OPTION_GUARD,		  [PATTERN_READ] = OPTION_READ,
-	[PATTERN_REPEATABLE] = OPTION_REPEATABLE, [PATTERN_ONCE] = OPTION_ONCE,
-	[PATTERN_IDEMPOTENT] = OPTION_IDEMPOTENT,
-};
-
 static int cannot(const char *what, int error)
 {
 	command_message("cannot %s: %s", what, strerror(error));
 	return EXIT_NOT_SO;
-}
-
-/* False after a message. */
-static bool read_patterns(const struct command_call *call, enum pattern_kind kind,
-			  struct supervision *run)
-{
-	const char *text, *wrong = NULL;
-	size_t option = pattern_options[kind], at = 0;
-	int protocol = kind < PATTERN_ONCE ? ATTACH_PROTOCOL_2 : ATTACH_PROTOCOL_3;
-
-	while (!wrong && (text = command_next_value(call, option, &at))) {
-		wrong = request_patterns_add(&run->link.shared->patterns, kind, str_from(text));
-		if (str_starts_with(str_trim(str_from(text)), STR(PATTERN_TOOL)))
-			attach_require(&run->link.attach, ATTACH_PROTOCOL_3, "a tool: pattern");
-		else if (str_starts_with(str_trim(str_from(text)), STR(PATTERN_OPERATION)))
-			attach_require(&run->link.attach, ATTACH_PROTOCOL_4, "an op: pattern");
-		else
-			attach_require(&run->link.attach, protocol, options[option].name);
-	}
-	if (wrong)
-		command_misused(call->command, "%s `%.*s`: %s", options[option].name,
-				STR_ARG(str_cut(str_from(text), PATTERN_SHOWN_MAX)), wrong);
-	return !wrong;
-}
-
-/* False after a message. */
-static bool read_named(const struct command_call *call, struct attach_client *attach)
-{
-	const char *text, *wrong = NULL;
-	size_t at = 0;
-
-	while (!wrong && (text = command_next_value(call, OPTION_ONLY, &at))) {
-		wrong = named_list_add(attach->hello.only_patterns, str_from(text));
-		attach_require(attach, ATTACH_PROTOCOL_4, "--only");
-	}
-	if (wrong)
-		command_misused(call->command, "--only `%.*s`: %s",
-				STR_ARG(str_cut(str_from(text), PATTERN_SHOWN_MAX)), wrong);
-	return !wrong;
 }
 
 /* The arguments may hold secrets, so only the program's name is recorded. */
@@ -125,14 +70,6 @@ static int describe(const struct command_call *call, struct supervision *run)
 		memcpy(shared->id + strlen(shared->id), RUN_ID_REMOTE, sizeof(RUN_ID_REMOTE));
 	snprintf(shared->client, sizeof(shared->client), "%.*s",
 		 STR_ARG(str_cut(name, RUN_CLIENT_MAX)));
-	shared->observes = call->options[OPTION_OBSERVE] != NULL;
-	for (enum pattern_kind kind = 0; kind < PATTERN_NONE; kind++) {
-		if (!read_patterns(call, kind, run))
-			return EXIT_USAGE;
-	}
-	if (!read_named(call, &run->link.attach))
-		return EXIT_USAGE;
-	memcpy(shared->patterns_2, shared->patterns.lists, sizeof(shared->patterns_2));
 	return run_targets_read(call, OPTION_HOST, OPTION_PROFILE, shared);
 }
 
@@ -140,6 +77,11 @@ int supervision_read(struct supervision *run, const struct command_call *call)
 {
 	int status;
 
+	if (getenv("COUNTERFOIL_TASK_SECRET")) {
+		command_message("COUNTERFOIL_TASK_SECRET was removed; unset it, and share keys "
+				"between machines with `run --gateway`");
+		return EXIT_USAGE;
+	}
 	environment_leave_ended_runs();
 	npm_export_cafile();
 	roots_export_perl();
@@ -149,37 +91,18 @@ int supervision_read(struct supervision *run, const struct command_call *call)
 	if (status == EXIT_DONE && call->options[OPTION_TASK])
 		status = run_task_name(call->command, call->options[OPTION_TASK],
 				       run->link.shared->id, &run->link.attach);
-	run->suggested_count = call->options[OPTION_CONFIG] ? 0 : run->link.shared->target_count;
 	return status;
-}
-
-int supervision_read_exact(struct supervision *run, const struct command_call *call)
-{
-	struct attach_client *attach = &run->link.attach;
-
-	if (!call->options[OPTION_EXACT])
-		return EXIT_DONE;
-	if (!attach->hello.task.id[0])
-		return command_misused(call->command, "--exact needs a task; add --task ID");
-	attach->hello.task.is_exact = true;
-	attach_require(attach, ATTACH_PROTOCOL_3, "--exact");
-	return EXIT_DONE;
 }
 
 int supervision_attach(struct supervision *run)
 {
 	struct attach_reply reply;
 
-	if (run_task_apply_secret(&run->secret, &run->link.attach) != EXIT_DONE)
-		return EXIT_USAGE;
 	run->listener.link = &run->link;
 	run->listener.report = command_message;
 	if (!proxy_listener_open(&run->listener))
 		return cannot("listen on 127.0.0.1", errno);
 	if (run->listener.remote || link_ensure(&run->link, &reply))
-		return EXIT_DONE;
-	/* The gateway of release 0.3.0 rejects a run without hosts, which needs none. */
-	if (str_starts_with(str_from(reply.text), STR("there is no host to intercept")))
 		return EXIT_DONE;
 	command_message("%s", reply.text);
 	return (int)reply.status;
@@ -220,8 +143,7 @@ int supervision_build_environment(struct supervision *run, pid_t pid)
 			"cannot write the start-up hooks to /var/tmp, /tmp or /dev/shm: %s. "
 			"Node.js and Python clients that ignore HTTPS_PROXY are not protected",
 			strerror(run->environment.hooks_error));
-	if (!run_task_offer(&run->task_offer, run->link.shared->id, &run->link.attach.hello.task,
-			    run->link.shared->observes))
+	if (!run_task_offer(&run->task_offer, run->link.shared->id, &run->link.attach.hello.task))
 		return cannot("offer the task to MCP wrappers and nested runs", errno);
 	return EXIT_DONE;
 }
@@ -252,10 +174,10 @@ void supervision_report(struct supervision *run)
 	if (run->listener.remote)
 		run_summary_print_remote(&run->listener, &run->wrappers);
 	else if (getenv(ATTACH_DRILL_VARIABLE))
-		run_summary_save_gaps(&run->listener, run->suggested_count);
+		run_summary_save_gaps(&run->listener);
 	else
-		run_summary_print(&run->listener, &run->wrappers, run->suggested_count,
-				  run->file_advice, run->shown_data);
+		run_summary_print(&run->listener, &run->wrappers, run->has_unused_file,
+				  run->shown_data);
 }
 
 void supervision_end(struct supervision *run)
@@ -318,33 +240,27 @@ static int supervise(char *const *command, struct supervision *run, struct child
 	child_exit_like(status);
 }
 
-static int apply_version(const struct supervision *run)
+/* `init` gives its run only hosts. */
+static int check_has_file(const struct command_call *call)
 {
-	const char *file = run->link.attach.hello.config;
-
-	unsetenv(RUN_CONFIG_VARIABLE);
-	if (!file[0] || !file_is_version_2(file, NULL))
+	if (call->options[OPTION_CONFIG] ||
+	    (getenv(ATTACH_DRILL_VARIABLE) && !getenv(RUN_CONFIG_VARIABLE)))
 		return EXIT_DONE;
-	if (run->secret.is_set && run->link.attach.hello.task.id[0]) {
-		command_message(TASK_SECRET_VARIABLE
-				" cannot be used with a version 2 file; unset it, and share keys "
-				"between machines with `run --gateway`");
-		return EXIT_USAGE;
+	for (size_t option = 0; option < OPTION_CONFIG; option++) {
+		if (!call->options[option])
+			continue;
+		local_name_unused_file("");
+		return old_command_refuse(call, options[option].name);
 	}
-	return setenv(RUN_CONFIG_VARIABLE, file, true) == 0 ? EXIT_DONE
-							    : cannot("prepare the run", errno);
+	return EXIT_DONE;
 }
 
-/* Whoever gives a rule of version 1 has chosen that version. */
-static enum file_advice advise_on_file(const struct command_call *call, const char *remembered)
+static int pass_file_on(const char *file)
 {
-	if (local_name_unused_file(remembered))
-		return FILE_ADVICE_CONFIG;
-	for (size_t option = OPTION_ONLY; option <= OPTION_OBSERVE; option++) {
-		if (option != OPTION_TASK && call->options[option])
-			return FILE_ADVICE_NONE;
-	}
-	return remembered[0] ? FILE_ADVICE_NONE : FILE_ADVICE_INIT;
+	unsetenv(RUN_CONFIG_VARIABLE);
+	return !file[0] || setenv(RUN_CONFIG_VARIABLE, file, true) == 0
+		       ? EXIT_DONE
+		       : cannot("prepare the run", errno);
 }
 
 static int prepare_local(struct supervision *run, const struct command_call *call)
@@ -356,19 +272,17 @@ static int prepare_local(struct supervision *run, const struct command_call *cal
 
 	run->link.attach.data = call->options[OPTION_DATA];
 	if (status == EXIT_DONE)
-		status = version_options_check(call, call->options[OPTION_CONFIG]);
-	if (status == EXIT_DONE)
 		status = supervision_read(run, call);
+	if (status == EXIT_DONE)
+		status = check_has_file(call);
 	if (status == EXIT_DONE)
 		status = run_task_inherit(&run->link.attach);
 	if (status == EXIT_DONE)
-		status = supervision_read_exact(run, call);
-	if (status == EXIT_DONE)
 		status = mcp_config_prepare(call->command, call->options[OPTION_CONFIG],
-					    run->link.shared, &run->link.attach, configured);
+					    &run->link.attach, configured);
 	if (status == EXIT_DONE && !call->options[OPTION_CONFIG])
-		run->file_advice = advise_on_file(call, run->link.attach.hello.config);
-	return status == EXIT_DONE ? apply_version(run) : status;
+		run->has_unused_file = local_name_unused_file("");
+	return status == EXIT_DONE ? pass_file_on(run->link.attach.hello.config) : status;
 }
 
 /* Only the gateway shows whether the store is in this directory, or in PostgreSQL. */
@@ -392,7 +306,6 @@ static int run(const struct command_call *call)
 
 	if (!call->program || !call->program[0])
 		return command_misused(call->command, "give the command to run after --");
-	run_task_take_secret(&run.secret);
 	status = call->options[OPTION_GATEWAY] ? run_gateway_prepare(&run, call)
 					       : prepare_local(&run, call);
 	if (status == EXIT_DONE)
@@ -409,23 +322,15 @@ static int run(const struct command_call *call)
 	child_follow(&child);
 }
 
-static const struct command_section sections[] = {
-	{"Version 1 options", RUN_VERSION_1_OPTIONS,
-	 "A version 2 file rejects these. Without --config, a local run follows version 1,\n"
-	 "which guesses retries from their content and can be wrong. It then uses the data\n"
-	 "directory's last version 1 file. Its tasks replay across credentials, so give\n"
-	 "test and live work different task IDs. See docs/version-1/README.md.\n"},
-	{0},
-};
-
 const struct command command_run_agent = {
 	.name = "run",
 	.summary = "runs a command and protects its HTTP writes through a proxy",
 	.usage = "[--config FILE] [OPTIONS] -- COMMAND [ARGUMENTS]",
 	.text = "  counterfoil run --config counterfoil.yaml -- ./agent\n\n"
-		"Each write that the version 2 file declares is sent once per business key or\n"
+		"Each write that the file declares is sent once per business key or\n"
 		"idempotency key. A retry gets the stored response. By default, other writes are\n"
-		"only recorded. `counterfoil init` writes such a file.\n\n"
+		"only recorded. `counterfoil init` writes such a file. Without --config or\n"
+		"--gateway, a run protects nothing, and only lists the command's hosts.\n\n"
 		"The command must obey HTTPS_PROXY, or run on Node.js or Python. It must not pin\n"
 		"certificates. Hosts that neither the file nor an option names are not "
 		"decrypted.\n\n"
@@ -434,7 +339,7 @@ const struct command command_run_agent = {
 		"that the gateway is finishing, and exits 1 instead of 0 if one was not made.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
-	.sections = sections,
 	.takes_program = true,
 	.run = run,
+	.refuse_option = old_option_refuse,
 };

@@ -21,9 +21,7 @@ struct supervision {
 	struct live_report live;
 	struct container container;
 	struct task_offer task_offer;
-	struct task_secret secret; /* taken before the first step */
-	enum file_advice file_advice;
-	size_t suggested_count; /* of the first targets, which may get a profile suggested */
+	bool has_unused_file;	/* the directory has a file that the run does not name */
 	const char *shown_data; /* the --data that the report's commands need; or NULL */
 };
 
@@ -31,8 +29,6 @@ struct supervision {
 
 /* Reads a call with the options of `run`. */
 int supervision_read(struct supervision *run, const struct command_call *call);
-/* Call it once the run has its task, which may be inherited. */
-int supervision_read_exact(struct supervision *run, const struct command_call *call);
 
 /* Complete link.attach first, with mcp_config_prepare(). */
 int supervision_attach(struct supervision *run);

@@ -15,6 +15,7 @@
 #include "net/activation.h"
 #include "proxy/central/central.h"
 #include "proxy/gateway/runs.h"
+#include "json/json.h"
 
 #include <unistd.h>
 
@@ -39,7 +40,7 @@ static const struct command_option options[] = {
 	{"--upstream", "URL", "URL of the default upstream"},
 	{"--profile", "PROFILE",
 	 "API profile of the default upstream, by name or path\n"
-	 "(see counterfoil config profiles)"},
+	 "(see counterfoil config profiles); needs --config"},
 	{"--data", "DIR",
 	 "data directory (default: the configuration's; without\n--config, COUNTERFOIL_DATA or "
 	 "./counterfoil-data)"},
@@ -89,6 +90,18 @@ static void announce(const struct gate *gate, struct admin *admin, const struct 
 	fflush(stdout);
 }
 
+static void log_built_in(const struct gate *gate)
+{
+	struct log_line line;
+
+	log_begin(&line, gate->log, LOG_WARNING, "config-built-in");
+	log_text(&line, "what",
+		 "a write without an idempotency key is now sent and recorded, not rejected");
+	log_text(&line, "mend",
+		 "to require a key, declare the write as an action in a file, and pass --config");
+	log_end(&line);
+}
+
 static int serve(struct gate *gate, struct admin *admin, struct central *proxy, char *why,
 		 size_t why_size)
 {
@@ -114,6 +127,8 @@ static int serve(struct gate *gate, struct admin *admin, struct central *proxy, 
 		dup2(STDERR_FILENO, STDOUT_FILENO); /* signals readiness */
 	} else {
 		announce(gate, admin, proxy);
+		if (!gate->config_file)
+			log_built_in(gate);
 		activation_notify_ready();
 	}
 	gate_run(gate);
@@ -136,6 +151,31 @@ static const char *take_sockets(const char *file, struct settings_override *over
 	return problem;
 }
 
+static void print_setting(const char *name, const char *value)
+{
+	struct json_writer writer;
+	struct buf quoted;
+
+	buf_init(&quoted, SETTINGS_FILE_MAX);
+	json_writer_init(&writer, &quoted);
+	json_text(&writer, value);
+	fprintf(stderr, "    %s: %.*s\n", name, STR_ARG(buf_str(&quoted)));
+	buf_fini(&quoted);
+}
+
+/* Earlier releases also protected a profile's writes without a key, which no default does now. */
+static int refuse_profile(const struct settings_override *overrides)
+{
+	command_message("--profile needs --config. This is the nearest file; add an action with "
+			"`unique` for each write that has no idempotency key and must not repeat:");
+	fputs(SETTINGS_BUILT_IN_SERVE "upstreams:\n  default:\n", stderr);
+	print_setting("profile", overrides->profile);
+	if (overrides->upstream)
+		print_setting("url", overrides->upstream);
+	activation_notify_refused();
+	return EXIT_USAGE;
+}
+
 static int run(const struct command_call *call)
 {
 	struct settings_override overrides = {
@@ -151,11 +191,13 @@ static int run(const struct command_call *call)
 	};
 	const char *problem = take_sockets(call->options[OPTION_CONFIG], &overrides);
 
+	if (overrides.profile && !call->options[OPTION_CONFIG])
+		return refuse_profile(&overrides);
 	if (!overrides.data && !call->options[OPTION_CONFIG])
 		overrides.data = local_named_directory();
 	/* In a log, the notice would be the only line that is not JSON. */
 	if (!call->options[OPTION_CONFIG] && !overrides.is_background &&
-	    (isatty(STDERR_FILENO) || !(overrides.upstream || overrides.profile)))
+	    (isatty(STDERR_FILENO) || !overrides.upstream))
 		local_name_unused_file("");
 	if (problem) {
 		command_message("socket activation: %s", problem);
@@ -209,21 +251,16 @@ int serve_gateway(const char *file, const struct settings_override *overrides,
 	return r == 0 ? EXIT_DONE : EXIT_NOT_SO;
 }
 
-static const struct command_section sections[] = {
-	{"Version 1 options, unless --config names a version 2 file", "--upstream --profile",
-	 "Either one makes --config optional. The gateway then follows version 1. It needs\n"
-	 "no API key, and deduplicates writes by their Idempotency-Key header.\n"},
-	{0},
-};
-
 const struct command command_serve = {
 	.name = "serve",
 	.summary = "runs the gateway",
-	.usage = "[--config FILE] [--upstream URL] [--profile PROFILE] [OPTIONS]",
+	.usage = "--config FILE [OPTIONS] | --upstream URL [OPTIONS]",
 	.text = "  counterfoil serve --config counterfoil.yaml --proxy 127.0.0.1:8082\n\n"
-		"Each write that the version 2 file declares is sent once per business key or\n"
+		"Each write that the file declares is sent once per business key or\n"
 		"idempotency key. By default, clients need an API key: see `counterfoil key`.\n"
 		"Options override the file, and sockets from systemd override both.\n\n"
+		"With --upstream and no file, each write is sent once per Idempotency-Key, and\n"
+		"clients need no API key. A write without that header is sent every time.\n\n"
 		"Prints the listeners' addresses, and then logs JSON lines to stderr. A terminal\n"
 		"also gets a console sign-in link, which works once within an hour.\n\n"
 		"SIGHUP reloads the file, unless it is invalid. SIGTERM finishes the requests in\n"
@@ -231,6 +268,5 @@ const struct command command_serve = {
 		"away.\n",
 	.options = options,
 	.option_count = sizeof(options) / sizeof(options[0]),
-	.sections = sections,
 	.run = run,
 };

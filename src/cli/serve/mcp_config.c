@@ -3,7 +3,6 @@
 
 #include "attach/remembered.h"
 #include "cli/local_gateway.h"
-#include "cli/serve/unrelated_file.h"
 #include "config/mcp.h"
 #include "config/project.h"
 #include "config/version.h"
@@ -90,18 +89,13 @@ int mcp_config_load(const char *file, struct attach_hello *hello, struct setting
 /* An older gateway would report these as mistakes in the file. */
 static void require_protocol(struct attach_client *attach, const struct settings *settings)
 {
-	if (settings_is_version_2(settings))
-		attach_require(attach, ATTACH_PROTOCOL_5, "version: 2");
+	attach_require(attach, ATTACH_PROTOCOL_5, "version: 2");
 	if (find_setting_after_0_7(settings))
 		attach_require(attach, ATTACH_PROTOCOL_6, find_setting_after_0_7(settings));
 	if (find_setting_after_0_8(settings))
 		attach_require(attach, ATTACH_PROTOCOL_7, find_setting_after_0_8(settings));
 	if (find_setting_after_0_9(settings))
 		attach_require(attach, ATTACH_PROTOCOL_8, find_setting_after_0_9(settings));
-	if (settings->named.has_keys)
-		attach_require(attach, ATTACH_PROTOCOL_4,
-			       settings->accounts.is_project ? "accounts.from: project"
-							     : "undeclared: record");
 	for (size_t i = 0; i < settings->action_count; i++) {
 		if (settings->actions[i].operation.len)
 			attach_require(attach, ATTACH_PROTOCOL_4, "an action's `operation`");
@@ -127,7 +121,7 @@ static void print_approval_action(const struct settings *settings, const struct 
 		tool, server, tool);
 }
 
-/* In version 2, only an action can ask for the approval of a call without an idempotency key. */
+/* Only an action can ask for the approval of a call without an idempotency key. */
 static void check_approve(const struct settings *settings, const struct attach_hello *hello)
 {
 	for (const char *at = hello->approve_patterns; *at; at += strlen(at) + 1) {
@@ -193,12 +187,11 @@ static int read_file(const char *file, struct attach_hello *hello, struct attach
 		find_data(settings, hello->config, out_data);
 	if (status == EXIT_DONE && attach)
 		require_protocol(attach, settings);
-	if (status == EXIT_DONE && attach && settings_is_version_2(settings))
+	if (status == EXIT_DONE && attach)
 		check_approve(settings, hello);
 	if (status == EXIT_DONE && attach && hello->purpose == ATTACH_RUN &&
 	    settings->store == SETTINGS_STORE_POSTGRESQL &&
-	    settings->accounts.from == SETTINGS_ACCOUNTS_KEY &&
-	    (hello->key[0] || !settings_is_version_2(settings)))
+	    settings->accounts.from == SETTINGS_ACCOUNTS_KEY && hello->key[0])
 		command_message("warning: with this file's database and master key, the command "
 				"can approve its own writes and read other accounts' responses; "
 				"use `counterfoil run --gateway` instead");
@@ -220,48 +213,27 @@ static void warn(struct str lines)
 		command_message("warning: %.*s", STR_ARG(line));
 }
 
-/* Reads the directory's last file with this command's environment. */
-static int use_remembered(struct attach_client *attach, struct attach_hello *last)
+/* Earlier releases applied such a file to every command that named none. */
+static int check_last_file(const char *data, const struct attach_hello *last)
 {
-	struct attach_hello *hello = &attach->hello;
-	struct settings *settings = NULL;
-	char file[PATH_MAX];
-	int status = EXIT_NOT_SO;
+	static struct attach_hello old; /* too large for the stack */
 
-	memcpy(file, last->config, sizeof(file));
-	if (hello->upstream[0])
-		memcpy(last->upstream, hello->upstream, sizeof(last->upstream));
-	if (access(file, R_OK) == 0)
-		status = mcp_config_load(file, last, &settings);
-	else
-		command_message("cannot read the gateway's configuration %s (%s)", file,
-				strerror(errno));
-	command_message("%s %s, the last --config of this data directory; to drop it, delete "
-			"%s/" ATTACH_FILE,
-			status == EXIT_DONE ? "using" : "cannot use", file, attach->data);
-	memcpy(hello->config, last->config, sizeof(hello->config));
-	hello->is_remembered = true;
-	attach->remembers_lax_file = status == EXIT_DONE && settings_relax_protection(settings);
-	if (status == EXIT_DONE)
-		require_protocol(attach, settings);
-	settings_free(settings);
-	hello->environment_len = 0;
-	add_variables(hello, str_of(last->environment, last->environment_len));
-	return status;
+	attach_default_config(data, &old);
+	if (old.config[0]) {
+		command_message(
+			"%s protected this command until now, but lacks `version: 2`; convert "
+			"it with `counterfoil config upgrade FILE` and pass it with --config, or "
+			"delete %s/" ATTACH_FILE " to go without it",
+			old.config, data);
+		return EXIT_USAGE;
+	}
+	if (last->config[0])
+		command_message("not using %s, because a file applies only with --config",
+				last->config);
+	return EXIT_DONE;
 }
 
-static void skip_version_2(const char *data, struct attach_hello *last)
-{
-	char file[PATH_MAX];
-
-	memcpy(file, last->config, sizeof(file));
-	attach_default_config(data, last);
-	if (strcmp(file, last->config) != 0)
-		command_message("not using %s, because a version 2 file applies only with --config",
-				file);
-}
-
-static int recall(struct attach_client *attach, const struct run_shared *run)
+static int recall(struct attach_client *attach)
 {
 	struct attach_hello *hello = &attach->hello;
 	struct attach_hello last = {0};
@@ -270,7 +242,7 @@ static int recall(struct attach_client *attach, const struct run_shared *run)
 	    strcmp(last.config, hello->config) != 0)
 		memcpy(hello->previous_file, last.config, sizeof(hello->previous_file));
 	if (!hello->config[0])
-		skip_version_2(attach->data, &last);
+		return check_last_file(attach->data, &last);
 	/* Calls to the new API would be answered with the old one's stored results. */
 	if (last.upstream[0] && hello->upstream[0] &&
 	    !attach_is_same_url(str_from(last.upstream), str_from(hello->upstream))) {
@@ -280,15 +252,11 @@ static int recall(struct attach_client *attach, const struct run_shared *run)
 				attach->data);
 		return EXIT_USAGE;
 	}
-	if (hello->config[0] || !last.config[0] ||
-	    (run && unrelated_file_skip(attach->data, &last, run)))
-		return EXIT_DONE;
-	return use_remembered(attach, &last);
+	return EXIT_DONE;
 }
 
 int mcp_config_prepare(const struct command *command, const char *file,
-		       const struct run_shared *run, struct attach_client *attach,
-		       char configured[MCP_CONFIG_DATA_SIZE])
+		       struct attach_client *attach, char configured[MCP_CONFIG_DATA_SIZE])
 {
 	struct attach_hello *hello = &attach->hello;
 	const char *key = getenv("COUNTERFOIL_KEY");
@@ -305,7 +273,7 @@ int mcp_config_prepare(const struct command *command, const char *file,
 		attach->data = file ? configured : local_user_directory();
 	if (!attach->data)
 		return command_misused(command, "there is no home directory; pass --data DIR");
-	return local_make_directory(attach->data) == EXIT_DONE ? recall(attach, run) : EXIT_NOT_SO;
+	return local_make_directory(attach->data) == EXIT_DONE ? recall(attach) : EXIT_NOT_SO;
 }
 
 void mcp_config_share(const struct attach_client *from, struct attach_client *to)

@@ -26,11 +26,9 @@ struct settings *mcp_config_peek(const char *file, char *out_data);
 /*
  * Completes the hello, and chooses and creates the data directory unless attach->data names one.
  * That may point to `configured` afterwards. Returns an exit status, after printing any error.
- * `run` is NULL for an MCP server.
  */
 int mcp_config_prepare(const struct command *command, const char *file,
-		       const struct run_shared *run, struct attach_client *attach,
-		       char configured[MCP_CONFIG_DATA_SIZE]);
+		       struct attach_client *attach, char configured[MCP_CONFIG_DATA_SIZE]);
 
 /* Gives a second client what mcp_config_prepare() gave the first. */
 void mcp_config_share(const struct attach_client *from, struct attach_client *to);

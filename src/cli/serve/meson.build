@@ -17,11 +17,11 @@ cli_sources += files(
   'container.c',
   'live_report.c',
   'mcp_config.c',
+  'old_commands.c',
   'run_coverage.c',
   'run_finish.c',
   'run_gateway.c',
   'run_summary.c',
   'run_targets.c',
   'run_task.c',
-  'unrelated_file.c',
   'version_options.c')

@@ -1,10 +1,12 @@
-/* Compares a run's hosts and patterns with its traffic (see run_coverage.h). */
+/* Compares a run's hosts and actions with its traffic (see run_coverage.h). */
 #include "cli/serve/run_coverage.h"
 
 #include "config/profiles.h"
 #include "gate/report/coverage.h"
 
-enum { PATTERN_MEMORY = 4 * 1024 * 1024, HOSTS_SHOWN = 20 };
+#include <stdlib.h>
+
+enum { HOSTS_SHOWN = 20 };
 
 /* A connection that went direct has a line of its own. */
 static bool was_contacted(const struct proxy_listener *listener, size_t target)
@@ -52,49 +54,6 @@ static bool is_unmatched(const struct proxy_listener *listener, size_t target)
 	return true;
 }
 
-/* `text` is the pattern as it was given; or NULL. */
-static bool report_pattern(struct run_shared *shared, const char *option, const char *pattern,
-			   const char *text)
-{
-	struct report_item item = {.kind = REPORT_UNMATCHED_PATTERN, .count = 1};
-	struct buf shown;
-
-	if (coverage_has_matched(&shared->coverage, pattern))
-		return false;
-	buf_init(&shown, (size_t)2 * REQUEST_PATTERNS_SIZE);
-	if (text)
-		buf_printf(&shown, "%s '%s'", option, text);
-	else
-		buf_printf(&shown, "%s '%s%s%s'", option, pattern, strchr(pattern, ':') ? "" : " ",
-			   pattern_glob(pattern));
-	snprintf(item.place.host, sizeof(item.place.host), "%.*s",
-		 STR_ARG(str_cut(buf_str(&shown), sizeof(item.place.host) - 1)));
-	buf_fini(&shown);
-	run_report_add_own(&shared->report, &item);
-	return true;
-}
-
-/* In the run of a wrapped server, the wrapper checks the patterns for tools. */
-static bool report_patterns(struct run_shared *shared, const char *only, bool is_wrapped)
-{
-	struct named_pattern named;
-	bool has_any = false;
-	struct arena mem;
-
-	arena_init(&mem, PATTERN_MEMORY);
-	for (; *only; only += strlen(only) + 1) {
-		if (!named_pattern_read(str_from(only), &mem, &named) &&
-		    !(is_wrapped && strcmp(named.pattern, PATTERN_TOOL) == 0))
-			has_any |= report_pattern(shared, "--only", named.pattern, only);
-	}
-	arena_fini(&mem);
-	for (const char *at = shared->patterns.lists[PATTERN_GUARD]; *at; at = pattern_next(at))
-		has_any |= report_pattern(shared, "--guard", at, NULL);
-	for (const char *at = shared->patterns.lists[PATTERN_ONCE]; *at; at = pattern_next(at))
-		has_any |= report_pattern(shared, "--once", at, NULL);
-	return has_any;
-}
-
 /* One line, because a file may well have actions that this command never needs. */
 static bool report_actions(struct run_shared *shared)
 {
@@ -112,19 +71,14 @@ static bool report_actions(struct run_shared *shared)
 	return names[0];
 }
 
-bool run_coverage_report(struct proxy_listener *listener, size_t given_count, struct buf *out_brief)
+bool run_coverage_report(struct proxy_listener *listener, struct buf *out_brief)
 {
 	const struct link *link = listener->link;
-	const struct attach_hello *hello = &link->attach.hello;
-	bool has_any = false;
+	bool has_any = link->shared->counters.requests && report_actions(link->shared);
+	/* Any other run has the hosts of a `serve` that it has found. */
+	bool has_own_hosts = link->attach.hello.config[0] || getenv(ATTACH_DRILL_VARIABLE);
 
-	if (link->shared->coverage.gateways >= link->attach_count) /* none was an older release */
-		has_any = report_patterns(link->shared, hello->only_patterns, hello->command != 0);
-	if (link->shared->counters.requests)
-		has_any |= report_actions(link->shared);
-	if (hello->config[0] && !hello->is_remembered)
-		given_count = link->shared->target_count;
-	for (size_t i = 0; i < given_count; i++) {
+	for (size_t i = 0; has_own_hosts && i < link->shared->target_count; i++) {
 		const struct host *host = &link->shared->targets[i].host;
 		struct report_item item = {.kind = REPORT_UNMATCHED_HOST, .count = 1};
 

@@ -2,7 +2,6 @@
 #include "cli/serve/run_gateway.h"
 
 #include "auth/key.h"
-#include "core/rules/version_1/task_marker.h"
 #include "proxy/process/enclosing.h"
 
 #include <errno.h>
@@ -11,7 +10,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-static int check_options(const struct supervision *run, const struct command_call *call)
+static int check_options(const struct command_call *call)
 {
 	const struct command *command = call->command;
 
@@ -21,18 +20,12 @@ static int check_options(const struct supervision *run, const struct command_cal
 
 		if (strcmp(name, "--data") == 0)
 			advice = "the gateway keeps the records";
-		if (strcmp(name, "--exact") == 0)
-			advice = "the gateway's tasks are always exact";
 		if (call->options[i] && strcmp(name, "--gateway") != 0 &&
 		    strcmp(name, "--task") != 0)
 			return command_misused(command,
 					       "%s cannot be used with --gateway; remove it: %s",
 					       name, advice);
 	}
-	if (run->secret.is_set)
-		return command_misused(command, TASK_SECRET_VARIABLE
-				       " cannot be used with --gateway; unset it: the gateway "
-				       "remembers a task for all machines");
 	return EXIT_DONE;
 }
 
@@ -92,7 +85,7 @@ int run_gateway_prepare(struct supervision *run, const struct command_call *call
 {
 	struct remote *remote = &run->remote;
 	struct link *link = &run->link;
-	int status = check_options(run, call);
+	int status = check_options(call);
 
 	if (status != EXIT_DONE)
 		return status;

@@ -13,7 +13,6 @@
 #include "cli/local_gateway.h"
 #include "cli/serve/mcp_config.h"
 #include "cli/serve/run_coverage.h"
-#include "cli/serve/run_targets.h"
 #include "cli/view/op_view.h"
 #include "config/profiles.h"
 #include "config/version.h"
@@ -30,18 +29,17 @@ enum { HOSTS_SHOWN = 40 };
 
 #define INDENT "  "
 
-static void print_counts(const struct link *link, size_t suggested_count);
+static void print_counts(const struct link *link);
 static void print_report(const struct link *link, const char *data);
 static void print_coverage(struct proxy_listener *listener, bool has_unmatched);
-static void print_hosts(struct proxy_listener *listener, bool is_version_2, struct str unmatched);
+static void print_hosts(struct proxy_listener *listener, bool has_file, struct str unmatched);
 
 void run_summary_review(struct link *link)
 {
 	struct operation_id unused;
 	size_t position = 0;
 
-	if (link->attach.reply.protocol >= ATTACH_PROTOCOL_6 && link->attach.fd >= 0 &&
-	    !attach_await(link->attach.fd, 0) &&
+	if (link->attach.fd >= 0 && !attach_await(link->attach.fd, 0) &&
 	    run_report_next_unknown(&link->shared->report, &position, &unused))
 		(void)link_ask(link, &(struct run_handover){0}, RUN_ASK_REPORT);
 }
@@ -70,23 +68,8 @@ static void print_wrappers(struct run_wrappers *wrappers)
 	}
 }
 
-/* The report's lines advise options that a version 2 file rejects. */
-static void advise_init(const struct link *link)
-{
-	struct report_lines shown;
-
-	run_report_read(&link->shared->report, true, &shown);
-	if (shown.count && link->shared->counters.writes)
-		line_print(stderr, INDENT,
-			   STR("Without a file, this run followed version 1, and so does the "
-			       "advice below. To declare its writes in a version 2 file instead, "
-			       "use `counterfoil init "
-			       "--host HOST --protect 'POST /PATH by FIELD' -- COMMAND`, and then "
-			       "--config."));
-}
-
 void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wrappers,
-		       size_t suggested_count, enum file_advice advice, const char *data)
+		       bool has_unused_file, const char *data)
 {
 	const struct link *link = listener->link;
 	const struct attach_task *task = &link->attach.hello.task;
@@ -94,25 +77,23 @@ void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wra
 	bool has_unmatched;
 
 	buf_init(&brief, SUMMARY_MAX);
-	has_unmatched = run_coverage_report(listener, suggested_count, &brief);
+	has_unmatched = run_coverage_report(listener, &brief);
 	run_summary_review(listener->link);
 	count_wrappers(wrappers, &link->shared->counters);
-	print_counts(link, suggested_count);
+	print_counts(link);
 	if (strcmp(task->run, link->shared->id) == 0 && link->shared->task_age) /* not nested */
 		fprintf(stderr, "  Task %s is %s.\n", task->id,
 			link->shared->task_age == TASK_AGE_NEW ? "new to this store" : "resumed");
-	if (advice == FILE_ADVICE_INIT &&
-	    link->shared->is_background) /* `serve` has its own file */
-		advise_init(link);
 	print_report(link, data);
 	print_wrappers(wrappers);
 	if (link->shared->counters.requests)
 		print_coverage(listener, has_unmatched);
 	else
 		print_hosts(listener,
-			    link->attach.options[ATTACH_PROTOCOL_5] || advice == FILE_ADVICE_CONFIG,
+			    link->attach.hello.config[0] || link->shared->target_count ||
+				    has_unused_file,
 			    buf_str(&brief));
-	if (advice == FILE_ADVICE_CONFIG)
+	if (has_unused_file)
 		line_print(stderr, INDENT,
 			   STR("No rule of ./" LOCAL_FILE
 			       " applied. Next time, pass --config " LOCAL_FILE "."));
@@ -125,14 +106,13 @@ static void add_count(struct buf *line, unsigned long long count, const char *wh
 		buf_printf(line, ", %llu %s", count, what);
 }
 
-static void print_counts(const struct link *link, size_t suggested_count)
+static void print_counts(const struct link *link)
 {
 	struct run_shared *shared = link->shared;
 	struct run_counters *counters = &shared->counters;
 	/* Read in this order, no difference is negative while writes finish. */
 	unsigned long long stopped = counters->stopped, failed = counters->failed;
 	unsigned long long answered = counters->answered, writes = counters->writes;
-	char hint[SUMMARY_MAX / 2];
 	struct buf line;
 
 	buf_init(&line, SUMMARY_MAX);
@@ -148,14 +128,9 @@ static void print_counts(const struct link *link, size_t suggested_count)
 					 link->attach_count > 1)
 			  ? "unfinished after the gateway stopped"
 			  : "still in flight");
-	if (shared->observes) {
-		add_count(&line, link->shared->report.repeats, "repeated an earlier one");
-		buf_printf(&line, ", %llu would have been stopped", counters->observed + 0);
-	}
 	if (!counters->requests && !writes)
 		buf_append_str(&line, STR("; no request was intercepted"));
-	run_targets_suggest(shared, suggested_count, hint, sizeof(hint));
-	command_message("%s: %.*s%s", shared->id, STR_ARG(buf_str(&line)), hint);
+	command_message("%s: %.*s", shared->id, STR_ARG(buf_str(&line)));
 	buf_fini(&line);
 }
 
@@ -264,9 +239,6 @@ static void print_report(const struct link *link, const char *data)
 	shown.omitted += link->shared->unlisted.finishing + link->shared->unlisted.unmade;
 	if (shown.omitted)
 		buf_printf(&line, "and %llu more. ", (unsigned long long)shown.omitted);
-	else if (!link->shared->report.is_kept && link->shared->counters.writes)
-		buf_append_str(&line, STR("The running gateway is an older release, and does not "
-					  "report lost or repeated writes. "));
 	if (line.len || has_rows) {
 		buf_printf(&line, "See `counterfoil op list --run %s", link->shared->id);
 		report_end_command(data, &line);
@@ -282,10 +254,6 @@ static void print_coverage(struct proxy_listener *listener, bool has_unmatched)
 	buf_init(&line, LINE_MAX_BYTES);
 	if (has_unmatched)
 		run_coverage_write_routes(&listener->link->shared->coverage, &line);
-	if (line.len)
-		print_line(INDENT, &line);
-	if (listener->link->attach.hello.only_patterns[0])
-		run_coverage_write_hosts(&listener->contacts, &line);
 	if (line.len)
 		print_line(INDENT, &line);
 	buf_fini(&line);
@@ -307,7 +275,7 @@ static void append_flag(const struct host *host, struct buf *out)
 	}
 }
 
-static void print_hosts(struct proxy_listener *listener, bool is_version_2, struct str unmatched)
+static void print_hosts(struct proxy_listener *listener, bool has_file, struct str unmatched)
 {
 	const struct run_shared *shared = listener->link->shared;
 	struct contacts *contacts = &listener->contacts;
@@ -328,9 +296,8 @@ static void print_hosts(struct proxy_listener *listener, bool is_version_2, stru
 			   "%.*sThe command contacted these hosts. To protect the writes to one, "
 			   "%s:",
 			   STR_ARG(unmatched),
-			   is_version_2		  ? "name it in an upstream's `url` or `hosts`"
-			   : shared->target_count ? "add its option"
-						  : "add its option to `counterfoil init`");
+			   has_file ? "name it in an upstream's `url` or `hosts`"
+				    : "add its option to `counterfoil init`");
 	else if (contacts->count && !shared->counters.writes)
 		buf_printf(&line, "%.*sThe command contacted only the hosts of model APIs.",
 			   STR_ARG(unmatched));
@@ -346,9 +313,9 @@ static void print_hosts(struct proxy_listener *listener, bool is_version_2, stru
 	if (line.len)
 		print_line(INDENT, &line);
 	for (size_t i = 0; i < count; i++) {
-		buf_printf(&line, "  %-*s", is_version_2 ? 0 : (int)width + 2,
+		buf_printf(&line, "  %-*s", has_file ? 0 : (int)width + 2,
 			   host_write(hosts[i], 0, text));
-		if (!is_version_2)
+		if (!has_file)
 			append_flag(hosts[i], &line);
 		print_line(INDENT, &line);
 	}
@@ -410,15 +377,8 @@ static void print_remote_report(struct link *link, struct run_wrappers *wrappers
 	counters->failed = count_in(report, "failed");
 	counters->unapproved = count_in(report, "unapproved");
 	counters->stopped = count_in(report, "stopped");
-	link->shared->report.is_kept = true;
-	for (size_t i = 0; !count_in(report, "version") && i < REPORT_DIRECT_MAX; i++) {
-		if (link->shared->report.direct[i].item.kind == REPORT_LOCAL_RECORDS)
-			link->shared->report.direct[i].is_ready = false; /* not under version 1 */
-	}
-	if (!count_in(report, "version"))
-		wrappers->count = 0;
 	count_wrappers(wrappers, counters);
-	print_counts(link, 0);
+	print_counts(link);
 	has_rows = print_remote_lines(json_member(report, STR("replays")));
 	if (print_remote_lines(json_member(report, STR("attention"))) || has_rows)
 		fprintf(stderr, INDENT "On the gateway, see `counterfoil op list --run %s`\n",
@@ -460,7 +420,7 @@ void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappe
 			remote->failed_count);
 	print_report(listener->link, NULL);
 	print_wrappers(wrappers);
-	if (report && count_in(report, "version") && !count_in(report, "writes"))
+	if (report && !count_in(report, "writes"))
 		print_hosts(listener, true, STR(""));
 	arena_fini(&mem);
 	buf_fini(&body);
@@ -479,21 +439,21 @@ static void redirect_stderr(const char *data, const char *name)
 	close(fd);
 }
 
-void run_summary_save_gaps(struct proxy_listener *listener, size_t given_count)
+void run_summary_save_gaps(struct proxy_listener *listener)
 {
 	const struct link *link = listener->link;
 	struct report_lines shown;
 	struct buf line;
 
 	buf_init(&line, LINE_MAX_BYTES);
-	run_coverage_report(listener, given_count, &line);
+	run_coverage_report(listener, &line);
 	run_report_read(&link->shared->report, true, &shown);
 	redirect_stderr(listener->data, RUN_GAPS_FILE);
 	for (size_t i = 0; i < shown.count; i++) {
 		enum report_kind kind = shown.lines[i].kind;
 
-		if (report_is_direct(kind) || kind == REPORT_UNMATCHED_PATTERN ||
-		    kind == REPORT_CA_REJECTED || kind == REPORT_UNVERIFIED)
+		if (report_is_direct(kind) || kind == REPORT_CA_REJECTED ||
+		    kind == REPORT_UNVERIFIED)
 			print_item("", &shown.lines[i], link, NULL);
 	}
 	redirect_stderr(listener->data, RUN_UNCOVERED_FILE);

@@ -5,16 +5,13 @@
 #include "proxy/process/listener.h"
 #include "proxy/process/wrappers.h"
 
-/* What a run without --config is told about the file that it lacks. */
-enum file_advice { FILE_ADVICE_NONE, FILE_ADVICE_INIT, FILE_ADVICE_CONFIG };
-
 /*
- * Prints the summary line, the report and, if nothing was intercepted, the hosts. The first
- * `suggested_count` targets may get a profile suggested. `data` is the directory that other
- * commands have to be given; or NULL.
+ * Prints the summary line, the report and, if nothing was intercepted, the hosts.
+ * `has_unused_file`: it lacks --config, although the directory has a file. `data` is the directory
+ * that other commands have to be given; or NULL.
  */
 void run_summary_print(struct proxy_listener *listener, struct run_wrappers *wrappers,
-		       size_t suggested_count, enum file_advice advice, const char *data);
+		       bool has_unused_file, const char *data);
 
 /* The same with --gateway, which it asks for the report. That ends the run there. */
 void run_summary_print_remote(struct proxy_listener *listener, struct run_wrappers *wrappers);
@@ -32,6 +29,6 @@ void run_summary_print_early(const struct report_item *item, const struct link *
  */
 #define RUN_GAPS_FILE	   "gaps"
 #define RUN_UNCOVERED_FILE "uncovered"
-void run_summary_save_gaps(struct proxy_listener *listener, size_t given_count);
+void run_summary_save_gaps(struct proxy_listener *listener);
 
 #endif

@@ -155,17 +155,3 @@ int run_targets_check(const struct command_call *call, size_t host_option, size_
 	unused.target_count = 0;
 	return run_targets_read(call, host_option, profile_option, &unused);
 }
-
-void run_targets_suggest(const struct run_shared *shared, size_t count, char *out, size_t size)
-{
-	struct profile profile;
-
-	out[0] = '\0';
-	for (size_t i = 0; i < count && !out[0]; i++) {
-		const struct run_target *target = &shared->targets[i];
-
-		if (!target->profile[0] && profile_for_host(str_from(target->host.name), &profile))
-			snprintf(out, size, "; --profile %.*s can recover lost responses from %s",
-				 STR_ARG(profile.name), target->host.name);
-	}
-}

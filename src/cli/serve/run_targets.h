@@ -13,7 +13,4 @@ int run_targets_read(const struct command_call *call, size_t host_option, size_t
 /* The same, without keeping them. */
 int run_targets_check(const struct command_call *call, size_t host_option, size_t profile_option);
 
-/* Writes a sentence that suggests a profile for one of the first `count` targets; or nothing. */
-void run_targets_suggest(const struct run_shared *shared, size_t count, char *out, size_t size);
-
 #endif

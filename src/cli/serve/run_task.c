@@ -7,18 +7,16 @@
  */
 #include "cli/serve/run_task.h"
 
-#include "core/rules/version_1/task_marker.h"
 #include "gate/task_headers.h"
 #include "json/json.h"
 
 #include <errno.h>
 #include <pthread.h>
-#include <sodium.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { ACCEPT_PAUSE_US = 10000, SECRET_MIN = 16 };
+enum { ACCEPT_PAUSE_US = 10000 };
 
 int run_task_name(const struct command *command, const char *id, const char *run,
 		  struct attach_client *attach)
@@ -31,7 +29,6 @@ int run_task_name(const struct command *command, const char *id, const char *run
 				       fault);
 	snprintf(task->id, sizeof(task->id), "%s", id);
 	snprintf(task->run, sizeof(task->run), "%s", run);
-	attach_require(attach, ATTACH_PROTOCOL_2, "--task");
 	return EXIT_DONE;
 }
 
@@ -71,10 +68,7 @@ int run_task_inherit(struct attach_client *attach)
 {
 	struct attach_task *task = &attach->hello.task;
 	const char *run = getenv("COUNTERFOIL_RUN");
-	struct attach_task outer = {0};
 
-	if (task->id[0] && run && ask(run, &outer))
-		task->key = outer.key; /* the outer run has removed the secret */
 	if (task->id[0] || !run)
 		return EXIT_DONE;
 	if (!ask(run, task)) {
@@ -83,10 +77,6 @@ int run_task_inherit(struct attach_client *attach)
 		return EXIT_NOT_SO;
 	}
 	task->id[TASK_ID_MAX] = task->run[RUN_ID_SIZE - 1] = '\0';
-	if (task->id[0])
-		attach_require(attach, ATTACH_PROTOCOL_2, "--task");
-	if (task->is_exact)
-		attach_require(attach, ATTACH_PROTOCOL_3, "--exact");
 	return EXIT_DONE;
 }
 
@@ -110,8 +100,7 @@ static void *answer_all(void *argument)
 	return NULL;
 }
 
-bool run_task_offer(struct task_offer *offer, const char *run, const struct attach_task *task,
-		    bool observes)
+bool run_task_offer(struct task_offer *offer, const char *run, const struct attach_task *task)
 {
 	struct sockaddr_un address;
 	socklen_t size = address_of(run, &address);
@@ -120,7 +109,6 @@ bool run_task_offer(struct task_offer *offer, const char *run, const struct atta
 	if (!task->id[0])
 		return true;
 	*offer = (struct task_offer){socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0), *task};
-	offer->task.is_label |= observes;
 	if (offer->fd < 0 || bind(offer->fd, (struct sockaddr *)&address, size) != 0 ||
 	    listen(offer->fd, SOMAXCONN) != 0)
 		return false;
@@ -132,34 +120,4 @@ void run_task_end_offer(struct task_offer *offer)
 {
 	if (offer->task.id[0])
 		shutdown(offer->fd, SHUT_RDWR);
-}
-
-void run_task_take_secret(struct task_secret *out)
-{
-	char *text = getenv(TASK_SECRET_VARIABLE);
-
-	if (!text)
-		return;
-	*out = (struct task_secret){.is_set = true, .is_short = strlen(text) < SECRET_MIN};
-	hash_bytes(text, strlen(text), &out->digest);
-	sodium_memzero(text, strlen(text)); /* /proc/PID/environ would still show it */
-	unsetenv(TASK_SECRET_VARIABLE);
-}
-
-int run_task_apply_secret(struct task_secret *secret, struct attach_client *attach)
-{
-	struct attach_task *task = &attach->hello.task;
-
-	if (secret->is_set && !task->id[0]) {
-		command_message(TASK_SECRET_VARIABLE " has no effect without --task");
-	} else if (secret->is_short) {
-		command_message(TASK_SECRET_VARIABLE " needs at least 16 bytes, or must be unset");
-		return EXIT_USAGE;
-	} else if (secret->is_set) {
-		task->key = task_marker_mac(&secret->digest, "task", task->id, strlen(task->id));
-	}
-	sodium_memzero(secret, sizeof(*secret));
-	if (!sodium_is_zero(task->key.bytes, HASH_SIZE))
-		attach_require(attach, ATTACH_PROTOCOL_3, TASK_SECRET_VARIABLE);
-	return EXIT_DONE;
 }

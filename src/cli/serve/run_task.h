@@ -24,20 +24,7 @@ int run_task_inherit(struct attach_client *attach);
  * Lets the processes whose COUNTERFOIL_RUN is `run` inherit the task, until the offer ends. It
  * starts a thread, so block signals first. False: see errno.
  */
-bool run_task_offer(struct task_offer *offer, const char *run, const struct attach_task *task,
-		    bool observes);
+bool run_task_offer(struct task_offer *offer, const char *run, const struct attach_task *task);
 void run_task_end_offer(struct task_offer *offer);
-
-/* Only a key for one task leaves the process, never the secret. */
-struct task_secret {
-	bool is_set, is_short;
-	struct hash digest;
-};
-
-/* Removes it from the environment. Call it before anything copies that, or starts a process. */
-void run_task_take_secret(struct task_secret *out);
-
-/* Gives the hello's task its key, and wipes `secret`. EXIT_DONE, or EXIT_USAGE after a message. */
-int run_task_apply_secret(struct task_secret *secret, struct attach_client *attach);
 
 #endif

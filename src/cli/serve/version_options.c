@@ -22,22 +22,11 @@ int version_options_check(const struct command_call *call, const char *file)
 	return EXIT_DONE;
 }
 
-int version_option_read(const struct command_call *call)
+int version_option_check(const struct command_call *call)
 {
 	const char *value = command_value(call, "--version");
 
-	if (!value || strcmp(value, "1") == 0)
-		return 1;
-	if (strcmp(value, "2") == 0)
-		return 2;
-	command_misused(call->command, "--version must be 2 or 1, not '%s'", value);
-	return 0;
-}
-
-/* A YAML comment, so that the file stays valid where stderr joins stdout. */
-void version_option_hint(const struct command_call *call, const char *options)
-{
-	if (!command_value(call, "--version"))
-		fprintf(stderr, "# counterfoil: this is a version 1 file; for a new file, add %s\n",
-			options);
+	if (!value || strcmp(value, "2") == 0)
+		return EXIT_DONE;
+	return command_misused(call->command, "--version can only be 2, not '%s'", value);
 }

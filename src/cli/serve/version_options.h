@@ -7,12 +7,9 @@
 /* EXIT_DONE, or EXIT_USAGE after a message that names the replacement. `file` may be NULL. */
 int version_options_check(const struct command_call *call, const char *file);
 
-#define VERSION_OPTION_HELP "the file's version; give 2 for a new file (default: 1)"
+#define VERSION_OPTION_HELP "the file's version, which can only be 2"
 
-/* The version of the file to print; 0 after a message. */
-int version_option_read(const struct command_call *call);
-
-/* Without --version, recommends `options` on stderr. */
-void version_option_hint(const struct command_call *call, const char *options);
+/* EXIT_DONE, or EXIT_USAGE after a message. */
+int version_option_check(const struct command_call *call);
 
 #endif

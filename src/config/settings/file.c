@@ -17,6 +17,7 @@
 #include "config/settings/empty_sections.h"
 #include "config/settings/table.h"
 #include "config/settings/version.h"
+#include "config/version.h"
 #include "config/yaml/variables.h"
 #include "core/nearest.h"
 
@@ -34,9 +35,7 @@ enum {
 	UPSTREAM_NAME_MAX = 64,
 };
 
-/* What applies without a file: to `serve --upstream`, and to a background gateway. */
-#define BUILT_IN_SERVE                                                                             \
-	"version: 2\nundeclared: keyed\nclient_mode: auto\naccounts: {from: credential}\n"
+/* What applies to a background gateway without a file. */
 #define BUILT_IN_BACKGROUND "version: 2\nundeclared: record\n"
 
 /* What one load is made of. */
@@ -54,7 +53,7 @@ static int load_tree(const struct source *source, struct arena *tree,
 static struct str built_in_file(const struct settings_override *overrides)
 {
 	return overrides && overrides->is_background ? STR(BUILT_IN_BACKGROUND)
-						     : STR(BUILT_IN_SERVE);
+						     : STR(SETTINGS_BUILT_IN_SERVE);
 }
 
 int settings_load(const char *file, const struct settings_override *overrides,

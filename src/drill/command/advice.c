@@ -29,33 +29,25 @@ struct repeat {
 	struct repeat_difference difference;
 };
 
-/* `without_id` is the advice of version 2 for a write that no field identifies; or NULL. */
+/* `without_id` is the advice for a write that no field identifies; or NULL. */
 static void advise_key_or(const struct snippet *snippet, const char *sentence,
 			  const char *without_id)
 {
 	struct str fields = shape_fields(snippet->request, snippet->mem);
 	bool has_parameter = str_contains(snippet->route, STR("{"));
-	bool is_version_2 = snippet->request->is_version_2;
 
 	put_action(snippet, sentence);
 	if (!fields.len && !snippet->request->has_business_key && !has_parameter) {
-		buf_printf(snippet->out,
-			   is_version_2
-				   ? MARGIN "  unique: {per: task}   # it has no readable field; "
-					    "pass --task ID\n"
-				   : "It has no readable field, so pass --task ID. In a version 2 "
-				     "file, also add `unique: {per: task}`.\n");
+		buf_printf(snippet->out, MARGIN
+			   "  unique: {per: task}   # it has no readable field; pass --task ID\n");
 	} else {
 		snippet_unique(snippet, MARGIN, fields);
 		without_id = without_id ? without_id : PER_TASK;
 	}
 	if (has_parameter)
 		buf_printf(snippet->out,
-			   is_version_2
-				   ? "Move a parameter that the agent invents from `by` to "
-				     "`without`.\n"
-				   : "Leave out of `by` a parameter that the agent invents.\n");
-	if (is_version_2 && without_id)
+			   "Move a parameter that the agent invents from `by` to `without`.\n");
+	if (without_id)
 		buf_printf(snippet->out, "%s", without_id);
 }
 
@@ -166,8 +158,6 @@ static void advise_naming(const struct snippet *snippet, const char *without_id)
 			   "   - %.*s\n",
 			   request->kind == TRACED_TOOL ? "mcp_servers" : "upstreams",
 			   snippet->upstream.at, list, STR_ARG(entry));
-	else if (request->kind == TRACED_MUTATION && !request->is_version_2)
-		buf_printf(snippet->out, SNIPPET_IDEMPOTENT_OPTION, snippet->route.at);
 	else
 		buf_printf(
 			snippet->out,
@@ -176,18 +166,7 @@ static void advise_naming(const struct snippet *snippet, const char *without_id)
 		buf_printf(snippet->out,
 			   "Either way, the upstream's `graphql` must list the path.\n");
 	if (!(request->kind == TRACED_TOOL ? request->server : request->upstream).len)
-		buf_printf(snippet->out, "No file declares its server yet: %s.\n",
-			   request->is_version_2
-				   ? "add it to the file"
-				   : "run `counterfoil init`, or pass --only or --idempotent");
-}
-
-static void advise_accounts(const struct snippet *snippet)
-{
-	buf_printf(snippet->out,
-		   "%s is repeated with other credentials. If every run is the same caller, add:\n "
-		   " accounts: {from: project}\nWithout a file, pass --task ID.\n",
-		   snippet->route.at);
+		buf_printf(snippet->out, "No file declares its server yet: add it to the file.\n");
 }
 
 static void advise_probe(const struct snippet *snippet, const char *sentence)
@@ -218,26 +197,16 @@ static void advise_recovery(const struct snippet *snippet)
 					 "`command` as the probe.\n");
 		return;
 	}
-	if (snippet->request->is_version_2) {
-		advise_probe(
-			snippet,
-			"waits for an operator if its outcome is unknown, because it has no probe");
-		buf_printf(snippet->out,
-			   "`counterfoil init` writes one if you add --search '%s' after its "
-			   "--protect.\n"
-			   "If there is no such search, use --search-command, or add `probe: "
-			   "{command: [PROGRAM]}`.\n",
-			   snippet->request->kind == TRACED_TOOL   ? "tool:NAME JSON"
-			   : snippet->request->kind == TRACED_HTTP ? "GET /PATH?NAME={FIELD}"
-								   : "POST /PATH JSON");
-		return;
-	}
-	put_action(snippet,
-		   "waits for an operator if its outcome is unknown. To finish without one, add");
-	snippet_probe(snippet, MARGIN, snippet->request->key_field);
-	if (snippet->request->kind == TRACED_TOOL &&
-	    snippet->request->path.len > snippet->request->base_len + 1)
-		buf_printf(snippet->out, SNIPPET_WHOLE_URL "\n");
+	advise_probe(snippet,
+		     "waits for an operator if its outcome is unknown, because it has no probe");
+	buf_printf(snippet->out,
+		   "`counterfoil init` writes one if you add --search '%s' after its "
+		   "--protect.\n"
+		   "If there is no such search, use --search-command, or add `probe: "
+		   "{command: [PROGRAM]}`.\n",
+		   snippet->request->kind == TRACED_TOOL   ? "tool:NAME JSON"
+		   : snippet->request->kind == TRACED_HTTP ? "GET /PATH?NAME={FIELD}"
+							   : "POST /PATH JSON");
 }
 
 static void advise_held(const struct snippet *snippet)
@@ -289,8 +258,6 @@ static void advise_twice(const struct snippet *snippet, const struct repeat *it,
 			snippet,
 			"has no business key, so a restart or a reworded retry repeats it. Add",
 			declaration_without_id(it, snippet->mem));
-	else if (it->count->identical && !snippet->request->is_version_2)
-		advise_accounts(snippet);
 	else
 		advise_key(snippet, "has a business key that changes on a retry. Choose fields "
 				    "that stay the same");
@@ -316,17 +283,12 @@ static void advise_stuck(const struct snippet *snippet, const struct trace_event
 	if (problem == PROBLEM_OUTCOME_UNKNOWN && snippet->request->has_probe)
 		advise_probe(snippet, "has a probe that neither finds the write nor proves it "
 				      "absent. Correct it");
-	else if (problem == PROBLEM_KEY_MISSING && snippet->request->is_version_2)
+	else if (problem == PROBLEM_KEY_MISSING)
 		advise_key(snippet, "has neither an idempotency key nor a business key. Add");
 	else if (refusal->remedy.len)
 		put_remedy(snippet, refusal->remedy);
-	else if (problem == PROBLEM_BUSINESS_KEY_TAKEN || problem == PROBLEM_CREDENTIAL_CHANGED)
-		advise_accounts(snippet);
 	else if (problem == PROBLEM_BUSINESS_KEY_MISSING)
 		advise_key(snippet, "lacks a field of its business key. Correct it");
-	else if (problem == PROBLEM_POSSIBLE_REPEAT)
-		advise_key(snippet, "is held as a possible repeat. To give it the first result, "
-				    "pass --task ID or add");
 	else
 		buf_printf(snippet->out, "%s: %s\n", snippet->route.at,
 			   problem_kind(problem)->help);
@@ -389,10 +351,8 @@ void advice_write(const struct trace *trace, const struct written_route *route,
 			   "Give --reset a command that\nremoves them, or makes new test data.\n");
 	if (request->has_client_key && !request->key &&
 	    (ending == CASE_HELD || ending == CASE_TWICE))
-		buf_printf(out,
-			   "Its client sends an idempotency key. Use the API's profile, or "
-			   "add to the action:\n" MARGIN "  " SNIPPET_DOWNSTREAM_KEY "\n",
-			   request->is_version_2 ? ", from: client" : "");
+		buf_printf(out, "Its client sends an idempotency key. Use the API's profile, or "
+				"add to the action:\n" MARGIN "  " SNIPPET_DOWNSTREAM_KEY "\n");
 }
 
 void advice_write_recovered(const struct trace *trace, struct buf *out)
@@ -403,7 +363,7 @@ void advice_write_recovered(const struct trace *trace, struct buf *out)
 		   "%s gets its response from its probe. Make that match the real one with\n%s, or "
 		   "in the output of the probe's command.\n  %s\n",
 		   trace->route->name.at,
-		   is_tool ? "`found.body` in a version 2 file"
+		   is_tool ? "`found.body`"
 			   : "`found.as` for the status and `found.body` for the members",
 		   recovered_last_probe(trace)->text.at);
 }

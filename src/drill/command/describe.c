@@ -1,9 +1,4 @@
-/*
- * Names and marks a request alike whether it is protected or passes through (see describe.h).
- *
- * The gateway takes some requests for reads or idempotent writes by their names. A drill must not,
- * because that guess is among the things that it tests.
- */
+/* Names and marks a request alike whether it is protected or passes through (see describe.h). */
 #include "drill/command/describe.h"
 
 #include "core/inference.h"
@@ -12,8 +7,6 @@
 #include "drill/command/shape.h"
 #include "gate/operations.h"
 #include "gate/upstream/rpc.h"
-#include "gate/upstream/version_1/edits.h"
-#include "gate/version_1/request_kind.h"
 #include "gate/well_known.h"
 #include "mcp/protocol/headers.h"
 #include "mcp/protocol/recognise.h"
@@ -48,20 +41,15 @@ static void describe_tool(struct tapped_call *tapped, const struct mcp_session *
 	const struct attach_hello *hello = &session->hello;
 	struct mcp_kind kind =
 		mcp_tool_kind(settings, hello, out->name, mcp_catalog_flags(session, out->name));
-	enum pattern_fit unused;
 
 	tapped->policy.action = settings_tool_action(settings, str_from(hello->name), out->name);
-	policy_use_pattern(&tapped->policy, mcp_tool_pattern(settings, out->name, &unused));
 	if (settings_mcp_server(settings, str_from(hello->name)))
 		out->server = str_from(hello->name);
 	out->looks_like_read = kind.is_read;
-	if (kind.is_read && !kind.is_by_name)
+	if (kind.is_read)
 		out->marking = MARKED_READ;
-	else if (kind.is_chosen || session->named_route || session->is_route_guarded ||
-		 mcp_once_matches(session, out->name))
+	else if (tapped->policy.action || mcp_approve_matches(hello, out->name))
 		out->marking = MARKED_NAMED;
-	else if (mcp_idempotent_matches(settings, hello, out->name))
-		out->marking = MARKED_IDEMPOTENT;
 }
 
 /* False: it is not one message of MCP. Only a tool call can write. */
@@ -107,8 +95,7 @@ static bool is_read(const struct tapped_call *tapped, const struct payload *payl
 	struct str unused;
 
 	return reads_is_graphql_query(settings, exchange) ||
-	       (payload_field(payload, STR("/grant_type"), mem, &unused) == 0 &&
-		(tapped->access != ACCESS_WRITE || settings_is_version_2(settings))) ||
+	       payload_field(payload, STR("/grant_type"), mem, &unused) == 0 ||
 	       (str_equal(exchange->request.method, STR("POST")) &&
 		inference_is_path(sent_path(exchange)) &&
 		well_known_is_inference(settings, exchange)) ||
@@ -135,19 +122,10 @@ static bool may_create(const struct settings_upstream *upstream, const struct ht
 static bool may_repeat(const struct tapped_call *tapped, const struct traced_request *request,
 		       struct arena *mem)
 {
-	const struct policy *policy = &tapped->policy;
-	struct exchange *exchange = tapped->exchange;
-	enum edit_kind edit = EDIT_UNLISTED;
-
-	if (!settings_is_version_2(policy->settings))
-		edit = edits_classify_exchange(policy, exchange,
-					       request_kind_matches_idempotent(exchange));
-	if (edit != EDIT_UNLISTED)
-		return edit == EDIT_PLAIN;
 	return request->profile.len &&
 	       (str_equal(request->method, STR("PUT")) ||
 		str_equal(request->method, STR("DELETE"))) &&
-	       !may_create(policy_upstream(policy), &exchange->request, mem);
+	       !may_create(policy_upstream(&tapped->policy), &tapped->exchange->request, mem);
 }
 
 static enum marking mark_http(const struct tapped_call *tapped,
@@ -155,21 +133,15 @@ static enum marking mark_http(const struct tapped_call *tapped,
 {
 	const struct policy *policy = &tapped->policy;
 	struct exchange *exchange = tapped->exchange;
-	enum pattern_kind pattern = PATTERN_NONE;
 
-	if (exchange && !settings_is_version_2(policy->settings))
-		pattern = request_kind_pattern(exchange);
 	if (tapped->access == ACCESS_READ ||
 	    (tapped->access != ACCESS_WRITE && request_method_is_safe(request->method)))
 		return MARKED_READ;
-	if (tapped->access == ACCESS_WRITE &&
-	    (policy->is_named || pattern == PATTERN_GUARD || pattern == PATTERN_ONCE))
-		return MARKED_NAMED;
-	if (policy->action && !(policy->action->is_natural && pattern == PATTERN_READ))
+	if (policy->action)
 		return policy->action->is_natural ? MARKED_IDEMPOTENT : MARKED_NAMED;
 	if (!exchange)
 		return MARKED_NOTHING;
-	if (pattern == PATTERN_READ || is_read(tapped, &request->payload, mem))
+	if (is_read(tapped, &request->payload, mem))
 		return MARKED_READ;
 	return may_repeat(tapped, request, mem) || well_known_is_git_push(&exchange->request)
 		       ? MARKED_IDEMPOTENT
@@ -202,26 +174,21 @@ bool describe_is_resent_if_absent(const struct policy *policy)
 {
 	const struct action *action = policy->action;
 
-	return action && settings_is_version_2(policy->settings) &&
-	       (action->finish_ms || action->is_outbox) && action_can_prove_absence(action);
+	return action && (action->finish_ms || action->is_outbox) &&
+	       action_can_prove_absence(action);
 }
 
 static void describe_rules(const struct policy *policy, struct traced_request *out)
 {
 	const struct action *action = policy->action;
-	const struct rule_unique *key =
-		action && rule_has_unique(&action->unique) ? &action->unique : policy->named_by;
 	struct str upstream = out->is_local ? STR("") : policy_upstream(policy)->name;
 
-	out->has_business_key = key != NULL;
-	out->is_version_2 = settings_is_version_2(policy->settings);
-	if (key && key->count)
-		out->key_field = key->by[key->count - 1].pointer;
 	if (!action)
 		return;
 	out->action = action->name;
 	if (!out->upstream.len && !out->is_local && str_starts_with(action->name, upstream))
 		out->action = str_from_index(action->name, upstream.len + 1);
+	out->has_business_key = rule_has_unique(&action->unique);
 	out->is_per_task = action->unique.is_per_task;
 	out->is_per_content = action->unique.is_per_content;
 	out->has_period = action->unique.for_ms > 0;
@@ -280,10 +247,10 @@ struct traced_request describe_local_tool(struct tapped_call *tapped, struct str
 
 void describe_keep(struct trace *trace, struct traced_request *request)
 {
-	struct str *texts[] = {&request->route,	    &request->host,   &request->name,
-			       &request->method,    &request->path,   &request->upstream,
-			       &request->server,    &request->action, &request->profile,
-			       &request->key_field, &request->launch};
+	struct str *texts[] = {&request->route,	 &request->host,   &request->name,
+			       &request->method, &request->path,   &request->upstream,
+			       &request->server, &request->action, &request->profile,
+			       &request->launch};
 
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		*texts[i] = trace_copy(trace, *texts[i]);

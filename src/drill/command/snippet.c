@@ -44,7 +44,6 @@ struct snippet snippet_of(const struct traced_request *request, struct str route
 		.route = route,
 		.upstream = upstream.len ? upstream : STR("NAME"),
 		.action = request->action.len ? request->action : name_action(request, route, mem),
-		.is_version_2 = request->is_version_2,
 		.mem = mem,
 		.out = out,
 	};
@@ -103,23 +102,20 @@ static struct str route_of(const struct snippet *snippet)
 
 const char *snippet_list(const struct snippet *snippet, enum marking marking)
 {
-	if (snippet->is_version_2 &&
-	    (marking != MARKED_READ || snippet->request->kind == TRACED_MUTATION))
-		return snippet->request->kind == TRACED_TOOL ? "read" : NULL;
-	if (snippet->request->kind == TRACED_TOOL)
-		return marking == MARKED_READ ? "read" : "idempotent";
+	const struct traced_request *request = snippet->request;
+
+	if (request->kind == TRACED_TOOL)
+		return "read";
 	/* A list in the file would replace the profile's. */
-	if (snippet->request->kind == TRACED_OPERATION || snippet->request->profile.len)
-		return NULL;
-	return marking == MARKED_READ && snippet->request->kind == TRACED_HTTP ? "reads" : "edits";
+	return marking == MARKED_READ && request->kind == TRACED_HTTP && !request->profile.len
+		       ? "reads"
+		       : NULL;
 }
 
 struct str snippet_list_entry(const struct snippet *snippet)
 {
 	const struct traced_request *request = snippet->request;
 
-	if (request->kind == TRACED_MUTATION)
-		return arena_printf(snippet->mem, "mutation %s", request->name.at);
 	return request->kind == TRACED_TOOL ? snippet_scalar(request->name, snippet->mem)
 					    : route_of(snippet);
 }
@@ -167,68 +163,4 @@ void snippet_unique(const struct snippet *snippet, const char *margin, struct st
 			   STR_ARG(parameters));
 	buf_printf(snippet->out, "%s%.*s\n", fields.len ? "   # its fields: " : "",
 		   STR_ARG(fields));
-}
-
-/* A declared type that the requests do not have would reject them. */
-static const char *type_of(const struct snippet *snippet, struct str field)
-{
-	struct payload payload = snippet->request->payload;
-	const struct json_value *value;
-
-	payload_read(&payload, snippet->mem);
-	value = json_member(payload.arguments ? payload.arguments : payload.json, field);
-	return value && value->type == JSON_NUMBER ? "integer" : "string";
-}
-
-static struct str last_name(struct str pointer)
-{
-	struct str name = STR(""), part;
-
-	while (str_split(&pointer, '/', &part))
-		name = part;
-	return name;
-}
-
-/* A name under `fields` is a top-level one. A pointer needs no declaration, at any depth. */
-void snippet_probe(const struct snippet *snippet, const char *margin, struct str pointer)
-{
-	struct str name = last_name(pointer);
-	bool is_known = name.len && str_span(pointer, WORD "/-") == pointer.len &&
-			str_contains(snippet->request->payload.body, name);
-	bool is_flat = is_known && route_leading_name(name).len + 1 == pointer.len;
-	struct str field = is_known ? name : STR("NAME");
-	struct str value = is_flat ? name : is_known ? pointer : STR("POINTER");
-	bool is_tool = snippet->request->kind == TRACED_TOOL;
-	struct str unused, path = snippet->request->kind == TRACED_HTTP
-					  ? snippet_path(snippet, &unused)
-					  : STR("/PATH");
-	struct arena *mem = snippet->mem;
-
-	put_setting(snippet, margin, "unknown_fields", STR("keep"));
-	put_setting(snippet, margin, "fields",
-		    !is_flat ? STR("{}   # the probe takes a JSON pointer into the body, such as "
-				   "/order/id")
-			     : arena_printf(mem, "{%.*s: {type: %s, required: true}}",
-					    STR_ARG(field), type_of(snippet, field)));
-	put_setting(snippet, margin, "probe",
-		    STR("  # asks whether a doubtful write was made; adapt it to the server"));
-	if (is_tool) {
-		put_setting(snippet, margin, "  call", STR("SEARCH_TOOL"));
-		put_setting(
-			snippet, margin, "  with",
-			arena_printf(mem, "{%.*s: \"{%.*s}\"}", STR_ARG(field), STR_ARG(value)));
-	} else {
-		put_setting(snippet, margin, "  get",
-			    snippet_scalar(arena_printf(mem, "%.*s?%.*s={%.*s}", STR_ARG(path),
-							STR_ARG(field), STR_ARG(value)),
-					   mem));
-	}
-	put_setting(snippet, margin, "  found",
-		    is_tool ? STR("{at: /structuredContent/items/0}")
-			    : STR("{status: 200, at: /data/0}"));
-	put_setting(snippet, margin, "  absent",
-		    is_tool ? STR("{empty: /structuredContent/items}")
-			    : STR("{status: 200, empty: /data}"));
-	put_setting(snippet, margin, "  settle",
-		    STR("2m   # how long a write can take to appear there"));
 }

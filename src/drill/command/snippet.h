@@ -4,12 +4,9 @@
 
 #include "drill/command/trace.h"
 
-/* A format; its argument is any further settings. */
 #define SNIPPET_DOWNSTREAM_KEY                                                                     \
-	"downstream_key: {header: Idempotency-Key, for: 1h%s}   # only if the API honours it"
-/* For a mutation under a profile, which can be neither listed nor `natural`. */
-#define SNIPPET_IDEMPOTENT_OPTION                                                                  \
-	"If a repeat is harmless, pass --idempotent '%s' to run and drill.\n"
+	"downstream_key: {header: Idempotency-Key, for: 1h, from: client}   # only if the API "    \
+	"honours it"
 #define SNIPPET_WHOLE_URL                                                                          \
 	"A probe needs the server's whole URL. If that is secret, write url: ${MCP_URL}."
 
@@ -19,7 +16,6 @@ struct snippet {
 	struct str upstream, action;		 /* their names; a tool's upstream is its server */
 	const struct traced_request *const *all; /* the route's requests, if they are known */
 	size_t count;
-	bool is_version_2;
 	struct arena *mem;
 	struct buf *out;
 };
@@ -45,6 +41,5 @@ struct str snippet_path(const struct snippet *snippet, struct str *out_parameter
  */
 void snippet_action(const struct snippet *snippet, const char *margin);
 void snippet_unique(const struct snippet *snippet, const char *margin, struct str fields);
-void snippet_probe(const struct snippet *snippet, const char *margin, struct str pointer);
 
 #endif

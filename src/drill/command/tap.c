@@ -94,7 +94,6 @@ static struct traced_request describe_withheld(const struct request *request, st
 			.kind = TRACED_TOOL,
 			.server = str_cut(path, str_find(path, '/')),
 			.route = arena_printf(mem, PATTERN_TOOL "%.*s", STR_ARG(tool)),
-			.is_version_2 = settings_is_version_2(request->policy.settings),
 			.action = policy_action_name(&request->policy)};
 	}
 	buf_init(&lines, HEADERS_MAX);
@@ -126,8 +125,7 @@ static void note_withheld(struct trace *trace, const struct request *request, en
 		event->request.operation = request->result.id;
 		if (problem == PROBLEM_REQUEST_DIFFERS)
 			event->differing = trace_copy(trace, request->decided.differing);
-		if (described.is_version_2 || problem == PROBLEM_KEY_REUSED)
-			event->remedy = trace_copy(trace, str_from(request->result.problem.detail));
+		event->remedy = trace_copy(trace, str_from(request->result.problem.detail));
 		event->kind = TRACE_WITHHELD;
 	}
 	arena_fini(&mem);
@@ -140,8 +138,7 @@ static void note_withheld(struct trace *trace, const struct request *request, en
 static void track_wait(struct trace *trace, const struct request *request, bool is_own)
 {
 	bool begins = (request->step == STEP_WAIT || request->step == STEP_FIND_OUT) && !is_own &&
-		      request->result.state == STATE_UNKNOWN &&
-		      settings_is_version_2(request->policy.settings);
+		      request->result.state == STATE_UNKNOWN;
 	bool ends = (request->step == STEP_ANSWER || request->step == STEP_FINISH) &&
 		    (request->has_waited || request->has_looked);
 	struct trace_event *held = NULL;
@@ -162,7 +159,7 @@ static void supply_key(struct request *request)
 	struct request_input *input = &request->input;
 	unsigned long long random;
 
-	if (input->token.len || !settings_is_version_2(request->policy.settings) ||
+	if (input->token.len ||
 	    (input->token_problem && input->token_problem != PROBLEM_KEY_MISSING))
 		return;
 	env_random(&env_machine, &random, sizeof(random));

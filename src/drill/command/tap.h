@@ -11,9 +11,7 @@ struct drill_tap {
 	struct gate_tap hooks;
 	struct gate *gate;
 	struct trace *trace;
-	bool supplies_keys; /* to version 2 writes without an idempotency key, so that each is sent
-			     */
-	bool covers_all_tools; /* of local servers, and not only those with an action */
+	bool supplies_keys; /* to writes without an idempotency key, so that each is sent */
 
 	atomic_int open_calls;
 	atomic_int route_writes;	/* on the fault's route, less those that were refused */

@@ -126,10 +126,6 @@ static struct trace_event *begin(struct drill_tap *tap, const struct mcp_rpc *rp
 		&tapped, call.target, SPAN_AT(params, "arguments"), &editor->mem);
 	struct trace_event *event;
 
-	if (!tap->covers_all_tools && !request.action.len) {
-		tap->trace->has_uncovered_tools |= request.marking != MARKED_READ;
-		return NULL;
-	}
 	if (tap->trace->lists_reads && request.marking != MARKED_READ)
 		request.launch = mcp_launch_load(session->hub->attach->data, session->hello.scope,
 						 &editor->mem);

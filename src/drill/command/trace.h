@@ -50,8 +50,7 @@ struct traced_request {
 	size_t base_len;    /* of the upstream's base path, with which `path` starts */
 	struct str upstream, server, action; /* their names in the file; or empty */
 	struct str profile;		     /* of its upstream; or empty */
-	struct str key_field; /* a pointer to the last field of its business key; or empty */
-	struct operation_id operation; /* zero unless it is protected */
+	struct operation_id operation;	     /* zero unless it is protected */
 	enum marking marking;
 	int status;	     /* of its response; or 0 */
 	struct str response; /* the upstream's decoded body, or a tool's result; empty if large */
@@ -61,11 +60,11 @@ struct traced_request {
 	struct str launch;    /* of a local server, for `init`; see mcp/process/launch.h */
 	bool is_local; /* a tool of the wrapped server named `server`; it has no host or path */
 	bool is_https, looks_like_read, has_client_key;
-	bool is_resend; /* by the gateway, so no pattern has marked it */
-	bool is_version_2, has_business_key, is_per_task, has_probe, can_prove_absence;
+	bool is_resend; /* by the gateway, which has no client's request to mark it by */
+	bool has_business_key, is_per_task, has_probe, can_prove_absence;
 	bool is_per_content, has_period; /* has_period: its `unique` has a `for` */
 	bool has_hold, has_finish;
-	bool is_resent_if_absent; /* by the gateway, under `finish` or version 2's outbox */
+	bool is_resent_if_absent; /* by the gateway, under `finish` or the outbox */
 	struct choices choices;
 	struct str client_body; /* if the gateway adds a marker or a key to it; or empty */
 	struct payload payload; /* only the caller's fields; a tool's body is its arguments */
@@ -85,7 +84,7 @@ struct trace_event {
 	bool is_refused;	       /* it was sent, and had no effect */
 	enum problem problem;	       /* why it was withheld; none for a replay */
 	const void *_Atomic waiter;    /* the request, while it is withheld only by a wait */
-	struct str remedy;	       /* the detail of a version 2 refusal; or empty */
+	struct str remedy;	       /* the detail of its refusal; or empty */
 	struct str differing; /* the fields and headers that caused that refusal; or empty */
 	/* Of a probe's note. If it found the write, `request` has the recovered response. */
 	enum { PROBE_INCONCLUSIVE, PROBE_TOO_EARLY, PROBE_ABSENT, PROBE_FOUND } finding;
@@ -126,7 +125,6 @@ struct trace {
 
 	int64_t began_us, duration_us;
 	atomic_bool is_incomplete;
-	bool has_uncovered_tools; /* local ones wrote, and version 1 has no action for them */
 	atomic_size_t count, text_len;
 	struct trace_event events[TRACE_EVENTS_MAX];
 	char text[TRACE_TEXT_SIZE];

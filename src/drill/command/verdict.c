@@ -55,8 +55,7 @@ static enum case_ending compare(const struct route_count *count, const struct ro
 	int unexpected = expected->identical ? 0 : count->identical;
 
 	/* Equal writes may be wanted, but more of them do not make up for those that are left. */
-	if (count->is_partial && count->identical > expected->identical &&
-	    count->sent->is_version_2)
+	if (count->is_partial && count->identical > expected->identical)
 		unexpected = count->identical - expected->identical;
 	if (route_needs_approval(expected))
 		return CASE_ONCE;
@@ -72,10 +71,9 @@ static bool is_held(const struct judgement *it)
 	const struct route_count *count =
 		trace->route ? &it->counts[trace->route - trace->routes->routes] : NULL;
 
-	/* Version 2 holds a write without an action only under `undeclared: keyed`. */
+	/* A write without an action is held only under `undeclared: keyed`. */
 	return count && count->sent && !count->allowed &&
-	       (count->sent->marking == MARKED_NAMED ||
-		(count->sent->is_version_2 && !count->sent->action.len)) &&
+	       (count->sent->marking == MARKED_NAMED || !count->sent->action.len) &&
 	       count->withheld && count->withheld->problem == PROBLEM_OUTCOME_UNKNOWN &&
 	       (!count->sent->has_probe ||
 		(trace->fault == FAULT_ERROR_BEFORE && !count->sent->can_prove_absence));
@@ -104,20 +102,17 @@ static enum case_ending decide(const struct judgement *it, const struct case_rul
 	return it->has_missing ? CASE_MISSING : CASE_WRONG;
 }
 
-/* Version 2 has two more reasons to fail a case. For other files they are warnings. */
+/* Correct counts do not suffice. */
 static enum case_ending tighten(const struct judgement *it, const struct case_rules *rules,
 				enum case_ending ending)
 {
 	if (ending != CASE_ONCE && ending != CASE_HELD)
 		return ending;
-	if (it->undoing && it->undone->is_version_2)
+	if (it->undoing)
 		return CASE_UNDONE;
 	if (it->has_allowed && ending == CASE_ONCE)
 		return CASE_ALLOWED;
-	return it->mismatch.len && (rules->is_strict || it->has_false_value) &&
-			       it->trace->route->request->is_version_2
-		       ? CASE_WRONG
-		       : ending;
+	return it->mismatch.len && (rules->is_strict || it->has_false_value) ? CASE_WRONG : ending;
 }
 
 static bool may_pass(enum case_ending ending)
@@ -183,7 +178,7 @@ static void write_count(const struct route_count *count, const struct route_coun
 /* --check decides the case, but it may have overlooked an undeclared write. */
 static bool is_unchecked_repeat(const struct route_count *count, const struct route_count *expected)
 {
-	return count->sent && count->sent->is_version_2 && count->sent->marking == MARKED_NOTHING &&
+	return count->sent && count->sent->marking == MARKED_NOTHING &&
 	       compare(count, expected) == CASE_TWICE;
 }
 
@@ -224,7 +219,7 @@ static void write_causes(const struct judgement *it, enum case_ending ending, st
 		}
 		advice_write(trace, route, count, ending, mem, advice);
 	}
-	if (ending == CASE_TWICE && is_held(it) && trace->route->request->is_version_2)
+	if (ending == CASE_TWICE && is_held(it))
 		advice_write(trace, trace->route, &it->counts[trace->route - trace->routes->routes],
 			     CASE_HELD, mem, advice);
 	if (it->others.accepted)

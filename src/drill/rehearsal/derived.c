@@ -16,8 +16,8 @@
 
 enum { DEPTH_MAX = 64, INDENT = 2 };
 
-static const char *const kept_sections[] = {"tokens", "protect", "undeclared", "statuses",
-					    "outbox", "limits",	 "reads",      "graphql"};
+static const char *const kept_sections[] = {"tokens", "undeclared", "statuses", "outbox",
+					    "limits", "reads",	    "graphql"};
 static const char *const kept_of_upstream[] = {"timeout",
 					       "connect_timeout",
 					       "max_connections",
@@ -31,7 +31,7 @@ static const char *const kept_of_job[] = {"state", "completed", "failed", "cance
 
 static void write_node(struct buf *out, const struct node *node, int depth);
 static void write_upstreams(const struct node *upstreams, struct str url, struct buf *out);
-static void write_actions(const struct node *actions, bool is_version_2, struct buf *out);
+static void write_actions(const struct node *actions, struct buf *out);
 
 static bool is_one_of(struct str name, const char *const *names, size_t count)
 {
@@ -54,11 +54,7 @@ static void write_quoted(struct buf *out, struct str text)
 
 void derived_write(const struct node *root, const struct derived_places *places, struct buf *out)
 {
-	const struct node *version = node_at(root, "version");
-	bool is_version_2 = version && str_equal(version->text, STR("2"));
-
-	if (is_version_2)
-		buf_printf(out, "version: 2\naccounts: {from: credential}\nclient_mode: native\n");
+	buf_printf(out, "version: 2\naccounts: {from: credential}\nclient_mode: native\n");
 	buf_printf(out, "listen: 127.0.0.1:0\nadmin: 127.0.0.1:0\nthreads: 1\ndata: ");
 	write_quoted(out, places->data);
 	buf_printf(out, "\nlog: {level: warning, requests: false}\n");
@@ -70,7 +66,7 @@ void derived_write(const struct node *root, const struct derived_places *places,
 		buf_append_byte(out, ':');
 		write_node(out, key->value, 1);
 	}
-	write_actions(node_at(root, "actions"), is_version_2, out);
+	write_actions(node_at(root, "actions"), out);
 }
 
 /* -- the two levels that are chosen from --------------------------------------------- */
@@ -156,7 +152,7 @@ static void write_search(const struct node *search, bool is_for_finish, struct b
 	}
 }
 
-static bool is_of_version_1(struct str action_setting)
+static bool is_retired(struct str action_setting)
 {
 	char name[128];
 
@@ -164,7 +160,7 @@ static bool is_of_version_1(struct str action_setting)
 	return version_replacement(name) != NULL;
 }
 
-static void write_actions(const struct node *actions, bool is_version_2, struct buf *out)
+static void write_actions(const struct node *actions, struct buf *out)
 {
 	bool has_any = false;
 
@@ -179,7 +175,7 @@ static void write_actions(const struct node *actions, bool is_version_2, struct 
 		for (const struct node *key = name->value->first; key; key = key->next) {
 			bool is_probe = str_equal(key->text, STR("probe"));
 
-			if (is_version_2 && is_of_version_1(key->text))
+			if (is_retired(key->text))
 				continue; /* a profile supplied it, and the gateway ignores it */
 			if (str_equal(key->text, STR("client_mode")))
 				continue; /* the cases speak the native protocol */

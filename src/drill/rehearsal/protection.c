@@ -11,7 +11,6 @@
 
 #include "base/err.h"
 #include "drill/choices.h"
-#include "gate/version_1/keyless.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -63,15 +62,8 @@ const char *protection_undeclared(const struct settings *settings)
 		return "Undeclared writes pass unprotected: a retry may execute twice.";
 	case SETTINGS_UNDECLARED_RECORD:
 		return "Undeclared writes are only recorded: a retry may execute twice.";
-	case SETTINGS_UNDECLARED_DENY:
-		return "Undeclared writes are rejected.";
 	default:
-		if (keyless_mode_of(settings, NULL) == WITHOUT_TOKEN_GENERATE)
-			return "Undeclared writes are protected by their idempotency key. Without "
-			       "one, "
-			       "an identical request runs again once it got a response.";
-		return "Undeclared writes are protected only by their idempotency key, and only if "
-		       "`protect` lists their method.";
+		return "Undeclared writes are rejected.";
 	}
 }
 
@@ -140,15 +132,10 @@ static const char *list_key(const struct rule_unique *unique, char out[LIST_MAX_
 	return out;
 }
 
-/* A declared action ignores tokens.required. */
 static bool needs_key(const struct saying *saying)
 {
-	if (saying->action->contract != CONTRACT_VERSION_1)
-		return saying->action->contract == CONTRACT_IDEMPOTENCY_KEY ||
-		       rule_is_by_idempotency_key(&saying->action->unique);
-	if (saying->action->tool.len)
-		return saying->settings->mcp.without_token == SETTINGS_WITHOUT_TOKEN_REFUSE;
-	return !keyless_generates(keyless_mode_of(saying->settings, saying->action));
+	return saying->action->contract == CONTRACT_IDEMPOTENCY_KEY ||
+	       rule_is_by_idempotency_key(&saying->action->unique);
 }
 
 static void say_token(struct saying *saying)
@@ -160,19 +147,12 @@ static void say_token(struct saying *saying)
 		holds(saying, "No idempotency key is needed. An identical request is a retry %s.",
 		      saying->action->unique.for_ms ? "until `for` has passed"
 						    : "until a client has the result");
-	else if (saying->action->contract == CONTRACT_BUSINESS_KEY && !needs_key(saying))
+	else if (!needs_key(saying))
 		holds(saying, "No idempotency key is needed. A different request with the same "
 			      "business key is rejected.");
-	else if (!needs_key(saying) &&
-		 keyless_mode_of(saying->settings, saying->action) != WITHOUT_TOKEN_OBSERVE)
-		holds(saying, "Each idempotency key executes at most once. Without a key, only an "
-			      "identical request is recognised as a retry.");
-	else if (needs_key(saying))
+	else
 		holds(saying,
 		      "An idempotency key is required, and each key executes at most once.");
-	else
-		lacks(saying,
-		      "The idempotency key is optional: a retry without one executes twice.");
 }
 
 static void say_unique(struct saying *saying)

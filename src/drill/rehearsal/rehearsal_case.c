@@ -11,7 +11,6 @@
 #include "drill/cases/body.h"
 #include "drill/cases/judge.h"
 #include "drill/rehearsal/protection.h"
-#include "gate/version_1/keyless.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -91,11 +90,6 @@ static void run_key_missing(struct scene *scene)
 
 	if (scene->action->is_natural) {
 		scene_skip(scene, "the action needs no idempotency key");
-		return;
-	}
-	if (!settings_is_version_2(scene->settings) &&
-	    keyless_generates(keyless_mode_of(scene->settings, scene->action))) {
-		scene_skip(scene, "without_token lets the gateway generate a key");
 		return;
 	}
 	if (scene->action->token_pointer.len) {

@@ -104,9 +104,9 @@ class User:
     def drill(self, cases='', *options, script=PAYS_TWO):
         """Adds the report's `cases` and `results` to the completed process, whose output is the table."""
         report = self.home / 'report.json'
-        rules = ['--config', self.file] if self.file.exists() else ['--host', self.api.host]
-        ran = self.run('drill', *rules, '--reset', self.reset, '--report', 'table', '--report', f'json={report}',
-                       *[f'--case={case}' for case in cases.split()], *options, '--', *command_of(script))
+        ran = self.run('drill', '--config', self.file, '--reset', self.reset, '--report', 'table',
+                       '--report', f'json={report}', *[f'--case={case}' for case in cases.split()], *options,
+                       '--', *command_of(script))
         ran.cases = [case for route in json.loads(report.read_text())['scenarios'] for case in route['cases']]
         ran.results = [case['result'] for case in ran.cases]
         ran.counts = [case['effects']['after'] for case in ran.cases]
