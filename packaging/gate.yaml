@@ -1,5 +1,5 @@
 # Configuration of counterfoil.service. Upgrades never change this file.
-# See counterfoil.yaml(5) or `counterfoil config example --version 2`.
+# See counterfoil.yaml(5) or `counterfoil config example`.
 #
 # Set your API's URL below. Then start the service, and give each client an API key:
 #
