@@ -475,7 +475,7 @@ soak: ## run the long tests, such as repeated crash recovery and upgrades from e
 	@tools/setup build test postgres
 	$(call build,$(BUILD))
 	$(BLACKBOX) -n $(JOBS) tests/blackbox -m long
-	COUNTERFOIL_STORE=postgresql $(BLACKBOX) tests/blackbox/upgrade -m long -k both_releases
+	COUNTERFOIL_STORE=postgresql $(BLACKBOX) tests/blackbox/upgrade/test_exclusion.py -m long
 
 install: build ## install the program and its manual into $(DESTDIR)$(prefix); prefix=/usr/local
 	@meson configure $(BUILD) -Dprefix="$(prefix)"

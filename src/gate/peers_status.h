@@ -9,9 +9,6 @@ struct gate;
 struct peers_status {
 	struct cluster_status cluster;
 	int64_t others, mismatched; /* live gateways; those with another configuration */
-	int64_t older;		    /* those of release 0.6.0 or earlier */
-	int64_t up_to_0_7;	    /* those of release 0.7.0 or earlier */
-	int64_t up_to_0_8;	    /* those of release 0.8.0 or earlier */
 	bool is_outdated;	    /* one of them has a newer configuration */
 };
 struct peers_status peers_status(const struct gate *gate);

@@ -75,8 +75,9 @@ enum store_kind {
 
 	STORE_ERASE_OPERATION, /* see store_erasure */
 
-	STORE_ACKNOWLEDGE, /* end the restore hold; see `administration`. STORE_ABSENT: none */
-	STORE_SNAPSHOT,	   /* SQLite only; see sqlite/snapshot.h. STORE_LOST: it has failed */
+	STORE_ACKNOWLEDGE,   /* end the restore hold; see `administration`. STORE_ABSENT: none */
+	STORE_SNAPSHOT,	     /* SQLite only; see sqlite/snapshot.h. STORE_LOST: it has failed */
+	STORE_EXCLUDE_OLDER, /* SQLite only: apply the migration that release 0.10.0 cannot use */
 };
 
 /* Where a lock is in the list of them. */
@@ -294,7 +295,7 @@ struct store_move {
 	bool stops, dismisses;
 	const struct cap_request *caps; /* with `resumes`: its action's, without amounts; or NULL */
 	/* move by EVENT_CANCELLED: it keeps its business key. STORE_OTHER: it is not a version 2
-	 * write, or an older gateway would ignore that. */
+	 * write. */
 	bool blocks_retries;
 	bool has_client;      /* settle of a write that is unique per content: a client awaits it */
 	bool has_short_hold;  /* settle: action_has_short_hold() */
@@ -535,7 +536,6 @@ struct store_epoch {
  * .decided_by are recorded, unless it was already erased.
  *
  *   STORE_LOST    it has not finished
- *   STORE_OTHER   an older gateway shares the store
  */
 struct store_erasure {
 	/* Terms that name a version 1 business key's declaration. See

@@ -174,9 +174,9 @@ bool store_allows_cache(struct store *store)
 	       atomic_load(&store->unwritten) < 3 * (size_t)STORE_NOTE_MAX;
 }
 
-void store_set_older_peer(struct store *store, bool has_one)
+bool store_admits_older(struct store *store)
 {
-	store->engine->has_older_peer = has_one;
+	return store->engine->admits_older;
 }
 
 struct index_drafts *store_index_drafts(struct store *store)

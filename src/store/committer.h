@@ -82,9 +82,9 @@ enum { REPLAY_CACHE_AGE_MS = 60000 }; /* monotonic, in case the wall clock steps
 struct engine {
 	const struct engine_kind *kind;
 	struct engine_log log;
-	size_t batch_max;	    /* 0: STORE_BATCH_MAX */
-	atomic_bool is_offline;	    /* the database is unreachable, or the lease has expired */
-	atomic_bool has_older_peer; /* see store_set_older_peer() */
+	size_t batch_max;	  /* 0: STORE_BATCH_MAX */
+	atomic_bool is_offline;	  /* the database is unreachable, or the lease has expired */
+	atomic_bool admits_older; /* see store_admits_older() */
 	bool is_shared;	   /* other gateways read this store, so notes are written without delay */
 	bool must_confirm; /* see confirm() */
 	bool is_closing;   /* nothing will be retried, so reconnect without a backoff */

@@ -279,8 +279,8 @@ bool store_is_healthy(struct store *store);
  */
 bool store_allows_cache(struct store *store);
 
-/* Whether a gateway of release 0.7.0 or earlier shares the store. Any thread. */
-void store_set_older_peer(struct store *store, bool has_one);
+/* Is STORE_EXCLUDE_OLDER still due? Any thread. */
+bool store_admits_older(struct store *store);
 
 void store_stats_read(struct store *store, struct store_stats *out_stats);
 

@@ -1,5 +1,4 @@
 """Writes without an ID, whose retries and intended repeats reach different gateways."""
-import yaml
 from harness.keyless import Keyless, assert_ran, assert_replayed
 from harness.upstream import Hold, answer, held
 
@@ -47,16 +46,3 @@ def test_one_retry_is_sent_after_the_hold(pair, upstream, background) -> None:
         assert len({(each.result().status, each.result().operation) for each in retries}) == 1
         assert post(gateways[1]).operation == retries[0].result().operation != unknown.operation
         assert retries[0].result().status == 201 and len(upstream.seen()) == 2 * (number + 1)
-
-
-def test_hold_does_not_load_beside_release_0_8_0(cluster) -> None:
-    gateway = cluster.start(**FILE)
-    cluster.sql('SET counterfoil.schema = 6; INSERT INTO counterfoil.gateway '
-                "SELECT 'old', 'host, pid 7, contract revision 2, reads version 2', '', 0, 1e9, "
-                'counterfoil.clock_ms() + 1e6')
-    gateway.wait_log('config-mismatch')
-    settings = yaml.safe_load(gateway.config_file.read_text())
-    settings['actions']['mail']['unique']['hold'] = '0s'
-    gateway.config_file.write_text(yaml.safe_dump(settings))
-    gateway.signal_reload()
-    gateway.wait_log('a file with unique.hold does not load beside a live gateway of release 0.8.0')

@@ -1,5 +1,4 @@
 """`op erase` with several gateways, and before a migration."""
-from harness.waiting import eventually
 from test_migrate import migrate
 
 FILE = {'version': 2, 'undeclared': 'deny', 'accounts': {'from': 'credential'},
@@ -22,18 +21,6 @@ def test_other_gateway_stops_replaying_at_once(pair, upstream):
     assert [erase(first, write).status for write in writes] == [200, 200]
     assert {each.status for _ in range(3) for each in send(second)} == {410}
     assert upstream.effects('/keyed') == upstream.effects('/unique') == 1
-
-
-def test_nothing_is_erased_beside_release_0_7_0(cluster):
-    """That release's probes would overlook an erased write."""
-    gateway = cluster.start(**FILE)
-    cluster.sql('SET counterfoil.schema = 6; INSERT INTO counterfoil.gateway '
-                "SELECT 'old', 'host, pid 7, reads version 2', '', 0, 1e9, counterfoil.clock_ms() + 1e6")
-    gateway.wait_log('config-mismatch')
-    write, _ = send(gateway)
-    assert '0.7.0' in erase(gateway, write).json()['detail'] and send(gateway)[0].status == 201
-    cluster.sql("DELETE FROM counterfoil.gateway WHERE instance = 'old'")
-    eventually(lambda: erase(gateway, write).status == 200)
 
 
 def test_erased_write_is_migrated(cluster):

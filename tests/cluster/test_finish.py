@@ -156,27 +156,3 @@ def test_every_stored_refund_is_made_once(pair, shop, upstream, background, seed
     answered = {order: response for order, response in responses.items() if response is not None}
     assert answered.keys() <= made.keys()
     assert {response.status == 201 or b'You can go on' in response.body for response in answered.values()} == {True}
-
-
-@pytest.mark.parametrize('action, setting', [
-    (REFUNDS, 'finish'),
-    ({'route': 'POST /refunds', 'unique': {'per': 'content', 'hold': '0s'}}, 'hold'),
-], ids=['finish', 'hold'])
-def test_it_does_not_load_beside_release_0_8_0(cluster, action, setting):
-    # Shows that neither a reload nor a start takes such a file until that gateway, which would ignore it, has left.
-    gateway = cluster.start(**FILE | {'actions': None})
-    cluster.sql("SELECT set_config('counterfoil.schema', version::text, true) FROM counterfoil.schema_version;"
-                "INSERT INTO counterfoil.gateway SELECT 'old', 'host, pid 7, contract revision 2, reads version 2', "
-                "'', 0, 1e9, counterfoil.clock_ms() + 1e6")
-    gateway.wait_log('config-mismatch')
-    file = FILE | {'actions': {'refunds': action}}
-    refusal = 'does not load beside a live gateway of release 0.8.0'
-    gateway.config_file.write_text(cluster.config(gateway.data, **file))
-    gateway.signal_reload()
-    gateway.wait_log(refusal)
-    assert [line for line in gateway.log if refusal in line and setting in line]
-    assert refusal in cluster.refusal(**file)
-
-    cluster.sql("SELECT set_config('counterfoil.schema', version::text, true) FROM counterfoil.schema_version;"
-                "DELETE FROM counterfoil.gateway WHERE name LIKE 'host, pid 7,%'")
-    cluster.start(**file)

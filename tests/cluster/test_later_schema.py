@@ -244,26 +244,13 @@ def other_release(cluster, background, settings, name):
         beating.result()
 
 
-def test_release_0_8_0_cannot_use_a_later_schema(cluster, background):
-    assert upgrade(cluster.url) == ''
-    settings = 'SET counterfoil.schema = 6'
-    with other_release(cluster, background, settings, 'host, pid 7, contract revision 2, reads version 2'):
-        assert 'its upgrade needs at least 0.9.0' in upgrade(cluster.url, TABLE)
-    assert upgrade(cluster.url, TABLE) == ''
-    with psycopg.connect(cluster.url, autocommit=True) as db:
-        db.execute(settings)
-        for statement in OLD_STATEMENTS:
-            with pytest.raises(psycopg.Error, match='upgrade counterfoil'):
-                db.execute(statement)
-
-
 def test_release_0_10_0_comes_after_0_9_0(cluster, upstream, background):
     """As text it comes before. A migration for 0.9.0 lets this release in, and one for 0.10.0 keeps 0.9.0 out."""
     assert upgrade(cluster.url, TABLE) == ''
     gateway = cluster.start()
     migrations = TABLE, Migration('0.10.0', '', 'SELECT 1'), Migration('0.9.0', '', 'SELECT 1')
     settings = f"SET counterfoil.schema = {schema(cluster)}; SET counterfoil.release = '0.9.0'"
-    with other_release(cluster, background, settings, 'host, pid 7, contract revision 3'):
+    with other_release(cluster, background, settings, 'host, pid 7, release 0.9.0'):
         assert 'its upgrade needs at least 0.10.0' in upgrade(cluster.url, *migrations)
     assert upgrade(cluster.url, *migrations) == ''
     assert_shared(gateway, cluster.start(), upstream)
@@ -277,7 +264,7 @@ def test_release_0_10_0_comes_after_0_9_0(cluster, upstream, background):
 def test_oldest_release_rises_beside_gateways_that_are_new_enough(cluster, background):
     assert upgrade(cluster.url, TABLE) == ''
     settings = f"SET counterfoil.schema = {schema(cluster)}; SET counterfoil.release = '0.100.0'"
-    with other_release(cluster, background, settings, 'host, pid 7, contract revision 3'):
+    with other_release(cluster, background, settings, 'host, pid 7, release 0.100.0'):
         assert upgrade(cluster.url, TABLE, BREAKING) == ''
         heartbeat = cluster.sql('SELECT heartbeat FROM counterfoil.owner')
         eventually(lambda: cluster.sql('SELECT heartbeat FROM counterfoil.owner') != heartbeat)

@@ -2,9 +2,7 @@
 import pytest
 
 from harness.people import Person
-from harness.rules import said
 from harness.upstream import answer
-from harness.waiting import eventually
 
 FIELDS = {'item': {'type': 'string', 'required': True}, 'currency': {'type': 'string', 'required': True},
           'amount': {'type': 'money', 'currency': 'currency', 'unit': 'minor', 'required': True}}
@@ -31,22 +29,3 @@ def test_client_on_each_gateway_learns_the_refusal(pair, upstream, background, s
     Person(gateways[0]).approve(first.operation)
     assert [each.result().status for each in waiting] == [status] * 2
     assert Person(gateways[1]).waiting() == []
-
-
-def test_budget_is_not_returned_beside_release_0_7_0(cluster, upstream):
-    """That release would send the retry without reserving again."""
-    gateway = cluster.start(**FILE)
-    cluster.sql('SET counterfoil.schema = 6; INSERT INTO counterfoil.gateway '
-                "SELECT 'old', 'host, pid 7, reads version 2', '', 0, 1e9, counterfoil.clock_ms() + 1e6")
-    gateway.wait_log('config-mismatch')
-    upstream.plan('/pay/p1', said({'id': 'p1'}))
-    upstream.always('/refund/p1', answer(429, works=False))
-    send(gateway, 'pay')
-    first = send(gateway, 'refund')
-    assert (first.status, send(gateway, 'refund', 'B').slug) == (429, 'budget-exceeded')
-    refusal = gateway.operator(f'/api/operations/{first.operation}/cancel', 'POST', {'why': 'x', 'no_retry': True})
-    assert b'0.7.0' in refusal.body
-    cluster.sql("DELETE FROM counterfoil.gateway WHERE instance = 'old'")
-    eventually(lambda: [send(gateway, 'refund', item).status for item in 'AB'] == [429, 429])
-    upstream.always('/refund/p1', answer())
-    assert [send(gateway, 'refund').status, send(gateway, 'refund', 'C', 1).slug] == [201, 'budget-exceeded']

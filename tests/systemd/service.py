@@ -52,7 +52,7 @@ class Service:
     def events(self, name: str) -> int:
         return len(re.findall(rf'"event":"{name}"', self.machine.journal()))
 
-    def assert_healthy(self, stores_created: int = 1) -> None:
+    def assert_healthy(self) -> None:
         """New invoices are paid, old ones are replayed, and the upstream has made each payment once."""
         self.clients.await_payments()
         with self.clients.only_retrying():
@@ -64,4 +64,4 @@ class Service:
         assert request(8081, '/readyz')[0] == 200 and self.machine.property('ActiveState') == 'active'
         assert self.machine.run(f'find {DATA} ! -user counterfoil') == ''
         assert self.machine.run(f'counterfoil op list --state unknown --json --data {DATA}').count('op_') == 0
-        assert self.events('store-created') == stores_created
+        assert self.events('store-created') == 1

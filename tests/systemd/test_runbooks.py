@@ -88,7 +88,7 @@ def test_backup_and_restore(service: Service) -> None:
 
 
 @pytest.mark.parametrize('package', ['released'])
-def test_the_upgrade_from_0_8_0(service: Service) -> None:
+def test_the_upgrade_from_0_10_0(service: Service) -> None:
     # Shows that the new release replays the old one's writes, and that an enabled proxy socket opens again.
     [enable] = runbook('operating.md', 'Sockets')
     service.machine.run(enable.replace('sudo systemctl edit', 'sudo systemctl cat'))  # no editor
@@ -96,7 +96,7 @@ def test_the_upgrade_from_0_8_0(service: Service) -> None:
     service.machine.run(*runbook('operating.md', 'Upgrades'))
     assert '~' not in service.machine.run('dpkg-query --show counterfoil')
     assert service.machine.property('SubState', 'counterfoil-proxy.socket') == 'running'
-    service.assert_healthy(stores_created=0)  # 0.8.0 did not log that
+    service.assert_healthy()
 
 
 @pytest.mark.parametrize('package', ['released'])
@@ -105,7 +105,7 @@ def test_the_upgrade_of_a_running_service(service: Service) -> None:
     process = service.machine.property('MainPID')
     service.machine.run('apt install ./counterfoil_*.deb')
     assert service.machine.property('MainPID') not in ('0', process)
-    service.assert_healthy(stores_created=0)
+    service.assert_healthy()
 
 
 def test_migration_to_postgresql(service: Service) -> None:

@@ -31,12 +31,7 @@ static void erased(struct store_command *command)
 {
 	struct api_call *call = api_call_of(command);
 
-	if (command->result == STORE_OTHER)
-		api_problem(
-			call, PROBLEM_NOT_ERASABLE,
-			"Nothing was erased, because a gateway of release 0.7.0 or earlier uses "
-			"this database. Upgrade or stop it, and try again.");
-	else if (command->result == STORE_LOST)
+	if (command->result == STORE_LOST)
 		api_problem(call, PROBLEM_NOT_ERASABLE,
 			    how_to_finish(&command->operation, &call->exchange->mem));
 	else if (!api_operation_failed(call))

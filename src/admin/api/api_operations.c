@@ -238,11 +238,9 @@ static void decided(struct store_command *command)
 		return;
 	}
 	if (command->result == STORE_OTHER) {
-		api_problem(
-			call, PROBLEM_NOT_CANCELLABLE,
-			"Nothing was cancelled. --no-retry needs a write of a version 2 file, and "
-			"no running gateway of release 0.7.0 or earlier. Cancel it without that "
-			"option.");
+		api_problem(call, PROBLEM_NOT_CANCELLABLE,
+			    "Nothing was cancelled. --no-retry needs a write of a version 2 file. "
+			    "Cancel it without that option.");
 		return;
 	}
 	if (api_operation_failed(call))

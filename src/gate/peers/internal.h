@@ -27,8 +27,7 @@ struct peers {
 	struct pg_connection db;
 	struct member member;
 	struct intake intake;
-	char name[HOST_NAME_MAX + 32 +
-		  sizeof(MEMBER_NAME_REVISION MEMBER_NAME_REVISION_3 MEMBER_NAME_SUFFIX)];
+	char name[HOST_NAME_MAX + 32 + sizeof(MEMBER_NAME_RELEASE COUNTERFOIL_VERSION)];
 	int64_t renewed_ms, poked_ms, merged_ms;
 	int64_t uses_since_ms;	 /* earlier uses of API keys have been merged */
 	bool must_reload;	 /* after a failover, the same revision may mean other rows */

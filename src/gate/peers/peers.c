@@ -63,8 +63,7 @@ int peers_open(struct gate *gate, char *why, size_t why_size)
 		return r;
 	gethostname(host, HOST_NAME_MAX);
 	snprintf(peers->name, sizeof(peers->name),
-		 "%s, pid %ld" MEMBER_NAME_REVISION MEMBER_NAME_REVISION_3 MEMBER_NAME_SUFFIX, host,
-		 (long)getpid());
+		 "%s, pid %ld" MEMBER_NAME_RELEASE COUNTERFOIL_VERSION, host, (long)getpid());
 	peers->member = (struct member){.instance = peers->cluster->instance,
 					.name = str_from(peers->name)};
 	gate->vault = peers->cluster->vault;
@@ -87,6 +86,34 @@ int peers_start(struct gate *gate, char *why, size_t why_size)
 	if (r != 0)
 		snprintf(why, why_size, "cannot register with the other gateways: %s",
 			 peers->db.why[0] ? peers->db.why : fail_text(r));
+	return r;
+}
+
+static int exclude_older_from_sqlite(struct gate *gate, char *why, size_t why_size)
+{
+	struct store_command command = {.kind = STORE_EXCLUDE_OLDER};
+
+	gate_ask_now(gate->store, &command);
+	if (command.result != 0)
+		snprintf(why, why_size,
+			 "the store in %s cannot be upgraded; check its disk for free space and "
+			 "errors, and start again",
+			 gate_settings(gate)->data.at);
+	return command.result;
+}
+
+int gate_exclude_older(struct gate *gate, char *why, size_t why_size)
+{
+	struct cluster *cluster = gate->peers ? gate->peers->cluster : NULL;
+	int r;
+
+	if (cluster ? !cluster->admits_older : !store_admits_older(gate->store))
+		return STORE_EXISTS;
+	r = cluster ? cluster_exclude_older(cluster, why, why_size)
+		    : exclude_older_from_sqlite(gate, why, why_size);
+	if (r == 0)
+		log_note(gate->log, LOG_WARNING, "store-upgraded", "what",
+			 "releases up to 0.10.0 can no longer open this store");
 	return r;
 }
 
@@ -147,9 +174,6 @@ struct peers_status peers_status(const struct gate *gate)
 	pthread_mutex_lock(&peers->lock);
 	status.others = peers->view.others;
 	status.mismatched = peers->view.mismatched;
-	status.older = peers->view.older;
-	status.up_to_0_7 = peers->view.up_to_0_7;
-	status.up_to_0_8 = peers->view.up_to_0_8;
 	status.is_outdated = peers->view.is_outdated;
 	pthread_mutex_unlock(&peers->lock);
 	return status;

@@ -60,4 +60,13 @@ bool peers_has_sessions(struct gate *gate);
 /* Store a sign-in link. Blocks; a failure is logged. */
 void peers_add_link(struct gate *gate, struct str link);
 
+/*
+ * Apply the migration of either store that keeps out releases up to 0.10.0. Opening the store does
+ * not, so an operator whose file is refused can go back. Control thread; blocks.
+ *   0             it has been applied
+ *   STORE_EXISTS  it was applied before
+ *   < 0           failure, with `why`
+ */
+int gate_exclude_older(struct gate *gate, char *why, size_t why_size);
+
 #endif

@@ -67,12 +67,6 @@ int peers_sync(struct peers *peers)
 			peers->gate->log, LOG_WARNING, "config-mismatch", "what",
 			"another gateway on this database has a different configuration; the table "
 			"counterfoil.gateway lists them");
-	if (view.older > peers->view.older)
-		log_note(peers->gate->log, LOG_WARNING, "older-gateway", "what",
-			 "a gateway of release 0.6.0 or earlier uses this database. It finds no "
-			 "key of a version 2 file and can repeat those writes; if you have such a "
-			 "file, upgrade that gateway and reload this one");
-	store_set_older_peer(peers->gate->store, view.up_to_0_7 > 0);
 	pthread_mutex_lock(&peers->lock);
 	peers->view = view;
 	pthread_mutex_unlock(&peers->lock);

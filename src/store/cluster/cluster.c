@@ -52,9 +52,9 @@ static void name_instance(struct cluster *cluster)
 	hasher_end(&hasher, &cluster->instance);
 }
 
-static int prepare_database(const struct cluster_options *options, char out_id[ID_MAX],
-			    const struct reason *why)
+static int prepare_database(struct cluster *cluster, char out_id[ID_MAX], const struct reason *why)
 {
+	const struct cluster_options *options = &cluster->options;
 	struct pg_connection db = {0};
 	struct str id = {0};
 	int is_new = 0, r = pg_connect(&db, options->url);
@@ -66,6 +66,8 @@ static int prepare_database(const struct cluster_options *options, char out_id[I
 		   PG_VALUES(PG(is_new)));
 	if (r == 0)
 		r = pg_migrate(&db, options->url, options->log);
+	if (r == 0)
+		r = pg_check_exclusion(&db, &cluster->admits_older);
 	if (r == 0 && is_new)
 		store_log_created(options->log);
 	if (r == 0) { /* before the anchors are compared */
@@ -131,7 +133,7 @@ static int open_parts(struct cluster *cluster, const struct reason *why)
 				  "migrate, or use a new data directory",
 				  directory);
 	name_instance(cluster);
-	r = prepare_database(&cluster->options, id, why);
+	r = prepare_database(cluster, id, why);
 	if (r == 0)
 		r = open_vault(cluster, str_from(id), why);
 	return r == 0 ? shared_audit_open(cluster, why->text, why->size) : r;
@@ -176,6 +178,20 @@ int cluster_start(struct cluster *cluster, struct store **out_store, uint64_t *o
 		return r;
 	snprintf(why, why_size, "cannot start the audit thread");
 	return poller_start(&cluster->audit->poller);
+}
+
+int cluster_exclude_older(struct cluster *cluster, char *why, size_t why_size)
+{
+	struct pg_connection db = {0};
+	int r = pg_connect(&db, cluster->options.url);
+
+	if (r == 0)
+		r = pg_exclude_older(&db, cluster->options.url, cluster->options.log);
+	if (r != 0)
+		snprintf(why, why_size, "cannot prepare the PostgreSQL store: %s", db.why);
+	cluster->admits_older = r != 0;
+	pg_disconnect(&db);
+	return r == 0 ? 0 : FAIL_STORE;
 }
 
 void cluster_close(struct cluster *cluster)

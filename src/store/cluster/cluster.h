@@ -30,6 +30,7 @@ struct cluster {
 	struct cluster_options options;
 	struct hash instance; /* the same after a restart, and unique among live gateways */
 	int64_t owner;	      /* after cluster_start(): this process in counterfoil.owner */
+	bool admits_older;    /* see cluster_exclude_older() */
 	int lock_fd;
 	struct vault *vault;
 	struct shared_audit *audit;
@@ -44,6 +45,11 @@ int cluster_open(const struct cluster_options *options, struct cluster **out_clu
 /* Open the store, like store_open_sqlite(), and start the audit thread. */
 int cluster_start(struct cluster *cluster, struct store **out_store, uint64_t *out_interrupted,
 		  char *why, size_t why_size);
+/*
+ * Apply the migration that release 0.10.0 cannot use, and clear admits_older. Blocks. 0, or a
+ * failure and `why`, also while an older gateway is running.
+ */
+int cluster_exclude_older(struct cluster *cluster, char *why, size_t why_size);
 /* After store_close(): sign what is pending and give up the leadership. Safe on NULL. */
 void cluster_close(struct cluster *cluster);
 

@@ -31,17 +31,13 @@ int member_poll(struct pg_connection *db, const struct member *member, struct me
 		"  coalesce(min(revision) FILTER (WHERE instance <> $1), $4),"
 		"  count(*) FILTER (WHERE instance <> $1),"
 		"  count(*) FILTER (WHERE configuration <> $2),"
-		"  count(*) FILTER (WHERE name NOT LIKE '%" MEMBER_NAME_SUFFIX "'),"
-		"  count(*) FILTER (WHERE name NOT LIKE '%" MEMBER_NAME_REVISION "%'),"
-		"  count(*) FILTER (WHERE name NOT LIKE '%" MEMBER_NAME_REVISION_3 "%'),"
 		"  max(configured_ms) > max(configured_ms) FILTER (WHERE configuration = $2)"
 		" FROM counterfoil.gateway WHERE renewed_ms >= counterfoil.clock_ms() - $3) g",
 		PG_VALUES(PG(member->instance), PG(member->configuration), PG_NUM(MEMBER_LEASE_MS),
 			  PG_NUM(INT64_MAX)),
 		PG_VALUES(PG(out_view->document_revision), PG(out_view->sign_in_revision),
 			  PG(out_view->slowest_revision), PG(out_view->others),
-			  PG(out_view->mismatched), PG(out_view->older), PG(out_view->up_to_0_7),
-			  PG(out_view->up_to_0_8), PG(out_view->is_outdated)));
+			  PG(out_view->mismatched), PG(out_view->is_outdated)));
 
 	return r > 0 ? FAIL_STORE : r;
 }

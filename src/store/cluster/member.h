@@ -8,12 +8,8 @@
 /* How long after a renewal a gateway may rely on its cached keys, secrets and sessions. */
 enum { MEMBER_LEASE_MS = 8000 };
 
-/* Ends the name of a gateway that checks key definitions, which 0.6.0 does not. */
-#define MEMBER_NAME_SUFFIX     ", reads version 2"
-/* Precedes that in the name of a gateway that is newer than 0.7.0. */
-#define MEMBER_NAME_REVISION   ", contract revision 2"
-/* Stands between those two in the name of a gateway that is newer than 0.8.0. */
-#define MEMBER_NAME_REVISION_3 ", contract revision 3"
+/* Precedes the release in a gateway's name, except up to 0.10.0. See postgres/upgrade.c. */
+#define MEMBER_NAME_RELEASE ", release "
 
 struct member {
 	struct hash instance, configuration;
@@ -25,9 +21,6 @@ struct member_view {
 	int64_t document_revision, sign_in_revision;
 	int64_t slowest_revision;   /* of the other live gateways; INT64_MAX if there are none */
 	int64_t others, mismatched; /* live gateways; those with another configuration */
-	int64_t older;		    /* live gateways without MEMBER_NAME_SUFFIX */
-	int64_t up_to_0_7;	    /* live gateways without MEMBER_NAME_REVISION */
-	int64_t up_to_0_8;	    /* live gateways without MEMBER_NAME_REVISION_3 */
 	bool is_outdated;	    /* another configuration was loaded more recently than ours */
 };
 

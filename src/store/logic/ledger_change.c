@@ -221,8 +221,7 @@ static int judge_move(struct ledger *ledger, struct store_command *command,
 
 	if (hold_forbids_move(ledger, command))
 		return STORE_HELD;
-	if (command->move.blocks_retries &&
-	    (!(rule->flags & RULE_EXPIRES) || ledger->engine.has_older_peer))
+	if (command->move.blocks_retries && !(rule->flags & RULE_EXPIRES))
 		return STORE_OTHER;
 	if (command->move.event == EVENT_PICKED_UP && rule->flags & RULE_LOCK)
 		return STORE_LOST; /* by a claim or a take alone: nothing is sent past its lock */

@@ -323,7 +323,7 @@ static int list_notices(struct pg_ledger *pg, struct store_command *command)
 /*
  * A DOCUMENT_CHANGE row is named after a revision from before its commit, and each change adds 1 to
  * the revision. So the rows are complete if their number is the difference. Otherwise some were
- * pruned, or their writer was an older release. The one statement sees both in one snapshot.
+ * pruned. The one statement sees both in one snapshot.
  */
 static int query_changes(struct pg_connection *db, int64_t revision)
 {

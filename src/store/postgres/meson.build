@@ -6,6 +6,7 @@ migrations = files(
   'schema/004_migration.sql',
   'schema/005_release_0_3.sql',
   'schema/006_repeat_digests.sql',
+  'schema/007_release_0_11.sql',
 )
 
 sources += custom_target('postgres-schema',

@@ -55,8 +55,15 @@ struct pg_options {
 /* Like env_machine, but its wall clock follows the database once a store is opened with it. */
 extern const struct env env_database;
 
-/* pg_upgrade() to this release's schema. 0, or a failure and db->why. */
+/*
+ * pg_upgrade() as far as this release needs. An existing database still admits release 0.10.0.
+ * These three return 0, or a failure and db->why.
+ */
 int pg_migrate(struct pg_connection *db, const char *url, struct log *log);
+/* After that: is pg_exclude_older() still due? FAIL_CONFIG while an older gateway is running. */
+int pg_check_exclusion(struct pg_connection *db, bool *out_admits_older);
+/* Apply the remaining migrations. */
+int pg_exclude_older(struct pg_connection *db, const char *url, struct log *log);
 
 /* Like store_open_sqlite(). Migrates the schema, and leaves live gateways' operations alone. */
 int store_open_postgres(const struct pg_options *options, const struct env *env, struct log *log,

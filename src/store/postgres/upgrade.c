@@ -48,21 +48,23 @@ static const char pause_gateways_sql[] =
 	"UPDATE counterfoil.writer SET fence = fence + 1";
 
 /*
- * The gateways that are older than release $1; all of them if $2. The column `release` may not
- * exist yet, and then only MEMBER_NAME_REVISION_3 tells 0.9.0 from earlier releases. A gateway
- * without a name is starting or stopping, and so is not serving.
+ * The gateways that are older than release $1; all of them if $2. The column `release` is missing
+ * before migration 7, and null for a gateway that ran through it. Only MEMBER_NAME_RELEASE then
+ * tells 0.11.0 from earlier releases. A gateway without a name is starting or stopping, and so is
+ * not serving.
  */
 static const char older_gateways_sql[] =
-	"SELECT max(lease_ms), sha256(string_agg(int8send(id) || int8send(heartbeat),"
+	"SELECT count(*), max(lease_ms), sha256(string_agg(int8send(id) || int8send(heartbeat),"
 	" '' ORDER BY id)) FROM counterfoil.owner o WHERE $2 = 1 OR EXISTS ("
 	"  SELECT FROM counterfoil.gateway g WHERE sha256(g.instance) = o.instance"
-	"  AND g.name NOT LIKE '%, contract revision 3%')"
-	" OR string_to_array(coalesce(to_jsonb(o) ->> 'release', '0.9.0'), '.')::integer[]"
+	"  AND g.name NOT LIKE '%, release %')"
+	" OR string_to_array(coalesce(to_jsonb(o) ->> 'release', '0.11.0'), '.')::integer[]"
 	"  < string_to_array($1, '.')::integer[]";
 
 struct upgrade {
 	const char *url;
 	const struct pg_schema *schema;
+	int wanted;
 	struct log *log;
 	bool is_announced;
 };
@@ -71,9 +73,9 @@ static int upgrade_step(struct pg_connection *db, struct upgrade *upgrade);
 static void log_progress(const struct upgrade *upgrade, bool is_done);
 
 int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema,
-	       struct log *log)
+	       int wanted, struct log *log)
 {
-	struct upgrade upgrade = {url, schema, log};
+	struct upgrade upgrade = {url, schema, wanted, log};
 	int timeout_ms = db->timeout_ms, r = UPGRADE_CONTINUES;
 	int64_t until_ms = 0;
 
@@ -113,7 +115,7 @@ static void log_progress(const struct upgrade *upgrade, bool is_done)
 	if (!upgrade->log)
 		return;
 	log_begin(&line, upgrade->log, LOG_WARNING, is_done ? "store_migrated" : "store_migrating");
-	log_int(&line, "schema", upgrade->schema->version);
+	log_int(&line, "schema", upgrade->wanted);
 	log_int(&line, "percent", is_done ? 100 : 0);
 	log_end(&line);
 	log_flush(upgrade->log);
@@ -157,14 +159,13 @@ static int check_later_schema(struct pg_connection *db, int known, int version)
 
 /*
  * The upgrade locks older gateways out, so it must not take running ones by surprise. They send
- * eight heartbeats per lease, while the row of a crashed one stands still.
+ * eight heartbeats per lease, while the row of a crashed one stands still until it is deleted.
  */
-static int refuse_older_gateways(struct pg_connection *db, const struct pg_schema *schema,
-				 int version)
+int pg_refuse_older_gateways(struct pg_connection *db, const struct pg_schema *schema, int version)
 {
 	const char *oldest = "0";
 	struct hash first = {0};
-	int64_t lease_ms = 0;
+	int64_t lease_ms = 0, count = 0, first_count = INT64_MAX;
 
 	for (int i = version; i < schema->version; i++)
 		if (strverscmp(schema->migrations[i].oldest_release, oldest) > 0)
@@ -174,12 +175,15 @@ static int refuse_older_gateways(struct pg_connection *db, const struct pg_schem
 		struct hash heartbeats = {0};
 		int r = pg_get(db, older_gateways_sql,
 			       PG_VALUES(PG_C_TEXT(oldest), PG_NUM(version < BASE_VERSION)),
-			       PG_VALUES(PG(lease_ms), PG(heartbeats)));
+			       PG_VALUES(PG(count), PG(lease_ms), PG(heartbeats)));
 
 		if (r < 0 || !lease_ms)
 			return r;
-		if (!waited_ms)
+		if (count < first_count) {
 			first = heartbeats;
+			first_count = count;
+			waited_ms = 0;
+		}
 		if (!hash_equal(&first, &heartbeats)) {
 			snprintf(db->why, sizeof(db->why),
 				 "gateways of an older release are running on this database "
@@ -187,7 +191,7 @@ static int refuse_older_gateways(struct pg_connection *db, const struct pg_schem
 				 "then start this one; the table counterfoil.gateway lists all "
 				 "gateways",
 				 version, oldest,
-				 version >= BASE_VERSION &&
+				 version > BASE_VERSION &&
 						 strverscmp(oldest, COUNTERFOIL_VERSION) < 0
 					 ? "first install that release on"
 					 : "stop");
@@ -255,20 +259,20 @@ static int apply(struct pg_connection *db, const struct pg_schema *schema, int v
 }
 
 static int apply_up_to_next_index(struct pg_connection *db, const struct pg_schema *schema,
-				  int version)
+				  int version, int wanted)
 {
 	int r = version > 0 ? pg_script(db, pause_gateways_sql) : 0;
 
 	while (r == 0) {
 		r = apply(db, schema, version++);
-		if (version == schema->version || schema->migrations[version].index)
+		if (version == wanted || schema->migrations[version].index)
 			break;
 	}
 	if (r < 0)
 		return r;
 	/* Last: if the table is published, it needs the replica identity that step 5 gives it. */
 	pg_send(db, "UPDATE counterfoil.schema_version SET version = $1", PG_VALUES(PG(version)));
-	return version < schema->version ? UPGRADE_CONTINUES : 0;
+	return version < wanted ? UPGRADE_CONTINUES : 0;
 }
 
 static int upgrade_step(struct pg_connection *db, struct upgrade *upgrade)
@@ -288,10 +292,14 @@ static int upgrade_step(struct pg_connection *db, struct upgrade *upgrade)
 		return r < 0 ? r : UPGRADE_ELSEWHERE;
 	r = pg_get(db, "SELECT version FROM counterfoil.schema_version", NULL,
 		   PG_VALUES(PG(version)));
-	if (r < 0 || version == schema->version)
+	if (r < 0)
 		return r;
 	if (version < 0 || version > schema->version)
 		return check_later_schema(db, schema->version, version);
+	if (version == 0)
+		upgrade->wanted = schema->version;
+	if (version >= upgrade->wanted)
+		return 0;
 	if (version > 0 && !upgrade->is_announced) {
 		upgrade->is_announced = true;
 		log_progress(upgrade, false);
@@ -299,8 +307,8 @@ static int upgrade_step(struct pg_connection *db, struct upgrade *upgrade)
 	if (!has_lock)
 		return UPGRADE_ELSEWHERE;
 	if (version > 0)
-		r = refuse_older_gateways(db, schema, version);
+		r = pg_refuse_older_gateways(db, schema, version);
 	if (r == 0 && schema->migrations[version].index)
 		r = build_index(db, upgrade->url, &schema->migrations[version]);
-	return r == 0 ? apply_up_to_next_index(db, schema, version) : r;
+	return r == 0 ? apply_up_to_next_index(db, schema, version, upgrade->wanted) : r;
 }

@@ -21,6 +21,7 @@ struct pg_schema {
 void pg_schema_init(struct pg_schema *schema, struct pg_migration *migrations);
 
 /*
+ * Upgrades an existing database to at least version `wanted`, and a new one to schema->version.
  * `db` is connected to `url`. Blocks while it builds an index, and for up to a minute for locks.
  *   0            the database can be used
  *   FAIL_CONFIG  its schema needs a later release, or the upgrade would exclude a running gateway
@@ -28,6 +29,9 @@ void pg_schema_init(struct pg_schema *schema, struct pg_migration *migrations);
  * A failure's reason is in db->why. `log` may be NULL.
  */
 int pg_upgrade(struct pg_connection *db, const char *url, const struct pg_schema *schema,
-	       struct log *log);
+	       int wanted, struct log *log);
+
+/* FAIL_CONFIG if the migrations after `version` would exclude a running gateway. Takes seconds. */
+int pg_refuse_older_gateways(struct pg_connection *db, const struct pg_schema *schema, int version);
 
 #endif

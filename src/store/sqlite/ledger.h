@@ -307,6 +307,8 @@ static inline uint64_t sqlite_operation_count(const struct sqlite_ledger *ledger
 extern const char *const ledger_sql[SQL_STATEMENTS];
 /* Bring the schema up to date. 0, or FAIL_STORE and `why`. */
 int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size);
+/* STORE_EXCLUDE_OLDER, outside a transaction. After a failure, the file must be reopened. */
+int ledger_exclude_older(struct sqlite_ledger *ledger);
 /* Its progress, which includes search_catch_up(). 100 ends it. */
 void ledger_log_migration(struct sqlite_ledger *ledger, int percent);
 

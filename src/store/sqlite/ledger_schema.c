@@ -174,7 +174,11 @@ static const char *const migrations[] = {
 	"DROP INDEX attempt_task;"
 	"DELETE FROM search_block;"
 	"CREATE TABLE search_hint(id INTEGER PRIMARY KEY, hints BLOB NOT NULL);",
+	/* 12: keeps out the releases that can store keys under a version 1 file */
+	"",
 };
+/* An existing store stays at the last version that 0.10.0 opens until ledger_exclude_older(). */
+enum { USABLE_VERSION = 11 };
 enum { MIGRATIONS = sizeof(migrations) / sizeof(migrations[0]) };
 
 #define ROW                                                                                        \
@@ -600,7 +604,7 @@ void ledger_log_migration(struct sqlite_ledger *ledger, int percent)
 	/* Commands that open a stopped store show only warnings. */
 	log_begin(&line, ledger->base.log, LOG_WARNING,
 		  ledger->is_migrating ? "store_migrating" : "store_migrated");
-	log_int(&line, "schema", MIGRATIONS);
+	log_int(&line, "schema", USABLE_VERSION);
 	log_int(&line, "percent", percent);
 	log_end(&line);
 	log_flush(ledger->base.log);
@@ -622,6 +626,7 @@ int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
 	sqlite3 *db = ledger->db;
 	const char *path = ledger->path;
 	int version = 0, rc = schema_version(db, &version);
+	int wanted = version == 0 ? MIGRATIONS : USABLE_VERSION;
 
 	if (rc == SQLITE_OK && (version < 0 || version > MIGRATIONS)) {
 		snprintf(why, why_size,
@@ -630,13 +635,27 @@ int ledger_migrate(struct sqlite_ledger *ledger, char *why, size_t why_size)
 			 path, version, (int)MIGRATIONS);
 		return fail(FAIL_STORE);
 	}
-	if (version > 0 && version < MIGRATIONS)
+	if (version > 0 && version < wanted)
 		ledger_log_migration(ledger, 0);
-	for (; rc == SQLITE_OK && version < MIGRATIONS; version++)
+	for (; rc == SQLITE_OK && version < wanted; version++)
 		rc = run_migration(db, version);
+	ledger->base.engine.admits_older = version < MIGRATIONS;
 	if (rc == SQLITE_OK)
 		return 0;
 	snprintf(why, why_size, "%s cannot be read or written: %s%s", path, sqlite3_errmsg(db),
 		 ledger->is_migrating ? migration_advice(rc) : "");
 	return fail(FAIL_STORE);
+}
+
+int ledger_exclude_older(struct sqlite_ledger *ledger)
+{
+	for (int version = USABLE_VERSION; version < MIGRATIONS; version++) {
+		if (run_migration(ledger->db, version) != SQLITE_OK) {
+			log_note(ledger->base.log, LOG_ERROR, "store_commit_failed", "why",
+				 sqlite3_errmsg(ledger->db));
+			return fail(FAIL_STORE);
+		}
+	}
+	ledger->base.engine.admits_older = false;
+	return 0;
 }

@@ -274,6 +274,12 @@ static bool engine_look(struct engine *engine, struct store_command *command)
 		command->result = snapshot_command(ledger, &command->snapshot);
 		return true;
 	}
+	if (command->kind == STORE_EXCLUDE_OLDER) {
+		command->result = engine->admits_older ? ledger_exclude_older(ledger) : 0;
+		if (command->result < 0)
+			close_as_it_is(ledger);
+		return true;
+	}
 	if (command->kind == STORE_ROTATE || command->kind == STORE_ERASE)
 		snapshot_end(ledger, "The audit keys changed during the backup. Run it again.");
 	ledger->base.now_ms = env_wall_ms(ledger->base.env);

@@ -11,45 +11,13 @@ from harness.upstream import Upstream
 
 from .indexed import unpacked
 
-COMMITS = {'0.3.0': 'c59dc684', '0.6.0': '22ca5815', '0.7.0': '04e0c913', '0.8.0': '92528826', '0.9.0': '574b0f62',
-           '0.10.0': '59b5c1be'}
+COMMITS = {'0.6.0': '22ca5815', '0.7.0': '04e0c913', '0.8.0': '92528826', '0.9.0': '574b0f62', '0.10.0': '59b5c1be'}
 REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
-
-
-@pytest.fixture(scope='session')
-def released():
-    return build_release(COMMITS['0.3.0'], 'COUNTERFOIL_RELEASED')
-
-
-@pytest.fixture(scope='session')
-def release_0_6_0():
-    return build_release(COMMITS['0.6.0'], 'COUNTERFOIL_RELEASED_0_6_0')
-
-
-@pytest.fixture(scope='session')
-def release_0_7_0():
-    return build_release(COMMITS['0.7.0'], 'COUNTERFOIL_RELEASED_0_7_0')
-
-
-@pytest.fixture(scope='session')
-def release_0_8_0():
-    return build_release(COMMITS['0.8.0'], 'COUNTERFOIL_RELEASED_0_8_0')
-
-
-@pytest.fixture(scope='session')
-def release_0_9_0():
-    return build_release(COMMITS['0.9.0'], 'COUNTERFOIL_RELEASED_0_9_0')
 
 
 @pytest.fixture(scope='session')
 def release_0_10_0():
     return build_release(COMMITS['0.10.0'], 'COUNTERFOIL_RELEASED_0_10_0')
-
-
-@pytest.fixture
-def old_program(release, request):
-    """The program of the test's parameter `release`."""
-    return request.getfixturevalue('release_' + release.replace('.', '_'))
 
 
 def build_release(commit, variable):

@@ -1,4 +1,4 @@
-"""Scripts that were written for releases 0.7.0 and 0.8.0 get the same exit status and standard output."""
+"""Scripts that were written for release 0.10.0 get the same exit status and standard output."""
 import json
 import shlex
 
@@ -10,7 +10,6 @@ from harness.gate import BINARY, command
 from .indexed import unpacked
 
 pytestmark = [needs_machine, pytest.mark.long]  # it builds the release
-both_releases = pytest.mark.parametrize('release', ['0.7.0', '0.8.0'])
 QUERIES = ['op list --task job-0', 'op list --state unknown', 'op list --reference pay_0',
            'op list --business-key INV-1', 'op show {payments}', 'op explain INV-0', 'op locks',
            'op runs', 'op resolve --all --happened --why checked --dry-run',
@@ -32,13 +31,11 @@ def without_additions(new, old):
 
 
 @pytest.mark.parametrize('line', ['config profiles', 'config import-openapi absent.json', 'op list --wrong'])
-@both_releases
-def test_output_is_the_same(old_program, tmp_path, line):
-    assert result(BINARY, line, tmp_path) == result(old_program, line, tmp_path)
+def test_output_is_the_same(release_0_10_0, tmp_path, line):
+    assert result(BINARY, line, tmp_path) == result(release_0_10_0, line, tmp_path)
 
 
-@both_releases
-def test_json_about_a_store_only_gains_fields(old_program, tmp_path):
+def test_json_about_a_store_only_gains_fields(release_0_10_0, tmp_path):
     def ask(program):
         store.gate.env['FAULT_PROGRAM'] = str(program)
         store.gate.start()
@@ -50,7 +47,7 @@ def test_json_about_a_store_only_gains_fields(old_program, tmp_path):
         return results
 
     with unpacked(tmp_path) as store:
-        old, new = ask(old_program), ask(BINARY)
+        old, new = ask(release_0_10_0), ask(BINARY)
     assert [query for query in old if old[query][0]] == FAILING
     for query in old:
         assert without_additions(new[query], old[query]) == old[query], query

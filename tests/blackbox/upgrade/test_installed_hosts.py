@@ -1,7 +1,6 @@
 """Release 0.9.0's commands for MCP hosts still work, as do the entries that it wrote. No host is started."""
 import contextlib
 import json
-import os
 import pathlib
 import pty
 import re
@@ -151,51 +150,31 @@ def test_the_readmes_two_commands_protect_a_server(developer: Developer) -> None
 
 
 @pytest.mark.long  # it builds the release
-@pytest.mark.parametrize('old_gateway', ['stopped', 'running', 'busy'])
-def test_entries_replay_before_and_after_another_install(developer: Developer, release_0_9_0: pathlib.Path,
-                                                         old_gateway: str) -> None:
+def test_entries_replay_after_the_upgrade(developer: Developer, release_0_10_0: pathlib.Path) -> None:
     """An old approval request is then granted, and uninstall restores each byte."""
     original = developer.files()
-    developer.install(release_0_9_0)
+    developer.install(release_0_10_0)
     rules = '*/typed by id', '*/write for 1h', '*/create_* hold 1h'
     developer.counterfoil('mcp', 'init', '--yes', *(f'--protect={rule}' for rule in rules), '--approve', '*/merge')
     developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml')
-    installed, first, old = developer.files(), developer.calls(), developer.gateway()
+    installed, first = developer.files(), developer.calls()
     assert developer.effects() == {3}
 
-    with contextlib.ExitStack() as stack:
-        if old_gateway == 'stopped':
-            developer.counterfoil('stop', '--config', 'counterfoil.yaml')
-        elif old_gateway == 'busy':
-            old_host = stack.enter_context(developer.connect('claude'))
-            old_host.request('tools/list')
-        developer.install(BINARY)
-        assert_recognised(developer, first)
+    developer.install(BINARY)
+    developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml')
+    developer.counterfoil('stop', '--config', 'counterfoil.yaml')  # its approval requests keep it busy
+    assert developer.files() == installed
+    assert_recognised(developer, first)
 
-        developer.counterfoil('mcp', 'install', '--yes', '--config', 'counterfoil.yaml')
-        changed = [name for name, text in developer.files().items() if text != installed[name]]
-        assert changed == ['my project/.vscode/mcp.json'] and '--project' in developer.entries()['code']['args']
-        assert_recognised(developer, first)
-        assert (developer.gateway() == old) == (old_gateway != 'stopped')  # its approval requests keep it
-
-        for name in SERVERS:
-            id = operation(first[name][-1])['id']
-            with developer.connect(name) as client:
-                client.request('tools/list')
-                shown = json.loads(developer.counterfoil('op', 'show', id, '--json'))
-                developer.counterfoil('approve', id, '--yes', '--fingerprint', shown['fingerprint'])
-                eventually(lambda: developer.methods(name).count('tools/call') == 4)
-                result = client.call('merge')
-                assert operation(result)['id'] == id and not result.get('isError')
-        if old_gateway == 'busy':
-            assert outcome(old_host.call('typed', id=7)) == 'replayed'
-
-    def is_replaced() -> bool:
-        with developer.connect('far') as client:
-            assert outcome(client.call('write')) == 'replayed'
-            return os.readlink(f'/proc/{developer.gateway()}/exe') == str(developer.program)
-
-    eventually(is_replaced)
+    for name in SERVERS:
+        id = operation(first[name][-1])['id']
+        with developer.connect(name) as client:
+            client.request('tools/list')
+            shown = json.loads(developer.counterfoil('op', 'show', id, '--json'))
+            developer.counterfoil('approve', id, '--yes', '--fingerprint', shown['fingerprint'])
+            eventually(lambda: developer.methods(name).count('tools/call') == 4)
+            result = client.call('merge')
+            assert operation(result)['id'] == id and not result.get('isError')
     assert developer.effects() == {4}
     developer.counterfoil('mcp', 'uninstall', '--yes')
     assert developer.files() == original

@@ -18,7 +18,7 @@ from .conftest import COMMITS
 PAYMENTS = {'0.6.0': {'1.': 0, '2.': 2, '4.': 3}, '0.7.0': {'1.': 0, '2.': 2, '4.': 3, '5.': 5, 'Idempotency': 5},
             '0.8.0': {'1.': 0, '2.': 2, '4.': 3}, '0.9.0': {'1.': 0, '2.': 2, '4.': 3}}
 SINCE_0_8_0 = ['0.8.0', '0.9.0']
-RELEASES = ['0.7.0', *SINCE_0_8_0]  # version_1/ has the tests of 0.6.0
+RELEASES = ['0.7.0', *SINCE_0_8_0]
 # These would lead to the developer's own gateway or proxy.
 PERSONAL = ('COUNTERFOIL_DATA', 'COUNTERFOIL_KEY', 'HTTP_PROXY', 'http_proxy', 'ALL_PROXY', 'all_proxy')
 TUTORIALS = {'tickets': 7, 'payments': 17, 'deployments': 15}  # with the number of their commands
@@ -51,9 +51,6 @@ def project(tmp_path, monkeypatch):
 def readme(release, sandbox):
     excerpt = pathlib.Path(__file__).with_name(f'readme-{release}.txt')
     text = excerpt.read_text() if excerpt.exists() else released_file(release, 'README.md')
-    if release == '0.6.0':
-        text = text.replace('1 replayed\n', '1 replayed\n…\n')  # a report now lists its replays
-        text = re.sub(r'restart .* expected', r'\g<0>…', text)  # a drill now adds "needed a second start"
     return text.replace(':9000', f':{sandbox.port}').replace(':8082', f':{reserve()}')
 
 
@@ -115,8 +112,9 @@ def test_the_drills_give_the_same_verdicts(readme, project):
 
 
 @pytest.mark.long  # it builds the release
+@pytest.mark.parametrize('release', ['0.10.0'])
 @pytest.mark.parametrize('gateway', ['local', 'central'])
-def test_a_readers_file_and_payments_outlive_the_upgrade(old_program, readme, sandbox, project, gateway):
+def test_a_readers_file_and_payments_outlive_the_upgrade(release_0_10_0, readme, sandbox, project, gateway):
     # Shows that this release, and then the converted file, pay only a new invoice. The old release made the API key.
     file = 'counterfoil.yaml' if gateway == 'local' else re.search(r'serve --config (\S+)', readme)[1]
     proxy = re.search(r'--gateway \S+', readme)[0]
@@ -129,7 +127,7 @@ def test_a_readers_file_and_payments_outlive_the_upgrade(old_program, readme, sa
                          f'COUNTERFOIL_KEY=$(cat key) counterfoil run {proxy} --task shop/job -- '
                          f'sh agent.sh {invoices}', project)
 
-    install(old_program, project)
+    install(release_0_10_0, project)
     follow(readme, '2.', project)
     first = pay('INV-7').strip()
     assert 'INV-7' in first and sandbox.kinds()['payments'] == 3
@@ -142,16 +140,16 @@ def test_a_readers_file_and_payments_outlive_the_upgrade(old_program, readme, sa
     assert pay('INV-7 INV-8 INV-9').startswith(second) and sandbox.kinds()['payments'] == 5
 
 
-@pytest.mark.parametrize('release', SINCE_0_8_0)
-@pytest.mark.parametrize('is_upgraded', [pytest.param(False, marks=pytest.mark.slow),
-                                         pytest.param(True, marks=pytest.mark.long)])
+@pytest.mark.parametrize('release, is_upgraded', [
+    *(pytest.param(each, False, marks=pytest.mark.slow) for each in SINCE_0_8_0),
+    pytest.param('0.10.0', True, marks=pytest.mark.long)])
 def test_the_starter_makes_one_ticket(readme, sandbox, project, is_upgraded, request):
     # Shows that "Protect your API" works, and that the starter file and ticket of the old release outlive the upgrade.
     listen, heading = f'127.0.0.1:{reserve()}', 'Protect your API'
     readme = readme.replace('127.0.0.1:8080', listen)
     readme = readme.replace('serve --config', f'serve --upstream {sandbox.url} --config')
     if is_upgraded:
-        install(request.getfixturevalue('old_program'), project)
+        install(request.getfixturevalue('release_0_10_0'), project)
         with deployed(readme, project, heading, listen):
             follow(readme, heading, project)
         install(BINARY, project)

@@ -28,21 +28,14 @@ def next_release(tmp_path_factory):
     return program
 
 
-@pytest.fixture(params=['same protocol',
-                        *(pytest.param(release, marks=pytest.mark.long) for release in ('0.7.0', '0.8.0', '0.9.0'))])
-def programs(request, shell):
+@pytest.fixture
+def programs(next_release):
     """The old program, which the shell starts with, and the new one."""
-    old = {'0.7.0': 'release_0_7_0', '0.8.0': 'release_0_8_0', '0.9.0': 'release_0_9_0'}.get(request.param)
-    pair = (request.getfixturevalue(old), BINARY) if old else (BINARY, request.getfixturevalue('next_release'))
-    if f' {request.param}' in command('--version').stdout:  # the version number has not been raised yet
-        pair = pair[0], request.getfixturevalue('next_release')
-    shell.binary = pair[0]
-    return pair
+    return BINARY, next_release
 
 
 @pytest.fixture
 def file(shell, api):
-    """The options that select a file which every release since 0.7.0 can read."""
     return shell.declare(undeclared='record', upstreams={'default': {'url': api.url}}, mcp_servers={'mail': {}},
                          actions={'post': {'route': 'POST /x'}, 'write': {'tool': 'mail/write', **BY_N},
                                   'merge': {'tool': 'mail/merge', 'approval': {'when': 'always'}, **BY_N}})
@@ -60,11 +53,6 @@ def gateway_program(shell):
 
 def runs(program, shell):
     return gateway_program(shell) == os.path.realpath(program)
-
-
-def assert_refused(ran, cause):
-    assert ran.returncode == 2 and cause in ran.stderr and 'kill' not in ran.stderr
-    assert 'another --data' not in ran.stderr  # there, every retry would be sent again
 
 
 def test_idle_gateway_is_replaced_and_its_results_replay(shell, api, programs, file):
@@ -161,58 +149,3 @@ def test_run_restarts_its_gateway_after_its_file_has_gone(shell, api, next_relea
         os.link(next_release, shell.binary)
     shell.stop_gateway()
     assert run.curl(*KEYED, api.url + '/x') == first and api.effects('/x') == 1
-
-
-@pytest.mark.slow  # builds release 0.7.0
-def test_new_setting_beside_a_busy_0_7_0_gateway_names_that_gateway(shell, api, release_0_7_0):
-    """The old gateway's own error would advise `per: task` instead."""
-    def declare(unique):
-        return shell.configure(version=2, upstreams={'default': {'url': api.url}},
-                               actions={'mail': {'route': 'POST /x', 'unique': unique}})
-
-    shell.binary = release_0_7_0
-    old = shell.open(*declare({'by': ['title']}))
-    shell.binary, named = BINARY, declare({'per': 'content'})
-    cause = 'from an older release and does not support unique.per: content'
-    assert_refused(shell.under(named, ['true']), cause)
-    assert_refused(shell.run('mcp', *named, '--name', 'files', '--wrap', '--', 'true'), cause)
-    old.end()
-    assert shell.under(named, ['true']).returncode == 0 and runs(BINARY, shell)
-
-
-@pytest.mark.long
-def test_values_for_each_field_are_refused_beside_a_busy_0_9_0_gateway(shell, api, release_0_9_0):
-    """Once it is idle, it is replaced."""
-    def declare(values):
-        probe = {'get': '/find?title={title}', 'found': {'status': 200}, 'absent': {'status': 404}, 'values': values}
-        return shell.configure(version=2, upstreams={'default': {'url': api.url}},
-                               actions={'mail': {'route': 'POST /x', 'unique': {'by': ['title']}, 'probe': probe}})
-
-    shell.binary = release_0_9_0
-    old = shell.open(*declare('[a-z]+'))
-    shell.binary, named = BINARY, declare({'title': '.*'})
-    assert_refused(shell.under(named, ['true']), 'from an older release and does not support a mapping in probe.values')
-    old.end()
-    assert shell.under(named, ['true']).returncode == 0 and runs(BINARY, shell)
-
-
-@pytest.mark.long
-def test_installed_wrapper_keeps_the_content_keys_of_0_8_0(shell, release_0_8_0):
-    """They have no directory, and neither have those of a wrapper that is still the old program."""
-    def call(binary, **arguments):
-        shell.binary = binary
-        client = shell.connect(*file, '--name', 'mail', '--installed')
-        result = client.call(**arguments)
-        client.close()
-        return operation(result).get('problem') or outcome(result)
-
-    file = shell.configure(version=2, mcp_servers={'mail': {}},
-                           actions={'send': {'tool': 'mail/write', 'unique': {'per': 'content', 'for': '1h'}}})
-    lost = {'reply': {'result': {'isError': True, 'content': []}}}
-    assert [call(release_0_8_0, ref='a'), call(release_0_8_0, **lost)] == ['created', 'outcome-unknown']
-    old = shell.gateway_pid()
-    assert shell.run('stop', '--data', shell.data).returncode == 0
-    eventually(lambda: not is_alive(old))
-    assert [call(BINARY, ref='a'), call(BINARY, **lost)] == ['replayed', 'outcome-unknown']
-    assert [call(BINARY, ref='b'), call(release_0_8_0, ref='b')] == ['created', 'replayed']
-    assert runs(BINARY, shell) and shell.effects() == 3

@@ -145,10 +145,10 @@ def test_keys_rotate_before_the_first_start(store, name):
 
 
 @pytest.mark.long  # it builds the release
-def test_only_a_backup_leads_back_to_the_old_release(store, release_0_7_0):
+def test_only_a_backup_leads_back_to_the_old_release(store, release_0_10_0):
     offline(store, 'backup', 'copy', '--data', store.gate.data)
     store.gate.start().stop()
-    store.gate.env['FAULT_PROGRAM'] = str(release_0_7_0)
+    store.gate.env['FAULT_PROGRAM'] = str(release_0_10_0)
     assert not starts(store.gate) and 'written by a newer counterfoil' in store.gate.tail()
     shutil.rmtree(store.gate.data)
     offline(store, 'restore', 'copy', '--data', store.gate.data)

@@ -14,9 +14,7 @@ import tempfile
 import pytest
 
 from harness.gate import Gate, command
-from harness.postgres import ON_POSTGRES, store_settings
 from harness.upstream import answer
-from harness.waiting import eventually
 
 from .record import without_owner
 from .scenario import start_upstream
@@ -157,43 +155,6 @@ def test_stored_writes_can_be_erased(home):
         assert {shop.retry(name).status for name in WRITES} == {410}
         assert not shop.find('business_key=A') and not shop.writes()
         shop.assert_remaining(60)
-
-
-@pytest.fixture
-def cluster(tmp_path, start_gate, api, request):
-    """A client of release 0.7.0, one of this release, and the settings of their database."""
-    if not ON_POSTGRES:
-        pytest.skip('only PostgreSQL has several gateways')
-    store = store_settings(tmp_path / 'shared')
-    old = start_gate(None, file(api, **store), env={'FAULT_PROGRAM': str(request.getfixturevalue('release_0_7_0'))})
-    return Shop(old, api), Shop(start_gate(None, file(api, **store)), api), store
-
-
-@pytest.mark.long  # it builds the release
-@pytest.mark.parametrize('writer', [0, 1], ids=['old', 'new'])
-def test_both_releases_replay_each_others_writes(cluster, writer):
-    """They also agree on the reservation."""
-    first, second = cluster[writer], cluster[1 - writer]
-    first.record()
-    before = len(first.writes())
-    second.assert_replays()
-    assert second.refund('limited', 30).status == 201
-    first.assert_remaining(60)
-    assert len(first.writes()) == before + 2
-
-
-@pytest.mark.long
-@pytest.mark.parametrize('rule', [{'unique': {'by': ['header:Idempotency-Key']}},
-                                  {'caps': [{'writes': 5, 'per': 'day'}]},
-                                  {'downstream_key': {'header': 'Idempotency-Key', 'for': '1h', 'from': 'client'}}])
-def test_new_setting_does_not_load_while_both_releases_run(cluster, api, rule):
-    """It loads once the old gateway has stopped."""
-    old, new, store = cluster
-    text = file(api, tickets=rule, **store)
-    new.gate.reload(text)
-    new.gate.wait_log('does not load beside a live gateway of release 0.7.0')
-    old.gate.stop()
-    eventually(lambda: new.gate.signal_reload() or '"reloaded"' in str(new.gate.log))
 
 
 def main():

@@ -27,7 +27,7 @@ int main(int argc, char **argv)
 			argv[i], argv[i + 1][0] ? argv[i + 1] : NULL, argv[i + 2]};
 	r = pg_connect(&db, argv[1]);
 	if (r == 0)
-		r = pg_upgrade(&db, argv[1], &schema, NULL);
+		r = pg_upgrade(&db, argv[1], &schema, schema.version, NULL);
 	if (r != 0)
 		fprintf(stderr, "%s\n", db.why);
 	pg_disconnect(&db);

@@ -70,8 +70,7 @@ static void notes_keep_their_phrases(void **state)
 static void gateways_and_migrations_keep_their_phrases(void **state)
 {
 	(void)state;
-	assert_string_equal(MEMBER_NAME_SUFFIX, ", reads version 2");
-	assert_non_null(strstr(MEMBER_NAME_REVISION, ", contract revision 2"));
+	assert_string_equal(MEMBER_NAME_RELEASE, ", release ");
 	assert_string_equal(
 		MIGRATE_NOTE,
 		"This store was migrated to PostgreSQL. Keep this file. Migration id: ");

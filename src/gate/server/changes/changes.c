@@ -11,7 +11,7 @@
 #include "config/mcp.h"
 #include "config/version.h"
 #include "gate/caller/names.h"
-#include "gate/peers_status.h"
+#include "gate/peers/peers.h"
 #include "gate/server/stored_v1/former_accounts.h"
 
 #include <fcntl.h>
@@ -217,6 +217,16 @@ static void refuse(const struct load *load, const char *code, char *why, size_t 
 		 STR_ARG(load->remedy), command);
 }
 
+/* The file is accepted, so there is no way back to an older release. */
+static int commit(struct load *load, struct store_administration audit, char *why, size_t why_size)
+{
+	int r = gate_exclude_older(load->gate, why, why_size);
+
+	load->has_excluded = r == 0;
+	load->is_explained = r < 0;
+	return r < 0 ? r : load_write_index(load, audit);
+}
+
 /* The code names the file's definitions and the kinds of risk, but no count, which may grow. */
 static int store_if_accepted(struct load *load, char *why, size_t why_size)
 {
@@ -243,7 +253,7 @@ static int store_if_accepted(struct load *load, char *why, size_t why_size)
 	str_split(&audit.why, '\n', &audit.by);
 	audit.subject = arena_printf(&load->mem, "%s, keys: %zu, %.*s", code, load->risk_count,
 				     STR_ARG(load->cause));
-	r = load_write_index(load, audit);
+	r = commit(load, audit, why, why_size);
 	load->has_accepted |= r == 0;
 	if (r == 0)
 		unlink(path);
@@ -269,45 +279,20 @@ static int make_pass(struct load *load, char *why, size_t why_size)
 	if (load->failure)
 		return load->failure;
 	r = load->risks ? store_if_accepted(load, why, why_size)
-			: load_write_index(load, (struct store_administration){0});
+			: commit(load, (struct store_administration){0}, why, why_size);
 	if (r != 0)
 		return r;
-	return load->index.revision == revision ? give_definitions(load) : STORE_LOST;
-}
-
-static bool has_setting_that_a_peer_lacks(const struct gate *gate, const struct settings *settings,
-					  char *why, size_t why_size)
-{
-	const struct peers_status peers = peers_status(gate);
-	const char *setting = peers.up_to_0_7 ? find_setting_after_0_7(settings) : NULL;
-
-	if (!setting && peers.up_to_0_8)
-		setting = find_setting_after_0_8(settings);
-	if (setting)
-		snprintf(why, why_size,
-			 "a file with %s does not load beside a live gateway of release %s; "
-			 "upgrade every gateway on this database first (the table "
-			 "counterfoil.gateway lists them, and a killed one counts for 8 seconds)",
-			 setting, peers.up_to_0_7 ? "0.7.0" : "0.8.0");
-	return setting != NULL;
+	return load->index.revision == revision && !load->has_excluded ? give_definitions(load)
+								       : STORE_LOST;
 }
 
 int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
 		 size_t why_size)
 {
 	struct load *load;
+	bool is_explained = false;
 	int r = FAIL_MEMORY;
 
-	if (settings_is_version_2(settings) && peers_status(gate).older) {
-		snprintf(why, why_size,
-			 "version 2 does not load beside a live gateway of release 0.6.0 or "
-			 "earlier, which would not find its keys; upgrade every gateway on this "
-			 "database with the version 1 file first (the table counterfoil.gateway "
-			 "lists them, and a killed one counts for 8 seconds)");
-		return SETTINGS_WRONG;
-	}
-	if (has_setting_that_a_peer_lacks(gate, settings, why, why_size))
-		return SETTINGS_WRONG;
 	load = calloc(1, sizeof(*load));
 	if (load) {
 		load->gate = gate;
@@ -328,10 +313,11 @@ int changes_load(struct gate *gate, struct settings *settings, const char *file,
 			load_warn_of_dropped_hosts(load, file);
 		if (r == 0 && file)
 			load_warn_of_renamed_caps(load, file);
+		is_explained = load->is_explained;
 		arena_fini(&load->mem);
 		free(load);
 	}
-	if (r == 0 || r == SETTINGS_WRONG)
+	if (r == 0 || r == SETTINGS_WRONG || is_explained)
 		return r;
 	snprintf(why, why_size, "cannot compare the file with the stored business keys: %s",
 		 r == FAIL_LIMIT ? "the store's index of key definitions is full; give this "

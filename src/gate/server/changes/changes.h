@@ -14,8 +14,8 @@ enum { CHANGES_CODE_DIGITS = 16, CHANGES_ACCEPTANCE_MAX = 1024 };
  * else can refuse the settings. Control thread; waits for the store. A background gateway's own
  * settings pass no `file`: they record nothing, and each claim learns the stored definitions.
  *
- * Returns 0, or else sets `why`: SETTINGS_WRONG if the settings would free live keys or an older
- * release is running, or a failure.
+ * Returns 0, or else sets `why`: SETTINGS_WRONG if the settings would free live keys, or a
+ * failure. Only a file that is accepted makes the store exclude older releases.
  */
 int changes_load(struct gate *gate, struct settings *settings, const char *file, char *why,
 		 size_t why_size);

@@ -40,7 +40,9 @@ struct load {
 
 	size_t risk_count;
 	unsigned risks;
-	bool has_accepted;	  /* in an earlier pass */
+	bool has_accepted; /* in an earlier pass */
+	bool has_excluded; /* older releases, in this pass; until then they could take keys */
+	bool is_explained; /* `why` has the reason for the failure */
 	struct str cause, remedy; /* of the first */
 };
 

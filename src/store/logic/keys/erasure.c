@@ -33,8 +33,6 @@ int erasure_carry_out(struct ledger *ledger, struct store_command *command)
 		return 0;
 	if (!operation_is_terminal(record->state))
 		return STORE_LOST;
-	if (ledger->engine.has_older_peer)
-		return STORE_OTHER; /* its probes would overlook this write */
 	ledger->engine.uncached_until_ms = env_monotonic_ms(ledger->env) + REPLAY_CACHE_AGE_MS;
 	record->origin.flags |= ORIGIN_ERASED;
 	r = ledger_count_attempts(ledger, record);

@@ -35,8 +35,7 @@ int unsent_follow(struct ledger *ledger, struct store_command *command,
 		rule->flags &= ~(unsigned)RULE_UNACKNOWLEDGED;
 		return ledger_put_rule(ledger, record, rule);
 	}
-	if (record->state != STATE_QUEUED || !(rule->flags & RULE_EXPIRES) ||
-	    ledger->engine.has_older_peer)
+	if (record->state != STATE_QUEUED || !(rule->flags & RULE_EXPIRES))
 		return 0;
 	if (is_left_to_retry(command, rule)) {
 		rule->flags |= RULE_SUSPENDED | RULE_UNACKNOWLEDGED;
@@ -86,11 +85,11 @@ static int await_retry(struct ledger *ledger, struct store_operation *record,
 		record->due_ms = 0;
 		r = ledger->rows->due_put(ledger, id_op(&record->id), STATE_QUEUED, 0);
 	}
-	if (r == 0 && rule->budget > 0 && !ledger->engine.has_older_peer) {
+	if (r == 0 && rule->budget > 0) {
 		r = ledger->rows->budget_add(ledger, rule->budget, -rule->spends.minor_units);
 		rule->budget = -rule->budget;
 	}
-	if (r == 0 && rule->flags & RULE_CAPPED && !ledger->engine.has_older_peer) {
+	if (r == 0 && rule->flags & RULE_CAPPED) {
 		r = caps_return(ledger, id_op(&record->id));
 		rule->flags &= ~(unsigned)RULE_CAPPED;
 	}
